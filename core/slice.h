@@ -19,6 +19,15 @@ struct slice {
 /* A slice of a string literal, without its NUL. */
 #define SLICE(literal) ((struct slice){"" literal, sizeof(literal) - 1})
 
+/* The same where a constant is needed: in a table. */
+#define SLICE_INIT(literal)                                                                                            \
+	{                                                                                                              \
+		"" literal, sizeof(literal) - 1                                                                        \
+	}
+
+/* Absent, as opposed to empty. */
+#define SLICE_NONE ((struct slice){NULL, 0})
+
 static inline struct slice slice_of(const void *data, size_t size)
 {
 	return (struct slice){(const char *)data, size};

@@ -50,7 +50,7 @@ static char *parse(struct room *room, struct slice bytes)
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
-static void check_problem(int err, const struct openai_problem *problem)
+static void check_problem(int err, const struct api_problem *problem)
 {
 	assert(err == -EINVAL && problem->code.size && problem->message.size);
 }
@@ -59,7 +59,7 @@ static void check_problem(int err, const struct openai_problem *problem)
 static bool rewrite(struct room *room, const struct chat_dialect *from, const struct chat_dialect *to,
 	const struct chat_target *target, struct text *out, unsigned *dropped_count)
 {
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	char header[64];
 	struct text dropped = text_over(header, sizeof(header));
 	struct chat *chat = arena_alloc(&room->arena, sizeof(*chat));
@@ -147,7 +147,7 @@ static void print_tool(struct text *t, const struct chat_tool *tool)
  */
 static struct text meaning(struct room *room, const struct chat_dialect *dialect, const struct text *request)
 {
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	struct text said = open_out(room);
 	struct chat *chat = arena_alloc(&room->arena, sizeof(*chat));
 	char *document = parse(room, text_slice(request));
@@ -220,9 +220,9 @@ static void fuzz_conversation(struct room *room)
 	static const struct slice before = {"{\"role\":\"user\",\"content\":\"q\"}", 29};
 	struct text input = open_out(room), kept = open_out(room), items = open_out(room), body = open_out(room);
 	struct iovec iov[2 * JSON_EDITS_MAX + 1];
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	struct responses_conversation asked;
-	struct openai_request request;
+	struct api_request request;
 	struct json_edits edits;
 	unsigned count;
 	char *document;
@@ -252,7 +252,7 @@ static void fuzz_conversation(struct room *room)
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
-static struct chat_frame make_frame(unsigned choices, const struct openai_usage *usage)
+static struct chat_frame make_frame(unsigned choices, const struct usage *usage)
 {
 	return (struct chat_frame){.model_json = SLICE("\"m\""),
 		.members = SLICE("\"x-llm-gateway\":{}"),
@@ -262,7 +262,7 @@ static struct chat_frame make_frame(unsigned choices, const struct openai_usage 
 		.usage = *usage};
 }
 
-static void check_usage(const struct openai_usage *usage)
+static void check_usage(const struct usage *usage)
 {
 	assert(usage->present || usage->prompt_tokens + usage->completion_tokens == 0);
 	assert(usage->cached_tokens + usage->cache_write_tokens <= usage->prompt_tokens);
@@ -314,7 +314,7 @@ static void relay_event(struct chat_sink *sink, const struct chat_event *event)
 static struct text relay_stream(struct room *room, const struct chat_dialect *from, const struct chat_dialect *to,
 	unsigned choices, struct slice stream, struct cuts cuts)
 {
-	static const struct openai_usage nothing;
+	static const struct usage nothing;
 	struct relay relay = {.sink.event = relay_event,
 		.to = to,
 		.writer = {.open = -1, .kept.arena = &room->arena},

@@ -30,7 +30,7 @@ static void expect_json(struct room *room, const struct text *out)
 static void fuzz_request(struct room *room, const struct embeddings_dialect *dialect)
 {
 	struct text out = text_over(room->out, sizeof(room->out));
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	struct embeddings request;
 	struct chat *dropped = arena_alloc(&room->arena, sizeof(*dropped));
 	int err;
@@ -57,7 +57,7 @@ static void fuzz_answer(struct room *room, const struct embeddings_dialect *dial
 	const struct chat_frame frame = {.model_json = SLICE("\"m\""), .members = SLICE("\"x-llm-gateway\":{}")};
 	const struct embeddings request = {.count = count, .base64 = base64};
 	struct text out = text_over(room->out, sizeof(room->out));
-	struct openai_usage usage = {0};
+	struct usage usage = {0};
 	json_ref data;
 
 	if (dialect->read_usage)

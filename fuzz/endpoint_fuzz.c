@@ -71,7 +71,7 @@ static void expect_request(struct world *w, struct slice request, const struct e
 
 static void fuzz_call(struct world *w)
 {
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	struct endpoint_call call;
 	struct slice request;
 	int err = endpoint_read_call(&w->endpoint, w->json, &call, &problem);

@@ -37,7 +37,7 @@ static json_ref only_member(const struct json_parser *p, json_ref object, struct
 }
 
 static void check_request(
-	const struct json_parser *p, const struct openai_request *before, const struct openai_request *after)
+	const struct json_parser *p, const struct api_request *before, const struct api_request *after)
 {
 	json_ref options = only_member(p, 0, SLICE("stream_options"));
 	json_ref usage = only_member(p, options, SLICE("include_usage"));
@@ -52,7 +52,7 @@ static void check_request(
 		assert(usage != JSON_NONE && json_type(p, usage) == JSON_TRUE);
 }
 
-static void check_usage(const struct openai_usage *before, const struct openai_usage *after)
+static void check_usage(const struct usage *before, const struct usage *after)
 {
 	assert(memcmp(before, after, sizeof(*before)) == 0);
 	assert(before->present || before->prompt_tokens + before->completion_tokens == 0);
@@ -60,11 +60,15 @@ static void check_usage(const struct openai_usage *before, const struct openai_u
 	assert(before->reasoning_tokens <= before->completion_tokens);
 }
 
+/* In the order that the corpus's first bytes rely on. */
+static const enum api apis[] = {API_CHAT_COMPLETIONS, API_COMPLETIONS, API_EMBEDDINGS, API_MODERATIONS, API_RESPONSES,
+	API_IMAGES, API_SPEECH, API_TRANSCRIPTIONS};
+
 /* What is paid for is what the provider is asked for. */
-static void check_media_request(const struct json_parser *p, const struct json_parser *again, enum openai_api api)
+static void check_media_request(const struct json_parser *p, const struct json_parser *again, enum api api)
 {
 	struct openai_media before, after;
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	int err = openai_read_media_request(p, api, &before, &problem);
 
 	assert(err == openai_read_media_request(again, api, &after, &problem));
@@ -77,14 +81,14 @@ static void check_media_request(const struct json_parser *p, const struct json_p
 	only_member(again, 0, SLICE("response_format"));
 	assert(before.images == after.images && before.characters == after.characters && before.plain == after.plain);
 	assert(before.images <= OPENAI_IMAGES_MAX && before.characters <= json_document(p).size);
-	assert((before.images > 0) == (api == OPENAI_IMAGES) && (before.characters > 0) == (api == OPENAI_SPEECH));
+	assert((before.images > 0) == (api == API_IMAGES) && (before.characters > 0) == (api == API_SPEECH));
 }
 
 static void check_media_answer(const struct json_parser *p, const struct json_parser *again)
 {
 	enum { DAY_MS = 86400000 };
 	struct openai_media before = {0}, after = {0};
-	struct openai_usage usage = {0}, usage_after = {0};
+	struct usage usage = {0}, usage_after = {0};
 
 	openai_read_media_answer(p, &before, &usage);
 	openai_read_media_answer(again, &after, &usage_after);
@@ -93,10 +97,10 @@ static void check_media_answer(const struct json_parser *p, const struct json_pa
 	check_usage(&usage, &usage_after);
 }
 
-static void fuzz_request(const struct json_parser *p, struct json_parser *again, enum openai_api api)
+static void fuzz_request(const struct json_parser *p, struct json_parser *again, enum api api)
 {
-	struct openai_problem problem = {0};
-	struct openai_request before, after;
+	struct api_problem problem = {0};
+	struct api_request before, after;
 	struct json_edits edits;
 	char added[ADDED_BYTES], *edited;
 
@@ -109,7 +113,7 @@ static void fuzz_request(const struct json_parser *p, struct json_parser *again,
 	edited = edited_document(&edits, p, again);
 	assert(openai_read_request(again, api, &after, &problem) == 0);
 	check_request(again, &before, &after);
-	if (api >= OPENAI_IMAGES)
+	if (api >= API_IMAGES)
 		check_media_request(p, again, api);
 	free(edited);
 }
@@ -121,7 +125,7 @@ static void check_raw(const struct json_parser *p, json_ref value, struct slice 
 
 static void fuzz_answer(const struct json_parser *p, struct json_parser *again)
 {
-	struct openai_answer before, after;
+	struct api_answer before, after;
 	struct json_edits edits;
 	char added[ADDED_BYTES], *edited;
 
@@ -154,7 +158,7 @@ static void fuzz_chunk(const struct json_parser *p, struct json_parser *again, u
 {
 	struct slice members = choices & CHOICE_MEMBERS ? SLICE(GATEWAY) : SLICE("");
 	bool keep_usage = choices & CHOICE_KEEP_USAGE;
-	struct openai_chunk before, after;
+	struct api_chunk before, after;
 	struct json_edits edits;
 	char *edited;
 
@@ -184,7 +188,7 @@ static void fuzz_chunk(const struct json_parser *p, struct json_parser *again, u
 static void fuzz_error(const struct json_parser *p)
 {
 	struct slice document = json_document(p);
-	struct openai_error error;
+	struct provider_error error;
 
 	openai_read_error(p, &error);
 	assert(!error.raw.size ||
@@ -208,7 +212,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	document = padded_copy(input_rest(&input));
 	if (json_parse(p, slice_of(document, input_rest(&input).size), &error) == 0) {
 		if (kind % 4 == 0)
-			fuzz_request(p, again, (enum openai_api)(choices % (OPENAI_TRANSCRIPTIONS + 1)));
+			fuzz_request(p, again, apis[choices % (sizeof(apis) / sizeof(apis[0]))]);
 		else if (kind % 4 == 1)
 			fuzz_answer(p, again);
 		else if (kind % 4 == 2)

@@ -183,7 +183,7 @@ static void draw_receipt(struct input *input, struct receipt *r)
 	for (unsigned i = 0; i < sizeof(r->request_id.bytes); i++)
 		r->request_id.bytes[i] = input_byte(input);
 	r->wall_ns = input_u64(input);
-	r->api = (enum receipt_api)(input_byte(input) % API_COUNT);
+	r->api = (enum api)(input_byte(input) % API_COUNT);
 	r->stream = flags & 1;
 	r->has_score = flags & 2;
 	r->tokens_estimated = flags & 4;

@@ -371,7 +371,7 @@ int receipt_decode(struct slice record, struct receipt *receipt)
 	receipt->tokens_estimated = flags & RECORD_ESTIMATED;
 	receipt->client_gone = flags & RECORD_CLIENT_GONE;
 	receipt->hosted = flags & RECORD_HOSTED;
-	receipt->api = (enum receipt_api)api;
+	receipt->api = (enum api)api;
 	unpack_numbers(&u, receipt);
 	unpack_texts(&u, receipt);
 	unpack_lists(&u, receipt);

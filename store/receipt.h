@@ -9,21 +9,7 @@
 
 #include "core/text.h"
 #include "core/ulid.h"
-
-enum receipt_api {
-	API_CHAT_COMPLETIONS,
-	API_COMPLETIONS,
-	API_EMBEDDINGS,
-	API_MODERATIONS,
-	API_RESPONSES,
-	API_MESSAGES,
-	API_IMAGES,
-	API_TRANSCRIPTIONS,
-	API_SPEECH,
-	API_COUNT_TOKENS,
-	API_ENDPOINT,
-	API_COUNT
-};
+#include "store/api.h"
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -89,7 +75,7 @@ struct receipt {
 	struct ulid request_id;
 	uint64_t wall_ns; /* when the head was received */
 	struct slice node, region, workspace, team, key_id, endpoint;
-	enum receipt_api api;
+	enum api api;
 	bool stream;
 	uint16_t status;
 	struct slice finish_reason;
@@ -147,7 +133,7 @@ receipt_printer receipt_print;
  */
 bool receipt_fallback_used(const struct receipt *receipt);
 
-struct slice receipt_api_name(enum receipt_api api);
+struct slice receipt_api_name(enum api api);
 struct slice receipt_verdict_name(enum receipt_verdict verdict);
 
 #endif

@@ -45,7 +45,7 @@ static const struct slice verdict_names[] = {
 static_assert(sizeof(api_names) / sizeof(*api_names) == API_COUNT, "each api has a name");
 static_assert(sizeof(verdict_names) / sizeof(*verdict_names) == VERDICT_COUNT, "each verdict has a name");
 
-struct slice receipt_api_name(enum receipt_api api)
+struct slice receipt_api_name(enum api api)
 {
 	assert(api < API_COUNT);
 	return api_names[api];

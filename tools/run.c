@@ -191,8 +191,8 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.log_fd = STDERR_FILENO,
 		.shard_started = on_shard_started,
 		.context = run};
-	int cpus[GATEWAY_SHARDS_MAX];
-	unsigned cpu_count = usable_cpus(cpus, GATEWAY_SHARDS_MAX);
+	int cpus[SETTINGS_SHARDS_MAX];
+	unsigned cpu_count = usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	int rc = run_addresses_try(settings, why, why_bytes);
 
 	if (rc < 0) {
@@ -351,7 +351,7 @@ int cli_run(int argc, char **argv)
 {
 	struct run run = {.shard_count = 0};
 	struct settings *settings;
-	int cpus[GATEWAY_SHARDS_MAX];
+	int cpus[SETTINGS_SHARDS_MAX];
 	char why[512] = "out of memory";
 	int rc = read_options(&run, argc, argv);
 
@@ -369,7 +369,7 @@ int cli_run(int argc, char **argv)
 	if (!settings)
 		return 1;
 	run.drain_timeout_ns = settings->drain_timeout_ns;
-	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, GATEWAY_SHARDS_MAX);
+	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	run.shard_count = run.shard_count ? run.shard_count : 1;
 	heap_set_up(run.shard_count + SERVICE_THREADS_MAX);
 	find_name(&run);

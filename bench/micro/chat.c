@@ -61,7 +61,7 @@ static void run_request(void *state, uint64_t times)
 		.sampling = true,
 		.reasoning = true};
 	struct translation *s = state;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct arena arena;
 	struct chat *chat;
 	struct text out;

@@ -50,20 +50,20 @@ static void *open_large(void)
 	return open_document(micro_request(LARGE_BYTES));
 }
 
-static void read_request(struct document *d, struct openai_request *request)
+static void read_request(struct document *d, struct api_request *request)
 {
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct json_error error;
 	int rc = json_parse(d->json, d->bytes, &error);
 
 	if (rc == 0)
-		rc = openai_read_request(d->json, OPENAI_CHAT, request, &problem);
+		rc = openai_read_request(d->json, API_CHAT_COMPLETIONS, request, &problem);
 	micro_expect(rc == 0, "reading a request");
 }
 
 static void run_view(void *state, uint64_t times)
 {
-	struct openai_request request;
+	struct api_request request;
 
 	while (times--) {
 		read_request(state, &request);
@@ -76,7 +76,7 @@ static void run_edits(void *state, uint64_t times)
 {
 	struct iovec iov[2 * JSON_EDITS_MAX + 1];
 	struct document *d = state;
-	struct openai_request request;
+	struct api_request request;
 	struct json_edits edits;
 	size_t size = 0;
 

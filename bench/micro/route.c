@@ -89,11 +89,11 @@ static void close_plan(void *state)
 static bool read_request(struct planning *plan)
 {
 	struct exchange *e = &plan->exchange;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct json_error error;
 
 	if (json_parse(plan->gateway_shard.json, plan->request, &error) < 0 ||
-		openai_read_request(plan->gateway_shard.json, OPENAI_CHAT, &e->asked, &problem) < 0)
+		openai_read_request(plan->gateway_shard.json, API_CHAT_COMPLETIONS, &e->asked, &problem) < 0)
 		return false;
 	e->model_name = e->asked.model;
 	return true;

@@ -105,7 +105,7 @@ static void set_exchange(struct routing *r)
 static void *open_routing(unsigned models)
 {
 	struct routing *r = calloc(1, sizeof(*r));
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct json_error error;
 
 	if (!r)
@@ -120,7 +120,7 @@ static void *open_routing(unsigned models)
 	r->gateway_shard.terms = analysis_terms_make();
 	if (!r->config || !r->body.data || !r->gateway_shard.json || !r->gateway_shard.terms ||
 		json_parse(r->gateway_shard.json, r->body, &error) < 0 ||
-		openai_read_request(r->gateway_shard.json, OPENAI_CHAT, &r->exchange.asked, &problem) < 0) {
+		openai_read_request(r->gateway_shard.json, API_CHAT_COMPLETIONS, &r->exchange.asked, &problem) < 0) {
 		close_routing(r);
 		return NULL;
 	}

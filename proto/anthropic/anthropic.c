@@ -3,7 +3,7 @@
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
-static int read_model(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+static int read_model(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	request->model_value = json_member(p, 0, SLICE("model"));
 	if (!chat_given(p, request->model_value))
@@ -19,7 +19,7 @@ static int read_model(const struct json_parser *p, struct openai_request *reques
 	return 0;
 }
 
-static int read_stream(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+static int read_stream(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	enum json_type type;
 
@@ -34,7 +34,7 @@ static int read_stream(const struct json_parser *p, struct openai_request *reque
 	return 0;
 }
 
-static int read_limit(const struct json_parser *p, struct openai_problem *problem)
+static int read_limit(const struct json_parser *p, struct api_problem *problem)
 {
 	json_ref limit = json_member(p, 0, SLICE("max_tokens"));
 	int64_t tokens;
@@ -48,7 +48,7 @@ static int read_limit(const struct json_parser *p, struct openai_problem *proble
 	return 0;
 }
 
-static int read_messages(const struct json_parser *p, struct openai_problem *problem)
+static int read_messages(const struct json_parser *p, struct api_problem *problem)
 {
 	json_ref messages = json_member(p, 0, SLICE("messages"));
 
@@ -66,7 +66,7 @@ static int read_messages(const struct json_parser *p, struct openai_problem *pro
 	return 0;
 }
 
-static int read_extensions(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+static int read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
 	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
@@ -86,7 +86,7 @@ static int read_extensions(const struct json_parser *p, struct openai_request *r
 }
 
 /* A second member of one name could tell the provider another thing than the gateway. */
-static int refuse_duplicates(const struct json_parser *p, struct openai_problem *problem)
+static int refuse_duplicates(const struct json_parser *p, struct api_problem *problem)
 {
 	static const struct slice acted_on[] = {{"model", 5}, {"stream", 6}, {"messages", 8}, {"max_tokens", 10},
 		{"x-routing-hints", 15}, {"x-fallback-chain", 16}};
@@ -100,11 +100,11 @@ static int refuse_duplicates(const struct json_parser *p, struct openai_problem 
 }
 
 static int read_common(
-	const struct json_parser *p, bool counts, struct openai_request *request, struct openai_problem *problem)
+	const struct json_parser *p, bool counts, struct api_request *request, struct api_problem *problem)
 {
 	int err;
 
-	*request = (struct openai_request){.model_value = JSON_NONE,
+	*request = (struct api_request){.model_value = JSON_NONE,
 		.stream_value = JSON_NONE,
 		.stream_options = JSON_NONE,
 		.include_usage_value = JSON_NONE,
@@ -127,12 +127,12 @@ static int read_common(
 	return err;
 }
 
-int anthropic_read_common(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+int anthropic_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	return read_common(p, false, request, problem);
 }
 
-int anthropic_read_count(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+int anthropic_read_count(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	int err = read_common(p, true, request, problem);
 
@@ -142,7 +142,7 @@ int anthropic_read_count(const struct json_parser *p, struct openai_request *req
 	return err;
 }
 
-void anthropic_edit_request(const struct json_parser *p, const struct openai_request *request, struct slice model_json,
+void anthropic_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 	char *added, struct json_edits *edits)
 {
 	(void)added; /* the model is always there */
@@ -171,9 +171,9 @@ void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t 
 }
 
 /* OpenAI counts what was cached among the prompt's tokens, Anthropic beside them. */
-struct openai_usage anthropic_usage(const uint64_t raw[static 5])
+struct usage anthropic_usage(const uint64_t raw[static 5])
 {
-	struct openai_usage usage = {
+	struct usage usage = {
 		.prompt_tokens = raw[ANTHROPIC_INPUT] + raw[ANTHROPIC_CACHE_WRITE] + raw[ANTHROPIC_CACHE_READ],
 		.completion_tokens = raw[ANTHROPIC_OUTPUT],
 		.cached_tokens = raw[ANTHROPIC_CACHE_READ],
@@ -182,7 +182,7 @@ struct openai_usage anthropic_usage(const uint64_t raw[static 5])
 										    : raw[ANTHROPIC_OUTPUT]};
 
 	usage.present = usage.prompt_tokens > 0;
-	return usage.present ? usage : (struct openai_usage){0};
+	return usage.present ? usage : (struct usage){0};
 }
 
 enum chat_finish anthropic_finish(struct slice stop_reason)
@@ -215,12 +215,12 @@ struct slice anthropic_stop_reason(enum chat_finish finish)
 
 /* ---- answers and events that stay as they are ---------------------------------------------------------------- */
 
-int anthropic_read_figures(const struct json_parser *p, struct openai_answer *answer)
+int anthropic_read_figures(const struct json_parser *p, struct api_answer *answer)
 {
 	json_ref content = json_member(p, 0, SLICE("content"));
 	uint64_t raw[5] = {0};
 
-	*answer = (struct openai_answer){
+	*answer = (struct api_answer){
 		.model = json_member(p, 0, SLICE("model")), .gateway = json_member(p, 0, SLICE("x-llm-gateway"))};
 	if (json_type(p, 0) != JSON_OBJECT || content == JSON_NONE || json_type(p, content) != JSON_ARRAY ||
 		slice_equal(chat_member_text(p, 0, SLICE("type")), SLICE("error")))
@@ -234,12 +234,12 @@ int anthropic_read_figures(const struct json_parser *p, struct openai_answer *an
 }
 
 /* Counting costs nothing: its figure is the answer, and no usage. */
-int anthropic_read_counted(const struct json_parser *p, struct openai_answer *answer)
+int anthropic_read_counted(const struct json_parser *p, struct api_answer *answer)
 {
 	json_ref tokens = json_member(p, 0, SLICE("input_tokens"));
 	int64_t count;
 
-	*answer = (struct openai_answer){
+	*answer = (struct api_answer){
 		.model = JSON_NONE, .gateway = json_member(p, 0, SLICE("x-llm-gateway")), .usage.present = true};
 	return tokens != JSON_NONE && json_integer(p, tokens, &count) && count >= 0 ? 0 : -EPROTO;
 }

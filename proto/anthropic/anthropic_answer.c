@@ -42,7 +42,7 @@ static int read_block(const struct json_parser *p, struct chat *chat, struct cha
 int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	json_ref content = json_member(p, 0, SLICE("content"));
-	struct openai_answer figures;
+	struct api_answer figures;
 	int err = anthropic_read_figures(p, &figures);
 
 	*answer = (struct chat_answer){0};
@@ -56,7 +56,7 @@ int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct
 	return err;
 }
 
-void anthropic_write_usage(const struct openai_usage *usage, struct text *t)
+void anthropic_write_usage(const struct usage *usage, struct text *t)
 {
 	uint64_t cached = usage->cached_tokens + usage->cache_write_tokens;
 

@@ -340,7 +340,7 @@ static int drop_field(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
-int anthropic_read_request(const struct json_parser *p, struct chat *chat, struct openai_problem *problem)
+int anthropic_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
 	json_ref output = json_member(p, 0, SLICE("output_config"));

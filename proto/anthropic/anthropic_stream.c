@@ -235,7 +235,7 @@ static void write_tool(struct chat_writer *w, const struct chat_event *event, st
 static void write_start(
 	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
 {
-	struct openai_usage usage = {.prompt_tokens = frame->prompt_tokens_estimate};
+	struct usage usage = {.prompt_tokens = frame->prompt_tokens_estimate};
 
 	w->open = -1;
 	w->started = true;

@@ -249,7 +249,7 @@ static bool all_files_are_pdf(const struct chat_parts *parts)
 }
 
 int anthropic_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	for (const struct chat_message *message = chat->messages; message; message = message->next)
 		if (!all_files_are_pdf(&message->parts))

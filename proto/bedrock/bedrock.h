@@ -5,9 +5,9 @@
 #include "proto/chat/chat.h"
 
 int bedrock_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem);
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 /* `"messages"` and `"system"`. 0; -EINVAL with *problem. */
-int bedrock_write_messages(struct chat *chat, struct text *t, struct openai_problem *problem);
+int bedrock_write_messages(struct chat *chat, struct text *t, struct api_problem *problem);
 /* `,{"cachePoint":...}`, where the part or tool before it asks for one. */
 void bedrock_write_cache_point(struct slice cache_control, struct text *t);
 

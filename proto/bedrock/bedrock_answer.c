@@ -2,19 +2,19 @@
 #include "proto/bedrock/bedrock.h"
 
 /* What a cache gave or took is told beside the input; OpenAI's clients count it within the prompt. */
-static struct openai_usage read_usage(const struct json_parser *p, json_ref usage)
+static struct usage read_usage(const struct json_parser *p, json_ref usage)
 {
 	uint64_t input = 0, output = 0, cached = 0, written = 0;
 
 	if (usage == JSON_NONE || json_type(p, usage) != JSON_OBJECT)
-		return (struct openai_usage){0};
+		return (struct usage){0};
 	if (!openai_read_figure(p, usage, SLICE("inputTokens"), &input) ||
 		!openai_read_figure(p, usage, SLICE("outputTokens"), &output) ||
 		!openai_read_figure(p, usage, SLICE("cacheReadInputTokens"), &cached) ||
 		!openai_read_figure(p, usage, SLICE("cacheWriteInputTokens"), &written) ||
 		input + cached + written == 0)
-		return (struct openai_usage){0};
-	return (struct openai_usage){.present = true,
+		return (struct usage){0};
+	return (struct usage){.present = true,
 		.prompt_tokens = input + cached + written,
 		.completion_tokens = output,
 		.cached_tokens = cached,

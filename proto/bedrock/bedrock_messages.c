@@ -7,7 +7,7 @@
 
 struct writing {
 	struct text *t;
-	struct openai_problem *problem;
+	struct api_problem *problem;
 	unsigned file_count;
 };
 
@@ -207,7 +207,7 @@ static void write_system(struct chat *chat, struct text *t)
 	text_string(t, first ? "" : "]");
 }
 
-int bedrock_write_messages(struct chat *chat, struct text *t, struct openai_problem *problem)
+int bedrock_write_messages(struct chat *chat, struct text *t, struct api_problem *problem)
 {
 	struct writing w = {.t = t, .problem = problem};
 	int count;

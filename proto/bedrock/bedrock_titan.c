@@ -13,7 +13,7 @@ static bool has_one_size(struct slice model)
 }
 
 static int write_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct openai_problem *problem)
+	struct text *body, struct api_problem *problem)
 {
 	if (request->dimensions && has_one_size(model))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
@@ -34,7 +34,7 @@ static json_ref vectors(const struct json_parser *p)
 	return json_member(p, 0, SLICE("embedding"));
 }
 
-static bool read_usage(const struct json_parser *p, struct openai_usage *usage)
+static bool read_usage(const struct json_parser *p, struct usage *usage)
 {
 	usage->present = openai_read_figure(p, 0, SLICE("inputTextTokenCount"), &usage->prompt_tokens) &&
 			 usage->prompt_tokens > 0;

@@ -215,7 +215,7 @@ static void write_output(struct chat *chat, const struct chat_target *target, st
 }
 
 int bedrock_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	int err;
 

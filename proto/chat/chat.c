@@ -155,7 +155,7 @@ static const struct {
 	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},
 };
 
-int chat_check(const struct chat *chat, uint32_t has, struct openai_problem *problem)
+int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)
 {
 	uint32_t missing = chat->needs & ~has;
 

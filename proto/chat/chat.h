@@ -146,7 +146,7 @@ void chat_need(struct chat *chat, enum chat_need need, struct slice param);
 void chat_drop(struct chat *chat, struct slice name);
 
 /* 0, or -EINVAL and *problem when the chat needs what is not in `has` (enum chat_need). */
-int chat_check(const struct chat *chat, uint32_t has, struct openai_problem *problem);
+int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem);
 
 /* The need of that name in a model's list of capabilities; 0: none of a chat's. */
 uint32_t chat_capability(struct slice name);
@@ -167,7 +167,7 @@ struct chat_answer {
 	struct slice id;
 	struct chat_parts parts;
 	enum chat_finish finish;
-	struct openai_usage usage;
+	struct usage usage;
 	uint64_t output_bytes;
 };
 
@@ -183,11 +183,11 @@ struct chat_frame {
 	struct slice members;    /* `"x-llm-gateway":{...}`, may be empty */
 	uint64_t created_s, prompt_tokens_estimate;
 	bool include_usage;
-	struct openai_usage usage; /* settled, for the end of a stream */
-	struct slice id;           /* the gateway's own of the request: letters and digits */
-	struct slice echo;         /* as struct chat has it */
-	struct slice previous_id;  /* the answer that the conversation continues; NULL data: none */
-	bool kept;                 /* the gateway keeps the conversation */
+	struct usage usage;       /* settled, for the end of a stream */
+	struct slice id;          /* the gateway's own of the request: letters and digits */
+	struct slice echo;        /* as struct chat has it */
+	struct slice previous_id; /* the answer that the conversation continues; NULL data: none */
+	bool kept;                /* the gateway keeps the conversation */
 };
 
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */
@@ -227,8 +227,8 @@ struct chat_reader_choice {
 };
 
 struct chat_reader {
-	struct openai_usage usage; /* present: as far as it is known */
-	uint64_t raw[5];           /* the provider's own figures, cumulative */
+	struct usage usage; /* present: as far as it is known */
+	uint64_t raw[5];    /* the provider's own figures, cumulative */
 	bool started, in_tool, arguments_seen;
 	uint32_t tool_count;   /* begun */
 	uint32_t tool_index;   /* of the last one's block */
@@ -294,10 +294,10 @@ struct chat_dialect {
 	uint32_t has; /* enum chat_need: what it can say */
 	/* Where no provider is spoken to in this dialect through the form, write_request and read_answer are NULL. */
 	/* 0; -EINVAL with *problem; -ENOMEM. */
-	int (*read_request)(const struct json_parser *p, struct chat *chat, struct openai_problem *problem);
+	int (*read_request)(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
 	/* 0; -EINVAL with *problem. The caller looks at body->full. */
 	int (*write_request)(
-		struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem);
+		struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 	/* 0; -EPROTO: no answer; -ENOMEM. `chat` owns the parts. */
 	int (*read_answer)(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 	/* 0; -EPROTO: the client's dialect cannot say it. */
@@ -355,7 +355,7 @@ void chat_write_text(struct text *t, struct slice key, struct slice text);
 void chat_write_object_schema(const struct chat_tool *tool, struct text *t);
 
 /* Whether so many choices as are asked for can be held. 0; -EINVAL with *problem. */
-int chat_check_choices(const struct chat *chat, struct openai_problem *problem);
+int chat_check_choices(const struct chat *chat, struct api_problem *problem);
 
 /*
  * Reads a provider's list of choices, each by `read` (0, or what to return), into the answer and those behind it; their
@@ -382,10 +382,9 @@ json_ref chat_next_choice(const struct json_parser *p, struct chat_choices *choi
 /* White space alone, or nothing. */
 bool chat_is_blank(struct slice s);
 
-static inline int chat_refuse(
-	struct openai_problem *problem, struct slice code, struct slice message, struct slice param)
+static inline int chat_refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
 {
-	*problem = (struct openai_problem){code, message, param};
+	*problem = (struct api_problem){code, message, param};
 	return -EINVAL;
 }
 

@@ -73,7 +73,7 @@ int chat_read_choices(const struct json_parser *p, struct chat *chat, struct cha
 	return last ? err : -EPROTO;
 }
 
-int chat_check_choices(const struct chat *chat, struct openai_problem *problem)
+int chat_check_choices(const struct chat *chat, struct api_problem *problem)
 {
 	if (chat->n <= CHAT_CHOICES_MAX)
 		return 0;

@@ -18,7 +18,7 @@ json_ref embeddings_input(const struct json_parser *p, uint32_t number)
 	return input;
 }
 
-static int read_input(const struct json_parser *p, struct embeddings *request, struct openai_problem *problem)
+static int read_input(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, SLICE("input"));
 
@@ -39,7 +39,7 @@ static int read_input(const struct json_parser *p, struct embeddings *request, s
 	return 0;
 }
 
-static int read_format(const struct json_parser *p, struct embeddings *request, struct openai_problem *problem)
+static int read_format(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, SLICE("encoding_format"));
 	struct slice word = chat_member_text(p, 0, SLICE("encoding_format"));
@@ -51,7 +51,7 @@ static int read_format(const struct json_parser *p, struct embeddings *request, 
 		problem, INVALID, SLICE("'encoding_format' has to be float or base64."), SLICE("encoding_format"));
 }
 
-static int read_input_type(const struct json_parser *p, struct embeddings *request, struct openai_problem *problem)
+static int read_input_type(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, SLICE("input_type"));
 
@@ -64,7 +64,7 @@ static int read_input_type(const struct json_parser *p, struct embeddings *reque
 		SLICE("'input_type' has to be a string, as search_document or search_query."), SLICE("input_type"));
 }
 
-static int read_dimensions(const struct json_parser *p, struct embeddings *request, struct openai_problem *problem)
+static int read_dimensions(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, SLICE("dimensions"));
 
@@ -92,7 +92,7 @@ static void note_rest(const struct json_parser *p, struct chat *dropped)
 }
 
 int embeddings_read_request(
-	const struct json_parser *p, struct embeddings *request, struct chat *dropped, struct openai_problem *problem)
+	const struct json_parser *p, struct embeddings *request, struct chat *dropped, struct api_problem *problem)
 {
 	int err;
 

@@ -20,13 +20,13 @@ struct embeddings {
 struct embeddings_dialect {
 	/* Of the inputs of one call: see embeddings_input(). 0; -EINVAL with *problem. */
 	int (*write_request)(const struct json_parser *p, const struct embeddings *request, struct slice model,
-		struct text *body, struct openai_problem *problem);
+		struct text *body, struct api_problem *problem);
 	/* The array of an answer that holds its vectors, and the array of numbers in one of them; JSON_NONE: none.
 	 * Without the second, an answer has one vector, and the first finds its numbers. */
 	json_ref (*vectors)(const struct json_parser *p);
 	json_ref (*numbers)(const struct json_parser *p, json_ref vector);
 	/* False: it does not say. */
-	bool (*read_usage)(const struct json_parser *p, struct openai_usage *usage);
+	bool (*read_usage)(const struct json_parser *p, struct usage *usage);
 	struct slice tokens_header; /* of an answer whose body does not say it; NULL data: none */
 	uint32_t inputs_max;        /* of one call; 0: as many as there are */
 	bool takes_input_type;
@@ -44,7 +44,7 @@ uint32_t embeddings_count_numbers(const struct json_parser *p);
 /* 0; -EINVAL with *problem: inputs that are numbers of tokens mean nothing to another model. What no other provider
  * knows is named in `dropped`, by chat_drop(). */
 int embeddings_read_request(
-	const struct json_parser *p, struct embeddings *request, struct chat *dropped, struct openai_problem *problem);
+	const struct json_parser *p, struct embeddings *request, struct chat *dropped, struct api_problem *problem);
 
 /* The input of that number of a request that was read; json_next() goes on to the others. */
 json_ref embeddings_input(const struct json_parser *p, uint32_t number);

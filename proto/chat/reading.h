@@ -11,7 +11,7 @@
 struct chat_reading {
 	const struct json_parser *p;
 	struct chat *chat;
-	struct openai_problem *problem;
+	struct api_problem *problem;
 	struct slice field; /* static: the name of the field that is read, for what is wrong with it */
 };
 

@@ -20,9 +20,9 @@ bool cohere_finish(struct slice finish_reason, enum chat_finish *finish)
 	return !slice_equal(finish_reason, SLICE("ERROR")) && !slice_equal(finish_reason, SLICE("TIMEOUT"));
 }
 
-bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct openai_usage *usage)
+bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct usage *usage)
 {
-	struct openai_usage found = {.present = true};
+	struct usage found = {.present = true};
 
 	if (!openai_read_figure(p, billed, SLICE("input_tokens"), &found.prompt_tokens) || !found.prompt_tokens)
 		return false;
@@ -32,20 +32,20 @@ bool cohere_read_billed(const struct json_parser *p, json_ref billed, struct ope
 
 /* What is billed is less than what was read, since the provider's own preamble is free; where it is not said, all is.
  */
-struct openai_usage cohere_usage(const struct json_parser *p, json_ref usage)
+struct usage cohere_usage(const struct json_parser *p, json_ref usage)
 {
 	static const struct slice kinds[] = {{"billed_units", 12}, {"tokens", 6}};
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
 		json_ref figures = json_member(p, usage, kinds[i]);
-		struct openai_usage found = {.present = true};
+		struct usage found = {.present = true};
 
 		if (openai_read_figure(p, figures, SLICE("input_tokens"), &found.prompt_tokens) &&
 			openai_read_figure(p, figures, SLICE("output_tokens"), &found.completion_tokens) &&
 			found.prompt_tokens > 0 && chat_given(p, json_member(p, figures, SLICE("output_tokens"))))
 			return found;
 	}
-	return (struct openai_usage){0};
+	return (struct usage){0};
 }
 
 /* ---- whole answers ------------------------------------------------------------------------------------------ */

@@ -25,7 +25,7 @@ static void write_members(const struct json_parser *p, const struct embeddings *
 }
 
 static int write_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct openai_problem *problem)
+	struct text *body, struct api_problem *problem)
 {
 	(void)problem;
 	text_literal(body, "{\"model\":");
@@ -37,7 +37,7 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 
 /* Only version 4 can be asked for another size than its own. */
 static int write_bedrock_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct openai_problem *problem)
+	struct text *body, struct api_problem *problem)
 {
 	static const struct slice version_3 = {"-v3", 3};
 
@@ -61,7 +61,7 @@ static json_ref numbers(const struct json_parser *p, json_ref vector)
 	return vector;
 }
 
-static bool read_usage(const struct json_parser *p, struct openai_usage *usage)
+static bool read_usage(const struct json_parser *p, struct usage *usage)
 {
 	json_ref billed = json_member(p, json_member(p, 0, SLICE("meta")), SLICE("billed_units"));
 
@@ -78,7 +78,7 @@ const struct embeddings_dialect embeddings_cohere = {
 };
 
 /* The tokens are in a header alone. */
-static bool read_nothing(const struct json_parser *p, struct openai_usage *usage)
+static bool read_nothing(const struct json_parser *p, struct usage *usage)
 {
 	(void)p;
 	(void)usage;

@@ -90,7 +90,7 @@ static void keep_ranges(struct chat *chat)
 }
 
 int cohere_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	keep_ranges(chat);
 	chat_forget_signatures(chat);

@@ -19,7 +19,7 @@ unsigned gemini_generation(struct slice model)
 }
 
 /* What is cached counts among the prompt's tokens; thoughts count beside the answer's, which OpenAI counts together. */
-bool gemini_read_usage(const struct json_parser *p, struct openai_usage *usage)
+bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 {
 	json_ref metadata = json_member(p, 0, SLICE("usageMetadata"));
 	uint64_t prompt = 0, tools = 0, cached = 0, answer = 0, thoughts = 0;
@@ -32,7 +32,7 @@ bool gemini_read_usage(const struct json_parser *p, struct openai_usage *usage)
 		!openai_read_figure(p, metadata, SLICE("candidatesTokenCount"), &answer) ||
 		!openai_read_figure(p, metadata, SLICE("thoughtsTokenCount"), &thoughts) || prompt + tools == 0)
 		return false;
-	*usage = (struct openai_usage){.present = true,
+	*usage = (struct usage){.present = true,
 		.prompt_tokens = prompt + tools,
 		.completion_tokens = answer + thoughts,
 		.cached_tokens = cached < prompt ? cached : prompt,

@@ -10,13 +10,13 @@
 #include "proto/chat/chat.h"
 
 int gemini_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem);
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 int gemini_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int gemini_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
 
 /* `contents` and `systemInstruction`. 0; -EINVAL with *problem; -ENOMEM. */
 int gemini_write_contents(
-	struct chat *chat, const struct chat_target *target, struct text *t, struct openai_problem *problem);
+	struct chat *chat, const struct chat_target *target, struct text *t, struct api_problem *problem);
 
 /*
  * A JSON Schema, of which the provider takes a known list of keywords and refuses the rest: those are left out and
@@ -28,7 +28,7 @@ void gemini_write_schema(struct chat *chat, struct text *t, struct slice schema,
 unsigned gemini_generation(struct slice model);
 
 /* `usageMetadata`: false when there is none that is credible. */
-bool gemini_read_usage(const struct json_parser *p, struct openai_usage *usage);
+bool gemini_read_usage(const struct json_parser *p, struct usage *usage);
 
 /* Why an answer ended. An answer that failed has no reason that OpenAI knows. */
 enum gemini_end { GEMINI_GOES_ON, GEMINI_ENDED, GEMINI_FAILED };

@@ -296,7 +296,7 @@ static void write_system(struct writing *w)
 }
 
 int gemini_write_contents(
-	struct chat *chat, const struct chat_target *target, struct text *t, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *t, struct api_problem *problem)
 {
 	enum { SIGNS_CALLS = 3 }; /* the generation that began to want signatures back */
 	struct writing w = {.chat = chat,

@@ -15,7 +15,7 @@ static void write_model(struct text *body, struct slice model)
 }
 
 static int write_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
-	struct text *body, struct openai_problem *problem)
+	struct text *body, struct api_problem *problem)
 {
 	json_ref v = embeddings_input(p, request->first);
 

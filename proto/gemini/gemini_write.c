@@ -168,7 +168,7 @@ static void write_options(struct chat *chat, const struct chat_target *target, s
 }
 
 int gemini_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	enum { STOPS_MAX = 5 };
 	int err;

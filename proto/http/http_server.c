@@ -167,7 +167,7 @@ void http_server_close(struct http_server *server)
 	assert(http_server_idle(server));
 	for (struct list *link; (link = list_take_first(&server->free_connections));)
 		free(container_of(link, struct connection, link));
-	for (struct exchange *x = server->free_exchanges, *next; x; x = next) {
+	for (struct http_exchange *x = server->free_exchanges, *next; x; x = next) {
 		next = x->next_free;
 		http_parser_close(x->parser);
 		free(x);

@@ -9,18 +9,18 @@
 
 enum { COPIED_BYTES = 2048 }; /* a borrowed body up to this long is copied behind its head: below a chunk's room */
 
-static bool can_send(const struct exchange *x)
+static bool can_send(const struct http_exchange *x)
 {
 	return x->connection && x->connection->phase != PHASE_CLOSED;
 }
 
-static void ask_turn_end(struct exchange *x)
+static void ask_turn_end(struct http_exchange *x)
 {
 	shard_at_turn_end(x->server->shard, &x->hook);
 }
 
 /* The answer has left, or nothing will be: what now. */
-static void finish(struct exchange *x)
+static void finish(struct http_exchange *x)
 {
 	struct connection *c = x->connection;
 
@@ -30,7 +30,7 @@ static void finish(struct exchange *x)
 		connection_next(c);
 }
 
-static void flush(struct exchange *x)
+static void flush(struct http_exchange *x)
 {
 	struct connection *c = x->connection;
 	unsigned count;
@@ -52,7 +52,7 @@ static void flush(struct exchange *x)
 
 void http_exchange_turn_end(struct turn_hook *hook)
 {
-	struct exchange *x = container_of(hook, struct exchange, hook);
+	struct http_exchange *x = container_of(hook, struct http_exchange, hook);
 
 	if (can_send(x))
 		flush(x);
@@ -60,7 +60,7 @@ void http_exchange_turn_end(struct turn_hook *hook)
 		http_exchange_release(x);
 }
 
-void http_exchange_sent(struct exchange *x)
+void http_exchange_sent(struct http_exchange *x)
 {
 	struct connection *c = x->connection;
 
@@ -96,7 +96,7 @@ static bool status_has_body(unsigned status)
 }
 
 /* Decides how the answer is framed and whether the connection lives on; false when there is nobody to answer. */
-static bool begin(struct exchange *x, unsigned status, bool known_length)
+static bool begin(struct http_exchange *x, unsigned status, bool known_length)
 {
 	struct connection *c = x->connection;
 	const struct http_head *head = &x->request.head;
@@ -123,7 +123,7 @@ static bool begin(struct exchange *x, unsigned status, bool known_length)
 	return true;
 }
 
-static void write_head(struct exchange *x, unsigned status, struct slice headers, uint64_t length)
+static void write_head(struct http_exchange *x, unsigned status, struct slice headers, uint64_t length)
 {
 	struct slice reason = http_reason(status);
 	size_t most = 256 + reason.size + headers.size;
@@ -156,14 +156,14 @@ static void write_head(struct exchange *x, unsigned status, struct slice headers
 	output_commit(&x->output, t.size);
 }
 
-static bool body_wanted(const struct exchange *x)
+static bool body_wanted(const struct http_exchange *x)
 {
 	return x->framing != FRAMING_NONE && x->request.head.method != HTTP_HEAD;
 }
 
 void http_respond(struct http_request *request, unsigned status, struct slice headers, struct slice body)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 
 	if (begin(x, status, true)) {
 		write_head(x, status, headers, body.size);
@@ -185,7 +185,7 @@ static void add_body(struct output_pool *pool, struct output *output, struct sli
 void http_respond_borrowed(
 	struct http_request *request, unsigned status, struct slice headers, const struct iovec *body, unsigned count)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 	uint64_t length = 0;
 
 	for (unsigned i = 0; i < count; i++)
@@ -201,14 +201,14 @@ void http_respond_borrowed(
 
 void http_begin(struct http_request *request, unsigned status, struct slice headers)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 
 	if (begin(x, status, false))
 		write_head(x, status, headers, 0);
 }
 
 /* The size line of a chunk (RFC 9112 section 7.1). */
-static void write_chunk_size(struct exchange *x, size_t size)
+static void write_chunk_size(struct http_exchange *x, size_t size)
 {
 	char line[18];
 	size_t at = sizeof(line);
@@ -224,7 +224,7 @@ static void write_chunk_size(struct exchange *x, size_t size)
 
 bool http_write(struct http_request *request, struct slice bytes)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 	struct output_pool *pool = &x->server->output_pool;
 
 	assert(x->answered && !x->ended);
@@ -244,7 +244,7 @@ bool http_write(struct http_request *request, struct slice bytes)
 
 void http_end(struct http_request *request)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 
 	assert(!x->ended);
 	assert(x->answered || request->gone);
@@ -257,7 +257,7 @@ void http_end(struct http_request *request)
 
 void http_break(struct http_request *request)
 {
-	struct exchange *x = exchange_of(request);
+	struct http_exchange *x = exchange_of(request);
 
 	assert(!x->ended);
 	x->ended = true;
@@ -271,7 +271,7 @@ bool http_answered(const struct http_request *request)
 	return exchange_of(request)->answered;
 }
 
-void http_exchange_continue(struct exchange *x)
+void http_exchange_continue(struct http_exchange *x)
 {
 	x->continued = true;
 	output_copy(&x->server->output_pool, &x->output, SLICE("HTTP/1.1 100 Continue\r\n\r\n"));
@@ -279,7 +279,7 @@ void http_exchange_continue(struct exchange *x)
 }
 
 /* The one path that answers what the server itself refuses; the connection ends with it. */
-void http_exchange_fail(struct exchange *x, unsigned status, struct slice code, struct slice message)
+void http_exchange_fail(struct http_exchange *x, unsigned status, struct slice code, struct slice message)
 {
 	struct http_server *server = x->server;
 	char header_memory[1024], body_memory[4096];

@@ -31,7 +31,7 @@ void connection_set_deadline(struct connection *c, uint64_t timeout_ns)
 }
 
 /* The service learns that nobody reads its answer; it ends the exchange when it has stopped its work. */
-static void tell_gone(struct exchange *x)
+static void tell_gone(struct http_exchange *x)
 {
 	x->request.gone = true;
 	if (x->ended)
@@ -43,7 +43,7 @@ static void tell_gone(struct exchange *x)
 	x->server->service->on_gone(x->server->context, &x->request);
 }
 
-static void give_held(struct exchange *x)
+static void give_held(struct http_exchange *x)
 {
 	for (unsigned i = 0; i < x->held_count; i++)
 		buffer_give(&x->held[i].buffer);
@@ -102,7 +102,7 @@ static void linger(struct connection *c)
 
 void connection_next(struct connection *c)
 {
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 	bool keep = x->keep_alive && c->phase == PHASE_SERVING && !c->server->winding_down;
 	struct held held[HELD_MAX];
 	unsigned held_count = x->held_count;
@@ -127,7 +127,7 @@ void connection_next(struct connection *c)
 
 static void hold(struct connection *c, struct slice data, struct buffer *buffer)
 {
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 
 	assert(x->held_count < HELD_MAX);
 	buffer = buffer_keep(buffer, &data); /* for as long as the answer takes */
@@ -208,7 +208,7 @@ static void on_closed(struct stream *stream)
 {
 	struct connection *c = container_of(stream, struct connection, stream);
 	struct http_server *server = c->server;
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 
 	timer_disarm(&server->shard->timers, &c->timer);
 	if (c->counted_peer)

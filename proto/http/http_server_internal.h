@@ -44,11 +44,11 @@ struct held {
 
 enum framing { FRAMING_NONE, FRAMING_LENGTH, FRAMING_CHUNKED, FRAMING_TO_END };
 
-struct exchange {
+struct http_exchange {
 	struct http_request request;
 	struct http_server *server;
 	struct connection *connection; /* NULL once it is closed */
-	struct exchange *next_free;
+	struct http_exchange *next_free;
 	struct http_parser *parser;
 	struct buffer *buffer; /* head and body lie in it; NULL when they lie in our memory */
 	char *body;            /* gathered: body_capacity, then the padding; of the large blocks */
@@ -70,7 +70,7 @@ struct exchange {
 struct connection {
 	struct list link;
 	struct http_server *server;
-	struct exchange *exchange;
+	struct http_exchange *exchange;
 	struct stream stream;
 	struct timer timer;
 	uint64_t deadline_ns; /* 0: none */
@@ -100,7 +100,7 @@ struct http_server {
 	struct acceptor *acceptors;
 	struct list connections;
 	struct list free_connections;
-	struct exchange *free_exchanges;
+	struct http_exchange *free_exchanges;
 	unsigned free_connection_count, free_exchange_count, exchange_count, borrowed_count, accepting_count;
 	struct output_pool output_pool;
 	struct peers *peers;
@@ -111,9 +111,9 @@ struct http_server {
 	struct http_server_counts counts;
 };
 
-static inline struct exchange *exchange_of(const struct http_request *request)
+static inline struct http_exchange *exchange_of(const struct http_request *request)
 {
-	return (struct exchange *)((uintptr_t)request - offsetof(struct exchange, request));
+	return (struct http_exchange *)((uintptr_t)request - offsetof(struct http_exchange, request));
 }
 
 /* http_server_connection.c */
@@ -124,14 +124,14 @@ void connection_lose(struct connection *c, bool reset); /* closes at once; tells
 void connection_next(struct connection *c); /* the answer has left: done with it, and on to the next request */
 
 /* http_server_request.c */
-struct exchange *http_exchange_take(struct connection *c); /* NULL when memory is out */
-void http_exchange_release(struct exchange *x);            /* on_done, then back to the free list */
+struct http_exchange *http_exchange_take(struct connection *c); /* NULL when memory is out */
+void http_exchange_release(struct http_exchange *x);            /* on_done, then back to the free list */
 void http_exchange_parse(struct connection *c, struct slice *data, struct buffer *buffer);
 
 /* http_server_answer.c */
 void http_exchange_turn_end(struct turn_hook *hook);
-void http_exchange_fail(struct exchange *x, unsigned status, struct slice code, struct slice message);
-void http_exchange_continue(struct exchange *x); /* sends 100 Continue */
-void http_exchange_sent(struct exchange *x);
+void http_exchange_fail(struct http_exchange *x, unsigned status, struct slice code, struct slice message);
+void http_exchange_continue(struct http_exchange *x); /* sends 100 Continue */
+void http_exchange_sent(struct http_exchange *x);
 
 #endif

@@ -10,9 +10,9 @@
 
 enum { BODY_FIRST_BYTES = 16 * 1024 }; /* of a chunked body, doubled from there */
 
-static struct exchange *exchange_new(struct http_server *server)
+static struct http_exchange *exchange_new(struct http_server *server)
 {
-	struct exchange *x = calloc(1, sizeof(*x));
+	struct http_exchange *x = calloc(1, sizeof(*x));
 
 	if (!x)
 		return NULL;
@@ -26,10 +26,10 @@ static struct exchange *exchange_new(struct http_server *server)
 	return x;
 }
 
-struct exchange *http_exchange_take(struct connection *c)
+struct http_exchange *http_exchange_take(struct connection *c)
 {
 	struct http_server *server = c->server;
-	struct exchange *x = server->free_exchanges;
+	struct http_exchange *x = server->free_exchanges;
 
 	if (x) {
 		server->free_exchanges = x->next_free;
@@ -60,7 +60,7 @@ struct exchange *http_exchange_take(struct connection *c)
 	return x;
 }
 
-static void give_buffer(struct exchange *x)
+static void give_buffer(struct http_exchange *x)
 {
 	if (!x->buffer)
 		return;
@@ -68,19 +68,19 @@ static void give_buffer(struct exchange *x)
 	buffer_give(&x->buffer);
 }
 
-static struct large_pool *large_blocks(struct exchange *x)
+static struct large_pool *large_blocks(struct http_exchange *x)
 {
 	return &x->server->shard->arenas.large;
 }
 
-static void give_body(struct exchange *x)
+static void give_body(struct http_exchange *x)
 {
 	large_give(large_blocks(x), x->body, x->body_capacity + BUFFER_PADDING_BYTES);
 	x->body = NULL;
 	x->body_capacity = 0;
 }
 
-void http_exchange_release(struct exchange *x)
+void http_exchange_release(struct http_exchange *x)
 {
 	struct http_server *server = x->server;
 
@@ -105,12 +105,12 @@ void http_exchange_release(struct exchange *x)
 	server->free_exchange_count++;
 }
 
-static void memory_out(struct exchange *x)
+static void memory_out(struct http_exchange *x)
 {
 	http_exchange_fail(x, 503, SLICE("memory_out"), SLICE("The server is out of memory; try again later."));
 }
 
-static bool body_reserve(struct exchange *x, size_t bytes)
+static bool body_reserve(struct http_exchange *x, size_t bytes)
 {
 	const struct http_head *head = &x->request.head;
 	size_t capacity = x->body_capacity ? x->body_capacity * 2 : BODY_FIRST_BYTES;
@@ -136,7 +136,7 @@ static bool body_reserve(struct exchange *x, size_t bytes)
 }
 
 /* What the service takes over is not kept here as well. */
-static void show_body(struct exchange *x, struct slice piece)
+static void show_body(struct http_exchange *x, struct slice piece)
 {
 	x->request.body = slice_of(x->body, x->body_bytes);
 	x->server->service->on_body(x->server->context, &x->request, piece);
@@ -145,7 +145,7 @@ static void show_body(struct exchange *x, struct slice piece)
 		give_body(x);
 }
 
-static void take_body(struct exchange *x, struct slice piece)
+static void take_body(struct http_exchange *x, struct slice piece)
 {
 	if (x->answered || x->ended)
 		return; /* refused: nobody will read it */
@@ -174,7 +174,7 @@ static bool body_in_hand(const struct http_head *head, struct slice rest)
 }
 
 /* Before the service sees the head: where it is going to stay. */
-static bool settle(struct exchange *x, struct buffer *buffer)
+static bool settle(struct http_exchange *x, struct buffer *buffer)
 {
 	bool in_buffer = !http_parser_gathered(x->parser) || x->request.head.has_length;
 
@@ -188,7 +188,7 @@ static bool settle(struct exchange *x, struct buffer *buffer)
 
 static void on_head(struct connection *c, struct slice rest, struct buffer *buffer)
 {
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 	struct http_server *server = c->server;
 
 	x->in_hand = body_in_hand(&x->request.head, rest);
@@ -212,7 +212,7 @@ static void on_head(struct connection *c, struct slice rest, struct buffer *buff
 
 static void on_whole(struct connection *c)
 {
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 
 	c->phase = PHASE_SERVING;
 	c->deadline_ns = 0;
@@ -230,7 +230,7 @@ static void on_whole(struct connection *c)
 /* Returns when the bytes are used up, or the request is whole, refused or lost. */
 void http_exchange_parse(struct connection *c, struct slice *data, struct buffer *buffer)
 {
-	struct exchange *x = c->exchange;
+	struct http_exchange *x = c->exchange;
 	const struct http_problem *problem;
 	struct slice piece;
 

@@ -30,7 +30,7 @@ struct chat_openai_flavour {
 	void (*write_effort)(struct chat *chat, struct text *t);
 };
 int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target,
-	struct text *body, struct openai_problem *problem);
+	struct text *body, struct api_problem *problem);
 void chat_openai_write_format(const struct chat *chat, struct text *t);
 void chat_openai_write_effort(struct chat *chat, struct text *t);
 /* False when there was nothing to say. A message that holds nothing is left out. */
@@ -43,9 +43,9 @@ int chat_openai_each_text(const struct json_parser *p, json_ref content, chat_op
 /* A tool call's arguments: a string, or the JSON of an object as some servers send it. */
 struct slice chat_openai_arguments(const struct json_parser *p, json_ref function);
 
-int chat_openai_read_request(const struct json_parser *p, struct chat *chat, struct openai_problem *problem);
+int chat_openai_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
 int chat_openai_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem);
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int chat_openai_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 int chat_openai_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
@@ -56,7 +56,7 @@ void chat_openai_write_event(
 void chat_openai_take_id(struct chat_writer *writer, struct slice id);
 
 /* `"usage":{...}` as answers and the last chunk carry it. */
-void chat_openai_write_usage(const struct openai_usage *usage, struct text *t);
+void chat_openai_write_usage(const struct usage *usage, struct text *t);
 
 /*
  * The signature that a thinking model gives to a call and wants back with it: where Google's own servers of this

@@ -102,7 +102,7 @@ static int read_choice(const struct json_parser *p, struct chat *chat, struct ch
 
 int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
-	struct openai_answer figures;
+	struct api_answer figures;
 
 	*answer = (struct chat_answer){0};
 	if (openai_read_answer(p, &figures) < 0)
@@ -112,7 +112,7 @@ int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, stru
 	return chat_read_choices(p, chat, answer, json_member(p, 0, SLICE("choices")), read_choice);
 }
 
-void chat_openai_write_usage(const struct openai_usage *usage, struct text *t)
+void chat_openai_write_usage(const struct usage *usage, struct text *t)
 {
 	text_literal(t, "\"usage\":{\"prompt_tokens\":");
 	text_u64(t, usage->prompt_tokens);

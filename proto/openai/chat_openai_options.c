@@ -155,7 +155,7 @@ static void write_options(
 }
 
 int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target,
-	struct text *body, struct openai_problem *problem)
+	struct text *body, struct api_problem *problem)
 {
 	if (chat_check_choices(chat, problem) < 0)
 		return -EINVAL;
@@ -176,7 +176,7 @@ int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat 
 }
 
 int chat_openai_write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	static const struct chat_openai_flavour plain = {
 		.top_p = "top_p",

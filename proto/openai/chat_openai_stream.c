@@ -114,7 +114,7 @@ int chat_openai_read_event(struct chat_reader *reader, const struct json_parser 
 {
 	struct chat_choices choices = chat_choices_of(p, json_member(p, 0, SLICE("choices")), reader->asked > 1);
 	struct chat_event event = {.kind = CHAT_EVENT_ERROR};
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 	int err = 0;
 
 	if (openai_read_chunk(p, &chunk) < 0)

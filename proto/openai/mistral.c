@@ -60,7 +60,7 @@ static int shorten_ids(struct chat *chat)
 }
 
 static int write_request(
-	struct chat *chat, const struct chat_target *target, struct text *body, struct openai_problem *problem)
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	int err = shorten_ids(chat);
 

@@ -11,9 +11,9 @@ static bool is_given(const struct json_parser *p, json_ref value)
 	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
 }
 
-static int refuse(struct openai_problem *problem, struct slice code, struct slice message, struct slice param)
+static int refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
 {
-	*problem = (struct openai_problem){code, message, param};
+	*problem = (struct api_problem){code, message, param};
 	return -EINVAL;
 }
 
@@ -31,7 +31,7 @@ static int refuse(struct openai_problem *problem, struct slice code, struct slic
 
 /* What the gateway acts on may be there once only: a second one could tell the provider another thing than the gateway.
  */
-static int refuse_duplicates(const struct json_parser *p, struct openai_problem *problem)
+static int refuse_duplicates(const struct json_parser *p, struct api_problem *problem)
 {
 	static const struct {
 		struct slice key, message;
@@ -64,11 +64,11 @@ static int refuse_duplicates(const struct json_parser *p, struct openai_problem 
 	return 0;
 }
 
-static int read_model(const struct json_parser *p, enum openai_api api, struct openai_request *request,
-	struct openai_problem *problem)
+static int read_model(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	request->model_value = json_member(p, 0, SLICE("model"));
-	if (!is_given(p, request->model_value) && api == OPENAI_MODERATIONS) {
+	if (!is_given(p, request->model_value) && api == API_MODERATIONS) {
 		request->model = SLICE("omni-moderation-latest");
 		return 0;
 	}
@@ -84,8 +84,8 @@ static int read_model(const struct json_parser *p, enum openai_api api, struct o
 	return 0;
 }
 
-static int read_stream(const struct json_parser *p, enum openai_api api, struct openai_request *request,
-	struct openai_problem *problem)
+static int read_stream(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	enum json_type type;
 
@@ -97,8 +97,8 @@ static int read_stream(const struct json_parser *p, enum openai_api api, struct 
 			return refuse(problem, MISTYPED, SLICE("'stream' has to be true or false."), SLICE("stream"));
 		request->stream = type == JSON_TRUE;
 	}
-	if (request->stream && api != OPENAI_CHAT && api != OPENAI_COMPLETIONS && api != OPENAI_RESPONSES &&
-		api != OPENAI_TRANSCRIPTIONS)
+	if (request->stream && api != API_CHAT_COMPLETIONS && api != API_COMPLETIONS && api != API_RESPONSES &&
+		api != API_TRANSCRIPTIONS)
 		return refuse(problem, SLICE("unsupported_feature"),
 			SLICE("This API does not stream. Leave 'stream' out."), SLICE("stream"));
 	if (!is_given(p, request->stream_options))
@@ -120,7 +120,7 @@ static int read_stream(const struct json_parser *p, enum openai_api api, struct 
 	return 0;
 }
 
-static int read_messages(const struct json_parser *p, struct openai_problem *problem)
+static int read_messages(const struct json_parser *p, struct api_problem *problem)
 {
 	json_ref messages = json_member(p, 0, SLICE("messages"));
 
@@ -142,7 +142,7 @@ static int read_messages(const struct json_parser *p, struct openai_problem *pro
 
 /* `prompt` and `input` alike: a string or an array. */
 static int read_input(const struct json_parser *p, struct slice key, struct slice missing, struct slice mistyped,
-	struct openai_problem *problem)
+	struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, key);
 	enum json_type type;
@@ -157,7 +157,7 @@ static int read_input(const struct json_parser *p, struct slice key, struct slic
 
 /* Only a string will do. */
 static int read_text(const struct json_parser *p, struct slice key, struct slice missing, struct slice mistyped,
-	struct openai_problem *problem)
+	struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, key);
 
@@ -170,7 +170,7 @@ static int read_text(const struct json_parser *p, struct slice key, struct slice
 	return 0;
 }
 
-static int read_speech(const struct json_parser *p, struct openai_problem *problem)
+static int read_speech(const struct json_parser *p, struct api_problem *problem)
 {
 	int err = read_text(p, SLICE("input"), SLICE("Send the text to speak in 'input'."),
 		SLICE("'input' has to be a string."), problem);
@@ -180,30 +180,30 @@ static int read_speech(const struct json_parser *p, struct openai_problem *probl
 	return err;
 }
 
-static int read_subject(const struct json_parser *p, enum openai_api api, struct openai_problem *problem)
+static int read_subject(const struct json_parser *p, enum api api, struct api_problem *problem)
 {
-	if (api == OPENAI_CHAT)
+	if (api == API_CHAT_COMPLETIONS)
 		return read_messages(p, problem);
-	if (api == OPENAI_IMAGES)
+	if (api == API_IMAGES)
 		return read_text(p, SLICE("prompt"), SLICE("Describe the image in 'prompt'."),
 			SLICE("'prompt' has to be a string."), problem);
-	if (api == OPENAI_SPEECH)
+	if (api == API_SPEECH)
 		return read_speech(p, problem);
-	if (api == OPENAI_TRANSCRIPTIONS)
+	if (api == API_TRANSCRIPTIONS)
 		return 0; /* what is transcribed is no field */
 	/* A template of the provider's may need no input; a conversation that goes on does. */
-	if (api == OPENAI_RESPONSES && !is_given(p, json_member(p, 0, SLICE("input"))) &&
+	if (api == API_RESPONSES && !is_given(p, json_member(p, 0, SLICE("input"))) &&
 		is_given(p, json_member(p, 0, SLICE("prompt"))) &&
 		!is_given(p, json_member(p, 0, SLICE("previous_response_id"))))
 		return 0;
-	if (api == OPENAI_COMPLETIONS)
+	if (api == API_COMPLETIONS)
 		return read_input(p, SLICE("prompt"), SLICE("Send the text to complete in 'prompt'."),
 			SLICE("'prompt' has to be a string or an array."), problem);
 	return read_input(p, SLICE("input"), SLICE("Send the text in 'input'."),
 		SLICE("'input' has to be a string or an array."), problem);
 }
 
-static int read_extensions(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+static int read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
 	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
@@ -222,12 +222,12 @@ static int read_extensions(const struct json_parser *p, struct openai_request *r
 	return 0;
 }
 
-int openai_read_request(const struct json_parser *p, enum openai_api api, struct openai_request *request,
-	struct openai_problem *problem)
+int openai_read_request(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	int err;
 
-	*request = (struct openai_request){.model_value = JSON_NONE,
+	*request = (struct api_request){.model_value = JSON_NONE,
 		.stream_value = JSON_NONE,
 		.stream_options = JSON_NONE,
 		.include_usage_value = JSON_NONE,
@@ -247,7 +247,7 @@ int openai_read_request(const struct json_parser *p, enum openai_api api, struct
 	return err;
 }
 
-static void ask_for_usage(const struct json_parser *p, const struct openai_request *request, struct json_edits *edits)
+static void ask_for_usage(const struct json_parser *p, const struct api_request *request, struct json_edits *edits)
 {
 	if (request->stream_options == JSON_NONE)
 		json_insert(edits, p, 0, SLICE("\"stream_options\":{\"include_usage\":true}"));
@@ -261,7 +261,7 @@ static void ask_for_usage(const struct json_parser *p, const struct openai_reque
 
 /* Only where the request names a model, and nothing else is inserted: a stream has its options, be they null. */
 static void cap_output(
-	const struct json_parser *p, const struct openai_request *request, char *added, struct json_edits *edits)
+	const struct json_parser *p, const struct api_request *request, char *added, struct json_edits *edits)
 {
 	json_ref there = json_member(p, 0, request->output_cap_name);
 	struct text text = text_over(added, OPENAI_ADDED_BYTES);
@@ -278,7 +278,7 @@ static void cap_output(
 		json_replace(edits, p, there, text_slice(&text));
 }
 
-void openai_edit_request(const struct json_parser *p, const struct openai_request *request, struct slice model_json,
+void openai_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 	char *added, struct json_edits *edits)
 {
 	if (request->model_value != JSON_NONE) {
@@ -306,7 +306,7 @@ static struct slice string_or_null(const struct json_parser *p, json_ref value)
 	return json_string(p, value);
 }
 
-void openai_read_error(const struct json_parser *p, struct openai_error *error)
+void openai_read_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref value = json_member(p, 0, SLICE("error"));
 	json_ref code;

@@ -21,9 +21,9 @@ bool openai_read_figure(const struct json_parser *p, json_ref object, struct sli
 }
 
 /* llama.cpp's own figures: what was read anew and from its cache, and what was written. */
-static void read_timings(const struct json_parser *p, json_ref timings, struct openai_usage *usage)
+static void read_timings(const struct json_parser *p, json_ref timings, struct usage *usage)
 {
-	struct openai_usage u = {.present = true};
+	struct usage u = {.present = true};
 	uint64_t anew = 0;
 
 	if (usage->present || timings == JSON_NONE || json_type(p, timings) != JSON_OBJECT)
@@ -46,10 +46,10 @@ static const struct usage_names {
 	{{"input_tokens", 12}, {"output_tokens", 13}, {"input_tokens_details", 20}, {"output_tokens_details", 21}},
 };
 
-void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct openai_usage *usage)
+void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage)
 {
 	const struct usage_names *names = &usage_names[responses];
-	struct openai_usage u = {.present = true};
+	struct usage u = {.present = true};
 	json_ref details;
 	bool credible;
 
@@ -72,7 +72,7 @@ void openai_read_usage(const struct json_parser *p, json_ref value, bool respons
 		*usage = u;
 }
 
-static void read_usage(const struct json_parser *p, json_ref value, struct openai_usage *usage)
+static void read_usage(const struct json_parser *p, json_ref value, struct usage *usage)
 {
 	openai_read_usage(p, value, false, usage);
 }
@@ -147,11 +147,11 @@ static bool is_true_like(const struct json_parser *p, json_ref value)
 	return type != JSON_NULL && type != JSON_FALSE;
 }
 
-int openai_read_answer(const struct json_parser *p, struct openai_answer *answer)
+int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 {
 	json_ref error = JSON_NONE, usage = JSON_NONE, choices = JSON_NONE, timings = JSON_NONE;
 
-	*answer = (struct openai_answer){.model = JSON_NONE, .gateway = JSON_NONE};
+	*answer = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
 	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m)) {
@@ -178,7 +178,7 @@ int openai_read_answer(const struct json_parser *p, struct openai_answer *answer
 	return 0;
 }
 
-void openai_edit_answer(const struct json_parser *p, const struct openai_answer *answer, struct slice model_json,
+void openai_edit_answer(const struct json_parser *p, const struct api_answer *answer, struct slice model_json,
 	struct slice members, size_t value_at, char *added, struct json_edits *edits)
 {
 	size_t size = 0;
@@ -219,11 +219,11 @@ static bool is_empty(const struct json_parser *p, json_ref choices)
 	return true;
 }
 
-int openai_read_chunk(const struct json_parser *p, struct openai_chunk *chunk)
+int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 {
 	json_ref choices = JSON_NONE, groq = JSON_NONE, timings = JSON_NONE;
 
-	*chunk = (struct openai_chunk){
+	*chunk = (struct api_chunk){
 		.model = JSON_NONE, .usage_value = JSON_NONE, .error = JSON_NONE, .gateway = JSON_NONE};
 	if (json_type(p, 0) != JSON_OBJECT)
 		return -EPROTO;
@@ -275,7 +275,7 @@ static void remove_each(const struct json_parser *p, struct slice key, struct js
 	}
 }
 
-void openai_edit_chunk(const struct json_parser *p, const struct openai_chunk *chunk, struct slice model_json,
+void openai_edit_chunk(const struct json_parser *p, const struct api_chunk *chunk, struct slice model_json,
 	bool keep_usage, struct slice members, struct json_edits *edits)
 {
 	if (chunk->model != JSON_NONE)

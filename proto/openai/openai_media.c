@@ -11,13 +11,13 @@ static bool is_given(const struct json_parser *p, json_ref value)
 	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
 }
 
-static int refuse(struct openai_problem *problem, struct slice message, struct slice param)
+static int refuse(struct api_problem *problem, struct slice message, struct slice param)
 {
-	*problem = (struct openai_problem){SLICE("invalid_value"), message, param};
+	*problem = (struct api_problem){SLICE("invalid_value"), message, param};
 	return -EINVAL;
 }
 
-static int read_images(const struct json_parser *p, struct openai_media *media, struct openai_problem *problem)
+static int read_images(const struct json_parser *p, struct openai_media *media, struct api_problem *problem)
 {
 	json_ref n = json_member(p, 0, SLICE("n"));
 	int64_t count = 1;
@@ -50,12 +50,12 @@ static void read_format(const struct json_parser *p, struct openai_media *media)
 }
 
 int openai_read_media_request(
-	const struct json_parser *p, enum openai_api api, struct openai_media *media, struct openai_problem *problem)
+	const struct json_parser *p, enum api api, struct openai_media *media, struct api_problem *problem)
 {
 	*media = (struct openai_media){0};
-	if (api == OPENAI_IMAGES)
+	if (api == API_IMAGES)
 		return read_images(p, media, problem);
-	if (api == OPENAI_SPEECH)
+	if (api == API_SPEECH)
 		media->characters = count_characters(json_string(p, json_member(p, 0, SLICE("input"))));
 	else
 		read_format(p, media);
@@ -74,7 +74,7 @@ static void read_seconds(const struct json_parser *p, json_ref value, struct ope
 	media->measured = true;
 }
 
-void openai_read_media_answer(const struct json_parser *p, struct openai_media *media, struct openai_usage *usage)
+void openai_read_media_answer(const struct json_parser *p, struct openai_media *media, struct usage *usage)
 {
 	json_ref data = json_member(p, 0, SLICE("data")), told = json_member(p, 0, SLICE("usage"));
 

@@ -19,9 +19,9 @@ enum { OPENAI_IMAGES_MAX = 10 }; /* of one request; a provider that takes more i
 
 /* 0; or -EINVAL with *problem. The document has passed openai_read_request(); one of a form is its fields. */
 int openai_read_media_request(
-	const struct json_parser *p, enum openai_api api, struct openai_media *media, struct openai_problem *problem);
+	const struct json_parser *p, enum api api, struct openai_media *media, struct api_problem *problem);
 
 /* Leaves what the answer does not tell, or tells beyond belief. */
-void openai_read_media_answer(const struct json_parser *p, struct openai_media *media, struct openai_usage *usage);
+void openai_read_media_answer(const struct json_parser *p, struct openai_media *media, struct usage *usage);
 
 #endif

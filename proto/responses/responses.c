@@ -6,9 +6,9 @@
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
-int responses_read_common(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem)
+int responses_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
-	int err = openai_read_request(p, OPENAI_RESPONSES, request, problem);
+	int err = openai_read_request(p, API_RESPONSES, request, problem);
 
 	if (err)
 		return err;
@@ -36,7 +36,7 @@ static void set_member(
 	text_add(added, value);
 }
 
-void responses_edit_request(const struct json_parser *p, const struct openai_request *request, struct slice model_json,
+void responses_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 	char *memory, struct json_edits *edits)
 {
 	enum { DIGITS_MAX = 20, CAP_MIN = 16 /* which OpenAI takes */ };
@@ -109,11 +109,11 @@ static enum chat_finish read_finish(const struct json_parser *p, json_ref respon
 	return calls_functions(p, json_member(p, response, SLICE("output"))) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
 }
 
-int responses_read_figures(const struct json_parser *p, struct openai_answer *answer)
+int responses_read_figures(const struct json_parser *p, struct api_answer *answer)
 {
 	json_ref output = json_member(p, 0, SLICE("output"));
 
-	*answer = (struct openai_answer){
+	*answer = (struct api_answer){
 		.model = json_member(p, 0, SLICE("model")), .gateway = json_member(p, 0, SLICE("x-llm-gateway"))};
 	if (json_type(p, 0) != JSON_OBJECT || output == JSON_NONE || json_type(p, output) != JSON_ARRAY ||
 		chat_given(p, json_member(p, 0, SLICE("error"))) ||

@@ -1,7 +1,6 @@
 /*
  * OpenAI's Responses API: a dialect of clients, bridged over the form of a chat to providers that lack it, and edited
- * where the provider speaks it itself. What has no type here is OpenAI's (proto/openai/openai.h), which the exchange
- * knows.
+ * where the provider speaks it itself.
  *
  * A bridged answer is of the gateway's making: its id and those of its items are made from the request's own id.
  * Thinking goes out as the summary of a reasoning item; what its provider wants back with it (a signature, redacted
@@ -21,8 +20,8 @@
 enum { RESPONSES_KEPT_BYTES_MAX = 4 * 1024 * 1024 };
 
 /* As openai_read_request(). A stream always tells its usage. */
-int responses_read_common(const struct json_parser *p, struct openai_request *request, struct openai_problem *problem);
-void responses_edit_request(const struct json_parser *p, const struct openai_request *request, struct slice model_json,
+int responses_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+void responses_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 	char *memory, struct json_edits *edits);
 
 /*
@@ -40,7 +39,7 @@ struct responses_conversation {
 };
 /* 0; -EINVAL with *problem. */
 int responses_read_conversation(
-	const struct json_parser *p, struct responses_conversation *c, struct openai_problem *problem);
+	const struct json_parser *p, struct responses_conversation *c, struct api_problem *problem);
 
 /* What is kept of an answer, which is `object`, to an input. Takes RESPONSES_KEPT_FRAME_BYTES more than both. */
 enum { RESPONSES_KEPT_FRAME_BYTES = 64 };
@@ -71,7 +70,7 @@ unsigned responses_write_referred(
 	const struct json_parser *p, const struct responses_kept_item *items, unsigned count, struct text *input);
 
 /* As openai_read_answer(); openai_edit_answer() does the edits. */
-int responses_read_figures(const struct json_parser *p, struct openai_answer *answer);
+int responses_read_figures(const struct json_parser *p, struct api_answer *answer);
 
 /* The model's name in the events that carry the answer as a whole. */
 void responses_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
@@ -79,7 +78,7 @@ void responses_edit_event(const struct json_parser *p, struct slice model_json, 
 /* The items of a request's input; read_request() has read all else. */
 int responses_read_input(struct chat_reading *r, json_ref value);
 
-int responses_read_request(const struct json_parser *p, struct chat *chat, struct openai_problem *problem);
+int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
 int responses_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int responses_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 int responses_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
@@ -91,10 +90,10 @@ size_t responses_event_room(
 /* What a response object says, beside its frame. */
 struct responses_object {
 	const char *status;
-	struct slice id;                  /* NULL data: made of the frame's */
-	struct slice error;               /* JSON; NULL data: null */
-	enum chat_finish finish;          /* of an incomplete one: why */
-	const struct openai_usage *usage; /* NULL: null */
+	struct slice id;           /* NULL data: made of the frame's */
+	struct slice error;        /* JSON; NULL data: null */
+	enum chat_finish finish;   /* of an incomplete one: why */
+	const struct usage *usage; /* NULL: null */
 };
 
 /* From the opening brace into the array of the output's items, which are to follow; and the rest behind them. */

@@ -82,7 +82,7 @@ static int read_item(const struct json_parser *p, struct chat *chat, struct chat
 
 int responses_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
-	struct openai_answer figures;
+	struct api_answer figures;
 	int err = responses_read_figures(p, &figures);
 
 	*answer = (struct chat_answer){0};
@@ -151,7 +151,7 @@ void responses_open_object(struct text *t, const struct chat_frame *frame, const
 	text_literal(t, ",\"output\":[");
 }
 
-static void write_usage(struct text *t, const struct openai_usage *usage)
+static void write_usage(struct text *t, const struct usage *usage)
 {
 	text_literal(t, "{\"input_tokens\":");
 	text_u64(t, usage->prompt_tokens);

@@ -5,7 +5,7 @@
 #include "proto/responses/responses.h"
 
 int responses_read_conversation(
-	const struct json_parser *p, struct responses_conversation *c, struct openai_problem *problem)
+	const struct json_parser *p, struct responses_conversation *c, struct api_problem *problem)
 {
 	json_ref store = json_member(p, 0, SLICE("store")), previous, input;
 

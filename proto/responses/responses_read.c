@@ -161,7 +161,7 @@ static int keep_echo(struct chat_reading *r)
 	return 0;
 }
 
-int responses_read_request(const struct json_parser *p, struct chat *chat, struct openai_problem *problem)
+int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
 	int err = read_instructions(&r);

@@ -19,7 +19,7 @@ static void print_totals(const struct gateway *gateway, struct text *text)
 {
 	uint64_t requests = 0, attempts = 0, in_flight = 0, connections = 0, upstream = 0;
 
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 
 		if (!gs)

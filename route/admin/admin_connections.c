@@ -3,7 +3,7 @@
  * is made. Most list their models; Bedrock, whose list has another host, is asked for one token.
  */
 #include "route/exchange/exchange.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/gateway/pages.h"
 #include "route/tenancy/connection.h"
@@ -105,7 +105,7 @@ static bool is_told(const struct connection_test *test, struct slice message)
 static void print_provider_error(struct connection_test *test, struct text *json)
 {
 	struct json_parser *parser = test->e->gateway_shard->json;
-	struct openai_error error = {0};
+	struct provider_error error = {0};
 	struct json_error json_error;
 	uint32_t wait_s;
 	unsigned means;

@@ -28,9 +28,9 @@ static const struct key_settings *find_key(const struct settings *settings, stru
 	return NULL;
 }
 
-static bool find_api(struct slice name, enum receipt_api *api)
+static bool find_api(struct slice name, enum api *api)
 {
-	static const enum receipt_api apis[] = {
+	static const enum api apis[] = {
 		API_CHAT_COMPLETIONS, API_MESSAGES, API_RESPONSES, API_COMPLETIONS, API_EMBEDDINGS, API_MODERATIONS};
 
 	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++)
@@ -102,7 +102,7 @@ static void print_score(const struct exchange *e, struct text *t)
 	print_reasons(&choice->score, t);
 }
 
-static void print_candidate(const struct exchange *e, const struct exchange_candidate *c, struct text *t)
+static void print_candidate(const struct exchange *e, const struct candidate *c, struct text *t)
 {
 	const struct deployment_state *state = &c->option->of->states[e->gateway_shard->shard->index];
 	uint64_t ewma_ns = balance_ewma(

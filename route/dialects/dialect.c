@@ -2,7 +2,7 @@
 #include "route/dialects/dialect.h"
 
 #include "route/dialects/dialect_errors.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include "core/kconfig.h"
 
@@ -17,33 +17,6 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
 	text_literal(head, "Authorization: Bearer ");
 	text_string(head, credential->api_key);
 	text_literal(head, "\r\n");
-}
-
-enum openai_api dialect_openai_api(enum receipt_api api)
-{
-	switch (api) {
-	case API_CHAT_COMPLETIONS:
-		return OPENAI_CHAT;
-	case API_COMPLETIONS:
-		return OPENAI_COMPLETIONS;
-	case API_EMBEDDINGS:
-		return OPENAI_EMBEDDINGS;
-	case API_IMAGES:
-		return OPENAI_IMAGES;
-	case API_SPEECH:
-		return OPENAI_SPEECH;
-	case API_TRANSCRIPTIONS:
-		return OPENAI_TRANSCRIPTIONS;
-	default:
-		assert(api == API_MODERATIONS); /* routes name no other */
-		return OPENAI_MODERATIONS;
-	}
-}
-
-static int read_request(const struct json_parser *p, enum receipt_api api, struct openai_request *request,
-	struct openai_problem *problem)
-{
-	return openai_read_request(p, dialect_openai_api(api), request, problem);
 }
 
 const struct dialect dialect_openai = {
@@ -68,7 +41,7 @@ const struct dialect dialect_openai = {
 	.read_error = openai_read_error,
 	.errors = dialect_errors_openai,
 	.end_marker = {"[DONE]", 6},
-	.read_request = read_request,
+	.read_request = openai_read_request,
 	.print_error = api_error_print,
 	.error_event = {"data: ", 6},
 	.end_event = {"data: [DONE]\n\n", 14},
@@ -101,7 +74,7 @@ const struct dialect *dialect_of(enum provider_kind kind)
 	}
 }
 
-const struct dialect *dialect_of_api(enum receipt_api api)
+const struct dialect *dialect_of_api(enum api api)
 {
 	if (api == API_RESPONSES)
 		return &dialect_responses;
@@ -136,7 +109,7 @@ static const struct dialect *responses_of(const struct provider_settings *provid
 }
 
 const struct dialect *dialect_of_call(
-	const struct provider_settings *provider, const struct model_settings *model, enum receipt_api api)
+	const struct provider_settings *provider, const struct model_settings *model, enum api api)
 {
 	const struct dialect *own = api == API_RESPONSES ? responses_of(provider) : NULL;
 

@@ -9,7 +9,7 @@
 #include "proto/chat/chat.h"
 #include "proto/chat/embeddings.h"
 #include "proto/openai/openai_scan.h"
-#include "route/gateway/api_error.h"
+#include "route/dialects/api_error.h"
 #include "route/settings/settings.h"
 #include "store/receipt.h"
 
@@ -27,7 +27,7 @@ struct dialect_field {
 	struct slice name;
 	enum dialect_field_rule rule;
 	struct slice to; /* the new name */
-	uint32_t apis;   /* 1 << enum receipt_api */
+	uint32_t apis;   /* 1 << enum api */
 };
 
 /* What an error means where its status says something else: the contract's statuses, for what to do next. */
@@ -60,22 +60,22 @@ struct dialect {
 	struct slice error_type_header; /* has an error's type, before a colon; NULL data: none, the body tells */
 	/* Appends the credential's header lines and what else the provider wants in a head. */
 	void (*authorize)(const struct upstream_request *request, struct text *head);
-	void (*edit_request)(const struct json_parser *p, const struct openai_request *request, struct slice model_json,
+	void (*edit_request)(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 		char *added, struct json_edits *edits);
-	int (*read_answer)(const struct json_parser *p, struct openai_answer *answer);
+	int (*read_answer)(const struct json_parser *p, struct api_answer *answer);
 	/* NULL: streams are read by chat->read_event, also where they stay as they are, and edited by edit_event. */
-	int (*read_chunk)(const struct json_parser *p, struct openai_chunk *chunk);
+	int (*read_chunk)(const struct json_parser *p, struct api_chunk *chunk);
 	/* Reads the usual event without a view; what it does not take goes to read_chunk. */
 	bool (*scan_chunk)(struct slice document, struct openai_scan *scan);
 	void (*edit_event)(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
 	struct slice (*event_name)(const struct json_parser *p);
-	void (*read_error)(const struct json_parser *p, struct openai_error *error);
+	void (*read_error)(const struct json_parser *p, struct provider_error *error);
 	bool event_stream; /* streams are proto/bedrock/event_stream.h's messages, and no server-sent events */
 	struct slice
 		end_marker; /* the data of a stream's last event, where that is no JSON; NULL data: an event says so */
 	/* With clients. */
-	int (*read_request)(const struct json_parser *p, enum receipt_api api, struct openai_request *request,
-		struct openai_problem *problem);
+	int (*read_request)(
+		const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem);
 	void (*print_error)(const struct api_error *error, struct slice request_id, struct text *json);
 	struct slice error_event; /* what goes before an error event's data */
 	/* An error event whole, where it is not that and print_error()'s; NULL: it is. */
@@ -98,13 +98,13 @@ const struct dialect *dialect_of(enum provider_kind kind);
 /* That of a call: some APIs have a dialect of their own, which their providers serve themselves, if the model lists it.
  */
 const struct dialect *dialect_of_call(
-	const struct provider_settings *provider, const struct model_settings *model, enum receipt_api api);
+	const struct provider_settings *provider, const struct model_settings *model, enum api api);
 
 /* That of the clients of an API. */
-const struct dialect *dialect_of_api(enum receipt_api api);
+const struct dialect *dialect_of_api(enum api api);
 
 /* Behind base_url; NULL: the provider lacks this API. What is bridged goes where its chats go. */
-static inline const char *dialect_path(const struct dialect *provider, enum receipt_api api)
+static inline const char *dialect_path(const struct dialect *provider, enum api api)
 {
 	return provider->paths[api == API_RESPONSES && !provider->paths[api] ? API_CHAT_COMPLETIONS : api];
 }
@@ -121,9 +121,6 @@ static inline bool dialect_translates(const struct dialect *client, const struct
 	return client->chat != provider->chat;
 }
 
-/* OpenAI's name of an API of the gateway's that speaks OpenAI. */
-enum openai_api dialect_openai_api(enum receipt_api api);
-
 /* "Authorization: Bearer" and the credential's key, if it has one. */
 void dialect_authorize_bearer(const struct upstream_request *request, struct text *head);
 
@@ -131,7 +128,7 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
  * dialect_fields.c: edits a request that passes as it is, by the rows of `fields` for its API, and notes in `dropped`
  * what goes. The new bytes of edits are the arena's. 0; -ENOMEM.
  */
-int dialect_edit_fields(const struct dialect_field *fields, enum receipt_api api, const struct json_parser *p,
+int dialect_edit_fields(const struct dialect_field *fields, enum api api, const struct json_parser *p,
 	struct arena *arena, struct json_edits *edits, struct text *dropped);
 /* For a model that takes no sampling: its fields go, and `max_tokens` has the name that such models know. */
 const struct dialect_field *dialect_unsampled_fields(bool max_completion_tokens);
@@ -141,12 +138,12 @@ struct slice dialect_finish(const struct dialect *dialect, struct slice theirs);
 void dialect_edit_finish(const struct dialect *dialect, const struct json_parser *p, struct json_edits *edits);
 
 /* The code that clients know an error of a request by; the provider's own where there is no other. */
-struct slice dialect_error_code(const struct openai_error *error);
+struct slice dialect_error_code(const struct provider_error *error);
 /* Whether a 400 complains of sampling as such (temperature and its like), and of nothing that the client can mend. */
-bool dialect_refuses_sampling(const struct openai_error *error);
+bool dialect_refuses_sampling(const struct provider_error *error);
 /* dialect_errors.c: the status that an error has in the contract's words. */
 unsigned dialect_error_means(
-	const struct dialect *dialect, unsigned status, const struct openai_error *error, uint32_t *retry_after_s);
+	const struct dialect *dialect, unsigned status, const struct provider_error *error, uint32_t *retry_after_s);
 
 /* What a request in one dialect is written for when the provider speaks another. */
 struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,

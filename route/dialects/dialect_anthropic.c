@@ -3,7 +3,7 @@
 
 #include "proto/anthropic/anthropic.h"
 #include "route/dialects/dialect_errors.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #define VERSION_DEFAULT SLICE("2023-06-01")
 
@@ -29,7 +29,7 @@ static void authorize(const struct upstream_request *request, struct text *head)
 	add_line(head, SLICE("anthropic-beta: "), request->anthropic_beta);
 }
 
-static void read_error(const struct json_parser *p, struct openai_error *error)
+static void read_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref details;
 
@@ -41,8 +41,8 @@ static void read_error(const struct json_parser *p, struct openai_error *error)
 		error->code = chat_member_text(p, details, SLICE("error_code"));
 }
 
-static int read_request(const struct json_parser *p, enum receipt_api api, struct openai_request *request,
-	struct openai_problem *problem)
+static int read_request(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	return api == API_COUNT_TOKENS ? anthropic_read_count(p, request, problem)
 				       : anthropic_read_common(p, request, problem);

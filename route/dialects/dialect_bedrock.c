@@ -4,7 +4,7 @@
  */
 #include "proto/bedrock/sigv4.h"
 #include "route/dialects/dialect_errors.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include <assert.h>
 
@@ -97,12 +97,12 @@ static void authorize(const struct upstream_request *request, struct text *head)
 }
 
 /* {"message":...}, of some services {"Message":...}; its kind is in a header, of some in "__type" behind a "#". */
-static void read_error(const struct json_parser *p, struct openai_error *error)
+static void read_error(const struct json_parser *p, struct provider_error *error)
 {
 	static const struct slice too_long = {"too long", 8};
 	const char *hash;
 
-	*error = (struct openai_error){0};
+	*error = (struct provider_error){0};
 	if (json_type(p, 0) != JSON_OBJECT)
 		return;
 	error->raw = json_raw(p, 0);

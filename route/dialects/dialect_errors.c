@@ -47,7 +47,7 @@ const struct dialect_error dialect_errors_cohere[] = {
 	NOTHING,
 };
 
-static bool is_word(const char *word, const struct openai_error *error)
+static bool is_word(const char *word, const struct provider_error *error)
 {
 	struct slice s = slice_of_string(word);
 
@@ -60,7 +60,7 @@ static bool has_part(const char *part, struct slice message)
 }
 
 unsigned dialect_error_means(
-	const struct dialect *dialect, unsigned status, const struct openai_error *error, uint32_t *retry_after_s)
+	const struct dialect *dialect, unsigned status, const struct provider_error *error, uint32_t *retry_after_s)
 {
 	const struct dialect_error *rule = dialect->errors;
 
@@ -77,7 +77,7 @@ unsigned dialect_error_means(
 
 /* A conversation that is too long is told in a message alone by most: as OpenAI and vLLM, Mistral, Cohere, Anthropic
  * and llama.cpp word it. */
-struct slice dialect_error_code(const struct openai_error *error)
+struct slice dialect_error_code(const struct provider_error *error)
 {
 	static const char *const parts[] = {"maximum context length", "too many tokens", "prompt is too long",
 		"exceeds the available context size"};
@@ -89,7 +89,7 @@ struct slice dialect_error_code(const struct openai_error *error)
 }
 
 /* Anthropic: "temperature: Extra inputs are not permitted"; OpenAI: a code, and the field as its param. */
-bool dialect_refuses_sampling(const struct openai_error *error)
+bool dialect_refuses_sampling(const struct provider_error *error)
 {
 	static const struct slice fields[] = {{"temperature", 11}, {"top_p", 5}, {"top_k", 5}};
 	bool unsupported = slice_equal(error->code, SLICE("unsupported_value")) ||

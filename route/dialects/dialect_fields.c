@@ -100,7 +100,7 @@ static int edit_field(const struct dialect_field *field, const struct json_parse
 	return 0;
 }
 
-int dialect_edit_fields(const struct dialect_field *fields, enum receipt_api api, const struct json_parser *p,
+int dialect_edit_fields(const struct dialect_field *fields, enum api api, const struct json_parser *p,
 	struct arena *arena, struct json_edits *edits, struct text *dropped)
 {
 	int err = 0;

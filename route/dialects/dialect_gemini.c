@@ -3,7 +3,7 @@
  * key in a header of its own (never in the query, where logs would have it).
  */
 #include "route/dialects/dialect_errors.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 static void authorize(const struct upstream_request *request, struct text *head)
 {
@@ -59,13 +59,13 @@ static struct slice error_code(struct slice message)
 }
 
 /* {"error":{"code":429,"message":...,"status":...,"details":[...]}}, which some methods have in an array. */
-static void read_error(const struct json_parser *p, struct openai_error *error)
+static void read_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref body = json_type(p, 0) == JSON_ARRAY ? json_first(p, 0) : 0;
 	json_ref value = json_member(p, body, SLICE("error"));
 	json_ref details = json_member(p, value, SLICE("details"));
 
-	*error = (struct openai_error){0};
+	*error = (struct provider_error){0};
 	if (value == JSON_NONE || json_type(p, value) != JSON_OBJECT)
 		return;
 	error->raw = json_raw(p, value);

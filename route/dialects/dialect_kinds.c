@@ -6,7 +6,7 @@
 
 #include "route/dialects/dialect_errors.h"
 #include "proto/responses/responses.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #define CHAT (1u << API_CHAT_COMPLETIONS)
 
@@ -136,7 +136,7 @@ const struct dialect dialect_together = {
 
 /* ---- Mistral and Cohere: dialects of their own ------------------------------------------------------------------ */
 
-static void read_mistral_error(const struct json_parser *p, struct openai_error *error)
+static void read_mistral_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref message = json_member(p, 0, SLICE("message"));
 	json_ref detail = json_member(

@@ -4,8 +4,8 @@
 #include "proto/responses/responses.h"
 #include "route/dialects/dialect_errors.h"
 
-static int read_request(const struct json_parser *p, enum receipt_api api, struct openai_request *request,
-	struct openai_problem *problem)
+static int read_request(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	(void)api;
 	return responses_read_common(p, request, problem);

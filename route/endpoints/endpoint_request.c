@@ -7,9 +7,9 @@
 
 enum { FRAME_BYTES = 256 /* keys, roles, commas and quotes around what is filled in */ };
 
-static int refuse(struct openai_problem *problem, struct slice code, struct slice message, struct slice param)
+static int refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
 {
-	*problem = (struct openai_problem){code, message, param};
+	*problem = (struct api_problem){code, message, param};
 	return -EINVAL;
 }
 
@@ -19,7 +19,7 @@ static bool is_given(const struct json_parser *json, json_ref value)
 }
 
 /* What is read here may be there once only. */
-static int refuse_twice(const struct json_parser *json, struct openai_problem *problem)
+static int refuse_twice(const struct json_parser *json, struct api_problem *problem)
 {
 	static const struct slice keys[] = {{"messages", 8}, {"input", 5}, {"model", 5}, {"stream", 6}};
 	struct slice twice = json_duplicate(json, 0, keys, sizeof(keys) / sizeof(keys[0]));
@@ -33,7 +33,7 @@ static int refuse_twice(const struct json_parser *json, struct openai_problem *p
 }
 
 static int read_stream(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
-	struct openai_problem *problem)
+	struct api_problem *problem)
 {
 	json_ref stream = json_member(json, 0, SLICE("stream"));
 
@@ -47,7 +47,7 @@ static int read_stream(const struct endpoint *endpoint, const struct json_parser
 	return 0;
 }
 
-static int read_content(const struct json_parser *json, struct endpoint_call *call, struct openai_problem *problem)
+static int read_content(const struct json_parser *json, struct endpoint_call *call, struct api_problem *problem)
 {
 	bool messages = is_given(json, call->messages), input = is_given(json, call->input);
 
@@ -71,7 +71,7 @@ static int read_content(const struct json_parser *json, struct endpoint_call *ca
 }
 
 int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
-	struct openai_problem *problem)
+	struct api_problem *problem)
 {
 	int err;
 
@@ -100,7 +100,7 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 
 /* ---- the template's own complaint ---- */
 
-static int refuse_missing(struct slice path, struct arena *arena, struct openai_problem *problem)
+static int refuse_missing(struct slice path, struct arena *arena, struct api_problem *problem)
 {
 	size_t capacity = path.size + 128;
 	struct text param = text_over(arena_alloc(arena, capacity), capacity);
@@ -193,7 +193,7 @@ static void add_rest(const struct endpoint *endpoint, const struct json_parser *
 }
 
 int endpoint_write_request(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
-	struct arena *arena, size_t bytes_max, struct slice *request, struct openai_problem *problem)
+	struct arena *arena, size_t bytes_max, struct slice *request, struct api_problem *problem)
 {
 	size_t said_at, capacity = request_bytes(endpoint, json, call);
 	struct slice missing;

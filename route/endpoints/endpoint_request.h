@@ -21,13 +21,13 @@ struct endpoint_call {
 
 /* The view holds the caller's body. -EINVAL: *problem says why; its texts are static or in the arena. */
 int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
-	struct openai_problem *problem);
+	struct api_problem *problem);
 
 /*
  * The request, in the arena, with BUFFER_PADDING_BYTES behind it. -EINVAL: the template lacks something, as *problem
  * says; -E2BIG: it is longer than bytes_max; -ENOMEM.
  */
 int endpoint_write_request(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
-	struct arena *arena, size_t bytes_max, struct slice *request, struct openai_problem *problem);
+	struct arena *arena, size_t bytes_max, struct slice *request, struct api_problem *problem);
 
 #endif

@@ -15,7 +15,7 @@
 #include "proto/bedrock/event_stream.h"
 #include "proto/openai/openai_media.h"
 #include "proto/http/sse.h"
-#include "route/gateway/api_error.h"
+#include "route/dialects/api_error.h"
 #include "route/dialects/dialect.h"
 #include "route/endpoints/endpoint_table.h"
 #include "route/gateway/gateway_shard.h"
@@ -140,9 +140,9 @@ struct exchange_vectors {
  */
 struct exchange_attempt {
 	struct exchange *exchange;
-	const struct exchange_candidate *candidate; /* being tried, then the winner */
-	struct slice model_json;                    /* its catalog id, quoted, and its length-checked copy */
-	struct slice dropped;                       /* names of fields that it did not get */
+	const struct candidate *candidate; /* being tried, then the winner */
+	struct slice model_json;           /* its catalog id, quoted, and its length-checked copy */
+	struct slice dropped;              /* names of fields that it did not get */
 	struct fleet_call fleet_call;
 	uint64_t call_started_ns;
 	struct timer first_token_timer;
@@ -196,8 +196,8 @@ struct exchange {
 	bool gone;
 	bool receipt_done;
 	/* The request. */
-	enum receipt_api api;
-	struct openai_request asked;
+	enum api api;
+	struct api_request asked;
 	struct slice model_name; /* as asked for */
 	bool stream;
 	bool view_lost; /* since it was read, the shard's JSON view has gone to other documents */
@@ -221,7 +221,7 @@ struct exchange {
 	struct exchange_shadow *shadow;    /* it is one (exchange_shadow.h); NULL: a client's */
 	struct idempotency *idempotency;   /* NULL: it has no such key */
 	struct exchange_content *content;  /* NULL: none of it is kept, so far */
-	struct openai_problem problem;     /* why a candidate cannot serve it */
+	struct api_problem problem;        /* why a candidate cannot serve it */
 	/* The plan. */
 	struct route_choice route_choice;
 	unsigned candidate_next; /* of plan.candidates */
@@ -341,8 +341,8 @@ int64_t exchange_month_percent(const struct exchange *exchange); /* spent of its
 
 /* exchange_credential.c: the own limits of the credential that a candidate is called with. */
 const struct limit_subject *exchange_credential_subject(
-	const struct exchange *exchange, const struct exchange_candidate *candidate); /* NULL: it has none */
-enum admission exchange_credential_admit(struct exchange *exchange, const struct exchange_candidate *candidate);
+	const struct exchange *exchange, const struct candidate *candidate); /* NULL: it has none */
+enum admission exchange_credential_admit(struct exchange *exchange, const struct candidate *candidate);
 void exchange_credential_settle(
 	struct exchange *exchange, const struct limit_use *use); /* nothing, when nothing is held */
 
@@ -351,11 +351,9 @@ void exchange_credential_settle(
 bool exchange_budget_reserve(struct exchange *exchange, struct limit_ask *ask);
 /* That of which some was reserved for the model that serves; NULL: none. */
 const struct allowance *exchange_allowance(const struct exchange *exchange);
-bool exchange_is_hosted(
-	const struct exchange *exchange, const struct exchange_candidate *candidate); /* paid by a balance */
+bool exchange_is_hosted(const struct exchange *exchange, const struct candidate *candidate); /* paid by a balance */
 void exchange_budget_chosen(struct exchange *exchange); /* leaves aside what has no room */
-enum admission exchange_budget_admit(
-	struct exchange *exchange, const struct exchange_candidate *candidate); /* before a call */
+enum admission exchange_budget_admit(struct exchange *exchange, const struct candidate *candidate); /* before a call */
 uint64_t exchange_output_cap(
 	const struct exchange *exchange, const struct model_settings *model); /* to be sent; 0: none */
 uint64_t exchange_asked_output(
@@ -386,9 +384,9 @@ json_ref exchange_hint(const struct exchange *exchange, struct slice name); /* J
 uint64_t exchange_tokens_about(const struct exchange *exchange);  /* that the call takes */
 uint32_t exchange_retry_after_s(const struct exchange *exchange); /* until a candidate may be back */
 bool exchange_may_call(struct exchange *exchange);                /* false: the retry budget is used up */
-void exchange_add_verdict(struct exchange *exchange, const struct exchange_candidate *candidate,
-	enum receipt_verdict verdict); /* of one that the plan held */
-bool exchange_call_take(struct exchange *exchange, const struct exchange_candidate *candidate); /* false: not it, now */
+void exchange_add_verdict(struct exchange *exchange, const struct candidate *candidate,
+	enum receipt_verdict verdict);                                                 /* of one that the plan held */
+bool exchange_call_take(struct exchange *exchange, const struct candidate *candidate); /* false: not it, now */
 void exchange_read_room(struct exchange *exchange);   /* what the answer's head says of the provider's limits */
 void exchange_call_failed(struct exchange *exchange); /* as exchange->failure says */
 void exchange_call_outrun(struct exchange *exchange); /* another attempt was faster */
@@ -399,9 +397,9 @@ bool exchange_is_unsampled(const struct exchange *exchange); /* the deployment t
 bool exchange_learn_unsampled(struct exchange *exchange);    /* false: known already */
 
 /* exchange_upstream.c: attempts. */
-struct chat_target exchange_target(const struct exchange *exchange, const struct exchange_candidate *candidate);
-void exchange_attempt(struct exchange *exchange); /* the next candidate, or fail */
-int exchange_start_call(struct exchange *exchange, const struct exchange_candidate *candidate); /* that was taken */
+struct chat_target exchange_target(const struct exchange *exchange, const struct candidate *candidate);
+void exchange_attempt(struct exchange *exchange);                                      /* the next candidate, or fail */
+int exchange_start_call(struct exchange *exchange, const struct candidate *candidate); /* that was taken */
 uint64_t exchange_time_left_ns(const struct exchange *exchange, const struct provider_settings *provider);
 void exchange_take_head(struct exchange *exchange); /* the answer's is there */
 void exchange_attempt_failed(struct exchange *exchange);
@@ -430,9 +428,9 @@ void exchange_forget_answer(struct exchange *exchange);
 
 /* exchange_media.c: images and sound, which are priced by the piece. */
 bool exchange_is_media(const struct exchange *exchange);
-bool exchange_read_media(struct exchange *exchange, struct openai_problem *problem); /* the view holds the request */
-void exchange_reserve_media(struct exchange *exchange);                              /* its part of exchange->budget */
-void exchange_take_media(struct exchange *exchange, struct openai_answer *answer);   /* the view holds the answer */
+bool exchange_read_media(struct exchange *exchange, struct api_problem *problem); /* the view holds the request */
+void exchange_reserve_media(struct exchange *exchange);                           /* its part of exchange->budget */
+void exchange_take_media(struct exchange *exchange, struct api_answer *answer);   /* the view holds the answer */
 void exchange_settle_media(struct exchange *exchange);
 
 /* exchange_transcript.c: transcriptions as they are heard. */
@@ -455,12 +453,12 @@ void exchange_binary_break(struct exchange *exchange, const struct api_error *er
 
 /* exchange_embeddings.c: of providers that speak of them in their own way. */
 /* NULL: OpenAI's. */
-const struct embeddings_dialect *exchange_embeddings_dialect(const struct exchange_candidate *candidate);
+const struct embeddings_dialect *exchange_embeddings_dialect(const struct candidate *candidate);
 int exchange_write_embeddings(
-	struct exchange *exchange, const struct exchange_candidate *candidate, struct text *body); /* the call's body */
-void exchange_read_embeddings(struct exchange *exchange, struct openai_usage *usage); /* of all calls so far */
+	struct exchange *exchange, const struct candidate *candidate, struct text *body); /* the call's body */
+void exchange_read_embeddings(struct exchange *exchange, struct usage *usage);            /* of all calls so far */
 /* 1: there are more texts, so that another call is under way or the attempt has failed; 0; -EPROTO, -ENOMEM. */
-int exchange_next_embeddings(struct exchange *exchange, const struct openai_usage *usage);
+int exchange_next_embeddings(struct exchange *exchange, const struct usage *usage);
 int exchange_write_vectors(struct exchange *exchange, const struct chat_frame *frame, struct text *body);
 
 /* exchange_translate.c: between dialects. */
@@ -472,9 +470,9 @@ struct exchange_event {
 bool exchange_is_chat(const struct exchange *exchange);
 const struct chat *exchange_chat(
 	struct exchange *exchange); /* the request, while the view holds it; NULL: it is none */
-bool exchange_can_serve(struct exchange *exchange, const struct exchange_candidate *candidate); /* else ->problem */
-int exchange_translate_request(struct exchange *exchange, const struct exchange_candidate *candidate, size_t *size);
-int exchange_read_translated(struct exchange *exchange, struct chat_answer *whole, struct openai_answer *figures);
+bool exchange_can_serve(struct exchange *exchange, const struct candidate *candidate); /* else ->problem */
+int exchange_translate_request(struct exchange *exchange, const struct candidate *candidate, size_t *size);
+int exchange_read_translated(struct exchange *exchange, struct chat_answer *whole, struct api_answer *figures);
 int exchange_write_translated(struct exchange *exchange, const struct chat_answer *whole, struct slice members);
 int exchange_read_event(struct exchange *exchange, struct exchange_event *event); /* the view holds its data */
 /* *last: the dialect's last event, which waits for the receipt; empty: it is the dialect's end_event. */

@@ -395,8 +395,8 @@ static void tell_behind(struct exchange *e)
 	const struct model_settings *told = e->attempt->candidate->model;
 	struct receipt *receipt = &e->receipt;
 
-	for (const struct exchange_candidate *c = e->attempt->candidate + 1;
-		c < e->plan.candidates + e->plan.candidate_count; c++) {
+	for (const struct candidate *c = e->attempt->candidate + 1; c < e->plan.candidates + e->plan.candidate_count;
+		c++) {
 		if (c->model == told || receipt->candidate_count == RECEIPT_CANDIDATES_MAX)
 			continue;
 		told = c->model;

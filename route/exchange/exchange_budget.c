@@ -227,7 +227,7 @@ struct aside {
 };
 
 /* Whether a candidate stays; then its worst case is known. */
-static bool judge(struct exchange *e, const struct prompt_bound *bound, struct exchange_candidate *candidate,
+static bool judge(struct exchange *e, const struct prompt_bound *bound, struct candidate *candidate,
 	struct aside *aside, uint64_t *prompt_tokens)
 {
 	const struct model_settings *model = candidate->model;
@@ -315,7 +315,7 @@ bool exchange_budget_reserve(struct exchange *e, struct limit_ask *ask)
 	return kept > 0 && list_prices(e, ask);
 }
 
-bool exchange_is_hosted(const struct exchange *e, const struct exchange_candidate *candidate)
+bool exchange_is_hosted(const struct exchange *e, const struct candidate *candidate)
 {
 	return candidate->model->hosted && subject_of(e)->has_balance;
 }
@@ -406,8 +406,7 @@ static int start_extension(struct exchange *e)
 /* ---- another candidate than the one that was reserved for ---- */
 
 /* What it takes beyond what is held, which stays so until the end: a cheaper one takes nothing. False: nothing. */
-static bool needs_more(
-	const struct exchange *e, const struct exchange_candidate *candidate, struct limit_extension *more)
+static bool needs_more(const struct exchange *e, const struct candidate *candidate, struct limit_extension *more)
 {
 	const struct limit_ask *held = &e->limit.ask;
 	bool hosted = exchange_is_hosted(e, candidate);
@@ -426,7 +425,7 @@ static enum admission wait(struct exchange *e)
 	return ADMISSION_LATER;
 }
 
-enum admission exchange_budget_admit(struct exchange *e, const struct exchange_candidate *candidate)
+enum admission exchange_budget_admit(struct exchange *e, const struct candidate *candidate)
 {
 	bool answered = e->budget.candidate_asked;
 

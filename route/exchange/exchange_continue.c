@@ -18,9 +18,9 @@ enum { SAID_FIRST_BYTES = 4096, SAID_MAX_BYTES = 256 * 1024, BYTES_PER_TOKEN = 4
 
 void exchange_continue_prepare(struct exchange *e)
 {
-	const struct exchange_candidate *candidate = e->attempt->candidate;
+	const struct candidate *candidate = e->attempt->candidate;
 	const struct limit_subject *subject = e->limit.subject;
-	struct openai_problem problem;
+	struct api_problem problem;
 	const struct chat *chat;
 
 	if (!e->config->config->settings->routing.more.stream_recovery_continue || e->continued)

@@ -114,7 +114,7 @@ static int splice(struct exchange *e, struct slice found)
 	struct json_parser *json = e->gateway_shard->json;
 	struct text items = room(e, found.size + RESPONSES_KEPT_FRAME_BYTES), input;
 	struct responses_conversation c;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct json_error error;
 	struct json_edits edits;
 	int err = items.data ? conversation_parse(e, found) : -ENOMEM;
@@ -246,7 +246,7 @@ static enum conversation_result find_items(struct exchange *e)
 enum conversation_result exchange_converse(struct exchange *e, void (*then)(struct exchange *e))
 {
 	struct responses_conversation asked;
-	struct openai_problem problem;
+	struct api_problem problem;
 
 	if (!e->conversation) {
 		e->conversation = arena_zalloc(&e->arena, sizeof(*e->conversation));

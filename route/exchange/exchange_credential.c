@@ -6,8 +6,7 @@
 
 #include "core/clock.h"
 
-const struct limit_subject *exchange_credential_subject(
-	const struct exchange *e, const struct exchange_candidate *candidate)
+const struct limit_subject *exchange_credential_subject(const struct exchange *e, const struct candidate *candidate)
 {
 	const struct gateway_config *config = e->config->config;
 	const struct provider_settings *provider = candidate->provider;
@@ -47,7 +46,7 @@ static enum admission wait(struct exchange *e)
 	return ADMISSION_LATER;
 }
 
-static enum admission leave_aside(struct exchange *e, const struct exchange_candidate *candidate, uint64_t fits_ns)
+static enum admission leave_aside(struct exchange *e, const struct candidate *candidate, uint64_t fits_ns)
 {
 	e->candidate_asked = false;
 	exchange_add_verdict(e, candidate, VERDICT_LIMITED);
@@ -74,7 +73,7 @@ static int ask(struct exchange *e, const struct limit_subject *subject)
 	return result;
 }
 
-enum admission exchange_credential_admit(struct exchange *e, const struct exchange_candidate *candidate)
+enum admission exchange_credential_admit(struct exchange *e, const struct candidate *candidate)
 {
 	const struct limit_subject *subject = exchange_credential_subject(e, candidate);
 	int result = 1;

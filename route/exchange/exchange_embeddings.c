@@ -11,7 +11,7 @@
 
 enum { CALLS_MAX = 256 };
 
-const struct embeddings_dialect *exchange_embeddings_dialect(const struct exchange_candidate *candidate)
+const struct embeddings_dialect *exchange_embeddings_dialect(const struct candidate *candidate)
 {
 	return dialect_embeddings(candidate->dialect, slice_of_string(candidate->deployment->upstream_model));
 }
@@ -34,7 +34,7 @@ static int choose_part(struct exchange *e, const struct embeddings_dialect *dial
 		SLICE("input"));
 }
 
-int exchange_write_embeddings(struct exchange *e, const struct exchange_candidate *candidate, struct text *body)
+int exchange_write_embeddings(struct exchange *e, const struct candidate *candidate, struct text *body)
 {
 	const struct embeddings_dialect *dialect = exchange_embeddings_dialect(candidate);
 	const struct json_parser *json = e->gateway_shard->json;
@@ -68,19 +68,19 @@ static uint64_t read_count(struct slice text)
 	return count;
 }
 
-static void read_header(const struct http_head *head, struct slice name, struct openai_usage *usage)
+static void read_header(const struct http_head *head, struct slice name, struct usage *usage)
 {
 	uint64_t tokens = name.data ? read_count(http_header(head, name)) : 0;
 
 	if (tokens)
-		*usage = (struct openai_usage){.present = true, .prompt_tokens = tokens};
+		*usage = (struct usage){.present = true, .prompt_tokens = tokens};
 }
 
-void exchange_read_embeddings(struct exchange *e, struct openai_usage *usage)
+void exchange_read_embeddings(struct exchange *e, struct usage *usage)
 {
 	const struct embeddings_dialect *dialect = exchange_embeddings_dialect(e->attempt->candidate);
 
-	*usage = (struct openai_usage){0};
+	*usage = (struct usage){0};
 	if (!dialect->read_usage(e->gateway_shard->json, usage))
 		read_header(e->attempt->call.head, dialect->tokens_header, usage);
 	e->vectors.untold |= !usage->present;
@@ -151,7 +151,7 @@ static void call_again(struct exchange *e)
 	exchange_attempt_failed(e);
 }
 
-int exchange_next_embeddings(struct exchange *e, const struct openai_usage *usage)
+int exchange_next_embeddings(struct exchange *e, const struct usage *usage)
 {
 	int err;
 

@@ -51,7 +51,7 @@ bool exchange_find_endpoint(struct exchange *e)
 }
 
 /* Of a call that becomes no request. */
-static void refuse_call(struct exchange *e, int err, const struct openai_problem *problem)
+static void refuse_call(struct exchange *e, int err, const struct api_problem *problem)
 {
 	const struct api_error too_large = {.status = 413,
 		.type = SLICE("invalid_request_error"),
@@ -71,7 +71,7 @@ bool exchange_enter_endpoint(struct exchange *e, void (*then)(struct exchange *e
 {
 	const struct json_parser *json = e->gateway_shard->json;
 	size_t bytes_max = e->config->config->settings->http.max_body_bytes;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct endpoint_call call;
 	int err = endpoint_read_call(e->endpoint, json, &call, &problem);
 
@@ -140,7 +140,7 @@ bool exchange_bound_endpoint(struct exchange *e)
 
 /* ---- failover ---- */
 
-static bool is_named(const struct exchange_candidate *candidate, const char *name)
+static bool is_named(const struct candidate *candidate, const char *name)
 {
 	const char *provider = candidate->provider->name;
 	size_t bytes = strlen(provider);
@@ -150,7 +150,7 @@ static bool is_named(const struct exchange_candidate *candidate, const char *nam
 }
 
 /* What the list does not name and has the first one's model, what it names in its order, the rest. */
-static unsigned rank(const struct exchange *e, const struct exchange_candidate *candidate)
+static unsigned rank(const struct exchange *e, const struct candidate *candidate)
 {
 	const struct strings *failover = &e->endpoint->settings->failover;
 
@@ -163,13 +163,13 @@ static unsigned rank(const struct exchange *e, const struct exchange_candidate *
 /* Stable: what ranks alike stays in the plan's order. */
 void exchange_order_failover(struct exchange *e)
 {
-	struct exchange_candidate *list = e->plan.candidates;
+	struct candidate *list = e->plan.candidates;
 	unsigned ranks[PLAN_CANDIDATES_MAX];
 
 	for (unsigned i = 0; i < e->plan.candidate_count; i++)
 		ranks[i] = rank(e, &list[i]);
 	for (unsigned i = 1; i < e->plan.candidate_count; i++) {
-		struct exchange_candidate moved = list[i];
+		struct candidate moved = list[i];
 		unsigned own = ranks[i], at = i;
 
 		for (; at > 0 && ranks[at - 1] > own; at--) {

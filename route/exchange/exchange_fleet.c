@@ -22,7 +22,7 @@ uint32_t exchange_retry_after_s(const struct exchange *e)
 	return (uint32_t)(seconds < RETRY_AFTER_MAX_S ? seconds : RETRY_AFTER_MAX_S);
 }
 
-void exchange_add_verdict(struct exchange *e, const struct exchange_candidate *candidate, enum receipt_verdict verdict)
+void exchange_add_verdict(struct exchange *e, const struct candidate *candidate, enum receipt_verdict verdict)
 {
 	struct receipt *receipt = &e->receipt;
 
@@ -55,7 +55,7 @@ bool exchange_may_call(struct exchange *e)
 	return false;
 }
 
-bool exchange_call_take(struct exchange *e, const struct exchange_candidate *candidate)
+bool exchange_call_take(struct exchange *e, const struct candidate *candidate)
 {
 	bool full;
 

@@ -66,9 +66,9 @@ static bool is_late(const struct exchange *e)
 
 /* At another provider if there is one; NULL: none may be called now. One credential's own limits are asked at a time.
  */
-static const struct exchange_candidate *choose(struct exchange *e)
+static const struct candidate *choose(struct exchange *e)
 {
-	const struct exchange_candidate *candidate = &e->plan.candidates[e->candidate_next];
+	const struct candidate *candidate = &e->plan.candidates[e->candidate_next];
 
 	plan_other_provider_first(&e->plan, (unsigned)(e->attempt->candidate - e->plan.candidates), e->candidate_next);
 	if (e->candidate_next >= e->plan.candidate_count ||
@@ -101,7 +101,7 @@ static void close_rival(struct exchange *e)
 	e->rival = NULL;
 }
 
-static void start(struct exchange *e, const struct exchange_candidate *candidate)
+static void start(struct exchange *e, const struct candidate *candidate)
 {
 	e->candidate_next++;
 	if (!exchange_call_take(e, candidate)) {
@@ -121,7 +121,7 @@ static void start(struct exchange *e, const struct exchange_candidate *candidate
 static void hedge_expired(struct timer *timer)
 {
 	struct exchange *e = container_of(timer, struct exchange, hedge_timer);
-	const struct exchange_candidate *candidate = is_late(e) ? choose(e) : NULL;
+	const struct candidate *candidate = is_late(e) ? choose(e) : NULL;
 
 	if (!candidate || !open_rival(e))
 		return;

@@ -36,9 +36,9 @@ static uint64_t longest_ms(const struct exchange *e)
 	return sound_ms(e, SOUND_BYTES_PER_S_MIN) + MS_PER_S;
 }
 
-bool exchange_read_media(struct exchange *e, struct openai_problem *problem)
+bool exchange_read_media(struct exchange *e, struct api_problem *problem)
 {
-	int err = openai_read_media_request(e->gateway_shard->json, dialect_openai_api(e->api), &e->media, problem);
+	int err = openai_read_media_request(e->gateway_shard->json, e->api, &e->media, problem);
 
 	if (e->form)
 		e->media.audio_ms = sound_ms(e, SOUND_BYTES_PER_S_USUAL);
@@ -60,7 +60,7 @@ void exchange_reserve_media(struct exchange *e)
 }
 
 /* No more is paid than was asked for, nor fewer images than one; what is longer than it can be is not believed. */
-void exchange_take_media(struct exchange *e, struct openai_answer *answer)
+void exchange_take_media(struct exchange *e, struct api_answer *answer)
 {
 	struct openai_media told = {0};
 

@@ -292,7 +292,7 @@ static void tell_verdicts(struct exchange *e)
 	e->receipt.candidate_count = e->plan.verdict_count;
 }
 
-static bool can_serve(void *context, const struct exchange_candidate *candidate)
+static bool can_serve(void *context, const struct candidate *candidate)
 {
 	return exchange_can_serve(context, candidate);
 }

@@ -103,7 +103,7 @@ static struct slice optional(const char *string)
 static void note_attempt(struct exchange *e, unsigned status, struct slice error, enum receipt_verdict verdict)
 {
 	struct receipt *receipt = &e->receipt;
-	const struct exchange_candidate *candidate = e->attempt->candidate;
+	const struct candidate *candidate = e->attempt->candidate;
 
 	if (receipt->attempt_count >= RECEIPT_ATTEMPTS_MAX)
 		return;
@@ -216,7 +216,7 @@ static int64_t savings_nusd(const struct exchange *e)
 }
 
 /* As people name it: a call of an endpoint goes the way of a chat. */
-static enum receipt_api told_api(const struct exchange *e)
+static enum api told_api(const struct exchange *e)
 {
 	return e->route && e->route->api == API_ENDPOINT ? API_ENDPOINT : e->api;
 }

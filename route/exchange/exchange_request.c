@@ -116,7 +116,7 @@ static bool name_model(struct exchange *e)
 bool exchange_read_document(struct exchange *e)
 {
 	struct json_parser *json = e->gateway_shard->json;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct api_error error;
 
 	if (!parse_body(e) || !name_model(e))

@@ -43,7 +43,7 @@ static struct slice join_texts(struct exchange *e, json_ref parts, size_t bytes_
 }
 
 /* A chat completion's first choice, or a message. */
-static json_ref content_of(const struct json_parser *json, enum receipt_api api)
+static json_ref content_of(const struct json_parser *json, enum api api)
 {
 	json_ref at = 0;
 

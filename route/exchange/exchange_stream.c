@@ -79,7 +79,7 @@ void exchange_stream_forget(struct exchange *e)
 	e->budget.waiting = false;
 }
 
-static void take_figures(struct exchange *e, const struct openai_chunk *chunk)
+static void take_figures(struct exchange *e, const struct api_chunk *chunk)
 {
 	struct slice finish;
 
@@ -142,7 +142,7 @@ static bool wants_id(const struct exchange *e)
 }
 
 /* What a chunk of usage would need, should the provider tell it in another place than OpenAI's clients look. */
-static void note_usage(struct exchange *e, const struct openai_chunk *chunk)
+static void note_usage(struct exchange *e, const struct api_chunk *chunk)
 {
 	const struct json_parser *json = e->gateway_shard->json;
 
@@ -157,7 +157,7 @@ static void forward_viewed(struct exchange *e, struct slice data)
 {
 	struct json_parser *json = e->gateway_shard->json;
 	struct iovec iov[2 * JSON_EDITS_MAX + 1];
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 	struct json_error json_error;
 	struct json_edits edits;
 	unsigned count;

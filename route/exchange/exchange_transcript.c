@@ -23,7 +23,7 @@ static bool is_content(const struct json_parser *json)
 /* Seconds or tokens; where a chunk says nothing of them, what an earlier one said stays. */
 static void take_figures(struct exchange *e)
 {
-	struct openai_answer told = {.model = JSON_NONE, .gateway = JSON_NONE};
+	struct api_answer told = {.model = JSON_NONE, .gateway = JSON_NONE};
 
 	exchange_take_media(e, &told);
 	if (!told.usage.present)

@@ -43,7 +43,7 @@ const struct chat *exchange_chat(struct exchange *e)
 
 /* What the request needs is looked at where somebody may lack it: a foreign provider, or a model that lists what it can
  * do. */
-bool exchange_can_serve(struct exchange *e, const struct exchange_candidate *candidate)
+bool exchange_can_serve(struct exchange *e, const struct candidate *candidate)
 {
 	bool translated = dialect_translates(e->dialect, candidate->dialect);
 
@@ -55,7 +55,7 @@ bool exchange_can_serve(struct exchange *e, const struct exchange_candidate *can
 	return chat_check(e->chat, dialect_has(candidate->dialect, candidate->model, translated), &e->problem) == 0;
 }
 
-static int write_body(struct exchange *e, const struct exchange_candidate *candidate, struct text *body)
+static int write_body(struct exchange *e, const struct candidate *candidate, struct text *body)
 {
 	struct chat_target target = exchange_target(e, candidate);
 
@@ -64,7 +64,7 @@ static int write_body(struct exchange *e, const struct exchange_candidate *candi
 	return candidate->dialect->chat->write_request(e->chat, &target, body, &e->problem);
 }
 
-static int write_request(struct exchange *e, const struct exchange_candidate *candidate, struct text *body)
+static int write_request(struct exchange *e, const struct candidate *candidate, struct text *body)
 {
 	size_t capacity = e->request->body.size + e->request->body.size / 4 + 4096;
 	int err;
@@ -101,7 +101,7 @@ static int refuse_here(struct exchange *e)
 	return -EINVAL;
 }
 
-int exchange_translate_request(struct exchange *e, const struct exchange_candidate *candidate, size_t *size)
+int exchange_translate_request(struct exchange *e, const struct candidate *candidate, size_t *size)
 {
 	struct text body;
 	int err = 0;
@@ -153,7 +153,7 @@ struct chat_frame exchange_frame(const struct exchange *e, struct slice members)
 	return frame;
 }
 
-int exchange_read_translated(struct exchange *e, struct chat_answer *whole, struct openai_answer *figures)
+int exchange_read_translated(struct exchange *e, struct chat_answer *whole, struct api_answer *figures)
 {
 	struct chat *chat = arena_alloc(&e->arena, sizeof(*chat));
 	int err;
@@ -161,7 +161,7 @@ int exchange_read_translated(struct exchange *e, struct chat_answer *whole, stru
 	if (!chat)
 		return -ENOMEM;
 	if (e->api == API_EMBEDDINGS) {
-		*figures = (struct openai_answer){.model = JSON_NONE, .gateway = JSON_NONE};
+		*figures = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
 		exchange_read_embeddings(e, &figures->usage);
 		return 0;
 	}
@@ -169,7 +169,7 @@ int exchange_read_translated(struct exchange *e, struct chat_answer *whole, stru
 	err = e->attempt->candidate->dialect->chat->read_answer(e->gateway_shard->json, chat, whole);
 	if (!whole->id.size)
 		whole->id = slice_of(e->id_text, sizeof(e->id_text));
-	*figures = (struct openai_answer){.model = JSON_NONE,
+	*figures = (struct api_answer){.model = JSON_NONE,
 		.gateway = JSON_NONE,
 		.finish_reason = chat_finish_name(whole->finish),
 		.usage = whole->usage,
@@ -293,7 +293,7 @@ static void watch_event(struct chat_sink *sink, const struct chat_event *event)
 
 static void take_usage(struct exchange *e)
 {
-	const struct openai_usage *usage = &e->attempt->reader.usage;
+	const struct usage *usage = &e->attempt->reader.usage;
 
 	e->attempt->usage_known = usage->present;
 	e->attempt->usage = (struct usage){.prompt_tokens = usage->prompt_tokens,

@@ -131,7 +131,7 @@ static struct slice kept(struct exchange *e, struct slice s)
 }
 
 /* The provider's own words, as far as they are JSON and short. */
-static void keep_complaint(struct exchange *e, const struct openai_error *complaint)
+static void keep_complaint(struct exchange *e, const struct provider_error *complaint)
 {
 	struct exchange_failure *failure = &e->failure;
 
@@ -155,7 +155,7 @@ static void ask_unsampled(struct exchange *e)
 }
 
 /* What the body says holds where the header is not there. */
-static void read_error_type(const struct http_head *head, struct slice header, struct openai_error *complaint)
+static void read_error_type(const struct http_head *head, struct slice header, struct provider_error *complaint)
 {
 	struct slice type = http_header(head, header);
 	const char *colon = type.size ? memchr(type.data, ':', type.size) : NULL;
@@ -168,7 +168,7 @@ static void judge_error(struct exchange *e)
 {
 	struct json_parser *json = e->gateway_shard->json;
 	const struct dialect *dialect = e->attempt->candidate->dialect;
-	struct openai_error complaint = {0};
+	struct provider_error complaint = {0};
 	struct json_error json_error;
 	enum attempt_failure kind;
 	uint32_t wait_s;
@@ -237,7 +237,7 @@ static void keep_answer(struct exchange *e)
 
 #define MEMBER "\"x-llm-gateway\":"
 
-static void edit_answer(struct exchange *e, const struct openai_answer *answer, struct slice members, char *added,
+static void edit_answer(struct exchange *e, const struct api_answer *answer, struct slice members, char *added,
 	struct json_edits *edits)
 {
 	const struct json_parser *json = e->gateway_shard->json;
@@ -255,7 +255,7 @@ static unsigned hold_text(struct exchange *e)
 }
 
 /* `whole` is the answer where it is translated. */
-static int render_answer(struct exchange *e, const struct openai_answer *answer, const struct chat_answer *whole)
+static int render_answer(struct exchange *e, const struct api_answer *answer, const struct chat_answer *whole)
 {
 	enum { MEMBERS_BYTES = 512, HEADERS_BYTES = 2048 };
 	struct text members = text_over(arena_alloc(&e->arena, MEMBERS_BYTES), MEMBERS_BYTES);
@@ -288,7 +288,7 @@ static int render_answer(struct exchange *e, const struct openai_answer *answer,
 	return members.full || headers.full || edits.full ? -E2BIG : 0;
 }
 
-static void take_usage(struct exchange *e, const struct openai_answer *answer)
+static void take_usage(struct exchange *e, const struct api_answer *answer)
 {
 	struct slice finish = e->attempt->translates
 				      ? answer->finish_reason
@@ -337,13 +337,13 @@ static bool is_page(const struct exchange *e)
 	return type.size >= html.size && slice_equal_nocase(slice_of(type.data, html.size), html);
 }
 
-static int read_answer(struct exchange *e, struct chat_answer *whole, struct openai_answer *answer)
+static int read_answer(struct exchange *e, struct chat_answer *whole, struct api_answer *answer)
 {
 	struct json_parser *json = e->gateway_shard->json;
 	struct json_error json_error;
 	int err;
 
-	*answer = (struct openai_answer){.model = JSON_NONE, .gateway = JSON_NONE};
+	*answer = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
 	if (e->media.plain)
 		return is_page(e) ? -EPROTO : 0;
 	if (e->attempt->answer.size == 0 || json_parse(json, e->attempt->answer, &json_error))
@@ -358,7 +358,7 @@ static int read_answer(struct exchange *e, struct chat_answer *whole, struct ope
 
 void exchange_collected(struct exchange *e)
 {
-	struct openai_answer answer;
+	struct api_answer answer;
 	struct chat_answer whole;
 	int err;
 

@@ -4,7 +4,7 @@
  */
 #include "route/exchange/exchange_conversation.h"
 #include "route/exchange/exchange_upload.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
@@ -70,7 +70,7 @@ static struct slice quote(struct exchange *e, const char *string)
 	return text_slice(&text);
 }
 
-struct chat_target exchange_target(const struct exchange *e, const struct exchange_candidate *candidate)
+struct chat_target exchange_target(const struct exchange *e, const struct candidate *candidate)
 {
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
@@ -83,7 +83,7 @@ struct chat_target exchange_target(const struct exchange *e, const struct exchan
  * What such a provider, or such a model, knows otherwise than the client. Messages that pass have the client's own
  * version, so that what they may say of sampling is known once it was refused.
  */
-static int edit_fields(struct exchange *e, const struct exchange_candidate *candidate, struct json_edits *edits)
+static int edit_fields(struct exchange *e, const struct candidate *candidate, struct json_edits *edits)
 {
 	enum { DROPPED_BYTES = 256 };
 	struct chat_target target = exchange_target(e, candidate);
@@ -109,14 +109,14 @@ static int edit_fields(struct exchange *e, const struct exchange_candidate *cand
 	return err;
 }
 
-static int edit_body(struct exchange *e, const struct exchange_candidate *candidate, size_t *size)
+static int edit_body(struct exchange *e, const struct candidate *candidate, size_t *size)
 {
 	struct json_parser *json = e->gateway_shard->json;
 	struct slice model_json = quote(e, candidate->deployment->upstream_model);
 	char *added = model_json.data ? arena_alloc(&e->arena, model_json.size + OPENAI_ADDED_BYTES) : NULL;
 	struct json_edits edits;
 	struct json_error json_error;
-	struct openai_problem problem;
+	struct api_problem problem;
 	int err;
 
 	if (!added)
@@ -171,7 +171,7 @@ static size_t credential_bytes(const struct credential_settings *credential)
 	return bytes;
 }
 
-static int write_head(struct exchange *e, const struct exchange_candidate *candidate, size_t body_bytes)
+static int write_head(struct exchange *e, const struct candidate *candidate, size_t body_bytes)
 {
 	struct upstream_request request = {
 		.provider = candidate->provider,
@@ -237,7 +237,7 @@ static void start_timers(struct exchange *e, const struct provider_settings *pro
 			exchange_now_ns(e) + provider->first_token_ns);
 }
 
-int exchange_start_call(struct exchange *e, const struct exchange_candidate *candidate)
+int exchange_start_call(struct exchange *e, const struct candidate *candidate)
 {
 	const struct gateway_origin *origin = &e->config->origins[candidate->deployment->provider];
 	const struct settings *settings = e->config->config->settings;
@@ -277,7 +277,7 @@ int exchange_start_call(struct exchange *e, const struct exchange_candidate *can
 }
 
 /* Whether the candidate may be called: in time, with money and with its credential, in this order. */
-static enum admission admit(struct exchange *e, const struct exchange_candidate *candidate)
+static enum admission admit(struct exchange *e, const struct candidate *candidate)
 {
 	enum admission admission;
 
@@ -294,7 +294,7 @@ void exchange_attempt(struct exchange *e)
 	int err;
 
 	while (e->candidate_next < e->plan.candidate_count && e->attempt_count < attempts_max) {
-		const struct exchange_candidate *candidate = &e->plan.candidates[e->candidate_next];
+		const struct candidate *candidate = &e->plan.candidates[e->candidate_next];
 		enum admission admission = admit(e, candidate);
 
 		if (admission == ADMISSION_LATER)

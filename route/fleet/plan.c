@@ -12,7 +12,7 @@
 struct choice {
 	const struct model_settings *model;
 	unsigned count;
-	struct exchange_candidate candidates[PLAN_CANDIDATES_MAX];
+	struct candidate candidates[PLAN_CANDIDATES_MAX];
 };
 
 void plan_begin(struct plan *plan)
@@ -27,7 +27,7 @@ void plan_verdict(struct plan *plan, const struct model_settings *model, enum re
 		plan->verdicts[plan->verdict_count++] = (struct receipt_candidate){slice_of_string(model->id), verdict};
 }
 
-static const char *api_capability(enum receipt_api api)
+static const char *api_capability(enum api api)
 {
 	switch (api) {
 	case API_COMPLETIONS:
@@ -103,7 +103,7 @@ static enum receipt_verdict judge_state(
 	return VERDICT_CHOSEN;
 }
 
-static void leave_aside(struct plan *plan, const struct plan_request *r, const struct exchange_candidate *candidate,
+static void leave_aside(struct plan *plan, const struct plan_request *r, const struct candidate *candidate,
 	enum receipt_verdict verdict, uint64_t until_ns)
 {
 	const struct breaker *breaker = &candidate->option->of->states[r->shard].breaker;
@@ -130,7 +130,7 @@ static bool is_anothers(const struct plan_request *r, const struct fleet_option 
 static void judge_option(
 	struct plan *plan, const struct plan_request *r, struct choice *choice, const struct fleet_option *option)
 {
-	struct exchange_candidate candidate = {.model = choice->model,
+	struct candidate candidate = {.model = choice->model,
 		.deployment = option->deployment,
 		.provider = option->provider,
 		.credential = option->credential,
@@ -150,9 +150,9 @@ static void judge_option(
 }
 
 /* Moves candidate `from` up to place `to`; those between go one down. */
-static void move_up(struct exchange_candidate *candidates, unsigned from, unsigned to)
+static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 {
-	struct exchange_candidate moved = candidates[from];
+	struct candidate moved = candidates[from];
 
 	assert(to <= from);
 	for (; from > to; from--)
@@ -160,7 +160,7 @@ static void move_up(struct exchange_candidate *candidates, unsigned from, unsign
 	candidates[to] = moved;
 }
 
-static struct balance_option balance_option_of(const struct plan_request *r, const struct exchange_candidate *candidate)
+static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
 	const struct deployment_state *s = &candidate->option->of->states[r->shard];
 
@@ -282,7 +282,7 @@ void plan_end(struct plan *plan)
 
 void plan_other_provider_first(struct plan *plan, unsigned failed, unsigned next)
 {
-	const struct exchange_candidate *f = &plan->candidates[failed];
+	const struct candidate *f = &plan->candidates[failed];
 
 	for (unsigned i = next; i < plan->candidate_count && plan->candidates[i].model == f->model; i++)
 		if (plan->candidates[i].provider != f->provider) {

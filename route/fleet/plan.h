@@ -11,7 +11,7 @@
 
 enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 255, PLAN_PROVIDER_UNRANKED = 254 };
 
-struct exchange_candidate {
+struct candidate {
 	const struct model_settings *model;
 	const struct deployment_settings *deployment;
 	const struct provider_settings *provider;
@@ -27,7 +27,7 @@ struct plan_request {
 	unsigned shard; /* whose states */
 	uint64_t now_ns;
 	struct rand *rand;
-	enum receipt_api api;
+	enum api api;
 	bool stream;
 	uint64_t tokens;       /* about what it takes */
 	const char *residency; /* NULL: anywhere */
@@ -35,7 +35,7 @@ struct plan_request {
 	/* What tells one conversation from others (route/fleet/affinity.h); NULL data: nothing does. */
 	struct slice conversation;
 	/* Whether what the request asks for can be said in its dialect; NULL: always. */
-	bool (*can_serve)(void *context, const struct exchange_candidate *candidate);
+	bool (*can_serve)(void *context, const struct candidate *candidate);
 	void *context;
 	const uint8_t
 		*provider_ranks; /* by index: the least first, PLAN_PROVIDER_EXCLUDED: not at all; NULL: all alike */
@@ -46,7 +46,7 @@ struct plan { /* plan_begin() empties it */
 	uint32_t verdicts_given; /* 1 << enum receipt_verdict, of all that were left aside */
 	uint64_t again_ns;       /* when the first that is left aside for a time is back; 0: none is */
 	bool has_last_resort;
-	struct exchange_candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
+	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
 };
 

@@ -25,7 +25,7 @@ enum {
 
 static bool shards_drained(const struct gateway *gateway)
 {
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 
 		if (gs && !atomic_load(&gs->drained))

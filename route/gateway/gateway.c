@@ -124,7 +124,7 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 {
 	int err = 0;
 
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 		struct wish *wish = gs ? calloc(1, sizeof(*wish)) : NULL;
 
@@ -155,7 +155,7 @@ int gateway_abort(struct gateway *gateway)
 
 bool gateway_quiet(const struct gateway *gateway)
 {
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 
 		if (gs && !atomic_load(&gs->quiet))
@@ -168,7 +168,7 @@ bool gateway_drained(const struct gateway *gateway)
 {
 	if (gateway->tenancy && !tenancy_settled(gateway->tenancy))
 		return false;
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 
 		if (gs && !atomic_load(&gs->drained))

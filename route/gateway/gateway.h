@@ -10,6 +10,7 @@
 #define ROUTE_GATEWAY_H
 
 #include "core/resolve.h"
+#include "core/version.h"
 #include "route/fleet/catalog.h"
 #include "route/fleet/fleet.h"
 #include "route/tenancy/keys.h"
@@ -17,10 +18,6 @@
 #include "store/store.h"
 
 #include <stdatomic.h>
-
-#ifndef TOLLGATE_VERSION
-#define TOLLGATE_VERSION "0.1.0"
-#endif
 
 struct courier;
 struct endpoint_table;
@@ -50,8 +47,6 @@ struct gateway_config {
 	_Atomic uint32_t references;
 };
 
-enum { GATEWAY_SHARDS_MAX = 256 };
-
 struct gateway {
 	struct store *store;
 	struct resolver *resolver; /* NULL: only literal addresses in base_url */
@@ -67,7 +62,7 @@ struct gateway {
 	struct tenancy *tenancy; /* NULL: keys are what the configuration declares */
 	unsigned shard_count;
 	atomic_bool draining;
-	_Atomic(struct gateway_shard *) shards[GATEWAY_SHARDS_MAX]; /* by shard->index; set by gateway_shard_open() */
+	_Atomic(struct gateway_shard *) shards[SETTINGS_SHARDS_MAX]; /* by shard->index; set by gateway_shard_open() */
 };
 
 /*

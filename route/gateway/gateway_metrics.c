@@ -18,7 +18,7 @@ uint64_t gateway_sum(const struct gateway *gateway, size_t offset)
 {
 	uint64_t total = 0;
 
-	for (unsigned i = 0; i < GATEWAY_SHARDS_MAX; i++) {
+	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
 		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
 
 		if (gs)

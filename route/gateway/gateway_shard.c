@@ -535,7 +535,7 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 	struct gateway_shard *gs = calloc(1, sizeof(*gs));
 	int err;
 
-	assert(shard->index < GATEWAY_SHARDS_MAX);
+	assert(shard->index < SETTINGS_SHARDS_MAX);
 	if (!gs)
 		return say_why(why, why_bytes, "cannot open a shard", -ENOMEM);
 	gs->gateway = gateway;

@@ -105,7 +105,7 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 {
 	struct node *made = calloc(1, sizeof(*made));
 
-	assert(options->shard_count > 0 && options->shard_count <= GATEWAY_SHARDS_MAX);
+	assert(options->shard_count > 0 && options->shard_count <= SETTINGS_SHARDS_MAX);
 	*node = made;
 	snprintf(why, why_bytes, "out of memory");
 	if (!made) {

@@ -4,16 +4,8 @@
 #ifndef ROUTE_PRICE_H
 #define ROUTE_PRICE_H
 
+#include "proto/chat/usage.h"
 #include "route/settings/settings.h"
-
-struct usage {
-	uint64_t prompt_tokens;     /* cached ones included */
-	uint64_t completion_tokens; /* reasoning ones included */
-	uint64_t cached_tokens, cache_write_tokens, reasoning_tokens;
-	/* What is priced by the piece. */
-	uint64_t images, characters, audio_ms;
-	bool estimated;
-};
 
 struct cost {
 	int64_t provider_nusd, fee_nusd, total_nusd;

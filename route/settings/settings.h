@@ -28,6 +28,8 @@ enum provider_kind {
 	PROVIDER_KIND_COUNT
 };
 
+enum { SETTINGS_SHARDS_MAX = 256 };
+
 struct listener_settings {
 	struct sockaddr_storage address;
 	bool has_tls;

@@ -1,6 +1,6 @@
 /* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
 #include "core/ulid.h"
-#include "route/fleet/catalog_known.h"
+#include "route/settings/catalog_known.h"
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_tables.h"
 

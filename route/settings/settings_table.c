@@ -1,7 +1,6 @@
 /* Tables: the root, and what concerns this node: listeners, administration, log, HTTP. */
 #include "core/kconfig.h"
 #include "proto/http/http.h"
-#include "route/gateway/gateway.h"
 #include "route/settings/settings_tables.h"
 
 static const char *const tls_versions[] = {"1.2", "1.3", NULL};
@@ -133,7 +132,7 @@ static const struct schema_field root_fields[] = {
 		MEMBER(struct settings, durability),
 		.names = durabilities,
 		.fallback = "process"},
-	ROW_INT("shards", struct settings, shards, 0, GATEWAY_SHARDS_MAX, "0"),
+	ROW_INT("shards", struct settings, shards, 0, SETTINGS_SHARDS_MAX, "0"),
 	{.name = "region",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, region),

@@ -43,8 +43,8 @@ static void requests_refused(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_problem problem = {0};
-		struct openai_request request;
+		struct api_problem problem = {0};
+		struct api_request request;
 
 		parse(f, slice_of_string(table[i].in));
 		assert_int_equal(anthropic_read_common(f->parser, &request, &problem), -EINVAL);
@@ -68,8 +68,8 @@ static void requests_edited(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_problem problem;
-		struct openai_request request;
+		struct api_problem problem;
+		struct api_request request;
 		struct json_edits edits;
 
 		parse(f, slice_of_string(table[i].in));
@@ -110,7 +110,7 @@ static void usage(void **state)
 {
 	static const struct {
 		const char *in;
-		struct openai_usage out;
+		struct usage out;
 	} table[] = {
 		{"{\"input_tokens\":9,\"output_tokens\":5}",
 			{.present = true, .prompt_tokens = 9, .completion_tokens = 5}},
@@ -135,7 +135,7 @@ static void usage(void **state)
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		uint64_t raw[5] = {0};
-		struct openai_usage found;
+		struct usage found;
 
 		parse(f, slice_of_string(table[i].in));
 		anthropic_read_usage(f->parser, 0, raw);

@@ -3,7 +3,7 @@
 #include "proto/http/sse.h"
 #include "proto/chat/tests/chat_fixture.h"
 
-static struct chat_frame make_frame(const struct openai_usage *usage, bool include_usage)
+static struct chat_frame make_frame(const struct usage *usage, bool include_usage)
 {
 	return (struct chat_frame){.model_json = SLICE("\"id/m\""),
 		.members = SLICE("\"x-llm-gateway\":{}"),

@@ -86,7 +86,7 @@ static void start(struct fixture *f, struct chat *chat)
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
-static void print_refusal(const struct openai_problem *problem, struct text *t)
+static void print_refusal(const struct api_problem *problem, struct text *t)
 {
 	text_literal(t, "{\"refused\":{\"code\":");
 	text_json(t, problem->code);
@@ -106,7 +106,7 @@ static void check_request(struct fixture *f, const char *name, const struct chat
 		.sampling = true,
 		.reasoning = true,
 		.max_completion_tokens = true};
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	struct chat chat;
 
 	parse(f, in);
@@ -132,7 +132,7 @@ static void requests(void **state)
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
-static struct chat_frame make_frame(const struct openai_usage *usage)
+static struct chat_frame make_frame(const struct usage *usage)
 {
 	return (struct chat_frame){.model_json = SLICE("\"asked-for\""),
 		.members = SLICE("\"x-llm-gateway\":{}"),
@@ -388,7 +388,7 @@ static void digest_answer(struct digest *d, const struct chat_answer *answer)
 	text_add(&d->text, chat_finish_name(answer->finish));
 }
 
-static void digest_usage(struct digest *d, const struct openai_usage *usage)
+static void digest_usage(struct digest *d, const struct usage *usage)
 {
 	text_literal(&d->text, "\ntokens ");
 	text_u64(&d->text, usage->prompt_tokens);

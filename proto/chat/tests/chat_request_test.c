@@ -19,7 +19,7 @@ struct row {
 static void translate(struct fixture *f, const struct chat_dialect *from, const struct chat_dialect *to,
 	const struct chat_target *for_target, const struct row *row, size_t number)
 {
-	struct openai_problem problem = {0};
+	struct api_problem problem = {0};
 	char dropped_memory[256];
 	struct text dropped = text_over(dropped_memory, sizeof(dropped_memory));
 	struct json_error error;
@@ -440,7 +440,7 @@ static void refused(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_problem problem = {0};
+		struct api_problem problem = {0};
 		struct chat chat;
 
 		parse(f, slice_of_string(table[i].in));

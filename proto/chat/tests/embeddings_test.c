@@ -20,7 +20,7 @@ static void requests(void **state)
 			"user"},
 	};
 	struct fixture *f = *state;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct embeddings request;
 	char memory[64];
 	struct chat chat;
@@ -58,7 +58,7 @@ static void refusals(void **state)
 		{"{" INPUT "\"a\",\"dimensions\":\"7\"}", "invalid_value", "dimensions"},
 	};
 	struct fixture *f = *state;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct embeddings request;
 	struct chat chat;
 
@@ -146,7 +146,7 @@ static void cohere(void **state)
 		{"{" INPUT "\"a\",\"input_type\":7}", NULL},
 	};
 	struct fixture *f = *state;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct embeddings request;
 	struct chat chat;
 
@@ -191,7 +191,7 @@ static void bedrock(void **state)
 			"dimension\":256}"},
 	};
 	struct fixture *f = *state;
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct embeddings request;
 	struct chat chat;
 
@@ -224,7 +224,7 @@ static void figures_of_titan(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_usage usage = {0};
+		struct usage usage = {0};
 
 		parse(f, slice_of_string(table[i].answer));
 		assert_int_equal(embeddings_titan.read_usage(f->parser, &usage), table[i].tokens > 0);
@@ -261,7 +261,7 @@ static void answers_of_others(void **state)
 			ANSWER(ENTRY(0, "\"AACAPwAAAEA=\""))},
 		{&embeddings_numbers, "{\"data\":[[1,2]]}", {.count = 1, .base64 = true}, NULL},
 	};
-	struct openai_usage usage = {0};
+	struct usage usage = {0};
 	struct fixture *f = *state;
 	int err;
 

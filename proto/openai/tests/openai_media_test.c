@@ -42,28 +42,28 @@ static void test_requests(void **state)
 {
 	static const struct {
 		const char *document;
-		enum openai_api api;
+		enum api api;
 		int result;
 		struct openai_media media;
 	} rows[] = {
-		{"{}", OPENAI_IMAGES, 0, {.images = 1}},
-		{"{\"n\":null}", OPENAI_IMAGES, 0, {.images = 1}},
-		{"{\"n\":10}", OPENAI_IMAGES, 0, {.images = 10}},
-		{"{\"n\":0}", OPENAI_IMAGES, -EINVAL, {0}},
-		{"{\"n\":11}", OPENAI_IMAGES, -EINVAL, {0}},
-		{"{\"n\":\"2\"}", OPENAI_IMAGES, -EINVAL, {0}},
-		{"{\"input\":\"Gr\\u00fc\\u00dfe\"}", OPENAI_SPEECH, 0, {.characters = 5}},
-		{"{\"input\":\"\xf0\x9f\x98\x80!\"}", OPENAI_SPEECH, 0, {.characters = 2}},
-		{"{}", OPENAI_TRANSCRIPTIONS, 0, {0}},
-		{"{\"response_format\":\"verbose_json\"}", OPENAI_TRANSCRIPTIONS, 0, {0}},
-		{"{\"response_format\":\"srt\"}", OPENAI_TRANSCRIPTIONS, 0, {.plain = true}},
-		{"{\"response_format\":\"text\"}", OPENAI_TRANSCRIPTIONS, 0, {.plain = true}},
-		{"{\"response_format\":\"vtt\"}", OPENAI_TRANSCRIPTIONS, 0, {.plain = true}},
+		{"{}", API_IMAGES, 0, {.images = 1}},
+		{"{\"n\":null}", API_IMAGES, 0, {.images = 1}},
+		{"{\"n\":10}", API_IMAGES, 0, {.images = 10}},
+		{"{\"n\":0}", API_IMAGES, -EINVAL, {0}},
+		{"{\"n\":11}", API_IMAGES, -EINVAL, {0}},
+		{"{\"n\":\"2\"}", API_IMAGES, -EINVAL, {0}},
+		{"{\"input\":\"Gr\\u00fc\\u00dfe\"}", API_SPEECH, 0, {.characters = 5}},
+		{"{\"input\":\"\xf0\x9f\x98\x80!\"}", API_SPEECH, 0, {.characters = 2}},
+		{"{}", API_TRANSCRIPTIONS, 0, {0}},
+		{"{\"response_format\":\"verbose_json\"}", API_TRANSCRIPTIONS, 0, {0}},
+		{"{\"response_format\":\"srt\"}", API_TRANSCRIPTIONS, 0, {.plain = true}},
+		{"{\"response_format\":\"text\"}", API_TRANSCRIPTIONS, 0, {.plain = true}},
+		{"{\"response_format\":\"vtt\"}", API_TRANSCRIPTIONS, 0, {.plain = true}},
 	};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		struct openai_problem problem = {0};
+		struct api_problem problem = {0};
 		struct openai_media media;
 
 		parse(rows[i].document);
@@ -102,7 +102,7 @@ static void test_answers(void **state)
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct openai_media media = {0};
-		struct openai_usage usage = {0};
+		struct usage usage = {0};
 
 		parse(rows[i].document);
 		openai_read_media_answer(parser, &media, &usage);

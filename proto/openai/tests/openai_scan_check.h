@@ -21,7 +21,7 @@ static inline char *scan_check_join(const struct iovec *iov, unsigned count, siz
 }
 
 static inline void scan_check_edits(
-	const struct json_parser *p, const struct openai_chunk *chunk, const struct openai_scan *scan, bool keep_usage)
+	const struct json_parser *p, const struct api_chunk *chunk, const struct openai_scan *scan, bool keep_usage)
 {
 	const struct slice model_json = SLICE("\"provider/model\"");
 	struct iovec viewed[2 * JSON_EDITS_MAX + 1], scanned[OPENAI_SCAN_PIECES];
@@ -47,7 +47,7 @@ static inline void scan_check_edits(
 static inline bool scan_check(struct json_parser *p, struct slice document)
 {
 	struct json_error error;
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 	struct openai_scan scan;
 
 	if (!openai_scan_chunk(document, &scan))

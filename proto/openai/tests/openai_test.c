@@ -66,48 +66,51 @@ static const char *edited(struct fixture *f, struct json_edits *edits)
 static void requests_refused(void **state)
 {
 	static const struct {
-		enum openai_api api;
+		enum api api;
 		const char *text, *code, *param;
 	} table[] = {
-		{OPENAI_CHAT, "[]", "invalid_type", NULL},
-		{OPENAI_CHAT, "{}", "missing_required_parameter", "model"},
-		{OPENAI_CHAT, "{\"model\":null,\"messages\":[{}]}", "missing_required_parameter", "model"},
-		{OPENAI_CHAT, "{\"model\":7,\"messages\":[{}]}", "invalid_type", "model"},
-		{OPENAI_CHAT, "{\"model\":\"\",\"messages\":[{}]}", "missing_required_parameter", "model"},
-		{OPENAI_CHAT, "{\"model\":\"m\"}", "missing_required_parameter", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":null}", "missing_required_parameter", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":{}}", "invalid_type", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[]}", "invalid_value", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[\"hi\"]}", "invalid_type", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"model\":\"n\",\"messages\":[{}]}", "duplicate_field", "model"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"mod\\u0065l\":\"n\"}", "duplicate_field", "model"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"messages\":[{}]}", "duplicate_field", "messages"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":1}", "invalid_type", "stream"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":\"true\"}", "invalid_type", "stream"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream_options\":{}}", "invalid_value",
+		{API_CHAT_COMPLETIONS, "[]", "invalid_type", NULL},
+		{API_CHAT_COMPLETIONS, "{}", "missing_required_parameter", "model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":null,\"messages\":[{}]}", "missing_required_parameter", "model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":7,\"messages\":[{}]}", "invalid_type", "model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"\",\"messages\":[{}]}", "missing_required_parameter", "model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\"}", "missing_required_parameter", "messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":null}", "missing_required_parameter", "messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":{}}", "invalid_type", "messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[]}", "invalid_value", "messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[\"hi\"]}", "invalid_type", "messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"model\":\"n\",\"messages\":[{}]}", "duplicate_field",
+			"model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"mod\\u0065l\":\"n\"}", "duplicate_field",
+			"model"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"messages\":[{}]}", "duplicate_field",
+			"messages"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":1}", "invalid_type", "stream"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":\"true\"}", "invalid_type",
+			"stream"},
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream_options\":{}}", "invalid_value",
 			"stream_options"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":[]}",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":[]}",
 			"invalid_type", "stream_options"},
-		{OPENAI_CHAT,
+		{API_CHAT_COMPLETIONS,
 			"{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":1}}",
 			"invalid_type", "stream_options.include_usage"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"x-routing-hints\":[]}", "invalid_type",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"x-routing-hints\":[]}", "invalid_type",
 			"x-routing-hints"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"x-fallback-chain\":\"a\"}", "invalid_type",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"x-fallback-chain\":\"a\"}", "invalid_type",
 			"x-fallback-chain"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"x-fallback-chain\":[1]}", "invalid_type",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"x-fallback-chain\":[1]}", "invalid_type",
 			"x-fallback-chain"},
-		{OPENAI_COMPLETIONS, "{\"model\":\"m\"}", "missing_required_parameter", "prompt"},
-		{OPENAI_COMPLETIONS, "{\"model\":\"m\",\"prompt\":{}}", "invalid_type", "prompt"},
-		{OPENAI_EMBEDDINGS, "{\"model\":\"m\"}", "missing_required_parameter", "input"},
-		{OPENAI_EMBEDDINGS, "{\"model\":\"m\",\"input\":true}", "invalid_type", "input"},
-		{OPENAI_EMBEDDINGS, "{\"model\":\"m\",\"input\":\"x\",\"stream\":true}", "unsupported_feature",
-			"stream"},
-		{OPENAI_MODERATIONS, "{\"model\":[],\"input\":\"x\"}", "invalid_type", "model"},
+		{API_COMPLETIONS, "{\"model\":\"m\"}", "missing_required_parameter", "prompt"},
+		{API_COMPLETIONS, "{\"model\":\"m\",\"prompt\":{}}", "invalid_type", "prompt"},
+		{API_EMBEDDINGS, "{\"model\":\"m\"}", "missing_required_parameter", "input"},
+		{API_EMBEDDINGS, "{\"model\":\"m\",\"input\":true}", "invalid_type", "input"},
+		{API_EMBEDDINGS, "{\"model\":\"m\",\"input\":\"x\",\"stream\":true}", "unsupported_feature", "stream"},
+		{API_MODERATIONS, "{\"model\":[],\"input\":\"x\"}", "invalid_type", "model"},
 	};
 	struct fixture *f = *state;
-	struct openai_request request;
-	struct openai_problem problem;
+	struct api_request request;
+	struct api_problem problem;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		parse(f, table[i].text);
@@ -123,44 +126,45 @@ static void requests_refused(void **state)
 static void requests_edited(void **state)
 {
 	static const struct {
-		enum openai_api api;
+		enum api api;
 		const char *text, *expected;
 	} table[] = {
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}]}", "{\"model\":\"up\",\"messages\":[{}]}"},
-		{OPENAI_CHAT, "{ \"messages\" : [{}] , \"model\" : \"m\" , \"seed\": 7 }",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}]}", "{\"model\":\"up\",\"messages\":[{}]}"},
+		{API_CHAT_COMPLETIONS, "{ \"messages\" : [{}] , \"model\" : \"m\" , \"seed\": 7 }",
 			"{ \"messages\" : [{}] , \"model\" : \"up\" , \"seed\": 7 }"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true}",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":"
 			"true}}"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":null}",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":null}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":"
 			"true}}"},
-		{OPENAI_CHAT, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":{}}",
+		{API_CHAT_COMPLETIONS, "{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":{}}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":"
 			"true}}"},
-		{OPENAI_CHAT,
+		{API_CHAT_COMPLETIONS,
 			"{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_"
 			"obfuscation\":false}}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":true,"
 			"\"stream_options\":{\"include_obfuscation\":false,\"include_usage\":true}}"},
-		{OPENAI_CHAT,
+		{API_CHAT_COMPLETIONS,
 			"{\"model\":\"m\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":"
 			"false}}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":true,\"stream_options\":{\"include_usage\":"
 			"true}}"},
-		{OPENAI_CHAT,
+		{API_CHAT_COMPLETIONS,
 			"{\"model\":\"m\",\"messages\":[{}],\"stream\":false,\"x-routing-hints\":{\"priority\":"
 			"\"cost\"}}",
 			"{\"model\":\"up\",\"messages\":[{}],\"stream\":false}"},
-		{OPENAI_CHAT, "{\"x-fallback-chain\":[\"a\"],\"x-routing-hints\":{},\"model\":\"m\",\"messages\":[{}]}",
+		{API_CHAT_COMPLETIONS,
+			"{\"x-fallback-chain\":[\"a\"],\"x-routing-hints\":{},\"model\":\"m\",\"messages\":[{}]}",
 			"{\"model\":\"up\",\"messages\":[{}]}"},
-		{OPENAI_COMPLETIONS, "{\"model\":\"m\",\"prompt\":\"x\"}", "{\"model\":\"up\",\"prompt\":\"x\"}"},
-		{OPENAI_EMBEDDINGS, "{\"input\":[1,2],\"model\":\"m\"}", "{\"input\":[1,2],\"model\":\"up\"}"},
-		{OPENAI_MODERATIONS, "{\"input\":\"x\"}", "{\"input\":\"x\",\"model\":\"up\"}"},
+		{API_COMPLETIONS, "{\"model\":\"m\",\"prompt\":\"x\"}", "{\"model\":\"up\",\"prompt\":\"x\"}"},
+		{API_EMBEDDINGS, "{\"input\":[1,2],\"model\":\"m\"}", "{\"input\":[1,2],\"model\":\"up\"}"},
+		{API_MODERATIONS, "{\"input\":\"x\"}", "{\"input\":\"x\",\"model\":\"up\"}"},
 	};
 	struct fixture *f = *state;
-	struct openai_request request;
-	struct openai_problem problem;
+	struct api_request request;
+	struct api_problem problem;
 	struct json_edits edits;
 	char added[4 + OPENAI_ADDED_BYTES];
 
@@ -201,7 +205,7 @@ static void usage_is_data(void **state)
 			false, 0, 0, 0, 0},
 	};
 	struct fixture *f = *state;
-	struct openai_answer answer;
+	struct api_answer answer;
 	char text[512];
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -232,7 +236,7 @@ static void answers_edited(void **state)
 		{"{\"x-llm-gateway\":{\"a\":1},\"model\":\"up\"}", "{\"x-llm-gateway\":{},\"model\":\"id\"}"},
 	};
 	struct fixture *f = *state;
-	struct openai_answer answer;
+	struct api_answer answer;
 	struct json_edits edits;
 	char added[64];
 
@@ -285,7 +289,7 @@ static void chunks(void **state)
 			"{\"error\":null,\"choices\":[]}"},
 	};
 	struct fixture *f = *state;
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 	struct json_edits edits;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -316,7 +320,7 @@ static void chunks_of_a_gateway(void **state)
 		{"{\"usage\":{},\"choices\":[],\"usage\":null}", "", "{\"choices\":[]}"},
 	};
 	struct fixture *f = *state;
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 	struct json_edits edits;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -357,7 +361,7 @@ static void chunks_of_others(void **state)
 		{"{\"object\":\"x\"}", false, false, 0, 0, 0},
 	};
 	struct fixture *f = *state;
-	struct openai_chunk chunk;
+	struct api_chunk chunk;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		parse(f, table[i].text);
@@ -384,7 +388,7 @@ static void complaints(void **state)
 		{"[1]", NULL, NULL, NULL},
 	};
 	struct fixture *f = *state;
-	struct openai_error error;
+	struct provider_error error;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		parse(f, table[i].text);

@@ -43,8 +43,8 @@ static void requests_are_edited(void **state)
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		char memory[4 + OPENAI_ADDED_BYTES];
-		struct openai_problem problem;
-		struct openai_request request;
+		struct api_problem problem;
+		struct api_request request;
 		struct json_edits edits;
 
 		parse(f, slice_of_string(table[i].in));
@@ -83,8 +83,8 @@ static void requests_are_refused(void **state)
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct responses_conversation conversation;
-		struct openai_problem problem = {0};
-		struct openai_request request;
+		struct api_problem problem = {0};
+		struct api_request request;
 		int err;
 
 		parse(f, slice_of_string(table[i].in));
@@ -122,7 +122,7 @@ static void answers_tell_their_figures(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_answer answer;
+		struct api_answer answer;
 
 		parse(f, slice_of_string(table[i].in));
 		assert_int_equal(responses_read_figures(f->parser, &answer), table[i].result);
@@ -279,7 +279,7 @@ static void conversations_go_on(void **state)
 		struct text document = text_over(kept, sizeof(kept)), items = text_over(said, sizeof(said));
 		struct text input = text_over(joined, sizeof(joined));
 		struct responses_conversation conversation;
-		struct openai_problem problem;
+		struct api_problem problem;
 		struct json_edits edits;
 
 		responses_write_kept(slice_of_string(table[i].input), slice_of_string(table[i].object), &document);

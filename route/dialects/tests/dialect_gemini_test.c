@@ -1,7 +1,7 @@
 /* Gemini's row of the table of dialects: paths and heads, what errors mean, how long to wait. */
 #include "core/buffer.h"
 #include "route/dialects/dialect.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,7 +17,7 @@ static void heads(void **state)
 	static const struct {
 		struct slice model;
 		bool stream;
-		enum receipt_api api;
+		enum api api;
 		const char *path;
 	} table[] = {
 		{{"gemini-2.5-pro", 14}, false, API_CHAT_COMPLETIONS, "/models/gemini-2.5-pro:generateContent"},
@@ -77,7 +77,7 @@ static void errors(void **state)
 	struct json_parser *parser = json_parser_open(4096);
 	char document[1024 + BUFFER_PADDING_BYTES] = {0};
 	struct json_error json_error;
-	struct openai_error error;
+	struct provider_error error;
 	uint32_t wait_s;
 
 	(void)state;

@@ -1,6 +1,6 @@
 /* The table of dialects: whose row is whose, what a model can do in each, heads and errors of Anthropic's. */
 #include "route/dialects/dialect.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include "route/gateway/gateway.h"
 
@@ -36,7 +36,7 @@ static void rows_of_calls(void **state)
 	const struct {
 		enum provider_kind kind;
 		const struct model_settings *model;
-		enum receipt_api api;
+		enum api api;
 		const struct dialect *dialect;
 		const char *path;
 	} table[] = {
@@ -78,7 +78,7 @@ static void azure_by_its_surface(void **state)
 		    v1[] = "/openai/v1";
 	static const struct {
 		char *prefix, *version;
-		enum receipt_api api;
+		enum api api;
 		const struct dialect *dialect;
 	} table[] = {
 		{none, older, API_RESPONSES, &dialect_azure},

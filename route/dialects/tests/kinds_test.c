@@ -2,7 +2,7 @@
  */
 #include "core/buffer.h"
 #include "route/dialects/dialect.h"
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -71,7 +71,7 @@ static void heads(void **state)
 		const struct dialect *dialect;
 		char *prefix, *version;
 		const char *model;
-		enum receipt_api api;
+		enum api api;
 		const char *expected;
 	} table[] = {
 		{&dialect_azure, none, dated, "my gpt/4o", API_CHAT_COMPLETIONS,
@@ -123,7 +123,7 @@ static void fields(void **state)
 {
 	static const struct {
 		const struct dialect *dialect; /* NULL: a model without sampling */
-		enum receipt_api api;
+		enum api api;
 		const char *before, *after, *dropped;
 	} table[] = {
 		{&dialect_openai, API_CHAT_COMPLETIONS, "{\"logit_bias\":{}}", "{\"logit_bias\":{}}", ""},
@@ -234,7 +234,7 @@ static void errors(void **state)
 	for (size_t i = 0; i < COUNT(table); i++) {
 		const struct dialect *dialect = dialect_of(table[i].kind);
 		struct fixture *f = *state;
-		struct openai_error error;
+		struct provider_error error;
 		uint32_t retry_after_s;
 		unsigned means;
 
@@ -267,7 +267,7 @@ static void codes(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct openai_error error = {
+		struct provider_error error = {
 			.message = slice_of_string(table[i].message), .code = slice_of_string(table[i].code)};
 		struct slice code = dialect_error_code(&error);
 
@@ -278,7 +278,7 @@ static void codes(void **state)
 static void complaints_of_sampling(void **state)
 {
 	static const struct {
-		struct openai_error error;
+		struct provider_error error;
 		bool of_sampling;
 	} table[] = {
 		{{.message = {"temperature: Extra inputs are not permitted", 43}}, true},
@@ -318,7 +318,7 @@ static void mistral_complaints(void **state)
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct fixture *f = *state;
-		struct openai_error error;
+		struct provider_error error;
 		struct slice document = parse(f, table[i].body);
 
 		dialect_mistral.read_error(f->json, &error);

@@ -50,7 +50,7 @@ static void close_world(struct world *w)
 	config_memory_fini(&w->memory);
 }
 
-static int write_request(struct world *w, size_t bytes_max, struct slice *request, struct openai_problem *problem)
+static int write_request(struct world *w, size_t bytes_max, struct slice *request, struct api_problem *problem)
 {
 	struct endpoint_call call;
 	int err = endpoint_read_call(&w->endpoint, w->json, &call, problem);
@@ -92,7 +92,7 @@ static void requests(void **state)
 {
 	(void)state;
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct openai_problem problem = {.param = SLICE("none")};
+		struct api_problem problem = {.param = SLICE("none")};
 		struct slice request;
 		struct world w;
 		int err;
@@ -113,7 +113,7 @@ static void requests(void **state)
 
 static void bounds(void **state)
 {
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct slice request;
 	struct world w;
 
@@ -129,7 +129,7 @@ static void bounds(void **state)
 
 static void streams(void **state)
 {
-	struct openai_problem problem;
+	struct api_problem problem;
 	struct slice request;
 	struct world w;
 

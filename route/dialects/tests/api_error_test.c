@@ -1,5 +1,5 @@
 /* Errors: which fields are there, and the type each status has. */
-#include "route/gateway/api_error.h"
+#include "route/dialects/api_error.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* The built-in catalog: its rows hold together, what configurations leave open comes from it, and their own words win.
  */
-#include "route/fleet/catalog_known.h"
+#include "route/settings/catalog_known.h"
 #include "route/money/price.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Request heads for providers: whole texts compared. */
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
-#include "route/gateway/gateway.h"
+#include "core/version.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,7 @@ static void heads(void **state)
 		char *host, *prefix, *key;
 		uint16_t port;
 		bool tls, stream;
-		enum receipt_api api;
+		enum api api;
 		const char *trace, *expected;
 	} table[] = {
 		{host, v1, key, 443, true, false, API_CHAT_COMPLETIONS, NULL,

@@ -1,7 +1,7 @@
 /* Request heads for providers: a known list of headers, nothing of the client's but its trace. */
-#include "route/fleet/upstream.h"
+#include "route/dialects/upstream.h"
 
-#include "route/gateway/gateway.h"
+#include "core/version.h"
 
 static void add_host(const struct provider_settings *provider, struct text *head)
 {

@@ -2,7 +2,7 @@
  * Errors as JSON, in the dialect that OpenAI's clients read. The Anthropic dialect puts the same fields in its own
  * envelope.
  */
-#include "route/gateway/api_error.h"
+#include "route/dialects/api_error.h"
 
 struct slice api_error_type(unsigned status)
 {

@@ -11,7 +11,7 @@ struct upstream_request {
 	const struct provider_settings *provider;
 	const struct credential_settings *credential; /* NULL: the provider has none */
 	const struct dialect *dialect;
-	enum receipt_api api;
+	enum api api;
 	struct slice model; /* the provider's name of it, where paths have it */
 	bool stream;
 	size_t body_bytes;

@@ -9,7 +9,7 @@
  * 100,000: as its vendor lists them. Limits of models (no sampling, no forced tools, no prefill) are from their
  * vendors' documentation. Quality is known of what the documentation of the configuration names.
  */
-#include "route/fleet/catalog_known.h"
+#include "route/settings/catalog_known.h"
 
 #include "route/dialects/dialect.h"
 
