@@ -139,7 +139,7 @@ endif
 # Whatever folder has a Build.mk, down to the second level.
 rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk))
 
-programs := tollgate mockllm loadgen lookup micro train
+programs := tollgate mockllm loadgen lookup micro train reference
 objs :=
 tests :=
 tollgate_objs :=
@@ -148,6 +148,7 @@ loadgen_objs :=
 lookup_objs :=
 micro_objs :=
 train_objs :=
+reference_objs :=
 fuzz_objs :=
 sim_objs :=
 
