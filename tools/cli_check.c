@@ -3,7 +3,7 @@
  */
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/gateway/gateway_tls.h"
+#include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings.h"
 #include "store/ledger.h"
 #include "tools/cli.h"
@@ -72,16 +72,16 @@ static void warn_of_certificate(void *context, const char *line)
 /* Reads them as a start would: key and certificate belong together, the stores of issuers are there. */
 static int check_certificates(struct reader *reader, const struct settings *settings)
 {
-	struct gateway_tls *tls;
+	struct snapshot_tls *tls;
 	char why[512];
-	int rc = gateway_tls_make(&tls, settings, NULL, why, sizeof(why));
+	int rc = snapshot_tls_make(&tls, settings, NULL, why, sizeof(why));
 
 	if (rc < 0) {
 		printf("%s: %s\n", reader->path, why);
 		return rc;
 	}
-	gateway_tls_warn(tls, settings, (int64_t)(clock_wall_ns() / NS_PER_S), warn_of_certificate, reader);
-	gateway_tls_free(tls);
+	snapshot_tls_warn(tls, settings, (int64_t)(clock_wall_ns() / NS_PER_S), warn_of_certificate, reader);
+	snapshot_tls_free(tls);
 	return 0;
 }
 

@@ -25,7 +25,7 @@
 #include "core/clock.h"
 #include "core/heap.h"
 #include "core/kconfig.h"
-#include "route/gateway/gateway_tls.h"
+#include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/node.h"
 #include "tools/cli.h"
 #include "tools/run_addresses.h"
@@ -253,7 +253,7 @@ static void warn_of_certificates(const struct run *run)
 	int64_t now_s = (int64_t)(clock_wall_ns() / NS_PER_S);
 
 	if (CONFIG(TLS))
-		gateway_tls_warn(node_tls(run->node), node_settings(run->node), now_s, say_warning, NULL);
+		snapshot_tls_warn(node_tls(run->node), node_settings(run->node), now_s, say_warning, NULL);
 }
 
 static void reload(struct run *run)

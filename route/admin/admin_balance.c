@@ -261,7 +261,7 @@ static void posted(struct ledger_post *ledger)
 		refuse_post(e, ledger->result);
 		return;
 	}
-	post->credit.gateway_shard = e->gateway_shard;
+	post->credit.shard = &e->gateway_shard->limits;
 	post->credit.state = ledger->state;
 	post->credit.done = credited;
 	if (limit_credit_start(&post->credit, e->config->config->limits, ledger->workspace) == 1)

@@ -10,35 +10,6 @@
 static const char *const breaker_names[] = {
 	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
 
-void deployment_sum(const struct gateway *gateway, const struct fleet_deployment *d, struct deployment_figures *f)
-{
-	/* The worst of the shards' first: open, half open, closed. */
-	static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_OPEN] = 2, [BREAKER_HALF_OPEN] = 1};
-
-	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
-	for (unsigned i = 0; i < gateway->shard_count; i++) {
-		const struct deployment_state *s = &d->states[i];
-		const struct credential_state *c = &d->credential->states[i];
-		enum breaker_state breaker = (enum breaker_state)metric_get(&s->shown_breaker);
-		uint64_t cooling_ns = metric_get(&c->shown_cooling_until_ns);
-		uint64_t rejected_ns = metric_get(&c->shown_rejected_until_ns);
-
-		if (gravity[breaker] > gravity[f->breaker])
-			f->breaker = breaker;
-		f->in_flight += metric_get(&s->shown_in_flight);
-		f->attempts += metric_get(&s->attempts);
-		f->failures += metric_get(&s->failures);
-		f->openings += metric_get(&s->openings);
-		f->cooling_until_ns = cooling_ns > f->cooling_until_ns ? cooling_ns : f->cooling_until_ns;
-		f->rejected_until_ns = rejected_ns > f->rejected_until_ns ? rejected_ns : f->rejected_until_ns;
-		for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {
-			uint64_t ewma_ns = metric_get(&s->shown_ewma_ns[kind]);
-
-			f->ewma_ns[kind] = ewma_ns > f->ewma_ns[kind] ? ewma_ns : f->ewma_ns[kind];
-		}
-	}
-}
-
 static void add_milliseconds(struct text *text, struct slice name, uint64_t ns)
 {
 	text_add(text, name);
@@ -97,7 +68,7 @@ static void print_deployment(const struct exchange *e, const struct fleet_deploy
 	uint64_t now_ns = exchange_now_ns(e);
 	struct deployment_figures f;
 
-	deployment_sum(e->gateway_shard->gateway, d, &f);
+	deployment_sum(e->config->config->fleet, d, &f);
 	text_literal(text, "{\"deployment\":");
 	text_json(text, slice_of_string(d->name));
 	add_models(e->config->config->fleet, d, text);
@@ -170,8 +141,9 @@ static bool read_name(struct exchange *e, struct fleet_deployment **deployment)
 }
 
 /* What could not be stored does not hold: the names stand in the note, and are still the configuration's. */
-static void take_back(struct exchange *e, const struct tenancy_note *note)
+static void take_back(void *asker, const struct tenancy_note *note)
 {
+	struct exchange *e = asker;
 	struct fleet_deployment *deployment = fleet_view_find(e->config->config->fleet, note->object);
 
 	if (deployment)
@@ -223,7 +195,7 @@ void admin_deployment_enable(struct exchange *e)
 
 	if (!read_name(e, &deployment))
 		return;
-	fleet_reset(deployment, e->gateway_shard->gateway, e->gateway_shard->shard);
+	fleet_reset(deployment, &e->gateway_shard->fleet);
 	note_use(e, deployment, atomic_exchange(&deployment->disabled, false));
 }
 
@@ -239,9 +211,9 @@ void admin_deployment_reset(struct exchange *e)
 
 	if (!read_name(e, &deployment))
 		return;
-	deployment_sum(e->gateway_shard->gateway, deployment, &figures);
+	deployment_sum(e->config->config->fleet, deployment, &figures);
 	note.object = slice_of_string(deployment->name);
 	note.before = states[figures.breaker];
-	fleet_reset(deployment, e->gateway_shard->gateway, e->gateway_shard->shard);
+	fleet_reset(deployment, &e->gateway_shard->fleet);
 	note_down(e, deployment, &note);
 }

@@ -49,7 +49,7 @@ struct exchange *exchange_make(struct gateway_shard *gs, struct http_request *re
 	exchange_attempt_init(e->attempt, e);
 	e->gateway_shard = gs;
 	e->config = config;
-	e->config->exchanges++;
+	shard_config_borrow(e->config);
 	limit_request_clear(&e->limit);
 	limit_request_clear(&e->address_limit);
 	limit_request_clear(&e->credential_limit);

@@ -37,7 +37,7 @@ static bool refuse_locked_out(struct exchange *e, uint64_t left_ns)
 			"Too many API keys that do not exist came from here. Correct the key, and try again later."),
 		.retry_after_s = (uint32_t)((left_ns + NS_PER_S - 1) / NS_PER_S)};
 
-	metric_add(&e->gateway_shard->metrics.lockout_refusals, 1);
+	metric_add(&e->gateway_shard->tenancy.metrics.lockout_refusals, 1);
 	return refuse(e, &error);
 }
 
@@ -67,9 +67,9 @@ static bool refuse_unknown(struct exchange *e, struct slice secret, struct slice
 	if (left_ns)
 		return refuse_locked_out(e, left_ns);
 	if (lockout_fail(lockout, rules, id, now_ns))
-		metric_add(&e->gateway_shard->metrics.lockouts, 1);
+		metric_add(&e->gateway_shard->tenancy.metrics.lockouts, 1);
 	if (lockout_fail(lockout, rules, lockout_id_of_address(lockout, e->client), now_ns))
-		metric_add(&e->gateway_shard->metrics.lockouts, 1);
+		metric_add(&e->gateway_shard->tenancy.metrics.lockouts, 1);
 	return refuse_key(e, SLICE("invalid_api_key"), message);
 }
 
@@ -113,7 +113,7 @@ bool exchange_authenticate(struct exchange *e, uint32_t scope)
 	if (!secret.data)
 		return refuse_key(e, SLICE("invalid_api_key"),
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
-	key = key_find(config->keys, &e->gateway_shard->keys, secret, e->received_wall_ns);
+	key = key_find(config->keys, &e->gateway_shard->tenancy.keys, secret, e->received_wall_ns);
 	if (!key)
 		return refuse_unknown(e, secret, SLICE("This API key is not known here. Check it for a typing error."));
 	e->workspace = exchange_workspace_of(e, key);

@@ -390,7 +390,7 @@ static int start_extension(struct exchange *e)
 	int result;
 
 	e->extension.subject = subject_of(e);
-	e->extension.gateway_shard = e->gateway_shard;
+	e->extension.shard = &e->gateway_shard->limits;
 	e->extension.day = e->limit.ask.day;
 	e->extension.decided = extension_decided;
 	e->extension.returned = extension_returned;

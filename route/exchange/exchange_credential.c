@@ -61,7 +61,7 @@ static int ask(struct exchange *e, const struct limit_subject *subject)
 	struct limit_ask what = {.day = (uint32_t)(e->received_wall_ns / LIMIT_DAY_NS)};
 	int result;
 
-	limit_request_init(request, e->gateway_shard, subject, 0);
+	limit_request_init(request, &e->gateway_shard->limits, subject, 0);
 	request->decided = came_home;
 	request->settled = came_home;
 	what.tokens = exchange_limit_tokens(e, request);

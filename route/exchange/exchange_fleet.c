@@ -60,8 +60,7 @@ bool exchange_call_take(struct exchange *e, const struct candidate *candidate)
 	bool full;
 
 	if (fleet_call_begin(&e->attempt->fleet_call, e->config->config->fleet, candidate->option,
-		    candidate->last_resort, exchange_tokens_about(e), e->gateway_shard->gateway,
-		    e->gateway_shard->shard, &full))
+		    candidate->last_resort, exchange_tokens_about(e), &e->gateway_shard->fleet, &full))
 		return true;
 	exchange_add_verdict(e, candidate, full ? VERDICT_LIMITED : VERDICT_BREAKER_OPEN);
 	return false;
@@ -121,9 +120,7 @@ static void end_call(struct exchange *e, enum fleet_outcome outcome, uint64_t wa
 		.wait_ns = wait_ns};
 
 	if (deployment)
-		say(e, deployment,
-			fleet_call_end(
-				&e->attempt->fleet_call, &end, e->gateway_shard->gateway, e->gateway_shard->shard));
+		say(e, deployment, fleet_call_end(&e->attempt->fleet_call, &end, &e->gateway_shard->fleet));
 }
 
 static enum fleet_outcome outcome_of(const struct exchange *e)

@@ -284,7 +284,7 @@ static bool start_address(struct exchange *e, const struct limit_table *limits)
 
 	if (!limits->addresses)
 		return false;
-	limit_request_init(&e->address_limit, e->gateway_shard, limits->addresses,
+	limit_request_init(&e->address_limit, &e->gateway_shard->limits, limits->addresses,
 		lockout_id_of_address(e->gateway_shard->gateway->lockout, e->client));
 	e->address_limit.decided = address_decided;
 	e->address_limit.settled = address_settled;
@@ -401,7 +401,7 @@ void exchange_limit(struct exchange *e)
 		subject = tagged_subject_of(e, subject);
 	if (!subject)
 		return;
-	limit_request_init(&e->limit, e->gateway_shard, subject, 0);
+	limit_request_init(&e->limit, &e->gateway_shard->limits, subject, 0);
 	if ((subject->has_budget || (subject->has_balance && may_be_hosted(e))) && !exchange_budget_reserve(e, &ask))
 		return;
 	if (counts_tokens(e, limits))
@@ -420,7 +420,7 @@ static void note_overrun(struct exchange *e)
 
 	if ((!e->limit.subject->has_budget && !e->limit.ask.hosted) || e->cost.total_nusd <= e->limit.ask.nusd)
 		return;
-	metric_add(&e->gateway_shard->metrics.budget_overruns, 1);
+	metric_add(&e->gateway_shard->limits.metrics.budget_overruns, 1);
 	if (e->gateway_shard->log)
 		log_say(e->gateway_shard->log, LOG_WARN, "a call cost more than was reserved of its budget", fields,
 			sizeof(fields) / sizeof(fields[0]));

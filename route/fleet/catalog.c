@@ -6,7 +6,7 @@
 
 #include "core/clock.h"
 #include "core/nearest.h"
-#include "route/tenancy/keys.h"
+#include "route/fleet/allowed.h"
 
 #include <stdlib.h>
 #define XXH_INLINE_ALL

@@ -1,61 +1,74 @@
-/* The deployments' counters and breakers as Prometheus text. */
-#include "route/gateway/pages.h"
+/* See deployment_metrics.h. */
+#include "route/fleet/deployment_metrics.h"
 
-static const struct {
-	struct slice name, head;
-} families[] = {
-#define FAMILY(n, type, help)                                                                                          \
-	{                                                                                                              \
-		{n, sizeof(n) - 1},                                                                                    \
-		{                                                                                                      \
-			"# HELP " n " " help "\n# TYPE " n " " type "\n",                                              \
-				sizeof("# HELP " n " " help "\n# TYPE " n " " type "\n") - 1                           \
-		}                                                                                                      \
-	}
-	FAMILY("tollgate_deployment_breaker", "gauge",
-		"0 closed, 1 half open, 2 open, on the shard where it is worst."),
-	FAMILY("tollgate_deployment_disabled", "gauge", "1 when an operator took the deployment out of use."),
-	FAMILY("tollgate_deployment_in_flight", "gauge", "Calls under way."),
-	FAMILY("tollgate_deployment_attempts_total", "counter", "Calls made."),
-	FAMILY("tollgate_deployment_failures_total", "counter", "Calls that failed by the provider's fault."),
-	FAMILY("tollgate_deployment_breaker_openings_total", "counter", "How often a shard's breaker opened."),
-#undef FAMILY
-};
+#include "core/metrics_print.h"
 
-static uint64_t value(const struct deployment_figures *f, unsigned family)
+/* The worst state has the highest number; the metric shows these numbers. */
+static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
+
+void deployment_sum(const struct fleet_view *view, const struct fleet_deployment *d, struct deployment_figures *f)
 {
-	switch (family) {
-	case 0:
-		return f->breaker == BREAKER_OPEN ? 2 : f->breaker == BREAKER_HALF_OPEN;
-	case 1:
-		return f->disabled;
-	case 2:
-		return f->in_flight;
-	case 3:
-		return f->attempts;
-	case 4:
-		return f->failures;
-	default:
-		return f->openings;
+	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
+	for (unsigned i = 0; i < view->shard_count; i++) {
+		const struct deployment_state *s = &d->states[i];
+		const struct credential_state *c = &d->credential->states[i];
+		enum breaker_state breaker = (enum breaker_state)metric_get(&s->shown_breaker);
+		uint64_t cooling_ns = metric_get(&c->shown_cooling_until_ns);
+		uint64_t rejected_ns = metric_get(&c->shown_rejected_until_ns);
+
+		if (gravity[breaker] > gravity[f->breaker])
+			f->breaker = breaker;
+		f->in_flight += metric_get(&s->shown_in_flight);
+		f->attempts += metric_get(&s->attempts);
+		f->failures += metric_get(&s->failures);
+		f->openings += metric_get(&s->openings);
+		f->cooling_until_ns = cooling_ns > f->cooling_until_ns ? cooling_ns : f->cooling_until_ns;
+		f->rejected_until_ns = rejected_ns > f->rejected_until_ns ? rejected_ns : f->rejected_until_ns;
+		for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {
+			uint64_t ewma_ns = metric_get(&s->shown_ewma_ns[kind]);
+
+			f->ewma_ns[kind] = ewma_ns > f->ewma_ns[kind] ? ewma_ns : f->ewma_ns[kind];
+		}
 	}
 }
 
-void deployment_metrics_print(const struct exchange *e, struct text *text)
-{
-	const struct fleet_view *view = e->config->config->fleet;
+struct samples {
+	uint64_t breaker, disabled, in_flight, attempts, failures, openings;
+};
 
-	for (unsigned family = 0; family < sizeof(families) / sizeof(families[0]); family++) {
-		text_add(text, families[family].head);
+static const struct metrics_row rows[] = {
+	{"tollgate_deployment_breaker", METRICS_GAUGE, "0 closed, 1 half open, 2 open, on the shard where it is worst.",
+		.offset = offsetof(struct samples, breaker)},
+	{"tollgate_deployment_disabled", METRICS_GAUGE, "1 when an operator took the deployment out of use.",
+		.offset = offsetof(struct samples, disabled)},
+	{"tollgate_deployment_in_flight", METRICS_GAUGE, "Calls under way.",
+		.offset = offsetof(struct samples, in_flight)},
+	{"tollgate_deployment_attempts_total", METRICS_COUNTER, "Calls made.",
+		.offset = offsetof(struct samples, attempts)},
+	{"tollgate_deployment_failures_total", METRICS_COUNTER, "Calls that failed by the provider's fault.",
+		.offset = offsetof(struct samples, failures)},
+	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, "How often a shard's breaker opened.",
+		.offset = offsetof(struct samples, openings)},
+};
+
+static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
+{
+	const struct samples samples = {
+		gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
+
+	return *(const uint64_t *)(const void *)((const char *)&samples + offset);
+}
+
+void deployment_metrics_print(const struct fleet_view *view, struct text *text)
+{
+	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+		metrics_print_head(text, row->name, row->type, row->help);
 		for (unsigned i = 0; i < view->deployment_count; i++) {
 			struct deployment_figures figures;
 
-			deployment_sum(e->gateway_shard->gateway, view->deployments[i], &figures);
-			text_add(text, families[family].name);
-			text_literal(text, "{deployment=");
-			text_json(text, slice_of_string(view->deployments[i]->name));
-			text_literal(text, "} ");
-			text_u64(text, value(&figures, family));
-			text_char(text, '\n');
+			deployment_sum(view, view->deployments[i], &figures);
+			metrics_print_labelled(text, row->name, "deployment", view->deployments[i]->name,
+				sample_at(&figures, row->offset));
 		}
 	}
 }

@@ -2,6 +2,8 @@
  * control thread, and by the tenancy's. */
 #include "route/fleet/fleet.h"
 
+#include "route/fleet/fleet_call.h"
+
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -16,6 +18,7 @@ struct fleet {
 	struct fleet_provider *providers;
 	struct fleet_credential *credentials;
 	struct fleet_deployment *deployments;
+	_Atomic(struct fleet_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 };
 
 int fleet_open(struct fleet **fleet, unsigned shard_count)
@@ -54,6 +57,19 @@ void fleet_close(struct fleet *fleet)
 	}
 	pthread_mutex_destroy(&fleet->making);
 	free(fleet);
+}
+
+void fleet_shard_open(struct fleet_shard *own, struct shard *shard, struct fleet *fleet)
+{
+	*own = (struct fleet_shard){.shard = shard, .peers = fleet->shards, .shard_count = fleet->shard_count};
+	fleet_reporter_init(own);
+	atomic_store(&own->peers[shard->index], own);
+}
+
+void fleet_shard_close(struct fleet_shard *own)
+{
+	fleet_reporter_stop(own);
+	atomic_store(&own->peers[own->shard->index], NULL);
 }
 
 static struct fleet_provider *provider_of(struct fleet *fleet, const char *name)
@@ -308,6 +324,7 @@ struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *s
 	if (!view)
 		return NULL;
 	view->settings = settings;
+	view->shard_count = fleet->shard_count;
 	view->rules = (struct breaker_rules){
 		.consecutive_failures = settings->routing.more.breaker.consecutive_failures,
 		.error_rate_milli = settings->routing.more.breaker.error_rate_milli,

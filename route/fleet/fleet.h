@@ -1,7 +1,7 @@
 /*
  * What the gateway knows of the deployments that it calls: a deployment is one provider, credential and upstream model,
  * a name of three parts. Each shard has a state of its own for each: its breaker, its times, its calls; what concerns
- * all (a breaker that opened, a credential that has to cool) is told to the other shards by letters. Outcomes are told
+ * all (a breaker that opened, a credential that has to cool) is told to the other shards by messages. Outcomes are told
  * to one shard, the deployment's owner, which decides on the share of failures for all. A deployment is
  * kept until the gateway ends, over reloads: counts stay, and whoever reads them finds them.
  *
@@ -22,8 +22,8 @@
 #include "route/fleet/retry_budget.h"
 #include "route/settings/settings.h"
 
-struct gateway;
 struct fleet;
+struct fleet_shard;
 
 /* One's own servers find their own limit: each shard adds what it sees, one of them takes a step a second. */
 struct fleet_pool {
@@ -32,7 +32,7 @@ struct fleet_pool {
 	_Atomic uint64_t step_at_ns;
 	atomic_bool stepping; /* who has set it owns `limit` */
 	struct pool_limit limit;
-	_Atomic uint32_t calls_max; /* in force; 0: the configured bound */
+	_Atomic uint32_t calls_max; /* the current bound; 0: the configured bound */
 };
 
 struct fleet_provider {
@@ -57,13 +57,13 @@ struct fleet_credential {
 
 /* Outcomes on one shard, on their way to the deployment's owner: fleet_report.c. */
 struct fleet_report {
-	struct letter letter;
+	struct letter message;
 	struct fleet_report *next; /* of those that the shard has to send */
 	bool listed;
-	atomic_bool away; /* the letter is; what it says is the owner's until it has read it */
+	atomic_bool away; /* the message was sent, and the owner shard has not read it yet */
 	struct fleet_deployment *deployment;
-	struct gateway *gateway;
-	uint32_t samples, failures;         /* in the letter */
+	struct fleet_shard *owner;
+	uint32_t samples, failures;         /* in the message */
 	uint32_t new_samples, new_failures; /* since */
 };
 
@@ -114,7 +114,7 @@ struct fleet_view {
 	const struct settings *settings;
 	struct breaker_rules rules;       /* of a deployment's owner */
 	struct breaker_rules rules_apart; /* of other shards: failures in a row alone */
-	unsigned option_count, deployment_count;
+	unsigned option_count, deployment_count, shard_count;
 	struct fleet_option *options;          /* model by model, as declared */
 	unsigned *first_option;                /* by the model's index, and one behind the last */
 	struct fleet_deployment **deployments; /* each once */
@@ -155,64 +155,5 @@ static inline struct hedge_share *fleet_hedges(
 {
 	return &view->hedges[shard * view->settings->model_count + fleet_model_index(view, model)];
 }
-
-/* ---- a call to a deployment, in the shard's thread: fleet_call.c ---- */
-
-struct fleet_call { /* zeroed: none */
-	struct fleet_deployment *deployment;
-	const struct fleet_view *view;
-	uint32_t pool_max; /* the bound of one's own server; 0: it is none, or has none */
-	bool probe, counted;
-};
-
-/* False: not now, since the breaker's probe is under way, or the provider's bound is reached (*full). */
-bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
-	bool last_resort, uint64_t tokens, struct gateway *gateway, struct shard *shard, bool *full);
-
-enum fleet_outcome {
-	FLEET_SERVED,    /* in `took_ns`, to the first token or the whole answer */
-	FLEET_ANSWERED,  /* with a refusal that is no fault of its own */
-	FLEET_ABANDONED, /* nothing is known */
-	FLEET_OUTRUN,    /* no more than that it took longer than that */
-	FLEET_FAULT,
-	FLEET_THROTTLED, /* to come back in `wait_ns`; 0: it does not say */
-	FLEET_REJECTED,  /* the credential is no good */
-	FLEET_FORBIDDEN  /* nor is it for this model */
-};
-
-struct fleet_end {
-	enum fleet_outcome outcome;
-	enum balance_kind kind;
-	uint64_t took_ns, wait_ns;
-	uint64_t tokens; /* about, of the prompt */
-};
-
-/* What the end of a call changed for all shards; for the log. */
-enum fleet_change { FLEET_SAME, FLEET_BREAKER_OPENED, FLEET_BREAKER_CLOSED, FLEET_COOLING, FLEET_CREDENTIAL_OUT };
-
-/* Ends the call, which is none afterwards, and tells the other shards what they have to know. */
-enum fleet_change fleet_call_end(
-	struct fleet_call *call, const struct fleet_end *end, struct gateway *gateway, struct shard *shard);
-
-/* What another shard counted, in the owner's thread: it decides, and tells all. */
-void fleet_hear_outcomes(const struct fleet_report *report, const struct breaker_rules *rules, struct shard *shard);
-
-/* ---- outcomes to the owners, every 50 ms while there are any: fleet_report.c ---- */
-
-struct fleet_reporter { /* of one shard */
-	struct timer timer;
-	struct fleet_report *first;
-	struct shard *shard;
-};
-
-void fleet_reporter_init(struct fleet_reporter *reporter, struct shard *shard);
-void fleet_reporter_close(struct fleet_reporter *reporter);
-
-/* A call ended here, in success or by the provider's fault. Nothing to do on the owner. */
-void fleet_report_outcome(
-	struct fleet_deployment *deployment, bool failed, struct gateway *gateway, struct shard *shard);
-
-/* An operator puts it back into use: on every shard with nothing held against it. */
-void fleet_reset(struct fleet_deployment *deployment, struct gateway *gateway, struct shard *shard);
 
 #endif

@@ -1,12 +1,9 @@
 /*
- * Calls to deployments as a shard sees them begin and end, and the letters by which it tells the others: a breaker that
- * opened, probes or closed, a credential that has to wait or is no good. Letters are rare (a change of state, never a
- * call), so they come from malloc; one that cannot be had is not sent, and that shard finds out by itself.
+ * Calls to deployments as a shard sees them begin and end, and the messages by which it tells the others: a breaker
+ * that opened, probes or closed, a credential that has to wait or is no good. Messages are rare (a change of state,
+ * never a call), so they come from malloc; one that cannot be had is not sent, and that shard finds out by itself.
  */
-#include "route/fleet/fleet.h"
-
-#include "route/gateway/gateway.h"
-#include "route/gateway/gateway_shard.h"
+#include "route/fleet/fleet_call.h"
 
 #include <stdlib.h>
 
@@ -19,7 +16,7 @@
 enum news_kind { NEWS_OPENED, NEWS_PROBE, NEWS_CLOSED, NEWS_COOLING, NEWS_REJECTED, NEWS_FORBIDDEN, NEWS_RESET };
 
 struct news {
-	struct letter letter;
+	struct letter message;
 	struct fleet_deployment *deployment;
 	struct shard *to;
 	enum news_kind kind;
@@ -102,38 +99,39 @@ static void hear(struct news *news)
 	show(news->deployment, news->to);
 }
 
-static void news_opened(struct letter *letter)
+static void news_opened(struct letter *message)
 {
-	struct news *news = container_of(letter, struct news, letter);
+	struct news *news = container_of(message, struct news, message);
 
 	hear(news);
 	free(news);
 }
 
 /* To every other shard. What is open is due there a little later, in turn, so that they do not all probe at once. */
-static void tell(const struct news *news, struct gateway *gateway, struct shard *from)
+static void tell(const struct news *news, struct fleet_shard *own)
 {
 	unsigned turn = 0;
 
-	for (unsigned n = 1; n < gateway->shard_count; n++) {
-		unsigned index = (from->index + n) % gateway->shard_count;
-		struct gateway_shard *gs = atomic_load(&gateway->shards[index]);
-		struct news *copy = gs ? malloc(sizeof(*copy)) : NULL;
+	for (unsigned n = 1; n < own->shard_count; n++) {
+		unsigned index = (own->shard->index + n) % own->shard_count;
+		struct fleet_shard *peer = atomic_load(&own->peers[index]);
+		struct news *copy = peer ? malloc(sizeof(*copy)) : NULL;
 
 		if (!copy)
 			continue;
 		*copy = *news;
-		copy->letter.open = news_opened;
-		copy->to = gs->shard;
+		copy->message.open = news_opened;
+		copy->to = peer->shard;
 		if (news->kind == NEWS_OPENED)
 			copy->until_ns += ++turn * PROBE_TURN_NS;
-		shard_post(gs->shard, &copy->letter, from);
+		shard_post(peer->shard, &copy->message, own->shard);
 	}
 }
 
-static void tell_breaker(struct fleet_deployment *d, enum breaker_change change, uint64_t probe_until_ns,
-	struct gateway *gateway, struct shard *shard)
+static void tell_breaker(
+	struct fleet_deployment *d, enum breaker_change change, uint64_t probe_until_ns, struct fleet_shard *own)
 {
+	struct shard *shard = own->shard;
 	const struct breaker *b = &state_of(d, shard)->breaker;
 	struct news news = {.deployment = d};
 
@@ -151,7 +149,7 @@ static void tell_breaker(struct fleet_deployment *d, enum breaker_change change,
 	} else {
 		news.kind = NEWS_CLOSED;
 	}
-	tell(&news, gateway, shard);
+	tell(&news, own);
 }
 
 /* Exact over all shards: who would pass the bound takes its count back. */
@@ -164,8 +162,9 @@ static bool take_place(struct fleet_provider *provider, uint32_t calls_max)
 }
 
 bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
-	bool last_resort, uint64_t tokens, struct gateway *gateway, struct shard *shard, bool *full)
+	bool last_resort, uint64_t tokens, struct fleet_shard *own, bool *full)
 {
+	struct shard *shard = own->shard;
 	struct fleet_deployment *d = option->of;
 	struct deployment_state *s = state_of(d, shard);
 	uint64_t now_ns = shard_now_ns(shard);
@@ -183,7 +182,7 @@ bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, co
 		.counted = option->calls_max > 0};
 	call->probe = allowed && breaker_begin(&s->breaker);
 	if (call->probe)
-		tell_breaker(d, BREAKER_PROBED, now_ns + PROBE_MAX_NS, gateway, shard);
+		tell_breaker(d, BREAKER_PROBED, now_ns + PROBE_MAX_NS, own);
 	rate_room_use(&s->room, tokens, now_ns);
 	s->in_flight++;
 	metric_add(&s->attempts, 1);
@@ -231,9 +230,9 @@ static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
 	return first_ns < most_ns ? first_ns : most_ns;
 }
 
-static enum fleet_change cool(
-	struct fleet_deployment *d, uint64_t wait_ns, struct gateway *gateway, struct shard *shard)
+static enum fleet_change cool(struct fleet_deployment *d, uint64_t wait_ns, struct fleet_shard *own)
 {
+	struct shard *shard = own->shard;
 	struct credential_state *c = credential_of(d, shard);
 	uint64_t now_ns = shard_now_ns(shard);
 	struct news news = {.deployment = d, .kind = NEWS_COOLING};
@@ -250,15 +249,16 @@ static enum fleet_change cool(
 	c->cooling_until_ns = now_ns + wait_ns;
 	news.until_ns = c->cooling_until_ns;
 	news.number = c->coolings;
-	tell(&news, gateway, shard);
+	tell(&news, own);
 	return FLEET_COOLING;
 }
 
 /* The time a credential is left out doubles like a breaker's. `until_ns` and `times` are the credential's, or the
  * deployment's. */
 static enum fleet_change leave_out(struct fleet_deployment *d, const struct fleet_view *view, enum news_kind kind,
-	uint64_t *until_ns, uint32_t *times, struct gateway *gateway, struct shard *shard)
+	uint64_t *until_ns, uint32_t *times, struct fleet_shard *own)
 {
+	struct shard *shard = own->shard;
 	uint64_t most_ns = view->rules.open_ns > BREAKER_OPEN_MAX_NS ? view->rules.open_ns : BREAKER_OPEN_MAX_NS;
 	uint64_t now_ns = shard_now_ns(shard);
 	struct news news = {.deployment = d, .kind = kind};
@@ -268,7 +268,7 @@ static enum fleet_change leave_out(struct fleet_deployment *d, const struct flee
 	*until_ns = now_ns + doubled_ns(view->rules.open_ns, ++*times, most_ns);
 	news.until_ns = *until_ns;
 	news.number = *times;
-	tell(&news, gateway, shard);
+	tell(&news, own);
 	return FLEET_CREDENTIAL_OUT;
 }
 
@@ -302,14 +302,18 @@ static enum breaker_change judge(
 		peak_ewma_add_failure(ewma, end->took_ns, now_ns);
 		metric_add(&s->failures, 1);
 		return breaker_failure(&s->breaker, rules, call->probe, &shard->rand, now_ns);
-	default:
-		return breaker_abandon(&s->breaker, call->probe, now_ns);
+	case FLEET_ABANDONED:
+	case FLEET_THROTTLED:
+	case FLEET_REJECTED:
+	case FLEET_FORBIDDEN:
+		break;
 	}
+	return breaker_abandon(&s->breaker, call->probe, now_ns);
 }
 
-enum fleet_change fleet_call_end(
-	struct fleet_call *call, const struct fleet_end *end, struct gateway *gateway, struct shard *shard)
+enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end *end, struct fleet_shard *own)
 {
+	struct shard *shard = own->shard;
 	struct fleet_deployment *d = call->deployment;
 	struct deployment_state *s = state_of(d, shard);
 	struct credential_state *c = credential_of(d, shard);
@@ -322,11 +326,11 @@ enum fleet_change fleet_call_end(
 	if (call->counted)
 		atomic_fetch_sub_explicit(&d->provider->in_flight, 1, memory_order_relaxed);
 	if (end->outcome == FLEET_SERVED || end->outcome == FLEET_ANSWERED || end->outcome == FLEET_FAULT)
-		fleet_report_outcome(d, end->outcome == FLEET_FAULT, gateway, shard);
+		fleet_report_outcome(d, end->outcome == FLEET_FAULT, own);
 	if (end->outcome == FLEET_SERVED || end->outcome == FLEET_OUTRUN)
 		hedge_times_add(&s->times[end->kind][hedge_class(end->tokens)], end->took_ns);
 	change = judge(s, call, end, shard);
-	tell_breaker(d, change, shard_now_ns(shard), gateway, shard);
+	tell_breaker(d, change, shard_now_ns(shard), own);
 	if (change == BREAKER_OPENED) {
 		metric_add(&s->openings, 1);
 		result = FLEET_BREAKER_OPENED;
@@ -336,19 +340,20 @@ enum fleet_change fleet_call_end(
 	if (end->outcome == FLEET_SERVED)
 		forgive(d, shard);
 	else if (end->outcome == FLEET_THROTTLED)
-		result = cool(d, end->wait_ns, gateway, shard);
+		result = cool(d, end->wait_ns, own);
 	else if (end->outcome == FLEET_REJECTED)
-		result = leave_out(d, call->view, NEWS_REJECTED, &c->rejected_until_ns, &c->rejections, gateway, shard);
+		result = leave_out(d, call->view, NEWS_REJECTED, &c->rejected_until_ns, &c->rejections, own);
 	else if (end->outcome == FLEET_FORBIDDEN)
-		result =
-			leave_out(d, call->view, NEWS_FORBIDDEN, &s->forbidden_until_ns, &s->forbidden, gateway, shard);
+		result = leave_out(d, call->view, NEWS_FORBIDDEN, &s->forbidden_until_ns, &s->forbidden, own);
 	show(d, shard);
 	*call = (struct fleet_call){0};
 	return result;
 }
 
-void fleet_hear_outcomes(const struct fleet_report *report, const struct breaker_rules *rules, struct shard *shard)
+void fleet_hear_outcomes(const struct fleet_report *report)
 {
+	struct shard *shard = report->owner->shard;
+	const struct breaker_rules *rules = &report->owner->view->rules;
 	struct fleet_deployment *d = report->deployment;
 	struct deployment_state *s = state_of(d, shard);
 	enum breaker_change change = breaker_heard_outcomes(
@@ -356,14 +361,15 @@ void fleet_hear_outcomes(const struct fleet_report *report, const struct breaker
 
 	if (change == BREAKER_OPENED)
 		metric_add(&s->openings, 1);
-	tell_breaker(d, change, shard_now_ns(shard), report->gateway, shard);
+	tell_breaker(d, change, shard_now_ns(shard), report->owner);
 	show(d, shard);
 }
 
-void fleet_reset(struct fleet_deployment *deployment, struct gateway *gateway, struct shard *shard)
+void fleet_reset(struct fleet_deployment *deployment, struct fleet_shard *own)
 {
+	struct shard *shard = own->shard;
 	struct news news = {.deployment = deployment, .kind = NEWS_RESET};
 
 	reset(deployment, shard);
-	tell(&news, gateway, shard);
+	tell(&news, own);
 }

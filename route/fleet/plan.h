@@ -19,7 +19,7 @@ struct candidate {
 	const struct dialect *dialect;
 	const struct fleet_option *option;
 	bool last_resort;  /* its breaker is open, and nothing else is left */
-	int64_t most_nusd; /* what a call of it costs at most; as its exchange finds, where that is reserved */
+	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 };
 
 struct plan_request {
@@ -43,8 +43,8 @@ struct plan_request {
 
 struct plan { /* plan_begin() empties it */
 	unsigned candidate_count, verdict_count;
-	uint32_t verdicts_given; /* 1 << enum receipt_verdict, of all that were left aside */
-	uint64_t again_ns;       /* when the first that is left aside for a time is back; 0: none is */
+	uint32_t verdicts_given; /* 1 << enum receipt_verdict, of all that were skipped */
+	uint64_t again_ns;       /* when the first that is skipped for a time is back; 0: none is */
 	bool has_last_resort;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];

@@ -1,4 +1,3 @@
-obj-y += courier.o gateway.o gateway_metrics.o gateway_shard.o node.o pages.o pages_content.o pages_models.o responses_pages.o
+obj-y += gateway.o gateway_metrics.o gateway_shard.o node.o pages.o pages_content.o pages_models.o responses_pages.o
 obj-y += service.o
-obj-$(CONFIG_TLS) += gateway_tls.o
 test-y += service_test

@@ -11,41 +11,17 @@
 
 #include "core/resolve.h"
 #include "core/version.h"
-#include "route/fleet/catalog.h"
-#include "route/fleet/fleet.h"
-#include "route/tenancy/keys.h"
-#include "route/settings/settings.h"
+#include "route/snapshot/snapshot.h"
 #include "store/store.h"
 
 #include <stdatomic.h>
 
 struct courier;
-struct endpoint_table;
 struct gateway_shard;
-struct gateway_tls;
 struct limit_book;
-struct limit_table;
 struct lockout;
 struct tenancy;
-struct tls_tickets;
-
-/*
- * Settings and what is derived from them; replaced whole on reload. Each shard that uses it holds one reference. When
- * only keys, teams, workspaces or tokens changed, catalog, fleet and certificates are those of `base`, which it holds;
- * with connections the fleet is its own.
- */
-struct gateway_config {
-	struct settings *settings;
-	struct gateway_config *base; /* NULL: all of it is its own */
-	void (*settings_free)(struct settings *settings);
-	struct key_index *keys;
-	struct catalog *catalog;
-	struct endpoint_table *endpoints; /* its own, also over a base */
-	struct fleet_view *fleet;
-	struct gateway_tls *tls;    /* NULL without CONFIG_TLS */
-	struct limit_table *limits; /* NULL: nothing is limited */
-	_Atomic uint32_t references;
-};
+struct watch;
 
 struct gateway {
 	struct store *store;
@@ -60,26 +36,11 @@ struct gateway {
 	struct fleet *fleet;
 	struct courier *courier; /* NULL: no webhook is called */
 	struct tenancy *tenancy; /* NULL: keys are what the configuration declares */
+	struct watch *watch;     /* NULL: no reminders are sent */
 	unsigned shard_count;
 	atomic_bool draining;
 	_Atomic(struct gateway_shard *) shards[SETTINGS_SHARDS_MAX]; /* by shard->index; set by gateway_shard_open() */
 };
-
-/*
- * Takes over `settings` (also when it fails), and reads the certificates that they name. The caller holds the first
- * reference. NULL and `why`: memory is out, or a certificate cannot be used.
- */
-struct gateway_config *gateway_config_make(
-	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
-
-/*
- * The same with other keys, teams, workspaces and tokens, and with more credentials when it has other providers'
- * settings; takes over `settings`, also when it fails. NULL: memory is out.
- */
-struct gateway_config *gateway_config_make_over(struct gateway_config *base, struct fleet *fleet,
-	struct settings *settings, void (*settings_free)(struct settings *settings));
-struct gateway_config *gateway_config_borrow(struct gateway_config *config);
-void gateway_config_give(struct gateway_config **config);
 
 /*
  * Requests in flight end; new ones for a provider are refused, while /readyz says why. When nothing is left in flight,
@@ -93,7 +54,10 @@ int gateway_abort(struct gateway *gateway);
 /* While draining: no shard has a request in flight. Any thread. */
 bool gateway_quiet(const struct gateway *gateway);
 
-/* Every shard has finished and closed its connections: its thread may be stopped. */
+/* Every shard has finished and closed its connections. */
+bool gateway_shards_drained(const struct gateway *gateway);
+
+/* So have the tenancy and the courier: all threads may be stopped. */
 bool gateway_drained(const struct gateway *gateway);
 
 #endif

@@ -1,10 +1,10 @@
-/* Opening and closing the gateway's part on a shard, its origins' addresses, and what it does once a second. */
+/* Opening and closing the gateway's part on a shard, and what it does once a second. */
 #include "route/gateway/gateway_shard.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/exchange/exchange.h"
-#include "route/gateway/gateway_tls.h"
+#include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/service.h"
 #include "tls/server.h"
 
@@ -13,13 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum {
-	LISTEN_BACKLOG = 4096,
-	IDLE_UPSTREAMS_MAX = 1024,
-	RESOLVE_AGAIN_MIN_S = 5,
-	RESOLVE_AGAIN_MAX_S = 300,
-	JSON_DOCUMENT_SLACK_BYTES = 1 << 20
-};
+enum { LISTEN_BACKLOG = 4096, IDLE_UPSTREAMS_MAX = 1024, JSON_DOCUMENT_SLACK_BYTES = 1 << 20 };
 #define IDLE_UPSTREAM_NS (60 * NS_PER_S)
 #define DRAIN_LOOK_NS (5 * NS_PER_MS)
 
@@ -27,178 +21,6 @@ static int say_why(char *why, size_t why_bytes, const char *what, int err)
 {
 	snprintf(why, why_bytes, "%s: %s", what, strerror(-err));
 	return err;
-}
-
-/* ---- configurations and their origins ---- */
-
-static void config_free(struct shard_config *config)
-{
-	struct shard *shard = config->owner->shard;
-	struct shard_config *root = config->root;
-
-	for (unsigned i = 0; !root && i < config->origin_count; i++)
-		timer_disarm(&shard->timers, &config->origins[i].again);
-	list_remove(&config->link);
-	gateway_config_give(&config->config);
-	if (!root)
-		free(config->origins);
-	free(config);
-	if (root)
-		shard_config_give(root);
-}
-
-static bool config_is_asking(const struct shard_config *config)
-{
-	for (unsigned i = 0; !config->root && i < config->origin_count; i++)
-		if (config->origins[i].asking)
-			return true;
-	return false;
-}
-
-static bool any_config_is_asking(const struct gateway_shard *gs)
-{
-	for (struct list *l = gs->configs.next; l != &gs->configs; l = l->next)
-		if (config_is_asking(container_of(l, struct shard_config, link)))
-			return true;
-	return false;
-}
-
-/* A retired configuration goes with its last exchange and its last question to the resolver. */
-static void config_free_if_unused(struct shard_config *config)
-{
-	if (config->retired && config->exchanges == 0 && !config_is_asking(config))
-		config_free(config);
-}
-
-void shard_config_give(struct shard_config *config)
-{
-	assert(config->exchanges > 0);
-	config->exchanges--;
-	config_free_if_unused(config);
-}
-
-static struct shard_config *config_of(struct gateway_origin *origin)
-{
-	struct gateway_shard *gs = origin->shard;
-
-	for (struct list *l = gs->configs.next; l != &gs->configs; l = l->next) {
-		struct shard_config *config = container_of(l, struct shard_config, link);
-
-		if (!config->root && origin >= config->origins && origin < config->origins + config->origin_count)
-			return config;
-	}
-	assert(false);
-	return NULL;
-}
-
-static void resolved(struct resolve_query *query)
-{
-	struct gateway_origin *origin = container_of(query, struct gateway_origin, query);
-	struct gateway_shard *gs = origin->shard;
-	struct shard_config *config = config_of(origin);
-	uint64_t again_s = query->ttl_s;
-
-	origin->asking = false;
-	/* Calls that began before a drain or a reload may wait for it. */
-	http_origin_set_addresses(origin->origin, query->addresses, query->result == 0 ? query->count : 0);
-	if (config->retired || gs->draining) {
-		config_free_if_unused(config);
-		return;
-	}
-	if (query->result != 0 || again_s < RESOLVE_AGAIN_MIN_S)
-		again_s = RESOLVE_AGAIN_MIN_S;
-	if (again_s > RESOLVE_AGAIN_MAX_S)
-		again_s = RESOLVE_AGAIN_MAX_S;
-	timer_arm(&gs->shard->timers, &origin->again, shard_now_ns(gs->shard) + again_s * NS_PER_S);
-}
-
-static void ask_resolver(struct gateway_origin *origin)
-{
-	struct resolve_query *query = &origin->query;
-	size_t size = strlen(origin->provider->host);
-
-	if (size > RESOLVE_NAME_MAX || !origin->shard->gateway->resolver) {
-		http_origin_set_addresses(origin->origin, NULL, 0); /* calls to it fail as unresolved */
-		return;
-	}
-	memset(query, 0, sizeof(*query));
-	query->shard = origin->shard->shard;
-	query->done = resolved;
-	query->port = origin->provider->port;
-	memcpy(query->name, origin->provider->host, size + 1);
-	origin->asking = true;
-	resolve_start(origin->shard->gateway->resolver, query);
-}
-
-static void again_expired(struct timer *timer)
-{
-	ask_resolver(container_of(timer, struct gateway_origin, again));
-}
-
-static int find_origin(
-	struct gateway_shard *gs, struct gateway_origin *origin, const struct gateway_config *config, struct slice host)
-{
-	const struct provider_settings *provider = origin->provider;
-	struct slice name = provider->tls_server_name ? slice_of_string(provider->tls_server_name) : host;
-	char memory[GATEWAY_TRUST_BYTES];
-	struct text trust = text_over(memory, sizeof(memory));
-
-	if (CONFIG(TLS) && provider->tls)
-		gateway_tls_trust(provider, &trust);
-	origin->origin = http_client_origin(gs->client, host, provider->port, text_slice(&trust));
-	if (!origin->origin)
-		return -ENOMEM;
-	if (CONFIG(TLS) && provider->tls)
-		return http_origin_set_tls(origin->origin, gs->tls,
-			gateway_tls_client(config->tls, (unsigned)(provider - config->settings->providers)), name);
-	return 0;
-}
-
-static int origin_open(struct gateway_shard *gs, struct gateway_origin *origin, const struct gateway_config *config,
-	const struct provider_settings *provider)
-{
-	struct slice host = slice_of_string(provider->host);
-	struct sockaddr_storage address;
-	int err;
-
-	origin->shard = gs;
-	origin->provider = provider;
-	timer_init(&origin->again, again_expired);
-	err = find_origin(gs, origin, config, host);
-	if (err)
-		return err;
-	if (resolve_literal(host, provider->port, &address))
-		http_origin_set_addresses(origin->origin, &address, 1);
-	else
-		ask_resolver(origin);
-	return 0;
-}
-
-/* `c` is zeroed memory. */
-static struct shard_config *config_open(struct gateway_shard *gs, struct gateway_config *config, struct shard_config *c)
-{
-	const struct settings *settings = config->settings;
-
-	if (!c)
-		return NULL;
-	c->owner = gs;
-	c->config = gateway_config_borrow(config);
-	list_init(&c->link);
-	list_append(&gs->configs, &c->link);
-	c->origins = calloc(settings->provider_count ? settings->provider_count : 1, sizeof(*c->origins));
-	while (c->origins && c->origin_count < settings->provider_count) {
-		unsigned i = c->origin_count++;
-
-		if (origin_open(gs, &c->origins[i], config, &settings->providers[i]) < 0)
-			break;
-	}
-	if (!c->origins || c->origin_count < settings->provider_count ||
-		(c->origin_count && !c->origins[c->origin_count - 1].origin)) {
-		c->retired = true;
-		config_free_if_unused(c);
-		return NULL;
-	}
-	return c;
 }
 
 static struct http_server_options server_options(const struct gateway_shard *gs, const struct settings *settings)
@@ -237,54 +59,29 @@ static void show_certificates(struct gateway_shard *gs, const struct gateway_con
 				memcmp(&own->address, &new->listeners[j].address, sizeof(own->address)) != 0)
 				continue;
 			tls_server_give(&own->tls.server);
-			own->tls.server = tls_server_borrow(gateway_tls_server(config->tls, j));
+			own->tls.server = tls_server_borrow(snapshot_tls_server(config->tls, j));
 		}
 	}
 }
 
-static const struct gateway_config *base_of(const struct gateway_config *config)
+static void make_current(struct gateway_shard *gs, struct shard_config *config)
 {
-	return config->base ? config->base : config;
-}
-
-/* Other keys alone: origins, certificates and bounds stay. */
-static struct shard_config *config_open_over(
-	struct gateway_shard *gs, struct gateway_config *config, struct shard_config *c)
-{
-	struct shard_config *root = gs->config->root ? gs->config->root : gs->config;
-
-	*c = (struct shard_config){.config = gateway_config_borrow(config),
-		.root = root,
-		.origins = root->origins,
-		.origin_count = root->origin_count,
-		.owner = gs};
-	root->exchanges++;
-	list_init(&c->link);
-	list_append(&gs->configs, &c->link);
-	return c;
-}
-
-static void retire(struct shard_config *config, bool with_root)
-{
-	struct shard_config *root = config->root;
-
-	if (root && with_root)
-		root->retired = true; /* it goes with the last that uses its origins */
-	config->retired = root || with_root;
-	config_free_if_unused(config);
+	gs->config = config;
+	gs->limits.table = config->config->limits;
+	gs->fleet.view = config->config->fleet;
+	gs->webhooks.config = config->config;
+	key_cache_wipe(&gs->tenancy.keys); /* it points into the old index */
 }
 
 int gateway_shard_configure(struct gateway_shard *gs, struct gateway_config *config, struct shard_config *spare)
 {
-	struct shard_config *old = gs->config, *new;
-	bool same_base = base_of(old->config) == base_of(config);
+	bool same_base = gateway_config_same_base(gs->config->config, config);
+	struct shard_config *next = shard_config_replace(gs->config, config, spare);
 	struct http_server_options options;
 
-	new = same_base ? config_open_over(gs, config, spare) : config_open(gs, config, spare);
-	if (!new)
+	if (!next)
 		return -ENOMEM;
-	gs->config = new;
-	key_cache_wipe(&gs->keys); /* it points into the old index */
+	make_current(gs, next);
 	if (!same_base) {
 		options = server_options(gs, config->settings);
 		show_certificates(gs, config);
@@ -293,7 +90,6 @@ int gateway_shard_configure(struct gateway_shard *gs, struct gateway_config *con
 		if (gs->admin_server)
 			http_server_configure(gs->admin_server, &options);
 	}
-	retire(old, !same_base);
 	return 0;
 }
 
@@ -376,8 +172,8 @@ static void look_at_drain(struct gateway_shard *gs)
 			return;
 		close_doors(gs);
 	}
-	if (!servers_are_idle(gs) || gs->exchange_count > 0 || any_config_is_asking(gs) ||
-		!list_empty(&gs->limits.leases) || !list_empty(&gs->limits.owing) || gs->limits.telling)
+	if (!servers_are_idle(gs) || gs->exchange_count > 0 || shard_configs_resolving(&gs->configs) ||
+		!limit_shard_idle(&gs->limits))
 		return;
 	if (!webhook_shard_close(&gs->webhooks))
 		return;
@@ -386,7 +182,7 @@ static void look_at_drain(struct gateway_shard *gs)
 		http_client_close(gs->client);
 	}
 	if (http_client_idle(gs->client)) {
-		fleet_reporter_close(&gs->reporter); /* what it would tell concerns nobody any more */
+		fleet_reporter_stop(&gs->fleet); /* what it would tell concerns nobody any more */
 		atomic_store(&gs->drained, true);
 	}
 }
@@ -408,8 +204,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 	if (gs->draining)
 		return;
 	gs->draining = true;
-	for (unsigned i = 0; i < gs->config->origin_count; i++)
-		timer_disarm(&gs->shard->timers, &gs->config->origins[i].again);
+	shard_config_drain(gs->config);
 	http_server_wind_down(gs->server);
 	if (gs->admin_server)
 		http_server_wind_down(gs->admin_server);
@@ -462,6 +257,45 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	return 0;
 }
 
+static void budgets_changed(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal)
+{
+	alert_budgets(&container_of(owner, struct gateway_shard, limits)->webhooks, subject, day, refusal);
+}
+
+static void *hold_table(struct limit_shard *limits)
+{
+	return shard_config_borrow(container_of(limits, struct gateway_shard, limits)->config);
+}
+
+static void release_table(void *hold)
+{
+	shard_config_give(hold);
+}
+
+static int open_rooms(struct gateway_shard *gs, struct gateway_config *config)
+{
+	static const struct limit_hooks hooks = {budgets_changed, hold_table, release_table};
+	const struct gateway *gateway = gs->gateway;
+	struct shard_config *first;
+
+	gs->configs = (struct shard_configs){
+		.shard = gs->shard, .client = gs->client, .tls = gs->tls, .resolver = gateway->resolver};
+	list_init(&gs->configs.all);
+	first = shard_config_open(&gs->configs, config);
+	if (!first)
+		return -ENOMEM;
+	gs->webhooks = (struct webhook_shard){.shard = gs->shard,
+		.log = gs->log,
+		.courier = gateway->courier,
+		.store = gateway->store,
+		.node = gateway->node};
+	limit_shard_open(&gs->limits, gs->shard, gateway->limits, &hooks);
+	fleet_shard_open(&gs->fleet, gs->shard, gateway->fleet);
+	make_current(gs, first);
+	return 0;
+}
+
 static int listen_on(struct gateway_shard *gs, struct http_server *server, const struct sockaddr_storage *address,
 	struct tls_listener *tls)
 {
@@ -482,7 +316,7 @@ static int open_listeners(struct gateway_shard *gs, const struct gateway_config 
 		gs->listeners[i].address = settings->listeners[i].address;
 		gs->listeners[i].tls.worker = gs->tls;
 		if (CONFIG(TLS) && settings->listeners[i].has_tls)
-			gs->listeners[i].tls.server = tls_server_borrow(gateway_tls_server(config->tls, i));
+			gs->listeners[i].tls.server = tls_server_borrow(snapshot_tls_server(config->tls, i));
 	}
 	return 0;
 }
@@ -522,7 +356,7 @@ static void free_all(struct gateway_shard *gs)
 		tls_worker_close(gs->tls);
 	free(gs->event_joined);
 	free(gs->event_written);
-	key_cache_wipe(&gs->keys);
+	key_cache_wipe(&gs->tenancy.keys);
 	if (gs->json)
 		json_parser_close(gs->json);
 	analysis_terms_free(gs->terms);
@@ -540,16 +374,11 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 		return say_why(why, why_bytes, "cannot open a shard", -ENOMEM);
 	gs->gateway = gateway;
 	gs->shard = shard;
-	list_init(&gs->configs);
 	timer_init(&gs->second, second_expired);
-	webhook_shard_init(&gs->webhooks, gs);
-	limit_shard_init(&gs->limits, gs);
-	fleet_reporter_init(&gs->reporter, shard);
 	err = open_parts(gs, config->settings, why, why_bytes);
 	if (err)
 		return err;
-	gs->config = config_open(gs, config, calloc(1, sizeof(struct shard_config)));
-	if (!gs->config)
+	if (open_rooms(gs, config) < 0)
 		return say_why(why, why_bytes, "cannot prepare the providers", -ENOMEM);
 	timer_arm(&shard->timers, &gs->second, shard_now_ns(shard) + NS_PER_S);
 	atomic_store(&gateway->shards[shard->index], gs);
@@ -560,11 +389,12 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 void gateway_shard_close(struct gateway_shard *gs)
 {
 	assert(atomic_load(&gs->drained));
-	fleet_reporter_close(&gs->reporter);
+	fleet_shard_close(&gs->fleet);
+	limit_shard_close(&gs->limits);
 	atomic_store(&gs->gateway->shards[gs->shard->index], NULL);
 	http_server_close(gs->server);
 	http_server_close(gs->admin_server);
 	http_client_free(gs->client);
-	retire(gs->config, true);
+	shard_config_close(gs->config);
 	free_all(gs);
 }

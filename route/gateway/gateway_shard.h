@@ -10,37 +10,15 @@
 #include "proto/http/http_server.h"
 #include "proto/json/json.h"
 #include "route/auto/analysis.h"
+#include "route/fleet/fleet_call.h"
 #include "route/gateway/gateway.h"
 #include "route/gateway/gateway_metrics.h"
-#include "route/money/alert.h"
 #include "route/limits/limits.h"
+#include "route/notify/alert.h"
+#include "route/snapshot/shard_snapshot.h"
+#include "route/tenancy/tenancy_shard.h"
 
 struct exchange;
-
-/* One provider as this shard reaches it. */
-struct gateway_origin {
-	struct http_origin *origin;
-	const struct provider_settings *provider;
-	struct resolve_query query;
-	struct timer again; /* resolves once more when the answer's time to live is over */
-	struct gateway_shard *shard;
-	bool asking;
-};
-
-/*
- * A configuration as this shard uses it; freed when it was replaced and its last exchange has ended. One that differs
- * from another in keys alone has that one's origins, and counts as an exchange of it.
- */
-struct shard_config {
-	struct gateway_config *config;
-	struct shard_config *root;      /* whose origins it has; NULL: its own */
-	struct gateway_origin *origins; /* by the provider's index */
-	unsigned origin_count;
-	uint32_t exchanges;
-	bool retired;
-	struct gateway_shard *owner;
-	struct list link;
-};
 
 /* An address that was listened on when the shard opened. */
 struct gateway_listener {
@@ -74,8 +52,8 @@ struct gateway_shard {
 	struct json_parser *json;
 	struct log_writer *log;      /* NULL: no log */
 	struct shard_config *config; /* in force for new requests */
-	struct list configs;         /* all that live, the one in force last */
-	struct key_cache keys;
+	struct shard_configs configs;
+	struct tenancy_shard tenancy;
 	struct analysis_terms *terms;
 	struct gateway_metrics metrics;
 	struct exchange *free; /* kept for reuse */
@@ -91,7 +69,7 @@ struct gateway_shard {
 	struct refusal_slot refusals[REFUSAL_SLOTS];
 	struct limit_shard limits;
 	struct webhook_shard webhooks;
-	struct fleet_reporter reporter;
+	struct fleet_shard fleet;
 	struct timer second; /* copies counts, watches the drain */
 	uint32_t turn_listeners;
 	bool draining, closing, client_closed; /* in this order */
@@ -109,9 +87,6 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 
 /* After the shard's thread was joined and gateway_drained() was true. */
 void gateway_shard_close(struct gateway_shard *gateway_shard);
-
-/* One exchange less uses it; an old one with none left is freed. */
-void shard_config_give(struct shard_config *config);
 
 /*
  * In the shard's thread: `config` is in force for requests that begin from now on. `spare` is memory for it, taken

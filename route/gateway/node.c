@@ -3,9 +3,10 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/gateway/courier.h"
 #include "route/gateway/gateway_shard.h"
-#include "route/gateway/gateway_tls.h"
+#include "route/notify/courier.h"
+#include "route/notify/watch.h"
+#include "route/snapshot/snapshot_tls.h"
 #include "route/tenancy/lockout.h"
 #include "route/tenancy/tenancy.h"
 #include "tls/ticket.h"
@@ -31,13 +32,95 @@ struct node {
 	struct node_shard *shards;
 };
 
-/* What a configuration needs of what lasts longer; in the tenancy's thread, once that runs. */
-static int bind_config(void *context, struct gateway_config *config)
+static struct settings_ref *make_snapshot(void *context, struct settings_ref *base, struct settings *settings,
+	void (*free_settings)(struct settings *settings))
 {
-	struct node *node = context;
+	struct gateway *gateway = context;
+	struct gateway_config *config =
+		gateway_config_make_over(gateway_config_of(base), gateway->fleet, settings, free_settings);
 
-	config->limits = limit_book_bind(node->gateway.limits, config->settings, node->gateway.store);
-	return config->limits ? 0 : -ENOMEM;
+	if (!config)
+		return NULL;
+	config->limits = limit_book_bind(gateway->limits, settings, gateway->store);
+	if (config->limits)
+		return &config->ref;
+	gateway_config_give(&config);
+	return NULL;
+}
+
+static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)
+{
+	struct gateway_shard *gs = atomic_load(&gateway->shards[index]);
+
+	assert(gs); /* all have started, and none closes before the tenancy's thread has ended */
+	return gs;
+}
+
+static struct shard *shard_at(void *context, unsigned index)
+{
+	return started_shard(context, index)->shard;
+}
+
+static int configure_shard(void *context, unsigned index, struct settings_ref *config, void *spare)
+{
+	return gateway_shard_configure(started_shard(context, index), gateway_config_of(config), spare);
+}
+
+static void run_watch(void *context, struct shard *shard, struct settings_ref *current)
+{
+	struct gateway *gateway = context;
+
+	watch_look(gateway->watch, shard, gateway_config_of(current));
+}
+
+static const struct tenancy_hooks tenancy_hooks = {.make = make_snapshot,
+	.shard = shard_at,
+	.configure = configure_shard,
+	.spare_bytes = sizeof(struct shard_config),
+	.watch = run_watch};
+
+static struct webhook_shard *watch_sender(void *context)
+{
+	struct gateway *gateway = context;
+	struct gateway_shard *gs = atomic_load(&gateway->shards[0]);
+
+	return gs && !atomic_load(&gs->drained) ? &gs->webhooks : NULL;
+}
+
+static bool senders_drained(void *context)
+{
+	return gateway_shards_drained(context);
+}
+
+static int open_threads(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+	struct watch_options watch = {
+		.store = gateway->store, .node = gateway->node, .sender = watch_sender, .context = gateway};
+	struct tenancy_options tenancy = {.store = gateway->store,
+		.shard_count = gateway->shard_count,
+		.base = &node->config->ref,
+		.hooks = &tenancy_hooks,
+		.context = gateway,
+		.ring_without = node->options.ring.without};
+	struct courier_options courier = {.log = gateway->log,
+		.ring_without = node->options.ring.without,
+		.senders_drained = senders_drained,
+		.context = gateway};
+	int rc;
+
+	if (watch_open(&gateway->watch, &watch) < 0) {
+		snprintf(why, why_bytes, "the store cannot be read");
+		return -EIO;
+	}
+	rc = tenancy_open(&gateway->tenancy, &tenancy, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = resolver_open(&gateway->resolver, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	courier.resolver = gateway->resolver;
+	return courier_open(&gateway->courier, &courier, why, why_bytes);
 }
 
 static bool disable(void *context, struct slice id, struct slice name)
@@ -59,8 +142,6 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		.node = node->options.name,
 		.secret = node->options.secret,
 		.previous_secret = node->options.previous_secret};
-	struct tenancy_options tenancy = {
-		.bind = bind_config, .context = node, .ring_without = node->options.ring.without};
 	int rc = 0;
 
 	if (node->options.log_fd >= 0)
@@ -83,20 +164,12 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	tenancy.gateway = &node->gateway;
-	tenancy.base = node->config;
-	rc = tenancy_open(&node->gateway.tenancy, &tenancy, why, why_bytes);
-	if (rc < 0)
-		return rc;
-	rc = resolver_open(&node->gateway.resolver, why, why_bytes);
-	return rc < 0 ? rc
-		      : courier_open(
-				&node->gateway.courier, &node->gateway, node->options.ring.without, why, why_bytes);
+	return open_threads(node, why, why_bytes);
 }
 
 static void learn_expiry(struct node *node)
 {
-	int64_t not_after_s = CONFIG(TLS) ? gateway_tls_not_after_s(node->config->tls) : INT64_MAX;
+	int64_t not_after_s = CONFIG(TLS) ? snapshot_tls_not_after_s(node->config->tls) : INT64_MAX;
 
 	atomic_store(&node->gateway.tls_not_after_s, not_after_s);
 }
@@ -138,7 +211,7 @@ static void on_start(struct shard *shard)
 	struct node *node = own->node;
 
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
-		tenancy_config(node->gateway.tenancy), own->why, sizeof(own->why));
+		gateway_config_of(tenancy_config(node->gateway.tenancy)), own->why, sizeof(own->why));
 	tenancy_shard_started(node->gateway.tenancy);
 	node->options.shard_started(node->options.context);
 }
@@ -181,7 +254,7 @@ const struct settings *node_settings(const struct node *node)
 	return node->config->settings;
 }
 
-const struct gateway_tls *node_tls(const struct node *node)
+const struct snapshot_tls *node_tls(const struct node *node)
 {
 	return node->config->tls;
 }
@@ -193,7 +266,7 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 
 	if (!config)
 		return -EINVAL;
-	if (tenancy_reload(node->gateway.tenancy, gateway_config_borrow(config)) < 0) {
+	if (tenancy_reload(node->gateway.tenancy, settings_ref_borrow(&config->ref)) < 0) {
 		struct gateway_config *borrowed = config;
 
 		snprintf(why, why_bytes, "out of memory");
@@ -242,6 +315,7 @@ void node_close(struct node *node)
 			shard_close(&own->shard);
 	}
 	courier_close(node->gateway.courier);
+	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.tenancy);
 	gateway_config_give(&node->config);
 	fleet_close(node->gateway.fleet);

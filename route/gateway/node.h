@@ -44,7 +44,7 @@ int node_start_result(const struct node *node, unsigned index, char *why, size_t
  */
 int node_reload(struct node *node, struct settings *settings, char *why, size_t why_bytes);
 const struct settings *node_settings(const struct node *node);
-const struct gateway_tls *node_tls(const struct node *node); /* of these settings */
+const struct snapshot_tls *node_tls(const struct node *node); /* of these settings */
 
 /* Drained: ends the shards' threads, then resolver and store. */
 void node_stop(struct node *node);

@@ -3,6 +3,7 @@
 #define ROUTE_PAGES_H
 
 #include "route/exchange/exchange.h"
+#include "route/fleet/deployment_metrics.h"
 
 void page_healthz(struct exchange *exchange);
 void page_readyz(struct exchange *exchange);
@@ -44,16 +45,6 @@ void admin_alerts_change(struct exchange *exchange);
  */
 struct tenancy_note;
 void admin_note(struct exchange *exchange, const struct tenancy_note *note, struct slice answer);
-
-/* A deployment over all shards: counts are sums, the rest is the worst of them. Any thread of the gateway. */
-struct deployment_figures {
-	bool disabled;
-	enum breaker_state breaker;
-	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
-};
-void deployment_sum(
-	const struct gateway *gateway, const struct fleet_deployment *deployment, struct deployment_figures *figures);
-void deployment_metrics_print(const struct exchange *exchange, struct text *text);
 
 /* Answers with text that is the exchange's or static; `type` is a media type. */
 void page_answer(struct exchange *exchange, unsigned status, struct slice type, struct slice body);

@@ -2,7 +2,6 @@
 #include "route/limits/limit_bind.h"
 
 #include "core/text.h"
-#include "route/endpoints/endpoint_table.h"
 #include "store/ledger.h"
 #include "store/store.h"
 
@@ -155,6 +154,15 @@ static unsigned credential_count(const struct settings *settings)
 
 /* ---- endpoints ---- */
 
+static unsigned endpoint_subject_count(const struct settings *settings)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < settings->project_count; i++)
+		count += settings->projects[i].endpoint_count;
+	return count;
+}
+
 static bool bind_endpoint(struct limit_binding *b, const char *project, const struct endpoint_settings *endpoint)
 {
 	const struct limit_settings limits = {.rpm = endpoint->rpm, .rph = endpoint->rph};
@@ -265,7 +273,7 @@ static bool bind_all(
 	struct limit_book *book, const struct settings *settings, const struct store *store, struct limit_table *table)
 {
 	struct limit_subject *tags =
-		&table->subjects[settings->key_count + credential_count(settings) + endpoint_count(settings)];
+		&table->subjects[settings->key_count + credential_count(settings) + endpoint_subject_count(settings)];
 	struct limit_subject *addresses = tags + tag_budget_count(settings);
 
 	table->count = settings->key_count;
@@ -286,7 +294,7 @@ static bool bind_all(
 
 struct limit_table *limit_book_bind(struct limit_book *book, const struct settings *settings, const struct store *store)
 {
-	size_t subjects = (size_t)settings->key_count + credential_count(settings) + endpoint_count(settings) +
+	size_t subjects = (size_t)settings->key_count + credential_count(settings) + endpoint_subject_count(settings) +
 			  tag_budget_count(settings) + 1;
 	struct limit_table *table = calloc(1,
 		sizeof(*table) + subjects * sizeof(struct limit_subject) +

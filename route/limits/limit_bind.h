@@ -21,7 +21,8 @@ struct limit_entry {
 
 struct limit_book {
 	unsigned shard_count;
-	_Atomic int64_t lost_nusd[BUDGET_PLACES]; /* of this month, as the start found it */
+	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
+	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
 	struct limit_entry *buckets[BUCKETS];
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */

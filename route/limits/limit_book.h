@@ -2,7 +2,6 @@
 #ifndef ROUTE_LIMIT_BOOK_H
 #define ROUTE_LIMIT_BOOK_H
 
-#include "route/gateway/gateway_shard.h"
 #include "route/limits/limit_address.h"
 #include "route/limits/limit_owed.h"
 #include "route/limits/limits.h"
@@ -14,15 +13,15 @@ struct limit_debtor { /* touched by its shard alone; no two share a cache line *
 	_Alignas(64) struct limit_lease lease;
 	uint64_t learned_output; /* 0: nothing was learnt yet */
 	struct list link;        /* of the shard's leases */
-	/* The letter that gives a lease's rest back, and the lease's limits: its configuration may be gone by then. */
-	struct letter letter;
+	/* The message that gives a lease's rest back, and the lease's limits: its configuration may be gone by then. */
+	struct letter message;
 	bool returning;
 	/* Requests that came after the one that asks for a lease, no more than it asks for. */
 	struct list waiting;
 	uint32_t waiting_max;
 	const struct limit_subject *asked_subject; /* to compare only */
 	struct limit_return back;
-	struct gateway_shard *gateway_shard;
+	struct limit_shard *shard;
 	const struct limit_subject *subject; /* to compare only */
 	uint64_t address;                    /* whose requests it is for, or was; 0: not an address's */
 	unsigned owner, scope_count, budget_count;
@@ -30,11 +29,11 @@ struct limit_debtor { /* touched by its shard alone; no two share a cache line *
 	struct budget_meter *budgets[LIMIT_BUDGETS_MAX];
 	/* What its owner has to be told of requests from leases, and the configuration that they belong to. */
 	struct limit_owed owed;
-	bool telling;      /* the letter is out */
+	bool telling;      /* the message is out */
 	struct list owing; /* link of the shard's */
 	uint64_t owed_since_ns;
-	struct letter owed_letter;
-	struct shard_config *config;
+	struct letter owed_message;
+	void *table_hold; /* from limit_hooks.hold_table() */
 	const struct limit_subject *owed_subject;
 	struct limit_meter *owed_meter; /* of an address */
 };
@@ -56,14 +55,14 @@ bool limit_bind_allowances(struct limit_book *book, const struct settings *setti
 	struct limit_balance *balance);
 void limit_allowance_draw(const struct allowance *allowance, uint32_t day, uint64_t *tokens, int64_t *nusd);
 
-static inline struct gateway_shard *limit_owner(const struct gateway_shard *gs, unsigned owner)
+static inline struct limit_shard *limit_owner(const struct limit_shard *own, unsigned owner)
 {
-	return atomic_load_explicit(&gs->gateway->shards[owner], memory_order_acquire);
+	return atomic_load_explicit(&own->peers[owner], memory_order_acquire);
 }
 
-static inline struct limit_time limit_time_of(const struct gateway_shard *gs)
+static inline struct limit_time limit_time_of(const struct limit_shard *own)
 {
-	return (struct limit_time){shard_now_ns(gs->shard), shard_wall_ns(gs->shard)};
+	return (struct limit_time){shard_now_ns(own->shard), shard_wall_ns(own->shard)};
 }
 
 /* How many of a subject's budgets hold a request. */
@@ -74,11 +73,11 @@ static inline unsigned limit_budget_count(const struct limit_subject *subject, b
 
 /* limit_shard.c: leases as a shard holds them. */
 void limit_lease_give(struct limit_debtor *debtor);   /* gives back what is left */
-void limit_lease_keep(struct limit_request *request); /* what the owner's answer brought */
+void limit_lease_keep(struct limit_request *request); /* whon the owner shard answer brought */
 bool limit_owe(struct limit_request *request);        /* gathers ->back; false: it has to be told by itself */
 
-/* limits.c, at the owner's: what came of requests on its meters; `meter` is an address's. */
-void limit_settle_at(struct gateway_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
+/* limits.c, on the owner shard: what came of requests on its meters; `meter` is an address's. */
+void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
 	uint64_t address, const struct limit_return *back);
 
 #endif

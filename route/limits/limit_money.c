@@ -3,9 +3,9 @@
 
 /* ---- more money for a stream ---- */
 
-static struct gateway_shard *extension_owner(const struct limit_extension *extension)
+static struct limit_shard *extension_owner(const struct limit_extension *extension)
 {
-	return limit_owner(extension->gateway_shard, extension->subject->owner);
+	return limit_owner(extension->shard, extension->subject->owner);
 }
 
 static void extend(struct limit_extension *extension)
@@ -42,48 +42,48 @@ static void shrink(const struct limit_extension *extension)
 		allowance_settle(extension->allowance, extension->day, extension->allowance_tokens, 0);
 }
 
-static void extension_home(struct letter *letter)
+static void on_extension_reply(struct letter *message)
 {
-	struct limit_extension *extension = container_of(letter, struct limit_extension, letter);
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
 	extension->decided(extension);
 }
 
-static void extend_at_owner(struct letter *letter)
+static void extend_at_owner(struct letter *message)
 {
-	struct limit_extension *extension = container_of(letter, struct limit_extension, letter);
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
 	extend(extension);
-	letter->open = extension_home;
-	shard_post(extension->gateway_shard->shard, letter, extension_owner(extension)->shard);
+	message->open = on_extension_reply;
+	shard_post(extension->shard->shard, message, extension_owner(extension)->shard);
 }
 
-static void extension_back_home(struct letter *letter)
+static void on_extension_back_reply(struct letter *message)
 {
-	struct limit_extension *extension = container_of(letter, struct limit_extension, letter);
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
 	extension->returned(extension);
 }
 
-static void shrink_at_owner(struct letter *letter)
+static void shrink_at_owner(struct letter *message)
 {
-	struct limit_extension *extension = container_of(letter, struct limit_extension, letter);
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
 	shrink(extension);
-	letter->open = extension_back_home;
-	shard_post(extension->gateway_shard->shard, letter, extension_owner(extension)->shard);
+	message->open = on_extension_back_reply;
+	shard_post(extension->shard->shard, message, extension_owner(extension)->shard);
 }
 
-/* 1: done here; 0: `open` does it at the owner's. */
-static int run_at_owner(struct limit_extension *extension, void (*open)(struct letter *letter))
+/* 1: done here; 0: `open` does it on the owner shard. */
+static int run_at_owner(struct limit_extension *extension, void (*open)(struct letter *message))
 {
-	struct gateway_shard *gs = extension->gateway_shard, *owner = extension_owner(extension);
+	struct limit_shard *own = extension->shard, *owner = extension_owner(extension);
 
-	if (owner == gs)
+	if (owner == own)
 		return 1;
-	metric_add(&gs->metrics.limit_letters, 1);
-	extension->letter.open = open;
-	shard_post(owner->shard, &extension->letter, gs->shard);
+	metric_add(&own->metrics.messages, 1);
+	extension->message.open = open;
+	shard_post(owner->shard, &extension->message, own->shard);
 	return 0;
 }
 
@@ -105,26 +105,26 @@ int limit_extension_give_back(struct limit_extension *extension)
 
 /* ---- what was paid in ---- */
 
-static void credit_home(struct letter *letter)
+static void on_credit_reply(struct letter *message)
 {
-	struct limit_credit *credit = container_of(letter, struct limit_credit, letter);
+	struct limit_credit *credit = container_of(message, struct limit_credit, message);
 
 	credit->done(credit);
 }
 
-static void credit_at_owner(struct letter *letter)
+static void credit_at_owner(struct letter *message)
 {
-	struct limit_credit *credit = container_of(letter, struct limit_credit, letter);
-	struct gateway_shard *owner = limit_owner(credit->gateway_shard, credit->balance->owner);
+	struct limit_credit *credit = container_of(message, struct limit_credit, message);
+	struct limit_shard *owner = limit_owner(credit->shard, credit->balance->owner);
 
 	balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
-	letter->open = credit_home;
-	shard_post(credit->gateway_shard->shard, letter, owner->shard);
+	message->open = on_credit_reply;
+	shard_post(credit->shard->shard, message, owner->shard);
 }
 
 int limit_credit_start(struct limit_credit *credit, const struct limit_table *table, struct slice workspace)
 {
-	struct gateway_shard *owner;
+	struct limit_shard *owner;
 
 	credit->balance = NULL;
 	for (unsigned i = 0; table && i < table->balance_count; i++)
@@ -132,12 +132,12 @@ int limit_credit_start(struct limit_credit *credit, const struct limit_table *ta
 			credit->balance = &table->balances[i];
 	if (!credit->balance)
 		return 1;
-	owner = limit_owner(credit->gateway_shard, credit->balance->owner);
-	if (!owner || owner == credit->gateway_shard) {
+	owner = limit_owner(credit->shard, credit->balance->owner);
+	if (!owner || owner == credit->shard) {
 		balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
 		return 1;
 	}
-	credit->letter.open = credit_at_owner;
-	shard_post(owner->shard, &credit->letter, credit->gateway_shard->shard);
+	credit->message.open = credit_at_owner;
+	shard_post(owner->shard, &credit->message, credit->shard->shard);
 	return 0;
 }

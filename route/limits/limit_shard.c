@@ -1,46 +1,46 @@
 /* Leases as a shard holds them: kept until their time is over, then what is left goes back to their owner. */
-#include "route/limits/limit_book.h"
+#include "route/limits/limit_bind.h"
 
 #include <assert.h>
 
-static void lease_back_home(struct letter *letter)
+static void on_lease_back_reply(struct letter *message)
 {
-	container_of(letter, struct limit_debtor, letter)->returning = false;
+	container_of(message, struct limit_debtor, message)->returning = false;
 }
 
-static void lease_back_at_owner(struct letter *letter)
+static void lease_back_at_owner(struct letter *message)
 {
-	struct limit_debtor *debtor = container_of(letter, struct limit_debtor, letter);
-	struct gateway_shard *owner = limit_owner(debtor->gateway_shard, debtor->owner);
+	struct limit_debtor *debtor = container_of(message, struct limit_debtor, message);
+	struct limit_shard *owner = limit_owner(debtor->shard, debtor->owner);
 	struct limit_time time = limit_time_of(owner);
 
 	limit_give_back(debtor->scopes, debtor->scope_count, &time, &debtor->back);
 	for (unsigned i = 0; i < debtor->budget_count; i++)
 		budget_settle(&(struct budget_scope){.meter = debtor->budgets[i]}, 1, debtor->back.budget_day,
 			debtor->back.reserved_nusd, 0);
-	letter->open = lease_back_home;
-	shard_post(debtor->gateway_shard->shard, letter, owner->shard);
+	message->open = on_lease_back_reply;
+	shard_post(debtor->shard->shard, message, owner->shard);
 }
 
 void limit_lease_give(struct limit_debtor *debtor)
 {
-	struct gateway_shard *gs = debtor->gateway_shard;
-	struct gateway_shard *owner = limit_owner(gs, debtor->owner);
+	struct limit_shard *own = debtor->shard;
+	struct limit_shard *owner = limit_owner(own, debtor->owner);
 
 	list_remove(&debtor->link);
 	if (!limit_lease_end(&debtor->lease, &debtor->back))
 		return;
-	assert(!debtor->returning); /* a lease is asked for when the one before has come home */
+	assert(!debtor->returning); /* a lease is asked for only after the previous one was returned */
 	debtor->returning = true;
-	debtor->letter.open = lease_back_at_owner;
-	metric_add(&gs->metrics.limit_letters, 1);
-	shard_post(owner->shard, &debtor->letter, gs->shard);
+	debtor->message.open = lease_back_at_owner;
+	metric_add(&own->metrics.messages, 1);
+	shard_post(owner->shard, &debtor->message, own->shard);
 }
 
 static void leases_expired(struct timer *timer)
 {
 	struct limit_shard *own = container_of(timer, struct limit_shard, timer);
-	struct shard *shard = own->gateway_shard->shard;
+	struct shard *shard = own->shard;
 
 	while (!list_empty(&own->leases)) {
 		struct limit_debtor *debtor = container_of(own->leases.next, struct limit_debtor, link);
@@ -55,45 +55,45 @@ static void leases_expired(struct timer *timer)
 
 /* ---- what came of them, gathered ---- */
 
-static void owed_home(struct letter *letter)
+static void on_owed_reply(struct letter *message)
 {
-	struct limit_debtor *debtor = container_of(letter, struct limit_debtor, owed_letter);
+	struct limit_debtor *debtor = container_of(message, struct limit_debtor, owed_message);
 
 	debtor->telling = false;
-	debtor->gateway_shard->limits.telling--;
+	debtor->shard->telling--;
 	debtor->owed = (struct limit_owed){0};
-	shard_config_give(debtor->config);
+	debtor->shard->hooks->release_table(debtor->table_hold);
 }
 
-static void owed_at_owner(struct letter *letter)
+static void owed_at_owner(struct letter *message)
 {
-	struct limit_debtor *debtor = container_of(letter, struct limit_debtor, owed_letter);
-	struct gateway_shard *owner = limit_owner(debtor->gateway_shard, debtor->owner);
+	struct limit_debtor *debtor = container_of(message, struct limit_debtor, owed_message);
+	struct limit_shard *owner = limit_owner(debtor->shard, debtor->owner);
 	struct limit_return parts[LIMIT_OWED_SECONDS];
 	unsigned count = limit_owed_parts(&debtor->owed, parts);
 
 	for (unsigned i = 0; i < count; i++)
 		limit_settle_at(owner, debtor->owed_subject, debtor->owed_meter, debtor->address, &parts[i]);
-	letter->open = owed_home;
-	shard_post(debtor->gateway_shard->shard, letter, owner->shard);
+	message->open = on_owed_reply;
+	shard_post(debtor->shard->shard, message, owner->shard);
 }
 
 static void tell_owner(struct limit_debtor *debtor)
 {
-	struct gateway_shard *gs = debtor->gateway_shard;
+	struct limit_shard *own = debtor->shard;
 
 	list_remove(&debtor->owing);
 	debtor->telling = true;
-	gs->limits.telling++;
-	debtor->owed_letter.open = owed_at_owner;
-	metric_add(&gs->metrics.limit_letters, 1);
-	shard_post(limit_owner(gs, debtor->owner)->shard, &debtor->owed_letter, gs->shard);
+	own->telling++;
+	debtor->owed_message.open = owed_at_owner;
+	metric_add(&own->metrics.messages, 1);
+	shard_post(limit_owner(own, debtor->owner)->shard, &debtor->owed_message, own->shard);
 }
 
 static void owed_for_long(struct timer *timer)
 {
 	struct limit_shard *own = container_of(timer, struct limit_shard, owed_timer);
-	struct shard *shard = own->gateway_shard->shard;
+	struct shard *shard = own->shard;
 
 	while (!list_empty(&own->owing)) {
 		struct limit_debtor *debtor = container_of(own->owing.next, struct limit_debtor, owing);
@@ -106,27 +106,25 @@ static void owed_for_long(struct timer *timer)
 	}
 }
 
-/* Of the configuration in force, which is held until the owner has been told. */
-static bool is_current(const struct gateway_shard *gs, const struct limit_subject *subject)
+/* Only the current table can be held until the owner shard has been told. */
+static bool is_current(const struct limit_shard *own, const struct limit_subject *subject)
 {
-	const struct limit_table *table = gs->config->config->limits;
+	const struct limit_table *table = own->table;
 
 	return table && subject >= table->subjects && (const void *)subject < (const void *)table->balances;
 }
 
 static void begin_owing(struct limit_debtor *debtor, const struct limit_request *request)
 {
-	struct gateway_shard *gs = request->gateway_shard;
-	struct limit_shard *own = &gs->limits;
+	struct limit_shard *own = request->shard;
 
 	debtor->owed_subject = request->subject;
 	debtor->owed_meter = request->meter;
-	debtor->owed_since_ns = shard_now_ns(gs->shard);
-	debtor->config = gs->config;
-	debtor->config->exchanges++;
+	debtor->owed_since_ns = shard_now_ns(own->shard);
+	debtor->table_hold = own->hooks->hold_table(own);
 	list_append(&own->owing, &debtor->owing);
 	if (!timer_armed(&own->owed_timer))
-		timer_arm(&gs->shard->timers, &own->owed_timer, debtor->owed_since_ns + LIMIT_LEASE_NS);
+		timer_arm(&own->shard->timers, &own->owed_timer, debtor->owed_since_ns + LIMIT_LEASE_NS);
 }
 
 bool limit_owe(struct limit_request *request)
@@ -134,8 +132,7 @@ bool limit_owe(struct limit_request *request)
 	struct limit_debtor *debtor = request->debtor;
 	bool first = debtor->owed.count == 0;
 
-	if (debtor->telling || debtor->address != request->address ||
-		!is_current(request->gateway_shard, request->subject))
+	if (debtor->telling || debtor->address != request->address || !is_current(request->shard, request->subject))
 		return false;
 	if (!first && (debtor->owed_subject != request->subject || debtor->owed_meter != request->meter))
 		return false;
@@ -146,13 +143,26 @@ bool limit_owe(struct limit_request *request)
 	return true;
 }
 
-void limit_shard_init(struct limit_shard *own, struct gateway_shard *gs)
+void limit_shard_open(
+	struct limit_shard *own, struct shard *shard, struct limit_book *book, const struct limit_hooks *hooks)
 {
-	own->gateway_shard = gs;
+	*own = (struct limit_shard){
+		.shard = shard, .book = book, .peers = book->shards, .shard_count = book->shard_count, .hooks = hooks};
 	list_init(&own->leases);
 	list_init(&own->owing);
 	timer_init(&own->timer, leases_expired);
 	timer_init(&own->owed_timer, owed_for_long);
+	atomic_store(&own->peers[shard->index], own);
+}
+
+bool limit_shard_idle(const struct limit_shard *own)
+{
+	return list_empty(&own->leases) && list_empty(&own->owing) && !own->telling;
+}
+
+void limit_shard_close(struct limit_shard *own)
+{
+	atomic_store(&own->peers[own->shard->index], NULL);
 }
 
 /* ---- a lease ---- */
@@ -160,13 +170,13 @@ void limit_shard_init(struct limit_shard *own, struct gateway_shard *gs)
 void limit_lease_keep(struct limit_request *request)
 {
 	struct limit_debtor *debtor = request->debtor;
-	struct limit_shard *own = &request->gateway_shard->limits;
-	struct shard *shard = request->gateway_shard->shard;
+	struct limit_shard *own = request->shard;
+	struct shard *shard = request->shard->shard;
 
 	limit_lease_receive(&debtor->lease, &request->ask, &request->answer);
 	if (!request->answer.lease_requests)
 		return;
-	debtor->gateway_shard = request->gateway_shard;
+	debtor->shard = request->shard;
 	debtor->subject = request->subject;
 	debtor->owner = request->owner;
 	debtor->scope_count = request->subject->scope_count;

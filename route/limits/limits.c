@@ -1,8 +1,7 @@
-/* The letters between the shards that ask and the owner shards that decide: see limits.h. */
+/* The messages between the shards that ask and the owner shards that decide: see limits.h. */
 #include "route/limits/limits.h"
 
 #include "route/limits/limit_book.h"
-#include "route/money/auto_reload.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -10,39 +9,39 @@
 /* An answer of unknown length is taken for a part of its limit, until some have been seen. */
 enum { FIRST_GUESS_PART = 16, LEARN_SHIFT = 3 };
 
-static struct gateway_shard *owner_of(const struct limit_request *request)
+static struct limit_shard *owner_of(const struct limit_request *request)
 {
-	return limit_owner(request->gateway_shard, request->owner);
+	return limit_owner(request->shard, request->owner);
 }
 
 /* Its own, or what is kept for a short while for an address. */
 static struct limit_debtor *find_debtor(const struct limit_request *request)
 {
-	const struct gateway_shard *gs = request->gateway_shard;
+	const struct limit_shard *own = request->shard;
 
-	return request->address ? limit_book_address_debtor(gs->gateway->limits, gs->shard->index, request->address)
-				: &request->subject->debtors[gs->shard->index];
+	return request->address ? limit_book_address_debtor(own->book, own->shard->index, request->address)
+				: &request->subject->debtors[own->shard->index];
 }
 
 void limit_request_init(
-	struct limit_request *request, struct gateway_shard *gs, const struct limit_subject *subject, uint64_t address)
+	struct limit_request *request, struct limit_shard *own, const struct limit_subject *subject, uint64_t address)
 {
 	limit_request_clear(request);
-	request->gateway_shard = gs;
+	request->shard = own;
 	request->subject = subject;
 	request->address = address;
 	request->meter = NULL;
 	/* Not by the bits that choose its place at the owner. */
-	request->owner = address ? (unsigned)((address >> 32) % gs->gateway->shard_count) : subject->owner;
+	request->owner = address ? (unsigned)((address >> 32) % own->shard_count) : subject->owner;
 	request->debtor = subject->debtors || address ? find_debtor(request) : NULL;
 }
 
 static struct limit_addresses *addresses_of(const struct limit_request *request)
 {
-	return limit_book_addresses(request->gateway_shard->gateway->limits, request->owner);
+	return limit_book_addresses(request->shard->book, request->owner);
 }
 
-/* At the owner's: what it is held against. `meter` is an address's, which is found when it is decided. */
+/* On the owner shard: what it is held against. `meter` is an address's, which is found when it is decided. */
 static const struct limit_scope *scopes_of(
 	const struct limit_subject *subject, struct limit_meter *meter, struct limit_scope *own)
 {
@@ -53,7 +52,7 @@ static const struct limit_scope *scopes_of(
 	return own;
 }
 
-static void find_meter(struct limit_request *request, struct gateway_shard *owner)
+static void find_meter(struct limit_request *request, struct limit_shard *owner)
 {
 	uint64_t quiet_ns = limit_addresses_quiet_ns(&request->subject->scopes[0].limits);
 
@@ -75,19 +74,6 @@ static void bound_lease(const struct limit_subject *subject, unsigned shards, st
 
 	if (requests < (int64_t)ask->lease)
 		ask->lease = (uint32_t)requests;
-}
-
-/* Here the budgets are counted: what they reach is told from here. */
-static void look_at_budgets(struct gateway_shard *owner, const struct limit_subject *subject, uint32_t day,
-	const struct budget_refusal *refusal)
-{
-	const struct alert_subject whose = {
-		subject->workspace, subject->key->id, subject->key->team, subject->endpoint};
-
-	for (unsigned i = 0; subject->workspace && i < subject->budget_count; i++)
-		alert_budget(&owner->webhooks, &whose, &subject->budgets[i], day, refusal);
-	if (subject->workspace && subject->has_balance)
-		auto_reload_look(&owner->webhooks, subject->workspace, subject->budgets[subject->budget_count].balance);
 }
 
 /* The first candidate that every account has room for; the refusal of the first of all, when none has. */
@@ -118,7 +104,7 @@ static bool choose_price(struct limit_request *request, struct budget_refusal *r
 }
 
 /* By budgets and limits at once: refused by one of them, a request leaves no trace in any. */
-static void decide(struct limit_request *request, struct gateway_shard *owner)
+static void decide(struct limit_request *request, struct limit_shard *owner)
 {
 	const struct limit_subject *subject = request->subject;
 	struct limit_answer *answer = &request->answer;
@@ -131,7 +117,7 @@ static void decide(struct limit_request *request, struct gateway_shard *owner)
 	if (!choose_price(request, &answer->budget, &chosen)) {
 		answer->admitted = false;
 		answer->over_budget = true;
-		look_at_budgets(owner, subject, request->ask.day, &answer->budget);
+		owner->hooks->budgets_changed(owner, subject, request->ask.day, &answer->budget);
 		answer->lease_requests = 0;
 		return;
 	}
@@ -140,9 +126,9 @@ static void decide(struct limit_request *request, struct gateway_shard *owner)
 	if (ask.hosted)
 		ask.lease = 0; /* a balance is never lent */
 	if (ask.lease && subject->budget_count)
-		bound_lease(subject, owner->gateway->shard_count, &ask);
-	limit_decide(scopes_of(subject, request->meter, &own), subject->scope_count, owner->gateway->shard_count, &time,
-		&ask, answer);
+		bound_lease(subject, owner->shard_count, &ask);
+	limit_decide(scopes_of(subject, request->meter, &own), subject->scope_count, owner->shard_count, &time, &ask,
+		answer);
 	answer->chosen = chosen;
 	if (answer->admitted && ask.allowance)
 		allowance_reserve(ask.allowance, ask.day, ask.allowance_tokens);
@@ -156,20 +142,20 @@ static void note(struct limit_request *request)
 {
 	request->admitted = request->answer.admitted;
 	if (request->answer.over_budget && request->answer.budget.place == BUDGET_BALANCE)
-		metric_add(&request->gateway_shard->metrics.balance_refusals, 1);
+		metric_add(&request->shard->metrics.balance_refusals, 1);
 	else if (request->answer.over_budget)
-		metric_add(&request->gateway_shard->metrics.budget_refusals[request->answer.budget.window], 1);
+		metric_add(&request->shard->metrics.budget_refusals[request->answer.budget.window], 1);
 	else if (!request->answer.admitted && request->answer.place == LIMIT_CREDENTIAL)
-		metric_add(&request->gateway_shard->metrics.credentials_limited, 1);
+		metric_add(&request->shard->metrics.credentials_limited, 1);
 	else if (!request->answer.admitted)
-		metric_add(&request->gateway_shard->metrics.limit_refusals[request->answer.kind], 1);
+		metric_add(&request->shard->metrics.refusals[request->answer.kind], 1);
 }
 
 static void wake(struct limit_debtor *debtor);
 
-static void answer_home(struct letter *letter)
+static void on_decision_reply(struct letter *message)
 {
-	struct limit_request *request = container_of(letter, struct limit_request, letter);
+	struct limit_request *request = container_of(message, struct limit_request, message);
 	struct limit_debtor *debtor = request->ask.lease ? request->debtor : NULL;
 
 	if (debtor)
@@ -180,14 +166,14 @@ static void answer_home(struct letter *letter)
 		wake(debtor);
 }
 
-static void ask_at_owner(struct letter *letter)
+static void ask_at_owner(struct letter *message)
 {
-	struct limit_request *request = container_of(letter, struct limit_request, letter);
-	struct gateway_shard *owner = owner_of(request);
+	struct limit_request *request = container_of(message, struct limit_request, message);
+	struct limit_shard *owner = owner_of(request);
 
 	decide(request, owner);
-	letter->open = answer_home;
-	shard_post(request->gateway_shard->shard, letter, owner->shard);
+	message->open = on_decision_reply;
+	shard_post(request->shard->shard, message, owner->shard);
 }
 
 /* A balance is never lent, nor what more than the key has a part in. */
@@ -200,7 +186,7 @@ static bool is_lent(const struct limit_request *request)
 static bool take_from_lease(struct limit_request *request)
 {
 	struct limit_debtor *debtor = request->debtor;
-	struct shard *shard = request->gateway_shard->shard;
+	struct shard *shard = request->shard->shard;
 
 	request->ask.lease = 0;
 	if (!is_lent(request))
@@ -226,11 +212,11 @@ static bool take_from_lease(struct limit_request *request)
 
 static void ask_owner(struct limit_request *request)
 {
-	struct gateway_shard *gs = request->gateway_shard;
+	struct limit_shard *own = request->shard;
 
-	metric_add(&gs->metrics.limit_letters, 1);
-	request->letter.open = ask_at_owner;
-	shard_post(owner_of(request)->shard, &request->letter, gs->shard);
+	metric_add(&own->metrics.messages, 1);
+	request->message.open = ask_at_owner;
+	shard_post(owner_of(request)->shard, &request->message, own->shard);
 }
 
 /* A lease is on its way, which was asked for before this request could be: it is there sooner than an answer would be.
@@ -261,7 +247,7 @@ static void wake(struct limit_debtor *debtor)
 			ask_owner(request);
 			continue;
 		}
-		metric_add(&request->gateway_shard->metrics.limit_leased, 1);
+		metric_add(&request->shard->metrics.leased, 1);
 		note(request);
 		request->decided(request);
 	}
@@ -269,7 +255,7 @@ static void wake(struct limit_debtor *debtor)
 
 int limit_request_start(struct limit_request *request, const struct limit_ask *ask)
 {
-	struct gateway_shard *gs = request->gateway_shard, *owner = owner_of(request);
+	struct limit_shard *own = request->shard, *owner = owner_of(request);
 
 	request->ask = *ask;
 	request->ask.lease = 0;
@@ -277,14 +263,14 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
 	if (!owner)
 		return -EAGAIN;
 	request->asked = true;
-	if (owner == gs) {
+	if (owner == own) {
 		decide(request, owner);
 		note(request);
 		return 1;
 	}
 	request->leased = take_from_lease(request);
 	if (request->leased) {
-		metric_add(&gs->metrics.limit_leased, 1);
+		metric_add(&own->metrics.leased, 1);
 		note(request);
 		return 1;
 	}
@@ -296,7 +282,7 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
 /* ---- the settlement ---- */
 
 static void settle_money(
-	struct gateway_shard *owner, const struct limit_subject *subject, const struct limit_return *back)
+	struct limit_shard *owner, const struct limit_subject *subject, const struct limit_return *back)
 {
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
@@ -306,14 +292,14 @@ static void settle_money(
 	if (back->allowance)
 		allowance_settle(back->allowance, back->budget_day, back->free_reserved_tokens, back->free_used_tokens);
 	if (back->used_nusd || back->balance_used_nusd)
-		look_at_budgets(owner, subject, back->budget_day, NULL);
+		owner->hooks->budgets_changed(owner, subject, back->budget_day, NULL);
 }
 
-void limit_settle_at(struct gateway_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
+void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
 	uint64_t address, const struct limit_return *back)
 {
 	const struct limit_addresses *addresses =
-		address ? limit_book_addresses(owner->gateway->limits, owner->shard->index) : NULL;
+		address ? limit_book_addresses(owner->book, owner->shard->index) : NULL;
 	struct limit_time time = limit_time_of(owner);
 	struct limit_scope own;
 
@@ -323,26 +309,26 @@ void limit_settle_at(struct gateway_shard *owner, const struct limit_subject *su
 	settle_money(owner, subject, back);
 }
 
-static void give_back(struct limit_request *request, struct gateway_shard *owner)
+static void give_back(struct limit_request *request, struct limit_shard *owner)
 {
 	limit_settle_at(owner, request->subject, request->meter, request->address, &request->back);
 }
 
-static void settlement_home(struct letter *letter)
+static void on_settlement_reply(struct letter *message)
 {
-	struct limit_request *request = container_of(letter, struct limit_request, letter);
+	struct limit_request *request = container_of(message, struct limit_request, message);
 
 	request->settled(request);
 }
 
-static void settle_at_owner(struct letter *letter)
+static void settle_at_owner(struct letter *message)
 {
-	struct limit_request *request = container_of(letter, struct limit_request, letter);
-	struct gateway_shard *owner = owner_of(request);
+	struct limit_request *request = container_of(message, struct limit_request, message);
+	struct limit_shard *owner = owner_of(request);
 
 	give_back(request, owner);
-	letter->open = settlement_home;
-	shard_post(request->gateway_shard->shard, letter, owner->shard);
+	message->open = on_settlement_reply;
+	shard_post(request->shard->shard, message, owner->shard);
 }
 
 static struct limit_return return_of(const struct limit_request *request, const struct limit_use *use)
@@ -376,22 +362,22 @@ static bool tells_anything(const struct limit_return *back)
 
 int limit_request_settle(struct limit_request *request, const struct limit_use *use)
 {
-	struct gateway_shard *owner = owner_of(request), *gs = request->gateway_shard;
+	struct limit_shard *owner = owner_of(request), *own = request->shard;
 
 	assert(request->admitted);
 	request->admitted = false;
 	request->back = return_of(request, use);
 	if (!tells_anything(&request->back))
 		return 1;
-	if (owner == gs) {
+	if (owner == own) {
 		give_back(request, owner);
 		return 1;
 	}
 	if (request->leased && limit_owe(request))
 		return 1;
-	metric_add(&gs->metrics.limit_letters, 1);
-	request->letter.open = settle_at_owner;
-	shard_post(owner->shard, &request->letter, gs->shard);
+	metric_add(&own->metrics.messages, 1);
+	request->message.open = settle_at_owner;
+	shard_post(owner->shard, &request->message, own->shard);
 	return 0;
 }
 

@@ -1,9 +1,9 @@
 /*
  * Limits over all shards. Each workspace has an owner shard, which alone touches the meters of its keys, teams and
- * plan; each client's address has one, and each credential of a provider. A request is admitted there, by a letter and
- * its answer, or from a lease that this shard holds (limit_lease.h), without one. On the owner's own shard it is a
- * function call. Nothing here allocates, locks or makes a system call on a request's path: letters lie in their
- * exchange, or in what a shard keeps for a key.
+ * plan; each client's address has one, and each credential of a provider. A request is admitted there, by a message and
+ * its reply, or from a lease that this shard holds (limit_lease.h), without one. On the owner's own shard it is a
+ * function call. Nothing here allocates, locks or makes a system call on a request's path: messages lie in their
+ * call, or in what a shard keeps for a key.
  *
  * The book keeps what was used, for as long as the process lives; a configuration has a table of what is limited and
  * how. Both are made by the control thread before any shard sees them. The book grows with the keys, teams and
@@ -14,9 +14,9 @@
 
 #include "core/shard.h"
 #include "route/limits/limit_lease.h"
+#include "route/limits/limit_shard.h"
 #include "store/ledger.h"
 
-struct gateway_shard;
 struct limit_book;
 struct limit_debtor;
 struct store;
@@ -84,7 +84,7 @@ struct limit_table *limit_book_bind(
 
 /*
  * Calls of an endpoint that has limits or a budget are held against those besides the key's own: what both come to, or
- * false when it has none. The owner is asked for each, in one letter. `name` is the endpoint's, and outlives the
+ * false when it has none. The owner is asked for each, in one message. `name` is the endpoint's, and outlives the
  * subject.
  */
 bool limit_subject_join(struct limit_subject *joined, const struct limit_subject *key,
@@ -93,24 +93,12 @@ bool limit_subject_join(struct limit_subject *joined, const struct limit_subject
 /* Adds to a subject what such a one has, and nobody else's requests are held against it from then on. */
 void limit_subject_add(struct limit_subject *subject, const struct limit_subject *more);
 
-/* What a shard has for its leases. */
-struct limit_shard {
-	struct gateway_shard *gateway_shard;
-	struct list leases; /* the oldest first */
-	struct timer timer; /* the oldest one's end */
-	struct list owing;  /* who has to tell an owner what came of them, the longest first */
-	struct timer owed_timer;
-	unsigned telling; /* letters of theirs that are out */
-};
-
-void limit_shard_init(struct limit_shard *own, struct gateway_shard *gateway_shard);
-
-/* A request on its way past its limits; embedded in its exchange. */
+/* A request on its way past its limits; embedded in its call. */
 struct limit_request {
-	struct letter letter;
+	struct letter message;
 	struct list waiting;                 /* link of those that wait for a lease which is on its way */
 	const struct limit_subject *subject; /* NULL: not limited */
-	struct gateway_shard *gateway_shard;
+	struct limit_shard *shard;
 	struct limit_debtor *debtor; /* NULL: nothing is lent to it */
 	struct limit_meter *meter;   /* of an address, which its owner finds */
 	uint64_t address;            /* 0: not an address's */
@@ -119,7 +107,7 @@ struct limit_request {
 	struct limit_answer answer;
 	struct limit_return back;
 	void (*decided)(struct limit_request *request); /* when start() returned 0 */
-	void (*settled)(struct limit_request *request); /* when settle() returned 0: the letter is back */
+	void (*settled)(struct limit_request *request); /* when settle() returned 0: the message is back */
 	bool asked;                                     /* an answer came, or will: until then it is empty */
 	bool admitted;                                  /* and has not been settled */
 	bool leased;                                    /* from a lease */
@@ -132,8 +120,8 @@ static inline void limit_request_clear(struct limit_request *request)
 }
 
 /* `address` says whose (an id of route/tenancy/lockout.h) when the subject is that of addresses, else it is 0. */
-void limit_request_init(struct limit_request *request, struct gateway_shard *gateway_shard,
-	const struct limit_subject *subject, uint64_t address);
+void limit_request_init(struct limit_request *request, struct limit_shard *shard, const struct limit_subject *subject,
+	uint64_t address);
 
 /* request->ask says what for; its lease is decided here. 1: request->answer is there. 0: decided() follows. -EAGAIN:
  * the owner shard has not started yet. */
@@ -141,7 +129,7 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
 
 /*
  * What an admitted request came to: the tokens and the money used, or, when nothing was done, that it never was. 1:
- * done; 0: the letter is under way, and settled() follows.
+ * done; 0: the message is under way, and settled() follows.
  */
 struct limit_use {
 	uint64_t tokens;
@@ -151,11 +139,11 @@ struct limit_use {
 };
 int limit_request_settle(struct limit_request *request, const struct limit_use *use);
 
-/* More money for a request that was admitted and has not been settled. Embedded in its exchange, one at a time. */
+/* More money for a request that was admitted and has not been settled. Embedded in its call, one at a time. */
 struct limit_extension {
-	struct letter letter;
+	struct letter message;
 	const struct limit_subject *subject;
-	struct gateway_shard *gateway_shard;
+	struct limit_shard *shard;
 	int64_t nusd, balance_nusd; /* of its budgets; of the balance */
 	uint32_t day;
 	bool granted;
@@ -168,15 +156,15 @@ struct limit_extension {
 /* What a subject's workspace has free of a model in a month; NULL: nothing. */
 const struct allowance *limit_allowance_of(const struct limit_subject *subject, const struct model_settings *model);
 
-/* All but letter and granted is set. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
+/* All but message and granted is set. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
  * reservation from then on, or is given back. */
 int limit_extension_start(struct limit_extension *extension);
 int limit_extension_give_back(struct limit_extension *extension); /* 1: done; 0: returned() follows */
 
 /* What the ledger says was paid in, for the shard that decides. Embedded in who waits for it. */
 struct limit_credit {
-	struct letter letter;
-	struct gateway_shard *gateway_shard;
+	struct letter message;
+	struct limit_shard *shard;
 	struct ledger_state state;
 	void (*done)(struct limit_credit *credit); /* when start() returned 0 */
 	const struct limit_balance *balance;

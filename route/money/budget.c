@@ -320,3 +320,10 @@ int64_t budget_meter_reserved(const struct budget_meter *meter)
 
 	return add_nusd(daily[0].reserved_nusd, daily[1].reserved_nusd);
 }
+
+const char *budget_scope_name(enum budget_place place)
+{
+	static const char *const names[BUDGET_PLACES] = {"key", "team", "workspace", "endpoint", "tag", "balance"};
+
+	return names[place];
+}

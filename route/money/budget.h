@@ -65,6 +65,7 @@ struct budget_scope {
 };
 
 const char *budget_window_name(enum budget_window window);
+const char *budget_scope_name(enum budget_place place); /* in alerts and metrics */
 const char *budget_place_name(enum budget_place place); /* as a message names it */
 
 /* The number of the window that a day (since 1970, UTC) lies in, and that window's first day. */

@@ -7,6 +7,7 @@
 #define ROUTE_KEYS_H
 
 #include "core/shard.h"
+#include "route/fleet/allowed.h"
 #include "route/settings/settings.h"
 
 struct key_index;
@@ -39,14 +40,6 @@ void key_cache_wipe(struct key_cache *cache);
 /* The secret that a request presents: "Authorization: Bearer K" or "x-api-key: K"; NULL data when none. */
 struct http_head;
 struct slice key_presented(const struct http_head *head);
-
-bool key_allows_model(const struct key_settings *key, struct slice model_id); /* globs: * and ? */
-bool key_allows_endpoint(const struct key_settings *key, struct slice name);  /* likewise: project/slug */
-
-/* What routing.allowed_* and routing.blocked_* leave in use; models by globs, providers by name. */
-bool routing_allows_model(const struct settings *settings, struct slice model_id);
-bool routing_allows_provider(const struct settings *settings, const char *name);
-bool glob_match(const char *pattern, struct slice text);
 
 /* CIDR or plain addresses, v4 and v6, v4-mapped v6 as v4. An empty list allows all. */
 bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address);

@@ -18,10 +18,10 @@ enum {
 #define PRUNE_NS (3600 * NS_PER_S)
 #define WATCH_NS (10 * NS_PER_S)
 
-struct reload_letter {
-	struct letter letter;
+struct reload_message {
+	struct letter message;
 	struct tenancy *tenancy;
-	struct gateway_config *base;
+	struct settings_ref *base;
 	struct list link;
 };
 
@@ -75,8 +75,8 @@ static void forget(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
 
-	gateway_config_give(&change->config);
-	gateway_config_give(&change->base);
+	settings_ref_give(&change->config);
+	settings_ref_give(&change->base);
 	tenancy_drop_records(change);
 	tenancy->busy = false;
 }
@@ -110,9 +110,9 @@ static void finish(struct tenancy *tenancy)
 	work_off(tenancy);
 }
 
-static void on_spread_back(struct letter *letter)
+static void on_spread_reply(struct letter *message)
 {
-	struct tenancy_spread *spread = container_of(letter, struct tenancy_spread, letter);
+	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
 	struct tenancy *tenancy = spread->tenancy;
 
 	if (spread->result < 0)
@@ -121,40 +121,40 @@ static void on_spread_back(struct letter *letter)
 		finish(tenancy);
 }
 
-static void on_spread(struct letter *letter)
+static void on_spread(struct letter *message)
 {
-	struct tenancy_spread *spread = container_of(letter, struct tenancy_spread, letter);
-	struct gateway_shard *gs = spread->gateway_shard;
+	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
+	struct tenancy *tenancy = spread->tenancy;
 
-	spread->result = gateway_shard_configure(gs, spread->tenancy->config, spread->spare);
+	spread->result =
+		tenancy->hooks->configure(tenancy->context, spread->shard->index, tenancy->config, spread->spare);
 	spread->spare = NULL;
-	letter->open = on_spread_back;
-	shard_post(&spread->tenancy->shard, letter, gs->shard);
+	message->open = on_spread_reply;
+	shard_post(&spread->tenancy->shard, message, spread->shard);
 }
 
-/* From here on nothing can be refused: new requests see the change. Shards read `config` until their letters are back.
+/* From here on nothing can be refused: new requests see the change. Shards read `config` until they reply.
  */
 static void spread(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
-	struct gateway_config *old = tenancy->config;
+	struct settings_ref *old = tenancy->config;
 
 	tenancy->config = change->config;
 	change->config = old; /* given when it is over */
 	if (change->base) {
-		struct gateway_config *old_base = tenancy->base;
+		struct settings_ref *old_base = tenancy->base;
 
 		tenancy->base = change->base;
 		change->base = old_base;
 	}
-	tenancy->spreading = tenancy->gateway->shard_count;
-	for (unsigned i = 0; i < tenancy->gateway->shard_count; i++) {
+	tenancy->spreading = tenancy->shard_count;
+	for (unsigned i = 0; i < tenancy->shard_count; i++) {
 		struct tenancy_spread *one = &tenancy->spreads[i];
 
-		one->gateway_shard = atomic_load(&tenancy->gateway->shards[i]);
-		assert(one->gateway_shard); /* all have started, and none closes before this thread has ended */
-		one->letter.open = on_spread;
-		shard_post(one->gateway_shard->shard, &one->letter, &tenancy->shard);
+		one->shard = tenancy->hooks->shard(tenancy->context, i);
+		one->message.open = on_spread;
+		shard_post(one->shard, &one->message, &tenancy->shard);
 	}
 }
 
@@ -187,16 +187,16 @@ void tenancy_write(struct tenancy *tenancy)
 		.done = on_written,
 		.records = tenancy->change.records,
 		.count = tenancy->change.record_count};
-	records_write_start(tenancy->gateway->store, &tenancy->write);
+	records_write_start(tenancy->store, &tenancy->write);
 }
 
 static bool take_spares(struct tenancy *tenancy)
 {
 	bool good = true;
 
-	for (unsigned i = 0; i < tenancy->gateway->shard_count; i++) {
+	for (unsigned i = 0; i < tenancy->shard_count; i++) {
 		if (!tenancy->spreads[i].spare)
-			tenancy->spreads[i].spare = calloc(1, sizeof(struct shard_config));
+			tenancy->spreads[i].spare = calloc(1, tenancy->hooks->spare_bytes);
 		good = good && tenancy->spreads[i].spare;
 	}
 	return good;
@@ -260,7 +260,7 @@ bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct
 
 /* ---- questions and reloads, one after the other ---- */
 
-static void begin_reload(struct tenancy *tenancy, struct reload_letter *reload)
+static void begin_reload(struct tenancy *tenancy, struct reload_message *reload)
 {
 	tenancy->change.base = reload->base;
 	if (!tenancy_begin(tenancy))
@@ -274,7 +274,7 @@ static void work_off(struct tenancy *tenancy)
 		struct list *first = tenancy->reloads.next;
 
 		list_remove(first);
-		begin_reload(tenancy, container_of(first, struct reload_letter, link));
+		begin_reload(tenancy, container_of(first, struct reload_message, link));
 	}
 	while (!tenancy->busy && !list_empty(&tenancy->asks)) {
 		struct list *first = tenancy->asks.next;
@@ -284,21 +284,21 @@ static void work_off(struct tenancy *tenancy)
 	}
 }
 
-static void on_ask_back(struct letter *letter)
+static void on_ask_reply(struct letter *message)
 {
-	struct tenancy_ask *ask = container_of(letter, struct tenancy_ask, letter);
+	struct tenancy_ask *ask = container_of(message, struct tenancy_ask, letter);
 
 	ask->done(ask);
 }
 
-static void on_ask(struct letter *letter)
+static void on_ask(struct letter *message)
 {
-	struct tenancy_ask *ask = container_of(letter, struct tenancy_ask, letter);
+	struct tenancy_ask *ask = container_of(message, struct tenancy_ask, letter);
 	struct tenancy *tenancy = ask->tenancy;
 
-	letter->open = on_ask_back;
+	message->open = on_ask_reply;
 	list_init(&ask->link);
-	if (atomic_load(&tenancy->shards_started) < tenancy->gateway->shard_count) {
+	if (atomic_load(&tenancy->shards_started) < tenancy->shard_count) {
 		tenancy_refuse(
 			ask, 503, SLICE("starting"), NULL, "The gateway is still starting. Try again in a moment.");
 		tenancy_answer(tenancy, ask);
@@ -318,9 +318,9 @@ void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 	shard_post(&tenancy->shard, &ask->letter, ask->shard);
 }
 
-static void on_reload(struct letter *letter)
+static void on_reload(struct letter *message)
 {
-	struct reload_letter *reload = container_of(letter, struct reload_letter, letter);
+	struct reload_message *reload = container_of(message, struct reload_message, message);
 	struct tenancy *tenancy = reload->tenancy;
 
 	list_init(&reload->link);
@@ -328,17 +328,17 @@ static void on_reload(struct letter *letter)
 	work_off(tenancy);
 }
 
-int tenancy_reload(struct tenancy *tenancy, struct gateway_config *base)
+int tenancy_reload(struct tenancy *tenancy, struct settings_ref *base)
 {
-	struct reload_letter *reload = calloc(1, sizeof(*reload));
+	struct reload_message *reload = calloc(1, sizeof(*reload));
 
 	if (!reload)
 		return -ENOMEM;
 	reload->tenancy = tenancy;
 	reload->base = base;
-	reload->letter.open = on_reload;
+	reload->message.open = on_reload;
 	atomic_fetch_add(&tenancy->unsettled, 1);
-	shard_post(&tenancy->shard, &reload->letter, NULL);
+	shard_post(&tenancy->shard, &reload->message, NULL);
 	return 0;
 }
 
@@ -347,7 +347,7 @@ bool tenancy_settled(const struct tenancy *tenancy)
 	return atomic_load(&tenancy->unsettled) == 0;
 }
 
-struct gateway_config *tenancy_config(const struct tenancy *tenancy)
+struct settings_ref *tenancy_config(const struct tenancy *tenancy)
 {
 	return tenancy->config;
 }
@@ -372,7 +372,7 @@ static void on_watch_timer(struct timer *timer)
 {
 	struct tenancy *tenancy = container_of(timer, struct tenancy, watch_timer);
 
-	tenancy_watch_look(tenancy);
+	tenancy->hooks->watch(tenancy->context, &tenancy->shard, tenancy->config);
 	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + WATCH_NS);
 }
 
@@ -388,16 +388,12 @@ static int open_parts(struct tenancy *tenancy, char *why, size_t why_bytes)
 {
 	snprintf(why, why_bytes, "out of memory");
 	tenancy->json = json_parser_open(JSON_BYTES_MAX);
-	tenancy->spreads = calloc(tenancy->gateway->shard_count, sizeof(*tenancy->spreads));
+	tenancy->spreads = calloc(tenancy->shard_count, sizeof(*tenancy->spreads));
 	if (!tenancy->json || !tenancy->spreads)
 		return -ENOMEM;
-	for (unsigned i = 0; i < tenancy->gateway->shard_count; i++)
+	for (unsigned i = 0; i < tenancy->shard_count; i++)
 		tenancy->spreads[i].tenancy = tenancy;
-	if (tenancy_watch_open(tenancy) < 0) {
-		snprintf(why, why_bytes, "the store cannot be read");
-		return -EIO;
-	}
-	return tenant_tables_load(&tenancy->tables, tenancy->gateway->store, tenancy->json, why, why_bytes);
+	return tenant_tables_load(&tenancy->tables, tenancy->store, tenancy->json, why, why_bytes);
 }
 
 int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options, char *why, size_t why_bytes)
@@ -416,14 +412,15 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	snprintf(why, why_bytes, "out of memory");
 	if (!made)
 		return -ENOMEM;
-	made->gateway = options->gateway;
-	made->bind = options->bind;
-	made->bind_context = options->context;
+	made->store = options->store;
+	made->shard_count = options->shard_count;
+	made->hooks = options->hooks;
+	made->context = options->context;
 	list_init(&made->asks);
 	list_init(&made->reloads);
 	timer_init(&made->prune_timer, on_prune_timer);
 	timer_init(&made->watch_timer, on_watch_timer);
-	made->base = gateway_config_borrow(options->base);
+	made->base = settings_ref_borrow(options->base);
 	rc = open_parts(made, why, why_bytes);
 	if (rc < 0)
 		return rc;
@@ -457,17 +454,16 @@ void tenancy_close(struct tenancy *tenancy)
 	assert(list_empty(&tenancy->asks));
 	if (tenancy->running)
 		shard_close(&tenancy->shard);
-	for (unsigned i = 0; tenancy->spreads && i < tenancy->gateway->shard_count; i++)
+	for (unsigned i = 0; tenancy->spreads && i < tenancy->shard_count; i++)
 		free(tenancy->spreads[i].spare);
 	free(tenancy->spreads);
 	free(tenancy->pruned);
 	free(tenancy->pruned_ids);
 	free(tenancy->retention_rules.list);
-	gateway_config_give(&tenancy->retention_config);
-	tenancy_watch_close(tenancy);
+	settings_ref_give(&tenancy->retention_config);
 	tenant_tables_fini(&tenancy->tables);
-	gateway_config_give(&tenancy->config);
-	gateway_config_give(&tenancy->base);
+	settings_ref_give(&tenancy->config);
+	settings_ref_give(&tenancy->base);
 	if (tenancy->json)
 		json_parser_close(tenancy->json);
 	free(tenancy);

@@ -3,8 +3,8 @@
  * configuration declares; and what is said of routing beside it. One thread owns them and works off one question after
  * the other. A change is made in this order:
  *
- *   checked -> a configuration with it is made -> row and audit record are durable -> it is in force on every shard ->
- * answered
+ *   checked -> a configuration with it is made -> row and audit record are durable -> it is current on every shard
+ *   -> answered
  *
  * so whoever got the answer finds it everywhere and after any crash, and one that was refused has changed nothing. A
  * reload takes the same way, so the two never overtake each other.
@@ -12,19 +12,32 @@
 #ifndef ROUTE_TENANCY_H
 #define ROUTE_TENANCY_H
 
-#include "route/gateway/gateway.h"
+#include "core/shard.h"
 #include "route/tenancy/roles.h"
+#include "route/tenancy/settings_ref.h"
 #include "route/tenancy/tenant.h"
 #include "store/records.h"
 
-struct exchange;
 struct tenancy;
 
+/* What the tenancy needs from the rooms above it. Only configure() runs in a request shard's thread. */
+struct tenancy_hooks {
+	/* Makes a snapshot of `settings` over `base`. Takes `settings` over, also on failure. NULL: memory is out. */
+	struct settings_ref *(*make)(void *context, struct settings_ref *base, struct settings *settings,
+		void (*free_settings)(struct settings *settings));
+	struct shard *(*shard)(void *context, unsigned index);
+	/* Makes `config` current on a shard and takes `spare` over. Returns 0 or -ENOMEM. */
+	int (*configure)(void *context, unsigned index, struct settings_ref *config, void *spare);
+	size_t spare_bytes; /* zeroed memory for configure(), allocated while a change can still be refused */
+	/* Runs every ten seconds, with the tenancy's own shard. */
+	void (*watch)(void *context, struct shard *shard, struct settings_ref *current);
+};
+
 struct tenancy_options {
-	struct gateway *gateway;     /* its store is open; outlives this */
-	struct gateway_config *base; /* of the configuration; borrowed */
-	/* Makes what a configuration needs besides (its table of limits), in the tenancy's thread. 0 or -ENOMEM. */
-	int (*bind)(void *context, struct gateway_config *config);
+	struct store *store;
+	unsigned shard_count;
+	struct settings_ref *base; /* of the configuration file; borrowed */
+	const struct tenancy_hooks *hooks;
 	void *context;
 	uint32_t ring_without;
 };
@@ -33,12 +46,12 @@ struct tenancy_options {
 int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options, char *why, size_t why_bytes);
 
 /* What a shard starts with. Until every shard has said that it started, nothing changes. */
-struct gateway_config *tenancy_config(const struct tenancy *tenancy);
+struct settings_ref *tenancy_config(const struct tenancy *tenancy);
 void tenancy_shard_started(struct tenancy *tenancy);
 
-/* Puts another configuration in force, on every shard, with the stored tenants; takes it over. From the control thread.
+/* Makes another configuration current on every shard, with the stored tenants; takes it over. From the control thread.
  */
-int tenancy_reload(struct tenancy *tenancy, struct gateway_config *base); /* 0, -ENOMEM */
+int tenancy_reload(struct tenancy *tenancy, struct settings_ref *base); /* 0, -ENOMEM */
 
 /* Nothing that was begun is still on its way to a shard. Any thread. */
 bool tenancy_settled(const struct tenancy *tenancy);
@@ -78,8 +91,8 @@ struct tenancy_note {
 	const char *workspace;              /* NULL: of none */
 	/* What keeps it over a restart, written with it; id NULL data: nothing does. */
 	struct record record;
-	/* Takes it back where it could not be stored, before the refusal; NULL: there is nothing to take back. */
-	void (*undo)(struct exchange *exchange, const struct tenancy_note *note);
+	/* The asker calls it to take back what could not be stored; NULL: there is nothing to take back. */
+	void (*undo)(void *asker, const struct tenancy_note *note);
 };
 
 /* The tenancy's until done() runs on `shard`; all that it points to is the asker's and stays until then. */

@@ -24,6 +24,12 @@ void tenancy_refuse(
 	va_end(arguments);
 }
 
+void tenancy_refuse_memory(struct tenancy_ask *ask)
+{
+	tenancy_refuse(ask, 503, SLICE("out_of_memory"), NULL,
+		"The gateway is out of memory. Nothing was changed; try again in a moment.");
+}
+
 void tenancy_refuse_unknown(struct tenancy_ask *ask)
 {
 	static const struct slice codes[TENANT_KINDS] = {[TENANT_KEY] = {"key_not_found", 13},
@@ -228,8 +234,7 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 		return;
 	query.items = calloc(count + 1, sizeof(void *));
 	if (!query.items) {
-		tenancy_refuse(
-			ask, 503, SLICE("out_of_memory"), NULL, "The gateway is out of memory. Try again in a moment.");
+		tenancy_refuse_memory(ask);
 		return;
 	}
 	for (unsigned i = 0; i < count; i++) {

@@ -101,7 +101,7 @@ void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask)
 		return;
 	}
 	tenancy_drop_records(&tenancy->change);
-	tenancy_refuse(ask, 503, SLICE("out_of_memory"), NULL, "The gateway is out of memory. Try again in a moment.");
+	tenancy_refuse_memory(ask);
 	tenancy_answer(tenancy, ask);
 }
 
@@ -245,7 +245,7 @@ static int print_page(struct audit_page *page)
 	page->more = false;
 	text_add(&page->text,
 		page->csv ? slice_of(csv_head, sizeof(csv_head) - 1) : SLICE("{\"object\":\"list\",\"data\":["));
-	rc = records_read(page->tenancy->gateway->store, RECORDS_AUDIT, page->cursor, true, tell_page, page);
+	rc = records_read(page->tenancy->store, RECORDS_AUDIT, page->cursor, true, tell_page, page);
 	if (page->csv)
 		return rc;
 	text_literal(&page->text, "],\"next_cursor\":");
@@ -349,8 +349,7 @@ void tenancy_prune(struct tenancy *tenancy)
 		tenancy->pruned_ids = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned_ids));
 	tenancy->pruned_count = 0;
 	if (!tenancy->pruned || !tenancy->pruned_ids ||
-		records_read(tenancy->gateway->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, &pruning) <
-			0 ||
+		records_read(tenancy->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, &pruning) < 0 ||
 		tenancy->pruned_count == 0)
 		return;
 	tenancy->pruning = true;
@@ -358,5 +357,5 @@ void tenancy_prune(struct tenancy *tenancy)
 		.done = on_pruned,
 		.records = tenancy->pruned,
 		.count = tenancy->pruned_count};
-	records_write_start(tenancy->gateway->store, &tenancy->prune_write);
+	records_write_start(tenancy->store, &tenancy->prune_write);
 }

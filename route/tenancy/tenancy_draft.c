@@ -43,8 +43,15 @@ bool draft_refuse(struct draft *d, unsigned status, struct slice code, const cha
 
 bool draft_refuse_memory(struct draft *d)
 {
-	return draft_refuse(d, 503, SLICE("out_of_memory"), NULL,
-		"The gateway is out of memory. Nothing was changed; try again in a moment.");
+	tenancy_refuse_memory(d->ask);
+	return false;
+}
+
+bool draft_refuse_tree(struct draft *d)
+{
+	if (!draft_is_sound(d))
+		return false;
+	return draft_refuse_memory(d);
 }
 
 static void take_first(void *context, unsigned line, unsigned column, const char *message)
@@ -115,7 +122,7 @@ static bool respell(struct draft *d, struct config_node *tree)
 			budget = json_config_add_map(&d->document, tree, "budget");
 		}
 		if (!budget)
-			return draft_is_sound(d) && draft_refuse_memory(d);
+			return draft_refuse_tree(d);
 		snprintf(param, sizeof(param), "limits.%s", names[i]);
 		if (config_member(budget, names[i]))
 			return draft_refuse(d, 400, SLICE("invalid_value"), param,
@@ -138,14 +145,15 @@ bool draft_set_text(struct draft *d, struct config_node *body, const char *name,
 	struct config_node *made;
 	const char *copy;
 
+	if (!config_is_null(given) && given->kind == CONFIG_SCALAR && slice_equal(given->text, text))
+		return true;
 	if (!config_is_null(given))
-		return (given->kind == CONFIG_SCALAR && slice_equal(given->text, text)) ||
-		       draft_refuse(d, 400, SLICE("invalid_value"), name, "%s: the path names another", name);
+		return draft_refuse(d, 400, SLICE("invalid_value"), name, "%s: the path names another", name);
 	json_config_take(body, name);
 	made = json_config_add_map(&d->document, body, name);
 	copy = config_copy(&d->memory, text);
 	if (!made || !copy)
-		return draft_is_sound(d) && draft_refuse_memory(d);
+		return draft_refuse_tree(d);
 	*made = (struct config_node){
 		.kind = CONFIG_SCALAR, .line = made->line, .text = slice_of(copy, text.size), .weight = 1};
 	return true;
@@ -181,16 +189,18 @@ struct tenant *draft_read_tenant(struct draft *d, const struct config_node *tree
 
 static bool check_workspace(struct draft *d, const char *workspace)
 {
-	return tenant_item_find(draft_settings(d), TENANT_WORKSPACE, slice_of_string(workspace)) ||
-	       draft_refuse(d, 400, SLICE("invalid_value"), "workspace", "workspace: there is no workspace \"%s\"",
-		       workspace);
+	if (tenant_item_find(draft_settings(d), TENANT_WORKSPACE, slice_of_string(workspace)))
+		return true;
+	return draft_refuse(
+		d, 400, SLICE("invalid_value"), "workspace", "workspace: there is no workspace \"%s\"", workspace);
 }
 
 static bool check_expiry(struct draft *d, uint64_t expires_ns, uint64_t before_ns)
 {
-	return !expires_ns || expires_ns == before_ns || expires_ns > tenancy_wall_ns(d->tenancy) ||
-	       draft_refuse(d, 400, SLICE("invalid_value"), "expires_at",
-		       "expires_at lies in the past (expected a time to come, or null)");
+	if (!expires_ns || expires_ns == before_ns || expires_ns > tenancy_wall_ns(d->tenancy))
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), "expires_at",
+		"expires_at lies in the past (expected a time to come, or null)");
 }
 
 static bool check_key(struct draft *d, const struct key_settings *key, const struct key_settings *before)
@@ -205,10 +215,11 @@ static bool check_key(struct draft *d, const struct key_settings *key, const str
 	team = tenant_item_find(draft_settings(d), TENANT_TEAM, slice_of_string(key->team));
 	if (!team)
 		return draft_refuse(d, 400, SLICE("invalid_value"), "team", "team: there is no team \"%s\"", key->team);
-	return strcmp(team->workspace, key->workspace) == 0 ||
-	       draft_refuse(d, 400, SLICE("invalid_value"), "team",
-		       "team: team %s belongs to workspace %s (expected one of workspace %s)", key->team,
-		       team->workspace, key->workspace);
+	if (strcmp(team->workspace, key->workspace) == 0)
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), "team",
+		"team: team %s belongs to workspace %s (expected one of workspace %s)", key->team, team->workspace,
+		key->workspace);
 }
 
 static bool check_workspace_fields(struct draft *d, const struct workspace_settings *workspace)
@@ -225,9 +236,11 @@ static bool check_workspace_fields(struct draft *d, const struct workspace_setti
 	for (unsigned i = 0; i < settings->provider_count && !found; i++)
 		found = settings->providers[i].region &&
 			strcmp(settings->providers[i].region, workspace->residency) == 0;
-	return found || draft_refuse(d, 400, SLICE("invalid_value"), "residency",
-				"residency: no provider has the region \"%s\": nothing could serve this workspace",
-				workspace->residency);
+	if (found)
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), "residency",
+		"residency: no provider has the region \"%s\": nothing could serve this workspace",
+		workspace->residency);
 }
 
 /* NULL: there is none of that name. */
@@ -269,10 +282,11 @@ static bool check_project(struct draft *d, const struct tenant *tenant)
 		if (!settings_check_endpoint(draft_settings(d), &project->endpoints[i], &complaint))
 			return draft_refuse(d, 400, SLICE("invalid_value"), one ? complaint.member : "endpoints",
 				"%s: %s", complaint.member, complaint.message);
-	return tenant_fits(tenant) ||
-	       draft_refuse(d, 409, SLICE("too_large"), one ? NULL : "endpoints",
-		       "A project with all of its endpoints takes at most %d bytes: use another project.",
-		       TENANT_ROW_BYTES_MAX);
+	if (tenant_fits(tenant))
+		return true;
+	return draft_refuse(d, 409, SLICE("too_large"), one ? NULL : "endpoints",
+		"A project with all of its endpoints takes at most %d bytes: use another project.",
+		TENANT_ROW_BYTES_MAX);
 }
 
 bool draft_check_connection(struct draft *d, const struct connection_settings *connection)
@@ -280,8 +294,10 @@ bool draft_check_connection(struct draft *d, const struct connection_settings *c
 	const struct provider_settings *provider = find_provider(d, connection->provider);
 	struct connection_problem problem = connection_check(connection, provider->kind);
 
-	return !problem.param || draft_refuse(d, 400, problem.missing ? SLICE("missing_field") : SLICE("invalid_value"),
-					 problem.param, "%s", problem.message);
+	if (!problem.param)
+		return true;
+	return draft_refuse(d, 400, problem.missing ? SLICE("missing_field") : SLICE("invalid_value"), problem.param,
+		"%s", problem.message);
 }
 
 bool draft_check(struct draft *d, const struct tenant *tenant, const void *before)
@@ -326,8 +342,10 @@ bool draft_check_unchanged(struct draft *d, const struct tenant *tenant, const v
 	else if (tenant->kind == TENANT_CONNECTION && !draft_same_text(tenant->item.connection.provider,
 							      ((const struct connection_settings *)before)->provider))
 		param = "provider";
-	return !param || draft_refuse(d, 400, SLICE("immutable_field"), param, "%s cannot change (expected another %s)",
-				 param, shape->name);
+	if (!param)
+		return true;
+	return draft_refuse(
+		d, 400, SLICE("immutable_field"), param, "%s cannot change (expected another %s)", param, shape->name);
 }
 
 /* The first that would be left without it. */

@@ -26,6 +26,7 @@ void draft_close(struct draft *draft); /* wipes it */
 bool draft_refuse(struct draft *draft, unsigned status, struct slice code, const char *param, const char *format, ...)
 	__attribute__((format(printf, 5, 6)));
 bool draft_refuse_memory(struct draft *draft);
+bool draft_refuse_tree(struct draft *draft); /* a tree could not be built: for a reported error, or else for memory */
 
 /* True when nothing was complained of; else the first complaint is the answer. */
 bool draft_is_sound(struct draft *draft);

@@ -150,5 +150,7 @@ bool draft_put_endpoint(struct draft *d, struct config_node *project)
 
 bool draft_remove_endpoint(struct draft *d, struct config_node *project)
 {
-	return take(list_of(project), d->ask->part) || refuse_unknown(d->ask);
+	if (take(list_of(project), d->ask->part))
+		return true;
+	return refuse_unknown(d->ask);
 }

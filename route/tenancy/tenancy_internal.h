@@ -3,10 +3,12 @@
 #define ROUTE_TENANCY_INTERNAL_H
 
 #include "core/shard.h"
-#include "route/gateway/gateway_shard.h"
+#include "proto/json/json.h"
+#include "route/tenancy/keys.h"
 #include "route/tenancy/stored_routing.h"
 #include "route/tenancy/tenancy.h"
 #include "store/retention.h"
+#include "store/store.h"
 
 /* What an operator said of a declared key: stored, and stronger than the configuration. */
 struct tenant_override {
@@ -30,10 +32,10 @@ struct tenant_tables {
 
 /* On its way to one shard and back. */
 struct tenancy_spread {
-	struct letter letter;
+	struct letter message;
 	struct tenancy *tenancy;
-	struct gateway_shard *gateway_shard;
-	struct shard_config *spare;
+	struct shard *shard;
+	void *spare;
 	int result;
 };
 
@@ -49,8 +51,8 @@ struct tenancy_change {
 	bool has_override, had_override;
 	bool has_routing;
 	struct stored_routing *routing_before, *routing_after; /* with has_routing */
-	struct gateway_config *config;                         /* with the change; until it is in force */
-	struct gateway_config *base;                           /* of a reload */
+	struct settings_ref *config;                           /* with the change; until it is current */
+	struct settings_ref *base;                             /* of a reload */
 	struct record records[CHANGE_RECORDS];
 	char *memory[CHANGE_RECORDS];
 	char record_ids[CHANGE_RECORDS][RECORD_ID_BYTES_MAX];
@@ -61,14 +63,15 @@ struct tenancy_change {
 
 struct tenancy {
 	struct shard shard;
-	struct gateway *gateway;
-	int (*bind)(void *context, struct gateway_config *config);
-	void *bind_context;
-	struct gateway_config *base, *config; /* declared; in force */
+	struct store *store;
+	unsigned shard_count;
+	const struct tenancy_hooks *hooks;
+	void *context;                      /* of the hooks */
+	struct settings_ref *base, *config; /* declared; current */
 	struct tenant_tables tables;
 	struct json_parser *json;
 	struct list asks;
-	struct list reloads; /* of struct tenancy_reload_letter; they go first */
+	struct list reloads; /* of struct reload_message; they go first */
 	bool busy;
 	struct tenancy_change change; /* while busy */
 	struct records_write write;
@@ -76,7 +79,6 @@ struct tenancy {
 	unsigned spreading;
 	struct timer prune_timer;
 	struct timer watch_timer;
-	struct tenancy_watch *watch;
 	struct records_write prune_write; /* of audit records whose time is over */
 	struct record *pruned;
 	char (*pruned_ids)[RECORD_ID_BYTES_MAX];
@@ -87,8 +89,8 @@ struct tenancy {
 		struct retention_rule *list;
 		struct retention_rules all;
 	} retention_rules;
-	struct gateway_config *retention_config; /* whose workspaces they are; NULL: nothing goes on */
-	atomic_uint unsettled;                   /* reloads that were begun; the control thread counts up */
+	struct settings_ref *retention_config; /* whose workspaces they are; NULL: nothing goes on */
+	atomic_uint unsettled;                 /* reloads that were begun; the control thread counts up */
 	atomic_uint shards_started;
 	bool running;
 };
@@ -110,7 +112,7 @@ void tenant_override_print(const struct tenant_override *override, struct text *
 struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind kind, struct slice id);
 
 /* A configuration of these over `base`. NULL: memory is out. */
-struct gateway_config *tenancy_make_config(struct tenancy *tenancy, struct gateway_config *base);
+struct settings_ref *tenancy_make_config(struct tenancy *tenancy, struct settings_ref *base);
 
 /* tenancy.c: the rest of a change that was checked. False: refused, for lack of memory. */
 bool tenancy_begin(struct tenancy *tenancy);
@@ -129,6 +131,7 @@ static inline uint64_t tenancy_wall_ns(const struct tenancy *tenancy)
 void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_refuse(struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format,
 	...) __attribute__((format(printf, 5, 6)));
+void tenancy_refuse_memory(struct tenancy_ask *ask);
 void tenancy_refuse_unknown(struct tenancy_ask *ask);
 /* The next one of a query string, whose values are taken as they are; false at its end. */
 bool tenancy_next_parameter(struct slice *query, struct slice *name, struct slice *value);
@@ -152,10 +155,5 @@ void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_prune(struct tenancy *tenancy);
 void tenancy_expire_receipts(struct tenancy *tenancy); /* tenancy_retention.c */
-
-/* tenancy_watch.c: what somebody should hear of. Opening reads what was told before: 0, -ENOMEM, -EIO. */
-int tenancy_watch_open(struct tenancy *tenancy);
-void tenancy_watch_close(struct tenancy *tenancy); /* its thread has ended */
-void tenancy_watch_look(struct tenancy *tenancy);
 
 #endif

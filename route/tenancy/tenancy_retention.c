@@ -14,10 +14,10 @@ static void on_step(struct store_retention *step)
 	struct tenancy *tenancy = container_of(step, struct tenancy, retention);
 
 	if (step->result > 0) {
-		store_retention_start(tenancy->gateway->store, step);
+		store_retention_start(tenancy->store, step);
 		return;
 	}
-	gateway_config_give(&tenancy->retention_config); /* a store that failed is asked again the next time */
+	settings_ref_give(&tenancy->retention_config); /* a store that failed is asked again the next time */
 }
 
 void tenancy_expire_receipts(struct tenancy *tenancy)
@@ -37,8 +37,8 @@ void tenancy_expire_receipts(struct tenancy *tenancy)
 	retention_rules_sort(rules, settings->workspace_count);
 	tenancy->retention_rules.all =
 		(struct retention_rules){rules, settings->workspace_count, RECEIPTS_DAYS_DEFAULT};
-	tenancy->retention_config = gateway_config_borrow(tenancy->config); /* the names are its */
+	tenancy->retention_config = settings_ref_borrow(tenancy->config); /* the names are its */
 	tenancy->retention = (struct store_retention){
 		.shard = &tenancy->shard, .done = on_step, .rules = &tenancy->retention_rules.all};
-	store_retention_start(tenancy->gateway->store, &tenancy->retention);
+	store_retention_start(tenancy->store, &tenancy->retention);
 }

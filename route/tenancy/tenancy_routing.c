@@ -31,9 +31,10 @@ static bool check_references(struct draft *d, uint32_t rows, const struct settin
 {
 	struct endpoint_complaint complaint;
 
-	return settings_check_routing(shown, rows, &complaint) ||
-	       draft_refuse(
-		       d, 400, SLICE("invalid_value"), complaint.member, "%s: %s", complaint.member, complaint.message);
+	if (settings_check_routing(shown, rows, &complaint))
+		return true;
+	return draft_refuse(
+		d, 400, SLICE("invalid_value"), complaint.member, "%s: %s", complaint.member, complaint.message);
 }
 
 /* What is stored, with the patch, whose entries it takes; null takes away. NULL: refused. */
@@ -95,9 +96,13 @@ static bool commit(struct draft *d, struct stored_routing *after, const struct s
 	if (!stored || !tenancy_print_answer(d->tenancy, d->ask, 200, print_shown, shown)) {
 		tenancy_drop_records(change);
 		stored_routing_give(&after);
-		return !stored && draft_refuse_memory(d);
+		if (!stored)
+			draft_refuse_memory(d);
+		return false;
 	}
-	return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
+	if (tenancy_begin(d->tenancy))
+		return true;
+	return draft_refuse_memory(d);
 }
 
 bool draft_change_routing(struct draft *d)

@@ -346,7 +346,7 @@ static bool gives_way(enum tenant_kind kind, const void *declared)
 	return kind == TENANT_WORKSPACE && ((const struct workspace_settings *)declared)->built_in;
 }
 
-static bool is_in_force(const struct settings *base, const struct tenant *tenant)
+static bool is_current(const struct settings *base, const struct tenant *tenant)
 {
 	const void *same = tenant_item_find(base, tenant->kind, slice_of_string(tenant->id));
 
@@ -357,7 +357,7 @@ struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind ki
 {
 	struct tenant *tenant = tenant_tables_find(&tenancy->tables, kind, id);
 
-	return tenant && is_in_force(tenancy->base->settings, tenant) ? tenant : NULL;
+	return tenant && is_current(tenancy->base->settings, tenant) ? tenant : NULL;
 }
 
 static bool merge_kind(
@@ -380,7 +380,7 @@ static bool merge_kind(
 	for (unsigned i = 0; i < stored->count; i++) {
 		struct tenant *tenant = stored->items[i];
 
-		if (!is_in_force(base, tenant))
+		if (!is_current(base, tenant))
 			continue; /* declared since */
 		memcpy(list + count++ * shape->item_bytes, &tenant->item, shape->item_bytes);
 		merged->tenants[merged->tenant_count++] = tenant_borrow(tenant);
@@ -464,10 +464,9 @@ static bool merge_connections(struct merged *merged, const struct settings *base
 	return true;
 }
 
-struct gateway_config *tenancy_make_config(struct tenancy *tenancy, struct gateway_config *base)
+struct settings_ref *tenancy_make_config(struct tenancy *tenancy, struct settings_ref *base)
 {
 	struct merged *merged = calloc(1, sizeof(*merged));
-	struct gateway_config *config;
 	unsigned stored = 0;
 	bool good;
 
@@ -490,8 +489,5 @@ struct gateway_config *tenancy_make_config(struct tenancy *tenancy, struct gatew
 	settle_keys(&merged->settings, &tenancy->tables);
 	merged->routing = stored_routing_borrow(tenancy->tables.routing);
 	stored_routing_apply(merged->routing, &merged->settings);
-	config = gateway_config_make_over(base, tenancy->gateway->fleet, &merged->settings, merged_free);
-	if (config && tenancy->bind(tenancy->bind_context, config) < 0)
-		gateway_config_give(&config);
-	return config;
+	return tenancy->hooks->make(tenancy->context, base, &merged->settings, merged_free);
 }

@@ -124,7 +124,9 @@ static bool commit(struct draft *d, const char *verb, unsigned status, struct te
 		tenant_give(&after);
 		return false;
 	}
-	return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
+	if (tenancy_begin(d->tenancy))
+		return true;
+	return draft_refuse_memory(d);
 }
 
 static void touch(struct draft *d, struct tenant *tenant, const struct tenant_meta *before)
@@ -147,7 +149,9 @@ static void touch(struct draft *d, struct tenant *tenant, const struct tenant_me
 static bool make_secret(struct draft *d, struct tenant *tenant)
 {
 	d->secret_bytes = tenant_make_secret(tenant, d->secret);
-	return tenant_set_secret(tenant, slice_of(d->secret, d->secret_bytes)) == 0 || draft_refuse_memory(d);
+	if (tenant_set_secret(tenant, slice_of(d->secret, d->secret_bytes)) == 0)
+		return true;
+	return draft_refuse_memory(d);
 }
 
 static void make_id(struct draft *d, struct tenant *tenant)
@@ -176,7 +180,9 @@ static bool take_id(struct draft *d, struct tenant *tenant)
 
 static bool seal_connection(struct draft *d, struct tenant *tenant)
 {
-	return connection_seal(&tenant->item.connection, &tenant->memory) == 0 || draft_refuse_memory(d);
+	if (connection_seal(&tenant->item.connection, &tenant->memory) == 0)
+		return true;
+	return draft_refuse_memory(d);
 }
 
 static bool prepare_new(struct draft *d, struct tenant *tenant)
@@ -246,14 +252,17 @@ static bool commit_override(
 		tenancy_drop_records(change);
 		return false;
 	}
-	return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
+	if (tenancy_begin(d->tenancy))
+		return true;
+	return draft_refuse_memory(d);
 }
 
-static bool is_revoked(struct draft *d, const void *item)
+static bool refuse_if_revoked(struct draft *d, const void *item)
 {
-	return d->ask->kind == TENANT_KEY && ((const struct key_settings *)item)->revoked_at_ns &&
-	       !draft_refuse(
-		       d, 409, SLICE("key_revoked"), NULL, "This key was revoked, which is for good. Make another.");
+	if (d->ask->kind != TENANT_KEY || !((const struct key_settings *)item)->revoked_at_ns)
+		return false;
+	draft_refuse(d, 409, SLICE("key_revoked"), NULL, "This key was revoked, which is for good. Make another.");
+	return true;
 }
 
 static bool read_disabled(struct draft *d, const struct config_node *value, bool *disabled)
@@ -317,7 +326,7 @@ static bool update_stored(struct draft *d, const void *item, struct tenant *befo
 	struct config_node *tree = tenant_tree(d->ask->kind, stored_item, d->tenancy->json, &d->document);
 
 	if (!tree)
-		return draft_is_sound(d) && draft_refuse_memory(d);
+		return draft_refuse_tree(d);
 	json_config_merge(tree, patch);
 	return store_tree(d, "update", item, before, tree);
 }
@@ -335,7 +344,7 @@ static bool change_endpoint(struct draft *d, const void *item, struct tenant *be
 		return refuse_declared(d);
 	tree = tenant_tree(d->ask->kind, item, d->tenancy->json, &d->document);
 	if (!tree)
-		return draft_is_sound(d) && draft_refuse_memory(d);
+		return draft_refuse_tree(d);
 	return (put ? draft_put_endpoint(d, tree) : draft_remove_endpoint(d, tree)) &&
 	       store_tree(d, put ? "put endpoint" : "delete endpoint", item, before, tree);
 }
@@ -349,7 +358,7 @@ static bool update(struct draft *d, const void *item, struct tenant *before)
 {
 	struct config_node *patch;
 
-	if (is_revoked(d, item))
+	if (refuse_if_revoked(d, item))
 		return false;
 	patch = draft_read_body(d);
 	if (!patch)
@@ -422,7 +431,9 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 
 	if (!before)
 		return refuse_declared(d);
-	if (is_revoked(d, item) || !read_overlap(d, &overlap_ns))
+	if (refuse_if_revoked(d, item))
+		return false;
+	if (!read_overlap(d, &overlap_ns))
 		return false;
 	after = tenant_copy(before, d->tenancy->json);
 	if (!after)
@@ -438,7 +449,7 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 	return commit(d, "rotate", 200, before, item, after);
 }
 
-/* True: a change is on its way, and answers when it is in force. */
+/* True: a change is on its way, and answers when it is current. */
 static bool work(struct draft *d)
 {
 	struct tenancy_ask *ask = d->ask;
@@ -475,8 +486,7 @@ void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask)
 		begun = work(d);
 		draft_close(d);
 	} else {
-		tenancy_refuse(
-			ask, 503, SLICE("out_of_memory"), NULL, "The gateway is out of memory. Try again in a moment.");
+		tenancy_refuse_memory(ask);
 	}
 	free(d);
 	if (!begun)

@@ -2,7 +2,7 @@
  * long. */
 #include "route/fleet/fleet.h"
 
-#include "route/gateway/gateway.h"
+#include "route/fleet/fleet_call.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -26,7 +26,8 @@ static const char yaml[] =
 	"routing: { breaker: { consecutive_failures: 2, open_ms: 30000 } }\n";
 
 struct world {
-	struct gateway gateway; /* of one shard: nobody to tell */
+	struct fleet *fleet;
+	struct fleet_shard own; /* the only shard: nobody to tell */
 	struct shard shard;
 	struct settings *settings;
 	struct fleet_view *view;
@@ -45,13 +46,13 @@ static int open_world(void **state)
 	struct world *w = calloc(1, sizeof(*w));
 
 	assert_non_null(w);
-	w->gateway.shard_count = 1;
 	w->shard.now_ns = 1000 * S;
 	rand_seed(&w->shard.rand, 1);
-	assert_int_equal(fleet_open(&w->gateway.fleet, 1), 0);
+	assert_int_equal(fleet_open(&w->fleet, 1), 0);
+	fleet_shard_open(&w->own, &w->shard, w->fleet);
 	w->settings = settings_parse(slice_of_string(yaml), complain, complain, NULL);
 	assert_non_null(w->settings);
-	w->view = fleet_view_make(w->gateway.fleet, w->settings);
+	w->view = fleet_view_make(w->fleet, w->settings);
 	assert_non_null(w->view);
 	w->x = fleet_view_find(w->view, SLICE("a/one/x"));
 	w->y = fleet_view_find(w->view, SLICE("a/one/y"));
@@ -68,7 +69,7 @@ static int close_world(void **state)
 
 	fleet_view_free(w->view);
 	settings_free(w->settings);
-	fleet_close(w->gateway.fleet);
+	fleet_close(w->fleet);
 	free(w);
 	return 0;
 }
@@ -76,14 +77,14 @@ static int close_world(void **state)
 /* False: it may not begin; *full says why. */
 static bool begin(struct world *w, struct fleet_call *call, unsigned model, bool *full)
 {
-	return fleet_call_begin(call, w->view, &w->view->options[model], false, 10, &w->gateway, &w->shard, full);
+	return fleet_call_begin(call, w->view, &w->view->options[model], false, 10, &w->own, full);
 }
 
 static enum fleet_change end(struct world *w, struct fleet_call *call, enum fleet_outcome outcome, uint64_t wait_ns)
 {
 	struct fleet_end ended = {.outcome = outcome, .kind = BALANCE_UNARY, .took_ns = 100 * MS, .wait_ns = wait_ns};
 
-	return fleet_call_end(call, &ended, &w->gateway, &w->shard);
+	return fleet_call_end(call, &ended, &w->own);
 }
 
 static enum fleet_change call(struct world *w, enum fleet_outcome outcome, uint64_t wait_ns)
@@ -196,7 +197,7 @@ static void a_breaker_opens_and_closes(void **state)
 	/* An operator's word closes it too. */
 	call(w, FLEET_FAULT, 0);
 	assert_int_equal(call(w, FLEET_FAULT, 0), FLEET_BREAKER_OPENED);
-	fleet_reset(w->x, &w->gateway, &w->shard);
+	fleet_reset(w->x, &w->own);
 	assert_int_equal(call(w, FLEET_SERVED, 0), FLEET_SAME);
 }
 
@@ -232,7 +233,7 @@ static unsigned fill_own_server(struct world *w, uint64_t took_ns)
 	assert_true(full);
 	w->shard.now_ns += S;
 	for (unsigned i = 0; i < count; i++)
-		fleet_call_end(&calls[i], &ended, &w->gateway, &w->shard);
+		fleet_call_end(&calls[i], &ended, &w->own);
 	return count;
 }
 

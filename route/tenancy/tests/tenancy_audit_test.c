@@ -18,10 +18,9 @@ enum { JSON_BYTES_MAX = 1 << 20, JOURNAL_BYTES = 256 << 10, MANY = 1200, ROWS_MA
 
 struct world {
 	char dir[64];
-	struct gateway gateway;
 	struct workspace_settings workspaces[2];
 	struct settings settings;
-	struct gateway_config config;
+	struct settings_ref config;
 	struct tenancy tenancy;
 	bool written;
 	unsigned count;
@@ -49,12 +48,11 @@ static struct world *make_world(void)
 	world->workspaces[1] = (struct workspace_settings){.id = (char *)(uintptr_t) "short", .audit_days = 7};
 	world->settings = (struct settings){.workspaces = world->workspaces, .workspace_count = 2};
 	world->config.settings = &world->settings;
-	world->tenancy.gateway = &world->gateway;
 	world->tenancy.config = &world->config;
 	world->tenancy.json = json_parser_open(JSON_BYTES_MAX);
 	if (shard_open(&world->tenancy.shard, &shard, why, sizeof(why)) < 0 ||
 		ring_enable(world->tenancy.shard.ring) < 0 ||
-		store_open(&world->gateway.store, &store, why, sizeof(why)) < 0)
+		store_open(&world->tenancy.store, &store, why, sizeof(why)) < 0)
 		fail_msg("%s", why);
 	world->tenancy.shard.user = &world->written;
 	return world;
@@ -64,7 +62,7 @@ static void end(struct world *world)
 {
 	char command[128];
 
-	store_close(world->gateway.store);
+	store_close(world->tenancy.store);
 	shard_close(&world->tenancy.shard);
 	json_parser_close(world->tenancy.json);
 	free(world->tenancy.pruned);
@@ -104,7 +102,7 @@ static void write_rows(struct world *world, struct rows *rows)
 		.shard = shard, .done = on_written, .records = rows->records, .count = rows->count};
 
 	world->written = false;
-	records_write_start(world->gateway.store, &write);
+	records_write_start(world->tenancy.store, &write);
 	while (!world->written)
 		shard_turn(shard, shard_sleep(shard));
 	assert_int_equal(write.result, 0);
@@ -139,7 +137,7 @@ static void prune(struct world *world)
 	while (world->tenancy.pruning)
 		shard_turn(shard, shard_sleep(shard));
 	world->count = 0;
-	assert_int_equal(records_read(world->gateway.store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell, world), 0);
+	assert_int_equal(records_read(world->tenancy.store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell, world), 0);
 }
 
 static void keeps_each_for_its_days(void **state)

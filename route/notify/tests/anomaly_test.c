@@ -1,5 +1,5 @@
 /* Anomalies: what is usual, and which hours go beyond three times that. */
-#include "route/money/anomaly.h"
+#include "route/notify/anomaly.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

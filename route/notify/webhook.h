@@ -6,24 +6,29 @@
 #ifndef ROUTE_WEBHOOK_H
 #define ROUTE_WEBHOOK_H
 
-#include "core/mailbox.h"
-#include "route/settings/settings.h"
+#include "core/log.h"
+#include "core/shard.h"
+#include "route/snapshot/snapshot.h"
 
-struct gateway_shard;
+struct courier;
+struct store;
 
-/* What a shard has sent and not heard of; its thread's. */
+/* What a shard needs to send notifications. The shard sets the members up to `config` and zeroes the rest. */
 struct webhook_shard {
-	struct gateway_shard *gateway_shard;
-	unsigned count;
-	struct letter give_up; /* to the courier's thread, once, while closing */
+	struct shard *shard;
+	struct log_writer *log;  /* NULL: no log */
+	struct courier *courier; /* NULL: no webhook is called */
+	struct store *store;
+	struct slice node;
+	struct gateway_config *config; /* the current snapshot */
+	unsigned count;                /* webhooks that await the courier's reply */
+	struct letter give_up;         /* to the courier's thread, once, while closing */
 	bool giving_up;
-	unsigned storing; /* letters to the store that follow from one */
+	unsigned storing; /* messages to the store that follow from one */
 	bool closed;
 };
 
 enum { WEBHOOK_BODY_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
-
-void webhook_shard_init(struct webhook_shard *own, struct gateway_shard *gateway_shard);
 
 /* Once for each that was sent. taken: the answer was 2xx. */
 typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);
@@ -32,7 +37,7 @@ typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);
 bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, const char *address,
 	struct slice body, webhook_done *done, void *context);
 
-/* Gives up what is pending. True when nothing is left that a letter could come back to. */
+/* Gives up what is pending. True when no reply is outstanding. */
 bool webhook_shard_close(struct webhook_shard *own);
 
 /* hex(HMAC-SHA256(body)) under the workspace's key, which is HMAC-SHA256("webhook" NUL workspace) under the master key.

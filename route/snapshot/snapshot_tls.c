@@ -1,8 +1,6 @@
-/* See gateway_tls.h. */
-#include "route/gateway/gateway_tls.h"
+/* See snapshot_tls.h. */
+#include "route/snapshot/snapshot_tls.h"
 
-#include "core/clock.h"
-#include "route/gateway/gateway_shard.h"
 #include "tls/client.h"
 #include "tls/server.h"
 
@@ -12,7 +10,7 @@
 
 enum { DAY_S = 86400, WARN_DAYS = 30 };
 
-struct gateway_tls {
+struct snapshot_tls {
 	unsigned listener_count, provider_count;
 	struct tls_server **servers;
 	struct tls_client **clients;
@@ -42,7 +40,7 @@ static int make_server(struct tls_server **server, const struct listener_setting
 	return rc;
 }
 
-static int make_servers(struct gateway_tls *tls, const struct settings *settings, const struct tls_tickets *tickets,
+static int make_servers(struct snapshot_tls *tls, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
 	char reason[512] = "";
@@ -71,7 +69,7 @@ static bool same_trust(const struct provider_settings *a, const struct provider_
 }
 
 /* The system's store is 220 KB of issuers: providers that trust the same share one. */
-static struct tls_client *find_client(const struct gateway_tls *tls, const struct settings *settings, unsigned before)
+static struct tls_client *find_client(const struct snapshot_tls *tls, const struct settings *settings, unsigned before)
 {
 	for (unsigned i = 0; i < before; i++)
 		if (tls->clients[i] && same_trust(&settings->providers[i], &settings->providers[before]))
@@ -79,7 +77,7 @@ static struct tls_client *find_client(const struct gateway_tls *tls, const struc
 	return NULL;
 }
 
-static int make_clients(struct gateway_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
+static int make_clients(struct snapshot_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
 {
 	char reason[512] = "";
 
@@ -104,7 +102,7 @@ static int make_clients(struct gateway_tls *tls, const struct settings *settings
 	return 0;
 }
 
-struct tls_client *gateway_tls_webhook(const struct gateway_tls *tls)
+struct tls_client *snapshot_tls_webhook(const struct snapshot_tls *tls)
 {
 	return tls ? tls->webhook : NULL;
 }
@@ -124,7 +122,7 @@ static bool has_webhook(const struct settings *settings)
 }
 
 /* A provider's, where one trusts the system's issuers as well. */
-static int make_webhook(struct gateway_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
+static int make_webhook(struct snapshot_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
 {
 	const struct tls_client_options options = {.ca = NULL};
 
@@ -136,10 +134,10 @@ static int make_webhook(struct gateway_tls *tls, const struct settings *settings
 	return tls_client_make(&tls->webhook, &options, why, why_bytes);
 }
 
-int gateway_tls_make(struct gateway_tls **out, const struct settings *settings, const struct tls_tickets *tickets,
+int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
-	struct gateway_tls *tls = calloc(1, sizeof(*tls));
+	struct snapshot_tls *tls = calloc(1, sizeof(*tls));
 	int rc = -ENOMEM;
 
 	snprintf(why, why_bytes, "out of memory");
@@ -156,13 +154,13 @@ int gateway_tls_make(struct gateway_tls **out, const struct settings *settings, 
 	if (!rc)
 		rc = make_webhook(tls, settings, why, why_bytes);
 	if (rc)
-		gateway_tls_free(tls);
+		snapshot_tls_free(tls);
 	else
 		*out = tls;
 	return rc;
 }
 
-void gateway_tls_free(struct gateway_tls *tls)
+void snapshot_tls_free(struct snapshot_tls *tls)
 {
 	if (!tls)
 		return;
@@ -177,17 +175,17 @@ void gateway_tls_free(struct gateway_tls *tls)
 	free(tls);
 }
 
-struct tls_server *gateway_tls_server(const struct gateway_tls *tls, unsigned listener)
+struct tls_server *snapshot_tls_server(const struct snapshot_tls *tls, unsigned listener)
 {
 	return tls->servers[listener];
 }
 
-struct tls_client *gateway_tls_client(const struct gateway_tls *tls, unsigned provider)
+struct tls_client *snapshot_tls_client(const struct snapshot_tls *tls, unsigned provider)
 {
 	return tls->clients[provider];
 }
 
-void gateway_tls_trust(const struct provider_settings *provider, struct text *trust)
+void snapshot_tls_trust(const struct provider_settings *provider, struct text *trust)
 {
 	text_string(trust, provider->tls_insecure ? "anybody" : provider->tls_ca ? "ca " : "system");
 	if (provider->tls_ca && !provider->tls_insecure)
@@ -198,7 +196,7 @@ void gateway_tls_trust(const struct provider_settings *provider, struct text *tr
 	}
 }
 
-int64_t gateway_tls_not_after_s(const struct gateway_tls *tls)
+int64_t snapshot_tls_not_after_s(const struct snapshot_tls *tls)
 {
 	int64_t first_s = INT64_MAX;
 
@@ -211,7 +209,7 @@ int64_t gateway_tls_not_after_s(const struct gateway_tls *tls)
 	return first_s;
 }
 
-void gateway_tls_warn(const struct gateway_tls *tls, const struct settings *settings, int64_t now_s,
+void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *settings, int64_t now_s,
 	void (*say)(void *context, const char *line), void *context)
 {
 	char line[4352];
@@ -230,66 +228,4 @@ void gateway_tls_warn(const struct gateway_tls *tls, const struct settings *sett
 				(int)(left_s / DAY_S), settings->listeners[i].tls_cert);
 		say(context, line);
 	}
-}
-
-/* ---- metrics ---- */
-
-static const char *const side_names[TLS_SIDE_COUNT] = {"server", "client"};
-
-static void add_sample(
-	struct text *text, const char *name, const char *side, const char *label, const char *value, uint64_t number)
-{
-	text_string(text, name);
-	text_literal(text, "{side=\"");
-	text_string(text, side);
-	text_literal(text, "\",");
-	text_string(text, label);
-	text_literal(text, "=\"");
-	text_string(text, value);
-	text_literal(text, "\"} ");
-	text_u64(text, number);
-	text_char(text, '\n');
-}
-
-static void print_expiry(const struct gateway *gateway, struct text *text)
-{
-	int64_t not_after_s = atomic_load(&gateway->tls_not_after_s), now_s = (int64_t)(clock_wall_ns() / NS_PER_S);
-
-	if (not_after_s == INT64_MAX)
-		return;
-	text_literal(text,
-		"# HELP tollgate_tls_certificate_days_left Until the first of the listeners' certificates ends.\n"
-		"# TYPE tollgate_tls_certificate_days_left gauge\n"
-		"tollgate_tls_certificate_days_left ");
-	if (not_after_s < now_s)
-		text_char(text, '-');
-	text_u64(text, (uint64_t)llabs(not_after_s - now_s) / DAY_S);
-	text_char(text, '\n');
-}
-
-void gateway_tls_print(const struct gateway *gateway, struct text *text)
-{
-	text_literal(text, "# HELP tollgate_tls_handshakes_total TLS handshakes that ended well.\n"
-			   "# TYPE tollgate_tls_handshakes_total counter\n");
-	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++) {
-		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "full",
-			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_full) + side * sizeof(metric)));
-		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "resumed",
-			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_resumed) + side * sizeof(metric)));
-	}
-	text_literal(text, "# HELP tollgate_tls_failures_total TLS connections that failed, by cause.\n"
-			   "# TYPE tollgate_tls_failures_total counter\n");
-	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++)
-		for (unsigned cause = 1; cause < TLS_CAUSE_COUNT; cause++)
-			add_sample(text, "tollgate_tls_failures_total", side_names[side], "cause",
-				tls_cause_name(cause),
-				gateway_sum(gateway, offsetof(struct gateway_metrics, tls_failed) +
-							     (side * TLS_CAUSE_COUNT + cause) * sizeof(metric)));
-	text_literal(text,
-		"# HELP tollgate_tls_handshakes_delayed_total Steps of TLS handshakes that waited for their turn.\n"
-		"# TYPE tollgate_tls_handshakes_delayed_total counter\n"
-		"tollgate_tls_handshakes_delayed_total ");
-	text_u64(text, gateway_sum(gateway, offsetof(struct gateway_metrics, tls_delayed)));
-	text_char(text, '\n');
-	print_expiry(gateway, text);
 }

@@ -1,11 +1,12 @@
 /* What is told of budgets: see alert.h. */
-#include "route/money/alert.h"
+#include "route/notify/alert.h"
 
 #include "core/clock.h"
-#include "route/gateway/gateway_shard.h"
+#include "core/ulid.h"
+#include "route/notify/auto_reload.h"
 
 struct report {
-	const struct alert_subject *subject;
+	const struct limit_subject *subject;
 	const struct budget_scope *scope;
 	enum budget_window window;
 	uint32_t day;
@@ -13,17 +14,10 @@ struct report {
 	bool full;
 };
 
-static const char *scope_name(enum budget_place place)
-{
-	static const char *const names[BUDGET_PLACES] = {"key", "team", "workspace", "endpoint", "tag", "balance"};
-
-	return names[place];
-}
-
 static const char *scope_id(const struct report *r)
 {
-	return r->scope->place == BUDGET_KEY        ? r->subject->key_id
-	       : r->scope->place == BUDGET_TEAM     ? r->subject->team
+	return r->scope->place == BUDGET_KEY        ? r->subject->key->id
+	       : r->scope->place == BUDGET_TEAM     ? r->subject->key->team
 	       : r->scope->place == BUDGET_ENDPOINT ? r->subject->endpoint
 	       : r->scope->place == BUDGET_TAG      ? r->scope->name
 						    : r->subject->workspace->id;
@@ -38,10 +32,10 @@ static void print_day(struct text *json, uint32_t day)
 	text_json(json, slice_of(memory, sizeof("2026-01-01") - 1));
 }
 
-static void print_body(const struct gateway_shard *gs, const struct report *r, struct text *json)
+static void print_body(const struct webhook_shard *own, const struct report *r, struct text *json)
 {
 	int64_t limit_nusd = r->scope->limits_nusd[r->window];
-	struct ulid id = ulid_make(&gs->shard->rand, shard_wall_ns(gs->shard));
+	struct ulid id = ulid_make(&own->shard->rand, shard_wall_ns(own->shard));
 	char id_text[ULID_TEXT_BYTES];
 
 	ulid_print(&id, id_text);
@@ -49,13 +43,13 @@ static void print_body(const struct gateway_shard *gs, const struct report *r, s
 	text_add(json, slice_of(id_text, sizeof(id_text)));
 	text_string(json, r->full ? "\",\"type\":\"budget.exceeded\"" : "\",\"type\":\"budget.threshold\"");
 	text_literal(json, ",\"created_at\":\"");
-	text_rfc3339(json, shard_wall_ns(gs->shard));
+	text_rfc3339(json, shard_wall_ns(own->shard));
 	text_literal(json, "\",\"node\":");
-	text_json(json, gs->gateway->node);
+	text_json(json, own->node);
 	text_literal(json, ",\"workspace\":");
 	text_json(json, slice_of_string(r->subject->workspace->id));
 	text_literal(json, ",\"scope\":\"");
-	text_string(json, scope_name(r->scope->place));
+	text_string(json, budget_scope_name(r->scope->place));
 	text_literal(json, "\",\"scope_id\":");
 	text_json_or_null(json, slice_of_string(scope_id(r)));
 	text_literal(json, ",\"window\":\"");
@@ -83,7 +77,7 @@ static void deliver(struct webhook_shard *own, const struct report *report)
 
 	if (!workspace->alert_webhook_url)
 		return;
-	print_body(own->gateway_shard, report, &body);
+	print_body(own, report, &body);
 	if (!body.full)
 		webhook_send(own, workspace, workspace->alert_webhook_url, text_slice(&body), NULL, NULL);
 }
@@ -93,21 +87,21 @@ static void deliver(struct webhook_shard *own, const struct report *report)
 static void tell(struct webhook_shard *own, const struct report *report)
 {
 	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->subject->workspace->id)),
-		LOG_TEXT("scope", slice_of_string(scope_name(report->scope->place))),
+		LOG_TEXT("scope", slice_of_string(budget_scope_name(report->scope->place))),
 		LOG_TEXT("id", slice_of_string(scope_id(report))),
 		LOG_TEXT("window", slice_of_string(budget_window_name(report->window))),
 		LOG_INT("budget_nusd", report->scope->limits_nusd[report->window]),
 		LOG_INT("spent_nusd", report->account->used_nusd)};
 
-	if (own->gateway_shard->log)
-		log_say(own->gateway_shard->log, LOG_WARN,
+	if (own->log)
+		log_say(own->log, LOG_WARN,
 			report->full ? "a budget has no room for a call" : "a budget comes near its end", fields,
 			sizeof(fields) / sizeof(fields[0]));
 	deliver(own, report);
 }
 
-void alert_budget(struct webhook_shard *own, const struct alert_subject *subject, const struct budget_scope *scope,
-	uint32_t day, const struct budget_refusal *refusal)
+static void alert_budget(struct webhook_shard *own, const struct limit_subject *subject,
+	const struct budget_scope *scope, uint32_t day, const struct budget_refusal *refusal)
 {
 	for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
 		bool refused = refusal && refusal->meter == scope->meter && refusal->window == window;
@@ -122,4 +116,15 @@ void alert_budget(struct webhook_shard *own, const struct alert_subject *subject
 		if (reached & BUDGET_FULL)
 			tell(own, &report);
 	}
+}
+
+void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal)
+{
+	if (!subject->workspace)
+		return;
+	for (unsigned i = 0; i < subject->budget_count; i++)
+		alert_budget(own, subject, &subject->budgets[i], day, refusal);
+	if (subject->has_balance)
+		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance);
 }

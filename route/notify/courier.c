@@ -1,10 +1,9 @@
 /* The courier thread, from its start to its end: see courier.h. */
-#include "route/gateway/courier.h"
+#include "route/notify/courier.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log.h"
-#include "route/gateway/gateway_shard.h"
 #include "tls/worker.h"
 
 #include <assert.h>
@@ -23,22 +22,11 @@ enum {
 #define IDLE_CONNECTION_NS (10 * NS_PER_S)
 #define DRAIN_LOOK_NS (5 * NS_PER_MS)
 
-static bool shards_drained(const struct gateway *gateway)
-{
-	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
-		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
-
-		if (gs && !atomic_load(&gs->drained))
-			return false;
-	}
-	return true;
-}
-
 static void look_at_drain(struct timer *timer)
 {
 	struct courier *courier = container_of(timer, struct courier, drain_timer);
 
-	if (shards_drained(courier->gateway) && !courier->client_closed) {
+	if (courier->options.senders_drained(courier->options.context) && !courier->client_closed) {
 		assert(list_empty(&courier->webhooks)); /* a shard waits for its own */
 		courier->client_closed = true;
 		http_client_close(courier->client);
@@ -49,9 +37,9 @@ static void look_at_drain(struct timer *timer)
 		timer_arm(&courier->shard.timers, timer, shard_now_ns(&courier->shard) + DRAIN_LOOK_NS);
 }
 
-static void on_drain(struct letter *letter)
+static void on_drain(struct letter *message)
 {
-	look_at_drain(&container_of(letter, struct courier, drain_letter)->drain_timer);
+	look_at_drain(&container_of(message, struct courier, drain_message)->drain_timer);
 }
 
 bool courier_drained(const struct courier *courier)
@@ -63,8 +51,8 @@ void courier_drain(struct courier *courier)
 {
 	if (courier_drained(courier))
 		return;
-	courier->drain_letter.open = on_drain;
-	shard_post(&courier->shard, &courier->drain_letter, NULL);
+	courier->drain_message.open = on_drain;
+	shard_post(&courier->shard, &courier->drain_message, NULL);
 }
 
 static int open_parts(struct courier *courier)
@@ -73,32 +61,32 @@ static int open_parts(struct courier *courier)
 
 	if (rc == 0 && CONFIG(TLS))
 		rc = tls_worker_open(&courier->tls, &courier->shard);
-	if (rc == 0 && courier->gateway->log) {
-		courier->log = log_writer_open(courier->gateway->log);
+	if (rc == 0 && courier->options.log) {
+		courier->log = log_writer_open(courier->options.log);
 		rc = courier->log ? 0 : -ENOMEM;
 	}
 	return rc;
 }
 
-int courier_open(struct courier **courier, struct gateway *gateway, uint32_t ring_without, char *why, size_t why_bytes)
+int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes)
 {
 	struct courier *made = calloc(1, sizeof(*made));
-	struct shard_options options = {.name = "courier",
+	struct shard_options shard = {.name = "courier",
 		.cpu = -1,
 		.ring = {.entry_count = RING_ENTRIES,
 			.buffer_count = RING_BUFFERS,
 			.buffer_bytes = RING_BUFFER_BYTES,
-			.without = ring_without}};
+			.without = options->ring_without}};
 	int rc;
 
 	snprintf(why, why_bytes, "out of memory");
 	if (!made)
 		return -ENOMEM;
-	made->gateway = gateway;
+	made->options = *options;
 	list_init(&made->webhooks);
 	timer_init(&made->drain_timer, look_at_drain);
-	rand_system(&options.seed, sizeof(options.seed));
-	rc = shard_open(&made->shard, &options, why, why_bytes);
+	rand_system(&shard.seed, sizeof(shard.seed));
+	rc = shard_open(&made->shard, &shard, why, why_bytes);
 	if (rc < 0) {
 		free(made);
 		return rc;

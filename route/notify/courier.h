@@ -1,9 +1,9 @@
 /*
  * The courier: a thread, a shard without listeners, whose HTTP client makes the calls that no request waits for
- * (webhooks), so that these cost the shards of requests one letter each way. Jobs come as letters to its shard and run
- * in its thread.
+ * (webhooks), so that these cost the shards of requests one message each way. Jobs come as messages to its shard and
+ * run in its thread.
  *
- *   courier_open() -> letters to courier->shard -> courier_drain(), courier_drained() -> courier_stop() ->
+ *   courier_open() -> messages to courier->shard -> courier_drain(), courier_drained() -> courier_stop() ->
  * courier_close()
  */
 #ifndef ROUTE_COURIER_H
@@ -14,24 +14,33 @@
 
 #include <stdatomic.h>
 
-struct gateway;
+struct log;
 struct log_writer;
+struct resolver;
+
+struct courier_options {
+	struct log *log;           /* NULL: no log */
+	struct resolver *resolver; /* NULL: only literal addresses work */
+	uint32_t ring_without;
+	bool (*senders_drained)(void *context); /* runs in the courier's thread */
+	void *context;
+};
 
 struct courier {
 	struct shard shard;
-	struct gateway *gateway;
+	struct courier_options options;
 	struct http_client *client;
 	struct tls_worker *tls; /* NULL without CONFIG_TLS */
 	struct log_writer *log; /* NULL: no log */
-	struct list webhooks;   /* under way: route/money/webhook.h */
+	struct list webhooks;   /* under way: route/notify/webhook.h */
 	struct timer drain_timer;
-	struct letter drain_letter;
+	struct letter drain_message;
 	bool client_closed;
 	atomic_bool drained;
 };
 
-/* Starts the thread. `gateway` outlives it; what it has of log and resolver is used from its thread. */
-int courier_open(struct courier **courier, struct gateway *gateway, uint32_t ring_without, char *why, size_t why_bytes);
+/* Starts the thread. The log and the resolver outlive it. */
+int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes);
 
 /* Ends its connections once every gateway shard has drained. Any thread, once. */
 void courier_drain(struct courier *courier);

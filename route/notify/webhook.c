@@ -1,11 +1,11 @@
 /* Webhooks, from a text to its delivery: see webhook.h. */
-#include "route/money/webhook.h"
+#include "route/notify/webhook.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/gateway/courier.h"
-#include "route/gateway/gateway_shard.h"
-#include "route/gateway/gateway_tls.h"
+#include "core/resolve.h"
+#include "route/notify/courier.h"
+#include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings_text.h"
 
 #include <stdlib.h>
@@ -20,7 +20,7 @@ enum {
 
 /* The shard's, then the courier's thread's, then the shard's again. */
 struct webhook {
-	struct letter letter;
+	struct letter message;
 	struct list link;
 	struct courier *courier;
 	struct gateway_config *config; /* that it was sent under, and whose issuers it trusts; a reference */
@@ -119,9 +119,9 @@ static void say(const struct webhook *hook, enum log_level level, const char *wh
 		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]));
 }
 
-static void on_returned(struct letter *letter)
+static void on_returned(struct letter *message)
 {
-	struct webhook *hook = container_of(letter, struct webhook, letter);
+	struct webhook *hook = container_of(message, struct webhook, message);
 
 	hook->own->count--;
 	if (hook->done)
@@ -140,8 +140,8 @@ static void give_back(struct webhook *hook, bool taken)
 	list_remove(&hook->link);
 	gateway_config_give(&hook->config);
 	hook->taken = taken;
-	hook->letter.open = on_returned;
-	shard_post(hook->own->gateway_shard->shard, &hook->letter, &courier->shard);
+	hook->message.open = on_returned;
+	shard_post(hook->own->shard, &hook->message, &courier->shard);
 }
 
 static void failed(struct webhook *hook)
@@ -236,7 +236,7 @@ static void resolved(struct resolve_query *query)
 /* The name is looked up for each attempt: webhooks are rare. */
 static void attempt(struct webhook *hook)
 {
-	struct resolver *resolver = hook->courier->gateway->resolver;
+	struct resolver *resolver = hook->courier->options.resolver;
 	struct sockaddr_storage address;
 
 	if (resolve_literal(slice_of(hook->host, hook->host_bytes), hook->port, &address)) {
@@ -262,7 +262,7 @@ static void again(struct timer *timer)
 static bool find_origin(struct webhook *hook)
 {
 	struct slice host = slice_of(hook->host, hook->host_bytes), trust = slice_of(NULL, 0);
-	struct tls_client *client = CONFIG(TLS) ? gateway_tls_webhook(hook->config->tls) : NULL;
+	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->config->tls) : NULL;
 
 	if (hook->tls)
 		trust = SLICE("system");
@@ -273,9 +273,9 @@ static bool find_origin(struct webhook *hook)
 }
 
 /* In the courier's thread. */
-static void on_sent(struct letter *letter)
+static void on_sent(struct letter *message)
 {
-	struct webhook *hook = container_of(letter, struct webhook, letter);
+	struct webhook *hook = container_of(message, struct webhook, message);
 
 	list_append(&hook->courier->webhooks, &hook->link);
 	if (find_origin(hook)) {
@@ -289,8 +289,7 @@ static void on_sent(struct letter *letter)
 bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, const char *address,
 	struct slice body, webhook_done *done, void *context)
 {
-	struct gateway_shard *gs = own->gateway_shard;
-	struct courier *courier = gs->gateway->courier;
+	struct courier *courier = own->courier;
 	struct url_parts url;
 	struct webhook *hook;
 
@@ -300,9 +299,9 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	hook = calloc(1, sizeof(*hook));
 	if (!hook)
 		return false;
-	*hook = (struct webhook){.letter.open = on_sent,
+	*hook = (struct webhook){.message.open = on_sent,
 		.courier = courier,
-		.config = gateway_config_borrow(gs->config->config),
+		.config = gateway_config_borrow(own->config),
 		.own = own,
 		.done = done,
 		.context = context,
@@ -320,27 +319,22 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		return false;
 	}
 	own->count++;
-	shard_post(&courier->shard, &hook->letter, gs->shard);
+	shard_post(&courier->shard, &hook->message, own->shard);
 	return true;
-}
-
-void webhook_shard_init(struct webhook_shard *own, struct gateway_shard *gs)
-{
-	*own = (struct webhook_shard){.gateway_shard = gs};
 }
 
 /* ---- the end ---- */
 
-static void on_given_up(struct letter *letter)
+static void on_given_up(struct letter *message)
 {
-	container_of(letter, struct webhook_shard, give_up)->giving_up = false;
+	container_of(message, struct webhook_shard, give_up)->giving_up = false;
 }
 
 /* In the courier's thread: those of one shard. One whose name is being looked up comes back when that is over. */
-static void on_give_up(struct letter *letter)
+static void on_give_up(struct letter *message)
 {
-	struct webhook_shard *own = container_of(letter, struct webhook_shard, give_up);
-	struct courier *courier = own->gateway_shard->gateway->courier;
+	struct webhook_shard *own = container_of(message, struct webhook_shard, give_up);
+	struct courier *courier = own->courier;
 
 	for (struct list *l = courier->webhooks.next, *next; l != &courier->webhooks; l = next) {
 		struct webhook *hook = container_of(l, struct webhook, link);
@@ -353,18 +347,18 @@ static void on_give_up(struct letter *letter)
 		if (!hook->asking)
 			give_back(hook, false);
 	}
-	letter->open = on_given_up;
-	shard_post(own->gateway_shard->shard, letter, &courier->shard);
+	message->open = on_given_up;
+	shard_post(own->shard, message, &courier->shard);
 }
 
 bool webhook_shard_close(struct webhook_shard *own)
 {
-	struct courier *courier = own->gateway_shard->gateway->courier;
+	struct courier *courier = own->courier;
 
 	if (!own->closed && own->count) {
 		own->giving_up = true;
 		own->give_up.open = on_give_up;
-		shard_post(&courier->shard, &own->give_up, own->gateway_shard->shard);
+		shard_post(&courier->shard, &own->give_up, own->shard);
 	}
 	own->closed = true;
 	return own->count == 0 && own->storing == 0 && !own->giving_up;

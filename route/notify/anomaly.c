@@ -1,5 +1,5 @@
 /* See anomaly.h. */
-#include "route/money/anomaly.h"
+#include "route/notify/anomaly.h"
 
 enum { HOURS_A_DAY = 24 };
 

@@ -8,7 +8,7 @@
 #define ROUTE_AUTO_RELOAD_H
 
 #include "route/money/budget.h"
-#include "route/money/webhook.h"
+#include "route/notify/webhook.h"
 
 /* On the shard that counts the balance, after it changed or was too small. */
 void auto_reload_look(

@@ -1,8 +1,8 @@
 /* From a low balance to a transaction: see auto_reload.h. */
-#include "route/money/auto_reload.h"
+#include "route/notify/auto_reload.h"
 
 #include "core/clock.h"
-#include "route/gateway/gateway_shard.h"
+#include "store/ledger.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ struct reload {
 
 static void end(struct reload *reload, uint64_t pause_ns)
 {
-	struct shard *shard = reload->own->gateway_shard->shard;
+	struct shard *shard = reload->own->shard;
 
 	reload->balance->reloading = false;
 	reload->balance->reload_after_ns = shard_now_ns(shard) + pause_ns;
@@ -28,7 +28,7 @@ static void end(struct reload *reload, uint64_t pause_ns)
 
 static void say(const struct reload *reload, enum log_level level, const char *what)
 {
-	struct log_writer *log = reload->own->gateway_shard->log;
+	struct log_writer *log = reload->own->log;
 	struct log_field fields[] = {LOG_TEXT("workspace", slice_of(reload->workspace, reload->workspace_bytes)),
 		LOG_TEXT("reference", slice_of(reload->reference, reload->reference_bytes)),
 		LOG_INT("amount_nusd", reload->post.amount_nusd)};
@@ -61,14 +61,14 @@ static void asked(struct webhook_shard *own, void *context, bool taken)
 		end(reload, REFUSED_PAUSE_NS);
 		return;
 	}
-	reload->post.shard = own->gateway_shard->shard;
+	reload->post.shard = own->shard;
 	reload->post.done = posted;
 	reload->post.workspace = slice_of(reload->workspace, reload->workspace_bytes);
 	reload->post.reference = slice_of(reload->reference, reload->reference_bytes);
 	reload->post.kind = LEDGER_AUTO_RELOAD;
-	reload->post.wall_ns = shard_wall_ns(own->gateway_shard->shard);
+	reload->post.wall_ns = shard_wall_ns(own->shard);
 	own->storing++;
-	ledger_post_start(own->gateway_shard->gateway->store, &reload->post);
+	ledger_post_start(own->store, &reload->post);
 }
 
 static struct reload *make(
@@ -93,12 +93,12 @@ static struct reload *make(
 
 static void print_body(const struct reload *reload, const struct workspace_settings *workspace, struct text *json)
 {
-	const struct gateway_shard *gs = reload->own->gateway_shard;
+	const struct webhook_shard *own = reload->own;
 
 	text_literal(json, "{\"id\":");
 	text_json(json, slice_of(reload->reference, reload->reference_bytes));
 	text_literal(json, ",\"type\":\"balance.reload\",\"created_at\":\"");
-	text_rfc3339(json, shard_wall_ns(gs->shard));
+	text_rfc3339(json, shard_wall_ns(own->shard));
 	text_literal(json, "\",\"workspace\":");
 	text_json(json, slice_of_string(workspace->id));
 	text_literal(json, ",\"amount_usd\":");
@@ -124,8 +124,7 @@ void auto_reload_look(
 	struct text body = text_over(memory, sizeof(memory));
 	struct reload *reload;
 
-	if (balance->reloading || !is_low(workspace, balance) ||
-		shard_now_ns(own->gateway_shard->shard) < balance->reload_after_ns)
+	if (balance->reloading || !is_low(workspace, balance) || shard_now_ns(own->shard) < balance->reload_after_ns)
 		return;
 	reload = make(own, workspace, balance);
 	if (!reload)

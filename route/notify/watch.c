@@ -1,14 +1,11 @@
-/*
- * What nobody asks for and somebody should hear of: keys that expire, secrets of before a rotation that end, workspaces
- * that spend in an hour far more than usual. Every ten seconds all of them are looked at; each is told once
- * (RECORDS_NOTICES, written before it is told, so that a restart does not tell it again), to the log and to the
- * workspace's webhook.
- */
-#include "route/tenancy/tenancy_internal.h"
+/* Expiry reminders and spending anomalies: see watch.h. */
+#include "route/notify/watch.h"
 
 #include "core/clock.h"
-#include "route/money/anomaly.h"
+#include "route/notify/anomaly.h"
 #include "store/pack.h"
+#include "store/records.h"
+#include "store/store.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -26,10 +23,10 @@ struct notice {
 };
 
 /* On its way to the shard that calls webhooks. */
-struct message {
-	struct letter letter;
-	struct tenancy *tenancy;
-	struct gateway_shard *gateway_shard;
+struct report {
+	struct letter message;
+	struct watch *watch;
+	struct webhook_shard *sender;
 	struct gateway_config *config; /* whose the workspace is; a reference */
 	const struct workspace_settings *workspace;
 	const char *what;
@@ -42,20 +39,21 @@ struct hour {
 	struct anomaly anomaly;
 };
 
-struct tenancy_watch {
-	struct tenancy *tenancy;
+struct watch {
+	struct watch_options options;
+	struct shard *shard;
+	atomic_uint unsettled;  /* messages on their way to the sender */
 	struct notice *notices; /* by id */
 	unsigned count, capacity;
-	struct hour *
-		hours; /* one for each workspace of the configuration in force, found again by name when that changes */
+	struct hour *hours; /* one for each workspace of `config`, found again by name when that changes */
 	unsigned hour_count;
-	struct gateway_config *hours_config; /* a reference */
+	struct gateway_config *config; /* a reference */
 	/* What is about to be told, once it is written; and what is over. */
 	struct records_write write;
 	bool writing;
 	unsigned told_count, record_count;
 	struct notice told[TOLD_AT_ONCE_MAX];
-	struct message *messages[TOLD_AT_ONCE_MAX];
+	struct report *reports[TOLD_AT_ONCE_MAX];
 	struct record records[2 * TOLD_AT_ONCE_MAX];
 	char values[TOLD_AT_ONCE_MAX][VALUE_BYTES], over[TOLD_AT_ONCE_MAX][RECORD_ID_BYTES_MAX];
 };
@@ -70,7 +68,7 @@ static int compare(const struct notice *notice, struct slice id)
 	return order ? order : (int)notice->id_bytes - (int)id.size;
 }
 
-static unsigned place_of(const struct tenancy_watch *watch, struct slice id)
+static unsigned place_of(const struct watch *watch, struct slice id)
 {
 	unsigned from = 0, to = watch->count;
 
@@ -85,14 +83,14 @@ static unsigned place_of(const struct tenancy_watch *watch, struct slice id)
 	return from;
 }
 
-static const struct notice *find(const struct tenancy_watch *watch, struct slice id)
+static const struct notice *find(const struct watch *watch, struct slice id)
 {
 	unsigned place = place_of(watch, id);
 
 	return place < watch->count && compare(&watch->notices[place], id) == 0 ? &watch->notices[place] : NULL;
 }
 
-static bool keep(struct tenancy_watch *watch, const struct notice *notice)
+static bool keep(struct watch *watch, const struct notice *notice)
 {
 	unsigned place = place_of(watch, slice_of(notice->id, notice->id_bytes));
 
@@ -129,56 +127,56 @@ static bool on_stored(void *context, struct slice id, struct slice value)
 
 /* ---- telling ---- */
 
-static void on_message(struct letter *letter)
+static void on_report(struct letter *message)
 {
-	struct message *message = container_of(letter, struct message, letter);
-	struct gateway_shard *gs = message->gateway_shard;
-	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(message->workspace->id)),
-		LOG_TEXT("alert", slice_of(message->body, message->body_bytes))};
+	struct report *report = container_of(message, struct report, message);
+	struct webhook_shard *sender = report->sender;
+	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->workspace->id)),
+		LOG_TEXT("alert", slice_of(report->body, report->body_bytes))};
 
-	if (gs->log)
-		log_say(gs->log, LOG_WARN, message->what, fields, sizeof(fields) / sizeof(fields[0]));
-	if (message->workspace->alert_webhook_url)
-		webhook_send(&gs->webhooks, message->workspace, message->workspace->alert_webhook_url,
-			slice_of(message->body, message->body_bytes), NULL, NULL);
-	gateway_config_give(&message->config);
-	atomic_fetch_sub(&message->tenancy->unsettled, 1);
-	free(message);
+	if (sender->log)
+		log_say(sender->log, LOG_WARN, report->what, fields, sizeof(fields) / sizeof(fields[0]));
+	if (report->workspace->alert_webhook_url)
+		webhook_send(sender, report->workspace, report->workspace->alert_webhook_url,
+			slice_of(report->body, report->body_bytes), NULL, NULL);
+	gateway_config_give(&report->config);
+	atomic_fetch_sub(&report->watch->unsettled, 1);
+	free(report);
 }
 
-static void drop(struct message *message)
+static void drop(struct report *report)
 {
-	gateway_config_give(&message->config);
-	free(message);
+	gateway_config_give(&report->config);
+	free(report);
 }
 
-static void send_message(struct tenancy *tenancy, struct message *message)
+static void send_report(struct watch *watch, struct report *report)
 {
-	message->gateway_shard = atomic_load_explicit(&tenancy->gateway->shards[0], memory_order_acquire);
-	if (!message->gateway_shard || atomic_load(&message->gateway_shard->drained)) {
-		drop(message);
+	report->sender = watch->options.sender(watch->options.context);
+	if (!report->sender) {
+		drop(report);
 		return;
 	}
-	atomic_fetch_add(&tenancy->unsettled, 1);
-	message->letter.open = on_message;
-	shard_post(message->gateway_shard->shard, &message->letter, &tenancy->shard);
+	atomic_fetch_add(&watch->unsettled, 1);
+	report->message.open = on_report;
+	shard_post(report->sender->shard, &report->message, watch->shard);
 }
 
 static void on_written(struct records_write *write)
 {
-	struct tenancy_watch *watch = container_of(write, struct tenancy_watch, write);
+	struct watch *watch = container_of(write, struct watch, write);
 
 	watch->writing = false;
 	for (unsigned i = 0; i < watch->told_count; i++) {
 		if (write->result == 0 && keep(watch, &watch->told[i]))
-			send_message(watch->tenancy, watch->messages[i]);
+			send_report(watch, watch->reports[i]);
 		else
-			drop(watch->messages[i]);
+			drop(watch->reports[i]);
 	}
 	watch->told_count = 0;
 }
 
-static void add_record(struct tenancy_watch *watch, struct slice id, struct slice value)
+static void add_record(struct watch *watch, struct slice id, struct slice value)
 {
 	watch->records[watch->record_count++] = (struct record){.table = RECORDS_NOTICES, .id = id, .value = value};
 }
@@ -192,11 +190,10 @@ struct subject {
 	unsigned stage;
 };
 
-static struct text begin_body(const struct tenancy_watch *watch, const struct subject *subject, struct message *message)
+static struct text begin_body(const struct watch *watch, const struct subject *subject, struct report *report)
 {
-	struct tenancy *tenancy = watch->tenancy;
-	struct text json = text_over(message->body, sizeof(message->body));
-	struct ulid ulid = ulid_make(&tenancy->shard.rand, tenancy_wall_ns(tenancy));
+	struct text json = text_over(report->body, sizeof(report->body));
+	struct ulid ulid = ulid_make(&watch->shard->rand, shard_wall_ns(watch->shard));
 	char id[ULID_TEXT_BYTES];
 
 	ulid_print(&ulid, id);
@@ -205,20 +202,20 @@ static struct text begin_body(const struct tenancy_watch *watch, const struct su
 	text_literal(&json, "\",\"type\":\"");
 	text_string(&json, subject->type);
 	text_literal(&json, "\",\"created_at\":\"");
-	text_rfc3339(&json, tenancy_wall_ns(tenancy));
+	text_rfc3339(&json, shard_wall_ns(watch->shard));
 	text_literal(&json, "\",\"node\":");
-	text_json(&json, tenancy->gateway->node);
+	text_json(&json, watch->options.node);
 	text_literal(&json, ",\"workspace\":");
 	text_json(&json, slice_of_string(subject->workspace->id));
 	return json;
 }
 
 /* Whether it is to be told; then its body is begun, and end_notice() follows. */
-static struct message *begin_notice(struct tenancy_watch *watch, const struct subject *subject, struct text *json)
+static struct report *begin_notice(struct watch *watch, const struct subject *subject, struct text *json)
 {
 	struct notice *notice = &watch->told[watch->told_count];
 	const struct notice *before;
-	struct message *message;
+	struct report *report;
 	size_t size = strlen(subject->id);
 
 	if (watch->told_count == TOLD_AT_ONCE_MAX || 1 + size > sizeof(notice->id))
@@ -230,30 +227,30 @@ static struct message *begin_notice(struct tenancy_watch *watch, const struct su
 	before = find(watch, slice_of(notice->id, notice->id_bytes));
 	if (before && before->until_ns == subject->until_ns && before->stage >= subject->stage)
 		return NULL;
-	message = calloc(1, sizeof(*message));
-	if (!message)
+	report = calloc(1, sizeof(*report));
+	if (!report)
 		return NULL;
-	message->tenancy = watch->tenancy;
-	message->workspace = subject->workspace;
-	message->what = subject->what;
-	message->config = gateway_config_borrow(watch->tenancy->config);
-	*json = begin_body(watch, subject, message);
-	return message;
+	report->watch = watch;
+	report->workspace = subject->workspace;
+	report->what = subject->what;
+	report->config = gateway_config_borrow(watch->config);
+	*json = begin_body(watch, subject, report);
+	return report;
 }
 
-static void end_notice(struct tenancy_watch *watch, struct message *message, const struct text *json)
+static void end_notice(struct watch *watch, struct report *report, const struct text *json)
 {
 	const struct notice *notice = &watch->told[watch->told_count];
 	struct packer p = {watch->values[watch->told_count], watch->values[watch->told_count] + VALUE_BYTES, false};
 
 	if (json->full) { /* names are bounded to less */
-		drop(message);
+		drop(report);
 		return;
 	}
-	message->body_bytes = json->size;
+	report->body_bytes = json->size;
 	pack_u64(&p, notice->until_ns);
 	pack_u8(&p, notice->stage);
-	watch->messages[watch->told_count] = message;
+	watch->reports[watch->told_count] = report;
 	add_record(
 		watch, slice_of(notice->id, notice->id_bytes), slice_of(watch->values[watch->told_count], VALUE_BYTES));
 	watch->told_count++;
@@ -281,17 +278,17 @@ static const struct workspace_settings *workspace_of(const struct settings *sett
 }
 
 static void look_at_end(
-	struct tenancy_watch *watch, const struct key_settings *key, struct subject *subject, const char *member)
+	struct watch *watch, const struct key_settings *key, struct subject *subject, const char *member)
 {
-	struct message *message;
+	struct report *report;
 	struct text json;
 
-	subject->stage = stage_of(subject->until_ns, tenancy_wall_ns(watch->tenancy));
+	subject->stage = stage_of(subject->until_ns, shard_wall_ns(watch->shard));
 	if (subject->stage == 0)
 		return;
-	subject->workspace = workspace_of(watch->tenancy->config->settings, key);
-	message = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
-	if (!message)
+	subject->workspace = workspace_of(watch->config->settings, key);
+	report = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
+	if (!report)
 		return;
 	text_literal(&json, ",\"key_id\":");
 	text_json(&json, slice_of_string(key->id));
@@ -302,10 +299,10 @@ static void look_at_end(
 	text_literal(&json, "\":\"");
 	text_rfc3339(&json, subject->until_ns);
 	text_literal(&json, "\"}");
-	end_notice(watch, message, &json);
+	end_notice(watch, report, &json);
 }
 
-static void look_at_key(struct tenancy_watch *watch, const struct key_settings *key)
+static void look_at_key(struct watch *watch, const struct key_settings *key)
 {
 	struct subject expiry = {.kind = 'k',
 		.id = key->id,
@@ -326,7 +323,7 @@ static void look_at_key(struct tenancy_watch *watch, const struct key_settings *
 
 /* ---- hours ---- */
 
-static const struct anomaly *anomaly_of(const struct tenancy_watch *watch, const char *workspace)
+static const struct anomaly *anomaly_of(const struct watch *watch, const char *workspace)
 {
 	for (unsigned i = 0; i < watch->hour_count; i++)
 		if (strcmp(watch->hours[i].workspace, workspace) == 0)
@@ -335,13 +332,12 @@ static const struct anomaly *anomaly_of(const struct tenancy_watch *watch, const
 }
 
 /* For the workspaces that there are now. */
-static bool follow_config(struct tenancy_watch *watch)
+static bool follow_config(struct watch *watch, struct gateway_config *config)
 {
-	struct gateway_config *config = watch->tenancy->config;
 	const struct settings *settings = config->settings;
 	struct hour *hours;
 
-	if (watch->hours_config == config)
+	if (watch->config == config)
 		return true;
 	hours = calloc(settings->workspace_count + 1, sizeof(*hours));
 	if (!hours)
@@ -356,27 +352,27 @@ static bool follow_config(struct tenancy_watch *watch)
 	free(watch->hours);
 	watch->hours = hours;
 	watch->hour_count = settings->workspace_count;
-	if (watch->hours_config)
-		gateway_config_give(&watch->hours_config);
-	watch->hours_config = gateway_config_borrow(config);
+	if (watch->config)
+		gateway_config_give(&watch->config);
+	watch->config = gateway_config_borrow(config);
 	return true;
 }
 
-static void learn_usual(struct tenancy_watch *watch, const char *workspace, uint32_t day, struct anomaly *anomaly)
+static void learn_usual(struct watch *watch, const char *workspace, uint32_t day, struct anomaly *anomaly)
 {
 	int64_t days_nusd[ANOMALY_DAYS];
 
 	if (anomaly->usual_day == day)
 		return;
 	for (uint32_t i = 0; i < ANOMALY_DAYS; i++)
-		days_nusd[i] = store_spend_nusd(watch->tenancy->gateway->store, COUNTER_WORKSPACE,
-			slice_of_string(workspace), SLICE(""), day - 1 - i, day - 1 - i);
+		days_nusd[i] = store_spend_nusd(watch->options.store, COUNTER_WORKSPACE, slice_of_string(workspace),
+			SLICE(""), day - 1 - i, day - 1 - i);
 	anomaly->usual_nusd = anomaly_usual_nusd(days_nusd);
 	anomaly->usual_day = day;
 }
 
-static void tell_hour(struct tenancy_watch *watch, const struct workspace_settings *workspace,
-	const struct anomaly *anomaly, int64_t spent_nusd)
+static void tell_hour(struct watch *watch, const struct workspace_settings *workspace, const struct anomaly *anomaly,
+	int64_t spent_nusd)
 {
 	const struct subject subject = {.kind = 'h',
 		.id = workspace->id,
@@ -386,9 +382,9 @@ static void tell_hour(struct tenancy_watch *watch, const struct workspace_settin
 		.until_ns = (anomaly->hour + UINT64_C(1)) * HOUR_NS,
 		.stage = 1};
 	struct text json;
-	struct message *message = begin_notice(watch, &subject, &json);
+	struct report *report = begin_notice(watch, &subject, &json);
 
-	if (!message)
+	if (!report)
 		return;
 	text_literal(&json, ",\"hour_begins\":\"");
 	text_rfc3339(&json, anomaly->hour * HOUR_NS);
@@ -397,16 +393,16 @@ static void tell_hour(struct tenancy_watch *watch, const struct workspace_settin
 	text_literal(&json, ",\"usual_usd\":");
 	text_usd(&json, anomaly->usual_nusd);
 	text_literal(&json, "}");
-	end_notice(watch, message, &json);
+	end_notice(watch, report, &json);
 }
 
-static void look_at_hours(struct tenancy_watch *watch, uint64_t now_ns)
+static void look_at_hours(struct watch *watch, uint64_t now_ns)
 {
-	const struct settings *settings = watch->tenancy->config->settings;
+	const struct settings *settings = watch->config->settings;
 
 	for (unsigned i = 0; i < watch->hour_count; i++) {
 		struct anomaly *anomaly = &watch->hours[i].anomaly;
-		int64_t spent_nusd, total_nusd = store_total_nusd(watch->tenancy->gateway->store, COUNTER_WORKSPACE,
+		int64_t spent_nusd, total_nusd = store_total_nusd(watch->options.store, COUNTER_WORKSPACE,
 					    slice_of_string(settings->workspaces[i].id), SLICE(""));
 
 		learn_usual(watch, settings->workspaces[i].id, (uint32_t)(now_ns / DAY_NS), anomaly);
@@ -417,7 +413,7 @@ static void look_at_hours(struct tenancy_watch *watch, uint64_t now_ns)
 
 /* ---- the look ---- */
 
-static void forget_over(struct tenancy_watch *watch, uint64_t now_ns)
+static void forget_over(struct watch *watch, uint64_t now_ns)
 {
 	unsigned kept = 0, over = 0;
 
@@ -434,13 +430,13 @@ static void forget_over(struct tenancy_watch *watch, uint64_t now_ns)
 	watch->count = kept;
 }
 
-void tenancy_watch_look(struct tenancy *tenancy)
+void watch_look(struct watch *watch, struct shard *shard, struct gateway_config *config)
 {
-	struct tenancy_watch *watch = tenancy->watch;
-	const struct settings *settings = tenancy->config->settings;
-	uint64_t now_ns = tenancy_wall_ns(tenancy);
+	const struct settings *settings = config->settings;
+	uint64_t now_ns = shard_wall_ns(shard);
 
-	if (watch->writing || !follow_config(watch))
+	watch->shard = shard;
+	if (watch->writing || !follow_config(watch, config))
 		return;
 	watch->record_count = watch->told_count = 0;
 	forget_over(watch, now_ns);
@@ -451,31 +447,34 @@ void tenancy_watch_look(struct tenancy *tenancy)
 		return;
 	watch->writing = true;
 	watch->write = (struct records_write){
-		.shard = &tenancy->shard, .done = on_written, .records = watch->records, .count = watch->record_count};
-	records_write_start(tenancy->gateway->store, &watch->write);
+		.shard = watch->shard, .done = on_written, .records = watch->records, .count = watch->record_count};
+	records_write_start(watch->options.store, &watch->write);
 }
 
-int tenancy_watch_open(struct tenancy *tenancy)
+int watch_open(struct watch **out, const struct watch_options *options)
 {
-	struct tenancy_watch *watch = calloc(1, sizeof(*watch));
+	struct watch *watch = calloc(1, sizeof(*watch));
 
-	tenancy->watch = watch;
+	*out = watch;
 	if (!watch)
 		return -ENOMEM;
-	watch->tenancy = tenancy;
-	return records_read(tenancy->gateway->store, RECORDS_NOTICES, slice_of(NULL, 0), false, on_stored, watch);
+	watch->options = *options;
+	return records_read(watch->options.store, RECORDS_NOTICES, slice_of(NULL, 0), false, on_stored, watch);
 }
 
-void tenancy_watch_close(struct tenancy *tenancy)
+bool watch_settled(const struct watch *watch)
 {
-	struct tenancy_watch *watch = tenancy->watch;
+	return atomic_load(&watch->unsettled) == 0;
+}
 
+void watch_close(struct watch *watch)
+{
 	if (!watch)
 		return;
 	for (unsigned i = 0; i < watch->told_count; i++) /* written, perhaps, and not told */
-		drop(watch->messages[i]);
-	if (watch->hours_config)
-		gateway_config_give(&watch->hours_config);
+		drop(watch->reports[i]);
+	if (watch->config)
+		gateway_config_give(&watch->config);
 	free(watch->hours);
 	free(watch->notices);
 	free(watch);

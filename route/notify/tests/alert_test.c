@@ -1,5 +1,5 @@
 /* Alerts: what is signed how, when it is tried again, and that each mark of a budget is told once in its window. */
-#include "route/money/alert.h"
+#include "route/notify/alert.h"
 
 #include "core/clock.h"
 

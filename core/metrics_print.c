@@ -1,0 +1,102 @@
+/* See metrics_print.h. */
+#include "core/metrics_print.h"
+
+/* Upper bounds of the buckets shown, in microseconds; the histograms themselves are finer. */
+static const uint64_t bounds_us[] = {10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 25000, 50000, 100000, 250000,
+	500000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 120000000, 300000000, 600000000};
+
+static const char *const type_names[] = {
+	[METRICS_COUNTER] = "counter", [METRICS_GAUGE] = "gauge", [METRICS_HISTOGRAM] = "histogram"};
+
+uint64_t metrics_sum(struct metrics_shards shards, size_t offset)
+{
+	uint64_t total = 0;
+
+	for (unsigned i = 0; i < shards.count; i++)
+		total += metric_get((const void *)((const char *)shards.bases[i] + shards.offset + offset));
+	return total;
+}
+
+void metrics_print_head(struct text *text, const char *name, enum metrics_type type, const char *help)
+{
+	text_literal(text, "# HELP ");
+	text_string(text, name);
+	text_char(text, ' ');
+	text_string(text, help);
+	text_literal(text, "\n# TYPE ");
+	text_string(text, name);
+	text_char(text, ' ');
+	text_string(text, type_names[type]);
+	text_char(text, '\n');
+}
+
+void metrics_print_sample(struct text *text, const char *name, uint64_t value)
+{
+	text_string(text, name);
+	text_char(text, ' ');
+	text_u64(text, value);
+	text_char(text, '\n');
+}
+
+void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number)
+{
+	text_string(text, name);
+	text_char(text, '{');
+	text_string(text, label);
+	text_char(text, '=');
+	text_json(text, slice_of_string(value));
+	text_literal(text, "} ");
+	text_u64(text, number);
+	text_char(text, '\n');
+}
+
+/* Nanoseconds as decimal seconds. */
+static void add_seconds(struct text *text, uint64_t ns)
+{
+	text_usd(text, (int64_t)ns);
+}
+
+static void print_histogram(struct text *text, struct metrics_shards shards, const char *name, size_t offset)
+{
+	uint64_t below = 0;
+	unsigned bucket = 0;
+
+	for (unsigned b = 0; b < sizeof(bounds_us) / sizeof(bounds_us[0]); b++) {
+		/* A bucket of ours belongs to the first bound that its own upper end does not pass. */
+		while (bucket + 1 < HISTOGRAM_BUCKETS && histogram_bucket_floor(bucket + 1) <= bounds_us[b] * 1000)
+			below += metrics_sum(
+				shards, offset + offsetof(struct histogram, buckets) + bucket++ * sizeof(metric));
+		text_string(text, name);
+		text_literal(text, "_bucket{le=\"");
+		add_seconds(text, bounds_us[b] * 1000);
+		text_literal(text, "\"} ");
+		text_u64(text, below);
+		text_char(text, '\n');
+	}
+	text_string(text, name);
+	text_literal(text, "_bucket{le=\"+Inf\"} ");
+	text_u64(text, metrics_sum(shards, offset + offsetof(struct histogram, count)));
+	text_char(text, '\n');
+	text_string(text, name);
+	text_literal(text, "_sum ");
+	add_seconds(text, metrics_sum(shards, offset + offsetof(struct histogram, sum)));
+	text_char(text, '\n');
+	text_string(text, name);
+	text_literal(text, "_count ");
+	text_u64(text, metrics_sum(shards, offset + offsetof(struct histogram, count)));
+	text_char(text, '\n');
+}
+
+void metrics_print_rows(struct text *text, struct metrics_shards shards, const struct metrics_row *rows, size_t count)
+{
+	for (const struct metrics_row *row = rows; row < rows + count; row++) {
+		metrics_print_head(text, row->name, row->type, row->help);
+		if (row->type == METRICS_HISTOGRAM)
+			print_histogram(text, shards, row->name, row->offset);
+		else if (!row->label)
+			metrics_print_sample(text, row->name, metrics_sum(shards, row->offset));
+		for (unsigned i = 0; i < row->label_count; i++)
+			metrics_print_labelled(text, row->name, row->label, row->label_value(i),
+				metrics_sum(shards, row->offset + i * sizeof(metric)));
+	}
+}

@@ -1,0 +1,49 @@
+/*
+ * Metrics as Prometheus text. A module keeps a struct of metrics on each shard and prints their sums from a table of
+ * rows. Any thread may print. Every function appends to `text`, which may come out full.
+ */
+#ifndef CORE_METRICS_PRINT_H
+#define CORE_METRICS_PRINT_H
+
+#include "core/metrics.h"
+#include "core/text.h"
+
+#include <stddef.h>
+
+/* One struct on every shard: it lies `offset` bytes behind each of the `count` bases. */
+struct metrics_shards {
+	const void *const *bases;
+	unsigned count;
+	size_t offset;
+};
+
+/* Narrows `shards` to the member at `offset` in their struct. */
+static inline struct metrics_shards metrics_member(struct metrics_shards shards, size_t offset)
+{
+	shards.offset += offset;
+	return shards;
+}
+
+uint64_t metrics_sum(struct metrics_shards shards, size_t offset);
+
+enum metrics_type { METRICS_COUNTER, METRICS_GAUGE, METRICS_HISTOGRAM };
+
+struct metrics_row {
+	const char *name;
+	enum metrics_type type;
+	const char *help;
+	size_t offset; /* of a metric, or of a histogram of nanoseconds, which is printed in seconds */
+	/* With a label, `offset` is that of an array of `label_count` metrics. */
+	const char *label;
+	const char *(*label_value)(unsigned index);
+	unsigned label_count;
+};
+
+void metrics_print_rows(struct text *text, struct metrics_shards shards, const struct metrics_row *rows, size_t count);
+
+/* For families that no row describes. */
+void metrics_print_head(struct text *text, const char *name, enum metrics_type type, const char *help);
+void metrics_print_sample(struct text *text, const char *name, uint64_t value);
+void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number);
+
+#endif

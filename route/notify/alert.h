@@ -1,0 +1,15 @@
+/*
+ * Alerts: the log, and a workspace's webhook, are told when a budget comes near its end and when it has got there; each
+ * once in the budget's window, by the shard that counts it.
+ */
+#ifndef ROUTE_ALERT_H
+#define ROUTE_ALERT_H
+
+#include "route/limits/limits.h"
+#include "route/notify/webhook.h"
+
+/* Runs on the owner shard after money was booked or refused: reports new marks, and reloads a low balance. */
+void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal);
+
+#endif

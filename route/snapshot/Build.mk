@@ -1,0 +1,2 @@
+obj-y += shard_snapshot.o snapshot.o
+obj-$(CONFIG_TLS) += snapshot_tls.o

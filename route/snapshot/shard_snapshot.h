@@ -1,0 +1,70 @@
+/*
+ * A snapshot as one shard uses it: with the providers' origins, whose addresses it keeps resolved, and with a count of
+ * users that needs no atomic operation. Everything here belongs to the shard's thread.
+ */
+#ifndef ROUTE_SHARD_SNAPSHOT_H
+#define ROUTE_SHARD_SNAPSHOT_H
+
+#include "core/resolve.h"
+#include "proto/http/http_client.h"
+#include "route/snapshot/snapshot.h"
+
+/* What all snapshots of one shard share. The shard fills it in and initialises the list. */
+struct shard_configs {
+	struct shard *shard;
+	struct http_client *client;
+	struct tls_worker *tls;    /* NULL without CONFIG_TLS */
+	struct resolver *resolver; /* NULL: only literal addresses work */
+	struct list all;           /* the current one last */
+	bool draining;
+};
+
+/* One provider as this shard reaches it. */
+struct gateway_origin {
+	struct http_origin *origin;
+	const struct provider_settings *provider;
+	struct resolve_query query;
+	struct timer again; /* resolves once more when the answer's time to live is over */
+	struct shard_config *config;
+	bool resolving;
+};
+
+/*
+ * A configuration as this shard uses it; freed when it was replaced and its last user has ended. One that differs
+ * from another in keys alone has that one's origins, and counts as a user of it.
+ */
+struct shard_config {
+	struct gateway_config *config;
+	struct shard_config *root;      /* whose origins it has; NULL: its own */
+	struct gateway_origin *origins; /* by the provider's index */
+	unsigned origin_count;
+	uint32_t users;
+	bool retired;
+	struct shard_configs *owner;
+	struct list link;
+};
+
+/* Opens a shard's first snapshot and borrows `config`. NULL: memory is out. */
+struct shard_config *shard_config_open(struct shard_configs *owner, struct gateway_config *config);
+
+/*
+ * Returns the successor of `current`, which lives on until its last user ends. Takes over `spare`, zeroed memory for
+ * the result. NULL: memory is out and `current` stays; that cannot happen when both have the same base.
+ */
+struct shard_config *shard_config_replace(
+	struct shard_config *current, struct gateway_config *config, struct shard_config *spare);
+
+static inline struct shard_config *shard_config_borrow(struct shard_config *config)
+{
+	config->users++;
+	return config;
+}
+
+void shard_config_give(struct shard_config *config);
+
+/* To end: drain, which stops resolving names again; wait until no query is pending; close. */
+void shard_config_drain(struct shard_config *current);
+bool shard_configs_resolving(const struct shard_configs *owner);
+void shard_config_close(struct shard_config *current);
+
+#endif

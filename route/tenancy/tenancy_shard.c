@@ -1,0 +1,15 @@
+/* See tenancy_shard.h. */
+#include "route/tenancy/tenancy_shard.h"
+
+static const struct metrics_row rows[] = {
+	{"tollgate_lockouts_total", METRICS_COUNTER, "Addresses and unknown keys that were locked out.",
+		.offset = offsetof(struct tenancy_metrics, lockouts)},
+	{"tollgate_lockout_refusals_total", METRICS_COUNTER,
+		"Calls refused because their address or key is locked out.",
+		.offset = offsetof(struct tenancy_metrics, lockout_refusals)},
+};
+
+void tenancy_metrics_print(struct metrics_shards shards, struct text *text)
+{
+	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+}
