@@ -14,14 +14,6 @@ enum {
 	MESSAGE_BYTES = 256,
 };
 
-static const struct slice kind_texts[LIMIT_KINDS] = {
-	[LIMIT_RPM] = {"requests a minute", 17},
-	[LIMIT_RPH] = {"requests an hour", 16},
-	[LIMIT_RPD] = {"requests a day", 14},
-	[LIMIT_TPM] = {"tokens a minute", 15},
-	[LIMIT_CONCURRENCY] = {"requests at once", 16},
-};
-
 /* ---- what is reserved ---- */
 
 /* Parts of messages that are not text are counted each, not by their bytes. */
@@ -114,7 +106,7 @@ static void print_message(const struct limit_request *request, uint32_t retry_s,
 	}
 	text_u64(message, answer->limit);
 	text_literal(message, " ");
-	text_add(message, kind_texts[answer->kind]);
+	text_string(message, limit_kind_unit(answer->kind));
 	if (answer->fits_ns == LIMIT_NEVER_NS) {
 		text_literal(message, ". Send less, or allow fewer output tokens.");
 		return;

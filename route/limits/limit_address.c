@@ -26,15 +26,21 @@ void limit_addresses_close(struct limit_addresses *addresses)
 
 uint64_t limit_addresses_quiet_ns(const struct limit_settings *limits)
 {
-	uint64_t length_ns = limits->rph || limits->rpd ? LIMIT_HOUR_NS : LIMIT_MINUTE_NS;
+	uint64_t length_ns = LIMIT_MINUTE_NS;
 
+	for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+		uint64_t own_ns = limit_kinds[kind].span == LIMIT_DAILY ? LIMIT_HOUR_NS : limit_kinds[kind].window_ns;
+
+		if (own_ns > length_ns && limit_setting(limits, kind))
+			length_ns = own_ns;
+	}
 	return length_ns / LIMIT_WINDOW_SLOTS * (LIMIT_WINDOW_SLOTS + 2);
 }
 
 static bool is_free(const struct limit_addresses *a, unsigned set, unsigned way, uint64_t quiet_ns, uint64_t now_ns)
 {
 	return a->sets[set].addresses[way] == 0 ||
-	       (a->sets[set].used_ns[way] + quiet_ns <= now_ns && a->meters[set][way].in_flight == 0);
+	       (a->sets[set].used_ns[way] + quiet_ns <= now_ns && a->meters[set][way].concurrency == 0);
 }
 
 /* The one that is free and was used longest ago; LIMIT_ADDRESS_WAYS: none is. */
@@ -101,6 +107,6 @@ uint64_t limit_addresses_in_flight(const struct limit_addresses *a)
 	for (unsigned set = 0; set < LIMIT_ADDRESS_SETS; set++)
 		for (unsigned way = 0; way <= LIMIT_ADDRESS_WAYS; way++)
 			if (way == LIMIT_ADDRESS_WAYS ? a->sets[set].shares : a->sets[set].addresses[way] != 0)
-				in_flight += a->meters[set][way].in_flight;
+				in_flight += a->meters[set][way].concurrency;
 	return in_flight;
 }

@@ -223,8 +223,8 @@ static bool bind_credential(struct limit_book *book, const struct provider_setti
 		return false;
 	subject->scopes[subject->scope_count++] =
 		(struct limit_scope){&entry->meter, credential->limits, LIMIT_CREDENTIAL};
-	subject->tokens_least = credential->limits.tpm;
-	subject->counts_tokens = credential->limits.tpm > 0;
+	subject->tokens_least = limit_settings_tokens(&credential->limits);
+	subject->counts_tokens = subject->tokens_least > 0;
 	subject->debtors = entry->debtors;
 	subject->owner = (unsigned)(entry->hash % book->shard_count);
 	return true;
@@ -260,8 +260,8 @@ static bool bind_addresses(struct limit_book *book, const struct settings *setti
 	if (!limit_book_open_addresses(book))
 		return false;
 	subject->scopes[subject->scope_count++] = (struct limit_scope){NULL, *limits, LIMIT_ADDRESS};
-	subject->tokens_least = limits->tpm;
-	subject->counts_tokens = limits->tpm > 0;
+	subject->tokens_least = limit_settings_tokens(limits);
+	subject->counts_tokens = subject->tokens_least > 0;
 	subject->counts_concurrency = limits->concurrency > 0;
 	table->addresses = subject;
 	return true;

@@ -46,7 +46,6 @@ unsigned limit_owner_of_workspace(const struct limit_book *book, const char *wor
 bool limit_book_open_addresses(struct limit_book *book); /* false: memory is out */
 
 /* limit_bind_key.c: into binding->subject; false: memory is out. */
-bool limit_settings_any(const struct limit_settings *limits);
 bool limit_bind_scope(
 	struct limit_binding *binding, enum limit_place place, const char *id, const struct limit_settings *limits);
 bool limit_bind_budget(

@@ -7,16 +7,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
-bool limit_settings_any(const struct limit_settings *limits)
-{
-	return limits && (limits->rpm || limits->rph || limits->rpd || limits->tpm || limits->concurrency);
-}
-
 bool limit_bind_scope(
 	struct limit_binding *b, enum limit_place place, const char *id, const struct limit_settings *limits)
 {
 	struct limit_subject *subject = b->subject;
 	struct limit_entry *entry;
+	uint64_t tokens;
 
 	if (!limit_settings_any(limits))
 		return true;
@@ -24,8 +20,9 @@ bool limit_bind_scope(
 	if (!entry)
 		return false;
 	subject->scopes[subject->scope_count++] = (struct limit_scope){&entry->meter, *limits, place};
-	if (limits->tpm && (!subject->tokens_least || limits->tpm < subject->tokens_least))
-		subject->tokens_least = limits->tpm;
+	tokens = limit_settings_tokens(limits);
+	if (tokens && (!subject->tokens_least || tokens < subject->tokens_least))
+		subject->tokens_least = tokens;
 	return true;
 }
 

@@ -67,8 +67,8 @@ uint64_t limit_book_in_flight(const struct limit_book *book)
 
 	for (unsigned i = 0; i < BUCKETS; i++)
 		for (const struct limit_entry *entry = book->buckets[i]; entry; entry = entry->next)
-			in_flight +=
-				entry->meter.in_flight + (entry->allowance ? allowance_reserved(entry->allowance) : 0);
+			in_flight += entry->meter.concurrency +
+				     (entry->allowance ? allowance_reserved(entry->allowance) : 0);
 	for (unsigned i = 0; book->addresses && i < book->shard_count; i++)
 		in_flight += limit_addresses_in_flight(book->addresses[i]);
 	return in_flight;
@@ -124,16 +124,16 @@ static void bring_back(struct limit_meter *meter, const struct recent *recent)
 
 	if (!recent)
 		return;
-	limit_day_advance(&meter->day, wall_ns);
-	if (recent->day == meter->day.day)
-		meter->day.used = recent->day_calls;
-	limit_window_advance(&meter->hour, now_ns);
+	limit_day_advance(&meter->rpd, wall_ns);
+	if (recent->day == meter->rpd.day)
+		meter->rpd.used = recent->day_calls;
+	limit_window_advance(&meter->rph.window, now_ns);
 	for (uint64_t m = minute - LIMIT_WINDOW_SLOTS; m <= minute; m++) {
 		uint64_t end_ns = (m + 1) * LIMIT_MINUTE_NS, age_ns = end_ns < wall_ns ? wall_ns - end_ns : 0;
 		uint32_t calls = recent_of_minute(recent, (uint32_t)m);
 
 		if (calls)
-			limit_window_debit(&meter->hour, now_ns > age_ns ? now_ns - age_ns : 0, calls);
+			limit_window_debit(&meter->rph.window, now_ns > age_ns ? now_ns - age_ns : 0, calls);
 	}
 }
 

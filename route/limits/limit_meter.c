@@ -6,20 +6,36 @@
 /* A slot in flight comes free at a time that nobody knows: try again in a second. */
 #define CONCURRENCY_RETRY_NS NS_PER_S
 
+#define KIND_ROW(kind, name, unit, counts, span, window_ns)                                                            \
+	{#name, unit, counts, span, window_ns, offsetof(struct limit_settings, name),                                  \
+		offsetof(struct limit_meter, name)},
+const struct limit_kind_row limit_kinds[LIMIT_KINDS] = {LIMIT_KIND_TABLE(KIND_ROW)};
+
+/* Unrolled, so that each row's values are constants on the hot path. */
+#define FOR_EACH_KIND(kind) _Pragma("GCC unroll 16") for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
+
 /* One limit of one scope, with what is needed to decide on it. */
 struct line {
 	enum limit_kind kind;
+	bool counts_tokens;
 	uint64_t limit, length_ns;
-	struct limit_window *window; /* NULL: of a day or of concurrency */
-	struct limit_pace *pace;     /* instead of the window, when the scope is smooth */
+	enum limit_span span; /* says which of the next three is set */
+	struct limit_window *window;
+	struct limit_day *day;
+	uint64_t *in_flight;
+	struct limit_pace *pace; /* decides instead of the window, when the scope is smooth */
 };
 
 const char *limit_kind_name(enum limit_kind kind)
 {
-	static const char *const names[LIMIT_KINDS] = {"rpm", "rph", "rpd", "tpm", "concurrency"};
-
 	assert(kind < LIMIT_KINDS);
-	return names[kind];
+	return limit_kinds[kind].name;
+}
+
+const char *limit_kind_unit(enum limit_kind kind)
+{
+	assert(kind < LIMIT_KINDS);
+	return limit_kinds[kind].unit;
 }
 
 const char *limit_place_name(enum limit_place place)
@@ -31,48 +47,54 @@ const char *limit_place_name(enum limit_place place)
 	return names[place];
 }
 
+static void *member_of(struct limit_meter *meter, enum limit_kind kind)
+{
+	return (char *)meter + limit_kinds[kind].meter_at;
+}
+
 void limit_meter_init(struct limit_meter *meter)
 {
-	*meter = (struct limit_meter){.in_flight = 0};
-	limit_window_init(&meter->minute, LIMIT_MINUTE_NS);
-	limit_window_init(&meter->hour, LIMIT_HOUR_NS);
-	limit_window_init(&meter->tokens, LIMIT_MINUTE_NS);
+	memset(meter, 0, sizeof(*meter));
+	FOR_EACH_KIND (kind) {
+		struct limit_sliding *sliding = member_of(meter, kind);
+
+		if (limit_kinds[kind].span == LIMIT_SLIDING)
+			limit_window_init(&sliding->window, limit_kinds[kind].window_ns);
+	}
 }
 
 /* The line of a kind; its limit is 0 when the scope has none. */
-static struct line line_of(const struct limit_scope *scope, enum limit_kind kind)
+static inline struct line line_of(const struct limit_scope *scope, enum limit_kind kind)
 {
-	struct limit_meter *meter = scope->meter;
-	const struct limit_settings *limits = &scope->limits;
-	struct line line = {.kind = kind};
+	const struct limit_kind_row *row = &limit_kinds[kind];
+	struct line line = {.kind = kind,
+		.counts_tokens = row->counts == LIMIT_TOKENS,
+		.limit = limit_setting(&scope->limits, kind),
+		.length_ns = row->window_ns,
+		.span = row->span};
+	struct limit_sliding *sliding;
 
-	switch (kind) {
-	case LIMIT_RPM:
-		line = (struct line){kind, limits->rpm, LIMIT_MINUTE_NS, &meter->minute, &meter->minute_pace};
+	switch (row->span) {
+	case LIMIT_SLIDING:
+		sliding = member_of(scope->meter, kind);
+		line.window = &sliding->window;
+		line.pace = scope->limits.smooth ? &sliding->pace : NULL;
 		break;
-	case LIMIT_RPH:
-		line = (struct line){kind, limits->rph, LIMIT_HOUR_NS, &meter->hour, &meter->hour_pace};
+	case LIMIT_DAILY:
+		line.day = member_of(scope->meter, kind);
 		break;
-	case LIMIT_TPM:
-		line = (struct line){kind, limits->tpm, LIMIT_MINUTE_NS, &meter->tokens, &meter->tokens_pace};
-		break;
-	case LIMIT_RPD:
-		line.limit = limits->rpd;
-		break;
-	default:
-		line.limit = limits->concurrency;
+	case LIMIT_AT_ONCE:
+		line.in_flight = member_of(scope->meter, kind);
 		break;
 	}
-	if (!limits->smooth)
-		line.pace = NULL;
 	return line;
 }
 
-static void advance(const struct limit_scope *scope, const struct line *line, const struct limit_time *time)
+static inline void advance(const struct line *line, const struct limit_time *time)
 {
-	if (line->kind == LIMIT_RPD)
-		limit_day_advance(&scope->meter->day, time->wall_ns);
-	else if (line->window)
+	if (line->span == LIMIT_DAILY)
+		limit_day_advance(line->day, time->wall_ns);
+	else if (line->span == LIMIT_SLIDING)
 		limit_window_advance(line->window, time->now_ns);
 }
 
@@ -81,60 +103,59 @@ static uint64_t less(uint64_t limit, uint64_t used)
 	return used < limit ? limit - used : 0;
 }
 
-static uint64_t left(const struct limit_scope *scope, const struct line *line, const struct limit_time *time)
+static inline uint64_t left(const struct line *line, const struct limit_time *time)
 {
 	if (line->pace)
 		return limit_pace_left(line->pace, time->now_ns, line->length_ns, line->limit);
-	if (line->kind == LIMIT_RPD)
-		return less(line->limit, scope->meter->day.used);
-	if (line->kind == LIMIT_CONCURRENCY)
-		return less(line->limit, scope->meter->in_flight);
+	if (line->span == LIMIT_DAILY)
+		return less(line->limit, line->day->used);
+	if (line->span == LIMIT_AT_ONCE)
+		return less(line->limit, *line->in_flight);
 	return less(line->limit, line->window->used);
 }
 
-static uint64_t fits_ns(
-	const struct limit_scope *scope, const struct line *line, const struct limit_time *time, uint64_t amount)
+static inline uint64_t fits_ns(const struct line *line, const struct limit_time *time, uint64_t amount)
 {
 	if (line->pace)
 		return limit_pace_fits_ns(line->pace, time->now_ns, line->length_ns, line->limit, amount);
-	if (line->window)
+	if (line->span == LIMIT_SLIDING)
 		return limit_window_fits_ns(line->window, time->now_ns, line->limit, amount);
-	if (left(scope, line, time) >= amount)
+	if (left(line, time) >= amount)
 		return time->now_ns;
-	return time->now_ns + (line->kind == LIMIT_RPD ? limit_day_left_ns(time->wall_ns) : CONCURRENCY_RETRY_NS);
+	return time->now_ns + (line->span == LIMIT_DAILY ? limit_day_left_ns(time->wall_ns) : CONCURRENCY_RETRY_NS);
 }
 
-static uint64_t free_ns(const struct line *line, const struct limit_time *time)
+static inline uint64_t free_ns(const struct line *line, const struct limit_time *time)
 {
-	if (line->kind == LIMIT_RPD)
+	if (line->span == LIMIT_DAILY)
 		return time->now_ns + limit_day_left_ns(time->wall_ns);
 	if (line->pace)
 		return line->pace->busy_until_ns > time->now_ns ? line->pace->busy_until_ns : time->now_ns;
 	return limit_window_free_ns(line->window, time->now_ns);
 }
 
-static void debit(const struct limit_scope *scope, const struct line *line, uint64_t now_ns, uint64_t amount)
+static inline void debit(const struct line *line, uint64_t now_ns, uint64_t amount)
 {
 	if (line->pace)
 		limit_pace_debit(line->pace, now_ns, limit_pace_cost_ns(line->length_ns, line->limit, amount));
-	if (line->window)
+	if (line->span == LIMIT_SLIDING)
 		limit_window_debit(line->window, now_ns, amount); /* also behind a pace: a reload may end it */
-	else if (line->kind == LIMIT_RPD)
-		scope->meter->day.used += amount;
+	else if (line->span == LIMIT_DAILY)
+		line->day->used += amount;
 	else
-		scope->meter->in_flight += amount;
+		*line->in_flight += amount;
 }
 
-static uint64_t amount_of(enum limit_kind kind, uint64_t requests, uint64_t tokens)
+static uint64_t amount_of(const struct line *line, uint64_t requests, uint64_t tokens)
 {
-	return kind == LIMIT_TPM ? tokens : kind == LIMIT_CONCURRENCY ? 1 : requests;
+	return line->counts_tokens ? tokens : requests;
 }
 
 /* Of the limits that refuse, the one that refuses longest tells when it is worth trying again. */
-static void judge(const struct limit_scope *scope, const struct line *line, const struct limit_time *time,
+static inline void judge(const struct limit_scope *scope, const struct line *line, const struct limit_time *time,
 	uint64_t tokens, struct limit_answer *answer)
 {
-	uint64_t fits = fits_ns(scope, line, time, amount_of(line->kind, 1, tokens));
+	uint64_t fits = fits_ns(line, time, amount_of(line, 1, tokens));
 
 	if (fits <= time->now_ns || (!answer->admitted && fits <= answer->fits_ns))
 		return;
@@ -146,11 +167,10 @@ static void judge(const struct limit_scope *scope, const struct line *line, cons
 }
 
 /* Of two limits with as much left, the one that is free later. */
-static void look(const struct limit_scope *scope, const struct line *line, const struct limit_time *time,
-	struct limit_answer *answer)
+static inline void look(const struct line *line, const struct limit_time *time, struct limit_answer *answer)
 {
-	struct limit_view *view = line->kind == LIMIT_TPM ? &answer->tokens : &answer->requests;
-	struct limit_view own = {line->limit, left(scope, line, time), free_ns(line, time)};
+	struct limit_view *view = line->counts_tokens ? &answer->tokens : &answer->requests;
+	struct limit_view own = {line->limit, left(line, time), free_ns(line, time)};
 
 	if (!view->limit || own.remaining < view->remaining ||
 		(own.remaining == view->remaining && own.reset_ns > view->reset_ns))
@@ -168,11 +188,11 @@ static void size_lease(const struct limit_scope *scopes, unsigned count, unsigne
 	for (unsigned i = 0; i < count; i++) {
 		if (scopes[i].limits.smooth || scopes[i].limits.concurrency)
 			return;
-		for (enum limit_kind kind = 0; kind < LIMIT_CONCURRENCY; kind++) {
+		FOR_EACH_KIND (kind) {
 			struct line line = line_of(&scopes[i], kind);
-			uint64_t share = line.limit ? left(&scopes[i], &line, time) / part : UINT64_MAX;
+			uint64_t share = line.limit ? left(&line, time) / part : UINT64_MAX;
 
-			if (kind == LIMIT_TPM)
+			if (line.counts_tokens)
 				tokens = share < tokens ? share : tokens;
 			else
 				requests = share < requests ? share : requests;
@@ -188,12 +208,12 @@ static void debit_all(const struct limit_scope *scopes, unsigned count, const st
 	uint64_t requests, uint64_t tokens, bool begins)
 {
 	for (unsigned i = 0; i < count; i++) {
-		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+		FOR_EACH_KIND (kind) {
 			struct line line = line_of(&scopes[i], kind);
-			uint64_t amount = amount_of(kind, requests, tokens);
+			uint64_t amount = amount_of(&line, requests, tokens);
 
-			if (line.limit && amount && (begins || kind != LIMIT_CONCURRENCY))
-				debit(&scopes[i], &line, time->now_ns, amount);
+			if (line.limit && amount && (begins || line.span != LIMIT_AT_ONCE))
+				debit(&line, time->now_ns, amount);
 		}
 	}
 }
@@ -202,11 +222,11 @@ static void look_at_all(
 	const struct limit_scope *scopes, unsigned count, const struct limit_time *time, struct limit_answer *answer)
 {
 	for (unsigned i = 0; i < count; i++) {
-		for (enum limit_kind kind = 0; kind < LIMIT_CONCURRENCY; kind++) {
+		FOR_EACH_KIND (kind) {
 			struct line line = line_of(&scopes[i], kind);
 
-			if (line.limit)
-				look(&scopes[i], &line, time, answer);
+			if (line.limit && line.span != LIMIT_AT_ONCE)
+				look(&line, time, answer);
 		}
 	}
 }
@@ -225,12 +245,12 @@ void limit_decide(const struct limit_scope *scopes, unsigned count, unsigned sha
 {
 	*answer = (struct limit_answer){.admitted = true, .fits_ns = time->now_ns, .debited_ns = time->now_ns};
 	for (unsigned i = 0; i < count; i++) {
-		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+		FOR_EACH_KIND (kind) {
 			struct line line = line_of(&scopes[i], kind);
 
 			if (!line.limit)
 				continue;
-			advance(&scopes[i], &line, time);
+			advance(&line, time);
 			judge(&scopes[i], &line, time, ask->tokens, answer);
 		}
 	}
@@ -248,44 +268,65 @@ void limit_decide(const struct limit_scope *scopes, unsigned count, unsigned sha
 	debit_all(scopes, count, time, answer->lease_requests, answer->lease_tokens, false);
 }
 
-static void credit(const struct limit_scope *scope, const struct line *line, const struct limit_return *back)
+static inline void credit(const struct line *line, const struct limit_return *back)
 {
-	uint64_t amount = line->kind == LIMIT_TPM ? back->tokens : back->requests;
+	uint64_t amount = line->counts_tokens ? back->tokens : back->requests;
 
 	if (!amount)
 		return;
 	if (line->pace)
 		limit_pace_credit(line->pace, limit_pace_cost_ns(line->length_ns, line->limit, amount));
-	if (line->window)
+	if (line->span == LIMIT_SLIDING)
 		limit_window_credit(line->window, back->debited_ns, amount);
 	else
-		limit_day_credit(&scope->meter->day, back->day, amount);
+		limit_day_credit(line->day, back->day, amount);
 }
 
 void limit_give_back(const struct limit_scope *scopes, unsigned count, const struct limit_time *time,
 	const struct limit_return *back)
 {
 	for (unsigned i = 0; i < count; i++) {
-		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+		FOR_EACH_KIND (kind) {
 			struct line line = line_of(&scopes[i], kind);
 
 			if (!line.limit)
 				continue;
-			advance(&scopes[i], &line, time);
-			if (kind != LIMIT_CONCURRENCY)
-				credit(&scopes[i], &line, back);
-			else if (back->ended && scopes[i].meter->in_flight)
-				scopes[i].meter->in_flight--;
-			if (kind == LIMIT_TPM && back->excess_tokens)
-				debit(&scopes[i], &line, time->now_ns, back->excess_tokens);
+			advance(&line, time);
+			if (line.span != LIMIT_AT_ONCE)
+				credit(&line, back);
+			else if (back->ended && *line.in_flight)
+				(*line.in_flight)--;
+			if (line.counts_tokens && back->excess_tokens)
+				debit(&line, time->now_ns, back->excess_tokens);
 		}
 	}
+}
+
+bool limit_settings_any(const struct limit_settings *limits)
+{
+	for (enum limit_kind kind = 0; limits && kind < LIMIT_KINDS; kind++)
+		if (limit_setting(limits, kind))
+			return true;
+	return false;
+}
+
+uint64_t limit_settings_tokens(const struct limit_settings *limits)
+{
+	uint64_t least = 0;
+
+	FOR_EACH_KIND (kind) {
+		uint64_t limit = limit_setting(limits, kind);
+
+		if (limit_kinds[kind].counts == LIMIT_TOKENS && limit && (!least || limit < least))
+			least = limit;
+	}
+	return least;
 }
 
 bool limit_counts_tokens(const struct limit_scope *scopes, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
-		if (scopes[i].limits.tpm)
+		if (limit_settings_tokens(&scopes[i].limits))
 			return true;
 	return false;
 }

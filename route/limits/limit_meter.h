@@ -8,9 +8,8 @@
 
 #include "route/money/allowance.h"
 #include "route/money/budget.h"
-#include "route/limits/limit_window.h"
+#include "route/limits/limit_kind.h"
 
-enum limit_kind { LIMIT_RPM, LIMIT_RPH, LIMIT_RPD, LIMIT_TPM, LIMIT_CONCURRENCY, LIMIT_KINDS };
 enum limit_place {
 	LIMIT_KEY,
 	LIMIT_TEAM,
@@ -23,14 +22,20 @@ enum limit_place {
 	LIMIT_PLACES
 };
 
-const char *limit_kind_name(enum limit_kind kind);
 const char *limit_place_name(enum limit_place place); /* as a message names it */
 
+struct limit_sliding {
+	struct limit_window window;
+	struct limit_pace pace; /* decides instead of the window when the scope is smooth */
+};
+
+/* A meter has one member for each kind; the kind's span gives its type. */
+#define LIMIT_SLIDING_TYPE struct limit_sliding
+#define LIMIT_DAILY_TYPE struct limit_day
+#define LIMIT_AT_ONCE_TYPE uint64_t
+#define LIMIT_METER_MEMBER(kind, name, unit, counts, span, window_ns) span##_TYPE name;
 struct limit_meter {
-	struct limit_window minute, hour, tokens;
-	struct limit_day day;
-	struct limit_pace minute_pace, hour_pace, tokens_pace;
-	uint64_t in_flight;
+	LIMIT_KIND_TABLE(LIMIT_METER_MEMBER)
 };
 
 /* A scope as one configuration has it: the limits are the configuration's, what was used outlives it. */

@@ -101,7 +101,7 @@ static void test_given_on(void **state)
 	assert_non_null(a);
 	for (unsigned i = 0; i < LIMIT_ADDRESS_WAYS; i++)
 		meters[i] = take(a, i, START_NS + (i == 3 ? 0 : 1 + i));
-	meters[3]->in_flight = 1;
+	meters[3]->concurrency = 1;
 	assert_int_equal(limit_addresses_in_flight(a), 1);
 	assert_true(limit_addresses_is_shared(a, take(a, 100, START_NS + QUIET_NS)));
 	assert_true(admits(meters[0], START_NS + 1));

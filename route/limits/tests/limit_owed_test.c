@@ -50,8 +50,8 @@ static void admit(struct side *side, uint64_t now_ns, int64_t nusd)
 
 static void expect_same(struct side *a, struct side *b)
 {
-	assert_int_equal(a->meter.tokens.used, b->meter.tokens.used);
-	assert_memory_equal(a->meter.tokens.slots, b->meter.tokens.slots, sizeof(a->meter.tokens.slots));
+	assert_int_equal(a->meter.tpm.window.used, b->meter.tpm.window.used);
+	assert_memory_equal(a->meter.tpm.window.slots, b->meter.tpm.window.slots, sizeof(a->meter.tpm.window.slots));
 	assert_int_equal(a->budget.accounts[BUDGET_DAILY][0].used_nusd, b->budget.accounts[BUDGET_DAILY][0].used_nusd);
 	assert_int_equal(budget_meter_reserved(&a->budget), budget_meter_reserved(&b->budget));
 }

@@ -308,17 +308,48 @@ static void test_settling(void **state)
 	assert_true(answer.admitted);
 	back = (struct limit_return){.debited_ns = answer.debited_ns, .day = answer.day, .tokens = 40, .ended = true};
 	limit_give_back(&scope, 1, &time, &back);
-	assert_int_equal(meter.tokens.used, 20);
-	assert_int_equal(meter.in_flight, 0);
-	assert_int_equal(meter.day.used, 1);
+	assert_int_equal(meter.tpm.window.used, 20);
+	assert_int_equal(meter.concurrency, 0);
+	assert_int_equal(meter.rpd.used, 1);
 	limit_decide(&scope, 1, 1, &time, &(struct limit_ask){.tokens = 80}, &answer);
 	assert_true(answer.admitted);
 	back = (struct limit_return){.excess_tokens = 50, .ended = true};
 	limit_give_back(&scope, 1, &time, &back);
-	assert_int_equal(meter.tokens.used, 150);
+	assert_int_equal(meter.tpm.window.used, 150);
 	limit_decide(&scope, 1, 1, &time, &(struct limit_ask){.tokens = 0}, &answer);
 	assert_false(answer.admitted); /* what was used beyond the limit blocks */
 	assert_int_equal(answer.kind, LIMIT_TPM);
+}
+
+/* Each row of the table admits its limit, refuses the next request, and has room again when it says so. */
+static void test_every_kind(void **state)
+{
+	(void)state;
+	for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+		const struct limit_kind_row *row = &limit_kinds[kind];
+		const struct limit_ask ask = {.tokens = 10};
+		const uint64_t limit = row->counts == LIMIT_TOKENS ? 20 : 2;
+		struct limit_meter meter;
+		struct limit_scope scope = {.meter = &meter};
+		struct limit_time time = {LIMIT_DAY_NS, LIMIT_DAY_NS};
+		struct limit_answer answer;
+
+		/* A lease must fit into a window's spare slots, and unused tokens are returned by whole seconds. */
+		assert_true(row->span != LIMIT_SLIDING || row->window_ns / LIMIT_WINDOW_SLOTS * 2 >= LIMIT_LEASE_NS);
+		assert_true(row->counts != LIMIT_TOKENS || row->window_ns % LIMIT_MINUTE_NS == 0);
+		limit_meter_init(&meter);
+		memcpy((char *)&scope.limits + row->setting_at, &limit, sizeof(limit));
+		assert_true(limit_settings_any(&scope.limits));
+		for (unsigned i = 0; i < 3; i++) {
+			limit_decide(&scope, 1, 1, &time, &ask, &answer);
+			assert_int_equal(answer.admitted, i < 2);
+		}
+		assert_int_equal(answer.kind, kind);
+		time = (struct limit_time){answer.fits_ns, answer.fits_ns};
+		limit_give_back(&scope, 1, &time, &(struct limit_return){.ended = true});
+		limit_decide(&scope, 1, 1, &time, &ask, &answer);
+		assert_true(answer.admitted);
+	}
 }
 
 int main(void)
@@ -332,6 +363,7 @@ int main(void)
 		cmocka_unit_test(test_decisions),
 		cmocka_unit_test(test_views),
 		cmocka_unit_test(test_settling),
+		cmocka_unit_test(test_every_kind),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
