@@ -64,15 +64,9 @@ static inline void pack_be64(struct packer *p, uint64_t value)
 /* Seven bits a byte, least significant first: at most ten bytes. */
 static inline void pack_varint(struct packer *p, uint64_t value)
 {
-	char bytes[10];
-	size_t size = 0;
-
-	while (value >= 0x80) {
-		bytes[size++] = (char)(value | 0x80);
-		value >>= 7;
-	}
-	bytes[size++] = (char)value;
-	pack_bytes(p, bytes, size);
+	for (; value >= 0x80; value >>= 7)
+		pack_u8(p, (uint8_t)(value | 0x80));
+	pack_u8(p, (uint8_t)value);
 }
 
 /* Signed as zigzag, so that small amounts of either sign are short. */

@@ -1,4 +1,4 @@
-/* A receipt as JSON, field by field in the order in which it is documented. */
+/* A receipt as JSON, and the reference of that JSON, both from the table in receipt_fields.h. */
 #include "store/receipt.h"
 
 #include <assert.h>
@@ -57,118 +57,6 @@ struct slice receipt_verdict_name(enum receipt_verdict verdict)
 	return verdict_names[verdict];
 }
 
-/* `name` is the key with everything before its value: `,"team":`. */
-#define FIELD(json, name, value) (text_literal((json), name), text_json_or_null((json), (value)))
-
-static void print_bool(struct text *json, bool value)
-{
-	text_add(json, value ? SLICE("true") : SLICE("false"));
-}
-
-static void print_head(const struct receipt *r, struct text *json)
-{
-	char id[ULID_TEXT_BYTES];
-
-	ulid_print(&r->request_id, id);
-	text_literal(json, "{\"request_id\":\"req_");
-	text_add(json, slice_of(id, sizeof(id)));
-	text_literal(json, "\",\"timestamp\":\"");
-	text_rfc3339(json, r->wall_ns);
-	text_literal(json, "\"");
-	FIELD(json, ",\"node\":", r->node);
-	FIELD(json, ",\"region\":", r->region);
-	FIELD(json, ",\"workspace\":", r->workspace);
-	FIELD(json, ",\"team\":", r->team);
-	FIELD(json, ",\"key_id\":", r->key_id);
-	FIELD(json, ",\"endpoint\":", r->endpoint);
-	if (r->client_certificate.data)
-		FIELD(json, ",\"client_certificate\":", r->client_certificate);
-	text_literal(json, ",\"tags\":{");
-	for (unsigned i = 0; i < r->tag_count; i++) {
-		if (i)
-			text_char(json, ',');
-		text_json(json, r->tags[i].name);
-		text_char(json, ':');
-		text_json_or_null(json, r->tags[i].value);
-	}
-	FIELD(json, "},\"api\":", receipt_api_name(r->api));
-	text_literal(json, ",\"stream\":");
-	print_bool(json, r->stream);
-	text_literal(json, ",\"status\":");
-	text_u64(json, r->status);
-	FIELD(json, ",\"finish_reason\":", r->finish_reason);
-}
-
-static void print_routing(const struct receipt *r, struct text *json)
-{
-	FIELD(json, ",\"routing\":{\"strategy\":", r->strategy);
-	FIELD(json, ",\"requested_model\":", r->requested_model);
-	text_literal(json, ",\"candidates_evaluated\":");
-	text_u64(json, r->candidate_count);
-	FIELD(json, ",\"winner\":", r->winner);
-	FIELD(json, ",\"reason\":", r->reason);
-	FIELD(json, ",\"bucket\":", r->bucket);
-	text_literal(json, ",\"score\":");
-	if (r->has_score)
-		text_milli(json, r->score_milli);
-	else
-		text_literal(json, "null");
-	text_literal(json, ",\"candidates\":[");
-	for (unsigned i = 0; i < r->candidate_count; i++) {
-		if (i)
-			text_char(json, ',');
-		FIELD(json, "{\"model\":", r->candidates[i].model);
-		FIELD(json, ",\"verdict\":", receipt_verdict_name(r->candidates[i].verdict));
-		text_char(json, '}');
-	}
-	text_literal(json, "]}");
-}
-
-static void print_execution(const struct receipt *r, struct text *json)
-{
-	FIELD(json, ",\"execution\":{\"provider\":", r->provider);
-	FIELD(json, ",\"model\":", r->model);
-	FIELD(json, ",\"credential\":", r->credential);
-	text_literal(json, ",\"latency_ms\":");
-	text_u64(json, r->latency_ns / 1000000);
-	text_literal(json, ",\"ttft_ms\":");
-	if (r->ttft_ns)
-		text_u64(json, r->ttft_ns / 1000000);
-	else
-		text_literal(json, "null");
-	text_literal(json, ",\"routing_overhead_ms\":");
-	text_milli(json, r->overhead_ns / 1000);
-	text_literal(json, ",\"tokens\":{\"prompt\":");
-	text_u64(json, r->prompt_tokens);
-	text_literal(json, ",\"completion\":");
-	text_u64(json, r->completion_tokens);
-	text_literal(json, ",\"total\":");
-	text_u64(json, r->prompt_tokens + r->completion_tokens);
-	text_literal(json, ",\"cached\":");
-	text_u64(json, r->cached_tokens);
-	text_literal(json, ",\"reasoning\":");
-	text_u64(json, r->reasoning_tokens);
-	text_literal(json, ",\"estimated\":");
-	print_bool(json, r->tokens_estimated);
-	text_literal(json, "}}");
-}
-
-static void print_cost(const struct receipt *r, struct text *json)
-{
-	text_literal(json, ",\"cost\":{\"provider_cost_usd\":");
-	text_usd(json, r->provider_cost_nusd);
-	text_literal(json, ",\"platform_fee_usd\":");
-	text_usd(json, r->platform_fee_nusd);
-	text_literal(json, ",\"total_usd\":");
-	text_usd(json, receipt_total_nusd(r));
-	text_literal(json, ",\"savings_vs_default_usd\":");
-	text_usd(json, r->savings_nusd);
-	text_literal(json, ",\"free_allowance_used_tokens\":");
-	text_u64(json, r->free_tokens);
-	FIELD(json, "},\"cache\":{\"status\":", r->cache_status);
-	text_literal(json, ",\"similarity\":null},\"guardrails\":{\"redactions\":{}}");
-}
-
 static bool failed(const struct receipt_attempt *attempt)
 {
 	return attempt->error.data || attempt->status < 200 || attempt->status >= 400;
@@ -179,38 +67,289 @@ bool receipt_fallback_used(const struct receipt *r)
 	return r->attempt_count > 0 && failed(&r->attempts[0]) && (r->attempt_count > 1 || r->status < 400);
 }
 
-static void print_fallback(const struct receipt *r, struct text *json)
-{
-	text_literal(json, ",\"fallback\":{\"used\":");
-	print_bool(json, receipt_fallback_used(r));
-	text_literal(json, ",\"attempts\":[");
-	for (unsigned i = 0; i < r->attempt_count; i++) {
-		const struct receipt_attempt *attempt = &r->attempts[i];
+#define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-		if (i)
-			text_char(json, ',');
-		FIELD(json, "{\"provider\":", attempt->provider);
-		FIELD(json, ",\"model\":", attempt->model);
-		FIELD(json, ",\"credential\":", attempt->credential);
-		text_literal(json, ",\"status\":");
-		if (attempt->status)
-			text_u64(json, attempt->status);
-		else
-			text_literal(json, "null");
-		FIELD(json, ",\"error\":", attempt->error);
-		text_literal(json, ",\"latency_ms\":");
-		text_u64(json, attempt->latency_ns / 1000000);
-		text_char(json, '}');
+/* What the reference says of a format. */
+struct format {
+	const char *type;
+	const struct slice *names;         /* all of its values, where they are few */
+	const struct reference_row *items; /* the fields of an array's items */
+	size_t name_count, item_count;
+};
+
+struct reference_row {
+	const char *path, *meaning; /* NULL: no field has this position */
+	const struct format *format;
+};
+
+/* Writes one JSON object, and opens and closes the objects inside it as the fields' paths ask. */
+struct printer {
+	struct text *json;
+	struct slice open; /* the path of the innermost open object, such as "execution.tokens." */
+	bool has_fields;
+};
+
+static void close_objects_outside(struct printer *p, struct slice path)
+{
+	while (p->open.size > path.size || memcmp(p->open.data, path.data, p->open.size) != 0) {
+		const char *dot = memrchr(p->open.data, '.', p->open.size - 1);
+
+		p->open.size = dot ? (size_t)(dot + 1 - p->open.data) : 0;
+		text_char(p->json, '}');
 	}
-	text_literal(json, "]}");
 }
+
+/* Returns the text that the value goes to. */
+static struct text *print_key(struct printer *p, struct slice path)
+{
+	struct slice rest;
+	const char *dot;
+
+	close_objects_outside(p, path);
+	text_add(p->json, p->has_fields ? SLICE(",\"") : SLICE("\""));
+	p->has_fields = true;
+	rest = slice_after(path, p->open.size);
+	while ((dot = memchr(rest.data, '.', rest.size))) {
+		text_add(p->json, slice_of(rest.data, (size_t)(dot - rest.data)));
+		text_literal(p->json, "\":{\"");
+		p->open = slice_of(path.data, (size_t)(dot + 1 - path.data));
+		rest = slice_after(path, p->open.size);
+	}
+	text_add(p->json, rest);
+	text_literal(p->json, "\":");
+	return p->json;
+}
+
+static const struct format format_text = {.type = "string or null"};
+
+static void print_text(struct printer *p, struct slice path, struct slice text)
+{
+	text_json_or_null(print_key(p, path), text);
+}
+
+static const struct format format_text_or_absent = {.type = "string or absent"};
+
+static void print_text_or_absent(struct printer *p, struct slice path, struct slice text)
+{
+	if (text.data)
+		print_text(p, path, text);
+}
+
+static const struct format format_id = {.type = "string"};
+
+static void print_id(struct printer *p, struct slice path, struct ulid id)
+{
+	char digits[ULID_TEXT_BYTES];
+
+	ulid_print(&id, digits);
+	text_literal(print_key(p, path), "\"req_");
+	text_add(p->json, slice_of(digits, sizeof(digits)));
+	text_char(p->json, '"');
+}
+
+static const struct format format_time = {.type = "string"};
+
+static void print_time(struct printer *p, struct slice path, uint64_t wall_ns)
+{
+	text_char(print_key(p, path), '"');
+	text_rfc3339(p->json, wall_ns);
+	text_char(p->json, '"');
+}
+
+static const struct format format_api = {.type = "string", .names = api_names, .name_count = API_COUNT};
+
+static void print_api(struct printer *p, struct slice path, enum api api)
+{
+	print_text(p, path, receipt_api_name(api));
+}
+
+static const struct format format_verdict = {.type = "string", .names = verdict_names, .name_count = VERDICT_COUNT};
+
+static void print_verdict(struct printer *p, struct slice path, enum receipt_verdict verdict)
+{
+	print_text(p, path, receipt_verdict_name(verdict));
+}
+
+static const struct format format_boolean = {.type = "boolean"};
+
+static void print_boolean(struct printer *p, struct slice path, bool value)
+{
+	text_add(print_key(p, path), value ? SLICE("true") : SLICE("false"));
+}
+
+static const struct format format_integer = {.type = "integer"};
+
+static void print_integer(struct printer *p, struct slice path, uint64_t value)
+{
+	text_u64(print_key(p, path), value);
+}
+
+static const struct format format_integer_or_null = {.type = "integer or null"};
+
+static void print_integer_or_null(struct printer *p, struct slice path, uint64_t value)
+{
+	if (value)
+		print_integer(p, path, value);
+	else
+		text_literal(print_key(p, path), "null");
+}
+
+static const struct format format_ms = {.type = "integer"};
+
+static void print_ms(struct printer *p, struct slice path, uint64_t time_ns)
+{
+	print_integer(p, path, time_ns / 1000000);
+}
+
+static const struct format format_ms_or_null = {.type = "integer or null"};
+
+static void print_ms_or_null(struct printer *p, struct slice path, uint64_t time_ns)
+{
+	if (time_ns)
+		print_ms(p, path, time_ns);
+	else
+		text_literal(print_key(p, path), "null");
+}
+
+static const struct format format_fractional_ms = {.type = "number"};
+
+static void print_fractional_ms(struct printer *p, struct slice path, uint64_t time_ns)
+{
+	text_milli(print_key(p, path), time_ns / 1000);
+}
+
+static const struct format format_usd = {.type = "number"};
+
+static void print_usd(struct printer *p, struct slice path, int64_t nusd)
+{
+	text_usd(print_key(p, path), nusd);
+}
+
+static const struct format format_score = {.type = "number or null"};
+
+static void print_score(struct printer *p, struct slice path, const struct receipt *r)
+{
+	if (r->has_score)
+		text_milli(print_key(p, path), r->score_milli);
+	else
+		text_literal(print_key(p, path), "null");
+}
+
+static const struct format format_reserved = {.type = "reserved"};
+
+static void print_reserved(struct printer *p, struct slice path, const char *json)
+{
+	text_string(print_key(p, path), json);
+}
+
+static const struct format format_tags = {.type = "object of strings"};
+
+static void print_tags(struct printer *p, struct slice path, const struct receipt *r)
+{
+	text_char(print_key(p, path), '{');
+	for (unsigned i = 0; i < r->tag_count; i++) {
+		if (i)
+			text_char(p->json, ',');
+		text_json(p->json, r->tags[i].name);
+		text_char(p->json, ':');
+		text_json_or_null(p->json, r->tags[i].value);
+	}
+	text_char(p->json, '}');
+}
+
+#define DESCRIBE(value, position, path, format, meaning) [position] = {path, meaning, &format_##format},
+#define DESCRIBE_FIELD(since, coding, ...) DESCRIBE(__VA_ARGS__)
+#define PRINT(value, position, path, format, meaning)                                                                  \
+	case position:                                                                                                 \
+		print_##format(&p, SLICE(path), value);                                                                \
+		break;
+#define PRINT_FIELD(since, coding, ...) PRINT(__VA_ARGS__)
+#define SKIP(...)
+
+/* Defines NAME_reference[] and print_NAME(). Two fields with one position do not compile. */
+#define DEFINE_OBJECT(name, type, FIELDS)                                                                              \
+	static const struct reference_row name##_reference[] = {FIELDS(DESCRIBE_FIELD, SKIP, DESCRIBE)};               \
+	static void print_##name(const type *r, struct text *json)                                                     \
+	{                                                                                                              \
+		struct printer p = {.json = json, .open = SLICE("")};                                                  \
+		text_char(json, '{');                                                                                  \
+		for (size_t position = 0; position < COUNT(name##_reference); position++) {                            \
+			switch (position) {                                                                            \
+				FIELDS(PRINT_FIELD, SKIP, PRINT)                                                       \
+			}                                                                                              \
+		}                                                                                                      \
+		close_objects_outside(&p, SLICE(""));                                                                  \
+		text_char(json, '}');                                                                                  \
+	}
+
+DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
+DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+
+static const struct format format_candidates = {
+	.type = "array", .items = candidate_reference, .item_count = COUNT(candidate_reference)};
+
+static void print_candidates(struct printer *p, struct slice path, const struct receipt *r)
+{
+	text_char(print_key(p, path), '[');
+	for (unsigned i = 0; i < r->candidate_count; i++) {
+		if (i)
+			text_char(p->json, ',');
+		print_candidate(&r->candidates[i], p->json);
+	}
+	text_char(p->json, ']');
+}
+
+static const struct format format_attempts = {
+	.type = "array", .items = attempt_reference, .item_count = COUNT(attempt_reference)};
+
+static void print_attempts(struct printer *p, struct slice path, const struct receipt *r)
+{
+	text_char(print_key(p, path), '[');
+	for (unsigned i = 0; i < r->attempt_count; i++) {
+		if (i)
+			text_char(p->json, ',');
+		print_attempt(&r->attempts[i], p->json);
+	}
+	text_char(p->json, ']');
+}
+
+DEFINE_OBJECT(receipt, struct receipt, RECEIPT_FIELDS)
 
 void receipt_print(const struct receipt *receipt, struct text *json)
 {
-	print_head(receipt, json);
-	print_routing(receipt, json);
-	print_execution(receipt, json);
-	print_cost(receipt, json);
-	print_fallback(receipt, json);
-	text_char(json, '}');
+	print_receipt(receipt, json);
+}
+
+/* `array` is the path of the array whose items have the field, or NULL. */
+static void describe(struct text *markdown, const char *array, const struct reference_row *row)
+{
+	const struct format *format = row->format;
+
+	if (!row->path)
+		return;
+	text_literal(markdown, "| `");
+	if (array) {
+		text_string(markdown, array);
+		text_literal(markdown, "[].");
+	}
+	text_string(markdown, row->path);
+	text_literal(markdown, "` | ");
+	text_string(markdown, format->type);
+	text_literal(markdown, " | ");
+	text_string(markdown, row->meaning);
+	for (size_t i = 0; i < format->name_count; i++) {
+		text_string(markdown, i ? " `" : " One of `");
+		text_add(markdown, format->names[i]);
+		text_string(markdown, i + 1 < format->name_count ? "`," : "`.");
+	}
+	text_literal(markdown, " |\n");
+	for (size_t i = 0; i < format->item_count; i++)
+		describe(markdown, row->path, &format->items[i]);
+}
+
+void receipt_print_reference(struct text *markdown)
+{
+	text_literal(markdown, "| field | type | meaning |\n|---|---|---|\n");
+	for (size_t i = 0; i < COUNT(receipt_reference); i++)
+		describe(markdown, NULL, &receipt_reference[i]);
 }

@@ -6,10 +6,12 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/rand.h"
 #include "store/tests/receipts.h"
+#include "store/tests/released_receipts.h"
 
 static char long_text[600];
 
@@ -137,23 +139,83 @@ static int decode_exact(const char *record, size_t size)
 	return rc;
 }
 
-/* As earlier versions wrote it: without what later ones add at the end. */
-static void reads_earlier_versions(void **state)
+/* Each key and value of `expected` is printed, in its order. Fields that are added later may stand between them. */
+static void expect_json(const struct receipt *receipt, const char *expected)
 {
-	static char record[RECEIPT_BYTES_MAX];
-	int size = encode_case(1, record);
+	static const char separators[] = ",{}[]";
+	char memory[4096] = "";
+	struct text json = text_over(memory, sizeof(memory) - 1);
+	const char *at = memory;
+
+	receipt_print(receipt, &json);
+	assert_false(json.full);
+	while (*expected) {
+		size_t size = strchr(separators, *expected) ? 1 : strcspn(expected, separators);
+
+		at = memmem(at, strlen(at), expected, size);
+		if (!at || (size > 1 && !strchr(separators, at[size]))) {
+			fail_msg("%.*s is not in %s", (int)size, expected, memory);
+			return;
+		}
+		at += size;
+		expected += size;
+	}
+}
+
+static void reads_and_writes_the_records_of_the_release(void **state)
+{
+	static char record[RECEIPT_BYTES_MAX], again[RECEIPT_BYTES_MAX];
 
 	(void)state;
-	for (char version = 1; version < 3; version++) {
-		struct receipt receipt = {.client_certificate = SLICE("not there"), .decision.made = true};
-		size_t without = 3 - (size_t)version;
+	for (size_t i = 0; i < sizeof(released_receipts) / sizeof(*released_receipts); i++) {
+		const char *hex = released_receipts[i].hex;
+		struct receipt receipt = {.client_certificate = SLICE("stale"), .decision.made = true};
+		size_t size = strlen(hex) / 2;
 
-		record[0] = version;
-		assert_int_equal(decode_exact(record, (size_t)size), -EBADMSG);
-		assert_int_equal(receipt_decode(slice_of(record, (size_t)size - without), &receipt), 0);
-		assert_true(slice_equal(receipt.key_id, test_key(4711)));
-		assert_null(receipt.client_certificate.data);
-		assert_false(receipt.decision.made);
+		for (size_t at = 0; at < size; at++)
+			assert_int_equal(sscanf(hex + 2 * at, "%2hhx", (unsigned char *)&record[at]), 1);
+		assert_int_equal(decode_exact(record, size + 1), -EBADMSG);
+		assert_int_equal(receipt_decode(slice_of(record, size), &receipt), 0);
+		expect_json(&receipt, released_receipts[i].json);
+		assert_int_equal(receipt.client_certificate.data != NULL, record[0] >= 2);
+		assert_int_equal(receipt.decision.made, record[0] >= 3);
+		/* Later versions append their fields. */
+		assert_true(receipt_encode(&receipt, again, sizeof(again)) >= (int)size);
+		assert_memory_equal(record + 1, again + 1, size - 1);
+		/* The JSON does not show every field, so the receipt that the release encoded is encoded too. */
+		fill_released(&receipt);
+		assert_true(receipt_encode(&receipt, again, sizeof(again)) >= (int)size);
+		assert_memory_equal(record + 1, again + 1, size - 1);
+	}
+}
+
+static void refuses_unknown_versions(void **state)
+{
+	static char record[RECEIPT_BYTES_MAX];
+	size_t size = (size_t)encode_case(1, record);
+
+	(void)state;
+	record[0] = 0;
+	assert_int_equal(decode_exact(record, size), -EBADMSG);
+	record[0] = RECEIPT_VERSION + 1;
+	assert_int_equal(decode_exact(record, size), -EBADMSG);
+}
+
+static void describes_fields_in_the_order_of_the_json(void **state)
+{
+	static const char *const rows[] = {"| field | type | meaning |\n", "\n| `request_id` | string | ",
+		"\n| `routing.candidates[].verdict` | string | ", "One of `chosen`, `failed`, ",
+		"\n| `execution.tokens.total` | integer | ", "\n| `fallback.attempts[].status` | integer or null | "};
+	static char memory[32768];
+	struct text markdown = text_over(memory, sizeof(memory) - 1);
+	const char *at = memory;
+
+	(void)state;
+	receipt_print_reference(&markdown);
+	assert_false(markdown.full);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		at = strstr(at, rows[i]);
+		assert_non_null(at);
 	}
 }
 
@@ -277,7 +339,8 @@ static void prints_the_documented_json(void **state)
 	receipt_print(&r, &json);
 	assert_false(json.full);
 	memory[json.size] = '\0';
-	assert_string_equal(memory, expected);
+	expect_json(&r, expected);
+	assert_null(strstr(memory, "client_certificate"));
 	r.client_certificate = SLICE("Hash=00;Subject=\"CN=a\"");
 	json.size = 0;
 	receipt_print(&r, &json);
@@ -319,7 +382,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(comes_back_as_it_went),
 		cmocka_unit_test(keeps_every_field),
-		cmocka_unit_test(reads_earlier_versions),
+		cmocka_unit_test(reads_and_writes_the_records_of_the_release),
+		cmocka_unit_test(refuses_unknown_versions),
+		cmocka_unit_test(describes_fields_in_the_order_of_the_json),
 		cmocka_unit_test(cuts_between_characters),
 		cmocka_unit_test(refuses_what_is_cut_or_longer),
 		cmocka_unit_test(survives_flipped_bytes),

@@ -1,0 +1,232 @@
+/*
+ * The fields of a receipt: its structs, and the table from which its record, its JSON and their reference come.
+ *
+ * To add a field, add its member, raise RECEIPT_VERSION, and add a row with that version. Older records then read it as
+ * zero or null. A row that was released never moves or changes its coding: stores hold such records for ever.
+ *
+ * Money is nano-USD, times are nanoseconds; "null" of the JSON is a slice with NULL data or an absent flag.
+ */
+#ifndef STORE_RECEIPT_FIELDS_H
+#define STORE_RECEIPT_FIELDS_H
+
+#include "core/slice.h"
+#include "core/ulid.h"
+#include "store/api.h"
+
+/* Of the records that are written. Stores of schema 9 hold versions 1 and 2 as well. */
+enum { RECEIPT_VERSION = 3 };
+
+enum receipt_verdict {
+	VERDICT_CHOSEN,
+	VERDICT_FAILED,
+	VERDICT_DEARER,
+	VERDICT_SLOWER,
+	VERDICT_BELOW_QUALITY,
+	VERDICT_BREAKER_OPEN,
+	VERDICT_COOLING,
+	VERDICT_LIMITED,
+	VERDICT_OVER_BUDGET,
+	VERDICT_PRICE_UNKNOWN,
+	VERDICT_DISABLED,
+	VERDICT_EXCLUDED,
+	VERDICT_NOT_ALLOWED,
+	VERDICT_NO_CAPABILITY,
+	VERDICT_TOO_SMALL_CONTEXT,
+	VERDICT_NO_CREDENTIAL,
+	VERDICT_RESIDENCY,
+	VERDICT_COUNT
+};
+
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 16384 };
+
+struct receipt_candidate {
+	struct slice model;
+	enum receipt_verdict verdict;
+};
+
+/* What ranked a candidate, so that the ranking can be done again (route/auto/decision.h). */
+struct receipt_figures {
+	uint8_t place; /* in the order to be tried, 1 the first; 0: skipped */
+	bool priced;
+	bool known;                             /* the rest is */
+	uint32_t declared;                      /* its number in the configuration */
+	uint32_t quality_milli, context_tokens; /* context_tokens 0: no bound */
+	int64_t cost_nusd;                      /* of this request, about */
+	uint64_t latency_ns;                    /* to the first token; 0: not known */
+};
+
+/* What the ranking was asked for; the score and the bucket stand beside it. */
+struct receipt_decision {
+	bool made; /* by a rule or for `auto`; else nothing of this is told */
+	bool automatic, quality_asked, unsure;
+	uint8_t priority, bucket; /* enum route_priority, enum route_bucket */
+	uint32_t rule;            /* its number; 0: none applied */
+	uint32_t quality_milli;   /* at least */
+	uint64_t latency_ns;      /* at most; 0: no bound */
+	uint64_t tokens;          /* prompt and answer */
+};
+
+struct receipt_attempt {
+	struct slice provider, model, credential, error;
+	uint16_t status;
+	uint64_t latency_ns;
+};
+
+struct receipt_tag {
+	struct slice name, value;
+};
+
+struct receipt {
+	struct ulid request_id;
+	uint64_t wall_ns; /* when the head was received */
+	struct slice node, region, workspace, team, key_id, endpoint;
+	enum api api;
+	bool stream;
+	uint16_t status;
+	struct slice finish_reason;
+	/* routing */
+	struct slice strategy, requested_model, winner, reason, bucket;
+	bool has_score;
+	uint32_t score_milli;
+	/* execution */
+	struct slice provider, model, credential;
+	uint64_t latency_ns, ttft_ns, overhead_ns; /* ttft_ns 0: none */
+	uint64_t prompt_tokens, completion_tokens, cached_tokens, reasoning_tokens;
+	bool tokens_estimated;
+	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
+	uint64_t free_tokens;
+	struct slice cache_status; /* "miss", "hit", "semantic", "bypass" */
+	bool hosted;               /* paid from the workspace's balance */
+	bool client_gone;          /* the client left before the end */
+	struct slice
+		client_certificate; /* who the client proved to be (tls/identity.h); NULL data: none was asked for */
+	struct receipt_decision decision;
+	unsigned candidate_count, attempt_count, tag_count;
+	/* The large lists come last, this one first: callers clear a receipt only up to it. */
+	struct receipt_candidate candidates[RECEIPT_CANDIDATES_MAX];
+	struct receipt_figures figures[RECEIPT_CANDIDATES_MAX]; /* of each candidate, where a decision was made */
+	struct receipt_attempt attempts[RECEIPT_ATTEMPTS_MAX];
+	struct receipt_tag tags[RECEIPT_TAGS_MAX];
+};
+
+/*
+ * Rows stand in the order of the record. `r` points to the receipt, or to the item of a list.
+ *
+ *   FIELD(since, coding, member, position, path, format, meaning)    in the record and in the JSON
+ *   STORED(since, coding, member)                                    in the record alone
+ *   SHOWN(value, position, path, format, meaning)                    in the JSON alone
+ *
+ *   since      the first version of the record that has the field
+ *   coding     names write_CODING() and read_CODING() in receipt.c; flags share a byte, which spare_bits fills up
+ *   position   orders the JSON; the fields of one object have neighbouring positions, and gaps are allowed
+ *   format     names print_FORMAT() and format_FORMAT in receipt_print.c
+ */
+/* clang-format off */
+#define RECEIPT_FIELDS(FIELD, STORED, SHOWN) \
+	FIELD(1, id, r->request_id, 0, "request_id", id, "The call's id, as in `x-request-id`.") \
+	FIELD(1, time, r->wall_ns, 1, "timestamp", time, "When the request's head arrived (RFC 3339, UTC).") \
+	FIELD(1, flag, r->stream, 11, "stream", boolean, "Whether the client asked for a stream.") \
+	STORED(1, flag, r->has_score) \
+	FIELD(1, flag, r->tokens_estimated, 55, "execution.tokens.estimated", boolean, \
+		"Whether the gateway estimated tokens that the provider did not count.") \
+	STORED(1, flag, r->client_gone) \
+	STORED(1, flag, r->hosted) \
+	STORED(1, spare_bits, *r) \
+	FIELD(1, api, r->api, 10, "api", api, "The API that was called.") \
+	FIELD(1, u16, r->status, 12, "status", integer, "The call's HTTP status; 499 if the client left first.") \
+	STORED(1, u32, r->score_milli) \
+	SHOWN(r, 26, "routing.score", score, "How hard the request is, from 0 to 1; null if it was not scored.") \
+	FIELD(1, u64, r->latency_ns, 43, "execution.latency_ms", ms, "Time from the request's head to the receipt.") \
+	FIELD(1, u64, r->ttft_ns, 44, "execution.ttft_ms", ms_or_null, "Time to a stream's first content.") \
+	FIELD(1, u64, r->overhead_ns, 45, "execution.routing_overhead_ms", fractional_ms, \
+		"Time that the gateway itself took, as in `X-Gateway-Overhead-Us`.") \
+	FIELD(1, u64, r->prompt_tokens, 50, "execution.tokens.prompt", integer, "Tokens of the prompt.") \
+	FIELD(1, u64, r->completion_tokens, 51, "execution.tokens.completion", integer, "Tokens of the answer.") \
+	SHOWN(r->prompt_tokens + r->completion_tokens, 52, "execution.tokens.total", integer, "The sum of both.") \
+	FIELD(1, u64, r->cached_tokens, 53, "execution.tokens.cached", integer, \
+		"Prompt tokens that the provider read from its cache.") \
+	FIELD(1, u64, r->reasoning_tokens, 54, "execution.tokens.reasoning", integer, \
+		"Answer tokens that the model spent on reasoning.") \
+	FIELD(1, i64, r->provider_cost_nusd, 60, "cost.provider_cost_usd", usd, \
+		"The usage at the model's price, less the free part.") \
+	FIELD(1, i64, r->platform_fee_nusd, 61, "cost.platform_fee_usd", usd, \
+		"The workspace's `platform_fee_percent` of that.") \
+	SHOWN(receipt_total_nusd(r), 62, "cost.total_usd", usd, "The sum of both, which spend and budgets count.") \
+	FIELD(1, i64, r->savings_nusd, 63, "cost.savings_vs_default_usd", usd, \
+		"How much more `routing.baseline_model` would have cost for the same tokens; may be negative.") \
+	FIELD(1, u64, r->free_tokens, 64, "cost.free_allowance_used_tokens", integer, \
+		"Tokens drawn from a hosted model's `free_tokens_per_month`.") \
+	FIELD(1, text, r->node, 2, "node", text, "The gateway that served the call.") \
+	FIELD(1, text, r->region, 3, "region", text, "That gateway's `region`.") \
+	FIELD(1, text, r->workspace, 4, "workspace", text, "The key's workspace.") \
+	FIELD(1, text, r->team, 5, "team", text, "The key's team.") \
+	FIELD(1, text, r->key_id, 6, "key_id", text, "The id of the key that made the call.") \
+	FIELD(1, text, r->endpoint, 7, "endpoint", text, "`PROJECT/SLUG` if an endpoint was called.") \
+	FIELD(1, text, r->finish_reason, 13, "finish_reason", text, "Why the answer ended, such as `stop`.") \
+	FIELD(1, text, r->strategy, 20, "routing.strategy", text, \
+		"How the model was chosen, such as `direct`, `rule`, `cost_optimized` or `shadow`.") \
+	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model that was asked for.") \
+	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that served; null if none did.") \
+	FIELD(1, long_text, r->reason, 24, "routing.reason", text, "The reasons for the choice, in words.") \
+	FIELD(1, text, r->bucket, 25, "routing.bucket", text, \
+		"`simple`, `standard` or `complex`; `direct` if the request was not scored.") \
+	FIELD(1, text, r->provider, 40, "execution.provider", text, "The provider that served or was tried last.") \
+	FIELD(1, text, r->model, 41, "execution.model", text, "The model that served or was tried last.") \
+	FIELD(1, text, r->credential, 42, "execution.credential", text, \
+		"The credential's name or the connection's id, never its secret.") \
+	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`bypass`: there is no response cache.") \
+	SHOWN("null", 71, "cache.similarity", reserved, "Always `null`.") \
+	SHOWN("{}", 80, "guardrails.redactions", reserved, "Always `{}`.") \
+	STORED(1, candidates, *r) \
+	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
+	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
+	STORED(1, attempts, *r) \
+	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, "Whether an attempt followed a failed one.") \
+	SHOWN(r, 91, "fallback.attempts", attempts, "The attempts that failed or were outrun, at most 8.") \
+	STORED(1, tags, *r) \
+	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
+	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
+		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
+	STORED(3, decision, *r)
+
+#define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
+	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \
+	FIELD(1, text, r->model, 0, "model", text, "The candidate's model.")
+
+#define RECEIPT_ATTEMPT_FIELDS(FIELD, STORED, SHOWN) \
+	FIELD(1, text, r->provider, 0, "provider", text, "The provider that was called.") \
+	FIELD(1, text, r->model, 1, "model", text, "The model that was called.") \
+	FIELD(1, text, r->credential, 2, "credential", text, "The credential's name or the connection's id.") \
+	FIELD(1, long_text, r->error, 4, "error", text, "Why it did not serve, such as `tls_expired` or `outrun`.") \
+	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status; null without one.") \
+	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "How long the attempt took.")
+
+#define RECEIPT_TAG_FIELDS(FIELD, STORED, SHOWN) \
+	STORED(1, text, r->name) \
+	STORED(1, text, r->value)
+
+#define RECEIPT_DECISION_FIELDS(FIELD, STORED, SHOWN) \
+	STORED(3, flag, r->made) \
+	STORED(3, flag, r->automatic) \
+	STORED(3, flag, r->quality_asked) \
+	STORED(3, flag, r->unsure) \
+	STORED(3, choice, r->priority) \
+	STORED(3, choice, r->bucket) \
+	STORED(3, u32, r->rule) \
+	STORED(3, u32, r->quality_milli) \
+	STORED(3, u64, r->latency_ns) \
+	STORED(3, u64, r->tokens)
+
+#define RECEIPT_FIGURES_FIELDS(FIELD, STORED, SHOWN) \
+	STORED(3, place, r->place) \
+	STORED(3, flag, r->priced) \
+	STORED(3, flag, r->known) \
+	STORED(3, spare_bits, *r) \
+	STORED(3, u32, r->declared) \
+	STORED(3, u32, r->quality_milli) \
+	STORED(3, i64, r->cost_nusd) \
+	STORED(3, u64, r->latency_ns) \
+	STORED(3, u32, r->context_tokens)
+/* clang-format on */
+
+#endif
