@@ -213,6 +213,7 @@ static void read_default(
 	case SCHEMA_ANY:
 		break;
 	case SCHEMA_STRING:
+	case SCHEMA_ROW:
 	case SCHEMA_PARSED:
 		good = !field->fallback || schema_read_value(walk, field, &text, place);
 		break;
@@ -251,6 +252,7 @@ static void read_field(struct schema_walk *walk, const struct schema_field *fiel
 		*(char **)at(base, field->offset) = config_print_json(node, walk->memory);
 		break;
 	case SCHEMA_STRING:
+	case SCHEMA_ROW:
 	case SCHEMA_BOOL:
 	case SCHEMA_INTEGER:
 	case SCHEMA_DECIMAL:
@@ -305,6 +307,7 @@ static bool differs(
 		read_default(walk, &shifted, NULL, &standard);
 		return memcmp(&standard, at(base, field->offset), field->size) != 0;
 	case SCHEMA_STRING:
+	case SCHEMA_ROW:
 		return !field->fallback || !slice_equal(node->text, slice_of_string(field->fallback));
 	case SCHEMA_PARSED:
 	case SCHEMA_ANY:

@@ -18,6 +18,7 @@ enum schema_type {
 	SCHEMA_INTEGER, /* an integer of any size; min..max as written, times `unit` as stored */
 	SCHEMA_DECIMAL, /* int64_t or uint32_t: the exact decimal times 10^digits; min..max are scaled as well */
 	SCHEMA_ENUM,    /* an integer of any size: the index in `names` */
+	SCHEMA_ROW,     /* a pointer to the one of `rows` that has this name */
 	SCHEMA_PARSED,  /* whatever `parse` writes */
 	SCHEMA_FLAGS,   /* uint32_t: a list of names, bit i for names[i] */
 	SCHEMA_STRINGS, /* struct strings: a list; `names` or `check` restrict each */
@@ -57,6 +58,7 @@ struct schema_field {
 	int64_t min, max;                /* STRING: bytes, when max is set; LIST: items, likewise */
 	int64_t unit;                    /* 0: 1 */
 	const char *const *names;        /* NULL-terminated */
+	const void *rows;                /* ROW: of item_size each, with the name first; a NULL name ends them */
 	const char *expected;            /* what `check` or `parse` wants, for messages */
 	schema_check *check;
 	schema_parse *parse;

@@ -97,6 +97,12 @@ static void print_value(const struct schema_field *field, const void *base, stru
 	case SCHEMA_STRING:
 		text_json_or_null(json, slice_of_string(*(char *const *)place));
 		return;
+	case SCHEMA_ROW: {
+		const char *const *row = *(const void *const *)place;
+
+		text_json_or_null(json, slice_of_string(row ? *row : NULL));
+		return;
+	}
 	case SCHEMA_BOOL:
 	case SCHEMA_INTEGER:
 	case SCHEMA_DECIMAL:

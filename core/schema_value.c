@@ -77,14 +77,30 @@ bool schema_decimal(struct slice text, unsigned digits, int64_t *value)
 	return any && text.data[text.size - 1] != '.';
 }
 
+static const void *row_at(const struct schema_field *field, size_t index)
+{
+	return (const char *)field->rows + index * field->item_size;
+}
+
+static bool has_names(const struct schema_field *field)
+{
+	return field->names || field->rows;
+}
+
+/* NULL after the last one. */
+static const char *name_at(const struct schema_field *field, size_t index)
+{
+	return field->rows ? *(const char *const *)row_at(field, index) : field->names[index];
+}
+
 static const char *list_names(const struct schema_field *field, char *buffer, size_t bytes)
 {
 	size_t used = (size_t)snprintf(buffer, bytes, "%s",
 		field->type == SCHEMA_FLAGS || field->type == SCHEMA_STRINGS ? "a list of" : "one of");
 	unsigned i;
 
-	for (i = 0; field->names[i] && used < bytes; i++)
-		used += (size_t)snprintf(buffer + used, bytes - used, " %s", field->names[i]);
+	for (i = 0; name_at(field, i) && used < bytes; i++)
+		used += (size_t)snprintf(buffer + used, bytes - used, " %s", name_at(field, i));
 	return buffer;
 }
 
@@ -125,7 +141,7 @@ const char *schema_expected(const struct schema_field *field, char *buffer, size
 {
 	if (field->expected)
 		return field->expected;
-	if (field->names)
+	if (has_names(field))
 		return list_names(field, buffer, bytes);
 	switch (field->type) {
 	case SCHEMA_BOOL:
@@ -147,6 +163,7 @@ const char *schema_expected(const struct schema_field *field, char *buffer, size
 	case SCHEMA_ANY:
 		return "a map, a list or a text";
 	case SCHEMA_ENUM:
+	case SCHEMA_ROW:
 	case SCHEMA_FLAGS:
 	case SCHEMA_PARSED:
 		break;
@@ -180,11 +197,11 @@ static const char *nearest_name(const struct schema_field *field, const struct c
 	struct nearest nearest;
 	unsigned i;
 
-	if (!field->names || node->kind != CONFIG_SCALAR)
+	if (!has_names(field) || node->kind != CONFIG_SCALAR)
 		return NULL;
 	nearest_begin(&nearest, node->text);
-	for (i = 0; field->names[i]; i++)
-		nearest_offer(&nearest, field->names[i]);
+	for (i = 0; name_at(field, i); i++)
+		nearest_offer(&nearest, name_at(field, i));
 	return nearest.best;
 }
 
@@ -200,20 +217,20 @@ void schema_refuse(
 		schema_expected(field, expected, sizeof(expected)));
 }
 
-static int name_index(const char *const *names, struct slice text)
+static int name_index(const struct schema_field *field, struct slice text)
 {
 	int i;
 
-	for (i = 0; names[i]; i++)
-		if (slice_equal(slice_of_string(names[i]), text))
+	for (i = 0; name_at(field, i); i++)
+		if (slice_equal(slice_of_string(name_at(field, i)), text))
 			return i;
 	return -1;
 }
 
 bool schema_accepts(const struct schema_field *field, struct slice text)
 {
-	if (field->names)
-		return name_index(field->names, text) >= 0;
+	if (has_names(field))
+		return name_index(field, text) >= 0;
 	if (field->check)
 		return field->check(text);
 	return field->max == 0 || (text.size >= (size_t)field->min && text.size <= (size_t)field->max);
@@ -238,7 +255,7 @@ static bool read_number(const struct schema_field *field, struct slice text, int
 static bool read_integer(const struct schema_field *field, const struct config_node *node, int64_t *value)
 {
 	if (field->type == SCHEMA_ENUM) {
-		*value = name_index(field->names, node->text);
+		*value = name_index(field, node->text);
 		return *value >= 0;
 	}
 	if (!node->plain && !node->replaced)
@@ -250,7 +267,8 @@ static bool is_typed_wrongly(
 	const struct schema_walk *walk, const struct schema_field *field, const struct config_node *node)
 {
 	return walk->typed && node->plain &&
-	       (field->type == SCHEMA_STRING || field->type == SCHEMA_PARSED || field->type == SCHEMA_ENUM);
+	       (field->type == SCHEMA_STRING || field->type == SCHEMA_PARSED || field->type == SCHEMA_ENUM ||
+		       field->type == SCHEMA_ROW);
 }
 
 bool schema_read_value(
@@ -265,6 +283,12 @@ bool schema_read_value(
 		good = schema_accepts(field, node->text);
 		if (good)
 			*(char **)place = config_copy(walk->memory, node->text);
+	} else if (good && field->type == SCHEMA_ROW) {
+		int index = name_index(field, node->text);
+
+		good = index >= 0;
+		if (good)
+			*(const void **)place = row_at(field, index);
 	} else if (good) {
 		good = read_integer(field, node, &value);
 		if (good)

@@ -11,8 +11,8 @@ const char *schema_expected(const struct schema_field *field, char *buffer, size
 void schema_refuse(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, const char *name);
 
-/* Reads a scalar of type STRING, BOOL, INTEGER, DECIMAL, ENUM or PARSED; complains and returns false when it does not
- * fit. */
+/* Reads a scalar of type STRING, BOOL, INTEGER, DECIMAL, ENUM, ROW or PARSED; complains and returns false when it does
+ * not fit. */
 bool schema_read_value(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place);
 

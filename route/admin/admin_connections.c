@@ -32,26 +32,6 @@ struct connection_test {
 
 /* ---- what is asked ------------------------------------------------------------------------------------------ */
 
-/* Behind base_url; Cohere's list is of another version than its chats, Azure's is told its own. */
-static void add_list_path(const struct provider_settings *provider, const char *own_version, struct text *path)
-{
-	const char *version = own_version ? own_version : provider->api_version;
-	struct slice prefix = slice_of_string(provider->path_prefix), v2 = SLICE("/v2");
-	bool azure = provider->kind == PROVIDER_AZURE && !slice_ends_with(prefix, SLICE("/v1"));
-
-	if (provider->kind == PROVIDER_COHERE && slice_ends_with(prefix, v2)) {
-		text_add(path, slice_of(prefix.data, prefix.size - v2.size));
-		text_literal(path, "/v1");
-	} else {
-		text_add(path, prefix);
-	}
-	text_string(path, azure && !slice_ends_with(prefix, SLICE("/openai")) ? "/openai/models" : "/models");
-	if (provider->kind == PROVIDER_AZURE && version) {
-		text_literal(path, "?api-version=");
-		upstream_add_segment(path, slice_of_string(version));
-	}
-}
-
 /* A model that the provider serves here; NULL: none. */
 static const char *any_model(const struct settings *settings, unsigned provider)
 {
@@ -64,8 +44,7 @@ static const char *any_model(const struct settings *settings, unsigned provider)
 
 static void write_request(struct connection_test *test)
 {
-	static const char one_token[] = "{\"messages\":[{\"role\":\"user\",\"content\":[{\"text\":\"Hi\"}]}],"
-					"\"inferenceConfig\":{\"maxTokens\":1}}";
+	const char *body = test->provider->kind->test_body;
 	char memory[PATH_BYTES];
 	struct text path = text_over(memory, sizeof(memory));
 	struct upstream_request request = {.provider = test->provider,
@@ -75,13 +54,13 @@ static void write_request(struct connection_test *test)
 		.wall_ns = shard_wall_ns(test->e->gateway_shard->shard)};
 
 	if (test->model) {
-		test->body = (struct iovec){(void *)(uintptr_t)one_token, sizeof(one_token) - 1};
+		test->body = (struct iovec){(void *)(uintptr_t)body, strlen(body)};
 		request.model = slice_of_string(test->model);
 		request.body = &test->body;
 		request.body_count = 1;
 		request.body_bytes = test->body.iov_len;
 	} else {
-		add_list_path(test->provider, test->credential.api_version, &path);
+		provider_list_path(test->provider, &test->credential, &path);
 		request.list_path = text_slice(&path);
 	}
 	upstream_head(&request, &test->head);
@@ -262,7 +241,7 @@ static void prepare(struct exchange *e, const struct connection_settings *connec
 		.dialect = dialect_of(settings->providers[provider].kind),
 		.head = text_over(head, HEAD_BYTES),
 		.answer = text_over(answer_memory, BODY_BYTES)};
-	if (test->provider->kind == PROVIDER_BEDROCK) {
+	if (test->provider->kind->test_body) {
 		test->model = any_model(settings, provider);
 		if (!test->model) {
 			refuse(e, 409, SLICE("no_model"),

@@ -28,10 +28,4 @@ const struct rule_settings *rules_match(
 /* Whether a rule asks for the bucket, so that a request has to be scored. */
 bool rules_need_score(const struct rule_settings *rules, unsigned count);
 
-/*
- * The first rule, from `from` on, that no request reaches: since an earlier one, *shadowed_by, matches all that it
- * does, or since its own conditions exclude each other, then *shadowed_by is its own place. `count`: there is none.
- */
-unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, unsigned from, unsigned *shadowed_by);
-
 #endif

@@ -10,7 +10,8 @@
 #include "proto/chat/embeddings.h"
 #include "proto/openai/openai_scan.h"
 #include "route/dialects/api_error.h"
-#include "route/settings/settings.h"
+#include "route/types/model.h"
+#include "route/types/provider.h"
 #include "store/receipt.h"
 
 struct upstream_request;
@@ -86,19 +87,21 @@ struct dialect {
 	struct slice id_header; /* under which the client looks for the request's id; NULL data: x-request-id alone */
 };
 
-extern const struct dialect dialect_openai, dialect_anthropic, dialect_anthropic_count, dialect_responses,
-	dialect_gemini, dialect_bedrock;
-/* Providers that speak OpenAI with differences. */
-extern const struct dialect dialect_azure, dialect_azure_responses, dialect_groq, dialect_together;
-extern const struct dialect dialect_mistral, dialect_cohere;
+extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic, dialect_anthropic_count,
+	dialect_azure, dialect_azure_responses, dialect_bedrock, dialect_cohere, dialect_gemini, dialect_mistral;
 
-/* NULL for a kind that this build cannot speak to. */
-const struct dialect *dialect_of(enum provider_kind kind);
+/* The members that all dialects share whose providers answer as OpenAI does. */
+#define DIALECT_SPEAKS_OPENAI                                                                                          \
+	.chat = &chat_openai, .edit_request = openai_edit_request, .read_answer = openai_read_answer,                  \
+	.read_chunk = openai_read_chunk, .scan_chunk = openai_scan_chunk, .read_error = openai_read_error,             \
+	.end_marker = {"[DONE]", 6}
 
-/* That of a call: some APIs have a dialect of their own, which their providers serve themselves, if the model lists it.
- */
-const struct dialect *dialect_of_call(
-	const struct provider_settings *provider, const struct model_settings *model, enum api api);
+/* OpenAI's paths, in groups, for `paths`. */
+#define DIALECT_CHAT_PATHS [API_CHAT_COMPLETIONS] = "/chat/completions", [API_MESSAGES] = "/chat/completions"
+#define DIALECT_AUDIO_PATHS [API_SPEECH] = "/audio/speech", [API_TRANSCRIPTIONS] = "/audio/transcriptions"
+#define DIALECT_COMMON_PATHS                                                                                           \
+	DIALECT_CHAT_PATHS, DIALECT_AUDIO_PATHS, [API_COMPLETIONS] = "/completions", [API_EMBEDDINGS] = "/embeddings", \
+						 [API_IMAGES] = "/images/generations"
 
 /* That of the clients of an API. */
 const struct dialect *dialect_of_api(enum api api);
@@ -145,9 +148,8 @@ bool dialect_refuses_sampling(const struct provider_error *error);
 unsigned dialect_error_means(
 	const struct dialect *dialect, unsigned status, const struct provider_error *error, uint32_t *retry_after_s);
 
-/* What a request in one dialect is written for when the provider speaks another. */
-struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
-	const struct provider_settings *provider);
+/* Whether the model has this capability. A model that lists none has all. */
+bool dialect_model_lists(const struct model_settings *model, const char *capability);
 
 /* Whether the model takes temperature and its like, in whatever version its provider is asked. */
 bool dialect_samples(const struct model_settings *model);

@@ -28,14 +28,6 @@ const struct dialect_error dialect_errors_anthropic[] = {
 	NOTHING,
 };
 
-/* 498: the tier's capacity is used up for now. */
-const struct dialect_error dialect_errors_groq[] = {
-	{498, NULL, NULL, 503, 0},
-	{429, "insufficient_quota", NULL, 402, 0},
-	{400, "invalid_api_key", NULL, 401, 0},
-	NOTHING,
-};
-
 const struct dialect_error dialect_errors_mistral[] = {
 	NOTHING,
 };

@@ -4,7 +4,7 @@
 
 #include "route/dialects/dialect.h"
 
-extern const struct dialect_error dialect_errors_openai[], dialect_errors_anthropic[], dialect_errors_groq[],
-	dialect_errors_mistral[], dialect_errors_cohere[];
+extern const struct dialect_error dialect_errors_openai[], dialect_errors_anthropic[], dialect_errors_mistral[],
+	dialect_errors_cohere[];
 
 #endif

@@ -9,22 +9,13 @@
 #include "core/config_memory.h"
 #include "core/text.h"
 #include "proto/json/json.h"
-
-struct template_part {
-	bool filled;
-	struct slice text; /* escaped, as it stands; filled: the path behind "input.", empty for the input itself */
-};
+#include "route/settings/template_syntax.h"
 
 struct template
 {
 	unsigned part_count; /* 0: there is no text */
 	struct template_part *parts;
 };
-
-#define EXPECTED_TEMPLATE "a text whose every {{...}} is {{input}} or {{input.field}}"
-
-/* Whether each place that is to be filled says how. */
-bool template_check(struct slice text);
 
 /* Of a text that passed the check; parts and their texts are in `memory`. What it lacks, memory->failed says. */
 void template_compile(struct template *template, struct slice text, struct config_memory *memory);

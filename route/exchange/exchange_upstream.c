@@ -132,9 +132,7 @@ static int edit_body(struct exchange *e, const struct candidate *candidate, size
 	if (e->attempt->translates || e->continued)
 		return exchange_translate_request(e, candidate, size);
 	e->asked.output_cap = exchange_output_cap(e, candidate->model);
-	e->asked.output_cap_name = candidate->provider->kind == PROVIDER_OPENAI && e->api == API_CHAT_COMPLETIONS
-					   ? SLICE("max_completion_tokens")
-					   : SLICE("max_tokens");
+	e->asked.output_cap_name = dialect_output_cap_name(candidate->provider, e->api);
 	e->asked.unstored = conversation_forgets(e);
 	if (e->api == API_EMBEDDINGS)
 		e->embeddings.base64 = embeddings_want_base64(json);

@@ -7,16 +7,6 @@ enum {
 	RESULT_DEPTH = 2,    /* parts within a tool's result */
 };
 
-/*
- * An image at its largest. OpenAI's dearest count is gpt-4o-mini's, 2,833 and 5,667 for each of at most 8 tiles (2048 x
- * 768 in squares of 512); Anthropic's is width x height / 750 of at most 2,576 x 2,576 in 28-pixel patches: 4,784.
- * Servers of one's own count as many tokens as OpenAI, or fewer.
- */
-static uint64_t image_tokens(enum provider_kind kind)
-{
-	return kind == PROVIDER_ANTHROPIC ? 4784 : 2833 + 8 * 5667;
-}
-
 static struct slice member_text(const struct json_parser *json, json_ref object, struct slice key)
 {
 	json_ref value = json_member(json, object, key);
@@ -145,9 +135,9 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 }
 
 bool prompt_bound_tokens(
-	const struct prompt_bound *bound, enum provider_kind kind, uint32_t context_window, uint64_t *tokens)
+	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens)
 {
-	*tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + bound->images * image_tokens(kind) +
+	*tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + bound->images * kind->image_tokens +
 		  (bound->has_tools ? TOOLS_TOKENS : 0);
 	if (bound->unbounded.data || (bound->files && !context_window))
 		return false;

@@ -7,7 +7,7 @@
 #define ROUTE_BUDGET_BOUND_H
 
 #include "proto/json/json.h"
-#include "route/settings/settings.h"
+#include "route/providers/provider_kind.h"
 
 struct prompt_bound {
 	uint64_t bytes; /* of the body, without its images and files */
@@ -21,6 +21,6 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 
 /* At a provider of that kind, whose model reads `context_window` tokens (0: not known). False: there is no bound. */
 bool prompt_bound_tokens(
-	const struct prompt_bound *bound, enum provider_kind kind, uint32_t context_window, uint64_t *tokens);
+	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens);
 
 #endif

@@ -22,7 +22,7 @@ enum catalog_use {
 enum { CATALOG_NO_SAMPLING = 1 << 30, CATALOG_NO_REASONING = 1 << 29 };
 
 struct catalog_row {
-	enum provider_kind kind;
+	const char *kind;
 	const char *model;
 	enum catalog_use use;
 	uint32_t lacks;
@@ -37,7 +37,7 @@ struct catalog_row {
 };
 
 /* NULL: not known. */
-const struct catalog_row *catalog_known(enum provider_kind kind, const char *model);
+const struct catalog_row *catalog_known(const char *kind, const char *model);
 const struct catalog_row *catalog_rows(size_t *count);
 
 /* What the row knows and the model's settings leave open. Its own words win, each by itself. */

@@ -20,11 +20,6 @@ struct loaded {
 	struct config_memory memory;
 };
 
-const char *provider_kind_name(enum provider_kind kind)
-{
-	return kind < PROVIDER_KIND_COUNT ? provider_kind_names[kind] : "unknown";
-}
-
 const struct config_entry *settings_entries(const struct settings_load *load, const char *part)
 {
 	const struct config_node *node = config_member(load->root, part);

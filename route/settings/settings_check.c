@@ -3,8 +3,7 @@
 #include "core/kconfig.h"
 #include "core/nearest.h"
 #include "core/text.h"
-#include "route/dialects/dialect.h"
-#include "route/auto/rules.h"
+#include "route/settings/rule_conditions.h"
 #include "route/settings/settings_load.h"
 
 #include <stdlib.h>
@@ -119,18 +118,19 @@ static void check_credential(struct settings_load *load, const struct provider_s
 	const struct credential_settings *credential, const struct config_node *node)
 {
 	bool has_key = !config_is_null(config_member(node, "api_key"));
+	bool aws = provider->kind->credential_fields & CREDENTIAL_AWS;
 
-	if (provider->kind != PROVIDER_BEDROCK && !has_key)
+	if (!aws && !has_key)
 		settings_error(load, node, NULL, "\"api_key\" is missing (it is required)");
-	if (provider->kind == PROVIDER_BEDROCK && !has_key && config_is_null(config_member(node, "access_key_id")))
+	if (aws && !has_key && config_is_null(config_member(node, "access_key_id")))
 		settings_error(
 			load, node, NULL, "\"access_key_id\" is missing (it, or an api_key, is required for bedrock)");
-	if (provider->kind == PROVIDER_BEDROCK && !has_key && config_is_null(config_member(node, "secret_access_key")))
+	if (aws && !has_key && config_is_null(config_member(node, "secret_access_key")))
 		settings_error(load, node, NULL, "\"secret_access_key\" is missing (it is required for bedrock)");
 	if (has_key && credential->access_key_id)
 		settings_error(
 			load, node, "access_key_id", "access_key_id stands beside api_key (expected one of them)");
-	else if (provider->kind != PROVIDER_BEDROCK && credential->access_key_id)
+	else if (!aws && credential->access_key_id)
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
 }
 
@@ -147,24 +147,38 @@ static void check_credentials(
 		add_name(&names, provider->credentials[i].name, value_of(entry), "name");
 	}
 	check_unique(load, &names, true);
-	if (!list && provider->kind != PROVIDER_OPENAI_COMPATIBLE)
+	if (!list && !provider->kind->credentials_optional)
 		settings_error(load, node, NULL, "\"credentials\" is missing (kind %s needs at least one)",
-			provider_kind_name(provider->kind));
-	else if (provider->credential_count == 0 && provider->kind != PROVIDER_OPENAI_COMPATIBLE)
+			provider->kind->name);
+	else if (provider->credential_count == 0 && !provider->kind->credentials_optional)
 		settings_error(load, node, "credentials", "credentials is empty (kind %s needs at least one)",
-			provider_kind_name(provider->kind));
+			provider->kind->name);
+}
+
+static void refuse_kind(struct settings_load *load, const struct provider_kind *refused, const struct config_node *node)
+{
+	char memory[CONFIG_COMPLAINT_BYTES];
+	struct text built = text_over(memory, sizeof(memory));
+
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		if (!kind->dialect)
+			continue;
+		if (built.size)
+			text_string(&built, kind[1].name ? ", " : " or ");
+		text_string(&built, kind->name);
+	}
+	settings_error(load, node, "kind", "kind %s is not in this build (expected %.*s)", refused->name,
+		(int)built.size, built.data);
 }
 
 static void check_provider(
 	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
 {
-	if (!dialect_of(provider->kind))
-		settings_error(load, node, "kind", "kind %s is not in this build (expected %s)",
-			provider_kind_name(provider->kind),
-			"openai, gemini, mistral, cohere, groq, together, bedrock, azure or openai_compatible");
+	if (!provider->kind->dialect)
+		refuse_kind(load, provider->kind, node);
 	if (!provider->base_url && config_is_null(config_member(node, "base_url")))
-		settings_error(load, node, NULL, "\"base_url\" is missing (kind %s has no default)",
-			provider_kind_name(provider->kind));
+		settings_error(
+			load, node, NULL, "\"base_url\" is missing (kind %s has no default)", provider->kind->name);
 	if (provider->tls && !CONFIG(TLS))
 		settings_warning(load, node, "base_url",
 			"%s needs TLS, which is not in this build: calls to provider %s will fail", provider->base_url,

@@ -7,7 +7,6 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
@@ -81,31 +80,14 @@ static void derive_workspace(struct settings_load *load)
 	settings->workspace_count++;
 }
 
-/* Bedrock's host has the region of its first credential. */
-static char *bedrock_url(struct settings_load *load, const struct provider_settings *provider)
-{
-	const char *region = provider->credential_count ? provider->credentials[0].region : NULL;
-	char url[160];
-
-	snprintf(url, sizeof(url), "https://bedrock-runtime.%s.amazonaws.com", region ? region : "us-east-1");
-	return copy_string(load, url);
-}
-
 static char *default_url(struct settings_load *load, const struct provider_settings *provider)
 {
-	static const char *const urls[PROVIDER_KIND_COUNT] = {
-		[PROVIDER_OPENAI] = "https://api.openai.com/v1",
-		[PROVIDER_ANTHROPIC] = "https://api.anthropic.com/v1",
-		[PROVIDER_GEMINI] = "https://generativelanguage.googleapis.com/v1beta",
-		[PROVIDER_MISTRAL] = "https://api.mistral.ai/v1",
-		[PROVIDER_COHERE] = "https://api.cohere.com/v2",
-		[PROVIDER_GROQ] = "https://api.groq.com/openai/v1",
-		[PROVIDER_TOGETHER] = "https://api.together.ai/v1",
-	};
+	char memory[256];
+	struct text url = text_over(memory, sizeof(memory));
 
-	if (provider->kind == PROVIDER_BEDROCK)
-		return bedrock_url(load, provider);
-	return urls[provider->kind] ? copy_string(load, urls[provider->kind]) : NULL;
+	provider_default_url(provider, &url);
+	assert(!url.full); /* a region has at most 64 bytes */
+	return url.size ? config_copy(load->walk.memory, text_slice(&url)) : NULL;
 }
 
 static void derive_provider(struct settings_load *load, struct provider_settings *provider)
@@ -118,13 +100,12 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 		return;
 	if (parts.path.size && parts.path.data[parts.path.size - 1] == '/')
 		parts.path.size--;
-	/* Azure's surface of paths that end so has versions only for who asks for one. */
-	if (!provider->api_version && provider->kind == PROVIDER_AZURE && !slice_ends_with(parts.path, SLICE("/v1")))
-		provider->api_version = copy_string(load, "2024-10-21");
 	provider->host = config_copy(load->walk.memory, parts.host);
 	provider->path_prefix = config_copy(load->walk.memory, parts.path);
 	provider->port = parts.port;
 	provider->tls = parts.https;
+	if (!provider->api_version && provider->kind->default_version && !provider_is_unversioned(provider))
+		provider->api_version = copy_string(load, provider->kind->default_version);
 }
 
 /* What the provider calls it, when nothing is said: the id without "PROVIDER/" before it. */
@@ -169,7 +150,7 @@ static const struct catalog_row *known_model(const struct settings_load *load, c
 		return NULL;
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		if (settings->providers[i].name && strcmp(settings->providers[i].name, first->provider_name) == 0)
-			return catalog_known(settings->providers[i].kind, first->upstream_model);
+			return catalog_known(settings->providers[i].kind->name, first->upstream_model);
 	return NULL;
 }
 

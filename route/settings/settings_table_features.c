@@ -1,5 +1,5 @@
 /* Tables: routing with its rules, cache, guardrails, lockout, telemetry, cluster, projects with their endpoints. */
-#include "route/endpoints/template.h"
+#include "route/settings/template_syntax.h"
 #include "route/settings/settings_tables.h"
 
 static const char *const priority_names[] = {"cost", "latency", "quality", NULL};  /* enum route_priority */

@@ -2,14 +2,6 @@
 #include "core/kconfig.h"
 #include "route/settings/settings_tables.h"
 
-#include <assert.h>
-
-/* In the order of enum provider_kind. */
-const char *const provider_kind_names[] = {"openai", "anthropic", "gemini", "mistral", "cohere", "groq", "together",
-	"bedrock", "azure", "openai_compatible", NULL};
-static_assert(sizeof(provider_kind_names) / sizeof(provider_kind_names[0]) == PROVIDER_KIND_COUNT + 1,
-	"a name for each kind");
-
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
 	"transcription", "speech", "streaming", "tools", "parallel_tools", "forced_tools", "vision", "audio_input",
 	"files", "json_object", "json_schema", "reasoning", "logprobs", "n", "prefill", "sampling", NULL};
@@ -110,9 +102,10 @@ static const struct schema_field provider_fields[] = {
 		.check = check_name,
 		.expected = EXPECTED_NAME},
 	{.name = "kind",
-		.type = SCHEMA_ENUM,
+		.type = SCHEMA_ROW,
 		MEMBER(struct provider_settings, kind),
-		.names = provider_kind_names,
+		.rows = provider_kinds,
+		.item_size = sizeof(struct provider_kind),
 		.fallback = "openai"},
 	{.name = "base_url",
 		.type = SCHEMA_STRING,

@@ -17,7 +17,7 @@ extern const struct schema limit_schema, budget_schema, workspace_schema, team_s
 extern const struct schema routing_schema, cache_schema, guardrail_schema, lockout_schema, telemetry_schema,
 	cluster_schema, project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
 
-extern const char *const provider_kind_names[], *const admin_role_names[];
+extern const char *const admin_role_names[];
 
 /* Where a member lies in its struct. */
 #define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)

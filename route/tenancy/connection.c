@@ -109,27 +109,27 @@ static struct connection_problem check_aws(const struct connection_settings *c)
 	return wrong(NULL, NULL);
 }
 
-struct connection_problem connection_check(const struct connection_settings *c, enum provider_kind kind)
+struct connection_problem connection_check(const struct connection_settings *c, const struct provider_kind *kind)
 {
 	const struct {
 		const char *param, *value;
-		enum provider_kind kind;
+		enum credential_field field;
 		const char *message;
 	} rows[] = {
-		{"access_key_id", c->access_key_id, PROVIDER_BEDROCK,
+		{"access_key_id", c->access_key_id, CREDENTIAL_AWS,
 			"access_key_id belongs to bedrock (expected api_key)"},
-		{"secret_access_key", c->secret_access_key, PROVIDER_BEDROCK,
+		{"secret_access_key", c->secret_access_key, CREDENTIAL_AWS,
 			"secret_access_key belongs to bedrock (expected api_key)"},
-		{"session_token", c->session_token, PROVIDER_BEDROCK,
+		{"session_token", c->session_token, CREDENTIAL_AWS,
 			"session_token belongs to bedrock (expected api_key)"},
-		{"region", c->region, PROVIDER_BEDROCK, "region belongs to bedrock (expected none)"},
-		{"api_version", c->api_version, PROVIDER_AZURE, "api_version belongs to azure (expected none)"},
+		{"region", c->region, CREDENTIAL_AWS, "region belongs to bedrock (expected none)"},
+		{"api_version", c->api_version, CREDENTIAL_API_VERSION, "api_version belongs to azure (expected none)"},
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-		if (rows[i].value && rows[i].kind != kind)
+		if (rows[i].value && !(kind->credential_fields & rows[i].field))
 			return wrong(rows[i].param, rows[i].message);
-	if (kind == PROVIDER_BEDROCK)
+	if (kind->credential_fields & CREDENTIAL_AWS)
 		return check_aws(c);
 	return c->api_key ? wrong(NULL, NULL) : missing("api_key", "\"api_key\" is missing (it is required)");
 }

@@ -26,6 +26,7 @@ struct connection_problem {
 	bool missing;
 	const char *message;
 };
-struct connection_problem connection_check(const struct connection_settings *connection, enum provider_kind kind);
+struct connection_problem connection_check(
+	const struct connection_settings *connection, const struct provider_kind *kind);
 
 #endif

@@ -1,5 +1,6 @@
 /* Rules by hand: each condition alone, the first that matches, and rules that no request reaches. */
 #include "route/auto/rules.h"
+#include "route/settings/rule_conditions.h"
 
 #include "core/clock.h"
 

@@ -32,7 +32,7 @@ static void heads(void **state)
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct upstream_request request = {.provider = &provider,
 			.credential = &credential,
-			.dialect = dialect_of(PROVIDER_GEMINI),
+			.dialect = &dialect_gemini,
 			.api = table[i].api,
 			.model = table[i].model,
 			.stream = table[i].stream};

@@ -56,7 +56,7 @@ static void heads(void **state)
 		struct credential_settings credential = {.api_key = table[i].key};
 		struct upstream_request request = {.provider = &provider,
 			.credential = table[i].key ? &credential : NULL,
-			.dialect = dialect_of(PROVIDER_OPENAI_COMPATIBLE),
+			.dialect = &dialect_openai,
 			.api = table[i].api,
 			.stream = table[i].stream,
 			.body_bytes = 12,
@@ -77,8 +77,7 @@ static void heads(void **state)
 static void a_head_that_does_not_fit_says_so(void **state)
 {
 	struct provider_settings provider = {.host = host, .path_prefix = v1, .port = 443, .tls = true};
-	struct upstream_request request = {
-		.provider = &provider, .dialect = dialect_of(PROVIDER_OPENAI), .api = API_EMBEDDINGS};
+	struct upstream_request request = {.provider = &provider, .dialect = &dialect_openai, .api = API_EMBEDDINGS};
 	char memory[64];
 	struct text head = text_over(memory, sizeof(memory));
 

@@ -32,23 +32,23 @@ static void test_bounded(void **state)
 {
 	static const struct {
 		const char *document;
-		enum provider_kind kind;
+		const char *kind;
 		uint32_t window;
 		uint64_t beside_bytes; /* tokens beside those of the body's bytes */
 		const char *left_out;
 	} rows[] = {
-		{"{\"messages\":[{\"role\":\"user\",\"content\":\"hello\"}]}", PROVIDER_OPENAI, 0, 2 * 16, ""},
-		{"{\"input\":\"hello\"}", PROVIDER_OPENAI, 0, 16, ""},
-		{"{\"messages\":[{\"content\":[{\"type\":\"text\",\"text\":\"a\"}]},{\"content\":\"b\"}]}",
-			PROVIDER_OPENAI, 0, 3 * 16, ""},
+		{"{\"messages\":[{\"role\":\"user\",\"content\":\"hello\"}]}", "openai", 0, 2 * 16, ""},
+		{"{\"input\":\"hello\"}", "openai", 0, 16, ""},
+		{"{\"messages\":[{\"content\":[{\"type\":\"text\",\"text\":\"a\"}]},{\"content\":\"b\"}]}", "openai", 0,
+			3 * 16, ""},
 		{"{\"tools\":[{\"type\":\"function\"},{\"type\":\"bash_20250124\"},{\"name\":\"x\"}],\"messages\":[]}",
-			PROVIDER_ANTHROPIC, 0, 16 + 1024, ""},
-		{"{\"messages\":[{\"content\":[{\"type\":\"image_url\",\"image_url\":{\"url\":\"x\"}}]}]}",
-			PROVIDER_OPENAI, 0, 2 * 16 + IMAGE, "{\"type\":\"image_url\",\"image_url\":{\"url\":\"x\"}}"},
+			"anthropic", 0, 16 + 1024, ""},
+		{"{\"messages\":[{\"content\":[{\"type\":\"image_url\",\"image_url\":{\"url\":\"x\"}}]}]}", "openai", 0,
+			2 * 16 + IMAGE, "{\"type\":\"image_url\",\"image_url\":{\"url\":\"x\"}}"},
 		{"{\"messages\":[{\"content\":[{\"type\":\"tool_result\",\"content\":[{\"type\":\"image\"}]}]}]}",
-			PROVIDER_ANTHROPIC, 0, 2 * 16 + 4784, "{\"type\":\"image\"}"},
-		{"{\"messages\":[{\"content\":[{\"type\":\"document\",\"source\":{\"type\":\"text\"}}]}]}",
-			PROVIDER_ANTHROPIC, 0, 2 * 16, ""},
+			"anthropic", 0, 2 * 16 + 4784, "{\"type\":\"image\"}"},
+		{"{\"messages\":[{\"content\":[{\"type\":\"document\",\"source\":{\"type\":\"text\"}}]}]}", "anthropic",
+			0, 2 * 16, ""},
 	};
 
 	(void)state;
@@ -56,7 +56,7 @@ static void test_bounded(void **state)
 		struct prompt_bound bound = read_bound(rows[i].document);
 		uint64_t tokens, bytes = strlen(rows[i].document) - strlen(rows[i].left_out);
 
-		assert_true(prompt_bound_tokens(&bound, rows[i].kind, rows[i].window, &tokens));
+		assert_true(prompt_bound_tokens(&bound, provider_kind_find(rows[i].kind), rows[i].window, &tokens));
 		if (tokens != bytes + rows[i].beside_bytes)
 			fail_msg("%s: %llu", rows[i].document, (unsigned long long)tokens);
 	}
@@ -71,10 +71,10 @@ static void test_window(void **state)
 	uint64_t tokens;
 
 	(void)state;
-	assert_true(prompt_bound_tokens(&bound, PROVIDER_OPENAI, 8192, &tokens) && tokens == 8192);
+	assert_true(prompt_bound_tokens(&bound, provider_kind_find("openai"), 8192, &tokens) && tokens == 8192);
 	bound = read_bound(file);
-	assert_false(prompt_bound_tokens(&bound, PROVIDER_OPENAI, 0, &tokens));
-	assert_true(prompt_bound_tokens(&bound, PROVIDER_OPENAI, 8192, &tokens) && tokens == 8192);
+	assert_false(prompt_bound_tokens(&bound, provider_kind_find("openai"), 0, &tokens));
+	assert_true(prompt_bound_tokens(&bound, provider_kind_find("openai"), 8192, &tokens) && tokens == 8192);
 }
 
 static void test_unbounded(void **state)
@@ -99,7 +99,7 @@ static void test_unbounded(void **state)
 		struct prompt_bound bound = read_bound(rows[i].document);
 		uint64_t tokens;
 
-		assert_false(prompt_bound_tokens(&bound, PROVIDER_OPENAI, 128000, &tokens));
+		assert_false(prompt_bound_tokens(&bound, provider_kind_find("openai"), 128000, &tokens));
 		if (!slice_equal(bound.unbounded, slice_of_string(rows[i].field)))
 			fail_msg("%s: %.*s", rows[i].document, (int)bound.unbounded.size, bound.unbounded.data);
 	}

@@ -1,7 +1,6 @@
 /* The built-in catalog: its rows hold together, what configurations leave open comes from it, and their own words win.
  */
 #include "route/settings/catalog_known.h"
-#include "route/money/price.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -29,6 +28,7 @@ static void rows_hold_together(void **state)
 	for (size_t i = 0; i < count; i++) {
 		const struct catalog_row *row = &rows[i];
 
+		assert_non_null(provider_kind_find(row->kind));
 		assert_ptr_equal(catalog_known(row->kind, row->model), row); /* no two of one name */
 		assert_true(row->input_pusd >= 0 && row->output_pusd >= 0);
 		assert_true(row->cached_input_pusd <= row->input_pusd);
@@ -42,8 +42,8 @@ static void rows_hold_together(void **state)
 					(row->above_cached_input_pusd < 0 && row->cached_input_pusd < 0)))); /* none */
 		assert_true(catalog_list_capabilities(row, names, COUNT(names)) > 0);
 	}
-	assert_null(catalog_known(PROVIDER_OPENAI, "gpt-4o-mini-and-more"));
-	assert_null(catalog_known(PROVIDER_OPENAI_COMPATIBLE, "gpt-4o"));
+	assert_null(catalog_known("openai", "gpt-4o-mini-and-more"));
+	assert_null(catalog_known("openai_compatible", "gpt-4o"));
 }
 
 static void quiet(void *context, unsigned line, unsigned column, const char *message)
@@ -73,14 +73,14 @@ static void what_configurations_leave_open(void **state)
 {
 	struct settings *settings = settings_parse(slice_of_string(yaml), quiet, quiet, NULL);
 	const struct model_settings *m;
-	struct usage usage = {.prompt_tokens = 100, .completion_tokens = 140};
 
 	(void)state;
 	assert_non_null(settings);
 	m = settings->models;
 	assert_true(m[0].price.known && m[0].price.has_cached_input);
 	assert_int_equal(m[0].price.cached_input_pusd, 75000);
-	assert_int_equal(price_cost(&m[0].price, &usage, 0).total_nusd, 99000);
+	assert_int_equal(m[0].price.input_pusd, 150000);
+	assert_int_equal(m[0].price.output_pusd, 600000);
 	assert_int_equal(m[0].context_window, 128000);
 	assert_int_equal(m[0].max_output_tokens, 16384);
 	assert_int_equal(m[0].quality_milli, 720);

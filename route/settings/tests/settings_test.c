@@ -240,7 +240,7 @@ static void test_example(void **state)
 	assert_string_equal(settings->admin_master_key, "0123456789abcdef");
 	assert_int_equal(settings->provider_count, 2);
 	provider = &settings->providers[0];
-	assert_int_equal(provider->kind, PROVIDER_OPENAI);
+	assert_string_equal(provider->kind->name, "openai");
 	assert_string_equal(provider->host, "api.openai.com");
 	assert_int_equal(provider->port, 443);
 	assert_true(provider->tls);

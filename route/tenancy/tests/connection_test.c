@@ -86,28 +86,29 @@ static void keeps_what_goes_together(void **state)
 static void says_what_a_kind_takes(void **state)
 {
 	static const struct {
-		enum provider_kind kind;
+		const char *kind;
 		struct connection_settings connection;
 		const char *param;
 		bool missing;
 	} rows[] = {
-		{PROVIDER_OPENAI, {.api_key = TEXT("k")}, NULL, false},
-		{PROVIDER_OPENAI, {0}, "api_key", true},
-		{PROVIDER_OPENAI, {.api_key = TEXT("k"), .region = TEXT("r")}, "region", false},
-		{PROVIDER_OPENAI, {.api_key = TEXT("k"), .api_version = TEXT("v")}, "api_version", false},
-		{PROVIDER_AZURE, {.api_key = TEXT("k"), .api_version = TEXT("v")}, NULL, false},
-		{PROVIDER_AZURE, {.api_version = TEXT("v")}, "api_key", true},
-		{PROVIDER_BEDROCK, {.api_key = TEXT("k"), .region = TEXT("r")}, NULL, false},
-		{PROVIDER_BEDROCK, {.access_key_id = TEXT("a"), .secret_access_key = TEXT("s")}, NULL, false},
-		{PROVIDER_BEDROCK, {0}, "access_key_id", true},
-		{PROVIDER_BEDROCK, {.secret_access_key = TEXT("s")}, "access_key_id", true},
-		{PROVIDER_BEDROCK, {.access_key_id = TEXT("a")}, "secret_access_key", true},
-		{PROVIDER_BEDROCK, {.api_key = TEXT("k"), .access_key_id = TEXT("a")}, "access_key_id", false},
+		{"openai", {.api_key = TEXT("k")}, NULL, false},
+		{"openai", {0}, "api_key", true},
+		{"openai", {.api_key = TEXT("k"), .region = TEXT("r")}, "region", false},
+		{"openai", {.api_key = TEXT("k"), .api_version = TEXT("v")}, "api_version", false},
+		{"azure", {.api_key = TEXT("k"), .api_version = TEXT("v")}, NULL, false},
+		{"azure", {.api_version = TEXT("v")}, "api_key", true},
+		{"bedrock", {.api_key = TEXT("k"), .region = TEXT("r")}, NULL, false},
+		{"bedrock", {.access_key_id = TEXT("a"), .secret_access_key = TEXT("s")}, NULL, false},
+		{"bedrock", {0}, "access_key_id", true},
+		{"bedrock", {.secret_access_key = TEXT("s")}, "access_key_id", true},
+		{"bedrock", {.access_key_id = TEXT("a")}, "secret_access_key", true},
+		{"bedrock", {.api_key = TEXT("k"), .access_key_id = TEXT("a")}, "access_key_id", false},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		struct connection_problem problem = connection_check(&rows[i].connection, rows[i].kind);
+		struct connection_problem problem =
+			connection_check(&rows[i].connection, provider_kind_find(rows[i].kind));
 
 		same_text(problem.param, rows[i].param);
 		assert_int_equal(problem.missing, rows[i].missing);

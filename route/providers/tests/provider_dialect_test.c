@@ -1,8 +1,7 @@
 /* The table of dialects: whose row is whose, what a model can do in each, heads and errors of Anthropic's. */
 #include "route/dialects/dialect.h"
 #include "route/dialects/upstream.h"
-
-#include "route/gateway/gateway.h"
+#include "route/providers/provider_kind.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,11 +13,11 @@
 static void rows(void **state)
 {
 	(void)state;
-	assert_ptr_equal(dialect_of(PROVIDER_OPENAI), &dialect_openai);
-	assert_ptr_equal(dialect_of(PROVIDER_OPENAI_COMPATIBLE), &dialect_openai);
-	assert_ptr_equal(dialect_of(PROVIDER_ANTHROPIC), &dialect_anthropic);
-	assert_ptr_equal(dialect_of(PROVIDER_GEMINI), &dialect_gemini);
-	assert_ptr_equal(dialect_of(PROVIDER_BEDROCK), &dialect_bedrock);
+	assert_ptr_equal(dialect_of(provider_kind_find("openai")), &dialect_openai);
+	assert_ptr_equal(dialect_of(provider_kind_find("openai_compatible")), &dialect_openai);
+	assert_ptr_equal(dialect_of(provider_kind_find("anthropic")), &dialect_anthropic);
+	assert_ptr_equal(dialect_of(provider_kind_find("gemini")), &dialect_gemini);
+	assert_ptr_equal(dialect_of(provider_kind_find("bedrock")), &dialect_bedrock);
 	assert_ptr_equal(dialect_of_api(API_MESSAGES), &dialect_anthropic);
 	assert_ptr_equal(dialect_of_api(API_CHAT_COMPLETIONS), &dialect_openai);
 	assert_ptr_equal(dialect_of_api(API_EMBEDDINGS), &dialect_openai);
@@ -34,35 +33,35 @@ static void rows_of_calls(void **state)
 	const struct model_settings all = {0}, listed = {.capabilities = {.count = COUNT(with), .list = with}},
 				    bridged = {.capabilities = {.count = COUNT(without), .list = without}};
 	const struct {
-		enum provider_kind kind;
+		const char *kind;
 		const struct model_settings *model;
 		enum api api;
 		const struct dialect *dialect;
 		const char *path;
 	} table[] = {
-		{PROVIDER_OPENAI, &all, API_RESPONSES, &dialect_responses, "/responses"},
-		{PROVIDER_OPENAI, &listed, API_RESPONSES, &dialect_responses, "/responses"},
-		{PROVIDER_OPENAI, &bridged, API_RESPONSES, &dialect_openai, "/chat/completions"},
-		{PROVIDER_OPENAI, &all, API_CHAT_COMPLETIONS, &dialect_openai, "/chat/completions"},
-		{PROVIDER_OPENAI_COMPATIBLE, &all, API_RESPONSES, &dialect_openai, "/chat/completions"},
-		{PROVIDER_ANTHROPIC, &all, API_RESPONSES, &dialect_anthropic, "/messages"},
-		{PROVIDER_ANTHROPIC, &all, API_COUNT_TOKENS, &dialect_anthropic_count, "/messages/count_tokens"},
-		{PROVIDER_OPENAI, &all, API_COUNT_TOKENS, &dialect_openai, NULL},
-		{PROVIDER_OPENAI, &all, API_IMAGES, &dialect_openai, "/images/generations"},
-		{PROVIDER_AZURE, &all, API_TRANSCRIPTIONS, &dialect_azure, "/audio/transcriptions"},
-		{PROVIDER_TOGETHER, &all, API_IMAGES, &dialect_together, "/images/generations"},
-		{PROVIDER_GROQ, &all, API_SPEECH, &dialect_groq, "/audio/speech"},
-		{PROVIDER_GROQ, &all, API_IMAGES, &dialect_groq, NULL},
-		{PROVIDER_ANTHROPIC, &all, API_SPEECH, &dialect_anthropic, NULL},
-		{PROVIDER_GEMINI, &all, API_IMAGES, &dialect_gemini, NULL},
-		{PROVIDER_MISTRAL, &all, API_TRANSCRIPTIONS, &dialect_mistral, NULL},
+		{"openai", &all, API_RESPONSES, &dialect_responses, "/responses"},
+		{"openai", &listed, API_RESPONSES, &dialect_responses, "/responses"},
+		{"openai", &bridged, API_RESPONSES, &dialect_openai, "/chat/completions"},
+		{"openai", &all, API_CHAT_COMPLETIONS, &dialect_openai, "/chat/completions"},
+		{"openai_compatible", &all, API_RESPONSES, &dialect_openai, "/chat/completions"},
+		{"anthropic", &all, API_RESPONSES, &dialect_anthropic, "/messages"},
+		{"anthropic", &all, API_COUNT_TOKENS, &dialect_anthropic_count, "/messages/count_tokens"},
+		{"openai", &all, API_COUNT_TOKENS, &dialect_openai, NULL},
+		{"openai", &all, API_IMAGES, &dialect_openai, "/images/generations"},
+		{"azure", &all, API_TRANSCRIPTIONS, &dialect_azure, "/audio/transcriptions"},
+		{"together", &all, API_IMAGES, provider_kind_find("together")->dialect, "/images/generations"},
+		{"groq", &all, API_SPEECH, provider_kind_find("groq")->dialect, "/audio/speech"},
+		{"groq", &all, API_IMAGES, provider_kind_find("groq")->dialect, NULL},
+		{"anthropic", &all, API_SPEECH, &dialect_anthropic, NULL},
+		{"gemini", &all, API_IMAGES, &dialect_gemini, NULL},
+		{"mistral", &all, API_TRANSCRIPTIONS, &dialect_mistral, NULL},
 	};
 
 	(void)state;
 	assert_ptr_equal(dialect_of_api(API_RESPONSES), &dialect_responses);
 	assert_ptr_equal(dialect_of_api(API_COUNT_TOKENS), &dialect_anthropic_count);
 	for (size_t i = 0; i < COUNT(table); i++) {
-		const struct provider_settings provider = {.kind = table[i].kind};
+		const struct provider_settings provider = {.kind = provider_kind_find(table[i].kind)};
 		const struct dialect *dialect = dialect_of_call(&provider, table[i].model, table[i].api);
 		const char *path = dialect_path(dialect, table[i].api);
 
@@ -93,8 +92,9 @@ static void azure_by_its_surface(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		const struct provider_settings provider = {
-			.kind = PROVIDER_AZURE, .path_prefix = table[i].prefix, .api_version = table[i].version};
+		const struct provider_settings provider = {.kind = provider_kind_find("azure"),
+			.path_prefix = table[i].prefix,
+			.api_version = table[i].version};
 
 		assert_ptr_equal(dialect_of_call(&provider, &all, table[i].api), table[i].dialect);
 		assert_ptr_equal(dialect_of_call(&provider, &bridged, table[i].api), &dialect_azure);
@@ -124,7 +124,7 @@ static void what_a_request_is_written_for(void **state)
 	struct model_settings model = {0},
 			      listed = {.capabilities = {.count = COUNT(list), .list = list}, .max_output_tokens = 64};
 	struct deployment_settings deployment = {.upstream_model = name};
-	struct provider_settings provider = {.kind = PROVIDER_ANTHROPIC};
+	struct provider_settings provider = {.kind = provider_kind_find("anthropic")};
 	struct chat_target target = dialect_target(&model, &deployment, &provider);
 
 	(void)state;
@@ -137,7 +137,7 @@ static void what_a_request_is_written_for(void **state)
 	assert_true(dialect_target(&model, &deployment, &provider).sampling);
 	provider.api_version = new_version;
 	assert_false(dialect_target(&model, &deployment, &provider).sampling);
-	provider.kind = PROVIDER_OPENAI;
+	provider.kind = provider_kind_find("openai");
 	target = dialect_target(&model, &deployment, &provider);
 	assert_true(target.sampling && target.max_completion_tokens);
 }
@@ -233,5 +233,5 @@ int main(void)
 		cmocka_unit_test(azure_by_its_surface), cmocka_unit_test(what_a_model_can_do),
 		cmocka_unit_test(what_a_request_is_written_for), cmocka_unit_test(heads), cmocka_unit_test(errors)};
 
-	return cmocka_run_group_tests_name("dialect", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("provider_dialect", tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include "core/buffer.h"
 #include "route/dialects/dialect.h"
 #include "route/dialects/upstream.h"
+#include "route/providers/provider_kind.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -67,7 +68,7 @@ static char host[] = "h", key[] = "k-1", dated[] = "2024-10-21", none[] = "", cl
 
 static void heads(void **state)
 {
-	static const struct {
+	const struct {
 		const struct dialect *dialect;
 		char *prefix, *version;
 		const char *model;
@@ -88,9 +89,9 @@ static void heads(void **state)
 			"POST /openai/responses?api-version=2024-10-21 HTTP/1.1\r\nHost: h\r\napi-key: k-1\r\n"},
 		{&dialect_azure_responses, classic, dated, "gpt", API_RESPONSES,
 			"POST /openai/responses?api-version=2024-10-21 HTTP/1.1\r\nHost: h\r\napi-key: k-1\r\n"},
-		{&dialect_groq, v1, NULL, "llama", API_CHAT_COMPLETIONS,
+		{provider_kind_find("groq")->dialect, v1, NULL, "llama", API_CHAT_COMPLETIONS,
 			"POST /openai/v1/chat/completions HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer k-1\r\n"},
-		{&dialect_together, none, NULL, "m", API_COMPLETIONS,
+		{provider_kind_find("together")->dialect, none, NULL, "m", API_COMPLETIONS,
 			"POST /completions HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer k-1\r\n"},
 	};
 
@@ -121,21 +122,22 @@ static void put_together(const struct iovec *iov, unsigned count, struct text *o
 
 static void fields(void **state)
 {
-	static const struct {
+	const struct {
 		const struct dialect *dialect; /* NULL: a model without sampling */
 		enum api api;
 		const char *before, *after, *dropped;
 	} table[] = {
 		{&dialect_openai, API_CHAT_COMPLETIONS, "{\"logit_bias\":{}}", "{\"logit_bias\":{}}", ""},
-		{&dialect_groq, API_CHAT_COMPLETIONS,
+		{provider_kind_find("groq")->dialect, API_CHAT_COMPLETIONS,
 			"{\"model\":\"m\",\"logit_bias\":{\"1\":2},\"logprobs\":false,\"seed\":1,\"top_logprobs\":null,"
 			"\"messages\":[{\"role\":\"user\",\"name\":\"bo\",\"content\":\"x\"},{\"name\":\"al\"}]}",
 			"{\"model\":\"m\",\"seed\":1,\"messages\":[{\"role\":\"user\",\"content\":\"x\"},{}]}",
 			"logit_bias,name"},
-		{&dialect_groq, API_COMPLETIONS, "{\"logprobs\":1}", "{\"logprobs\":1}", ""},
-		{&dialect_together, API_CHAT_COMPLETIONS, "{\"stop\":\"\\u0041\",\"user\":\"u\"}",
+		{provider_kind_find("groq")->dialect, API_COMPLETIONS, "{\"logprobs\":1}", "{\"logprobs\":1}", ""},
+		{provider_kind_find("together")->dialect, API_CHAT_COMPLETIONS, "{\"stop\":\"\\u0041\",\"user\":\"u\"}",
 			"{\"stop\":[\"\\u0041\"],\"user\":\"u\"}", ""},
-		{&dialect_together, API_CHAT_COMPLETIONS, "{\"stop\":[\"a\"]}", "{\"stop\":[\"a\"]}", ""},
+		{provider_kind_find("together")->dialect, API_CHAT_COMPLETIONS, "{\"stop\":[\"a\"]}",
+			"{\"stop\":[\"a\"]}", ""},
 		{NULL, API_CHAT_COMPLETIONS, "{\"temperature\":0.5,\"max_tokens\":7,\"top_p\":1}",
 			"{\"max_completion_tokens\":7}", "temperature,top_p"},
 		{NULL, API_CHAT_COMPLETIONS, "{\"max_completion_tokens\":8,\"max_tokens\":7}",
@@ -177,62 +179,61 @@ static void reasons(void **state)
 	json_edits_init(&edits);
 	dialect_edit_finish(&dialect_openai, f->json, &edits);
 	assert_int_equal(edits.count, 0);
-	dialect_edit_finish(&dialect_together, f->json, &edits);
+	dialect_edit_finish(provider_kind_find("together")->dialect, f->json, &edits);
 	put_together(iov, json_edited(&edits, document, iov, &size), &out);
 	expect(0, out.data, out.size,
 		"{\"choices\":[{\"finish_reason\":\"stop\"},{\"finish_reason\":\"length\"},{\"finish_reason\":null},"
 		"{\"finish_reason\":\"stop\"}]}");
-	assert_true(slice_equal(dialect_finish(&dialect_together, SLICE("eos")), SLICE("stop")));
+	assert_true(slice_equal(dialect_finish(provider_kind_find("together")->dialect, SLICE("eos")), SLICE("stop")));
 	assert_true(slice_equal(dialect_finish(&dialect_openai, SLICE("eos")), SLICE("eos")));
 }
 
 static void errors(void **state)
 {
 	static const struct {
-		enum provider_kind kind;
+		const char *kind;
 		unsigned status;
 		const char *body;
 		unsigned means;
 		uint32_t retry_after_s;
 	} table[] = {
-		{PROVIDER_OPENAI, 429,
+		{"openai", 429,
 			"{\"error\":{\"message\":\"m\",\"type\":\"requests\",\"code\":\"rate_limit_exceeded\"}}", 429,
 			0},
-		{PROVIDER_OPENAI, 429,
+		{"openai", 429,
 			"{\"error\":{\"message\":\"m\",\"type\":\"insufficient_quota\",\"code\":\"insufficient_quota\"}"
 			"}",
 			402, 0},
-		{PROVIDER_OPENAI, 400, "{\"error\":{\"message\":\"m\",\"code\":\"context_length_exceeded\"}}", 400, 0},
-		{PROVIDER_OPENAI_COMPATIBLE, 503, "{\"error\":{\"message\":\"Loading model\",\"code\":503}}", 503, 2},
-		{PROVIDER_OPENAI_COMPATIBLE, 503, "{}", 503, 0},
-		{PROVIDER_AZURE, 404, "{\"error\":{\"code\":\"DeploymentNotFound\",\"message\":\"m\"}}", 404, 0},
-		{PROVIDER_AZURE, 400, "{\"error\":{\"code\":\"content_filter\",\"message\":\"m\"}}", 400, 0},
-		{PROVIDER_ANTHROPIC, 429,
+		{"openai", 400, "{\"error\":{\"message\":\"m\",\"code\":\"context_length_exceeded\"}}", 400, 0},
+		{"openai_compatible", 503, "{\"error\":{\"message\":\"Loading model\",\"code\":503}}", 503, 2},
+		{"openai_compatible", 503, "{}", 503, 0},
+		{"azure", 404, "{\"error\":{\"code\":\"DeploymentNotFound\",\"message\":\"m\"}}", 404, 0},
+		{"azure", 400, "{\"error\":{\"code\":\"content_filter\",\"message\":\"m\"}}", 400, 0},
+		{"anthropic", 429,
 			"{\"type\":\"error\",\"error\":{\"type\":\"rate_limit_error\",\"message\":\"m\",\"details\":"
 			"{\"error_code\":\"enforced_spend_limit_reached\"}}}",
 			402, 0},
-		{PROVIDER_ANTHROPIC, 429,
+		{"anthropic", 429,
 			"{\"type\":\"error\",\"error\":{\"type\":\"rate_limit_error\",\"message\":\"m\",\"details\":"
 			"null}}",
 			429, 0},
-		{PROVIDER_GROQ, 498, "{\"error\":{\"message\":\"m\",\"code\":\"capacity_exceeded\"}}", 503, 0},
-		{PROVIDER_MISTRAL, 422,
-			"{\"detail\":[{\"type\":\"extra_forbidden\",\"loc\":[\"body\",\"x\"],\"msg\":\"m\"}]}", 422, 0},
-		{PROVIDER_MISTRAL, 401, "{\"detail\":\"Unauthorized\"}", 401, 0},
-		{PROVIDER_BEDROCK, 400, "{\"__type\":\"com.amazon#ServiceQuotaExceededException\",\"message\":\"m\"}",
-			429, 0},
-		{PROVIDER_BEDROCK, 400, "{\"__type\":\"ExpiredTokenException\",\"Message\":\"m\"}", 401, 0},
-		{PROVIDER_BEDROCK, 429, "{\"__type\":\"ModelNotReadyException\"}", 503, 0},
-		{PROVIDER_BEDROCK, 400, "{\"message\":\"m\"}", 400, 0},
-		{PROVIDER_BEDROCK, 500, "[]", 500, 0},
-		{PROVIDER_COHERE, 498, "{\"message\":\"invalid token\"}", 401, 0},
-		{PROVIDER_COHERE, 429, "{\"message\":\"slow\"}", 429, 0},
-		{PROVIDER_COHERE, 499, "{\"message\":\"cancelled\"}", 500, 0},
-		{PROVIDER_GROQ, 400, "{\"error\":{\"message\":\"m\",\"code\":\"tool_use_failed\"}}", 400, 0},
+		{"groq", 498, "{\"error\":{\"message\":\"m\",\"code\":\"capacity_exceeded\"}}", 503, 0},
+		{"mistral", 422, "{\"detail\":[{\"type\":\"extra_forbidden\",\"loc\":[\"body\",\"x\"],\"msg\":\"m\"}]}",
+			422, 0},
+		{"mistral", 401, "{\"detail\":\"Unauthorized\"}", 401, 0},
+		{"bedrock", 400, "{\"__type\":\"com.amazon#ServiceQuotaExceededException\",\"message\":\"m\"}", 429, 0},
+		{"bedrock", 400, "{\"__type\":\"ExpiredTokenException\",\"Message\":\"m\"}", 401, 0},
+		{"bedrock", 429, "{\"__type\":\"ModelNotReadyException\"}", 503, 0},
+		{"bedrock", 400, "{\"message\":\"m\"}", 400, 0},
+		{"bedrock", 500, "[]", 500, 0},
+		{"cohere", 498, "{\"message\":\"invalid token\"}", 401, 0},
+		{"cohere", 429, "{\"message\":\"slow\"}", 429, 0},
+		{"cohere", 499, "{\"message\":\"cancelled\"}", 500, 0},
+		{"groq", 400, "{\"error\":{\"message\":\"m\",\"code\":\"tool_use_failed\"}}", 400, 0},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		const struct dialect *dialect = dialect_of(table[i].kind);
+		const struct dialect *dialect = dialect_of(provider_kind_find(table[i].kind));
 		struct fixture *f = *state;
 		struct provider_error error;
 		uint32_t retry_after_s;
@@ -335,5 +336,5 @@ int main(void)
 		cmocka_unit_test(errors), cmocka_unit_test(codes), cmocka_unit_test(complaints_of_sampling),
 		cmocka_unit_test(mistral_complaints)};
 
-	return cmocka_run_group_tests_name("kinds", tests, set_up, tear_down);
+	return cmocka_run_group_tests_name("differences", tests, set_up, tear_down);
 }

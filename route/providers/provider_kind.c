@@ -1,0 +1,108 @@
+/* What follows from a provider's settings and the row of its kind. */
+#include "route/providers/provider_kind.h"
+
+#include "route/dialects/upstream.h"
+
+#include <assert.h>
+
+const struct provider_kind *provider_kind_find(const char *name)
+{
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
+		if (strcmp(kind->name, name) == 0)
+			return kind;
+	return NULL;
+}
+
+void provider_default_url(const struct provider_settings *provider, struct text *url)
+{
+	static const char mark[] = "{region}";
+	const struct provider_kind *kind = provider->kind;
+	const char *region = provider->credential_count ? provider->credentials[0].region : NULL;
+	const char *place = kind->url ? strstr(kind->url, mark) : NULL;
+
+	if (place) {
+		text_add(url, slice_of(kind->url, (size_t)(place - kind->url)));
+		text_string(url, region ? region : kind->default_region);
+		text_string(url, place + strlen(mark));
+	} else if (kind->url) {
+		text_string(url, kind->url);
+	}
+}
+
+bool provider_is_unversioned(const struct provider_settings *provider)
+{
+	const char *suffix = provider->kind->unversioned_suffix;
+
+	return suffix && slice_ends_with(slice_of_string(provider->path_prefix), slice_of_string(suffix));
+}
+
+void provider_list_path(
+	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path)
+{
+	const struct provider_kind *kind = provider->kind;
+	const char *version = credential->api_version ? credential->api_version : provider->api_version;
+
+	assert(kind->list_path);
+	if (kind->write_list_prefix)
+		kind->write_list_prefix(provider, path);
+	else
+		text_add(path, slice_of_string(provider->path_prefix));
+	text_string(path, kind->list_path);
+	if (version && (kind->credential_fields & CREDENTIAL_API_VERSION)) {
+		text_literal(path, "?api-version=");
+		upstream_add_segment(path, slice_of_string(version));
+	}
+}
+
+static bool serves_responses(const struct provider_settings *provider)
+{
+	const char *since = provider->kind->responses_since_version;
+
+	if (!provider->kind->responses_dialect)
+		return false;
+	if (!since || provider_is_unversioned(provider))
+		return true;
+	return provider->api_version && strcmp(provider->api_version, since) >= 0;
+}
+
+const struct dialect *dialect_of_call(
+	const struct provider_settings *provider, const struct model_settings *model, enum api api)
+{
+	const struct provider_kind *kind = provider->kind;
+
+	if (api == API_RESPONSES && serves_responses(provider) && dialect_model_lists(model, "responses"))
+		return kind->responses_dialect;
+	if (api == API_COUNT_TOKENS && kind->count_dialect)
+		return kind->count_dialect;
+	return kind->dialect;
+}
+
+static bool version_samples(const struct provider_settings *provider)
+{
+	const char *before = provider->kind->sampling_before_version;
+
+	return !before || !provider->api_version || strcmp(provider->api_version, before) < 0;
+}
+
+struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
+	const struct provider_settings *provider)
+{
+	enum { OUTPUT_TOKENS_DEFAULT = 4096 };
+	enum output_cap_name cap = provider->kind->output_cap_name;
+	bool sampling = dialect_samples(model) && version_samples(provider);
+
+	return (struct chat_target){
+		.model = slice_of_string(deployment->upstream_model),
+		.max_tokens_default = model->max_output_tokens ? model->max_output_tokens : OUTPUT_TOKENS_DEFAULT,
+		.sampling = sampling,
+		.reasoning = dialect_model_lists(model, "reasoning"),
+		.max_completion_tokens = cap == CAP_MAX_COMPLETION_TOKENS || (cap == CAP_BY_MODEL && !sampling),
+	};
+}
+
+struct slice dialect_output_cap_name(const struct provider_settings *provider, enum api api)
+{
+	if (api == API_CHAT_COMPLETIONS && provider->kind->output_cap_name == CAP_MAX_COMPLETION_TOKENS)
+		return SLICE("max_completion_tokens");
+	return SLICE("max_tokens");
+}

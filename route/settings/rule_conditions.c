@@ -1,0 +1,82 @@
+/* Finds the rules that no request can reach. */
+#include "route/settings/rule_conditions.h"
+
+/* All that `later` lets through, `earlier` does. */
+static bool covers_range(const struct comparison_settings *earlier, const struct comparison_settings *later)
+{
+	struct comparison_range outer = comparison_range(earlier), inner = comparison_range(later);
+
+	return !comparison_is_set(earlier) ||
+	       (comparison_is_set(later) && outer.least <= inner.least && outer.most >= inner.most);
+}
+
+static bool is_empty(const struct comparison_settings *c)
+{
+	struct comparison_range range = comparison_range(c);
+
+	return range.least > range.most;
+}
+
+/* One of the same clock alone: two zones' clocks may part on any day. */
+static bool same_clock(const struct zone *a, const struct zone *b)
+{
+	return a == b || (a && b && memcmp(a, b, sizeof(*a)) == 0);
+}
+
+static unsigned span_minutes(const struct day_span *span)
+{
+	return (span->to_minute + DAY_MINUTES - span->from_minute) % DAY_MINUTES;
+}
+
+static bool covers_span(const struct day_span *earlier, const struct day_span *later)
+{
+	unsigned offset = (later->from_minute + DAY_MINUTES - earlier->from_minute) % DAY_MINUTES;
+	unsigned minutes = span_minutes(earlier);
+
+	if (minutes == 0) /* 00:00-24:00 */
+		return true;
+	return same_clock(earlier->zone, later->zone) && span_minutes(later) && offset + span_minutes(later) <= minutes;
+}
+
+static bool covers_text(const char *earlier, const char *later)
+{
+	return !earlier || (later && strcmp(earlier, later) == 0);
+}
+
+static bool covers_choice(int8_t earlier, int8_t later)
+{
+	return earlier < 0 || earlier == later;
+}
+
+/* What the later rule asks for, the earlier one asks for as well, or for less. */
+static bool covers(const struct rule_settings *earlier, const struct rule_settings *later)
+{
+	const struct key_settings tags = {.tag_count = later->tag_count, .tags = later->tags};
+
+	if (!covers_text(earlier->model, later->model) || !covers_text(earlier->region, later->region))
+		return false;
+	if (!covers_choice(earlier->has_schema, later->has_schema) ||
+		!covers_choice(earlier->has_tools, later->has_tools) ||
+		!covers_choice(earlier->has_images, later->has_images) ||
+		!covers_choice(earlier->bucket, later->bucket))
+		return false;
+	if (!covers_range(&earlier->input_tokens, &later->input_tokens) ||
+		!covers_range(&earlier->monthly_spend_percent, &later->monthly_spend_percent))
+		return false;
+	if (earlier->has_time_of_day &&
+		(!later->has_time_of_day || !covers_span(&earlier->time_of_day, &later->time_of_day)))
+		return false;
+	return rule_tags_match(&tags, earlier);
+}
+
+unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, unsigned from, unsigned *shadowed_by)
+{
+	for (unsigned i = from; i < count; i++)
+		for (unsigned k = 0; k <= i; k++)
+			if (k < i ? covers(&rules[k], &rules[i])
+				  : is_empty(&rules[i].input_tokens) || is_empty(&rules[i].monthly_spend_percent)) {
+				*shadowed_by = k;
+				return i;
+			}
+	return count;
+}

@@ -1,0 +1,36 @@
+/* A configured provider and its credentials, as plain structs. */
+#ifndef ROUTE_TYPES_PROVIDER_H
+#define ROUTE_TYPES_PROVIDER_H
+
+#include "route/types/tenant.h"
+
+struct provider_kind;
+
+struct credential_settings {
+	char *name, *api_key;
+	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
+	char *api_version; /* of a connection at azure; NULL: the provider's */
+	unsigned weight;
+	struct limit_settings limits; /* rpm and tpm alone */
+	const char *workspace;        /* whose own it is, and before others for it; NULL: for everybody */
+};
+
+struct provider_settings {
+	char *name, *base_url, *region, *api_version;
+	const struct provider_kind *kind;
+	unsigned credential_count;
+	struct credential_settings *credentials;
+	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
+	uint32_t max_concurrency;
+	char *tls_ca, *tls_server_name;
+	bool tls_insecure;
+	bool has_gpu;
+	int64_t gpu_price_per_hour_nusd;
+	uint32_t gpu_max_concurrency;
+	/* Derived from base_url. */
+	char *host, *path_prefix; /* prefix without the last "/" */
+	uint16_t port;
+	bool tls;
+};
+
+#endif

@@ -1,0 +1,109 @@
+/* Who may call and how much, as plain structs: limits, budgets, workspaces, teams, keys, tokens and connections. */
+#ifndef ROUTE_TYPES_TENANT_H
+#define ROUTE_TYPES_TENANT_H
+
+#include "core/config_values.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct limit_settings {
+	uint64_t rpm, rph, rpd, tpm, concurrency; /* 0: none */
+	bool smooth;
+};
+
+struct budget_settings { /* -1: none */
+	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
+	uint32_t reserve_output_tokens;
+};
+
+struct tag_budget_settings {
+	char *tag; /* "name=value", as in X-Gateway-Tags */
+	struct budget_settings budget;
+};
+
+/* So many at most in a workspace: as many may hold one request, which has several tags. */
+enum { TAG_BUDGETS_MAX = 8 };
+
+struct plan_settings {
+	char *id;
+	struct limit_settings limits;
+};
+
+struct workspace_settings {
+	bool built_in; /* `default`, which nobody declared */
+	char *id, *plan;
+	struct budget_settings budget;
+	struct limit_settings limits; /* besides the plan's */
+	unsigned tag_budget_count;
+	struct tag_budget_settings *tag_budgets;
+	uint32_t platform_fee_ppm; /* parts per million */
+	uint32_t alert_threshold_percent;
+	char *alert_webhook_url;
+	struct strings allow_ips;
+	char *residency;
+	uint32_t receipts_days, audit_days, responses_ttl_s;
+	bool store_prompts, store_responses, conversation_store;
+	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
+	char *auto_reload_webhook_url;
+};
+
+struct team_settings {
+	char *id, *workspace;
+	struct budget_settings budget;
+	struct limit_settings limits;
+};
+
+enum key_scope {
+	SCOPE_CHAT = 1,
+	SCOPE_RESPONSES = 2,
+	SCOPE_EMBEDDINGS = 4,
+	SCOPE_MODERATIONS = 8,
+	SCOPE_IMAGES = 16,
+	SCOPE_AUDIO = 32,
+	SCOPE_MODELS = 64,
+	SCOPE_ENDPOINTS = 128,
+	SCOPE_RECEIPTS = 256
+};
+
+struct key_settings {
+	char *name, *workspace, *team, *environment;
+	uint8_t secret_sha256[32];
+	char id[3 + 26 + 1]; /* vk_ + ULID, derived as the contract's section 3 says */
+	struct strings models, endpoints, allow_ips;
+	uint32_t scopes; /* enum key_scope */
+	struct limit_settings limits;
+	struct budget_settings budget;
+	uint64_t expires_at_ns; /* wall; 0: never */
+	unsigned tag_count;
+	struct named_value *tags;
+	/* Of the admin API, which keeps its word over what is declared. */
+	const struct workspace_settings *home; /* found once; NULL: not yet */
+	bool disabled;
+	uint64_t revoked_at_ns; /* wall; 0: it is not */
+	uint8_t previous_sha256[32];
+	uint64_t previous_until_ns; /* wall, when the secret before the last rotation ends; 0: there is none */
+};
+
+enum admin_role { ROLE_VIEWER, ROLE_BILLING, ROLE_DEVELOPER, ROLE_ADMIN, ROLE_OWNER, ROLE_COUNT };
+
+struct admin_token_settings {
+	char *name;
+	enum admin_role role;
+	struct strings allow_ips;
+	uint64_t expires_at_ns; /* wall; 0: never */
+	char id[4 + 26 + 1];    /* tok_ + ULID */
+	uint8_t secret_sha256[32];
+};
+
+/* A workspace's own credential at a provider. */
+struct connection_settings {
+	char *name, *workspace, *provider, *api_key;
+	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
+	char *api_version;                                                /* azure; NULL: the provider's */
+	char *sealed; /* its secrets, as they are kept: route/tenancy/connection.h */
+	bool disabled;
+	char id[5 + 26 + 1]; /* conn_ + ULID */
+};
+
+#endif
