@@ -44,6 +44,7 @@ typedef bool schema_parse(struct slice text, void *field, struct config_memory *
 
 struct schema_field {
 	const char *name;
+	const char *meaning; /* for the reference page: one line of Markdown */
 	enum schema_type type;
 	bool required;
 	bool secret; /* its value never stands in a message */

@@ -27,10 +27,12 @@ struct target {
 	unsigned pair_count, item_count;
 	struct named_value *pairs;
 	struct item *items;
+	const struct item *shape;
 	uint32_t inner, lacking;
 };
 
 static const char *const colours[] = {"red", "green", NULL};
+static const struct item shapes[] = {{"triangle", 3}, {"square", 4}, {NULL, 0}};
 
 #define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)
 
@@ -78,6 +80,12 @@ static const struct schema_field fields[] = {
 		.type = SCHEMA_OBJECT,
 		.object = &part_schema,
 		.present_at = offsetof(struct target, given) + 1},
+	{.name = "shape",
+		.type = SCHEMA_ROW,
+		MEMBER(struct target, shape),
+		.rows = shapes,
+		.item_size = sizeof(shapes[0]),
+		.fallback = "triangle"},
 	{.name = "lacking", .type = SCHEMA_INTEGER, MEMBER(struct target, lacking), .max = 9, .build = SCHEMA_LACKS},
 	{.name = "idle", .type = SCHEMA_BOOL, MEMBER(struct target, idle), .fallback = "true", .build = SCHEMA_IGNORES},
 };
@@ -249,6 +257,23 @@ static void test_decimals(void **state)
 	}
 }
 
+static void test_rows(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	read_yaml(&fixture, "shape: square");
+	assert_string_equal(fixture.told, "");
+	assert_ptr_equal(fixture.target.shape, &shapes[1]);
+	config_memory_fini(&fixture.memory);
+
+	read_yaml(&fixture, "shape: sqare");
+	assert_string_equal(fixture.told,
+		"1:8: shape: \"sqare\" will not do (did you mean \"square\"? expected one of triangle square)\n");
+	assert_ptr_equal(fixture.target.shape, &shapes[0]);
+	config_memory_fini(&fixture.memory);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -256,6 +281,7 @@ int main(void)
 		cmocka_unit_test(test_given),
 		cmocka_unit_test(test_complaints),
 		cmocka_unit_test(test_decimals),
+		cmocka_unit_test(test_rows),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@
 extern const struct schema settings_schema;
 
 /* Parts that several tables share, or that another file holds. */
-extern const struct schema provider_schema, model_schema;
+extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema;
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
 	token_schema, connection_schema, connection_input_schema;
 extern const struct schema routing_schema, cache_schema, guardrail_schema, lockout_schema, telemetry_schema,
@@ -23,46 +23,47 @@ extern const char *const admin_role_names[];
 #define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
 
-/* Rows that come often. */
-#define ROW_TEXT(n, s, m)                                                                                              \
+/* Rows that come often. The last argument is the meaning; tables outside docs/configuration.md may omit it. */
+#define ROW_TEXT(n, s, m, ...)                                                                                         \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = 4096                                \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = 4096, .meaning = "" __VA_ARGS__     \
 	}
-#define ROW_BOOL(n, s, m, d)                                                                                           \
+#define ROW_BOOL(n, s, m, d, ...)                                                                                      \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_BOOL, MEMBER(s, m), .fallback = (d)                                        \
+		.name = (n), .type = SCHEMA_BOOL, MEMBER(s, m), .fallback = (d), .meaning = "" __VA_ARGS__             \
 	}
-#define ROW_INT(n, s, m, lo, hi, d)                                                                                    \
+#define ROW_INT(n, s, m, lo, hi, d, ...)                                                                               \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_INTEGER, MEMBER(s, m), .min = (lo), .max = (hi), .fallback = (d)           \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(s, m), .min = (lo), .max = (hi), .fallback = (d),          \
+		.meaning = "" __VA_ARGS__                                                                              \
 	}
-#define ROW_MS(n, s, m, lo, d)                                                                                         \
+#define ROW_MS(n, s, m, lo, d, ...)                                                                                    \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_INTEGER, MEMBER(s, m), .min = (lo), .max = 86400000, .unit = 1000000,      \
-		.fallback = (d)                                                                                        \
+		.fallback = (d), .meaning = "" __VA_ARGS__                                                             \
 	}
-#define ROW_USD(n, s, m)                                                                                               \
+#define ROW_USD(n, s, m, ...)                                                                                          \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(s, m), .digits = 9, .max = 1000000000000000000,            \
-		.absent = -1                                                                                           \
+		.absent = -1, .meaning = "" __VA_ARGS__                                                                \
 	}
-#define ROW_NETWORKS(n, s, m)                                                                                          \
+#define ROW_NETWORKS(n, s, m, ...)                                                                                     \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network,                             \
-		.expected = EXPECTED_NETWORK                                                                           \
+		.expected = EXPECTED_NETWORK, .meaning = "" __VA_ARGS__                                                \
 	}
-#define ROW_NAMES(n, s, m)                                                                                             \
+#define ROW_NAMES(n, s, m, ...)                                                                                        \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256                                \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256, .meaning = "" __VA_ARGS__     \
 	}
-#define ROW_PART(n, part)                                                                                              \
+#define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_OBJECT, .object = &(part)                                                  \
+		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \
 	}
-#define ROW_ITEMS(n, t, s, m, c, table)                                                                                \
+#define ROW_ITEMS(n, t, s, m, c, table, ...)                                                                           \
 	{                                                                                                              \
 		.name = (n), .type = (t), MEMBER(s, m), .count_offset = offsetof(s, c),                                \
-		.item_size = sizeof(*((s *)NULL)->m), .object = &(table)                                               \
+		.item_size = sizeof(*((s *)NULL)->m), .object = &(table), .meaning = "" __VA_ARGS__                    \
 	}
 
 #endif
