@@ -87,9 +87,14 @@ static int64_t spend_nusd(
 		return tag_spend_nusd(b, id, from_day, day);
 	case BUDGET_TEAM:
 		return store_spend_nusd(b->store, COUNTER_TEAM, workspace, slice_of_string(id), from_day, day);
-	default:
+	case BUDGET_WORKSPACE:
 		return store_spend_nusd(b->store, COUNTER_WORKSPACE, workspace, SLICE(""), from_day, day);
+	case BUDGET_BALANCE:
+	case BUDGET_PLACES:
+		break;
 	}
+	assert(false); /* a balance is read from the ledger */
+	return 0;
 }
 
 /* What calls had reserved that an earlier process did not bring to an end. */

@@ -146,12 +146,17 @@ static const struct recent *recent_of(
 	case LIMIT_ENDPOINT:
 		return store_recent(store, COUNTER_ENDPOINT, slice_of_string(id), SLICE(""));
 	case LIMIT_TAG:
-		return NULL;
+	case LIMIT_ADDRESS:
+	case LIMIT_CREDENTIAL:
+	case LIMIT_PLACES:
+		break; /* the store does not count their calls */
 	case LIMIT_TEAM:
 		return store_recent(store, COUNTER_TEAM, slice_of_string(workspace), slice_of_string(id));
-	default:
+	case LIMIT_WORKSPACE:
+	case LIMIT_PLAN:
 		return store_recent(store, COUNTER_WORKSPACE, slice_of_string(workspace), SLICE(""));
 	}
+	return NULL;
 }
 
 /* Workspace and id, under the place's letter. */
