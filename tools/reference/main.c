@@ -1,4 +1,5 @@
 /* `reference`: prints the parts of the manual that come from tables in the code. `make docs` puts them in place. */
+#include "store/receipt.h"
 #include "tools/reference/configuration.h"
 
 #include <stdio.h>
@@ -17,8 +18,10 @@ int main(int argc, char **argv)
 			fprintf(stderr, "%.*s", (int)problems.size, problems.data);
 			return 1;
 		}
+	} else if (strcmp(name, "receipt") == 0) {
+		receipt_print_reference(&page);
 	} else {
-		fputs("usage: reference configuration\n", stderr);
+		fputs("usage: reference configuration|receipt\n", stderr);
 		return 2;
 	}
 	if (page.full) {
