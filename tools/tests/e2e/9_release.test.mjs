@@ -1,0 +1,56 @@
+// The promise of release 0.1.0: its stores open whole, and its routes, headers, metrics and flags stay.
+// release/record.mjs recorded release/0.1.0/ from that release's binary. A later build may add to it, but not take away.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { ASKED_AT, ask, here, openStore } from "./release/stores.mjs";
+import { SURFACE, openSurface } from "./release/surface.mjs";
+
+const recorded = (name) => path.join(here, "0.1.0", name);
+
+// Objects may have gained members; everything else is equal.
+function assertKept(now, then, where) {
+  if (!(now instanceof Object && then instanceof Object)) {
+    assert.equal(now, then, `${where} is ${JSON.stringify(now)}, and was ${JSON.stringify(then)}`);
+    return;
+  }
+  assertKept(now.length, then.length, `${where}.length`);
+  for (const [name, value] of Object.entries(then)) assertKept(now[name], value, `${where}.${name}`);
+}
+
+async function assertSound(world) {
+  await world.check("--receipts");
+  await world.check("--ledger");
+}
+
+const storeSuite = (name) => ({
+  name: `release, store ${name}`,
+  open: (build) => openStore(build, recorded(`${name}.tar.gz`)),
+  tests: {
+    "it is sound as the release left it": assertSound,
+
+    async "it gives the answers that the release gave"(world) {
+      await world.start(ASKED_AT);
+      for (const [index, line] of fs.readFileSync(recorded(`${name}.jsonl`), "utf8").trim().split("\n").entries()) {
+        const { question, answer } = JSON.parse(line);
+        assertKept(await ask(world, question), answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
+      }
+    },
+
+    async "it is sound after new calls"(world) {
+      assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output());
+      await assertSound(world);
+    },
+  },
+});
+
+const surfaceTest = ([name, then]) => [`its ${name} are all there`, async (world) => {
+  const now = await SURFACE[name](world);
+  assert.deepEqual(then.filter((one) => !now.includes(one)), []);
+}];
+
+export const suites = [
+  ...["every-row", "receipts-v1", "receipts-v2"].map(storeSuite),
+  { name: "release, surface", open: openSurface,
+    tests: Object.fromEntries(Object.entries(JSON.parse(fs.readFileSync(recorded("surface.json"), "utf8"))).map(surfaceTest)) },
+];
