@@ -16,9 +16,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/migrate.h"
 #include "store/pack.h"
 #include "store/receipt_index.h"
+#include "store/schema.h"
 
 struct commit {
 	struct kv *kv;
@@ -104,29 +104,15 @@ int commit_read_chain(struct kv *kv, struct chain_end *end)
 int commit_check_schema(struct kv *kv, char *why, size_t why_bytes)
 {
 	struct kv_row row;
-	int rc = kv_get(kv, KV_META, SLICE("schema"), &row);
-	uint32_t version;
+	int rc = kv_get(kv, KV_META, SCHEMA_KEY, &row);
 
 	if (rc < 0) {
 		snprintf(why, why_bytes, "cannot read the database's schema version");
 		return rc;
 	}
-	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
-
-	version = unpack_u32(&u);
+	rc = schema_check_version(row.value, why, why_bytes);
 	kv_row_fini(&row);
-	if (!u.bad && version == SCHEMA_VERSION)
-		return 0;
-	if (!u.bad && version > 0 && version < SCHEMA_VERSION) {
-		snprintf(why, why_bytes,
-			"the database has schema version %u: start the gateway once, which brings it up to %u", version,
-			SCHEMA_VERSION);
-		return -ESTALE;
-	}
-	snprintf(why, why_bytes,
-		"the database has schema version %u, this program knows up to %u: use the program that wrote it",
-		version, SCHEMA_VERSION);
-	return -ENOTSUP;
+	return rc;
 }
 
 static int make_schema(struct commit *commit, const char *node, char *why, size_t why_bytes)
@@ -137,7 +123,7 @@ static int make_schema(struct commit *commit, const char *node, char *why, size_
 
 	pack_u32(&p, SCHEMA_VERSION);
 	kv_batch_clear(commit->batch);
-	kv_batch_put(commit->kv, commit->batch, KV_META, SLICE("schema"), slice_of(version, sizeof(version)));
+	kv_batch_put(commit->kv, commit->batch, KV_META, SCHEMA_KEY, slice_of(version, sizeof(version)));
 	kv_batch_put(commit->kv, commit->batch, KV_META, SLICE("node"), slice_of_string(node ? node : ""));
 	rc = kv_write(commit->kv, commit->batch, true);
 	if (rc < 0)
@@ -249,8 +235,6 @@ int commit_open(struct commit **commit, struct kv *kv, const char *node, char *w
 	rc = commit_check_schema(kv, why, why_bytes);
 	if (rc == -ENOENT)
 		rc = make_schema(made, node, why, why_bytes);
-	if (rc == -ESTALE)
-		rc = migrate(kv, why, why_bytes);
 	if (rc < 0)
 		goto fail;
 	snprintf(why, why_bytes, "the database is damaged: its chain's end or its counters cannot be read");

@@ -24,8 +24,8 @@ enum {
 
 struct commit;
 
-/* Reads where the last run ended; makes the schema in an empty database, brings an older one up to date. -ENOTSUP: a
- * newer one. `why` tells. */
+/* Reads where the last run ended; makes the schema in an empty database. Refuses another schema as schema.h says. `why`
+ * tells. */
 int commit_open(struct commit **commit, struct kv *kv, const char *node, char *why, size_t why_bytes);
 void commit_close(struct commit *commit);
 

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "store/kv_log.h"
+#include "store/schema.h"
 
 static const char *const family_names[KV_FAMILY_COUNT] = {
 	"default", "receipts", "index", "counters", "records", "sealed"};
@@ -92,33 +93,32 @@ static void close_database(struct kv *kv)
 	kv->db = NULL;
 }
 
-/* Programs before had fewer families, one that comes may have more; 0: as many, so that is not why it cannot be opened.
+/*
+ * Opening for writing rewrites files and adds missing families, so a read-only look at the schema comes first: another
+ * program's database stays as it is. What cannot be read here is left to open_database(), which makes or reports it.
  */
-static int say_families(struct kv *kv, char *why, size_t why_bytes)
+static int check_schema(struct kv *kv, char *why, size_t why_bytes)
 {
-	char *error = NULL;
-	size_t count = 0;
-	char **names = rocksdb_list_column_families(kv->options, kv->path, &count, &error);
+	char *error = NULL, *value = NULL;
+	rocksdb_t *db = rocksdb_open_for_read_only(kv->options, kv->path, 0, &error);
+	size_t size = 0;
+	int rc = 0;
 
-	rocksdb_list_column_families_destroy(names, count);
-	if (error) {
-		rocksdb_free(error);
-		return 0;
+	if (db) {
+		value = rocksdb_get(db, kv->read_options, SCHEMA_KEY.data, SCHEMA_KEY.size, &size, &error);
+		rocksdb_close(db);
 	}
-	if (count < KV_FAMILY_COUNT)
-		snprintf(why, why_bytes,
-			"the database %s has an older schema: start the gateway once, which brings it up to date",
-			kv->path);
-	if (count > KV_FAMILY_COUNT)
-		snprintf(why, why_bytes, "the database %s has a newer schema: use the program that wrote it", kv->path);
-	return count < KV_FAMILY_COUNT ? -ESTALE : count > KV_FAMILY_COUNT ? -ENOTSUP : 0;
+	if (value)
+		rc = schema_check_version(slice_of(value, size), why, why_bytes);
+	rocksdb_free(value);
+	rocksdb_free(error);
+	return rc;
 }
 
 static int open_database(struct kv *kv, char *why, size_t why_bytes)
 {
 	const rocksdb_options_t *options[KV_FAMILY_COUNT];
 	char *error = NULL;
-	int rc;
 
 	for (unsigned i = 0; i < KV_FAMILY_COUNT; i++)
 		options[i] = kv->options;
@@ -131,13 +131,9 @@ static int open_database(struct kv *kv, char *why, size_t why_bytes)
 	if (!error)
 		return 0;
 	kv->db = NULL;
-	rc = say_families(kv, why, why_bytes);
-	if (rc == 0) {
-		snprintf(why, why_bytes, "cannot open the database %s: %s", kv->path, error);
-		rc = -EIO;
-	}
+	snprintf(why, why_bytes, "cannot open the database %s: %s", kv->path, error);
 	rocksdb_free(error);
-	return rc;
+	return -EIO;
 }
 
 int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t why_bytes)
@@ -160,7 +156,9 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 	made->write_options = rocksdb_writeoptions_create();
 	made->sync_options = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_set_sync(made->sync_options, 1);
-	rc = open_database(made, why, why_bytes);
+	rc = check_schema(made, why, why_bytes);
+	if (rc == 0)
+		rc = open_database(made, why, why_bytes);
 	if (rc < 0)
 		kv_close(made);
 	else

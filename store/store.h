@@ -30,7 +30,7 @@ struct store_options {
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
 };
 
-/* Opens, migrates, replays journals, starts the threads. On failure `why` tells what is wrong and what to do. */
+/* Opens, replays journals, starts the threads. On failure `why` tells what is wrong and what to do. */
 int store_open(struct store **store, const struct store_options *options, char *why, size_t why_bytes);
 void store_close(struct store *store); /* drains, commits, ends the threads */
 

@@ -16,7 +16,7 @@
 
 #include "core/rand.h"
 #include "store/commit.h"
-#include "store/migrate.h"
+#include "store/schema.h"
 #include "store/receipt_index.h"
 #include "store/store.h"
 #include "store/tests/receipts.h"

@@ -1,6 +1,6 @@
 /*
  * What a commit leaves in the database: counters that a kill neither loses nor doubles, index rows by which a key's
- * receipts are found among those of many keys, and an older schema brought up to date.
+ * receipts are found among those of many keys, and other schemas refused.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,12 +15,11 @@
 #include <unistd.h>
 
 #include "store/commit.h"
-#include "store/migrate.h"
 #include "store/reader.h"
-#include "store/receipt_index.h"
+#include "store/schema.h"
 #include "store/tests/receipts.h"
 
-enum { KEYS = 40, KEY_BYTES = 8, OLD_KEY_KEY_BYTES = 17, JOURNAL_BYTES = 1 << 20, DAY = TEST_FIRST_S / 86400 };
+enum { KEYS = 40, KEY_BYTES = 8, JOURNAL_BYTES = 1 << 20, DAY = TEST_FIRST_S / 86400 };
 
 struct world {
 	char dir[64];
@@ -246,124 +245,55 @@ static void finds_by_key_among_many(void **state)
 	end(&world);
 }
 
-static unsigned count_key_rows(struct world *world, size_t key_bytes)
+/* Of the names and contents of the database's files. */
+static void take_checksum(const struct world *world, char checksum[static 64])
 {
-	struct kv_walk *walk = kv_walk_open(world->kv, KV_INDEX);
-	unsigned count = 0;
+	char command[128];
+	FILE *output;
 
-	assert_non_null(walk);
-	for (kv_walk_seek(walk, SLICE("k")); kv_walk_valid(walk) && kv_walk_key(walk).data[0] == 'k';
-		kv_walk_next(walk))
-		count += kv_walk_key(walk).size == key_bytes;
-	kv_walk_close(walk);
-	return count;
+	snprintf(command, sizeof(command), "cd '%s/db' && cksum * | cksum", world->dir);
+	output = popen(command, "r");
+	assert_non_null(output);
+	assert_non_null(fgets(checksum, 64, output));
+	assert_int_equal(pclose(output), 0);
 }
 
-/* Takes the database back to version 1 as far as it differs: a row for each key and block, no word of what was counted.
- */
-static void make_old(struct world *world)
-{
-	struct kv_batch *batch = kv_batch_open();
-	struct kv_walk *walk = kv_walk_open(world->kv, KV_INDEX);
-	char key[OLD_KEY_KEY_BYTES] = "k";
-
-	for (kv_walk_seek(walk, SLICE("k")); kv_walk_valid(walk) && kv_walk_key(walk).data[0] == 'k';
-		kv_walk_next(walk)) {
-		struct slice now = kv_walk_key(walk);
-
-		memcpy(key + 9, now.data + now.size - 8, 8);
-		kv_batch_put(world->kv, batch, KV_INDEX, slice_of(key, sizeof(key)), SLICE("\1"));
-		kv_batch_delete(world->kv, batch, KV_INDEX, now);
-	}
-	kv_walk_close(walk);
-	kv_batch_delete(world->kv, batch, KV_META, SLICE("counted"));
-	kv_batch_put(world->kv, batch, KV_META, SLICE("schema"), slice_of("\1\0\0\0", 4));
-	assert_int_equal(kv_write(world->kv, batch, false), 0);
-	kv_batch_close(batch);
-}
-
-static void brings_version_1_up_to_date(void **state)
-{
-	enum { COUNT = 2500 }; /* more rows than go out in one batch */
-	struct world world = make_world();
-	struct commit *commit = open_commit(&world);
-	unsigned rows;
-	char name[KEY_BYTES];
-
-	(void)state;
-	write_blocks(commit, 0, COUNT, 5);
-	assert_int_equal(commit_write_counters(commit, false), 0);
-	commit_close(commit);
-	rows = count_key_rows(&world, INDEX_KEY_KEY_BYTES);
-	make_old(&world);
-	assert_int_equal(count_key_rows(&world, OLD_KEY_KEY_BYTES), COUNT / 5);
-	expect_found(&world, -ESTALE, "schema version 1: start the gateway once");
-
-	commit = open_commit(&world);
-	expect_total(commit, COUNT);
-	commit_close(commit);
-	assert_int_equal(count_key_rows(&world, OLD_KEY_KEY_BYTES), 0);
-	assert_int_equal(count_key_rows(&world, INDEX_KEY_KEY_BYTES), rows);
-	assert_int_equal(list_key(&world, key_name(3, name), 10), COUNT / KEYS + 1);
-	expect_found(&world, 0, ": sound");
-	end(&world);
-}
-
-/* Its counters' rows lag behind its blocks, as they may: what they lack is counted still. */
-static void brings_up_to_date(char version)
+static void expect_refused_untouched(char version, int result, const char *advice)
 {
 	struct world world = make_world();
 	struct commit *commit = open_commit(&world);
 	struct kv_batch *batch = kv_batch_open();
-	const char old[4] = {version};
-	char found[64];
+	const struct store_options options = {.data_dir = world.dir, .shard_count = 1, .journal_bytes = JOURNAL_BYTES};
+	const char row[4] = {version};
+	char before[64], after[64], found[32], why[256], said[4096] = "";
+	struct store *store;
 
-	write_blocks(commit, 0, COUNTED_BLOCKS_MAX + 5, 1);
+	write_blocks(commit, 0, 5, 1);
 	commit_close(commit);
-	kv_batch_put(world.kv, batch, KV_META, SLICE("schema"), slice_of(old, 4));
+	kv_batch_put(world.kv, batch, KV_META, SCHEMA_KEY, slice_of(row, sizeof(row)));
 	assert_int_equal(kv_write(world.kv, batch, false), 0);
 	kv_batch_close(batch);
-	snprintf(found, sizeof(found), "schema version %d: start the gateway once", version);
-	expect_found(&world, -ESTALE, found);
-	commit = open_commit(&world);
-	expect_total(commit, COUNTED_BLOCKS_MAX + 5);
-	commit_close(commit);
-	expect_found(&world, 0, ": sound");
+	kv_close(world.kv);
+	world.kv = NULL;
+
+	take_checksum(&world, before);
+	assert_int_equal(store_open(&store, &options, why, sizeof(why)), result);
+	snprintf(found, sizeof(found), "has schema version %d,", version);
+	assert_non_null(strstr(why, found));
+	assert_non_null(strstr(why, advice));
+	assert_int_equal(store_check(world.dir, say, said), result);
+	assert_non_null(strstr(said, why));
+	take_checksum(&world, after);
+	assert_string_equal(before, after);
 	end(&world);
 }
 
-static void brings_later_versions_up_to_date(void **state)
+static void refuses_other_schemas_untouched(void **state)
 {
 	(void)state;
-	for (char version = 2; version < SCHEMA_VERSION; version++)
-		brings_up_to_date(version);
-}
-
-/* Its rows know no days. */
-static void brings_version_5_up_to_date(void **state)
-{
-	struct world world = make_world();
-	struct commit *commit = open_commit(&world);
-	struct kv_batch *batch = kv_batch_open();
-	struct kv_walk *walk;
-
-	(void)state;
-	write_blocks(commit, 0, 20, 1);
-	assert_int_equal(commit_write_counters(commit, false), 0);
-	commit_close(commit);
-	walk = kv_walk_open(world.kv, KV_COUNTERS);
-	for (kv_walk_seek(walk, SLICE("\x80")); kv_walk_valid(walk); kv_walk_next(walk))
-		kv_batch_delete(world.kv, batch, KV_COUNTERS, kv_walk_key(walk));
-	kv_walk_close(walk);
-	kv_batch_put(world.kv, batch, KV_META, SLICE("schema"), slice_of("\5\0\0\0", 4));
-	assert_int_equal(kv_write(world.kv, batch, false), 0);
-	kv_batch_close(batch);
-	commit = open_commit(&world);
-	expect_total(commit, 20);
-	assert_int_equal(commit_write_counters(commit, false), 0);
-	commit_close(commit);
-	expect_found(&world, 0, ": sound");
-	end(&world);
+	for (char version = 1; version < 9; version++)
+		expect_refused_untouched(version, -ESTALE, "start tollgate 0.1.0 on it once");
+	expect_refused_untouched(SCHEMA_VERSION + 1, -ENOTSUP, "use the program that wrote it");
 }
 
 static void append_of_day(struct commit *commit, struct journal *journal, uint32_t day, int64_t cost_nusd)
@@ -418,9 +348,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(counts_survive_a_kill),
 		cmocka_unit_test(finds_by_key_among_many),
-		cmocka_unit_test(brings_version_1_up_to_date),
-		cmocka_unit_test(brings_later_versions_up_to_date),
-		cmocka_unit_test(brings_version_5_up_to_date),
+		cmocka_unit_test(refuses_other_schemas_untouched),
 		cmocka_unit_test(late_calls_find_their_day),
 	};
 
