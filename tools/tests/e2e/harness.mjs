@@ -17,15 +17,32 @@ process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-export function freePort() {
+// The kernel hands out none of these by itself, so no other test's connection takes a port while its gateway is down.
+const FIRST_PORT = 11000, PORT_COUNT = 9000;
+let nextPort = process.pid * 97;
+
+// Resolves with the server, or with null when the address is in use.
+function tryListen(address) {
   return new Promise((resolve, reject) => {
     const server = net.createServer();
-    server.on("error", reject);
-    server.listen(0, "127.0.0.1", () => {
-      const { port } = server.address();
-      server.close(() => resolve(port));
-    });
+    server.once("error", (error) => (error.code === "EADDRINUSE" ? resolve(null) : reject(error)));
+    server.listen(address, () => resolve(server));
   });
+}
+
+// An abstract socket named after the port reserves it against other test processes until this one ends.
+export async function freePort() {
+  for (let tries = 0; tries < PORT_COUNT; tries++) {
+    const port = FIRST_PORT + (nextPort++ % PORT_COUNT);
+    const reservation = await tryListen({ path: `\0tollgate-test-port-${port}` });
+    if (!reservation) continue;
+    reservation.unref();
+    const probe = await tryListen({ port, host: "127.0.0.1" });
+    if (!probe) continue;
+    await new Promise((closed) => probe.close(closed));
+    return port;
+  }
+  throw new Error(`all ports from ${FIRST_PORT} to ${FIRST_PORT + PORT_COUNT - 1} are in use`);
 }
 
 // Starts a program and resolves when `ready` matches what it writes; rejects with its output when it ends before.
@@ -66,6 +83,7 @@ export function run(program, args, env = {}) {
 }
 
 export async function startMock(build, port = 0) {
+  port ||= await freePort();
   const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`], { ready: /listening on \S*:(\d+)/ });
   const base = `http://127.0.0.1:${match[1]}`;
   return {

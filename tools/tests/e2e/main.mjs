@@ -1,10 +1,17 @@
 // Runs the suites: each file exports `suites`, a list of { name, open(build), tests: { name: async (world) => ... } }.
-import { File } from "node:buffer";
+// With NAME-PART the matching suites run in this process. Without it each file runs in a process of its own.
+//
+// usage: node main.mjs BUILD [NAME-PART]
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { run } from "./harness.mjs";
 
-globalThis.File ??= File; // SDKs want it for uploads; a global from Node 20 on, and Debian 12 has 18
+// These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
+const ALONE = /_(durability|log|race|tls_scan)\.test/;
+// The other files mostly wait.
+const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 
 const [build, part = ""] = process.argv.slice(2);
 const here = path.dirname(fileURLToPath(import.meta.url));
@@ -53,9 +60,35 @@ async function runSuite(suite) {
   }
 }
 
-for (const file of fs.readdirSync(here).filter((name) => name.endsWith(".test.mjs")).sort()) {
-  const { suites } = await import(path.join(here, file));
-  for (const suite of suites) if (`${file} ${suite.name}`.includes(part)) await runSuite(suite);
+async function runHere(files) {
+  for (const file of files) {
+    const { suites } = await import(path.join(here, file));
+    for (const suite of suites) if (`${file} ${suite.name}`.includes(part)) await runSuite(suite);
+  }
 }
-console.log(`${passed} passed, ${failed} failed`);
-process.exit(failed ? 1 : 0);
+
+async function runInChild(file) {
+  const { code, signal, stdout, stderr } = await run(process.execPath, [import.meta.filename, build, file]);
+  const [summary, good, bad] = stdout.match(/^(\d+) passed, (\d+) failed\n/m) ?? ["", "0", "0"];
+  process.stdout.write(stdout.replace(summary, "") + stderr);
+  passed += Number(good);
+  failed += Number(bad);
+  if (bad === "0" && (code !== 0 || good === "0")) report(file, `its process ended with ${code ?? signal} and no result`);
+}
+
+async function runInChildren(files, width) {
+  const bytes = (file) => fs.statSync(path.join(here, file)).size;
+  const queue = files.toSorted((a, b) => bytes(b) - bytes(a)); // long files first, so that all lanes end together
+  await Promise.all(Array.from({ length: width }, async () => {
+    while (queue.length) await runInChild(queue.shift());
+  }));
+}
+
+const files = fs.readdirSync(here).filter((name) => name.endsWith(".test.mjs")).sort();
+if (part) {
+  await runHere(files.includes(part) ? [part] : files);
+} else {
+  await runInChildren(files.filter((file) => !ALONE.test(file)), WIDTH);
+  await runInChildren(files.filter((file) => ALONE.test(file)), 1);
+}
+process.stdout.write(`${passed} passed, ${failed} failed\n`, () => process.exit(failed || !passed ? 1 : 0));
