@@ -34,7 +34,7 @@ include tools/setup/versions.mk
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
-	fuzz-builds fuzz-smoke
+	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -87,6 +87,13 @@ setup:
 	$(Q)tools/setup/packages install build
 	$(Q)tools/setup/dependencies $(DEPS)
 
+# Two goals, so that `make test` can run them side by side.
+setup-libraries:
+	$(Q)MAKEFLAGS= tools/setup/dependencies $(DEPS)
+
+setup-node:
+	$(Q)tools/setup/node_modules
+
 $(liburing)/recipe $(wolfssl)/recipe &: tools/setup/dependencies tools/setup/versions.mk | $B/packages
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)touch $(libraries)
@@ -125,6 +132,9 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
 libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lyaml -lcares -lstdc++ -lm
 
+# Tests are some 150 programs, and gold links them faster.
+quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
+
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
 flags_now := $(CC) $(CXX) $(AR) $(c_flags) $(cc_flags) $(links) $(libs)
 ifneq ($(building),)
@@ -151,17 +161,18 @@ train_objs :=
 reference_objs :=
 fuzz_objs :=
 sim_objs :=
+instructions_objs :=
 
 # In a Build.mk: obj-y goes to the library, PROGRAM-y to that program, test-y names tests/NAME.c, NAME-y what else it links.
 define take
 obj-y :=
 test-y :=
-$(foreach p,$(programs) fuzz sim,$p-y :=
+$(foreach p,$(programs) fuzz sim instructions,$p-y :=
 )
 -include $1/Build.mk
 objs += $$(addprefix $B/$1/,$$(obj-y))
 tests += $$(addprefix $B/$1/tests/,$$(test-y))
-$(foreach p,$(programs) fuzz sim,$p_objs += $$(addprefix $B/$1/,$$($p-y))
+$(foreach p,$(programs) fuzz sim instructions,$p_objs += $$(addprefix $B/$1/,$$($p-y))
 )
 $$(foreach t,$$(test-y),$$(eval $B/$1/tests/$$t: $$(addprefix $B/$1/,$$($$t-y))))
 $$(foreach t,$$(test-y),$$(eval extra_objs += $$(addprefix $B/$1/,$$($$t-y))))
@@ -171,8 +182,10 @@ $(foreach d,$(rooms),$(eval $(call take,$d)))
 
 llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o)
 library := $B/libtollgate.a
+fuzzed_library := $B/libfuzzed.a
 built := $(foreach p,$(programs),$(if $(strip $($p_objs)),$B/$p)) $(if $(wildcard fuzz/sim/Build.mk),$B/sim)
-all_objs := $(sort $(objs) $(extra_objs) $(sim_objs) $(fuzz_objs) $(foreach p,$(programs),$($p_objs)) $(addsuffix .o,$(tests)))
+all_objs := $(sort $(objs) $(extra_objs) $(sim_objs) $(instructions_objs) $(fuzz_objs) \
+	$(foreach p,$(programs),$($p_objs)) $(addsuffix .o,$(tests)))
 
 # ---- rules ------------------------------------------------------------------------------------------------------------
 
@@ -195,7 +208,9 @@ $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(llhttp_flags) -c $< -o $@
 
-$(library): $(objs) $(llhttp) $B/flags
+$(library): $(objs)
+$(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
+$(library) $(fuzzed_library): $(llhttp) $B/flags
 	$(call say,AR,$@) rm -f $@
 	$(Q)$(AR) rcs $@ $(filter %.o,$^)
 
@@ -208,11 +223,16 @@ $(foreach p,$(programs),$(eval $(call program,$p)))
 
 # The simulation names its twins of ring, threads, clock, resolver, disk and database before the library, and is linked without
 # what those would need: had it taken the real thing after all, its link would fail.
-link_sim = $(CC) $(common) $(links) $(LDFLAGS) $(sim_objs) $1 $(filter-out %/liburing.a -lrocksdb -lcares,$(libs)) -o $@
+link_sim = $(CC) $(common) $(links) $(LDFLAGS) $1 $(filter-out %/liburing.a -lrocksdb -lcares,$(libs)) -o $@
 
 $B/sim: $(sim_objs) $(library) $(libraries)
 	$(call say,LINK,$@) mkdir -p $(@D)
-	$(Q)$(call link_sim)
+	$(Q)$(call link_sim,$(sim_objs))
+
+# It has the simulation's world and actors of its own. It needs valgrind's headers, so `all` leaves it out.
+$B/instructions: $(instructions_objs) $(filter $B/core/% $B/store/%,$(sim_objs)) $(library) $(libraries)
+	$(call say,LINK,$@)
+	$(Q)$(call link_sim,$(filter %.o,$^))
 
 # Faults that the simulation has to find: each is a patch for one source file, and this its simulation with the planted object
 # in place of the real one.
@@ -225,7 +245,7 @@ $B/plants/$1/sim: fuzz/sim/plants/$1.patch $2 $B/sim
 	$$(Q)cp $2 $$(@D)/$2
 	$$(Q)patch -s -F0 -p1 -d $$(@D) <$$<
 	$$(Q)$$(CC) $$(c_flags) -c $$(@D)/$2 -o $$(@D)/planted.o
-	$$(Q)$$(call link_sim,$$(@D)/planted.o)
+	$$(Q)$$(call link_sim,$$(quick_linker) $$(sim_objs) $$(@D)/planted.o)
 endef
 $(foreach p,$(plants),$(eval $(call plant,$p,$(call planted_file,$p))))
 
@@ -233,11 +253,12 @@ plants: $(foreach p,$(plants),$B/plants/$p/sim)
 
 $(tests): %: %.o $(library) $(libraries)
 	$(call say,LINK,$@)
-	$(Q)$(CC) $(common) $(links) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
+	$(Q)$(CC) $(common) $(links) $(quick_linker) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
 
 # Each fuzz target is a program; without a fuzzer it gets files named as arguments.
 fuzz_programs := $(patsubst %.o,%,$(filter %_fuzz.o,$(fuzz_objs)))
-$(fuzz_programs): %: %.o $(library) $(libraries) $(if $(FUZZER),,$B/fuzz/replay_main.o)
+$(fuzz_programs): library := $(fuzzed_library)
+$(fuzz_programs): %: %.o $(fuzzed_library) $(libraries) $(if $(FUZZER),,$B/fuzz/replay_main.o)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(common) $(links) $(LDFLAGS) $(filter %.o,$^) $(if $(FUZZER),-fsanitize=fuzzer) $(libs) -o $@
 
@@ -256,9 +277,8 @@ remake = $(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),
 
 test:
 	$(Q)tools/setup/packages install test
-	$(Q)tools/setup/node_modules
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all unit-tests
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) all unit-tests $B/instructions
 	$(Q)$(MAKE) fuzz-builds
 	-$(Q)$(remake) -k plants
 	$(Q)tools/tests/all $B
@@ -268,7 +288,7 @@ faults:
 	$(Q)tools/setup/packages install faults
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)$(remake) all
-	$(Q)node tools/tests/faults/main.mjs $B full '$(PART)'
+	$(Q)tools/tests/node tools/tests/faults/main.mjs $B full '$(PART)'
 
 # SEEDS=1000000 for a night.
 SEEDS ?= 1000
@@ -286,7 +306,7 @@ sim-check:
 run:
 	$(Q)tools/setup/packages install run
 	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
+	$(Q)$(remake) $B/tollgate $B/mockllm
 	$(Q)exec tools/demo/run $B
 
 bench:
@@ -308,7 +328,14 @@ bench-micro:
 	$(Q)$(remake) $B/micro
 	$(Q)$B/micro $(BENCH)
 
-# The weights of the score of `auto`, from published verdicts (DATA: see README.md) and tools/train/prompts.jsonl.
+# Status 77 means that the figures cannot be compared with the kept ones.
+bench-instructions:
+	$(Q)tools/setup/packages install instructions
+	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/instructions
+	$(Q)bench/instructions/run $B $(BENCH) || [ $$? = 77 ]
+
+# The weights of the score of `auto`, from published verdicts (DATA: see docs/auto-score.md) and tools/train/prompts.jsonl.
 train:
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)$(remake) $B/train
@@ -362,8 +389,19 @@ valgrind:
 	$(Q)$(remake) B=$B-valgrind unit-tests
 	$(Q)tools/tests/valgrind $$(cat $B-valgrind/unit-tests)
 
-tidy:
-	$(Q)tools/tidy
+tidy docs:
+	$(Q)tools/setup/packages install tidy
+	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/reference
+	$(Q)tools/tidy/run $B $(if $(filter docs,$@),--write-docs)
+
+linters := $(DEPS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
+
+lint:
+	$(Q)tools/setup/packages install lint
+	$(Q)[ -x $(linters)/bin/mypy ] || { /usr/bin/python3 -m venv $(linters) && \
+		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
+	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/tidy/lint.py
 
 example := $(DESTDIR)$(PREFIX)/share/doc/tollgate/examples/tollgate.yaml
 
@@ -382,7 +420,8 @@ compile_commands.json: $(auto_conf)
 	done; printf '\n]\n'; } >$@
 
 clean:
-	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim plants libtollgate.a)
+	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim instructions plants)
+	$(Q)rm -f $(library) $(fuzzed_library)
 
 distclean: clean
 	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $(DEPS)
@@ -392,4 +431,4 @@ help:
 
 .PHONY: all train setup check-packages menuconfig defconfig olddefconfig savedefconfig unit unit-tests test faults sim sim-check plants run \
 	bench bench-lookup bench-micro bench-profile bench-keep bench-compare fuzz fuzz-builds fuzz-programs fuzz-smoke strace-check \
-	valgrind tidy install clean distclean help compile_commands.json
+	bench-instructions docs lint setup-libraries setup-node valgrind tidy install clean distclean help compile_commands.json

@@ -8,7 +8,7 @@
 #   AFL++       make B=build/afl debug_defconfig, then make B=build/afl CC=afl-clang-fast CXX=afl-clang-fast++ FUZZER=y
 #               fuzz-programs, then afl-fuzz -i fuzz/corpus/json -o DIRECTORY build/afl/fuzz/json_fuzz.
 #
-# All are built with ASan and UBSan. fuzz/corpus/NAME/ holds hand-picked inputs, each for a path of its own, and every
+# All are built with ASan and UBSan. fuzz/corpus/NAME/ holds selected inputs, each for a path of its own, and every
 # input that once failed (find-*); fuzz/dictionary/NAME holds words for libFuzzer and AFL++. `make fuzz-smoke`, which
 # `make test` runs with a number of inputs, replays the corpora under gcc and, where there is clang, fuzzes each target.
 #
@@ -24,6 +24,9 @@ fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o
 fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
+
+# The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
+fuzzed_rooms := types dialects providers settings money limits fleet tenancy auto endpoints
 
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o

@@ -16,4 +16,8 @@ MIN_ROCKSDB := 7.8.3
 MIN_LIBYAML := 0.2.5
 MIN_CARES := 1.18.1
 MIN_CMOCKA := 1.1.5
-MIN_NODE := 18
+
+# For `make lint`, from PyPI. Its other tools are those of the running release. Node.js, eslint and the SDKs that the
+# tests use are pinned in tools/tests/package-lock.json.
+RUFF_VERSION := 0.17.8
+MYPY_VERSION := 2.5.0
