@@ -65,4 +65,15 @@ static inline struct slice slice_after(struct slice s, size_t count)
 	return count < s.size ? slice_of(s.data + count, s.size - count) : slice_of(s.data + s.size, 0);
 }
 
+/* Takes what stands before the first `separator` off `*rest`, with the separator; without one all, leaving NULL data.
+ */
+static inline struct slice slice_cut(struct slice *rest, char separator)
+{
+	const char *at = rest->size ? (const char *)memchr(rest->data, separator, rest->size) : NULL;
+	struct slice first = at ? slice_of(rest->data, (size_t)(at - rest->data)) : *rest;
+
+	*rest = at ? slice_after(*rest, first.size + 1) : slice_of(NULL, 0);
+	return first;
+}
+
 #endif

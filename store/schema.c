@@ -17,11 +17,11 @@ int schema_check_version(struct slice value, char *why, size_t why_bytes)
 		snprintf(why, why_bytes,
 			"the database has schema version %u, this program needs %u: "
 			"start tollgate 0.1.0 on it once, which upgrades it",
-			version, SCHEMA_VERSION);
+			version, (unsigned)SCHEMA_VERSION);
 		return -ESTALE;
 	}
 	snprintf(why, why_bytes,
 		"the database has schema version %u, this program knows up to %u: use the program that wrote it",
-		version, SCHEMA_VERSION);
+		version, (unsigned)SCHEMA_VERSION);
 	return -ENOTSUP;
 }

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { USAGE_BYTES_PER_TOKEN = 4 }; /* of English and code, for estimates */
+
 struct usage {
 	uint64_t prompt_tokens;     /* cached ones included */
 	uint64_t completion_tokens; /* reasoning ones included */
@@ -14,5 +16,16 @@ struct usage {
 	bool present;   /* the provider reported its tokens, and every figure is credible */
 	bool estimated; /* some figure is the gateway's own */
 };
+
+/* Adds the tokens of another call. */
+static inline void usage_add_tokens(struct usage *sum, const struct usage *more)
+{
+	sum->prompt_tokens += more->prompt_tokens;
+	sum->completion_tokens += more->completion_tokens;
+	sum->cached_tokens += more->cached_tokens;
+	sum->cache_write_tokens += more->cache_write_tokens;
+	sum->reasoning_tokens += more->reasoning_tokens;
+	sum->estimated |= more->estimated;
+}
 
 #endif

@@ -76,6 +76,15 @@ struct slice http_header(const struct http_head *head, struct slice name)
 	return slice_of(NULL, 0);
 }
 
+bool http_has_media_type(const struct http_head *head, struct slice wanted)
+{
+	struct slice type = http_header(head, SLICE("content-type"));
+
+	if (type.size > wanted.size && strchr("; \t", type.data[wanted.size]))
+		type.size = wanted.size;
+	return slice_equal_nocase(type, wanted);
+}
+
 struct slice http_reason(unsigned status)
 {
 	size_t low = 0, high = sizeof(phrases) / sizeof(phrases[0]);

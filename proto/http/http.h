@@ -39,6 +39,9 @@ struct http_limits {
 /* The first header of that name, ASCII case ignored; .data is NULL when there is none. */
 struct slice http_header(const struct http_head *head, struct slice name);
 
+/* Whether Content-Type is that one, with or without parameters. */
+bool http_has_media_type(const struct http_head *head, struct slice wanted);
+
 /* The standard phrase, "Unknown" for what has none. */
 struct slice http_reason(unsigned status);
 

@@ -35,6 +35,9 @@ void json_parser_close(struct json_parser *parser);
  * -ENOMEM. */
 int json_parse(struct json_parser *parser, struct slice document, struct json_error *error);
 
+/* Counts the parses, failed ones too: while it stays the same, so does the view. */
+uint64_t json_generation(const struct json_parser *p);
+
 enum json_type json_type(const struct json_parser *p, json_ref value);
 struct slice json_document(const struct json_parser *p);
 struct slice json_raw(const struct json_parser *p, json_ref value); /* the value's bytes in the document */

@@ -91,6 +91,7 @@ int json_parse(struct json_parser *p, struct slice document, struct json_error *
 {
 	int rc;
 
+	p->generation++;
 	p->node_count = 0;
 	p->document = document;
 	if (document.size > p->max_bytes)
@@ -106,6 +107,11 @@ int json_parse(struct json_parser *p, struct slice document, struct json_error *
 	if (rc < 0)
 		p->node_count = 0;
 	return rc == -EINVAL ? explain(document, error) : rc;
+}
+
+uint64_t json_generation(const struct json_parser *p)
+{
+	return p->generation;
 }
 
 struct slice json_document(const struct json_parser *p)

@@ -26,6 +26,7 @@ struct json_text {
 struct json_parser {
 	struct json_engine *engine;
 	struct slice document;
+	uint64_t generation;
 	const uint32_t *tokens; /* their offsets in the document */
 	uint32_t token_count, node_count, text_count;
 	struct json_node *nodes;

@@ -6,17 +6,43 @@
 #define ROUTE_API_ERROR_H
 
 #include "core/text.h"
+#include "proto/chat/api.h"
 
 struct api_error {
 	unsigned status;
-	struct slice type; /* "invalid_request_error" ... */
+	struct slice type; /* "invalid_request_error" ...; NULL data: api_error_type() of the status */
 	struct slice code; /* stable word; NULL data: null */
 	struct slice message;
 	struct slice param;     /* NULL data: null */
 	struct slice kind;      /* NULL data: left out */
 	uint32_t retry_after_s; /* 0: left out */
 	struct slice upstream;  /* a provider's own error as JSON text; NULL data: left out */
+	struct slice headers;   /* whole lines that its answer has besides the usual ones */
+	bool final;             /* SDKs are told not to try again */
 };
+
+#define API_NO_MEMORY_MESSAGE "The gateway is out of memory. Try again in a moment."
+
+static inline struct api_error api_error_of(
+	unsigned status, struct slice code, struct slice message, struct slice param)
+{
+	return (struct api_error){.status = status, .code = code, .message = message, .param = param};
+}
+
+static inline struct api_error api_error_invalid(const struct api_problem *problem)
+{
+	return api_error_of(400, problem->code, problem->message, problem->param);
+}
+
+static inline struct api_error api_error_overloaded(struct slice code, struct slice message)
+{
+	return (struct api_error){.status = 503, .code = code, .message = message, .retry_after_s = 1};
+}
+
+static inline struct api_error api_error_no_memory(void)
+{
+	return api_error_overloaded(SLICE("out_of_memory"), SLICE(API_NO_MEMORY_MESSAGE));
+}
 
 /* The contract's `type` for a status, where the caller has none of its own. */
 struct slice api_error_type(unsigned status);

@@ -1,0 +1,68 @@
+/* Texts that live in an arena: see arena_text.h. */
+#include "core/arena_text.h"
+
+#include "core/buffer.h"
+
+enum { FIRST_BYTES = 4096, ESCAPE_BYTES_MAX = 6 /* \u001f */ };
+
+size_t iovec_bytes(const struct iovec *pieces, unsigned count)
+{
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		bytes += pieces[i].iov_len;
+	return bytes;
+}
+
+void text_add_pieces(struct text *text, const struct iovec *pieces, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		text_add(text, slice_of(pieces[i].iov_base, pieces[i].iov_len));
+}
+
+bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_bytes)
+{
+	size_t capacity = FIRST_BYTES;
+	char *memory;
+
+	if (more_bytes <= text->capacity - text->size)
+		return true;
+	if (more_bytes > arena->max_bytes)
+		return false;
+	while (capacity < text->size + more_bytes)
+		capacity *= 2;
+	memory = arena_alloc(arena, capacity);
+	if (!memory)
+		return false;
+	if (text->size)
+		memcpy(memory, text->data, text->size);
+	text->data = memory;
+	text->capacity = capacity;
+	return true;
+}
+
+struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count)
+{
+	struct text whole = arena_text(arena, iovec_bytes(pieces, count) + BUFFER_PADDING_BYTES);
+
+	if (whole.full)
+		return SLICE_NONE;
+	text_add_pieces(&whole, pieces, count);
+	memset(whole.data + whole.size, 0, BUFFER_PADDING_BYTES);
+	return text_slice(&whole);
+}
+
+struct slice arena_copy_padded(struct arena *arena, struct slice bytes)
+{
+	const struct iovec piece = iovec_of(bytes);
+
+	return arena_join_padded(arena, &piece, 1);
+}
+
+struct slice arena_quote(struct arena *arena, struct slice string)
+{
+	struct text quoted = arena_text(arena, ESCAPE_BYTES_MAX * string.size + 2);
+
+	text_json(&quoted, string);
+	return text_or(&quoted, SLICE_NONE);
+}

@@ -1,0 +1,43 @@
+/*
+ * Texts that live in an arena. Where memory is out a text is full from the start, so its writer checks once, at the
+ * end, and a slice has NULL data. "Padded" means BUFFER_PADDING_BYTES of zeros behind the end, for the JSON parser.
+ */
+#ifndef CORE_ARENA_TEXT_H
+#define CORE_ARENA_TEXT_H
+
+#include "core/arena.h"
+#include "core/text.h"
+
+#include <sys/uio.h>
+
+static inline struct text arena_text(struct arena *arena, size_t capacity)
+{
+	char *memory = arena_alloc(arena, capacity);
+
+	return (struct text){.data = memory, .capacity = memory ? capacity : 0, .full = !memory};
+}
+
+/* What was written, or `fallback` when some of it did not fit. */
+static inline struct slice text_or(const struct text *text, struct slice fallback)
+{
+	return text->full ? fallback : text_slice(text);
+}
+
+static inline struct iovec iovec_of(struct slice bytes)
+{
+	return (struct iovec){(void *)(uintptr_t)bytes.data, bytes.size};
+}
+
+size_t iovec_bytes(const struct iovec *pieces, unsigned count);
+void text_add_pieces(struct text *text, const struct iovec *pieces, unsigned count);
+
+/* Makes room for `more_bytes`, doubling; the text may move. False: memory is out, and the text is as it was. */
+bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_bytes);
+
+struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count);
+struct slice arena_copy_padded(struct arena *arena, struct slice bytes);
+
+/* As a JSON string, with its quotes. */
+struct slice arena_quote(struct arena *arena, struct slice string);
+
+#endif
