@@ -1,5 +1,5 @@
 /*
- * Memory that dies together: one arena an exchange. Blocks come from a shard's free list; an arena never grows past its
+ * Memory that dies together: one arena a request. Blocks come from a shard's free list; an arena never grows past its
  * bound. Allocation returns NULL at the bound or when memory is out, and the caller answers 413 or 503. Larger pieces
  * come from the shard's large blocks (core/large.h).
  */
@@ -18,7 +18,7 @@ struct arena_pool {
 	uint32_t free_count, kept_max; /* more than kept_max go back to the system */
 };
 
-enum { ARENA_BLOCK_BYTES = 8192 }; /* a small exchange with its headers fits in one */
+enum { ARENA_BLOCK_BYTES = 8192 }; /* a small request with its headers fits in one */
 
 struct arena {
 	struct arena_pool *pool;

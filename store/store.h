@@ -34,7 +34,7 @@ struct store_options {
 int store_open(struct store **store, const struct store_options *options, char *why, size_t why_bytes);
 void store_close(struct store *store); /* drains, commits, ends the threads */
 
-/* What waits for a receipt to be as durable as promised; embedded in the exchange, belongs to the store while waiting.
+/* What waits for a receipt to be as durable as promised; embedded in the call, belongs to the store while waiting.
  */
 struct store_ticket {
 	struct letter letter; /* the store posts it to `shard` */

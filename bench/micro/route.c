@@ -1,7 +1,7 @@
-/* Who calls and where to: the look-up of a key, and the plan of an exchange among a hundred models. */
+/* Who calls and where to: the look-up of a key, and the plan of a call among a hundred models. */
 #include "bench/micro/micro.h"
 
-#include "route/exchange/exchange.h"
+#include "bench/micro/planner.h"
 
 #include <stdio.h>
 #include <wolfssl/options.h>
@@ -13,7 +13,6 @@ enum {
 	YAML_BYTES = 64 << 10,
 	SECRET_BYTES = 24,
 	REQUEST_BYTES = 1500,
-	VIEW_BYTES_MAX = 1 << 20
 };
 
 static const char opening[] = "listen: [{ address: 127.0.0.1:0 }]\n"
@@ -38,21 +37,8 @@ static void keep_quiet(void *context, unsigned line, unsigned column, const char
 	(void)context, (void)line, (void)column, (void)message;
 }
 
-/* The exchange of a request that was read, with no more around it than its plan looks at. A plan that comes to look at
- * more needs it here: bench/tests/run, in `make test`, runs every step once. */
-struct planning {
-	struct exchange exchange;
-	struct gateway_shard gateway_shard;
-	struct shard shard;
-	struct shard_config shard_config;
-	struct fleet *fleet;
-	struct gateway_config *config;
-	struct slice request;
-};
-
-static struct gateway_config *make_config(struct fleet *fleet)
+static struct settings *make_settings(void)
 {
-	char why[256];
 	struct text yaml = text_over(malloc(YAML_BYTES), YAML_BYTES);
 	struct settings *settings = NULL;
 
@@ -71,68 +57,32 @@ static struct gateway_config *make_config(struct fleet *fleet)
 	if (!yaml.full)
 		settings = settings_parse(text_slice(&yaml), complain, keep_quiet, NULL);
 	free(yaml.data);
-	return settings ? gateway_config_make(settings, fleet, NULL, why, sizeof(why)) : NULL;
+	return settings;
 }
 
 static void close_plan(void *state)
 {
-	struct planning *plan = state;
-
-	if (plan->config)
-		gateway_config_give(&plan->config);
-	fleet_close(plan->fleet);
-	json_parser_close(plan->gateway_shard.json);
-	free((char *)plan->request.data);
-	free(plan);
-}
-
-static bool read_request(struct planning *plan)
-{
-	struct exchange *e = &plan->exchange;
-	struct api_problem problem;
-	struct json_error error;
-
-	if (json_parse(plan->gateway_shard.json, plan->request, &error) < 0 ||
-		openai_read_request(plan->gateway_shard.json, API_CHAT_COMPLETIONS, &e->asked, &problem) < 0)
-		return false;
-	e->model_name = e->asked.model;
-	return true;
+	planner_close(state);
+	free(state);
 }
 
 static void *open_plan(void)
 {
-	struct planning *plan = calloc(1, sizeof(*plan));
-	struct exchange *e;
+	struct planner *planner = calloc(1, sizeof(*planner));
 
-	if (!plan)
-		return NULL;
-	if (fleet_open(&plan->fleet, 1) == 0)
-		plan->config = make_config(plan->fleet);
-	plan->request = micro_request(REQUEST_BYTES);
-	plan->gateway_shard.json = json_parser_open(VIEW_BYTES_MAX);
-	if (!plan->config || !plan->request.data || !plan->gateway_shard.json || !read_request(plan)) {
-		close_plan(plan);
-		return NULL;
-	}
-	rand_seed(&plan->shard.rand, 1);
-	plan->gateway_shard.shard = &plan->shard;
-	plan->shard_config.config = plan->config;
-	e = &plan->exchange;
-	e->gateway_shard = &plan->gateway_shard;
-	e->config = &plan->shard_config;
-	e->key = &plan->config->settings->keys[0];
-	e->api = API_CHAT_COMPLETIONS;
-	e->dialect = dialect_of(plan->config->settings->providers[0].kind); /* the client's: nothing is translated */
-	return plan;
+	if (!planner || planner_open(planner, make_settings(), REQUEST_BYTES, SLICE("gpt-4o-mini")))
+		return planner;
+	close_plan(planner);
+	return NULL;
 }
 
 static void run_plan(void *state, uint64_t times)
 {
-	struct planning *plan = state;
-	struct exchange *e = &plan->exchange;
+	const struct planner *planner = state;
 
 	while (times--)
-		micro_expect(exchange_plan(e) && e->plan.candidate_count == 2, "planning");
+		micro_expect(
+			step_plan(planner->call) == CALL_NEXT && planner->call->plan.candidate_count == 2, "planning");
 }
 
 struct callers {

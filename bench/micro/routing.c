@@ -5,30 +5,16 @@
  */
 #include "bench/micro/micro.h"
 
-#include "route/exchange/exchange.h"
+#include "bench/micro/planner.h"
 
 #include "core/clock.h"
 
 #include <stdio.h>
 
-enum {
-	YAML_BYTES = 32 << 10,
-	REQUEST_BYTES = 1500,
-	VIEW_BYTES_MAX = 1 << 20,
-	SAMPLES = 1 << 16,
-	PART = 1 << 11,
-	CHANGES = 8
-};
+enum { YAML_BYTES = 32 << 10, REQUEST_BYTES = 1500, SAMPLES = 1 << 16, PART = 1 << 11, CHANGES = 8 };
 
 struct routing {
-	struct exchange exchange;
-	struct gateway_shard gateway_shard;
-	struct shard shard;
-	struct shard_config shard_config;
-	struct http_request request;
-	struct fleet *fleet;
-	struct gateway_config *config;
-	struct slice body;
+	struct planner planner;
 	unsigned models;
 	uint64_t now_ns, count;
 	uint32_t took_ns[SAMPLES]; /* of the latest */
@@ -52,11 +38,10 @@ static void print_models(struct text *yaml, unsigned count)
 	}
 }
 
-static struct gateway_config *make_config(struct fleet *fleet, unsigned models)
+static struct settings *make_settings(unsigned models)
 {
 	struct text yaml = text_over(malloc(YAML_BYTES), YAML_BYTES);
 	struct settings *settings = NULL;
-	char why[256];
 
 	if (!yaml.data)
 		return NULL;
@@ -69,70 +54,37 @@ static struct gateway_config *make_config(struct fleet *fleet, unsigned models)
 	if (!yaml.full)
 		settings = settings_parse(text_slice(&yaml), keep_quiet, keep_quiet, NULL);
 	free(yaml.data);
-	return settings ? gateway_config_make(settings, fleet, NULL, why, sizeof(why)) : NULL;
+	return settings;
 }
 
 static void close_routing(void *state)
 {
 	struct routing *r = state;
 
-	if (r->config)
-		gateway_config_give(&r->config);
-	fleet_close(r->fleet);
-	json_parser_close(r->gateway_shard.json);
-	analysis_terms_free(r->gateway_shard.terms);
-	free((char *)r->body.data);
+	planner_close(&r->planner);
 	free(r);
-}
-
-static void set_exchange(struct routing *r)
-{
-	struct exchange *e = &r->exchange;
-
-	r->gateway_shard.shard = &r->shard;
-	r->shard_config.config = r->config;
-	e->gateway_shard = &r->gateway_shard;
-	e->config = &r->shard_config;
-	e->key = &r->config->settings->keys[0];
-	e->api = API_CHAT_COMPLETIONS;
-	e->dialect = &dialect_openai;
-	e->request = &r->request;
-	e->model_name = SLICE("auto");
-	r->request.body = r->body;
-	r->now_ns = NS_PER_S;
 }
 
 static void *open_routing(unsigned models)
 {
 	struct routing *r = calloc(1, sizeof(*r));
-	struct api_problem problem;
-	struct json_error error;
 
 	if (!r)
 		return NULL;
 	r->models = models;
-	arena_pool_init(&r->shard.arenas, 16);
-	rand_seed(&r->shard.rand, 1);
-	if (fleet_open(&r->fleet, 1) == 0)
-		r->config = make_config(r->fleet, models);
-	r->body = micro_request(REQUEST_BYTES);
-	r->gateway_shard.json = json_parser_open(VIEW_BYTES_MAX);
-	r->gateway_shard.terms = analysis_terms_make();
-	if (!r->config || !r->body.data || !r->gateway_shard.json || !r->gateway_shard.terms ||
-		json_parse(r->gateway_shard.json, r->body, &error) < 0 ||
-		openai_read_request(r->gateway_shard.json, API_CHAT_COMPLETIONS, &r->exchange.asked, &problem) < 0) {
+	r->now_ns = NS_PER_S;
+	if (!planner_open(&r->planner, make_settings(models), REQUEST_BYTES, SLICE("auto"))) {
 		close_routing(r);
 		return NULL;
 	}
-	set_exchange(r);
 	return r;
 }
 
 /* Some deployments have become faster, slower, busier, or have broken. */
 static void draw_states(struct routing *r)
 {
-	const struct fleet_view *view = r->config->fleet;
-	struct rand *rand = &r->shard.rand;
+	const struct fleet_view *view = r->planner.snapshot->fleet;
+	struct rand *rand = &r->planner.shard.rand;
 
 	for (unsigned i = 0; i < CHANGES; i++) {
 		struct deployment_state *s = view->options[rand_below(rand, view->option_count)].of->states;
@@ -146,21 +98,18 @@ static void draw_states(struct routing *r)
 
 static void decide(struct routing *r)
 {
-	struct exchange *e = &r->exchange;
+	struct call *call = r->planner.call;
 	uint64_t began_ns;
 
 	r->now_ns += NS_PER_MS;
-	r->shard.now_ns = r->now_ns;
+	r->planner.shard.now_ns = r->now_ns;
 	draw_states(r);
-	arena_init(&e->arena, &r->shard.arenas, EXCHANGE_ARENA_BYTES_MAX);
-	e->chat = NULL;
-	e->chat_read = false;
+	planner_rewind(&r->planner);
 	began_ns = clock_monotonic_ns();
-	micro_expect(exchange_candidates(e) && e->route_choice.automatic &&
-			     e->plan.candidate_count + e->plan.verdict_count > 0, /* all may have broken */
+	micro_expect(plan_candidates(call) == CALL_NEXT && call->choice.automatic &&
+			     call->plan.candidate_count + call->plan.verdict_count > 0, /* all may have broken */
 		"routing");
 	r->took_ns[r->count++ % SAMPLES] = (uint32_t)(clock_monotonic_ns() - began_ns);
-	arena_fini(&e->arena);
 }
 
 static void run_routing(void *state, uint64_t times)

@@ -87,9 +87,9 @@ static bool exchanges_are_bounded(struct scenario *s, struct gate *unused, char 
 		uint32_t count = 0;
 
 		for (unsigned i = 0; gate->node && i < s->terms.shard_count; i++) {
-			const struct gateway_shard *gs = atomic_load(&node_gateway(gate->node)->shards[i]);
+			const struct gateway_shard *gs = gateway_shard_at(node_gateway(gate->node), i);
 
-			count += gs ? gs->exchange_count : 0;
+			count += gs ? gateway_shard_requests(gs) : 0;
 		}
 		if (count <= 16 * s->terms.client_count)
 			continue;
@@ -131,11 +131,11 @@ static bool timers_are_disarmed(struct scenario *s, struct gate *gate, char *how
 static bool exchanges_are_home(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)
 {
 	for (unsigned i = 0; i < s->terms.shard_count; i++) {
-		const struct gateway_shard *gs = atomic_load(&node_gateway(gate->node)->shards[i]);
+		const struct gateway_shard *gs = gateway_shard_at(node_gateway(gate->node), i);
 
-		if (gs->exchange_count == 0)
+		if (gateway_shard_requests(gs) == 0)
 			continue;
-		snprintf(how, how_bytes, "%s, shard %u: %u requests live", gate->name, i, gs->exchange_count);
+		snprintf(how, how_bytes, "%s, shard %u: %u requests live", gate->name, i, gateway_shard_requests(gs));
 		return false;
 	}
 	return true;

@@ -3,7 +3,7 @@
  * asked in its own, written from here; answers and the events of streams likewise. A dialect is a row of functions
  * (struct chat_dialect); where both sides speak the same one, none of this runs: the body is edited, not rebuilt.
  *
- * Everything lives in the exchange's arena, and texts are slices of the JSON view: a form is good until the view's next
+ * Everything lives in the request's arena, and texts are slices of the JSON view: a form is good until the view's next
  * parse. Texts are unescaped; what is marked "JSON" is JSON text as it stands in the document. Pure.
  *
  * Nothing is lost in silence: what changes an answer's meaning is a need, which a provider has or the call is refused;

@@ -271,7 +271,7 @@ void chat_openai_write_event(
 		write_end(w, frame, out);
 		break;
 	case CHAT_EVENT_ERROR:
-		break; /* the exchange's to tell */
+		break; /* the caller's to tell */
 	}
 }
 

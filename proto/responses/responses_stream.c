@@ -1,7 +1,7 @@
 /*
  * Streams of the Responses API, put together from a chat's events. Every item is opened, told in pieces and closed by
  * events that repeat it as a whole, and the last event repeats them all: so what was told is kept, as the JSON of the
- * output's items, in the exchange's arena, up to RESPONSES_KEPT_BYTES_MAX. All that an event repeats is a slice of it:
+ * output's items, in the request's arena, up to RESPONSES_KEPT_BYTES_MAX. All that an event repeats is a slice of it:
  *
  *   {"type":"message",...,"content":[{"type":"output_text","text":"...","annotations":[],"logprobs":[]}],"status":"..."}
  *   ^ item_at                        ^ part_at                    ^ text_at
@@ -433,7 +433,7 @@ void responses_write_event(
 	write_start(w, frame, out);
 	switch (event->kind) {
 	case CHAT_EVENT_START:
-	case CHAT_EVENT_ERROR: /* the exchange's to tell */
+	case CHAT_EVENT_ERROR: /* the caller's to tell */
 		break;
 	case CHAT_EVENT_TEXT:
 		write_piece(w, CHAT_TEXT, event->text, frame, out);

@@ -1,1 +1,2 @@
-obj-y += admin.o admin_alerts.o admin_balance.o admin_connections.o admin_deployments.o admin_explain.o admin_routing.o admin_shadow.o admin_spend.o admin_tenants.o
+obj-y += admin.o admin_alerts.o admin_balance.o admin_connections.o admin_content.o admin_deployments.o admin_receipts.o
+obj-y += admin_routing.o admin_spend.o admin_status.o admin_tenants.o

@@ -2,30 +2,22 @@
  * /admin/alerts: from which percentage of a budget on, and where, each workspace is told. A change is one of the
  * workspace's `alerts`, and takes its way.
  */
-#include "route/gateway/pages.h"
+#include "route/admin/admin.h"
 
 enum { ROW_BYTES = 128 };
 
-#define NONE slice_of(NULL, 0)
-
-static void refuse_memory(struct exchange *e)
+static void admin_alerts(struct request *request)
 {
-	exchange_refuse_overloaded(
-		e, SLICE("out_of_memory"), SLICE("The gateway is out of memory. Try again in a moment."));
-}
-
-void admin_alerts(struct exchange *e)
-{
-	const struct settings *settings = e->config->config->settings;
+	const struct settings *settings = request->settings;
 	size_t bytes = ROW_BYTES;
 	struct text json;
 
 	for (unsigned i = 0; i < settings->workspace_count; i++)
 		bytes += ROW_BYTES + 6 * (strlen(settings->workspaces[i].id) +
 						 slice_of_string(settings->workspaces[i].alert_webhook_url).size);
-	json = text_over(arena_alloc(&e->arena, bytes), bytes);
+	json = arena_text(&request->arena, bytes);
 	if (!json.data) {
-		refuse_memory(e);
+		request_refuse_memory(request);
 		return;
 	}
 	text_literal(&json, "{\"data\":[");
@@ -41,19 +33,19 @@ void admin_alerts(struct exchange *e)
 		text_char(&json, '}');
 	}
 	text_literal(&json, "]}\n");
-	page_answer(e, 200, SLICE("application/json"), text_slice(&json));
+	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }
 
 /* {"alerts": what the body says besides the workspace}: what is wrong in it is named by who reads that. */
-static struct slice alerts_of(struct exchange *e)
+static struct slice alerts_of(struct request *request)
 {
-	const struct json_parser *json = e->gateway_shard->json;
-	size_t bytes = e->request->body.size + ROW_BYTES;
-	struct text text = text_over(arena_alloc(&e->arena, bytes), bytes);
+	const struct json_parser *json = request->worker->json;
+	size_t bytes = request->http->body.size + ROW_BYTES;
+	struct text text = arena_text(&request->arena, bytes);
 	bool first = true;
 
 	if (!text.data)
-		return NONE;
+		return SLICE_NONE;
 	text_literal(&text, "{\"alerts\":{");
 	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m)) {
 		if (slice_equal(json_key(json, m), SLICE("workspace")))
@@ -65,33 +57,39 @@ static struct slice alerts_of(struct exchange *e)
 		first = false;
 	}
 	text_literal(&text, "}}");
-	return text.full ? NONE : text_slice(&text);
+	return text.full ? SLICE_NONE : text_slice(&text);
 }
 
-void admin_alerts_change(struct exchange *e)
+static void admin_alerts_change(struct request *request)
 {
-	struct json_parser *json = e->gateway_shard->json;
+	struct json_parser *json = request->worker->json;
 	struct slice workspace, body;
 	struct json_error error;
 	json_ref value;
 
-	if (json_parse(json, e->request->body, &error) || json_type(json, 0) != JSON_OBJECT) {
-		exchange_refuse_invalid(e, SLICE("invalid_json"),
+	if (json_parse(json, request->http->body, &error) || json_type(json, 0) != JSON_OBJECT) {
+		request_refuse_invalid(request, SLICE("invalid_json"),
 			SLICE("Send a JSON object: {\"workspace\": \"...\", \"threshold_percent\": 80, "
 			      "\"webhook_url\": \"...\"}."),
-			NONE);
+			SLICE_NONE);
 		return;
 	}
 	value = json_member(json, 0, SLICE("workspace"));
 	if (value == JSON_NONE || json_type(json, value) != JSON_STRING || json_string(json, value).size == 0) {
-		exchange_refuse_invalid(e, SLICE("invalid_value"),
+		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("'workspace' says whose alerts these are: its id."), SLICE("workspace"));
 		return;
 	}
-	workspace = arena_copy(&e->arena, json_string(json, value));
-	body = alerts_of(e);
+	workspace = arena_copy(&request->arena, json_string(json, value));
+	body = alerts_of(request);
 	if (workspace.data && body.data)
-		admin_workspace_update(e, workspace, body);
+		admin_workspace_update(request, workspace, body);
 	else
-		refuse_memory(e);
+		request_refuse_memory(request);
 }
+
+const struct route admin_alerts_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts", ACTION_VIEW, admin_alerts)},
+	{ADMIN_ROUTE(HTTP_PATCH, "/admin/alerts", ACTION_CHANGE_ALERTS, admin_alerts_change)},
+	{0},
+};

@@ -2,10 +2,10 @@
  * Whether a workspace's own key works: the cheapest request that its provider serves to nobody else, made as any call
  * is made. Most list their models; Bedrock, whose list has another host, is asked for one token.
  */
-#include "route/exchange/exchange.h"
 #include "route/dialects/upstream.h"
-#include "route/gateway/gateway_shard.h"
-#include "route/gateway/pages.h"
+#include "route/admin/admin.h"
+#include "route/attempt/failure.h"
+
 #include "route/tenancy/connection.h"
 
 #include "core/clock.h"
@@ -14,11 +14,10 @@
 
 enum { HEAD_BYTES = 16384, BODY_BYTES = 16384, PATH_BYTES = 1024, MESSAGE_BYTES_MAX = 500, ANSWER_BYTES = 8192 };
 
-#define NONE slice_of(NULL, 0)
 #define TEST_TIMEOUT_NS (15 * NS_PER_S)
 
 struct connection_test {
-	struct exchange *e;
+	struct request *request;
 	const struct connection_settings *connection;
 	const struct provider_settings *provider;
 	struct credential_settings credential;
@@ -27,7 +26,9 @@ struct connection_test {
 	struct text head, answer;
 	struct iovec body;
 	unsigned status; /* 0: there was no answer */
-	uint64_t latency_ns;
+	uint64_t started_ns, latency_ns;
+	struct http_call call;
+	struct http_head answer_head;
 };
 
 /* ---- what is asked ------------------------------------------------------------------------------------------ */
@@ -51,7 +52,7 @@ static void write_request(struct connection_test *test)
 		.credential = &test->credential,
 		.dialect = test->dialect,
 		.api = API_CHAT_COMPLETIONS,
-		.wall_ns = shard_wall_ns(test->e->gateway_shard->shard)};
+		.wall_ns = shard_wall_ns(test->request->worker->shard)};
 
 	if (test->model) {
 		test->body = (struct iovec){(void *)(uintptr_t)body, strlen(body)};
@@ -83,7 +84,7 @@ static bool is_told(const struct connection_test *test, struct slice message)
 
 static void print_provider_error(struct connection_test *test, struct text *json)
 {
-	struct json_parser *parser = test->e->gateway_shard->json;
+	struct json_parser *parser = test->request->worker->json;
 	struct provider_error error = {0};
 	struct json_error json_error;
 	uint32_t wait_s;
@@ -98,7 +99,7 @@ static void print_provider_error(struct connection_test *test, struct text *json
 			: means == 429               ? SLICE("rate_limited")
 						     : SLICE("status"));
 	text_literal(json, ",\"message\":");
-	text_json_or_null(json, is_told(test, error.message) ? error.message : NONE);
+	text_json_or_null(json, is_told(test, error.message) ? error.message : SLICE_NONE);
 	text_literal(json, "}");
 }
 
@@ -114,13 +115,12 @@ static void print_failure(struct text *json, struct slice kind, struct slice mes
 /* `failure` is empty when there was an answer. */
 static void answer(struct connection_test *test, struct slice failure)
 {
-	struct exchange *e = test->e;
-	struct text json = text_over(arena_alloc(&e->arena, ANSWER_BYTES), ANSWER_BYTES);
+	struct request *request = test->request;
+	struct text json = arena_text(&request->arena, ANSWER_BYTES);
 	bool ok = test->status / 100 == 2;
 
 	if (!json.data) {
-		exchange_refuse_overloaded(
-			e, SLICE("out_of_memory"), SLICE("The gateway is out of memory. Try again in a moment."));
+		request_refuse_memory(request);
 		return;
 	}
 	text_literal(&json, "{\"id\":");
@@ -143,18 +143,17 @@ static void answer(struct connection_test *test, struct slice failure)
 	else
 		print_provider_error(test, &json);
 	text_literal(&json, "}\n");
-	page_answer(e, 200, SLICE("application/json"), text_slice(&json));
+	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }
 
 static void end(struct connection_test *test, struct slice failure)
 {
-	struct exchange *e = test->e;
+	struct request *request = test->request;
 
-	test->latency_ns = exchange_now_ns(e) - e->attempt->call_started_ns;
-	e->state = EXCHANGE_ENDED;
-	if (!e->gone)
+	test->latency_ns = request_now_ns(request) - test->started_ns;
+	if (!request->gone)
 		answer(test, failure);
-	exchange_unhold(e, HOLD_CALL);
+	request_release(request);
 }
 
 static void on_head(struct http_call *call)
@@ -172,7 +171,7 @@ static void on_data(struct http_call *call, struct slice data, struct buffer *bu
 
 static void on_end(struct http_call *call)
 {
-	end(call->user, NONE);
+	end(call->user, SLICE_NONE);
 }
 
 static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
@@ -182,7 +181,7 @@ static void on_failed(struct http_call *call, enum http_failure failure, int err
 	(void)error;
 	(void)detail;
 	test->status = 0;
-	end(test, slice_of_string(attempt_failure_name((enum attempt_failure)failure)));
+	end(test, slice_of_string(failure_kind_name((enum failure_kind)failure)));
 }
 
 static const struct http_call_handler handler = {
@@ -190,21 +189,18 @@ static const struct http_call_handler handler = {
 
 /* ---- from the route ----------------------------------------------------------------------------------------- */
 
-static void refuse(struct exchange *e, unsigned status, struct slice code, struct slice message)
+static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)
 {
-	struct api_error error = {.status = status,
-		.type = status == 404 ? SLICE("not_found_error") : SLICE("invalid_request_error"),
-		.code = code,
-		.message = message};
+	struct api_error error = {.status = status, .code = code, .message = message};
 
-	exchange_refuse(e, &error, NONE);
+	request_refuse(request, &error);
 }
 
 static void start(struct connection_test *test, struct http_origin *origin)
 {
-	struct exchange *e = test->e;
+	struct request *request = test->request;
 
-	e->attempt->call = (struct http_call){.handler = &handler,
+	test->call = (struct http_call){.handler = &handler,
 		.origin = origin,
 		.request_head = text_slice(&test->head),
 		.body = &test->body,
@@ -213,28 +209,26 @@ static void start(struct connection_test *test, struct http_origin *origin)
 			.head_ns = TEST_TIMEOUT_NS,
 			.idle_ns = TEST_TIMEOUT_NS,
 			.total_ns = TEST_TIMEOUT_NS},
-		.limits = {HEAD_BYTES, HTTP_HEADERS_MAX, e->config->config->settings->http.max_body_bytes},
-		.head = &e->attempt->head,
+		.limits = {HEAD_BYTES, HTTP_HEADERS_MAX, request->settings->http.max_body_bytes},
+		.head = &test->answer_head,
 		.user = test};
-	e->state = EXCHANGE_ASKING;
-	e->holds |= HOLD_CALL;
-	e->attempt->call_started_ns = exchange_now_ns(e);
-	http_call_start(e->gateway_shard->client, &e->attempt->call);
+	request_hold(request);
+	test->started_ns = request_now_ns(request);
+	http_call_start(request->worker->client, &test->call);
 }
 
-static void prepare(struct exchange *e, const struct connection_settings *connection, unsigned provider)
+static void prepare(struct request *request, const struct connection_settings *connection, unsigned provider)
 {
-	const struct settings *settings = e->config->config->settings;
-	struct connection_test *test = arena_zalloc(&e->arena, sizeof(*test));
-	char *answer_memory = arena_alloc(&e->arena, BODY_BYTES + BUFFER_PADDING_BYTES);
-	char *head = arena_alloc(&e->arena, HEAD_BYTES);
+	const struct settings *settings = request->settings;
+	struct connection_test *test = arena_zalloc(&request->arena, sizeof(*test));
+	char *answer_memory = arena_alloc(&request->arena, BODY_BYTES + BUFFER_PADDING_BYTES);
+	char *head = arena_alloc(&request->arena, HEAD_BYTES);
 
 	if (!test || !answer_memory || !head) {
-		exchange_refuse_overloaded(
-			e, SLICE("out_of_memory"), SLICE("The gateway is out of memory. Try again in a moment."));
+		request_refuse_memory(request);
 		return;
 	}
-	*test = (struct connection_test){.e = e,
+	*test = (struct connection_test){.request = request,
 		.connection = connection,
 		.provider = &settings->providers[provider],
 		.credential = connection_credential(connection),
@@ -244,7 +238,7 @@ static void prepare(struct exchange *e, const struct connection_settings *connec
 	if (test->provider->kind->test_body) {
 		test->model = any_model(settings, provider);
 		if (!test->model) {
-			refuse(e, 409, SLICE("no_model"),
+			refuse(request, 409, SLICE("no_model"),
 				SLICE("No model of this connection's provider is configured, so there is nothing to "
 				      "ask it."));
 			return;
@@ -252,22 +246,22 @@ static void prepare(struct exchange *e, const struct connection_settings *connec
 	}
 	write_request(test);
 	if (test->head.full)
-		refuse(e, 400, SLICE("head_too_long"),
+		refuse(request, 400, SLICE("head_too_long"),
 			SLICE("The request's head would be too long: shorten the secrets."));
 	else
-		start(test, e->config->origins[provider].origin);
+		start(test, request->shard_snapshot->origins[provider].origin);
 }
 
-void admin_connection_test(struct exchange *e)
+static void admin_connection_test(struct request *request)
 {
-	const struct settings *settings = e->config->config->settings;
+	const struct settings *settings = request->settings;
 	const struct connection_settings *connection = NULL;
 
 	for (unsigned i = 0; i < settings->connection_count && !connection; i++)
-		if (slice_equal(e->route_argument, slice_of_string(settings->connections[i].id)))
+		if (slice_equal(request->argument, slice_of_string(settings->connections[i].id)))
 			connection = &settings->connections[i];
 	if (!connection) {
-		refuse(e, 404, SLICE("connection_not_found"),
+		refuse(request, 404, SLICE("connection_not_found"),
 			SLICE("There is no connection of this id. GET /admin/connections lists them."));
 		return;
 	}
@@ -275,11 +269,16 @@ void admin_connection_test(struct exchange *e)
 		if (strcmp(settings->providers[i].name, connection->provider) != 0)
 			continue;
 		if (dialect_of(settings->providers[i].kind)) {
-			prepare(e, connection, i);
+			prepare(request, connection, i);
 			return;
 		}
 	}
-	refuse(e, 409, SLICE("no_provider"),
+	refuse(request, 409, SLICE("no_provider"),
 		SLICE("This connection's provider is not in the configuration any more, or this build cannot speak to "
 		      "it."));
 }
+
+const struct route admin_connections_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/connections/*/test", ACTION_CHANGE_CONNECTIONS, admin_connection_test)},
+	{0},
+};

@@ -2,7 +2,10 @@
  * The admin's view of the deployments: what every shard shows of them, and an operator's word that takes one out of use
  * or puts it back. That word is stored, so it holds on all shards at once, over reloads and restarts.
  */
-#include "route/gateway/pages.h"
+#include "route/admin/admin.h"
+#include "route/fleet/deployment_metrics.h"
+#include "route/fleet/fleet_call.h"
+
 #include "route/tenancy/tenancy.h"
 
 #include "core/clock.h"
@@ -63,15 +66,15 @@ static uint32_t calls_max(const struct fleet_view *view, const struct fleet_depl
 	return 0;
 }
 
-static void print_deployment(const struct exchange *e, const struct fleet_deployment *d, struct text *text)
+static void print_deployment(const struct request *request, const struct fleet_deployment *d, struct text *text)
 {
-	uint64_t now_ns = exchange_now_ns(e);
+	uint64_t now_ns = request_now_ns(request);
 	struct deployment_figures f;
 
-	deployment_sum(e->config->config->fleet, d, &f);
+	deployment_sum(request->snapshot->fleet, d, &f);
 	text_literal(text, "{\"deployment\":");
 	text_json(text, slice_of_string(d->name));
-	add_models(e->config->config->fleet, d, text);
+	add_models(request->snapshot->fleet, d, text);
 	text_literal(text, ",\"state\":\"");
 	text_string(text, state_name(&f, now_ns));
 	text_literal(text, "\",\"breaker\":\"");
@@ -81,7 +84,7 @@ static void print_deployment(const struct exchange *e, const struct fleet_deploy
 	add_milliseconds(
 		text, SLICE(",\"cooling_ms\":"), f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
 	add_number(text, SLICE(",\"in_flight\":"), f.in_flight);
-	add_number(text, SLICE(",\"provider_calls_max\":"), calls_max(e->config->config->fleet, d));
+	add_number(text, SLICE(",\"provider_calls_max\":"), calls_max(request->snapshot->fleet, d));
 	add_milliseconds(text, SLICE(",\"ewma_ms\":{\"unary\":"), f.ewma_ns[BALANCE_UNARY]);
 	add_milliseconds(text, SLICE(",\"first_token\":"), f.ewma_ns[BALANCE_STREAM]);
 	add_number(text, SLICE("},\"attempts\":"), f.attempts);
@@ -90,52 +93,48 @@ static void print_deployment(const struct exchange *e, const struct fleet_deploy
 	text_char(text, '}');
 }
 
-static void print_deployments(const struct exchange *e, struct text *text)
+static void print_deployments(const struct request *request, struct text *text)
 {
-	const struct fleet_view *view = e->config->config->fleet;
+	const struct fleet_view *view = request->snapshot->fleet;
 
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < view->deployment_count; i++) {
 		if (i)
 			text_char(text, ',');
-		print_deployment(e, view->deployments[i], text);
+		print_deployment(request, view->deployments[i], text);
 	}
 	text_literal(text, "]}\n");
 }
 
-void admin_deployments(struct exchange *e)
+static void admin_deployments(struct request *request)
 {
-	page_answer_printed(e, 200, SLICE("application/json"), print_deployments);
+	request_answer_printed(request, MEDIA_JSON, print_deployments);
 }
 
-static bool refuse(struct exchange *e, unsigned status, struct slice code, struct slice message)
+static bool refuse(struct request *request, unsigned status, struct slice code, struct slice message)
 {
-	struct api_error error = {.status = status,
-		.type = status == 404 ? SLICE("not_found_error") : SLICE("invalid_request_error"),
-		.code = code,
-		.message = message,
-		.param = SLICE("deployment")};
+	struct api_error error = {.status = status, .code = code, .message = message, .param = SLICE("deployment")};
 
-	exchange_refuse(e, &error, slice_of(NULL, 0));
+	request_refuse(request, &error);
 	return false;
 }
 
 /* The deployment that the body names. False: refused. */
-static bool read_name(struct exchange *e, struct fleet_deployment **deployment)
+static bool read_name(struct request *request, struct fleet_deployment **deployment)
 {
-	struct json_parser *json = e->gateway_shard->json;
+	struct json_parser *json = request->worker->json;
 	struct json_error json_error;
 	json_ref name;
 
-	if (json_parse(json, e->request->body, &json_error))
-		return refuse(e, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
+	if (json_parse(json, request->http->body, &json_error))
+		return refuse(request, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
 	name = json_member(json, 0, SLICE("deployment"));
 	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)
-		return refuse(e, 400, SLICE("invalid_type"),
+		return refuse(request, 400, SLICE("invalid_type"),
 			SLICE("Name the deployment: {\"deployment\": \"provider/credential/model\"}."));
-	*deployment = fleet_view_find(e->config->config->fleet, json_string(json, name));
+	*deployment = fleet_view_find(request->snapshot->fleet, json_string(json, name));
 	if (!*deployment)
-		return refuse(e, 404, SLICE("deployment_not_found"),
+		return refuse(request, 404, SLICE("deployment_not_found"),
 			SLICE("There is no deployment of this name. GET /admin/deployments lists them."));
 	return true;
 }
@@ -143,26 +142,27 @@ static bool read_name(struct exchange *e, struct fleet_deployment **deployment)
 /* What could not be stored does not hold: the names stand in the note, and are still the configuration's. */
 static void take_back(void *asker, const struct tenancy_note *note)
 {
-	struct exchange *e = asker;
-	struct fleet_deployment *deployment = fleet_view_find(e->config->config->fleet, note->object);
+	struct request *request = asker;
+	struct fleet_deployment *deployment = fleet_view_find(request->snapshot->fleet, note->object);
 
 	if (deployment)
 		atomic_store(&deployment->disabled, note->record.value.data == NULL);
 }
 
 /* Answers with the deployment as it is now, once the note is down. */
-static void note_down(struct exchange *e, const struct fleet_deployment *deployment, const struct tenancy_note *note)
+static void note_down(
+	struct request *request, const struct fleet_deployment *deployment, const struct tenancy_note *note)
 {
-	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * e->config->config->settings->model_count;
-	struct text text = text_over(arena_alloc(&e->arena, capacity), capacity);
+	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * request->settings->model_count;
+	struct text text = arena_text(&request->arena, capacity);
 
 	if (text.data)
-		print_deployment(e, deployment, &text);
-	admin_note(e, note, text_slice(&text));
+		print_deployment(request, deployment, &text);
+	admin_note(request, note, text_slice(&text));
 }
 
 /* What became of a deployment that was in use or not. */
-static void note_use(struct exchange *e, const struct fleet_deployment *deployment, bool was_disabled)
+static void note_use(struct request *request, const struct fleet_deployment *deployment, bool was_disabled)
 {
 	static const struct slice states[] = {{"{\"disabled\":false}", 18}, {"{\"disabled\":true}", 17}};
 	bool disabled = atomic_load(&deployment->disabled);
@@ -176,31 +176,31 @@ static void note_use(struct exchange *e, const struct fleet_deployment *deployme
 
 	fleet_deployment_id(deployment->name, id);
 	note.record = (struct record){.table = RECORDS_DISABLED,
-		.id = arena_copy(&e->arena, slice_of(id, sizeof(id))),
-		.value = disabled ? note.object : slice_of(NULL, 0)};
-	note_down(e, deployment, &note);
+		.id = arena_copy(&request->arena, slice_of(id, sizeof(id))),
+		.value = disabled ? note.object : SLICE_NONE};
+	note_down(request, deployment, &note);
 }
 
-void admin_deployment_disable(struct exchange *e)
+static void admin_deployment_disable(struct request *request)
 {
 	struct fleet_deployment *deployment;
 
-	if (read_name(e, &deployment))
-		note_use(e, deployment, atomic_exchange(&deployment->disabled, true));
+	if (read_name(request, &deployment))
+		note_use(request, deployment, atomic_exchange(&deployment->disabled, true));
 }
 
-void admin_deployment_enable(struct exchange *e)
+static void admin_deployment_enable(struct request *request)
 {
 	struct fleet_deployment *deployment;
 
-	if (!read_name(e, &deployment))
+	if (!read_name(request, &deployment))
 		return;
-	fleet_reset(deployment, &e->gateway_shard->fleet);
-	note_use(e, deployment, atomic_exchange(&deployment->disabled, false));
+	fleet_reset(deployment, request->worker->fleet);
+	note_use(request, deployment, atomic_exchange(&deployment->disabled, false));
 }
 
 /* Nothing is held against it any more. That is not stored: what a provider does next says more than an old word. */
-void admin_deployment_reset(struct exchange *e)
+static void admin_deployment_reset(struct request *request)
 {
 	static const struct slice states[] = {[BREAKER_CLOSED] = {"{\"breaker\":\"closed\"}", 20},
 		[BREAKER_OPEN] = {"{\"breaker\":\"open\"}", 18},
@@ -209,11 +209,19 @@ void admin_deployment_reset(struct exchange *e)
 	struct fleet_deployment *deployment;
 	struct deployment_figures figures;
 
-	if (!read_name(e, &deployment))
+	if (!read_name(request, &deployment))
 		return;
-	deployment_sum(e->config->config->fleet, deployment, &figures);
+	deployment_sum(request->snapshot->fleet, deployment, &figures);
 	note.object = slice_of_string(deployment->name);
 	note.before = states[figures.breaker];
-	fleet_reset(deployment, &e->gateway_shard->fleet);
-	note_down(e, deployment, &note);
+	fleet_reset(deployment, request->worker->fleet);
+	note_down(request, deployment, &note);
 }
+
+const struct route admin_deployments_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/deployments", ACTION_VIEW, admin_deployments)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/disable", ACTION_OPERATE, admin_deployment_disable)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/enable", ACTION_OPERATE, admin_deployment_enable)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/reset", ACTION_OPERATE, admin_deployment_reset)},
+	{0},
+};

@@ -1,5 +1,5 @@
 /* GET /admin/spend: what was spent, by key, team, workspace and so on, over all time or over days. */
-#include "route/gateway/pages.h"
+#include "route/admin/admin.h"
 
 enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000 };
 #define DAY_NS (UINT64_C(86400) * 1000000000)
@@ -19,7 +19,7 @@ static bool read_day(struct slice value, uint32_t *day)
 {
 	uint64_t wall_ns;
 
-	if (!page_parse_time(value, &wall_ns) || wall_ns / DAY_NS >= UINT32_MAX)
+	if (!parameter_time(value, &wall_ns) || wall_ns / DAY_NS >= UINT32_MAX)
 		return false;
 	*day = (uint32_t)(wall_ns / DAY_NS);
 	return true;
@@ -35,7 +35,7 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 		return read_day(value, &query->from_day);
 	if (slice_equal(name, SLICE("to")) || slice_equal(name, SLICE("until")))
 		return read_day(value, &query->to_day);
-	if (!page_parse_u64(value, &number))
+	if (!parameter_u64(value, &number))
 		return false;
 	if (slice_equal(name, SLICE("cursor"))) {
 		query->cursor = number;
@@ -47,27 +47,29 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 	return true;
 }
 
-void admin_spend(struct exchange *e)
+static void admin_spend(struct request *request)
 {
-	struct slice rest = e->request->head.query, name, value;
+	struct store_query query = {
+		.kind = STORE_QUERY_SPEND, .dimension = COUNTER_WORKSPACE, .to_day = UINT32_MAX, .limit = ROWS_DEFAULT};
+	struct slice rest = request->http->head.query, name, value;
 	struct api_error error = {.status = 400,
-		.type = SLICE("invalid_request_error"),
 		.code = SLICE("invalid_query"),
 		.message =
 			SLICE("Parameters are by (key, team, workspace, project, endpoint, model, provider, tag or "
 			      "day), from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), limit "
 			      "(1 to 1000) and cursor.")};
 
-	e->query.kind = STORE_QUERY_SPEND;
-	e->query.dimension = COUNTER_WORKSPACE;
-	e->query.to_day = UINT32_MAX;
-	e->query.limit = ROWS_DEFAULT;
-	while (page_next_parameter(e, &rest, &name, &value)) {
-		if (set_parameter(&e->query, name, value))
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		if (set_parameter(&query, name, value))
 			continue;
 		error.param = name;
-		exchange_refuse(e, &error, slice_of(NULL, 0));
+		request_refuse(request, &error);
 		return;
 	}
-	page_ask_store(e);
+	page_ask_store(request, &query, page_answer_found);
 }
+
+const struct route admin_spend_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/spend", ACTION_VIEW_SPEND, admin_spend)},
+	{0},
+};

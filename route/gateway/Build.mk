@@ -1,3 +1,2 @@
-obj-y += gateway.o gateway_metrics.o gateway_shard.o node.o pages.o pages_content.o pages_models.o responses_pages.o
-obj-y += service.o
+obj-y += gateway.o gateway_metrics.o gateway_shard.o node.o service.o
 test-y += service_test

@@ -40,7 +40,7 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 	int err = 0;
 
 	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
-		struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
+		struct gateway_shard *gs = gateway_shard_at(gateway, i);
 		struct wish *wish = gs ? calloc(1, sizeof(*wish)) : NULL;
 
 		if (gs && !wish)
@@ -57,7 +57,7 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 
 int gateway_drain(struct gateway *gateway)
 {
-	atomic_store(&gateway->draining, true);
+	atomic_store(&gateway->services.draining, true);
 	if (gateway->courier)
 		courier_drain(gateway->courier);
 	return tell_all(gateway, grant_drain);
@@ -71,7 +71,7 @@ int gateway_abort(struct gateway *gateway)
 bool gateway_quiet(const struct gateway *gateway)
 {
 	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
-		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
+		const struct gateway_shard *gs = gateway_shard_at(gateway, i);
 
 		if (gs && !atomic_load(&gs->quiet))
 			return false;
@@ -82,7 +82,7 @@ bool gateway_quiet(const struct gateway *gateway)
 bool gateway_shards_drained(const struct gateway *gateway)
 {
 	for (unsigned i = 0; i < SETTINGS_SHARDS_MAX; i++) {
-		const struct gateway_shard *gs = atomic_load(&gateway->shards[i]);
+		const struct gateway_shard *gs = gateway_shard_at(gateway, i);
 
 		if (gs && !atomic_load(&gs->drained))
 			return false;
@@ -92,7 +92,7 @@ bool gateway_shards_drained(const struct gateway *gateway)
 
 bool gateway_drained(const struct gateway *gateway)
 {
-	if (gateway->tenancy && !tenancy_settled(gateway->tenancy))
+	if (gateway->services.tenancy && !tenancy_settled(gateway->services.tenancy))
 		return false;
 	if (gateway->watch && !watch_settled(gateway->watch))
 		return false;

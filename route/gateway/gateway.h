@@ -1,8 +1,8 @@
 /*
  * What the shards of one gateway share. All of it is set before the first shard starts and read-only afterwards, but
- * for the drain flag and the table of shards (for counters and for letters).
+ * for the drain flag and the table of shards (for counters and for messages).
  *
- *   gateway_config_make() -> fill in struct gateway -> in each shard's on_start: gateway_shard_open()
+ *   snapshot_make() -> fill in struct gateway -> in each shard's on_start: gateway_shard_open()
  *   -> tenancy_reload(), any number of times -> gateway_drain() -> gateway_drained() -> shard_stop(), shard_join()
  *   -> gateway_shard_close() for each -> shard_close()
  */
@@ -11,35 +11,26 @@
 
 #include "core/resolve.h"
 #include "core/version.h"
+#include "route/request/worker.h"
 #include "route/snapshot/snapshot.h"
 #include "store/store.h"
 
 #include <stdatomic.h>
 
 struct courier;
-struct gateway_shard;
 struct limit_book;
-struct lockout;
-struct tenancy;
 struct watch;
 
 struct gateway {
-	struct store *store;
-	struct resolver *resolver; /* NULL: only literal addresses in base_url */
-	struct log *log;           /* NULL: no log */
-	struct limit_book *limits; /* what was used; every configuration's table points into it */
-	struct lockout *lockout;   /* NULL: nobody is ever locked out */
-	struct slice node;         /* this node's name in receipts */
-	uint64_t started_wall_ns;
+	struct services services;
+	struct resolver *resolver;       /* NULL: only literal addresses in base_url */
+	struct log *log;                 /* NULL: no log */
+	struct limit_book *limits;       /* what was used; every configuration's table points into it */
 	struct tls_tickets *tickets;     /* NULL: no tickets for TLS clients */
-	_Atomic int64_t tls_not_after_s; /* when the first certificate in force ends; INT64_MAX: there is none */
+	_Atomic int64_t tls_not_after_s; /* when the first current certificate ends; INT64_MAX: there is none */
 	struct fleet *fleet;
 	struct courier *courier; /* NULL: no webhook is called */
-	struct tenancy *tenancy; /* NULL: keys are what the configuration declares */
 	struct watch *watch;     /* NULL: no reminders are sent */
-	unsigned shard_count;
-	atomic_bool draining;
-	_Atomic(struct gateway_shard *) shards[SETTINGS_SHARDS_MAX]; /* by shard->index; set by gateway_shard_open() */
 };
 
 /*

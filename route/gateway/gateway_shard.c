@@ -3,7 +3,6 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/exchange/exchange.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/service.h"
 #include "tls/server.h"
@@ -25,7 +24,7 @@ static int say_why(char *why, size_t why_bytes, const char *what, int err)
 
 static struct http_server_options server_options(const struct gateway_shard *gs, const struct settings *settings)
 {
-	uint32_t shards = gs->gateway->shard_count ? gs->gateway->shard_count : 1;
+	uint32_t shards = gs->gateway->services.shard_count ? gs->gateway->services.shard_count : 1;
 
 	return (struct http_server_options){
 		.limits = {settings->http.max_head_bytes, settings->http.max_headers, settings->http.max_body_bytes},
@@ -47,9 +46,9 @@ static void ration_handshakes(struct gateway_shard *gs, const struct settings *s
 
 /* Connections that are accepted from now on see the new ones. Listeners are found by address: they do not change here.
  */
-static void show_certificates(struct gateway_shard *gs, const struct gateway_config *config)
+static void show_certificates(struct gateway_shard *gs, const struct snapshot *snapshot)
 {
-	const struct settings *new = config->settings;
+	const struct settings *new = snapshot->settings;
 
 	for (unsigned i = 0; CONFIG(TLS) && i < gs->listener_count; i++) {
 		struct gateway_listener *own = &gs->listeners[i];
@@ -59,33 +58,33 @@ static void show_certificates(struct gateway_shard *gs, const struct gateway_con
 				memcmp(&own->address, &new->listeners[j].address, sizeof(own->address)) != 0)
 				continue;
 			tls_server_give(&own->tls.server);
-			own->tls.server = tls_server_borrow(snapshot_tls_server(config->tls, j));
+			own->tls.server = tls_server_borrow(snapshot_tls_server(snapshot->tls, j));
 		}
 	}
 }
 
-static void make_current(struct gateway_shard *gs, struct shard_config *config)
+static void make_current(struct gateway_shard *gs, struct shard_snapshot *snapshot)
 {
-	gs->config = config;
-	gs->limits.table = config->config->limits;
-	gs->fleet.view = config->config->fleet;
-	gs->webhooks.config = config->config;
+	gs->snapshot = snapshot;
+	gs->limits.table = snapshot->shared->limits;
+	gs->fleet.view = snapshot->shared->fleet;
+	gs->webhooks.snapshot = snapshot->shared;
 	key_cache_wipe(&gs->tenancy.keys); /* it points into the old index */
 }
 
-int gateway_shard_configure(struct gateway_shard *gs, struct gateway_config *config, struct shard_config *spare)
+int gateway_shard_snapshoture(struct gateway_shard *gs, struct snapshot *snapshot, struct shard_snapshot *spare)
 {
-	bool same_base = gateway_config_same_base(gs->config->config, config);
-	struct shard_config *next = shard_config_replace(gs->config, config, spare);
+	bool same_base = snapshot_same_base(gs->snapshot->shared, snapshot);
+	struct shard_snapshot *next = shard_snapshot_replace(gs->snapshot, snapshot, spare);
 	struct http_server_options options;
 
 	if (!next)
 		return -ENOMEM;
 	make_current(gs, next);
 	if (!same_base) {
-		options = server_options(gs, config->settings);
-		show_certificates(gs, config);
-		ration_handshakes(gs, config->settings);
+		options = server_options(gs, snapshot->settings);
+		show_certificates(gs, snapshot);
+		ration_handshakes(gs, snapshot->settings);
 		http_server_configure(gs->server, &options);
 		if (gs->admin_server)
 			http_server_configure(gs->admin_server, &options);
@@ -131,12 +130,12 @@ static void copy_tls_counts(struct gateway_metrics *m, const struct tls_counts *
 static void copy_counts(struct gateway_shard *gs)
 {
 	struct http_server_counts server = server_counts(gs);
-	struct http_client_counts client = http_client_counts(gs->client);
+	struct http_client_counts client = http_client_counts(gs->calls.worker.client);
 	struct ring_counts ring = ring_counts(gs->shard->ring);
 	struct gateway_metrics *m = &gs->metrics;
 
 	metric_set(&m->accepted, server.accepted);
-	metric_set(&m->connections, server.connections);
+	metric_set(&gs->calls.worker.metrics.connections, server.connections);
 	metric_set(&m->bad_requests, server.bad_requests);
 	metric_set(&m->refused_connections, server.refused_connections);
 	metric_set(&m->bytes_in, server.bytes_in);
@@ -144,7 +143,7 @@ static void copy_counts(struct gateway_shard *gs)
 	metric_set(&m->upstream_connects, client.connects);
 	metric_set(&m->upstream_reused, client.reused);
 	metric_set(&m->upstream_retried, client.retried);
-	metric_set(&m->upstream_connections, client.connections);
+	metric_set(&gs->calls.worker.metrics.upstream_connections, client.connections);
 	metric_set(&m->ring_enters, ring.enters);
 	metric_set(&m->ring_completions, ring.completions);
 	metric_set(&m->ring_starved, ring.starved);
@@ -167,21 +166,21 @@ static void close_doors(struct gateway_shard *gs)
 static void look_at_drain(struct gateway_shard *gs)
 {
 	if (!gs->closing) {
-		atomic_store(&gs->quiet, gs->exchange_count == 0);
+		atomic_store(&gs->quiet, gateway_shard_requests(gs) == 0);
 		if (!gateway_quiet(gs->gateway))
 			return;
 		close_doors(gs);
 	}
-	if (!servers_are_idle(gs) || gs->exchange_count > 0 || shard_configs_resolving(&gs->configs) ||
+	if (!servers_are_idle(gs) || gateway_shard_requests(gs) > 0 || shard_snapshots_resolving(&gs->snapshots) ||
 		!limit_shard_idle(&gs->limits))
 		return;
 	if (!webhook_shard_close(&gs->webhooks))
 		return;
 	if (!gs->client_closed) {
 		gs->client_closed = true;
-		http_client_close(gs->client);
+		http_client_close(gs->calls.worker.client);
 	}
-	if (http_client_idle(gs->client)) {
+	if (http_client_idle(gs->calls.worker.client)) {
 		fleet_reporter_stop(&gs->fleet); /* what it would tell concerns nobody any more */
 		atomic_store(&gs->drained, true);
 	}
@@ -204,7 +203,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 	if (gs->draining)
 		return;
 	gs->draining = true;
-	shard_config_drain(gs->config);
+	shard_snapshot_drain(gs->snapshot);
 	http_server_wind_down(gs->server);
 	if (gs->admin_server)
 		http_server_wind_down(gs->admin_server);
@@ -226,20 +225,17 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	struct http_server_options options = server_options(gs, settings);
 	int err = 0;
 
-	gs->event_joined = calloc(1, GATEWAY_STREAM_EVENT_BYTES + BUFFER_PADDING_BYTES);
-	gs->event_written = malloc(GATEWAY_STREAM_WRITTEN_BYTES);
-	if (!gs->event_joined || !gs->event_written)
-		return say_why(why, why_bytes, "cannot have memory for streams", -ENOMEM);
-	gs->terms = analysis_terms_make();
-	gs->json = json_parser_open(settings->http.max_body_bytes + JSON_DOCUMENT_SLACK_BYTES);
-	if (!gs->json || !gs->terms)
+	if (call_shard_init(&gs->calls) < 0)
+		return say_why(why, why_bytes, "cannot have memory for calls", -ENOMEM);
+	gs->calls.worker.json = json_parser_open(settings->http.max_body_bytes + JSON_DOCUMENT_SLACK_BYTES);
+	if (!gs->calls.worker.json)
 		return say_why(why, why_bytes, "cannot open the JSON parser", -ENOMEM);
 	if (CONFIG(TLS))
 		err = tls_worker_open(&gs->tls, gs->shard);
 	if (err)
 		return say_why(why, why_bytes, "cannot prepare TLS", err);
 	ration_handshakes(gs, settings);
-	err = http_client_open(&gs->client, gs->shard, IDLE_UPSTREAMS_MAX, IDLE_UPSTREAM_NS);
+	err = http_client_open(&gs->calls.worker.client, gs->shard, IDLE_UPSTREAMS_MAX, IDLE_UPSTREAM_NS);
 	if (err)
 		return say_why(why, why_bytes, "cannot open the HTTP client", err);
 	err = http_server_open(&gs->server, gs->shard, &options, &gateway_service, gs);
@@ -250,8 +246,8 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	if (err)
 		return say_why(why, why_bytes, "cannot open the admin API's HTTP server", err);
 	if (gs->gateway->log) {
-		gs->log = log_writer_open(gs->gateway->log);
-		if (!gs->log)
+		gs->calls.worker.log = log_writer_open(gs->gateway->log);
+		if (!gs->calls.worker.log)
 			return say_why(why, why_bytes, "cannot open the log", -ENOMEM);
 	}
 	return 0;
@@ -265,31 +261,31 @@ static void budgets_changed(struct limit_shard *owner, const struct limit_subjec
 
 static void *hold_table(struct limit_shard *limits)
 {
-	return shard_config_borrow(container_of(limits, struct gateway_shard, limits)->config);
+	return shard_snapshot_borrow(container_of(limits, struct gateway_shard, limits)->snapshot);
 }
 
 static void release_table(void *hold)
 {
-	shard_config_give(hold);
+	shard_snapshot_give(hold);
 }
 
-static int open_rooms(struct gateway_shard *gs, struct gateway_config *config)
+static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 {
 	static const struct limit_hooks hooks = {budgets_changed, hold_table, release_table};
 	const struct gateway *gateway = gs->gateway;
-	struct shard_config *first;
+	struct shard_snapshot *first;
 
-	gs->configs = (struct shard_configs){
-		.shard = gs->shard, .client = gs->client, .tls = gs->tls, .resolver = gateway->resolver};
-	list_init(&gs->configs.all);
-	first = shard_config_open(&gs->configs, config);
+	gs->snapshots = (struct shard_snapshots){
+		.shard = gs->shard, .client = gs->calls.worker.client, .tls = gs->tls, .resolver = gateway->resolver};
+	list_init(&gs->snapshots.all);
+	first = shard_snapshot_open(&gs->snapshots, snapshot);
 	if (!first)
 		return -ENOMEM;
 	gs->webhooks = (struct webhook_shard){.shard = gs->shard,
-		.log = gs->log,
+		.log = gs->calls.worker.log,
 		.courier = gateway->courier,
-		.store = gateway->store,
-		.node = gateway->node};
+		.store = gateway->services.store,
+		.node = gateway->services.node};
 	limit_shard_open(&gs->limits, gs->shard, gateway->limits, &hooks);
 	fleet_shard_open(&gs->fleet, gs->shard, gateway->fleet);
 	make_current(gs, first);
@@ -304,9 +300,9 @@ static int listen_on(struct gateway_shard *gs, struct http_server *server, const
 	return listener < 0 ? listener : http_server_listen(server, listener, tls);
 }
 
-static int open_listeners(struct gateway_shard *gs, const struct gateway_config *config)
+static int open_listeners(struct gateway_shard *gs, const struct snapshot *snapshot)
 {
-	const struct settings *settings = config->settings;
+	const struct settings *settings = snapshot->settings;
 
 	gs->listeners = calloc(settings->listener_count ? settings->listener_count : 1, sizeof(*gs->listeners));
 	if (!gs->listeners)
@@ -316,15 +312,15 @@ static int open_listeners(struct gateway_shard *gs, const struct gateway_config 
 		gs->listeners[i].address = settings->listeners[i].address;
 		gs->listeners[i].tls.worker = gs->tls;
 		if (CONFIG(TLS) && settings->listeners[i].has_tls)
-			gs->listeners[i].tls.server = tls_server_borrow(snapshot_tls_server(config->tls, i));
+			gs->listeners[i].tls.server = tls_server_borrow(snapshot_tls_server(snapshot->tls, i));
 	}
 	return 0;
 }
 
-static int listen_on_all(struct gateway_shard *gs, const struct gateway_config *config, char *why, size_t why_bytes)
+static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapshot, char *why, size_t why_bytes)
 {
-	const struct settings *settings = config->settings;
-	int err = open_listeners(gs, config);
+	const struct settings *settings = snapshot->settings;
+	int err = open_listeners(gs, snapshot);
 
 	if (err)
 		return say_why(why, why_bytes, "cannot listen", err);
@@ -343,28 +339,20 @@ static int listen_on_all(struct gateway_shard *gs, const struct gateway_config *
 
 static void free_all(struct gateway_shard *gs)
 {
-	while (gs->free) {
-		struct exchange *e = gs->free;
-
-		gs->free = e->next_free;
-		free(e);
-	}
+	call_shard_fini(&gs->calls);
 	for (unsigned i = 0; CONFIG(TLS) && i < gs->listener_count; i++)
 		tls_server_give(&gs->listeners[i].tls.server);
 	free(gs->listeners);
 	if (CONFIG(TLS))
 		tls_worker_close(gs->tls);
-	free(gs->event_joined);
-	free(gs->event_written);
 	key_cache_wipe(&gs->tenancy.keys);
-	if (gs->json)
-		json_parser_close(gs->json);
-	analysis_terms_free(gs->terms);
+	if (gs->calls.worker.json)
+		json_parser_close(gs->calls.worker.json);
 	free(gs);
 }
 
 int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gateway, struct shard *shard,
-	struct gateway_config *config, char *why, size_t why_bytes)
+	struct snapshot *snapshot, char *why, size_t why_bytes)
 {
 	struct gateway_shard *gs = calloc(1, sizeof(*gs));
 	int err;
@@ -374,16 +362,21 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 		return say_why(why, why_bytes, "cannot open a shard", -ENOMEM);
 	gs->gateway = gateway;
 	gs->shard = shard;
+	gs->calls.worker = (struct worker){.services = &gateway->services,
+		.shard = shard,
+		.tenancy = &gs->tenancy,
+		.limits = &gs->limits,
+		.fleet = &gs->fleet};
 	timer_init(&gs->second, second_expired);
-	err = open_parts(gs, config->settings, why, why_bytes);
+	err = open_parts(gs, snapshot->settings, why, why_bytes);
 	if (err)
 		return err;
-	if (open_rooms(gs, config) < 0)
+	if (open_rooms(gs, snapshot) < 0)
 		return say_why(why, why_bytes, "cannot prepare the providers", -ENOMEM);
 	timer_arm(&shard->timers, &gs->second, shard_now_ns(shard) + NS_PER_S);
-	atomic_store(&gateway->shards[shard->index], gs);
+	atomic_store(&gateway->services.workers[shard->index], &gs->calls.worker);
 	*gateway_shard = gs;
-	return listen_on_all(gs, config, why, why_bytes);
+	return listen_on_all(gs, snapshot, why, why_bytes);
 }
 
 void gateway_shard_close(struct gateway_shard *gs)
@@ -391,10 +384,10 @@ void gateway_shard_close(struct gateway_shard *gs)
 	assert(atomic_load(&gs->drained));
 	fleet_shard_close(&gs->fleet);
 	limit_shard_close(&gs->limits);
-	atomic_store(&gs->gateway->shards[gs->shard->index], NULL);
+	atomic_store(&gs->gateway->services.workers[gs->shard->index], NULL);
 	http_server_close(gs->server);
 	http_server_close(gs->admin_server);
-	http_client_free(gs->client);
-	shard_config_close(gs->config);
+	http_client_free(gs->calls.worker.client);
+	shard_snapshot_close(gs->snapshot);
 	free_all(gs);
 }

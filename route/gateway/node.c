@@ -27,8 +27,8 @@ struct node_shard {
 
 struct node {
 	struct gateway gateway;
-	struct node_options options;   /* but for the settings, which are the configuration's */
-	struct gateway_config *config; /* of the configuration alone: what is in force is the tenancy's */
+	struct node_options options; /* but for the settings, which are the configuration's */
+	struct snapshot *config;     /* of the configuration alone: what is in force is the tenancy's */
 	struct node_shard *shards;
 };
 
@@ -36,21 +36,20 @@ static struct settings_ref *make_snapshot(void *context, struct settings_ref *ba
 	void (*free_settings)(struct settings *settings))
 {
 	struct gateway *gateway = context;
-	struct gateway_config *config =
-		gateway_config_make_over(gateway_config_of(base), gateway->fleet, settings, free_settings);
+	struct snapshot *config = snapshot_make_over(snapshot_of(base), gateway->fleet, settings, free_settings);
 
 	if (!config)
 		return NULL;
-	config->limits = limit_book_bind(gateway->limits, settings, gateway->store);
+	config->limits = limit_book_bind(gateway->limits, settings, gateway->services.store);
 	if (config->limits)
 		return &config->ref;
-	gateway_config_give(&config);
+	snapshot_give(&config);
 	return NULL;
 }
 
 static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)
 {
-	struct gateway_shard *gs = atomic_load(&gateway->shards[index]);
+	struct gateway_shard *gs = gateway_shard_at(gateway, index);
 
 	assert(gs); /* all have started, and none closes before the tenancy's thread has ended */
 	return gs;
@@ -63,26 +62,26 @@ static struct shard *shard_at(void *context, unsigned index)
 
 static int configure_shard(void *context, unsigned index, struct settings_ref *config, void *spare)
 {
-	return gateway_shard_configure(started_shard(context, index), gateway_config_of(config), spare);
+	return gateway_shard_snapshoture(started_shard(context, index), snapshot_of(config), spare);
 }
 
 static void run_watch(void *context, struct shard *shard, struct settings_ref *current)
 {
 	struct gateway *gateway = context;
 
-	watch_look(gateway->watch, shard, gateway_config_of(current));
+	watch_look(gateway->watch, shard, snapshot_of(current));
 }
 
 static const struct tenancy_hooks tenancy_hooks = {.make = make_snapshot,
 	.shard = shard_at,
 	.configure = configure_shard,
-	.spare_bytes = sizeof(struct shard_config),
+	.spare_bytes = sizeof(struct shard_snapshot),
 	.watch = run_watch};
 
 static struct webhook_shard *watch_sender(void *context)
 {
 	struct gateway *gateway = context;
-	struct gateway_shard *gs = atomic_load(&gateway->shards[0]);
+	struct gateway_shard *gs = gateway_shard_at(gateway, 0);
 
 	return gs && !atomic_load(&gs->drained) ? &gs->webhooks : NULL;
 }
@@ -95,10 +94,12 @@ static bool senders_drained(void *context)
 static int open_threads(struct node *node, char *why, size_t why_bytes)
 {
 	struct gateway *gateway = &node->gateway;
-	struct watch_options watch = {
-		.store = gateway->store, .node = gateway->node, .sender = watch_sender, .context = gateway};
-	struct tenancy_options tenancy = {.store = gateway->store,
-		.shard_count = gateway->shard_count,
+	struct watch_options watch = {.store = gateway->services.store,
+		.node = gateway->services.node,
+		.sender = watch_sender,
+		.context = gateway};
+	struct tenancy_options tenancy = {.store = gateway->services.store,
+		.shard_count = gateway->services.shard_count,
 		.base = &node->config->ref,
 		.hooks = &tenancy_hooks,
 		.context = gateway,
@@ -113,7 +114,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "the store cannot be read");
 		return -EIO;
 	}
-	rc = tenancy_open(&gateway->tenancy, &tenancy, why, why_bytes);
+	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = resolver_open(&gateway->resolver, why, why_bytes);
@@ -150,17 +151,17 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "log: %s", strerror(-rc));
 		return rc;
 	}
-	rc = store_open(&node->gateway.store, &options, why, why_bytes);
+	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	rc = records_read(node->gateway.store, RECORDS_DISABLED, slice_of(NULL, 0), false, disable, node);
+	rc = records_read(node->gateway.services.store, RECORDS_DISABLED, slice_of(NULL, 0), false, disable, node);
 	if (rc < 0) {
 		snprintf(why, why_bytes, "the store cannot be read: %s", strerror(-rc));
 		return rc;
 	}
 	node->gateway.limits = limit_book_open(node->options.shard_count);
-	node->gateway.lockout = lockout_open();
-	if (!node->gateway.limits || !node->gateway.lockout) {
+	node->gateway.services.lockout = lockout_open();
+	if (!node->gateway.limits || !node->gateway.services.lockout) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -187,17 +188,16 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	}
 	made->options = *options;
 	made->options.settings = NULL;
-	made->gateway.node = slice_of_string(options->name);
-	made->gateway.shard_count = options->shard_count;
-	made->gateway.started_wall_ns = clock_wall_ns();
+	made->gateway.services.node = slice_of_string(options->name);
+	made->gateway.services.shard_count = options->shard_count;
+	made->gateway.services.started_wall_ns = clock_wall_ns();
 	if (CONFIG(TLS))
 		made->gateway.tickets = tls_tickets_make();
 	if (fleet_open(&made->gateway.fleet, options->shard_count) < 0) {
 		settings_free(options->settings);
 		return -ENOMEM;
 	}
-	made->config =
-		gateway_config_make(options->settings, made->gateway.fleet, made->gateway.tickets, why, why_bytes);
+	made->config = snapshot_make(options->settings, made->gateway.fleet, made->gateway.tickets, why, why_bytes);
 	made->shards = calloc(options->shard_count, sizeof(*made->shards));
 	if (!made->config || !made->shards)
 		return made->config ? -ENOMEM : -EINVAL;
@@ -211,8 +211,8 @@ static void on_start(struct shard *shard)
 	struct node *node = own->node;
 
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
-		gateway_config_of(tenancy_config(node->gateway.tenancy)), own->why, sizeof(own->why));
-	tenancy_shard_started(node->gateway.tenancy);
+		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
+	tenancy_shard_started(node->gateway.services.tenancy);
 	node->options.shard_started(node->options.context);
 }
 
@@ -261,22 +261,21 @@ const struct snapshot_tls *node_tls(const struct node *node)
 
 int node_reload(struct node *node, struct settings *settings, char *why, size_t why_bytes)
 {
-	struct gateway_config *config =
-		gateway_config_make(settings, node->gateway.fleet, node->gateway.tickets, why, why_bytes);
+	struct snapshot *config = snapshot_make(settings, node->gateway.fleet, node->gateway.tickets, why, why_bytes);
 
 	if (!config)
 		return -EINVAL;
-	if (tenancy_reload(node->gateway.tenancy, settings_ref_borrow(&config->ref)) < 0) {
-		struct gateway_config *borrowed = config;
+	if (tenancy_reload(node->gateway.services.tenancy, settings_ref_borrow(&config->ref)) < 0) {
+		struct snapshot *borrowed = config;
 
 		snprintf(why, why_bytes, "out of memory");
-		gateway_config_give(&borrowed);
-		gateway_config_give(&config);
+		snapshot_give(&borrowed);
+		snapshot_give(&config);
 		return -ENOMEM;
 	}
 	if (node->gateway.log)
 		log_set(node->gateway.log, settings->log_level, settings->log_format);
-	gateway_config_give(&node->config);
+	snapshot_give(&node->config);
 	node->config = config;
 	learn_expiry(node);
 	return 0;
@@ -294,14 +293,14 @@ void node_stop(struct node *node)
 	}
 	if (node->gateway.courier)
 		courier_stop(node->gateway.courier);
-	if (node->gateway.tenancy)
-		tenancy_stop(node->gateway.tenancy);
+	if (node->gateway.services.tenancy)
+		tenancy_stop(node->gateway.services.tenancy);
 	if (node->gateway.resolver)
 		resolver_close(node->gateway.resolver);
-	if (node->gateway.store)
-		store_close(node->gateway.store);
+	if (node->gateway.services.store)
+		store_close(node->gateway.services.store);
 	node->gateway.resolver = NULL;
-	node->gateway.store = NULL;
+	node->gateway.services.store = NULL;
 }
 
 void node_close(struct node *node)
@@ -316,12 +315,12 @@ void node_close(struct node *node)
 	}
 	courier_close(node->gateway.courier);
 	watch_close(node->gateway.watch);
-	tenancy_close(node->gateway.tenancy);
-	gateway_config_give(&node->config);
+	tenancy_close(node->gateway.services.tenancy);
+	snapshot_give(&node->config);
 	fleet_close(node->gateway.fleet);
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
-	lockout_close(node->gateway.lockout);
+	lockout_close(node->gateway.services.lockout);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
 	if (node->gateway.log)

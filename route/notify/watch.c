@@ -27,7 +27,7 @@ struct report {
 	struct letter message;
 	struct watch *watch;
 	struct webhook_shard *sender;
-	struct gateway_config *config; /* whose the workspace is; a reference */
+	struct snapshot *snapshot; /* whose the workspace is; a reference */
 	const struct workspace_settings *workspace;
 	const char *what;
 	size_t body_bytes;
@@ -45,9 +45,9 @@ struct watch {
 	atomic_uint unsettled;  /* messages on their way to the sender */
 	struct notice *notices; /* by id */
 	unsigned count, capacity;
-	struct hour *hours; /* one for each workspace of `config`, found again by name when that changes */
+	struct hour *hours; /* one for each workspace of `snapshot`, found again by name when that changes */
 	unsigned hour_count;
-	struct gateway_config *config; /* a reference */
+	struct snapshot *snapshot; /* a reference */
 	/* What is about to be told, once it is written; and what is over. */
 	struct records_write write;
 	bool writing;
@@ -139,14 +139,14 @@ static void on_report(struct letter *message)
 	if (report->workspace->alert_webhook_url)
 		webhook_send(sender, report->workspace, report->workspace->alert_webhook_url,
 			slice_of(report->body, report->body_bytes), NULL, NULL);
-	gateway_config_give(&report->config);
+	snapshot_give(&report->snapshot);
 	atomic_fetch_sub(&report->watch->unsettled, 1);
 	free(report);
 }
 
 static void drop(struct report *report)
 {
-	gateway_config_give(&report->config);
+	snapshot_give(&report->snapshot);
 	free(report);
 }
 
@@ -233,7 +233,7 @@ static struct report *begin_notice(struct watch *watch, const struct subject *su
 	report->watch = watch;
 	report->workspace = subject->workspace;
 	report->what = subject->what;
-	report->config = gateway_config_borrow(watch->config);
+	report->snapshot = snapshot_borrow(watch->snapshot);
 	*json = begin_body(watch, subject, report);
 	return report;
 }
@@ -286,7 +286,7 @@ static void look_at_end(
 	subject->stage = stage_of(subject->until_ns, shard_wall_ns(watch->shard));
 	if (subject->stage == 0)
 		return;
-	subject->workspace = workspace_of(watch->config->settings, key);
+	subject->workspace = workspace_of(watch->snapshot->settings, key);
 	report = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
 	if (!report)
 		return;
@@ -332,12 +332,12 @@ static const struct anomaly *anomaly_of(const struct watch *watch, const char *w
 }
 
 /* For the workspaces that there are now. */
-static bool follow_config(struct watch *watch, struct gateway_config *config)
+static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 {
-	const struct settings *settings = config->settings;
+	const struct settings *settings = snapshot->settings;
 	struct hour *hours;
 
-	if (watch->config == config)
+	if (watch->snapshot == snapshot)
 		return true;
 	hours = calloc(settings->workspace_count + 1, sizeof(*hours));
 	if (!hours)
@@ -352,9 +352,9 @@ static bool follow_config(struct watch *watch, struct gateway_config *config)
 	free(watch->hours);
 	watch->hours = hours;
 	watch->hour_count = settings->workspace_count;
-	if (watch->config)
-		gateway_config_give(&watch->config);
-	watch->config = gateway_config_borrow(config);
+	if (watch->snapshot)
+		snapshot_give(&watch->snapshot);
+	watch->snapshot = snapshot_borrow(snapshot);
 	return true;
 }
 
@@ -398,7 +398,7 @@ static void tell_hour(struct watch *watch, const struct workspace_settings *work
 
 static void look_at_hours(struct watch *watch, uint64_t now_ns)
 {
-	const struct settings *settings = watch->config->settings;
+	const struct settings *settings = watch->snapshot->settings;
 
 	for (unsigned i = 0; i < watch->hour_count; i++) {
 		struct anomaly *anomaly = &watch->hours[i].anomaly;
@@ -430,13 +430,13 @@ static void forget_over(struct watch *watch, uint64_t now_ns)
 	watch->count = kept;
 }
 
-void watch_look(struct watch *watch, struct shard *shard, struct gateway_config *config)
+void watch_look(struct watch *watch, struct shard *shard, struct snapshot *snapshot)
 {
-	const struct settings *settings = config->settings;
+	const struct settings *settings = snapshot->settings;
 	uint64_t now_ns = shard_wall_ns(shard);
 
 	watch->shard = shard;
-	if (watch->writing || !follow_config(watch, config))
+	if (watch->writing || !follow_snapshot(watch, snapshot))
 		return;
 	watch->record_count = watch->told_count = 0;
 	forget_over(watch, now_ns);
@@ -473,8 +473,8 @@ void watch_close(struct watch *watch)
 		return;
 	for (unsigned i = 0; i < watch->told_count; i++) /* written, perhaps, and not told */
 		drop(watch->reports[i]);
-	if (watch->config)
-		gateway_config_give(&watch->config);
+	if (watch->snapshot)
+		snapshot_give(&watch->snapshot);
 	free(watch->hours);
 	free(watch->notices);
 	free(watch);

@@ -21,7 +21,7 @@ struct watch_options {
 int watch_open(struct watch **watch, const struct watch_options *options);
 
 /* Checks all keys and workspaces of the current snapshot. Every call comes from the thread of the same `shard`. */
-void watch_look(struct watch *watch, struct shard *shard, struct gateway_config *config);
+void watch_look(struct watch *watch, struct shard *shard, struct snapshot *snapshot);
 
 bool watch_settled(const struct watch *watch); /* no message is on its way to the sender; any thread */
 void watch_close(struct watch *watch);         /* after that thread has ended; accepts NULL */

@@ -23,7 +23,7 @@ struct webhook {
 	struct letter message;
 	struct list link;
 	struct courier *courier;
-	struct gateway_config *config; /* that it was sent under, and whose issuers it trusts; a reference */
+	struct snapshot *snapshot; /* that it was sent under, and whose issuers it trusts; a reference */
 	struct webhook_shard *own;
 	webhook_done *done;
 	void *context;
@@ -82,7 +82,7 @@ bool webhook_sign(struct slice master_key, struct slice workspace, struct slice 
 
 static bool write_head(struct webhook *hook, const struct workspace_settings *workspace, struct slice path)
 {
-	const struct settings *settings = hook->config->settings;
+	const struct settings *settings = hook->snapshot->settings;
 	struct text head = text_over(hook->head, sizeof(hook->head));
 	char signature[WEBHOOK_SIGNATURE_BYTES];
 
@@ -138,7 +138,7 @@ static void give_back(struct webhook *hook, bool taken)
 		http_call_cancel(&hook->call);
 	timer_disarm(&courier->shard.timers, &hook->timer);
 	list_remove(&hook->link);
-	gateway_config_give(&hook->config);
+	snapshot_give(&hook->snapshot);
 	hook->taken = taken;
 	hook->message.open = on_returned;
 	shard_post(hook->own->shard, &hook->message, &courier->shard);
@@ -262,7 +262,7 @@ static void again(struct timer *timer)
 static bool find_origin(struct webhook *hook)
 {
 	struct slice host = slice_of(hook->host, hook->host_bytes), trust = slice_of(NULL, 0);
-	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->config->tls) : NULL;
+	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->snapshot->tls) : NULL;
 
 	if (hook->tls)
 		trust = SLICE("system");
@@ -301,7 +301,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		return false;
 	*hook = (struct webhook){.message.open = on_sent,
 		.courier = courier,
-		.config = gateway_config_borrow(own->config),
+		.snapshot = snapshot_borrow(own->snapshot),
 		.own = own,
 		.done = done,
 		.context = context,
@@ -314,7 +314,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	memcpy(hook->host, url.host.data, url.host.size);
 	memcpy(hook->body, body.data, body.size);
 	if (!write_head(hook, workspace, url.path)) {
-		gateway_config_give(&hook->config);
+		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;
 	}

@@ -13,16 +13,16 @@
 struct courier;
 struct store;
 
-/* What a shard needs to send notifications. The shard sets the members up to `config` and zeroes the rest. */
+/* What a shard needs to send notifications. The shard sets the members up to `snapshot` and zeroes the rest. */
 struct webhook_shard {
 	struct shard *shard;
 	struct log_writer *log;  /* NULL: no log */
 	struct courier *courier; /* NULL: no webhook is called */
 	struct store *store;
 	struct slice node;
-	struct gateway_config *config; /* the current snapshot */
-	unsigned count;                /* webhooks that await the courier's reply */
-	struct letter give_up;         /* to the courier's thread, once, while closing */
+	struct snapshot *snapshot; /* the current snapshot */
+	unsigned count;            /* webhooks that await the courier's reply */
+	struct letter give_up;     /* to the courier's thread, once, while closing */
 	bool giving_up;
 	unsigned storing; /* messages to the store that follow from one */
 	bool closed;

@@ -11,64 +11,64 @@
 
 enum { RESOLVE_AGAIN_MIN_S = 5, RESOLVE_AGAIN_MAX_S = 300 };
 
-static void config_free(struct shard_config *config)
+static void local_free(struct shard_snapshot *snapshot)
 {
-	struct shard *shard = config->owner->shard;
-	struct shard_config *root = config->root;
+	struct shard *shard = snapshot->owner->shard;
+	struct shard_snapshot *root = snapshot->root;
 
-	for (unsigned i = 0; !root && i < config->origin_count; i++)
-		timer_disarm(&shard->timers, &config->origins[i].again);
-	list_remove(&config->link);
-	gateway_config_give(&config->config);
+	for (unsigned i = 0; !root && i < snapshot->origin_count; i++)
+		timer_disarm(&shard->timers, &snapshot->origins[i].again);
+	list_remove(&snapshot->link);
+	snapshot_give(&snapshot->shared);
 	if (!root)
-		free(config->origins);
-	free(config);
+		free(snapshot->origins);
+	free(snapshot);
 	if (root)
-		shard_config_give(root);
+		shard_snapshot_give(root);
 }
 
-static bool config_is_resolving(const struct shard_config *config)
+static bool local_is_resolving(const struct shard_snapshot *snapshot)
 {
-	for (unsigned i = 0; !config->root && i < config->origin_count; i++)
-		if (config->origins[i].resolving)
+	for (unsigned i = 0; !snapshot->root && i < snapshot->origin_count; i++)
+		if (snapshot->origins[i].resolving)
 			return true;
 	return false;
 }
 
-bool shard_configs_resolving(const struct shard_configs *owner)
+bool shard_snapshots_resolving(const struct shard_snapshots *owner)
 {
 	for (struct list *l = owner->all.next; l != &owner->all; l = l->next)
-		if (config_is_resolving(container_of(l, struct shard_config, link)))
+		if (local_is_resolving(container_of(l, struct shard_snapshot, link)))
 			return true;
 	return false;
 }
 
 /* A retired configuration goes with its last user and its last question to the resolver. */
-static void config_free_if_unused(struct shard_config *config)
+static void local_free_if_unused(struct shard_snapshot *snapshot)
 {
-	if (config->retired && config->users == 0 && !config_is_resolving(config))
-		config_free(config);
+	if (snapshot->retired && snapshot->users == 0 && !local_is_resolving(snapshot))
+		local_free(snapshot);
 }
 
-void shard_config_give(struct shard_config *config)
+void shard_snapshot_give(struct shard_snapshot *snapshot)
 {
-	assert(config->users > 0);
-	config->users--;
-	config_free_if_unused(config);
+	assert(snapshot->users > 0);
+	snapshot->users--;
+	local_free_if_unused(snapshot);
 }
 
 static void resolved(struct resolve_query *query)
 {
-	struct gateway_origin *origin = container_of(query, struct gateway_origin, query);
-	struct shard_config *config = origin->config;
-	struct shard_configs *owner = config->owner;
+	struct shard_origin *origin = container_of(query, struct shard_origin, query);
+	struct shard_snapshot *snapshot = origin->snapshot;
+	struct shard_snapshots *owner = snapshot->owner;
 	uint64_t again_s = query->ttl_s;
 
 	origin->resolving = false;
 	/* Calls that began before a drain or a reload may wait for it. */
 	http_origin_set_addresses(origin->origin, query->addresses, query->result == 0 ? query->count : 0);
-	if (config->retired || owner->draining) {
-		config_free_if_unused(config);
+	if (snapshot->retired || owner->draining) {
+		local_free_if_unused(snapshot);
 		return;
 	}
 	if (query->result != 0 || again_s < RESOLVE_AGAIN_MIN_S)
@@ -78,31 +78,31 @@ static void resolved(struct resolve_query *query)
 	timer_arm(&owner->shard->timers, &origin->again, shard_now_ns(owner->shard) + again_s * NS_PER_S);
 }
 
-static void ask_resolver(struct gateway_origin *origin)
+static void ask_resolver(struct shard_origin *origin)
 {
 	struct resolve_query *query = &origin->query;
 	size_t size = strlen(origin->provider->host);
 
-	if (size > RESOLVE_NAME_MAX || !origin->config->owner->resolver) {
+	if (size > RESOLVE_NAME_MAX || !origin->snapshot->owner->resolver) {
 		http_origin_set_addresses(origin->origin, NULL, 0); /* calls to it fail as unresolved */
 		return;
 	}
 	memset(query, 0, sizeof(*query));
-	query->shard = origin->config->owner->shard;
+	query->shard = origin->snapshot->owner->shard;
 	query->done = resolved;
 	query->port = origin->provider->port;
 	memcpy(query->name, origin->provider->host, size + 1);
 	origin->resolving = true;
-	resolve_start(origin->config->owner->resolver, query);
+	resolve_start(origin->snapshot->owner->resolver, query);
 }
 
 static void again_expired(struct timer *timer)
 {
-	ask_resolver(container_of(timer, struct gateway_origin, again));
+	ask_resolver(container_of(timer, struct shard_origin, again));
 }
 
-static int find_origin(struct shard_configs *owner, struct gateway_origin *origin, const struct gateway_config *config,
-	struct slice host)
+static int find_origin(
+	struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot, struct slice host)
 {
 	const struct provider_settings *provider = origin->provider;
 	struct slice name = provider->tls_server_name ? slice_of_string(provider->tls_server_name) : host;
@@ -116,11 +116,11 @@ static int find_origin(struct shard_configs *owner, struct gateway_origin *origi
 		return -ENOMEM;
 	if (CONFIG(TLS) && provider->tls)
 		return http_origin_set_tls(origin->origin, owner->tls,
-			snapshot_tls_client(config->tls, (unsigned)(provider - config->settings->providers)), name);
+			snapshot_tls_client(snapshot->tls, (unsigned)(provider - snapshot->settings->providers)), name);
 	return 0;
 }
 
-static int origin_open(struct shard_configs *owner, struct gateway_origin *origin, const struct gateway_config *config,
+static int origin_open(struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot,
 	const struct provider_settings *provider)
 {
 	struct slice host = slice_of_string(provider->host);
@@ -129,7 +129,7 @@ static int origin_open(struct shard_configs *owner, struct gateway_origin *origi
 
 	origin->provider = provider;
 	timer_init(&origin->again, again_expired);
-	err = find_origin(owner, origin, config, host);
+	err = find_origin(owner, origin, snapshot, host);
 	if (err)
 		return err;
 	if (resolve_literal(host, provider->port, &address))
@@ -140,42 +140,42 @@ static int origin_open(struct shard_configs *owner, struct gateway_origin *origi
 }
 
 /* `c` is zeroed memory. */
-static struct shard_config *config_open(
-	struct shard_configs *owner, struct gateway_config *config, struct shard_config *c)
+static struct shard_snapshot *local_open(
+	struct shard_snapshots *owner, struct snapshot *snapshot, struct shard_snapshot *c)
 {
-	const struct settings *settings = config->settings;
+	const struct settings *settings = snapshot->settings;
 
 	if (!c)
 		return NULL;
 	c->owner = owner;
-	c->config = gateway_config_borrow(config);
+	c->shared = snapshot_borrow(snapshot);
 	list_init(&c->link);
 	list_append(&owner->all, &c->link);
 	c->origins = calloc(settings->provider_count ? settings->provider_count : 1, sizeof(*c->origins));
 	while (c->origins && c->origin_count < settings->provider_count) {
 		unsigned i = c->origin_count++;
 
-		c->origins[i].config = c;
-		if (origin_open(owner, &c->origins[i], config, &settings->providers[i]) < 0)
+		c->origins[i].snapshot = c;
+		if (origin_open(owner, &c->origins[i], snapshot, &settings->providers[i]) < 0)
 			break;
 	}
 	if (!c->origins || c->origin_count < settings->provider_count ||
 		(c->origin_count && !c->origins[c->origin_count - 1].origin)) {
 		c->retired = true;
-		config_free_if_unused(c);
+		local_free_if_unused(c);
 		return NULL;
 	}
 	return c;
 }
 
 /* Other keys alone: origins, certificates and bounds stay. */
-static struct shard_config *config_open_over(
-	struct shard_config *current, struct gateway_config *config, struct shard_config *c)
+static struct shard_snapshot *local_open_over(
+	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *c)
 {
-	struct shard_config *root = current->root ? current->root : current;
-	struct shard_configs *owner = current->owner;
+	struct shard_snapshot *root = current->root ? current->root : current;
+	struct shard_snapshots *owner = current->owner;
 
-	*c = (struct shard_config){.config = gateway_config_borrow(config),
+	*c = (struct shard_snapshot){.shared = snapshot_borrow(snapshot),
 		.root = root,
 		.origins = root->origins,
 		.origin_count = root->origin_count,
@@ -186,41 +186,41 @@ static struct shard_config *config_open_over(
 	return c;
 }
 
-static void retire(struct shard_config *config, bool with_root)
+static void retire(struct shard_snapshot *snapshot, bool with_root)
 {
-	struct shard_config *root = config->root;
+	struct shard_snapshot *root = snapshot->root;
 
 	if (root && with_root)
 		root->retired = true; /* it goes with the last that uses its origins */
-	config->retired = root || with_root;
-	config_free_if_unused(config);
+	snapshot->retired = root || with_root;
+	local_free_if_unused(snapshot);
 }
 
-struct shard_config *shard_config_open(struct shard_configs *owner, struct gateway_config *config)
+struct shard_snapshot *shard_snapshot_open(struct shard_snapshots *owner, struct snapshot *snapshot)
 {
-	return config_open(owner, config, calloc(1, sizeof(struct shard_config)));
+	return local_open(owner, snapshot, calloc(1, sizeof(struct shard_snapshot)));
 }
 
-struct shard_config *shard_config_replace(
-	struct shard_config *current, struct gateway_config *config, struct shard_config *spare)
+struct shard_snapshot *shard_snapshot_replace(
+	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *spare)
 {
-	bool same_base = gateway_config_same_base(current->config, config);
-	struct shard_config *next =
-		same_base ? config_open_over(current, config, spare) : config_open(current->owner, config, spare);
+	bool same_base = snapshot_same_base(current->shared, snapshot);
+	struct shard_snapshot *next =
+		same_base ? local_open_over(current, snapshot, spare) : local_open(current->owner, snapshot, spare);
 
 	if (next)
 		retire(current, !same_base);
 	return next;
 }
 
-void shard_config_drain(struct shard_config *current)
+void shard_snapshot_drain(struct shard_snapshot *current)
 {
 	current->owner->draining = true;
 	for (unsigned i = 0; i < current->origin_count; i++)
 		timer_disarm(&current->owner->shard->timers, &current->origins[i].again);
 }
 
-void shard_config_close(struct shard_config *current)
+void shard_snapshot_close(struct shard_snapshot *current)
 {
 	retire(current, true);
 }

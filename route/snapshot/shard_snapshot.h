@@ -10,7 +10,7 @@
 #include "route/snapshot/snapshot.h"
 
 /* What all snapshots of one shard share. The shard fills it in and initialises the list. */
-struct shard_configs {
+struct shard_snapshots {
 	struct shard *shard;
 	struct http_client *client;
 	struct tls_worker *tls;    /* NULL without CONFIG_TLS */
@@ -20,12 +20,12 @@ struct shard_configs {
 };
 
 /* One provider as this shard reaches it. */
-struct gateway_origin {
+struct shard_origin {
 	struct http_origin *origin;
 	const struct provider_settings *provider;
 	struct resolve_query query;
 	struct timer again; /* resolves once more when the answer's time to live is over */
-	struct shard_config *config;
+	struct shard_snapshot *snapshot;
 	bool resolving;
 };
 
@@ -33,38 +33,38 @@ struct gateway_origin {
  * A configuration as this shard uses it; freed when it was replaced and its last user has ended. One that differs
  * from another in keys alone has that one's origins, and counts as a user of it.
  */
-struct shard_config {
-	struct gateway_config *config;
-	struct shard_config *root;      /* whose origins it has; NULL: its own */
-	struct gateway_origin *origins; /* by the provider's index */
+struct shard_snapshot {
+	struct snapshot *shared;
+	struct shard_snapshot *root;  /* whose origins it has; NULL: its own */
+	struct shard_origin *origins; /* by the provider's index */
 	unsigned origin_count;
 	uint32_t users;
 	bool retired;
-	struct shard_configs *owner;
+	struct shard_snapshots *owner;
 	struct list link;
 };
 
-/* Opens a shard's first snapshot and borrows `config`. NULL: memory is out. */
-struct shard_config *shard_config_open(struct shard_configs *owner, struct gateway_config *config);
+/* Opens a shard's first snapshot and borrows `snapshot`. NULL: memory is out. */
+struct shard_snapshot *shard_snapshot_open(struct shard_snapshots *owner, struct snapshot *snapshot);
 
 /*
  * Returns the successor of `current`, which lives on until its last user ends. Takes over `spare`, zeroed memory for
  * the result. NULL: memory is out and `current` stays; that cannot happen when both have the same base.
  */
-struct shard_config *shard_config_replace(
-	struct shard_config *current, struct gateway_config *config, struct shard_config *spare);
+struct shard_snapshot *shard_snapshot_replace(
+	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *spare);
 
-static inline struct shard_config *shard_config_borrow(struct shard_config *config)
+static inline struct shard_snapshot *shard_snapshot_borrow(struct shard_snapshot *snapshot)
 {
-	config->users++;
-	return config;
+	snapshot->users++;
+	return snapshot;
 }
 
-void shard_config_give(struct shard_config *config);
+void shard_snapshot_give(struct shard_snapshot *snapshot);
 
 /* To end: drain, which stops resolving names again; wait until no query is pending; close. */
-void shard_config_drain(struct shard_config *current);
-bool shard_configs_resolving(const struct shard_configs *owner);
-void shard_config_close(struct shard_config *current);
+void shard_snapshot_drain(struct shard_snapshot *current);
+bool shard_snapshots_resolving(const struct shard_snapshots *owner);
+void shard_snapshot_close(struct shard_snapshot *current);
 
 #endif

@@ -8,18 +8,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void free_own(struct gateway_config *config)
+static void free_own(struct snapshot *snapshot)
 {
-	fleet_view_free(config->fleet);
-	if (config->catalog)
-		catalog_free(config->catalog);
+	fleet_view_free(snapshot->fleet);
+	if (snapshot->catalog)
+		catalog_free(snapshot->catalog);
 	if (CONFIG(TLS))
-		snapshot_tls_free(config->tls);
+		snapshot_tls_free(snapshot->tls);
 }
 
 static void destroy(struct settings_ref *ref)
 {
-	struct gateway_config *c = gateway_config_of(ref);
+	struct snapshot *c = snapshot_of(ref);
 
 	if (!c->base)
 		free_own(c);
@@ -30,67 +30,67 @@ static void destroy(struct settings_ref *ref)
 	endpoint_table_free(c->endpoints);
 	free(c->limits);
 	c->settings_free(c->settings);
-	gateway_config_give(&c->base);
+	snapshot_give(&c->base);
 	free(c);
 }
 
-struct gateway_config *gateway_config_make(
+struct snapshot *snapshot_make(
 	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes)
 {
-	struct gateway_config *config = calloc(1, sizeof(*config));
+	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
 
 	snprintf(why, why_bytes, "out of memory");
-	if (!config) {
+	if (!snapshot) {
 		settings_free(settings);
 		return NULL;
 	}
-	config->settings = settings;
-	config->settings_free = settings_free;
-	config->ref = (struct settings_ref){settings, destroy, 1};
-	config->keys = key_index_make(settings);
-	config->endpoints = endpoint_table_make(settings);
-	config->catalog = catalog_make(settings);
-	config->fleet = fleet_view_make(fleet, settings);
-	if (!config->keys || !config->endpoints || !config->catalog || !config->fleet ||
-		(CONFIG(TLS) && snapshot_tls_make(&config->tls, settings, tickets, why, why_bytes) < 0))
-		gateway_config_give(&config);
-	return config;
+	snapshot->settings = settings;
+	snapshot->settings_free = settings_free;
+	snapshot->ref = (struct settings_ref){settings, destroy, 1};
+	snapshot->keys = key_index_make(settings);
+	snapshot->endpoints = endpoint_table_make(settings);
+	snapshot->catalog = catalog_make(settings);
+	snapshot->fleet = fleet_view_make(fleet, settings);
+	if (!snapshot->keys || !snapshot->endpoints || !snapshot->catalog || !snapshot->fleet ||
+		(CONFIG(TLS) && snapshot_tls_make(&snapshot->tls, settings, tickets, why, why_bytes) < 0))
+		snapshot_give(&snapshot);
+	return snapshot;
 }
 
-struct gateway_config *gateway_config_make_over(struct gateway_config *base, struct fleet *fleet,
-	struct settings *settings, void (*settings_free_over)(struct settings *settings))
+struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, struct settings *settings,
+	void (*settings_free_over)(struct settings *settings))
 {
-	struct gateway_config *config = calloc(1, sizeof(*config));
+	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
 	bool own_fleet = settings->providers != base->settings->providers;
 
-	if (!config) {
+	if (!snapshot) {
 		settings_free_over(settings);
 		return NULL;
 	}
-	*config = (struct gateway_config){.settings = settings,
+	*snapshot = (struct snapshot){.settings = settings,
 		.settings_free = settings_free_over,
-		.base = gateway_config_borrow(base),
+		.base = snapshot_borrow(base),
 		.ref = {settings, destroy, 1},
 		.keys = key_index_make(settings),
 		.endpoints = endpoint_table_make(settings),
 		.catalog = base->catalog,
 		.fleet = own_fleet ? fleet_view_make(fleet, settings) : base->fleet,
 		.tls = base->tls};
-	if (!config->keys || !config->endpoints || !config->fleet)
-		gateway_config_give(&config);
-	return config;
+	if (!snapshot->keys || !snapshot->endpoints || !snapshot->fleet)
+		snapshot_give(&snapshot);
+	return snapshot;
 }
 
-struct gateway_config *gateway_config_borrow(struct gateway_config *config)
+struct snapshot *snapshot_borrow(struct snapshot *snapshot)
 {
-	settings_ref_borrow(&config->ref);
-	return config;
+	settings_ref_borrow(&snapshot->ref);
+	return snapshot;
 }
 
-void gateway_config_give(struct gateway_config **config)
+void snapshot_give(struct snapshot **snapshot)
 {
-	struct settings_ref *ref = *config ? &(*config)->ref : NULL;
+	struct settings_ref *ref = *snapshot ? &(*snapshot)->ref : NULL;
 
-	*config = NULL;
+	*snapshot = NULL;
 	settings_ref_give(&ref);
 }

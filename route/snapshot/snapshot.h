@@ -20,9 +20,9 @@ struct tls_tickets;
  * only keys, teams, workspaces or tokens changed, catalog, fleet and certificates are those of `base`, which it holds;
  * with connections the fleet is its own.
  */
-struct gateway_config {
+struct snapshot {
 	struct settings *settings;
-	struct gateway_config *base; /* NULL: all of it is its own */
+	struct snapshot *base; /* NULL: all of it is its own */
 	void (*settings_free)(struct settings *settings);
 	struct key_index *keys;
 	struct catalog *catalog;
@@ -37,25 +37,25 @@ struct gateway_config {
  * Takes over `settings` (also when it fails), and reads the certificates that they name. The caller holds the first
  * reference. NULL and `why`: memory is out, or a certificate cannot be used.
  */
-struct gateway_config *gateway_config_make(
+struct snapshot *snapshot_make(
 	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
 
 /*
  * The same with other keys, teams, workspaces and tokens, and with more credentials when it has other providers'
  * settings; takes over `settings`, also when it fails. NULL: memory is out.
  */
-struct gateway_config *gateway_config_make_over(struct gateway_config *base, struct fleet *fleet,
-	struct settings *settings, void (*settings_free)(struct settings *settings));
-struct gateway_config *gateway_config_borrow(struct gateway_config *config);
-void gateway_config_give(struct gateway_config **config);
+struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, struct settings *settings,
+	void (*settings_free)(struct settings *settings));
+struct snapshot *snapshot_borrow(struct snapshot *snapshot);
+void snapshot_give(struct snapshot **snapshot);
 
-static inline struct gateway_config *gateway_config_of(struct settings_ref *ref)
+static inline struct snapshot *snapshot_of(struct settings_ref *ref)
 {
-	return container_of(ref, struct gateway_config, ref);
+	return container_of(ref, struct snapshot, ref);
 }
 
 /* Snapshots with the same base have the same providers' addresses, certificates and HTTP bounds. */
-static inline bool gateway_config_same_base(const struct gateway_config *a, const struct gateway_config *b)
+static inline bool snapshot_same_base(const struct snapshot *a, const struct snapshot *b)
 {
 	return (a->base ? a->base : a) == (b->base ? b->base : b);
 }

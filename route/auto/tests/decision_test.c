@@ -41,7 +41,7 @@ static void draw(struct catalog *c, struct rank_rules *rules, struct rand *rand)
 		.tokens = rand_below(rand, 3) * 600};
 }
 
-/* As an exchange tells it: those left aside first, then the first that fits, then those behind it. */
+/* As a call tells it: those left aside first, then the first that fits, then those behind it. */
 static void tell(const struct catalog *c, const struct rank_rules *rules, struct receipt *r)
 {
 	test_receipt(r, 1);

@@ -1,8 +1,6 @@
 /* The table of routes: where methods and paths lead. */
 #include "route/gateway/service.h"
 
-#include "route/gateway/pages.h"
-
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -15,47 +13,49 @@ static void paths_lead_somewhere(void **state)
 	static const struct {
 		enum http_method method;
 		const char *path;
-		void (*handle)(struct exchange *);
+		const char *pattern;
 		const char *argument;
 	} table[] = {
-		{HTTP_POST, "/v1/chat/completions", exchange_run, NULL},
-		{HTTP_POST, "/v1/completions", exchange_run, NULL},
-		{HTTP_POST, "/v1/embeddings", exchange_run, NULL},
-		{HTTP_POST, "/v1/moderations", exchange_run, NULL},
-		{HTTP_POST, "/v1/images/generations", exchange_run, NULL},
-		{HTTP_POST, "/v1/audio/speech", exchange_run, NULL},
-		{HTTP_POST, "/v1/audio/transcriptions", exchange_run, NULL},
-		{HTTP_GET, "/v1/models", page_models, NULL},
-		{HTTP_HEAD, "/v1/models", page_models, NULL},
-		{HTTP_GET, "/v1/models/openai/gpt", page_model, "openai/gpt"},
-		{HTTP_GET, "/v1/models/openai%2Fgpt", page_model, "openai%2Fgpt"},
-		{HTTP_GET, "/v1/receipts/req_1", page_receipt, "req_1"},
-		{HTTP_GET, "/healthz", page_healthz, NULL},
-		{HTTP_GET, "/readyz", page_readyz, NULL},
-		{HTTP_GET, "/metrics", page_metrics, NULL},
-		{HTTP_GET, "/admin/status", admin_status, NULL},
-		{HTTP_GET, "/admin/receipts", admin_receipts, NULL},
-		{HTTP_GET, "/admin/receipts/req_1", admin_receipt, "req_1"},
-		{HTTP_GET, "/admin/deployments", admin_deployments, NULL},
-		{HTTP_POST, "/admin/deployments/disable", admin_deployment_disable, NULL},
-		{HTTP_POST, "/admin/deployments/enable", admin_deployment_enable, NULL},
-		{HTTP_GET, "/admin/alerts", admin_alerts, NULL},
-		{HTTP_PATCH, "/admin/alerts", admin_alerts_change, NULL},
-		{HTTP_POST, "/admin/deployments/reset", admin_deployment_reset, NULL},
-		{HTTP_GET, "/admin/routing", admin_routing, NULL},
-		{HTTP_PATCH, "/admin/routing", admin_tenancy, NULL},
+		{HTTP_POST, "/v1/chat/completions", NULL, NULL},
+		{HTTP_POST, "/v1/completions", NULL, NULL},
+		{HTTP_POST, "/v1/embeddings", NULL, NULL},
+		{HTTP_POST, "/v1/moderations", NULL, NULL},
+		{HTTP_POST, "/v1/images/generations", NULL, NULL},
+		{HTTP_POST, "/v1/audio/speech", NULL, NULL},
+		{HTTP_POST, "/v1/audio/transcriptions", NULL, NULL},
+		{HTTP_GET, "/v1/models", NULL, NULL},
+		{HTTP_HEAD, "/v1/models", NULL, NULL},
+		{HTTP_GET, "/v1/models/openai/gpt", "/v1/models/**", "openai/gpt"},
+		{HTTP_GET, "/v1/models/openai%2Fgpt", "/v1/models/**", "openai%2Fgpt"},
+		{HTTP_GET, "/v1/receipts/req_1", "/v1/receipts/**", "req_1"},
+		{HTTP_GET, "/healthz", NULL, NULL},
+		{HTTP_GET, "/readyz", NULL, NULL},
+		{HTTP_GET, "/metrics", NULL, NULL},
+		{HTTP_GET, "/admin/status", NULL, NULL},
+		{HTTP_GET, "/admin/receipts", NULL, NULL},
+		{HTTP_GET, "/admin/receipts/req_1", "/admin/receipts/**", "req_1"},
+		{HTTP_GET, "/admin/deployments", NULL, NULL},
+		{HTTP_POST, "/admin/deployments/disable", NULL, NULL},
+		{HTTP_POST, "/admin/deployments/enable", NULL, NULL},
+		{HTTP_GET, "/admin/receipts/req_1/content", "/admin/receipts/*/content", "req_1"},
+		{HTTP_GET, "/admin/receipts/a/b/content", "/admin/receipts/**", "a/b/content"},
+		{HTTP_GET, "/admin/workspaces/w/balance", "/admin/workspaces/*/balance", "w"},
+		{HTTP_GET, "/admin/workspaces/balance", "/admin/workspaces/*", "balance"},
+		{HTTP_GET, "/admin/alerts", NULL, NULL},
+		{HTTP_PATCH, "/admin/alerts", NULL, NULL},
+		{HTTP_POST, "/admin/deployments/reset", NULL, NULL},
+		{HTTP_GET, "/admin/routing", NULL, NULL},
+		{HTTP_PATCH, "/admin/routing", NULL, NULL},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct slice argument;
-		unsigned allowed;
-		const struct service_route *route =
-			service_route_find(table[i].method, slice_of_string(table[i].path), &argument, &allowed);
+		struct route_match match = service_find_route(table[i].method, slice_of_string(table[i].path));
 
-		assert_non_null(route);
-		assert_true(route->handle == table[i].handle);
-		assert_true(slice_equal(argument, slice_of_string(table[i].argument)));
+		assert_non_null(match.route);
+		assert_string_equal(match.route->path.data, table[i].pattern ? table[i].pattern : table[i].path);
+		assert_int_equal(match.route->method, table[i].method == HTTP_HEAD ? HTTP_GET : table[i].method);
+		assert_true(slice_equal(match.argument, slice_of_string(table[i].argument)));
 	}
 }
 
@@ -83,11 +83,10 @@ static void others_lead_nowhere(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct slice argument;
-		unsigned allowed;
+		struct route_match match = service_find_route(table[i].method, slice_of_string(table[i].path));
 
-		assert_null(service_route_find(table[i].method, slice_of_string(table[i].path), &argument, &allowed));
-		assert_int_equal(allowed, table[i].allowed);
+		assert_null(match.route);
+		assert_int_equal(match.allowed, table[i].allowed);
 	}
 }
 
@@ -114,9 +113,8 @@ static void doors_lead_to_their_part(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct slice path = slice_of_string(table[i].path), argument;
-		unsigned allowed;
-		const struct service_route *route = service_route_find(table[i].method, path, &argument, &allowed);
+		struct slice path = slice_of_string(table[i].path);
+		const struct route *route = service_find_route(table[i].method, path).route;
 
 		assert_true(service_door_leads(DOOR_BOTH, path, route));
 		assert_int_equal(service_door_leads(DOOR_CLIENTS, path, route), table[i].clients);

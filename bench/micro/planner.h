@@ -1,0 +1,25 @@
+/* A call that was read, with no more around it than its plan looks at. bench/tests/run runs every step once. */
+#ifndef BENCH_MICRO_PLANNER_H
+#define BENCH_MICRO_PLANNER_H
+
+#include "route/call/internal.h"
+
+struct planner {
+	struct shard shard;
+	struct call_shard calls;
+	struct request request;
+	struct fleet *fleet;
+	struct limit_book *limits;
+	struct snapshot *snapshot;
+	struct call *call;
+	struct slice body;
+};
+
+/* Of zeroed memory; takes over the settings, which may be NULL. It has to be closed either way. */
+bool planner_open(struct planner *planner, struct settings *settings, size_t request_bytes, struct slice model);
+void planner_close(struct planner *planner);
+
+/* Forgets the last plan and its memory. */
+void planner_rewind(struct planner *planner);
+
+#endif

@@ -1,0 +1,31 @@
+/* The admin API. Each file has one topic and ends with its routes: a new route is a handler and a row there. */
+#ifndef ROUTE_ADMIN_ADMIN_H
+#define ROUTE_ADMIN_ADMIN_H
+
+#include "route/pages/pages.h"
+#include "route/tenancy/roles.h"
+#include "route/tenancy/tenancy.h"
+
+enum { ADMIN_BODY_BYTES = 65536 };
+
+#define ADMIN_ROUTE(method, path, action, handler)                                                                     \
+	method, SLICE_INIT(path), ACCESS_ADMIN, action,                                                                \
+		.handle = handler,                                                                                     \
+		.body_bytes_max = (method) == HTTP_GET || (method) == HTTP_DELETE ? 0 : ADMIN_BODY_BYTES
+
+extern const struct route *const admin_routes[];
+extern const struct route admin_alerts_routes[], admin_balance_routes[], admin_connections_routes[],
+	admin_content_routes[], admin_deployments_routes[], admin_receipts_routes[], admin_routing_routes[],
+	admin_spend_routes[], admin_status_routes[], admin_tenants_routes[];
+
+/* Hands the request to the tenancy's thread: its route has an enum tenancy_verb, and an enum tenant_kind as subject. */
+void admin_tenancy(struct request *request);
+
+/* A change of a workspace; `id` lives as long as the request. */
+void admin_workspace_update(struct request *request, struct slice id, struct slice body);
+
+/* Answers 200 once the change is in the audit log. The answer, and what the note points to, live as long as the
+ * request. */
+void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer);
+
+#endif

@@ -1,0 +1,115 @@
+/* Receipts of all workspaces: one, the decision behind one, and lists with filters and cursors. */
+#include "route/admin/admin.h"
+
+#include "route/auto/decision.h"
+
+enum { RECEIPTS_DEFAULT = 100, RECEIPTS_MAX = 1000 };
+
+static void admin_receipt(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.print = receipt_print}, page_answer_found);
+}
+
+static void admin_receipt_explain(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.print = decision_print}, page_answer_found);
+}
+
+static void answer_list(struct request *request, const struct store_query *query)
+{
+	enum { FRAME_BYTES = 64 };
+	struct text json = arena_text(&request->arena, query->json_size + FRAME_BYTES);
+
+	text_literal(&json, "{\"data\":");
+	text_add(&json, slice_of(query->json, query->json_size));
+	if (query->next_cursor) {
+		text_literal(&json, ",\"next_cursor\":\"");
+		text_u64(&json, query->next_cursor);
+		text_literal(&json, "\"}");
+	} else {
+		text_literal(&json, ",\"next_cursor\":null}");
+	}
+	request_answer_json(request, &json);
+}
+
+static bool parse_fallback(struct slice value, enum store_query_fallback *fallback)
+{
+	*fallback = slice_equal(value, SLICE("true")) ? STORE_FALLBACK_USED : STORE_FALLBACK_UNUSED;
+	return *fallback == STORE_FALLBACK_USED || slice_equal(value, SLICE("false"));
+}
+
+static bool is_cache_status(struct slice value)
+{
+	return slice_equal(value, SLICE("hit")) || slice_equal(value, SLICE("semantic")) ||
+	       slice_equal(value, SLICE("miss")) || slice_equal(value, SLICE("bypass"));
+}
+
+static bool set_parameter(struct store_query *query, struct slice name, struct slice value)
+{
+	uint64_t number;
+
+	if (slice_equal(name, SLICE("key"))) {
+		query->key_id = value;
+		return true;
+	}
+	if (slice_equal(name, SLICE("model"))) {
+		query->model = value;
+		return true;
+	}
+	if (slice_equal(name, SLICE("workspace"))) {
+		query->workspace = value;
+		return true;
+	}
+	if (slice_equal(name, SLICE("cache"))) {
+		query->cache = value;
+		return is_cache_status(value);
+	}
+	if (slice_equal(name, SLICE("fallback")))
+		return parse_fallback(value, &query->fallback);
+	if (slice_equal(name, SLICE("since")))
+		return parameter_time(value, &query->since_ns);
+	if (slice_equal(name, SLICE("until")))
+		return parameter_time(value, &query->until_ns);
+	if (!parameter_u64(value, &number))
+		return false;
+	if (slice_equal(name, SLICE("cursor"))) {
+		query->cursor = number;
+		return true;
+	}
+	if (slice_equal(name, SLICE("limit"))) {
+		query->limit = (uint32_t)(number < RECEIPTS_MAX ? number : RECEIPTS_MAX);
+		return number > 0;
+	}
+	if (slice_equal(name, SLICE("status"))) {
+		query->status = (uint16_t)number;
+		return number >= 100 && number <= 599;
+	}
+	return false;
+}
+
+static void admin_receipts(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_LIST, .limit = RECEIPTS_DEFAULT};
+	struct slice rest = request->http->head.query, value, name;
+	struct api_error error = {.status = 400,
+		.code = SLICE("invalid_query"),
+		.message = SLICE("Filters are key, model, workspace, status, fallback (true or false), cache (hit, "
+				 "semantic, miss or bypass), since, until (RFC 3339 or Unix seconds), limit (1 to "
+				 "1000) and cursor.")};
+
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		if (!set_parameter(&query, name, value)) {
+			error.param = name;
+			request_refuse(request, &error);
+			return;
+		}
+	}
+	page_ask_store(request, &query, answer_list);
+}
+
+const struct route admin_receipts_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt)},
+	{0},
+};

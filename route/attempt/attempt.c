@@ -1,0 +1,363 @@
+/* The life of an attempt: its HTTP call, which part reads the answer, and its one report to the sink. */
+#include "route/attempt/internal.h"
+
+#include "core/kconfig.h"
+#include "route/attempt/upload.h"
+#include "route/dialects/upstream.h"
+
+#include <assert.h>
+#include <errno.h>
+
+enum { ANSWER_HEAD_BYTES_MAX = 65536 };
+
+static const struct http_call_handler http_handler;
+
+/* ---- the end ---- */
+
+static void disconnect(struct attempt *attempt)
+{
+	if (!attempt->connected)
+		return;
+	attempt->connected = false;
+	http_call_cancel(&attempt->http);
+	request_release(attempt->request);
+}
+
+static void stop(struct attempt *attempt, enum fleet_outcome outcome)
+{
+	disconnect(attempt);
+	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	deployment_leave(attempt, outcome);
+	attempt_forget_answer(attempt);
+}
+
+static void report_failed(struct attempt *attempt)
+{
+	enum fleet_outcome outcome = deployment_outcome(attempt);
+
+	attempt->failure.provider_fault = outcome == FLEET_FAULT;
+	stop(attempt, outcome);
+	metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
+	attempt->options.sink->failed(attempt);
+}
+
+/* What follows a stream's end marker is read and dropped, so that the connection gets back to its pool. */
+static void report_served(struct attempt *attempt)
+{
+	if (attempt->cut)
+		disconnect(attempt);
+	if (attempt->connected && attempt->pauses)
+		http_call_resume(&attempt->http);
+	deployment_leave(attempt, deployment_outcome(attempt));
+	attempt->options.sink->served(attempt);
+}
+
+/* Whatever happens to a running attempt ends here. */
+static void report(struct attempt *attempt)
+{
+	sink_flush(attempt);
+	if (attempt->state == ATTEMPT_SERVED)
+		report_served(attempt);
+	else if (attempt->state == ATTEMPT_FAILED)
+		report_failed(attempt);
+}
+
+void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome)
+{
+	assert(attempt_is_running(attempt));
+	attempt->state = ATTEMPT_CANCELLED;
+	stop(attempt, outcome);
+}
+
+void attempt_cut(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_STREAMING);
+	events_cut(attempt);
+	report(attempt);
+}
+
+/* ---- the start ---- */
+
+static void first_token_expired(struct timer *timer)
+{
+	struct attempt *attempt = container_of(timer, struct attempt, first_token_timer);
+
+	attempt_fail(attempt, FAILURE_FIRST_TOKEN_TIMEOUT, SLICE_NONE);
+	attempt->failure.status = 0; /* a head alone is no answer */
+	report(attempt);
+}
+
+static void await_first_token(struct attempt *attempt)
+{
+	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
+
+	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload))
+		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
+			request_now_ns(attempt->request) + wait_ns);
+}
+
+void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct payload *payload,
+	const struct candidate *candidate, const struct attempt_options *options)
+{
+	assert(!options->continues || (options->recoverable && options->continues->recovery.possible));
+	memset(attempt, 0, offsetof(struct attempt, failure));
+	attempt->shard = shard;
+	attempt->request = payload->request;
+	attempt->payload = payload;
+	attempt->candidate = candidate;
+	attempt->options = *options;
+	timer_init(&attempt->first_token_timer, first_token_expired);
+}
+
+static struct http_timeouts timeouts_of(const struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
+	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
+
+	return (struct http_timeouts){.connect_ns = provider->connect_ns,
+		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,
+		.idle_ns = provider->idle_ns,
+		.total_ns = left_ns};
+}
+
+static uint64_t answer_bytes_max(const struct payload *payload)
+{
+	return payload->stream || payload_wants_binary(payload) ? UINT64_MAX
+								: payload->request->settings->http.max_body_bytes;
+}
+
+static bool send_request(struct attempt *attempt)
+{
+	struct request *request = attempt->request;
+
+	attempt->started_ns = request_now_ns(request);
+	attempt->http = (struct http_call){.handler = &http_handler,
+		.origin = request->shard_snapshot->origins[attempt->candidate->deployment->provider].origin,
+		.timeouts = timeouts_of(attempt),
+		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, answer_bytes_max(attempt->payload)},
+		.head = &attempt->head,
+		.user = attempt};
+	if (!send_write_request(attempt))
+		return false;
+	await_first_token(attempt);
+	attempt->connected = true;
+	request_hold(request);
+	metric_add(&attempt->shard->metrics.attempts, 1);
+	http_call_start(request->worker->client, &attempt->http);
+	return true;
+}
+
+bool attempt_start(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_NEW && attempt->fleet_call.deployment);
+	attempt->state = ATTEMPT_SENDING;
+	if (send_request(attempt))
+		return true;
+	deployment_leave(attempt, FLEET_ABANDONED);
+	return false;
+}
+
+/* To the fleet each batch of embeddings is a call of its own. */
+static void send_next_batch(struct attempt *attempt)
+{
+	enum receipt_verdict verdict;
+
+	assert(attempt->state == ATTEMPT_COLLECTING && attempt->vectors);
+	stop(attempt, FLEET_SERVED);
+	attempt->state = ATTEMPT_SENDING;
+	if (attempt_time_left_ns(attempt->payload, attempt->candidate->provider) == 0) {
+		attempt_fail(attempt, FAILURE_TOTAL_TIMEOUT,
+			SLICE("The provider took too long for all the texts of the request. Send fewer."));
+		return;
+	}
+	verdict = attempt_admit(attempt);
+	if (verdict == VERDICT_CHOSEN) {
+		send_request(attempt);
+		return;
+	}
+	attempt_fail(attempt, FAILURE_RATE_LIMITED,
+		SLICE("The provider's limit is reached before all texts of the request were sent. Send fewer."));
+	attempt->failure.skipped = verdict;
+}
+
+void attempt_pause(struct attempt *attempt, enum attempt_pause why)
+{
+	if (!attempt_is_running(attempt) || !attempt->connected)
+		return;
+	if (!attempt->pauses)
+		http_call_pause(&attempt->http);
+	attempt->pauses |= why;
+}
+
+void attempt_resume(struct attempt *attempt, enum attempt_pause why)
+{
+	if (!attempt_is_running(attempt) || !(attempt->pauses & why))
+		return;
+	attempt->pauses &= ~(unsigned)why;
+	if (!attempt->pauses)
+		http_call_resume(&attempt->http);
+}
+
+/* ---- the answer ---- */
+
+static void choose_reader(struct attempt *attempt)
+{
+	struct payload *payload = attempt->payload;
+
+	if (payload_wants_binary(payload)) {
+		attempt->state = ATTEMPT_STREAMING;
+		binary_begin(attempt);
+	} else if (!payload->stream) {
+		return;
+	} else if (http_has_media_type(&attempt->head, upstream_stream_type(attempt->candidate->dialect))) {
+		attempt->state = ATTEMPT_STREAMING;
+		events_begin(attempt);
+	} else if (payload->form && !attempt->request->head_sent) {
+		/* Some transcription models ignore the wish for a stream: the call is a unary one from here on. */
+		payload->stream = false;
+		timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	} else {
+		attempt_fail(attempt, FAILURE_BAD_ANSWER,
+			SLICE("The provider answered a streaming call with something else than a stream."));
+	}
+}
+
+static void take_head(struct attempt *attempt)
+{
+	struct slice encoding = http_header(&attempt->head, SLICE("content-encoding"));
+
+	assert(attempt->state == ATTEMPT_SENDING);
+	attempt->state = ATTEMPT_COLLECTING;
+	deployment_read_head(attempt);
+	if (encoding.size && !slice_equal_nocase(encoding, SLICE("identity")))
+		attempt_fail(attempt, FAILURE_BAD_ANSWER,
+			SLICE("The provider sent a compressed answer, which was not asked for."));
+	else if (attempt->head.status / 100 == 2)
+		choose_reader(attempt);
+	report(attempt);
+}
+
+void attempt_upload_grew(struct attempt *attempt)
+{
+	if (!attempt_is_running(attempt))
+		return;
+	http_call_push(&attempt->http);
+	if (upload_is_open(attempt->payload->upload))
+		return;
+	/* A field behind the recording may have asked for a stream. */
+	attempt->http.limits.max_body_bytes = answer_bytes_max(attempt->payload);
+	await_first_token(attempt);
+	if (!(attempt->pauses & PAUSE_UPLOAD))
+		return;
+	attempt_resume(attempt, PAUSE_UPLOAD);
+	take_head(attempt);
+}
+
+static void on_head(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	if (attempt->head.status / 100 == 2 && upload_is_open(attempt->payload->upload))
+		attempt_pause(attempt, PAUSE_UPLOAD);
+	else
+		take_head(attempt);
+}
+
+static void on_data(struct http_call *http, struct slice data, struct buffer *buffer)
+{
+	struct attempt *attempt = http->user;
+
+	if (!attempt_is_receiving(attempt))
+		return;
+	if (attempt->state == ATTEMPT_COLLECTING)
+		collect_data(attempt, data, buffer);
+	else if (payload_wants_binary(attempt->payload))
+		binary_data(attempt, data);
+	else
+		events_data(attempt, data);
+	report(attempt);
+}
+
+static void take_end(struct attempt *attempt)
+{
+	if (attempt->state == ATTEMPT_SENDING)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER,
+			SLICE("The provider ended its answer before it had the whole request."));
+	else if (attempt->state == ATTEMPT_COLLECTING)
+		collect_ended(attempt);
+	else if (payload_wants_binary(attempt->payload))
+		binary_ended(attempt);
+	else
+		events_body_ended(attempt);
+	if (attempt_is_running(attempt))
+		send_next_batch(attempt);
+	report(attempt);
+}
+
+static void on_end(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	attempt->connected = false;
+	if (attempt_is_running(attempt))
+		take_end(attempt);
+	request_release(attempt->request);
+}
+
+static void fail_tls(struct attempt *attempt, enum tls_cause cause)
+{
+	enum { NAME_BYTES = 64, MESSAGE_BYTES = 256 };
+	struct text name = arena_text(&attempt->request->arena, NAME_BYTES);
+	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+
+	text_literal(&name, "tls_");
+	text_string(&name, tls_cause_name(cause));
+	text_literal(&message, "No secure connection to the provider: ");
+	text_string(&message, tls_cause_text(cause));
+	text_char(&message, '.');
+	attempt_fail(attempt, FAILURE_TLS, text_or(&message, SLICE_NONE));
+	attempt->failure.name = text_or(&name, SLICE_NONE);
+}
+
+static bool is_out_of_sockets(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
+}
+
+static void take_failure(struct attempt *attempt, enum http_failure failure, int error)
+{
+	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
+		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
+	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
+		fail_tls(attempt, attempt->http.tls_cause);
+	else
+		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
+	report(attempt);
+}
+
+static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+{
+	struct attempt *attempt = http->user;
+
+	(void)detail;
+	attempt->connected = false;
+	if (attempt_is_running(attempt))
+		take_failure(attempt, failure, error);
+	request_release(attempt->request);
+}
+
+static void on_room(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	upload_resume_client(attempt->payload->upload);
+}
+
+static const struct http_call_handler http_handler = {
+	.on_head = on_head,
+	.on_data = on_data,
+	.on_end = on_end,
+	.on_room = on_room,
+	.on_failed = on_failed,
+};

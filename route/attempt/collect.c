@@ -1,0 +1,225 @@
+/* A provider's whole body: collected, judged, and then edited in place or translated into the client's answer. */
+#include "route/attempt/internal.h"
+
+#include "route/attempt/media.h"
+#include "route/kept/conversation.h"
+
+#include <errno.h>
+
+enum { COLLECT_FIRST_BYTES = 16384, GROWTHS_MAX = 5 };
+
+/* What was read of the answer, which the view holds. */
+struct reading {
+	struct api_answer figures;
+	struct chat_answer chat; /* where a chat is translated */
+};
+
+void attempt_forget_answer(struct attempt *attempt)
+{
+	attempt->shard->borrowed_buffers -= attempt->collected.buffer != NULL;
+	buffer_give(&attempt->collected.buffer);
+	attempt->collected = (struct collected){.capacity = 0};
+}
+
+static size_t capacity_for(const struct http_head *head, size_t wanted_bytes)
+{
+	size_t capacity = COLLECT_FIRST_BYTES;
+
+	if (head->has_length && head->content_length >= wanted_bytes)
+		return (size_t)head->content_length;
+	while (capacity < wanted_bytes)
+		capacity *= 2;
+	return capacity;
+}
+
+static bool move_to_arena(struct attempt *attempt, size_t capacity)
+{
+	char *memory = arena_alloc(&attempt->request->arena, capacity + BUFFER_PADDING_BYTES);
+	size_t size = attempt->collected.body.size;
+
+	if (!memory)
+		return false;
+	memset(memory + capacity, 0, BUFFER_PADDING_BYTES);
+	if (size)
+		memcpy(memory, attempt->collected.body.data, size);
+	attempt_forget_answer(attempt);
+	attempt->collected = (struct collected){.body = slice_of(memory, size), .capacity = capacity};
+	return true;
+}
+
+void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
+{
+	struct collected *collected = &attempt->collected;
+	size_t size = collected->body.size + data.size;
+
+	if (size > attempt->request->settings->http.max_body_bytes) {
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large."));
+	} else if (collected->body.size == 0 && buffer && attempt->shard->borrowed_buffers < BUFFERS_KEPT_MAX) {
+		attempt->shard->borrowed_buffers++;
+		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
+	} else if (size > collected->capacity && !move_to_arena(attempt, capacity_for(&attempt->head, size))) {
+		attempt_fail_memory(attempt);
+	} else {
+		memcpy((char *)(uintptr_t)collected->body.data + collected->body.size, data.data, data.size);
+		collected->body.size = size;
+	}
+}
+
+/* ---- reading: 0; 1: another batch follows; -EPROTO; -ENOMEM ---- */
+
+static int read_chat(struct attempt *attempt, struct reading *reading)
+{
+	struct chat *parts = arena_alloc(&attempt->request->arena, sizeof(*parts));
+	int err;
+
+	if (!parts)
+		return -ENOMEM;
+	chat_init(parts, &attempt->request->arena);
+	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
+	if (err)
+		return err;
+	if (!reading->chat.id.size)
+		reading->chat.id = request_id(attempt->request);
+	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
+	reading->figures.usage = reading->chat.usage;
+	reading->figures.output_bytes = reading->chat.output_bytes;
+	return 0;
+}
+
+static int read_passing(struct attempt *attempt, struct api_answer *figures)
+{
+	const struct dialect *dialect = attempt->candidate->dialect;
+	int err = dialect->read_answer(attempt->payload->json, figures);
+
+	if (err)
+		return err;
+	figures->finish_reason = dialect_finish(dialect, figures->finish_reason);
+	if (payload_is_media(attempt->payload))
+		media_read_answer(attempt->payload, &attempt->media, &figures->usage);
+	if (attempt->vectors)
+		attempt->translates = vectors_need_encoding(attempt);
+	return 0;
+}
+
+static int read_answer(struct attempt *attempt, struct reading *reading)
+{
+	struct json_error error;
+
+	reading->figures = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
+	if (attempt->payload->media.plain) /* a web page is no transcript */
+		return http_has_media_type(&attempt->head, SLICE("text/html")) ? -EPROTO : 0;
+	if (!attempt->collected.body.size || json_parse(attempt->payload->json, attempt->collected.body, &error))
+		return -EPROTO;
+	if (!attempt->translates)
+		return read_passing(attempt, &reading->figures);
+	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
+}
+
+/* ---- writing ---- */
+
+/* The transcript of silence is empty. */
+static int set_answer(struct attempt *attempt, struct slice body)
+{
+	attempt->pieces[0] = iovec_of(body);
+	attempt->answer.piece_count = body.size > 0;
+	return 0;
+}
+
+static int write_translated(struct attempt *attempt, const struct chat_answer *chat, struct slice summary)
+{
+	size_t size = attempt->collected.body.size;
+	size_t capacity = size + size / 4 + vectors_kept_bytes(attempt) + summary.size + 2048;
+	struct chat_frame frame;
+	int err;
+
+	attempt_count_usage(attempt);
+	attempt_frame(attempt, summary, &frame);
+	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
+		struct text body = arena_text(&attempt->request->arena, capacity);
+
+		if (body.full)
+			break;
+		if (attempt->vectors)
+			err = vectors_write_answer(attempt, &frame, &body);
+		else
+			err = attempt->request->dialect->chat->write_answer(chat, &frame, &body);
+		if (err)
+			return err;
+		if (!body.full)
+			return set_answer(attempt, text_slice(&body));
+	}
+	return -ENOMEM;
+}
+
+static int write_edited(struct attempt *attempt, const struct api_answer *figures, struct slice summary)
+{
+	const struct payload *payload = attempt->payload;
+	char *added =
+		arena_alloc(&attempt->request->arena, summary.size + attempt->model_json.size + OPENAI_ADDED_BYTES);
+	struct json_edits edits;
+	size_t size;
+
+	if (!added)
+		return -ENOMEM;
+	json_edits_init(&edits);
+	openai_edit_answer(payload->json, figures, attempt->model_json, summary, strlen(SUMMARY_MEMBER), added, &edits);
+	dialect_edit_finish(attempt->candidate->dialect, payload->json, &edits);
+	if (payload->conversation)
+		conversation_edit_answer(payload->conversation, 0, &edits);
+	if (edits.full)
+		return -E2BIG;
+	attempt->answer.piece_count = json_edited(&edits, attempt->collected.body, attempt->pieces, &size);
+	return 0;
+}
+
+static int write_answer(struct attempt *attempt, const struct reading *reading, struct slice summary)
+{
+	if (attempt->payload->media.plain)
+		return set_answer(attempt, attempt->collected.body);
+	if (attempt->translates)
+		return write_translated(attempt, &reading->chat, summary);
+	return write_edited(attempt, &reading->figures, summary);
+}
+
+static void fail(struct attempt *attempt, int err)
+{
+	attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
+}
+
+static void serve(struct attempt *attempt, const struct reading *reading)
+{
+	struct slice summary;
+	int err;
+
+	attempt->usage = reading->figures.usage;
+	attempt->output_bytes = reading->figures.output_bytes;
+	attempt_set_finish_reason(attempt, reading->figures.finish_reason);
+	attempt->answer.media_type =
+		attempt->payload->media.plain ? SLICE("text/plain; charset=utf-8") : SLICE("application/json");
+	if (!sink_commit(attempt))
+		return;
+	summary = sink_summary(attempt);
+	if (!summary.data)
+		return;
+	err = write_answer(attempt, reading, summary);
+	if (err)
+		fail(attempt, err);
+	else
+		attempt_serve(attempt);
+}
+
+void collect_ended(struct attempt *attempt)
+{
+	struct reading reading;
+	int result;
+
+	if (attempt->head.status / 100 != 2) {
+		provider_error_in_body(attempt);
+		return;
+	}
+	result = read_answer(attempt, &reading);
+	if (result < 0)
+		fail(attempt, result);
+	else if (result == 0)
+		serve(attempt, &reading);
+}

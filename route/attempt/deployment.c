@@ -1,0 +1,98 @@
+/* An attempt as the fleet knows it: its place at a deployment, and what its end says about that deployment. */
+#include "route/attempt/internal.h"
+
+#include "core/clock.h"
+
+static struct deployment_state *state_of(const struct attempt *attempt)
+{
+	return &attempt->candidate->option->of->states[attempt->request->worker->shard->index];
+}
+
+enum receipt_verdict attempt_admit(struct attempt *attempt)
+{
+	const struct request *request = attempt->request;
+	bool full;
+
+	if (fleet_call_begin(&attempt->fleet_call, request->snapshot->fleet, attempt->candidate->option,
+		    attempt->candidate->last_resort, payload_tokens_by_size(attempt->payload), request->worker->fleet,
+		    &full))
+		return VERDICT_CHOSEN;
+	return full ? VERDICT_LIMITED : VERDICT_BREAKER_OPEN;
+}
+
+void deployment_read_head(struct attempt *attempt)
+{
+	const struct shard *shard = attempt->request->worker->shard;
+
+	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
+}
+
+bool deployment_is_unsampled(const struct attempt *attempt)
+{
+	return state_of(attempt)->unsampled;
+}
+
+bool deployment_learn_unsampled(struct attempt *attempt)
+{
+	bool known = deployment_is_unsampled(attempt);
+
+	state_of(attempt)->unsampled = true;
+	return !known;
+}
+
+enum fleet_outcome deployment_outcome(const struct attempt *attempt)
+{
+	const struct failure *failure = &attempt->failure;
+
+	if (attempt->state == ATTEMPT_SERVED) /* a continuation's first token says nothing about an answer's */
+		return attempt->options.continues ? FLEET_ANSWERED : FLEET_SERVED;
+	switch (failure->kind) {
+	case FAILURE_REFUSED_REQUEST:
+		return FLEET_ANSWERED;
+	case FAILURE_CREDENTIAL:
+		return failure->status == 403 ? FLEET_FORBIDDEN : FLEET_REJECTED;
+	case FAILURE_RATE_LIMITED:
+		return FLEET_THROTTLED;
+	case FAILURE_OVERLOADED:
+		return failure->retry_after_s ? FLEET_THROTTLED : FLEET_FAULT;
+	case FAILURE_STATUS:
+		return failure->status >= 500 ? FLEET_FAULT : FLEET_ANSWERED;
+	case FAILURE_NO_MEMORY:
+	case FAILURE_NO_SOCKET:
+		return FLEET_ABANDONED;
+	case FAILURE_TOTAL_TIMEOUT:
+		return attempt->options.first ? FLEET_FAULT : FLEET_ABANDONED; /* others used the time up */
+	default:
+		return FLEET_FAULT;
+	}
+}
+
+static void log_change(struct log_writer *log, const struct fleet_deployment *deployment, enum fleet_change change)
+{
+	static const char *const texts[] = {
+		[FLEET_BREAKER_OPENED] = "a breaker opened: the deployment is left alone for a while",
+		[FLEET_BREAKER_CLOSED] = "a breaker closed: the deployment is in use again",
+		[FLEET_COOLING] = "a credential has to wait: the provider limits it",
+		[FLEET_CREDENTIAL_OUT] = "a credential was not accepted: it is left alone for a while",
+	};
+	struct log_field field = LOG_TEXT("deployment", slice_of_string(deployment->name));
+
+	log_say(log, change == FLEET_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], &field, 1);
+}
+
+void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome)
+{
+	const struct fleet_deployment *deployment = attempt->fleet_call.deployment;
+	const struct worker *worker = attempt->request->worker;
+	bool stream = attempt->payload->stream;
+	uint64_t until_ns = stream && attempt->committed ? attempt->committed_ns : shard_now_ns(worker->shard);
+	const struct fleet_end end = {.outcome = outcome,
+		.kind = stream ? BALANCE_STREAM : BALANCE_UNARY,
+		.took_ns = until_ns - attempt->started_ns,
+		.tokens = payload_tokens_by_size(attempt->payload),
+		.wait_ns = attempt->state == ATTEMPT_FAILED ? attempt->failure.retry_after_s * NS_PER_S : 0};
+	enum fleet_change change = deployment ? fleet_call_end(&attempt->fleet_call, &end, worker->fleet) : FLEET_SAME;
+
+	if (change != FLEET_SAME && worker->log)
+		log_change(worker->log, deployment, change);
+}

@@ -1,0 +1,97 @@
+/* How a stream ends: in order, cut short, or with an error. Its last event is left to the sink, which stores first. */
+#include "route/attempt/internal.h"
+
+void events_end_with(struct attempt *attempt, struct slice last)
+{
+	if (!attempt_is_running(attempt) || !sink_commit_stream(attempt))
+		return;
+	attempt->answer.last = last;
+	attempt_serve(attempt);
+}
+
+/* What the client's dialect wants at the end: usage, and for some all that was said. */
+static void write_end(struct attempt *attempt)
+{
+	struct slice summary = SLICE_NONE, written, last;
+
+	attempt_count_usage(attempt);
+	if (sink_commit_stream(attempt) && attempt->payload->asked.include_usage)
+		summary = sink_summary(attempt);
+	if (!attempt_is_running(attempt))
+		return;
+	if (translate_end(attempt, summary, &written, &last) < 0) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	sink_bytes(attempt, written);
+	events_end_with(attempt, last.size ? last : attempt->request->dialect->end_event);
+}
+
+/* The provider reported usage in another place than where OpenAI's clients look. */
+static bool owes_usage(const struct attempt *attempt)
+{
+	return attempt->payload->api == API_CHAT_COMPLETIONS && attempt->payload->asked.include_usage &&
+	       attempt->usage.present && !attempt->stream.usage_sent;
+}
+
+void events_end(struct attempt *attempt)
+{
+	if (attempt->translates || owes_usage(attempt))
+		write_end(attempt);
+	else
+		events_end_with(attempt, attempt->request->dialect->end_event);
+}
+
+void events_cut(struct attempt *attempt)
+{
+	struct slice written;
+
+	attempt->cut = true;
+	attempt_count_partial_usage(attempt);
+	attempt_set_finish_reason(attempt, SLICE("length"));
+	if (!sink_commit_stream(attempt))
+		return;
+	if (translate_length(attempt, &written) < 0) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	sink_bytes(attempt, written);
+	write_end(attempt);
+}
+
+struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena)
+{
+	while (attempt && !attempt->committed)
+		attempt = attempt->options.continues;
+	return attempt ? attempt->stream.writer : (struct chat_writer){.open = -1, .kept.arena = arena};
+}
+
+struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error)
+{
+	struct request *request = payload->request;
+	struct chat_writer writer = events_writer_behind(attempt, &request->arena);
+	struct chat_frame frame;
+	struct text event;
+
+	if (attempt)
+		attempt_frame(attempt, SLICE_NONE, &frame);
+	else
+		payload_frame(payload, &frame);
+	if (!frame.model_json.data)
+		frame.model_json = SLICE("null");
+	if (!error.type.data)
+		error.type = api_error_type(error.status);
+	if (attempt && attempt->state == ATTEMPT_SERVED && writer.kept.sequence)
+		writer.kept.sequence--; /* it takes the last event's place */
+	event = arena_text(&request->arena, 4096 + 6 * error.message.size + error.upstream.size + 3 * frame.echo.size);
+	if (event.full)
+		return SLICE_NONE;
+	if (request->dialect->print_stream_error) {
+		request->dialect->print_stream_error(&error, request_id(request), &frame, &writer, &event);
+	} else {
+		text_add(&event, request->dialect->error_event);
+		request->dialect->print_error(&error, request_id(request), &event);
+		text_literal(&event, "\n\n");
+	}
+	return text_or(&event, SLICE_NONE);
+}

@@ -1,0 +1,97 @@
+/*
+ * The parts of an attempt, for each other; each file calls only those listed before it. A part ends the attempt by
+ * attempt_fail() or attempt_serve() and returns: attempt.c alone cleans up and tells the sink, when no part runs any
+ * more.
+ */
+#ifndef ROUTE_ATTEMPT_INTERNAL_H
+#define ROUTE_ATTEMPT_INTERNAL_H
+
+#include "route/attempt/attempt.h"
+
+#define SUMMARY_MEMBER "\"x-llm-gateway\":"
+
+/* usage.c */
+void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
+void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
+
+/* sink.c: the way to the sink. Where these give false or NULL data, the attempt has failed. */
+void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
+void attempt_fail_memory(struct attempt *attempt);
+void attempt_serve(struct attempt *attempt);
+bool sink_commit(struct attempt *attempt);
+bool sink_commit_stream(struct attempt *attempt);   /* and lets the opening events go */
+struct slice sink_summary(struct attempt *attempt); /* SUMMARY_MEMBER and its value */
+void sink_bytes(struct attempt *attempt, struct slice bytes);
+void sink_flush(struct attempt *attempt);
+
+struct event_out {
+	struct slice lead; /* what stands before the data; empty: the pieces are whole events */
+	const struct iovec *pieces;
+	unsigned count;
+	bool content; /* else it may be held back */
+};
+void sink_event(struct attempt *attempt, const struct event_out *event);
+struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */
+
+/* deployment.c: what the fleet knows and learns. */
+void deployment_read_head(struct attempt *attempt);
+bool deployment_is_unsampled(const struct attempt *attempt);
+bool deployment_learn_unsampled(struct attempt *attempt); /* false: it was known */
+enum fleet_outcome deployment_outcome(const struct attempt *attempt);
+void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
+
+/* provider_error.c: both fail the attempt. */
+void provider_error_in_body(struct attempt *attempt);
+void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */
+
+/* continuation.c */
+void continuation_prepare(struct attempt *attempt); /* the view holds the payload */
+int continuation_edit_chat(struct attempt *attempt, struct chat *chat);
+bool continuation_take_event(struct attempt *attempt, struct chat_event *event); /* false: the client has it */
+
+/* embeddings.c: the view holds the payload for the first two, and an answer for the others. */
+int vectors_open(struct attempt *attempt); /* 1: the provider has a dialect of its own; 0; -ENOMEM */
+int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct text *body);
+int vectors_read_batch(struct attempt *attempt, struct usage *usage); /* 1: more texts are left; 0; -errno */
+bool vectors_need_encoding(struct attempt *attempt);
+size_t vectors_kept_bytes(const struct attempt *attempt);
+int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
+
+/* send.c: sets the head and the body of attempt->http. False: the attempt has failed. */
+bool send_write_request(struct attempt *attempt);
+
+/* collect.c: whole answers. */
+void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
+void collect_ended(struct attempt *attempt); /* if the attempt runs on, another batch is to be sent */
+
+/* binary.c: sound. */
+void binary_begin(struct attempt *attempt);
+void binary_data(struct attempt *attempt, struct slice data);
+void binary_ended(struct attempt *attempt);
+
+/* translate.c: events that are taken apart. What is written is valid until the next of these calls. -E2BIG. */
+struct translated {
+	struct slice written;
+	bool content, ended;
+	json_ref error; /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
+};
+int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data; also -EPROTO */
+int translate_length(struct attempt *attempt, struct slice *written);
+int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
+
+/* events_end.c */
+void events_end_with(struct attempt *attempt, struct slice last);
+void events_end(struct attempt *attempt); /* with what the client's dialect wants last */
+void events_cut(struct attempt *attempt);
+/* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
+struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
+
+/* transcript.c */
+void transcript_event(struct attempt *attempt, struct slice data);
+
+/* events.c */
+void events_begin(struct attempt *attempt);
+void events_data(struct attempt *attempt, struct slice data);
+void events_body_ended(struct attempt *attempt);
+
+#endif

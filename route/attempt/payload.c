@@ -1,0 +1,177 @@
+/* Reading what a client asks of a model: see payload.h. */
+#include "route/attempt/payload.h"
+
+#include "core/clock.h"
+#include "proto/json/json_arena.h"
+#include "route/attempt/form.h"
+#include "route/kept/conversation.h"
+
+#include <assert.h>
+#include <errno.h>
+
+struct slice payload_document(const struct payload *payload)
+{
+	return payload->form ? payload->form->document : payload->body;
+}
+
+static struct api_error error_of_parse(struct arena *arena, int err, const struct json_error *error)
+{
+	enum { MESSAGE_BYTES = 512 };
+	struct text message = arena_text(arena, MESSAGE_BYTES);
+
+	if (err == -E2BIG)
+		return api_error_of(413, SLICE("body_too_large"),
+			SLICE("The JSON document is larger than the gateway reads."), SLICE_NONE);
+	if (err == -ENOMEM || message.full)
+		return api_error_no_memory();
+	text_literal(&message, "The body is not valid JSON, at byte ");
+	text_u64(&message, error->offset);
+	text_literal(&message, ": ");
+	text_string(&message, error->message);
+	return api_error_of(400, SLICE("invalid_json"), text_slice(&message), SLICE_NONE);
+}
+
+bool payload_parse(struct payload *payload, struct api_error *refusal)
+{
+	struct json_error error;
+	int err = json_parse(payload->json, payload_document(payload), &error);
+
+	if (err)
+		*refusal = error_of_parse(&payload->request->arena, err, &error);
+	return err == 0;
+}
+
+static bool lacks_model(const struct json_parser *json)
+{
+	json_ref model = json_member(json, 0, SLICE("model"));
+
+	return model == JSON_NONE ? json_type(json, 0) == JSON_OBJECT : json_type(json, model) == JSON_NULL;
+}
+
+/* `auto` chooses among chat models alone: each model of another API serves a purpose of its own. */
+static bool takes_default_model(const struct payload *payload)
+{
+	if (payload->form || payload->api == API_MODERATIONS)
+		return false;
+	return payload_is_chat(payload) || strcmp(payload->request->settings->routing.default_model, "auto") != 0;
+}
+
+/* NULL data: memory is out. */
+static struct slice body_with_model(const struct payload *payload, const char *model)
+{
+	struct arena *arena = &payload->request->arena;
+	struct text member = arena_text(arena, 16 + 6 * strlen(model));
+	json_ref null_model = json_member(payload->json, 0, SLICE("model"));
+	struct json_edits edits;
+
+	text_literal(&member, "\"model\":");
+	text_json(&member, slice_of_string(model));
+	if (member.full)
+		return SLICE_NONE;
+	json_edits_init(&edits);
+	if (null_model != JSON_NONE)
+		json_remove(&edits, payload->json, 0, null_model);
+	json_insert(&edits, payload->json, 0, text_slice(&member));
+	return json_edited_copy(&edits, payload->body, arena);
+}
+
+static bool name_default_model(struct payload *payload, struct api_error *refusal)
+{
+	struct slice named = body_with_model(payload, payload->request->settings->routing.default_model);
+
+	if (!named.data) {
+		*refusal = api_error_no_memory();
+		return false;
+	}
+	payload->body = named;
+	return payload_parse(payload, refusal);
+}
+
+static int read_view(struct payload *payload, struct api_problem *problem)
+{
+	payload->generation = json_generation(payload->json);
+	payload->chat_current = false;
+	return payload->request->dialect->read_request(payload->json, payload->api, &payload->asked, problem);
+}
+
+bool payload_read(struct payload *payload, struct api_error *refusal)
+{
+	struct api_problem problem;
+	int err;
+
+	if (!payload_parse(payload, refusal))
+		return false;
+	err = read_view(payload, &problem);
+	if (err && takes_default_model(payload) && lacks_model(payload->json)) {
+		if (!name_default_model(payload, refusal))
+			return false;
+		err = read_view(payload, &problem);
+	}
+	if (!err && payload_is_media(payload))
+		err = openai_read_media_request(payload->json, payload->api, &payload->media, &problem);
+	if (err) {
+		*refusal = api_error_invalid(&problem);
+		return false;
+	}
+	payload->stream = payload->asked.stream;
+	return true;
+}
+
+/* It was read before, so nothing but memory can be lacking. */
+int payload_view(struct payload *payload)
+{
+	struct api_problem problem;
+	struct json_error error;
+
+	if (payload->generation == json_generation(payload->json))
+		return 0;
+	return json_parse(payload->json, payload_document(payload), &error) || read_view(payload, &problem) ? -ENOMEM
+													    : 0;
+}
+
+static int read_chat(struct payload *payload)
+{
+	struct request *request = payload->request;
+
+	if (!payload->chat)
+		payload->chat = arena_alloc(&request->arena, sizeof(*payload->chat));
+	if (!payload->chat)
+		return -ENOMEM;
+	chat_init(payload->chat, &request->arena);
+	return request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
+}
+
+const struct chat *payload_chat(struct payload *payload)
+{
+	assert(payload->generation == json_generation(payload->json));
+	if (!payload->chat_current)
+		payload->chat_error = read_chat(payload);
+	payload->chat_current = true;
+	return payload->chat_error ? NULL : payload->chat;
+}
+
+struct chat *payload_take_chat(struct payload *payload)
+{
+	if (!payload_chat(payload))
+		return NULL;
+	payload->chat_current = false;
+	return payload->chat;
+}
+
+void payload_frame(const struct payload *payload, struct chat_frame *frame)
+{
+	const struct request *request = payload->request;
+
+	*frame = (struct chat_frame){
+		.created_s = request->received_wall_ns / NS_PER_S,
+		.prompt_tokens_estimate = payload->body.size / USAGE_BYTES_PER_TOKEN + 1,
+		.include_usage = payload->asked.include_usage,
+		.usage.present = true,
+		.id = slice_after(request_id(request), REQUEST_ID_BYTES - ULID_TEXT_BYTES),
+		.echo = payload->chat ? payload->chat->echo : SLICE_NONE,
+	};
+	if (!payload->conversation)
+		return;
+	frame->previous_id = payload->conversation->previous_id;
+	frame->kept = payload->conversation->store;
+}

@@ -1,0 +1,77 @@
+/* How many tokens a payload brings and asks for, before a provider has counted them. */
+#include "route/attempt/payload.h"
+
+enum { TOKENS_A_PART = 1000 }; /* of a part that is not text: some image */
+
+uint64_t payload_tokens_by_size(const struct payload *payload)
+{
+	return payload_document(payload).size / USAGE_BYTES_PER_TOKEN + 1;
+}
+
+json_ref payload_messages(const struct payload *payload)
+{
+	return json_member(payload->json, 0, payload->api == API_RESPONSES ? SLICE("input") : SLICE("messages"));
+}
+
+/* Parts of messages that are not text are counted each, not by their bytes. */
+static uint64_t count_parts(const struct json_parser *json, json_ref content, uint64_t *bytes)
+{
+	uint64_t parts = 0;
+
+	for (json_ref m = json_first(json, content); m != JSON_NONE; m = json_next(json, m)) {
+		json_ref type = json_member(json, m, SLICE("type"));
+
+		if (type == JSON_NONE || json_type(json, type) != JSON_STRING ||
+			slice_ends_with(json_string(json, type), SLICE("text"))) /* also input_text, output_text */
+			continue;
+		parts++;
+		*bytes -= json_raw(json, m).size;
+	}
+	return parts;
+}
+
+uint64_t payload_prompt_tokens(const struct payload *payload)
+{
+	const struct json_parser *json = payload->json;
+	json_ref messages = payload_messages(payload);
+	bool listed = messages != JSON_NONE && json_type(json, messages) == JSON_ARRAY;
+	uint64_t bytes = payload_document(payload).size, parts = 0;
+
+	for (json_ref m = listed ? json_first(json, messages) : JSON_NONE; m != JSON_NONE; m = json_next(json, m)) {
+		json_ref content = json_member(json, m, SLICE("content"));
+
+		if (content != JSON_NONE && json_type(json, content) == JSON_ARRAY)
+			parts += count_parts(json, content, &bytes);
+	}
+	return (bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN + parts * TOKENS_A_PART;
+}
+
+/* Providers take no count above INT32_MAX. 0: it is not there, or is for the provider to refuse. */
+static uint64_t read_count(const struct json_parser *json, struct slice name)
+{
+	json_ref value = json_member(json, 0, name);
+	int64_t number;
+
+	if (value == JSON_NONE || json_type(json, value) != JSON_INTEGER || !json_integer(json, value, &number))
+		return 0;
+	return number > 0 && number <= INT32_MAX ? (uint64_t)number : 0;
+}
+
+uint64_t payload_answer_count(const struct payload *payload)
+{
+	uint64_t n = read_count(payload->json, SLICE("n")), best_of = read_count(payload->json, SLICE("best_of"));
+	uint64_t most = n > best_of ? n : best_of;
+
+	return most ? most : 1;
+}
+
+uint64_t payload_output_tokens(const struct payload *payload)
+{
+	static const struct slice names[] = {
+		SLICE_INIT("max_completion_tokens"), SLICE_INIT("max_tokens"), SLICE_INIT("max_output_tokens")};
+	uint64_t count = 0;
+
+	for (unsigned i = 0; count == 0 && i < sizeof(names) / sizeof(names[0]); i++)
+		count = read_count(payload->json, names[i]);
+	return count;
+}

@@ -1,0 +1,94 @@
+/* What a call used and costs, over all its attempts that are paid for; and the summary that tells its client. */
+#include "route/call/internal.h"
+
+#include "core/clock.h"
+
+const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model)
+{
+	const struct limit_request *key = &call->limits.key;
+	const struct allowance *reserved = key->admitted ? key->ask.allowance : NULL;
+
+	return reserved && limit_allowance_of(key->subject, model) == reserved ? reserved : NULL;
+}
+
+/* As many tokens as were reserved of the allowance are free, and so is their part of the price. */
+static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_tokens, struct cost *cost)
+{
+	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
+	uint64_t free_tokens = reserved_tokens < tokens ? reserved_tokens : tokens;
+
+	if (tokens == 0)
+		return 0;
+	cost->total_nusd = allowance_rest_nusd(cost->total_nusd, tokens, free_tokens);
+	cost->provider_nusd = allowance_rest_nusd(cost->provider_nusd, tokens, free_tokens);
+	cost->fee_nusd = cost->total_nusd - cost->provider_nusd;
+	return free_tokens;
+}
+
+void bill_void(struct call *call)
+{
+	call->bill.total = call->bill.earlier;
+}
+
+void bill_charge(struct call *call, struct attempt *attempt)
+{
+	const struct model_settings *model = attempt->candidate->model;
+	struct charge *total = &call->bill.total;
+	struct cost cost;
+
+	attempt_count_usage(attempt);
+	cost = price_cost(&model->price, &attempt->usage, call_fee_ppm(call));
+	bill_void(call);
+	if (bill_allowance(call, model))
+		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);
+	usage_add_tokens(&total->usage, &attempt->usage);
+	total->cost.provider_nusd = add_nusd(total->cost.provider_nusd, cost.provider_nusd);
+	total->cost.fee_nusd = add_nusd(total->cost.fee_nusd, cost.fee_nusd);
+	total->cost.total_nusd = add_nusd(total->cost.total_nusd, cost.total_nusd);
+}
+
+void bill_charge_earlier(struct call *call, struct attempt *attempt)
+{
+	bill_charge(call, attempt);
+	call->bill.earlier = call->bill.total;
+}
+
+static void print_usage(const struct usage *usage, struct text *json)
+{
+	text_literal(json, ",\"usage\":{\"prompt_tokens\":");
+	text_u64(json, usage->prompt_tokens);
+	text_literal(json, ",\"completion_tokens\":");
+	text_u64(json, usage->completion_tokens);
+	text_literal(json, ",\"total_tokens\":");
+	text_u64(json, usage->prompt_tokens + usage->completion_tokens);
+	text_literal(json, ",\"cached_tokens\":");
+	text_u64(json, usage->cached_tokens);
+	text_literal(json, ",\"reasoning_tokens\":");
+	text_u64(json, usage->reasoning_tokens);
+	if (usage->estimated)
+		text_literal(json, ",\"estimated\":true}");
+	else
+		text_literal(json, ",\"estimated\":false}");
+}
+
+void bill_print_summary(const struct call *call, const struct attempt *attempt, struct text *json)
+{
+	const struct request *request = call->request;
+
+	text_literal(json, "{\"request_id\":\"");
+	text_add(json, request_id(request));
+	text_literal(json, "\",\"routing_decision\":\"");
+	text_add(json, choice_strategy(call));
+	text_literal(json, "\",\"cost_usd\":");
+	text_usd(json, call->bill.total.cost.total_nusd);
+	text_literal(json, ",\"latency_ms\":");
+	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(json,
+		call->receipt.attempt_count ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
+	if (call->payload.stream) { /* whose headers could not know these */
+		text_literal(json, ",\"model\":");
+		text_add(json, attempt->model_json);
+		print_usage(&call->bill.total.usage, json);
+	}
+	text_literal(json, "}");
+}

@@ -1,0 +1,22 @@
+/* What the calls of one shard share: see call_shard.h. */
+#include "route/call/call_shard.h"
+
+#include "route/auto/analysis.h"
+#include "route/call/steps.h"
+
+#include <errno.h>
+
+int call_shard_init(struct call_shard *shard)
+{
+	shard->steps = call_steps;
+	shard->terms = analysis_terms_make();
+	return shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
+}
+
+void call_shard_fini(struct call_shard *shard)
+{
+	attempt_shard_fini(&shard->attempts);
+	analysis_terms_free(shard->terms);
+	spares_fini(&shard->spare_calls);
+	spares_fini(&shard->worker.spare_requests);
+}

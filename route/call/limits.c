@@ -1,0 +1,171 @@
+/* The steps that take a call past the limits of its address and of its key, and the settling of what it reserved. */
+#include "route/call/internal.h"
+
+#include "route/tenancy/lockout.h"
+
+/* ---- settling ---- */
+
+/* False: a message is under way, and limit->settled() follows. */
+static bool settle(struct call *call, struct limit_request *limit, const struct limit_use *use)
+{
+	if (!limit->admitted)
+		return true;
+	if (call->outcome == OUTCOME_SERVED && call->limits.output_guessed && limit->subject->counts_tokens &&
+		call->attempts.latest->usage.completion_tokens)
+		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
+	if (limit_request_settle(limit, use) == 1)
+		return true;
+	request_hold(call->request);
+	return false;
+}
+
+void limits_settle_credential(struct call *call, const struct limit_use *use)
+{
+	call->limits.credential_asked = false;
+	if (!settle(call, &call->limits.credential, use))
+		call->limits.credential_busy = true;
+}
+
+static bool is_overrun(const struct limit_request *key, int64_t cost_nusd)
+{
+	return key->admitted && (key->subject->has_budget || key->ask.hosted) && cost_nusd > key->ask.nusd;
+}
+
+/* It is booked all the same, and blocks what comes after; the operator has to hear of it. */
+static void report_overrun(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct log_field fields[] = {LOG_TEXT("request_id", request_id(request)),
+		LOG_TEXT("key_id", slice_of_string(request->key->id)),
+		LOG_INT("reserved_nusd", call->limits.key.ask.nusd),
+		LOG_INT("cost_nusd", call->bill.total.cost.total_nusd)};
+
+	metric_add(&request->worker->limits->metrics.budget_overruns, 1);
+	if (request->worker->log)
+		log_say(request->worker->log, LOG_WARN, "a call cost more than was reserved of its budget", fields,
+			sizeof(fields) / sizeof(fields[0]));
+}
+
+/* A call that reached no provider leaves no trace in its limits. */
+void limits_settle(struct call *call)
+{
+	const struct attempt *latest = call->attempts.latest;
+	const struct charge *total = &call->bill.total;
+	const struct limit_use use = {.tokens = total->usage.prompt_tokens + total->usage.completion_tokens,
+		.nusd = total->cost.total_nusd,
+		.undone = !latest,
+		.hosted = latest && latest->candidate->model->hosted,
+		.free_tokens = total->free_tokens};
+
+	if (is_overrun(&call->limits.key, use.nusd))
+		report_overrun(call);
+	settle(call, &call->limits.key, &use);
+	settle(call, &call->limits.address, &use);
+	limits_settle_credential(call, &use);
+}
+
+/* ---- asking ---- */
+
+static uint64_t tokens_to_reserve(const struct call *call, const struct limit_request *limit)
+{
+	const struct call_limits *limits = &call->limits;
+
+	if (!limit->subject->counts_tokens)
+		return 0;
+	if (limits->output_guessed)
+		return limits->prompt_tokens +
+		       limit_guess_output(limit, call->request->key->budget.reserve_output_tokens);
+	return limits->prompt_tokens + limits->output_tokens;
+}
+
+int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask ask)
+{
+	int result;
+
+	ask.day = call_day(call);
+	ask.tokens = tokens_to_reserve(call, limit);
+	result = limit_request_start(limit, &ask);
+	if (result == 0)
+		request_hold(call->request);
+	return result;
+}
+
+static enum call_step after_asking(struct call *call, int result, call_step_function *decided)
+{
+	if (result < 0)
+		return call_refuse(call, api_error_overloaded(SLICE("starting"),
+						 SLICE("The gateway is starting. Try again in a moment.")));
+	return result == 0 ? CALL_WAIT : decided(call);
+}
+
+/* A call that has ended meanwhile gives back at once what it was granted. */
+static void take_reply(struct call *call, enum call_step step)
+{
+	if (!call_wake(call, step))
+		limits_settle(call);
+	request_release(call->request);
+}
+
+static void address_replied(struct limit_request *limit)
+{
+	take_reply(container_of(limit, struct call, limits.address), CALL_LIMIT_ADDRESS);
+}
+
+static void key_replied(struct limit_request *limit)
+{
+	take_reply(container_of(limit, struct call, limits.key), CALL_LIMIT_KEY);
+}
+
+enum call_step step_limit_address(struct call *call)
+{
+	const struct request *request = call->request;
+	const struct limit_subject *subject = request->snapshot->limits->addresses;
+	struct limit_request *limit = &call->limits.address;
+
+	if (!subject)
+		return CALL_NEXT;
+	limit_request_init(limit, request->worker->limits, subject,
+		lockout_id_of_address(request->worker->services->lockout, request->client));
+	limit->decided = limit->settled = address_replied;
+	return after_asking(call, limits_ask(call, limit, (struct limit_ask){0}), step_address_decided);
+}
+
+enum call_step step_address_decided(struct call *call)
+{
+	return call->limits.address.answer.admitted ? CALL_NEXT : limit_refuse(call, &call->limits.address);
+}
+
+bool limits_count_balance(const struct call *call)
+{
+	for (unsigned i = 0; call->limits.key.subject->has_balance && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model->hosted)
+			return true;
+	return false;
+}
+
+enum call_step step_limit_key(struct call *call)
+{
+	struct limit_request *limit = &call->limits.key;
+
+	if (limit->subject->scope_count == 0 && limit->subject->budget_count == 0 && !limits_count_balance(call))
+		return CALL_NEXT; /* nothing is limited, or only the cost of a single request */
+	limit->decided = limit->settled = key_replied;
+	return after_asking(call, limits_ask(call, limit, limit->ask), step_key_decided);
+}
+
+enum call_step step_key_decided(struct call *call)
+{
+	const struct limit_answer *answer = &call->limits.key.answer;
+	struct plan *plan = &call->plan;
+
+	if (!answer->admitted)
+		return limit_refuse(call, &call->limits.key);
+	if (answer->chosen == 0)
+		return CALL_NEXT;
+	for (unsigned i = 0; i < answer->chosen; i++)
+		call_skip(call, &plan->candidates[i], VERDICT_OVER_BUDGET);
+	plan->candidate_count -= answer->chosen;
+	memmove(plan->candidates, plan->candidates + answer->chosen,
+		plan->candidate_count * sizeof(plan->candidates[0]));
+	return CALL_NEXT;
+}

@@ -1,0 +1,244 @@
+/* The step that plans a call: from its model, fallbacks and hints to candidates and verdicts (route/fleet/plan.h). */
+#include "route/call/internal.h"
+
+#include "route/fleet/affinity.h"
+
+#include <limits.h>
+
+/* ---- providers ---- */
+
+static bool is_list_of_names(const struct json_parser *json, json_ref list)
+{
+	if (list == JSON_NONE)
+		return true;
+	if (json_type(json, list) != JSON_ARRAY)
+		return false;
+	for (json_ref m = json_first(json, list); m != JSON_NONE; m = json_next(json, m))
+		if (json_type(json, m) != JSON_STRING)
+			return false;
+	return true;
+}
+
+static enum call_step refuse_hint(struct call *call, struct slice param)
+{
+	return call_refuse(call, api_error_of(400, SLICE("invalid_type"),
+					 SLICE("This routing hint has to be an array of provider names."), param));
+}
+
+/* Where `name` stands in a list of strings; UINT_MAX: not there. */
+static unsigned place_in(const struct json_parser *json, json_ref list, const char *name)
+{
+	unsigned place = 0;
+
+	if (list == JSON_NONE)
+		return UINT_MAX;
+	for (json_ref m = json_first(json, list); m != JSON_NONE; m = json_next(json, m), place++)
+		if (slice_equal(json_string(json, m), slice_of_string(name)))
+			return place;
+	return UINT_MAX;
+}
+
+/* The preferred ones in their order, then all others; those that hints or settings exclude not at all. */
+static enum call_step rank_providers(struct call *call, struct plan_request *wanted)
+{
+	const struct settings *settings = call->request->settings;
+	const struct json_parser *json = call->payload.json;
+	json_ref exclude = choice_hint(call, SLICE("exclude_providers"));
+	json_ref prefer = choice_hint(call, SLICE("prefer_providers"));
+	uint8_t *ranks;
+
+	if (exclude == JSON_NONE && prefer == JSON_NONE && settings->routing.more.allowed_providers.count == 0 &&
+		settings->routing.more.blocked_providers.count == 0)
+		return CALL_NEXT;
+	if (!is_list_of_names(json, exclude))
+		return refuse_hint(call, SLICE("x-routing-hints.exclude_providers"));
+	if (!is_list_of_names(json, prefer))
+		return refuse_hint(call, SLICE("x-routing-hints.prefer_providers"));
+	ranks = arena_alloc(&call->request->arena, settings->provider_count);
+	if (!ranks)
+		return call_refuse_memory(call);
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		const char *name = settings->providers[i].name;
+		unsigned place = place_in(json, prefer, name);
+
+		ranks[i] = place < PLAN_PROVIDER_UNRANKED ? (uint8_t)place : PLAN_PROVIDER_UNRANKED;
+		if (place_in(json, exclude, name) != UINT_MAX || !routing_allows_provider(settings, name))
+			ranks[i] = PLAN_PROVIDER_EXCLUDED;
+	}
+	wanted->provider_ranks = ranks;
+	return CALL_NEXT;
+}
+
+/* ---- models ---- */
+
+/* What the request names has to exist and to be allowed. NULL: refused. */
+static const struct model_settings *add_named(
+	struct call *call, const struct plan_request *wanted, struct slice name, struct slice param)
+{
+	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, name);
+
+	if (!model) {
+		plan_refuse_unknown(call, name, param);
+		return NULL;
+	}
+	if (!call_may_use(call, model)) {
+		call->error = api_error_of(403, SLICE("model_not_allowed"),
+			SLICE("This API key may not use this model. GET /v1/models lists those it may."), param);
+		return NULL;
+	}
+	plan_model(&call->plan, wanted, model);
+	return model;
+}
+
+static enum call_step add_chain(struct call *call, const struct plan_request *wanted, json_ref chain)
+{
+	const struct json_parser *json = call->payload.json;
+
+	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m))
+		if (!add_named(call, wanted, json_string(json, m), SLICE("x-fallback-chain")))
+			return CALL_REFUSE;
+	return CALL_NEXT;
+}
+
+/* Fallbacks of the configuration: those that this key may not use are skipped, and the receipt says so. */
+static void add_declared(struct call *call, const struct plan_request *wanted, const struct strings *names)
+{
+	for (unsigned i = 0; i < names->count; i++) {
+		const struct model_settings *model =
+			catalog_find(call->request->snapshot->catalog, slice_of_string(names->list[i]));
+
+		if (!model)
+			continue;
+		if (call_may_use(call, model))
+			plan_model(&call->plan, wanted, model);
+		else
+			plan_verdict(&call->plan, model, VERDICT_NOT_ALLOWED);
+	}
+}
+
+static enum call_step add_with_fallbacks(struct call *call, const struct plan_request *wanted)
+{
+	const struct settings *settings = call->request->settings;
+	const struct model_settings *model = add_named(call, wanted, call->choice.model, SLICE("model"));
+	json_ref chain = call->payload.asked.chain;
+
+	if (!model)
+		return CALL_REFUSE;
+	if (call->shadow)
+		return CALL_NEXT;
+	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
+		return add_chain(call, wanted, chain);
+	if (settings->routing.fallback_enabled) {
+		add_declared(call, wanted, &model->fallback);
+		add_declared(call, wanted, &settings->routing.fallback_chain);
+	}
+	return CALL_NEXT;
+}
+
+/* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
+ */
+static bool can_serve(void *context, const struct candidate *candidate)
+{
+	struct payload *payload = context;
+	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
+
+	if (!payload_is_chat(payload) ||
+		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
+		return true;
+	if (!payload_chat(payload))
+		return !translated; /* the provider will say what is wrong with it */
+	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, translated),
+		       &payload->problem) == 0;
+}
+
+static struct slice prompt_beginning(const struct payload *payload)
+{
+	json_ref messages = payload_messages(payload);
+	struct slice raw = messages == JSON_NONE ? SLICE_NONE : json_raw(payload->json, messages);
+
+	return slice_of(raw.data, raw.size < AFFINITY_PROMPT_BYTES ? raw.size : AFFINITY_PROMPT_BYTES);
+}
+
+enum call_step plan_candidates(struct call *call)
+{
+	const struct request *request = call->request;
+	struct shard *shard = request->worker->shard;
+	struct plan_request wanted = {
+		.view = request->snapshot->fleet,
+		.shard = shard->index,
+		.now_ns = shard_now_ns(shard),
+		.rand = &shard->rand,
+		.api = call->payload.api,
+		.stream = call->payload.stream,
+		.tokens = payload_tokens_by_size(&call->payload),
+		.residency = request->workspace ? request->workspace->residency : NULL,
+		.workspace = request->workspace ? request->workspace->id : NULL,
+		.conversation = prompt_beginning(&call->payload),
+		.can_serve = can_serve,
+		.context = &call->payload,
+	};
+	enum call_step next = rank_providers(call, &wanted);
+
+	plan_begin(&call->plan);
+	if (next == CALL_NEXT)
+		next = choice_make(call);
+	if (next == CALL_NEXT)
+		next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
+	if (next != CALL_NEXT)
+		return next;
+	plan_end(&call->plan);
+	if (call_has_failover(call))
+		endpoint_order_failover(call);
+	return CALL_NEXT;
+}
+
+/* ---- the step ---- */
+
+/* count_tokens for a model whose provider has no such call: the estimate that limits use, marked as one. */
+static enum call_step answer_estimate(struct call *call)
+{
+	enum { BODY_BYTES = 256 };
+	struct text body = arena_text(&call->request->arena, BODY_BYTES);
+
+	text_literal(&body, "{\"input_tokens\":");
+	text_u64(&body, payload_prompt_tokens(&call->payload));
+	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
+	text_add(&body, request_id(call->request));
+	text_literal(&body, "\",\"estimated\":true}}");
+	if (body.full)
+		return call_refuse_memory(call);
+	response_init(&call->response, call->request, 200, MEDIA_JSON);
+	response_set_body(&call->response, call->request, text_slice(&body));
+	call->outcome = OUTCOME_ESTIMATED;
+	return CALL_RECEIPT;
+}
+
+/* A second candidate would need the whole recording again. */
+static enum call_step pass_or_gather(struct call *call)
+{
+	if (call->plan.candidate_count == 1) {
+		call->request->http->passing = true;
+		return CALL_NEXT;
+	}
+	call->request->http->watched = false;
+	call->payload.form = NULL;
+	call->payload.upload = NULL;
+	return CALL_RECEIVE;
+}
+
+enum call_step step_plan(struct call *call)
+{
+	const struct plan *plan = &call->plan;
+
+	if (plan_candidates(call) == CALL_REFUSE)
+		return CALL_REFUSE;
+	for (unsigned i = 0; i < plan->verdict_count; i++)
+		call->receipt.candidates[i] = plan->verdicts[i];
+	call->receipt.candidate_count = plan->verdict_count;
+	if (plan->candidate_count > 0)
+		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
+	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
+		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
+		return answer_estimate(call);
+	return plan_refuse_empty(call);
+}

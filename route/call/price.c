@@ -1,0 +1,240 @@
+/*
+ * The step that works out what a call has to reserve, while the view still holds its payload: whose limits and budgets
+ * it is held against, the most that each candidate can cost, and its tokens.
+ */
+#include "route/call/internal.h"
+
+#include "route/attempt/media.h"
+#include "route/money/budget_bound.h"
+
+/* ---- whose limits: both give NULL when memory is out ---- */
+
+static const struct limit_subject *with_endpoint(struct call *call, const struct limit_subject *subject)
+{
+	const struct limit_subject *endpoints = call->request->snapshot->limits->endpoints;
+	struct limit_subject *joined;
+
+	if (!call->endpoint || !endpoints)
+		return subject;
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	if (!joined)
+		return NULL;
+	return limit_subject_join(joined, subject, &endpoints[call->endpoint->number], call->endpoint->name.data)
+		       ? joined
+		       : subject;
+}
+
+static const struct limit_subject *with_tags(struct call *call, const struct limit_subject *subject)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+	uint32_t more = subject->tags && workspace ? call_budgeted_tags(call) & ~subject->own_tags : 0;
+	struct limit_subject *joined;
+
+	if (!more)
+		return subject;
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	if (!joined)
+		return NULL;
+	*joined = *subject;
+	joined->joined = true;
+	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
+		if (more & 1u << t)
+			limit_subject_add(joined, &subject->tags[t]);
+	return joined;
+}
+
+/* ---- money ---- */
+
+/* Where the payload does not bound its answer, a part is reserved: it is sent as a cap, or a stream adds to it. */
+static void bound_output(struct call *call)
+{
+	struct call_budget *budget = &call->budget;
+	uint64_t asked = payload_output_tokens(&call->payload), part = call->limits.key.subject->reserve_output_tokens;
+
+	if (budget->output_cap_tokens && budget->output_cap_tokens < part) /* the endpoint's */
+		part = budget->output_cap_tokens;
+	budget->output_tokens = (asked ? asked : part) * budget->answer_count;
+	if (asked)
+		return;
+	if (call->payload.stream && call->request->dialect == &dialect_openai)
+		budget->extend_at_bytes =
+			budget->output_tokens > BUDGET_STEP_TOKENS ? budget->output_tokens - BUDGET_STEP_TOKENS : 1;
+	else
+		budget->output_cap_tokens = part;
+}
+
+static void bound_payload(struct call *call, struct prompt_bound *prompt)
+{
+	const struct payload *payload = &call->payload;
+
+	prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
+	if (payload_wants_text(payload)) {
+		bound_output(call);
+	} else if (payload_is_media(payload)) {
+		struct usage most = media_usage_most(payload);
+
+		prompt->bytes += most.prompt_tokens;
+		call->budget.output_tokens = most.completion_tokens;
+	}
+}
+
+static int64_t pieces_nusd(const struct call *call, const struct model_settings *model)
+{
+	struct usage pieces = media_usage_most(&call->payload);
+
+	pieces.prompt_tokens = pieces.completion_tokens = 0;
+	return price_cost(&model->price, &pieces, call_fee_ppm(call)).total_nusd;
+}
+
+int64_t price_most_nusd(
+	const struct call *call, const struct model_settings *model, uint64_t prompt_tokens, uint64_t output_tokens)
+{
+	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
+	int64_t nusd;
+
+	if (model_most && output_tokens > model_most)
+		output_tokens = model_most;
+	nusd = price_worst_nusd(&model->price, prompt_tokens, output_tokens, call_fee_ppm(call));
+	if (payload_is_media(&call->payload))
+		nusd = add_nusd(nusd, pieces_nusd(call, model));
+	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
+}
+
+bool price_is_hosted(const struct call *call, const struct candidate *candidate)
+{
+	return candidate->model->hosted && call->limits.key.subject->has_balance;
+}
+
+struct pricing {
+	struct prompt_bound prompt;
+	/* Of the candidates that are skipped. */
+	bool unbounded;
+	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
+};
+
+/* Sets candidate->most_nusd. VERDICT_CHOSEN: it stays. */
+static enum receipt_verdict price_candidate(struct call *call, struct pricing *pricing, struct candidate *candidate)
+{
+	const struct limit_subject *subject = call->limits.key.subject;
+	const struct model_settings *model = candidate->model;
+	uint64_t prompt_tokens;
+
+	candidate->most_nusd = 0;
+	if (!subject->has_budget && !price_is_hosted(call, candidate))
+		return VERDICT_CHOSEN;
+	if (!model->price.known)
+		return VERDICT_PRICE_UNKNOWN;
+	if (!prompt_bound_tokens(&pricing->prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
+		pricing->unbounded = true;
+		return VERDICT_OVER_BUDGET;
+	}
+	candidate->most_nusd = price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
+	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
+		if (candidate->most_nusd < pricing->least_nusd)
+			pricing->least_nusd = candidate->most_nusd;
+		return VERDICT_OVER_BUDGET;
+	}
+	if (prompt_tokens > call->budget.prompt_tokens)
+		call->budget.prompt_tokens = prompt_tokens;
+	return VERDICT_CHOSEN;
+}
+
+static enum call_step refuse_all(struct call *call, const struct pricing *pricing)
+{
+	if (pricing->least_nusd != INT64_MAX)
+		return limit_refuse_per_request(call, pricing->least_nusd);
+	if (pricing->unbounded)
+		return call_refuse(
+			call, api_error_of(400, SLICE("unbounded_input"),
+				      SLICE("This API key has a budget, and nothing tells how much input this field "
+					    "brings. Send the content itself, or use a key without a budget."),
+				      pricing->prompt.unbounded.data ? pricing->prompt.unbounded : SLICE("messages")));
+	return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
+					 SLICE("This API key has a budget, and this model has no price. Use another "
+					       "model, or tell the gateway's operator."),
+					 SLICE("model")));
+}
+
+/* The owner shard reserves for the first of them that fits. */
+static enum call_step list_prices(struct call *call)
+{
+	const struct plan *plan = &call->plan;
+	struct limit_request *limit = &call->limits.key;
+	struct limit_price *prices = arena_alloc(&call->request->arena, plan->candidate_count * sizeof(*prices));
+
+	if (!prices)
+		return call_refuse_memory(call);
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
+			.hosted = price_is_hosted(call, &plan->candidates[i]),
+			.allowance = limit_allowance_of(limit->subject, plan->candidates[i].model),
+			.tokens = call->budget.prompt_tokens + call->budget.output_tokens};
+	limit->ask.prices = prices;
+	limit->ask.price_count = plan->candidate_count;
+	limit->ask.nusd = prices[0].nusd;
+	limit->ask.hosted = prices[0].hosted;
+	return CALL_NEXT;
+}
+
+static enum call_step price_candidates(struct call *call)
+{
+	struct pricing pricing = {.least_nusd = INT64_MAX};
+	struct plan *plan = &call->plan;
+	unsigned kept = 0;
+
+	bound_payload(call, &pricing.prompt);
+	for (unsigned i = 0; i < plan->candidate_count; i++) {
+		enum receipt_verdict verdict = price_candidate(call, &pricing, &plan->candidates[i]);
+
+		if (verdict == VERDICT_CHOSEN)
+			plan->candidates[kept++] = plan->candidates[i];
+		else
+			call_skip(call, &plan->candidates[i], verdict);
+	}
+	plan->candidate_count = kept;
+	return kept ? list_prices(call) : refuse_all(call, &pricing);
+}
+
+/* ---- tokens ---- */
+
+static bool any_limit_counts_tokens(const struct call *call)
+{
+	const struct limit_subject *addresses = call->request->snapshot->limits->addresses;
+
+	if (call->limits.key.subject->counts_tokens || (addresses && addresses->counts_tokens))
+		return true;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
+		const struct limit_subject *subject = credential_subject(call, &call->plan.candidates[i]);
+
+		if (subject && subject->counts_tokens)
+			return true;
+	}
+	return false;
+}
+
+static void count_tokens(struct call *call)
+{
+	struct call_limits *limits = &call->limits;
+
+	limits->prompt_tokens = payload_prompt_tokens(&call->payload);
+	if (!payload_wants_text(&call->payload))
+		return;
+	limits->output_tokens = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
+	limits->output_guessed = limits->output_tokens == 0;
+}
+
+enum call_step step_price(struct call *call)
+{
+	const struct limit_subject *subject = with_endpoint(call, call_key_subject(call));
+
+	if (subject)
+		subject = with_tags(call, subject);
+	if (!subject)
+		return call_refuse_memory(call);
+	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
+	call->limits.key.ask = (struct limit_ask){0};
+	if (any_limit_counts_tokens(call))
+		count_tokens(call);
+	return subject->has_budget || limits_count_balance(call) ? price_candidates(call) : CALL_NEXT;
+}

@@ -1,0 +1,216 @@
+/* The step that writes a call's receipt. A new field of receipts is filled in here. */
+#include "route/call/internal.h"
+
+#include "core/clock.h"
+
+#include <assert.h>
+
+enum { REFUSALS_PER_S = 10 };
+
+static struct slice optional(const char *string)
+{
+	return slice_of_string(string && string[0] ? string : NULL);
+}
+
+static struct slice credential_name(const struct candidate *candidate)
+{
+	return candidate->credential ? optional(candidate->credential->name) : SLICE_NONE;
+}
+
+void receipt_add_attempt(struct call *call, const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct receipt *receipt = &call->receipt;
+	bool failed = attempt->state == ATTEMPT_FAILED;
+
+	if (receipt->attempt_count == RECEIPT_ATTEMPTS_MAX)
+		return;
+	receipt->attempts[receipt->attempt_count++] = (struct receipt_attempt){
+		.provider = slice_of_string(candidate->provider->name),
+		.model = slice_of_string(candidate->model->id),
+		.credential = credential_name(candidate),
+		.error = failed ? failure_name(&attempt->failure) : SLICE("outrun"),
+		.status = failed && attempt_reached_provider(attempt) ? (uint16_t)attempt->failure.status : 0,
+		.latency_ns = request_now_ns(call->request) - attempt->started_ns,
+	};
+	call_add_verdict(call, candidate->model, failed ? VERDICT_FAILED : VERDICT_SLOWER);
+}
+
+/* ---- its fields ---- */
+
+static void fill_caller(const struct call *call, struct receipt *receipt)
+{
+	const struct request *request = call->request;
+
+	receipt->request_id = request->id;
+	receipt->wall_ns = request->received_wall_ns;
+	receipt->node = request->worker->services->node;
+	receipt->region = optional(request->settings->region);
+	receipt->workspace = slice_of_string(request->key->workspace);
+	receipt->team = optional(request->key->team);
+	receipt->key_id = slice_of_string(request->key->id);
+	receipt->client_certificate = request->client_certificate;
+	receipt->api = request->route->subject;
+	receipt->endpoint = call->endpoint ? call->endpoint->name : SLICE_NONE;
+	receipt->stream = call->payload.stream;
+	receipt->requested_model = call->model_name;
+	receipt->tag_count = call_tags(call, receipt->tags);
+}
+
+static void fill_outcome(const struct call *call, struct receipt *receipt)
+{
+	const struct request *request = call->request;
+	const struct charge *total = &call->bill.total;
+
+	receipt->status = (uint16_t)request->status;
+	receipt->client_gone = request->gone && !call->shadow;
+	receipt->latency_ns = request_now_ns(request) - request->received_ns;
+	receipt->ttft_ns = call->relay.first_content_ns ? call->relay.first_content_ns - request->received_ns : 0;
+	receipt->overhead_ns = call->overhead_ns;
+	receipt->prompt_tokens = total->usage.prompt_tokens;
+	receipt->completion_tokens = total->usage.completion_tokens;
+	receipt->cached_tokens = total->usage.cached_tokens;
+	receipt->reasoning_tokens = total->usage.reasoning_tokens;
+	receipt->tokens_estimated = total->usage.estimated;
+	receipt->free_tokens = total->free_tokens;
+	receipt->provider_cost_nusd = total->cost.provider_nusd;
+	receipt->platform_fee_nusd = total->cost.fee_nusd;
+	receipt->cache_status = SLICE("bypass");
+}
+
+/* What the baseline's model would have cost more for the same tokens; negative when it would have been cheaper. */
+static int64_t savings_nusd(const struct call *call, const struct attempt *attempt)
+{
+	const char *name = call->request->settings->routing.baseline_model;
+	const struct model_settings *baseline;
+
+	if (!name || payload_is_media(&call->payload) || !attempt->candidate->model->price.known)
+		return 0;
+	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
+	if (!baseline || !baseline->price.known)
+		return 0;
+	return price_cost(&baseline->price, &attempt->usage, call_fee_ppm(call)).total_nusd -
+	       call->bill.total.cost.total_nusd;
+}
+
+static struct slice fallback_reason(struct call *call)
+{
+	const struct slice fallback = SLICE("fallback after a failure");
+	struct text reason;
+
+	if (!call->choice.automatic)
+		return fallback;
+	reason = arena_text(&call->request->arena, fallback.size + strlen("; ") + call->choice.reason.size);
+	text_add(&reason, fallback);
+	text_literal(&reason, "; ");
+	text_add(&reason, call->choice.reason);
+	return text_or(&reason, fallback);
+}
+
+static struct slice reason_of(struct call *call, const struct attempt *attempt)
+{
+	if (attempt->cut)
+		return SLICE("the budget ended the stream");
+	if (call->attempts.broken)
+		return SLICE("the next candidate continued a broken stream");
+	if (call->outcome == OUTCOME_SERVED && call->receipt.attempt_count)
+		return fallback_reason(call);
+	if (call->choice.automatic)
+		return call->choice.reason;
+	return call->choice.rule ? SLICE("a rule named the model") : SLICE("the request named the model");
+}
+
+static void fill_route(struct call *call, const struct attempt *attempt, struct receipt *receipt)
+{
+	const struct candidate *candidate = attempt->candidate;
+
+	receipt->provider = slice_of_string(candidate->provider->name);
+	receipt->model = slice_of_string(candidate->model->id);
+	receipt->credential = credential_name(candidate);
+	receipt->hosted = candidate->model->hosted;
+	receipt->strategy = choice_strategy(call);
+	receipt->bucket = choice_bucket(call);
+	receipt->has_score = choice_shows_score(call);
+	receipt->score_milli = call->choice.score.permille;
+	if (!call->shadow) /* which has its reason from the start */
+		receipt->reason = reason_of(call, attempt);
+	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->relay.first_content_ns))
+		receipt->finish_reason = slice_of(attempt->finish_reason, attempt->finish_reason_size);
+	if (call->outcome != OUTCOME_SERVED)
+		return;
+	receipt->winner = receipt->model;
+	receipt->savings_nusd = savings_nusd(call, attempt);
+	call_add_verdict(call, candidate->model, VERDICT_CHOSEN);
+}
+
+/* ---- storing it ---- */
+
+/* The ration of one key and status is shared evenly by the shards; slots that collide share their count. */
+static bool take_ration(struct call *call)
+{
+	const struct request *request = call->request;
+	unsigned shard_count = request->worker->services->shard_count;
+	uint32_t second = (uint32_t)(request_now_ns(request) / NS_PER_S);
+	uint64_t place = (uint64_t)(request->key - request->settings->keys);
+	uint64_t hash = place * 0x9e3779b97f4a7c15ull + request->status * 0x517cc1b727220a95ull;
+	struct refusal_slot *slot = &call->shard->refusals[(hash >> 48) % REFUSAL_SLOTS];
+
+	if (slot->second != second || slot->key != request->key || slot->status != request->status)
+		*slot = (struct refusal_slot){.key = request->key, .status = request->status, .second = second};
+	return slot->count++ < (REFUSALS_PER_S + shard_count - 1) / shard_count;
+}
+
+/* Calls that cost nothing are rationed, so that nobody fills the disk for free. */
+static bool gets_receipt(struct call *call)
+{
+	if (!call->request->key)
+		return false;
+	if (call->attempts.latest || call->outcome == OUTCOME_FAILED || call->outcome == OUTCOME_REPLAYED)
+		return true;
+	if (take_ration(call) && store_writable(call->request->worker->services->store))
+		return true;
+	metric_add(&call->shard->metrics.receipts_skipped, 1);
+	return false;
+}
+
+static void stored(struct store_ticket *ticket, int result)
+{
+	struct call *call = container_of(ticket, struct call, ticket);
+
+	call->receipt_lost = result < 0;
+	call_wake(call, CALL_RECEIPT);
+	request_release(call->request);
+}
+
+/* True: stored() follows. */
+static bool append(struct call *call)
+{
+	const struct worker *worker = call->request->worker;
+	int result;
+
+	fill_caller(call, &call->receipt);
+	fill_outcome(call, &call->receipt);
+	if (call->attempts.latest)
+		fill_route(call, call->attempts.latest, &call->receipt);
+	if (call->choice.automatic || call->choice.rule)
+		auto_fill_receipt(call);
+	keep_content(call);
+	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
+	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
+	call->receipt_lost = result < 0;
+	if (result == 0)
+		request_hold(call->request);
+	return result == 0;
+}
+
+enum call_step step_receipt(struct call *call)
+{
+	bool answer_waits = call->outcome == OUTCOME_SERVED || call->outcome == OUTCOME_FAILED;
+	bool pending;
+
+	assert(call->outcome != OUTCOME_OPEN);
+	pending = gets_receipt(call) && append(call);
+	/* In this order: a crash in between leaves the receipt and the reservation, rather than neither. */
+	limits_settle(call);
+	return pending && answer_waits ? CALL_WAIT : CALL_NEXT;
+}

@@ -1,0 +1,55 @@
+/* The life of a model call, from top to bottom. call.c drives it. */
+#include "route/call/steps.h"
+
+#include <stddef.h>
+
+#define TO(step) (1u << CALL_##step)
+
+/* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
+const struct call_step_row call_steps[CALL_DONE] = {
+	/* The head: the key, the endpoint that the path names, the media type. */
+	[CALL_AUTHENTICATE] = {step_authenticate, NULL, TO(REFUSE)},
+	/* The body, or the beginning of a form that may pass while it comes. */
+	[CALL_RECEIVE] = {step_wait, step_received, TO(REFUSE)},
+	/* An Idempotency-Key is claimed, or has its answer already. */
+	[CALL_CLAIM] = {step_claim, step_claimed, TO(REFUSE) | TO(RECEIPT)},
+	/* An endpoint's input and session become a chat request. */
+	[CALL_ENDPOINT] = {step_endpoint, step_session_found, TO(REFUSE)},
+	[CALL_READ] = {step_read, NULL, TO(REFUSE)},
+	/* What a request of the Responses API refers to is put in, and the request is read again. */
+	[CALL_RECALL] = {step_recall, step_recalled, TO(REFUSE) | TO(READ)},
+
+	/* The place of guardrails on the way in: the payload is whole, and nothing has left. */
+	/* The place of the response cache: a hit goes to CALL_RECEIPT, as a replay does. */
+
+	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
+	[CALL_PLAN] = {step_plan, NULL, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
+	/* The most that each candidate can cost, and the tokens that limits count. */
+	[CALL_PRICE] = {step_price, NULL, TO(REFUSE)},
+	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
+	/* The limits, budgets and balance of the key and of all that it belongs to. */
+	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
+	/* The next candidate that has time, money and room at its credential is called. */
+	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
+	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
+	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL)},
+	/* The cost is final. The answer, or a stream's end, is made ready and held. */
+	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
+	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
+
+	/* The place of guardrails on the way out, and behind them of storing into the cache. */
+
+	/* The turn of a conversation or a session. */
+	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
+	/* The answer to an Idempotency-Key. One that cannot be kept is sent all the same, and frees its key. */
+	[CALL_KEEP_REPLAY] = {step_keep_replay, step_go_on, 0},
+	/* The receipt becomes as durable as promised, and reservations are settled. */
+	[CALL_RECEIPT] = {step_receipt, step_go_on, 0},
+	[CALL_ANSWER] = {step_answer, NULL, 0},
+	/* A share of simple requests is put to a better model too. */
+	[CALL_SHADOW] = {step_shadow, NULL, TO(DONE)},
+
+	[CALL_REFUSE] = {step_refuse, NULL, TO(RECEIPT)},
+	[CALL_FAIL] = {step_fail, NULL, TO(RECEIPT)},
+	[CALL_ABANDON] = {step_abandon, NULL, TO(RECEIPT)},
+};

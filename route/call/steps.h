@@ -1,0 +1,67 @@
+/*
+ * The steps of a model call, in their order; steps.c has the table. A step returns the step that follows, CALL_WAIT or
+ * CALL_DONE. One that waits has asked somebody who will call call_wake(), and then its `resume` function runs.
+ */
+#ifndef ROUTE_CALL_STEPS_H
+#define ROUTE_CALL_STEPS_H
+
+#include <stdint.h>
+
+struct call;
+
+enum call_step {
+	CALL_AUTHENTICATE,
+	CALL_RECEIVE,
+	CALL_CLAIM,
+	CALL_ENDPOINT,
+	CALL_READ,
+	CALL_RECALL,
+	CALL_PLAN,
+	CALL_PRICE,
+	CALL_LIMIT_ADDRESS,
+	CALL_LIMIT_KEY,
+	CALL_ATTEMPT,
+	CALL_AWAIT,
+	/* From here on the outcome is decided: the client's leaving changes nothing. */
+	CALL_SETTLE,
+	CALL_CHECK_OUTPUT,
+	CALL_KEEP_TURN,
+	CALL_KEEP_REPLAY,
+	CALL_RECEIPT,
+	CALL_ANSWER,
+	CALL_SHADOW,
+	/* The ways out, which join the others at the receipt. */
+	CALL_REFUSE,
+	CALL_FAIL,
+	CALL_ABANDON,
+	CALL_DONE,
+	/* Results that are no step. */
+	CALL_NEXT, /* the row below */
+	CALL_WAIT
+};
+
+typedef enum call_step call_step_function(struct call *call);
+
+struct call_step_row {
+	call_step_function *run;
+	call_step_function *resume; /* NULL: it never waits */
+	uint32_t jumps;             /* 1 << enum call_step: where it may go besides the row below */
+};
+
+extern const struct call_step_row call_steps[CALL_DONE];
+
+call_step_function step_wait, step_go_on;                                                      /* call.c */
+call_step_function step_authenticate, step_received, step_read;                                /* read.c */
+call_step_function step_claim, step_claimed, step_recall, step_recalled;                       /* keep.c */
+call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */
+call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */
+call_step_function step_check_output;                                                          /* endpoint_schema.c */
+call_step_function step_plan;                                                                  /* plan.c */
+call_step_function step_price;                                                                 /* price.c */
+call_step_function step_limit_address, step_address_decided, step_limit_key, step_key_decided; /* limits.c */
+call_step_function step_attempt, step_attempt_ended;                                           /* attempts.c */
+call_step_function step_settle, step_answer, step_refuse, step_fail, step_abandon;             /* answer.c */
+call_step_function step_receipt;                                                               /* receipt.c */
+call_step_function step_shadow;                                                                /* shadow.c */
+
+#endif

@@ -1,0 +1,207 @@
+/* Conversations of the Responses API: see conversation.h. */
+#include "route/kept/conversation.h"
+
+#include "proto/json/json_arena.h"
+#include "proto/responses/responses.h"
+
+#include <errno.h>
+
+enum { LOOKUPS_MAX = 64, ITEMS_MAX = 256, TTL_DEFAULT_S = 86400 };
+
+static enum kept_progress ask(
+	struct conversation *conversation, struct slice id, kept_done *done, struct api_error *refusal)
+{
+	if (!id.data || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
+		return kept_refuse(refusal, api_error_no_memory());
+	kept_get(&conversation->kept, done);
+	return KEPT_WAITING;
+}
+
+static enum kept_progress ask_previous(
+	struct conversation *conversation, struct slice id, kept_done *done, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+
+	if (!kept_allows_conversations(scope->workspace))
+		return kept_refuse(
+			refusal, api_error_of(400, SLICE("conversation_store"),
+					 SLICE("This workspace keeps no conversations ('retention.conversation_store' "
+					       "is false). Send the whole one in 'input'."),
+					 SLICE("previous_response_id")));
+	conversation->previous_id = arena_copy(scope->arena, id);
+	conversation->previous_json = arena_quote(scope->arena, id);
+	if (!conversation->previous_json.data)
+		return kept_refuse(refusal, api_error_no_memory());
+	return ask(conversation, conversation->previous_id, done, refusal);
+}
+
+/* A reference that is not looked up here stays in the request: the provider, or the translation, judges it. */
+static enum kept_progress ask_items(struct conversation *conversation, kept_done *done, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct slice prefix = SLICE("resp_"), referred = responses_referred(scope->json);
+	struct text id;
+
+	if (!referred.data || !kept_allows_conversations(scope->workspace) || conversation->lookups == LOOKUPS_MAX)
+		return KEPT_READY;
+	conversation->lookups++;
+	id = arena_text(scope->arena, prefix.size + referred.size);
+	text_add(&id, prefix);
+	text_add(&id, referred);
+	return ask(conversation, text_or(&id, SLICE_NONE), done, refusal);
+}
+
+enum kept_progress conversation_recall(struct conversation *conversation, kept_done *done, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct responses_conversation asked;
+	struct api_problem problem;
+
+	if (responses_read_conversation(scope->json, &asked, &problem))
+		return kept_refuse(refusal, api_error_invalid(&problem));
+	conversation->store = asked.store && kept_allows_conversations(scope->workspace);
+	conversation->input = asked.input;
+	if (asked.previous_id.data)
+		return ask_previous(conversation, asked.previous_id, done, refusal);
+	return ask_items(conversation, done, refusal);
+}
+
+/* Puts the earlier turns in front of the request's input. The view holds the row. */
+static int edit_previous(const struct kept *kept, struct slice body, struct json_edits *edits)
+{
+	struct json_parser *json = kept->scope.json;
+	struct text items = arena_text(kept->scope.arena, kept->found.size + RESPONSES_KEPT_FRAME_BYTES), input;
+	struct responses_conversation asked;
+	struct api_problem problem;
+	struct json_error error;
+	int err = items.full ? -ENOMEM : responses_read_kept(json, &items);
+
+	if (!err)
+		err = json_parse(json, body, &error);
+	if (!err)
+		err = responses_read_conversation(json, &asked, &problem);
+	if (err)
+		return err;
+	input = arena_text(kept->scope.arena, items.size + asked.input.size + RESPONSES_KEPT_FRAME_BYTES);
+	if (input.full)
+		return -ENOMEM;
+	responses_continue(json, &asked, text_slice(&items), &input, edits);
+	return items.full || input.full ? -ENOMEM : 0;
+}
+
+/* Puts a response's items in the places that refer to them. The view holds the row. */
+static int edit_items(const struct kept *kept, struct slice body, struct json_edits *edits)
+{
+	struct json_parser *json = kept->scope.json;
+	struct responses_kept_item *items = arena_alloc(kept->scope.arena, ITEMS_MAX * sizeof(*items));
+	struct text texts = arena_text(kept->scope.arena, kept->found.size), input;
+	struct json_error error;
+	unsigned count;
+	int err;
+
+	if (!items || texts.full)
+		return -ENOMEM;
+	count = responses_read_items(json, items, ITEMS_MAX, &texts);
+	err = json_parse(json, body, &error);
+	if (err)
+		return err;
+	input = arena_text(kept->scope.arena, body.size + texts.size); /* each item is meant to be there once */
+	if (input.full || texts.full)
+		return -ENOMEM;
+	if (!responses_write_referred(json, items, count, &input))
+		return -ENOENT;
+	json_replace(edits, json, json_member(json, 0, SLICE("input")), text_slice(&input));
+	return input.full ? -ENOMEM : 0;
+}
+
+static struct api_error error_of(const struct conversation *conversation, int err)
+{
+	if (err == -ENOMEM)
+		return api_error_no_memory();
+	if (err != -ENOENT)
+		return api_error_overloaded(SLICE("store_failed"),
+			SLICE("The conversation could not be read. Send the whole of it in 'input'."));
+	if (conversation->lookups)
+		return api_error_of(404, SLICE("item_not_found"),
+			SLICE("There is no item of an 'item_reference' here, or its time is over. Send the item "
+			      "itself."),
+			SLICE("input"));
+	return api_error_of(404, SLICE("previous_response_not_found"),
+		SLICE("There is no response of this id, or its time is over. Send the whole conversation in 'input'."),
+		SLICE("previous_response_id"));
+}
+
+enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal)
+{
+	const struct kept *kept = &conversation->kept;
+	struct json_edits edits;
+	struct json_error error;
+	struct slice merged;
+	int err = kept->result;
+
+	json_edits_init(&edits);
+	if (!err)
+		err = json_parse(kept->scope.json, kept->found, &error);
+	if (!err)
+		err = conversation->lookups ? edit_items(kept, *body, &edits) : edit_previous(kept, *body, &edits);
+	if (err)
+		return kept_refuse(refusal, error_of(conversation, err));
+	merged = json_edited_copy(&edits, *body, kept->scope.arena);
+	if (!merged.data)
+		return kept_refuse(refusal, api_error_no_memory());
+	*body = merged;
+	return KEPT_READY;
+}
+
+void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits)
+{
+	const struct json_parser *json = conversation->kept.scope.json;
+	json_ref value;
+
+	if (!conversation->previous_json.data || response == JSON_NONE)
+		return;
+	value = json_member(json, response, SLICE("previous_response_id"));
+	if (value != JSON_NONE)
+		json_replace(edits, json, value, conversation->previous_json);
+}
+
+static int keep(struct conversation *conversation, json_ref response, kept_done *done)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct slice id = response == JSON_NONE ? SLICE_NONE : chat_member_text(scope->json, response, SLICE("id"));
+	struct slice object;
+	struct text row;
+
+	if (!id.size)
+		return -EPROTO;
+	object = json_raw(scope->json, response);
+	row = arena_text(scope->arena, conversation->input.size + object.size + RESPONSES_KEPT_FRAME_BYTES);
+	responses_write_kept(conversation->input, object, &row);
+	if (row.full || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
+		return -ENOMEM;
+	kept_put(&conversation->kept, text_slice(&row),
+		scope->workspace ? scope->workspace->responses_ttl_s : TTL_DEFAULT_S, done);
+	return 1;
+}
+
+int conversation_keep_answer(
+	struct conversation *conversation, const struct iovec *pieces, unsigned count, kept_done *done)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	int err = json_parse_pieces(scope->json, scope->arena, pieces, count);
+
+	return err ? err : keep(conversation, 0, done);
+}
+
+int conversation_keep_event(struct conversation *conversation, struct slice event, kept_done *done)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct slice lead = SLICE("\ndata: ");
+	const char *at = memmem(event.data, event.size, lead.data, lead.size);
+	int err;
+
+	if (!at)
+		return -EPROTO;
+	err = json_parse_copy(scope->json, scope->arena, slice_after(event, (size_t)(at - event.data) + lead.size));
+	return err ? err : keep(conversation, json_member(scope->json, 0, SLICE("response")), done);
+}

@@ -1,0 +1,33 @@
+/*
+ * Conversations of the Responses API. `previous_response_id` and references to items are resolved before the plan is
+ * made, so that any provider can continue; an answer is kept before the client has it, so that it can be continued at
+ * once. A conversation belongs to the key that had it. The row's format is proto/responses'.
+ */
+#ifndef ROUTE_KEPT_CONVERSATION_H
+#define ROUTE_KEPT_CONVERSATION_H
+
+#include "route/kept/kept.h"
+
+struct conversation { /* zeroed but for kept.scope */
+	struct kept kept;
+	bool store;                              /* the answer is to be kept */
+	struct slice previous_id, previous_json; /* as it is, and quoted; NULL data: it continues none */
+	struct slice input;                      /* in the request's body */
+	unsigned lookups;                        /* of responses whose items the input refers to */
+};
+
+/* Asks for the next thing that the request refers to; the view holds it. READY: it refers to nothing more. */
+enum kept_progress conversation_recall(struct conversation *conversation, kept_done *done, struct api_error *refusal);
+
+/* After done(): *body becomes the request with what was found in the place of the reference. Takes the view. */
+enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal);
+
+/* Puts back the id that the provider was not told. The view holds the answer; `response` may be JSON_NONE. */
+void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits);
+
+/* Keep a whole answer, or the one in a stream's last event. Take the view. 1: done() follows; -errno: it is lost. */
+int conversation_keep_answer(
+	struct conversation *conversation, const struct iovec *pieces, unsigned count, kept_done *done);
+int conversation_keep_event(struct conversation *conversation, struct slice event, kept_done *done);
+
+#endif

@@ -1,0 +1,152 @@
+/* Claims and kept answers: see idempotency.h. */
+#include "route/kept/idempotency.h"
+
+#include "core/arena_text.h"
+#include "proto/http/multipart.h"
+
+#include <errno.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/sha256.h>
+
+enum { KEY_BYTES_MAX = 255, STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
+enum state { CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
+
+static void free_key_if_due(struct idempotency *idempotency)
+{
+	if (!idempotency->closed || !idempotency->claimed || idempotency->kept.busy)
+		return;
+	idempotency->claimed = false;
+	kept_remove(&idempotency->kept, NULL);
+}
+
+static void replied(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	if (kept->result == 0)
+		idempotency->claimed = idempotency->head[0] == CLAIMED;
+	idempotency->done(kept);
+	free_key_if_due(idempotency);
+}
+
+/* Runs on the store's thread. */
+static bool may_replace(struct slice found, struct slice claim)
+{
+	return found.size < IDEMPOTENCY_HEAD_BYTES ||
+	       (found.data[0] == CLAIMED &&
+		       memcmp(found.data + STARTED_AT, claim.data + STARTED_AT, HASH_AT - STARTED_AT) != 0);
+}
+
+/* A form's boundary is drawn anew each time that the same form is sent. */
+static void hash_body(wc_Sha256 *sha, const struct http_request *request)
+{
+	struct slice rest = request->body, boundary;
+	const char *at;
+
+	if (multipart_boundary(http_header(&request->head, SLICE("content-type")), &boundary))
+		while (rest.size && (at = memmem(rest.data, rest.size, boundary.data, boundary.size))) {
+			wc_Sha256Update(sha, (const byte *)rest.data, (word32)(at - rest.data));
+			rest = slice_after(rest, (size_t)(at - rest.data) + boundary.size);
+		}
+	wc_Sha256Update(sha, (const byte *)rest.data, (word32)rest.size);
+}
+
+static void write_head(
+	char head[static IDEMPOTENCY_HEAD_BYTES], const struct http_request *request, uint64_t started_ns)
+{
+	wc_Sha256 sha;
+
+	head[0] = CLAIMED;
+	memcpy(head + STARTED_AT, &started_ns, sizeof(started_ns));
+	wc_InitSha256(&sha);
+	wc_Sha256Update(&sha, (const byte *)request->head.path.data, (word32)request->head.path.size);
+	wc_Sha256Update(&sha, (const byte *)"", 1);
+	hash_body(&sha, request);
+	wc_Sha256Final(&sha, (byte *)head + HASH_AT);
+	wc_Sha256Free(&sha);
+}
+
+static enum kept_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+{
+	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("Idempotency-Key")));
+}
+
+enum kept_progress idempotency_claim(struct idempotency *idempotency, struct slice key,
+	const struct http_request *request, uint64_t process_started_ns, kept_done *done, struct api_error *refusal)
+{
+	if (key.size == 0 || key.size > KEY_BYTES_MAX)
+		return refuse(
+			refusal, 400, SLICE("invalid_value"), SLICE("An Idempotency-Key has 1 to 255 characters."));
+	if (!kept_name(&idempotency->kept, SEALED_IDEMPOTENCY, key))
+		return kept_refuse(refusal, api_error_no_memory());
+	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
+	idempotency->done = done;
+	write_head(idempotency->head, request, process_started_ns);
+	kept_claim(
+		&idempotency->kept, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES), TTL_S, may_replace, replied);
+	return KEPT_WAITING;
+}
+
+static enum kept_progress judge_row(
+	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
+{
+	struct slice row = idempotency->kept.found;
+
+	if (memcmp(row.data + HASH_AT, idempotency->head + HASH_AT, WC_SHA256_DIGEST_SIZE) != 0)
+		return refuse(refusal, 409, SLICE("idempotency_conflict"),
+			SLICE("This Idempotency-Key came with another request before. Send each request with a key of "
+			      "its own."));
+	if (row.data[0] == CLAIMED) {
+		refuse(refusal, 409, SLICE("idempotency_in_progress"),
+			SLICE("The first request with this Idempotency-Key is still under way. Try again in a "
+			      "moment."));
+		refusal->retry_after_s = 1;
+		return KEPT_REFUSED;
+	}
+	*replay = (struct replay){slice_after(row, IDEMPOTENCY_HEAD_BYTES), row.data[0] == STREAMED};
+	return KEPT_READY;
+}
+
+enum kept_progress idempotency_judge(
+	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
+{
+	int result = idempotency->kept.result;
+
+	*replay = (struct replay){.body = SLICE_NONE};
+	if (result == 0)
+		return KEPT_READY;
+	if (result == -EEXIST)
+		return judge_row(idempotency, replay, refusal);
+	if (result == -ENOMEM)
+		return kept_refuse(refusal, api_error_no_memory());
+	return kept_refuse(refusal,
+		api_error_overloaded(SLICE("store_not_writable"),
+			SLICE("The gateway cannot keep an Idempotency-Key at the moment. Try again in a moment.")));
+}
+
+bool idempotency_keep(
+	struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed, kept_done *done)
+{
+	struct slice sent = text_slice(&idempotency->sent.events);
+	struct text row;
+
+	if (!idempotency->claimed || idempotency->sent.cut)
+		return false;
+	row = arena_text(
+		idempotency->kept.scope.arena, IDEMPOTENCY_HEAD_BYTES + sent.size + iovec_bytes(pieces, count));
+	if (row.full)
+		return false;
+	idempotency->head[0] = streamed ? STREAMED : ANSWERED;
+	text_add(&row, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES));
+	text_add(&row, sent);
+	text_add_pieces(&row, pieces, count);
+	idempotency->done = done;
+	kept_put(&idempotency->kept, text_slice(&row), TTL_S, replied);
+	return true;
+}
+
+void idempotency_close(struct idempotency *idempotency)
+{
+	idempotency->closed = true;
+	free_key_if_due(idempotency);
+}

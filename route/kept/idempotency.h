@@ -1,0 +1,48 @@
+/*
+ * Idempotency-Key: the same key with the same request gets the first answer for a day, in place of another call. The
+ * key is claimed before anything is bought, holds the answer once there is one, and is free again when the request
+ * ends without one.
+ *
+ *   row: state (1), when the process that wrote it began (8), SHA-256 of path and body (32), the answer's body
+ *
+ * A claim that another process left behind is nobody's: its request died with it.
+ */
+#ifndef ROUTE_KEPT_IDEMPOTENCY_H
+#define ROUTE_KEPT_IDEMPOTENCY_H
+
+#include "proto/http/http_server.h"
+#include "route/kept/kept.h"
+#include "route/kept/recording.h"
+
+enum { IDEMPOTENCY_HEAD_BYTES = 1 + 8 + 32 };
+
+struct idempotency { /* zeroed but for kept.scope */
+	struct kept kept;
+	struct recording sent; /* a stream that is cut here is not kept, and its key is free again */
+	kept_done *done;
+	char head[IDEMPOTENCY_HEAD_BYTES];
+	bool claimed; /* the row is this request's claim */
+	bool closed;
+};
+
+/* The first answer to the same request. */
+struct replay {
+	struct slice body; /* NULL data: there is none */
+	bool streamed;
+};
+
+enum kept_progress idempotency_claim(struct idempotency *idempotency, struct slice key,
+	const struct http_request *request, uint64_t process_started_ns, kept_done *done, struct api_error *refusal);
+
+/* After done(). READY: the key is this request's, or *replay is its answer. */
+enum kept_progress idempotency_judge(
+	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal);
+
+/* Keeps what was recorded, followed by these pieces. False: nothing is kept, and done() does not follow. */
+bool idempotency_keep(
+	struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed, kept_done *done);
+
+/* The request is over: a key without an answer is freed, as soon as the store has replied to what is under way. */
+void idempotency_close(struct idempotency *idempotency);
+
+#endif

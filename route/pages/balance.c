@@ -1,0 +1,48 @@
+/* A workspace's balance and free allowances. */
+#include "route/pages/pages.h"
+
+#include "route/limits/limits.h"
+
+static const struct limit_balance *balance_of(const struct request *request, const char *workspace)
+{
+	const struct limit_table *limits = request->snapshot->limits;
+
+	for (unsigned i = 0; limits && i < limits->balance_count; i++)
+		if (strcmp(limits->balances[i].workspace, workspace) == 0)
+			return &limits->balances[i];
+	return NULL;
+}
+
+/* The store tells what was used of this month's allowances. */
+void page_answer_balance(struct request *request, const char *workspace)
+{
+	const struct limit_balance *balance = balance_of(request, workspace);
+	unsigned count = balance ? balance->allowance_count : 0;
+	struct store_allowance *allowances = arena_alloc(&request->arena, count * sizeof(*allowances));
+	uint32_t today = (uint32_t)(request->received_wall_ns / LIMIT_DAY_NS);
+	const struct store_query query = {.kind = STORE_QUERY_BALANCE,
+		.workspace = slice_of_string(workspace),
+		.from_day = budget_first_day(BUDGET_MONTHLY, today),
+		.to_day = today,
+		.allowances = allowances,
+		.allowance_count = count};
+
+	if (!allowances) {
+		request_refuse_memory(request);
+		return;
+	}
+	for (unsigned i = 0; i < count; i++)
+		allowances[i] = (struct store_allowance){
+			slice_of_string(balance->allowances[i].model), balance->allowances[i].tokens_a_month};
+	page_ask_store(request, &query, page_answer_found);
+}
+
+static void page_balance(struct request *request)
+{
+	page_answer_balance(request, request->key->workspace);
+}
+
+const struct route page_balance_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/balance"), ACCESS_KEY, UINT32_MAX, .handle = page_balance},
+	{0},
+};

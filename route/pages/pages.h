@@ -1,0 +1,24 @@
+/* What the gateway answers its clients itself, without a provider. Each file ends with its routes. */
+#ifndef ROUTE_PAGES_PAGES_H
+#define ROUTE_PAGES_PAGES_H
+
+#include "route/request/parameters.h"
+#include "route/request/respond.h"
+#include "route/request/route.h"
+
+extern const struct route *const page_routes[];
+extern const struct route page_balance_routes[], page_health_routes[], page_models_routes[], page_receipts_routes[],
+	page_responses_routes[];
+
+/* What the store's reader found; valid during the call. It does not run after an error, or when the client has left. */
+typedef void page_found(struct request *request, const struct store_query *query);
+page_found page_answer_found; /* as it is */
+
+/* query.c. What a query points to lives as long as the request. An error ends the request. */
+void page_ask_store(struct request *request, const struct store_query *query, page_found *found);
+void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* that the path names */
+
+/* balance.c */
+void page_answer_balance(struct request *request, const char *workspace);
+
+#endif

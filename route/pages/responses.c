@@ -1,0 +1,106 @@
+/* What clients ask of responses that were kept: one whole, the input that it answered, or that it goes. */
+#include "route/pages/pages.h"
+
+#include <errno.h>
+
+enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128 };
+enum verb { SHOW, LIST_INPUT, REMOVE };
+
+static void refuse(struct request *request)
+{
+	struct api_error error = {.status = 404,
+		.code = SLICE("response_not_found"),
+		.message = SLICE("This API key has no response of this id, or its time is over.")};
+
+	request_refuse(request, &error);
+}
+
+static void answer_items(struct request *request, struct slice input)
+{
+	struct text json = arena_text(&request->arena, input.size + FRAME_BYTES);
+
+	text_literal(&json, "{\"object\":\"list\",\"data\":");
+	text_add(&json, input);
+	text_literal(&json, ",\"first_id\":null,\"last_id\":null,\"has_more\":false}");
+	request_answer_json(request, &json);
+}
+
+static void answer_found(struct request *request, struct slice row)
+{
+	struct json_parser *json = request->worker->json;
+	bool items = request->route->verb == LIST_INPUT;
+	json_ref member = JSON_NONE;
+	struct json_error error;
+
+	if (json_parse(json, row, &error) == 0)
+		member = json_member(json, 0, items ? SLICE("input") : SLICE("response"));
+	if (member == JSON_NONE)
+		request_refuse_overloaded(request, SLICE("store_failed"),
+			SLICE("The response could not be read. Try again in a moment."));
+	else if (items)
+		answer_items(request, json_raw(json, member));
+	else
+		request_answer(request, 200, MEDIA_JSON, json_raw(json, member));
+}
+
+static void answer_removed(struct request *request)
+{
+	struct text json = arena_text(&request->arena, 6 * ID_BYTES_MAX + FRAME_BYTES);
+
+	text_literal(&json, "{\"id\":");
+	text_json(&json, request->argument);
+	text_literal(&json, ",\"object\":\"response\",\"deleted\":true}");
+	request_answer_json(request, &json);
+}
+
+static void replied(struct kept *kept)
+{
+	struct request *request = kept->scope.user;
+
+	if (request->gone)
+		return;
+	if (kept->result == -ENOENT)
+		refuse(request);
+	else if (kept->result < 0)
+		request_refuse_overloaded(
+			request, SLICE("store_failed"), SLICE("The store could not be used. Try again in a moment."));
+	else if (request->route->verb == REMOVE)
+		answer_removed(request);
+	else
+		answer_found(request, kept->found);
+}
+
+static void ask(struct request *request)
+{
+	struct kept *kept = request_new_kept(request);
+
+	if (request->argument.size > ID_BYTES_MAX)
+		refuse(request);
+	else if (!kept || !kept_name(kept, SEALED_RESPONSE, request->argument))
+		request_refuse_memory(request);
+	else if (request->route->verb == REMOVE)
+		kept_remove(kept, replied);
+	else
+		kept_get(kept, replied);
+}
+
+/* An answer is kept as a whole, not as the events that it came in. */
+static void show(struct request *request)
+{
+	const struct slice query = request->http->head.query, stream = SLICE("stream=true");
+
+	if (query.size && memmem(query.data, query.size, stream.data, stream.size))
+		request_refuse_invalid(request, SLICE("unsupported_feature"),
+			SLICE("A response that was kept is not streamed again. Fetch it without 'stream'."),
+			SLICE("stream"));
+	else
+		ask(request);
+}
+
+const struct route page_responses_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/responses/*/input_items"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show,
+		.verb = LIST_INPUT},
+	{HTTP_GET, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show, .verb = SHOW},
+	{HTTP_DELETE, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = ask, .verb = REMOVE},
+	{0},
+};

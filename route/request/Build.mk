@@ -1,0 +1,1 @@
+obj-y += authenticate.o parameters.o request.o respond.o route.o

@@ -1,0 +1,16 @@
+/* Who calls: the bearer of an API key, of an admin token, or of the master key. */
+#ifndef ROUTE_REQUEST_AUTHENTICATE_H
+#define ROUTE_REQUEST_AUTHENTICATE_H
+
+#include "route/request/request.h"
+
+/*
+ * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin_token. A key that lacks
+ * nothing but the scope is set although it is refused, so that its refusal leaves a receipt.
+ */
+bool request_authenticate(struct request *request, struct api_error *refusal);
+
+/* NULL: the key's workspace is gone. */
+const struct workspace_settings *workspace_of_key(const struct settings *settings, const struct key_settings *key);
+
+#endif
