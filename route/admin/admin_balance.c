@@ -2,12 +2,10 @@
  * Balances: what a workspace has, its transactions, and what is paid in or given back. A row of the ledger is durable
  * and known to the shard that decides before it is answered, so the next call may use it.
  */
-#include "core/schema_value.h"
 #include "route/admin/admin.h"
+
+#include "core/schema_value.h"
 #include "route/limits/limits.h"
-
-#include "route/tenancy/tenancy.h"
-
 #include "store/ledger.h"
 
 #include <errno.h>
@@ -196,8 +194,7 @@ static void refuse_post(struct request *request, int result)
 	else
 		request_refuse_overloaded(request, SLICE("store_not_writable"),
 			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "
-			      "to try "
-			      "again."));
+			      "to try again."));
 	request_release(request);
 }
 

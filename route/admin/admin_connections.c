@@ -2,13 +2,12 @@
  * Whether a workspace's own key works: the cheapest request that its provider serves to nobody else, made as any call
  * is made. Most list their models; Bedrock, whose list has another host, is asked for one token.
  */
-#include "route/dialects/upstream.h"
 #include "route/admin/admin.h"
-#include "route/attempt/failure.h"
-
-#include "route/tenancy/connection.h"
 
 #include "core/clock.h"
+#include "route/attempt/failure.h"
+#include "route/dialects/upstream.h"
+#include "route/tenancy/connection.h"
 
 #include <errno.h>
 
@@ -189,13 +188,6 @@ static const struct http_call_handler handler = {
 
 /* ---- from the route ----------------------------------------------------------------------------------------- */
 
-static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)
-{
-	struct api_error error = {.status = status, .code = code, .message = message};
-
-	request_refuse(request, &error);
-}
-
 static void start(struct connection_test *test, struct http_origin *origin)
 {
 	struct request *request = test->request;
@@ -238,16 +230,17 @@ static void prepare(struct request *request, const struct connection_settings *c
 	if (test->provider->kind->test_body) {
 		test->model = any_model(settings, provider);
 		if (!test->model) {
-			refuse(request, 409, SLICE("no_model"),
+			page_refuse(request, 409, SLICE("no_model"),
 				SLICE("No model of this connection's provider is configured, so there is nothing to "
-				      "ask it."));
+				      "ask it."),
+				SLICE_NONE);
 			return;
 		}
 	}
 	write_request(test);
 	if (test->head.full)
-		refuse(request, 400, SLICE("head_too_long"),
-			SLICE("The request's head would be too long: shorten the secrets."));
+		page_refuse(request, 400, SLICE("head_too_long"),
+			SLICE("The request's head would be too long: shorten the secrets."), SLICE_NONE);
 	else
 		start(test, request->shard_snapshot->origins[provider].origin);
 }
@@ -261,8 +254,8 @@ static void admin_connection_test(struct request *request)
 		if (slice_equal(request->argument, slice_of_string(settings->connections[i].id)))
 			connection = &settings->connections[i];
 	if (!connection) {
-		refuse(request, 404, SLICE("connection_not_found"),
-			SLICE("There is no connection of this id. GET /admin/connections lists them."));
+		page_refuse(request, 404, SLICE("connection_not_found"),
+			SLICE("There is no connection of this id. GET /admin/connections lists them."), SLICE_NONE);
 		return;
 	}
 	for (unsigned i = 0; i < settings->provider_count; i++) {
@@ -273,9 +266,10 @@ static void admin_connection_test(struct request *request)
 			return;
 		}
 	}
-	refuse(request, 409, SLICE("no_provider"),
+	page_refuse(request, 409, SLICE("no_provider"),
 		SLICE("This connection's provider is not in the configuration any more, or this build cannot speak to "
-		      "it."));
+		      "it."),
+		SLICE_NONE);
 }
 
 const struct route admin_connections_routes[] = {

@@ -3,12 +3,10 @@
  * or puts it back. That word is stored, so it holds on all shards at once, over reloads and restarts.
  */
 #include "route/admin/admin.h"
-#include "route/fleet/deployment_metrics.h"
-#include "route/fleet/fleet_call.h"
-
-#include "route/tenancy/tenancy.h"
 
 #include "core/clock.h"
+#include "route/fleet/deployment_metrics.h"
+#include "route/fleet/fleet_call.h"
 
 static const char *const breaker_names[] = {
 	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
@@ -111,11 +109,9 @@ static void admin_deployments(struct request *request)
 	request_answer_printed(request, MEDIA_JSON, print_deployments);
 }
 
-static bool refuse(struct request *request, unsigned status, struct slice code, struct slice message)
+static bool refuse_deployment(struct request *request, unsigned status, struct slice code, struct slice message)
 {
-	struct api_error error = {.status = status, .code = code, .message = message, .param = SLICE("deployment")};
-
-	request_refuse(request, &error);
+	page_refuse(request, status, code, message, SLICE("deployment"));
 	return false;
 }
 
@@ -127,14 +123,14 @@ static bool read_name(struct request *request, struct fleet_deployment **deploym
 	json_ref name;
 
 	if (json_parse(json, request->http->body, &json_error))
-		return refuse(request, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
+		return refuse_deployment(request, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
 	name = json_member(json, 0, SLICE("deployment"));
 	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)
-		return refuse(request, 400, SLICE("invalid_type"),
+		return refuse_deployment(request, 400, SLICE("invalid_type"),
 			SLICE("Name the deployment: {\"deployment\": \"provider/credential/model\"}."));
 	*deployment = fleet_view_find(request->snapshot->fleet, json_string(json, name));
 	if (!*deployment)
-		return refuse(request, 404, SLICE("deployment_not_found"),
+		return refuse_deployment(request, 404, SLICE("deployment_not_found"),
 			SLICE("There is no deployment of this name. GET /admin/deployments lists them."));
 	return true;
 }

@@ -1,8 +1,8 @@
 /* /admin/routing: the current settings and their change, what shadows have found, and where a request would go. */
 #include "route/admin/admin.h"
+
 #include "route/call/call_shard.h"
 #include "route/request/authenticate.h"
-
 #include "route/tenancy/stored_routing.h"
 
 static void print_routing(const struct request *request, struct text *text)
@@ -51,14 +51,6 @@ static void admin_shadow(struct request *request)
 
 enum { EXPLAIN_BODY_BYTES = 4 << 20 };
 
-static void refuse(
-	struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
-{
-	struct api_error error = {.status = status, .code = code, .message = message, .param = param};
-
-	request_refuse(request, &error);
-}
-
 static const struct key_settings *find_key(const struct settings *settings, struct slice id)
 {
 	for (unsigned i = 0; i < settings->key_count; i++)
@@ -90,13 +82,13 @@ static bool read_query(struct request *request, enum api *api)
 			request->key = find_key(request->settings, value);
 			if (request->key)
 				continue;
-			refuse(request, 404, SLICE("key_not_found"),
+			page_refuse(request, 404, SLICE("key_not_found"),
 				SLICE("There is no key of this id. GET /admin/keys lists them."), SLICE("key"));
 			return false;
 		}
 		if (slice_equal(name, SLICE("api")) && find_api(value, api))
 			continue;
-		refuse(request, 400, SLICE("invalid_value"),
+		page_refuse(request, 400, SLICE("invalid_value"),
 			SLICE("Ask with key=ID and, for another API than chat.completions, api=NAME as receipts call "
 			      "it."),
 			name);
@@ -104,7 +96,7 @@ static bool read_query(struct request *request, enum api *api)
 	}
 	if (request->key)
 		return true;
-	refuse(request, 400, SLICE("missing_required_parameter"), SLICE("Say whose request it is: key=ID."),
+	page_refuse(request, 400, SLICE("missing_required_parameter"), SLICE("Say whose request it is: key=ID."),
 		SLICE("key"));
 	return false;
 }

@@ -2,9 +2,9 @@
  * The admin API of keys, teams, workspaces, tokens and the audit log: what of a request the tenancy's thread needs,
  * copied since the client may leave, and its answer.
  */
-#include "route/tenancy/client_address.h"
 #include "route/admin/admin.h"
-#include "route/tenancy/tenancy.h"
+
+#include "route/tenancy/client_address.h"
 
 #include <stdlib.h>
 
@@ -17,7 +17,6 @@ struct admin_ask {
 static void tell_refusal(struct request *request, const struct tenancy_ask *ask)
 {
 	struct api_error error = {.status = ask->status,
-		.type = api_error_type(ask->status),
 		.code = ask->code,
 		.message = slice_of_string(ask->message),
 		.param = ask->param[0] ? slice_of_string(ask->param) : SLICE_NONE,
@@ -26,26 +25,26 @@ static void tell_refusal(struct request *request, const struct tenancy_ask *ask)
 	request_refuse(request, &error);
 }
 
+static void answer(struct request *request, const struct tenancy_ask *ask, struct slice noted)
+{
+	if (noted.data && ask->status == 200)
+		request_answer(request, 200, MEDIA_JSON, noted);
+	else if (ask->answer)
+		request_answer(request, ask->status, ask->csv ? SLICE("text/csv; charset=utf-8") : MEDIA_JSON,
+			arena_copy(&request->arena, slice_of(ask->answer, ask->answer_bytes)));
+	else
+		tell_refusal(request, ask);
+}
+
 static void answered(struct tenancy_ask *ask)
 {
 	const struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
 	struct request *request = whole->request;
-	struct slice body;
 
 	if (ask->status != 200 && ask->verb == TENANCY_NOTE && ask->note.undo)
 		ask->note.undo(request, &ask->note);
-	if (!request->gone && whole->noted.data && ask->status == 200)
-		request_answer(request, 200, MEDIA_JSON, whole->noted);
-	else if (!request->gone && !ask->answer)
-		tell_refusal(request, ask);
-	if (!request->gone && ask->answer) {
-		body = arena_copy(&request->arena, slice_of(ask->answer, ask->answer_bytes));
-		if (body.data)
-			request_answer(
-				request, ask->status, ask->csv ? SLICE("text/csv; charset=utf-8") : MEDIA_JSON, body);
-		else
-			request_refuse_memory(request);
-	}
+	if (!request->gone)
+		answer(request, ask, whole->noted);
 	if (ask->answer)
 		explicit_bzero(ask->answer, ask->answer_bytes);
 	free(ask->answer);
@@ -54,8 +53,7 @@ static void answered(struct tenancy_ask *ask)
 
 static void note_actor(struct request *request, struct tenancy_actor *actor)
 {
-	const struct admin_token_settings *token =
-		request->admin_token; /* lives as long as the request's configuration */
+	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
 	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
 
 	actor->role = token ? token->role : ROLE_OWNER;

@@ -12,14 +12,14 @@
 #include <stdlib.h>
 
 struct wish {
-	struct letter letter;
+	struct letter message;
 	struct gateway_shard *gateway_shard;
 	void (*grant)(struct wish *wish);
 };
 
-static void wish_opened(struct letter *letter)
+static void wish_opened(struct letter *message)
 {
-	struct wish *wish = container_of(letter, struct wish, letter);
+	struct wish *wish = container_of(message, struct wish, message);
 
 	wish->grant(wish);
 	free(wish);
@@ -47,10 +47,10 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 			err = -ENOMEM;
 		if (!wish)
 			continue;
-		wish->letter.open = wish_opened;
+		wish->message.open = wish_opened;
 		wish->gateway_shard = gs;
 		wish->grant = grant;
-		shard_post(gs->shard, &wish->letter, NULL);
+		shard_post(gs->shard, &wish->message, NULL);
 	}
 	return err;
 }

@@ -28,7 +28,7 @@ struct node_shard {
 struct node {
 	struct gateway gateway;
 	struct node_options options; /* but for the settings, which are the configuration's */
-	struct snapshot *config;     /* of the configuration alone: what is in force is the tenancy's */
+	struct snapshot *config;     /* of the configuration alone: the current one is the tenancy's */
 	struct node_shard *shards;
 };
 

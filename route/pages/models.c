@@ -11,7 +11,7 @@ static uint64_t created_s(const struct request *request)
 
 static bool is_anthropic(const struct request *request)
 {
-	return http_header(&request->http->head, SLICE("anthropic-version")).size > 0;
+	return request_header(request, SLICE("anthropic-version")).size > 0;
 }
 
 static bool is_shown(const struct request *request, const struct model_settings *model)
@@ -62,9 +62,7 @@ static bool read_cursor(struct request *request, struct slice name, const struct
 
 static void refuse_query(struct request *request, struct slice param, struct slice message)
 {
-	struct api_error error = {.status = 400, .code = SLICE("invalid_query"), .param = param, .message = message};
-
-	request_refuse(request, &error);
+	request_refuse_invalid(request, SLICE("invalid_query"), message, param);
 }
 
 static void answer_list(struct request *request, const struct catalog_page *page)
@@ -75,12 +73,8 @@ static void answer_list(struct request *request, const struct catalog_page *page
 	size_t capacity = FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * CATALOG_MODEL_BYTES;
 	struct text text = arena_text(&request->arena, capacity);
 
-	if (text.data)
-		catalog_print_messages_list(catalog, request->key, created_s(request), page, &text);
-	if (!text.data || text.full)
-		request_refuse_memory(request);
-	else
-		request_answer(request, 200, MEDIA_JSON, text_slice(&text));
+	catalog_print_messages_list(catalog, request->key, created_s(request), page, &text);
+	request_answer_json(request, &text);
 }
 
 static void list_for_anthropic(struct request *request)

@@ -1,4 +1,4 @@
-/* The routes of the clients' pages. */
+/* The routes of the clients' pages, and the refusal that pages share. */
 #include "route/pages/pages.h"
 
 const struct route *const page_routes[] = {
@@ -9,3 +9,10 @@ const struct route *const page_routes[] = {
 	page_balance_routes,
 	NULL,
 };
+
+void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
+{
+	const struct api_error error = api_error_of(status, code, message, param);
+
+	request_refuse(request, &error);
+}

@@ -10,6 +10,9 @@ extern const struct route *const page_routes[];
 extern const struct route page_balance_routes[], page_health_routes[], page_models_routes[], page_receipts_routes[],
 	page_responses_routes[];
 
+/* Ends a request with an error of its status's usual type. */
+void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
+
 /* What the store's reader found; valid during the call. It does not run after an error, or when the client has left. */
 typedef void page_found(struct request *request, const struct store_query *query);
 page_found page_answer_found; /* as it is */

@@ -30,16 +30,11 @@ static uint32_t receipts_days(const struct request *request)
 static void refuse_expired_receipt(struct request *request, uint32_t days)
 {
 	struct text message = arena_text(&request->arena, ERROR_BYTES);
-	struct api_error error = {.status = 404, .type = SLICE("not_found_error"), .code = SLICE("receipt_expired")};
 
-	if (message.data) {
-		text_literal(&message, "There is no receipt of this id any more: they are kept for ");
-		text_u64(&message, days);
-		text_literal(
-			&message, " days here ('retention.receipts_days' of the workspace), and its request is older.");
-		error.message = text_slice(&message);
-	}
-	request_refuse(request, &error);
+	text_literal(&message, "There is no receipt of this id any more: they are kept for ");
+	text_u64(&message, days);
+	text_literal(&message, " days here ('retention.receipts_days' of the workspace), and its request is older.");
+	page_refuse(request, 404, SLICE("receipt_expired"), text_slice(&message), SLICE_NONE);
 }
 
 static void refuse_receipt(struct request *request)

@@ -6,7 +6,7 @@
 enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128 };
 enum verb { SHOW, LIST_INPUT, REMOVE };
 
-static void refuse(struct request *request)
+static void refuse_not_found(struct request *request)
 {
 	struct api_error error = {.status = 404,
 		.code = SLICE("response_not_found"),
@@ -60,7 +60,7 @@ static void replied(struct kept *kept)
 	if (request->gone)
 		return;
 	if (kept->result == -ENOENT)
-		refuse(request);
+		refuse_not_found(request);
 	else if (kept->result < 0)
 		request_refuse_overloaded(
 			request, SLICE("store_failed"), SLICE("The store could not be used. Try again in a moment."));
@@ -75,7 +75,7 @@ static void ask(struct request *request)
 	struct kept *kept = request_new_kept(request);
 
 	if (request->argument.size > ID_BYTES_MAX)
-		refuse(request);
+		refuse_not_found(request);
 	else if (!kept || !kept_name(kept, SEALED_RESPONSE, request->argument))
 		request_refuse_memory(request);
 	else if (request->route->verb == REMOVE)

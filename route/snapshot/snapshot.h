@@ -29,7 +29,7 @@ struct snapshot {
 	struct endpoint_table *endpoints; /* its own, also over a base */
 	struct fleet_view *fleet;
 	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
-	struct limit_table *limits; /* NULL: nothing is limited */
+	struct limit_table *limits; /* every snapshot that serves requests has one */
 	struct settings_ref ref;
 };
 
