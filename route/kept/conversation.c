@@ -176,6 +176,8 @@ static int keep(struct conversation *conversation, json_ref response, kept_done 
 		return -EPROTO;
 	object = json_raw(scope->json, response);
 	row = arena_text(scope->arena, conversation->input.size + object.size + RESPONSES_KEPT_FRAME_BYTES);
+	if (row.full)
+		return -ENOMEM;
 	responses_write_kept(conversation->input, object, &row);
 	if (row.full || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
 		return -ENOMEM;
