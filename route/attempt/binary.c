@@ -6,6 +6,11 @@
 
 enum { HELD_BYTES = 1024, TYPE_BYTES_MAX = 128 };
 
+static bool begins_with(struct slice type, struct slice prefix)
+{
+	return type.size >= prefix.size && slice_equal_nocase(slice_of(type.data, prefix.size), prefix);
+}
+
 void binary_begin(struct attempt *attempt)
 {
 	const struct http_head *head = &attempt->head;
@@ -14,7 +19,7 @@ void binary_begin(struct attempt *attempt)
 	attempt->answer.media_type =
 		type.size && type.size <= TYPE_BYTES_MAX ? type : SLICE("application/octet-stream");
 	attempt->stream.held = arena_text(&attempt->request->arena, HELD_BYTES);
-	if (http_has_media_type(head, SLICE("application/json")) || http_has_media_type(head, SLICE("text/html")))
+	if (begins_with(type, SLICE("application/json")) || begins_with(type, SLICE("text/html")))
 		attempt_fail(
 			attempt, FAILURE_BAD_ANSWER, SLICE("The provider answered with a document instead of sound."));
 	else if (!head->chunked && !head->has_length) /* it could be cut anywhere, unnoticed */

@@ -49,7 +49,7 @@ void attempts_cancel(struct call *call)
 	if (rival && attempt_is_receiving(rival))
 		attempt = rival;
 	keep_only(call, attempt);
-	if (attempt_is_receiving(attempt) && call->outcome == OUTCOME_ABANDONED)
+	if (attempt_is_receiving(attempt) && attempt->head.status / 100 == 2 && call->outcome == OUTCOME_ABANDONED)
 		bill_charge(call, attempt);
 	attempt_cancel(attempt, FLEET_ABANDONED);
 }
@@ -346,7 +346,6 @@ enum call_step step_attempt_ended(struct call *call)
 		return CALL_NEXT;
 	assert(attempt->state == ATTEMPT_FAILED);
 	note_failure(call, attempt);
-	bill_void(call);
 	if (call->relay.first_content_ns)
 		return after_content(call, attempt);
 	return before_content(call, attempt);

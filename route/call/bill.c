@@ -25,11 +25,6 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 	return free_tokens;
 }
 
-void bill_void(struct call *call)
-{
-	call->bill.total = call->bill.earlier;
-}
-
 void bill_charge(struct call *call, struct attempt *attempt)
 {
 	const struct model_settings *model = attempt->candidate->model;
@@ -38,7 +33,7 @@ void bill_charge(struct call *call, struct attempt *attempt)
 
 	attempt_count_usage(attempt);
 	cost = price_cost(&model->price, &attempt->usage, call_fee_ppm(call));
-	bill_void(call);
+	*total = call->bill.earlier;
 	if (bill_allowance(call, model))
 		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);
 	usage_add_tokens(&total->usage, &attempt->usage);

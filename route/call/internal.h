@@ -123,7 +123,6 @@ void auto_fill_receipt(struct call *call); /* once the receipt has the candidate
 const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model); /* NULL: none */
 void bill_charge(struct call *call, struct attempt *attempt);         /* in place of the last one that was charged */
 void bill_charge_earlier(struct call *call, struct attempt *attempt); /* for good, and another attempt comes on top */
-void bill_void(struct call *call);                                    /* takes bill_charge() back */
 void bill_print_summary(const struct call *call, const struct attempt *attempt, struct text *json);
 
 /* headers.c */

@@ -148,6 +148,31 @@ SPEC(a_client_that_leaves_ends_both_sides_of_a_race)
 	assert_true(upstreams[0].cancelled && upstreams[1].cancelled);
 }
 
+SPEC(an_answer_that_cannot_be_rewritten_is_paid_for)
+{
+	post("/v1/embeddings", "free", "", "{\"model\":\"solo\",\"input\":\"Hi\",\"encoding_format\":\"base64\"}");
+	provider_answers(0, 200,
+		"{\"data\":[{\"index\":0,\"embedding\":[0.5,\"x\"]}],\"usage\":{\"prompt_tokens\":9,\"total_tokens\":9}"
+		"}");
+	assert_answer(502, "upstream_error");
+	assert_int_equal(storage.receipt.provider_cost_nusd, 9 * 1000);
+}
+
+SPEC(a_client_that_leaves_during_an_error_pays_nothing)
+{
+	chat("free", CHAT("solo"));
+	provider_head(0, 500, "application/json");
+	leave_at(CALL_AWAIT);
+	assert_int_equal(storage.receipt.provider_cost_nusd, 0);
+}
+
+SPEC(no_kind_of_json_passes_as_sound)
+{
+	post("/v1/audio/speech", "free", "", SPEECH);
+	provider_head(0, 200, "application/json-seq");
+	assert_answer(502, "instead of sound");
+}
+
 int attempts_tests(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +180,9 @@ int attempts_tests(void)
 		TEST(the_client_hears_of_the_last_failure),
 		TEST(a_refused_request_is_not_tried_again),
 		TEST(a_client_that_leaves_pays_for_what_came),
+		TEST(a_client_that_leaves_during_an_error_pays_nothing),
+		TEST(an_answer_that_cannot_be_rewritten_is_paid_for),
+		TEST(no_kind_of_json_passes_as_sound),
 		TEST(a_slow_client_holds_back_its_provider),
 		TEST(a_failure_after_a_keep_alive_is_an_event),
 		TEST(a_stream_is_not_begun_again_after_content),
