@@ -1,0 +1,46 @@
+/* The parts that messages and answers consist of, in the neutral form of chat.h. */
+#ifndef PROTO_CHAT_PART_H
+#define PROTO_CHAT_PART_H
+
+#include "core/text.h"
+
+enum chat_part_kind {
+	CHAT_TEXT,
+	CHAT_REFUSAL,
+	CHAT_IMAGE,
+	CHAT_FILE, /* a document, or sound */
+	CHAT_TOOL_CALL,
+	CHAT_TOOL_RESULT,
+	CHAT_THINKING,
+	CHAT_REDACTED_THINKING
+};
+
+/* What a tool is for a client of the Responses API, where providers see a plain function. */
+struct chat_tool_origin {
+	bool custom;        /* it takes free text: the arguments of its calls are {"input":TEXT} */
+	struct slice group; /* its `namespace`; NULL data: none */
+};
+
+struct chat_part;
+
+struct chat_parts {
+	struct chat_part *first, *last;
+};
+
+struct chat_part {
+	struct chat_part *next;
+	enum chat_part_kind kind;
+	bool is_error;                         /* a tool's result */
+	struct slice text;                     /* text, refusal, thinking, redacted thinking's data */
+	struct slice url;                      /* image, file: where it is; NULL data: it is `data` */
+	struct slice media_type, data;         /* base64 */
+	struct slice name;                     /* a tool's, a file's */
+	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
+	struct slice id;                       /* a tool call's, also in its result */
+	struct slice arguments;                /* JSON of an object */
+	struct slice signature;                /* of thinking, or of the thought that led to a call */
+	struct slice cache_control;            /* JSON; NULL data: none */
+	struct chat_parts content;             /* of a tool's result: text and images */
+};
+
+#endif

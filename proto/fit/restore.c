@@ -1,0 +1,64 @@
+/* Undoing in an answer what was changed in its request: see restore.h. */
+#include "proto/fit/restore.h"
+
+static const struct chat_tool_origin *restore(const struct fit_rename *renames, struct slice *word)
+{
+	for (; renames; renames = renames->next) {
+		if (slice_equal(renames->sent, *word)) {
+			*word = renames->original;
+			return renames->origin;
+		}
+	}
+	return NULL;
+}
+
+static bool is_format_tool(const struct fit_changes *changes, struct slice name)
+{
+	return changes->format_tool.data && slice_equal(name, changes->format_tool);
+}
+
+static void restore_choice(const struct fit_changes *changes, struct chat_answer *answer)
+{
+	bool called = false;
+
+	for (struct chat_part *part = answer->parts.first; part; part = part->next) {
+		if (part->kind != CHAT_TOOL_CALL)
+			continue;
+		if (is_format_tool(changes, part->name)) {
+			*part = (struct chat_part){.next = part->next, .kind = CHAT_TEXT, .text = part->arguments};
+			continue;
+		}
+		called = true;
+		part->origin = restore(changes->names, &part->name);
+		restore(changes->ids, &part->id);
+	}
+	if (answer->finish == CHAT_FINISH_TOOLS && !called)
+		answer->finish = CHAT_FINISH_STOP;
+}
+
+void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *answer)
+{
+	for (; answer; answer = answer->next)
+		restore_choice(changes, answer);
+}
+
+bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
+{
+	uint32_t choice = 1u << event->choice;
+
+	if (event->kind == CHAT_EVENT_TOOL && is_format_tool(changes, event->name)) {
+		changes->in_format |= choice;
+		return false;
+	}
+	if (event->kind == CHAT_EVENT_TOOL) {
+		changes->in_format &= ~choice;
+		changes->called |= choice;
+		event->origin = restore(changes->names, &event->name);
+		restore(changes->ids, &event->id);
+	}
+	if (event->kind == CHAT_EVENT_ARGUMENTS && (changes->in_format & choice))
+		event->kind = CHAT_EVENT_TEXT;
+	if (event->kind == CHAT_EVENT_FINISH && event->finish == CHAT_FINISH_TOOLS && !(changes->called & choice))
+		event->finish = CHAT_FINISH_STOP;
+	return true;
+}
