@@ -31,6 +31,7 @@ struct config_node {
 	enum config_kind kind;
 	unsigned line, column; /* from 1 */
 	struct slice text;     /* scalar; a NUL follows */
+	const char *blank;     /* scalar: the name of a blank variable in it that has no default; NULL: none */
 	bool plain;            /* scalar without quotes: may be null, a number, a boolean */
 	bool replaced;         /* scalar with a variable in it: quotes then do not make it a text */
 	bool open;             /* still being read: an alias to it would be a cycle */

@@ -47,7 +47,9 @@ struct schema_field {
 	const char *meaning; /* for the reference page: one line of Markdown */
 	enum schema_type type;
 	bool required;
-	bool secret; /* its value never stands in a message */
+	bool secret;    /* its value never stands in a message */
+	bool restricts; /* without it more is allowed, so a blank variable is refused in it and below it */
+	bool in_head;   /* it goes into an HTTP head: line ends at its end are cut, other control characters refused */
 	enum schema_build build;
 	uint8_t digits;                  /* DECIMAL */
 	uint16_t offset, size;           /* of the member */
@@ -80,8 +82,9 @@ struct schema {
 struct schema_walk {
 	struct config_memory *memory;
 	struct config_report *errors, *warnings;
-	bool quiet; /* what is missing was told above */
-	bool typed; /* the document tells texts from numbers, as JSON does: a text has to be one */
+	bool restricts; /* the current field does, or one above it */
+	bool quiet;     /* what is missing was told above */
+	bool typed;     /* the document tells texts from numbers, as JSON does: a text has to be one */
 };
 
 /*

@@ -167,7 +167,7 @@ static void print_metrics(const struct request *request, struct text *text)
 
 static void page_metrics(struct request *request)
 {
-	if (!request->settings->metrics) {
+	if (!request->settings->telemetry.metrics) {
 		struct api_error error = {.status = 404,
 			.code = SLICE("metrics_off"),
 			.message = SLICE("Metrics are turned off in the configuration (telemetry.metrics).")};

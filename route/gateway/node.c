@@ -146,7 +146,7 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 	int rc = 0;
 
 	if (node->options.log_fd >= 0)
-		rc = log_open(&node->gateway.log, settings->log_level, settings->log_format, node->options.log_fd);
+		rc = log_open(&node->gateway.log, settings->log.level, settings->log.format, node->options.log_fd);
 	if (rc < 0) {
 		snprintf(why, why_bytes, "log: %s", strerror(-rc));
 		return rc;
@@ -274,7 +274,7 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 		return -ENOMEM;
 	}
 	if (node->gateway.log)
-		log_set(node->gateway.log, settings->log_level, settings->log_format);
+		log_set(node->gateway.log, settings->log.level, settings->log.format);
 	snapshot_give(&node->config);
 	node->config = config;
 	learn_expiry(node);

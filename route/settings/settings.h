@@ -51,19 +51,32 @@ struct routing_settings {
 	uint32_t declared; /* rows of routing_schema that the file gives, as bits */
 };
 
+enum metrics_on { METRICS_ON_ALL, METRICS_ON_ADMIN };
+
+struct telemetry_settings {
+	bool metrics;
+	enum metrics_on metrics_on;
+	char *metrics_token; /* NULL: none is needed */
+	char *otlp_endpoint;
+};
+
 struct settings {
 	unsigned listener_count;
 	struct listener_settings *listeners;
 	char *admin_master_key;
 	bool admin_has_address;
 	struct sockaddr_storage admin_address;
+	struct listener_settings admin_listener;
 	struct strings admin_allow_ips;
 	char *data_dir;
+	uint64_t disk_reserve_bytes;
 	enum durability durability;
 	unsigned shards;
 	char *region;
-	enum log_level log_level;
-	enum log_format log_format;
+	struct {
+		enum log_level level;
+		enum log_format format;
+	} log;
 	bool log_access;
 	struct http_settings http;
 	uint64_t drain_timeout_ns;
@@ -79,12 +92,14 @@ struct settings {
 	unsigned connection_count; /* likewise */
 	struct connection_settings *connections;
 	struct routing_settings routing;
-	bool metrics;
-	char *otlp_endpoint;
-	struct cache_settings cache;
-	struct guardrail_settings guardrails;
+	struct telemetry_settings telemetry;
+	struct strings webhooks_allow;
 	struct lockout_settings lockout;
-	struct cluster_settings cluster;
+	struct {
+		struct cache_settings cache;
+		struct guardrail_settings guardrails;
+		struct cluster_settings cluster;
+	} planned; /* checked, but without effect */
 	unsigned project_count;
 	struct project_settings *projects;
 };

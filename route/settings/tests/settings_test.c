@@ -35,8 +35,8 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->durability, DURABILITY_PROCESS);
 	assert_int_equal(settings->shards, 0);
 	assert_string_equal(settings->region, "eu-west");
-	assert_int_equal(settings->log_level, LOG_INFO);
-	assert_int_equal(settings->log_format, LOG_JSON);
+	assert_int_equal(settings->log.level, LOG_INFO);
+	assert_int_equal(settings->log.format, LOG_JSON);
 	assert_true(settings->log_access);
 	assert_int_equal(settings->http.max_head_bytes, 32768);
 	assert_int_equal(settings->http.max_headers, 100);
@@ -76,13 +76,13 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->routing.more.breaker.error_rate_milli, 500);
 	assert_int_equal(settings->routing.more.breaker.open_ns, UINT64_C(30000000000));
 	assert_int_equal(settings->routing.more.hedge_after_percentile, 95);
-	assert_int_equal(settings->cache.ttl_s, 3600);
-	assert_int_equal(settings->cache.similarity_threshold_ppm, 950000);
-	assert_int_equal(settings->guardrails.pii_types, 31);
+	assert_int_equal(settings->planned.cache.ttl_s, 3600);
+	assert_int_equal(settings->planned.cache.similarity_threshold_ppm, 950000);
+	assert_int_equal(settings->planned.guardrails.pii_types, 31);
 	assert_int_equal(settings->lockout.lock_ns, UINT64_C(900000000000));
-	assert_int_equal(port_of(&settings->cluster.bind), 7946);
-	assert_int_equal(settings->cluster.datagram_bytes, 1200);
-	assert_true(settings->metrics);
+	assert_int_equal(port_of(&settings->planned.cluster.bind), 7946);
+	assert_int_equal(settings->planned.cluster.datagram_bytes, 1200);
+	assert_true(settings->telemetry.metrics);
 	settings_free(settings);
 }
 
