@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_MODEL_H
 
 #include "core/config_values.h"
+#include "proto/chat/model_traits.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,6 +23,7 @@ struct deployment_settings {
 	char *credential;    /* NULL: any of the provider's */
 	char *upstream_model;
 	unsigned weight;
+	struct model_traits traits;
 };
 
 struct model_settings {
