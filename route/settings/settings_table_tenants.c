@@ -72,6 +72,7 @@ static const struct schema_field alert_fields[] = {
 };
 static const struct schema alert_schema = SCHEMA(alert_fields);
 
+#define KEPT_BYTES_MAX INT64_C(1000000000000000)
 #define ROW_KEPT_NUMBER(n, m, hi, d, says)                                                                             \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct workspace_settings, m), .min = 1, .max = (hi),      \
@@ -92,8 +93,17 @@ static const struct schema_field retention_fields[] = {
 		"Whether conversations of `/v1/responses` and sessions of endpoints are kept."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "86400",
 		"How long an answer of `/v1/responses` is kept."),
+	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
+		"The most bytes of kept responses, sessions, idempotent answers and stored content. The oldest go "
+		"first."),
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
+
+static const struct schema_field key_retention_fields[] = {
+	ROW_INT("kept_bytes", struct key_settings, kept_bytes, 0, KEPT_BYTES_MAX, "0",
+		"The most bytes kept for this key. The oldest go first. 0: only the workspace's bound applies."),
+};
+static const struct schema key_retention_schema = SCHEMA(key_retention_fields);
 
 static const struct schema_field auto_reload_fields[] = {
 	ROW_USD("threshold_usd", struct workspace_settings, auto_reload_threshold_nusd,
@@ -232,6 +242,7 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, tags),
 		.count_offset = offsetof(struct key_settings, tag_count),
 		.meaning = "Tags of all its calls, for spend reports, tag budgets and rules."},
+	{.name = "retention", .type = SCHEMA_OBJECT, .object = &key_retention_schema, .meaning = "How much is kept."},
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),
 };

@@ -18,6 +18,7 @@ enum { SHA256_BYTES = 32 };
 
 struct key_index {
 	uint64_t id; /* random: an index that another one's memory is given to is not taken for it */
+	const struct settings *settings;
 	size_t slot_mask;
 	struct key_slot { /* two of a key whose secret before its last rotation is good for a while */
 		const uint8_t *sha256;
@@ -64,6 +65,7 @@ struct key_index *key_index_make(const struct settings *settings)
 		return NULL;
 	rand_system(&index->id, sizeof(index->id));
 	index->id |= 1; /* never that of a zeroed cache */
+	index->settings = settings;
 	index->slot_mask = slot_count - 1;
 	for (unsigned i = 0; i < settings->key_count; i++)
 		add(index, settings->keys[i].secret_sha256, &settings->keys[i]);
@@ -131,6 +133,14 @@ const struct key_settings *key_find(
 		slot->until_ns = end_of(&found);
 	}
 	return unless_ended(found.key, end_of(&found), wall_ns);
+}
+
+const struct key_settings *key_find_by_id(const struct key_index *index, struct slice id)
+{
+	for (unsigned i = 0; i < index->settings->key_count; i++)
+		if (slice_equal(slice_of_string(index->settings->keys[i].id), id))
+			return &index->settings->keys[i];
+	return NULL;
 }
 
 /* Looks at each of them, and at all of each, so that time tells nothing. */

@@ -34,6 +34,7 @@ struct key_cache { /* zero-initialised; one a shard; wiped on close */
  */
 const struct key_settings *key_find(
 	const struct key_index *index, struct key_cache *cache, struct slice secret, uint64_t wall_ns);
+const struct key_settings *key_find_by_id(const struct key_index *index, struct slice id);                 /* or NULL */
 const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
 void key_cache_wipe(struct key_cache *cache);
 

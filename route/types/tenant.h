@@ -43,6 +43,7 @@ struct workspace_settings {
 	struct strings allow_ips;
 	char *residency;
 	uint32_t receipts_days, audit_days, responses_ttl_s;
+	uint64_t kept_bytes;
 	bool store_prompts, store_responses, conversation_store;
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
@@ -75,6 +76,7 @@ struct key_settings {
 	struct limit_settings limits;
 	struct budget_settings budget;
 	uint64_t expires_at_ns; /* wall; 0: never */
+	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
 	unsigned tag_count;
 	struct named_value *tags;
 	/* Of the admin API, which keeps its word over what is declared. */
