@@ -1,6 +1,8 @@
 /* Tables: routing and its rules. */
 #include "route/settings/settings_tables.h"
 
+#include "route/settings/preferences.h"
+
 static const char *const priority_names[] = {"cost", "latency", "quality", NULL};  /* enum route_priority */
 static const char *const bucket_names[] = {"simple", "standard", "complex", NULL}; /* enum route_bucket */
 static const char *const recovery_names[] = {"none", "continue", NULL};
@@ -221,3 +223,50 @@ static const struct schema_field routing_fields[] = {
 		.meaning = "Rules that choose a model or a priority. The first that matches applies."},
 };
 const struct schema routing_schema = SCHEMA(routing_fields);
+
+#define PREFERRED(m) MEMBER(struct routing_preferences, m)
+
+static const struct schema_field preference_fields[] = {
+	{.name = "default_model",
+		.type = SCHEMA_STRING,
+		PREFERRED(default_model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.meaning = "The model for a request that names none. Unset: inherited."},
+	{.name = "default_priority",
+		.type = SCHEMA_ENUM,
+		PREFERRED(default_priority),
+		.names = priority_names,
+		.absent = -1,
+		.meaning = "What `auto` ranks models by. Unset: inherited."},
+	{.name = "quality_threshold",
+		.type = SCHEMA_DECIMAL,
+		PREFERRED(quality_threshold_milli),
+		.digits = 3,
+		.max = 1000,
+		.absent = -1,
+		.meaning = "The `quality` that `auto` wants for complex requests. Unset: inherited."},
+	{.name = "max_latency_ms",
+		.type = SCHEMA_INTEGER,
+		PREFERRED(max_latency_ms),
+		.min = 1,
+		.max = 86400000,
+		.absent = -1,
+		.meaning = "The longest time to the first token that `auto` wants. Unset: inherited."},
+	ROW_NAMES("allowed_providers", struct routing_preferences, allowed_providers,
+		"Narrows the providers that may be called to these. Empty: no change."),
+	ROW_NAMES("blocked_providers", struct routing_preferences, blocked_providers,
+		"More providers that are never called."),
+	ROW_NAMES("allowed_models", struct routing_preferences, allowed_models,
+		"Narrows the model ids that may be called to these globs. Empty: no change."),
+	ROW_NAMES("blocked_models", struct routing_preferences, blocked_models,
+		"More globs of model ids that are never called."),
+	{.name = "fallback_enabled",
+		.type = SCHEMA_BOOL,
+		PREFERRED(fallback_enabled),
+		.absent = -1,
+		.meaning = "Whether `fallback` and `fallback_chain` apply. Unset: inherited."},
+	ROW_NAMES("fallback_chain", struct routing_preferences, fallback_chain,
+		"The models that are tried after a model's own `fallback`. Empty: inherited."),
+};
+const struct schema preference_schema = SCHEMA(preference_fields);

@@ -1,0 +1,21 @@
+/* Reading and checking the routing preferences of workspaces and keys. */
+#ifndef ROUTE_SETTINGS_PREFERENCES_H
+#define ROUTE_SETTINGS_PREFERENCES_H
+
+#include "route/settings/settings_tables.h"
+#include "route/types/preferences.h"
+
+extern const struct schema preference_schema;
+
+/* The row of a struct that has `struct routing_preferences routing`. */
+#define ROW_PREFERENCES(s, says)                                                                                       \
+	{                                                                                                              \
+		.name = "routing", .type = SCHEMA_OBJECT, .offset = offsetof(s, routing), PRESENT(s, routing.given),   \
+		.object = &preference_schema, .meaning = (says)                                                        \
+	}
+
+/* False: they name a model or a provider that `settings` lacks. */
+bool settings_check_preferences(const struct settings *settings, const struct routing_preferences *preferences,
+	struct endpoint_complaint *complaint);
+
+#endif

@@ -1,0 +1,22 @@
+/*
+ * The routing preferences of a workspace or a key. A value that is set replaces the one above it: a key's that of its
+ * workspace, and that the one of `routing`. Lists of what is allowed or blocked only narrow.
+ */
+#ifndef ROUTE_TYPES_PREFERENCES_H
+#define ROUTE_TYPES_PREFERENCES_H
+
+#include "core/config_values.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct routing_preferences {
+	bool given;                                      /* false: the other members mean nothing */
+	int8_t default_priority;                         /* enum route_priority; -1: not set */
+	int8_t fallback_enabled;                         /* 0, 1; -1: not set */
+	int32_t quality_threshold_milli, max_latency_ms; /* -1: not set */
+	char *default_model;
+	struct strings allowed_providers, blocked_providers, allowed_models, blocked_models, fallback_chain;
+};
+
+#endif
