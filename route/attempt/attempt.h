@@ -99,9 +99,10 @@ struct attempt {
 	bool connected;  /* the HTTP client has `http` */
 	bool translates; /* the gateway writes the answer, and does not just edit it */
 	bool committed;
-	bool cut;                /* its stream was ended here, while the provider went on */
-	struct slice model_json; /* the model's id, quoted */
-	struct slice dropped;    /* names of fields that the provider did not get */
+	bool cut;                    /* its stream was ended here, while the provider went on */
+	struct slice model_json;     /* the model's id, quoted */
+	struct slice dropped;        /* names of fields that the provider did not get */
+	struct fit_changes *changes; /* what its answer has to undo; NULL: nothing */
 	struct fleet_call fleet_call;
 	struct timer first_token_timer;
 	uint64_t started_ns, committed_ns;
