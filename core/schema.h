@@ -49,7 +49,7 @@ struct schema_field {
 	bool required;
 	bool secret;    /* its value never stands in a message */
 	bool restricts; /* without it more is allowed, so a blank variable is refused in it and below it */
-	bool in_head;   /* it goes into an HTTP head: line ends at its end are cut, other control characters refused */
+	bool in_head;   /* of HTTP, as every secret is: final line ends are cut, other control characters refused */
 	enum schema_build build;
 	uint8_t digits;                  /* DECIMAL */
 	uint16_t offset, size;           /* of the member */

@@ -35,6 +35,8 @@ enum { SETTINGS_MODELS_MAX = 4096 };
 struct http_settings {
 	uint32_t max_head_bytes, max_headers;
 	uint64_t max_body_bytes;
+	uint32_t max_json_values;
+	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip; /* of a shard */
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns, keepalive_ns;
 	uint32_t max_connections, max_connections_per_ip;
 	uint32_t max_tls_handshakes_per_s, max_tls_handshakes_per_s_per_ip; /* of a shard */
@@ -65,8 +67,10 @@ struct settings {
 	struct listener_settings *listeners;
 	char *admin_master_key;
 	bool admin_has_address;
-	struct sockaddr_storage admin_address;
-	struct listener_settings admin_listener;
+	union {
+		struct sockaddr_storage admin_address;
+		struct listener_settings admin_listener;
+	};
 	struct strings admin_allow_ips;
 	char *data_dir;
 	uint64_t disk_reserve_bytes;
@@ -103,6 +107,17 @@ struct settings {
 	unsigned project_count;
 	struct project_settings *projects;
 };
+
+/* All listeners: those of `listen`, then the admin API's own if it has one. */
+static inline unsigned settings_listener_total(const struct settings *settings)
+{
+	return settings->listener_count + settings->admin_has_address;
+}
+
+static inline const struct listener_settings *settings_listener(const struct settings *settings, unsigned index)
+{
+	return index < settings->listener_count ? &settings->listeners[index] : &settings->admin_listener;
+}
 
 /* Where load errors go, one call each, in order of position; `line` and `column` count from 1 (0: the whole file). */
 typedef void settings_complain(void *context, unsigned line, unsigned column, const char *message);

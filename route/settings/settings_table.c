@@ -118,6 +118,14 @@ static const struct schema_field http_fields[] = {
 		"The most headers in a request."),
 	ROW_INT("max_body_bytes", struct settings, http.max_body_bytes, 1024, 1 << 30, "33554432",
 		"The largest request body."),
+	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
+		"The most JSON values in the body of a call."),
+	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, "268435456",
+		"The most bytes of unfinished request bodies on each shard. One body alone is always taken."),
+	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
+		1ll << 40, "134217728", "The part of `max_receiving_bytes` that one workspace may hold."),
+	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
+		"134217728", "The part of `max_receiving_bytes` that one client address may hold."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
 		"How long a client may take to send a request's head."),
 	ROW_MS("body_timeout_ms", struct settings, http.body_timeout_ns, 1, "30000",
@@ -129,7 +137,7 @@ static const struct schema_field http_fields[] = {
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
 		"The most client connections, divided evenly among the shards."),
 	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
-		"The most connections from one address, on each shard."),
+		"The most connections from one address, over all shards."),
 	ROW_INT("max_tls_handshakes_per_second", struct settings, http.max_tls_handshakes_per_s, 1, 10000000, "1000",
 		"The most TLS handshakes that each shard begins in a second."),
 	ROW_INT("max_tls_handshakes_per_second_per_ip", struct settings, http.max_tls_handshakes_per_s_per_ip, 1,
@@ -145,6 +153,12 @@ static const struct schema_field http_fields[] = {
 		"How long a stream may be silent before the client is sent a keep-alive."),
 };
 static const struct schema http_schema = SCHEMA(http_fields);
+
+static const struct schema_field webhook_fields[] = {
+	ROW_NETWORKS("allow", struct settings, webhooks_allow,
+		"The private networks that webhooks set through the admin API may reach. Empty: none."),
+};
+static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
 static const struct schema_field root_fields[] = {
 	ROW_ITEMS("listen", SCHEMA_LIST, struct settings, listeners, listener_count, listener_schema,
@@ -206,6 +220,7 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("guardrails", guardrail_schema,
 		"Guardrails are not implemented. Their fields are checked and have no effect."),
 	ROW_PART("lockout", lockout_schema, "The lockout of clients that present keys that do not exist."),
+	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_PART(
 		"cluster", cluster_schema, "Clustering is not implemented. Its fields are checked and have no effect."),

@@ -49,12 +49,21 @@ extern const char *const admin_role_names[];
 	}
 #define ROW_NETWORKS(n, s, m, ...)                                                                                     \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network,                             \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network, .restricts = true,          \
 		.expected = EXPECTED_NETWORK, .meaning = "" __VA_ARGS__                                                \
 	}
 #define ROW_NAMES(n, s, m, ...)                                                                                        \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256, .meaning = "" __VA_ARGS__     \
+	}
+#define ROW_RESTRICTING_NAMES(n, s, m, says)                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256, .restricts = true,            \
+		.meaning = (says)                                                                                      \
+	}
+#define ROW_RESTRICTING_PART(n, part, says)                                                                            \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .restricts = true, .meaning = (says)            \
 	}
 #define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
