@@ -67,6 +67,7 @@ struct chat_event {
 	struct slice id, name, text;
 	struct slice signature;                /* of the thought that led to a call, where the provider tells it */
 	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
+	bool first_piece;                      /* of a signature: it is not the rest of the one before */
 	enum chat_finish finish;
 	json_ref error;
 };
@@ -84,8 +85,16 @@ struct chat_reader_choice {
 };
 
 struct chat_reader {
-	struct usage usage; /* present: as far as it is known */
-	uint64_t raw[5];    /* the provider's own figures, cumulative */
+	/* The caller's. */
+	struct arena *arena;
+	struct slice request; /* the client's JSON, which tells a tool's whole name from a piece of it; may be empty */
+	uint64_t id_seed;     /* makes the ids that are made up for calls differ from those of other answers */
+	bool passing;         /* the client gets the provider's own events */
+
+	bool calls_repaired; /* from here on calls are told otherwise than they came */
+	bool signature_seen; /* in the open block */
+	struct usage usage;  /* present: as far as it is known */
+	uint64_t raw[9];     /* the provider's own figures, cumulative */
 	bool started, in_tool, arguments_seen;
 	uint32_t tool_count;   /* begun */
 	uint32_t tool_index;   /* of the last one's block */
@@ -122,6 +131,8 @@ struct chat_kept {
 	size_t name_at, name_bytes;       /* of a call's, quoted */
 	uint32_t part_count;              /* of the open item */
 	uint64_t sequence;                /* the next event's number */
+	bool custom;                      /* the open call takes free text */
+	bool no_memory;                   /* why the writer gave up; else the output is too large */
 	bool sealed;                      /* the open item's signature has begun */
 };
 
