@@ -161,3 +161,9 @@ bool request_authenticate(struct request *request, struct api_error *refusal)
 		return authenticate_key(request, secret, refusal);
 	return authenticate_admin(request, secret, refusal);
 }
+
+void request_set_key(struct request *request, const struct key_settings *key)
+{
+	request->key = key;
+	request->workspace = workspace_of_key(request->settings, key);
+}

@@ -2,6 +2,7 @@
 #ifndef ROUTE_REQUEST_AUTHENTICATE_H
 #define ROUTE_REQUEST_AUTHENTICATE_H
 
+#include "route/limits/limits.h"
 #include "route/request/request.h"
 
 /*
@@ -12,5 +13,14 @@ bool request_authenticate(struct request *request, struct api_error *refusal);
 
 /* NULL: the key's workspace is gone. */
 const struct workspace_settings *workspace_of_key(const struct settings *settings, const struct key_settings *key);
+
+/* Makes it a request of this key, without any check. */
+void request_set_key(struct request *request, const struct key_settings *key);
+
+/* What the calls of the request's key are held against. */
+static inline const struct limit_subject *request_key_subject(const struct request *request)
+{
+	return &request->snapshot->limits->subjects[request->key - request->settings->keys];
+}
 
 #endif

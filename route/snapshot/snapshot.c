@@ -3,6 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/endpoints/endpoint_table.h"
+#include "route/limits/limits.h"
 #include "route/snapshot/snapshot_tls.h"
 
 #include <stdio.h>
@@ -79,6 +80,27 @@ struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, 
 	if (!snapshot->keys || !snapshot->endpoints || !snapshot->fleet)
 		snapshot_give(&snapshot);
 	return snapshot;
+}
+
+struct settings_ref *snapshot_make_version(
+	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store)
+{
+	struct snapshot *snapshot =
+		snapshot_make_over(snapshot_of(version->base), fleet, version->settings, version->free_settings);
+
+	if (!snapshot)
+		return NULL;
+	snapshot->limits = limit_book_bind(book, version->settings, store);
+	if (snapshot->limits)
+		return &snapshot->ref;
+	snapshot_give(&snapshot);
+	return NULL;
+}
+
+bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book)
+{
+	snapshot->limits = limit_book_bind(book, snapshot->settings, NULL);
+	return snapshot->limits != NULL;
 }
 
 struct snapshot *snapshot_borrow(struct snapshot *snapshot)

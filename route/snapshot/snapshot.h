@@ -11,6 +11,7 @@
 #include "route/tenancy/settings_ref.h"
 
 struct endpoint_table;
+struct limit_book;
 struct limit_table;
 struct snapshot_tls;
 struct tls_tickets;
@@ -46,6 +47,12 @@ struct snapshot *snapshot_make(
  */
 struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, struct settings *settings,
 	void (*settings_free)(struct settings *settings));
+struct settings_ref *snapshot_make_version(
+	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store);
+
+/* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: memory is out. */
+bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book);
+
 struct snapshot *snapshot_borrow(struct snapshot *snapshot);
 void snapshot_give(struct snapshot **snapshot);
 

@@ -31,4 +31,10 @@ static inline void settings_ref_give(struct settings_ref **ref)
 		given->destroy(given);
 }
 
+struct tenancy_version {
+	struct settings_ref *base;
+	struct settings *settings;
+	void (*free_settings)(struct settings *settings);
+};
+
 #endif

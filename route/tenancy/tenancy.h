@@ -19,12 +19,15 @@
 #include "store/records.h"
 
 struct tenancy;
+struct tenancy_version;
 
 /* What the tenancy needs from the rooms above it. Only configure() runs in a request shard's thread. */
 struct tenancy_hooks {
 	/* Makes a snapshot of `settings` over `base`. Takes `settings` over, also on failure. NULL: memory is out. */
 	struct settings_ref *(*make)(void *context, struct settings_ref *base, struct settings *settings,
 		void (*free_settings)(struct settings *settings));
+	/* Takes over what `version` owns, also on failure. NULL: memory is out. */
+	struct settings_ref *(*make_snapshot)(void *context, const struct tenancy_version *version);
 	struct shard *(*shard)(void *context, unsigned index);
 	/* Makes `config` current on a shard and takes `spare` over. Returns 0 or -ENOMEM. */
 	int (*configure)(void *context, unsigned index, struct settings_ref *config, void *spare);

@@ -489,5 +489,8 @@ struct settings_ref *tenancy_make_config(struct tenancy *tenancy, struct setting
 	settle_keys(&merged->settings, &tenancy->tables);
 	merged->routing = stored_routing_borrow(tenancy->tables.routing);
 	stored_routing_apply(merged->routing, &merged->settings);
+	if (tenancy->hooks->make_snapshot)
+		return tenancy->hooks->make_snapshot(
+			tenancy->context, &(struct tenancy_version){base, &merged->settings, merged_free});
 	return tenancy->hooks->make(tenancy->context, base, &merged->settings, merged_free);
 }

@@ -203,10 +203,10 @@ static void test_addresses(void **state)
 		char range[64], *list[] = {(char[]){"198.51.100.1"}, range};
 
 		snprintf(range, sizeof(range), "%s", rows[i].range);
-		if (address_allowed(&(struct strings){2, list}, &address) != rows[i].allowed)
+		if (address_allowed(&(struct strings){.count = 2, .list = list}, &address) != rows[i].allowed)
 			fail_msg("%s in %s", rows[i].address, rows[i].range);
 		assert_true(address_allowed(&none, &address));
-		assert_false(address_allowed(&(struct strings){2, list}, &local));
+		assert_false(address_allowed(&(struct strings){.count = 2, .list = list}, &local));
 	}
 }
 
