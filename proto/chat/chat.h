@@ -92,6 +92,7 @@ struct chat {
 	struct slice thinking;                   /* JSON, in the words of Anthropic; NULL data: not said */
 	struct slice verbosity, verbosity_param; /* low medium high, and the client's name of it; NULL data: not said */
 	struct slice user;
+	struct slice own_members; /* `,"name":value` for each field that the provider takes as the client wrote it */
 	bool stream;
 	struct slice echo;                    /* JSON members of the request that its answers repeat, in the arena */
 	uint32_t needs;                       /* enum chat_need */

@@ -102,6 +102,7 @@ const struct provider_kind provider_kinds[] = {
 	{
 		.name = "anthropic",
 		.url = "https://api.anthropic.com/v1",
+		.version_path = "/v1",
 		.dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic : NULL,
 		.count_dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic_count : NULL,
 		.sampling_before_version = "2026-10-21",
@@ -111,6 +112,7 @@ const struct provider_kind provider_kinds[] = {
 	{
 		.name = "gemini",
 		.url = "https://generativelanguage.googleapis.com/v1beta",
+		.version_path = "/v1beta",
 		.dialect = &dialect_gemini,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
 		.list_path = "/models",
@@ -125,6 +127,7 @@ const struct provider_kind provider_kinds[] = {
 	{
 		.name = "cohere",
 		.url = "https://api.cohere.com/v2",
+		.version_path = "/v2",
 		.dialect = &dialect_cohere,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
 		.list_path = "/models",

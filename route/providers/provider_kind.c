@@ -77,6 +77,23 @@ const struct dialect *dialect_of_call(
 	return kind->dialect;
 }
 
+static bool wants_responses(const struct model_traits *traits, const struct chat *chat)
+{
+	if (traits->responses_api == RESPONSES_API_FOR_TOOLS_WITH_EFFORT)
+		return chat->tools && chat->effort.data && !slice_equal(chat->effort, SLICE("none"));
+	if (traits->responses_api == RESPONSES_API_FOR_TOOLS)
+		return chat->tools;
+	return traits->responses_api == RESPONSES_API_ALWAYS;
+}
+
+const struct dialect *dialect_of_chat(
+	const struct provider_settings *provider, const struct deployment_settings *deployment, const struct chat *chat)
+{
+	if (serves_responses(provider) && wants_responses(&deployment->traits, chat))
+		return provider->kind->responses_dialect;
+	return provider->kind->dialect;
+}
+
 static bool version_samples(const struct provider_settings *provider)
 {
 	const char *before = provider->kind->sampling_before_version;

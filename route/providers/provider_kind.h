@@ -10,6 +10,7 @@
 #include "route/types/provider.h"
 #include "store/api.h"
 
+struct chat;
 struct chat_target;
 struct dialect;
 
@@ -30,6 +31,7 @@ struct provider_kind {
 	const char *name;           /* first, as SCHEMA_ROW requires */
 	const char *url;            /* the default base_url, in which "{region}" is filled in; NULL: there is none */
 	const char *default_region; /* for `url`, where the first credential names none */
+	const char *version_path;   /* taken where base_url is a bare host; NULL: none */
 	uint32_t credential_fields; /* enum credential_field */
 	bool credentials_optional;
 
@@ -76,6 +78,10 @@ static inline const struct dialect *dialect_of(const struct provider_kind *kind)
 /* The dialect of one call: that of the API where provider and model serve it themselves, otherwise the kind's. */
 const struct dialect *dialect_of_call(
 	const struct provider_settings *provider, const struct model_settings *model, enum api api);
+
+/* The dialect of a chat or of Messages: the Responses API where the model refuses this request elsewhere. */
+const struct dialect *dialect_of_chat(const struct provider_settings *provider,
+	const struct deployment_settings *deployment, const struct chat *chat);
 
 /* What a translated request is written for. */
 struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
