@@ -1,0 +1,75 @@
+/* Jobs as messages to another thread and back: see offload.h. */
+#include "core/offload.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { RING_ENTRIES = 64, RING_BUFFERS = 2, RING_BUFFER_BYTES = 4096 };
+
+int offload_open(struct offload *offload, unsigned count, unsigned ring_without, char *why, size_t why_bytes)
+{
+	struct shard_options options = {.name = "offload",
+		.cpu = -1,
+		.ring = {.entry_count = RING_ENTRIES,
+			.buffer_count = RING_BUFFERS,
+			.buffer_bytes = RING_BUFFER_BYTES,
+			.without = ring_without}};
+	int err;
+
+	offload->threads = calloc(count, sizeof(*offload->threads));
+	err = offload->threads ? 0 : -ENOMEM;
+	for (; !err && options.index < count; options.index++) {
+		err = shard_open(&offload->threads[options.index], &options, why, why_bytes);
+		if (err)
+			return err;
+		offload->count++;
+		err = shard_start(&offload->threads[options.index]);
+	}
+	if (err)
+		snprintf(why, why_bytes, "cannot start a thread for large bodies: %s", strerror(-err));
+	return err;
+}
+
+void offload_stop(struct offload *offload)
+{
+	for (unsigned i = 0; i < offload->count; i++) {
+		if (!offload->threads[i].running)
+			continue;
+		shard_stop(&offload->threads[i]);
+		shard_join(&offload->threads[i]);
+	}
+}
+
+void offload_close(struct offload *offload)
+{
+	for (unsigned i = 0; i < offload->count; i++)
+		shard_close(&offload->threads[i]);
+	free(offload->threads);
+}
+
+static void finish(struct letter *message)
+{
+	struct offload_job *job = container_of(message, struct offload_job, message);
+
+	job->done(job);
+}
+
+static void run(struct letter *message)
+{
+	struct offload_job *job = container_of(message, struct offload_job, message);
+	bool replies = job->done != NULL;
+
+	job->run(job);
+	if (!replies)
+		return;
+	message->open = finish;
+	shard_post(job->shard, message, NULL); /* a wake-up through the ring would wait for the next jobs */
+}
+
+void offload_start(const struct offload *offload, struct shard *shard, struct offload_job *job)
+{
+	job->shard = shard;
+	job->message.open = run;
+	shard_post(&offload->threads[shard->index % offload->count], &job->message, shard);
+}

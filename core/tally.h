@@ -1,0 +1,22 @@
+/*
+ * Amounts by name, such as the connections of each address. A name takes memory only while its amount is above 0. The
+ * hash is seeded, since clients choose the names. For one thread at a time.
+ */
+#ifndef CORE_TALLY_H
+#define CORE_TALLY_H
+
+#include "core/slice.h"
+
+enum { TALLY_BUCKETS = 8192 }; /* chains stay short up to some ten thousand names */
+
+/* Zeroed, with a random seed. An empty one owns no memory. */
+struct tally {
+	uint64_t seed;
+	struct tally_entry *buckets[TALLY_BUCKETS];
+};
+
+uint64_t tally_get(struct tally *tally, struct slice name);
+bool tally_add(struct tally *tally, struct slice name, uint64_t amount); /* false: memory is out */
+void tally_subtract(struct tally *tally, struct slice name, uint64_t amount);
+
+#endif
