@@ -101,7 +101,7 @@ static void check_client(const struct call *call)
 static void check_networks(struct call *call)
 {
 	for (unsigned i = 0; i < call->networks.count; i++) {
-		struct strings one = {1, &call->networks.list[i]};
+		struct strings one = {.count = 1, .list = &call->networks.list[i]};
 		struct sockaddr_storage address;
 
 		if (resolve_literal(slice_of_string(one.list[0]), 0, &address))

@@ -111,8 +111,7 @@ static bool authenticate_key(struct request *request, struct slice secret, struc
 	return true;
 }
 
-/* In a time that does not depend on where the first difference is. */
-static bool same_secret(struct slice a, struct slice b)
+bool same_secret(struct slice a, struct slice b)
 {
 	unsigned difference = a.size != b.size;
 

@@ -14,6 +14,9 @@ bool request_authenticate(struct request *request, struct api_error *refusal);
 /* NULL: the key's workspace is gone. */
 const struct workspace_settings *workspace_of_key(const struct settings *settings, const struct key_settings *key);
 
+/* Compares in a time that does not depend on where the first difference is. */
+bool same_secret(struct slice a, struct slice b);
+
 /* Makes it a request of this key, without any check. */
 void request_set_key(struct request *request, const struct key_settings *key);
 

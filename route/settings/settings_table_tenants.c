@@ -1,4 +1,5 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
 
 static const char *const environment_names[] = {"prod", "dev", NULL};
@@ -40,18 +41,18 @@ const struct schema budget_schema = SCHEMA(budget_fields);
 
 #define ROW_LIMITS(s, says)                                                                                            \
 	{                                                                                                              \
-		.name = "limits", .type = SCHEMA_OBJECT, .offset = offsetof(s, limits), .object = &limit_schema,       \
-		.meaning = (says)                                                                                      \
+		.name = "limits", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, limits),             \
+		.object = &limit_schema, .meaning = (says)                                                             \
 	}
 #define ROW_BUDGET(s, says)                                                                                            \
 	{                                                                                                              \
-		.name = "budget", .type = SCHEMA_OBJECT, .offset = offsetof(s, budget), .object = &budget_schema,      \
-		.meaning = (says)                                                                                      \
+		.name = "budget", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, budget),             \
+		.object = &budget_schema, .meaning = (says)                                                            \
 	}
 #define ROW_NAME(n, s, m, d, says)                                                                                     \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
-		.fallback = (d), .meaning = (says)                                                                     \
+		.restricts = true, .fallback = (d), .meaning = (says)                                                  \
 	}
 #define ROW_ID(n, s, m, says)                                                                                          \
 	{                                                                                                              \
@@ -133,6 +134,7 @@ static const struct schema_field workspace_fields[] = {
 	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, besides the plan's."),
 	{.name = "tag_budgets",
+		.restricts = true,
 		.type = SCHEMA_LIST,
 		MEMBER(struct workspace_settings, tag_budgets),
 		.count_offset = offsetof(struct workspace_settings, tag_budget_count),
@@ -157,6 +159,7 @@ static const struct schema_field workspace_fields[] = {
 	ROW_NAME("residency", struct workspace_settings, residency, NULL,
 		"If set, only providers with this `region` serve the workspace."),
 	{.name = "retention",
+		.restricts = true,
 		.type = SCHEMA_OBJECT,
 		.object = &retention_schema,
 		.meaning = "What is kept, and for how long."},
@@ -164,6 +167,7 @@ static const struct schema_field workspace_fields[] = {
 		.type = SCHEMA_OBJECT,
 		.object = &auto_reload_schema,
 		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
+	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, over `routing`."),
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
 
@@ -208,6 +212,7 @@ static const struct schema_field key_fields[] = {
 		.names = environment_names,
 		.meaning = "A label. It sets the prefix of a secret that the admin API generates."},
 	{.name = "models",
+		.restricts = true,
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct key_settings, models),
 		.min = 1,
@@ -215,6 +220,7 @@ static const struct schema_field key_fields[] = {
 		.fallback = "*",
 		.meaning = "Globs of the model ids that it may call."},
 	{.name = "endpoints",
+		.restricts = true,
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct key_settings, endpoints),
 		.min = 1,
@@ -222,6 +228,7 @@ static const struct schema_field key_fields[] = {
 		.fallback = "*",
 		.meaning = "Globs of the `PROJECT/SLUG` endpoints that it may call."},
 	{.name = "scopes",
+		.restricts = true,
 		.type = SCHEMA_FLAGS,
 		MEMBER(struct key_settings, scopes),
 		.names = scope_names,
@@ -233,6 +240,7 @@ static const struct schema_field key_fields[] = {
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct key_settings, expires_at_ns),
+		.restricts = true,
 		.parse = parse_rfc3339,
 		.print = print_time_or_null,
 		.expected = EXPECTED_RFC3339,
@@ -242,7 +250,12 @@ static const struct schema_field key_fields[] = {
 		MEMBER(struct key_settings, tags),
 		.count_offset = offsetof(struct key_settings, tag_count),
 		.meaning = "Tags of all its calls, for spend reports, tag budgets and rules."},
-	{.name = "retention", .type = SCHEMA_OBJECT, .object = &key_retention_schema, .meaning = "How much is kept."},
+	{.name = "retention",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.object = &key_retention_schema,
+		.meaning = "How much is kept."},
+	ROW_PREFERENCES(struct key_settings, "Its routing preferences, over its workspace's."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),
 };

@@ -62,7 +62,7 @@ struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, 
 	void (*settings_free_over)(struct settings *settings))
 {
 	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
-	bool own_fleet = settings->providers != base->settings->providers;
+	bool own_fleet = settings->providers != base->settings->providers || settings->project_count;
 
 	if (!snapshot) {
 		settings_free_over(settings);
@@ -77,6 +77,8 @@ struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, 
 		.catalog = base->catalog,
 		.fleet = own_fleet ? fleet_view_make(fleet, settings) : base->fleet,
 		.tls = base->tls};
+	for (unsigned i = 0; i < settings->key_count; i++)
+		snapshot->default_has_keys |= strcmp(settings->keys[i].workspace, "default") == 0;
 	if (!snapshot->keys || !snapshot->endpoints || !snapshot->fleet)
 		snapshot_give(&snapshot);
 	return snapshot;

@@ -31,6 +31,7 @@ struct snapshot {
 	struct fleet_view *fleet;
 	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
 	struct limit_table *limits; /* every snapshot that serves requests has one */
+	bool default_has_keys;      /* some key belongs to the workspace `default` */
 	struct settings_ref ref;
 };
 

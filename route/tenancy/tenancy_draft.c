@@ -5,6 +5,7 @@
 #include "route/tenancy/tenancy_draft.h"
 
 #include "route/settings/settings_tables.h"
+#include "route/settings/webhook_rule.h"
 #include "route/tenancy/connection.h"
 
 #include <assert.h>
@@ -323,6 +324,29 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	}
 	assert(false);
 	return false;
+}
+
+static bool guard_webhook(struct draft *d, const char *param, const char *url, const char *url_before, bool *guarded)
+{
+	if (draft_same_text(url, url_before))
+		return true;
+	*guarded = true;
+	if (webhook_url_is_allowed(&draft_settings(d)->webhooks_allow, url))
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), param,
+		"%s: the address is private (expected a public one, or one in webhooks.allow of the configuration "
+		"file)",
+		param);
+}
+
+bool draft_guard_webhooks(struct draft *d, struct tenant *after, const struct workspace_settings *before)
+{
+	if (after->kind != TENANT_WORKSPACE)
+		return true;
+	return guard_webhook(d, "alerts.webhook_url", after->item.workspace.alert_webhook_url,
+		       before ? before->alert_webhook_url : NULL, &after->meta.alert_guarded) &&
+	       guard_webhook(d, "auto_reload.webhook_url", after->item.workspace.auto_reload_webhook_url,
+		       before ? before->auto_reload_webhook_url : NULL, &after->meta.auto_reload_guarded);
 }
 
 /* Receipts and counters name a key's workspace, its secret tells its environment, and others refer to ids. */

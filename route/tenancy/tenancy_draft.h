@@ -50,6 +50,9 @@ bool draft_check(struct draft *draft, const struct tenant *tenant, const void *b
 bool draft_check_connection(struct draft *draft, const struct connection_settings *connection); /* its secrets, too */
 bool draft_check_unchanged(struct draft *draft, const struct tenant *tenant, const void *before);
 
+/* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
+bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struct workspace_settings *before);
+
 /* A patch of routing, whole. True: it is on its way. */
 bool draft_change_routing(struct draft *draft);
 

@@ -193,6 +193,8 @@ static bool prepare_new(struct draft *d, struct tenant *tenant)
 		return draft_refuse(d, 409, SLICE("too_many"), NULL,
 			"There are %d %ss already (expected at most as many).", TENANTS_MAX, d->shape->name);
 	touch(d, tenant, NULL);
+	if (!draft_guard_webhooks(d, tenant, NULL))
+		return false;
 	if (d->shape->param_id)
 		return take_id(d, tenant);
 	make_id(d, tenant);
@@ -310,11 +312,11 @@ static bool store_tree(
 		tenant_give(&after);
 		return false;
 	}
-	if (!keep_secrets(d, before, after)) {
+	touch(d, after, before ? &before->meta : NULL);
+	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item)) {
 		tenant_give(&after);
 		return false;
 	}
-	touch(d, after, before ? &before->meta : NULL);
 	memcpy(after->id, d->shape->id_of(item), strlen(d->shape->id_of(item)) + 1);
 	tenant_settle(after);
 	return commit(d, verb, 200, before, item, after);

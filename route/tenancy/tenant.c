@@ -167,6 +167,7 @@ void tenant_settle(struct tenant *tenant)
 	struct key_settings *key = &tenant->item.key;
 	struct admin_token_settings *token = &tenant->item.token;
 	struct connection_settings *connection = &tenant->item.connection;
+	struct workspace_settings *workspace = &tenant->item.workspace;
 
 	if (tenant->kind == TENANT_KEY) {
 		assert(strlen(tenant->id) < sizeof(key->id));
@@ -175,6 +176,10 @@ void tenant_settle(struct tenant *tenant)
 		memcpy(key->previous_sha256, tenant->meta.previous_sha256, sizeof(key->previous_sha256));
 		key->previous_until_ns = tenant->meta.previous_until_ns;
 		key->revoked_at_ns = tenant->meta.revoked_ns;
+	} else if (tenant->kind == TENANT_WORKSPACE) {
+		workspace->alert_webhook_source = tenant->meta.alert_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
+		workspace->auto_reload_webhook_source =
+			tenant->meta.auto_reload_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
 	} else if (tenant->kind == TENANT_TOKEN) {
 		assert(strlen(tenant->id) < sizeof(token->id));
 		memcpy(token->id, tenant->id, strlen(tenant->id) + 1);
@@ -223,6 +228,8 @@ static const struct schema_field meta_fields[] = {
 	ROW_SHA256("secret_sha256", secret_sha256),
 	ROW_SHA256("previous_sha256", previous_sha256),
 	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
+	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
+	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
 };
 static const struct schema meta_schema = SCHEMA(meta_fields);
 

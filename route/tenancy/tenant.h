@@ -33,7 +33,8 @@ struct tenant_meta {
 	uint64_t created_ns, updated_ns, revoked_ns; /* wall */
 	uint64_t previous_until_ns;                  /* of the secret before the last rotation; 0: there is none */
 	uint8_t secret_sha256[32], previous_sha256[32];
-	char *secret_prefix; /* what people may see of it */
+	char *secret_prefix;                     /* what people may see of it */
+	bool alert_guarded, auto_reload_guarded; /* a workspace's webhooks: enum webhook_source */
 };
 
 struct tenant {

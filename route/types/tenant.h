@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_TENANT_H
 
 #include "core/config_values.h"
+#include "route/types/preferences.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,6 +31,9 @@ struct plan_settings {
 	struct limit_settings limits;
 };
 
+/* A guarded webhook was set through the admin API and keeps to webhook_rule.h; a legacy one was stored by 0.1.0. */
+enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED, WEBHOOK_LEGACY };
+
 struct workspace_settings {
 	bool built_in; /* `default`, which nobody declared */
 	char *id, *plan;
@@ -47,6 +51,8 @@ struct workspace_settings {
 	bool store_prompts, store_responses, conversation_store;
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
+	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
+	struct routing_preferences routing;
 };
 
 struct team_settings {
@@ -79,6 +85,7 @@ struct key_settings {
 	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
 	unsigned tag_count;
 	struct named_value *tags;
+	struct routing_preferences routing;
 	/* Of the admin API, which keeps its word over what is declared. */
 	const struct workspace_settings *home; /* found once; NULL: not yet */
 	bool disabled;

@@ -53,7 +53,7 @@ static void names_the_client(void **state)
 		{"10.0.0.1", "[", NULL, "10.0.0.1"},
 		{"10.0.0.1", ":", NULL, "10.0.0.1"},
 	};
-	const struct strings proxies = {COUNT(trusted), trusted};
+	const struct strings proxies = {.count = COUNT(trusted), .list = trusted};
 	struct http_head *head = calloc(1, sizeof(*head));
 
 	(void)state;
