@@ -106,6 +106,7 @@ struct attempt {
 	struct fleet_call fleet_call;
 	struct timer first_token_timer;
 	uint64_t started_ns, committed_ns;
+	struct gzip *gzip; /* NULL: the answer is not compressed */
 	struct collected collected;
 	struct vectors *vectors; /* of embeddings */
 	struct recovery recovery;

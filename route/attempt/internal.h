@@ -94,4 +94,9 @@ void events_begin(struct attempt *attempt);
 void events_data(struct attempt *attempt, struct slice data);
 void events_body_ended(struct attempt *attempt);
 
+/* body.c: inflates the answer's body where need be, and hands it to one of the parts above. */
+bool body_begin(struct attempt *attempt); /* false: the attempt has failed */
+void body_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
+void body_ended(struct attempt *attempt);
+
 #endif
