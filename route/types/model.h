@@ -15,6 +15,30 @@ struct price_settings { /* pico-USD a token (1 USD per million tokens is 1e6 pic
 	int64_t image_nusd, per_minute_nusd, per_million_chars_nusd;
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;
+	/* 0: these have no rate of their own. */
+	int64_t above_cache_write_pusd, cache_write_1h_pusd, above_cache_write_1h_pusd;
+	struct medium_price {
+		int64_t input_pusd, cached_input_pusd, output_pusd;
+	} audio, image;
+	int64_t web_search_nusd;
+	bool has_web_search;
+	bool incomplete;   /* every call has a charge that is not listed here */
+	bool from_catalog; /* which omits a medium's rate only where it is that of text */
+	unsigned variant_count;
+	struct price_variant *variants; /* the last one that applies replaces this price */
+};
+
+struct price_variant {
+	uint8_t tier;                  /* enum usage_tier */
+	uint64_t since_s;              /* Unix time */
+	uint8_t from_hour, until_hour; /* UTC, possibly across midnight; equal: all day */
+	struct price_settings price;
+};
+
+/* What the configuration tells the catalog where the upstream name does not. NULL and 0: nothing. */
+struct catalog_hint {
+	char *provider, *model;
+	enum model_vendor vendor;
 };
 
 struct deployment_settings {
@@ -23,6 +47,7 @@ struct deployment_settings {
 	char *credential;    /* NULL: any of the provider's */
 	char *upstream_model;
 	unsigned weight;
+	struct catalog_hint catalog;
 	struct model_traits traits;
 };
 
@@ -37,6 +62,9 @@ struct model_settings {
 	uint32_t quality_milli;
 	bool has_quality; /* said, and not the default */
 	bool hosted;
+	bool from_wildcard;
+	bool by_name_only;           /* `auto` does not consider it */
+	struct catalog_hint catalog; /* for deployments without their own */
 	uint64_t free_tokens_per_month;
 };
 
