@@ -64,7 +64,8 @@ struct http_server_options {
 	struct http_limits limits;
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns;
 	uint32_t max_connections;        /* of this shard */
-	uint32_t max_connections_per_ip; /* of this shard; 0: no bound */
+	uint32_t max_connections_per_ip; /* of all servers that share `peers` */
+	struct peers *peers;             /* stays the same, and outlives the server; NULL: addresses have no bound */
 };
 
 int http_server_open(struct http_server **server, struct shard *shard, const struct http_server_options *options,

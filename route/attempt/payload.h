@@ -20,6 +20,7 @@ struct payload {
 	uint64_t generation;  /* of the view that held it last */
 	struct api_request asked;
 	bool stream;
+	bool without_seals; /* a provider could not read its sealed thoughts: they are left out */
 	struct openai_media media;
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */

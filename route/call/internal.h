@@ -6,6 +6,7 @@
 #define ROUTE_CALL_INTERNAL_H
 
 #include "route/call/call.h"
+#include "route/request/authenticate.h"
 
 /* Whether a candidate may be called. */
 enum admission { ADMITTED, ADMISSION_PENDING /* CALL_ATTEMPT is woken */, ADMISSION_REFUSED };
@@ -46,9 +47,7 @@ static inline uint32_t call_fee_ppm(const struct call *call)
 /* The key's own, without its endpoint's and its tags'. */
 static inline const struct limit_subject *call_key_subject(const struct call *call)
 {
-	const struct request *request = call->request;
-
-	return &request->snapshot->limits->subjects[request->key - request->settings->keys];
+	return request_key_subject(call->request);
 }
 
 /* A budget or a balance reserves one attempt at a time, and a conversation keeps one provider's answer. */

@@ -34,6 +34,7 @@ static struct http_server_options server_options(const struct gateway_shard *gs,
 		.write_stall_timeout_ns = settings->http.write_stall_timeout_ns,
 		.max_connections = (settings->http.max_connections + shards - 1) / shards,
 		.max_connections_per_ip = settings->http.max_connections_per_ip,
+		.peers = gs->gateway->services.peers,
 	};
 }
 
@@ -53,9 +54,9 @@ static void show_certificates(struct gateway_shard *gs, const struct snapshot *s
 	for (unsigned i = 0; CONFIG(TLS) && i < gs->listener_count; i++) {
 		struct gateway_listener *own = &gs->listeners[i];
 
-		for (unsigned j = 0; own->tls.server && j < new->listener_count; j++) {
-			if (!new->listeners[j].has_tls ||
-				memcmp(&own->address, &new->listeners[j].address, sizeof(own->address)) != 0)
+		for (unsigned j = 0; own->tls.server && j < settings_listener_total(new); j++) {
+			if (!settings_listener(new, j)->has_tls ||
+				memcmp(&own->address, &settings_listener(new, j)->address, sizeof(own->address)) != 0)
 				continue;
 			tls_server_give(&own->tls.server);
 			own->tls.server = tls_server_borrow(snapshot_tls_server(snapshot->tls, j));
@@ -86,6 +87,7 @@ int gateway_shard_snapshoture(struct gateway_shard *gs, struct snapshot *snapsho
 		show_certificates(gs, snapshot);
 		ration_handshakes(gs, snapshot->settings);
 		http_server_configure(gs->server, &options);
+		options.peers = gs->gateway->services.admin_peers;
 		if (gs->admin_server)
 			http_server_configure(gs->admin_server, &options);
 	}
@@ -241,6 +243,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	err = http_server_open(&gs->server, gs->shard, &options, &gateway_service, gs);
 	if (err)
 		return say_why(why, why_bytes, "cannot open the HTTP server", err);
+	options.peers = gs->gateway->services.admin_peers;
 	if (settings->admin_has_address)
 		err = http_server_open(&gs->admin_server, gs->shard, &options, &gateway_admin_service, gs);
 	if (err)
@@ -304,14 +307,15 @@ static int open_listeners(struct gateway_shard *gs, const struct snapshot *snaps
 {
 	const struct settings *settings = snapshot->settings;
 
-	gs->listeners = calloc(settings->listener_count ? settings->listener_count : 1, sizeof(*gs->listeners));
+	gs->listeners = calloc(
+		settings_listener_total(settings) ? settings_listener_total(settings) : 1, sizeof(*gs->listeners));
 	if (!gs->listeners)
 		return -ENOMEM;
-	gs->listener_count = settings->listener_count;
+	gs->listener_count = settings_listener_total(settings);
 	for (unsigned i = 0; i < gs->listener_count; i++) {
-		gs->listeners[i].address = settings->listeners[i].address;
+		gs->listeners[i].address = settings_listener(settings, i)->address;
 		gs->listeners[i].tls.worker = gs->tls;
-		if (CONFIG(TLS) && settings->listeners[i].has_tls)
+		if (CONFIG(TLS) && settings_listener(settings, i)->has_tls)
 			gs->listeners[i].tls.server = tls_server_borrow(snapshot_tls_server(snapshot->tls, i));
 	}
 	return 0;
@@ -333,7 +337,8 @@ static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapsh
 		}
 	}
 	if (gs->admin_server)
-		err = listen_on(gs, gs->admin_server, &settings->admin_address, NULL);
+		err = listen_on(gs, gs->admin_server, &settings->admin_listener.address,
+			settings->admin_listener.has_tls ? &gs->listeners[settings->listener_count].tls : NULL);
 	return err < 0 ? say_why(why, why_bytes, "cannot listen on admin.address", err) : 0;
 }
 

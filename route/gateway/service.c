@@ -67,6 +67,11 @@ static void refuse_path(struct request *request, unsigned allowed)
 		error = api_error_of(405, SLICE("method_not_allowed"), print_methods(allowed, &allow), SLICE_NONE);
 		error.headers = text_slice(&allow);
 	}
+	/* Codex tries WebSocket first, and falls back to HTTP at once on this status. */
+	if (slice_equal(request->http->head.path, SLICE("/v1/responses")) &&
+		slice_equal_nocase(request_header(request, SLICE("upgrade")), SLICE("websocket")))
+		error = api_error_of(426, SLICE("websocket_not_supported"),
+			SLICE("This gateway does not speak WebSocket. Send POST /v1/responses over HTTP."), SLICE_NONE);
 	request_refuse(request, &error);
 }
 
@@ -78,6 +83,7 @@ static void begin_page(struct request *request)
 		request_refuse(request, &refusal);
 		return;
 	}
+	request->master_key = request->route->access == ACCESS_ADMIN && !request->admin_token;
 	request->http->body_max_bytes = request->route->body_bytes_max;
 	if (request->route->body_bytes_max && !request_check_media_type(request, false, &refusal))
 		request_refuse(request, &refusal);
@@ -96,6 +102,7 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	if (!service_door_leads(door, http->head.path, match.route))
 		match = (struct route_match){.route = NULL};
 	request->route = match.route;
+	request->on_admin_listener = door == DOOR_ADMIN;
 	request->argument = match.argument;
 	if (!match.route)
 		refuse_path(request, match.allowed);

@@ -83,6 +83,7 @@ struct request *request_open_internal(const struct request *on_behalf_of, struct
 	request->client = &request->http->peer;
 	request->route = on_behalf_of->route;
 	request->key = on_behalf_of->key;
+	request->subject = on_behalf_of->subject;
 	request->workspace = on_behalf_of->workspace;
 	request->gone = true;
 	return request;
@@ -138,7 +139,7 @@ void request_done(struct request *request)
 
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count)
 {
-	enum { OWN_FIELDS_MAX = 8 };
+	enum { OWN_FIELDS_MAX = 9 };
 	char memory[CLIENT_ADDRESS_TEXT_BYTES];
 	struct text client = text_over(memory, sizeof(memory));
 	struct log_field fields[OWN_FIELDS_MAX + REQUEST_LOG_FIELDS_MAX];
@@ -158,6 +159,10 @@ void request_log(const struct request *request, const struct log_field *more, un
 	fields[count++] = LOG_INT("latency_us", (request_now_ns(request) - request->received_ns) / NS_PER_US);
 	if (request->key)
 		fields[count++] = LOG_TEXT("key_id", slice_of_string(request->key->id));
+	if (request->admin_token)
+		fields[count++] = LOG_TEXT("admin_token", slice_of_string(request->admin_token->id));
+	else if (request->master_key)
+		fields[count++] = LOG_TEXT("admin_token", SLICE("master"));
 	for (unsigned i = 0; i < more_count; i++)
 		fields[count++] = more[i];
 	log_say(request->worker->log, LOG_INFO, "request", fields, count);

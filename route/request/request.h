@@ -46,12 +46,15 @@ struct request {
 	const struct dialect *dialect;       /* the client's */
 	const struct request_events *events; /* NULL: it is a page */
 	void *handler;                       /* the handler's own */
+	bool on_admin_listener;
 	/* Who calls. */
 	const struct sockaddr_storage *client; /* the peer, or whom a trusted proxy names */
 	struct slice client_certificate;       /* tls/identity.h; NULL data: none was asked for */
 	const struct key_settings *key;
 	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
+	const struct limit_subject *subject;            /* the key's limits */
 	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
+	bool master_key;                                /* it was shown, and accepted */
 	/* Its answer. */
 	unsigned status;
 	bool head_sent;

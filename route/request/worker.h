@@ -3,7 +3,7 @@
 #define ROUTE_REQUEST_WORKER_H
 
 #include "core/metrics.h"
-#include "core/shard.h"
+#include "core/offload.h"
 #include "core/spares.h"
 #include "route/settings/settings.h"
 
@@ -14,10 +14,14 @@ struct services {
 	struct store *store;
 	struct lockout *lockout; /* NULL: nobody is ever locked out */
 	struct tenancy *tenancy;
+	struct reload_queue *reloads;      /* NULL: there is no file to read again */
+	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
+	struct offload offload;
 	struct slice node; /* this node's name in receipts */
 	uint64_t started_wall_ns;
 	unsigned shard_count;
 	atomic_bool draining;
+	atomic_uint shards_starting;
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
 };
 
