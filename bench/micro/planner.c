@@ -1,6 +1,8 @@
 /* A call to plan again and again: see planner.h. */
 #include "bench/micro/planner.h"
 
+#include "route/request/authenticate.h"
+
 #include "bench/micro/micro.h"
 
 enum { VIEW_BYTES_MAX = 1 << 20, ARENA_BLOCKS_KEPT = 16 };
@@ -17,8 +19,7 @@ static bool open_snapshot(struct planner *planner, struct settings *settings)
 	planner->limits = limit_book_open(1);
 	if (!planner->snapshot || !planner->limits)
 		return false;
-	planner->snapshot->limits = limit_book_bind(planner->limits, settings, NULL);
-	return planner->snapshot->limits != NULL;
+	return snapshot_bind_declared(planner->snapshot, planner->limits);
 }
 
 bool planner_open(struct planner *planner, struct settings *settings, size_t request_bytes, struct slice model)
@@ -34,7 +35,7 @@ bool planner_open(struct planner *planner, struct settings *settings, size_t req
 	request->worker = &planner->calls.worker;
 	request->snapshot = planner->snapshot;
 	request->settings = settings;
-	request->key = &settings->keys[0];
+	request_set_key(request, &settings->keys[0]);
 	planner->body = micro_request(request_bytes);
 	planner->call = call_make(request, API_CHAT_COMPLETIONS);
 	if (!planner->call || !planner->body.data || !request->worker->json)

@@ -4,7 +4,7 @@
  */
 #include "route/admin/admin.h"
 
-#include "route/tenancy/client_address.h"
+#include "route/request/authenticate.h"
 
 #include <stdlib.h>
 
@@ -51,25 +51,12 @@ static void answered(struct tenancy_ask *ask)
 	request_release(request);
 }
 
-static void note_actor(struct request *request, struct tenancy_actor *actor)
-{
-	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
-	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
-
-	actor->role = token ? token->role : ROLE_OWNER;
-	actor->id = slice_of_string(token ? token->id : NULL);
-	actor->name = slice_of_string(token ? token->name : NULL);
-	actor->request_id = request_id(request);
-	actor->client_certificate = request->client_certificate;
-	client_address_print(request->client, &address);
-}
-
 static void start(struct request *request, struct admin_ask *ask)
 {
 	ask->request = request;
 	ask->ask.shard = request->worker->shard;
 	ask->ask.done = answered;
-	note_actor(request, &ask->ask.actor);
+	request_actor(request, &ask->ask.actor);
 	request_hold(request);
 	tenancy_ask_start(request->worker->services->tenancy, &ask->ask);
 }

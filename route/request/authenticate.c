@@ -3,8 +3,9 @@
 
 #include "core/clock.h"
 #include "route/request/route.h"
+#include "route/tenancy/client_address.h"
 #include "route/tenancy/lockout.h"
-#include "route/tenancy/roles.h"
+#include "route/tenancy/tenancy.h"
 #include "route/tenancy/tenancy_shard.h"
 
 static bool refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
@@ -165,4 +166,17 @@ void request_set_key(struct request *request, const struct key_settings *key)
 {
 	request->key = key;
 	request->workspace = workspace_of_key(request->settings, key);
+}
+
+void request_actor(const struct request *request, struct tenancy_actor *actor)
+{
+	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
+	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
+
+	actor->role = token ? token->role : ROLE_OWNER;
+	actor->id = slice_of_string(token ? token->id : NULL);
+	actor->name = slice_of_string(token ? token->name : NULL);
+	actor->request_id = request_id(request);
+	actor->client_certificate = request->client_certificate;
+	client_address_print(request->client, &address);
 }

@@ -17,6 +17,10 @@ const struct workspace_settings *workspace_of_key(const struct settings *setting
 /* Compares in a time that does not depend on where the first difference is. */
 bool same_secret(struct slice a, struct slice b);
 
+/* Fills in a zeroed actor for the audit log, while the client is still there. It lives as long as the request. */
+struct tenancy_actor;
+void request_actor(const struct request *request, struct tenancy_actor *actor);
+
 /* Makes it a request of this key, without any check. */
 void request_set_key(struct request *request, const struct key_settings *key);
 

@@ -2,6 +2,7 @@
 #include "route/attempt/tests/fixture.h"
 
 #include "route/call/internal.h"
+#include "route/request/authenticate.h"
 #include "route/tenancy/lockout.h"
 #include "route/tenancy/tenancy_shard.h"
 
@@ -116,18 +117,30 @@ static void open_snapshot(const char *more_yaml)
 	settings = settings_parse(slice_of_string(yaml), complain, NULL, NULL);
 	snapshot = snapshot_make(settings, world.fleet, NULL, why, sizeof(why));
 	assert_non_null(snapshot);
-	snapshot->limits = limit_book_bind(world.book, settings, NULL);
+	assert_true(snapshot_bind_declared(snapshot, world.book));
 	world.snapshot = (struct shard_snapshot){.shared = snapshot, .origins = world.origins};
+}
+
+static void give_to_owner(const struct limit_subject *subject)
+{
+	((struct limit_subject *)(uintptr_t)subject)->owner = OWNER;
 }
 
 /* Hashes choose the owners otherwise. */
 static void give_limits_to_owner(void)
 {
-	struct limit_table *table = world.snapshot.shared->limits;
+	const struct settings *settings = world.snapshot.shared->settings;
+	struct request request = {.snapshot = world.snapshot.shared, .settings = settings};
+	const struct limit_subject *credential = request.snapshot->limits->credentials;
 	struct sockaddr_in *peer = (struct sockaddr_in *)&world.peer;
 
-	for (struct limit_subject *subject = table->subjects; (void *)subject < (void *)table->balances; subject++)
-		subject->owner = OWNER;
+	for (unsigned i = 0; i < settings->key_count; i++) {
+		request_set_key(&request, &settings->keys[i]);
+		give_to_owner(request_key_subject(&request));
+	}
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		for (unsigned c = 0; c < settings->providers[i].credential_count; c++)
+			give_to_owner(credential++);
 	peer->sin_family = AF_INET;
 	while ((lockout_id_of_address(world.services.lockout, &world.peer) >> 32) % SHARDS != OWNER)
 		peer->sin_addr.s_addr++;

@@ -110,7 +110,7 @@ static void test_globs(void **state)
 		{"*a*a*a*a*a*a*a*a*a*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", false},
 	};
 	char *models[] = {(char[]){"openai/*"}, (char[]){"x"}};
-	struct key_settings key = {.models = {2, models}};
+	struct key_settings key = {.models = {.count = 2, .list = models}};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

@@ -1,0 +1,43 @@
+/*
+ * An ordered map from names to pointers whose versions share memory. trie_share() makes a version in constant time,
+ * and a change copies only the path to its entry. A version that nobody changes may be read by any thread, and any
+ * thread may end it. Names are bytes; zero bytes at the end of a name do not count.
+ */
+#ifndef CORE_TRIE_H
+#define CORE_TRIE_H
+
+#include "core/slice.h"
+
+struct trie { /* zeroed: empty */
+	struct trie_node *root;
+	size_t count;
+};
+
+struct trie_entry {
+	struct slice name;
+	void *value;
+};
+
+struct trie trie_share(const struct trie *trie);
+void trie_fini(struct trie *trie);
+
+/*
+ * Adds or replaces an entry. It copies the name and takes the value over, also on failure: release(), unless NULL,
+ * runs when no version holds the entry. Both return false when memory is out, and the entries are then as before.
+ */
+bool trie_put(struct trie *trie, struct slice name, void *value, void (*release)(void *value));
+bool trie_remove(struct trie *trie, struct slice name); /* it need not be there */
+
+/* NULL: there is none. */
+const struct trie_entry *trie_find(const struct trie *trie, struct slice name);
+const struct trie_entry *trie_first(const struct trie *trie);
+const struct trie_entry *trie_after(const struct trie *trie, struct slice name); /* which need not be there */
+
+static inline void *trie_get(const struct trie *trie, struct slice name)
+{
+	const struct trie_entry *entry = trie_find(trie, name);
+
+	return entry ? entry->value : NULL;
+}
+
+#endif
