@@ -60,12 +60,13 @@ struct model_traits {
 	uint32_t efforts; /* enum model_effort: the words that it takes */
 	uint32_t min_budget_tokens, max_budget_tokens;
 	uint32_t max_output_tokens;
-	bool always_thinks;        /* refuses thinking: disabled, a budget of 0 and the effort "none" */
-	bool refuses_budget;       /* adaptive only: refuses thinking: {type: "enabled", budget_tokens} */
-	bool hides_thinking;       /* sends the text of its thoughts only with display: "summarized" */
-	bool reasons_for_minutes;  /* may be silent that long before its first byte */
-	bool wants_reasoning_back; /* reasoning_content, in the history behind a tool call */
-	bool system_in_place;      /* Claude: takes the role "system" among the messages */
+	bool always_thinks;           /* refuses thinking: disabled, a budget of 0 and the effort "none" */
+	bool refuses_budget;          /* adaptive only: refuses thinking: {type: "enabled", budget_tokens} */
+	bool hides_thinking;          /* sends the text of its thoughts only with display: "summarized" */
+	bool reasons_for_minutes;     /* may be silent that long before its first byte */
+	bool wants_reasoning_back;    /* reasoning_content, in the history behind a tool call */
+	bool system_in_place;         /* Claude: takes the role "system" among the messages */
+	bool takes_cache_breakpoints; /* OpenAI's prompt_cache_breakpoint */
 	bool refuses_stop, refuses_penalties;
 	bool refuses_several_answers; /* n above 1 */
 	bool refuses_json_with_tools;

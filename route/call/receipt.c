@@ -4,6 +4,8 @@
 #include "core/clock.h"
 
 #include <assert.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 enum { REFUSALS_PER_S = 10 };
 
@@ -151,8 +153,7 @@ static bool take_ration(struct call *call)
 	const struct request *request = call->request;
 	unsigned shard_count = request->worker->services->shard_count;
 	uint32_t second = (uint32_t)(request_now_ns(request) / NS_PER_S);
-	uint64_t place = (uint64_t)(request->key - request->settings->keys);
-	uint64_t hash = place * 0x9e3779b97f4a7c15ull + request->status * 0x517cc1b727220a95ull;
+	uint64_t hash = XXH3_64bits_withSeed(request->key->id, strlen(request->key->id), request->status);
 	struct refusal_slot *slot = &call->shard->refusals[(hash >> 48) % REFUSAL_SLOTS];
 
 	if (slot->second != second || slot->key != request->key || slot->status != request->status)

@@ -100,6 +100,8 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 		return;
 	if (parts.path.size && parts.path.data[parts.path.size - 1] == '/')
 		parts.path.size--;
+	if (!parts.path.size && provider->kind->version_path)
+		parts.path = slice_of_string(provider->kind->version_path);
 	provider->host = config_copy(load->walk.memory, parts.host);
 	provider->path_prefix = config_copy(load->walk.memory, parts.path);
 	provider->port = parts.port;

@@ -29,9 +29,11 @@ struct price_settings { /* pico-USD a token (1 USD per million tokens is 1e6 pic
 };
 
 struct price_variant {
-	uint8_t tier;                  /* enum usage_tier */
-	uint64_t since_s;              /* Unix time */
-	uint8_t from_hour, until_hour; /* UTC, possibly across midnight; equal: all day */
+	uint8_t tier;        /* enum usage_tier */
+	uint64_t since_s;    /* Unix time */
+	struct daily_hours { /* UTC, possibly across midnight; equal: all day */
+		uint16_t from_minute, until_minute;
+	} hours;
 	struct price_settings price;
 };
 
