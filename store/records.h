@@ -14,6 +14,7 @@ enum record_table {
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',  /* and 'r': rows of the ledger's own (ledger.h) */
+	RECORDS_SECRETS = 's', /* the SHA-256 of secrets that exist or existed, as ids without a value */
 	RECORDS_NOTICES = 'n', /* what was told of keys and workspaces: route/tenancy/tenancy_watch.c */
 	RECORDS_TOKENS = 'o',
 	RECORDS_PROJECTS = 'p',

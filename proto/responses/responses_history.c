@@ -89,12 +89,14 @@ static void add_output(const struct json_parser *p, json_ref item, struct text *
 		text_literal(items, "{\"type\":\"message\"");
 		copy_member(p, item, SLICE("role"), items);
 		copy_member(p, item, SLICE("content"), items);
+		copy_member(p, item, SLICE("phase"), items);
 		text_char(items, '}');
 	} else if (slice_equal(type, SLICE("function_call"))) {
 		text_literal(items, "{\"type\":\"function_call\"");
 		copy_member(p, item, SLICE("call_id"), items);
 		copy_member(p, item, SLICE("name"), items);
 		copy_member(p, item, SLICE("arguments"), items);
+		copy_member(p, item, SLICE("namespace"), items);
 		text_char(items, '}');
 	} else {
 		text_add(items, json_raw(p, item));
