@@ -9,8 +9,8 @@
 static bool name_row(struct kept *kept, enum sealed_purpose purpose, struct slice owner, struct slice id)
 {
 	assert(!kept->busy);
-	kept->sealed.name = (struct sealed_name){purpose, owner, arena_copy(kept->scope.arena, id)};
-	return owner.data && kept->sealed.name.id.data;
+	kept->name = (struct sealed_name){purpose, owner, arena_copy(kept->scope.arena, id)};
+	return owner.data && kept->name.id.data;
 }
 
 /* The NUL keeps the names of a workspace and a key from running together. */
@@ -50,8 +50,8 @@ static void replied(struct store_sealed *sealed)
 
 static void start(struct kept *kept, struct store_sealed operation, kept_done *done)
 {
-	assert(!kept->busy && kept->sealed.name.id.data);
-	operation.name = kept->sealed.name;
+	assert(!kept->busy && kept->name.id.data);
+	operation.name = kept->name;
 	operation.shard = kept->scope.shard;
 	operation.done = replied;
 	kept->sealed = operation;

@@ -30,6 +30,7 @@ typedef void kept_done(struct kept *kept);
 
 struct kept {
 	struct kept_scope scope;
+	struct sealed_name name;
 	struct store_sealed sealed;
 	kept_done *done;
 	bool busy;
