@@ -32,11 +32,6 @@ int http_server_open(struct http_server **out, struct shard *shard, const struct
 
 	if (!server)
 		return -ENOMEM;
-	server->peers = peers_open(rand_u64(&shard->rand));
-	if (!server->peers) {
-		free(server);
-		return -ENOMEM;
-	}
 	server->shard = shard;
 	server->service = service;
 	server->context = context;
@@ -178,7 +173,6 @@ void http_server_close(struct http_server *server)
 		free(a);
 	}
 	output_pool_fini(&server->output_pool);
-	peers_close(server->peers);
 	free(server);
 }
 

@@ -212,7 +212,7 @@ static void on_closed(struct stream *stream)
 
 	timer_disarm(&server->shard->timers, &c->timer);
 	if (c->counted_peer)
-		peers_remove(server->peers, &c->peer);
+		peers_remove(server->options.peers, &c->peer);
 	list_remove(&c->link);
 	server->counts.connections--;
 	if (x) {
@@ -321,22 +321,23 @@ static void refuse(struct connection *c, unsigned status, struct slice code, str
 	c->server->counts.bad_requests--; /* it was no request */
 }
 
+/* A refused connection does not count for its address. */
 static void admit(struct connection *c)
 {
-	struct http_server *server = c->server;
-	uint32_t per_ip = server->options.max_connections_per_ip, peers = 0;
+	const struct http_server_options *options = &c->server->options;
+	int err = c->server->counts.connections > options->max_connections ? -EMFILE : 0;
 
-	if (server->peers && c->peer.family != AF_UNSPEC) {
-		peers = peers_add(server->peers, &c->peer);
-		c->counted_peer = peers > 0;
+	if (!err && options->peers && c->peer.family != AF_UNSPEC) {
+		err = peers_add(options->peers, &c->peer, options->max_connections_per_ip);
+		c->counted_peer = !err;
 	}
-	if (server->counts.connections > server->options.max_connections)
+	if (err == -EUSERS)
+		refuse(c, 429, SLICE("connections_per_ip"), SLICE("This address has too many connections."));
+	else if (err)
 		refuse(c, 503, SLICE("connections_exhausted"),
 			SLICE("The server has all the connections it takes; try again later."));
-	else if (per_ip && peers > per_ip)
-		refuse(c, 429, SLICE("connections_per_ip"), SLICE("This address has too many connections."));
 	else
-		connection_set_deadline(c, server->options.head_timeout_ns);
+		connection_set_deadline(c, options->head_timeout_ns);
 }
 
 static int start_stream(struct connection *c, const struct acceptor *a, int socket, const struct sockaddr_storage *peer)

@@ -103,7 +103,6 @@ struct http_server {
 	struct http_exchange *free_exchanges;
 	unsigned free_connection_count, free_exchange_count, exchange_count, borrowed_count, accepting_count;
 	struct output_pool output_pool;
-	struct peers *peers;
 	uint64_t date_s; /* which second `date` tells */
 	char date[HTTP_DATE_BYTES];
 	bool winding_down; /* connections end after their answer */

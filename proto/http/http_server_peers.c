@@ -1,21 +1,15 @@
 /* The table of http_server_peers.h. Entries live as long as an address has a connection. */
 #include "proto/http/http_server_peers.h"
 
-#include <assert.h>
+#include "core/tally.h"
+
+#include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
-
-enum { BUCKETS = 4096 }; /* a power of two; chains stay short up to some ten thousand addresses a shard */
-
-struct entry {
-	struct entry *next;
-	struct peer peer;
-	uint32_t count;
-};
 
 struct peers {
-	uint64_t seed;
-	struct entry *buckets[BUCKETS];
+	pthread_mutex_t lock;
+	struct tally connections;
 };
 
 struct peer peer_of(const struct sockaddr_storage *address)
@@ -54,71 +48,42 @@ void peer_print(const struct peer *peer, struct sockaddr_storage *address)
 	}
 }
 
-/* Two rounds of multiply and fold, keyed: enough that a client who does not know the seed cannot aim at a bucket. */
-static unsigned bucket_of(const struct peers *peers, const struct peer *peer)
+static struct slice name_of(const struct peer *peer)
 {
-	uint64_t halves[2];
-	uint64_t hash = peers->seed;
-
-	memcpy(halves, peer->address, sizeof(halves));
-	for (unsigned i = 0; i < 2; i++) {
-		hash = (hash ^ halves[i]) * 0x9e3779b97f4a7c15ull;
-		hash ^= hash >> 32;
-		hash = hash * (peers->seed | 1);
-		hash ^= hash >> 29;
-	}
-	return (unsigned)(hash & (BUCKETS - 1));
-}
-
-static struct entry **find(struct peers *peers, const struct peer *peer)
-{
-	struct entry **at = &peers->buckets[bucket_of(peers, peer)];
-
-	while (*at && ((*at)->peer.family != peer->family ||
-			      memcmp((*at)->peer.address, peer->address, sizeof(peer->address)) != 0))
-		at = &(*at)->next;
-	return at;
+	return slice_of(
+		(const char *)peer->address, peer->family == AF_INET ? sizeof(struct in_addr) : sizeof(peer->address));
 }
 
 struct peers *peers_open(uint64_t seed)
 {
 	struct peers *peers = calloc(1, sizeof(*peers));
 
-	if (peers)
-		peers->seed = seed;
+	if (!peers)
+		return NULL;
+	peers->lock = (pthread_mutex_t)PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP; /* spins before it sleeps */
+	peers->connections.seed = seed;
 	return peers;
 }
 
 void peers_close(struct peers *peers)
 {
-	if (!peers)
-		return;
-	for (unsigned i = 0; i < BUCKETS; i++)
-		assert(!peers->buckets[i]);
 	free(peers);
 }
 
-uint32_t peers_add(struct peers *peers, const struct peer *peer)
+int peers_add(struct peers *peers, const struct peer *peer, uint32_t most)
 {
-	struct entry **at = find(peers, peer);
+	int err = -EUSERS;
 
-	if (!*at) {
-		*at = calloc(1, sizeof(**at));
-		if (!*at)
-			return 0;
-		(*at)->peer = *peer;
-	}
-	return ++(*at)->count;
+	pthread_mutex_lock(&peers->lock);
+	if (tally_get(&peers->connections, name_of(peer)) < most)
+		err = tally_add(&peers->connections, name_of(peer), 1) ? 0 : -ENOMEM;
+	pthread_mutex_unlock(&peers->lock);
+	return err;
 }
 
 void peers_remove(struct peers *peers, const struct peer *peer)
 {
-	struct entry **at = find(peers, peer);
-	struct entry *entry = *at;
-
-	assert(entry && entry->count > 0);
-	if (--entry->count == 0) {
-		*at = entry->next;
-		free(entry);
-	}
+	pthread_mutex_lock(&peers->lock);
+	tally_subtract(&peers->connections, name_of(peer), 1);
+	pthread_mutex_unlock(&peers->lock);
 }

@@ -1,6 +1,6 @@
 /*
- * How many connections each client address has on this shard: a hash table with a chain a bucket, seeded against
- * collisions.
+ * How many connections each client address has. The servers of all shards share one table, which is locked for a
+ * look-up when a connection opens or closes, and never for a request.
  */
 #ifndef PROTO_HTTP_SERVER_PEERS_H
 #define PROTO_HTTP_SERVER_PEERS_H
@@ -26,8 +26,8 @@ void peer_print(const struct peer *peer, struct sockaddr_storage *address);
 struct peers *peers_open(uint64_t seed);
 void peers_close(struct peers *peers);
 
-/* How many connections the address has with this one; 0 when memory is out, and nothing was counted. */
-uint32_t peers_add(struct peers *peers, const struct peer *peer);
+/* Counts one more. -EUSERS: the address has `most` already; -ENOMEM. */
+int peers_add(struct peers *peers, const struct peer *peer, uint32_t most);
 void peers_remove(struct peers *peers, const struct peer *peer);
 
 #endif

@@ -1,6 +1,8 @@
 /* How the server's connections begin and end: admission, clients that go, timeouts, and the ways of winding down. */
 #include "proto/http/tests/server_world.h"
 
+#include "proto/http/http_server_peers.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <setjmp.h>
@@ -83,6 +85,8 @@ static void test_timeouts(void **state)
 	assert_true(idle->closed && !idle->reset);
 }
 
+static struct peers *peers; /* outlives each server */
+
 static void test_admission(void **state)
 {
 	struct http_server_options options = options_of_test();
@@ -90,6 +94,7 @@ static void test_admission(void **state)
 
 	(void)state;
 	options.max_connections_per_ip = 2;
+	options.peers = peers;
 	options.max_connections = 5;
 	http_server_configure(w.server, &options);
 	dial();
@@ -198,6 +203,10 @@ int main(void)
 		TEST(test_wind_down),
 		TEST(test_abort),
 	};
+	int failed;
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	peers = peers_open(1);
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	peers_close(peers);
+	return failed;
 }
