@@ -303,6 +303,12 @@ void http_call_push(struct http_call *call)
 		http_connection_send_more(call->connection);
 }
 
+void http_call_set_idle(struct http_call *call, uint64_t idle_ns)
+{
+	call->timeouts.idle_ns = idle_ns;
+	http_call_watch(call);
+}
+
 void http_call_resume(struct http_call *call)
 {
 	struct http_connection *c = call->connection;

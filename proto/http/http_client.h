@@ -123,7 +123,8 @@ void http_call_start(struct http_client *client, struct http_call *call);
 void http_call_cancel(struct http_call *call); /* no callback follows; closes the connection in mid-answer */
 void http_call_pause(struct http_call *call);  /* no on_data until resume; idle_ns does not run */
 void http_call_resume(struct http_call *call);
-void http_call_push(struct http_call *call); /* more was given to its upload */
+void http_call_set_idle(struct http_call *call, uint64_t idle_ns); /* of one that runs */
+void http_call_push(struct http_call *call);                       /* more was given to its upload */
 
 /* "connect timeout", for messages and receipts. */
 const char *http_failure_name(enum http_failure failure);
