@@ -13,7 +13,8 @@ struct expansion {
 	const struct config_source *source;
 	struct text out;
 	bool replaced;
-	char why[384]; /* empty: no error */
+	struct slice blank; /* as config_node.blank */
+	char why[384];      /* empty: no error */
 };
 
 static bool is_name(struct slice name)
@@ -54,6 +55,8 @@ static void add_variable(struct expansion *expansion, struct slice inside)
 		snprintf(expansion->why, sizeof(expansion->why),
 			"environment variable %s is not set (set it, or give a default: ${%s:-value})", terminated,
 			terminated);
+	if (!mark && value && !value[strspn(value, " \t\r\n")])
+		expansion->blank = name;
 	expansion->replaced = true;
 }
 
@@ -106,6 +109,8 @@ void config_expand(struct config_node *scalar, const struct config_source *sourc
 		const char *copy = config_copy(memory, text_slice(&expansion.out));
 
 		scalar->replaced = expansion.replaced;
+		if (expansion.blank.size)
+			scalar->blank = config_copy(memory, expansion.blank);
 		if (copy)
 			scalar->text = slice_of(copy, expansion.out.size);
 	}

@@ -287,6 +287,24 @@ static void on_event(struct reader *reader, const yaml_event_t *event)
 	}
 }
 
+/* libyaml's own words hide two common causes. */
+static const char *expected_syntax(const struct reader *reader)
+{
+	struct slice rest = reader->source->yaml, line = slice_cut(&rest, '\n');
+	const char *context = reader->parser.context;
+	size_t indent = 0;
+
+	for (size_t i = 0; i < reader->parser.problem_mark.line; i++)
+		line = slice_cut(&rest, '\n');
+	while (indent < line.size && line.data[indent] == ' ')
+		indent++;
+	if (indent < line.size && line.data[indent] == '\t')
+		return "spaces: YAML cannot be indented with a tab";
+	if (context && strstr(context, "flow") && line.size && memmem(line.data, line.size, "${", 2))
+		return "YAML; inside { } and [ ] a variable needs quotes, as in \"${NAME}\"";
+	return "YAML";
+}
+
 /* An encoding error has an offset and no mark; a syntax error has a mark, the better one in problem_mark. */
 static void complain_of_syntax(struct reader *reader)
 {
@@ -300,8 +318,8 @@ static void complain_of_syntax(struct reader *reader)
 		reader->memory->failed = true;
 	else
 		config_complain(reader->errors, line_of(&parser->problem_mark), column_of(&parser->problem_mark),
-			"%s%s%s (expected YAML)", problem, parser->context ? ", " : "",
-			parser->context ? parser->context : "");
+			"%s%s%s (expected %s)", problem, parser->context ? ", " : "",
+			parser->context ? parser->context : "", expected_syntax(reader));
 	reader->broken = true;
 }
 

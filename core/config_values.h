@@ -5,6 +5,7 @@
 struct strings {
 	unsigned count;
 	char **list;
+	const void *compiled; /* what its field's compile() made of it; NULL: nothing */
 };
 
 struct named_value {

@@ -38,13 +38,32 @@ void metrics_print_sample(struct text *text, const char *name, uint64_t value)
 	text_char(text, '\n');
 }
 
+/* The text format has these three escapes and no others. */
+static void add_label_value(struct text *text, const char *value)
+{
+	text_char(text, '"');
+	for (struct slice rest = slice_of_string(value); rest.size;) {
+		char first = rest.data[0];
+		size_t bytes = (unsigned char)first < 0x80 ? 1 : text_utf8_bytes(rest.data, rest.size);
+
+		if (first == '"' || first == '\\')
+			text_char(text, '\\');
+		if (first == '\n')
+			text_literal(text, "\\n");
+		else
+			text_add(text, bytes ? slice_of(rest.data, bytes) : SLICE("\uFFFD"));
+		rest = slice_after(rest, bytes ? bytes : 1);
+	}
+	text_char(text, '"');
+}
+
 void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number)
 {
 	text_string(text, name);
 	text_char(text, '{');
 	text_string(text, label);
 	text_char(text, '=');
-	text_json(text, slice_of_string(value));
+	add_label_value(text, value);
 	text_literal(text, "} ");
 	text_u64(text, number);
 	text_char(text, '\n');
@@ -87,6 +106,22 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 	text_char(text, '\n');
 }
 
+/* Metrics with the same label value are one series, which is printed with the first of them. */
+static void print_series(struct text *text, struct metrics_shards shards, const struct metrics_row *row, unsigned index)
+{
+	const char *value = row->label_value(index);
+	uint64_t sum = 0;
+
+	for (unsigned i = 0; i < row->label_count; i++) {
+		if (strcmp(row->label_value(i), value) != 0)
+			continue;
+		if (i < index)
+			return;
+		sum += metrics_sum(shards, row->offset + i * sizeof(metric));
+	}
+	metrics_print_labelled(text, row->name, row->label, value, sum);
+}
+
 void metrics_print_rows(struct text *text, struct metrics_shards shards, const struct metrics_row *rows, size_t count)
 {
 	for (const struct metrics_row *row = rows; row < rows + count; row++) {
@@ -96,7 +131,6 @@ void metrics_print_rows(struct text *text, struct metrics_shards shards, const s
 		else if (!row->label)
 			metrics_print_sample(text, row->name, metrics_sum(shards, row->offset));
 		for (unsigned i = 0; i < row->label_count; i++)
-			metrics_print_labelled(text, row->name, row->label, row->label_value(i),
-				metrics_sum(shards, row->offset + i * sizeof(metric)));
+			print_series(text, shards, row, i);
 	}
 }

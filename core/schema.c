@@ -44,6 +44,24 @@ static bool knows(const struct schema *schema, struct slice name)
 	return false;
 }
 
+/* Container tools turn an unset variable into a blank one, which would lift a restriction without a word. */
+static bool complain_if_blank(
+	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node)
+{
+	if (!walk->restricts || !node || !node->blank)
+		return false;
+	config_complain(walk->errors, node->line, node->column,
+		"%s: environment variable %s is blank (expected a value, or ${%s:-} for none on purpose)", field->name,
+		node->blank, node->blank);
+	return true;
+}
+
+/* `${VAR:-}` also says "none" in quotes, which it needs inside braces and brackets. */
+static bool is_none_on_purpose(const struct schema_walk *walk, const struct config_node *node)
+{
+	return walk->restricts && node->replaced && node->text.size == 0;
+}
+
 /* The next word of a default list; false at its end. */
 static bool next_word(struct slice *words, struct slice *word)
 {
@@ -107,12 +125,18 @@ static void read_words(
 	for (entry = node->first; entry; entry = entry->next) {
 		const struct config_node *item = entry->value;
 
+		if (complain_if_blank(walk, field, item))
+			continue;
+		if (is_none_on_purpose(walk, item))
+			continue;
 		if (item->kind != CONFIG_SCALAR || config_is_null(item) || (walk->typed && item->plain) ||
 			!schema_accepts(field, item->text))
 			schema_refuse(walk, field, item, field->name);
 		else
 			add_word(walk, field, place, item->text);
 	}
+	if (field->compile && ((struct strings *)place)->count)
+		((struct strings *)place)->compiled = field->compile(place, walk->memory);
 }
 
 static void read_pairs(
@@ -169,6 +193,7 @@ static void read_items(
 
 		if (named)
 			*(char **)(void *)item = config_copy(walk->memory, entry->key->text);
+		complain_if_blank(walk, field, entry->value);
 		schema_read(walk, field->object, entry->value, entry->value, item + field->item_offset);
 	}
 	*(char **)at(base, field->offset) = items;
@@ -341,7 +366,7 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 	const struct config_node *owner, void *target)
 {
 	const struct config_entry *entry;
-	bool quiet = walk->quiet;
+	bool quiet = walk->quiet, restricts = walk->restricts;
 	unsigned i;
 
 	if (node && node->kind != CONFIG_MAP) {
@@ -358,12 +383,16 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 		const struct schema_field *field = &schema->fields[i];
 		const struct config_node *value = config_member(node, field->name);
 
-		if (config_is_null(value)) {
+		walk->restricts = restricts || field->restricts;
+		if (complain_if_blank(walk, field, value)) {
+			read_default(walk, field, NULL, target);
+		} else if (config_is_null(value) || is_none_on_purpose(walk, value)) {
 			read_default(walk, field, owner, target);
 		} else {
 			read_field(walk, field, value, owner, target);
 			tell_build(walk, field, value, target);
 		}
 	}
+	walk->restricts = restricts;
 	walk->quiet = quiet;
 }

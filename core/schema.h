@@ -65,7 +65,8 @@ struct schema_field {
 	const char *expected;            /* what `check` or `parse` wants, for messages */
 	schema_check *check;
 	schema_parse *parse;
-	schema_print *print; /* PARSED: as JSON */
+	const void *(*compile)(const struct strings *strings, struct config_memory *memory); /* STRINGS */
+	schema_print *print;                                                                 /* PARSED: as JSON */
 	const struct schema *object;
 };
 

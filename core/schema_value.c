@@ -205,6 +205,12 @@ static const char *nearest_name(const struct schema_field *field, const struct c
 	return nearest.best;
 }
 
+static bool is_quoted_wrongly(const struct schema_field *field, const struct config_node *node)
+{
+	return node->kind == CONFIG_SCALAR && !node->plain && !node->replaced &&
+	       (field->type == SCHEMA_BOOL || field->type == SCHEMA_INTEGER || field->type == SCHEMA_DECIMAL);
+}
+
 void schema_refuse(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, const char *name)
 {
@@ -212,9 +218,10 @@ void schema_refuse(
 	const char *near = nearest_name(field, node);
 
 	show(node, field->secret, shown, sizeof(shown));
-	config_complain(walk->errors, node->line, node->column, "%s: %s will not do (%s%s%sexpected %s)", name, shown,
+	config_complain(walk->errors, node->line, node->column, "%s: %s will not do (%s%s%sexpected %s%s)", name, shown,
 		near ? "did you mean \"" : "", near ? near : "", near ? "\"? " : "",
-		schema_expected(field, expected, sizeof(expected)));
+		schema_expected(field, expected, sizeof(expected)),
+		is_quoted_wrongly(field, node) ? ", without quotes" : "");
 }
 
 static int name_index(const struct schema_field *field, struct slice text)
@@ -238,8 +245,8 @@ bool schema_accepts(const struct schema_field *field, struct slice text)
 
 static bool read_bool(struct slice text, int64_t *value)
 {
-	*value = slice_equal(text, SLICE("true"));
-	return *value || slice_equal(text, SLICE("false"));
+	*value = slice_equal_nocase(text, SLICE("true"));
+	return *value || slice_equal_nocase(text, SLICE("false"));
 }
 
 static bool read_number(const struct schema_field *field, struct slice text, int64_t *value)
@@ -271,7 +278,7 @@ static bool is_typed_wrongly(
 		       field->type == SCHEMA_ROW);
 }
 
-bool schema_read_value(
+static bool read_value(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place)
 {
 	bool good = node->kind == CONFIG_SCALAR && !is_typed_wrongly(walk, field, node);
@@ -297,4 +304,32 @@ bool schema_read_value(
 	if (!good)
 		schema_refuse(walk, field, node, field->name);
 	return good;
+}
+
+/* A text from a file or a secret store often ends with a line end. */
+static bool read_head_value(
+	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place)
+{
+	struct config_node trimmed = *node;
+	struct slice *text = &trimmed.text;
+
+	while (text->size && (text->data[text->size - 1] == '\n' || text->data[text->size - 1] == '\r'))
+		text->size--;
+	for (size_t i = 0; i < text->size; i++) {
+		if (!iscntrl((unsigned char)text->data[i]) || text->data[i] == '\t')
+			continue;
+		config_complain(walk->errors, node->line, node->column,
+			"%s: byte %zu is a line end or another control character (expected one line of text)",
+			field->name, i + 1);
+		return false;
+	}
+	return read_value(walk, field, &trimmed, place);
+}
+
+bool schema_read_value(
+	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *place)
+{
+	if ((field->in_head || field->secret) && !walk->typed)
+		return read_head_value(walk, field, node, place);
+	return read_value(walk, field, node, place);
 }

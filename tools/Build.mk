@@ -3,6 +3,6 @@ tollgate-y += main.o cli_check.o cli_explain.o cli_receipts.o cli_keys.o cli_spe
 tollgate-y += client.o http_get.o http_answer.o outline.o receipt_row.o
 tollgate-$(CONFIG_TLS) += http_tls.o
 loadgen-$(CONFIG_TLS) += http_tls.o
-tollgate-y += run.o run_addresses.o
+tollgate-y += run.o run_addresses.o run_config.o run_seccomp.o data_dir.o
 test-y += http_answer_test
 http_answer_test-y := http_answer.o

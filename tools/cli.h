@@ -14,6 +14,7 @@ int cli_explain(int argc, char **argv);
 int cli_keys(int argc, char **argv);
 int cli_spend(int argc, char **argv);
 int cli_status(int argc, char **argv);
+int cli_catalog(int argc, char **argv);
 int cli_features(int argc, char **argv);
 
 #endif

@@ -7,6 +7,7 @@
 #include "route/settings/settings.h"
 #include "store/ledger.h"
 #include "tools/cli.h"
+#include "tools/data_dir.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -14,18 +15,19 @@
 #include <string.h>
 
 static const char help[] =
-	"usage: tollgate check -c FILE\n"
+	"usage: tollgate check [--strict] -c FILE\n"
 	"       tollgate check --receipts -d DATA_DIR\n"
 	"       tollgate check --ledger -d DATA_DIR\n"
 	"\n"
 	"The first reads a configuration and prints everything that is wrong with it, each as\n"
-	"FILE:LINE:COLUMN: message.\n"
+	"FILE:LINE:COLUMN: message. It also warns of what the configuration leaves open.\n"
 	"The second reads the receipts of a gateway that does not run, and verifies their hash chain,\n"
 	"indexes and sums.\n"
 	"The third reads what was paid into the workspaces' balances: numbers, sums, and what is left by the "
 	"receipts.\n"
 	"\n"
 	"  -c, --config FILE    the configuration (YAML)\n"
+	"      --strict         fail if anything is open\n"
 	"      --receipts       verify receipts\n"
 	"      --ledger         verify the ledger\n"
 	"  -d, --data-dir DIR   where they are: data_dir of the configuration\n"
@@ -35,12 +37,12 @@ static const char help[] =
 
 struct check {
 	const char *config_path, *data_dir;
-	bool receipts, ledger;
+	bool receipts, ledger, strict;
 };
 
 struct reader {
 	const char *path;
-	unsigned warnings;
+	unsigned warnings, exposures;
 };
 
 static void complain(void *context, unsigned line, unsigned column, const char *message)
@@ -85,10 +87,19 @@ static int check_certificates(struct reader *reader, const struct settings *sett
 	return 0;
 }
 
-static int check_config(const char *path)
+static void warn_of_exposure(void *context, const char *line)
+{
+	struct reader *reader = context;
+
+	reader->exposures++;
+	fprintf(stderr, "%s: warning: %s\n", reader->path, line);
+}
+
+static int check_config(const char *path, bool strict)
 {
 	struct reader reader = {.path = path};
 	struct settings *settings = settings_load(path, complain, warn, &reader);
+	bool good;
 
 	if (!settings)
 		return CLI_FAILED;
@@ -96,13 +107,18 @@ static int check_config(const char *path)
 		settings_free(settings);
 		return CLI_FAILED;
 	}
-	printf("%s: good: %u providers, %u models, %u keys", path, settings->provider_count, settings->model_count,
-		settings->key_count);
+	exposure_list(settings, warn_of_exposure, &reader);
+	data_dir_review(settings->data_dir, warn_of_exposure, &reader);
+	good = !strict || reader.exposures == 0;
+	printf("%s: %s: %u providers, %u models, %u keys", path, good ? "good" : "not safe", settings->provider_count,
+		settings->model_count, settings->key_count);
 	if (reader.warnings)
 		printf("; %u warning%s, see above", reader.warnings, reader.warnings == 1 ? "" : "s");
+	if (reader.exposures)
+		printf("; %u open, see above", reader.exposures);
 	putchar('\n');
 	settings_free(settings);
-	return CLI_DONE;
+	return good ? CLI_DONE : CLI_FAILED;
 }
 
 static void say(void *context, const char *line)
@@ -137,6 +153,7 @@ static int read_options(struct check *check, int argc, char **argv)
 		{"data-dir", required_argument, NULL, 'd'},
 		{"receipts", no_argument, NULL, 'r'},
 		{"ledger", no_argument, NULL, 'l'},
+		{"strict", no_argument, NULL, 's'},
 		{"help", no_argument, NULL, 'h'},
 		{NULL, 0, NULL, 0},
 	};
@@ -156,6 +173,9 @@ static int read_options(struct check *check, int argc, char **argv)
 		case 'r':
 			check->receipts = true;
 			break;
+		case 's':
+			check->strict = true;
+			break;
 		case 'h':
 			fputs(help, stdout);
 			return 1;
@@ -166,7 +186,8 @@ static int read_options(struct check *check, int argc, char **argv)
 	}
 	/* One of the three, and only with what belongs to it. */
 	if (optind != argc || (check->receipts || check->ledger) != !!check->data_dir ||
-		(check->receipts && check->ledger) || !!check->data_dir == !!check->config_path) {
+		(check->receipts && check->ledger) || !!check->data_dir == !!check->config_path ||
+		(check->strict && !check->config_path)) {
 		fputs(help, stderr);
 		return -1;
 	}
@@ -182,5 +203,5 @@ int cli_check(int argc, char **argv)
 		return rc < 0 ? CLI_USAGE : CLI_DONE;
 	if (check.ledger)
 		return check_ledger(check.data_dir);
-	return check.receipts ? check_receipts(check.data_dir) : check_config(check.config_path);
+	return check.receipts ? check_receipts(check.data_dir) : check_config(check.config_path, check.strict);
 }

@@ -30,6 +30,21 @@ bool client_take_option(struct client *client, int option, const char *argument)
 	}
 }
 
+/* A key from a file often ends with a line end. */
+static bool take_key(struct client *client)
+{
+	const char *key = client->admin_key;
+	size_t size = strcspn(key, "\r\n");
+
+	if (size >= sizeof(client->bearer) || key[size + strspn(key + size, "\r\n")]) {
+		fprintf(stderr, "tollgate: the key will not do (expected one line of at most %zu bytes)\n",
+			sizeof(client->bearer) - 1);
+		return false;
+	}
+	snprintf(client->bearer, sizeof(client->bearer), "%.*s", (int)size, key);
+	return true;
+}
+
 bool client_open(struct client *client)
 {
 	if (!client->url)
@@ -40,6 +55,8 @@ bool client_open(struct client *client)
 		fputs("tollgate: no key: set TOLLGATE_MASTER_KEY or give --admin-key\n", stderr);
 		return false;
 	}
+	if (!take_key(client))
+		return false;
 	client->parser = json_parser_open(DOCUMENT_BYTES_MAX);
 	if (!client->parser)
 		fputs("tollgate: out of memory\n", stderr);
@@ -74,7 +91,7 @@ static void tell_refusal(const struct client *client, bool parsed)
 
 bool client_ask(struct client *client, const char *method, const char *path, const char *json)
 {
-	const struct http_question question = {method, path, client->admin_key, json};
+	const struct http_question question = {method, path, client->bearer, json};
 	char why[HTTP_GET_WHY_BYTES] = "out of memory";
 	struct json_error error;
 	bool parsed;

@@ -10,6 +10,7 @@
 
 struct client {
 	const char *url, *admin_key;
+	char bearer[256 + 1];    /* admin_key as it is sent */
 	struct http_trust trust; /* for https */
 	bool json;
 	struct json_parser *parser; /* holds the last answer's view */

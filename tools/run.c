@@ -9,26 +9,29 @@
 #include <assert.h>
 #include <errno.h>
 #include <getopt.h>
-#include <poll.h>
 #include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/clock.h"
 #include "core/heap.h"
 #include "core/kconfig.h"
-#include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/node.h"
+#include "route/notify/webhook.h"
+#include "route/tenancy/tenancy.h"
 #include "tools/cli.h"
+#include "tools/data_dir.h"
 #include "tools/run_addresses.h"
+#include "tools/run_config.h"
+#include "tools/run_seccomp.h"
 
 enum {
 	LOG_FLUSH_MS = 50,  /* how long a log record waits at most, while there are some */
@@ -39,52 +42,19 @@ enum {
 };
 
 struct run {
-	const char *config_path;
+	struct run_config config;
+	struct reload_queue reloads;
+	bool no_seccomp;
 	uint32_t ring_without;
 	struct node *node;
 	unsigned shard_count;
 	sem_t started; /* posted once by each shard */
 	char name[NODE_NAME_MAX + 1];
-	uint64_t drain_timeout_ns;
 	sigset_t signals;
 };
 
-/* What is said while serving is not worth waiting for whoever does not read it: signals are taken in between. */
-static bool can_say(void)
-{
-	struct pollfd sink = {.fd = STDERR_FILENO, .events = POLLOUT};
-
-	return poll(&sink, 1, 0) != 0;
-}
-
-__attribute__((format(printf, 1, 2))) static void say(const char *format, ...)
-{
-	va_list arguments;
-
-	if (!can_say())
-		return;
-	va_start(arguments, format);
-	vfprintf(stderr, format, arguments);
-	va_end(arguments);
-}
-
-static void complain(void *context, unsigned line, unsigned column, const char *message)
-{
-	const char *path = context;
-
-	if (line)
-		say("%s:%u:%u: %s\n", path, line, column, message);
-	else
-		say("%s: %s\n", path, message);
-}
-
-static void warn(void *context, unsigned line, unsigned column, const char *message)
-{
-	say("%s:%u:%u: warning: %s\n", (const char *)context, line, column, message);
-}
-
 static const char help[] =
-	"usage: tollgate run -c FILE [--ring-without LIST]\n"
+	"usage: tollgate run -c FILE [--ring-without LIST] [--no-seccomp]\n"
 	"\n"
 	"Serves in the foreground. SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, what is in flight "
 	"is finished,\n"
@@ -94,6 +64,7 @@ static const char help[] =
 	"      --ring-without LIST  do as if the kernel lacked these: a comma-separated list of no_sqarray, "
 	"socket_options,\n"
 	"                       receive_limit, or all\n"
+	"      --no-seccomp       do not restrict system calls after the start\n"
 	"  -h, --help             this text\n";
 
 /* 0: go on; 1: help was asked for; -1: usage error, said. */
@@ -102,6 +73,7 @@ static int read_options(struct run *run, int argc, char **argv)
 	static const struct option options[] = {
 		{"config", required_argument, NULL, 'c'},
 		{"ring-without", required_argument, NULL, 'w'},
+		{"no-seccomp", no_argument, NULL, 's'},
 		{"help", no_argument, NULL, 'h'},
 		{NULL, 0, NULL, 0},
 	};
@@ -110,13 +82,16 @@ static int read_options(struct run *run, int argc, char **argv)
 	for (int c; (c = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
 		switch (c) {
 		case 'c':
-			run->config_path = optarg;
+			run->config.path = optarg;
 			break;
 		case 'w':
 			if (ring_features_parse(optarg, &run->ring_without) < 0) {
 				fprintf(stderr, "tollgate run: --ring-without: unknown feature in \"%s\"\n", optarg);
 				return -1;
 			}
+			break;
+		case 's':
+			run->no_seccomp = true;
 			break;
 		case 'h':
 			fputs(help, stdout);
@@ -126,7 +101,7 @@ static int read_options(struct run *run, int argc, char **argv)
 			return -1;
 		}
 	}
-	if (!run->config_path || optind != argc) {
+	if (!run->config.path || optind != argc) {
 		fputs(help, stderr);
 		return -1;
 	}
@@ -175,6 +150,14 @@ static void on_shard_started(void *context)
 	sem_post(&((struct run *)context)->started);
 }
 
+static void warn_of_webhook(void *config, const char *workspace, const char *field, struct slice host)
+{
+	run_say(config, LOG_WARN,
+		"tollgate: warning: open: %s of workspace %s (%.*s) is older than webhooks.allow and may reach any "
+		"address (unset it and set it again)",
+		field, workspace, (int)host.size, host.data);
+}
+
 static int open_node(struct run *run, struct settings *settings, char *why, size_t why_bytes)
 {
 	struct node_options options = {.name = run->name,
@@ -188,6 +171,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES,
 			.without = run->ring_without},
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
+		.reloads = &run->reloads,
 		.log_fd = STDERR_FILENO,
 		.shard_started = on_shard_started,
 		.context = run};
@@ -200,6 +184,9 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		return rc;
 	}
 	rc = node_open(&run->node, &options, why, why_bytes);
+	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
+		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->settings,
+			warn_of_webhook, &run->config);
 	for (unsigned i = 0; rc == 0 && i < run->shard_count; i++) {
 		rc = node_start_shard(run->node, i, run->shard_count <= cpu_count ? cpus[i] : -1, why, why_bytes);
 		if (rc < 0)
@@ -209,73 +196,6 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		rc = node_start_result(run->node, i, why, why_bytes);
 	}
 	return rc;
-}
-
-static bool same_listeners(const struct settings *a, const struct settings *b)
-{
-	if (a->listener_count != b->listener_count || a->admin_has_address != b->admin_has_address ||
-		memcmp(&a->admin_address, &b->admin_address, sizeof(a->admin_address)) != 0)
-		return false;
-	for (unsigned i = 0; i < a->listener_count; i++)
-		if (a->listeners[i].has_tls != b->listeners[i].has_tls ||
-			memcmp(&a->listeners[i].address, &b->listeners[i].address, sizeof(a->listeners[i].address)) !=
-				0)
-			return false;
-	return true;
-}
-
-/* What was opened at the start stays as it is until the next one, and who changed it is told so. */
-static void warn_of_restart(const struct settings *old, const struct settings *new)
-{
-	const struct {
-		const char *name;
-		bool same;
-	} fields[] = {
-		{"listen and admin.address", same_listeners(old, new)},
-		{"data_dir", strcmp(old->data_dir, new->data_dir) == 0},
-		{"durability", old->durability == new->durability},
-		{"shards", old->shards == new->shards},
-	};
-
-	for (unsigned i = 0; i < sizeof(fields) / sizeof(*fields); i++)
-		if (!fields[i].same)
-			say("tollgate: warning: %s changed, which needs a restart\n", fields[i].name);
-}
-
-static void say_warning(void *context, const char *line)
-{
-	(void)context;
-	say("tollgate: warning: %s\n", line);
-}
-
-static void warn_of_certificates(const struct run *run)
-{
-	int64_t now_s = (int64_t)(clock_wall_ns() / NS_PER_S);
-
-	if (CONFIG(TLS))
-		snapshot_tls_warn(node_tls(run->node), node_settings(run->node), now_s, say_warning, NULL);
-}
-
-static void reload(struct run *run)
-{
-	struct settings *settings =
-		settings_load(run->config_path, complain, warn, (void *)(uintptr_t)run->config_path);
-	char why[512];
-	int rc;
-
-	if (!settings) {
-		say("tollgate: the configuration was not changed: %s has errors\n", run->config_path);
-		return;
-	}
-	warn_of_restart(node_settings(run->node), settings);
-	rc = node_reload(run->node, settings, why, sizeof(why));
-	if (rc < 0) {
-		say("tollgate: the configuration was not changed: %s\n", why);
-		return;
-	}
-	warn_of_certificates(run);
-	run->drain_timeout_ns = node_settings(run->node)->drain_timeout_ns;
-	say("tollgate: configuration reloaded\n");
 }
 
 /* The next signal, or 0 after `wait_ms`. The log is flushed; *flushed is how many records that were. */
@@ -293,29 +213,40 @@ static void serve(struct run *run)
 {
 	unsigned flushed = 0;
 
+	run->config.serving = true;
 	for (;;) {
 		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
+		struct reload_job *job;
 
-		if (signal_number == SIGHUP)
-			reload(run);
-		else if (signal_number)
+		if (signal_number && signal_number != SIGHUP)
 			return;
+		job = reload_queue_take(&run->reloads);
+		if (job || signal_number == SIGHUP)
+			run_config_reload(&run->config, run->node, job);
 	}
+}
+
+/* A job holds its request, so a drain would wait for it for ever. */
+static void refuse_reloads(struct run *run)
+{
+	for (struct reload_job *job; (job = reload_queue_take(&run->reloads));)
+		reload_job_finish(job, RELOAD_DRAINING);
 }
 
 static void drain(struct run *run)
 {
 	struct gateway *gateway = node_gateway(run->node);
-	uint64_t deadline_ns = clock_monotonic_ns() + run->drain_timeout_ns;
+	uint64_t deadline_ns = clock_monotonic_ns() + node_settings(run->node)->drain_timeout_ns;
 	bool aborted = false;
 	unsigned flushed;
 
-	say("tollgate: draining\n");
+	run_say(&run->config, LOG_INFO, "tollgate: draining");
 	gateway_drain(gateway);
 	while (!gateway_drained(gateway)) {
 		int signal_number = next_signal(run, LOG_FLUSH_MS, &flushed);
 		bool now = signal_number == SIGTERM || signal_number == SIGINT;
 
+		refuse_reloads(run);
 		if (!aborted && (now || clock_monotonic_ns() >= deadline_ns)) {
 			gateway_abort(gateway);
 			aborted = true;
@@ -323,10 +254,20 @@ static void drain(struct run *run)
 	}
 }
 
+/* Valgrind and some kernels have no seccomp. The gateway serves there all the same. */
+static void restrict_system_calls(const struct run *run)
+{
+	int rc = run->no_seccomp ? 0 : run_seccomp_load();
+
+	if (run->no_seccomp || rc < 0)
+		run_say(&run->config, LOG_WARN, "tollgate: warning: open: system calls are not restricted (%s)",
+			rc < 0 ? strerror(-rc) : "--no-seccomp");
+}
+
 static void say_ready(const struct run *run)
 {
 	const struct settings *settings = node_settings(run->node);
-	unsigned listeners = settings->listener_count + settings->admin_has_address;
+	unsigned listeners = settings_listener_total(settings);
 	char features[128];
 
 	ring_features_name(ring_features(node_shard(run->node, 0)->ring), features, sizeof(features));
@@ -343,13 +284,15 @@ static void abandon(struct run *run)
 
 	gateway_drain(gateway);
 	gateway_abort(gateway);
-	while (!gateway_drained(gateway))
+	while (!gateway_drained(gateway)) {
 		next_signal(run, LOG_FLUSH_MS, &flushed);
+		refuse_reloads(run);
+	}
 }
 
 int cli_run(int argc, char **argv)
 {
-	struct run run = {.shard_count = 0};
+	struct run run = {.config.format = LOG_HUMAN};
 	struct settings *settings;
 	int cpus[SETTINGS_SHARDS_MAX];
 	char why[512] = "out of memory";
@@ -365,22 +308,24 @@ int cli_run(int argc, char **argv)
 	pthread_sigmask(SIG_BLOCK, &run.signals, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	set_limits();
-	settings = settings_load(run.config_path, complain, warn, (void *)(uintptr_t)run.config_path);
+	umask(077);
+	settings = run_config_load(&run.config);
 	if (!settings)
 		return 1;
-	run.drain_timeout_ns = settings->drain_timeout_ns;
+	data_dir_close(settings->data_dir, run_warn, &run.config);
 	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	run.shard_count = run.shard_count ? run.shard_count : 1;
 	heap_set_up(run.shard_count + SERVICE_THREADS_MAX);
 	find_name(&run);
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
-		fprintf(stderr, "tollgate: cannot start: %s\n", why);
+		run_say(&run.config, LOG_ERROR, "tollgate: cannot start: %s", why);
 		if (run.node)
 			abandon(&run);
 	} else {
 		heap_settle();
-		warn_of_certificates(&run);
+		run_config_review(&run.config, run.node);
+		restrict_system_calls(&run);
 		say_ready(&run);
 		serve(&run);
 		drain(&run);

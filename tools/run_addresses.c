@@ -4,15 +4,14 @@
  */
 #include "tools/run_addresses.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "core/clock.h"
 #include "core/ring.h"
+#include "route/settings/settings_text.h"
 
 enum {
 	/* A process that was killed is gone before its sockets are: the kernel closes those of an io_uring afterwards.
@@ -35,17 +34,12 @@ static int try_patiently(const struct sockaddr_storage *address)
 
 static int try_address(const struct sockaddr_storage *address, char *why, size_t why_bytes)
 {
-	const struct sockaddr_in *in = (const struct sockaddr_in *)address;
-	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)address;
-	bool is_v6 = address->ss_family == AF_INET6;
-	char host[INET6_ADDRSTRLEN] = "", text[INET6_ADDRSTRLEN + sizeof("[]:65535")];
+	char text[ADDRESS_TEXT_BYTES];
 	int rc = try_patiently(address);
 
 	if (rc == 0)
 		return 0;
-	inet_ntop(address->ss_family, is_v6 ? (const void *)&in6->sin6_addr : (const void *)&in->sin_addr, host,
-		sizeof(host));
-	snprintf(text, sizeof(text), is_v6 ? "[%s]:%u" : "%s:%u", host, ntohs(is_v6 ? in6->sin6_port : in->sin_port));
+	format_address(address, text);
 	if (rc == -EADDRINUSE)
 		snprintf(why, why_bytes, "%s is in use by another process", text);
 	else
@@ -57,9 +51,7 @@ int run_addresses_try(const struct settings *settings, char *why, size_t why_byt
 {
 	int rc = 0;
 
-	for (unsigned i = 0; rc == 0 && i < settings->listener_count; i++)
-		rc = try_address(&settings->listeners[i].address, why, why_bytes);
-	if (rc == 0 && settings->admin_has_address)
-		rc = try_address(&settings->admin_address, why, why_bytes);
+	for (unsigned i = 0; rc == 0 && i < settings_listener_total(settings); i++)
+		rc = try_address(&settings_listener(settings, i)->address, why, why_bytes);
 	return rc;
 }

@@ -3,6 +3,7 @@
 
 #include "core/version.h"
 #include "route/call/call_shard.h"
+#include "route/notify/webhook.h"
 
 #include <errno.h>
 
@@ -53,6 +54,21 @@ static void print_store(const struct services *services, struct text *text)
 	text_literal(text, "}");
 }
 
+static void print_legacy_webhook(void *context, const char *workspace, const char *field, struct slice host)
+{
+	struct text *text = context;
+
+	if (text->data[text->size - 1] != '[')
+		text_char(text, ',');
+	text_literal(text, "{\"workspace\":");
+	text_json(text, slice_of_string(workspace));
+	text_literal(text, ",\"field\":");
+	text_json(text, slice_of_string(field));
+	text_literal(text, ",\"host\":");
+	text_json(text, host);
+	text_char(text, '}');
+}
+
 static void print_status(const struct request *request, struct text *text)
 {
 	const struct services *services = request->worker->services;
@@ -78,7 +94,9 @@ static void print_status(const struct request *request, struct text *text)
 	text_char(text, ',');
 	print_totals(services, text);
 	print_store(services, text);
-	text_literal(text, "}\n");
+	text_literal(text, ",\"unrestricted_webhooks\":[");
+	webhook_list_legacy(settings, print_legacy_webhook, text);
+	text_literal(text, "]}\n");
 }
 
 static void admin_status(struct request *request)

@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/fleet/deployment_metrics.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/request/authenticate.h"
 #include "route/request/respond.h"
 
 #include <stddef.h>
@@ -165,17 +166,29 @@ static void print_metrics(const struct request *request, struct text *text)
 	}
 }
 
+static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)
+{
+	const struct api_error error = api_error_of(status, code, message, SLICE_NONE);
+
+	request_refuse(request, &error);
+}
+
 static void page_metrics(struct request *request)
 {
-	if (!request->settings->telemetry.metrics) {
-		struct api_error error = {.status = 404,
-			.code = SLICE("metrics_off"),
-			.message = SLICE("Metrics are turned off in the configuration (telemetry.metrics).")};
+	const struct telemetry_settings *telemetry = &request->settings->telemetry;
+	struct slice token = slice_of_string(telemetry->metrics_token);
 
-		request_refuse(request, &error);
-		return;
-	}
-	request_answer_printed(request, SLICE("text/plain; version=0.0.4; charset=utf-8"), print_metrics);
+	if (!telemetry->metrics)
+		refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are turned off in the configuration (telemetry.metrics)."));
+	else if (telemetry->metrics_on == METRICS_ON_ADMIN && !request->on_admin_listener)
+		refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are served on admin.address alone (telemetry.metrics_on)."));
+	else if (token.size && !same_secret(key_presented(&request->http->head), token))
+		refuse(request, 401, SLICE("invalid_api_key"),
+			SLICE("Send telemetry.metrics_token as 'Authorization: Bearer TOKEN'."));
+	else
+		request_answer_printed(request, SLICE("text/plain; version=0.0.4; charset=utf-8"), print_metrics);
 }
 
 static const struct route routes[] = {

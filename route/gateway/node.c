@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "proto/http/http_server_peers.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
@@ -32,19 +33,11 @@ struct node {
 	struct node_shard *shards;
 };
 
-static struct settings_ref *make_snapshot(void *context, struct settings_ref *base, struct settings *settings,
-	void (*free_settings)(struct settings *settings))
+static struct settings_ref *make_snapshot(void *context, const struct tenancy_version *version)
 {
 	struct gateway *gateway = context;
-	struct snapshot *config = snapshot_make_over(snapshot_of(base), gateway->fleet, settings, free_settings);
 
-	if (!config)
-		return NULL;
-	config->limits = limit_book_bind(gateway->limits, settings, gateway->services.store);
-	if (config->limits)
-		return &config->ref;
-	snapshot_give(&config);
-	return NULL;
+	return snapshot_make_version(version, gateway->fleet, gateway->limits, gateway->services.store);
 }
 
 static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)
@@ -72,7 +65,7 @@ static void run_watch(void *context, struct shard *shard, struct settings_ref *c
 	watch_look(gateway->watch, shard, snapshot_of(current));
 }
 
-static const struct tenancy_hooks tenancy_hooks = {.make = make_snapshot,
+static const struct tenancy_hooks tenancy_hooks = {.make_snapshot = make_snapshot,
 	.shard = shard_at,
 	.configure = configure_shard,
 	.spare_bytes = sizeof(struct shard_snapshot),
@@ -89,6 +82,22 @@ static struct webhook_shard *watch_sender(void *context)
 static bool senders_drained(void *context)
 {
 	return gateway_shards_drained(context);
+}
+
+static int open_shared(struct node *node, char *why, size_t why_bytes)
+{
+	struct services *services = &node->gateway.services;
+	uint64_t seed;
+
+	rand_system(&seed, sizeof(seed));
+	services->peers = peers_open(seed);
+	services->admin_peers = peers_open(seed);
+	if (!services->peers || !services->admin_peers) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	return offload_open(
+		&services->offload, (services->shard_count + 1) / 2, node->options.ring.without, why, why_bytes);
 }
 
 static int open_threads(struct node *node, char *why, size_t why_bytes)
@@ -115,6 +124,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		return -EIO;
 	}
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = open_shared(node, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = resolver_open(&gateway->resolver, why, why_bytes);
@@ -190,6 +202,8 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	made->options.settings = NULL;
 	made->gateway.services.node = slice_of_string(options->name);
 	made->gateway.services.shard_count = options->shard_count;
+	made->gateway.services.shards_starting = options->shard_count;
+	made->gateway.services.reloads = options->reloads;
 	made->gateway.services.started_wall_ns = clock_wall_ns();
 	if (CONFIG(TLS))
 		made->gateway.tickets = tls_tickets_make();
@@ -213,6 +227,8 @@ static void on_start(struct shard *shard)
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
 		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
 	tenancy_shard_started(node->gateway.services.tenancy);
+	if (own->result == 0)
+		atomic_fetch_sub(&node->gateway.services.shards_starting, 1);
 	node->options.shard_started(node->options.context);
 }
 
@@ -291,6 +307,7 @@ void node_stop(struct node *node)
 			shard_join(&own->shard);
 		}
 	}
+	offload_stop(&node->gateway.services.offload);
 	if (node->gateway.courier)
 		courier_stop(node->gateway.courier);
 	if (node->gateway.services.tenancy)
@@ -313,6 +330,9 @@ void node_close(struct node *node)
 		if (own->open)
 			shard_close(&own->shard);
 	}
+	offload_close(&node->gateway.services.offload);
+	peers_close(node->gateway.services.peers);
+	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.courier);
 	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.services.tenancy);

@@ -23,7 +23,8 @@ struct node_options {
 	size_t journal_bytes; /* of each shard */
 	struct ring_options ring;
 	uint32_t arena_blocks_kept;
-	int log_fd; /* -1: no log */
+	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
+	int log_fd;                   /* -1: no log */
 	/* In the shard's thread, once for each shard that was started. */
 	void (*shard_started)(void *context);
 	void *context;

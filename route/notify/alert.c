@@ -79,7 +79,7 @@ static void deliver(struct webhook_shard *own, const struct report *report)
 		return;
 	print_body(own, report, &body);
 	if (!body.full)
-		webhook_send(own, workspace, workspace->alert_webhook_url, text_slice(&body), NULL, NULL);
+		webhook_send(own, workspace, WEBHOOK_ALERTS, text_slice(&body), NULL, NULL);
 }
 
 /* ---- what was reached ---- */

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log.h"
+#include "tls/client.h"
 #include "tls/worker.h"
 
 #include <assert.h>
@@ -119,6 +120,8 @@ void courier_close(struct courier *courier)
 		http_client_free(courier->client);
 	if (CONFIG(TLS) && courier->tls)
 		tls_worker_close(courier->tls);
+	if (CONFIG(TLS))
+		tls_client_give(&courier->issuers);
 	shard_close(&courier->shard);
 	free(courier);
 }

@@ -30,9 +30,10 @@ struct courier {
 	struct shard shard;
 	struct courier_options options;
 	struct http_client *client;
-	struct tls_worker *tls; /* NULL without CONFIG_TLS */
-	struct log_writer *log; /* NULL: no log */
-	struct list webhooks;   /* under way: route/notify/webhook.h */
+	struct tls_worker *tls;     /* NULL without CONFIG_TLS */
+	struct tls_client *issuers; /* the system's; NULL until a webhook needs them */
+	struct log_writer *log;     /* NULL: no log */
+	struct list webhooks;       /* under way: route/notify/webhook.h */
 	struct timer drain_timer;
 	struct letter drain_message;
 	bool client_closed;

@@ -137,8 +137,8 @@ static void on_report(struct letter *message)
 	if (sender->log)
 		log_say(sender->log, LOG_WARN, report->what, fields, sizeof(fields) / sizeof(fields[0]));
 	if (report->workspace->alert_webhook_url)
-		webhook_send(sender, report->workspace, report->workspace->alert_webhook_url,
-			slice_of(report->body, report->body_bytes), NULL, NULL);
+		webhook_send(sender, report->workspace, WEBHOOK_ALERTS, slice_of(report->body, report->body_bytes),
+			NULL, NULL);
 	snapshot_give(&report->snapshot);
 	atomic_fetch_sub(&report->watch->unsettled, 1);
 	free(report);

@@ -7,6 +7,8 @@
 #include "route/notify/courier.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings_text.h"
+#include "route/settings/webhook_rule.h"
+#include "tls/client.h"
 
 #include <stdlib.h>
 #include <wolfssl/options.h>
@@ -38,9 +40,39 @@ struct webhook {
 	bool asking, calling, given_up;
 	size_t host_bytes, body_bytes, head_bytes;
 	uint16_t port;
-	bool tls;
+	bool tls, guarded;
 	char host[RESOLVE_NAME_MAX + 1], body[WEBHOOK_BODY_BYTES], head[HEAD_BYTES];
 };
+
+struct target {
+	const char *field, *url;
+	enum webhook_source source;
+};
+
+static struct target target_of(const struct workspace_settings *workspace, enum webhook_kind kind)
+{
+	if (kind == WEBHOOK_ALERTS)
+		return (struct target){
+			"alerts.webhook_url", workspace->alert_webhook_url, workspace->alert_webhook_source};
+	return (struct target){
+		"auto_reload.webhook_url", workspace->auto_reload_webhook_url, workspace->auto_reload_webhook_source};
+}
+
+void webhook_list_legacy(const struct settings *settings, webhook_tell *tell, void *context)
+{
+	for (unsigned i = 0; i < settings->workspace_count; i++) {
+		const struct workspace_settings *workspace = &settings->workspaces[i];
+
+		for (unsigned kind = 0; kind < WEBHOOK_KINDS; kind++) {
+			struct target target = target_of(workspace, kind);
+			struct url_parts url;
+
+			if (target.url && target.source == WEBHOOK_LEGACY &&
+				url_split(slice_of_string(target.url), &url))
+				tell(context, workspace->id, target.field, url.host);
+		}
+	}
+}
 
 uint64_t webhook_pause_ns(unsigned failures)
 {
@@ -220,6 +252,25 @@ static void start_call(struct webhook *hook)
 	http_call_start(hook->courier->client, &hook->call);
 }
 
+/* The connection goes to these very addresses, so a name cannot change between the check and the call. */
+static void call_addresses(struct webhook *hook, struct sockaddr_storage *addresses, unsigned count)
+{
+	unsigned allowed = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (!hook->guarded || webhook_may_reach(&hook->snapshot->settings->webhooks_allow, &addresses[i]))
+			addresses[allowed++] = addresses[i];
+	if (allowed || !hook->guarded) {
+		http_origin_set_addresses(hook->origin, addresses, allowed);
+		start_call(hook);
+	} else if (count) {
+		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
+		give_back(hook, false);
+	} else {
+		failed(hook); /* the origin's earlier addresses may not be allowed any more */
+	}
+}
+
 static void resolved(struct resolve_query *query)
 {
 	struct webhook *hook = container_of(query, struct webhook, query);
@@ -229,8 +280,7 @@ static void resolved(struct resolve_query *query)
 		give_back(hook, false);
 		return;
 	}
-	http_origin_set_addresses(hook->origin, query->addresses, query->result == 0 ? query->count : 0);
-	start_call(hook);
+	call_addresses(hook, query->addresses, query->result == 0 ? query->count : 0);
 }
 
 /* The name is looked up for each attempt: webhooks are rare. */
@@ -240,8 +290,7 @@ static void attempt(struct webhook *hook)
 	struct sockaddr_storage address;
 
 	if (resolve_literal(slice_of(hook->host, hook->host_bytes), hook->port, &address)) {
-		http_origin_set_addresses(hook->origin, &address, 1);
-		start_call(hook);
+		call_addresses(hook, &address, 1);
 		return;
 	}
 	if (!resolver) {
@@ -259,17 +308,39 @@ static void again(struct timer *timer)
 	attempt(container_of(timer, struct webhook, timer));
 }
 
+/* The snapshot has the system's issuers only when the file needs them. NULL: they cannot be read. */
+static struct tls_client *find_issuers(struct webhook *hook)
+{
+	static const struct tls_client_options options = {.ca = NULL};
+	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->snapshot->tls) : NULL;
+	struct courier *courier = hook->courier;
+	char why[256];
+
+	if (client)
+		return client;
+	if (CONFIG(TLS) && !courier->issuers && tls_client_make(&courier->issuers, &options, why, sizeof(why)) < 0 &&
+		courier->log)
+		log_event(courier->log, LOG_WARN, "the system's issuers cannot be read",
+			LOG_TEXT("why", slice_of_string(why)));
+	return courier->issuers;
+}
+
+/* Guarded webhooks have origins of their own: they must not use the addresses or connections of the others. */
 static bool find_origin(struct webhook *hook)
 {
-	struct slice host = slice_of(hook->host, hook->host_bytes), trust = slice_of(NULL, 0);
-	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->snapshot->tls) : NULL;
+	struct slice host = slice_of(hook->host, hook->host_bytes);
+	char memory[sizeof("guarded ") + RESOLVE_NAME_MAX];
+	struct text name = text_over(memory, sizeof(memory));
+	struct tls_client *client;
 
-	if (hook->tls)
-		trust = SLICE("system");
-	hook->origin = http_client_origin(hook->courier->client, host, hook->port, trust);
+	text_string(&name, hook->guarded ? "guarded " : "");
+	text_add(&name, host);
+	hook->origin = http_client_origin(
+		hook->courier->client, text_slice(&name), hook->port, hook->tls ? SLICE("system") : SLICE_NONE);
 	if (!hook->origin || !hook->tls)
 		return hook->origin;
-	return CONFIG(TLS) && client && http_origin_set_tls(hook->origin, hook->courier->tls, client, host) == 0;
+	client = find_issuers(hook);
+	return client && http_origin_set_tls(hook->origin, hook->courier->tls, client, host) == 0;
 }
 
 /* In the courier's thread. */
@@ -286,15 +357,16 @@ static void on_sent(struct letter *message)
 	give_back(hook, false);
 }
 
-bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, const char *address,
+bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
 	struct slice body, webhook_done *done, void *context)
 {
 	struct courier *courier = own->courier;
+	struct target target = target_of(workspace, kind);
 	struct url_parts url;
 	struct webhook *hook;
 
 	if (!courier || own->closed || own->count == PENDING_MAX || body.size > WEBHOOK_BODY_BYTES ||
-		!url_split(slice_of_string(address), &url) || url.host.size > RESOLVE_NAME_MAX)
+		!url_split(slice_of_string(target.url), &url) || url.host.size > RESOLVE_NAME_MAX)
 		return false;
 	hook = calloc(1, sizeof(*hook));
 	if (!hook)
@@ -308,6 +380,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		.host_bytes = url.host.size,
 		.body_bytes = body.size,
 		.port = url.port,
+		.guarded = target.source == WEBHOOK_GUARDED,
 		.tls = url.https};
 	list_init(&hook->link);
 	timer_init(&hook->timer, again);

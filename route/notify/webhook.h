@@ -30,11 +30,17 @@ struct webhook_shard {
 
 enum { WEBHOOK_BODY_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
 
+enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
+
+/* Tells each webhook that release 0.1.0 stored: `webhooks.allow` does not bind it. A URL's path may be a secret. */
+typedef void webhook_tell(void *context, const char *workspace, const char *field, struct slice host);
+void webhook_list_legacy(const struct settings *settings, webhook_tell *tell, void *context);
+
 /* Once for each that was sent. taken: the answer was 2xx. */
 typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);
 
 /* The body is copied. False: it is not sent, and done() is not called. With a NULL `done` nobody wants to know. */
-bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, const char *address,
+bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
 	struct slice body, webhook_done *done, void *context);
 
 /* Gives up what is pending. True when no reply is outstanding. */

@@ -12,6 +12,8 @@ static void page_readyz(struct request *request)
 
 	if (atomic_load_explicit(&services->draining, memory_order_relaxed))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"draining\"}\n"));
+	else if (atomic_load(&services->shards_starting))
+		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"starting\"}\n"));
 	else if (!store_writable(services->store))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"store_not_writable\"}\n"));
 	else

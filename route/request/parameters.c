@@ -1,7 +1,8 @@
 /* Paths and queries: see parameters.h. */
 #include "route/request/parameters.h"
 
-#include "core/civil.h"
+#include "core/clock.h"
+#include "route/settings/settings_text.h"
 
 static int hex_digit(char c)
 {
@@ -63,36 +64,11 @@ bool parameter_u64(struct slice s, uint64_t *number)
 
 bool parameter_time(struct slice s, uint64_t *wall_ns)
 {
-	static const char form[] = "0000-00-00T00:00:00";
-	uint64_t seconds, part[6] = {0};
-	unsigned at = 0;
+	uint64_t number;
 
-	if (parameter_u64(s, &seconds)) {
-		if (seconds > UINT64_MAX / 1000000000u)
-			return false;
-		*wall_ns = seconds * 1000000000u;
-		return true;
-	}
-	if (s.size < 10)
-		return false;
-	for (size_t i = 0; i < s.size && i < sizeof(form) - 1; i++) {
-		if (form[i] != '0') {
-			if (s.data[i] != form[i])
-				return false;
-			at++;
-		} else if (s.data[i] < '0' || s.data[i] > '9') {
-			return false;
-		} else {
-			part[at] = part[at] * 10 + (uint64_t)(s.data[i] - '0');
-		}
-	}
-	if (s.size != 10 && (s.size < 20 || s.data[s.size - 1] != 'Z'))
-		return false;
-	if (part[0] < 1970 || part[1] < 1 || part[1] > 12 || part[2] < 1 || part[2] > 31 || part[3] > 23 ||
-		part[4] > 59 || part[5] > 60)
-		return false;
-	seconds = (uint64_t)civil_days((int64_t)part[0], (int64_t)part[1], (int64_t)part[2]) * 86400 + part[3] * 3600 +
-		  part[4] * 60 + part[5];
-	*wall_ns = seconds * 1000000000u;
-	return true;
+	if (!parameter_u64(s, &number))
+		return read_time(s, wall_ns);
+	if (s.size == 8 && number >= 19700000 && number < 30000000) /* a day; as seconds it would be in 1970 */
+		return read_time(s, wall_ns);
+	return !__builtin_mul_overflow(number, NS_PER_S, wall_ns);
 }

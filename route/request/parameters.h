@@ -12,7 +12,7 @@ bool request_next_parameter(struct request *request, struct slice *rest, struct 
 
 bool parameter_u64(struct slice text, uint64_t *number);
 
-/* Unix seconds, or 2026-01-31T12:00:00Z (a fraction is allowed and dropped), or 2026-01-31. */
+/* Unix seconds, or what read_time() takes. */
 bool parameter_time(struct slice text, uint64_t *wall_ns);
 
 #endif

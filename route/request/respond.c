@@ -46,6 +46,8 @@ void response_init_error(struct response *response, struct request *request, con
 	response_set_body(response, request, text_or(&body, SLICE_NONE));
 	if (error->retry_after_s)
 		header_add_number(&response->headers, SLICE("Retry-After: "), error->retry_after_s);
+	if (error->status == 401) /* RFC 9110 section 15.5.2 */
+		text_literal(&response->headers, "WWW-Authenticate: Bearer realm=\"tollgate\"\r\n");
 	text_add(&response->headers, error->headers);
 	if (error->final)
 		text_literal(&response->headers, "x-should-retry: false\r\n");

@@ -3,6 +3,7 @@
 #include "route/settings/settings.h"
 
 #include "core/config_tree.h"
+#include "route/settings/settings_changes.h"
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_tables.h"
 
@@ -18,7 +19,13 @@ enum { MEMORY_BYTES_MAX = 1 << 30 };
 struct loaded {
 	struct settings settings; /* first: settings_free gets its address */
 	struct config_memory memory;
+	struct settings_outline outline;
 };
+
+const struct settings_outline *settings_outline(const struct settings *settings)
+{
+	return &((const struct loaded *)settings)->outline;
+}
 
 const struct config_entry *settings_entries(const struct settings_load *load, const char *part)
 {
@@ -78,12 +85,13 @@ static void fill(struct settings_load *load)
 }
 
 /* Whether `yaml` became settings without an error. */
-static bool load_into(struct loaded *loaded, struct slice yaml, struct config_memory *scratch,
-	settings_complain *tell_error, settings_complain *tell_warning, void *context)
+static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lister *lister,
+	struct config_memory *scratch, settings_complain *tell_error, settings_complain *tell_warning, void *context)
 {
 	const struct config_source source = {.yaml = yaml, .lookup = look_up};
 	struct config_report errors, warnings;
 	struct settings_load load = {.settings = &loaded->settings,
+		.lister = lister,
 		.scratch = scratch,
 		.walk = {.memory = &loaded->memory, .errors = &errors, .warnings = &warnings}};
 
@@ -92,6 +100,8 @@ static bool load_into(struct loaded *loaded, struct slice yaml, struct config_me
 	load.root = config_parse(&source, scratch, &errors);
 	if (load.root || errors.count == 0)
 		fill(&load);
+	if (load.root && errors.count == 0 && !scratch->failed)
+		loaded->outline = settings_outline_make(load.root, &loaded->memory);
 	config_report_tell(&errors, tell_error, context);
 	if (scratch->failed || loaded->memory.failed) {
 		tell_error(context, 0, 0, "not enough memory to load this configuration");
@@ -109,8 +119,8 @@ static void discard(struct loaded *loaded)
 	free(loaded);
 }
 
-struct settings *settings_parse(
-	struct slice yaml, settings_complain *complain_of, settings_complain *warn, void *context)
+static struct settings *parse(struct slice yaml, struct model_lister *lister, settings_complain *complain_of,
+	settings_complain *warn, void *context)
 {
 	struct loaded *loaded = calloc(1, sizeof(*loaded));
 	struct config_memory scratch;
@@ -122,7 +132,7 @@ struct settings *settings_parse(
 	}
 	config_memory_init(&loaded->memory, MEMORY_BYTES_MAX);
 	config_memory_init(&scratch, MEMORY_BYTES_MAX);
-	good = load_into(loaded, yaml, &scratch, complain_of, warn, context);
+	good = load_into(loaded, yaml, lister, &scratch, complain_of, warn, context);
 	config_memory_fini(&scratch);
 	if (good)
 		return &loaded->settings;
@@ -161,7 +171,8 @@ int settings_read_file(const char *path, char **data, size_t *size)
 	return rc;
 }
 
-struct settings *settings_load(const char *path, settings_complain *complain_of, settings_complain *warn, void *context)
+struct settings *settings_load_listing(const char *path, struct model_lister *lister, settings_complain *complain_of,
+	settings_complain *warn, void *context)
 {
 	struct settings *settings = NULL;
 	char *data = NULL, message[256];
@@ -172,10 +183,21 @@ struct settings *settings_load(const char *path, settings_complain *complain_of,
 		snprintf(message, sizeof(message), "cannot be read: %s", strerror(-rc));
 		complain_of(context, 0, 0, message);
 	} else {
-		settings = settings_parse(slice_of(data, size), complain_of, warn, context);
+		settings = parse(slice_of(data, size), lister, complain_of, warn, context);
 	}
 	if (data)
 		explicit_bzero(data, size);
 	free(data);
 	return settings;
+}
+
+struct settings *settings_load(const char *path, settings_complain *complain_of, settings_complain *warn, void *context)
+{
+	return settings_load_listing(path, NULL, complain_of, warn, context);
+}
+
+struct settings *settings_parse(
+	struct slice yaml, settings_complain *complain_of, settings_complain *warn, void *context)
+{
+	return parse(yaml, NULL, complain_of, warn, context);
 }

@@ -67,10 +67,7 @@ struct settings {
 	struct listener_settings *listeners;
 	char *admin_master_key;
 	bool admin_has_address;
-	union {
-		struct sockaddr_storage admin_address;
-		struct listener_settings admin_listener;
-	};
+	struct listener_settings admin_listener;
 	struct strings admin_allow_ips;
 	char *data_dir;
 	uint64_t disk_reserve_bytes;
@@ -87,6 +84,7 @@ struct settings {
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;
+	char *catalog_file; /* NULL: the built-in catalog alone */
 	struct plan_settings *plans;
 	struct workspace_settings *workspaces;
 	struct team_settings *teams;
@@ -127,6 +125,11 @@ typedef void settings_complain(void *context, unsigned line, unsigned column, co
 struct settings *settings_load(const char *path, settings_complain *complain, settings_complain *warn, void *context);
 struct settings *settings_parse(struct slice yaml, settings_complain *complain, settings_complain *warn, void *context);
 void settings_free(struct settings *settings);
+
+/* As settings_load(); wildcards also stand for the models that `lister` finds. */
+struct model_lister;
+struct settings *settings_load_listing(const char *path, struct model_lister *lister, settings_complain *complain,
+	settings_complain *warn, void *context);
 
 /* What an endpoint refers to and is not there. False: *complaint says which of its members, and why. */
 struct endpoint_complaint {

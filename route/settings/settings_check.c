@@ -8,14 +8,15 @@
 
 #include <stdlib.h>
 
-/* Names of one kind with where they were given. */
+/* Names of one kind with where they were given. They are sorted before the first look-up. */
 struct names {
 	const char *what;
 	struct named_place {
 		const char *name;
 		const struct config_node *node; /* NULL: built in */
+		unsigned index;                 /* of a provider or a team in the settings */
 	} * list;
-	unsigned count;
+	unsigned count, offered; /* an item without a name is offered, but not listed */
 };
 
 static const struct config_entry *next_entry(const struct config_entry *entry)
@@ -39,17 +40,18 @@ static void add_name(struct names *names, const char *name, const struct config_
 	const struct config_node *place = config_member(node, member);
 
 	if (name && names->list)
-		names->list[names->count++] = (struct named_place){name, place ? place : node};
+		names->list[names->count++] = (struct named_place){name, place ? place : node, names->offered};
+	names->offered++;
 }
 
-static bool knows(const struct names *names, const char *name)
+static int compare_name(const void *name, const void *place)
 {
-	unsigned i;
+	return strcmp(name, ((const struct named_place *)place)->name);
+}
 
-	for (i = 0; i < names->count; i++)
-		if (strcmp(names->list[i].name, name) == 0)
-			return true;
-	return false;
+static const struct named_place *find_name(const struct names *names, const char *name)
+{
+	return names->count ? bsearch(name, names->list, names->count, sizeof(names->list[0]), compare_name) : NULL;
 }
 
 /* Complains at `node` (or its member) when `name` is not among `names`. */
@@ -59,8 +61,10 @@ static bool refer(struct settings_load *load, const struct names *names, const c
 	struct nearest nearest;
 	unsigned i;
 
-	if (!name || knows(names, name))
+	if (!name || find_name(names, name))
 		return true;
+	if (load->walk.errors->count == CONFIG_COMPLAINTS_MAX)
+		return false;
 	nearest_begin(&nearest, slice_of_string(name));
 	for (i = 0; i < names->count; i++)
 		nearest_offer(&nearest, names->list[i].name);
@@ -97,13 +101,17 @@ static int compare_places(const void *left, const void *right)
 	return a->node->column < b->node->column ? -1 : a->node->column > b->node->column;
 }
 
+static void sort_names(struct names *names)
+{
+	if (names->count)
+		qsort(names->list, names->count, sizeof(names->list[0]), compare_places);
+}
+
 static void check_unique(struct settings_load *load, struct names *names, bool shown)
 {
 	unsigned i;
 
-	if (names->count == 0)
-		return;
-	qsort(names->list, names->count, sizeof(names->list[0]), compare_places);
+	sort_names(names);
 	for (i = 1; i < names->count; i++) {
 		const struct named_place *before = &names->list[i - 1], *now = &names->list[i];
 
@@ -200,16 +208,6 @@ static void check_providers(struct settings_load *load, struct names *names)
 	check_unique(load, names, true);
 }
 
-static const struct provider_settings *find_provider(const struct settings *settings, const char *name)
-{
-	unsigned i;
-
-	for (i = 0; i < settings->provider_count; i++)
-		if (settings->providers[i].name && strcmp(settings->providers[i].name, name) == 0)
-			return &settings->providers[i];
-	return NULL;
-}
-
 static void check_deployment(struct settings_load *load, const struct names *providers,
 	struct deployment_settings *deployment, const struct config_node *node)
 {
@@ -219,11 +217,14 @@ static void check_deployment(struct settings_load *load, const struct names *pro
 
 	if (!deployment->provider_name || !refer(load, providers, deployment->provider_name, node, "provider"))
 		return;
-	provider = find_provider(load->settings, deployment->provider_name);
-	deployment->provider = (unsigned)(provider - load->settings->providers);
+	deployment->provider = find_name(providers, deployment->provider_name)->index;
+	if (!deployment->credential)
+		return;
+	provider = &load->settings->providers[deployment->provider];
 	credentials = make_names(load, "credential", provider->credential_count);
 	for (i = 0; i < provider->credential_count; i++)
 		add_name(&credentials, provider->credentials[i].name, NULL, "name");
+	sort_names(&credentials);
 	refer(load, &credentials, deployment->credential, node, "credential");
 }
 
@@ -251,7 +252,7 @@ static void check_price(struct settings_load *load, const struct model_settings 
 	if (price && price->kind == CONFIG_MAP && price->count == 0)
 		settings_error(
 			load, price, NULL, "price is empty (expected at least input or output; null: the catalog's)");
-	if (!model->price.known && model->id)
+	if (!model->price.known && model->id && !model->from_wildcard)
 		settings_warning(load, node, NULL,
 			"model %s has no price: its cost counts as 0, and keys with a budget are refused it",
 			model->id);
@@ -352,6 +353,7 @@ static void check_workspaces(struct settings_load *load, struct names *workspace
 	*workspaces = make_names(load, "workspace", settings->workspace_count);
 	for (i = 0; i < settings->plan_count; i++)
 		add_name(&plans, settings->plans[i].id, NULL, "");
+	sort_names(&plans);
 	for (i = 0; i < settings->workspace_count; i++, entry = next_entry(entry)) {
 		const struct workspace_settings *workspace = &settings->workspaces[i];
 		bool served = !workspace->residency;
@@ -386,20 +388,14 @@ static void check_teams(struct settings_load *load, const struct names *workspac
 static void check_key_team(struct settings_load *load, const struct names *teams, const struct key_settings *key,
 	const struct config_node *node)
 {
-	const struct settings *settings = load->settings;
-	unsigned i;
+	const struct team_settings *team;
 
 	if (!key->team || !key->workspace || !refer(load, teams, key->team, node, "team"))
 		return;
-	for (i = 0; i < settings->team_count; i++) {
-		const struct team_settings *team = &settings->teams[i];
-
-		if (team->id && team->workspace && strcmp(team->id, key->team) == 0 &&
-			strcmp(team->workspace, key->workspace) != 0)
-			settings_error(load, node, "team",
-				"team %s belongs to workspace %s (expected one of workspace %s)", team->id,
-				team->workspace, key->workspace);
-	}
+	team = &load->settings->teams[find_name(teams, key->team)->index];
+	if (team->workspace && strcmp(team->workspace, key->workspace) != 0)
+		settings_error(load, node, "team", "team %s belongs to workspace %s (expected one of workspace %s)",
+			team->id, team->workspace, key->workspace);
 }
 
 /* True when there is a digest to compare: exactly one of the two was given, and nothing was wrong with it. */
@@ -485,7 +481,7 @@ static void check_routing(struct settings_load *load, const struct names *provid
 		strcmp(settings->routing.default_model, "auto") != 0)
 		refer(load, models, settings->routing.default_model, node, "default_model");
 	if (config_member(node, "baseline_model") && settings->routing.baseline_model &&
-		!knows(models, settings->routing.baseline_model))
+		!find_name(models, settings->routing.baseline_model))
 		settings_warning(load, node, "baseline_model", "there is no model %s here: savings are not computed",
 			settings->routing.baseline_model);
 	refer_each(load, models, &settings->routing.fallback_chain, config_member(node, "fallback_chain"));
@@ -493,19 +489,6 @@ static void check_routing(struct settings_load *load, const struct names *provid
 		load, providers, &settings->routing.more.allowed_providers, config_member(node, "allowed_providers"));
 	refer_each(
 		load, providers, &settings->routing.more.blocked_providers, config_member(node, "blocked_providers"));
-}
-
-/* Listeners share their port between shards, so two of the same address would share its connections by chance. */
-static void check_admin_address(struct settings_load *load)
-{
-	const struct settings *settings = load->settings;
-	unsigned i;
-
-	for (i = 0; settings->admin_has_address && i < settings->listener_count; i++)
-		if (memcmp(&settings->admin_address, &settings->listeners[i].address,
-			    sizeof(settings->admin_address)) == 0)
-			settings_error(load, config_member(load->root, "admin"), "address",
-				"address is one of 'listen' as well (expected one of its own; null: every listener)");
 }
 
 static void check_rest(struct settings_load *load, const struct names *models, const struct names *workspaces)
@@ -517,7 +500,6 @@ static void check_rest(struct settings_load *load, const struct names *models, c
 	struct names projects = make_names(load, "project", settings->project_count);
 	unsigned i;
 
-	check_admin_address(load);
 	if (listen && listen->kind == CONFIG_LIST && listen->count == 0)
 		settings_error(load, listen, NULL, "listen is empty (expected at least one address)");
 	refer(load, models, settings->planned.cache.embedding_model, semantic, "embedding_model");
@@ -539,5 +521,6 @@ void settings_check(struct settings_load *load)
 	check_keys(load, &workspaces, &teams);
 	check_routing(load, &providers, &models);
 	check_rest(load, &models, &workspaces);
+	settings_check_addresses(load);
 	settings_check_projects(load);
 }

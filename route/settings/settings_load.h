@@ -8,6 +8,7 @@
 struct settings_load {
 	struct settings *settings;
 	const struct config_node *root;
+	struct model_lister *lister;   /* NULL: providers are not asked */
 	struct schema_walk walk;       /* its memory outlives the load */
 	struct config_memory *scratch; /* this one does not; reports lie in it too */
 };
@@ -31,6 +32,9 @@ void settings_derive(struct settings_load *load);
 
 /* What no single field shows: names that refer, names that must be unique, fields that exclude each other. */
 void settings_check(struct settings_load *load);
-void settings_check_projects(struct settings_load *load); /* its part of that */
+
+/* Its parts in other files. */
+void settings_check_addresses(struct settings_load *load);
+void settings_check_projects(struct settings_load *load);
 
 #endif

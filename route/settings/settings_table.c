@@ -47,8 +47,13 @@ static const struct schema_field tls_fields[] = {
 		.names = tls_versions,
 		.fallback = "1.3",
 		.meaning = "The oldest TLS version that clients may use."},
-	ROW_TEXT("client_ca", struct listener_settings, tls_client_ca,
-		"PEM file of issuers. If set, clients must show a certificate from one of them."),
+	{.name = "client_ca",
+		.type = SCHEMA_STRING,
+		MEMBER(struct listener_settings, tls_client_ca),
+		.min = 1,
+		.max = 4096,
+		.restricts = true,
+		.meaning = "PEM file of issuers. If set, clients must show a certificate from one of them."},
 	ROW_ITEMS("certificates", SCHEMA_LIST, struct listener_settings, tls_more, tls_more_count, key_pair_schema,
 		"More certificates, for other names or for the other key type (ECDSA, RSA)."),
 };
@@ -60,11 +65,13 @@ static const struct schema_field listener_fields[] = {
 		MEMBER(struct listener_settings, address),
 		.parse = parse_address,
 		.fallback = "0.0.0.0:8080",
+		.restricts = true,
 		.expected = EXPECTED_ADDRESS,
 		.meaning = "The address to listen on. A change needs a restart."},
 	{.name = "tls",
 		.type = SCHEMA_OBJECT,
 		.object = &tls_schema,
+		.restricts = true,
 		PRESENT(struct listener_settings, has_tls),
 		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
 		.meaning = "If set, the listener speaks TLS. Turning that on or off needs a restart."},
@@ -83,12 +90,19 @@ static const struct schema_field admin_fields[] = {
 		.meaning = "The key that may do everything in the admin API. Webhook keys are derived from it."},
 	{.name = "address",
 		.type = SCHEMA_PARSED,
-		MEMBER(struct settings, admin_address),
+		MEMBER(struct settings, admin_listener.address),
 		.parse = parse_address,
 		PRESENT(struct settings, admin_has_address),
 		.expected = EXPECTED_ADDRESS,
 		.meaning = "A separate listener for the admin API. Unset: every listener serves it. A change needs a "
 			   "restart."},
+	{.name = "tls",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct settings, admin_listener),
+		.object = &tls_schema,
+		PRESENT(struct settings, admin_listener.has_tls),
+		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		.meaning = "If set, `address` speaks TLS. Turning that on or off needs a restart."},
 	ROW_NETWORKS(
 		"allow_ips", struct settings, admin_allow_ips, "The addresses that may use the admin API. Empty: all."),
 };
@@ -142,12 +156,18 @@ static const struct schema_field http_fields[] = {
 		"The most TLS handshakes that each shard begins in a second."),
 	ROW_INT("max_tls_handshakes_per_second_per_ip", struct settings, http.max_tls_handshakes_per_s_per_ip, 1,
 		10000000, "250", "The same bound for one address."),
-	ROW_NETWORKS("trusted_proxies", struct settings, http.trusted_proxies,
-		"The proxies that are trusted to name the client's address."),
+	{.name = "trusted_proxies",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct settings, http.trusted_proxies),
+		.check = check_network,
+		.compile = networks_compile,
+		.expected = EXPECTED_NETWORK,
+		.meaning = "The proxies that are trusted to name the client's address."},
 	{.name = "limits_per_ip",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct settings, http.limits_per_ip),
 		.object = &limit_schema,
+		.restricts = true,
 		.meaning = "Limits of each client address (IPv6: each /64), whatever keys it uses."},
 	ROW_MS("keepalive_ms", struct settings, http.keepalive_ns, 1, "15000",
 		"How long a stream may be silent before the client is sent a keep-alive."),
@@ -160,10 +180,16 @@ static const struct schema_field webhook_fields[] = {
 };
 static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
+static const struct schema_field catalog_fields[] = {
+	ROW_TEXT("file", struct settings, catalog_file,
+		"A file whose prices and facts go before the built-in ones. A reload reads it again."),
+};
+static const struct schema catalog_schema = SCHEMA(catalog_fields);
+
 static const struct schema_field root_fields[] = {
 	ROW_ITEMS("listen", SCHEMA_LIST, struct settings, listeners, listener_count, listener_schema,
 		"The listeners. Unset: one on 0.0.0.0:8080."),
-	ROW_PART("admin", admin_schema, "Access to the admin API."),
+	ROW_RESTRICTING_PART("admin", admin_schema, "Access to the admin API."),
 	{.name = "data_dir",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, data_dir),
@@ -198,6 +224,7 @@ static const struct schema_field root_fields[] = {
 		"The services that calls are sent to."),
 	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,
 		"The models that clients can ask for, at most 4096."),
+	ROW_PART("catalog", catalog_schema, "The [model catalog](models.md)."),
 	{.name = "plans",
 		.type = SCHEMA_NAMED,
 		MEMBER(struct settings, plans),
@@ -205,6 +232,7 @@ static const struct schema_field root_fields[] = {
 		.item_size = sizeof(struct plan_settings),
 		.item_offset = offsetof(struct plan_settings, limits),
 		.object = &limit_schema,
+		.restricts = true,
 		.meaning = "Limits that all keys of a workspace share. Four plans exist unless redefined (rpm, tpm, "
 			   "rpd): `free` (20, 40000, 1000), `starter` (100, 200000, 10000), `pro` (500, 1000000, "
 			   "100000) and `enterprise` (no limits)."},

@@ -112,6 +112,8 @@ static const struct schema_field lockout_fields[] = {
 };
 const struct schema lockout_schema = SCHEMA(lockout_fields);
 
+static const char *const metrics_places[] = {"all", "admin", NULL}; /* enum metrics_on */
+
 static const struct schema_field telemetry_fields[] = {
 	{.name = "otlp_endpoint",
 		.type = SCHEMA_STRING,
@@ -120,7 +122,27 @@ static const struct schema_field telemetry_fields[] = {
 		.expected = EXPECTED_URL,
 		.build = SCHEMA_LACKS,
 		.meaning = "Not implemented: any value is refused."},
-	ROW_BOOL("metrics", struct settings, telemetry.metrics, "true", "Whether `/metrics` is served."),
+	{.name = "metrics",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct settings, telemetry.metrics),
+		.fallback = "true",
+		.restricts = true,
+		.meaning = "Whether `/metrics` is served."},
+	{.name = "metrics_on",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, telemetry.metrics_on),
+		.names = metrics_places,
+		.fallback = "all",
+		.restricts = true,
+		.meaning = "Where `/metrics` is served: on `all` listeners, or on `admin.address` alone."},
+	{.name = "metrics_token",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.metrics_token),
+		.check = check_secret,
+		.expected = EXPECTED_SECRET,
+		.secret = true,
+		.restricts = true,
+		.meaning = "If set, `/metrics` requires it as a bearer token on every listener."},
 };
 const struct schema telemetry_schema = SCHEMA(telemetry_fields);
 
@@ -256,10 +278,12 @@ static const struct schema_field endpoint_fields[] = {
 	ROW_TEMPLATE("system_prompt", system_prompt, "The template of the system message."),
 	ROW_TEMPLATE("user_template", user_template, "The template of the user message. Unset: the input itself."),
 	{.name = "input_schema",
+		.restricts = true,
 		.type = SCHEMA_ANY,
 		MEMBER(struct endpoint_settings, input_schema),
 		.meaning = "A JSON Schema for the input, or the name of a file with one."},
 	{.name = "output_schema",
+		.restricts = true,
 		.type = SCHEMA_ANY,
 		MEMBER(struct endpoint_settings, output_schema),
 		.meaning = "A JSON Schema for the answer, or the name of a file with one. It rules out streaming."},
@@ -267,9 +291,10 @@ static const struct schema_field endpoint_fields[] = {
 		"Whether callers may ask for a stream."),
 	ROW_PART("sessions", session_schema, "Conversations that the gateway keeps, named by `X-Session-ID`."),
 	ROW_NAMES("failover", struct endpoint_settings, failover,
-		"`PROVIDER/CREDENTIAL` pairs that are tried, in order, when the others fail."),
-	ROW_PART("limits", endpoint_limit_schema, "Limits of all its callers together, besides their own."),
-	ROW_PART("budget", endpoint_budget_schema, "The budget of all its callers together, besides their own."),
+		"`PROVIDER/CREDENTIAL` or `PROVIDER/CREDENTIAL:UPSTREAM_MODEL`, tried in order when the others fail."),
+	ROW_RESTRICTING_PART("limits", endpoint_limit_schema, "Limits of all its callers together, besides their own."),
+	ROW_RESTRICTING_PART(
+		"budget", endpoint_budget_schema, "The budget of all its callers together, besides their own."),
 	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
 		"Rules that are tried before those of `routing`."),
 };

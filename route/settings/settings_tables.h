@@ -4,6 +4,7 @@
 #define ROUTE_SETTINGS_TABLES_H
 
 #include "core/schema.h"
+#include "route/settings/networks.h"
 #include "route/settings/settings.h"
 #include "route/settings/settings_text.h"
 
@@ -49,8 +50,9 @@ extern const char *const admin_role_names[];
 	}
 #define ROW_NETWORKS(n, s, m, ...)                                                                                     \
 	{                                                                                                              \
-		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network, .restricts = true,          \
-		.expected = EXPECTED_NETWORK, .meaning = "" __VA_ARGS__                                                \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network,                             \
+		.compile = networks_compile, .restricts = true, .expected = EXPECTED_NETWORK,                          \
+		.meaning = "" __VA_ARGS__                                                                              \
 	}
 #define ROW_NAMES(n, s, m, ...)                                                                                        \
 	{                                                                                                              \

@@ -2,16 +2,19 @@
 #include "route/settings/settings_text.h"
 
 #include "core/civil.h"
+#include "core/clock.h"
 #include "core/text.h"
 #include "route/settings/settings_features.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
 enum {
+	DAY_S = 86400,
 	NAME_BYTES_MAX = 64,
 	LABEL_BYTES_MAX = 128,
 	MODEL_ID_BYTES_MAX = 200,
@@ -38,7 +41,10 @@ bool check_name(struct slice text)
 
 bool check_model_id(struct slice text)
 {
-	return made_of(text, "._-/:@+", MODEL_ID_BYTES_MAX) && text.data[text.size - 1] != '/';
+	bool scoped = slice_starts_with(text, SLICE("@")); /* as in @cf/meta/llama */
+
+	return made_of(slice_after(text, scoped), "._-/:@+", MODEL_ID_BYTES_MAX - scoped) &&
+	       text.data[text.size - 1] != '/';
 }
 
 bool check_tag(struct slice text)
@@ -210,9 +216,22 @@ bool check_url(struct slice text)
 	return url_split(text, &parts) && !memchr(text.data, '#', text.size);
 }
 
+/* Digits and dots alone are never a name (RFC 1123 section 2.1). */
+static bool is_broken_address(struct slice host)
+{
+	char terminated[HOST_BYTES_MAX + 1] = "";
+	struct in_addr address;
+
+	memcpy(terminated, host.data, host.size);
+	return strspn(terminated, "0123456789.") == host.size && !inet_aton(terminated, &address);
+}
+
 bool check_base_url(struct slice text)
 {
-	return check_url(text) && !memchr(text.data, '?', text.size);
+	struct url_parts parts;
+
+	return url_split(text, &parts) && !is_broken_address(parts.host) && !memchr(text.data, '#', text.size) &&
+	       !memchr(text.data, '?', text.size);
 }
 
 bool check_peer(struct slice text)
@@ -283,34 +302,60 @@ static void take_fraction(struct slice *text, uint64_t *ns)
 	}
 }
 
-/* RFC 3339 section 5.6. A leap second counts as the one after. */
-bool parse_rfc3339(struct slice text, void *field, struct config_memory *memory)
+static bool take_day(struct slice *text, bool dashes, int64_t *unix_s)
 {
-	unsigned long year, month, day, hour, minute, second;
-	int64_t ahead_s, total_s;
-	uint64_t ns = 0;
+	unsigned long year, month, day;
 
-	(void)memory;
-	if (!take_digits(&text, 4, 1970, 2500, &year) || !take_char(&text, "-") ||
-		!take_digits(&text, 2, 1, 12, &month) || !take_char(&text, "-") ||
-		!take_digits(&text, 2, 1, days_in(year, month), &day) || !take_char(&text, "Tt ") ||
-		!take_digits(&text, 2, 0, 23, &hour) || !take_char(&text, ":") ||
+	if (!take_digits(text, 4, 1970, 9999, &year) || take_char(text, "-") != dashes ||
+		!take_digits(text, 2, 1, 12, &month) || take_char(text, "-") != dashes ||
+		!take_digits(text, 2, 1, days_in(year, month), &day))
+		return false;
+	*unix_s = civil_days((int64_t)year, (int64_t)month, (int64_t)day) * DAY_S;
+	return true;
+}
+
+/* Adds what follows the day in RFC 3339 section 5.6. A leap second counts as the one after. */
+static bool add_time_of_day(struct slice text, int64_t *unix_s, uint64_t *fraction_ns)
+{
+	unsigned long hour, minute, second;
+	int64_t ahead_s;
+
+	if (!take_char(&text, "Tt ") || !take_digits(&text, 2, 0, 23, &hour) || !take_char(&text, ":") ||
 		!take_digits(&text, 2, 0, 59, &minute) || !take_char(&text, ":") ||
 		!take_digits(&text, 2, 0, 60, &second))
 		return false;
 	if (take_char(&text, ".")) {
 		if (text.size == 0 || !isdigit((unsigned char)text.data[0]))
 			return false;
-		take_fraction(&text, &ns);
+		take_fraction(&text, fraction_ns);
 	}
 	if (!take_zone(&text, &ahead_s) || text.size)
 		return false;
-	total_s = civil_days((int64_t)year, (int64_t)month, (int64_t)day) * 86400 +
-		  (int64_t)(hour * 3600 + minute * 60 + second) - ahead_s;
-	if (total_s < 0)
+	*unix_s += (int64_t)(hour * 3600 + minute * 60 + second) - ahead_s;
+	return *unix_s >= 0;
+}
+
+bool read_time(struct slice text, uint64_t *wall_ns)
+{
+	uint64_t fraction_ns = 0;
+	int64_t unix_s;
+
+	if (!take_day(&text, text.size != strlen("20260131"), &unix_s))
 		return false;
-	ns += (uint64_t)total_s * 1000000000u;
-	memcpy(field, &ns, sizeof(ns));
+	if (text.size && !add_time_of_day(text, &unix_s, &fraction_ns))
+		return false;
+	*wall_ns = (uint64_t)unix_s < UINT64_MAX / NS_PER_S ? (uint64_t)unix_s * NS_PER_S + fraction_ns : UINT64_MAX;
+	return true;
+}
+
+bool parse_rfc3339(struct slice text, void *field, struct config_memory *memory)
+{
+	uint64_t wall_ns;
+
+	(void)memory;
+	if (text.size <= strlen("2026-01-31") || !read_time(text, &wall_ns) || wall_ns == UINT64_MAX)
+		return false;
+	*(uint64_t *)field = wall_ns ? wall_ns : 1; /* 0 would mean "never" */
 	return true;
 }
 
@@ -444,4 +489,17 @@ void print_sha256(const void *field, struct text *json)
 	text_char(json, '"');
 	text_hex(json, field, 32);
 	text_char(json, '"');
+}
+
+void format_address(const struct sockaddr_storage *address, char text[static ADDRESS_TEXT_BYTES])
+{
+	const struct sockaddr_in *in = (const struct sockaddr_in *)address;
+	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)address;
+	bool is_v6 = address->ss_family == AF_INET6;
+	char host[INET6_ADDRSTRLEN] = "";
+
+	inet_ntop(address->ss_family, is_v6 ? (const void *)&in6->sin6_addr : (const void *)&in->sin_addr, host,
+		sizeof(host));
+	snprintf(text, ADDRESS_TEXT_BYTES, is_v6 ? "[%s]:%u" : "%s:%u", host,
+		ntohs(is_v6 ? in6->sin6_port : in->sin_port));
 }

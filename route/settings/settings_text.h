@@ -23,10 +23,17 @@ bool parse_day_span(struct slice text, void *field, struct config_memory *memory
 bool parse_secret(struct slice text, void *field, struct config_memory *memory);     /* uint8_t[32]: its SHA-256 */
 bool parse_sha256_hex(struct slice text, void *field, struct config_memory *memory); /* uint8_t[32] */
 
+/* An RFC 3339 time, or the start of a UTC day: 2026-01-31, 20260131. A time too late for 64 bits gives UINT64_MAX. */
+bool read_time(struct slice text, uint64_t *wall_ns);
+
 /* For schema_field.print. */
 void print_time_or_null(const void *field, struct text *json); /* uint64_t, wall nanoseconds; 0: null */
 void print_day_span(const void *field, struct text *json);     /* struct day_span; empty: null */
 void print_sha256(const void *field, struct text *json);       /* uint8_t[32] */
+
+enum { ADDRESS_TEXT_BYTES = 56 };
+struct sockaddr_storage;
+void format_address(const struct sockaddr_storage *address, char text[static ADDRESS_TEXT_BYTES]); /* ADDRESS:PORT */
 
 #define EXPECTED_NAME "1..64 letters, digits, \".\", \"_\", \"-\""
 #define EXPECTED_TAG                                                                                                   \
@@ -34,7 +41,7 @@ void print_sha256(const void *field, struct text *json);       /* uint8_t[32] */
 #define EXPECTED_LABEL "1..128 printable characters"
 #define EXPECTED_MODEL_ID "1..200 letters, digits, \".\", \"_\", \"-\", \"/\", \":\", \"@\", \"+\""
 #define EXPECTED_URL "an http:// or https:// URL"
-#define EXPECTED_BASE_URL "an http:// or https:// URL without query or user"
+#define EXPECTED_BASE_URL "an http:// or https:// URL without query or user, whose host is a name or an address"
 #define EXPECTED_NETWORK "an address or a network such as 10.0.0.0/8 or fd00::/8"
 #define EXPECTED_PEER "HOST:PORT"
 #define EXPECTED_ADDRESS "ADDRESS:PORT such as 0.0.0.0:8080 or [::]:8080"

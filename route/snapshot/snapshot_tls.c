@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DAY_S = 86400, WARN_DAYS = 30 };
+enum { DAY_S = 86400, WARN_DAYS = 30, NAME_BYTES = 32 };
 
 struct snapshot_tls {
 	unsigned listener_count, provider_count;
@@ -40,18 +40,27 @@ static int make_server(struct tls_server **server, const struct listener_setting
 	return rc;
 }
 
+static const char *listener_name(const struct settings *settings, unsigned index, char name[static NAME_BYTES])
+{
+	if (index == settings->listener_count)
+		return "admin.address";
+	snprintf(name, NAME_BYTES, "address %u of 'listen'", index + 1);
+	return name;
+}
+
 static int make_servers(struct snapshot_tls *tls, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
-	char reason[512] = "";
+	char reason[512] = "", name[NAME_BYTES];
 
-	for (unsigned i = 0; i < settings->listener_count; i++) {
+	for (unsigned i = 0; i < settings_listener_total(settings); i++) {
 		int rc = 0;
 
-		if (settings->listeners[i].has_tls)
-			rc = make_server(&tls->servers[i], &settings->listeners[i], tickets, reason, sizeof(reason));
+		if (settings_listener(settings, i)->has_tls)
+			rc = make_server(
+				&tls->servers[i], settings_listener(settings, i), tickets, reason, sizeof(reason));
 		if (rc) {
-			snprintf(why, why_bytes, "tls of address %u of 'listen': %s", i + 1, reason);
+			snprintf(why, why_bytes, "tls of %s: %s", listener_name(settings, i, name), reason);
 			return rc;
 		}
 	}
@@ -143,9 +152,9 @@ int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings
 	snprintf(why, why_bytes, "out of memory");
 	if (!tls)
 		return rc;
-	tls->listener_count = settings->listener_count;
+	tls->listener_count = settings_listener_total(settings);
 	tls->provider_count = settings->provider_count;
-	tls->servers = calloc(settings->listener_count + 1, sizeof(struct tls_server *));
+	tls->servers = calloc(settings_listener_total(settings) + 1, sizeof(struct tls_server *));
 	tls->clients = calloc(settings->provider_count + 1, sizeof(struct tls_client *));
 	if (tls->servers && tls->clients)
 		rc = make_servers(tls, settings, tickets, why, why_bytes);
@@ -212,7 +221,7 @@ int64_t snapshot_tls_not_after_s(const struct snapshot_tls *tls)
 void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *settings, int64_t now_s,
 	void (*say)(void *context, const char *line), void *context)
 {
-	char line[4352];
+	char line[4352], name[NAME_BYTES];
 
 	for (unsigned i = 0; i < tls->listener_count; i++) {
 		int64_t left_s = tls->servers[i] ? tls_server_not_after_s(tls->servers[i]) - now_s : INT64_MAX;
@@ -220,12 +229,12 @@ void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *se
 		if (left_s >= WARN_DAYS * DAY_S)
 			continue;
 		if (left_s < 0)
-			snprintf(line, sizeof(line), "tls of address %u of 'listen': a certificate has expired (%s)",
-				i + 1, settings->listeners[i].tls_cert);
+			snprintf(line, sizeof(line), "tls of %s: a certificate has expired (%s)",
+				listener_name(settings, i, name), settings_listener(settings, i)->tls_cert);
 		else
-			snprintf(line, sizeof(line),
-				"tls of address %u of 'listen': a certificate expires in %d days (%s)", i + 1,
-				(int)(left_s / DAY_S), settings->listeners[i].tls_cert);
+			snprintf(line, sizeof(line), "tls of %s: a certificate expires in %d days (%s)",
+				listener_name(settings, i, name), (int)(left_s / DAY_S),
+				settings_listener(settings, i)->tls_cert);
 		say(context, line);
 	}
 }

@@ -301,7 +301,7 @@ static void test_values(void **state)
 	if (!settings)
 		fail_msg("%s", errors.text);
 	assert_true(settings->admin_has_address);
-	assert_int_equal(settings->admin_address.ss_family, AF_INET6);
+	assert_int_equal(settings->admin_listener.address.ss_family, AF_INET6);
 	assert_int_equal(settings->admin_allow_ips.count, 3);
 	assert_int_equal(settings->shards, 3);
 	assert_string_equal(settings->data_dir, "${literal}");

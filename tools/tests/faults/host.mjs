@@ -38,7 +38,7 @@ export async function startsWithFew(world, { limits }) {
   for (const limit of limits) {
     try {
       const { child } = await start("prlimit", [`--nofile=${limit}:${limit}`, `${world.build}/tollgate`, "run", "-c", world.gateway.file],
-        { ready: /; ready\n/ });
+        { ready: /; ready("\})?\n/ });
       child.kill("SIGTERM");
       const { code, signal } = await child.ended;
       words.push(`served, ended with ${signal ?? code}`);

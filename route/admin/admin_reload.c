@@ -1,0 +1,174 @@
+/* POST /admin/reload: see reload.h. */
+#include "route/admin/admin.h"
+#include "route/admin/reload.h"
+#include "route/request/authenticate.h"
+
+enum {
+	ERRORS_BYTES = 1 << 20, /* holds CONFIG_COMPLAINTS_MAX lines */
+	LIST_BYTES = 32 << 10,
+	FRAME_BYTES = 128, /* the JSON around the lists */
+};
+
+/* It counts all items, and lists those that fit. */
+struct json_items {
+	struct text text;
+	unsigned count;
+};
+
+struct reload_job {
+	struct letter message;
+	struct reload_job *older;
+	struct request *request; /* held */
+	enum reload_result result;
+	struct text errors, answer;
+	struct json_items changes, warnings;
+	struct tenancy_ask audit;
+};
+
+/* With one taker, a job cannot leave the queue and return between the load and the exchange. */
+struct reload_job *reload_queue_take(struct reload_queue *queue)
+{
+	struct reload_job *job = atomic_load(&queue->newest);
+
+	while (job && !atomic_compare_exchange_weak(&queue->newest, &job, job->older))
+		continue;
+	return job;
+}
+
+void reload_job_error(struct reload_job *job, const char *line)
+{
+	text_char(&job->errors, '\n');
+	text_string(&job->errors, line);
+}
+
+/* The item is written to the returned copy, which end_item() takes over if all of it fitted. */
+static struct text begin_item(struct json_items *items)
+{
+	struct text text = items->text;
+
+	items->count++;
+	if (text.size)
+		text_char(&text, ',');
+	return text;
+}
+
+static void end_item(struct json_items *items, const struct text *text)
+{
+	if (!text->full)
+		items->text = *text;
+}
+
+void reload_job_warning(struct reload_job *job, const char *line)
+{
+	struct text text = begin_item(&job->warnings);
+
+	text_json(&text, slice_of_string(line));
+	end_item(&job->warnings, &text);
+}
+
+void reload_job_change(struct reload_job *job, const char *path, const char *change)
+{
+	struct text text = begin_item(&job->changes);
+
+	text_literal(&text, "{\"path\":");
+	text_json(&text, slice_of_string(path));
+	text_literal(&text, ",\"change\":");
+	text_json(&text, slice_of_string(change));
+	text_char(&text, '}');
+	end_item(&job->changes, &text);
+}
+
+void reload_job_finish(struct reload_job *job, enum reload_result result)
+{
+	job->result = result;
+	shard_post(job->audit.shard, &job->message, NULL);
+}
+
+/* The reload stands even when the store cannot take its audit record. */
+static void on_audited(struct tenancy_ask *audit)
+{
+	struct reload_job *job = container_of(audit, struct reload_job, audit);
+	struct text *answer = &job->answer;
+
+	answer->size--; /* opens the audited object again */
+	text_literal(answer, ",\"warning_count\":");
+	text_u64(answer, job->warnings.count);
+	text_literal(answer, ",\"warnings\":[");
+	text_add(answer, text_slice(&job->warnings.text));
+	text_string(answer, audit->status == 200 ? "],\"audited\":true}\n" : "],\"audited\":false}\n");
+	if (!job->request->gone)
+		request_answer_json(job->request, answer);
+	request_release(job->request);
+}
+
+/* The tenancy works in order, so every shard has the new configuration when it replies to this note. */
+static void start_audit(struct reload_job *job)
+{
+	text_literal(&job->answer, "{\"change_count\":");
+	text_u64(&job->answer, job->changes.count);
+	text_literal(&job->answer, ",\"changes\":[");
+	text_add(&job->answer, text_slice(&job->changes.text));
+	text_literal(&job->answer, "]}");
+	job->audit.note = (struct tenancy_note){
+		.kind = "configuration", .verb = "reload", .object = SLICE("file"), .after = text_slice(&job->answer)};
+	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
+}
+
+static void on_finished(struct letter *message)
+{
+	struct reload_job *job = container_of(message, struct reload_job, message);
+	struct request *request = job->request;
+
+	if (job->result == RELOAD_DONE) {
+		start_audit(job);
+		return;
+	}
+	if (!request->gone && job->result == RELOAD_DRAINING)
+		request_refuse_overloaded(request, SLICE("draining"), SLICE("The gateway is shutting down."));
+	else if (!request->gone)
+		request_refuse_invalid(request, SLICE("invalid_configuration"), text_slice(&job->errors), SLICE_NONE);
+	request_release(request);
+}
+
+static struct reload_job *make_job(struct request *request)
+{
+	struct reload_job *job = arena_alloc(&request->arena, sizeof(*job));
+
+	if (!job)
+		return NULL;
+	*job = (struct reload_job){.message.open = on_finished,
+		.request = request,
+		.errors = arena_text(&request->arena, ERRORS_BYTES),
+		.answer = arena_text(&request->arena, 2 * LIST_BYTES + FRAME_BYTES),
+		.changes.text = arena_text(&request->arena, LIST_BYTES),
+		.warnings.text = arena_text(&request->arena, LIST_BYTES),
+		.audit = {.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE}};
+	text_literal(&job->errors, "The configuration was not changed:");
+	request_actor(request, &job->audit.actor);
+	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
+}
+
+static void admin_reload(struct request *request)
+{
+	struct reload_queue *queue = request->worker->services->reloads;
+	struct reload_job *job;
+
+	if (!queue) {
+		request_refuse_invalid(request, SLICE("invalid_configuration"),
+			SLICE("This gateway was not started from a file."), SLICE_NONE);
+		return;
+	}
+	job = make_job(request);
+	if (!job) {
+		request_refuse_memory(request);
+		return;
+	}
+	request_hold(request);
+	while (!atomic_compare_exchange_weak(&queue->newest, &job->older, job))
+		continue;
+}
+
+const struct route admin_reload_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/reload", ACTION_OPERATE, admin_reload)},
+	{0},
+};

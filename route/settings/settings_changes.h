@@ -1,0 +1,29 @@
+/*
+ * What differs between two versions of the configuration file. An outline has a hash for each part of the file: a
+ * top-level value ("region"), a member of a top-level map ("http.max_headers") or a named item ("keys.app"). It holds
+ * no values.
+ */
+#ifndef ROUTE_SETTINGS_CHANGES_H
+#define ROUTE_SETTINGS_CHANGES_H
+
+#include "core/config_tree.h"
+
+struct settings;
+
+struct settings_outline {
+	struct outline_part *parts; /* sorted by path */
+	unsigned count;
+};
+
+/* `root` was loaded without errors. memory->failed tells when memory is out. */
+struct settings_outline settings_outline_make(const struct config_node *root, struct config_memory *memory);
+
+/* Only for what settings_load() or settings_parse() returned. */
+const struct settings_outline *settings_outline(const struct settings *settings);
+
+/* `change` is "added", "changed" or "removed". */
+typedef void settings_tell_change(void *context, const char *path, const char *change);
+void settings_changes(const struct settings_outline *before, const struct settings_outline *after,
+	settings_tell_change *tell, void *context);
+
+#endif

@@ -1,0 +1,175 @@
+/* See run_config.h. */
+#include "tools/run_config.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "core/log_format.h"
+#include "route/settings/exposure.h"
+#include "route/settings/settings_changes.h"
+#include "route/snapshot/snapshot_tls.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { LINE_BYTES = 2048 };
+
+/* Warnings wait until the load is over, because the file itself says in which format they are written. */
+struct reading {
+	struct run_config *config;
+	unsigned warning_count;
+	char *warnings[CONFIG_COMPLAINTS_MAX];
+};
+
+/* What is said while serving is not worth waiting for whoever does not read it: signals are taken in between. */
+static bool can_say(void)
+{
+	struct pollfd sink = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+	return poll(&sink, 1, 0) != 0;
+}
+
+void run_say(const struct run_config *config, enum log_level level, const char *format, ...)
+{
+	char line[LINE_BYTES], memory[7 * LINE_BYTES];
+	struct text out = text_over(memory, sizeof(memory));
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(line, sizeof(line), format, arguments);
+	va_end(arguments);
+	if (config->format == LOG_JSON) {
+		log_format_json(&(struct log_line){.wall_ns = clock_wall_ns(), .level = level, .message = line}, &out);
+	} else {
+		text_string(&out, line);
+		text_char(&out, '\n');
+	}
+	if (!config->serving || can_say())
+		fwrite(out.data, 1, out.size, stderr);
+}
+
+void run_warn(void *context, const char *line)
+{
+	const struct run_config *config = context;
+
+	run_say(config, LOG_WARN, "tollgate: warning: %s", line);
+	if (config->job)
+		reload_job_warning(config->job, line);
+}
+
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
+{
+	const struct run_config *config = ((struct reading *)context)->config;
+	char text[LINE_BYTES];
+
+	if (line)
+		snprintf(text, sizeof(text), "%s:%u:%u: %s", config->path, line, column, message);
+	else
+		snprintf(text, sizeof(text), "%s: %s", config->path, message);
+	run_say(config, LOG_ERROR, "%s", text);
+	if (config->job)
+		reload_job_error(config->job, text);
+}
+
+static void on_warning(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct reading *reading = context;
+	char *text;
+
+	if (asprintf(&text, "%s:%u:%u: warning: %s", reading->config->path, line, column, message) < 0)
+		run_warn(reading->config, message);
+	else
+		reading->warnings[reading->warning_count++] = text;
+}
+
+struct settings *run_config_load(struct run_config *config)
+{
+	struct reading reading = {.config = config};
+	struct settings *settings = settings_load(config->path, on_error, on_warning, &reading);
+
+	if (settings)
+		config->format = settings->log.format;
+	for (unsigned i = 0; i < reading.warning_count; i++) {
+		run_say(config, LOG_WARN, "%s", reading.warnings[i]);
+		if (config->job)
+			reload_job_warning(config->job, reading.warnings[i]);
+		free(reading.warnings[i]);
+	}
+	return settings;
+}
+
+void run_config_review(struct run_config *config, const struct node *node)
+{
+	exposure_list(node_settings(node), run_warn, config);
+	if (CONFIG(TLS))
+		snapshot_tls_warn(
+			node_tls(node), node_settings(node), (int64_t)(clock_wall_ns() / NS_PER_S), run_warn, config);
+}
+
+static bool same_listeners(const struct settings *a, const struct settings *b)
+{
+	if (a->listener_count != b->listener_count || a->admin_has_address != b->admin_has_address)
+		return false;
+	for (unsigned i = 0; i < settings_listener_total(a); i++) {
+		const struct listener_settings *one = settings_listener(a, i), *other = settings_listener(b, i);
+
+		if (one->has_tls != other->has_tls || memcmp(&one->address, &other->address, sizeof(one->address)) != 0)
+			return false;
+	}
+	return true;
+}
+
+static void warn_of_restart(struct run_config *config, const struct settings *before, const struct settings *after)
+{
+	if (!same_listeners(before, after))
+		run_warn(config, "listen and admin.address changed, which needs a restart");
+	if (strcmp(before->data_dir, after->data_dir) != 0)
+		run_warn(config, "data_dir changed, which needs a restart");
+	if (before->durability != after->durability)
+		run_warn(config, "durability changed, which needs a restart");
+	if (before->shards != after->shards)
+		run_warn(config, "shards changed, which needs a restart");
+}
+
+static void on_change(void *job, const char *path, const char *change)
+{
+	reload_job_change(job, path, change);
+}
+
+static enum reload_result reload(struct run_config *config, struct node *node)
+{
+	struct settings *settings = run_config_load(config);
+	char why[512];
+
+	if (!settings) {
+		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s has errors", config->path);
+		return RELOAD_REFUSED;
+	}
+	warn_of_restart(config, node_settings(node), settings);
+	if (config->job)
+		settings_changes(
+			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
+	if (node_reload(node, settings, why, sizeof(why)) < 0) {
+		config->format = node_settings(node)->log.format;
+		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s", why);
+		if (config->job)
+			reload_job_error(config->job, why);
+		return RELOAD_REFUSED;
+	}
+	run_config_review(config, node);
+	run_say(config, LOG_INFO, "tollgate: configuration reloaded");
+	return RELOAD_DONE;
+}
+
+void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job)
+{
+	enum reload_result result;
+
+	config->job = job;
+	result = reload(config, node);
+	config->job = NULL;
+	if (job)
+		reload_job_finish(job, result);
+}

@@ -1,0 +1,31 @@
+/* The configuration file of `tollgate run`: reading it, reading it again, and reporting on it. The control thread's. */
+#ifndef TOOLS_RUN_CONFIG_H
+#define TOOLS_RUN_CONFIG_H
+
+#include "route/admin/reload.h"
+#include "route/gateway/node.h"
+
+struct run_config {
+	const char *path;
+	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
+	bool serving;
+	struct reload_job *job; /* that asked for the reload under way; NULL: none */
+};
+
+/* Writes a line to standard error at once, whatever log.level is. While serving, it does not wait for a reader. */
+void run_say(const struct run_config *config, enum log_level level, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* `config` is a struct run_config. */
+void run_warn(void *config, const char *line);
+
+/* NULL: the file has errors, which were reported. */
+struct settings *run_config_load(struct run_config *config);
+
+/* Warns of what the node's configuration leaves open, and of certificates that expire. */
+void run_config_review(struct run_config *config, const struct node *node);
+
+/* Finishes `job`, which is NULL for a signal. */
+void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);
+
+#endif
