@@ -321,7 +321,7 @@ static struct text relay_stream(struct room *room, const struct chat_dialect *fr
 		.frame = make_frame(choices, &nothing),
 		.out = open_out(room)};
 	char *memory = malloc(2 * DOCUMENT_MAX_BYTES), *piece, *document;
-	struct chat_reader reader = {.asked = choices / CHOICE_ANSWERS % 4};
+	struct chat_reader reader = {.arena = &room->arena, .asked = choices / CHOICE_ANSWERS % 4};
 	struct sse_parser sse;
 	struct sse_event event;
 	enum sse_result result;

@@ -14,6 +14,8 @@
 /* Before a signature and before redacted data in `encrypted_content`. */
 #define RESPONSES_SIGNATURE_MARK SLICE("tollgate1.signature.")
 #define RESPONSES_REDACTED_MARK SLICE("tollgate1.redacted.")
+/* The other way: a provider's own reasoning item as a signature is this mark, its id, "." and its encrypted_content. */
+#define RESPONSES_OPENAI_MARK SLICE("tollgate1.openai.")
 
 /* Output that a stream repeats at its end, as JSON; a longer answer ends as a failure. 128 Ki tokens are some 600 KiB.
  */

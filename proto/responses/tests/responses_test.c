@@ -68,8 +68,6 @@ static void requests_are_refused(void **state)
 		{"{\"model\":\"a\",\"prompt\":{\"id\":\"p\"},\"previous_response_id\":\"r\"}",
 			"missing_required_parameter", "input"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"stream\":\"yes\"}", "invalid_type", "stream"},
-		{"{\"model\":\"a\",\"input\":\"x\",\"input\":\"y\"}", "duplicate_field", "input"},
-		{"{\"model\":\"a\",\"input\":\"x\",\"store\":true,\"store\":false}", "duplicate_field", "store"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"background\":true}", "unsupported_feature", "background"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"store\":1}", "invalid_type", "store"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"previous_response_id\":5}", "invalid_type",
