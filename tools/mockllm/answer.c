@@ -7,6 +7,7 @@
 #include "proto/http/http.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 enum { HEAD_ROOM = 1024, FRAME_BYTES = 2048 /* bound of a body without its words and vectors */ };
 
@@ -38,28 +39,41 @@ struct text mock_body_open(struct mock_connection *c, size_t bound)
 	return text_over(mock_out_reserve(c, HEAD_ROOM + bound) + HEAD_ROOM, bound);
 }
 
+/* Replaces the body in `out`; returns its new size. */
+static size_t compress_body(struct mock_connection *c, struct slice body)
+{
+	struct text packed = mock_gzip(c, body, true);
+
+	memcpy(mock_out_reserve(c, HEAD_ROOM + packed.size) + HEAD_ROOM, packed.data, packed.size);
+	free(packed.data);
+	return packed.size;
+}
+
 void mock_body_finish(struct mock_connection *c, unsigned status, struct slice headers, const struct text *body)
 {
 	char memory[HEAD_ROOM];
 	struct text t = text_over(memory, sizeof(memory));
+	size_t body_bytes = c->request.plan.gzip ? compress_body(c, text_slice(body)) : body->size;
 
 	text_literal(&t, "HTTP/1.1 ");
 	text_u64(&t, status);
 	text_literal(&t, " ");
 	text_add(&t, http_reason(status));
 	text_literal(&t, "\r\nContent-Type: application/json\r\nContent-Length: ");
-	text_u64(&t, body->size);
+	text_u64(&t, body_bytes);
 	text_literal(&t, "\r\nx-request-id: req_");
 	text_hex(&t, &c->request.hash, sizeof(c->request.hash));
 	text_literal(&t, "\r\nopenai-processing-ms: 1\r\n");
 	text_add(&t, headers);
+	if (c->request.plan.gzip)
+		text_literal(&t, "Content-Encoding: gzip\r\n");
 	if (c->close_after)
 		text_literal(&t, "Connection: close\r\n");
 	text_literal(&t, "\r\n");
 	assert(!t.full && !body->full);
 	memcpy(c->out + HEAD_ROOM - t.size, t.data, t.size);
 	c->out_sent = HEAD_ROOM - t.size;
-	c->out_size = HEAD_ROOM + body->size;
+	c->out_size = HEAD_ROOM + body_bytes;
 }
 
 void mock_answer_whole(struct mock_connection *c, unsigned status, struct slice headers, struct slice body)
@@ -87,7 +101,7 @@ static void write_error(struct mock_connection *c, unsigned status, struct slice
 		format->error(c, status, headers, message);
 		return;
 	}
-	t = mock_body_open(c, FRAME_BYTES);
+	t = mock_body_open(c, MOCK_ERROR_BYTES);
 	text_literal(&t, "{\"error\":{\"message\":");
 	text_json(&t, message);
 	text_literal(&t, ",\"type\":");
@@ -106,6 +120,26 @@ void mock_answer_error(
 	write_error(c, status, slice_of(NULL, 0), message, param, code);
 }
 
+static void refuse_too_long(struct mock_connection *c)
+{
+	static const char *const wordings[MOCK_PATHS] = {
+		[MOCK_MESSAGES] = "prompt is too long: 250000 tokens > 200000 maximum",
+		[MOCK_GEMINI] =
+			"The input token count (1624359) exceeds the maximum number of tokens allowed (1048576).",
+		[MOCK_BEDROCK] = "The model returned the following errors: Input is too long for requested model.",
+		[MOCK_MISTRAL] =
+			"Prompt contains 250000 tokens, too large for model with 131072 maximum context length",
+		[MOCK_GROQ] = "Please reduce the length of the messages or completion.",
+		[MOCK_TOGETHER] = "Input validation error: `inputs` tokens + `max_new_tokens` must be <= 131073.",
+		[MOCK_COHERE] = "too many tokens: total number of tokens in the prompt cannot exceed 128000",
+	};
+	enum mock_path path = c->request.path;
+	const char *words = wordings[path] ? wordings[path] : "This model's maximum context length is 128000 tokens.";
+
+	mock_answer_error(
+		c, path == MOCK_TOGETHER ? 403 : 400, slice_of_string(words), "messages", "context_length_exceeded");
+}
+
 /* The error that the model's name asked for. */
 void mock_answer_planned_error(struct mock_connection *c)
 {
@@ -114,6 +148,10 @@ void mock_answer_planned_error(struct mock_connection *c)
 	struct text t = text_over(memory, sizeof(memory));
 	const char *code = NULL;
 
+	if (plan->too_long) {
+		refuse_too_long(c);
+		return;
+	}
 	if (plan->retry_after_s) {
 		text_literal(&t, "Retry-After: ");
 		text_u64(&t, plan->retry_after_s);
@@ -162,20 +200,27 @@ static void write_choice(
 			text_literal(t, ",\"message\":{\"role\":\"assistant\",\"content\":null,"
 					"\"tool_calls\":[{\"id\":\"call_");
 			text_hex(t, &r->hash, sizeof(r->hash));
-			text_literal(t, "\",\"type\":\"function\",\"function\":{\"name\":\"get_weather\",\"arguments\":"
-					"\"{\\\"city\\\":\\\"Bern\\\"}\"}}");
-			if (r->plan.parallel)
+			text_literal(t, "\",\"type\":\"function\",\"function\":{\"name\":\"");
+			text_string(t, r->tool_names[0]);
+			text_literal(t, "\",\"arguments\":\"{\\\"city\\\":\\\"Bern\\\"}\"}}");
+			if (r->plan.parallel) {
 				text_literal(t, ",{\"id\":\"call_second\",\"type\":\"function\",\"function\":"
-						"{\"name\":\"get_time\",\"arguments\":\"\"}}");
-			text_literal(t, "],\"refusal\":null,\"annotations\":[]}");
+						"{\"name\":\"");
+				text_string(t, r->tool_names[1]);
+				text_literal(t, "\",\"arguments\":\"\"}}");
+			}
+			text_char(t, ']');
 		} else {
 			text_literal(t, ",\"message\":{\"role\":\"assistant\",\"content\":\"");
 			if (r->plan.json)
 				text_literal(t, MOCK_JSON);
 			else
 				write_words(t, r->content_hash + index, words);
-			text_literal(t, "\",\"refusal\":null,\"annotations\":[]}");
+			text_char(t, '"');
 		}
+		if (r->plan.thinking)
+			text_literal(t, ",\"reasoning_content\":\"I have to name lanes.\"");
+		text_literal(t, ",\"refusal\":null,\"annotations\":[]}");
 	}
 	text_literal(t, ",\"logprobs\":null,\"finish_reason\":\"");
 	text_string(t, finish);
@@ -187,7 +232,7 @@ static void write_generation(struct mock_connection *c)
 	const struct mock_request *r = &c->request;
 	bool chat = r->path == MOCK_CHAT, cut = !r->plan.words_fixed && r->plan.words > r->max_words;
 	uint32_t words = cut ? r->max_words : r->plan.words;
-	const char *finish = r->plan.tool && chat ? "tool_calls" : cut ? "length" : "stop";
+	const char *finish = r->plan.tool && chat && !r->plan.wrong_finish ? "tool_calls" : cut ? "length" : "stop";
 	struct text t = mock_body_open(c, FRAME_BYTES + r->choices * ((size_t)words * MOCK_WORD_BYTES + FRAME_BYTES));
 
 	text_string(&t, chat ? "{\"id\":\"chatcmpl-" : "{\"id\":\"cmpl-");
@@ -312,11 +357,21 @@ static void spoil(struct mock_connection *c)
 	}
 }
 
+static void write_quirk(struct mock_connection *c)
+{
+	struct text t = mock_body_open(c, FRAME_BYTES);
+
+	mock_quirk_write(&t, c->request.plan.quirk->whole);
+	mock_body_finish(c, 200, SLICE_NONE, &t);
+}
+
 void mock_answer(struct mock_connection *c)
 {
 	const struct mock_format *format = mock_format_of(c->request.path);
 
-	if (format)
+	if (c->request.plan.quirk)
+		write_quirk(c);
+	else if (format)
 		format->write(c);
 	else if (c->request.path == MOCK_EMBEDDINGS)
 		write_embeddings(c);

@@ -2,7 +2,7 @@
  * Anthropic's Messages, requests: what the real API refuses is refused here with its error. Written from the
  * description of that API, not from the gateway's translation, so that one cannot agree with the other's mistakes.
  */
-#include "tools/mockllm/mock.h"
+#include "tools/mockllm/rules.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -39,7 +39,7 @@ static const char *error_type(unsigned status)
 
 static void write_error(struct mock_connection *c, unsigned status, struct slice headers, struct slice message)
 {
-	char memory[1024];
+	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, "{\"type\":\"error\",\"error\":{\"type\":\"");
@@ -63,7 +63,8 @@ static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 {
 	static const char *const known[] = {"model", "max_tokens", "messages", "system", "stop_sequences", "stream",
 		"tools", "tool_choice", "thinking", "output_config", "metadata", "service_tier", "speed",
-		"cache_control", "container", "inference_geo", "temperature", "top_p", "top_k", NULL};
+		"cache_control", "container", "inference_geo", "temperature", "top_p", "top_k", "context_management",
+		NULL};
 	char memory[256];
 	struct text t = text_over(memory, sizeof(memory));
 
@@ -121,7 +122,7 @@ static bool check_results(struct mock_connection *c, const struct json_parser *p
 {
 	bool other = false;
 
-	for (json_ref b = json_first(p, content); b != JSON_NONE; b = json_next(p, b)) {
+	for (json_ref b = mock_find(p, content, "*"); b != JSON_NONE; b = json_next(p, b)) {
 		bool result = slice_equal(mock_string(p, b, "type"), SLICE("tool_result"));
 
 		if (result && other)
@@ -134,7 +135,7 @@ static bool check_results(struct mock_connection *c, const struct json_parser *p
 
 		if (!slice_equal(mock_string(p, b, "type"), SLICE("tool_use")))
 			continue;
-		for (json_ref r = json_first(p, content); r != JSON_NONE; r = json_next(p, r))
+		for (json_ref r = mock_find(p, content, "*"); r != JSON_NONE; r = json_next(p, r))
 			answered |= slice_equal(mock_string(p, r, "tool_use_id"), mock_string(p, b, "id"));
 		if (!answered)
 			return refuse(c,
@@ -153,7 +154,7 @@ static bool check_messages(struct mock_connection *c, const struct json_parser *
 		bool user = slice_equal(mock_string(p, m, "role"), SLICE("user"));
 		json_ref content = json_member(p, m, SLICE("content"));
 
-		if (!user && !slice_equal(mock_string(p, m, "role"), SLICE("assistant")))
+		if (!user && mock_find(p, m, "?role=assistant|system") == JSON_NONE)
 			return refuse(c, "messages: Unexpected role. Use the top-level system parameter");
 		if (content == JSON_NONE ||
 			(json_type(p, content) != JSON_STRING && json_type(p, content) != JSON_ARRAY))
@@ -167,7 +168,7 @@ static bool check_messages(struct mock_connection *c, const struct json_parser *
 		} else if (json_string(p, content).size == 0) {
 			return refuse(c, "messages: all messages must have non-empty content");
 		}
-		if (user && json_type(p, content) == JSON_ARRAY && !check_results(c, p, before, content))
+		if (mock_find(p, m, "?role=user|system") != JSON_NONE && !check_results(c, p, before, content))
 			return false;
 		before = !user && json_type(p, content) == JSON_ARRAY ? content : JSON_NONE;
 	}
@@ -187,6 +188,8 @@ static bool check_tools(struct mock_connection *c, const struct json_parser *p)
 		schema = json_member(p, v, SLICE("input_schema"));
 		if (!mock_string(p, v, "name").size)
 			return refuse(c, "tools.name: Field required");
+		if (mock_find(p, v, "?type=|custom") == JSON_NONE)
+			continue; /* a server tool has a dated type and no schema */
 		if (schema == JSON_NONE || !slice_equal(mock_string(p, schema, "type"), SLICE("object")))
 			return refuse(c, "tools.custom.input_schema.type: Field required");
 	}
@@ -217,6 +220,20 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 	return true;
 }
 
+static uint64_t seal_of(const struct mock_connection *c, const struct json_parser *p)
+{
+	struct slice key = http_header(&c->head, SLICE("x-api-key")), text = mock_string(p, 0, "system");
+	uint64_t seal = XXH3_64bits(key.data, key.size);
+
+	if (text.size)
+		return XXH3_64bits_withSeed(text.data, text.size, seal);
+	for (json_ref block = mock_find(p, 0, "system.*"); block != JSON_NONE; block = json_next(p, block)) {
+		text = mock_string(p, block, "text");
+		seal = XXH3_64bits_withSeed(text.data, text.size, seal);
+	}
+	return seal;
+}
+
 /* What both calls want. */
 static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 {
@@ -231,6 +248,7 @@ static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 	r->content_hash = XXH3_64bits(messages.data, messages.size);
 	r->prompt_tokens = (uint32_t)(messages.size / BYTES_PER_TOKEN) + 1;
 	r->choices = 1;
+	r->seal = mock_model_is(r, MOCK_CLAUDE_5) ? seal_of(c, p) : 0;
 	return true;
 }
 

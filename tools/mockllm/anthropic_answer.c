@@ -3,9 +3,10 @@
  *
  * A model's name asks for more than text: "thinking" for a block of it before the answer, "tool" for a call, "parallel"
  * for a second one, "empty-input" for a call without arguments, "cached" for figures of a cache, "error-first" for an
- * error as the first event, "json" for a JSON text.
+ * error as the first event, "json" for a JSON text, "hidden-thinking" for a signature without text, "interleaved" for a
+ * thought before each of two calls.
  */
-#include "tools/mockllm/mock.h"
+#include "tools/mockllm/rules.h"
 
 #include <assert.h>
 
@@ -15,6 +16,50 @@ enum { FRAME_BYTES = 4096, CACHE_READ_TOKENS = 100, CACHE_WRITE_TOKENS = 20 };
 #define SIGNATURE "c2lnbmF0dXJl"
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
+
+/* A real Claude before 5 thinks only when it is asked to, and a newer one shows the text only when asked for it. */
+void mock_messages_plan_thinking(struct mock_request *r, const struct json_parser *p)
+{
+	if (!r->plan.thinking || mock_model_is(r, "mock"))
+		return;
+	if (mock_model_is(r, MOCK_CLAUDE_5))
+		r->plan.thinking = mock_find(p, 0, "thinking.?type=disabled") == JSON_NONE;
+	else
+		r->plan.thinking = mock_find(p, 0, "thinking.?type=enabled|adaptive") != JSON_NONE;
+	r->plan.interleaved &= r->plan.thinking;
+	if (mock_model_is(r, MOCK_CLAUDE_SINCE_4_7) && mock_find(p, 0, "thinking.?display=summarized") == JSON_NONE)
+		r->plan.hidden_thinking = true;
+}
+
+void mock_messages_sign(struct text *t, const struct mock_request *r)
+{
+	text_literal(t, SIGNATURE);
+	if (r->seal)
+		text_hex(t, &r->seal, sizeof(r->seal));
+}
+
+static void write_signature(struct text *t, const struct mock_request *r, bool second)
+{
+	text_literal(t, ",\"signature\":\"");
+	if (second)
+		text_literal(t, MOCK_SECOND_SIGNATURE);
+	else
+		mock_messages_sign(t, r);
+	text_literal(t, "\"}");
+}
+
+static void write_thinking(struct text *t, const struct mock_request *r, bool second)
+{
+	text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
+	text_json(t, r->plan.hidden_thinking ? SLICE("") : SLICE(THOUGHT));
+	write_signature(t, r, second);
+	text_char(t, ',');
+}
+
+static bool has_text(const struct mock_request *r)
+{
+	return !r->forced && !r->plan.interleaved;
+}
 
 static void write_usage(struct text *t, const struct mock_request *r, uint32_t output)
 {
@@ -43,7 +88,7 @@ static const char *stop_reason(const struct mock_request *r)
 	bool cut;
 
 	mock_words(r, &cut);
-	return r->plan.tool ? "tool_use" : cut ? "max_tokens" : "end_turn";
+	return r->plan.tool && !r->plan.wrong_finish ? "tool_use" : cut ? "max_tokens" : "end_turn";
 }
 
 static void write_tool_head(struct text *t, const struct mock_request *r, unsigned call)
@@ -52,7 +97,9 @@ static void write_tool_head(struct text *t, const struct mock_request *r, unsign
 
 	text_literal(t, "{\"type\":\"tool_use\",\"id\":\"toolu_");
 	text_hex(t, &id, sizeof(id));
-	text_string(t, call ? "\",\"name\":\"get_time\",\"input\":" : "\",\"name\":\"get_weather\",\"input\":");
+	text_literal(t, "\",\"name\":\"");
+	text_string(t, r->tool_names[call]);
+	text_literal(t, "\",\"input\":");
 }
 
 static void open_message(struct text *t, const struct mock_request *r)
@@ -70,12 +117,14 @@ static void write_content(struct text *t, const struct mock_request *r)
 	bool cut;
 
 	if (r->plan.thinking)
-		text_literal(
-			t, "{\"type\":\"thinking\",\"thinking\":\"" THOUGHT "\",\"signature\":\"" SIGNATURE "\"},");
+		write_thinking(t, r, false);
 	if (r->plan.tool) {
-		text_literal(t, "{\"type\":\"text\",\"text\":\"Let me look.\",\"citations\":null},");
+		if (has_text(r))
+			text_literal(t, "{\"type\":\"text\",\"text\":\"Let me look.\"},");
 		for (unsigned i = 0; i < (r->plan.parallel ? 2u : 1u); i++) {
 			text_string(t, i ? "," : "");
+			if (i && r->plan.interleaved)
+				write_thinking(t, r, true);
 			write_tool_head(t, r, i);
 			text_string(t, r->plan.empty_input ? "{}}" : "{\"city\":\"Bern\"}}");
 		}
@@ -85,7 +134,7 @@ static void write_content(struct text *t, const struct mock_request *r)
 	words = mock_words(r, &cut);
 	for (uint32_t i = 0; i < words; i++)
 		text_add(t, mock_say(r, 0, i));
-	text_literal(t, "\",\"citations\":null}");
+	text_literal(t, "\"}");
 }
 
 void mock_messages_write(struct mock_connection *c)
@@ -167,22 +216,28 @@ static void add_start(struct mock_connection *c)
 	send_event(c, &t);
 }
 
-static void add_thinking(struct mock_connection *c)
+static void add_thinking(struct mock_connection *c, unsigned index)
 {
-	add_block_event(c, "content_block_start", 0,
+	char memory[128];
+	struct text t = text_over(memory, sizeof(memory));
+
+	add_block_event(c, "content_block_start", index,
 		SLICE(",\"content_block\":{\"type\":\"thinking\",\"thinking\":\"\",\"signature\":\"\"}"));
-	add_block_event(c, "content_block_delta", 0,
-		SLICE(",\"delta\":{\"type\":\"thinking_delta\",\"thinking\":\"I have to \"}"));
-	add_block_event(c, "content_block_delta", 0,
-		SLICE(",\"delta\":{\"type\":\"thinking_delta\",\"thinking\":\"name lanes.\"}"));
-	add_block_event(c, "content_block_delta", 0,
-		SLICE(",\"delta\":{\"type\":\"signature_delta\",\"signature\":\"" SIGNATURE "\"}"));
-	add_block_event(c, "content_block_stop", 0, SLICE(""));
+	if (!c->request.plan.hidden_thinking) {
+		add_block_event(c, "content_block_delta", index,
+			SLICE(",\"delta\":{\"type\":\"thinking_delta\",\"thinking\":\"I have to \"}"));
+		add_block_event(c, "content_block_delta", index,
+			SLICE(",\"delta\":{\"type\":\"thinking_delta\",\"thinking\":\"name lanes.\"}"));
+	}
+	text_literal(&t, ",\"delta\":{\"type\":\"signature_delta\"");
+	write_signature(&t, &c->request, index > 0);
+	add_block_event(c, "content_block_delta", index, text_slice(&t));
+	add_block_event(c, "content_block_stop", index, SLICE(""));
 }
 
 static void add_tool(struct mock_connection *c, unsigned index, unsigned call)
 {
-	char memory[256];
+	char memory[512];
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, ",\"content_block\":");
@@ -227,14 +282,19 @@ void mock_messages_begin(struct mock_connection *c)
 	}
 	add_start(c);
 	if (r->plan.thinking)
-		add_thinking(c);
-	add_block_event(c, "content_block_start", index, SLICE(",\"content_block\":{\"type\":\"text\",\"text\":\"\"}"));
-	if (r->plan.tool) {
+		add_thinking(c, 0);
+	if (has_text(r))
+		add_block_event(
+			c, "content_block_start", index, SLICE(",\"content_block\":{\"type\":\"text\",\"text\":\"\"}"));
+	if (r->plan.tool && has_text(r)) {
 		add_block_event(c, "content_block_delta", index,
 			SLICE(",\"delta\":{\"type\":\"text_delta\",\"text\":\"Let me look.\"}"));
-		add_block_event(c, "content_block_stop", index, SLICE(""));
-		for (unsigned i = 0; i < (r->plan.parallel ? 2u : 1u); i++)
-			add_tool(c, index + 1 + i, i);
+		add_block_event(c, "content_block_stop", index++, SLICE(""));
+	}
+	for (unsigned i = 0; r->plan.tool && i < (r->plan.parallel ? 2u : 1u); i++) {
+		if (i && r->plan.interleaved)
+			add_thinking(c, index++);
+		add_tool(c, index++, i);
 	}
 	mock_stream_fill(c);
 }

@@ -48,7 +48,7 @@ static const char *error_type(unsigned status)
 
 static void write_typed(struct mock_connection *c, unsigned status, const char *type, struct slice message)
 {
-	char memory[1024], header_memory[256];
+	char memory[MOCK_ERROR_BYTES], header_memory[256];
 	struct text t = text_over(memory, sizeof(memory)), header = text_over(header_memory, sizeof(header_memory));
 
 	text_literal(&header, "x-amzn-errortype: ");
@@ -305,6 +305,8 @@ static bool check_messages(struct mock_connection *c, const struct json_parser *
 
 		if (!mock_bedrock_check_names(c, p, m, known))
 			return false;
+		if (!owed && slice_equal(mock_string(p, m, "role"), SLICE("system")))
+			continue; /* the rules say which models take it */
 		if (!slice_equal(mock_string(p, m, "role"), wanted))
 			return mock_bedrock_refuse(c,
 				"A conversation must alternate between user and assistant roles, beginning with user.");
@@ -353,7 +355,9 @@ static bool check_tools(struct mock_connection *c, const struct json_parser *p, 
 		if (!mock_bedrock_check_names(c, p, spec, spec_names))
 			return false;
 	}
-	if (choice != JSON_NONE && (!mock_bedrock_check_names(c, p, choice, choices) || json_count(p, choice) != 1))
+	if (choice != JSON_NONE && json_count(p, choice) != 1)
+		return mock_bedrock_refuse(c, "toolChoice has to have exactly one member.");
+	if (!mock_bedrock_check_names(c, p, choice, choices))
 		return false;
 	return mock_bedrock_check_names(c, p, config, known);
 }

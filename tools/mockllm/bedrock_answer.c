@@ -28,7 +28,9 @@ static const char *stop_reason(const struct mock_request *r)
 	bool cut;
 
 	words_of(r, &cut);
-	return r->plan.safety ? "guardrail_intervened" : r->plan.tool ? "tool_use" : cut ? "max_tokens" : "end_turn";
+	if (r->plan.safety)
+		return "guardrail_intervened";
+	return r->plan.tool && !r->plan.wrong_finish ? "tool_use" : cut ? "max_tokens" : "end_turn";
 }
 
 /* What the cache gave and took is not in the input. */
@@ -62,7 +64,9 @@ static void write_call_names(struct text *t, const struct mock_request *r, unsig
 	text_literal(t, "\"toolUseId\":\"tooluse_");
 	text_hex(t, &r->hash, sizeof(r->hash));
 	text_u64(t, call);
-	text_string(t, call ? "\",\"name\":\"get_time\"" : "\",\"name\":\"get_weather\"");
+	text_literal(t, "\",\"name\":\"");
+	text_string(t, r->tool_names[call]);
+	text_char(t, '"');
 }
 
 /* ---- whole answers ------------------------------------------------------------------------------------------ */
@@ -70,7 +74,8 @@ static void write_call_names(struct text *t, const struct mock_request *r, unsig
 static void write_calls(struct text *t, const struct mock_request *r)
 {
 	for (unsigned i = 0; i < call_count(r); i++) {
-		text_literal(t, ",{\"toolUse\":{");
+		text_string(t, i || !r->forced ? "," : "");
+		text_literal(t, "{\"toolUse\":{");
 		write_call_names(t, r, i);
 		text_string(t, r->plan.empty_input ? ",\"input\":{}}}" : ",\"input\":{\"city\":\"Bern\"}}}");
 	}
@@ -81,6 +86,10 @@ static void write_content(struct text *t, const struct mock_request *r, uint32_t
 	if (r->plan.thinking)
 		text_literal(t, "{\"reasoningContent\":{\"reasoningText\":{\"text\":\"I have to name lanes.\","
 				"\"signature\":\"c2ln\"}}},");
+	if (r->forced) {
+		write_calls(t, r);
+		return;
+	}
 	text_literal(t, "{\"text\":\"");
 	if (r->plan.tool || r->plan.safety)
 		text_string(t, r->plan.tool ? "Let me look." : "Blocked.");
@@ -115,7 +124,8 @@ void mock_bedrock_write(struct mock_connection *c)
 static void send_head(struct mock_connection *c)
 {
 	mock_out_add(c, SLICE("HTTP/1.1 200 OK\r\nContent-Type: application/vnd.amazon.eventstream\r\n"
-			      "Transfer-Encoding: chunked\r\nx-amzn-requestid: 11111111-mock\r\n\r\n"));
+			      "Transfer-Encoding: chunked\r\nx-amzn-requestid: 11111111-mock\r\n"));
+	mock_out_add(c, c->request.plan.gzip ? SLICE("Content-Encoding: gzip\r\n\r\n") : SLICE("\r\n"));
 }
 
 static void send_message(struct mock_connection *c, struct slice type, const char *name, struct slice payload)
@@ -186,7 +196,7 @@ static void send_calls(struct mock_connection *c)
 	const struct mock_request *r = &c->request;
 
 	for (unsigned i = 0; i < call_count(r); i++) {
-		unsigned index = text_index(r) + 1 + i;
+		unsigned index = text_index(r) + !r->forced + i;
 		char memory[256];
 		struct text t = text_over(memory, sizeof(memory));
 
@@ -234,7 +244,7 @@ void mock_bedrock_begin(struct mock_connection *c)
 		send_thinking(c);
 	if (r->plan.json)
 		send_delta(c, text_index(r), SLICE("\"text\":\"" MOCK_JSON "\""));
-	if (r->plan.tool || r->plan.safety)
+	if ((r->plan.tool && !r->forced) || r->plan.safety)
 		send_delta(c, text_index(r),
 			r->plan.tool ? SLICE("\"text\":\"Let me look.\"") : SLICE("\"text\":\"Blocked.\""));
 	mock_stream_fill(c);
@@ -258,7 +268,8 @@ static void add_tail(struct mock_connection *c)
 	char memory[512];
 	struct text t = text_over(memory, sizeof(memory));
 
-	send_stop(c, text_index(r));
+	if (!r->forced)
+		send_stop(c, text_index(r));
 	send_calls(c);
 	text_literal(&t, "\"stopReason\":\"");
 	text_string(&t, stop_reason(r));

@@ -13,7 +13,7 @@ enum { BYTES_PER_TOKEN = 4, TEXTS_MAX = 96, STOPS_MAX = 5, DIMENSIONS_DEFAULT = 
 
 static void write_error(struct mock_connection *c, unsigned status, struct slice headers, struct slice message)
 {
-	char memory[512];
+	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, "{\"id\":\"00000000-mock\",\"message\":");
@@ -92,9 +92,12 @@ static bool check_message(struct mock_connection *c, const struct json_parser *p
 		return false;
 	if (slice_equal(role, SLICE("tool")) && !mock_string(p, message, "tool_call_id").size)
 		return refuse(c, "invalid request: a tool message needs a tool_call_id");
-	for (json_ref v = mock_first(p, calls); v != JSON_NONE; v = json_next(p, v))
-		if (!check_names(c, p, v, call) || !mock_string(p, json_member(p, v, SLICE("function")), "name").size)
+	for (json_ref v = mock_first(p, calls); v != JSON_NONE; v = json_next(p, v)) {
+		if (!check_names(c, p, v, call))
+			return false;
+		if (!mock_string(p, json_member(p, v, SLICE("function")), "name").size)
 			return refuse(c, "invalid request: a tool call needs a function");
+	}
 	if (slice_equal(role, SLICE("assistant")))
 		return check_content(c, p, message, calls == JSON_NONE);
 	return (slice_equal(role, SLICE("user")) || slice_equal(role, SLICE("system")) ||

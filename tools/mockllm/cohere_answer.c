@@ -16,7 +16,7 @@ static const char *finish_of(const struct mock_request *r)
 	bool cut;
 
 	mock_words(r, &cut);
-	return r->plan.tool ? "TOOL_CALL" : cut ? "MAX_TOKENS" : "COMPLETE";
+	return r->plan.tool && !r->plan.wrong_finish ? "TOOL_CALL" : cut ? "MAX_TOKENS" : "COMPLETE";
 }
 
 /* What is billed is less than what was read: a preamble of the provider's own is free. */
@@ -36,11 +36,15 @@ static void write_usage(struct text *t, const struct mock_request *r)
 	text_literal(t, "}}");
 }
 
-static void write_call(struct text *t, unsigned call, const char *arguments)
+static void write_call(struct text *t, const struct mock_request *r, unsigned call, const char *arguments)
 {
-	text_string(
-		t, call ? "{\"id\":\"get_time_kv1\",\"type\":\"function\",\"function\":{\"name\":\"get_time\""
-			: "{\"id\":\"get_weather_kv0\",\"type\":\"function\",\"function\":{\"name\":\"get_weather\"");
+	text_literal(t, "{\"id\":\"");
+	text_string(t, r->tool_names[call]);
+	text_literal(t, "_kv");
+	text_u64(t, call);
+	text_literal(t, "\",\"type\":\"function\",\"function\":{\"name\":\"");
+	text_string(t, r->tool_names[call]);
+	text_char(t, '"');
 	text_literal(t, ",\"arguments\":");
 	text_json(t, slice_of_string(arguments));
 	text_literal(t, "}}");
@@ -58,7 +62,7 @@ static void write_message(struct text *t, const struct mock_request *r, uint32_t
 		text_literal(t, ",\"tool_plan\":\"I will look.\",\"tool_calls\":[");
 		for (unsigned i = 0; i < (r->plan.parallel ? 2u : 1u); i++) {
 			text_string(t, i ? "," : "");
-			write_call(t, i, arguments_of(r));
+			write_call(t, r, i, arguments_of(r));
 		}
 		text_literal(t, "]}");
 		return;
@@ -149,16 +153,17 @@ static void add_call(struct mock_connection *c, unsigned call)
 	text_literal(&t, ",\"index\":");
 	text_u64(&t, call);
 	text_literal(&t, ",\"delta\":{\"message\":{\"tool_calls\":");
-	write_call(&t, call, "");
+	write_call(&t, r, call, "");
 	text_literal(&t, "}}");
 	add_event(c, "tool-call-start", text_slice(&t));
-	if (!r->plan.empty_input) {
-		add_event(c, "tool-call-delta",
-			SLICE(",\"index\":0,\"delta\":{\"message\":{\"tool_calls\":{\"function\":{\"arguments\":"
-			      "\"{\\\"city\\\":\"}}}}"));
-		add_event(c, "tool-call-delta",
-			SLICE(",\"index\":0,\"delta\":{\"message\":{\"tool_calls\":{\"function\":{\"arguments\":"
-			      "\"\\\"Bern\\\"}\"}}}}"));
+	for (unsigned piece = 0; piece < 2 && !r->plan.empty_input; piece++) {
+		t.size = 0;
+		text_literal(&t, ",\"index\":");
+		text_u64(&t, call);
+		text_literal(&t, ",\"delta\":{\"message\":{\"tool_calls\":{\"function\":{\"arguments\":");
+		text_json(&t, piece ? SLICE("\"Bern\"}") : SLICE("{\"city\":"));
+		text_literal(&t, "}}}}");
+		add_event(c, "tool-call-delta", text_slice(&t));
 	}
 	add_content(c, "tool-call-end", call, NULL);
 }

@@ -24,7 +24,7 @@ static const struct http_limits request_limits = {
 	.max_body_bytes = MOCK_BODY_MAX_BYTES,
 };
 
-static void *need(void *memory)
+void *mock_need(void *memory)
 {
 	if (!memory) {
 		fprintf(stderr, "mockllm: out of memory\n");
@@ -43,7 +43,7 @@ char *mock_out_reserve(struct mock_connection *c, size_t bytes)
 	while (capacity - c->out_size < bytes)
 		capacity *= 2;
 	if (capacity != c->out_capacity) {
-		c->out = need(realloc(c->out, capacity));
+		c->out = mock_need(realloc(c->out, capacity));
 		c->out_capacity = capacity;
 	}
 	return c->out + c->out_size;
@@ -178,7 +178,7 @@ static void on_sent(struct stream *stream, int result)
 
 static void begin_answer(struct mock_connection *c)
 {
-	if (c->request.plan.status)
+	if (c->request.plan.status || c->request.plan.too_long)
 		mock_answer_planned_error(c);
 	else if (c->request.stream)
 		mock_stream_begin(c);
@@ -247,7 +247,7 @@ static void gather(struct mock_connection *c, struct slice piece)
 	if (c->body_capacity - c->body_size < piece.size + BUFFER_PADDING_BYTES) {
 		size_t capacity = 2 * c->body_capacity + piece.size + BUFFER_PADDING_BYTES;
 
-		c->body = need(realloc(c->body, capacity));
+		c->body = mock_need(realloc(c->body, capacity));
 		c->body_capacity = capacity;
 	}
 	memcpy(c->body + c->body_size, piece.data, piece.size);
@@ -341,6 +341,7 @@ static void on_closed(struct stream *stream)
 
 	list_remove(&c->link);
 	http_parser_close(c->parser);
+	mock_gzip_end(c);
 	free(c->body);
 	free(c->out);
 	free(c);
@@ -356,10 +357,10 @@ static const struct stream_handler stream_handler = {
 
 static void accept_connection(struct mock_shard *mock, int socket)
 {
-	struct mock_connection *c = need(calloc(1, sizeof(*c)));
+	struct mock_connection *c = mock_need(calloc(1, sizeof(*c)));
 
 	c->mock = mock;
-	c->parser = need(http_parser_open(HTTP_PARSE_REQUESTS, &request_limits));
+	c->parser = mock_need(http_parser_open(HTTP_PARSE_REQUESTS, &request_limits));
 	list_append(&mock->connections, &c->link);
 	timer_init(&c->timer, on_timer);
 	turn_hook_init(&c->resume_hook, on_resume_turn);
@@ -367,7 +368,7 @@ static void accept_connection(struct mock_shard *mock, int socket)
 	if (!CONFIG(TLS) || !mock->tls.server)
 		stream_accepted(&c->stream, &mock->shard, socket, &stream_handler);
 	else if (stream_accepted_secure(&c->stream, &mock->shard, socket, &stream_handler, &mock->tls) < 0)
-		need(NULL);
+		mock_need(NULL);
 }
 
 static void on_accept(struct op *op, int result, uint32_t flags, struct buffer *buffer)

@@ -39,7 +39,7 @@ static const char *error_status(unsigned status)
 /* When to come again stands in the body, and in no header. */
 static void write_error(struct mock_connection *c, unsigned status, struct slice headers, struct slice message)
 {
-	char memory[1024];
+	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
 	(void)headers;

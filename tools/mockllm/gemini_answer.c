@@ -63,8 +63,9 @@ static void write_tail(struct text *t, const struct mock_request *r, uint32_t wo
 
 static void write_call(struct text *t, const struct mock_request *r, unsigned call)
 {
-	text_string(
-		t, call ? "{\"functionCall\":{\"name\":\"get_time\"" : "{\"functionCall\":{\"name\":\"get_weather\"");
+	text_literal(t, "{\"functionCall\":{\"name\":\"");
+	text_string(t, r->tool_names[call]);
+	text_char(t, '"');
 	if (!r->plan.empty_input)
 		text_literal(t, ",\"args\":{\"city\":\"Bern\"}");
 	text_char(t, '}');
@@ -119,7 +120,8 @@ static void write_parts(struct text *t, const struct mock_request *r, unsigned i
 	if (r->plan.thinking)
 		text_literal(t, "{\"text\":\"I have to name lanes.\",\"thought\":true},");
 	if (r->plan.tool) {
-		text_literal(t, "{\"text\":\"Let me look.\"},");
+		if (!r->forced)
+			text_literal(t, "{\"text\":\"Let me look.\"},");
 		write_calls(t, r);
 		return;
 	}
@@ -227,7 +229,8 @@ static void add_calls(struct mock_connection *c)
 	write_calls(&t, &c->request);
 	assert(!t.full);
 	for (unsigned i = 0; i < c->request.choices; i++) {
-		add_parts(c, i, SLICE("{\"text\":\"Let me look.\"}"));
+		if (!c->request.forced)
+			add_parts(c, i, SLICE("{\"text\":\"Let me look.\"}"));
 		add_parts(c, i, text_slice(&t));
 	}
 }

@@ -7,6 +7,7 @@
  * /openai/deployments/NAME/chat/completions?api-version=DATE and /openai/v1/chat/completions.
  */
 #include "tools/mockllm/kinds.h"
+#include "tools/mockllm/rules.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -30,7 +31,7 @@ static bool has(const struct json_parser *p, json_ref object, const char *name)
 static void write_error(struct mock_connection *c, unsigned status, struct slice headers, struct slice message,
 	const char *code, const char *more)
 {
-	char memory[1024], more_headers[256];
+	char memory[MOCK_ERROR_BYTES], more_headers[256];
 	struct text t = text_over(memory, sizeof(memory)), h = text_over(more_headers, sizeof(more_headers));
 
 	text_add(&h, headers);
@@ -68,7 +69,7 @@ static void write_azure_error(struct mock_connection *c, unsigned status, struct
 
 static void write_mistral_error(struct mock_connection *c, unsigned status, struct slice headers, struct slice message)
 {
-	char memory[512];
+	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
 	if (status == 401) {
@@ -91,7 +92,7 @@ static bool refuse(struct mock_connection *c, const char *message)
 /* What the validation in front of Mistral's models says of a field. */
 static bool refuse_field(struct mock_connection *c, const char *type, struct slice field, const char *message)
 {
-	char memory[512];
+	char memory[MOCK_ERROR_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, "{\"detail\":[{\"type\":\"");
@@ -113,19 +114,22 @@ static bool read_common(struct mock_connection *c, const struct json_parser *p)
 	struct mock_request *r = &c->request;
 	json_ref messages = json_member(p, 0, SLICE("messages"));
 	json_ref options = json_member(p, 0, SLICE("stream_options")), usage;
-	json_ref limit = json_member(p, 0, SLICE("max_tokens")), stream = json_member(p, 0, SLICE("stream"));
+	json_ref limit = mock_find(p, 0, "max_tokens"), stream = json_member(p, 0, SLICE("stream"));
 	json_ref n = json_member(p, 0, SLICE("n"));
 	int64_t most = INT32_MAX, choices = 1;
 	struct slice raw;
 
 	if (messages == JSON_NONE || json_type(p, messages) != JSON_ARRAY || json_count(p, messages) == 0)
 		return refuse(c, "messages: at least one is required");
-	if (limit == JSON_NONE)
-		limit = json_member(p, 0, SLICE("max_completion_tokens"));
+	if (limit == JSON_NONE && r->path != MOCK_TOGETHER) /* which ignores this name */
+		limit = mock_find(p, 0, "max_completion_tokens");
 	if (limit != JSON_NONE && (!json_integer(p, limit, &most) || most < 1 || most > INT32_MAX))
 		return refuse(c, "max_tokens: expected a positive integer");
 	if (n != JSON_NONE && (!json_integer(p, n, &choices) || choices < 1 || choices > CHOICES_MAX))
 		return refuse(c, "n: expected an integer from 1 to 8");
+	for (json_ref m = json_first(p, messages); m != JSON_NONE; m = json_next(p, m))
+		if (!mock_string(p, m, "role").size)
+			return refuse(c, "messages: each needs a role");
 	raw = json_raw(p, messages);
 	r->content_hash = XXH3_64bits(raw.data, raw.size);
 	r->prompt_tokens = (uint32_t)(raw.size / BYTES_PER_TOKEN) + 1;
@@ -209,24 +213,7 @@ static bool check_mistral(struct mock_connection *c, const struct json_parser *p
 	return true;
 }
 
-/* ---- Groq and Together ---------------------------------------------------------------------------------------- */
-
-static bool check_groq(struct mock_connection *c, const struct json_parser *p)
-{
-	static const char *const refused[] = {"logprobs", "top_logprobs", "logit_bias", NULL};
-	json_ref n = json_member(p, 0, SLICE("n"));
-	int64_t count = 1;
-
-	for (unsigned i = 0; refused[i]; i++)
-		if (json_member(p, 0, slice_of_string(refused[i])) != JSON_NONE)
-			return refuse(c, "property is not supported by this model");
-	if (n != JSON_NONE && (!json_integer(p, n, &count) || count != 1))
-		return refuse(c, "'n' : number must be at most 1");
-	for (json_ref m = mock_first(p, json_member(p, 0, SLICE("messages"))); m != JSON_NONE; m = json_next(p, m))
-		if (json_member(p, m, SLICE("name")) != JSON_NONE)
-			return refuse(c, "'messages' : property 'name' is unsupported");
-	return read_common(c, p);
-}
+/* ---- Together ----------------------------------------------------------------------------------------------- */
 
 static bool check_together(struct mock_connection *c, const struct json_parser *p)
 {
@@ -246,21 +233,21 @@ static bool read_azure_model(struct mock_connection *c)
 {
 	struct slice rest = slice_after(c->head.path, AZURE_DEPLOYMENTS.size);
 	struct json_parser *p = c->mock->json;
-	const char *end;
 
 	if (!slice_starts_with(c->head.path, AZURE_DEPLOYMENTS))
 		return mock_take_model(c, mock_string(p, 0, "model"));
-	end = rest.size ? memchr(rest.data, '/', rest.size) : NULL;
 	if (!c->head.query.size || !memmem(c->head.query.data, c->head.query.size, "api-version=20", 14)) {
 		write_error(c, 404, slice_of(NULL, 0), SLICE("Resource not found"), "404", "");
 		return false;
 	}
-	if (!end || !memmem(rest.data, (size_t)(end - rest.data), "mock", 4)) {
+	if (!mock_take_model(c, slice_cut(&rest, '/')))
+		return false;
+	if (!mock_model_is(&c->request, "mock|gpt-|o3-|o4-")) {
 		write_error(c, 404, slice_of(NULL, 0), SLICE("The API deployment for this resource does not exist."),
 			"DeploymentNotFound", "");
 		return false;
 	}
-	return mock_take_model(c, slice_of(rest.data, (size_t)(end - rest.data)));
+	return true;
 }
 
 static bool check_azure(struct mock_connection *c, const struct json_parser *p)
@@ -348,7 +335,7 @@ static void write_embeddings(struct mock_connection *c)
 #define ANSWERS .write = mock_kind_write, .begin = mock_kind_begin, .steps = &mock_kind_steps
 
 const struct mock_format mock_mistral = {.check = check_mistral, .error = write_mistral_error, ANSWERS};
-const struct mock_format mock_groq = {.check = check_groq, .error = write_openai_error, ANSWERS};
+const struct mock_format mock_groq = {.check = read_common, .error = write_openai_error, ANSWERS};
 const struct mock_format mock_together = {.check = check_together, .error = write_openai_error, ANSWERS};
 const struct mock_format mock_azure = {.key_header = "api-key",
 	.read_model = read_azure_model,

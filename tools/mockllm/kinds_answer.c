@@ -64,7 +64,7 @@ static const char *finish_of(const struct mock_request *r)
 	bool cut;
 
 	mock_words(r, &cut);
-	return r->plan.tool ? "tool_calls" : cut ? "length" : manner_of(r)->stop;
+	return r->plan.tool && !r->plan.wrong_finish ? "tool_calls" : cut ? "length" : manner_of(r)->stop;
 }
 
 static uint32_t output_tokens(const struct mock_request *r)
@@ -96,7 +96,7 @@ static void write_calls(struct text *t, const struct mock_request *r)
 		text_string(t, manner_of(r)->call_id);
 		text_u64(t, 10 + i);
 		text_literal(t, "\",\"type\":\"function\",\"function\":{\"name\":\"");
-		text_string(t, i ? "get_time" : "get_weather");
+		text_string(t, r->tool_names[i]);
 		text_literal(t, "\",\"arguments\":");
 		text_string(t, r->plan.empty_input ? "\"{}\"}}" : "\"{\\\"city\\\":\\\"Bern\\\"}\"}}");
 	}
@@ -245,7 +245,7 @@ static void add_calls(struct mock_connection *c, unsigned choice)
 		text_string(&t, manner_of(r)->call_id);
 		text_u64(&t, 10 + i);
 		text_literal(&t, "\",\"type\":\"function\",\"function\":{\"name\":\"");
-		text_string(&t, i ? "get_time" : "get_weather");
+		text_string(&t, r->tool_names[i]);
 		text_literal(&t, "\",\"arguments\":\"\"}}]");
 		add_delta(c, choice, "", text_slice(&t), "");
 		t.size = 0;

@@ -6,8 +6,9 @@
  *   main.c        command line, shards, signals
  *   connection.c  a connection: requests in, `out` away, whole, dripped or split
  *   request.c     which path, what a strict provider refuses
- *   plan.c        the model's name -> what to do
- *   answer.c      whole answers;  vectors.c  embeddings;  stream.c  events
+ *   rules.c       what it refuses by its tables, rules_*.c, whose paths select.c follows
+ *   plan.c        the model's name -> what to do;  calls.c  which tools to call;  quirks.c  odd answers
+ *   answer.c      whole answers;  vectors.c  embeddings;  stream.c  events;  encoding.c  their bytes
  *   anthropic.c   a provider's own format, where it is not OpenAI's: what it refuses;  anthropic_answer.c  what it says
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c   likewise
  *   media.c       OpenAI's images and sound
@@ -26,7 +27,9 @@ enum {
 	MOCK_BODY_MAX_BYTES = 64 << 20,
 	MOCK_WORD_BYTES = 6, /* every token of an answer has this size, so that an event is a copy and a patch */
 	MOCK_MODEL_MAX_BYTES = 200,
-	MOCK_EVENT_BYTES = 1024, /* bound of one event with its chunk frame */
+	MOCK_TOOL_NAME_BYTES = 129,
+	MOCK_ERROR_BYTES = 4096, /* bound of an error's body */
+	MOCK_EVENT_BYTES = 1280, /* bound of one event with its chunk frame */
 };
 
 enum mock_path {
@@ -75,6 +78,12 @@ enum mock_fault {
 
 enum mock_pieces { MOCK_WHOLE, MOCK_DRIP, MOCK_SPLIT };
 
+/* An answer that is written out, whole and as the data of events. */
+struct mock_quirk {
+	const char *name, *whole;
+	const char *events[8]; /* ends with NULL */
+};
+
 /* What an answer will be: defaults of the command line, then the model's name. */
 struct mock_plan {
 	enum mock_fault fault;
@@ -86,6 +95,9 @@ struct mock_plan {
 	uint64_t head_delay_ns;
 	uint64_t interval_ns; /* between tokens; 0: as fast as it goes */
 	bool no_usage, tool, parallel, empty_input, thinking, cached, error_first, json, safety, blocked;
+	bool wrong_finish, hidden_thinking, interleaved, too_long;
+	bool gzip, crlf, multiline, frames;
+	const struct mock_quirk *quirk;
 };
 
 struct mock_options {
@@ -128,6 +140,9 @@ struct mock_request {
 	uint32_t input_count; /* embeddings, moderations */
 	uint32_t dimensions;
 	bool flagged;
+	bool forced;                              /* to call a tool: no text comes before the call */
+	char tool_names[2][MOCK_TOOL_NAME_BYTES]; /* JSON-safe */
+	uint64_t seal; /* of key and system prompt, for models that bind their thinking to them; else 0 */
 	struct mock_plan plan;
 };
 
@@ -165,9 +180,11 @@ struct mock_connection {
 	bool close_after, stall_after; /* once `out` is away */
 	bool counted;                  /* in the record, as active */
 	unsigned piece;
+	struct z_stream_s *gzip; /* while a compressed answer is under way */
 };
 
 /* connection.c */
+void *mock_need(void *memory); /* ends the program for NULL */
 void mock_listen(struct mock_shard *mock);
 void mock_quit(struct mock_shard *mock);
 char *mock_out_reserve(struct mock_connection *c, size_t bytes); /* at out + out_size */
@@ -178,6 +195,15 @@ bool mock_request_read(struct mock_connection *c, struct slice body);
 
 /* plan.c */
 void mock_plan_make(struct mock_plan *plan, const struct mock_options *options, struct slice model);
+/* The model's name if it says "mock", else what the body's last "[mock-...]" holds. */
+struct slice mock_plan_name(struct slice model, struct slice body);
+
+/* calls.c */
+void mock_calls_choose(struct mock_request *r, const struct json_parser *p);
+
+/* quirks.c: the one that `options` begin with, or NULL; one of its texts as JSON. */
+const struct mock_quirk *mock_quirk_find(struct slice options);
+void mock_quirk_write(struct text *t, const char *script);
 
 /* answer.c */
 void mock_answer(struct mock_connection *c);
@@ -232,6 +258,9 @@ bool mock_one_of(struct slice word, const char *const *words);
 bool mock_take_model(struct mock_connection *c, struct slice model);
 
 /* anthropic_answer.c */
+#define MOCK_SECOND_SIGNATURE "c2Vjb25k"
+void mock_messages_sign(struct text *t, const struct mock_request *r);
+void mock_messages_plan_thinking(struct mock_request *r, const struct json_parser *p);
 void mock_messages_write(struct mock_connection *c);
 void mock_count_write(struct mock_connection *c);
 void mock_messages_begin(struct mock_connection *c);
@@ -260,10 +289,14 @@ void mock_stream_begin(struct mock_connection *c);
 void mock_stream_fill(struct mock_connection *c);                 /* appends events that are due */
 void mock_stream_open(struct mock_connection *c, uint32_t total); /* of so many content events */
 void mock_stream_head(struct mock_connection *c);
-void mock_stream_close(struct mock_connection *c); /* behind its last chunk */
-void mock_stream_chunk(struct mock_connection *c, struct slice payload);
 uint32_t mock_stream_events_due(const struct mock_connection *c);
 uint64_t mock_stream_due_ns(const struct mock_connection *c); /* of the next event; 0: now */
+
+/* encoding.c */
+void mock_stream_chunk(struct mock_connection *c, struct slice payload);
+void mock_stream_close(struct mock_connection *c);                               /* behind its last chunk */
+struct text mock_gzip(struct mock_connection *c, struct slice bytes, bool last); /* the caller frees its data */
+void mock_gzip_end(struct mock_connection *c);
 
 /* record.c: shared by all shards. */
 struct mock_record *mock_record_open(void);

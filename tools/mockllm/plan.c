@@ -22,18 +22,8 @@ enum option {
 	NO_DONE,
 	ERROR_EVENT,
 	LARGE,
-	NO_USAGE,
-	TOOL,
 	SLOW,
 	SPLIT,
-	PARALLEL,
-	EMPTY_INPUT,
-	THINKING,
-	CACHED,
-	ERROR_FIRST,
-	JSON,
-	SAFETY,
-	BLOCKED,
 };
 
 static const struct {
@@ -56,18 +46,33 @@ static const struct {
 	{SLICE("no-done"), NO_DONE, false},
 	{SLICE("error-event"), ERROR_EVENT, false},
 	{SLICE("large-"), LARGE, true},
-	{SLICE("no-usage"), NO_USAGE, false},
-	{SLICE("tool"), TOOL, false},
 	{SLICE("slow-"), SLOW, true},
 	{SLICE("split"), SPLIT, false},
-	{SLICE("parallel"), PARALLEL, false},
-	{SLICE("empty-input"), EMPTY_INPUT, false},
-	{SLICE("thinking"), THINKING, false},
-	{SLICE("cached"), CACHED, false},
-	{SLICE("error-first"), ERROR_FIRST, false},
-	{SLICE("json"), JSON, false},
-	{SLICE("safety"), SAFETY, false},
-	{SLICE("blocked"), BLOCKED, false},
+};
+
+/* Options that only set a member of the plan. */
+static const struct {
+	struct slice name;
+	size_t offset;
+} flags_table[] = {
+	{SLICE("no-usage"), offsetof(struct mock_plan, no_usage)},
+	{SLICE("tool"), offsetof(struct mock_plan, tool)},
+	{SLICE("parallel"), offsetof(struct mock_plan, parallel)},
+	{SLICE("empty-input"), offsetof(struct mock_plan, empty_input)},
+	{SLICE("thinking"), offsetof(struct mock_plan, thinking)},
+	{SLICE("cached"), offsetof(struct mock_plan, cached)},
+	{SLICE("error-first"), offsetof(struct mock_plan, error_first)},
+	{SLICE("json"), offsetof(struct mock_plan, json)},
+	{SLICE("safety"), offsetof(struct mock_plan, safety)},
+	{SLICE("blocked"), offsetof(struct mock_plan, blocked)},
+	{SLICE("wrong-finish"), offsetof(struct mock_plan, wrong_finish)},
+	{SLICE("hidden-thinking"), offsetof(struct mock_plan, hidden_thinking)},
+	{SLICE("interleaved"), offsetof(struct mock_plan, interleaved)},
+	{SLICE("too-long"), offsetof(struct mock_plan, too_long)},
+	{SLICE("gzip"), offsetof(struct mock_plan, gzip)},
+	{SLICE("crlf"), offsetof(struct mock_plan, crlf)},
+	{SLICE("multiline"), offsetof(struct mock_plan, multiline)},
+	{SLICE("frames"), offsetof(struct mock_plan, frames)},
 };
 
 enum { NUMBER_MAX = 1000000, LARGE_MAX_KB = 65536 };
@@ -115,36 +120,6 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 	case SPLIT:
 		plan->pieces = MOCK_SPLIT;
 		break;
-	case NO_USAGE:
-		plan->no_usage = true;
-		break;
-	case TOOL:
-		plan->tool = true;
-		break;
-	case PARALLEL:
-		plan->parallel = true;
-		break;
-	case EMPTY_INPUT:
-		plan->empty_input = true;
-		break;
-	case THINKING:
-		plan->thinking = true;
-		break;
-	case CACHED:
-		plan->cached = true;
-		break;
-	case JSON:
-		plan->json = true;
-		break;
-	case ERROR_FIRST:
-		plan->error_first = true;
-		break;
-	case SAFETY:
-		plan->safety = true;
-		break;
-	case BLOCKED:
-		plan->blocked = true;
-		break;
 	case REFUSE:
 		plan->fault = MOCK_REFUSE;
 		break;
@@ -178,12 +153,26 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 /* Takes one option, or skips one word. */
 static void take_option(struct mock_plan *plan, struct slice *rest)
 {
+	const struct mock_quirk *quirk;
+
 	for (size_t i = 0; i < sizeof(options_table) / sizeof(options_table[0]); i++) {
 		if (!slice_starts_with(*rest, options_table[i].name))
 			continue;
 		*rest = slice_after(*rest, options_table[i].name.size);
 		apply(plan, options_table[i].option, options_table[i].number ? take_number(rest) : 0);
 		return;
+	}
+	for (size_t i = 0; i < sizeof(flags_table) / sizeof(flags_table[0]); i++) {
+		if (!slice_starts_with(*rest, flags_table[i].name))
+			continue;
+		*rest = slice_after(*rest, flags_table[i].name.size);
+		*(bool *)((char *)plan + flags_table[i].offset) = true;
+		return;
+	}
+	quirk = mock_quirk_find(*rest);
+	if (quirk) {
+		plan->quirk = quirk;
+		*rest = slice_after(*rest, strlen(quirk->name));
 	}
 	while (rest->size && rest->data[0] != '-')
 		*rest = slice_after(*rest, 1);
@@ -208,4 +197,21 @@ void mock_plan_make(struct mock_plan *plan, const struct mock_options *options, 
 		else
 			take_option(plan, &rest);
 	}
+	plan->thinking |= plan->hidden_thinking || plan->interleaved;
+	plan->tool |= plan->interleaved;
+	plan->parallel |= plan->interleaved;
+}
+
+struct slice mock_plan_name(struct slice model, struct slice body)
+{
+	struct slice name = model;
+	const char *at;
+
+	if (memmem(model.data, model.size, "mock", 4))
+		return model;
+	while (body.size && (at = memmem(body.data, body.size, "[mock", 5))) {
+		body = slice_after(body, (size_t)(at - body.data) + 1);
+		name = slice_cut(&body, ']');
+	}
+	return name;
 }

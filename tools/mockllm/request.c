@@ -6,6 +6,7 @@
 #include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
+#include "tools/mockllm/rules.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -242,6 +243,12 @@ static bool check_messages(struct mock_connection *c, const struct json_parser *
 	return true;
 }
 
+/* Its names have a tag, as "llama3.2:3b". It ignores max_completion_tokens. */
+static bool is_ollama(const struct mock_request *r)
+{
+	return memchr(r->model.data, ':', r->model.size) && !slice_starts_with(r->model, SLICE("ft:"));
+}
+
 static bool check_generation(struct mock_connection *c, const struct json_parser *p)
 {
 	struct mock_request *r = &c->request;
@@ -257,8 +264,9 @@ static bool check_generation(struct mock_connection *c, const struct json_parser
 	if (stop != JSON_NONE && json_type(p, stop) == JSON_ARRAY && json_count(p, stop) > 4)
 		return refuse(c, "Invalid 'stop': at most 4 sequences.", "stop");
 	if (!read_stream(c, p) || !read_integer(c, p, "n", 1, CHOICES_MAX, &choices) ||
-		!read_integer(c, p, "max_tokens", 1, INT32_MAX, &most) ||
-		!read_integer(c, p, "max_completion_tokens", 1, INT32_MAX, &most))
+		!read_integer(c, p, "max_tokens", 1, INT32_MAX, &most))
+		return false;
+	if (!is_ollama(r) && !read_integer(c, p, "max_completion_tokens", 1, INT32_MAX, &most))
 		return false;
 	if (json_member(p, 0, SLICE("top_logprobs")) != JSON_NONE && json_member(p, 0, SLICE("logprobs")) == JSON_NONE)
 		return refuse(c, "'top_logprobs' needs 'logprobs' to be true.", "top_logprobs");
@@ -329,7 +337,12 @@ static bool read_body(struct mock_connection *c, struct slice body)
 	} else if (!check_input(c, p)) {
 		return false;
 	}
-	mock_plan_make(&r->plan, c->mock->options, r->model);
+	if (!mock_rules_check(c, p))
+		return false;
+	mock_plan_make(&r->plan, c->mock->options, mock_plan_name(r->model, body));
+	mock_calls_choose(r, p);
+	if (r->path == MOCK_MESSAGES)
+		mock_messages_plan_thinking(r, p);
 	return true;
 }
 

@@ -3,6 +3,7 @@
  * description of that API, not from the gateway's translation, so that one cannot agree with the other's mistakes.
  */
 #include "tools/mockllm/mock.h"
+#include "tools/mockllm/select.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -21,7 +22,8 @@ static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 		"temperature", "top_p", "top_logprobs", "stream", "stream_options", "store", "previous_response_id",
 		"conversation", "parallel_tool_calls", "tools", "tool_choice", "text", "reasoning", "include",
 		"truncation", "background", "metadata", "service_tier", "user", "safety_identifier", "prompt_cache_key",
-		"prompt_cache_options", "prompt_cache_retention", "prompt", "context_management", "moderation", NULL};
+		"prompt_cache_options", "prompt_cache_retention", "prompt", "context_management", "moderation",
+		"client_metadata", NULL};
 	char memory[256];
 	struct text t = text_over(memory, sizeof(memory));
 
@@ -93,7 +95,7 @@ static bool check_output(struct mock_connection *c, const struct json_parser *p,
 	struct slice id = mock_string(p, item, "call_id");
 
 	for (json_ref v = json_first(p, input); v != JSON_NONE && v != item; v = json_next(p, v))
-		if (refers_to(p, v, id) || (slice_equal(mock_string(p, v, "type"), SLICE("function_call")) &&
+		if (refers_to(p, v, id) || (mock_find(p, v, "?type=function_call|custom_tool_call") != JSON_NONE &&
 						   slice_equal(mock_string(p, v, "call_id"), id)))
 			return true;
 	return refuse(c, "No tool call found for function call output with this call_id.", "input", NULL);
@@ -110,13 +112,17 @@ static bool check_item(struct mock_connection *c, const struct json_parser *p, j
 		return (mock_string(p, item, "call_id").size && mock_string(p, item, "name").size && arguments.data) ||
 		       refuse(c, "Missing required parameter of a function_call.", "input",
 			       "missing_required_parameter");
-	if (slice_equal(type, SLICE("function_call_output")))
+	if (mock_listed(type, SLICE("custom_tool_call|web_search_call")))
+		return true;
+	if (mock_listed(type, SLICE("function_call_output|custom_tool_call_output")))
 		return check_output(c, p, input, item);
 	if (slice_equal(type, SLICE("item_reference")))
 		return mock_string(p, item, "id").size || refuse(c, "Missing required parameter: 'input[].id'.",
 								  "input[].id", "missing_required_parameter");
 	if (slice_equal(type, SLICE("reasoning"))) {
-		if (!slice_starts_with(mock_string(p, item, "id"), SLICE("rs_")) || summary == JSON_NONE)
+		struct slice id = mock_string(p, item, "id");
+
+		if ((id.data && !slice_starts_with(id, SLICE("rs_"))) || summary == JSON_NONE)
 			return refuse(c, "Missing required parameter of a reasoning item.", "input", NULL);
 		return slice_starts_with(mock_string(p, item, "encrypted_content"), SLICE("gAAAA")) ||
 		       refuse(c, "The encrypted content could not be verified.", "input", "invalid_encrypted_content");

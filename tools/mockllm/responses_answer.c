@@ -49,7 +49,7 @@ static void write_message(struct text *t, const struct mock_request *r)
 	text_literal(t, "],\"role\":\"assistant\"}");
 }
 
-static void write_call(struct text *t, unsigned call, bool begun)
+static void write_call(struct text *t, const struct mock_request *r, unsigned call, bool begun)
 {
 	text_literal(t, "{\"id\":\"fc_");
 	text_u64(t, call);
@@ -58,7 +58,9 @@ static void write_call(struct text *t, unsigned call, bool begun)
 			       "\"{\\\"city\\\":\\\"Bern\\\"}\"");
 	text_literal(t, ",\"call_id\":\"call_");
 	text_u64(t, call);
-	text_string(t, call ? "\",\"name\":\"get_time\"}" : "\",\"name\":\"get_weather\"}");
+	text_literal(t, "\",\"name\":\"");
+	text_string(t, r->tool_names[call]);
+	text_literal(t, "\"}");
 }
 
 static void write_output(struct text *t, const struct mock_request *r)
@@ -71,7 +73,7 @@ static void write_output(struct text *t, const struct mock_request *r)
 		write_message(t, r);
 	for (unsigned i = 0; i < calls; i++) {
 		text_string(t, i ? "," : "");
-		write_call(t, i, false);
+		write_call(t, r, i, false);
 	}
 }
 
@@ -213,7 +215,7 @@ static void add_call(struct mock_connection *c, unsigned item, unsigned call)
 	struct text t = text_over(memory, sizeof(memory)), in = text_over(id, sizeof(id));
 
 	text_literal(&t, ",\"item\":");
-	write_call(&t, call, true);
+	write_call(&t, &c->request, call, true);
 	add(c, "response.output_item.added", item, text_slice(&t));
 	text_literal(&in, ",\"item_id\":\"fc_");
 	text_u64(&in, call);
@@ -230,7 +232,7 @@ static void add_call(struct mock_connection *c, unsigned item, unsigned call)
 	}
 	t.size = 0;
 	text_literal(&t, ",\"item\":");
-	write_call(&t, call, false);
+	write_call(&t, &c->request, call, false);
 	add(c, "response.output_item.done", item, text_slice(&t));
 }
 

@@ -11,25 +11,6 @@ enum {
 	FAULT_EVENTS = 3,   /* events before a fault */
 };
 
-void mock_stream_chunk(struct mock_connection *c, struct slice payload)
-{
-	char memory[32];
-	struct text t = text_over(memory, sizeof(memory));
-	bool begun = false;
-
-	for (int shift = 28; shift >= 0; shift -= 4) {
-		unsigned digit = (unsigned)(payload.size >> shift) & 15;
-
-		begun |= digit != 0;
-		if (begun)
-			text_char(&t, "0123456789abcdef"[digit]);
-	}
-	text_literal(&t, "\r\n");
-	mock_out_add(c, text_slice(&t));
-	mock_out_add(c, payload);
-	mock_out_add(c, SLICE("\r\n"));
-}
-
 static void write_prefix(struct text *t, const struct mock_request *r)
 {
 	bool chat = r->path == MOCK_CHAT;
@@ -77,6 +58,24 @@ static void add_event(struct mock_connection *c, unsigned choice, struct slice m
 	mock_stream_chunk(c, text_slice(&t));
 }
 
+/* Such a stream's events differ in size, so that it has no template. */
+static bool is_encoded(const struct mock_plan *plan)
+{
+	return plan->gzip || plan->crlf || plan->multiline || plan->frames;
+}
+
+static void add_encoded_token(struct mock_connection *c, unsigned choice)
+{
+	bool chat = c->request.path == MOCK_CHAT;
+	char memory[64];
+	struct text t = text_over(memory, sizeof(memory));
+
+	text_string(&t, chat ? ",\"delta\":{\"content\":" : ",\"text\":");
+	text_json(&t, mock_word(c->request.content_hash + choice, c->events.next));
+	text_string(&t, chat ? "}" : "");
+	add_event(c, choice, text_slice(&t), NULL);
+}
+
 static void make_template(struct mock_connection *c)
 {
 	const struct mock_request *r = &c->request;
@@ -116,12 +115,14 @@ static void add_token(struct mock_connection *c, unsigned choice)
 
 static void add_tool_call(struct mock_connection *c, unsigned choice)
 {
-	char memory[256];
+	char memory[512];
 	struct text t = text_over(memory, sizeof(memory));
 
 	text_literal(&t, ",\"delta\":{\"tool_calls\":[{\"index\":0,\"id\":\"call_");
 	text_hex(&t, &c->request.hash, sizeof(c->request.hash));
-	text_literal(&t, "\",\"type\":\"function\",\"function\":{\"name\":\"get_weather\",\"arguments\":\"\"}}]}");
+	text_literal(&t, "\",\"type\":\"function\",\"function\":{\"name\":\"");
+	text_string(&t, c->request.tool_names[0]);
+	text_literal(&t, "\",\"arguments\":\"\"}}]}");
 	add_event(c, choice, text_slice(&t), NULL);
 	add_event(c, choice,
 		SLICE(",\"delta\":{\"tool_calls\":[{\"index\":0,"
@@ -131,11 +132,14 @@ static void add_tool_call(struct mock_connection *c, unsigned choice)
 		SLICE(",\"delta\":{\"tool_calls\":[{\"index\":0,"
 		      "\"function\":{\"arguments\":\"\\\"Bern\\\"}\"}}]}"),
 		NULL);
-	if (c->request.plan.parallel)
-		add_event(c, choice,
-			SLICE(",\"delta\":{\"tool_calls\":[{\"index\":1,\"id\":\"call_second\",\"type\":"
-			      "\"function\",\"function\":{\"name\":\"get_time\",\"arguments\":\"\"}}]}"),
-			NULL);
+	if (!c->request.plan.parallel)
+		return;
+	t.size = 0;
+	text_literal(&t, ",\"delta\":{\"tool_calls\":[{\"index\":1,\"id\":\"call_second\",\"type\":\"function\","
+			 "\"function\":{\"name\":\"");
+	text_string(&t, c->request.tool_names[1]);
+	text_literal(&t, "\",\"arguments\":\"\"}}]}");
+	add_event(c, choice, text_slice(&t), NULL);
 }
 
 void mock_stream_open(struct mock_connection *c, uint32_t total)
@@ -146,12 +150,6 @@ void mock_stream_open(struct mock_connection *c, uint32_t total)
 	c->events.started_ns = shard_now_ns(&c->mock->shard);
 }
 
-void mock_stream_close(struct mock_connection *c)
-{
-	mock_out_add(c, SLICE("0\r\n\r\n"));
-	c->streaming = false;
-}
-
 void mock_stream_head(struct mock_connection *c)
 {
 	char memory[512];
@@ -160,6 +158,8 @@ void mock_stream_head(struct mock_connection *c)
 	text_literal(&t, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; charset=utf-8\r\n"
 			 "Cache-Control: no-cache\r\nTransfer-Encoding: chunked\r\nx-request-id: req_");
 	text_hex(&t, &c->request.hash, sizeof(c->request.hash));
+	if (c->request.plan.gzip)
+		text_literal(&t, "\r\nContent-Encoding: gzip");
 	text_string(&t, c->close_after ? "\r\nConnection: close\r\n\r\n" : "\r\n\r\n");
 	mock_out_add(c, text_slice(&t));
 }
@@ -170,21 +170,44 @@ static uint32_t words_wanted(const struct mock_request *r, bool *cut)
 	return *cut ? r->max_words : r->plan.words;
 }
 
+static void add_quirk(struct mock_connection *c)
+{
+	mock_stream_head(c);
+	for (const char *const *event = c->request.plan.quirk->events; *event; event++) {
+		char memory[MOCK_EVENT_BYTES];
+		struct text t = text_over(memory, sizeof(memory));
+
+		text_literal(&t, "data: ");
+		mock_quirk_write(&t, *event);
+		text_literal(&t, "\n\n");
+		assert(!t.full);
+		mock_stream_chunk(c, text_slice(&t));
+	}
+	mock_stream_close(c);
+}
+
 void mock_stream_begin(struct mock_connection *c)
 {
 	const struct mock_request *r = &c->request;
 	const struct mock_format *format = mock_format_of(r->path);
 	bool chat = r->path == MOCK_CHAT, cut;
 
+	if (r->plan.quirk) {
+		add_quirk(c);
+		return;
+	}
 	if (format) {
 		format->begin(c);
 		return;
 	}
 	mock_stream_open(c, (r->plan.tool || r->plan.json) && chat ? 0 : words_wanted(r, &cut));
-	make_template(c);
+	if (!is_encoded(&r->plan))
+		make_template(c);
 	mock_stream_head(c);
 	for (unsigned i = 0; chat && i < r->choices; i++)
 		add_event(c, i, SLICE(",\"delta\":{\"role\":\"assistant\",\"content\":\"\",\"refusal\":null}"), NULL);
+	for (unsigned i = 0; chat && r->plan.thinking && i < r->choices; i++)
+		add_event(c, i, SLICE(",\"delta\":{\"reasoning_content\":\"I have to name lanes.\"}"), NULL);
 	for (unsigned i = 0; chat && r->plan.json && i < r->choices; i++)
 		add_event(c, i, SLICE(",\"delta\":{\"content\":\"" MOCK_JSON "\"}"), NULL);
 	for (unsigned i = 0; chat && r->plan.tool && i < r->choices; i++)
@@ -213,7 +236,7 @@ static void add_tail(struct mock_connection *c)
 	const char *finish;
 
 	words_wanted(r, &cut);
-	finish = r->plan.tool && chat ? "tool_calls" : cut ? "length" : "stop";
+	finish = r->plan.tool && chat && !r->plan.wrong_finish ? "tool_calls" : cut ? "length" : "stop";
 	for (unsigned i = 0; i < r->choices; i++)
 		add_event(c, i, chat ? SLICE(",\"delta\":{}") : SLICE(",\"text\":\"\""), finish);
 	if (r->include_usage && !r->plan.no_usage)
@@ -234,7 +257,10 @@ static void add_error(struct mock_connection *c)
 static void add_tokens(struct mock_connection *c)
 {
 	for (unsigned i = 0; i < c->request.choices; i++)
-		add_token(c, i);
+		if (is_encoded(&c->request.plan))
+			add_encoded_token(c, i);
+		else
+			add_token(c, i);
 	c->events.next++;
 }
 

@@ -1,0 +1,87 @@
+/* What Gemini refuses. */
+#include "tools/mockllm/rules.h"
+
+#include <ctype.h>
+
+#define FUNCTIONS "tools.*.functionDeclarations.*"
+#define THINKING "generationConfig.thinkingConfig"
+#define BAD_NAME                                                                                                       \
+	.says = "* GenerateContentRequest.%b: Invalid function name. Must start with a letter or an underscore. Must " \
+		"be alphameric, underscores, dots, colons, or dashes, with a maximum length of 64."
+#define LONE_REFERENCE                                                                                                 \
+	has_more_than_reference, .says = "If `$ref` is set on a sub-schema, no other properties, except for those "    \
+					 "starting as a `$`, may be set."
+#define KNOWN_REFERENCES has_unknown_reference, .says = "reference to undefined schema at %p"
+
+static bool begins_badly(const struct mock_check *check, json_ref value)
+{
+	struct slice name = mock_text(check->p, value);
+
+	return name.size && !isalpha((unsigned char)name.data[0]) && name.data[0] != '_';
+}
+
+static bool has_more_than_reference(const struct mock_check *check, json_ref schema)
+{
+	if (mock_find(check->p, schema, "$ref") == JSON_NONE)
+		return false;
+	for (json_ref v = json_first(check->p, schema); v != JSON_NONE; v = json_next(check->p, v))
+		if (!slice_starts_with(json_key(check->p, v), SLICE("$")))
+			return true;
+	return false;
+}
+
+struct schema {
+	const struct json_parser *p;
+	json_ref root;
+};
+
+static bool points_nowhere(void *context, json_ref reference)
+{
+	const struct schema *schema = context;
+	struct slice pointer = mock_text(schema->p, reference);
+	json_ref target = slice_equal(slice_cut(&pointer, '/'), SLICE("#")) ? schema->root : JSON_NONE;
+
+	while (pointer.data && target != JSON_NONE)
+		target = json_member(schema->p, target, slice_cut(&pointer, '/'));
+	return target == JSON_NONE;
+}
+
+static bool has_unknown_reference(const struct mock_check *check, json_ref root)
+{
+	struct schema schema = {check->p, root};
+
+	return mock_select(check->p, root, SLICE("**.$ref"), &(struct mock_filter){points_nowhere, &schema}) !=
+	       JSON_NONE;
+}
+
+const struct mock_rule mock_gemini_rules[] = {
+	{FUNCTIONS ".name", NAME("_.:-", 64), BAD_NAME},
+	{FUNCTIONS ".name", begins_badly, BAD_NAME},
+	{FUNCTIONS ".name", UNIQUE, .says = "Duplicate function declaration found: %v"},
+	{"toolConfig.functionCallingConfig.allowedFunctionNames.*", AMONG(FUNCTIONS ".name"),
+		.says = "allowed_function_names should be a subset of the provided function_declarations names."},
+	{FUNCTIONS ".parametersJsonSchema.**", LONE_REFERENCE},
+	{FUNCTIONS ".parametersJsonSchema", KNOWN_REFERENCES},
+	{"generationConfig.responseJsonSchema.**", LONE_REFERENCE},
+	{"generationConfig.responseJsonSchema", KNOWN_REFERENCES},
+	{"contents.*.parts.*.inlineData.mimeType.?=image/jpg|image/pjpeg|image/JPEG|image/JPG|image/PNG",
+		.says = "Unsupported MIME type: %v"},
+	{"generationConfig.presencePenalty|frequencyPenalty", RANGE(0, 0), .models = "gemini-2.5|gemini-3",
+		.says = "Penalty is not enabled for this model"},
+	{"generationConfig.candidateCount", RANGE(1, 1), .models = "gemini-3",
+		.says = "Multiple candidates is not enabled for this model"},
+	{"generationConfig.?responseMimeType=application/json", .models = "gemini-2.5", .when = FUNCTIONS,
+		.says = "Function calling with a response mime type: 'application/json' is unsupported"},
+	{THINKING ".thinkingLevel", ONE_OF("LOW|MEDIUM|HIGH"), .models = "gemini-3.1-pro|gemini-3.8-flash",
+		.says = "Thinking level %v is not supported for this model."},
+	{THINKING ".thinkingBudget", .when = THINKING ".thinkingLevel",
+		.says = "You can only set only one of thinking budget and thinking level."},
+	{THINKING ".thinkingBudget.?=0", .models = "gemini-2.5-pro|gemini-3.1-pro",
+		.says = "Budget 0 is invalid. This model only works in thinking mode."},
+	{THINKING ".thinkingBudget", RANGE(128, 32768), .models = "gemini-2.5-pro",
+		.unless = THINKING ".?thinkingBudget=-1",
+		.says = "The thinking budget %v is invalid. Please choose a value between 128 and 32768."},
+	{THINKING ".thinkingBudget", RANGE(-1, 24576), .models = "gemini-2.5-flash",
+		.says = "The thinking budget %v is invalid. Please choose a value between 0 and 24576."},
+	{0},
+};
