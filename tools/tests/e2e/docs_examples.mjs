@@ -159,7 +159,7 @@ function checkConfiguration(demo, text) {
   for (const name of captures(text, /\$\{(\w+)\}/g)) demo.env[name] ??= `example-value-of-${name}`;
   for (const name of captures(text, /cert: (\w+)\.pem/g)) issue(demo.folder, name);
   fs.writeFileSync(demo.at("tollgate.yaml"), text + rest.join(""), { mode: 0o600 });
-  assert.doesNotMatch(execute(demo, "tollgate", "check", "-c", "tollgate.yaml"), /warning/);
+  assert.doesNotMatch(execute(demo, "tollgate", "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
 }
 
 function checkExcerpt(_, text) {

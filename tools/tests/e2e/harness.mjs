@@ -158,7 +158,7 @@ ${extra}`;
 export async function startGateway(build, { dataDir, args = [], config, env = {} }) {
   const file = path.join(dataDir, "tollgate.yaml");
   fs.writeFileSync(file, config, { mode: 0o600 });
-  const { child } = await start(`${build}/tollgate`, ["run", "-c", file, ...args], { ready: /; ready\n/, env });
+  const { child } = await start(`${build}/tollgate`, ["run", "-c", file, ...args], { ready: /; ready("\})?\n/, env });
   return {
     child, file,
     stop: async () => {
@@ -181,7 +181,7 @@ export async function openWorld(build, options = {}) {
   const mock = await startMock(build);
   const port = await freePort();
   const config = configuration({ port, mockPort: mock.port, dataDir: path.join(dataDir, "data"), ...options });
-  const gateway = await startGateway(build, { dataDir, config, args: options.args });
+  const gateway = await startGateway(build, { dataDir, config, args: options.args, env: options.env });
   return {
     build, dataDir, mock, gateway, port, base: `http://127.0.0.1:${port}`,
     close: async () => {
