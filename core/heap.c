@@ -6,7 +6,7 @@
  * large does not belong here (core/large.h).
  *
  * Where the kernel gives huge pages to whoever did not ask, the first byte of a heap would cost 2 MiB: so it is told
- * not to.
+ * not to. The largest blocks ask for them, and get them where the kernel can make that exception.
  */
 #include "core/heap.h"
 
@@ -14,7 +14,8 @@
 #include <sys/prctl.h>
 
 enum {
-	HEAP_BYTES = 64 << 20, /* glibc's HEAP_MAX_SIZE on 64-bit machines */
+	THP_EXCEPT_ADVISED = 1 << 1, /* PR_THP_DISABLE_EXCEPT_ADVISED, since Linux 6.18 */
+	HEAP_BYTES = 64 << 20,       /* glibc's HEAP_MAX_SIZE on 64-bit machines */
 	MAPPED_ALONE_BYTES =
 		1 << 20, /* from here on an allocation for which a heap has no room is a mapping of its own */
 };
@@ -25,7 +26,8 @@ void heap_set_up(unsigned threads)
 	mallopt(M_TRIM_THRESHOLD, HEAP_BYTES);
 	mallopt(M_MMAP_THRESHOLD, MAPPED_ALONE_BYTES);
 	mallopt(M_ARENA_MAX, (int)threads); /* by default 8 a processor, and then they are shared, with locks */
-	prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+	if (prctl(PR_SET_THP_DISABLE, 1, THP_EXCEPT_ADVISED, 0, 0) < 0)
+		prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
 }
 
 void heap_settle(void)

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-enum { PAGE_BYTES = 4096 };
+enum { HUGE_PAGE_BYTES = 2 << 20, HUGE_KEPT_FACTOR = 3 };
 
 struct large_block {
 	struct large_block *next;
@@ -27,7 +27,7 @@ static size_t class_bytes(unsigned class)
 	return (size_t)LARGE_LEAST_BYTES << class;
 }
 
-/* LARGE_CLASSES: it is too large to be kept. */
+/* LARGE_CLASSES: it is a huge block. */
 static unsigned class_for(size_t bytes)
 {
 	unsigned class = 0;
@@ -80,24 +80,54 @@ void large_pool_fini(struct large_pool *pool)
 			munmap(pop(pool, class), class_bytes(class));
 	if (pool->reserve_bytes)
 		munmap(pool->reserve, pool->reserve_bytes);
+	if (pool->huge)
+		munmap(pool->huge, pool->huge_bytes);
+}
+
+static void *take_huge(struct large_pool *pool, size_t *bytes)
+{
+	void *block = pool->huge;
+
+	if (*bytes <= pool->huge_bytes) {
+		*bytes = pool->huge_bytes;
+		pool->huge = NULL;
+		pool->huge_bytes = 0;
+		return block;
+	}
+	*bytes = (*bytes + HUGE_PAGE_BYTES - 1) & ~(size_t)(HUGE_PAGE_BYTES - 1);
+	block = map(*bytes);
+	if (block)
+		madvise(block, *bytes, MADV_HUGEPAGE); /* where this fails, small pages serve */
+	return block;
+}
+
+/* The larger block stays, since it serves both sizes. */
+static void give_huge(struct large_pool *pool, void *block, size_t bytes)
+{
+	if (bytes <= pool->huge_bytes || bytes > HUGE_KEPT_FACTOR * pool->kept_max_bytes) {
+		munmap(block, bytes);
+		return;
+	}
+	if (pool->huge)
+		munmap(pool->huge, pool->huge_bytes);
+	pool->huge = block;
+	pool->huge_bytes = bytes;
 }
 
 void *large_take(struct large_pool *pool, size_t *bytes)
 {
 	unsigned class = class_for(*bytes);
-	void *block = NULL;
+	void *block;
 
-	if (*bytes > PTRDIFF_MAX - PAGE_BYTES)
+	if (*bytes > PTRDIFF_MAX - HUGE_PAGE_BYTES)
 		return NULL;
 	if (is_heap_block(*bytes))
 		return malloc(*bytes);
-	if (class < LARGE_CLASSES) {
-		*bytes = class_bytes(class);
-		pool->used_at[class] = ++pool->takes;
-		block = pool->free[class] ? pop(pool, class) : take_reserve(pool, *bytes);
-	} else {
-		*bytes = (*bytes + PAGE_BYTES - 1) & ~(size_t)(PAGE_BYTES - 1);
-	}
+	if (class == LARGE_CLASSES)
+		return take_huge(pool, bytes);
+	*bytes = class_bytes(class);
+	pool->used_at[class] = ++pool->takes;
+	block = pool->free[class] ? pop(pool, class) : take_reserve(pool, *bytes);
 	return block ? block : map(*bytes);
 }
 
@@ -136,7 +166,9 @@ void large_give(struct large_pool *pool, void *block, size_t bytes)
 		return;
 	if (is_heap_block(bytes)) {
 		free(block);
-	} else if (class < LARGE_CLASSES && make_room(pool, class)) {
+	} else if (class == LARGE_CLASSES) {
+		give_huge(pool, block, bytes);
+	} else if (make_room(pool, class)) {
 		kept->next = pool->free[class];
 		pool->free[class] = kept;
 		pool->kept_bytes += bytes;

@@ -7,6 +7,8 @@
  *
  * Mapping and unmapping are system calls. A steady load makes none: it lives on the blocks kept, and the first ones are
  * pieces of one mapping of as many bytes, made when the pool is, of which nothing is in memory before it is used.
+ *
+ * Blocks beyond the classes ask for huge pages. One of them is kept besides, of at most three times the bound.
  */
 #ifndef CORE_LARGE_H
 #define CORE_LARGE_H
@@ -26,6 +28,8 @@ struct large_pool {
 	size_t kept_bytes, kept_max_bytes;
 	char *reserve; /* what nobody has had yet */
 	size_t reserve_bytes;
+	void *huge; /* the one block beyond the classes that is kept, or NULL */
+	size_t huge_bytes;
 };
 
 void large_pool_init(struct large_pool *pool, size_t kept_max_bytes);

@@ -109,6 +109,25 @@ static void test_another_size_takes_the_place(void **state)
 	large_pool_fini(&pool);
 }
 
+static void test_one_huge_block_stays(void **state)
+{
+	struct large_pool pool;
+	size_t bytes[] = {10 << 20, 12 << 20, 9 << 20, 14 << 20}, wanted = 9 << 20;
+	void *blocks[4];
+
+	(void)state;
+	large_pool_init(&pool, 4 << 20);
+	for (unsigned i = 0; i < 4; i++)
+		blocks[i] = large_take(&pool, &bytes[i]);
+	for (unsigned i = 0; i < 4; i++)
+		large_give(&pool, blocks[i], bytes[i]);
+	assert_ptr_equal(large_take(&pool, &wanted), blocks[1]);
+	assert_int_equal(wanted, bytes[1]);
+	assert_null(pool.huge);
+	large_give(&pool, blocks[1], wanted);
+	large_pool_fini(&pool);
+}
+
 int main(void)
 {
 	static const struct CMUnitTest always[] = {
@@ -118,6 +137,7 @@ int main(void)
 		cmocka_unit_test(test_last_given_is_taken_first),
 		cmocka_unit_test(test_no_more_than_the_bound_stays),
 		cmocka_unit_test(test_another_size_takes_the_place),
+		cmocka_unit_test(test_one_huge_block_stays),
 	};
 	int failed = cmocka_run_group_tests(always, NULL, NULL);
 

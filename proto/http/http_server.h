@@ -32,6 +32,7 @@ struct http_request {
 	uint64_t received_ns;    /* when the head was complete */
 	uint64_t body_max_bytes; /* set to http.max_body_bytes; on_head may lower it */
 	bool watched;            /* on_body is called for a body that does not come with its head */
+	bool metered;            /* likewise, for a service that only counts the bytes */
 	bool passing;            /* set in on_body: from its return on, it gets pieces and nothing is gathered */
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
 	void *user;              /* the service's own */
@@ -94,6 +95,9 @@ void http_server_drain(struct http_server *server);
 void http_server_abort(struct http_server *server);
 bool http_server_idle(const struct http_server *server); /* no connection is left */
 void http_server_close(struct http_server *server);      /* idle only */
+
+/* From on_request on: the large block that the body lies in becomes the caller's (core/large.h). NULL: it has none. */
+void *http_take_body(struct http_request *request, size_t *block_bytes);
 
 /* Back-pressure on a body that passes: what has come is still handed over, and the body's time does not run. */
 void http_pause_body(struct http_request *request);

@@ -8,7 +8,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { BODY_FIRST_BYTES = 16 * 1024 }; /* of a chunked body, doubled from there */
+/* Of a chunked body. Beyond the second it gets room for the largest body, which takes no memory until it is used. */
+enum { BODY_FIRST_BYTES = 16 * 1024, BODY_DOUBLED_MAX_BYTES = 2 * 1024 * 1024 };
 
 static struct http_exchange *exchange_new(struct http_server *server)
 {
@@ -50,7 +51,7 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	x->keep_alive = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
-	x->request.gone = x->request.watched = x->request.passing = false;
+	x->request.gone = x->request.watched = x->request.metered = x->request.passing = false;
 	x->request.user = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
 	peer_print(&c->peer, &x->request.peer);
@@ -78,6 +79,16 @@ static void give_body(struct http_exchange *x)
 	large_give(large_blocks(x), x->body, x->body_capacity + BUFFER_PADDING_BYTES);
 	x->body = NULL;
 	x->body_capacity = 0;
+}
+
+void *http_take_body(struct http_request *request, size_t *block_bytes)
+{
+	struct http_exchange *x = exchange_of(request);
+	void *block = x->body;
+
+	*block_bytes = x->body_capacity + BUFFER_PADDING_BYTES;
+	x->body = NULL;
+	return block;
 }
 
 void http_exchange_release(struct http_exchange *x)
@@ -120,7 +131,7 @@ static bool body_reserve(struct http_exchange *x, size_t bytes)
 		return true;
 	if (head->has_length)
 		capacity = (size_t)head->content_length;
-	else if (capacity > x->request.body_max_bytes)
+	else if (capacity > x->request.body_max_bytes || capacity > BODY_DOUBLED_MAX_BYTES)
 		capacity = (size_t)x->request.body_max_bytes;
 	assert(capacity >= bytes); /* the parser keeps the limit */
 	capacity += BUFFER_PADDING_BYTES;
@@ -163,7 +174,7 @@ static void take_body(struct http_exchange *x, struct slice piece)
 	}
 	memcpy(x->body + x->body_bytes, piece.data, piece.size);
 	x->body_bytes += piece.size;
-	if (x->request.watched)
+	if (x->request.watched || x->request.metered)
 		show_body(x, piece);
 }
 

@@ -35,6 +35,10 @@ void json_parser_close(struct json_parser *parser);
  * -ENOMEM. */
 int json_parse(struct json_parser *parser, struct slice document, struct json_error *error);
 
+/* The same, but -ERANGE for more than `values_max` values, containers included. */
+int json_parse_bounded(
+	struct json_parser *parser, struct slice document, uint32_t values_max, struct json_error *error);
+
 /* Counts the parses, failed ones too: while it stays the same, so does the view. */
 uint64_t json_generation(const struct json_parser *p);
 
@@ -52,6 +56,12 @@ json_ref json_member(const struct json_parser *p, json_ref object, struct slice 
 
 /* The key that occurs twice directly in `object` among `keys`, or a slice with NULL data. */
 struct slice json_duplicate(const struct json_parser *p, json_ref object, const struct slice *keys, unsigned count);
+
+/* How many members, at any depth, repeat the unescaped key of an earlier one in their object; or -ENOMEM. */
+int json_find_repeats(struct json_parser *p);
+/* After that. `copy` has room for the document; its size is returned. */
+bool json_is_repeat(const struct json_parser *p, json_ref value);
+size_t json_copy_without_repeats(const struct json_parser *p, char *copy);
 
 /* Walks: first element or member value, then next sibling. For a member, json_key() is its unescaped key. */
 json_ref json_first(const struct json_parser *p, json_ref container);

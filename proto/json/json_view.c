@@ -42,6 +42,7 @@ void json_parser_close(struct json_parser *p)
 	free(p->nodes);
 	free(p->texts);
 	free(p->text_bytes);
+	free(p->repeated);
 	free(p);
 }
 
@@ -87,11 +88,23 @@ static int explain(struct slice document, struct json_error *error)
 	return -EINVAL;
 }
 
-int json_parse(struct json_parser *p, struct slice document, struct json_error *error)
+/* Tokens are counted first, so that no memory is taken for the values of a document that is far too rich. */
+static int build_bounded(struct json_parser *p, uint32_t values_max)
+{
+	enum { VALUE_TOKENS_MAX = 5 }; /* a key, a colon, two brackets, a comma */
+	int rc = p->token_count > (uint64_t)values_max * VALUE_TOKENS_MAX ? -ERANGE : json_build(p);
+
+	return rc == 0 && p->node_count > values_max ? -ERANGE : rc;
+}
+
+int json_parse_bounded(struct json_parser *p, struct slice document, uint32_t values_max, struct json_error *error)
 {
 	int rc;
 
 	p->generation++;
+	if (p->lent && json_ahead_show(p, document, &rc, error))
+		return rc;
+	p->repeats_known = false;
 	p->node_count = 0;
 	p->document = document;
 	if (document.size > p->max_bytes)
@@ -103,10 +116,15 @@ int json_parse(struct json_parser *p, struct slice document, struct json_error *
 		return rc;
 	rc = json_engine_index(p->engine, document, &p->tokens, &p->token_count);
 	if (rc == 0)
-		rc = json_build(p);
+		rc = build_bounded(p, values_max);
 	if (rc < 0)
 		p->node_count = 0;
 	return rc == -EINVAL ? explain(document, error) : rc;
+}
+
+int json_parse(struct json_parser *p, struct slice document, struct json_error *error)
+{
+	return json_parse_bounded(p, document, UINT32_MAX, error);
 }
 
 uint64_t json_generation(const struct json_parser *p)
@@ -200,6 +218,12 @@ static struct slice string_at(const struct json_parser *p, uint32_t token)
 	if (text->size == JSON_TEXT_UNWRITTEN)
 		text->size = (uint32_t)json_unescape(string, written);
 	return slice_of(written, text->size);
+}
+
+void json_write_texts(const struct json_parser *p)
+{
+	for (uint32_t i = 0; i < p->text_count; i++)
+		string_at(p, p->texts[i].token);
 }
 
 struct slice json_string(const struct json_parser *p, json_ref value)
@@ -311,13 +335,20 @@ static bool is_object(const struct json_parser *p, json_ref value)
 	return value != JSON_NONE && *token_at(p, node_of(p, value)->token) == '{';
 }
 
+/* Most keys are ruled out by their first byte. */
 json_ref json_member(const struct json_parser *p, json_ref object, struct slice key)
 {
+	const char *wanted = key.size ? key.data : "\"";
+
 	if (!is_object(p, object))
 		return JSON_NONE;
-	for (json_ref v = json_first(p, object); v != JSON_NONE; v = json_next(p, v))
-		if (slice_equal(json_key(p, v), key))
+	for (json_ref v = object + 1; v < p->nodes[object].after; v = p->nodes[v].after) {
+		uint32_t token = p->nodes[v].token - 2;
+		char first = token_at(p, token)[1];
+
+		if ((first == *wanted || first == '\\') && slice_equal(string_at(p, token), key))
 			return v;
+	}
 	return JSON_NONE;
 }
 

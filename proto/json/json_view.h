@@ -26,15 +26,26 @@ struct json_text {
 struct json_parser {
 	struct json_engine *engine;
 	struct slice document;
-	uint64_t generation;
 	const uint32_t *tokens; /* their offsets in the document */
 	uint32_t token_count, node_count, text_count;
 	struct json_node *nodes;
 	struct json_text *texts; /* by token */
 	char *text_bytes;        /* as many as the document's: a text begins where its string does, and is shorter */
 	size_t node_capacity, text_capacity, text_bytes_capacity;
-	size_t capacity_bytes, max_bytes;
+	size_t capacity_bytes;
+	bool repeats_known;
+	int repeat_count;
+	bool *repeated; /* by value, where repeat_count is above 0 */
+	/* What stands above is the view, which json_ahead.c swaps as a whole. */
+	uint64_t generation;
+	size_t max_bytes;
+	struct json_ahead *lent, *shown;
 };
+
+/* False: `document` is none of those that are lent, and the parser has its own view back. */
+bool json_ahead_show(struct json_parser *p, struct slice document, int *result, struct json_error *error);
+
+void json_write_texts(const struct json_parser *p);
 
 /*
  * Checks the document, whose tokens are there, and makes its nodes and texts. -EINVAL when it is not JSON or beyond our

@@ -20,50 +20,6 @@ static int refuse(struct api_problem *problem, struct slice code, struct slice m
 #define MISSING SLICE("missing_required_parameter")
 #define MISTYPED SLICE("invalid_type")
 
-#define STATIC_SLICE(literal)                                                                                          \
-	{                                                                                                              \
-		"" literal, sizeof(literal) - 1                                                                        \
-	}
-#define TWICE(key)                                                                                                     \
-	{                                                                                                              \
-		STATIC_SLICE(key), STATIC_SLICE("The field '" key "' is there twice. Send it once.")                   \
-	}
-
-/* What the gateway acts on may be there once only: a second one could tell the provider another thing than the gateway.
- */
-static int refuse_duplicates(const struct json_parser *p, struct api_problem *problem)
-{
-	static const struct {
-		struct slice key, message;
-	} acted_on[] = {
-		TWICE("model"),
-		TWICE("stream"),
-		TWICE("stream_options"),
-		TWICE("messages"),
-		TWICE("prompt"),
-		TWICE("input"),
-		TWICE("n"),
-		TWICE("response_format"),
-		TWICE("store"),
-		TWICE("previous_response_id"),
-		TWICE("background"),
-		TWICE("x-routing-hints"),
-		TWICE("x-fallback-chain"),
-	};
-	enum { COUNT = sizeof(acted_on) / sizeof(acted_on[0]) };
-	struct slice keys[COUNT], twice;
-
-	for (unsigned i = 0; i < COUNT; i++)
-		keys[i] = acted_on[i].key;
-	twice = json_duplicate(p, 0, keys, COUNT);
-	if (!twice.data)
-		return 0;
-	for (unsigned i = 0; i < COUNT; i++)
-		if (slice_equal(twice, keys[i]))
-			return refuse(problem, SLICE("duplicate_field"), acted_on[i].message, keys[i]);
-	return 0;
-}
-
 static int read_model(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
@@ -235,9 +191,7 @@ int openai_read_request(
 		.chain = JSON_NONE};
 	if (json_type(p, 0) != JSON_OBJECT)
 		return refuse(problem, MISTYPED, SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
-	err = refuse_duplicates(p, problem);
-	if (!err)
-		err = read_model(p, api, request, problem);
+	err = read_model(p, api, request, problem);
 	if (!err)
 		err = read_stream(p, api, request, problem);
 	if (!err)

@@ -140,6 +140,9 @@ bool form_write_document(struct form *form, struct request *request, struct api_
 	for (unsigned i = 0; i < form->count; i++) {
 		if (form_part_is_recording(&form->parts[i]))
 			continue;
+		if (memchr(form->parts[i].name.data, '\\', form->parts[i].name.size)) /* some readers drop it */
+			return form_refuse(refusal, SLICE("invalid_multipart"),
+				SLICE("A field's name has a backslash. Send it without escapes."), SLICE_NONE);
 		text_string(&json, json.size > 1 ? "," : "");
 		text_json(&json, form->parts[i].name);
 		text_char(&json, ':');

@@ -14,16 +14,22 @@ struct slice payload_document(const struct payload *payload)
 	return payload->form ? payload->form->document : payload->body;
 }
 
-static struct api_error error_of_parse(struct arena *arena, int err, const struct json_error *error)
+static struct api_error error_of_parse(struct request *request, int err, const struct json_error *error)
 {
 	enum { MESSAGE_BYTES = 512 };
-	struct text message = arena_text(arena, MESSAGE_BYTES);
+	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
 
 	if (err == -E2BIG)
 		return api_error_of(413, SLICE("body_too_large"),
 			SLICE("The JSON document is larger than the gateway reads."), SLICE_NONE);
 	if (err == -ENOMEM || message.full)
 		return api_error_no_memory();
+	if (err == -ERANGE) {
+		text_literal(&message, "The body has more than ");
+		text_u64(&message, request->settings->http.max_json_values);
+		text_literal(&message, " JSON values. Send fewer in one request.");
+		return api_error_of(413, SLICE("too_many_values"), text_slice(&message), SLICE_NONE);
+	}
 	text_literal(&message, "The body is not valid JSON, at byte ");
 	text_u64(&message, error->offset);
 	text_literal(&message, ": ");
@@ -31,14 +37,49 @@ static struct api_error error_of_parse(struct arena *arena, int err, const struc
 	return api_error_of(400, SLICE("invalid_json"), text_slice(&message), SLICE_NONE);
 }
 
-bool payload_parse(struct payload *payload, struct api_error *refusal)
+static bool parse(struct payload *payload, struct api_error *refusal)
 {
+	struct request *request = payload->request;
 	struct json_error error;
-	int err = json_parse(payload->json, payload_document(payload), &error);
+	int err = json_parse_bounded(
+		payload->json, payload_document(payload), request->settings->http.max_json_values, &error);
 
 	if (err)
-		*refusal = error_of_parse(&payload->request->arena, err, &error);
+		*refusal = error_of_parse(request, err, &error);
 	return err == 0;
+}
+
+static bool refuse_memory(struct api_error *refusal)
+{
+	*refusal = api_error_no_memory();
+	return false;
+}
+
+static bool drop_repeats(struct payload *payload, struct api_error *refusal)
+{
+	char *copy = arena_alloc(&payload->request->arena, payload->body.size + BUFFER_PADDING_BYTES);
+
+	if (!copy)
+		return refuse_memory(refusal);
+	payload->body = slice_of(copy, json_copy_without_repeats(payload->json, copy));
+	memset(copy + payload->body.size, 0, BUFFER_PADDING_BYTES);
+	return parse(payload, refusal);
+}
+
+bool payload_parse(struct payload *payload, struct api_error *refusal)
+{
+	int repeats;
+
+	if (!parse(payload, refusal))
+		return false;
+	repeats = json_find_repeats(payload->json);
+	if (repeats == 0)
+		return true;
+	if (repeats < 0)
+		return refuse_memory(refusal);
+	if (!payload_check_repeats(payload, refusal))
+		return false;
+	return payload->form ? true : drop_repeats(payload, refusal); /* a form writes a list by repeating its name */
 }
 
 static bool lacks_model(const struct json_parser *json)
@@ -79,12 +120,10 @@ static bool name_default_model(struct payload *payload, struct api_error *refusa
 {
 	struct slice named = body_with_model(payload, payload->request->settings->routing.default_model);
 
-	if (!named.data) {
-		*refusal = api_error_no_memory();
-		return false;
-	}
+	if (!named.data)
+		return refuse_memory(refusal);
 	payload->body = named;
-	return payload_parse(payload, refusal);
+	return parse(payload, refusal);
 }
 
 static int read_view(struct payload *payload, struct api_problem *problem)
@@ -114,7 +153,7 @@ bool payload_read(struct payload *payload, struct api_error *refusal)
 		return false;
 	}
 	payload->stream = payload->asked.stream;
-	return true;
+	return payload_read_counts(payload, refusal);
 }
 
 /* It was read before, so nothing but memory can be lacking. */

@@ -11,6 +11,13 @@
 #include "proto/openai/openai_media.h"
 #include "route/request/request.h"
 
+/* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
+struct payload_counts {
+	uint32_t prompts, answers; /* the answers to all prompts together */
+	uint32_t output_tokens;    /* of one answer */
+	bool output_bounded;       /* under a name that the API has */
+};
+
 struct payload {
 	struct request *request;
 	struct json_parser *json;
@@ -19,6 +26,7 @@ struct payload {
 	uint64_t complete_ns; /* when enough of it was there to begin: a provider's total_ms counts from here */
 	uint64_t generation;  /* of the view that held it last */
 	struct api_request asked;
+	struct payload_counts counts;
 	bool stream;
 	bool without_seals; /* a provider could not read its sealed thoughts: they are left out */
 	struct openai_media media;
@@ -55,7 +63,7 @@ static inline bool payload_wants_binary(const struct payload *payload)
 /* The request as JSON: the body, or the fields of a form. */
 struct slice payload_document(const struct payload *payload);
 
-/* Parses the document, and no more. */
+/* Parses the document. A name that a body repeats is refused, or is there once afterwards. */
 bool payload_parse(struct payload *payload, struct api_error *refusal);
 
 /* Parses and checks it in the client's dialect. A body that names no model names the default one afterwards. */
@@ -72,6 +80,10 @@ struct chat *payload_take_chat(struct payload *payload);
 
 /* What a writer of answers repeats of the request. */
 void payload_frame(const struct payload *payload, struct chat_frame *frame);
+
+/* payload_fields.c, for payload.c: the view holds the payload, and its repeats were found. */
+bool payload_check_repeats(const struct payload *payload, struct api_error *refusal);
+bool payload_read_counts(struct payload *payload, struct api_error *refusal);
 
 /* payload_tokens.c. By its size alone: */
 uint64_t payload_tokens_by_size(const struct payload *payload);

@@ -46,32 +46,12 @@ uint64_t payload_prompt_tokens(const struct payload *payload)
 	return (bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN + parts * TOKENS_A_PART;
 }
 
-/* Providers take no count above INT32_MAX. 0: it is not there, or is for the provider to refuse. */
-static uint64_t read_count(const struct json_parser *json, struct slice name)
-{
-	json_ref value = json_member(json, 0, name);
-	int64_t number;
-
-	if (value == JSON_NONE || json_type(json, value) != JSON_INTEGER || !json_integer(json, value, &number))
-		return 0;
-	return number > 0 && number <= INT32_MAX ? (uint64_t)number : 0;
-}
-
 uint64_t payload_answer_count(const struct payload *payload)
 {
-	uint64_t n = read_count(payload->json, SLICE("n")), best_of = read_count(payload->json, SLICE("best_of"));
-	uint64_t most = n > best_of ? n : best_of;
-
-	return most ? most : 1;
+	return payload->counts.answers;
 }
 
 uint64_t payload_output_tokens(const struct payload *payload)
 {
-	static const struct slice names[] = {
-		SLICE_INIT("max_completion_tokens"), SLICE_INIT("max_tokens"), SLICE_INIT("max_output_tokens")};
-	uint64_t count = 0;
-
-	for (unsigned i = 0; count == 0 && i < sizeof(names) / sizeof(names[0]); i++)
-		count = read_count(payload->json, names[i]);
-	return count;
+	return payload->counts.output_bounded ? payload->counts.output_tokens : 0;
 }

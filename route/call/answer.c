@@ -1,6 +1,8 @@
 /* The steps that decide a call's outcome and make its answer ready, and the one that sends it behind the receipt. */
 #include "route/call/internal.h"
 
+#include "route/attempt/large_json.h"
+
 #include <assert.h>
 
 /* It was charged when its summary was written into it. */
@@ -60,9 +62,26 @@ static void prepare_error(struct call *call)
 		call->payload.stream ? events_error(&call->payload, call->attempts.latest, call->error) : SLICE_NONE;
 }
 
+/* It asks for one request, and for neither tokens nor money. */
+static enum call_step count_refusal(struct call *call)
+{
+	struct call_limits *limits = &call->limits;
+
+	limits->only_counted = true;
+	limits->prompt_tokens = limits->output_tokens = 0;
+	limits->output_guessed = false;
+	call->plan.candidate_count = 0;
+	limit_request_init(&limits->key, call->request->worker->limits, call_key_subject(call), 0);
+	limits->key.ask = (struct limit_ask){0};
+	return CALL_LIMIT_ADDRESS;
+}
+
 enum call_step step_refuse(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN && !call->request->head_sent);
+	if (call->payload.body.size >= LARGE_JSON_BYTES && !call->limits.asked && !call->shadow &&
+		call->error.status < 500)
+		return count_refusal(call);
 	call->outcome = OUTCOME_REFUSED;
 	attempts_cancel(call); /* of a form that was passing */
 	prepare_error(call);

@@ -45,7 +45,7 @@ bool call_wake(struct call *call, enum call_step step)
 void call_interrupt(struct call *call, enum call_step way_out)
 {
 	assert(call->waiting && call_is_open(call));
-	assert(way_out == CALL_REFUSE || way_out == CALL_ABANDON);
+	assert(way_out == CALL_REFUSE || way_out == CALL_ABANDON || way_out == CALL_CUT);
 	enter(call, way_out);
 }
 
@@ -74,6 +74,7 @@ struct call *call_make(struct request *request, enum api api)
 	limit_request_clear(&call->limits.key);
 	limit_request_clear(&call->limits.address);
 	limit_request_clear(&call->limits.credential);
+	list_init(&call->link);
 	call->request = request;
 	call->shard = shard;
 	call->payload.request = request;
@@ -92,6 +93,8 @@ void call_free(struct request *request)
 		!timer_armed(&call->attempts.hedge_timer));
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
+	list_remove(&call->link);
+	body_free(call);
 	spares_give(&call->shard->spare_calls, call);
 	request->handler = NULL;
 }

@@ -35,6 +35,7 @@ struct call_choice {
 /* What money is reserved for; all 0 without a budget or a balance, but for the cap: price.c, budget.c. */
 struct call_budget {
 	uint64_t prompt_tokens, output_tokens; /* at most; the output of all answers together */
+	uint64_t predicted_tokens;             /* of each answer: what is rejected of them is billed as output */
 	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
 	uint64_t extend_at_bytes;              /* of a stream's output: more is asked for then; 0: never */
 	uint64_t asked_tokens;                 /* by the extension */
@@ -47,6 +48,8 @@ struct call_budget {
 struct call_limits {
 	uint64_t prompt_tokens, output_tokens; /* what limits of tokens reserve */
 	bool output_guessed;                   /* the payload does not bound its answer */
+	bool asked;                            /* the call has come as far as its limits */
+	bool only_counted;                     /* it is refused already, and passes them to count as a request */
 	bool credential_asked;                 /* for the next candidate */
 	bool credential_busy;                  /* a message about `credential` is under way */
 	struct limit_request key, address, credential;
@@ -102,6 +105,8 @@ struct call {
 	struct call_shard *shard;
 	enum call_step step;
 	bool waiting;
+	struct list link; /* in shard->revocation */
+	struct call_body body;
 	struct payload payload;
 	struct slice model_name;  /* as asked for */
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
@@ -139,7 +144,7 @@ void call_start(struct call *call, enum call_step first);
 /* What `step` waited for has happened. False: the call does not wait there any more. */
 bool call_wake(struct call *call, enum call_step step);
 
-/* Takes an open call out of its wait, to CALL_REFUSE or CALL_ABANDON. */
+/* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
 void call_interrupt(struct call *call, enum call_step way_out);
 
 static inline bool call_is_open(const struct call *call)

@@ -3,6 +3,7 @@
 #define ROUTE_CALL_CALL_SHARD_H
 
 #include "route/attempt/attempt_shard.h"
+#include "route/call/body.h"
 #include "route/kept/content.h"
 #include "route/request/route.h"
 
@@ -25,6 +26,12 @@ struct refusal_slot {
 	uint32_t status, second, count;
 };
 
+struct revocation {
+	struct list calls;              /* that have a key and a client */
+	const struct snapshot *current; /* NULL: it has never changed */
+	struct timer timer;
+};
+
 /* It belongs to its shard's thread; any thread may read the metrics. Every worker of a gateway is one of these. */
 struct call_shard {
 	struct worker worker;
@@ -35,12 +42,19 @@ struct call_shard {
 	struct content_shard content;
 	struct call_metrics metrics;
 	struct refusal_slot refusals[REFUSAL_SLOTS];
+	struct revocation revocation;
 	struct attempt_shard attempts;
+	struct body_shard bodies;
 };
 
 /* Of zeroed memory; `worker` is the caller's to fill in. -ENOMEM, and it has to be finished all the same. */
 int call_shard_init(struct call_shard *shard);
 void call_shard_fini(struct call_shard *shard);
+
+/* revocation.c: calls end with their key. `current` stays valid until the next change. */
+void revocation_init(struct revocation *revocation);
+void revocation_watch(struct call *call); /* in the turn in which its key was accepted */
+void revocation_keys_changed(struct call_shard *shard, const struct snapshot *current);
 
 extern const struct route *const call_routes[];
 

@@ -58,10 +58,18 @@ static void end_upload(struct call *call)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	if (request->http->passing)
-		pass_upload(request->handler, piece);
-	else
-		begin_upload(request->handler);
+	struct call *call = request->handler;
+
+	if (!call_is_open(call))
+		return;
+	if (request->http->passing) {
+		pass_upload(call, piece);
+	} else if (body_count(call, request->http->body.size) == CALL_REFUSE) {
+		body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
+		call_interrupt(call, CALL_REFUSE);
+	} else if (request->http->watched) {
+		begin_upload(call);
+	}
 }
 
 static void on_body_end(struct request *request)

@@ -46,14 +46,14 @@ static void report_overrun(const struct call *call)
 			sizeof(fields) / sizeof(fields[0]));
 }
 
-/* A call that reached no provider leaves no trace in its limits. */
+/* A call that reached no provider leaves no trace in its limits, unless its body was large and at fault. */
 void limits_settle(struct call *call)
 {
 	const struct attempt *latest = call->attempts.latest;
 	const struct charge *total = &call->bill.total;
 	const struct limit_use use = {.tokens = total->usage.prompt_tokens + total->usage.completion_tokens,
 		.nusd = total->cost.total_nusd,
-		.undone = !latest,
+		.undone = !latest && !call->limits.only_counted,
 		.hosted = latest && latest->candidate->model->hosted,
 		.free_tokens = total->free_tokens};
 
@@ -122,6 +122,7 @@ enum call_step step_limit_address(struct call *call)
 	const struct limit_subject *subject = request->snapshot->limits->addresses;
 	struct limit_request *limit = &call->limits.address;
 
+	call->limits.asked = true;
 	if (!subject)
 		return CALL_NEXT;
 	limit_request_init(limit, request->worker->limits, subject,
@@ -143,12 +144,17 @@ bool limits_count_balance(const struct call *call)
 	return false;
 }
 
+static enum call_step after_limits(const struct call *call)
+{
+	return call->limits.only_counted ? CALL_REFUSE : CALL_NEXT;
+}
+
 enum call_step step_limit_key(struct call *call)
 {
 	struct limit_request *limit = &call->limits.key;
 
 	if (limit->subject->scope_count == 0 && limit->subject->budget_count == 0 && !limits_count_balance(call))
-		return CALL_NEXT; /* nothing is limited, or only the cost of a single request */
+		return after_limits(call); /* nothing is limited, or only the cost of a single request */
 	limit->decided = limit->settled = key_replied;
 	return after_asking(call, limits_ask(call, limit, limit->ask), step_key_decided);
 }
@@ -161,7 +167,7 @@ enum call_step step_key_decided(struct call *call)
 	if (!answer->admitted)
 		return limit_refuse(call, &call->limits.key);
 	if (answer->chosen == 0)
-		return CALL_NEXT;
+		return after_limits(call);
 	for (unsigned i = 0; i < answer->chosen; i++)
 		call_skip(call, &plan->candidates[i], VERDICT_OVER_BUDGET);
 	plan->candidate_count -= answer->chosen;

@@ -48,13 +48,19 @@ static const struct limit_subject *with_tags(struct call *call, const struct lim
 /* Where the payload does not bound its answer, a part is reserved: it is sent as a cap, or a stream adds to it. */
 static void bound_output(struct call *call)
 {
+	enum { RESPONSES_CAP_MIN = 16 }; /* no lower one is sent, since OpenAI refuses it */
 	struct call_budget *budget = &call->budget;
-	uint64_t asked = payload_output_tokens(&call->payload), part = call->limits.key.subject->reserve_output_tokens;
+	const struct payload_counts *counts = &call->payload.counts;
+	uint64_t part = call->limits.key.subject->reserve_output_tokens;
 
 	if (budget->output_cap_tokens && budget->output_cap_tokens < part) /* the endpoint's */
 		part = budget->output_cap_tokens;
-	budget->output_tokens = (asked ? asked : part) * budget->answer_count;
-	if (asked)
+	if (call->payload.api == API_RESPONSES && part < RESPONSES_CAP_MIN)
+		part = RESPONSES_CAP_MIN;
+	budget->output_tokens =
+		(counts->output_bounded || counts->output_tokens > part ? counts->output_tokens : part) *
+		budget->answer_count;
+	if (counts->output_bounded)
 		return;
 	if (call->payload.stream && call->request->dialect == &dialect_openai)
 		budget->extend_at_bytes =
@@ -68,6 +74,8 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 	const struct payload *payload = &call->payload;
 
 	prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+	prompt->prompts = payload->counts.prompts;
+	call->budget.predicted_tokens = prompt->prediction_bytes;
 	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
 	if (payload_wants_text(payload)) {
 		bound_output(call);
@@ -95,6 +103,7 @@ int64_t price_most_nusd(
 
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
+	output_tokens += call->budget.predicted_tokens * call->budget.answer_count;
 	nusd = price_worst_nusd(&model->price, prompt_tokens, output_tokens, call_fee_ppm(call));
 	if (payload_is_media(&call->payload))
 		nusd = add_nusd(nusd, pieces_nusd(call, model));

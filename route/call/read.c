@@ -21,6 +21,8 @@ enum call_step step_authenticate(struct call *call)
 	if (!request_check_media_type(request, form, &call->error))
 		return CALL_REFUSE;
 	request->http->watched = form && upload_is_possible(request);
+	request->http->metered = true;
+	revocation_watch(call);
 	return CALL_NEXT;
 }
 
@@ -39,7 +41,7 @@ enum call_step step_received(struct call *call)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
 				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
-	return CALL_NEXT;
+	return call->endpoint ? body_parse_ahead(call) : CALL_NEXT;
 }
 
 static bool read_form(struct call *call)
@@ -54,6 +56,7 @@ static bool read_form(struct call *call)
 
 enum call_step step_read(struct call *call)
 {
+	body_uncount(call);
 	if (call->payload.api == API_TRANSCRIPTIONS && !read_form(call))
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &call->error))

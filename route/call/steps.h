@@ -34,6 +34,7 @@ enum call_step {
 	CALL_REFUSE,
 	CALL_FAIL,
 	CALL_ABANDON,
+	CALL_CUT,
 	CALL_DONE,
 	/* Results that are no step. */
 	CALL_NEXT, /* the row below */
@@ -52,6 +53,8 @@ extern const struct call_step_row call_steps[CALL_DONE];
 
 call_step_function step_wait, step_go_on;                                                      /* call.c */
 call_step_function step_authenticate, step_received, step_read;                                /* read.c */
+call_step_function step_parse, step_parse_and_attempt;                                         /* body.c */
+call_step_function step_cut;                                                                   /* revocation.c */
 call_step_function step_claim, step_claimed, step_recall, step_recalled;                       /* keep.c */
 call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */
 call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */

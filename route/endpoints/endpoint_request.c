@@ -18,20 +18,6 @@ static bool is_given(const struct json_parser *json, json_ref value)
 	return value != JSON_NONE && json_type(json, value) != JSON_NULL;
 }
 
-/* What is read here may be there once only. */
-static int refuse_twice(const struct json_parser *json, struct api_problem *problem)
-{
-	static const struct slice keys[] = {{"messages", 8}, {"input", 5}, {"model", 5}, {"stream", 6}};
-	struct slice twice = json_duplicate(json, 0, keys, sizeof(keys) / sizeof(keys[0]));
-
-	if (!twice.data)
-		return 0;
-	for (unsigned i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-		if (slice_equal(keys[i], twice))
-			twice = keys[i];
-	return refuse(problem, SLICE("invalid_value"), SLICE("This field is there twice. Send it once."), twice);
-}
-
 static int read_stream(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
 	struct api_problem *problem)
 {
@@ -78,9 +64,6 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 	if (json_type(json, 0) != JSON_OBJECT)
 		return refuse(
 			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
-	err = refuse_twice(json, problem);
-	if (err)
-		return err;
 	if (json_member(json, 0, SLICE("model")) != JSON_NONE)
 		return refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint chooses its model. Leave 'model' out."), SLICE("model"));

@@ -82,6 +82,7 @@ int gateway_shard_snapshoture(struct gateway_shard *gs, struct snapshot *snapsho
 	if (!next)
 		return -ENOMEM;
 	make_current(gs, next);
+	revocation_keys_changed(&gs->calls, snapshot);
 	if (!same_base) {
 		options = server_options(gs, snapshot->settings);
 		show_certificates(gs, snapshot);

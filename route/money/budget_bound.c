@@ -84,6 +84,7 @@ static void read_items(const struct json_parser *json, struct slice key, struct 
 		return;
 	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
 		bound->messages++;
+		bound->files += is_given(json, m, SLICE("audio")); /* an earlier answer's sound, named by its id */
 		read_parts(json, json_member(json, m, SLICE("content")), RESULT_DEPTH, bound);
 		read_parts(json, json_member(json, m, SLICE("output")), RESULT_DEPTH, bound);
 		if (slice_equal(member_text(json, m, SLICE("type")), SLICE("item_reference")))
@@ -124,8 +125,16 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 {
 	static const struct slice kept_elsewhere[] = {
 		{"conversation", 12}, {"previous_response_id", 20}, {"container", 9}};
+	json_ref prediction = json_member(json, 0, SLICE("prediction")),
+		 servers = json_member(json, 0, SLICE("mcp_servers"));
 
-	*bound = (struct prompt_bound){.bytes = body_bytes, .messages = 1};
+	*bound = (struct prompt_bound){.bytes = body_bytes, .messages = 1, .prompts = 1};
+	if (prediction != JSON_NONE && json_count(json, prediction))
+		bound->prediction_bytes = json_raw(json, prediction).size;
+	if (servers != JSON_NONE && json_count(json, servers))
+		bound->unbounded = SLICE("mcp_servers");
+	if (is_given(json, json_member(json, 0, SLICE("prompt")), SLICE("id"))) /* a template that the provider keeps */
+		bound->unbounded = SLICE("prompt");
 	read_items(json, SLICE("messages"), bound);
 	read_items(json, SLICE("input"), bound);
 	read_tools(json, bound);
@@ -142,7 +151,7 @@ bool prompt_bound_tokens(
 	if (bound->unbounded.data || (bound->files && !context_window))
 		return false;
 	/* What a model cannot read it cannot be paid for; how many tokens a file has nothing else tells. */
-	if (context_window && (bound->files || *tokens > context_window))
-		*tokens = context_window;
+	if (context_window && (bound->files || *tokens > context_window * bound->prompts))
+		*tokens = context_window * bound->prompts;
 	return true;
 }

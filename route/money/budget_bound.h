@@ -12,6 +12,8 @@
 struct prompt_bound {
 	uint64_t bytes; /* of the body, without its images and files */
 	uint64_t messages, images, files;
+	uint64_t prompts; /* each may fill a context window; 1, until the caller knows better */
+	uint64_t prediction_bytes;
 	bool has_tools;
 	struct slice unbounded; /* static: the field whose size nothing tells; NULL data: there is none */
 };

@@ -174,6 +174,7 @@ int fixture_open(void **state)
 	world.now_ns = 1000 * NS_PER_S;
 	world.services.shard_count = SHARDS;
 	world.services.lockout = lockout_open();
+	world.services.offload = (struct offload){&world.shards[OWNER], 1};
 	world.book = limit_book_open(SHARDS);
 	assert_int_equal(fleet_open(&world.fleet, SHARDS), 0);
 	open_snapshot(*state);
@@ -289,6 +290,8 @@ void client_close(void)
 	if (!client.ended)
 		request_client_left(request);
 	request_done(request);
+	if (client.body_taken)
+		return;
 	explicit_bzero(received, sizeof(*received));
 	free(received);
 }

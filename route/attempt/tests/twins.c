@@ -78,6 +78,14 @@ void http_respond(struct http_request *request, unsigned status, struct slice he
 	http_end(request);
 }
 
+/* The body lies behind its request (fixture.c), in one block of the heap. */
+void *http_take_body(struct http_request *request, size_t *block_bytes)
+{
+	client.body_taken = true;
+	*block_bytes = sizeof(*request);
+	return request;
+}
+
 void http_pause_body(struct http_request *request)
 {
 	assert_true(request->passing);

@@ -1,0 +1,26 @@
+/*
+ * A large document is parsed on an offload thread while its request waits, so that the shard serves others meanwhile.
+ * Afterwards the shard's parser finds it ready (proto/json/json_ahead.h), until it is dropped.
+ */
+#ifndef ROUTE_ATTEMPT_LARGE_JSON_H
+#define ROUTE_ATTEMPT_LARGE_JSON_H
+
+#include "route/request/request.h"
+
+enum { LARGE_JSON_BYTES = 512 * 1024 };
+
+struct attempt;
+struct large_json;
+
+/* It has to drop `large`, now or later. The request is held, but may be gone. */
+typedef void large_json_ready(void *user, struct large_json *large);
+
+/* The document has to live as long as the request. False: memory is out, and ready() is not called. */
+bool large_json_start(
+	struct request *request, struct slice document, uint32_t values_max, large_json_ready *ready, void *user);
+void large_json_drop(struct large_json *large);
+
+/* large_answer.c: the same for what an attempt has collected; it is the user. False: the shard parses it itself. */
+bool large_answer_start(struct attempt *attempt, large_json_ready *ready);
+
+#endif

@@ -1,0 +1,150 @@
+// What the gateway reads of a request is what its provider reads, so no way of writing one gets past a budget.
+import assert from "node:assert/strict";
+import { KEY, post } from "./harness.mjs";
+import { chatAnswer, expectRefusal, openWithProvider } from "./own_provider.mjs";
+
+const SEEDS = 100, CALLS = 24, BUDGET_MICRO_USD = 20000, WINDOW = 3000;
+const FIRST_SEED = Number(process.env.SEED ?? 1);
+const MESSAGES = '"messages":[{"role":"user","content":"Hi"}]';
+const CHAT = "/v1/chat/completions", COMPLETIONS = "/v1/completions", RESPONSES = "/v1/responses", CLAUDE = "/v1/messages";
+const ENDPOINT = "/api/p/talk", EMBEDDINGS = "/v1/embeddings";
+const STARTS = {
+  [CHAT]: `"model":"gpt",${MESSAGES}`, [COMPLETIONS]: '"model":"gpt","prompt":"Hi"', [RESPONSES]: '"model":"gpt","input":"Hi","store":false',
+  [CLAUDE]: `"model":"claude",${MESSAGES},"max_tokens":5`, [ENDPOINT]: '"input":"Hi"',
+};
+const settings = `shards: 2
+models:
+  - { id: gpt, provider: openai, price: { input: 1, output: 4 } }
+  - { id: claude, provider: anthropic, price: { input: 1, output: 4 } }
+  - { id: vectors, provider: openai, context_window: ${WINDOW}, price: { input: 1, output: 0 } }
+projects: [{ id: p, endpoints: [{ slug: talk, model: gpt }] }]
+keys:
+  - { name: free, secret: ${KEY} }
+${Array.from({ length: SEEDS }, (_, i) =>
+    `  - { name: racer-${i}, secret: racer-${i}, budget: { monthly_usd: ${BUDGET_MICRO_USD / 1e6}, reserve_output_tokens: 100 } }`).join("\n")}
+`;
+
+let spentMicroUsd = 0;
+
+// The dearest reading that real servers have: the last name wins, "100" is a number, and what is not positive is no limit.
+function bill(text, { url }) {
+  if (url.includes("/audio/")) return { text: "Hello" };
+  const body = JSON.parse(text);
+  const limits = { [CHAT]: [body.max_tokens, body.max_completion_tokens], [RESPONSES]: [body.max_output_tokens] }[url] ?? [body.max_tokens];
+  const most = (values, otherwise) => Math.min(Math.max(0, ...values.map((value) => Math.ceil(value) || 0)) || otherwise, 20000);
+  const prompts = Array.isArray(body.prompt) ? body.prompt.length : 1;
+  const output = url === EMBEDDINGS ? 0 : (most(limits, 20000) + (body.prediction?.content.length ?? 0)) * most([body.n, body.best_of], 1) * prompts;
+  const fetches = body.web_search_options || body.mcp_servers || body.prompt?.id || [body.tools].flat().some((tool) => tool?.type === "web_search");
+  const input = JSON.stringify([body.messages, body.input, body.prompt, body.system]).length + (fetches && url !== EMBEDDINGS ? 30000 : 0);
+  spentMicroUsd += input + 4 * output;
+  const usage = { input_tokens: input, output_tokens: output }, content = [{ type: "text", text: "Hello" }];
+  if (url === CLAUDE) return { id: "msg_1", type: "message", role: "assistant", model: "m", content, stop_reason: "end_turn", usage };
+  if (url === RESPONSES) return { id: "resp_1", object: "response", status: "completed", model: "m", output: [], usage };
+  if (url === EMBEDDINGS) return { object: "list", data: body.input.map((_, index) => ({ index, embedding: [0.5] })), usage: { prompt_tokens: input } };
+  return chatAnswer("Hello", { prompt_tokens: input, completion_tokens: output });
+}
+
+function picker(seed) {
+  let state = seed;
+  return (list) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return list[(state >>> 12) % list.length];
+  };
+}
+
+const escaped = (member) => `"\\u00${member.charCodeAt(1).toString(16)}${member.slice(2)}`;
+
+function oddRequest(pick) {
+  const tokens = () => pick(["5", "5", "300", "1e3", "2e4", "900.0", "9000E-1", "0", "-0", "-1", '"20000"', "5.5", "null", "4294967301", "1e30"]);
+  const limit = () => `"${pick(["max_tokens", "max_completion_tokens", "max_output_tokens"])}":${tokens()}`;
+  const answers = () => `"${pick(["n", "best_of"])}":${pick(["1", "3", "1e2", "8.0", '"50"', "4294967297"])}`;
+  const extra = () => pick([
+    '"tools":[]', '"tools":[{"type":"function","type":"web_search"}]', '"tools":{"type":"web_search"}', '"tools":[{"type":"web_search"}]',
+    '"web_search_options":null,"web_search_options":{}', '"mcp_servers":[{"type":"url"}]', '"user":"a","user":"b"',
+    `"prediction":{"type":"content","content":"${"x".repeat(3000)}"}`,
+  ]);
+  const list = (text) => JSON.stringify(Array(pick([2, 12])).fill(text));
+  const [path, start] = pick([
+    ...Object.entries(STARTS), [CHAT, `"model":"claude",${MESSAGES}`], [CLAUDE, `"model":"gpt",${MESSAGES},"max_tokens":${tokens()}`],
+    [COMPLETIONS, `"model":"gpt","prompt":${list("Hi")}`], [EMBEDDINGS, `"model":"vectors","input":${list("x".repeat(WINDOW - 100))}`],
+    [RESPONSES, '"model":"gpt","store":false,"prompt":{"id":"pmpt_1"}'],
+  ]);
+  const members = Array.from({ length: pick([1, 1, 2, 3]) }, () => pick([String, String, escaped])(pick([limit, limit, answers, extra])()));
+  return [path, `{${start},${members}}`];
+}
+
+const send = (world, path, more, key = KEY) => post(world, path, `{${STARTS[path]},${more}}`, { key });
+
+function sendForm(world, fields) {
+  const part = (name, value) => `--b\r\nContent-Disposition: form-data; ${name}\r\n\r\n${value}\r\n`;
+  const body = [['name="model"', "gpt"], ['name="file"; filename="a.wav"', "sound"], ...fields].map((field) => part(...field)).join("");
+  return post(world, "/v1/audio/transcriptions", `${body}--b--\r\n`, { headers: { "content-type": "multipart/form-data; boundary=b" } });
+}
+
+const tests = {
+  "a repeated name that costs or authorises is refused by name, in every dialect": async (world) => {
+    for (const path of Object.keys(STARTS)) {
+      for (const name of ["max_tokens", "max_output_tokens", "n", "best_of", "tools", "service_tier", "store"])
+        await expectRefusal(await send(world, path, `"${name}":null,${escaped(`"${name}":9`)}`), 400, "duplicate_field", name);
+      await expectRefusal(await send(world, path, '"tools":[{},{"type":"function","type":"web_search"}]'), 400, "duplicate_field", "tools[1].type");
+    }
+    assert.deepEqual(world.seen, []);
+  },
+
+  "any other repeated name goes on once, with its first value": async (world) => {
+    for (const path of Object.keys(STARTS)) {
+      const answer = await send(world, path, '"metadata":{"type":"first","\\u0074ype":"second"},"metadata":{"third":"3"}');
+      assert.equal(answer.status, 200, await answer.text());
+      assert.match(world.seen.at(-1), /"metadata":\{"type":"first"\}/);
+      assert.doesNotMatch(world.seen.at(-1), /second|third/);
+    }
+    await (await post(world, ENDPOINT, '{"input":{"type":"first","type":"second"}}')).text();
+    assert.equal(JSON.parse(world.seen.at(-1)).messages[0].content, '{"type":"first"}');
+  },
+
+  "counts and tools of a wrong type or sign are refused; other fields are the provider's to judge": async (world) => {
+    const wrong = [
+      ["max_completion_tokens", '"5"', "invalid_type"], ["max_output_tokens", "-1", "invalid_value"], ["n", "0", "invalid_value"],
+      ["n", "1.5", "invalid_value"], ["best_of", "true", "invalid_type"], ["tools", "{}", "invalid_type"], ["tools", "[1]", "invalid_type"],
+      ["stream", '"true"', "invalid_type"],
+    ];
+    for (const path of Object.keys(STARTS))
+      for (const [name, value, code] of wrong) await expectRefusal(await send(world, path, `"${name}":${value}`), 400, code, name);
+    assert.equal((await send(world, CHAT, '"temperature":"warm","n":null,"tools":null,"max_tokens":2e1')).status, 200);
+  },
+
+  "a form names its model once and plainly, and may repeat the name of a list": async (world) => {
+    await expectRefusal(await sendForm(world, [['name="model"', "dear"]]), 400, "duplicate_field", "model");
+    await expectRefusal(await sendForm(world, [['name="mo\\del"', "dear"]]), 400, "invalid_multipart");
+    assert.equal((await sendForm(world, [['name="include[]"', "one"], ['name="include[]"', "two"]])).status, 200);
+    assert.match(world.seen.at(-1), /one.*two/s);
+  },
+
+  "every field that costs money is in the reservation": async (world) => {
+    const dear = [
+      [CHAT, '"max_tokens":2e4'], [CHAT, '"max_completion_tokens":5,"max_tokens":20000'], [CHAT, '"max_tokens":60,"n":1e2'],
+      [CHAT, '"max_tokens":4294967301'], [COMPLETIONS, '"max_tokens":60,"best_of":100.0'], [RESPONSES, '"max_tokens":5,"max_output_tokens":20000'],
+    ];
+    for (const [path, more] of dear) assert.equal((await send(world, path, more, "racer-0")).status, 402, more);
+  },
+
+  [`racing odd requests never spend more than the budget at the provider, seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1}`]: async (world) => {
+    const counts = { 200: 0, 400: 0, 402: 0 };
+    let mostMicroUsd = 0;
+    for (let i = 0; i < SEEDS; i++) {
+      const pick = picker(FIRST_SEED + i);
+      spentMicroUsd = world.seen.length = 0;
+      await Promise.all(Array.from({ length: CALLS }, async () => {
+        const answer = await post(world, ...oddRequest(pick), { key: `racer-${i}` });
+        assert.ok(answer.status in counts, `seed ${FIRST_SEED + i}: ${await answer.text()}`);
+        counts[answer.status]++;
+      }));
+      assert.ok(spentMicroUsd <= BUDGET_MICRO_USD, `seed ${FIRST_SEED + i} spent ${spentMicroUsd}:\n${world.seen.join("\n").replace(/x{9,}/g, "…")}`);
+      mostMicroUsd = Math.max(mostMicroUsd, spentMicroUsd);
+    }
+    assert.ok(Object.values(counts).every((count) => count > SEEDS) && mostMicroUsd > 0.8 * BUDGET_MICRO_USD, JSON.stringify([counts, mostMicroUsd]));
+    assert.doesNotMatch(world.gateway.child.output(), /cost more than was reserved/);
+  },
+};
+
+export const suites = [{ name: "read is sent", open: (build) => openWithProvider(build, bill, settings), tests }];
