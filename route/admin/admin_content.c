@@ -66,7 +66,7 @@ static void content_found(struct kept *kept)
 		request_refuse_overloaded(request, SLICE("store_failed"),
 			SLICE("The content could not be read: it was altered in the store."));
 	else
-		answer_content(request, &kept->sealed.name, &content);
+		answer_content(request, &kept->name, &content);
 }
 
 /* The id is printed anew, since the path may spell it in another case. */
