@@ -1,9 +1,9 @@
 obj-y += kv_log.o receipt.o receipt_print.o kv_rocksdb.o journal.o receipt_block.o receipt_index.o recent.o counters.o schema.o commit.o
-obj-y += writer.o reader.o spend.o ledger.o ledger_read.o ledger_check.o retention.o retention_letters.o recovery.o disk_posix.o store.o records.o sealed.o sealed_letters.o
+obj-y += writer.o reader.o spend.o ledger.o ledger_read.o ledger_check.o retention.o retention_letters.o recovery.o disk_posix.o store.o records.o sealed.o
 obj-y += check.o reservations.o
 test-y += store_test records_test
 test-y += receipt_test journal_test
-test-y += retention_test check_test commit_test recent_test reservations_test
+test-y += retention_test check_test commit_test recent_test reservations_test tag_bounds_test
 # The simulation's disk: linked before the library, so that disk_posix.o and kv_rocksdb.o are never pulled from it.
 sim_store := disk_sim.o sim_names.o sim_rows.o kv_sim.o
 sim-y += $(sim_store)
@@ -13,3 +13,5 @@ kv_sim_test-y += $(sim_store)
 sealed_test-y += $(sim_store)
 retention_test-y += $(sim_store)
 recovery_sim_test-y += $(sim_store)
+test-y += vault_test
+vault_test-y += $(sim_store)

@@ -327,6 +327,7 @@ static void check_expired(struct check *check)
 
 static int run(struct check *check, const char *data_dir)
 {
+	char why[LINE_BYTES];
 	int64_t waiting;
 	int rc = commit_read_counted(check->kv, &check->counted);
 
@@ -343,6 +344,8 @@ static int run(struct check *check, const char *data_dir)
 	rc = check_counters(check);
 	if (rc < 0)
 		return rc;
+	if (!vault_check(data_dir, check->kv, why, sizeof(why)))
+		find(check, "kept content is damaged: %s", why);
 	waiting = recovery_count_pending(check->kv, data_dir);
 	if (waiting < 0)
 		find(check, "a journal cannot be read: %s", strerror((int)-waiting));

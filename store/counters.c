@@ -10,9 +10,13 @@
 
 enum counters_bounds {
 	PLAIN_VERSION = 1,
-	RECENT_VERSION = 2,       /* a struct recent follows */
-	COUNTERS_MAX = 131072,    /* in each table, some 160 bytes each: 20 MB */
-	COUNTER_TAGS_MAX = 65536, /* of them at most; beyond, tags add to the rest */
+	RECENT_VERSION = 2,         /* a struct recent follows */
+	COUNTERS_MAX = 131072,      /* in each table, some 160 bytes each: 20 MB */
+	COUNTER_TAGS_MAX = 65536,   /* of them at most; beyond, tags add to the rest */
+	WORKSPACE_TAGS_MAX = 8192,  /* of one workspace: in all, and in a day */
+	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
+	TAGS_RESERVE = 16384,
+	TAG_OWNER_SLOTS = 65536,
 	SLOT_COUNT = 2 * COUNTERS_MAX,
 	NAME_BYTES_MAX = COUNTER_KEY_BYTES_MAX,
 	DAY_BYTES = 4,
@@ -35,7 +39,8 @@ struct entry {
 struct table {
 	struct entry **slots; /* open addressing, linear */
 	uint32_t count, tag_count;
-	struct entry *all; /* so that a table with few entries is not searched for them */
+	uint32_t tags_by_owner[TAG_OWNER_SLOTS]; /* by hash: the rare two that collide share a bound */
+	struct entry *all;                       /* so that a table with few entries is not searched for them */
 	struct entry *rest[COUNTER_DIMENSIONS];
 	struct entry *last[COUNTER_DIMENSIONS]; /* neighbours in a group are often of one key and model */
 };
@@ -86,6 +91,23 @@ static struct entry **slot_of(const struct table *table, uint64_t hash, struct s
 	return &table->slots[at];
 }
 
+/* By all of the key that stands before the tag's name: its workspace, and its day if it has one. */
+static uint32_t *tags_of_owner(struct table *table, struct slice key)
+{
+	struct slice tag = slice_after(key, is_of_day(key) ? 2 + DAY_BYTES : 2);
+
+	slice_cut(&tag, '\0');
+	return &table->tags_by_owner[XXH3_64bits(key.data, key.size - tag.size) % TAG_OWNER_SLOTS];
+}
+
+static void count_tag(struct table *table, struct slice key)
+{
+	if (dimension_of(key) != COUNTER_TAG)
+		return;
+	table->tag_count++;
+	++*tags_of_owner(table, key);
+}
+
 static struct entry *make_entry(struct table *table, struct entry **slot, uint64_t hash, struct slice key)
 {
 	struct entry *entry = calloc(1, sizeof(*entry) + key.size);
@@ -99,13 +121,22 @@ static struct entry *make_entry(struct table *table, struct entry **slot, uint64
 	entry->next = table->all;
 	table->all = entry;
 	table->count++;
-	table->tag_count += dimension_of(key) == COUNTER_TAG;
+	count_tag(table, key);
 	return entry;
 }
 
-static bool is_full(const struct table *table, unsigned dimension)
+static bool has_room_for_tag(struct table *table, struct slice key)
 {
-	return table->count >= COUNTERS_MAX || (dimension == COUNTER_TAG && table->tag_count >= COUNTER_TAGS_MAX);
+	uint32_t own = *tags_of_owner(table, key);
+
+	if (own < WORKSPACE_TAGS_LEAST)
+		return table->tag_count < COUNTER_TAGS_MAX + TAGS_RESERVE;
+	return own < WORKSPACE_TAGS_MAX && table->tag_count < COUNTER_TAGS_MAX;
+}
+
+static bool is_full(struct table *table, struct slice key)
+{
+	return table->count >= COUNTERS_MAX || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
 }
 
 /* What the database has of a day's key that is not in memory. False: that cannot be read, so nothing may be put over
@@ -145,7 +176,7 @@ static struct entry *entry_of(struct counters *counters, struct slice key)
 	hash = XXH3_64bits(key.data, key.size);
 	slot = slot_of(table, hash, key);
 	entry = *slot;
-	if (!entry && !is_full(table, dimension))
+	if (!entry && !is_full(table, key))
 		entry = new_entry(counters, slot, hash, key);
 	if (!entry)
 		entry = table->rest[dimension];
@@ -233,6 +264,7 @@ static void let_days_go(struct counters *counters)
 	memset(table->last, 0, sizeof(table->last));
 	table->all = NULL;
 	table->count = table->tag_count = 0;
+	memset(table->tags_by_owner, 0, sizeof(table->tags_by_owner));
 	for (struct entry *next; entry; entry = next) {
 		struct slice key = slice_of(entry->key, entry->key_bytes);
 
@@ -245,7 +277,7 @@ static void let_days_go(struct counters *counters)
 		entry->next = table->all;
 		table->all = entry;
 		table->count++;
-		table->tag_count += dimension_of(key) == COUNTER_TAG;
+		count_tag(table, key);
 	}
 }
 

@@ -44,6 +44,12 @@ int disk_read_head(const char *path, void *head, size_t head_bytes, uint64_t *fi
 
 int disk_remove(const char *path);
 
+/* Moves a damaged database aside. */
+int disk_rename(const char *from, const char *to);
+
+/* What an unprivileged process may still write there; UINT64_MAX where the file system does not say. */
+uint64_t disk_free_bytes(const char *directory);
+
 /*
  * `bytes` of a file as memory, shared with the kernel: what is stored there survives the death of the process at once,
  * a power cut page by page in no order. NULL path: memory alone, zeros. disk_warm(): the first `bytes` will be written

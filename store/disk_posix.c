@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum { PATH_BYTES = 4096 };
@@ -251,4 +252,18 @@ void disk_warm(char *map, size_t bytes)
 void disk_unmap(char *map, size_t bytes)
 {
 	munmap(map, bytes);
+}
+
+int disk_rename(const char *from, const char *to)
+{
+	return rename(from, to) < 0 ? -errno : 0;
+}
+
+uint64_t disk_free_bytes(const char *directory)
+{
+	struct statvfs space;
+
+	if (statvfs(directory, &space) < 0 || space.f_blocks == 0)
+		return UINT64_MAX;
+	return (uint64_t)space.f_bavail * space.f_frsize;
 }

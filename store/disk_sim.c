@@ -439,3 +439,17 @@ void disk_unmap(char *map, size_t bytes)
 	assert(found && found->bytes == bytes);
 	sim_handle_close(&found->handle);
 }
+
+/* No simulated database is ever damaged. */
+int disk_rename(const char *from, const char *to)
+{
+	(void)from;
+	(void)to;
+	return -ENOTSUP;
+}
+
+uint64_t disk_free_bytes(const char *directory)
+{
+	(void)directory;
+	return sim_disk_full(sim_disk_current()) ? 0 : UINT64_MAX;
+}

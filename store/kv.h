@@ -9,13 +9,15 @@
 
 #include "core/slice.h"
 
-enum kv_family { KV_META, KV_RECEIPTS, KV_INDEX, KV_COUNTERS, KV_RECORDS, KV_SEALED, KV_FAMILY_COUNT };
+/* KV_SEALED_9 held all sealed rows in schema 9. It is only read and cleared, and never compacted. */
+enum kv_family { KV_META, KV_RECEIPTS, KV_INDEX, KV_COUNTERS, KV_RECORDS, KV_SEALED_9, KV_FAMILY_COUNT };
 
 struct kv;
 struct kv_batch;
 struct kv_walk;
 
-/* Makes the database at `path` when it is missing, unless `read_only`. On failure `why` says what is wrong. */
+/* Makes the database at `path` when it is missing, unless `read_only`. On failure `why` says what is wrong; -EBADMSG:
+ * it is damaged. */
 int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t why_bytes);
 void kv_close(struct kv *kv);
 
@@ -40,11 +42,14 @@ int kv_write(struct kv *kv, struct kv_batch *batch, bool sync);
  */
 void kv_give_back(struct kv *kv, enum kv_family family, struct slice from, struct slice to);
 
-/* About what a family holds, rows that were replaced and not yet taken away included; 0 while it is not open. */
-struct kv_size {
-	uint64_t rows, bytes;
-};
-struct kv_size kv_about(struct kv *kv, enum kv_family family);
+/* Rewrites a family without its deleted rows, and waits for that. */
+void kv_compact(struct kv *kv, enum kv_family family);
+
+/* Removes all rows of a family other than KV_META, without reading them. Nobody else uses the database meanwhile. */
+int kv_clear(struct kv *kv, enum kv_family family);
+
+/* The first report of damage that any call met, which names the file; NULL: none did. */
+const char *kv_damage(struct kv *kv);
 
 /* A row found; its value lives until kv_row_fini(). */
 struct kv_row {

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <rocksdb/c.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -40,6 +41,7 @@ struct kv {
 		lock; /* held for reading while anything of db is in use by a reader; for writing by kv_reopen() */
 	bool read_only;
 	char *path;
+	_Atomic(char *) damage;
 };
 
 struct kv_batch {
@@ -83,6 +85,18 @@ static rocksdb_options_t *make_options(void)
 	return options;
 }
 
+/* Takes over RocksDB's message, which may be NULL. */
+static int take_error(struct kv *kv, char *error)
+{
+	char *none = NULL;
+
+	if (!error)
+		return 0;
+	if (!strstr(error, "Corruption") || !atomic_compare_exchange_strong(&kv->damage, &none, error))
+		rocksdb_free(error);
+	return -EIO;
+}
+
 static void close_database(struct kv *kv)
 {
 	if (!kv->db)
@@ -118,22 +132,25 @@ static int check_schema(struct kv *kv, char *why, size_t why_bytes)
 static int open_database(struct kv *kv, char *why, size_t why_bytes)
 {
 	const rocksdb_options_t *options[KV_FAMILY_COUNT];
+	rocksdb_options_t *frozen = rocksdb_options_create_copy(kv->options);
 	char *error = NULL;
 
+	/* A compaction that met damaged content would end all writing, that of receipts too. */
+	rocksdb_options_set_disable_auto_compactions(frozen, 1);
 	for (unsigned i = 0; i < KV_FAMILY_COUNT; i++)
-		options[i] = kv->options;
+		options[i] = i == KV_SEALED_9 ? frozen : kv->options;
 	if (kv->read_only)
 		kv->db = rocksdb_open_for_read_only_column_families(
 			kv->options, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, 0, &error);
 	else
 		kv->db = rocksdb_open_column_families(
 			kv->options, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, &error);
+	rocksdb_options_destroy(frozen);
 	if (!error)
 		return 0;
 	kv->db = NULL;
 	snprintf(why, why_bytes, "cannot open the database %s: %s", kv->path, error);
-	rocksdb_free(error);
-	return -EIO;
+	return take_error(kv, error);
 }
 
 int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t why_bytes)
@@ -152,6 +169,7 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 	pthread_rwlock_init(&made->lock, NULL);
 	made->read_only = read_only;
 	made->options = make_options();
+	rocksdb_options_set_paranoid_checks(made->options, !read_only); /* a reader wants what is left */
 	made->read_options = rocksdb_readoptions_create();
 	made->write_options = rocksdb_writeoptions_create();
 	made->sync_options = rocksdb_writeoptions_create();
@@ -159,6 +177,8 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 	rc = check_schema(made, why, why_bytes);
 	if (rc == 0)
 		rc = open_database(made, why, why_bytes);
+	if (rc < 0 && kv_damage(made))
+		rc = -EBADMSG;
 	if (rc < 0)
 		kv_close(made);
 	else
@@ -174,6 +194,7 @@ void kv_close(struct kv *kv)
 	rocksdb_readoptions_destroy(kv->read_options);
 	rocksdb_options_destroy(kv->options);
 	pthread_rwlock_destroy(&kv->lock);
+	rocksdb_free(kv->damage);
 	free(kv->path);
 	free(kv);
 }
@@ -231,10 +252,7 @@ int kv_write(struct kv *kv, struct kv_batch *batch, bool sync)
 	if (!kv->db)
 		return -EIO;
 	rocksdb_write(kv->db, sync ? kv->sync_options : kv->write_options, batch->rows, &error);
-	if (!error)
-		return 0;
-	rocksdb_free(error);
-	return -EIO;
+	return take_error(kv, error);
 }
 
 /*
@@ -258,24 +276,31 @@ void kv_give_back(struct kv *kv, enum kv_family family, struct slice from, struc
 	rocksdb_flushoptions_destroy(options);
 }
 
-static uint64_t property(struct kv *kv, enum kv_family family, const char *name)
+void kv_compact(struct kv *kv, enum kv_family family)
 {
-	uint64_t value;
-
-	return rocksdb_property_int_cf(kv->db, kv->families[family], name, &value) == 0 ? value : 0;
+	if (kv->db)
+		rocksdb_compact_range_cf(kv->db, kv->families[family], NULL, 0, NULL, 0);
 }
 
-struct kv_size kv_about(struct kv *kv, enum kv_family family)
+/* The files go when the dropped family's last handle does. */
+int kv_clear(struct kv *kv, enum kv_family family)
 {
-	struct kv_size size = {0, 0};
+	rocksdb_column_family_handle_t *empty = NULL;
+	char *error = NULL;
 
-	pthread_rwlock_rdlock(&kv->lock);
-	if (kv->db)
-		size = (struct kv_size){property(kv, family, "rocksdb.estimate-num-keys"),
-			property(kv, family, "rocksdb.estimate-live-data-size") +
-				property(kv, family, "rocksdb.size-all-mem-tables")};
-	pthread_rwlock_unlock(&kv->lock);
-	return size;
+	rocksdb_drop_column_family(kv->db, kv->families[family], &error);
+	if (!error)
+		empty = rocksdb_create_column_family(kv->db, kv->options, family_names[family], &error);
+	if (error)
+		return take_error(kv, error);
+	rocksdb_column_family_handle_destroy(kv->families[family]);
+	kv->families[family] = empty;
+	return 0;
+}
+
+const char *kv_damage(struct kv *kv)
+{
+	return atomic_load(&kv->damage);
 }
 
 int kv_get(struct kv *kv, enum kv_family family, struct slice key, struct kv_row *row)
@@ -300,9 +325,7 @@ int kv_get(struct kv *kv, enum kv_family family, struct slice key, struct kv_row
 	}
 	bool open = kv->db;
 	pthread_rwlock_unlock(&kv->lock);
-	if (error)
-		rocksdb_free(error);
-	if (error || !open || (pinned && !copy))
+	if (take_error(kv, error) < 0 || !open || (pinned && !copy))
 		return -EIO;
 	if (!pinned)
 		return -ENOENT;
@@ -386,8 +409,5 @@ int kv_walk_error(const struct kv_walk *walk)
 	char *error = NULL;
 
 	rocksdb_iter_get_error(walk->iterator, &error);
-	if (!error)
-		return 0;
-	rocksdb_free(error);
-	return -EIO;
+	return take_error(walk->kv, error);
 }

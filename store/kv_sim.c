@@ -221,20 +221,35 @@ void kv_give_back(struct kv *kv, enum kv_family family, struct slice from, struc
 	assert(kv->rows && !kv->read_only && family < KV_FAMILY_COUNT && from.size && to.size);
 }
 
-struct kv_size kv_about(struct kv *kv, enum kv_family family)
+/* Deleted rows take no space here. */
+void kv_compact(struct kv *kv, enum kv_family family)
 {
-	struct kv_size size = {0, 0};
-	struct sim_view *view;
+	(void)kv;
+	(void)family;
+}
 
-	assert(kv->handle.disk);
-	if (!kv->rows)
-		return size;
-	view = view_of(kv, family);
-	size.rows = sim_view_count(view);
-	for (size_t i = 0; i < size.rows; i++)
-		size.bytes += sim_view_key(view, i).size + sim_view_value(view, i).size;
-	sim_view_close(view);
-	return size;
+int kv_clear(struct kv *kv, enum kv_family family)
+{
+	struct kv_walk *walk = kv_walk_open(kv, family);
+	struct kv_batch *batch;
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	batch = kv_batch_open();
+	for (kv_walk_seek(walk, SLICE("")); kv_walk_valid(walk); kv_walk_next(walk))
+		kv_batch_delete(kv, batch, family, kv_walk_key(walk));
+	kv_walk_close(walk);
+	rc = kv_write(kv, batch, true);
+	kv_batch_close(batch);
+	return rc;
+}
+
+/* The simulated disk loses writes, and alters none. */
+const char *kv_damage(struct kv *kv)
+{
+	(void)kv;
+	return NULL;
 }
 
 int kv_get(struct kv *kv, enum kv_family family, struct slice key, struct kv_row *row)

@@ -13,9 +13,9 @@
 #include "store/receipt_index.h"
 
 enum reader_bounds {
-	BLOCKS_A_QUERY_MAX =
-		2048, /* some 0.1 ms each: a filter that matches nothing gives the thread back after 0.2 s */
-	ROWS_A_QUERY_MAX = 131072, /* of an index walked for them, some 1 us each */
+	BLOCKS_A_SLICE = 32, /* some 0.1 ms each; other queries have their turn between slices */
+	ROWS_A_SLICE = 2048, /* of an index walked for them, some 1 us each */
+	SLICES_MAX = 64,     /* a filter that matches nothing ends its page after 0.2 s */
 	JSON_BYTES_FIRST = 4096,
 	INDEX_BITS = 16,
 };
@@ -26,6 +26,7 @@ struct page {
 	struct kv *kv;
 	struct store_query *query;
 	size_t capacity;
+	bool goes_on; /* in another slice */
 	struct receipt receipt;
 };
 
@@ -236,15 +237,16 @@ static int answer_list(struct page *page)
 		index_key_key(key, key_hash, last);
 	else
 		block_key(key, last);
-	rc = add_bytes(page, SLICE("["));
+	rc = query->slice_count ? 0 : add_bytes(page, SLICE("["));
 	for (kv_walk_seek_back(walk, slice_of(key, key_bytes)); rc == 0 && kv_walk_valid(walk);
 		kv_walk_previous(walk)) {
 		struct slice at = kv_walk_key(walk);
 
 		if (at.size != key_bytes || !slice_starts_with(at, slice_of(key, key_bytes - 8)))
 			break;
-		if (rows++ == ROWS_A_QUERY_MAX || blocks == BLOCKS_A_QUERY_MAX) {
+		if (rows++ == ROWS_A_SLICE || blocks == BLOCKS_A_SLICE) {
 			query->next_cursor = (block_of_row(at) + 1) << INDEX_BITS;
+			page->goes_on = ++query->slice_count < SLICES_MAX;
 			break;
 		}
 		if (by_key && !index_key_may_hold(kv_walk_value(walk), key_hash))
@@ -255,19 +257,24 @@ static int answer_list(struct page *page)
 	if (rc == 0)
 		rc = kv_walk_error(walk);
 	kv_walk_close(walk);
-	return rc < 0 ? rc : add_bytes(page, SLICE("]"));
+	return rc < 0 || page->goes_on ? rc : add_bytes(page, SLICE("]"));
 }
 
-void reader_answer(struct kv *kv, struct store_query *query)
+bool reader_answer(struct kv *kv, struct store_query *query)
 {
 	struct page page = {.kv = kv, .query = query};
 	int rc;
 
 	assert(query->kind == STORE_QUERY_BY_ID || (query->limit >= 1 && query->limit <= 1000));
-	query->json = NULL;
-	query->json_size = 0;
+	if (query->slice_count) {
+		query->cursor = query->next_cursor;
+		page.capacity = query->json_size;
+	} else {
+		query->json = NULL;
+		query->json_size = 0;
+		query->count = 0;
+	}
 	query->next_cursor = 0;
-	query->count = 0;
 	rc = query->kind == STORE_QUERY_BY_ID ? answer_by_id(&page) : answer_list(&page);
 	query->result = rc == 0 || rc == -ENOENT ? rc : -EIO;
 	if (rc < 0) {
@@ -275,4 +282,7 @@ void reader_answer(struct kv *kv, struct store_query *query)
 		query->json = NULL;
 		query->json_size = 0;
 	}
+	if (rc < 0 || !page.goes_on)
+		query->slice_count = 0;
+	return query->slice_count == 0;
 }

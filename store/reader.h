@@ -9,6 +9,6 @@
 #include "store/store.h"
 
 /* Fills in what `query` gives back. Pure but for the database. */
-void reader_answer(struct kv *kv, struct store_query *query);
+bool reader_answer(struct kv *kv, struct store_query *query); /* false: call again for the next slice */
 
 #endif

@@ -5,23 +5,75 @@
 #include <stdio.h>
 
 #include "store/pack.h"
+#include "store/sealed.h"
 
 int schema_check_version(struct slice value, char *why, size_t why_bytes)
 {
 	struct unpacker u = {value.data, value.data + value.size, false};
 	uint32_t version = unpack_u32(&u);
 
-	if (version == SCHEMA_VERSION)
+	if (version >= SCHEMA_OLDEST && version <= SCHEMA_VERSION)
 		return 0;
-	if (version > 0 && version < SCHEMA_VERSION) {
+	if (version > 0 && version < SCHEMA_OLDEST) {
 		snprintf(why, why_bytes,
 			"the database has schema version %u, this program needs %u: "
 			"start tollgate 0.1.0 on it once, which upgrades it",
-			version, (unsigned)SCHEMA_VERSION);
+			version, (unsigned)SCHEMA_OLDEST);
 		return -ESTALE;
 	}
 	snprintf(why, why_bytes,
 		"the database has schema version %u, this program knows up to %u: use the program that wrote it",
 		version, (unsigned)SCHEMA_VERSION);
 	return -ENOTSUP;
+}
+
+/* Secrets in a damaged block were lost before; the start goes on, and the vault reports the damage. */
+static int copy_connections(struct kv *kv, struct kv_batch *batch)
+{
+	static const char prefix[] = {'d', SEALED_CONNECTION};
+	const struct slice first = slice_of(prefix, sizeof(prefix));
+	struct kv_walk *walk = kv_walk_open(kv, KV_SEALED_9);
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, first); kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), first);
+		kv_walk_next(walk))
+		kv_batch_put(kv, batch, KV_META, kv_walk_key(walk), kv_walk_value(walk));
+	rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return kv_damage(kv) ? 0 : rc;
+}
+
+static int upgrade(struct kv *kv, struct slice version)
+{
+	struct kv_batch *batch = kv_batch_open();
+	int rc;
+
+	if (!batch)
+		return -ENOMEM;
+	rc = copy_connections(kv, batch);
+	kv_batch_put(kv, batch, KV_META, SCHEMA_KEY, version);
+	if (rc == 0)
+		rc = kv_write(kv, batch, true);
+	kv_batch_close(batch);
+	return rc;
+}
+
+int schema_upgrade(struct kv *kv, char *why, size_t why_bytes)
+{
+	char current[4];
+	struct packer p = {current, current + sizeof(current), false};
+	struct kv_row stored;
+	int rc = kv_get(kv, KV_META, SCHEMA_KEY, &stored);
+
+	pack_u32(&p, SCHEMA_VERSION);
+	if (rc == 0) {
+		if (!slice_equal(stored.value, slice_of(current, sizeof(current))))
+			rc = upgrade(kv, slice_of(current, sizeof(current)));
+		kv_row_fini(&stored);
+	}
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot upgrade the database to schema %d: %s", SCHEMA_VERSION, strerror(-rc));
+	return rc;
 }

@@ -20,15 +20,13 @@ enum {
 	KEY_ID_BYTES = 8,
 	NONCE_BYTES = 12,
 	TAG_BYTES = 16,
-	HASH_BYTES = 16, /* of an owner and of an id: nobody finds two that collide in 2^64 tries */
-	ROW_BYTES = 2 + 2 * HASH_BYTES,
-	EXPIRY_BYTES = 1 + 8 + ROW_BYTES,
 	HEAD_BYTES = 1 + KEY_ID_BYTES + 8,
 	WRAP_BYTES = NONCE_BYTES + KEY_BYTES + TAG_BYTES,
-	OVERHEAD_BYTES = HEAD_BYTES + WRAP_BYTES + NONCE_BYTES + TAG_BYTES,
 	SECRETS_MAX = 3, /* the current one, the previous one, the file's */
 	PATH_BYTES = 4096
 };
+
+_Static_assert(SEALED_OVERHEAD_BYTES == HEAD_BYTES + WRAP_BYTES + NONCE_BYTES + TAG_BYTES, "as a row is laid out");
 
 struct key {
 	uint8_t id[KEY_ID_BYTES], key[KEY_BYTES];
@@ -145,34 +143,25 @@ static const struct key *find_key(const struct sealed *sealed, const char *id)
 
 /* ---- rows --------------------------------------------------------------------------------------------------- */
 
-static void hash_text(struct slice text, char *hash)
+void sealed_hash(struct slice text, char hash[static SEALED_HASH_BYTES])
 {
 	uint8_t whole[WC_SHA256_DIGEST_SIZE];
 
 	wc_Sha256Hash((const byte *)text.data, (word32)text.size, whole);
-	memcpy(hash, whole, HASH_BYTES);
+	memcpy(hash, whole, SEALED_HASH_BYTES);
 }
 
-static void make_row_key(const struct sealed_name *name, char row[static ROW_BYTES])
+void sealed_key(const struct sealed_name *name, char row[static SEALED_KEY_BYTES])
 {
 	row[0] = 'd';
 	row[1] = (char)name->purpose;
-	hash_text(name->owner, row + 2);
-	hash_text(name->id, row + 2 + HASH_BYTES);
-}
-
-static void make_expiry_key(uint64_t expires_s, const char *row, char key[static EXPIRY_BYTES])
-{
-	struct packer p = {key, key + EXPIRY_BYTES, false};
-
-	pack_u8(&p, 'x');
-	pack_be64(&p, expires_s);
-	pack_bytes(&p, row, ROW_BYTES);
+	sealed_hash(name->owner, row + 2);
+	sealed_hash(name->id, row + 2 + SEALED_HASH_BYTES);
 }
 
 /* What both layers authenticate: the row's head and its key in the database. */
 struct binding {
-	char bytes[HEAD_BYTES + ROW_BYTES];
+	char bytes[HEAD_BYTES + SEALED_KEY_BYTES];
 };
 
 static struct binding bind(const char *head, const char *row)
@@ -180,11 +169,11 @@ static struct binding bind(const char *head, const char *row)
 	struct binding binding;
 
 	memcpy(binding.bytes, head, HEAD_BYTES);
-	memcpy(binding.bytes + HEAD_BYTES, row, ROW_BYTES);
+	memcpy(binding.bytes + HEAD_BYTES, row, SEALED_KEY_BYTES);
 	return binding;
 }
 
-static uint64_t expiry_of(struct slice value)
+uint64_t sealed_expiry_s(struct slice value)
 {
 	struct unpacker u = {value.data + 1 + KEY_ID_BYTES, value.data + value.size, false};
 
@@ -248,92 +237,52 @@ static int seal_row(const struct sealed *sealed, const char *row, struct slice v
 	return rc;
 }
 
-int sealed_put(struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t expires_s, bool sync)
+int sealed_seal(const struct sealed *sealed, const char row[static SEALED_KEY_BYTES], struct slice value,
+	uint64_t expires_s, char **bytes)
 {
-	char row[ROW_BYTES], expiry[EXPIRY_BYTES];
-	size_t size = value.size + OVERHEAD_BYTES;
-	char *bytes;
 	int rc;
 
 	if (value.size > SEALED_VALUE_BYTES_MAX)
 		return -E2BIG;
-	bytes = malloc(size);
-	if (!bytes)
+	*bytes = malloc(value.size + SEALED_OVERHEAD_BYTES);
+	if (!*bytes)
 		return -ENOMEM;
-	make_row_key(name, row);
-	rc = seal_row(sealed, row, value, expires_s, bytes, size);
-	if (rc == 0) {
-		kv_batch_clear(sealed->batch);
-		kv_batch_put(sealed->kv, sealed->batch, KV_SEALED, slice_of(row, sizeof(row)), slice_of(bytes, size));
-		make_expiry_key(expires_s, row, expiry);
-		if (expires_s)
-			kv_batch_put(sealed->kv, sealed->batch, KV_SEALED, slice_of(expiry, sizeof(expiry)), SLICE(""));
-		rc = kv_write(sealed->kv, sealed->batch, sync);
-	}
-	free(bytes);
+	rc = seal_row(sealed, row, value, expires_s, *bytes, value.size + SEALED_OVERHEAD_BYTES);
+	if (rc < 0)
+		free(*bytes);
 	return rc;
+}
+
+int sealed_put(struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t expires_s, bool sync)
+{
+	char row[SEALED_KEY_BYTES], *bytes;
+	int rc;
+
+	sealed_key(name, row);
+	rc = sealed_seal(sealed, row, value, expires_s, &bytes);
+	if (rc < 0)
+		return rc;
+	kv_batch_clear(sealed->batch);
+	kv_batch_put(sealed->kv, sealed->batch, KV_META, slice_of(row, sizeof(row)),
+		slice_of(bytes, value.size + SEALED_OVERHEAD_BYTES));
+	free(bytes);
+	return kv_write(sealed->kv, sealed->batch, sync);
 }
 
 int sealed_remove(struct sealed *sealed, const struct sealed_name *name, bool sync)
 {
-	char row[ROW_BYTES], expiry[EXPIRY_BYTES];
+	char row[SEALED_KEY_BYTES];
 	struct kv_row found;
 	int rc;
 
-	make_row_key(name, row);
-	rc = kv_get(sealed->kv, KV_SEALED, slice_of(row, sizeof(row)), &found);
+	sealed_key(name, row);
+	rc = kv_get(sealed->kv, KV_META, slice_of(row, sizeof(row)), &found);
 	if (rc < 0)
 		return rc;
-	make_expiry_key(expiry_of(found.value), row, expiry);
 	kv_row_fini(&found);
 	kv_batch_clear(sealed->batch);
-	kv_batch_delete(sealed->kv, sealed->batch, KV_SEALED, slice_of(row, sizeof(row)));
-	kv_batch_delete(sealed->kv, sealed->batch, KV_SEALED, slice_of(expiry, sizeof(expiry)));
+	kv_batch_delete(sealed->kv, sealed->batch, KV_META, slice_of(row, sizeof(row)));
 	return kv_write(sealed->kv, sealed->batch, sync);
-}
-
-/* A row that was replaced has another expiry now: then only the reminder goes. */
-static int expire_row(struct sealed *sealed, struct slice reminder, uint64_t now_s)
-{
-	struct slice row = slice_after(reminder, 1 + 8);
-	struct kv_row found;
-	uint64_t expires_s;
-	int rc = kv_get(sealed->kv, KV_SEALED, row, &found);
-
-	kv_batch_delete(sealed->kv, sealed->batch, KV_SEALED, reminder);
-	if (rc < 0)
-		return rc == -ENOENT ? 0 : rc;
-	expires_s = expiry_of(found.value);
-	kv_row_fini(&found);
-	if (expires_s && expires_s <= now_s)
-		kv_batch_delete(sealed->kv, sealed->batch, KV_SEALED, row);
-	return 0;
-}
-
-int sealed_expire(struct sealed *sealed, uint64_t now_s, unsigned rows_max)
-{
-	struct kv_walk *walk = kv_walk_open(sealed->kv, KV_SEALED);
-	unsigned count = 0;
-	int rc = 0;
-
-	if (!walk)
-		return -EIO;
-	kv_batch_clear(sealed->batch);
-	for (kv_walk_seek(walk, SLICE("x")); rc == 0 && count < rows_max && kv_walk_valid(walk); kv_walk_next(walk)) {
-		struct slice key = kv_walk_key(walk);
-		struct unpacker u = {key.data + 1, key.data + key.size, false};
-
-		if (key.size != EXPIRY_BYTES || key.data[0] != 'x' || unpack_be64(&u) > now_s)
-			break;
-		rc = expire_row(sealed, key, now_s);
-		count++;
-	}
-	if (rc == 0)
-		rc = kv_walk_error(walk);
-	kv_walk_close(walk);
-	if (rc == 0 && count)
-		rc = kv_write(sealed->kv, sealed->batch, false);
-	return rc < 0 ? -EIO : (int)count;
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
@@ -353,24 +302,23 @@ static int open_row(const struct sealed *sealed, const char *row, struct slice v
 	return rc;
 }
 
-int sealed_get(struct sealed *sealed, const struct sealed_name *name, uint64_t now_s, char **value, size_t *size)
+int sealed_read(
+	const struct sealed *sealed, struct kv *kv, struct slice key, uint64_t now_s, char **value, size_t *size)
 {
-	char row[ROW_BYTES];
 	struct kv_row found;
 	uint64_t expires_s;
 	int rc;
 
 	*value = NULL;
-	make_row_key(name, row);
-	rc = kv_get(sealed->kv, KV_SEALED, slice_of(row, sizeof(row)), &found);
+	rc = kv_get(kv, KV_META, key, &found);
 	if (rc < 0)
 		return rc;
-	expires_s = expiry_of(found.value);
-	rc = found.value.size < OVERHEAD_BYTES ? -EBADMSG : expires_s && expires_s <= now_s ? -ENOENT : 0;
+	expires_s = sealed_expiry_s(found.value);
+	rc = found.value.size < SEALED_OVERHEAD_BYTES ? -EBADMSG : expires_s && expires_s <= now_s ? -ENOENT : 0;
 	if (rc == 0) {
-		*size = found.value.size - OVERHEAD_BYTES;
+		*size = found.value.size - SEALED_OVERHEAD_BYTES;
 		*value = malloc(*size + 1);
-		rc = *value ? open_row(sealed, row, found.value, *value) : -ENOMEM;
+		rc = *value ? open_row(sealed, key.data, found.value, *value) : -ENOMEM;
 	}
 	kv_row_fini(&found);
 	if (rc < 0) {
@@ -380,16 +328,17 @@ int sealed_get(struct sealed *sealed, const struct sealed_name *name, uint64_t n
 	return rc;
 }
 
-int sealed_claim(struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t now_s,
-	uint64_t expires_s, bool sync, sealed_replaces *replaces, char **found, size_t *found_size)
+int sealed_get(struct sealed *sealed, const struct sealed_name *name, uint64_t now_s, char **value, size_t *size)
 {
-	int rc = sealed_get(sealed, name, now_s, found, found_size);
+	char row[SEALED_KEY_BYTES];
 
-	if (rc == 0 && !replaces(slice_of(*found, *found_size), value))
-		return -EEXIST;
-	free(*found);
-	*found = NULL;
-	if (rc < 0 && rc != -ENOENT && rc != -EBADMSG)
-		return rc;
-	return sealed_put(sealed, name, value, expires_s, sync);
+	sealed_key(name, row);
+	return sealed_read(sealed, sealed->kv, slice_of(row, sizeof(row)), now_s, value, size);
+}
+
+void sealed_free(char *value, size_t size)
+{
+	if (value)
+		explicit_bzero(value, size);
+	free(value);
 }

@@ -1,12 +1,10 @@
 /*
- * Content that is kept apart from receipts and nobody else may read: what conversations need, the answers that an
- * idempotency key stands for, prompts and answers that a workspace wants kept. Rows of KV_SEALED:
+ * Rows that nobody else may read: the secrets of connections, beside the receipts, and all that lies in the vault
+ * (store/vault/vault.h). In either database they are rows of KV_META:
  *
  *   'd' purpose, hash of the owner (16), hash of the id (16)
  *       ->  version, key id (8), expiry (8), the row's own key sealed (12 nonce, 32, 16 tag),
  *           nonce (12), text, tag (16)
- *   'x' expiry (8, big-endian), key of the row
- *       ->  nothing: what to look at when its time has come
  *
  * Each row has a random key of its own, which is sealed under a key that is derived from the operator's: so a new one
  * is brought into use by naming the old one beside it, and re-sealing a row is re-sealing 32 bytes. Both layers are
@@ -39,6 +37,9 @@ struct sealed_name {
 };
 
 enum {
+	SEALED_HASH_BYTES = 16, /* of an owner and of an id: nobody finds two that collide in 2^64 tries */
+	SEALED_KEY_BYTES = 2 + 2 * SEALED_HASH_BYTES,
+	SEALED_OVERHEAD_BYTES = 105,
 	SEALED_VALUE_BYTES_MAX = 64 << 20,
 	SEALED_SECRET_BYTES_MIN = 32, /* of TOLLGATE_KEK: 32 random bytes as hexadecimal have 64, as Base64 44 */
 };
@@ -57,21 +58,24 @@ void sealed_close(struct sealed *sealed);
  */
 int sealed_put(
 	struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t expires_s, bool sync);
-/*
- * Likewise, but what is there already stays unless `replaces` says that the new value takes its place, or it cannot be
- * read: -EEXIST, and *found as sealed_get() gives it.
- */
-typedef bool sealed_replaces(struct slice found, struct slice value);
-int sealed_claim(struct sealed *sealed, const struct sealed_name *name, struct slice value, uint64_t now_s,
-	uint64_t expires_s, bool sync, sealed_replaces *replaces, char **found, size_t *found_size);
 int sealed_remove(struct sealed *sealed, const struct sealed_name *name, bool sync); /* -ENOENT: there is none */
-/* Removes what has expired, at most so many rows: returns how many were looked at, or -EIO. */
-int sealed_expire(struct sealed *sealed, uint64_t now_s, unsigned rows_max);
-
 /*
  * Any thread. 0 and *value, malloc'ed; -ENOENT: there is none, or its time is over; -EBADMSG: it was altered, or is
  * under a key that is not known here; -EIO; -ENOMEM.
  */
 int sealed_get(struct sealed *sealed, const struct sealed_name *name, uint64_t now_s, char **value, size_t *size);
+
+void sealed_free(char *value, size_t size); /* wipes it first */
+
+/* For a caller with a database of its own; any thread. */
+void sealed_hash(struct slice text, char hash[static SEALED_HASH_BYTES]);
+void sealed_key(const struct sealed_name *name, char row[static SEALED_KEY_BYTES]);
+uint64_t sealed_expiry_s(struct slice value); /* of a sealed value, unchecked */
+/* *bytes is malloc'ed, and SEALED_OVERHEAD_BYTES longer than the value. */
+int sealed_seal(const struct sealed *sealed, const char row[static SEALED_KEY_BYTES], struct slice value,
+	uint64_t expires_s, char **bytes);
+/* As sealed_get(), of the value at `key`, which begins with the row's key. */
+int sealed_read(
+	const struct sealed *sealed, struct kv *kv, struct slice key, uint64_t now_s, char **value, size_t *size);
 
 #endif

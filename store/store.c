@@ -16,15 +16,9 @@
 #include "store/recovery.h"
 #include "store/retention.h"
 #include "store/reservations.h"
+#include "store/schema.h"
 #include "store/spend.h"
 #include "store/store_internal.h"
-
-enum store_sizes {
-	/* Of the reader: a ring that carries wake-ups alone. */
-	RING_ENTRIES = 64,
-	RING_BUFFERS = 2,
-	RING_BUFFER_BYTES = 256,
-};
 
 #define DAY_NS (86400 * NS_PER_S)
 
@@ -44,6 +38,8 @@ static int open_database(struct store *store, const struct store_options *option
 	if (rc < 0)
 		return rc;
 	rc = commit_open(&store->commit, store->kv, options->node, why, why_bytes);
+	if (rc == 0)
+		rc = schema_upgrade(store->kv, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = retention_open(&store->retention, store->kv, store->commit);
@@ -147,18 +143,12 @@ static int open_threads(struct store *store, const struct store_options *options
 		.journal_count = store->journal_count,
 		.durability = options->durability,
 		.ring_without = options->ring_without};
-	const struct shard_options reader = {.name = "store-reader",
-		.cpu = -1,
-		.ring = {.entry_count = RING_ENTRIES,
-			.buffer_count = RING_BUFFERS,
-			.buffer_bytes = RING_BUFFER_BYTES,
-			.without = options->ring_without}};
+	const struct shard_options reader = {.name = "store-reader", .cpu = -1, .ring = store_service_ring(options)};
 	int rc = writer_open(&store->writer, &writer, why, why_bytes);
 
 	if (rc < 0)
 		return rc;
 	store->writer_made = true;
-	store_sealed_init(store);
 	rc = shard_open(&store->reader, &reader, why, why_bytes);
 	if (rc < 0)
 		return rc;
@@ -166,6 +156,8 @@ static int open_threads(struct store *store, const struct store_options *options
 	rc = writer_start(&store->writer);
 	if (rc == 0)
 		rc = shard_start(&store->reader);
+	if (rc == 0)
+		rc = shard_start(&store->keeper.shard);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot start the store's threads: %s", strerror(-rc));
 	return rc;
@@ -207,6 +199,8 @@ int store_open(struct store **store, const struct store_options *options, char *
 	if (rc == 0)
 		rc = copy_recents(made, why, why_bytes);
 	if (rc == 0)
+		rc = keeper_open(&made->keeper, options, made->sealed, made->kv, why, why_bytes);
+	if (rc == 0)
 		rc = open_threads(made, options, why, why_bytes);
 	if (rc < 0) {
 		store_close(made);
@@ -218,6 +212,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 
 void store_close(struct store *store)
 {
+	keeper_close(&store->keeper);
 	close_threads(store);
 	for (unsigned i = 0; i < store->journal_count; i++)
 		journal_close(store->journals[i]);
@@ -262,13 +257,18 @@ static void on_query_at_reader(struct letter *letter)
 {
 	struct store_query *query = query_of(letter);
 	struct store *store = query->store;
+	bool whole = true;
 
 	if (query->kind == STORE_QUERY_SPEND)
 		spend_answer(store->kv, query);
 	else if (query->kind == STORE_QUERY_BALANCE || query->kind == STORE_QUERY_TRANSACTIONS)
 		ledger_answer(store->kv, query);
 	else
-		reader_answer(store->kv, query);
+		whole = reader_answer(store->kv, query);
+	if (!whole) { /* behind those that came meanwhile */
+		shard_post(&store->reader, letter, &store->reader);
+		return;
+	}
 	letter->open = on_answered;
 	shard_post(query->shard, letter, &store->reader);
 }
@@ -288,6 +288,7 @@ static void on_query_at_writer(struct letter *letter)
 void store_query_start(struct store *store, struct store_query *query)
 {
 	query->store = store;
+	query->slice_count = 0;
 	query->json = NULL;
 	query->letter.open = on_query_at_writer;
 	shard_post(&store->writer.shard, &query->letter, query->shard);
@@ -311,9 +312,10 @@ struct store_counts store_counts(const struct store *store)
 		.spend_nusd = atomic_load_explicit(&writer->spend_nusd, memory_order_relaxed),
 		.replayed = store->replayed,
 		.expired = atomic_load_explicit(&store->expired, memory_order_relaxed),
-		.sealed_rows = atomic_load_explicit(&store->sealed_rows, memory_order_relaxed),
-		.sealed_bytes = atomic_load_explicit(&store->sealed_bytes, memory_order_relaxed),
-		.sealed_expired = atomic_load_explicit(&store->sealed_expired, memory_order_relaxed),
+		.sealed_rows = metric_get(&store->keeper.rows),
+		.sealed_bytes = metric_get(&store->keeper.bytes),
+		.sealed_expired = metric_get(&store->keeper.expired),
+		.sealed_evicted = metric_get(&store->keeper.evicted),
 	};
 
 	for (unsigned i = 0; i < store->journal_count; i++)

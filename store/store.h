@@ -14,7 +14,7 @@
 
 #include "core/shard.h"
 #include "store/counters.h"
-#include "store/sealed.h"
+#include "store/vault/vault.h"
 
 struct store;
 
@@ -28,6 +28,8 @@ struct store_options {
 	uint32_t ring_without; /* for its service threads' rings */
 	const char *node;
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
+	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
+	struct log *log;                      /* NULL: no log */
 };
 
 /* Opens, replays journals, starts the threads. On failure `why` tells what is wrong and what to do. */
@@ -101,6 +103,7 @@ struct store_query {
 	size_t json_size;
 	uint64_t next_cursor; /* 0: no more */
 	uint32_t count;
+	unsigned slice_count; /* the reader's own */
 	struct store *store;
 };
 
@@ -108,9 +111,8 @@ void store_query_start(struct store *store, struct store_query *query);
 void store_query_fini(struct store_query *query);
 
 /*
- * Sealed content (store/sealed.h), off the shard: what is kept or removed goes by the writer's thread and is as durable
- * as receipts are when done() runs on the shard, what is asked for by the reader's. Its memory is its owner's; slices
- * stay valid until done.
+ * An operation on the vault, which runs on the keeper's thread. What is kept or removed is as durable as receipts are
+ * when done() runs on the shard. Its memory is its owner's; slices stay valid until done.
  */
 enum store_sealed_kind { STORE_SEALED_PUT, STORE_SEALED_CLAIM, STORE_SEALED_GET, STORE_SEALED_REMOVE };
 
@@ -119,16 +121,17 @@ struct store_sealed {
 	struct shard *shard;
 	void (*done)(struct store_sealed *sealed);
 	enum store_sealed_kind kind;
-	struct sealed_name name;
-	struct slice value;        /* to keep */
-	uint32_t ttl_s;            /* of what is kept; 0: without end */
-	sealed_replaces *replaces; /* of a claim; on the writer's thread */
-	/* Out. `found` is malloc'ed, for store_sealed_fini(). */
-	int result; /* as the function of sealed.h */
-	char *found;
-	size_t found_size;
+	struct vault_row row;     /* its name alone, where nothing is kept */
+	vault_replaces *replaces; /* of a claim; on the keeper's thread */
+	bool with_inherited;      /* of a get */
+	/* Out. */
+	int result;               /* as the function of vault.h */
+	struct vault_found found; /* for store_sealed_fini() */
 	struct store *store;
 };
+
+/* False while the vault takes nothing: the disk is down to its reserve, or its database does not open. Any thread. */
+bool store_keeps_content(const struct store *store);
 
 void store_sealed_start(struct store *store, struct store_sealed *sealed);
 void store_sealed_fini(struct store_sealed *sealed);
@@ -159,8 +162,8 @@ struct store_counts {
 	uint64_t expired;   /* receipts, since the start */
 	int64_t spend_nusd; /* sum over all receipts, from the counters */
 	uint64_t journal_used_bytes;
-	uint64_t sealed_rows, sealed_bytes; /* about, a second ago or, without writes, a minute */
-	uint64_t sealed_expired;            /* since the start */
+	uint64_t sealed_rows, sealed_bytes;      /* in the vault */
+	uint64_t sealed_expired, sealed_evicted; /* since the start */
 };
 struct store_counts store_counts(const struct store *store); /* any thread */
 

@@ -2,6 +2,7 @@
 #ifndef STORE_STORE_INTERNAL_H
 #define STORE_STORE_INTERNAL_H
 
+#include "store/vault/keeper.h"
 #include "store/writer.h"
 
 struct store {
@@ -13,9 +14,7 @@ struct store {
 	struct sealed *sealed;
 	struct retention *retention;
 	_Atomic uint64_t expired; /* receipts; for store_counts() */
-	struct timer expiry;      /* of what is sealed; on the writer's thread */
-	uint64_t sealed_looked_ns;
-	_Atomic uint64_t sealed_rows, sealed_bytes, sealed_expired; /* for store_counts() */
+	struct keeper keeper;
 	unsigned journal_count;
 	struct journal **journals;
 	struct recents *recents;
@@ -24,6 +23,11 @@ struct store {
 	bool writer_made, reader_made;
 };
 
-void store_sealed_init(struct store *store); /* sealed_letters.c: before the writer starts */
+/* Of the reader and the keeper: it carries wake-ups alone. */
+static inline struct ring_options store_service_ring(const struct store_options *options)
+{
+	return (struct ring_options){
+		.entry_count = 64, .buffer_count = 2, .buffer_bytes = 256, .without = options->ring_without};
+}
 
 #endif

@@ -40,10 +40,19 @@ static void separate(struct text *t)
 		text_char(t, ',');
 }
 
+static bool is_empty_list(struct slice value)
+{
+	size_t at = 1;
+
+	while (at < value.size && value.data[at] <= ' ')
+		at++;
+	return value.data[0] == '[' && at == value.size - 1;
+}
+
 /* An array's elements as they stand, or a text as the message that it stands for. */
 static void add_input(struct text *items, struct slice input)
 {
-	if (!input.size)
+	if (!input.size || is_empty_list(input))
 		return;
 	separate(items);
 	if (input.data[0] == '[') {
@@ -110,10 +119,7 @@ int responses_read_kept(const struct json_parser *p, struct text *items)
 
 	if (input == JSON_NONE || json_type(p, input) != JSON_ARRAY || output == JSON_NONE)
 		return -EPROTO;
-	for (json_ref v = json_first(p, input); v != JSON_NONE; v = json_next(p, v)) {
-		separate(items);
-		text_add(items, json_raw(p, v));
-	}
+	add_input(items, json_raw(p, input));
 	for (json_ref v = chat_first(p, output); v != JSON_NONE; v = json_next(p, v))
 		add_output(p, v, items);
 	return 0;

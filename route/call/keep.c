@@ -5,6 +5,8 @@
 #include "route/kept/idempotency.h"
 #include "route/kept/session.h"
 
+#include <errno.h>
+
 /* ---- Idempotency-Key ---- */
 
 static void wake_claim(struct kept *kept)
@@ -153,6 +155,11 @@ enum call_step step_turn_kept(struct call *call)
 {
 	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
 
+	if (kept->result == -EDQUOT)
+		return call_fail(
+			call, call_error_not_stored(
+				      call, SLICE("The conversation is larger than 'retention.kept_bytes' allows, so "
+						  "its answer was withheld. Begin a new one, or raise that quota.")));
 	return kept->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
 }
 

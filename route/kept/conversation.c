@@ -13,7 +13,10 @@ static enum kept_progress ask(
 {
 	if (!id.data || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
 		return kept_refuse(refusal, api_error_no_memory());
-	kept_get(&conversation->kept, done);
+	if (conversation->lookups)
+		kept_get(&conversation->kept, done);
+	else
+		kept_get_chain(&conversation->kept, done);
 	return KEPT_WAITING;
 }
 
@@ -61,20 +64,55 @@ enum kept_progress conversation_recall(struct conversation *conversation, kept_d
 		return kept_refuse(refusal, api_error_invalid(&problem));
 	conversation->store = asked.store && kept_allows_conversations(scope->workspace);
 	conversation->input = asked.input;
+	if (conversation->store && !store_keeps_content(scope->store))
+		return kept_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
+						    SLICE("The gateway cannot keep conversations at the moment. Send "
+							  "'store' as false to do without.")));
 	if (asked.previous_id.data)
 		return ask_previous(conversation, asked.previous_id, done, refusal);
 	return ask_items(conversation, done, refusal);
 }
 
-/* Puts the earlier turns in front of the request's input. The view holds the row. */
-static int edit_previous(const struct kept *kept, struct slice body, struct json_edits *edits)
+static struct slice without_brackets(struct slice list)
 {
+	return slice_of(list.data + 1, list.size - 2);
+}
+
+/* All that was said up to the row, which the view holds; and the link by which the next row inherits most of it. */
+static int read_history(struct conversation *conversation, struct text *items)
+{
+	const struct kept *kept = &conversation->kept;
+	const struct json_parser *json = kept->scope.json;
+	json_ref list = json_member(json, 0, SLICE("input"));
+	struct slice input;
+	int err;
+
+	if (kept->inherited.size) /* without its last comma */
+		text_add(items, slice_of(kept->inherited.data, kept->inherited.size - 1));
+	err = responses_read_kept(json, items);
+	if (err || items->full)
+		return err;
+	input = without_brackets(json_raw(json, list));
+	if (json_count(json, list) == 0)
+		return 0;
+	conversation->history = slice_of(items->data, kept->inherited.size + input.size);
+	conversation->link = (struct vault_link){conversation->previous_id, kept->serial,
+		(uint32_t)(input.data - kept->found.data), (uint32_t)input.size};
+	return 0;
+}
+
+/* Puts the earlier turns in front of the request's input. The view holds the row. */
+static int edit_previous(struct conversation *conversation, struct slice body, struct json_edits *edits)
+{
+	const struct kept *kept = &conversation->kept;
 	struct json_parser *json = kept->scope.json;
-	struct text items = arena_text(kept->scope.arena, kept->found.size + RESPONSES_KEPT_FRAME_BYTES), input;
+	struct text items = arena_text(
+			    kept->scope.arena, kept->inherited.size + kept->found.size + RESPONSES_KEPT_FRAME_BYTES),
+		    input;
 	struct responses_conversation asked;
 	struct api_problem problem;
 	struct json_error error;
-	int err = items.full ? -ENOMEM : responses_read_kept(json, &items);
+	int err = items.full ? -ENOMEM : read_history(conversation, &items);
 
 	if (!err)
 		err = json_parse(json, body, &error);
@@ -143,7 +181,8 @@ enum kept_progress conversation_merge(struct conversation *conversation, struct 
 	if (!err)
 		err = json_parse(kept->scope.json, kept->found, &error);
 	if (!err)
-		err = conversation->lookups ? edit_items(kept, *body, &edits) : edit_previous(kept, *body, &edits);
+		err = conversation->lookups ? edit_items(kept, *body, &edits)
+					    : edit_previous(conversation, *body, &edits);
 	if (err)
 		return kept_refuse(refusal, error_of(conversation, err));
 	merged = json_edited_copy(&edits, *body, kept->scope.arena);
@@ -165,25 +204,68 @@ void conversation_edit_answer(const struct conversation *conversation, json_ref 
 		json_replace(edits, json, value, conversation->previous_json);
 }
 
-static int keep(struct conversation *conversation, json_ref response, kept_done *done)
+/* The input behind the history, as a list. NULL data: it does not begin with that history, byte for byte. */
+static struct slice new_input(const struct conversation *conversation)
+{
+	struct slice items, rest;
+	struct text list;
+
+	if (!conversation->link.parent_serial)
+		return SLICE_NONE;
+	items = slice_after(conversation->input, 1);
+	rest = slice_after(items, conversation->history.size);
+	if (!slice_starts_with(items, conversation->history) || !slice_starts_with(rest, SLICE(",")))
+		return SLICE_NONE;
+	list = arena_text(conversation->kept.scope.arena, rest.size);
+	text_char(&list, '[');
+	text_add(&list, slice_after(rest, 1));
+	return text_or(&list, SLICE_NONE);
+}
+
+static int put_row(struct conversation *conversation, struct slice input, struct vault_link link, kept_done *done)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
-	struct slice id = response == JSON_NONE ? SLICE_NONE : chat_member_text(scope->json, response, SLICE("id"));
-	struct slice object;
-	struct text row;
+	uint32_t ttl_s = scope->workspace ? scope->workspace->responses_ttl_s : TTL_DEFAULT_S;
+	struct text row = arena_text(scope->arena, input.size + conversation->answer.size + RESPONSES_KEPT_FRAME_BYTES);
+
+	if (!row.full)
+		responses_write_kept(input, conversation->answer, &row);
+	if (row.full)
+		return -ENOMEM;
+	kept_put_linked(&conversation->kept, text_slice(&row), ttl_s, link, done);
+	return 1;
+}
+
+static int put_whole(struct conversation *conversation)
+{
+	return put_row(conversation, conversation->input, (struct vault_link){.parent_serial = 0}, conversation->done);
+}
+
+/* The turn before may have gone meanwhile; or the chain is beyond a quota, which one row without its answers may fit.
+ */
+static void linked_row_kept(struct kept *kept)
+{
+	struct conversation *conversation = container_of(kept, struct conversation, kept);
+	bool unlinked = kept->result == -ESTALE || kept->result == -EDQUOT;
+
+	if (unlinked && put_whole(conversation) > 0)
+		return;
+	conversation->done(kept);
+}
+
+static int keep(struct conversation *conversation, json_ref response, kept_done *done)
+{
+	const struct json_parser *json = conversation->kept.scope.json;
+	struct slice id = response == JSON_NONE ? SLICE_NONE : chat_member_text(json, response, SLICE("id"));
+	struct slice input = new_input(conversation);
 
 	if (!id.size)
 		return -EPROTO;
-	object = json_raw(scope->json, response);
-	row = arena_text(scope->arena, conversation->input.size + object.size + RESPONSES_KEPT_FRAME_BYTES);
-	if (row.full)
+	if (!kept_name(&conversation->kept, SEALED_RESPONSE, id))
 		return -ENOMEM;
-	responses_write_kept(conversation->input, object, &row);
-	if (row.full || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
-		return -ENOMEM;
-	kept_put(&conversation->kept, text_slice(&row),
-		scope->workspace ? scope->workspace->responses_ttl_s : TTL_DEFAULT_S, done);
-	return 1;
+	conversation->answer = json_raw(json, response);
+	conversation->done = done;
+	return input.data ? put_row(conversation, input, conversation->link, linked_row_kept) : put_whole(conversation);
 }
 
 int conversation_keep_answer(

@@ -2,6 +2,9 @@
  * Conversations of the Responses API. `previous_response_id` and references to items are resolved before the plan is
  * made, so that any provider can continue; an answer is kept before the client has it, so that it can be continued at
  * once. A conversation belongs to the key that had it. The row's format is proto/responses'.
+ *
+ * A turn's row holds what is new: the answer before it, its own input and its answer. It inherits the rest, which is
+ * the input of the rows before.
  */
 #ifndef ROUTE_KEPT_CONVERSATION_H
 #define ROUTE_KEPT_CONVERSATION_H
@@ -14,6 +17,10 @@ struct conversation { /* zeroed but for kept.scope */
 	struct slice previous_id, previous_json; /* as it is, and quoted; NULL data: it continues none */
 	struct slice input;                      /* in the request's body */
 	unsigned lookups;                        /* of responses whose items the input refers to */
+	struct slice history;                    /* the items at the beginning of the input that earlier rows hold */
+	struct vault_link link;                  /* to the last of these */
+	struct slice answer;                     /* while it is being kept */
+	kept_done *done;
 };
 
 /* Asks for the next thing that the request refers to; the view holds it. READY: it refers to nothing more. */

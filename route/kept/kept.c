@@ -30,18 +30,28 @@ bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, stru
 	return name_row(kept, purpose, arena_copy(kept->scope.arena, workspace), id);
 }
 
+static void take_found(struct kept *kept, const struct vault_found *found)
+{
+	struct slice copy = arena_copy_padded(kept->scope.arena, slice_of(found->bytes, found->size));
+
+	if (!copy.data) {
+		kept->result = -ENOMEM;
+		return;
+	}
+	kept->inherited = slice_of(copy.data, found->inherited_size);
+	kept->found = slice_after(copy, found->inherited_size);
+	kept->serial = found->serial;
+}
+
 static void replied(struct store_sealed *sealed)
 {
 	struct kept *kept = container_of(sealed, struct kept, sealed);
 
 	kept->busy = false;
 	kept->result = sealed->result;
-	kept->found = SLICE_NONE;
-	if (sealed->found) {
-		kept->found = arena_copy_padded(kept->scope.arena, slice_of(sealed->found, sealed->found_size));
-		if (!kept->found.data)
-			kept->result = -ENOMEM;
-	}
+	kept->found = kept->inherited = SLICE_NONE;
+	if (sealed->found.bytes)
+		take_found(kept, &sealed->found);
 	store_sealed_fini(sealed);
 	if (kept->done)
 		kept->done(kept);
@@ -51,7 +61,7 @@ static void replied(struct store_sealed *sealed)
 static void start(struct kept *kept, struct store_sealed operation, kept_done *done)
 {
 	assert(!kept->busy && kept->name.id.data);
-	operation.name = kept->name;
+	operation.row.name = kept->name;
 	operation.shard = kept->scope.shard;
 	operation.done = replied;
 	kept->sealed = operation;
@@ -66,15 +76,38 @@ void kept_get(struct kept *kept, kept_done *done)
 	start(kept, (struct store_sealed){.kind = STORE_SEALED_GET}, done);
 }
 
-void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done)
+void kept_get_chain(struct kept *kept, kept_done *done)
 {
-	start(kept, (struct store_sealed){.kind = STORE_SEALED_PUT, .value = value, .ttl_s = ttl_s}, done);
+	start(kept, (struct store_sealed){.kind = STORE_SEALED_GET, .with_inherited = true}, done);
 }
 
-void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, sealed_replaces *replaces, kept_done *done)
+static struct vault_row row_of(const struct kept_scope *scope, struct slice value, uint32_t ttl_s)
+{
+	return (struct vault_row){.value = value,
+		.ttl_s = ttl_s,
+		.quotas[VAULT_KEY] = {slice_of_string(scope->key->id), scope->key->kept_bytes},
+		.quotas[VAULT_WORKSPACE] = {
+			slice_of_string(scope->key->workspace), scope->workspace ? scope->workspace->kept_bytes : 0}};
+}
+
+void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done)
+{
+	struct store_sealed operation = {.kind = STORE_SEALED_PUT, .row = row_of(&kept->scope, value, ttl_s)};
+
+	operation.row.link = link;
+	start(kept, operation, done);
+}
+
+void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done)
+{
+	kept_put_linked(kept, value, ttl_s, (struct vault_link){.parent_serial = 0}, done);
+}
+
+void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done)
 {
 	start(kept,
-		(struct store_sealed){.kind = STORE_SEALED_CLAIM, .value = value, .ttl_s = ttl_s, .replaces = replaces},
+		(struct store_sealed){
+			.kind = STORE_SEALED_CLAIM, .row = row_of(&kept->scope, value, ttl_s), .replaces = replaces},
 		done);
 }
 

@@ -35,8 +35,10 @@ struct kept {
 	kept_done *done;
 	bool busy;
 	/* The reply. */
-	int result;         /* 0; -ENOENT; -EEXIST of a claim; -ENOMEM; another when the store failed */
-	struct slice found; /* the row, padded, in the arena */
+	int result;             /* as store/vault/vault.h has it */
+	struct slice found;     /* the row, padded, in the arena */
+	struct slice inherited; /* by kept_get_chain(); it lies right before `found` */
+	uint64_t serial;        /* for a link to the row */
 };
 
 /* What a user of the operation tells its caller. */
@@ -49,7 +51,9 @@ bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, stru
 /* Each works on the row that was named last. A value lives until done(), which may be NULL. */
 void kept_get(struct kept *kept, kept_done *done);
 void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done);
-void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, sealed_replaces *replaces, kept_done *done);
+void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done);
+void kept_get_chain(struct kept *kept, kept_done *done); /* with what it inherits: store/vault/vault.h */
+void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done);
 void kept_remove(struct kept *kept, kept_done *done);
 
 static inline bool kept_allows_conversations(const struct workspace_settings *workspace)

@@ -62,6 +62,10 @@ enum kept_progress session_open(struct session *session, struct slice id, kept_d
 	if (id.data && !is_id(id))
 		return refuse(refusal, 400, SLICE("invalid_value"),
 			SLICE("X-Session-ID has to be one that an answer of this endpoint had."));
+	if (!store_keeps_content(session->kept.scope.store))
+		return kept_refuse(
+			refusal, api_error_overloaded(SLICE("store_not_writable"),
+					 SLICE("The gateway cannot keep sessions at the moment. Try again later.")));
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else

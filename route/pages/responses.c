@@ -15,30 +15,31 @@ static void refuse_not_found(struct request *request)
 	request_refuse(request, &error);
 }
 
-static void answer_items(struct request *request, struct slice input)
+static void answer_items(struct request *request, struct slice inherited, struct slice input)
 {
-	struct text json = arena_text(&request->arena, input.size + FRAME_BYTES);
+	struct text json = arena_text(&request->arena, inherited.size + input.size + FRAME_BYTES);
 
-	text_literal(&json, "{\"object\":\"list\",\"data\":");
-	text_add(&json, input);
+	text_literal(&json, "{\"object\":\"list\",\"data\":[");
+	text_add(&json, inherited);
+	text_add(&json, slice_after(input, 1));
 	text_literal(&json, ",\"first_id\":null,\"last_id\":null,\"has_more\":false}");
 	request_answer_json(request, &json);
 }
 
-static void answer_found(struct request *request, struct slice row)
+static void answer_found(struct request *request, const struct kept *kept)
 {
 	struct json_parser *json = request->worker->json;
 	bool items = request->route->verb == LIST_INPUT;
 	json_ref member = JSON_NONE;
 	struct json_error error;
 
-	if (json_parse(json, row, &error) == 0)
+	if (json_parse(json, kept->found, &error) == 0)
 		member = json_member(json, 0, items ? SLICE("input") : SLICE("response"));
 	if (member == JSON_NONE)
 		request_refuse_overloaded(request, SLICE("store_failed"),
 			SLICE("The response could not be read. Try again in a moment."));
 	else if (items)
-		answer_items(request, json_raw(json, member));
+		answer_items(request, kept->inherited, json_raw(json, member));
 	else
 		request_answer(request, 200, MEDIA_JSON, json_raw(json, member));
 }
@@ -67,7 +68,7 @@ static void replied(struct kept *kept)
 	else if (request->route->verb == REMOVE)
 		answer_removed(request);
 	else
-		answer_found(request, kept->found);
+		answer_found(request, kept);
 }
 
 static void ask(struct request *request)
@@ -80,6 +81,8 @@ static void ask(struct request *request)
 		request_refuse_memory(request);
 	else if (request->route->verb == REMOVE)
 		kept_remove(kept, replied);
+	else if (request->route->verb == LIST_INPUT)
+		kept_get_chain(kept, replied);
 	else
 		kept_get(kept, replied);
 }

@@ -219,7 +219,8 @@ static unsigned list_key(struct world *world, struct slice key, uint32_t limit)
 
 	do {
 		query.cursor = query.next_cursor;
-		reader_answer(world->kv, &query);
+		while (!reader_answer(world->kv, &query))
+			continue;
 		assert_int_equal(query.result, 0);
 		count += query.count;
 		store_query_fini(&query);

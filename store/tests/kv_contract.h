@@ -385,26 +385,24 @@ static void agrees_with_a_model(void **state)
 	kv_close(kv);
 }
 
-/* About: what it takes to keep rows, and rows that were removed for as long as they are not taken away, may count. */
-static void tells_about_how_much_there_is(void **state)
+static void clears_one_family_and_compacts_another(void **state)
 {
-	enum { ROWS = 100, ROW_BYTES = 1000 };
 	struct kv *kv = open_kv(false);
 	struct kv_batch *batch = kv_batch_open();
-	static const char value[ROW_BYTES];
-	struct kv_size size;
-	char bytes[8];
+	struct kv_row row;
 
 	(void)state;
-	for (unsigned k = 0; k < ROWS; k++)
-		kv_batch_put(kv, batch, KV_SEALED, model_key(bytes, k), slice_of(value, sizeof(value)));
+	kv_batch_put(kv, batch, KV_SEALED_9, SLICE("k"), SLICE("v"));
+	kv_batch_put(kv, batch, KV_INDEX, SLICE("k"), SLICE("v"));
 	assert_int_equal(write_batch(kv, batch), 0);
-	size = kv_about(kv, KV_SEALED);
-	assert_int_equal(size.rows, ROWS);
-	assert_true(size.bytes >= ROWS * ROW_BYTES);
-	assert_int_equal(kv_about(kv, KV_INDEX).rows, 0);
-	kv_give_back(kv, KV_SEALED, SLICE("a"), SLICE("z"));
-	assert_int_equal(kv_about(kv, KV_SEALED).rows, ROWS);
+	assert_int_equal(kv_clear(kv, KV_SEALED_9), 0);
+	kv_give_back(kv, KV_INDEX, SLICE("a"), SLICE("z"));
+	kv_compact(kv, KV_INDEX);
+	assert_int_equal(kv_reopen(kv), 0);
+	assert_int_equal(kv_get(kv, KV_SEALED_9, SLICE("k"), &row), -ENOENT);
+	assert_int_equal(kv_get(kv, KV_INDEX, SLICE("k"), &row), 0);
+	assert_null(kv_damage(kv));
+	kv_row_fini(&row);
 	kv_batch_close(batch);
 	kv_close(kv);
 }
@@ -415,6 +413,6 @@ static void tells_about_how_much_there_is(void **state)
 		CONTRACT_CASE(walks_back_and_forth), CONTRACT_CASE(walks_over_what_was_there),                         \
 		CONTRACT_CASE(keeps_rows_when_opened_again), CONTRACT_CASE(reads_without_writing),                     \
 		CONTRACT_CASE(has_one_writer), CONTRACT_CASE(takes_nothing_after_a_failed_write),                      \
-		CONTRACT_CASE(agrees_with_a_model), CONTRACT_CASE(tells_about_how_much_there_is)
+		CONTRACT_CASE(agrees_with_a_model), CONTRACT_CASE(clears_one_family_and_compacts_another)
 
 #endif

@@ -114,7 +114,8 @@ static bool is_there(struct world *world, uint64_t n)
 {
 	struct store_query query = {.kind = STORE_QUERY_BY_ID, .request_id = test_id(n)};
 
-	reader_answer(world->kv, &query);
+	while (!reader_answer(world->kv, &query))
+		continue;
 	assert_true(query.result == 0 || query.result == -ENOENT);
 	store_query_fini(&query);
 	return query.result == 0;
@@ -132,7 +133,8 @@ static uint32_t count_listed(struct world *world, struct slice key_id)
 {
 	struct store_query query = {.kind = STORE_QUERY_LIST, .key_id = key_id, .limit = 1000};
 
-	reader_answer(world->kv, &query);
+	while (!reader_answer(world->kv, &query))
+		continue;
 	assert_int_equal(query.result, 0);
 	store_query_fini(&query);
 	return query.count;

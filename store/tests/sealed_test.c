@@ -110,45 +110,9 @@ static void comes_back_to_its_owner_alone(void **state)
 	assert_int_equal(sealed_remove(world->sealed, &name, false), -ENOENT);
 }
 
-static bool is_weak(struct slice found, struct slice value)
-{
-	(void)value;
-	return slice_equal(found, SLICE("weak"));
-}
-
-static void expect_claim(struct world *world, const char *value, int error, const char *found)
-{
-	size_t size = 0;
-	char *there = NULL;
-	int rc = sealed_claim(world->sealed, &name, slice_of_string(value), 5, 10, false, is_weak, &there, &size);
-
-	assert_int_equal(rc, error);
-	if (found)
-		assert_memory_equal(there, found, strlen(found));
-	else
-		assert_null(there);
-	free(there);
-}
-
-static void a_claim_leaves_what_is_there(void **state)
-{
-	struct world *world = *state;
-
-	reopen(world, SECRET, NULL);
-	expect_claim(world, "weak", 0, NULL);
-	expect_claim(world, "strong", 0, NULL);
-	expect_claim(world, "stronger", -EEXIST, "strong");
-	expect(world, &name, 5, "strong");
-	reopen(world, NEWER, NULL); /* what cannot be read is nobody's */
-	expect_claim(world, "another", 0, NULL);
-	expect(world, &name, 5, "another");
-	put(world, "over", 4);
-	expect_claim(world, "next", 0, NULL);
-}
-
 static unsigned rows(const struct world *world, bool *readable, const char *text)
 {
-	struct kv_walk *walk = kv_walk_open(world->kv, KV_SEALED);
+	struct kv_walk *walk = kv_walk_open(world->kv, KV_META);
 	unsigned count = 0;
 
 	assert_non_null(walk);
@@ -162,38 +126,17 @@ static unsigned rows(const struct world *world, bool *readable, const char *text
 	return count;
 }
 
-static void expires_for_readers_at_once_and_on_the_disk_when_swept(void **state)
+static void is_unreadable_on_the_disk_and_expires(void **state)
 {
 	struct world *world = *state;
 	bool readable = false;
 
-	reopen(world, SECRET, NULL);
-	put(world, "Hello", 100);
-	assert_int_equal(rows(world, &readable, "Hello"), 2);
+	reopen(world, NULL, NULL);
+	put(world, "what was said", 100);
+	assert_int_equal(rows(world, &readable, "was said"), 1);
 	assert_false(readable);
-	expect(world, &name, 99, "Hello");
+	expect(world, &name, 99, "what was said");
 	expect_error(world, &name, 100, -ENOENT);
-	assert_int_equal(sealed_expire(world->sealed, 99, 10), 0);
-	put(world, "Later", 200); /* in the same place: the first reminder is of no use now */
-	assert_int_equal(sealed_expire(world->sealed, 150, 10), 1);
-	expect(world, &name, 199, "Later");
-	assert_int_equal(sealed_expire(world->sealed, 200, 10), 1);
-	assert_int_equal(rows(world, &readable, "Later"), 0);
-}
-
-static void sweeps_no_more_than_it_may(void **state)
-{
-	struct world *world = *state;
-	struct sealed_name one = name;
-	char id[] = "0";
-
-	reopen(world, SECRET, NULL);
-	one.id = slice_of_string(id);
-	for (id[0] = '0'; id[0] < '5'; id[0]++)
-		assert_int_equal(sealed_put(world->sealed, &one, SLICE("x"), 10, false), 0);
-	assert_int_equal(sealed_expire(world->sealed, 10, 3), 3);
-	assert_int_equal(sealed_expire(world->sealed, 10, 3), 2);
-	assert_int_equal(sealed_expire(world->sealed, 10, 3), 0);
 }
 
 static void keys_can_be_changed(void **state)
@@ -240,7 +183,7 @@ static void what_is_altered_is_not_believed(void **state)
 
 	reopen(world, SECRET, NULL);
 	put(world, "Hello", 0);
-	walk = kv_walk_open(world->kv, KV_SEALED);
+	walk = kv_walk_open(world->kv, KV_META);
 	kv_walk_seek(walk, SLICE("d"));
 	key_size = kv_walk_key(walk).size;
 	size = kv_walk_value(walk).size;
@@ -251,26 +194,26 @@ static void what_is_altered_is_not_believed(void **state)
 	for (size_t i = 0; i < size; i++) {
 		bytes[i] ^= 1;
 		kv_batch_clear(batch);
-		kv_batch_put(world->kv, batch, KV_SEALED, slice_of(key, key_size), slice_of(bytes, size));
+		kv_batch_put(world->kv, batch, KV_META, slice_of(key, key_size), slice_of(bytes, size));
 		assert_int_equal(kv_write(world->kv, batch, false), 0);
 		expect_error(world, &name, 0, -EBADMSG);
 		bytes[i] ^= 1;
 	}
 	for (size_t cut = 0; cut < size; cut++) {
 		kv_batch_clear(batch);
-		kv_batch_put(world->kv, batch, KV_SEALED, slice_of(key, key_size), slice_of(bytes, cut));
+		kv_batch_put(world->kv, batch, KV_META, slice_of(key, key_size), slice_of(bytes, cut));
 		assert_int_equal(kv_write(world->kv, batch, false), 0);
 		expect_error(world, &name, 1, -EBADMSG);
 	}
 	other.id = SLICE("resp_2");
 	assert_int_equal(sealed_put(world->sealed, &other, SLICE("Bye"), 0, false), 0);
-	walk = kv_walk_open(world->kv, KV_SEALED);
+	walk = kv_walk_open(world->kv, KV_META);
 	for (kv_walk_seek(walk, SLICE("d")); kv_walk_valid(walk); kv_walk_next(walk))
 		if (memcmp(kv_walk_key(walk).data, key, key_size) != 0)
 			memcpy(moved, kv_walk_key(walk).data, key_size);
 	kv_walk_close(walk);
 	kv_batch_clear(batch);
-	kv_batch_put(world->kv, batch, KV_SEALED, slice_of(moved, key_size), slice_of(bytes, size));
+	kv_batch_put(world->kv, batch, KV_META, slice_of(moved, key_size), slice_of(bytes, size));
 	assert_int_equal(kv_write(world->kv, batch, false), 0);
 	expect_error(world, &other, 1, -EBADMSG);
 	kv_batch_close(batch);
@@ -280,10 +223,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(comes_back_to_its_owner_alone, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(
-			expires_for_readers_at_once_and_on_the_disk_when_swept, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(a_claim_leaves_what_is_there, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(sweeps_no_more_than_it_may, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(is_unreadable_on_the_disk_and_expires, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(keys_can_be_changed, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_short_secret_is_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_altered_is_not_believed, set_up, tear_down),

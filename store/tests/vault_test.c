@@ -1,0 +1,293 @@
+/* The vault on the simulated disk: quotas, chains, claims and expiry. Damage needs real files: 9_kept.test.mjs. */
+#include "store/disk.h"
+#include "store/disk_sim.h"
+#include "store/vault/vault.h"
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+enum { SEED = 7, NOW_S = 1000, TTL_S = 100, ROW_BYTES = VAULT_ROW_OVERHEAD_BYTES + 2 /* with an id of two letters */ };
+
+static struct sim_disk *disk;
+static struct kv *receipts;
+static struct sealed *keys;
+static struct vault *vault;
+static unsigned warnings;
+static uint64_t now_s, key_quota, workspace_quota;
+
+static void warn(void *context, const char *message, const char *detail)
+{
+	(void)context, (void)message, (void)detail;
+	warnings++;
+}
+
+static void reopen(void)
+{
+	if (vault)
+		vault_close(vault);
+	vault = vault_open(&(struct vault_options){.data_dir = "/data", .keys = keys, .warn = warn}, now_s);
+	assert_non_null(vault);
+}
+
+static int set_up(void **state)
+{
+	struct disk_lock *lock;
+	struct rand rand;
+	char why[256];
+
+	(void)state;
+	rand_seed(&rand, SEED);
+	disk = sim_disk_open(&rand);
+	sim_disk_use(disk);
+	assert_int_equal(disk_lock(&lock, "/data", true, why, sizeof(why)), 0);
+	assert_int_equal(kv_open(&receipts, "/data/db", false, why, sizeof(why)), 0);
+	assert_int_equal(sealed_open(&keys, receipts, "/data", NULL, NULL, why, sizeof(why)), 0);
+	vault = NULL;
+	now_s = NOW_S;
+	key_quota = workspace_quota = warnings = 0;
+	reopen();
+	return 0;
+}
+
+/* Whatever a test did, nothing outlives its time. */
+static int tear_down(void **state)
+{
+	(void)state;
+	while (vault_expire(vault, UINT32_MAX, 100) > 0)
+		continue;
+	assert_int_equal(vault_counts(vault).rows, 0);
+	assert_int_equal(vault_counts(vault).bytes, 0);
+	vault_close(vault);
+	sealed_close(keys);
+	sim_disk_close(disk);
+	return 0;
+}
+
+/* A row's value is its id, whose first letter is its key. Keys a and b share a workspace. */
+static struct vault_row row_of(const char *id)
+{
+	struct slice key = slice_of(id, 1);
+
+	return (struct vault_row){.name = {SEALED_RESPONSE, key, slice_of_string(id)},
+		.value = slice_of_string(id),
+		.ttl_s = TTL_S,
+		.quotas = {{key, key_quota}, {id[0] <= 'b' ? SLICE("a") : key, workspace_quota}}};
+}
+
+static uint64_t serial_of(const char *id)
+{
+	struct vault_row row = row_of(id);
+	struct vault_found found;
+	uint64_t serial = vault_get(vault, &row.name, now_s, false, &found) == 0 ? found.serial : 0;
+
+	vault_found_fini(&found);
+	return serial;
+}
+
+static int put_behind(const char *id, const char *parent, uint64_t serial)
+{
+	struct vault_row row = row_of(id);
+
+	row.link = (struct vault_link){slice_of_string(parent), serial, 0, (uint32_t)strlen(parent)};
+	return vault_put(vault, &row, now_s);
+}
+
+static void put(const char *id, const char *parent)
+{
+	assert_int_equal(put_behind(id, parent, parent[0] ? serial_of(parent) : 0), 0);
+}
+
+static int remove_row(const char *id)
+{
+	struct vault_row row = row_of(id);
+
+	return vault_remove(vault, &row.name);
+}
+
+static void expect(const char *id, const char *chain)
+{
+	struct vault_row row = row_of(id);
+	struct vault_found found;
+
+	assert_int_equal(vault_get(vault, &row.name, now_s, true, &found), 0);
+	assert_int_equal(found.size, strlen(chain));
+	assert_memory_equal(found.bytes, chain, found.size);
+	assert_int_equal(found.inherited_size, found.size - strlen(id));
+	vault_found_fini(&found);
+}
+
+#define SPEC(test) static void test(void **state __attribute__((unused)))
+
+SPEC(a_key_pushes_out_its_own_oldest_rows)
+{
+	key_quota = 2 * ROW_BYTES;
+	workspace_quota = 3 * ROW_BYTES;
+	put("b1", "");
+	put("a1", "");
+	put("a2", "");
+	reopen();
+	put("a3", "");
+	assert_true(serial_of("b1") && !serial_of("a1") && serial_of("a2") && serial_of("a3"));
+	assert_int_equal(vault_counts(vault).evicted, 1);
+}
+
+SPEC(a_workspace_pushes_out_no_other)
+{
+	workspace_quota = 2 * ROW_BYTES;
+	put("c1", "");
+	put("a1", "");
+	put("b1", "");
+	put("a1", ""); /* counted once, and the newest now */
+	put("a2", "");
+	assert_true(serial_of("c1") && !serial_of("b1") && serial_of("a1") && serial_of("a2"));
+}
+
+SPEC(what_can_never_fit_pushes_out_nothing)
+{
+	key_quota = 2 * ROW_BYTES;
+	put("a1", "");
+	put("a2", "a1");
+	assert_int_equal(put_behind("a3", "a2", serial_of("a2")), -EDQUOT);
+	expect("a1", "a1");
+	expect("a2", "a1,a2");
+}
+
+SPEC(children_keep_what_they_inherit)
+{
+	put("a1", "");
+	now_s += TTL_S - 1;
+	put("a2", "a1");
+	put("a3", "a2");
+	put("a4", "a2");
+	assert_int_equal(vault_expire(vault, ++now_s, 10), 1);
+	assert_int_equal(remove_row("a2"), 0);
+	assert_int_equal(remove_row("a2"), -ENOENT);
+	assert_true(!serial_of("a1") && !serial_of("a2"));
+	expect("a3", "a1,a2,a3");
+	assert_int_equal(remove_row("a3"), 0);
+	reopen();
+	expect("a4", "a1,a2,a4");
+	assert_int_equal(remove_row("a4"), 0);
+	assert_int_equal(vault_counts(vault).rows, 0);
+}
+
+SPEC(a_link_holds_to_the_row_that_was_read)
+{
+	uint64_t read;
+
+	put("a1", "");
+	read = serial_of("a1");
+	assert_int_equal(put_behind("b1", "a1", read), -ESTALE);
+	assert_int_equal(put_behind("a1", "a1", read), -ESTALE);
+	put("a1", "");
+	assert_int_equal(put_behind("a2", "a1", read), -ESTALE);
+	put("a2", "a1");
+	put("a1", "");
+	assert_int_equal(remove_row("a1"), 0);
+	expect("a2", "a1,a2");
+}
+
+SPEC(rows_expire_at_once_and_are_swept_in_parts)
+{
+	put("a1", "");
+	put("a2", "");
+	put("a3", "");
+	assert_int_equal(vault_expire(vault, NOW_S + TTL_S - 1, 10), 0);
+	now_s += TTL_S;
+	assert_false(serial_of("a1"));
+	assert_int_equal(vault_expire(vault, now_s, 2), 2);
+	assert_int_equal(vault_expire(vault, now_s, 2), 1);
+}
+
+static bool is_weak(struct slice found, struct slice value)
+{
+	(void)value;
+	return slice_equal(found, SLICE("weak"));
+}
+
+static int claim(const char *value)
+{
+	struct vault_row row = row_of("a1");
+	struct vault_found found;
+	int rc;
+
+	row.value = slice_of_string(value);
+	rc = vault_claim(vault, &row, now_s, is_weak, &found);
+	assert_true(slice_equal(slice_of(found.bytes, found.size), rc == -EEXIST ? SLICE("strong") : SLICE_NONE));
+	vault_found_fini(&found);
+	return rc;
+}
+
+SPEC(a_claim_leaves_what_is_there)
+{
+	assert_int_equal(claim("weak"), 0);
+	assert_int_equal(claim("strong"), 0);
+	assert_int_equal(claim("stronger"), -EEXIST);
+	now_s += TTL_S;
+	assert_int_equal(claim("later"), 0);
+}
+
+SPEC(a_disk_at_its_reserve_takes_nothing_and_is_told_once)
+{
+	put("a1", "");
+	sim_disk_fill(disk, true);
+	assert_int_equal(put_behind("a2", "", 0), -ENOSPC);
+	assert_false(vault_takes_rows(vault));
+	assert_int_equal(warnings, 1);
+	expect("a1", "a1");
+	sim_disk_fill(disk, false);
+	put("a2", "");
+}
+
+SPEC(drawn_trees_stay_whole_and_within_their_quota)
+{
+	enum { ROWS = 1500, QUOTA_ROWS = 24 };
+	static char ids[ROWS][8], chains[ROWS][8 * QUOTA_ROWS];
+	char chain[sizeof(chains[0])];
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	workspace_quota = QUOTA_ROWS * ROW_BYTES;
+	for (unsigned i = 8; i < ROWS; i++) {
+		unsigned parent = i - 1 - (unsigned)rand_below(&rand, 8);
+		uint64_t serial = serial_of(ids[parent]);
+
+		snprintf(ids[i], sizeof(ids[i]), "a%u", i);
+		snprintf(chain, sizeof(chain), "%s%s%s", serial ? chains[parent] : "", serial ? "," : "", ids[i]);
+		memcpy(chains[i], chain, sizeof(chain));
+		if (serial)
+			expect(ids[parent], chains[parent]);
+		if (put_behind(ids[i], ids[parent], serial) != -EDQUOT)
+			expect(ids[i], chains[i]);
+		if (rand_below(&rand, 5) == 0)
+			remove_row(ids[parent]);
+		now_s += rand_below(&rand, 10);
+		assert_true(vault_expire(vault, now_s, 2) >= 0);
+		assert_true(vault_counts(vault).bytes <= workspace_quota);
+	}
+	assert_true(vault_counts(vault).evicted > 0 && vault_counts(vault).expired > 0);
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_key_pushes_out_its_own_oldest_rows),
+		TEST(a_workspace_pushes_out_no_other),
+		TEST(what_can_never_fit_pushes_out_nothing),
+		TEST(children_keep_what_they_inherit),
+		TEST(a_link_holds_to_the_row_that_was_read),
+		TEST(rows_expire_at_once_and_are_swept_in_parts),
+		TEST(a_claim_leaves_what_is_there),
+		TEST(a_disk_at_its_reserve_takes_nothing_and_is_told_once),
+		TEST(drawn_trees_stay_whole_and_within_their_quota),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,1 @@
+obj-y += entry.o history.o keeper.o rescue.o vault.o

@@ -1,0 +1,402 @@
+/* Entries, and the indexes and sums that follow from them: see internal.h. */
+#include "store/vault/internal.h"
+
+#include "store/pack.h"
+
+#include <errno.h>
+
+enum { ENTRY_VERSION = 1, ENTRY_BYTES_MAX = 128, INDEX_KEY_BYTES_MAX = 1 + ACCOUNT_BYTES + 8, NUMBERS_MAX = 3 };
+enum { USED_BYTES, FLOOR_SERIAL, ACCOUNT_NUMBERS };
+
+#define TOTALS_KEY SLICE("all")
+
+static bool is_account(const char account[static ACCOUNT_BYTES])
+{
+	static const char none[ACCOUNT_BYTES];
+
+	return memcmp(account, none, ACCOUNT_BYTES) != 0;
+}
+
+/* ---- sums ---- */
+
+/* A row that is not there has zeros. */
+static int read_numbers(struct vault *vault, struct slice key, uint64_t *numbers, unsigned count)
+{
+	struct kv_row row;
+	struct unpacker u;
+	int rc = kv_get(vault->kv, KV_COUNTERS, key, &row);
+
+	memset(numbers, 0, count * sizeof(*numbers));
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	u = (struct unpacker){row.value.data, row.value.data + row.value.size, false};
+	for (unsigned i = 0; i < count; i++)
+		numbers[i] = unpack_u64(&u);
+	kv_row_fini(&row);
+	return 0;
+}
+
+static void put_numbers(struct vault *vault, struct slice key, const uint64_t *numbers, unsigned count)
+{
+	char value[8 * NUMBERS_MAX];
+	struct packer p = {value, value + sizeof(value), false};
+
+	for (unsigned i = 0; i < count; i++)
+		pack_u64(&p, numbers[i]);
+	kv_batch_put(vault->kv, vault->batch, KV_COUNTERS, key, slice_of(value, (size_t)(p.at - value)));
+}
+
+int totals_read(struct vault *vault)
+{
+	uint64_t numbers[NUMBERS_MAX];
+	int rc = read_numbers(vault, TOTALS_KEY, numbers, NUMBERS_MAX);
+
+	vault->totals = (struct vault_totals){numbers[0], numbers[1], numbers[2]};
+	return rc;
+}
+
+static int count_in_account(struct vault *vault, const char name[static ACCOUNT_BYTES], int64_t bytes)
+{
+	struct slice account = slice_of(name, ACCOUNT_BYTES);
+	uint64_t numbers[ACCOUNT_NUMBERS];
+	int rc;
+
+	if (!is_account(name))
+		return 0;
+	rc = read_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
+	numbers[USED_BYTES] += (uint64_t)bytes;
+	if (numbers[USED_BYTES])
+		put_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
+	else
+		kv_batch_delete(vault->kv, vault->batch, KV_COUNTERS, account);
+	return rc;
+}
+
+/* A batch does not see its own rows, so an account that both entries have is changed once. */
+static int count_in_accounts(struct vault *vault, const struct entry *added, const struct entry *removed)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++) {
+		bool same = memcmp(added->accounts[i], removed->accounts[i], ACCOUNT_BYTES) == 0;
+
+		rc = count_in_account(vault, added->accounts[i], (int64_t)(added->bytes - (same ? removed->bytes : 0)));
+		if (rc == 0 && !same)
+			rc = count_in_account(vault, removed->accounts[i], -(int64_t)removed->bytes);
+	}
+	return rc;
+}
+
+/* Either entry may be NULL. */
+static int count_and_write(struct vault *vault, const struct entry *added, const struct entry *removed, bool sync)
+{
+	static const struct entry none;
+	struct vault_totals totals = vault->totals;
+	int rc;
+
+	totals.rows += (uint64_t)((added != NULL) - (removed != NULL));
+	added = added ? added : &none;
+	removed = removed ? removed : &none;
+	totals.bytes += added->bytes - removed->bytes;
+	if (added->serial > totals.last_serial)
+		totals.last_serial = added->serial;
+	put_numbers(vault, TOTALS_KEY, (uint64_t[]){totals.rows, totals.bytes, totals.last_serial}, NUMBERS_MAX);
+	rc = count_in_accounts(vault, added, removed);
+	if (rc == 0)
+		rc = kv_write(vault->kv, vault->batch, sync);
+	if (rc == 0)
+		vault->totals = totals;
+	return rc;
+}
+
+int totals_sync(struct vault *vault)
+{
+	kv_batch_clear(vault->batch);
+	return vault->kv ? count_and_write(vault, NULL, NULL, true) : -EIO;
+}
+
+/* ---- indexes ---- */
+
+static struct slice age_key(char key[static INDEX_KEY_BYTES_MAX], const char *account, uint64_t serial)
+{
+	struct packer p = {key, key + INDEX_KEY_BYTES_MAX, false};
+
+	pack_u8(&p, 'a');
+	pack_bytes(&p, account, ACCOUNT_BYTES);
+	pack_be64(&p, serial);
+	return slice_of(key, (size_t)(p.at - key));
+}
+
+static struct slice expiry_key(char key[static INDEX_KEY_BYTES_MAX], uint64_t expires_s, uint64_t serial)
+{
+	struct packer p = {key, key + INDEX_KEY_BYTES_MAX, false};
+
+	pack_u8(&p, 'x');
+	pack_be64(&p, expires_s);
+	pack_be64(&p, serial);
+	return slice_of(key, (size_t)(p.at - key));
+}
+
+static void set_index(struct vault *vault, struct slice key, const struct entry *entry, bool listed)
+{
+	if (listed)
+		kv_batch_put(vault->kv, vault->batch, KV_INDEX, key, entry_key(entry));
+	else
+		kv_batch_delete(vault->kv, vault->batch, KV_INDEX, key);
+}
+
+/* A retired row without children is due at once, so that the sweep finds what a crash left of a removal. */
+static void set_indexes(struct vault *vault, const struct entry *entry, bool listed)
+{
+	char key[INDEX_KEY_BYTES_MAX];
+
+	if (entry->retired) {
+		if (entry->children == 0)
+			set_index(vault, expiry_key(key, 0, entry->serial), entry, listed);
+		return;
+	}
+	if (entry->expires_s)
+		set_index(vault, expiry_key(key, entry->expires_s, entry->serial), entry, listed);
+	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
+		if (is_account(entry->accounts[i]))
+			set_index(vault, age_key(key, entry->accounts[i], entry->serial), entry, listed);
+}
+
+/* ---- entries ---- */
+
+static void put_entry(struct vault *vault, const struct entry *entry)
+{
+	char value[ENTRY_BYTES_MAX];
+	struct packer p = {value, value + sizeof(value), false};
+
+	pack_u8(&p, ENTRY_VERSION);
+	pack_u64(&p, entry->serial);
+	pack_u64(&p, entry->expires_s);
+	pack_u64(&p, entry->bytes);
+	pack_u64(&p, entry->chain_bytes);
+	pack_u64(&p, entry->parent_serial);
+	pack_u32(&p, entry->offset);
+	pack_u32(&p, entry->size);
+	pack_u32(&p, entry->inherited_bytes);
+	pack_u32(&p, entry->children);
+	pack_u8(&p, entry->retired);
+	pack_bytes(&p, entry->accounts, sizeof(entry->accounts));
+	pack_bytes(&p, entry->parent, sizeof(entry->parent));
+	kv_batch_put(vault->kv, vault->batch, KV_RECORDS, entry_key(entry), slice_of(value, (size_t)(p.at - value)));
+}
+
+int entry_decode(struct slice key, struct slice value, struct entry *entry)
+{
+	struct unpacker u = {value.data, value.data + value.size, false};
+
+	entry->displaced = key.size == sizeof(entry->key);
+	if (key.size != entry_key(entry).size || unpack_u8(&u) != ENTRY_VERSION)
+		return -EBADMSG;
+	memcpy(entry->key, key.data, key.size);
+	entry->serial = unpack_u64(&u);
+	entry->expires_s = unpack_u64(&u);
+	entry->bytes = unpack_u64(&u);
+	entry->chain_bytes = unpack_u64(&u);
+	entry->parent_serial = unpack_u64(&u);
+	entry->offset = unpack_u32(&u);
+	entry->size = unpack_u32(&u);
+	entry->inherited_bytes = unpack_u32(&u);
+	entry->children = unpack_u32(&u);
+	entry->retired = unpack_u8(&u);
+	/* A parent is older than its child, so no chain is a circle. */
+	if ((size_t)(u.end - u.at) != sizeof(entry->accounts) + sizeof(entry->parent) ||
+		entry->parent_serial >= entry->serial)
+		return -EBADMSG;
+	memcpy(entry->accounts, u.at, sizeof(entry->accounts));
+	memcpy(entry->parent, u.at + sizeof(entry->accounts), sizeof(entry->parent));
+	return 0;
+}
+
+int entry_read(struct vault *vault, struct slice key, struct entry *entry)
+{
+	struct kv_row row;
+	int rc = vault->kv ? kv_get(vault->kv, KV_RECORDS, key, &row) : -EIO;
+
+	if (rc < 0)
+		return rc;
+	rc = entry_decode(key, row.value, entry);
+	kv_row_fini(&row);
+	return rc;
+}
+
+static void displace(struct entry *entry)
+{
+	struct packer p = {entry->key + SEALED_KEY_BYTES, entry->key + sizeof(entry->key), false};
+
+	pack_be64(&p, entry->serial);
+	entry->displaced = entry->retired = true;
+}
+
+int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent)
+{
+	enum { ID_AT = SEALED_KEY_BYTES - SEALED_HASH_BYTES };
+	struct entry wanted = {.serial = child->parent_serial};
+	int rc;
+
+	if (!wanted.serial)
+		return -ENOENT;
+	memcpy(wanted.key, child->key, ID_AT);
+	memcpy(wanted.key + ID_AT, child->parent, SEALED_HASH_BYTES);
+	rc = entry_read(vault, entry_key(&wanted), parent);
+	if (rc == 0 ? parent->serial == wanted.serial : rc != -ENOENT)
+		return rc;
+	displace(&wanted);
+	return entry_read(vault, entry_key(&wanted), parent);
+}
+
+static void put_change(struct vault *vault, const struct entry *before, const struct entry *after)
+{
+	if (after->retired) {
+		set_indexes(vault, before, false);
+		set_indexes(vault, after, true);
+	}
+	put_entry(vault, after);
+}
+
+static void count_children(struct vault *vault, const struct entry *parent, int more)
+{
+	struct entry after = *parent;
+
+	after.children += (uint32_t)more;
+	put_change(vault, parent, &after);
+}
+
+static int unlink_entry(struct vault *vault, const struct entry *entry)
+{
+	struct entry parent;
+	int rc = entry_read_parent(vault, entry, &parent);
+
+	set_indexes(vault, entry, false);
+	if (rc == 0 && parent.children)
+		count_children(vault, &parent, -1);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* Some servers repeat the ids of their responses. A row that has children makes way, and stays for them. */
+int entry_displace(struct vault *vault, const struct entry *entry)
+{
+	struct entry moved = *entry;
+	struct kv_row row;
+	int rc = kv_get(vault->kv, KV_META, entry_key(entry), &row);
+
+	if (rc < 0)
+		return rc;
+	displace(&moved);
+	kv_batch_clear(vault->batch);
+	kv_batch_put(vault->kv, vault->batch, KV_META, entry_key(&moved), row.value);
+	kv_row_fini(&row);
+	kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
+	kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));
+	put_change(vault, entry, &moved);
+	return kv_write(vault->kv, vault->batch, false);
+}
+
+int entry_insert(struct vault *vault, const struct entry *entry, struct slice sealed, const struct entry *parent,
+	const struct entry *replaced, bool sync)
+{
+	int rc;
+
+	kv_batch_clear(vault->batch);
+	rc = replaced ? unlink_entry(vault, replaced) : 0;
+	if (rc < 0)
+		return rc;
+	kv_batch_put(vault->kv, vault->batch, KV_META, entry_key(entry), sealed);
+	put_entry(vault, entry);
+	set_indexes(vault, entry, true);
+	if (parent)
+		count_children(vault, parent, 1);
+	return count_and_write(vault, entry, replaced, sync);
+}
+
+int entry_update(struct vault *vault, const struct entry *before, const struct entry *after, bool sync)
+{
+	kv_batch_clear(vault->batch);
+	put_change(vault, before, after);
+	return kv_write(vault->kv, vault->batch, sync);
+}
+
+int entry_delete(struct vault *vault, const struct entry *entry, bool sync)
+{
+	int rc;
+
+	kv_batch_clear(vault->batch);
+	kv_batch_delete(vault->kv, vault->batch, KV_META, entry_key(entry));
+	kv_batch_delete(vault->kv, vault->batch, KV_RECORDS, entry_key(entry));
+	rc = unlink_entry(vault, entry);
+	return rc < 0 ? rc : count_and_write(vault, NULL, entry, sync);
+}
+
+/* ---- finding what has to go ---- */
+
+static int first_of_account(struct vault *vault, struct slice from, struct entry *entry)
+{
+	struct kv_walk *walk = kv_walk_open(vault->kv, KV_INDEX);
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	kv_walk_seek(walk, from);
+	if (kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), slice_of(from.data, 1 + ACCOUNT_BYTES)))
+		rc = entry_read(vault, kv_walk_value(walk), entry);
+	else
+		rc = kv_walk_error(walk) < 0 ? -EIO : -ENOENT;
+	kv_walk_close(walk);
+	return rc;
+}
+
+/* The floor spares the next search the deleted rows before it, which RocksDB would step over one by one. */
+int entry_oldest_beyond(
+	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct entry *oldest)
+{
+	uint64_t numbers[ACCOUNT_NUMBERS];
+	char key[INDEX_KEY_BYTES_MAX];
+	int rc = read_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
+
+	if (rc == 0 && numbers[USED_BYTES] <= bytes_max)
+		return -ENOENT;
+	if (rc == 0)
+		rc = first_of_account(vault, age_key(key, account, numbers[FLOOR_SERIAL]), oldest);
+	if (rc < 0)
+		return rc;
+	numbers[FLOOR_SERIAL] = oldest->serial;
+	kv_batch_clear(vault->batch);
+	put_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
+	return kv_write(vault->kv, vault->batch, false);
+}
+
+static bool is_due(struct slice key, uint64_t now_s)
+{
+	struct unpacker u = {key.data, key.data + key.size, false};
+
+	return unpack_u8(&u) == 'x' && unpack_be64(&u) <= now_s;
+}
+
+int entry_each_expired(
+	struct vault *vault, uint64_t now_s, unsigned rows_max, int (*each)(struct vault *vault, struct entry entry))
+{
+	struct kv_walk *walk = vault->kv ? kv_walk_open(vault->kv, KV_INDEX) : NULL;
+	unsigned count = 0;
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	kv_walk_seek(walk, SLICE("x"));
+	for (; rc != -EIO && count < rows_max && kv_walk_valid(walk) && is_due(kv_walk_key(walk), now_s);
+		kv_walk_next(walk)) {
+		struct entry entry;
+
+		rc = entry_read(vault, kv_walk_value(walk), &entry);
+		if (rc == 0)
+			rc = each(vault, entry);
+		count += rc == 0;
+	}
+	if (rc != -EIO)
+		rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return rc < 0 ? rc : (int)count;
+}

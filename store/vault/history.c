@@ -1,0 +1,103 @@
+/*
+ * What a row inherits. The histories that were asked for last stay in memory, so that the next turn of a conversation
+ * reads one row more, and not all that came before.
+ */
+#include "store/vault/internal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { HISTORY_BYTES_MAX = 32 << 20 }; /* of all, besides the newest */
+
+static struct history *slot_of(struct vault *vault, uint64_t serial)
+{
+	return &vault->histories[serial % HISTORY_SLOTS];
+}
+
+static void empty(struct vault *vault, struct history *slot)
+{
+	if (!slot->serial)
+		return;
+	vault->history_bytes -= slot->size;
+	sealed_free(slot->bytes, slot->size);
+	*slot = (struct history){0};
+}
+
+void history_forget(struct vault *vault, uint64_t serial)
+{
+	if (slot_of(vault, serial)->serial == serial)
+		empty(vault, slot_of(vault, serial));
+}
+
+void history_forget_all(struct vault *vault)
+{
+	for (unsigned i = 0; i < HISTORY_SLOTS; i++)
+		empty(vault, &vault->histories[i]);
+}
+
+static void remember(struct vault *vault, struct history history)
+{
+	empty(vault, slot_of(vault, history.serial));
+	while (vault->history_bytes > HISTORY_BYTES_MAX)
+		empty(vault, slot_of(vault, vault->history_hand++));
+	*slot_of(vault, history.serial) = history;
+	vault->history_bytes += history.size;
+}
+
+/* The parent's own time may be over. */
+static int copy_piece(struct vault *vault, const struct entry *child, const struct entry *parent, char *to)
+{
+	size_t size;
+	char *value;
+	int rc = sealed_read(vault->options.keys, vault->kv, entry_key(parent), 0, &value, &size);
+
+	if (rc < 0)
+		return rc;
+	if ((uint64_t)child->offset + child->size <= size) {
+		memcpy(to, value + child->offset, child->size);
+		to[child->size] = ',';
+	} else {
+		rc = -EBADMSG;
+	}
+	sealed_free(value, size);
+	return rc;
+}
+
+/* From the end, up to the first ancestor whose history is known. */
+static int fill(struct vault *vault, struct entry entry, char *bytes)
+{
+	while (entry.inherited_bytes) {
+		const struct history *known = slot_of(vault, entry.serial);
+		struct entry parent;
+		int rc;
+
+		if (known->serial == entry.serial && known->size == entry.inherited_bytes) {
+			memcpy(bytes, known->bytes, known->size);
+			return 0;
+		}
+		rc = entry_read_parent(vault, &entry, &parent);
+		if (rc == 0 && (uint64_t)parent.inherited_bytes + entry.size + 1 != entry.inherited_bytes)
+			rc = -EBADMSG;
+		if (rc == 0)
+			rc = copy_piece(vault, &entry, &parent, bytes + parent.inherited_bytes);
+		if (rc < 0)
+			return rc;
+		entry = parent;
+	}
+	return 0;
+}
+
+int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited)
+{
+	struct history history = {entry->serial, malloc(entry->inherited_bytes), entry->inherited_bytes};
+	int rc = history.bytes ? fill(vault, *entry, history.bytes) : -ENOMEM;
+
+	if (rc < 0) {
+		sealed_free(history.bytes, history.size);
+		return rc;
+	}
+	history_forget(vault, entry->parent_serial); /* few conversations branch */
+	remember(vault, history);
+	*inherited = slice_of(history.bytes, history.size);
+	return 0;
+}

@@ -1,0 +1,89 @@
+/*
+ * The vault's database, by family:
+ *
+ *   KV_META      row key (store/sealed.h)                 -> the sealed value
+ *   KV_RECORDS   row key                                  -> its entry
+ *   KV_INDEX     'a', account, serial (be64)              -> row key: an account's rows, oldest first
+ *                'x', expiry (be64), serial (be64)        -> row key
+ *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row in the
+ * index "all"                                    -> u64 rows, u64 bytes, u64 last serial
+ *
+ * Entries are not sealed. Whoever can write the database could give a row another parent, but only one of the same
+ * owner.
+ */
+#ifndef STORE_VAULT_INTERNAL_H
+#define STORE_VAULT_INTERNAL_H
+
+#include "store/vault/vault.h"
+
+enum { ACCOUNT_BYTES = SEALED_HASH_BYTES, HISTORY_SLOTS = 4096, VAULT_PATH_BYTES = 4096 };
+
+struct entry {
+	char key[SEALED_KEY_BYTES + 8];
+	bool displaced; /* another row has its name: its serial follows its key */
+	uint64_t serial, expires_s;
+	uint64_t bytes, chain_bytes;                  /* its own; with its ancestors' */
+	char accounts[VAULT_ACCOUNTS][ACCOUNT_BYTES]; /* zeros: none */
+	char parent[SEALED_HASH_BYTES];               /* the hash of its id */
+	uint64_t parent_serial;                       /* 0: it has none */
+	uint32_t offset, size;                        /* of what it inherits from the parent's value */
+	uint32_t inherited_bytes;                     /* from all its ancestors, with the commas */
+	uint32_t children;
+	bool retired; /* it is there for its children alone */
+};
+
+static inline struct slice entry_key(const struct entry *entry)
+{
+	return slice_of(entry->key, entry->displaced ? sizeof(entry->key) : SEALED_KEY_BYTES);
+}
+
+struct vault_totals {
+	uint64_t rows, bytes, last_serial;
+};
+
+/* What a row inherits, as it was put together last. */
+struct history {
+	uint64_t serial; /* 0: the slot is empty */
+	char *bytes;
+	size_t size;
+};
+
+struct vault {
+	struct vault_options options;
+	char data_dir[VAULT_PATH_BYTES], path[VAULT_PATH_BYTES];
+	struct kv *kv; /* NULL: it could not be opened */
+	struct kv_batch *batch;
+	struct vault_totals totals;
+	uint64_t expired, evicted;
+	uint64_t freed_bytes;            /* since the last compaction */
+	bool short_of_disk, unavailable; /* so that each is said once */
+	struct history histories[HISTORY_SLOTS];
+	size_t history_bytes;
+	unsigned history_hand;
+};
+
+/* entry.c. Those that write do so in one batch, with indexes, accounts and the parent's count of children. */
+int totals_read(struct vault *vault);
+int totals_sync(struct vault *vault); /* and so all that was written before */
+int entry_decode(struct slice key, struct slice value, struct entry *entry);
+int entry_read(struct vault *vault, struct slice key, struct entry *entry);
+int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent); /* -ENOENT: it has none */
+int entry_insert(struct vault *vault, const struct entry *entry, struct slice sealed, const struct entry *parent,
+	const struct entry *replaced, bool sync);
+int entry_update(struct vault *vault, const struct entry *before, const struct entry *after, bool sync);
+int entry_displace(struct vault *vault, const struct entry *entry);
+int entry_delete(struct vault *vault, const struct entry *entry, bool sync);
+int entry_oldest_beyond(struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max,
+	struct entry *oldest); /* -ENOENT: it is within */
+int entry_each_expired(
+	struct vault *vault, uint64_t now_s, unsigned rows_max, int (*each)(struct vault *vault, struct entry entry));
+
+/* history.c: *inherited is valid until the next call of either. */
+int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited);
+void history_forget(struct vault *vault, uint64_t serial);
+void history_forget_all(struct vault *vault);
+
+/* vault.c */
+bool vault_has_room(struct vault *vault, uint64_t bytes);
+
+#endif

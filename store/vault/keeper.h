@@ -1,0 +1,24 @@
+/* The vault's thread. Receipts never wait for it: not for a large row, a stalled database, or a rescue. */
+#ifndef STORE_VAULT_KEEPER_H
+#define STORE_VAULT_KEEPER_H
+
+#include "core/metrics.h"
+#include "store/store.h"
+
+struct keeper {
+	struct shard shard;
+	bool shard_open;
+	struct vault *vault;
+	struct log_writer *log; /* NULL: no log */
+	struct timer sweep;
+	uint64_t recover_after_ns;
+	atomic_bool takes_rows; /* for any thread, as these: */
+	metric rows, bytes, expired, evicted;
+};
+
+/* Of zeroed memory, before anybody else writes to `receipts`; it has to be closed either way. */
+int keeper_open(struct keeper *keeper, const struct store_options *options, const struct sealed *keys,
+	struct kv *receipts, char *why, size_t why_bytes);
+void keeper_close(struct keeper *keeper);
+
+#endif

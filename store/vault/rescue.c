@@ -1,0 +1,286 @@
+/* Opening the vault, and bringing rows into it from elsewhere: from its damaged predecessor, and from schema 9. */
+#include "store/vault/internal.h"
+
+#include "store/disk.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { WHY_BYTES = 1024, LONG_PATH_BYTES = VAULT_PATH_BYTES + 512 };
+
+struct copy {
+	struct vault *vault;
+	struct kv *from;
+	uint64_t now_s, row_count;
+};
+
+typedef int row_function(struct copy *copy, struct slice key, struct slice value);
+
+static void warn(const struct vault *vault, const char *message, const char *detail)
+{
+	vault->options.warn(vault->options.context, message, detail);
+}
+
+/* -EBADMSG: the walk met damage. */
+static int walk_one_way(struct copy *copy, enum kv_family family, bool forwards, row_function *each)
+{
+	struct kv_walk *walk = kv_walk_open(copy->from, family);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	if (forwards)
+		kv_walk_seek(walk, SLICE(""));
+	else
+		kv_walk_seek_back(walk, SLICE("\xff"));
+	for (; rc == 0 && kv_walk_valid(walk); (forwards ? kv_walk_next : kv_walk_previous)(walk))
+		rc = each ? each(copy, kv_walk_key(walk), kv_walk_value(walk)) : 0;
+	if (rc == 0 && kv_walk_error(walk) < 0)
+		rc = kv_damage(copy->from) ? -EBADMSG : -EIO;
+	kv_walk_close(walk);
+	return rc;
+}
+
+/* A walk ends at a damaged block, so the rows behind it are reached from the other end. */
+static int walk_around_damage(struct copy *copy, enum kv_family family, row_function *each)
+{
+	int rc = walk_one_way(copy, family, true, each);
+
+	if (rc == -EBADMSG)
+		rc = walk_one_way(copy, family, false, each);
+	return rc == -EBADMSG ? 0 : rc;
+}
+
+static int insert_if_new(struct vault *vault, const struct entry *entry, struct slice sealed)
+{
+	struct entry there;
+	int rc = entry_read(vault, entry_key(entry), &there);
+
+	if (rc != -ENOENT)
+		return rc;
+	return vault_has_room(vault, entry->bytes) ? entry_insert(vault, entry, sealed, NULL, NULL, false) : -ENOSPC;
+}
+
+/* ---- from a damaged vault ---- */
+
+static int rescue_row(struct copy *copy, struct slice key, struct slice value)
+{
+	struct entry entry;
+	struct kv_row row;
+	int rc;
+
+	if (entry_decode(key, value, &entry) < 0 || kv_get(copy->from, KV_META, key, &row) < 0)
+		return 0;
+	entry.children = 0; /* some may be lost: they are counted anew */
+	rc = insert_if_new(copy->vault, &entry, row.value);
+	kv_row_fini(&row);
+	return rc;
+}
+
+static int count_as_child(struct copy *copy, struct slice key, struct slice value)
+{
+	struct entry child, parent, counted;
+	int rc = entry_decode(key, value, &child);
+
+	if (rc == 0)
+		rc = entry_read_parent(copy->vault, &child, &parent);
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	counted = parent;
+	counted.children++;
+	return entry_update(copy->vault, &parent, &counted, false);
+}
+
+static int rescue_rows(struct vault *vault, const char *path)
+{
+	struct copy old = {.vault = vault}, new = {.vault = vault, .from = vault->kv};
+	char why[WHY_BYTES];
+	int rc = kv_open(&old.from, path, true, why, sizeof(why)), counted;
+
+	if (rc < 0)
+		return rc;
+	rc = walk_around_damage(&old, KV_RECORDS, rescue_row);
+	kv_close(old.from);
+	counted = walk_one_way(&new, KV_RECORDS, true, count_as_child);
+	if (rc < 0 || counted < 0)
+		return rc < 0 ? rc : counted;
+	return totals_sync(vault);
+}
+
+struct aside {
+	char path[LONG_PATH_BYTES];
+	const char *damage; /* RocksDB's words, which name the file */
+};
+
+static int remove_if_sound(void *context, const char *name)
+{
+	const struct aside *aside = context;
+	char path[2 * LONG_PATH_BYTES];
+
+	if (name[0] == '.' || strstr(aside->damage, name))
+		return 0;
+	snprintf(path, sizeof(path), "%s/%s", aside->path, name);
+	return disk_remove(path);
+}
+
+/* ---- opening ---- */
+
+static void close_database(struct vault *vault)
+{
+	history_forget_all(vault);
+	if (vault->kv)
+		kv_close(vault->kv);
+	vault->kv = NULL;
+}
+
+/* -EBADMSG: it is damaged. */
+static int open_database(struct vault *vault, char why[static WHY_BYTES])
+{
+	int rc = kv_open(&vault->kv, vault->path, false, why, WHY_BYTES);
+
+	if (rc < 0)
+		return rc;
+	if (totals_read(vault) == 0)
+		return 0;
+	rc = kv_damage(vault->kv) ? -EBADMSG : -EIO;
+	snprintf(why, WHY_BYTES, "%s", rc == -EBADMSG ? kv_damage(vault->kv) : "its totals cannot be read");
+	close_database(vault);
+	return rc;
+}
+
+/* Where not all could be copied, the whole old database stays for the operator. */
+static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES])
+{
+	struct aside aside = {.damage = why};
+	int rc;
+
+	warn(vault, "kept content is damaged", why);
+	snprintf(aside.path, sizeof(aside.path), "%s-damaged-%" PRIu64, vault->path, now_s);
+	rc = disk_rename(vault->path, aside.path);
+	if (rc == 0)
+		rc = open_database(vault, why);
+	if (rc == 0)
+		rc = disk_sync_names(vault->options.data_dir);
+	if (rc < 0)
+		return rc;
+	if (rescue_rows(vault, aside.path) == 0 && disk_each_name(aside.path, remove_if_sound, &aside) == 0)
+		warn(vault, "the damaged file was set aside; all readable content is kept", aside.path);
+	else
+		warn(vault, "the damaged database was set aside; not all of its content could be kept", aside.path);
+	return 0;
+}
+
+int vault_recover(struct vault *vault, uint64_t now_s)
+{
+	bool damaged = vault->kv && kv_damage(vault->kv);
+	char why[WHY_BYTES];
+	int rc;
+
+	snprintf(why, sizeof(why), "%s", damaged ? kv_damage(vault->kv) : "");
+	close_database(vault);
+	rc = damaged ? -EBADMSG : open_database(vault, why);
+	if (rc == -EBADMSG)
+		rc = start_anew(vault, now_s, why);
+	if (rc < 0 && !vault->unavailable)
+		warn(vault, "kept content is not available; calls that need none are served", why);
+	vault->unavailable = rc < 0;
+	return rc;
+}
+
+struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
+{
+	struct vault *vault = calloc(1, sizeof(*vault));
+
+	if (vault)
+		vault->batch = kv_batch_open();
+	if (!vault || !vault->batch) {
+		free(vault);
+		return NULL;
+	}
+	vault->options = *options;
+	vault->options.data_dir = vault->data_dir;
+	snprintf(vault->data_dir, sizeof(vault->data_dir), "%s", options->data_dir);
+	snprintf(vault->path, sizeof(vault->path), "%s/kept", options->data_dir);
+	vault_recover(vault, now_s);
+	return vault;
+}
+
+void vault_close(struct vault *vault)
+{
+	close_database(vault);
+	kv_batch_close(vault->batch);
+	free(vault);
+}
+
+/* ---- from schema 9 ---- */
+
+/* Its rows do not say whose they are, so they count against no quota until they expire. */
+static int adopt_row(struct copy *copy, struct slice key, struct slice value)
+{
+	struct entry entry = {.serial = copy->vault->totals.last_serial + 1,
+		.expires_s = sealed_expiry_s(value),
+		.bytes = value.size + VAULT_ROW_OVERHEAD_BYTES - SEALED_OVERHEAD_BYTES};
+
+	copy->row_count++;
+	if (key.size != SEALED_KEY_BYTES || key.data[1] == SEALED_CONNECTION ||
+		(entry.expires_s && entry.expires_s <= copy->now_s))
+		return 0;
+	memcpy(entry.key, key.data, SEALED_KEY_BYTES);
+	entry.chain_bytes = entry.bytes;
+	return insert_if_new(copy->vault, &entry, value);
+}
+
+void vault_adopt(struct vault *vault, struct kv *receipts, uint64_t now_s)
+{
+	struct copy copy = {.vault = vault, .from = receipts, .now_s = now_s};
+	int rc = walk_around_damage(&copy, KV_SEALED_9, adopt_row);
+
+	if (kv_damage(receipts))
+		warn(vault, "kept content is damaged", kv_damage(receipts));
+	if (rc == 0 && copy.row_count == 0)
+		return;
+	if (rc == 0)
+		rc = totals_sync(vault);
+	if (rc == 0)
+		rc = disk_sync_names(vault->options.data_dir);
+	if (rc == 0)
+		rc = kv_clear(receipts, KV_SEALED_9);
+	if (rc < 0)
+		warn(vault, "not all kept content could be moved to data_dir/kept; the next start goes on",
+			strerror(-rc));
+}
+
+/* ---- checking ---- */
+
+static bool is_readable(struct kv *kv, enum kv_family family, char *why, size_t why_bytes)
+{
+	if (walk_one_way(&(struct copy){.from = kv}, family, true, NULL) == 0)
+		return true;
+	snprintf(why, why_bytes, "%s", kv_damage(kv) ? kv_damage(kv) : "it cannot be read");
+	return false;
+}
+
+static int is_vault(void *context, const char *name)
+{
+	(void)context;
+	return strcmp(name, "kept") == 0;
+}
+
+bool vault_check(const char *data_dir, struct kv *receipts, char *why, size_t why_bytes)
+{
+	char path[VAULT_PATH_BYTES];
+	bool sound = is_readable(receipts, KV_SEALED_9, why, why_bytes);
+	struct kv *kv;
+
+	if (!sound || disk_each_name(data_dir, is_vault, NULL) != 1)
+		return sound;
+	snprintf(path, sizeof(path), "%s/kept", data_dir);
+	if (kv_open(&kv, path, true, why, why_bytes) < 0)
+		return false;
+	for (enum kv_family family = 0; sound && family < KV_FAMILY_COUNT; family++)
+		sound = is_readable(kv, family, why, why_bytes);
+	kv_close(kv);
+	return sound;
+}

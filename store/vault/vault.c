@@ -1,0 +1,268 @@
+/* Keeping, finding and removing rows within their quotas: see vault.h. */
+#include "store/vault/internal.h"
+
+#include "store/disk.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* ---- removing ---- */
+
+static int retire(struct vault *vault, const struct entry *entry, bool sync)
+{
+	struct entry retired = *entry;
+
+	retired.retired = true;
+	return entry_update(vault, entry, &retired, sync);
+}
+
+/* Ancestors that were there for it alone go with it. */
+static int drop(struct vault *vault, struct entry entry, bool sync)
+{
+	int rc;
+
+	if (entry.children)
+		return retire(vault, &entry, sync);
+	do {
+		history_forget(vault, entry.serial);
+		vault->freed_bytes += entry.bytes;
+		rc = entry_delete(vault, &entry, sync);
+		if (rc == 0)
+			rc = entry_read_parent(vault, &entry, &entry);
+		sync = false;
+	} while (rc == 0 && entry.retired && entry.children == 0);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int find(struct vault *vault, const struct sealed_name *name, struct entry *entry)
+{
+	char key[SEALED_KEY_BYTES];
+	int rc;
+
+	sealed_key(name, key);
+	rc = entry_read(vault, slice_of(key, sizeof(key)), entry);
+	return rc == 0 && entry->retired ? -ENOENT : rc;
+}
+
+int vault_remove(struct vault *vault, const struct sealed_name *name)
+{
+	struct entry entry;
+	int rc = find(vault, name, &entry);
+
+	return rc < 0 ? rc : drop(vault, entry, vault->options.sync);
+}
+
+static int expire(struct vault *vault, struct entry entry)
+{
+	vault->expired++;
+	return drop(vault, entry, false);
+}
+
+/* RocksDB frees deleted rows as later ones are written, and none may come. */
+static void give_space_back(struct vault *vault)
+{
+	enum { WORTH_BYTES = 16 << 20 };
+
+	if (vault->freed_bytes < WORTH_BYTES || (vault->freed_bytes < vault->totals.bytes && !vault->short_of_disk))
+		return;
+	if (!vault_has_room(vault, 0) && vault->totals.bytes > disk_free_bytes(vault->options.data_dir) / 2)
+		return; /* rewriting what stays could fill the disk */
+	kv_compact(vault->kv, KV_META);
+	vault->freed_bytes = 0;
+}
+
+int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max)
+{
+	int count = entry_each_expired(vault, now_s, rows_max, expire);
+
+	if (count >= 0 && (unsigned)count < rows_max)
+		give_space_back(vault);
+	return count;
+}
+
+/* ---- keeping ---- */
+
+bool vault_has_room(struct vault *vault, uint64_t bytes)
+{
+	uint64_t free_bytes = disk_free_bytes(vault->options.data_dir);
+	bool short_of_disk = free_bytes <= vault->options.reserve_bytes;
+
+	if (short_of_disk && !vault->short_of_disk)
+		vault->options.warn(vault->options.context,
+			"free disk space is down to disk_reserve_bytes: no content is kept", vault->options.data_dir);
+	vault->short_of_disk = short_of_disk;
+	return !short_of_disk && free_bytes - vault->options.reserve_bytes >= bytes;
+}
+
+static struct entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
+{
+	struct entry entry = {.serial = vault->totals.last_serial + 1,
+		.expires_s = row->ttl_s ? now_s + row->ttl_s : 0,
+		.bytes = row->value.size + VAULT_ROW_OVERHEAD_BYTES};
+
+	entry.chain_bytes = entry.bytes;
+	sealed_key(&row->name, entry.key);
+	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
+		if (!row->quotas[i].account.data)
+			continue;
+		sealed_hash(row->quotas[i].account, entry.accounts[i]);
+		entry.accounts[i][0] = (char)(1 + i); /* a key and a workspace may have one name */
+	}
+	return entry;
+}
+
+static int link_to_parent(struct vault *vault, const struct vault_link *link, struct entry *entry, struct entry *parent)
+{
+	int rc;
+
+	sealed_hash(link->parent_id, entry->parent);
+	entry->parent_serial = link->parent_serial;
+	rc = entry_read_parent(vault, entry, parent);
+	if (rc < 0)
+		return rc == -ENOENT ? -ESTALE : rc;
+	if ((uint64_t)parent->inherited_bytes + link->size >= SEALED_VALUE_BYTES_MAX)
+		return -E2BIG;
+	entry->offset = link->offset;
+	entry->size = link->size;
+	entry->inherited_bytes = parent->inherited_bytes + link->size + 1;
+	entry->chain_bytes += parent->chain_bytes;
+	return 0;
+}
+
+/* A row that replaces another stands alone, so that neither's ancestors change. Serial 0: nothing is to be replaced. */
+static int find_replaced(struct vault *vault, const struct entry *entry, struct entry *replaced)
+{
+	int rc = entry_read(vault, entry_key(entry), replaced);
+
+	if (rc == 0 && entry->parent_serial)
+		return -ESTALE;
+	if (rc == 0 && replaced->children == 0)
+		return 0;
+	if (rc == 0)
+		rc = entry_displace(vault, replaced);
+	replaced->serial = 0;
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int check_bounds(struct vault *vault, const struct vault_row *row, const struct entry *entry)
+{
+	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
+		if (row->quotas[i].bytes_max && entry->chain_bytes > row->quotas[i].bytes_max)
+			return -EDQUOT;
+	return vault_has_room(vault, entry->bytes) ? 0 : -ENOSPC;
+}
+
+static int write_row(struct vault *vault, const struct entry *entry, struct slice value, const struct entry *parent,
+	const struct entry *replaced)
+{
+	char *sealed;
+	int rc = sealed_seal(vault->options.keys, entry->key, value, entry->expires_s, &sealed);
+
+	if (rc < 0)
+		return rc;
+	rc = entry_insert(vault, entry, slice_of(sealed, value.size + SEALED_OVERHEAD_BYTES), parent, replaced,
+		vault->options.sync);
+	free(sealed);
+	if (replaced)
+		history_forget(vault, replaced->serial);
+	return rc;
+}
+
+static int evict(struct vault *vault, const struct entry *newest, enum vault_account account, uint64_t bytes_max)
+{
+	struct entry oldest;
+	int rc;
+
+	while ((rc = entry_oldest_beyond(vault, newest->accounts[account], bytes_max, &oldest)) == 0 &&
+		oldest.serial != newest->serial) {
+		rc = drop(vault, oldest, false);
+		if (rc < 0)
+			return rc;
+		vault->evicted++;
+	}
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* The key's quota comes first, so that a key beyond its own pushes out nobody else's rows. */
+int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
+{
+	struct entry entry = entry_for(vault, row, now_s), parent, replaced;
+	int rc = row->link.parent_serial ? link_to_parent(vault, &row->link, &entry, &parent) : 0;
+
+	if (rc == 0)
+		rc = check_bounds(vault, row, &entry);
+	if (rc == 0)
+		rc = find_replaced(vault, &entry, &replaced);
+	if (rc == 0)
+		rc = write_row(vault, &entry, row->value, entry.parent_serial ? &parent : NULL,
+			replaced.serial ? &replaced : NULL);
+	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++)
+		if (row->quotas[i].bytes_max)
+			rc = evict(vault, &entry, i, row->quotas[i].bytes_max);
+	return rc;
+}
+
+/* ---- finding ---- */
+
+void vault_found_fini(struct vault_found *found)
+{
+	sealed_free(found->bytes, found->size);
+	*found = (struct vault_found){0};
+}
+
+static int prepend_inherited(struct vault *vault, const struct entry *entry, struct vault_found *found)
+{
+	struct slice inherited;
+	int rc = history_of(vault, entry, &inherited);
+	char *whole = rc == 0 ? malloc(inherited.size + found->size) : NULL;
+
+	if (!whole)
+		return rc < 0 ? rc : -ENOMEM;
+	memcpy(whole, inherited.data, inherited.size);
+	memcpy(whole + inherited.size, found->bytes, found->size);
+	sealed_free(found->bytes, found->size);
+	*found = (struct vault_found){whole, inherited.size + found->size, inherited.size, entry->serial};
+	return 0;
+}
+
+int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_s, bool with_inherited,
+	struct vault_found *found)
+{
+	struct entry entry;
+	int rc = find(vault, name, &entry);
+
+	*found = (struct vault_found){0};
+	if (rc < 0)
+		return rc;
+	found->serial = entry.serial;
+	rc = sealed_read(vault->options.keys, vault->kv, entry_key(&entry), now_s, &found->bytes, &found->size);
+	if (rc == 0 && with_inherited && entry.inherited_bytes)
+		rc = prepend_inherited(vault, &entry, found);
+	if (rc < 0)
+		vault_found_fini(found);
+	return rc;
+}
+
+/* A row that cannot be unsealed is nobody's. */
+int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s, vault_replaces *replaces,
+	struct vault_found *found)
+{
+	int rc = vault_get(vault, &row->name, now_s, false, found);
+
+	if (rc == 0 && !replaces(slice_of(found->bytes, found->size), row->value))
+		return -EEXIST;
+	vault_found_fini(found);
+	if (rc < 0 && rc != -ENOENT && rc != -EBADMSG)
+		return rc;
+	return vault_put(vault, row, now_s);
+}
+
+struct vault_counts vault_counts(const struct vault *vault)
+{
+	return (struct vault_counts){vault->totals.rows, vault->totals.bytes, vault->expired, vault->evicted};
+}
+
+bool vault_takes_rows(struct vault *vault)
+{
+	return vault->kv && vault_has_room(vault, 0);
+}
