@@ -263,6 +263,11 @@ void storage_syncs(int error)
 	ticket->done(ticket, error);
 }
 
+bool store_keeps_content(const struct store *store)
+{
+	return store_writable(store);
+}
+
 void store_sealed_start(struct store *store, struct store_sealed *sealed)
 {
 	(void)store;
@@ -272,22 +277,23 @@ void store_sealed_start(struct store *store, struct store_sealed *sealed)
 
 void store_sealed_fini(struct store_sealed *sealed)
 {
-	sealed->found = NULL;
+	sealed->found.bytes = NULL;
 }
 
 static int put_row(const struct store_sealed *sealed)
 {
-	assert_true(sealed->value.size <= CAPTURE_BYTES);
-	storage.row_bytes = sealed->value.size;
-	storage.row_id_bytes = sealed->name.id.size;
-	memcpy(storage.row, sealed->value.data, storage.row_bytes);
-	memcpy(storage.row_id, sealed->name.id.data, storage.row_id_bytes);
+	assert_true(sealed->row.value.size <= CAPTURE_BYTES);
+	storage.row_bytes = sealed->row.value.size;
+	storage.row_id_bytes = sealed->row.name.id.size;
+	memcpy(storage.row, sealed->row.value.data, storage.row_bytes);
+	memcpy(storage.row_id, sealed->row.name.id.data, storage.row_id_bytes);
 	return 0;
 }
 
 static int carry_out(struct store_sealed *sealed)
 {
-	bool exists = storage.row_bytes && slice_equal(sealed->name.id, slice_of(storage.row_id, storage.row_id_bytes));
+	bool exists =
+		storage.row_bytes && slice_equal(sealed->row.name.id, slice_of(storage.row_id, storage.row_id_bytes));
 
 	if (sealed->kind == STORE_SEALED_PUT || (sealed->kind == STORE_SEALED_CLAIM && !exists))
 		return put_row(sealed);
@@ -297,8 +303,8 @@ static int carry_out(struct store_sealed *sealed)
 		storage.row_bytes = 0;
 		return 0;
 	}
-	sealed->found = storage.row;
-	sealed->found_size = storage.row_bytes;
+	sealed->found.bytes = storage.row;
+	sealed->found.size = storage.row_bytes;
 	return sealed->kind == STORE_SEALED_CLAIM ? -EEXIST : 0;
 }
 
