@@ -6,7 +6,9 @@
 
 #include "core/clock.h"
 #include "route/attempt/failure.h"
+#include "route/dialects/dialect_errors.h"
 #include "route/dialects/upstream.h"
+#include "route/fleet/secrets.h"
 #include "route/tenancy/connection.h"
 
 #include <errno.h>
@@ -69,36 +71,31 @@ static void write_request(struct connection_test *test)
 
 /* ---- what comes of it --------------------------------------------------------------------------------------- */
 
-/* Its own words, as far as they are short and hold nothing of what was sent to it in confidence. */
-static bool is_told(const struct connection_test *test, struct slice message)
+/* The provider's own words, if they are short. */
+static struct slice quote(const struct connection_test *test, struct slice message)
 {
-	const char *const secrets[] = {test->credential.api_key, test->credential.access_key_id,
-		test->credential.secret_access_key, test->credential.session_token};
-
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++)
-		if (secrets[i] && message.size && memmem(message.data, message.size, secrets[i], strlen(secrets[i])))
-			return false;
-	return message.size > 0 && message.size <= MESSAGE_BYTES_MAX;
+	if (!message.size || message.size > MESSAGE_BYTES_MAX)
+		return SLICE_NONE;
+	return secrets_remove(&(struct secrets){test->provider, &test->credential}, message, &test->request->arena);
 }
 
 static void print_provider_error(struct connection_test *test, struct text *json)
 {
 	struct json_parser *parser = test->request->worker->json;
 	struct provider_error error = {0};
-	struct json_error json_error;
 	uint32_t wait_s;
 	unsigned means;
 
 	memset(test->answer.data + test->answer.size, 0, BUFFER_PADDING_BYTES);
-	if (!test->answer.full && test->answer.size && json_parse(parser, text_slice(&test->answer), &json_error) == 0)
-		test->dialect->read_error(parser, &error);
+	if (!test->answer.full)
+		dialect_read_error(test->dialect, parser, text_slice(&test->answer), &error);
 	means = dialect_error_means(test->dialect, test->status, &error, &wait_s);
 	text_literal(json, "{\"kind\":");
 	text_json(json, means == 401 || means == 403 ? SLICE("credential")
 			: means == 429               ? SLICE("rate_limited")
 						     : SLICE("status"));
 	text_literal(json, ",\"message\":");
-	text_json_or_null(json, is_told(test, error.message) ? error.message : SLICE_NONE);
+	text_json_or_null(json, quote(test, error.message));
 	text_literal(json, "}");
 }
 

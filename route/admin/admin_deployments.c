@@ -26,21 +26,23 @@ static void add_number(struct text *text, struct slice name, uint64_t number)
 	text_u64(text, number);
 }
 
-static void add_models(const struct fleet_view *view, const struct fleet_deployment *d, struct text *text)
+static bool is_first_of_its_model(const struct fleet_option *first, const struct fleet_option *use)
 {
-	bool first = true;
+	while (first->model != use->model)
+		first = first->next_use;
+	return first == use;
+}
 
+static void add_models(const struct fleet_option *first, struct text *text)
+{
 	text_literal(text, ",\"models\":[");
-	for (unsigned m = 0; m < view->settings->model_count; m++)
-		for (unsigned i = view->first_option[m]; i < view->first_option[m + 1]; i++) {
-			if (view->options[i].of != d)
-				continue;
-			if (!first)
-				text_char(text, ',');
-			first = false;
-			text_json(text, slice_of_string(view->settings->models[m].id));
-			break;
-		}
+	for (const struct fleet_option *use = first; use; use = use->next_use) {
+		if (!is_first_of_its_model(first, use))
+			continue;
+		if (use != first)
+			text_char(text, ',');
+		text_json(text, slice_of_string(use->model->id));
+	}
 	text_char(text, ']');
 }
 
@@ -55,24 +57,16 @@ static const char *state_name(const struct deployment_figures *f, uint64_t now_n
 	return f->breaker == BREAKER_CLOSED ? "in_use" : "breaker_open";
 }
 
-/* What its provider is given at once; 0: no bound, or no model has it. */
-static uint32_t calls_max(const struct fleet_view *view, const struct fleet_deployment *d)
+static void print_deployment(const struct request *request, const struct fleet_option *first_use, struct text *text)
 {
-	for (unsigned i = 0; i < view->option_count; i++)
-		if (view->options[i].of == d)
-			return fleet_calls_max(&view->options[i]);
-	return 0;
-}
-
-static void print_deployment(const struct request *request, const struct fleet_deployment *d, struct text *text)
-{
+	const struct fleet_deployment *d = first_use->of;
 	uint64_t now_ns = request_now_ns(request);
 	struct deployment_figures f;
 
 	deployment_sum(request->snapshot->fleet, d, &f);
 	text_literal(text, "{\"deployment\":");
 	text_json(text, slice_of_string(d->name));
-	add_models(request->snapshot->fleet, d, text);
+	add_models(first_use, text);
 	text_literal(text, ",\"state\":\"");
 	text_string(text, state_name(&f, now_ns));
 	text_literal(text, "\",\"breaker\":\"");
@@ -82,7 +76,7 @@ static void print_deployment(const struct request *request, const struct fleet_d
 	add_milliseconds(
 		text, SLICE(",\"cooling_ms\":"), f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
 	add_number(text, SLICE(",\"in_flight\":"), f.in_flight);
-	add_number(text, SLICE(",\"provider_calls_max\":"), calls_max(request->snapshot->fleet, d));
+	add_number(text, SLICE(",\"provider_calls_max\":"), fleet_calls_max(first_use));
 	add_milliseconds(text, SLICE(",\"ewma_ms\":{\"unary\":"), f.ewma_ns[BALANCE_UNARY]);
 	add_milliseconds(text, SLICE(",\"first_token\":"), f.ewma_ns[BALANCE_STREAM]);
 	add_number(text, SLICE("},\"attempts\":"), f.attempts);
@@ -99,7 +93,7 @@ static void print_deployments(const struct request *request, struct text *text)
 	for (unsigned i = 0; i < view->deployment_count; i++) {
 		if (i)
 			text_char(text, ',');
-		print_deployment(request, view->deployments[i], text);
+		print_deployment(request, view->first_uses[i], text);
 	}
 	text_literal(text, "]}\n");
 }
@@ -149,11 +143,13 @@ static void take_back(void *asker, const struct tenancy_note *note)
 static void note_down(
 	struct request *request, const struct fleet_deployment *deployment, const struct tenancy_note *note)
 {
+	const struct fleet_view *view = request->snapshot->fleet;
 	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * request->settings->model_count;
 	struct text text = arena_text(&request->arena, capacity);
 
-	if (text.data)
-		print_deployment(request, deployment, &text);
+	for (unsigned i = 0; i < view->deployment_count; i++)
+		if (view->deployments[i] == deployment)
+			print_deployment(request, view->first_uses[i], &text);
 	admin_note(request, note, text_slice(&text));
 }
 

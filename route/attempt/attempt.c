@@ -2,6 +2,7 @@
 #include "route/attempt/internal.h"
 
 #include "core/kconfig.h"
+#include "route/attempt/large_json.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -87,11 +88,23 @@ static void first_token_expired(struct timer *timer)
 	report(attempt);
 }
 
+/* Of a model that the catalog does not know, its `capabilities` tell. */
+static bool reasons_for_minutes(const struct candidate *candidate)
+{
+	const struct model_traits *traits = &candidate->deployment->traits;
+
+	if (traits->reasons_for_minutes)
+		return true;
+	return traits->thinking == THINKING_UNKNOWN && candidate->model->capabilities.count &&
+	       dialect_model_lists(candidate->model, "reasoning");
+}
+
 static void await_first_token(struct attempt *attempt)
 {
 	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
 
-	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload))
+	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload) &&
+		!reasons_for_minutes(attempt->candidate))
 		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
 			request_now_ns(attempt->request) + wait_ns);
 }
@@ -115,6 +128,8 @@ static struct http_timeouts timeouts_of(const struct attempt *attempt)
 	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
 	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
 
+	if (attempt->payload->stream && reasons_for_minutes(attempt->candidate)) /* on_data() adds the idle timeout */
+		return (struct http_timeouts){.connect_ns = provider->connect_ns, .total_ns = left_ns};
 	return (struct http_timeouts){.connect_ns = provider->connect_ns,
 		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,
 		.idle_ns = provider->idle_ns,
@@ -225,15 +240,10 @@ static void choose_reader(struct attempt *attempt)
 
 static void take_head(struct attempt *attempt)
 {
-	struct slice encoding = http_header(&attempt->head, SLICE("content-encoding"));
-
 	assert(attempt->state == ATTEMPT_SENDING);
 	attempt->state = ATTEMPT_COLLECTING;
 	deployment_read_head(attempt);
-	if (encoding.size && !slice_equal_nocase(encoding, SLICE("identity")))
-		attempt_fail(attempt, FAILURE_BAD_ANSWER,
-			SLICE("The provider sent a compressed answer, which was not asked for."));
-	else if (attempt->head.status / 100 == 2)
+	if (body_begin(attempt) && attempt->head.status / 100 == 2)
 		choose_reader(attempt);
 	report(attempt);
 }
@@ -270,12 +280,9 @@ static void on_data(struct http_call *http, struct slice data, struct buffer *bu
 
 	if (!attempt_is_receiving(attempt))
 		return;
-	if (attempt->state == ATTEMPT_COLLECTING)
-		collect_data(attempt, data, buffer);
-	else if (payload_wants_binary(attempt->payload))
-		binary_data(attempt, data);
-	else
-		events_data(attempt, data);
+	body_data(attempt, data, buffer);
+	if (!http->timeouts.idle_ns && attempt->committed)
+		http_call_set_idle(http, attempt->candidate->provider->idle_ns);
 	report(attempt);
 }
 
@@ -284,15 +291,18 @@ static void take_end(struct attempt *attempt)
 	if (attempt->state == ATTEMPT_SENDING)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER,
 			SLICE("The provider ended its answer before it had the whole request."));
-	else if (attempt->state == ATTEMPT_COLLECTING)
-		collect_ended(attempt);
-	else if (payload_wants_binary(attempt->payload))
-		binary_ended(attempt);
 	else
-		events_body_ended(attempt);
+		body_ended(attempt);
 	if (attempt_is_running(attempt))
 		send_next_batch(attempt);
 	report(attempt);
+}
+
+static void on_parsed(void *user, struct large_json *large)
+{
+	if (attempt_is_running(user))
+		take_end(user);
+	large_json_drop(large);
 }
 
 static void on_end(struct http_call *http)
@@ -300,7 +310,7 @@ static void on_end(struct http_call *http)
 	struct attempt *attempt = http->user;
 
 	attempt->connected = false;
-	if (attempt_is_running(attempt))
+	if (attempt_is_running(attempt) && !large_answer_start(attempt, on_parsed))
 		take_end(attempt);
 	request_release(attempt->request);
 }

@@ -48,11 +48,13 @@ enum fleet_outcome deployment_outcome(const struct attempt *attempt)
 		return attempt->options.continues ? FLEET_ANSWERED : FLEET_SERVED;
 	switch (failure->kind) {
 	case FAILURE_REFUSED_REQUEST:
+	case FAILURE_OVER_QUOTA:
+	case FAILURE_MODEL_GONE:
 		return FLEET_ANSWERED;
 	case FAILURE_CREDENTIAL:
 		return failure->status == 403 ? FLEET_FORBIDDEN : FLEET_REJECTED;
 	case FAILURE_RATE_LIMITED:
-		return FLEET_THROTTLED;
+		return failure->all_models ? FLEET_ALL_THROTTLED : FLEET_THROTTLED;
 	case FAILURE_OVERLOADED:
 		return failure->retry_after_s ? FLEET_THROTTLED : FLEET_FAULT;
 	case FAILURE_STATUS:
@@ -72,7 +74,7 @@ static void log_change(struct log_writer *log, const struct fleet_deployment *de
 	static const char *const texts[] = {
 		[FLEET_BREAKER_OPENED] = "a breaker opened: the deployment is left alone for a while",
 		[FLEET_BREAKER_CLOSED] = "a breaker closed: the deployment is in use again",
-		[FLEET_COOLING] = "a credential has to wait: the provider limits it",
+		[FLEET_COOLING] = "a deployment has to wait: the provider limits it",
 		[FLEET_CREDENTIAL_OUT] = "a credential was not accepted: it is left alone for a while",
 	};
 	struct log_field field = LOG_TEXT("deployment", slice_of_string(deployment->name));

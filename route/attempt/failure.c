@@ -16,6 +16,9 @@ static const struct api_error overloaded = {
 	.status = 503, .code = SLICE_INIT("upstream_overloaded"), .retry_after_s = 5};
 static const struct api_error exhausted = {.status = 503, .code = SLICE_INIT("gateway_exhausted"), .retry_after_s = 1};
 static const struct api_error invalid = {.status = 400};
+static const struct api_error too_large = {.status = 413, .code = SLICE_INIT("upstream_quota_too_small")};
+static const struct api_error gone = {
+	.status = 404, .code = SLICE_INIT("model_not_found"), .param = SLICE_INIT("model")};
 
 static const struct {
 	const char *name;
@@ -38,6 +41,9 @@ static const struct {
 	[FAILURE_CREDENTIAL] = {"credential", &rejected,
 		"The provider did not accept the gateway's credential. Tell the gateway's operator."},
 	[FAILURE_RATE_LIMITED] = {"rate_limited", &limited, "The provider's rate limit is reached. Try again later."},
+	[FAILURE_OVER_QUOTA] = {"over_quota", &too_large,
+		"The provider's quota is too small for this request. Send less, or allow fewer output tokens."},
+	[FAILURE_MODEL_GONE] = {"model_gone", &gone, "The provider does not have this model. Use another model."},
 	[FAILURE_OVERLOADED] = {"overloaded", &overloaded, "The provider is overloaded. Try again later."},
 	[FAILURE_STATUS_TIMEOUT] = {"status_timeout", &late, "The provider did not answer in time."},
 	[FAILURE_STATUS] = {"status", &broken, "The provider failed to answer. Try again later."},
@@ -82,16 +88,17 @@ struct api_error failure_error(const struct failure *failure)
 
 	error.type = api_error_type(error.status);
 	error.message = failure->message.data ? failure->message : slice_of_string(kinds[failure->kind].message);
-	if (failure->kind != FAILURE_CREDENTIAL) /* providers like to quote the key */
+	if (failure->kind != FAILURE_CREDENTIAL) /* providers quote parts of the key */
 		error.upstream = failure->upstream;
 	if (error.retry_after_s && failure->retry_after_s)
 		error.retry_after_s = failure->retry_after_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST) {
-		error.status = failure->status;
+		error.status =
+			failure_kind_of_status(failure->status) == FAILURE_REFUSED_REQUEST ? failure->status : 400;
 		error.code = failure->code;
 		error.param = failure->param;
 	}
-	/* The gateway has done the retrying; and SDKs repeat no refused request anyway. */
-	error.final = failure_kind_of_status(error.status) != FAILURE_REFUSED_REQUEST;
+	/* SDKs may wait out 429 and 503. Other faults were retried here, and repeating them would multiply the load. */
+	error.final = error.status == 502 || error.status == 504;
 	return error;
 }

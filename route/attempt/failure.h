@@ -22,6 +22,8 @@ enum failure_kind {
 	FAILURE_REFUSED_REQUEST,
 	FAILURE_CREDENTIAL,
 	FAILURE_RATE_LIMITED,
+	FAILURE_OVER_QUOTA, /* too large for this credential, which serves smaller requests */
+	FAILURE_MODEL_GONE,
 	FAILURE_OVERLOADED,
 	FAILURE_STATUS_TIMEOUT,
 	FAILURE_STATUS,
@@ -42,6 +44,7 @@ struct failure {
 	struct slice upstream;      /* the provider's own error as JSON */
 	uint32_t retry_after_s;
 	bool provider_fault;          /* it counts against the deployment's breaker */
+	bool all_models;              /* a rate limit is the whole credential's */
 	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
 	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
 };

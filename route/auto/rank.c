@@ -72,10 +72,8 @@ static const order orders[][3] = {
 	[PRIORITY_QUALITY] = {by_quality, by_cost, by_latency},
 };
 
-static bool goes_before(const struct rank_model *a, const struct rank_model *b, enum route_priority priority)
+bool rank_is_better(const struct rank_model *a, const struct rank_model *b, enum route_priority priority)
 {
-	if ((a->verdict == VERDICT_CHOSEN) != (b->verdict == VERDICT_CHOSEN))
-		return a->verdict == VERDICT_CHOSEN;
 	for (unsigned i = 0; i < 3; i++) {
 		int difference = orders[priority][i](a, b);
 
@@ -85,36 +83,84 @@ static bool goes_before(const struct rank_model *a, const struct rank_model *b, 
 	return a->model < b->model; /* as declared */
 }
 
-/* Binary insertion: catalogs have some dozens of models, most in their order already. */
-static void sort(struct rank_model *models, unsigned count, enum route_priority priority)
+static bool goes_before(const struct rank_model *a, const struct rank_model *b, enum route_priority priority)
 {
-	for (unsigned i = 1; i < count; i++) {
-		struct rank_model model = models[i];
-		unsigned low = 0, high = i;
+	return a->preference == b->preference ? rank_is_better(a, b, priority) : a->preference < b->preference;
+}
 
-		while (low < high) {
-			unsigned middle = (low + high) / 2;
+static void swap(struct rank_model *a, struct rank_model *b)
+{
+	struct rank_model held = *a;
 
-			if (goes_before(&model, &models[middle], priority))
-				high = middle;
-			else
-				low = middle + 1;
-		}
-		memmove(models + low + 1, models + low, (i - low) * sizeof(*models));
-		models[low] = model;
+	*a = *b;
+	*b = held;
+}
+
+static void sift_down(struct ranking *ranking, unsigned at)
+{
+	struct rank_model *models = ranking->models;
+
+	for (unsigned child = 2 * at + 1; child < ranking->count; at = child, child = 2 * at + 1) {
+		if (child + 1 < ranking->count && goes_before(&models[child + 1], &models[child], ranking->priority))
+			child++;
+		if (!goes_before(&models[child], &models[at], ranking->priority))
+			return;
+		swap(&models[child], &models[at]);
 	}
 }
 
-unsigned rank_models(struct rank_model *models, unsigned count, const struct rank_rules *rules)
+struct ranking ranking_open(struct rank_model *models, unsigned count, enum route_priority priority)
 {
+	struct ranking ranking = {models, count, priority};
+
+	for (unsigned i = count / 2; i > 0; i--)
+		sift_down(&ranking, i - 1);
+	return ranking;
+}
+
+const struct rank_model *ranking_take(struct ranking *ranking)
+{
+	if (!ranking->count)
+		return NULL;
+	swap(&ranking->models[0], &ranking->models[--ranking->count]);
+	sift_down(ranking, 0);
+	return &ranking->models[ranking->count];
+}
+
+unsigned rank_judge(struct rank_model *models, unsigned count, const struct rank_rules *rules)
+{
+	unsigned fit = 0;
+
 	for (unsigned i = 0; i < count; i++)
 		models[i].verdict = judge(&models[i], rules);
 	if (count_verdict(models, count, VERDICT_CHOSEN) == 0)
 		relent(models, count, VERDICT_SLOWER);
 	if (count_verdict(models, count, VERDICT_CHOSEN) == 0 && !rules->quality_asked)
 		relent(models, count, VERDICT_BELOW_QUALITY);
-	sort(models, count, rules->priority);
-	return count_verdict(models, count, VERDICT_CHOSEN);
+	for (unsigned i = 0; i < count; i++)
+		if (models[i].verdict == VERDICT_CHOSEN)
+			swap(&models[i], &models[fit++]);
+	return fit;
+}
+
+static void sort(struct rank_model *models, unsigned count, enum route_priority priority)
+{
+	struct ranking ranking = ranking_open(models, count, priority);
+
+	while (ranking.count)
+		ranking_take(&ranking);
+	for (unsigned i = 0; i < count / 2; i++)
+		swap(&models[i], &models[count - 1 - i]);
+}
+
+unsigned rank_models(struct rank_model *models, unsigned count, const struct rank_rules *rules)
+{
+	unsigned fit = rank_judge(models, count, rules);
+
+	sort(models, fit, rules->priority);
+	if (fit < count)
+		sort(models + fit, count - fit, rules->priority);
+	return fit;
 }
 
 enum receipt_verdict rank_behind(enum route_priority priority)

@@ -14,7 +14,8 @@ struct rank_model {
 	int64_t cost_nusd;   /* of this request, about; where the price is known */
 	uint64_t latency_ns; /* to the first token, of its fastest deployment; 0: not known yet */
 	enum receipt_verdict
-		verdict; /* in: VERDICT_CHOSEN, or why it is out already; out: of each that is left aside */
+		verdict;    /* in: VERDICT_CHOSEN, or why it is out already; out: of each that is left aside */
+	uint8_t preference; /* of its provider, by the request; the least goes first */
 };
 
 struct rank_rules {
@@ -26,10 +27,27 @@ struct rank_rules {
 };
 
 /*
- * Sorts: the first of the list are those to try, best first; returns how many. When none has the quality, or none is
- * fast enough, those come that miss it least: a request is served rather than refused, but for a quality that was asked
- * for.
+ * Gives each its verdict, moves those that fit to the front, and returns their count. When none has the quality, or
+ * none is fast enough, the one that misses least fits: a request is served rather than refused, but for a quality that
+ * was asked for.
  */
+unsigned rank_judge(struct rank_model *models, unsigned count, const struct rank_rules *rules);
+
+/* A heap, since a call uses the first few of thousands: it opens in linear time. */
+struct ranking {
+	struct rank_model *models;
+	unsigned count; /* that were not taken yet */
+	enum route_priority priority;
+};
+struct ranking ranking_open(struct rank_model *models, unsigned count, enum route_priority priority);
+
+/* The best that is left, or NULL. Those that were taken stay at the end of the list, the first one last. */
+const struct rank_model *ranking_take(struct ranking *ranking);
+
+/* The order by figures alone, whatever providers are preferred. */
+bool rank_is_better(const struct rank_model *a, const struct rank_model *b, enum route_priority priority);
+
+/* Judges and sorts all: first those that fit, whose count it returns. */
 unsigned rank_models(struct rank_model *models, unsigned count, const struct rank_rules *rules);
 
 /* Why one that could serve comes behind the first. */

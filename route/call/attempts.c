@@ -65,6 +65,9 @@ static bool on_commit(struct attempt *attempt)
 	if (call->attempts.rival && attempt == call->attempts.latest)
 		metric_add(&call->shard->metrics.hedges_won, 1);
 	keep_only(call, attempt);
+	if (call->plan.conversation)
+		sticky_remember(call->request->snapshot->fleet->sticky, call->plan.conversation,
+			attempt->candidate->option->of->credential->number);
 	count_overhead(call, request_now_ns(call->request));
 	return attempt->state == ATTEMPT_STREAMING ? relay_commit(call, attempt) : true;
 }
@@ -129,6 +132,8 @@ static bool take_retry_budget(struct call *call)
 		return true;
 	}
 	if (failure && (failure->kind == FAILURE_CREDENTIAL || failure->kind == FAILURE_RATE_LIMITED))
+		return true;
+	if (failure && failure->try_same_again) /* once for each thing that is left out */
 		return true;
 	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
 		return true;
@@ -268,6 +273,17 @@ enum call_step step_attempt(struct call *call)
 
 /* ---- after a failure ---- */
 
+/* A fallback that could never serve does not hide why the earlier candidate failed, which waiting may mend. */
+static bool is_told(const struct call *call, const struct attempt *attempt)
+{
+	enum failure_kind kind = attempt->failure.kind;
+
+	if (kind == FAILURE_MODEL_GONE || kind == FAILURE_OVER_QUOTA)
+		return !call->attempts.failure || call->attempts.failure->try_same_again;
+	return !attempt->options.continues ||
+	       !attempt->recovery.possible; /* else the client hears why its stream broke */
+}
+
 static void note_failure(struct call *call, const struct attempt *attempt)
 {
 	const struct failure *failure = &attempt->failure;
@@ -276,7 +292,7 @@ static void note_failure(struct call *call, const struct attempt *attempt)
 	if (failure->skipped != VERDICT_CHOSEN)
 		call_skip(call, attempt->candidate, failure->skipped);
 	receipt_add_attempt(call, attempt);
-	if (!attempt->options.continues || !attempt->recovery.possible) /* else the client hears why its stream broke */
+	if (is_told(call, attempt))
 		call->attempts.failure = failure;
 	if (failure->try_same_again)
 		call->attempts.next_candidate = index;

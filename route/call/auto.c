@@ -40,13 +40,12 @@ uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *opt
 	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;
 }
 
-static uint64_t fastest_ns(const struct call *call, unsigned model)
+static uint64_t fastest_in_ns(const struct call *call, struct fleet_span span)
 {
-	const struct fleet_view *view = call->request->snapshot->fleet;
 	uint64_t fastest = 0;
 
-	for (unsigned i = view->first_option[model]; i < view->first_option[model + 1]; i++) {
-		uint64_t latency_ns = auto_latency_ns(call, &view->options[i]);
+	for (const struct fleet_option *option = span.first; option < span.end; option++) {
+		uint64_t latency_ns = auto_latency_ns(call, option);
 
 		if (latency_ns && (!fastest || latency_ns < fastest))
 			fastest = latency_ns;
@@ -54,17 +53,46 @@ static uint64_t fastest_ns(const struct call *call, unsigned model)
 	return fastest;
 }
 
-static struct rank_model describe(const struct call *call, unsigned index)
+/* The workspace's own connections are called first, so their time counts where it is known. */
+static uint64_t fastest_ns(const struct call *call, const struct plan_request *wanted, unsigned model)
 {
-	const struct model_settings *model = &call->request->settings->models[index];
+	uint64_t own_ns = fastest_in_ns(call, fleet_connections(wanted->view, model, wanted->workspace));
 
-	return (struct rank_model){.model = model,
-		.cost_nusd = auto_usual_cost_nusd(call, model),
-		.latency_ns = fastest_ns(call, index),
-		.verdict = call_may_use(call, model) ? VERDICT_CHOSEN : VERDICT_NOT_ALLOWED};
+	return own_ns ? own_ns : fastest_in_ns(call, fleet_common(wanted->view, model));
 }
 
-static void print_reason(struct call *call, unsigned count)
+/* That of the most preferred provider that has the model. */
+static uint8_t preference_of(const struct model_settings *model, const uint8_t *provider_ranks)
+{
+	uint8_t best = PLAN_PROVIDER_EXCLUDED;
+
+	if (!provider_ranks)
+		return PLAN_PROVIDER_UNRANKED;
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (provider_ranks[model->deployments[i].provider] < best)
+			best = provider_ranks[model->deployments[i].provider];
+	return best;
+}
+
+static struct rank_model describe(const struct call *call, const struct plan_request *wanted, unsigned index)
+{
+	const struct model_settings *model = &call->request->settings->models[index];
+	struct rank_model described = {.model = model,
+		.cost_nusd = auto_usual_cost_nusd(call, model),
+		.latency_ns = fastest_ns(call, wanted, index),
+		.verdict = VERDICT_CHOSEN,
+		.preference = preference_of(model, wanted->provider_ranks)};
+
+	if (described.preference == PLAN_PROVIDER_EXCLUDED) {
+		described.verdict = VERDICT_EXCLUDED;
+	} else if (!dialect_model_lists(model, "chat")) {
+		described.verdict = VERDICT_NO_CAPABILITY;
+		described.preference = PLAN_PROVIDER_EXCLUDED; /* a refusal tells of the chat models first */
+	}
+	return described;
+}
+
+static void print_reason(struct call *call, unsigned count, bool preferred)
 {
 	static const struct slice orders[] = {{"cheapest", 8}, {"fastest", 7}, {"best", 4}};
 	const struct score *score = &call->choice.score;
@@ -73,7 +101,7 @@ static void print_reason(struct call *call, unsigned count)
 	if (!reason.data)
 		return;
 	text_add(&reason, orders[call->choice.priority]);
-	text_literal(&reason, " of ");
+	text_string(&reason, preferred ? " at a preferred provider, of " : " of ");
 	text_u64(&reason, count);
 	text_literal(&reason, " that fit a ");
 	text_add(&reason, score_bucket_name(score->bucket));
@@ -98,15 +126,45 @@ static void keep_figures(struct call *call, const struct rank_model *model, unsi
 			(struct ranked_figures){model->model, decision_figures(model, declared, place)};
 }
 
-/* Models that the key may not use at all are not named. */
-static void name_skipped(struct call *call, const struct rank_model *models, unsigned count)
+static void name_skipped(struct call *call, struct rank_model *models, unsigned count)
 {
-	for (unsigned i = 0; i < count && call->plan.verdict_count < SKIPPED_MAX; i++) {
-		if (models[i].verdict == VERDICT_NOT_ALLOWED)
-			continue;
-		plan_verdict(&call->plan, models[i].model, models[i].verdict);
-		keep_figures(call, &models[i], 0);
+	struct ranking ranking = ranking_open(models, count, call->choice.priority);
+
+	while (ranking.count && call->plan.verdict_count < SKIPPED_MAX) {
+		const struct rank_model *model = ranking_take(&ranking);
+
+		plan_verdict(&call->plan, model->model, model->verdict);
+		keep_figures(call, model, 0);
 	}
+}
+
+/* A receipt has no preferences, so its places are by the figures alone, and can be replayed. */
+static unsigned place_among(
+	const struct rank_model *model, const struct rank_model *models, unsigned count, enum route_priority priority)
+{
+	unsigned place = 1;
+
+	for (unsigned i = 0; i < count; i++)
+		place += rank_is_better(&models[i], model, priority);
+	return place;
+}
+
+static void plan_best(struct call *call, const struct plan_request *wanted, struct rank_model *models, unsigned count)
+{
+	struct ranking ranking = ranking_open(models, count, call->choice.priority);
+	unsigned kept = 0;
+
+	while (ranking.count && call->plan.candidate_count < PLAN_CANDIDATES_MAX) {
+		plan_model(&call->plan, wanted, ranking_take(&ranking)->model);
+		kept += kept < RECEIPT_CANDIDATES_MAX;
+	}
+	for (unsigned i = 1; i <= kept; i++) {
+		const struct rank_model *model = &models[count - i];
+
+		keep_figures(call, model,
+			wanted->provider_ranks ? place_among(model, models + count - kept, kept, ranking.priority) : i);
+	}
+	print_reason(call, count, count && models[count - 1].preference < PLAN_PROVIDER_UNRANKED);
 }
 
 enum call_step auto_plan(struct call *call, const struct plan_request *wanted)
@@ -117,32 +175,47 @@ enum call_step auto_plan(struct call *call, const struct plan_request *wanted)
 		.quality_asked = choice->quality_asked,
 		.latency_ns = choice->latency_ns,
 		.tokens = wanted->tokens + asked_output_tokens(call)};
-	unsigned count = call->request->settings->model_count, fit;
-	struct rank_model *models = arena_alloc(&call->request->arena, count * sizeof(*models));
+	const struct settings *settings = call->request->settings;
+	unsigned count = 0, fit;
+	struct rank_model *models = arena_alloc(&call->request->arena, settings->model_count * sizeof(*models));
 
 	choice->tokens = rules.tokens;
 	choice->ranked = arena_alloc(&call->request->arena, RANKED_MAX * sizeof(*choice->ranked));
 	if (!models || !choice->ranked)
 		return call_refuse_memory(call);
-	for (unsigned i = 0; i < count; i++)
-		models[i] = describe(call, i);
-	fit = rank_models(models, count, &rules);
-	for (unsigned i = 0; i < fit && call->plan.candidate_count < PLAN_CANDIDATES_MAX; i++)
-		plan_model(&call->plan, wanted, models[i].model);
-	for (unsigned i = 0; i < fit && i < RECEIPT_CANDIDATES_MAX; i++)
-		keep_figures(call, &models[i], i + 1);
-	print_reason(call, fit);
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (!settings->models[i].by_name_only &&
+			call_may_use(call, &settings->models[i])) /* others are not even named */
+			models[count++] = describe(call, wanted, i);
+	fit = rank_judge(models, count, &rules);
+	plan_best(call, wanted, models, fit);
 	name_skipped(call, models + fit, count - fit);
 	return CALL_NEXT;
 }
 
 /* ---- the receipt ---- */
 
+/* 0: it has none. */
+static unsigned place_of(const struct call_choice *choice, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < choice->ranked_count; i++)
+		if (choice->ranked[i].model == model)
+			return choice->ranked[i].figures.place;
+	return 0;
+}
+
+/* One with better figures than the winner lost by the request's preferred providers. */
 static void name_runners_up(struct call *call, const struct candidate *winner)
 {
-	for (const struct candidate *c = winner + 1; c < call->plan.candidates + call->plan.candidate_count; c++)
+	unsigned won_at = place_of(&call->choice, winner->model);
+
+	for (const struct candidate *c = winner + 1; c < call->plan.candidates + call->plan.candidate_count; c++) {
+		unsigned place = won_at > 1 ? place_of(&call->choice, c->model) : 0;
+
 		if (c->model != c[-1].model)
-			call_add_verdict(call, c->model, rank_behind(call->choice.priority));
+			call_add_verdict(call, c->model,
+				place && place < won_at ? VERDICT_EXCLUDED : rank_behind(call->choice.priority));
+	}
 }
 
 /* A model may stand on a receipt once for each of its deployments; its figures stand there once. */

@@ -218,12 +218,13 @@ static enum call_step read_hints(struct call *call)
 enum call_step choice_make(struct call *call)
 {
 	const struct settings *settings = call->request->settings;
-	const struct routing_features *routing = &settings->routing.more;
+	const struct routing_defaults defaults =
+		routing_defaults(settings, call->request->workspace, call->request->key);
 	struct call_choice *choice = &call->choice;
 
 	choice->model = call->model_name;
-	choice->priority = routing->default_priority;
-	choice->latency_ns = (uint64_t)routing->max_latency_ms * NS_PER_MS;
+	choice->priority = defaults.priority;
+	choice->latency_ns = (uint64_t)defaults.max_latency_ms * NS_PER_MS;
 	choice->score.bucket = BUCKET_STANDARD;
 	if (!payload_is_chat(&call->payload) || call->shadow)
 		return CALL_NEXT;
@@ -232,7 +233,7 @@ enum call_step choice_make(struct call *call)
 	if (has_rules(call))
 		apply_rules(call);
 	choice->automatic = slice_equal(choice->model, SLICE("auto"));
-	choice->quality_milli = rank_quality_milli(choice->score.bucket, routing->quality_threshold_milli);
+	choice->quality_milli = rank_quality_milli(choice->score.bucket, defaults.quality_threshold_milli);
 	return call->payload.asked.hints == JSON_NONE ? CALL_NEXT : read_hints(call);
 }
 

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "route/endpoints/endpoint_request.h"
+#include "route/fleet/failover.h"
 #include "route/kept/session.h"
 
 #include <errno.h>
@@ -169,22 +170,13 @@ enum call_step endpoint_bound_tokens(struct call *call)
 
 /* ---- failover ---- */
 
-static bool is_named(const struct candidate *candidate, const char *name)
-{
-	const char *provider = candidate->provider->name;
-	size_t bytes = strlen(provider);
-
-	return candidate->credential && strncmp(name, provider, bytes) == 0 && name[bytes] == '/' &&
-	       strcmp(name + bytes + 1, candidate->credential->name) == 0;
-}
-
 /* What the list does not name and has the first one's model, what it names in its order, the rest. */
 static unsigned rank(const struct call *call, const struct candidate *candidate)
 {
 	const struct strings *failover = &call->endpoint->settings->failover;
 
 	for (unsigned i = 0; i < failover->count; i++)
-		if (is_named(candidate, failover->list[i]))
+		if (failover_names(failover->list[i], candidate->option))
 			return 1 + i;
 	return candidate->model == call->plan.candidates[0].model ? 0 : failover->count + 1;
 }

@@ -31,7 +31,8 @@ static inline bool call_may_use(const struct call *call, const struct model_sett
 {
 	struct slice id = slice_of_string(model->id);
 
-	return key_allows_model(call->request->key, id) && routing_allows_model(call->request->settings, id);
+	return key_allows_model(call->request->key, id) && workspace_allows_model(call->request->workspace, id) &&
+	       routing_allows_model(call->request->settings, id);
 }
 
 static inline uint32_t call_day(const struct call *call)

@@ -53,6 +53,9 @@ static enum call_step refuse_rate(struct call *call, const struct limit_request 
 	uint32_t wait_s = retry_after_s(&limit->answer);
 
 	print_limit(limit, wait_s, &message);
+	text_literal(&message, " The key is ");
+	text_string(&message, call->request->key->id);
+	text_char(&message, '.');
 	header_add(&header, SLICE("X-Gateway-Limit-Kind: "), kind);
 	call->error = (struct api_error){.status = 429,
 		.code = SLICE("rate_limit_exceeded"),

@@ -2,6 +2,8 @@
 #include "route/call/internal.h"
 
 #include "route/fleet/affinity.h"
+#include "route/fleet/failover.h"
+#include "route/fleet/references.h"
 
 #include <limits.h>
 
@@ -48,7 +50,8 @@ static enum call_step rank_providers(struct call *call, struct plan_request *wan
 	uint8_t *ranks;
 
 	if (exclude == JSON_NONE && prefer == JSON_NONE && settings->routing.more.allowed_providers.count == 0 &&
-		settings->routing.more.blocked_providers.count == 0)
+		settings->routing.more.blocked_providers.count == 0 &&
+		!key_has_preferences(call->request->workspace, call->request->key))
 		return CALL_NEXT;
 	if (!is_list_of_names(json, exclude))
 		return refuse_hint(call, SLICE("x-routing-hints.exclude_providers"));
@@ -62,7 +65,8 @@ static enum call_step rank_providers(struct call *call, struct plan_request *wan
 		unsigned place = place_in(json, prefer, name);
 
 		ranks[i] = place < PLAN_PROVIDER_UNRANKED ? (uint8_t)place : PLAN_PROVIDER_UNRANKED;
-		if (place_in(json, exclude, name) != UINT_MAX || !routing_allows_provider(settings, name))
+		if (place_in(json, exclude, name) != UINT_MAX || !routing_allows_provider(settings, name) ||
+			!key_allows_provider(call->request->workspace, call->request->key, name))
 			ranks[i] = PLAN_PROVIDER_EXCLUDED;
 	}
 	wanted->provider_ranks = ranks;
@@ -118,7 +122,8 @@ static void add_declared(struct call *call, const struct plan_request *wanted, c
 
 static enum call_step add_with_fallbacks(struct call *call, const struct plan_request *wanted)
 {
-	const struct settings *settings = call->request->settings;
+	const struct routing_defaults defaults =
+		routing_defaults(call->request->settings, call->request->workspace, call->request->key);
 	const struct model_settings *model = add_named(call, wanted, call->choice.model, SLICE("model"));
 	json_ref chain = call->payload.asked.chain;
 
@@ -128,18 +133,17 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
-	if (settings->routing.fallback_enabled) {
+	if (defaults.fallback_enabled) {
 		add_declared(call, wanted, &model->fallback);
-		add_declared(call, wanted, &settings->routing.fallback_chain);
+		add_declared(call, wanted, defaults.fallback_chain);
 	}
 	return CALL_NEXT;
 }
 
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
-static bool can_serve(void *context, const struct candidate *candidate)
+static bool can_serve(struct payload *payload, const struct candidate *candidate)
 {
-	struct payload *payload = context;
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
 
 	if (!payload_is_chat(payload) ||
@@ -149,6 +153,98 @@ static bool can_serve(void *context, const struct candidate *candidate)
 		return !translated; /* the provider will say what is wrong with it */
 	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, translated),
 		       &payload->problem) == 0;
+}
+
+struct judging {
+	struct call *call;
+	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
+};
+
+static struct slice find_reference(const struct call *call)
+{
+	const struct payload *payload = &call->payload;
+
+	if (call->request->settings->workspace_count < 2)
+		return SLICE_NONE;
+	return payload_is_chat(payload) || payload->api == API_COUNT_TOKENS ? references_find(payload->json)
+									    : SLICE_NONE;
+}
+
+/* Whether another workspace can use the candidate's credential. */
+static bool is_shared(const struct request *request, const struct candidate *candidate)
+{
+	if (candidate->credential && candidate->credential->workspace)
+		return false;
+	for (unsigned i = 0; i < request->settings->workspace_count; i++) {
+		const struct workspace_settings *other = &request->settings->workspaces[i];
+
+		if (other->built_in && !request->snapshot->default_has_keys)
+			continue;
+		if (strcmp(other->id, request->key->workspace) != 0 &&
+			workspace_allows_provider(other, candidate->provider))
+			return true;
+	}
+	return false;
+}
+
+static enum receipt_verdict judge(void *context, const struct candidate *candidate)
+{
+	const struct judging *judging = context;
+	struct call *call = judging->call;
+
+	if (!can_serve(&call->payload, candidate))
+		return VERDICT_NO_CAPABILITY;
+	if (!judging->reference.data || !is_shared(call->request, candidate))
+		return VERDICT_CHOSEN;
+	call->plan.refused_reference = judging->reference;
+	return VERDICT_NOT_ALLOWED;
+}
+
+/* Self-hosted replicas have an affinity of their own, which also bounds their load. */
+static void stay_with_credential(struct call *call, const struct plan_request *wanted)
+{
+	const struct fleet_view *view = wanted->view;
+	const struct payload *payload = &call->payload;
+	struct plan *plan = &call->plan;
+	unsigned model = fleet_model_index(view, plan->candidates[0].model);
+	json_ref messages;
+	uint32_t credential;
+
+	if (view->first_option[model + 1] - view->first_option[model] < 2 || !payload_is_chat(payload) ||
+		plan->candidates[0].option->filled_first || call->shadow)
+		return;
+	messages = payload_messages(payload);
+	plan->conversation = sticky_conversation(payload->json, messages, call->request->key->id);
+	credential = sticky_recall(view->sticky, plan->conversation);
+	if (credential && sticky_is_needed(payload->json, messages))
+		plan_stay(plan, wanted, credential);
+}
+
+static bool is_planned(const struct plan *plan, const char *entry)
+{
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		if (failover_names(entry, plan->candidates[i].option))
+			return true;
+	return false;
+}
+
+/* What an endpoint's failover names beyond the deployments of its model and that model's fallbacks. */
+static void add_failover(struct call *call, const struct plan_request *wanted)
+{
+	const struct strings *entries = &call->endpoint->settings->failover;
+	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, call->choice.model);
+
+	for (unsigned i = 0; i < entries->count; i++) {
+		const struct fleet_option *option = failover_find(wanted->view, entries->list[i], model);
+
+		if (!option || is_planned(&call->plan, entries->list[i]))
+			continue;
+		if (call_may_use(call, option->model))
+			plan_option(&call->plan, wanted, option);
+		else
+			plan_verdict(&call->plan, option->model, VERDICT_NOT_ALLOWED);
+	}
+	endpoint_order_failover(call);
 }
 
 static struct slice prompt_beginning(const struct payload *payload)
@@ -163,6 +259,7 @@ enum call_step plan_candidates(struct call *call)
 {
 	const struct request *request = call->request;
 	struct shard *shard = request->worker->shard;
+	struct judging judging = {call, find_reference(call)};
 	struct plan_request wanted = {
 		.view = request->snapshot->fleet,
 		.shard = shard->index,
@@ -174,8 +271,8 @@ enum call_step plan_candidates(struct call *call)
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
 		.conversation = prompt_beginning(&call->payload),
-		.can_serve = can_serve,
-		.context = &call->payload,
+		.judge = judge,
+		.context = &judging,
 	};
 	enum call_step next = rank_providers(call, &wanted);
 
@@ -186,9 +283,11 @@ enum call_step plan_candidates(struct call *call)
 		next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
 	if (next != CALL_NEXT)
 		return next;
-	plan_end(&call->plan);
+	if (call->plan.candidate_count)
+		stay_with_credential(call, &wanted);
 	if (call_has_failover(call))
-		endpoint_order_failover(call);
+		add_failover(call, &wanted);
+	plan_end(&call->plan);
 	return CALL_NEXT;
 }
 

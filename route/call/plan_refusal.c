@@ -4,6 +4,8 @@
 #include "core/clock.h"
 #include "route/fleet/retry_after.h"
 
+enum { MESSAGE_BYTES = 256 };
+
 /* Verdicts that time may change, as bits. */
 enum {
 	RATE_LIMITED = 1u << VERDICT_COOLING | 1u << VERDICT_LIMITED,
@@ -42,12 +44,15 @@ static const struct api_error no_deployment = {.status = 503,
 enum call_step plan_refuse_unknown(struct call *call, struct slice name, struct slice param)
 {
 	enum { NEAR_BYTES = 768, FRAME_BYTES = 256 };
-	struct text message = arena_text(&call->request->arena, name.size + NEAR_BYTES + FRAME_BYTES);
+	struct slice shown = api_error_excerpt(name, API_ERROR_NAME_BYTES_MAX);
+	struct text message = arena_text(&call->request->arena, shown.size + NEAR_BYTES + FRAME_BYTES);
 	struct text near = arena_text(&call->request->arena, NEAR_BYTES);
 
 	text_literal(&message, "There is no model \"");
-	text_add(&message, name);
-	if (catalog_suggest(call->request->snapshot->catalog, name, &near) && !near.full) {
+	text_add(&message, shown);
+	if (shown.size < name.size)
+		text_literal(&message, "...");
+	if (catalog_suggest(call->request->snapshot->catalog, shown, &near) && !near.full) {
 		text_literal(&message, "\". Near names: ");
 		text_add(&message, text_slice(&near));
 		text_literal(&message, ". GET /v1/models lists all.");
@@ -78,7 +83,6 @@ enum call_step plan_refuse_for_now(struct call *call)
 	if (call->plan.again_ns && !(given & ~RATE_LIMITED))
 		error = failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED});
 	error.retry_after_s = retry_after_s(call);
-	error.final = false;
 	return call_refuse(call, error);
 }
 
@@ -90,6 +94,48 @@ static bool hints_exclude(const struct call *call)
 	return exclude != JSON_NONE && json_first(call->payload.json, exclude) != JSON_NONE;
 }
 
+static bool preferences_exclude(const struct call *call)
+{
+	const struct settings *settings = call->request->settings;
+
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		if (!key_allows_provider(call->request->workspace, call->request->key, settings->providers[i].name))
+			return true;
+	return false;
+}
+
+static enum call_step refuse_lacking(struct call *call)
+{
+	struct api_error error = lasting[VERDICT_NO_CAPABILITY];
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+
+	if (call->payload.problem.code.data)
+		return call_refuse(call, api_error_invalid(&call->payload.problem));
+	if (call->plan.lacks_streaming) {
+		error.param = SLICE("stream");
+		error.message =
+			SLICE("This model lacks the capability 'streaming'. Leave 'stream' out, or use another model.");
+		return call_refuse(call, error);
+	}
+	text_literal(&message, "This model does not offer this API: it lacks the capability '");
+	text_string(&message, plan_capability(call->payload.api));
+	text_literal(&message, "'. Use another model.");
+	error.message = text_or(&message, error.message);
+	return call_refuse(call, error);
+}
+
+static const struct api_error provider_not_allowed = {.status = 403,
+	.code = SLICE_INIT("model_not_allowed"),
+	.message =
+		SLICE_INIT("The routing preferences of this API key or its workspace allow no provider of this model."),
+	.param = SLICE_INIT("model")};
+
+static const struct api_error shared_credential = {.status = 403,
+	.code = SLICE_INIT("shared_credential"),
+	.message = SLICE_INIT(
+		"This request names something that the provider stores, at a credential that other workspaces use too. "
+		"Send the content itself, or give this workspace a connection of its own.")};
+
 enum call_step plan_refuse_empty(struct call *call)
 {
 	const struct plan *plan = &call->plan;
@@ -97,6 +143,11 @@ enum call_step plan_refuse_empty(struct call *call)
 
 	if (plan->verdicts_given & TEMPORARY)
 		return plan_refuse_for_now(call);
+	if (plan->refused_reference.data) {
+		call->error = shared_credential;
+		call->error.param = plan->refused_reference;
+		return CALL_REFUSE;
+	}
 	if (plan->verdict_count == 0)
 		return call_refuse(call, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
 	verdict = plan->verdicts[0].verdict;
@@ -105,7 +156,9 @@ enum call_step plan_refuse_empty(struct call *call)
 						 SLICE("The hints exclude every provider of this model. Exclude fewer, "
 						       "or use another model."),
 						 SLICE("x-routing-hints.exclude_providers")));
-	if (verdict == VERDICT_NO_CAPABILITY && call->payload.problem.code.data)
-		return call_refuse(call, api_error_invalid(&call->payload.problem));
+	if (verdict == VERDICT_EXCLUDED && preferences_exclude(call))
+		return call_refuse(call, provider_not_allowed);
+	if (verdict == VERDICT_NO_CAPABILITY)
+		return refuse_lacking(call);
 	return call_refuse(call, lasting[verdict].status ? lasting[verdict] : no_deployment);
 }

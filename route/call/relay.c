@@ -4,6 +4,7 @@
  */
 #include "route/call/internal.h"
 
+#include "core/clock.h"
 #include "route/attempt/upload.h"
 #include "route/kept/idempotency.h"
 
@@ -28,6 +29,21 @@ static bool send_head(struct call *call, struct response *head)
 	return !head->headers.full;
 }
 
+/* The summary as far as it is known. The cost follows in the stream's last comment. */
+static void add_summary(const struct call *call, struct text *headers)
+{
+	const struct request *request = call->request;
+
+	text_literal(headers, "x-llm-gateway: {\"request_id\":\"");
+	text_add(headers, request_id(request));
+	text_literal(headers, "\",\"routing_decision\":\"");
+	text_add(headers, choice_strategy(call));
+	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
+	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(headers, call->receipt.attempt_count ? SLICE(",\"fallback_used\":true}\r\n")
+						      : SLICE(",\"fallback_used\":false}\r\n"));
+}
+
 static bool send_events_head(struct call *call)
 {
 	struct response head;
@@ -36,6 +52,7 @@ static bool send_events_head(struct call *call)
 		return true;
 	response_init(&head, call->request, 200, MEDIA_EVENTS);
 	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
+	add_summary(call, &head.headers);
 	return send_head(call, &head);
 }
 

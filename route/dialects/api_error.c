@@ -29,16 +29,25 @@ struct slice api_error_type(unsigned status)
 	}
 }
 
+struct slice api_error_excerpt(struct slice text, size_t bytes_max)
+{
+	if (text.size <= bytes_max)
+		return text;
+	while (bytes_max && (text.data[bytes_max] & 0xc0) == 0x80)
+		bytes_max--;
+	return slice_of(text.data, bytes_max);
+}
+
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json)
 {
 	text_literal(json, "\"error\":{\"type\":");
 	text_json(json, error->type.data ? error->type : api_error_type(error->status));
 	text_literal(json, ",\"message\":");
-	text_json(json, error->message);
+	text_json(json, api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
 	text_literal(json, ",\"code\":");
 	text_json_or_null(json, error->code);
 	text_literal(json, ",\"param\":");
-	text_json_or_null(json, error->param);
+	text_json_or_null(json, api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
 	if (error->kind.data) {
 		text_literal(json, ",\"kind\":");
 		text_json(json, error->kind);

@@ -47,6 +47,12 @@ static inline struct api_error api_error_no_memory(void)
 /* The contract's `type` for a status, where the caller has none of its own. */
 struct slice api_error_type(unsigned status);
 
+/* Errors quote what clients and providers sent, so `message` and `param` are printed up to these sizes. */
+enum { API_ERROR_MESSAGE_BYTES_MAX = 4096, API_ERROR_NAME_BYTES_MAX = 256 };
+
+/* The beginning of `text`, cut between two characters. */
+struct slice api_error_excerpt(struct slice text, size_t bytes_max);
+
 /* {"error":{...}}; request_id may be empty. */
 void api_error_print(const struct api_error *error, struct slice request_id, struct text *json);
 

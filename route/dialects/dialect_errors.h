@@ -7,4 +7,21 @@
 extern const struct dialect_error dialect_errors_openai[], dialect_errors_anthropic[], dialect_errors_mistral[],
 	dialect_errors_cohere[];
 
+/* What an error's words say beyond its status. Proxies and clouds pass them on, so they hold in every dialect. */
+enum error_cause {
+	CAUSE_UNKNOWN,
+	CAUSE_TOO_LONG,   /* for the model's context */
+	CAUSE_FLAGGED,    /* by moderation */
+	CAUSE_OVER_QUOTA, /* this one request needs more tokens or credit than the credential has */
+	CAUSE_ACCOUNT_SPENT,
+	CAUSE_CREDENTIAL_LIMITED, /* a rate limit over all models */
+	CAUSE_MODEL_GONE,
+	CAUSE_FOREIGN_SEAL, /* its sealed thoughts were made for another account */
+};
+enum error_cause dialect_error_cause(unsigned status, const struct provider_error *error);
+
+/* Reads an error's padded body: the dialect's own shape, `detail`, a list, or plain text. Replaces the view. */
+void dialect_read_error(
+	const struct dialect *dialect, struct json_parser *json, struct slice body, struct provider_error *error);
+
 #endif

@@ -1,16 +1,43 @@
-/* Which models, endpoints and providers a key and the routing settings allow. */
+/* What a key may call, and the routing settings that hold for it: its own, its workspace's and the gateway's. */
 #ifndef ROUTE_ALLOWED_H
 #define ROUTE_ALLOWED_H
 
 #include "core/slice.h"
 #include "route/settings/settings.h"
 
-bool key_allows_model(const struct key_settings *key, struct slice model_id); /* globs: * and ? */
-bool key_allows_endpoint(const struct key_settings *key, struct slice name);  /* likewise: project/slug */
+bool key_allows_model(const struct key_settings *key, struct slice model_id); /* by `models` and preferences */
+bool key_allows_endpoint(const struct key_settings *key, struct slice name);  /* project/slug */
+
+/* Here and below, `workspace` is the key's, or NULL. */
+bool workspace_allows_model(const struct workspace_settings *workspace, struct slice model_id);
+bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name);
+bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider);
 
 /* What routing.allowed_* and routing.blocked_* leave in use; models by globs, providers by name. */
 bool routing_allows_model(const struct settings *settings, struct slice model_id);
 bool routing_allows_provider(const struct settings *settings, const char *name);
-bool glob_match(const char *pattern, struct slice text);
+bool glob_match(const char *pattern, struct slice text); /* with * and ? */
+
+static inline bool key_has_preferences(const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return key->routing.given || (workspace && workspace->routing.given);
+}
+
+/* The values that preferences can replace. */
+struct routing_defaults {
+	const char *model;
+	enum route_priority priority;
+	uint32_t quality_threshold_milli, max_latency_ms;
+	bool fallback_enabled;
+	const struct strings *fallback_chain;
+};
+struct routing_defaults routing_defaults(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key);
+
+static inline const char *routing_default_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return routing_defaults(settings, workspace, key).model;
+}
 
 #endif

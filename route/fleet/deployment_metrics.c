@@ -3,6 +3,8 @@
 
 #include "core/metrics_print.h"
 
+#include <sys/param.h>
+
 /* The worst state has the highest number; the metric shows these numbers. */
 static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
 
@@ -13,8 +15,10 @@ void deployment_sum(const struct fleet_view *view, const struct fleet_deployment
 		const struct deployment_state *s = &d->states[i];
 		const struct credential_state *c = &d->credential->states[i];
 		enum breaker_state breaker = (enum breaker_state)metric_get(&s->shown_breaker);
-		uint64_t cooling_ns = metric_get(&c->shown_cooling_until_ns);
-		uint64_t rejected_ns = metric_get(&c->shown_rejected_until_ns);
+		uint64_t cooling_ns =
+			MAX(metric_get(&c->shown_cooling_until_ns), metric_get(&s->shown_cooling_until_ns));
+		uint64_t rejected_ns =
+			MAX(metric_get(&c->shown_rejected_until_ns), metric_get(&s->shown_forbidden_until_ns));
 
 		if (gravity[breaker] > gravity[f->breaker])
 			f->breaker = breaker;

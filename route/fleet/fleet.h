@@ -20,6 +20,7 @@
 #include "route/fleet/pool_limit.h"
 #include "route/fleet/rate_room.h"
 #include "route/fleet/retry_budget.h"
+#include "route/fleet/sticky.h"
 #include "route/settings/settings.h"
 
 struct fleet;
@@ -36,22 +37,28 @@ struct fleet_pool {
 };
 
 struct fleet_provider {
-	struct fleet_provider *next;
 	_Atomic uint32_t in_flight; /* of all shards; counted where the provider has a bound */
 	struct fleet_pool pool;
 	char name[];
 };
 
+/* The wait after a 429. */
+struct cooling {
+	uint64_t until_ns;
+	uint64_t stated_until_ns; /* as far as the provider named the time; the rest is a guess */
+	uint32_t guesses;         /* in a row */
+};
+
 struct credential_state {
-	uint64_t cooling_until_ns;     /* it was told to wait */
-	uint64_t rejected_until_ns;    /* it was not accepted */
-	uint32_t coolings, rejections; /* in a row */
+	struct cooling cooling;     /* of all its models */
+	uint64_t rejected_until_ns; /* it was not accepted */
+	uint32_t rejections;        /* in a row */
 	metric shown_cooling_until_ns, shown_rejected_until_ns;
 };
 
 struct fleet_credential {
-	struct fleet_credential *next;
 	struct credential_state *states; /* by the shard's index */
+	uint32_t number;                 /* from 1 */
 	char name[];                     /* provider/credential */
 };
 
@@ -71,26 +78,30 @@ struct deployment_state {
 	struct breaker breaker;
 	struct fleet_report report;
 	struct rate_room room;
+	struct cooling cooling;
 	struct peak_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns; /* its credential may not use this model */
 	uint32_t forbidden, in_flight;
 	bool unsampled; /* it was learnt that the model there takes no sampling */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
+	metric shown_cooling_until_ns, shown_forbidden_until_ns;
 };
 
 struct fleet_deployment {
-	struct fleet_deployment *next;
 	struct fleet_provider *provider;
 	struct fleet_credential *credential;
 	struct deployment_state *states; /* by the shard's index */
 	atomic_bool disabled;            /* by an operator */
 	unsigned owner;                  /* the shard that hears of all outcomes */
+	struct fleet_option *last_use;   /* while a view is made; else NULL */
 	char name[];                     /* provider/credential/model */
 };
 
 /* One way to serve a model. */
 struct fleet_option {
+	const struct model_settings *model;
+	const struct fleet_option *next_use; /* of the same deployment, in this view */
 	const struct deployment_settings *deployment;
 	const struct provider_settings *provider;
 	const struct credential_settings *credential; /* NULL: none needed */
@@ -115,11 +126,16 @@ struct fleet_view {
 	struct breaker_rules rules;       /* of a deployment's owner */
 	struct breaker_rules rules_apart; /* of other shards: failures in a row alone */
 	unsigned option_count, deployment_count, shard_count;
-	struct fleet_option *options;          /* model by model, as declared */
-	unsigned *first_option;                /* by the model's index, and one behind the last */
-	struct fleet_deployment **deployments; /* each once */
-	struct retry_budget *budgets;          /* of each shard, by the model's index */
-	struct hedge_share *hedges;            /* likewise */
+	struct fleet_option *options; /* model by model, as declared; then those of failovers */
+	unsigned *first_option;       /* by the model's index, and one behind the last */
+	unsigned *first_connection;   /* likewise: a model's last options are connections, sorted by workspace */
+	struct fleet_deployment **deployments;  /* each once */
+	const struct fleet_option **first_uses; /* of each of these */
+	unsigned failover_count;
+	struct failover *failovers;   /* failover.h */
+	struct sticky_table *sticky;  /* the fleet's, which shards write */
+	struct retry_budget *budgets; /* of each shard, by the model's index */
+	struct hedge_share *hedges;   /* likewise */
 };
 
 int fleet_open(struct fleet **fleet, unsigned shard_count);
@@ -138,6 +154,19 @@ void fleet_view_free(struct fleet_view *view);
 
 /* NULL: this configuration has none of that name. */
 struct fleet_deployment *fleet_view_find(const struct fleet_view *view, struct slice name);
+
+struct fleet_span {
+	const struct fleet_option *first, *end;
+};
+
+/* The options of the model of this index that are one workspace's own (NULL: nobody's), and those that all may use. */
+struct fleet_span fleet_connections(const struct fleet_view *view, unsigned model, const char *workspace);
+
+static inline struct fleet_span fleet_common(const struct fleet_view *view, unsigned model)
+{
+	return (struct fleet_span){
+		view->options + view->first_option[model], view->options + view->first_connection[model]};
+}
 
 static inline unsigned fleet_model_index(const struct fleet_view *view, const struct model_settings *model)
 {

@@ -13,7 +13,16 @@
 #define PROBE_MAX_NS (10 * NS_OF_S)  /* others wait so long for the end of a probe */
 #define PROBE_TURN_NS (NS_OF_S / 20) /* after the shard that opened it, each other one in its turn */
 
-enum news_kind { NEWS_OPENED, NEWS_PROBE, NEWS_CLOSED, NEWS_COOLING, NEWS_REJECTED, NEWS_FORBIDDEN, NEWS_RESET };
+enum news_kind {
+	NEWS_OPENED,
+	NEWS_PROBE,
+	NEWS_CLOSED,
+	NEWS_COOLING,
+	NEWS_ALL_COOLING,
+	NEWS_REJECTED,
+	NEWS_FORBIDDEN,
+	NEWS_RESET
+};
 
 struct news {
 	struct letter message;
@@ -23,6 +32,7 @@ struct news {
 	bool by_rate;
 	uint32_t number; /* doublings, or probes that succeeded, or how many in a row */
 	uint64_t until_ns;
+	struct cooling cooling;
 };
 
 static struct deployment_state *state_of(struct fleet_deployment *d, const struct shard *shard)
@@ -44,9 +54,10 @@ static void show(struct fleet_deployment *d, const struct shard *shard)
 	metric_set(&s->shown_in_flight, s->in_flight);
 	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++)
 		metric_set(&s->shown_ewma_ns[kind], balance_latest(s->ewma[kind])->value_ns);
-	metric_set(&c->shown_cooling_until_ns, c->cooling_until_ns);
-	metric_set(&c->shown_rejected_until_ns,
-		c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns);
+	metric_set(&s->shown_cooling_until_ns, s->cooling.until_ns);
+	metric_set(&s->shown_forbidden_until_ns, s->forbidden_until_ns);
+	metric_set(&c->shown_cooling_until_ns, c->cooling.until_ns);
+	metric_set(&c->shown_rejected_until_ns, c->rejected_until_ns);
 }
 
 static void reset(struct fleet_deployment *d, const struct shard *shard)
@@ -59,8 +70,9 @@ static void reset(struct fleet_deployment *d, const struct shard *shard)
 	s->room = (struct rate_room){0};
 	s->forbidden_until_ns = 0;
 	s->forbidden = 0;
-	c->cooling_until_ns = c->rejected_until_ns = 0;
-	c->coolings = c->rejections = 0;
+	s->cooling = c->cooling = (struct cooling){0};
+	c->rejected_until_ns = 0;
+	c->rejections = 0;
 	show(d, shard);
 }
 
@@ -81,8 +93,10 @@ static void hear(struct news *news)
 		breaker_heard_closed(&s->breaker, shard_now_ns(news->to));
 		break;
 	case NEWS_COOLING:
-		c->cooling_until_ns = news->until_ns;
-		c->coolings = news->number;
+		s->cooling = news->cooling;
+		break;
+	case NEWS_ALL_COOLING:
+		c->cooling = news->cooling;
 		break;
 	case NEWS_REJECTED:
 		c->rejected_until_ns = news->until_ns;
@@ -230,26 +244,25 @@ static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
 	return first_ns < most_ns ? first_ns : most_ns;
 }
 
-static enum fleet_change cool(struct fleet_deployment *d, uint64_t wait_ns, struct fleet_shard *own)
+static enum fleet_change cool(
+	struct fleet_deployment *d, enum news_kind kind, uint64_t wait_ns, struct fleet_shard *own)
 {
 	struct shard *shard = own->shard;
-	struct credential_state *c = credential_of(d, shard);
+	struct cooling *cooling =
+		kind == NEWS_COOLING ? &state_of(d, shard)->cooling : &credential_of(d, shard)->cooling;
 	uint64_t now_ns = shard_now_ns(shard);
-	struct news news = {.deployment = d, .kind = NEWS_COOLING};
 
-	/* Calls that were under way together are told together: one cooldown, not one after the other. */
-	if (wait_ns == 0 && c->cooling_until_ns > now_ns)
+	/* Calls that were under way together share one cooldown, and of two stated times the later one holds. */
+	if (wait_ns ? now_ns + wait_ns <= cooling->stated_until_ns : now_ns < cooling->until_ns)
 		return FLEET_SAME;
-	if (wait_ns == 0) {
-		wait_ns = doubled_ns(COOLING_FIRST_NS, ++c->coolings, COOLING_MAX_NS);
+	if (wait_ns) {
+		cooling->stated_until_ns = now_ns + wait_ns;
+	} else {
+		wait_ns = doubled_ns(COOLING_FIRST_NS, ++cooling->guesses, COOLING_MAX_NS);
 		wait_ns += rand_below(&shard->rand, wait_ns / 10 + 1);
 	}
-	if (now_ns + wait_ns <= c->cooling_until_ns)
-		return FLEET_SAME;
-	c->cooling_until_ns = now_ns + wait_ns;
-	news.until_ns = c->cooling_until_ns;
-	news.number = c->coolings;
-	tell(&news, own);
+	cooling->until_ns = now_ns + wait_ns;
+	tell(&(struct news){.deployment = d, .kind = kind, .cooling = *cooling}, own);
 	return FLEET_COOLING;
 }
 
@@ -275,7 +288,8 @@ static enum fleet_change leave_out(struct fleet_deployment *d, const struct flee
 static void forgive(struct fleet_deployment *d, const struct shard *shard)
 {
 	state_of(d, shard)->forbidden = 0;
-	credential_of(d, shard)->coolings = 0;
+	state_of(d, shard)->cooling.guesses = 0;
+	credential_of(d, shard)->cooling.guesses = 0;
 	credential_of(d, shard)->rejections = 0;
 }
 
@@ -304,6 +318,7 @@ static enum breaker_change judge(
 		return breaker_failure(&s->breaker, rules, call->probe, &shard->rand, now_ns);
 	case FLEET_ABANDONED:
 	case FLEET_THROTTLED:
+	case FLEET_ALL_THROTTLED:
 	case FLEET_REJECTED:
 	case FLEET_FORBIDDEN:
 		break;
@@ -340,7 +355,9 @@ enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end
 	if (end->outcome == FLEET_SERVED)
 		forgive(d, shard);
 	else if (end->outcome == FLEET_THROTTLED)
-		result = cool(d, end->wait_ns, own);
+		result = cool(d, NEWS_COOLING, end->wait_ns, own);
+	else if (end->outcome == FLEET_ALL_THROTTLED)
+		result = cool(d, NEWS_ALL_COOLING, end->wait_ns, own);
 	else if (end->outcome == FLEET_REJECTED)
 		result = leave_out(d, call->view, NEWS_REJECTED, &c->rejected_until_ns, &c->rejections, own);
 	else if (end->outcome == FLEET_FORBIDDEN)

@@ -39,9 +39,10 @@ enum fleet_outcome {
 	FLEET_ABANDONED, /* nothing is known */
 	FLEET_OUTRUN,    /* no more than that it took longer than that */
 	FLEET_FAULT,
-	FLEET_THROTTLED, /* to come back in `wait_ns`; 0: it does not say */
-	FLEET_REJECTED,  /* the credential is no good */
-	FLEET_FORBIDDEN  /* nor is it for this model */
+	FLEET_THROTTLED,     /* to come back in `wait_ns`; 0: it does not say */
+	FLEET_ALL_THROTTLED, /* the same for all models of its credential */
+	FLEET_REJECTED,      /* the credential is no good */
+	FLEET_FORBIDDEN      /* nor is it for this model */
 };
 
 struct fleet_end {

@@ -4,6 +4,7 @@
 #include "route/fleet/affinity.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -27,7 +28,7 @@ void plan_verdict(struct plan *plan, const struct model_settings *model, enum re
 		plan->verdicts[plan->verdict_count++] = (struct receipt_candidate){slice_of_string(model->id), verdict};
 }
 
-static const char *api_capability(enum api api)
+const char *plan_capability(enum api api)
 {
 	switch (api) {
 	case API_COMPLETIONS:
@@ -87,7 +88,7 @@ static enum receipt_verdict judge_state(
 	*until_ns = c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns;
 	if (*until_ns > r->now_ns)
 		return VERDICT_NO_CREDENTIAL;
-	*until_ns = c->cooling_until_ns;
+	*until_ns = MAX(c->cooling.stated_until_ns, s->cooling.stated_until_ns);
 	if (*until_ns > r->now_ns)
 		return VERDICT_COOLING;
 	*until_ns = rate_room_full_until_ns(&s->room, r->tokens, r->now_ns);
@@ -103,6 +104,21 @@ static enum receipt_verdict judge_state(
 	return VERDICT_CHOSEN;
 }
 
+/* When the cooldown ends that the gateway chose itself, after a 429 without a time. */
+static uint64_t guessed_until_ns(const struct plan_request *r, const struct fleet_deployment *d)
+{
+	return MAX(d->credential->states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
+}
+
+static void offer_last_resort(struct plan *plan, const struct candidate *candidate)
+{
+	if (plan->has_last_resort)
+		return;
+	plan->has_last_resort = true;
+	plan->last_resort = *candidate;
+	plan->last_resort.last_resort = true;
+}
+
 static void leave_aside(struct plan *plan, const struct plan_request *r, const struct candidate *candidate,
 	enum receipt_verdict verdict, uint64_t until_ns)
 {
@@ -111,20 +127,8 @@ static void leave_aside(struct plan *plan, const struct plan_request *r, const s
 	plan_verdict(plan, candidate->model, verdict);
 	if (until_ns > r->now_ns && (plan->again_ns == 0 || until_ns < plan->again_ns))
 		plan->again_ns = until_ns;
-	if (verdict != VERDICT_BREAKER_OPEN || !breaker->by_rate || breaker->state != BREAKER_OPEN ||
-		plan->has_last_resort)
-		return;
-	plan->has_last_resort = true;
-	plan->last_resort = *candidate;
-	plan->last_resort.last_resort = true;
-}
-
-/* Another workspace's credential: nobody hears of it. */
-static bool is_anothers(const struct plan_request *r, const struct fleet_option *option)
-{
-	const char *owner = option->credential ? option->credential->workspace : NULL;
-
-	return owner && (!r->workspace || strcmp(owner, r->workspace) != 0);
+	if (verdict == VERDICT_BREAKER_OPEN && breaker->by_rate && breaker->state == BREAKER_OPEN)
+		offer_last_resort(plan, candidate);
 }
 
 static void judge_option(
@@ -139,10 +143,15 @@ static void judge_option(
 	enum receipt_verdict verdict = judge_settings(r, option, candidate.dialect);
 	uint64_t until_ns = 0;
 
-	if (verdict == VERDICT_CHOSEN && r->can_serve && !r->can_serve(r->context, &candidate))
-		verdict = VERDICT_NO_CAPABILITY;
+	if (verdict == VERDICT_CHOSEN && r->judge)
+		verdict = r->judge(r->context, &candidate);
 	if (verdict == VERDICT_CHOSEN)
 		verdict = judge_state(r, option, &until_ns);
+	if (verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
+		verdict = VERDICT_COOLING;
+		until_ns = guessed_until_ns(r, option->of);
+		offer_last_resort(plan, &candidate);
+	}
 	if (verdict != VERDICT_CHOSEN)
 		leave_aside(plan, r, &candidate, verdict, until_ns);
 	else if (choice->count < PLAN_CANDIDATES_MAX)
@@ -238,14 +247,36 @@ static void prefer(const struct plan_request *r, struct choice *choice)
 	}
 }
 
+static bool is_connection(const struct candidate *candidate)
+{
+	return candidate->credential && candidate->credential->workspace;
+}
+
 /* The workspace's own credentials before all others; stable. */
 static void put_own_first(struct choice *choice)
 {
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < choice->count; i++)
-		if (choice->candidates[i].credential && choice->candidates[i].credential->workspace)
+		if (is_connection(&choice->candidates[i]))
 			move_up(choice->candidates, i, count++);
+}
+
+static bool judge_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
+{
+	bool has_api = model_can(model, plan_capability(r->api));
+
+	if (has_api && (!r->stream || model_can(model, "streaming")))
+		return true;
+	plan->lacks_streaming |= has_api;
+	plan_verdict(plan, model, VERDICT_NO_CAPABILITY);
+	return false;
+}
+
+static void judge_span(struct plan *plan, const struct plan_request *r, struct choice *choice, struct fleet_span span)
+{
+	for (const struct fleet_option *option = span.first; option < span.end; option++)
+		judge_option(plan, r, choice, option);
 }
 
 void plan_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
@@ -255,13 +286,10 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 
 	choice.model = model;
 	choice.count = 0;
-	if (!model_can(model, api_capability(r->api)) || (r->stream && !model_can(model, "streaming"))) {
-		plan_verdict(plan, model, VERDICT_NO_CAPABILITY);
+	if (!judge_model(plan, r, model))
 		return;
-	}
-	for (unsigned i = r->view->first_option[index]; i < r->view->first_option[index + 1]; i++)
-		if (!is_anothers(r, &r->view->options[i]))
-			judge_option(plan, r, &choice, &r->view->options[i]);
+	judge_span(plan, r, &choice, fleet_connections(r->view, index, r->workspace));
+	judge_span(plan, r, &choice, fleet_common(r->view, index));
 	own = fill_first(&choice);
 	if (own > 1 && r->conversation.size)
 		keep_together(r, &choice, own);
@@ -272,6 +300,35 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 	put_own_first(&choice);
 	for (unsigned i = 0; i < choice.count && plan->candidate_count < PLAN_CANDIDATES_MAX; i++)
 		plan->candidates[plan->candidate_count++] = choice.candidates[i];
+}
+
+void plan_option(struct plan *plan, const struct plan_request *r, const struct fleet_option *option)
+{
+	struct choice choice = {.model = option->model};
+
+	if (judge_model(plan, r, option->model))
+		judge_option(plan, r, &choice, option);
+	if (choice.count && plan->candidate_count < PLAN_CANDIDATES_MAX)
+		plan->candidates[plan->candidate_count++] = choice.candidates[0];
+}
+
+static bool ranks_alike(const struct plan_request *r, const struct candidate *a, const struct candidate *b)
+{
+	const uint8_t *ranks = r->provider_ranks;
+
+	return a->model == b->model && is_connection(a) == is_connection(b) &&
+	       (!ranks || ranks[a->deployment->provider] == ranks[b->deployment->provider]);
+}
+
+void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credential)
+{
+	struct candidate *candidates = plan->candidates;
+
+	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++)
+		if (candidates[i].option->of->credential->number == credential) {
+			move_up(candidates, i, 0);
+			return;
+		}
 }
 
 void plan_end(struct plan *plan)

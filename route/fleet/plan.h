@@ -18,7 +18,7 @@ struct candidate {
 	const struct credential_settings *credential; /* NULL: none needed */
 	const struct dialect *dialect;
 	const struct fleet_option *option;
-	bool last_resort;  /* its breaker is open, and nothing else is left */
+	bool last_resort;  /* it would be skipped, but nothing else is left */
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 };
 
@@ -34,8 +34,8 @@ struct plan_request {
 	const char *workspace; /* whose own credentials go first; NULL: nobody's */
 	/* What tells one conversation from others (route/fleet/affinity.h); NULL data: nothing does. */
 	struct slice conversation;
-	/* Whether what the request asks for can be said in its dialect; NULL: always. */
-	bool (*can_serve)(void *context, const struct candidate *candidate);
+	/* VERDICT_CHOSEN, or why what the request holds cannot go there; NULL: it can go anywhere. */
+	enum receipt_verdict (*judge)(void *context, const struct candidate *candidate);
 	void *context;
 	const uint8_t
 		*provider_ranks; /* by index: the least first, PLAN_PROVIDER_EXCLUDED: not at all; NULL: all alike */
@@ -43,8 +43,11 @@ struct plan_request {
 
 struct plan { /* plan_begin() empties it */
 	unsigned candidate_count, verdict_count;
-	uint32_t verdicts_given; /* 1 << enum receipt_verdict, of all that were skipped */
-	uint64_t again_ns;       /* when the first that is skipped for a time is back; 0: none is */
+	uint32_t verdicts_given;        /* 1 << enum receipt_verdict, of all that were skipped */
+	uint64_t again_ns;              /* when the first that is skipped for a time is back; 0: none is */
+	uint64_t conversation;          /* route/fleet/sticky.h; 0: there is no choice to remember */
+	struct slice refused_reference; /* the field for which a shared credential was skipped */
+	bool lacks_streaming;           /* a model was skipped for that */
 	bool has_last_resort;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
@@ -55,10 +58,19 @@ void plan_begin(struct plan *plan);
 /* Appends a model's candidates behind those that are there. */
 void plan_model(struct plan *plan, const struct plan_request *request, const struct model_settings *model);
 
+/* Appends one option, if it can serve. */
+void plan_option(struct plan *plan, const struct plan_request *request, const struct fleet_option *option);
+
+/* Of the first model's candidates, the one at this credential goes first, unless more than balance put it behind. */
+void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);
+
+/* The capability that an API needs, as the configuration names it. */
+const char *plan_capability(enum api api);
+
 /* A model that may not be used at all. */
 void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict);
 
-/* After the last model: when nothing is left, what only its share of failures has put out of use is tried after all. */
+/* After the last model: if nothing is left, one that is out for its error rate or a guessed cooldown is tried. */
 void plan_end(struct plan *plan);
 
 /*

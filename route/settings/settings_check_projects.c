@@ -5,6 +5,7 @@
 #include "core/nearest.h"
 #include "core/text.h"
 #include "proto/json/json_schema.h"
+#include "route/settings/preferences.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,8 +82,17 @@ static bool refer_each(const struct settings *settings, const struct strings *na
 	return true;
 }
 
-static bool refer_credential(const struct settings *settings, const char *name, struct endpoint_complaint *complaint)
+static bool refer_credential(const struct settings *settings, const char *entry, struct endpoint_complaint *complaint)
 {
+	struct slice upstream = slice_of_string(entry), pair = slice_cut(&upstream, ':');
+	char name[sizeof(complaint->message)];
+
+	if (upstream.data && !check_model_id(upstream)) {
+		snprintf(complaint->message, sizeof(complaint->message),
+			"\"%.128s\" names no model (expected PROVIDER/CREDENTIAL:UPSTREAM_MODEL)", entry);
+		return false;
+	}
+	snprintf(name, sizeof(name), "%.*s", (int)pair.size, pair.data);
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		for (unsigned k = 0; k < settings->providers[i].credential_count; k++)
 			if (!settings->providers[i].credentials[k].workspace &&
@@ -148,6 +158,43 @@ bool settings_check_routing(const struct settings *settings, uint32_t rows, stru
 	return true;
 }
 
+bool settings_check_preferences(const struct settings *settings, const struct routing_preferences *preferences,
+	struct endpoint_complaint *complaint)
+{
+	complaint->member = "default_model";
+	if (!refer_model(settings, preferences->default_model, complaint))
+		return false;
+	complaint->member = "fallback_chain";
+	if (!refer_each(settings, &preferences->fallback_chain, refer_one_model, complaint))
+		return false;
+	complaint->member = "allowed_providers";
+	if (!refer_each(settings, &preferences->allowed_providers, refer_provider, complaint))
+		return false;
+	complaint->member = "blocked_providers";
+	return refer_each(settings, &preferences->blocked_providers, refer_provider, complaint);
+}
+
+static void check_preferences(
+	struct settings_load *load, const struct routing_preferences *preferences, const struct config_node *owner)
+{
+	struct endpoint_complaint complaint;
+
+	if (!settings_check_preferences(load->settings, preferences, &complaint))
+		settings_error(load, config_member(owner, "routing"), complaint.member, "%s", complaint.message);
+}
+
+static void check_all_preferences(struct settings_load *load)
+{
+	const struct settings *settings = load->settings;
+	const struct config_entry *entry = settings_entries(load, "workspaces");
+
+	for (unsigned i = 0; entry && i < settings->workspace_count; i++, entry = entry->next)
+		check_preferences(load, &settings->workspaces[i].routing, entry->value);
+	entry = settings_entries(load, "keys");
+	for (unsigned i = 0; entry && i < settings->key_count; i++, entry = entry->next)
+		check_preferences(load, &settings->keys[i].routing, entry->value);
+}
+
 const char *settings_same_slug(const struct project_settings *project)
 {
 	for (unsigned i = 0; i < project->endpoint_count; i++)
@@ -201,4 +248,5 @@ void settings_check_projects(struct settings_load *load)
 
 	for (unsigned i = 0; i < load->settings->project_count; i++, entry = entry ? entry->next : NULL)
 		check_project(load, &load->settings->projects[i], entry ? entry->value : load->root);
+	check_all_preferences(load);
 }

@@ -127,7 +127,7 @@ static void outcomes(void **state)
 		assert_int_equal(metric_get(&s->shown_in_flight), 0);
 		assert_int_equal(s->ewma[BALANCE_UNARY][0].value_ns, table[i].ewma_ns);
 		assert_int_equal(
-			w->credential->cooling_until_ns, table[i].cooling_ns ? 1000 * S + table[i].cooling_ns : 0);
+			w->x->states[0].cooling.until_ns, table[i].cooling_ns ? 1000 * S + table[i].cooling_ns : 0);
 		assert_int_equal(
 			w->credential->rejected_until_ns, table[i].rejected_ns ? 1000 * S + table[i].rejected_ns : 0);
 		assert_int_equal(s->forbidden_until_ns, table[i].forbidden_ns ? 1000 * S + table[i].forbidden_ns : 0);
@@ -145,17 +145,28 @@ static void coolings_double(void **state)
 	for (size_t i = 0; i < COUNT(seconds); i++) {
 		assert_int_equal(call(w, FLEET_THROTTLED, 0), FLEET_COOLING);
 		assert_in_range(
-			w->credential->cooling_until_ns - w->shard.now_ns, seconds[i] * S, seconds[i] * S * 11 / 10);
+			w->x->states[0].cooling.until_ns - w->shard.now_ns, seconds[i] * S, seconds[i] * S * 11 / 10);
 		assert_int_equal(call(w, FLEET_THROTTLED, 0), FLEET_SAME); /* was under way with it */
-		w->shard.now_ns = w->credential->cooling_until_ns;
+		w->shard.now_ns = w->x->states[0].cooling.until_ns;
 	}
 	call(w, FLEET_SERVED, 0);
 	call(w, FLEET_THROTTLED, 0);
-	assert_true(w->credential->cooling_until_ns - w->shard.now_ns <= S * 11 / 10);
+	assert_true(w->x->states[0].cooling.until_ns - w->shard.now_ns <= S * 11 / 10);
 	/* The longer word holds. */
 	call(w, FLEET_THROTTLED, 90 * S);
 	assert_int_equal(call(w, FLEET_THROTTLED, 5 * S), FLEET_SAME);
-	assert_int_equal(w->credential->cooling_until_ns - w->shard.now_ns, 90 * S);
+	assert_int_equal(w->x->states[0].cooling.until_ns - w->shard.now_ns, 90 * S);
+}
+
+static void a_limit_is_one_models_unless_told_otherwise(void **state)
+{
+	struct world *w = *state;
+
+	call(w, FLEET_THROTTLED, 7 * S);
+	assert_int_equal(w->y->states[0].cooling.until_ns, 0);
+	assert_int_equal(w->credential->cooling.until_ns, 0);
+	call(w, FLEET_ALL_THROTTLED, 7 * S);
+	assert_int_equal(w->credential->cooling.stated_until_ns, 1007 * S);
 }
 
 static void rejections_double(void **state)
@@ -260,6 +271,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(outcomes),
 		TEST(coolings_double),
+		TEST(a_limit_is_one_models_unless_told_otherwise),
 		TEST(rejections_double),
 		TEST(a_breaker_opens_and_closes),
 		TEST(a_provider_has_its_bound),

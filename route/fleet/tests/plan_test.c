@@ -160,9 +160,9 @@ static void verdicts(void **state)
 
 	breaker_heard_open(&one->breaker, NOW + 5 * S, 1, false);
 	expect(w, "m", "a/two/x a/three/x b/default/x | breaker_open");
-	two->cooling_until_ns = NOW + 1;
+	two->cooling.until_ns = NOW + 1;
 	expect(w, "m", "a/three/x b/default/x | breaker_open cooling");
-	two->cooling_until_ns = NOW;
+	two->cooling.until_ns = NOW;
 	two->rejected_until_ns = NOW + 3 * S;
 	expect(w, "m", "a/three/x b/default/x | breaker_open no_credential");
 	find(w, "a/three/x")->states[1].forbidden_until_ns = NOW + 7 * S;

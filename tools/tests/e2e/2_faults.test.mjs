@@ -9,7 +9,7 @@ const UNARY = [
   ["mock-status-422", 422],
   ["mock-status-401", 502, "upstream_error"],
   ["mock-status-403", 502, "upstream_error"],
-  ["mock-status-404", 502, "upstream_error"],
+  ["mock-status-404", 404, "not_found_error"],
   ["mock-status-409", 502, "upstream_error"],
   ["mock-status-429", 429, "rate_limit_exceeded"],
   ["mock-retry-after-7", 429, "rate_limit_exceeded"],
@@ -59,7 +59,7 @@ const tests = {
         assert.equal(answer.headers.get("retry-after"), "7");
         assert.equal(error.retry_after_seconds, 7);
       }
-      if (answer.status >= 502 && type) assert.equal(answer.headers.get("x-should-retry"), "false", model);
+      if (answer.status >= 502 && type) assert.equal(answer.headers.get("x-should-retry"), answer.status === 503 ? null : "false", model);
       await served(world);
     }
   },

@@ -463,7 +463,7 @@ const tests = {
       assert.equal(response.status, 429, kind);
       assert.match(response.headers.get("content-type"), /^application\/json/);
       assert.match(response.headers.get("retry-after"), seconds instanceof RegExp ? seconds : new RegExp(`^${seconds}$`), kind);
-      assert.equal(response.headers.get("x-should-retry"), "false");
+      assert.equal(response.headers.get("x-should-retry"), null);
       assert.equal((await response.json()).error.type, "rate_limit_exceeded");
     }
     await forgive(world);

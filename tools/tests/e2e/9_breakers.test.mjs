@@ -224,16 +224,16 @@ const breakers = {
 };
 
 const credentials = {
-  async "429 with Retry-After cools the credential; the next one serves; it is no failure"(world) {
+  async "429 with Retry-After cools the deployment; the next one serves; it is no failure"(world) {
     await fresh(world);
     world.provider.behave = (name, key) => (key === "first" ? { status: 429, headers: { "retry-after": "60" } } : {});
     const answer = await ask(world, "t/keys");
     assert.equal(answer.status, 200);
     assert.equal((await receipt(world, answer)).execution.credential, "second");
     assert.deepEqual((await receipt(world, await ask(world, "t/keys"))).verdicts, ["t/keys cooling", "t/keys chosen"]);
-    // All models of the credential cool.
-    assert.deepEqual((await receipt(world, await ask(world, "t/other"))).verdicts, ["t/other cooling", "t/other chosen"]);
-    assert.equal(world.provider.calls.filter(({ key }) => key === "first").length, 1);
+    // Another model of that credential is still asked.
+    assert.deepEqual((await receipt(world, await ask(world, "t/other"))).verdicts, ["t/other failed", "t/other chosen"]);
+    assert.equal(world.provider.calls.filter(({ key }) => key === "first").length, 2);
     const alone = await ask(world, "t/first");
     assert.equal(alone.status, 429);
     assert.equal(alone.error.code, "upstream_rate_limited");

@@ -100,7 +100,7 @@ const tests = {
     assert.deepEqual((await test(world, wrong)).error, { kind: "credential", message: "Incorrect key." });
     const { provider } = world;
     for (const [status, body, error] of [
-      [401, JSON.stringify({ error: { message: `Incorrect key: ${SECRET}` } }), { kind: "credential", message: null }],
+      [401, JSON.stringify({ error: { message: `Incorrect key: ${SECRET}` } }), { kind: "credential", message: "Incorrect key: [redacted]" }],
       [429, JSON.stringify({ error: { message: "Slow down." } }), { kind: "rate_limited", message: "Slow down." }],
       [500, "<html>no</html>", { kind: "status", message: null }]]) {
       Object.assign(provider, { status, body });

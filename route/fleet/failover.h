@@ -1,0 +1,28 @@
+/*
+ * The deployments that endpoints' `failover` lists add to those of their models. An entry is PROVIDER/CREDENTIAL, which
+ * is asked for the same upstream model, or PROVIDER/CREDENTIAL:UPSTREAM_MODEL.
+ */
+#ifndef ROUTE_FLEET_FAILOVER_H
+#define ROUTE_FLEET_FAILOVER_H
+
+#include "route/fleet/fleet.h"
+
+struct failover {
+	const char *entry;
+	const struct model_settings *replaces; /* NULL: `auto` */
+	const struct model_settings *model;    /* that it is named, allowed and billed as */
+	struct deployment_settings deployment;
+	const struct credential_settings *credential;
+	const struct fleet_option *option;
+};
+
+/* Sets view->failovers from view->settings, all but their options. False: memory is out. */
+bool failover_list(struct fleet_view *view);
+
+/* What `entry` adds to a call of `model`, which is NULL for `auto`. NULL: nothing. */
+const struct fleet_option *failover_find(
+	const struct fleet_view *view, const char *entry, const struct model_settings *model);
+
+bool failover_names(const char *entry, const struct fleet_option *option);
+
+#endif
