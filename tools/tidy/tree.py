@@ -5,7 +5,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = [".ci", "bench", "core", "docs", "fuzz", "proto", "route", "store", "tls", "tools"]
-SKIPPED = {"node_modules", "corpus", "__pycache__"}
+SKIPPED = {"node_modules", ".venv", "corpus", "__pycache__"}
 C_SUFFIXES = (".c", ".h", ".cc")
 
 

@@ -18,7 +18,9 @@ const WRONG_EXAMPLES = [
   [fenced("sh", "true"), /unknown command/],
   [fenced("yaml", "routing: { hedges: true }"), /exit status 1/],
   [fenced("js", 'import OpenAI from "openai";'), /must set baseURL/],
-  [fenced("python", "print(1)"), /unknown kind/],
+  [fenced("python", "print(1)"), /must set base_url/],
+  [fenced("python", 'base_url="http://127.0.0.1:8080"\nprint(1)  # prints: 2'), /but the output is/],
+  [fenced("ruby", "puts 1"), /unknown kind/],
   ["Text.\n\n    make test\n", /fenced block/],
 ];
 

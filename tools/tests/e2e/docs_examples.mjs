@@ -3,12 +3,13 @@
 //   console   "$ command" lines, each followed by its output; "…" stands for any text, and spacing is free
 //   sh        commands without output
 //   js        a module; its "// prints: " comments are its output
+//   python    a script; its "# prints: " comments are its output
 //   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
 //   json      must parse
 //   c         must be an excerpt of the source
 //   text      a diagram or a format, never a command
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { issue } from "./certificates.mjs";
@@ -152,6 +153,14 @@ async function runModule(demo, text) {
   assertOutput(execute(demo, process.execPath, "--no-warnings", "example.mjs"), captures(text, /\/\/ prints: (.*)/g).join("\n"));
 }
 
+async function runPython(demo, text) {
+  assert.ok(text.includes(`base_url="${DEMO_URL}`), "a Python example must set base_url to the demo");
+  fs.writeFileSync(demo.at("example.py"), localized(demo, text));
+  execFileSync(path.join(ROOT, "tools/setup/python_clients")); // here, because pip needs the developer's environment
+  await demo.start();
+  assertOutput(execute(demo, path.join(ROOT, "tools/tests/python"), "example.py"), captures(text, /# prints: (.*)/g).join("\n"));
+}
+
 function checkConfiguration(demo, text) {
   const own = captures(text, /^(\w+):/gm);
   const complete = own.includes("admin") && own.includes("providers");
@@ -171,6 +180,7 @@ const KINDS = {
   console: runConsole,
   sh: runShell,
   js: runModule,
+  python: runPython,
   yaml: checkConfiguration,
   json: (_, text) => JSON.parse(text),
   c: checkExcerpt,
