@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "proto/json/json_arena.h"
 #include "route/attempt/form.h"
+#include "route/fleet/allowed.h"
 #include "route/kept/conversation.h"
 
 #include <assert.h>
@@ -89,12 +90,17 @@ static bool lacks_model(const struct json_parser *json)
 	return model == JSON_NONE ? json_type(json, 0) == JSON_OBJECT : json_type(json, model) == JSON_NULL;
 }
 
+static const char *default_model(const struct request *request)
+{
+	return routing_default_model(request->settings, request->workspace, request->key);
+}
+
 /* `auto` chooses among chat models alone: each model of another API serves a purpose of its own. */
 static bool takes_default_model(const struct payload *payload)
 {
 	if (payload->form || payload->api == API_MODERATIONS)
 		return false;
-	return payload_is_chat(payload) || strcmp(payload->request->settings->routing.default_model, "auto") != 0;
+	return payload_is_chat(payload) || strcmp(default_model(payload->request), "auto") != 0;
 }
 
 /* NULL data: memory is out. */
@@ -118,7 +124,7 @@ static struct slice body_with_model(const struct payload *payload, const char *m
 
 static bool name_default_model(struct payload *payload, struct api_error *refusal)
 {
-	struct slice named = body_with_model(payload, payload->request->settings->routing.default_model);
+	struct slice named = body_with_model(payload, default_model(payload->request));
 
 	if (!named.data)
 		return refuse_memory(refusal);
