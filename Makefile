@@ -34,7 +34,7 @@ include tools/setup/versions.mk
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
-	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node
+	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python soak
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -85,14 +85,17 @@ check-packages:
 
 setup:
 	$(Q)tools/setup/packages install build
-	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)tools/setup/dependencies $(DEPS) renew
 
-# Two goals, so that `make test` can run them side by side.
+# Separate goals, so that `make test` can run them side by side.
 setup-libraries:
 	$(Q)MAKEFLAGS= tools/setup/dependencies $(DEPS)
 
 setup-node:
 	$(Q)tools/setup/node_modules
+
+setup-python:
+	$(Q)tools/setup/python_clients
 
 $(liburing)/recipe $(wolfssl)/recipe &: tools/setup/dependencies tools/setup/versions.mk | $B/packages
 	$(Q)tools/setup/dependencies $(DEPS)
@@ -194,10 +197,13 @@ all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 # The dependency on the whole configuration becomes one on the options that the file and its headers name.
 option_deps = $(Q)tools/kconfig/option_deps $B $@ $(@:.o=.d)
 
-$B/%.o: %.c $B/flags | $(auto_conf) $(libraries)
+# A renewed wolfSSL may have other headers, and -MMD does not follow those of libraries.
+$B/%.o: %.c $B/flags $(wildcard $(wolfssl)/revision) | $(auto_conf) $(libraries)
 	$(call say,CC,$@) mkdir -p $(@D)
-	$(Q)$(CC) $(c_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
+	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
+
+$B/tools/cli_features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
 
 $B/%.o: %.cc $B/flags | $(auto_conf) $(libraries)
 	$(call say,CXX,$@) mkdir -p $(@D)
@@ -278,9 +284,10 @@ remake = $(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),
 test:
 	$(Q)tools/setup/packages install test
 	$(Q)$(remake) setup-libraries setup-node
-	$(Q)$(remake) all unit-tests $B/instructions
+	$(Q)$(remake) setup-python all unit-tests $B/instructions
 	$(Q)$(MAKE) fuzz-builds
 	-$(Q)$(remake) -k plants
+	-$(Q)timeout 30 tools/setup/dependencies $(DEPS) compare
 	$(Q)tools/tests/all $B
 
 # What the quick part, in `make test`, does once or on a small scale, and the rest: some minutes. PART: of a case's name.
@@ -289,6 +296,12 @@ faults:
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)$(remake) all
 	$(Q)tools/tests/node tools/tests/faults/main.mjs $B full '$(PART)'
+
+soak:
+	$(Q)tools/setup/packages install faults
+	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)tools/tests/node bench/soak.mjs $B $(MINUTES)
 
 # SEEDS=1000000 for a night.
 SEEDS ?= 1000
@@ -404,11 +417,14 @@ lint:
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/tidy/lint.py
 
 example := $(DESTDIR)$(PREFIX)/share/doc/tollgate/examples/tollgate.yaml
+service := $(DESTDIR)$(PREFIX)/lib/systemd/system/tollgate.service
 
 install: $B/tollgate
 	install -D -m 755 $B/tollgate $(DESTDIR)$(PREFIX)/bin/tollgate
 	install -D -m 644 tools/man/tollgate.1 $(DESTDIR)$(PREFIX)/share/man/man1/tollgate.1
-	install -D -m 644 tools/demo/demo.yaml $(example)
+	install -D -m 644 tools/install/tollgate.yaml $(example)
+	install -D -m 644 tools/install/tollgate.service $(service)
+	sed -i 's|@PREFIX@|$(PREFIX)|' $(service)
 
 # One entry an object, by what would compile it.
 compile_commands.json: $(auto_conf)
@@ -431,4 +447,5 @@ help:
 
 .PHONY: all train setup check-packages menuconfig defconfig olddefconfig savedefconfig unit unit-tests test faults sim sim-check plants run \
 	bench bench-lookup bench-micro bench-profile bench-keep bench-compare fuzz fuzz-builds fuzz-programs fuzz-smoke strace-check \
-	bench-instructions docs lint setup-libraries setup-node valgrind tidy install clean distclean help compile_commands.json
+	bench-instructions docs lint setup-libraries setup-node setup-python soak \
+	valgrind tidy install clean distclean help compile_commands.json

@@ -6,14 +6,21 @@
 #include <getopt.h>
 #include <liburing.h>
 #include <llhttp.h>
+#include <seccomp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
 #include <xxhash.h>
 #include <yaml.h>
+#include <zlib.h>
 
-enum { VERSION_BYTES = 32, LIBRARIES_MAX = 8 };
+/* The Makefile passes what tools/setup/dependencies recorded. Release 0.1.0 recorded nothing. */
+#ifndef WOLFSSL_REVISION
+#define WOLFSSL_REVISION "unknown"
+#endif
+
+enum { VERSION_BYTES = 48, LIBRARIES_MAX = 11 };
 
 static const char help[] =
 	"usage: tollgate features [--json]\n"
@@ -68,12 +75,15 @@ static unsigned read_versions(struct library *libraries)
 	} while (0)
 	LIBRARY("liburing", "%d.%d", io_uring_major_version(), io_uring_minor_version());
 	LIBRARY("wolfssl", "%s", wolfSSL_lib_version());
+	LIBRARY("wolfssl-revision", "%s", WOLFSSL_REVISION);
 	LIBRARY("rocksdb", "%s", library_version_rocksdb());
 	LIBRARY("simdjson", "%s", library_version_simdjson());
 	LIBRARY("llhttp", "%d.%d.%d", LLHTTP_VERSION_MAJOR, LLHTTP_VERSION_MINOR, LLHTTP_VERSION_PATCH);
 	LIBRARY("c-ares", "%s", ares_version(NULL));
 	LIBRARY("libyaml", "%s", yaml_get_version_string());
 	LIBRARY("xxhash", "%d.%d.%d", XXH_VERSION_MAJOR, XXH_VERSION_MINOR, XXH_VERSION_RELEASE);
+	LIBRARY("zlib", "%s", zlibVersion());
+	LIBRARY("libseccomp", "%u.%u.%u", seccomp_version()->major, seccomp_version()->minor, seccomp_version()->micro);
 #undef LIBRARY
 	return count;
 }

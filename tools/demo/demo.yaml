@@ -1,5 +1,5 @@
-# A gateway in front of one provider. `make run` points it at the simulator; give it a real provider with
-#   OPENAI_BASE_URL=https://api.openai.com/v1 OPENAI_API_KEY=... TOLLGATE_MASTER_KEY=... DEMO_KEY=... tollgate run -c FILE
+# The gateway of `make run`, in front of the simulator. Its keys are public: for real use, start from
+# tools/install/tollgate.yaml.
 listen:
   - address: 127.0.0.1:${TOLLGATE_PORT:-8080}
 admin:

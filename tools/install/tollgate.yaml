@@ -1,0 +1,29 @@
+# A gateway in front of one provider. It needs four variables. Make the three that are yours with: openssl rand -hex 32
+# After each change, `tollgate check --strict -c FILE` says what is open.
+listen:
+  - address: 127.0.0.1:8080
+  # To serve other hosts:
+  # - address: 0.0.0.0:8443
+  #   tls: { cert: /etc/tollgate/server.pem, key: /etc/tollgate/server.key }
+admin:
+  master_key: ${TOLLGATE_MASTER_KEY}
+  allow_ips: [127.0.0.1]
+telemetry:
+  metrics_token: ${TOLLGATE_METRICS_TOKEN}
+data_dir: ./data # with the systemd unit: /var/lib/tollgate/data
+
+providers:
+  - name: openai
+    kind: openai
+    credentials:
+      - name: primary
+        api_key: ${OPENAI_API_KEY}
+
+models:
+  - id: openai/gpt-4o-mini
+    provider: openai
+    upstream_model: gpt-4o-mini
+
+keys:
+  - name: app
+    secret: ${APP_KEY}
