@@ -127,6 +127,8 @@ static void warn_of_restart(struct run_config *config, const struct settings *be
 		run_warn(config, "listen and admin.address changed, which needs a restart");
 	if (strcmp(before->data_dir, after->data_dir) != 0)
 		run_warn(config, "data_dir changed, which needs a restart");
+	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
+		run_warn(config, "disk_reserve_bytes changed, which needs a restart");
 	if (before->durability != after->durability)
 		run_warn(config, "durability changed, which needs a restart");
 	if (before->shards != after->shards)

@@ -72,14 +72,15 @@ static void print_store(const struct gateway *gateway, struct text *text)
 	metrics_print_head(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
 		"Receipts appended and not yet committed, in bytes.");
 	metrics_print_sample(text, "tollgate_store_journal_bytes", counts.journal_used_bytes);
-	metrics_print_head(text, "tollgate_sealed_rows", METRICS_GAUGE,
-		"Rows of what is kept sealed, about; what ends has a second one for its end.");
+	metrics_print_head(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.");
 	metrics_print_sample(text, "tollgate_sealed_rows", counts.sealed_rows);
-	metrics_print_head(text, "tollgate_sealed_bytes", METRICS_GAUGE, "What these take, about.");
+	metrics_print_head(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.");
 	metrics_print_sample(text, "tollgate_sealed_bytes", counts.sealed_bytes);
 	metrics_print_head(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
 		"Sealed rows whose time was over, since the start.");
 	metrics_print_sample(text, "tollgate_sealed_expired_total", counts.sealed_expired);
+	metrics_print_head(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.");
+	metrics_print_sample(text, "tollgate_sealed_evicted_total", counts.sealed_evicted);
 	metrics_print_head(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.");
 	metrics_print_sample(text, "tollgate_store_writable", store_writable(gateway->services.store));
 }

@@ -163,6 +163,8 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "log: %s", strerror(-rc));
 		return rc;
 	}
+	options.disk_reserve_bytes = settings->disk_reserve_bytes;
+	options.log = node->gateway.log;
 	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);
 	if (rc < 0)
 		return rc;

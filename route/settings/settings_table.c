@@ -199,7 +199,7 @@ static const struct schema_field root_fields[] = {
 		.meaning = "The directory of the store. A change needs a restart."},
 	ROW_INT("disk_reserve_bytes", struct settings, disk_reserve_bytes, 0, 1ll << 50, "268435456",
 		"With less free space than this in `data_dir`, only receipts and settings are written and no content "
-		"is kept."),
+		"is kept. A change needs a restart."),
 	{.name = "durability",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct settings, durability),
