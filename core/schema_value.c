@@ -205,10 +205,22 @@ static const char *nearest_name(const struct schema_field *field, const struct c
 	return nearest.best;
 }
 
+static bool read_bool(struct slice text, int64_t *value)
+{
+	*value = slice_equal_nocase(text, SLICE("true"));
+	return *value || slice_equal_nocase(text, SLICE("false"));
+}
+
 static bool is_quoted_wrongly(const struct schema_field *field, const struct config_node *node)
 {
-	return node->kind == CONFIG_SCALAR && !node->plain && !node->replaced &&
-	       (field->type == SCHEMA_BOOL || field->type == SCHEMA_INTEGER || field->type == SCHEMA_DECIMAL);
+	int64_t value;
+
+	if (node->kind != CONFIG_SCALAR || node->plain || node->replaced)
+		return false;
+	if (field->type == SCHEMA_BOOL)
+		return read_bool(node->text, &value);
+	return (field->type == SCHEMA_INTEGER || field->type == SCHEMA_DECIMAL) &&
+	       schema_decimal(node->text, field->digits, &value);
 }
 
 void schema_refuse(
@@ -241,12 +253,6 @@ bool schema_accepts(const struct schema_field *field, struct slice text)
 	if (field->check)
 		return field->check(text);
 	return field->max == 0 || (text.size >= (size_t)field->min && text.size <= (size_t)field->max);
-}
-
-static bool read_bool(struct slice text, int64_t *value)
-{
-	*value = slice_equal_nocase(text, SLICE("true"));
-	return *value || slice_equal_nocase(text, SLICE("false"));
 }
 
 static bool read_number(const struct schema_field *field, struct slice text, int64_t *value)

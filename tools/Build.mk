@@ -6,3 +6,5 @@ loadgen-$(CONFIG_TLS) += http_tls.o
 tollgate-y += run.o run_addresses.o run_config.o run_seccomp.o data_dir.o
 test-y += http_answer_test
 http_answer_test-y := http_answer.o
+test-y += run_seccomp_test
+run_seccomp_test-y := run_seccomp.o

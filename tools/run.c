@@ -271,9 +271,9 @@ static void say_ready(const struct run *run)
 	char features[128];
 
 	ring_features_name(ring_features(node_shard(run->node, 0)->ring), features, sizeof(features));
-	fprintf(stderr, "tollgate %s: %u shard%s, %u listener%s, io_uring with %s; ready\n", TOLLGATE_VERSION,
-		run->shard_count, run->shard_count == 1 ? "" : "s", listeners, listeners == 1 ? "" : "s",
-		features[0] ? features : "nothing newer than Linux 6.1");
+	run_say(&run->config, LOG_INFO, "tollgate %s: %u shard%s, %u listener%s, io_uring with %s; ready",
+		TOLLGATE_VERSION, run->shard_count, run->shard_count == 1 ? "" : "s", listeners,
+		listeners == 1 ? "" : "s", features[0] ? features : "nothing newer than Linux 6.1");
 }
 
 /* A half-opened gateway is drained like a whole one, so that every shard lets go of what it holds. */

@@ -104,6 +104,7 @@ static const int allowed[] = {
 	SCMP_SYS(shutdown),
 	SCMP_SYS(sendto),
 	SCMP_SYS(sendmsg),
+	SCMP_SYS(sendmmsg),
 	SCMP_SYS(recvfrom),
 	SCMP_SYS(recvmsg),
 	SCMP_SYS(getsockname),
@@ -127,6 +128,7 @@ static const struct {
 	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET, 0}}, {SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET6, 0}},
 	{SCMP_SYS(prctl), {0, SCMP_CMP_EQ, PR_SET_NAME, 0}},
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FS_IOC_GETVERSION, 0}}, /* RocksDB's identity of a file */
+	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FIONREAD, 0}},          /* getaddrinfo() */
 };
 
 static int allow(scmp_filter_ctx filter, const int *calls, size_t count)
