@@ -1,6 +1,7 @@
 /* The judgement of http_head.h. Where RFC 9112 leaves a choice between repairing and refusing, this refuses. */
 #include "proto/http/http_head.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 
 /* What the fields said, before it is held against each other. */
@@ -173,17 +174,45 @@ static bool note_fields(struct http_head *head, struct fields *fields, struct ht
 	return judge_framing(head, fields, problem);
 }
 
-/* reg-name, IP literal and port of RFC 3986 section 3.2, by their bytes. */
-static bool host_bytes_valid(struct slice host)
+/* Of the name or IPv4 address that `host` begins with. */
+static size_t name_bytes(struct slice host)
 {
-	for (size_t i = 0; i < host.size; i++) {
-		char c = host.data[i];
-		bool alphanumeric = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
+	size_t size = 0;
 
-		if (!alphanumeric && (c == '\0' || !strchr("-._~%!$&'()*+;=:[]", c)))
-			return false;
+	for (; size < host.size && host.data[size] != ':'; size++) {
+		char c = host.data[size];
+		bool usual = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '.';
+
+		if (!usual && (c == '\0' || !strchr("-_~%!$&'()*+;=", c)))
+			break;
 	}
-	return true;
+	return size;
+}
+
+/* Of the IPv6 address in brackets that `host` begins with; it may name a zone. 0: it is none. */
+static size_t literal_bytes(struct slice host)
+{
+	struct slice rest = slice_after(host, 1), zone = slice_cut(&rest, ']'), address = slice_cut(&zone, '%');
+	char string[INET6_ADDRSTRLEN] = "";
+	struct in6_addr parsed;
+
+	if (!rest.data || address.size >= sizeof(string) || name_bytes(zone) != zone.size)
+		return 0;
+	memcpy(string, address.data, address.size);
+	return inet_pton(AF_INET6, string, &parsed) == 1 ? host.size - rest.size : 0;
+}
+
+/* RFC 3986 section 3.2: a host and an optional port, which may be empty. So may the whole field. */
+static bool host_valid(struct slice host)
+{
+	size_t size = slice_starts_with(host, SLICE("[")) ? literal_bytes(host) : name_bytes(host);
+	uint64_t port;
+
+	if (size == host.size)
+		return true;
+	if (!size || host.data[size] != ':')
+		return false;
+	return size + 1 == host.size || (parse_length(slice_after(host, size + 1), &port) && port <= UINT16_MAX);
 }
 
 /* RFC 9112 section 3.2. */
@@ -193,7 +222,7 @@ static bool judge_host(const struct http_head *head, const struct fields *fields
 		return REFUSE(400, "host_repeated", "Host must come once.");
 	if (!fields->hosts && head->minor_version > 0)
 		return REFUSE(400, "host_missing", "HTTP/1.1 wants a Host field.");
-	if (!host_bytes_valid(fields->host))
+	if (!host_valid(fields->host))
 		return REFUSE(400, "host_invalid", "Host must be a name or an address, with an optional port.");
 	return true;
 }

@@ -102,6 +102,10 @@ static int on_header_field_complete(llhttp_t *llhttp)
 	header = &p->head->headers[p->head->header_count - 1];
 	header->value = slice_of(header->name.data + header->name.size + 1, 0); /* behind the colon, should none come */
 	p->name_complete = true;
+	/* Older llhttp refuses a tab behind a length. It is to read an ordinary field: http_head.c judges the length.
+	 */
+	if (header->name.size == sizeof("content-length") - 1)
+		llhttp->header_state = 0;
 	return 0;
 }
 

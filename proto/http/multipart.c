@@ -2,7 +2,9 @@
 #include "proto/http/multipart.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
+#include <stdlib.h>
 
 #define TYPE SLICE("multipart/form-data")
 #define DASHES SLICE("--")
@@ -133,24 +135,61 @@ static const char *find(struct slice s, struct slice part)
 	return s.size ? memmem(s.data, s.size, part.data, part.size) : NULL;
 }
 
+/* The byte of "%XX" at the start of `s`; -1: there is none. */
+static int percent_byte(struct slice s)
+{
+	if (s.size < 3 || s.data[0] != '%' || !isxdigit((unsigned char)s.data[1]) ||
+		!isxdigit((unsigned char)s.data[2]))
+		return -1;
+	return (int)strtol((const char[]){s.data[1], s.data[2], '\0'}, NULL, 16);
+}
+
+/*
+ * filename*=utf-8''n%C3%A4me (RFC 8187), which .NET sends beside a plain name without its extension. What cannot stand
+ * between quotes stays encoded, as browsers write it. Another charset, or too long a name, leaves the plain one.
+ */
+static void read_extended_filename(struct slice value, struct multipart_part *part)
+{
+	struct text name = text_over(part->decoded, sizeof(part->decoded));
+
+	if (!slice_equal_nocase(slice_cut(&value, '\''), SLICE("utf-8")))
+		return;
+	slice_cut(&value, '\''); /* the language */
+	if (token_size(value) != value.size)
+		return;
+	while (value.size) {
+		int byte = percent_byte(value);
+		bool decodes = byte >= ' ' && byte != '"' && byte != '\\' && byte != 0x7f;
+
+		text_char(&name, (char)(decodes ? byte : value.data[0]));
+		value = slice_after(value, decodes ? 3 : 1);
+	}
+	if (name.size && !name.full)
+		part->filename = text_slice(&name);
+}
+
 static int read_disposition(struct multipart *m, struct slice value, struct multipart_part *part)
 {
-	struct slice form = SLICE("form-data"), name, text;
+	struct slice form = SLICE("form-data"), name, text, extended = SLICE_NONE;
 	int more;
 
 	if (part->name.data || value.size < form.size || !slice_equal_nocase(slice_of(value.data, form.size), form))
 		return fail(m, "one Content-Disposition: form-data");
 	value = slice_after(value, form.size);
 	while ((more = next_parameter(&value, &name, &text)) == 1) {
-		struct slice *into = slice_equal_nocase(name, SLICE("name"))       ? &part->name
-				     : slice_equal_nocase(name, SLICE("filename")) ? &part->filename
-										   : NULL;
+		struct slice *into = slice_equal_nocase(name, SLICE("name"))        ? &part->name
+				     : slice_equal_nocase(name, SLICE("filename"))  ? &part->filename
+				     : slice_equal_nocase(name, SLICE("filename*")) ? &extended
+										    : NULL;
 
+		if (name.size >= 5 && slice_equal_nocase(slice_of(name.data, 5), SLICE("name*")))
+			return fail(m, "a plain name, not name*"); /* a provider might read another name */
 		if (into && into->data)
 			return fail(m, "one name and one filename");
 		if (into)
 			*into = text;
 	}
+	read_extended_filename(extended, part);
 	return more < 0 || !part->name.size ? fail(m, "a name in the Content-Disposition") : 0;
 }
 

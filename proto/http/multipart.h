@@ -16,6 +16,7 @@ struct multipart_part {
 	struct slice filename; /* NULL data: a field; as quoted */
 	struct slice type;     /* NULL data: not told */
 	struct slice content;
+	char decoded[256]; /* holds `filename` where it came as filename*, so a part is not to be moved */
 };
 
 struct multipart {

@@ -77,6 +77,15 @@ static void test_parts(void **state)
 		const char *body, *parts; /* NULL: refused */
 	} rows[] = {
 		{"--b--", ""},
+		{"--b\r\n" HEAD "f; filename*=utf-8''n%C3%A4me.mp3\r\n\r\n1\r\n--b--", "f|n\xc3\xa4me.mp3|-|1;"},
+		{"--b\r\n" HEAD "f; filename*=UTF-8'de'a%20b; filename=c\r\n\r\n1\r\n--b--", "f|a b|-|1;"},
+		{"--b\r\n" HEAD "f; filename=c; filename*=utf-8''%22%0D%0A%5C%2\r\n\r\n1\r\n--b--",
+			"f|%22%0D%0A%5C%2|-|1;"},
+		{"--b\r\n" HEAD "f; filename=c; filename*=iso-8859-1''%E4\r\n\r\n1\r\n--b--", "f|c|-|1;"},
+		{"--b\r\n" HEAD "f; filename=c; filename*=utf-8\r\n\r\n1\r\n--b--", "f|c|-|1;"},
+		{"--b\r\n" HEAD "f; filename*=utf-8''a; filename*=utf-8''b\r\n\r\n1\r\n--b--", NULL},
+		{"--b\r\n" HEAD "f; name*=utf-8''model\r\n\r\n1\r\n--b--", NULL},
+		{"--b\r\n" HEAD "f; NAME*0=model\r\n\r\n1\r\n--b--", NULL},
 		{"--b--\r\n", ""},
 		{"--b\r\n" HEAD "\"model\"\r\n\r\nwhisper\r\n--b--\r\n", "model|-|-|whisper;"},
 		{"--b\r\n" HEAD "model\r\n\r\n\r\n--b--", "model|-|-|;"},
@@ -164,9 +173,9 @@ static void test_too_many(void **state)
 static void test_written(void **state)
 {
 	static const struct multipart_part parts[] = {
-		{{"model", 5}, {NULL, 0}, {NULL, 0}, {"whisper-1", 9}},
-		{SLICE("file"), SLICE("a \\\"b\\\".wav"), SLICE("audio/wav"), SLICE("\r\n--bb\r\n")},
-		{SLICE("prompt"), {NULL, 0}, {NULL, 0}, SLICE("")},
+		{{"model", 5}, {NULL, 0}, {NULL, 0}, {"whisper-1", 9}, ""},
+		{SLICE("file"), SLICE("a \\\"b\\\".wav"), SLICE("audio/wav"), SLICE("\r\n--bb\r\n"), ""},
+		{SLICE("prompt"), {NULL, 0}, {NULL, 0}, SLICE(""), ""},
 	};
 	char memory[1024], type_memory[64];
 	struct text body = text_over(memory, sizeof(memory)), type = text_over(type_memory, sizeof(type_memory));
