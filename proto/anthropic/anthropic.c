@@ -155,32 +155,65 @@ void anthropic_edit_request(const struct json_parser *p, const struct api_reques
 
 /* ---- usage and reasons -------------------------------------------------------------------------------------- */
 
-void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static 5])
+/* Fast mode and inference in one region cost more than the model's price. */
+static void read_terms(struct slice key, struct slice word, uint64_t raw[static ANTHROPIC_FIGURES])
 {
-	json_ref details;
+	struct usage terms = {0};
 
-	if (usage == JSON_NONE || json_type(p, usage) != JSON_OBJECT)
-		return;
-	(void)openai_read_figure(p, usage, SLICE("input_tokens"), &raw[ANTHROPIC_INPUT]);
-	(void)openai_read_figure(p, usage, SLICE("cache_creation_input_tokens"), &raw[ANTHROPIC_CACHE_WRITE]);
-	(void)openai_read_figure(p, usage, SLICE("cache_read_input_tokens"), &raw[ANTHROPIC_CACHE_READ]);
-	(void)openai_read_figure(p, usage, SLICE("output_tokens"), &raw[ANTHROPIC_OUTPUT]);
-	details = json_member(p, usage, SLICE("output_tokens_details"));
-	if (details != JSON_NONE)
-		(void)openai_read_figure(p, details, SLICE("thinking_tokens"), &raw[ANTHROPIC_THINKING]);
+	if (slice_equal(key, SLICE("service_tier"))) {
+		openai_set_tier(&terms, word);
+		raw[ANTHROPIC_TIER] = terms.tier;
+	} else if (slice_equal(key, SLICE("speed"))) {
+		terms.unpriced = !slice_equal(word, SLICE("standard"));
+	} else if (slice_equal(key, SLICE("inference_geo"))) {
+		terms.unpriced = !slice_equal(word, SLICE("global")) && !slice_equal(word, SLICE("not_available"));
+	}
+	raw[ANTHROPIC_UNPRICED] |= terms.unpriced;
+}
+
+void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static ANTHROPIC_FIGURES])
+{
+	static const struct {
+		struct slice key, inner_key;
+	} figures[] = {
+		[ANTHROPIC_INPUT] = {.key = SLICE_INIT("input_tokens")},
+		[ANTHROPIC_CACHE_WRITE] = {.key = SLICE_INIT("cache_creation_input_tokens")},
+		[ANTHROPIC_CACHE_READ] = {.key = SLICE_INIT("cache_read_input_tokens")},
+		[ANTHROPIC_OUTPUT] = {.key = SLICE_INIT("output_tokens")},
+		[ANTHROPIC_THINKING] = {SLICE_INIT("output_tokens_details"), SLICE_INIT("thinking_tokens")},
+		[ANTHROPIC_CACHE_WRITE_1H] = {SLICE_INIT("cache_creation"), SLICE_INIT("ephemeral_1h_input_tokens")},
+		[ANTHROPIC_WEB_SEARCHES] = {SLICE_INIT("server_tool_use"), SLICE_INIT("web_search_requests")},
+	};
+
+	for (json_ref m = chat_first(p, usage); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_key(p, m), word = json_string(p, m);
+
+		if (word.size)
+			read_terms(key, word, raw);
+		for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
+			if (slice_equal(key, figures[i].key))
+				(void)openai_read_count(p,
+					figures[i].inner_key.data ? json_member(p, m, figures[i].inner_key) : m,
+					&raw[i]);
+	}
 }
 
 /* OpenAI counts what was cached among the prompt's tokens, Anthropic beside them. */
-struct usage anthropic_usage(const uint64_t raw[static 5])
+struct usage anthropic_usage(const uint64_t raw[static ANTHROPIC_FIGURES])
 {
 	struct usage usage = {
 		.prompt_tokens = raw[ANTHROPIC_INPUT] + raw[ANTHROPIC_CACHE_WRITE] + raw[ANTHROPIC_CACHE_READ],
 		.completion_tokens = raw[ANTHROPIC_OUTPUT],
 		.cached_tokens = raw[ANTHROPIC_CACHE_READ],
 		.cache_write_tokens = raw[ANTHROPIC_CACHE_WRITE],
+		.web_searches = (uint32_t)raw[ANTHROPIC_WEB_SEARCHES],
+		.tier = (uint8_t)raw[ANTHROPIC_TIER],
+		.unpriced = raw[ANTHROPIC_UNPRICED] != 0,
 		.reasoning_tokens = raw[ANTHROPIC_THINKING] < raw[ANTHROPIC_OUTPUT] ? raw[ANTHROPIC_THINKING]
 										    : raw[ANTHROPIC_OUTPUT]};
 
+	if (raw[ANTHROPIC_CACHE_WRITE_1H] <= usage.cache_write_tokens)
+		usage.cache_write_1h_tokens = (uint32_t)raw[ANTHROPIC_CACHE_WRITE_1H];
 	usage.present = usage.prompt_tokens > 0;
 	return usage.present ? usage : (struct usage){0};
 }
@@ -218,7 +251,7 @@ struct slice anthropic_stop_reason(enum chat_finish finish)
 int anthropic_read_figures(const struct json_parser *p, struct api_answer *answer)
 {
 	json_ref content = json_member(p, 0, SLICE("content"));
-	uint64_t raw[5] = {0};
+	uint64_t raw[ANTHROPIC_FIGURES] = {0};
 
 	*answer = (struct api_answer){
 		.model = json_member(p, 0, SLICE("model")), .gateway = json_member(p, 0, SLICE("x-llm-gateway"))};
@@ -230,6 +263,8 @@ int anthropic_read_figures(const struct json_parser *p, struct api_answer *answe
 	answer->finish_reason = chat_finish_name(anthropic_finish(chat_member_text(p, 0, SLICE("stop_reason"))));
 	if (json_first(p, content) != JSON_NONE)
 		answer->output_bytes = json_raw(p, content).size;
+	for (json_ref block = json_first(p, content); block != JSON_NONE; block = json_next(p, block))
+		answer->calls |= slice_equal(chat_member_text(p, block, SLICE("type")), SLICE("tool_use"));
 	return 0;
 }
 

@@ -30,10 +30,15 @@ enum anthropic_figure {
 	ANTHROPIC_CACHE_WRITE,
 	ANTHROPIC_CACHE_READ,
 	ANTHROPIC_OUTPUT,
-	ANTHROPIC_THINKING
+	ANTHROPIC_THINKING,
+	ANTHROPIC_CACHE_WRITE_1H,
+	ANTHROPIC_WEB_SEARCHES,
+	ANTHROPIC_TIER, /* enum usage_tier */
+	ANTHROPIC_UNPRICED,
+	ANTHROPIC_FIGURES
 };
-void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static 5]);
-struct usage anthropic_usage(const uint64_t raw[static 5]);
+void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static ANTHROPIC_FIGURES]);
+struct usage anthropic_usage(const uint64_t raw[static ANTHROPIC_FIGURES]);
 
 enum chat_finish anthropic_finish(struct slice stop_reason); /* any that is unknown is a stop */
 struct slice anthropic_stop_reason(enum chat_finish finish);

@@ -36,7 +36,7 @@ static int read_block(const struct json_parser *p, struct chat *chat, struct cha
 	if (!part->arguments.data)
 		part->arguments = SLICE("{}");
 	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->id.size && part->name.size ? 0 : -EPROTO;
+	return part->name.size ? 0 : -EPROTO;
 }
 
 int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
@@ -71,18 +71,21 @@ void anthropic_write_usage(const struct usage *usage, struct text *t)
 	text_char(t, '}');
 }
 
-/* -EPROTO for a call whose arguments are no object: this dialect cannot say it. */
-static int write_block(struct text *t, const struct chat_part *part)
+/* -EPROTO for a call whose arguments are no object: this dialect cannot say it. One that was `cut` has none. */
+static int write_block(struct text *t, const struct chat_part *part, bool cut)
 {
+	bool whole;
+
 	switch (part->kind) {
 	case CHAT_TOOL_CALL:
-		if (!chat_is_object(part->arguments))
+		whole = chat_is_object(part->arguments);
+		if (!whole && !cut)
 			return -EPROTO;
 		text_literal(t, "{\"type\":\"tool_use\",\"id\":");
 		text_json(t, part->id);
 		text_literal(t, ",\"name\":");
 		text_json(t, part->name);
-		chat_write_json(t, SLICE("input"), part->arguments);
+		chat_write_json(t, SLICE("input"), whole ? part->arguments : SLICE("{}"));
 		break;
 	case CHAT_THINKING:
 		text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
@@ -96,7 +99,6 @@ static int write_block(struct text *t, const struct chat_part *part)
 	default:
 		text_literal(t, "{\"type\":\"text\",\"text\":");
 		text_json(t, part->text);
-		text_literal(t, ",\"citations\":null");
 		break;
 	}
 	text_char(t, '}');
@@ -123,7 +125,8 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 	for (const struct chat_part *part = answer->parts.first; part && !err; part = part->next) {
 		if (part != answer->parts.first)
 			text_char(body, ',');
-		err = write_block(body, part);
+		err = write_block(
+			body, part, answer->finish == CHAT_FINISH_LENGTH || answer->finish == CHAT_FINISH_FILTER);
 	}
 	text_literal(body, "],\"stop_reason\":");
 	text_json(body, refuses(answer) ? SLICE("refusal") : anthropic_stop_reason(answer->finish));

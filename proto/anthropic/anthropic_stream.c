@@ -1,6 +1,10 @@
 /* Streams in Anthropic's dialect (Messages), event by event: taken apart, and put together. */
 #include "proto/anthropic/anthropic.h"
 
+#include <assert.h>
+
+static_assert(sizeof((struct chat_reader){0}.raw) == ANTHROPIC_FIGURES * sizeof(uint64_t), "a reader holds them all");
+
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
 static void tell(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
@@ -52,15 +56,16 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 		.error = JSON_NONE};
 
 	reader->in_tool = slice_equal(type, SLICE("tool_use"));
-	reader->arguments_seen = false;
+	reader->arguments_seen = reader->signature_seen = false;
 	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, block, SLICE("thinking")));
+	chat_tell_signature(reader, sink, chat_member_text(p, block, SLICE("signature")));
 	if (slice_equal(type, SLICE("text")))
 		tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, block, SLICE("text")));
 	if (slice_equal(type, SLICE("redacted_thinking")))
 		tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, block, SLICE("data")));
 	if (!reader->in_tool)
 		return 0;
-	if (!event.id.size || !event.name.size || read_index(p, &reader->tool_index) < 0)
+	if (!event.name.size || read_index(p, &reader->tool_index) < 0)
 		return -EPROTO;
 	reader->tool_count++;
 	sink->event(sink, &event);
@@ -76,7 +81,6 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 {
 	json_ref delta = json_member(p, 0, SLICE("delta"));
 	struct slice type = chat_member_text(p, delta, SLICE("type"));
-	struct slice piece;
 	uint32_t index;
 
 	if (slice_equal(type, SLICE("text_delta")))
@@ -84,15 +88,12 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 	else if (slice_equal(type, SLICE("thinking_delta")))
 		tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, delta, SLICE("thinking")));
 	else if (slice_equal(type, SLICE("signature_delta")))
-		tell(sink, CHAT_EVENT_SIGNATURE, chat_member_text(p, delta, SLICE("signature")));
+		chat_tell_signature(reader, sink, chat_member_text(p, delta, SLICE("signature")));
 	if (!slice_equal(type, SLICE("input_json_delta")) || !reader->in_tool)
 		return 0;
 	if (read_index(p, &index) < 0 || index != reader->tool_index)
 		return -EPROTO;
-	piece = chat_member_text(p, delta, SLICE("partial_json"));
-	if (piece.size)
-		reader->arguments_seen = true;
-	tell(sink, CHAT_EVENT_ARGUMENTS, piece);
+	chat_tell_arguments(reader, sink, chat_member_text(p, delta, SLICE("partial_json")));
 	return 0;
 }
 
@@ -212,9 +213,14 @@ static void write_text(struct chat_writer *w, struct slice text, struct text *ou
 	write_delta(w, "text_delta", "text", text, out);
 }
 
-static void open_thinking(struct chat_writer *w, struct text *out)
+/* A signature ends its block: only the rest of that signature goes on in it. */
+static void open_thinking(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
-	if (w->open == CHAT_THINKING)
+	bool signs = event->kind == CHAT_EVENT_SIGNATURE;
+	bool goes_on = w->open == CHAT_THINKING && (!w->kept.sealed || (signs && !event->first_piece));
+
+	w->kept.sealed = signs;
+	if (goes_on)
 		return;
 	open_block(w, CHAT_THINKING, out);
 	text_literal(out, "\"thinking\",\"thinking\":\"\",\"signature\":\"\"}");
@@ -282,11 +288,11 @@ void anthropic_write_event(
 		write_text(w, event->text, out);
 		break;
 	case CHAT_EVENT_THINKING:
-		open_thinking(w, out);
+		open_thinking(w, event, out);
 		write_delta(w, "thinking_delta", "thinking", event->text, out);
 		break;
 	case CHAT_EVENT_SIGNATURE:
-		open_thinking(w, out);
+		open_thinking(w, event, out);
 		write_delta(w, "signature_delta", "signature", event->text, out);
 		break;
 	case CHAT_EVENT_REDACTED:

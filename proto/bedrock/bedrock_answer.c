@@ -1,8 +1,19 @@
 /* Answers in Bedrock's dialect, whole and event by event, read into the form of a chat; and the dialect's row. */
 #include "proto/bedrock/bedrock.h"
 
+static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
+{
+	uint64_t tokens = 0;
+
+	for (json_ref d = chat_first(p, json_member(p, usage, SLICE("cacheDetails"))); d != JSON_NONE;
+		d = json_next(p, d))
+		if (slice_equal(chat_member_text(p, d, SLICE("ttl")), SLICE("1h")))
+			(void)openai_read_figure(p, d, SLICE("inputTokens"), &tokens);
+	return tokens <= written ? (uint32_t)tokens : 0;
+}
+
 /* What a cache gave or took is told beside the input; OpenAI's clients count it within the prompt. */
-static struct usage read_usage(const struct json_parser *p, json_ref usage)
+static struct usage read_tokens(const struct json_parser *p, json_ref usage)
 {
 	uint64_t input = 0, output = 0, cached = 0, written = 0;
 
@@ -18,7 +29,19 @@ static struct usage read_usage(const struct json_parser *p, json_ref usage)
 		.prompt_tokens = input + cached + written,
 		.completion_tokens = output,
 		.cached_tokens = cached,
-		.cache_write_tokens = written};
+		.cache_write_tokens = written,
+		.cache_write_1h_tokens = read_written_for_an_hour(p, usage, written)};
+}
+
+/* Of an answer, or of a stream's metadata. */
+static struct usage read_usage(const struct json_parser *p, json_ref body)
+{
+	struct usage usage = read_tokens(p, json_member(p, body, SLICE("usage")));
+	json_ref performance = json_member(p, body, SLICE("performanceConfig"));
+
+	usage.unpriced = slice_equal(chat_member_text(p, performance, SLICE("latency")), SLICE("optimized"));
+	openai_set_tier(&usage, chat_member_text(p, json_member(p, body, SLICE("serviceTier")), SLICE("type")));
+	return usage;
 }
 
 /* False for what is no end of an answer but a failure. */
@@ -57,21 +80,26 @@ static int add_call(const struct json_parser *p, struct chat *chat, struct chat_
 	part->name = chat_member_text(p, call, SLICE("name"));
 	part->arguments = input != JSON_NONE && json_type(p, input) == JSON_OBJECT ? json_raw(p, input) : SLICE("{}");
 	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->id.size && part->name.size ? 0 : -EPROTO;
+	return part->name.size ? 0 : -EPROTO;
 }
 
 static int add_reasoning(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref reasoning)
 {
 	json_ref said = json_member(p, reasoning, SLICE("reasoningText"));
 	struct slice text = chat_member_text(p, said, SLICE("text"));
-	int err = chat_add_text(chat, answer, CHAT_THINKING, text);
+	struct slice signature = chat_member_text(p, said, SLICE("signature"));
 
-	if (!err && text.size)
-		answer->parts.last->signature = chat_member_text(p, said, SLICE("signature"));
-	if (!err)
-		err = chat_add_text(
-			chat, answer, CHAT_REDACTED_THINKING, chat_member_text(p, reasoning, SLICE("redactedContent")));
-	return err;
+	if (text.size || signature.size) {
+		struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_THINKING);
+
+		if (!part)
+			return chat->err;
+		part->text = text.data ? text : SLICE("");
+		part->signature = signature;
+		answer->output_bytes += text.size;
+	}
+	return chat_add_text(
+		chat, answer, CHAT_REDACTED_THINKING, chat_member_text(p, reasoning, SLICE("redactedContent")));
 }
 
 static int add_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
@@ -92,7 +120,7 @@ int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct c
 	json_ref content = json_member(p, message, SLICE("content"));
 	int err = 0;
 
-	*answer = (struct chat_answer){.usage = read_usage(p, json_member(p, 0, SLICE("usage")))};
+	*answer = (struct chat_answer){.usage = read_usage(p, 0)};
 	if (content == JSON_NONE || json_type(p, content) != JSON_ARRAY ||
 		!read_finish(chat_member_text(p, 0, SLICE("stopReason")), &answer->finish))
 		return -EPROTO;
@@ -149,7 +177,7 @@ static int read_block_start(
 	reader->arguments_seen = false;
 	if (!reader->in_tool)
 		return 0;
-	if (!event.id.size || !event.name.size || read_index(p, body, &reader->tool_index) < 0)
+	if (!event.name.size || read_index(p, body, &reader->tool_index) < 0)
 		return -EPROTO;
 	reader->tool_count++;
 	sink->event(sink, &event);
@@ -164,8 +192,7 @@ static int read_arguments(
 
 	if (!reader->in_tool || read_index(p, body, &index) < 0 || index != reader->tool_index)
 		return -EPROTO;
-	reader->arguments_seen |= piece.size > 0;
-	tell(sink, CHAT_EVENT_ARGUMENTS, piece);
+	chat_tell_arguments(reader, sink, piece);
 	return 0;
 }
 
@@ -179,7 +206,7 @@ static int read_block_delta(
 		return read_arguments(reader, p, body, call, sink);
 	tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, delta, SLICE("text")));
 	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, reasoning, SLICE("text")));
-	tell(sink, CHAT_EVENT_SIGNATURE, chat_member_text(p, reasoning, SLICE("signature")));
+	chat_tell_signature(reader, sink, chat_member_text(p, reasoning, SLICE("signature")));
 	tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, reasoning, SLICE("redactedContent")));
 	return 0;
 }
@@ -192,7 +219,7 @@ static int read_block_stop(
 	(void)body;
 	if (reader->in_tool && !reader->arguments_seen)
 		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
-	reader->in_tool = false;
+	reader->in_tool = reader->signature_seen = false;
 	return 0;
 }
 
@@ -213,7 +240,7 @@ static int read_metadata(struct chat_reader *reader, const struct json_parser *p
 {
 	struct chat_event event = {.kind = CHAT_EVENT_END, .error = JSON_NONE};
 
-	reader->usage = read_usage(p, json_member(p, body, SLICE("usage")));
+	reader->usage = read_usage(p, body);
 	sink->event(sink, &event);
 	return 0;
 }

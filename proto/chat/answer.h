@@ -25,6 +25,7 @@ struct chat_answer {
 	enum chat_finish finish;
 	struct usage usage;
 	uint64_t output_bytes;
+	bool hollow; /* as in struct api_answer */
 };
 
 /* The answer of the next choice, behind `last` and zeroed; NULL: chat->err is set. */
@@ -78,10 +79,8 @@ struct chat_sink {
 
 /* What is known of one of several choices that come in one stream. */
 struct chat_reader_choice {
-	bool said;           /* text or a call */
-	uint32_t tool_count; /* begun */
-	uint32_t tool_index; /* the provider's number of the last one */
-	uint64_t tool_hash;  /* of its id, where the number does not tell calls apart */
+	uint32_t tool_count;                          /* begun */
+	struct pieced_call *current_call, *last_call; /* of proto/repair/call_pieces.c */
 };
 
 struct chat_reader {
@@ -117,6 +116,10 @@ void chat_tell_text(
 /* Each once for a choice, whatever a provider repeats. */
 void chat_tell_start(const struct chat_telling *t, struct slice id); /* the member of the event that has it */
 void chat_tell_finish(const struct chat_telling *t, enum chat_finish finish);
+
+/* For dialects of one choice and one open block; their readers clear signature_seen and arguments_seen for each. */
+void chat_tell_signature(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
+void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, struct slice piece);
 
 /* Whether at least so many choices began, and each that began has said why it ended. */
 bool chat_all_ended(const struct chat_reader *reader, unsigned at_least);

@@ -35,14 +35,17 @@ struct api_answer {
 	struct slice finish_reason; /* of the first choice; NULL data: none */
 	struct usage usage;
 	uint64_t output_bytes; /* text, refusals, tool calls */
+	bool calls;            /* it calls tools */
+	bool hollow;           /* it has no message with a content, not even an empty text */
 };
 
 /* One event of a stream. */
 struct api_chunk {
-	json_ref model, usage_value, error, gateway;
+	json_ref model, usage_value, error, gateway, choices;
+	bool calls;      /* holds pieces of tool calls */
 	bool content;    /* holds something that a reader sees: text, reasoning, refusal, tool call, audio */
-	bool usage_only; /* the extra chunk: empty choices and usage */
-	bool empty; /* says nothing to a client: no choice, or one with neither delta nor text nor a reason; no usage */
+	bool usage_only; /* the extra chunk: usage, and no choice */
+	bool empty;      /* says nothing to a client: no choice, or one with neither delta nor text nor a reason */
 	struct slice finish_reason;
 	struct usage usage;
 	uint64_t output_bytes;

@@ -112,6 +112,25 @@ void chat_tell_finish(const struct chat_telling *t, enum chat_finish finish)
 	chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_FINISH, .finish = finish, .error = JSON_NONE});
 }
 
+void chat_tell_signature(struct chat_reader *reader, struct chat_sink *sink, struct slice piece)
+{
+	if (!piece.size)
+		return;
+	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_SIGNATURE,
+				  .text = piece,
+				  .first_piece = !reader->signature_seen,
+				  .error = JSON_NONE});
+	reader->signature_seen = true;
+}
+
+void chat_tell_arguments(struct chat_reader *reader, struct chat_sink *sink, struct slice piece)
+{
+	if (!piece.size || (!reader->arguments_seen && slice_equal(piece, SLICE("null"))))
+		return;
+	reader->arguments_seen = true;
+	sink->event(sink, &(struct chat_event){.kind = CHAT_EVENT_ARGUMENTS, .text = piece, .error = JSON_NONE});
+}
+
 bool chat_all_ended(const struct chat_reader *reader, unsigned at_least)
 {
 	return reader->ended == reader->begun && (unsigned)__builtin_popcount(reader->begun) >= at_least;

@@ -75,7 +75,7 @@ static int add_call(const struct json_parser *p, const struct adding *adding, js
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
 	adding->answer->output_bytes += part->name.size + part->arguments.size;
-	return part->id.size && part->name.size ? 0 : -EPROTO;
+	return part->name.size ? 0 : -EPROTO;
 }
 
 /* The plan for its calls is the model's thinking, not its answer. */
@@ -145,8 +145,7 @@ static void read_arguments(
 {
 	struct slice piece = chat_openai_arguments(p, json_member(p, call, SLICE("function")));
 
-	reader->arguments_seen |= piece.size > 0;
-	tell(sink, CHAT_EVENT_ARGUMENTS, piece);
+	chat_tell_arguments(reader, sink, piece);
 }
 
 /* One call is an object here, and no list. */
@@ -158,7 +157,7 @@ static int read_call(struct chat_reader *reader, const struct json_parser *p, js
 		.name = chat_member_text(p, json_member(p, call, SLICE("function")), SLICE("name")),
 		.error = JSON_NONE};
 
-	if (!event.id.size || !event.name.size)
+	if (!event.name.size)
 		return -EPROTO;
 	reader->in_tool = true;
 	reader->arguments_seen = false;

@@ -18,6 +18,39 @@ unsigned gemini_generation(struct slice model)
 	return generation;
 }
 
+/* Of a list of {"modality","tokenCount"}. */
+static void read_modalities(const struct json_parser *p, json_ref list, uint32_t *audio, uint32_t *image)
+{
+	for (json_ref entry = json_first(p, list); entry != JSON_NONE; entry = json_next(p, entry)) {
+		struct slice modality = chat_member_text(p, entry, SLICE("modality"));
+		bool is_audio = slice_equal(modality, SLICE("AUDIO"));
+		uint64_t tokens = 0;
+
+		if ((is_audio || slice_equal(modality, SLICE("IMAGE"))) &&
+			openai_read_figure(p, entry, SLICE("tokenCount"), &tokens))
+			*(is_audio ? audio : image) = (uint32_t)tokens;
+	}
+}
+
+static void read_details(const struct json_parser *p, json_ref metadata, struct usage *usage)
+{
+	struct usage_medium audio = {0}, image = {0};
+
+	for (json_ref m = json_first(p, metadata); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_key(p, m);
+
+		if (slice_equal(key, SLICE("promptTokensDetails")))
+			read_modalities(p, m, &audio.prompt_tokens, &image.prompt_tokens);
+		else if (slice_equal(key, SLICE("cacheTokensDetails")))
+			read_modalities(p, m, &audio.cached_tokens, &image.cached_tokens);
+		else if (slice_equal(key, SLICE("candidatesTokensDetails")))
+			read_modalities(p, m, &audio.completion_tokens, &image.completion_tokens);
+		else if (slice_equal(key, SLICE("serviceTier")))
+			openai_set_tier(usage, json_string(p, m));
+	}
+	openai_set_media(usage, audio, image);
+}
+
 /* What is cached counts among the prompt's tokens; thoughts count beside the answer's, which OpenAI counts together. */
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 {
@@ -37,10 +70,11 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 		.completion_tokens = answer + thoughts,
 		.cached_tokens = cached < prompt ? cached : prompt,
 		.reasoning_tokens = thoughts};
+	read_details(p, metadata, usage);
 	return true;
 }
 
-/* Reasons other than STOP, which depends on what was said, and those of failures. */
+/* Reasons other than STOP, which depends on what was said, and those of failures: any that is not listed is one. */
 static const struct {
 	const char *name;
 	enum gemini_end end;
@@ -56,13 +90,6 @@ static const struct {
 	{"IMAGE_SAFETY", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"IMAGE_PROHIBITED_CONTENT", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"IMAGE_RECITATION", GEMINI_ENDED, CHAT_FINISH_FILTER},
-	{"MALFORMED_FUNCTION_CALL", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"UNEXPECTED_TOOL_CALL", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"TOO_MANY_TOOL_CALLS", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"MALFORMED_RESPONSE", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"OTHER", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"IMAGE_OTHER", GEMINI_FAILED, CHAT_FINISH_STOP},
-	{"NO_IMAGE", GEMINI_FAILED, CHAT_FINISH_STOP},
 	{"CONTINUATION", GEMINI_ENDED, CHAT_FINISH_LENGTH}, /* more would come on a further call */
 	{"FINISH_REASON_UNSPECIFIED", GEMINI_GOES_ON, CHAT_FINISH_NONE},
 };
@@ -81,7 +108,7 @@ enum gemini_end gemini_read_end(
 			return reasons[i].end;
 		}
 	*finish = has_calls ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
-	return GEMINI_ENDED;
+	return slice_equal(reason, SLICE("STOP")) ? GEMINI_ENDED : GEMINI_FAILED;
 }
 
 json_ref gemini_parts(const struct json_parser *p, json_ref candidate)

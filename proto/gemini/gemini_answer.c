@@ -32,7 +32,7 @@ static enum chat_part_kind text_kind(const struct json_parser *p, json_ref part)
 	return chat_is_true(p, json_member(p, part, SLICE("thought"))) ? CHAT_THINKING : CHAT_TEXT;
 }
 
-/* An empty answer whose reason is a failure is none: another deployment may do better. */
+/* An answer whose reason is a failure is none: another deployment may do better. */
 static int read_candidate(
 	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref candidate)
 {
@@ -45,8 +45,7 @@ static int read_candidate(
 		else
 			err = chat_add_text(chat, answer, text_kind(p, v), chat_member_text(p, v, SLICE("text")));
 	}
-	if (!err && gemini_read_end(p, candidate, call_count > 0, &answer->finish) == GEMINI_FAILED &&
-		!answer->parts.first)
+	if (!err && gemini_read_end(p, candidate, call_count > 0, &answer->finish) == GEMINI_FAILED)
 		return -EPROTO;
 	return err;
 }
@@ -91,11 +90,8 @@ static int tell_part(const struct chat_telling *t, json_ref value)
 {
 	struct slice text = chat_member_text(t->p, value, SLICE("text"));
 
-	if (chat_given(t->p, json_member(t->p, value, SLICE("functionCall")))) {
-		t->reader->choices[t->choice].said = true;
+	if (chat_given(t->p, json_member(t->p, value, SLICE("functionCall"))))
 		return tell_call(t, value);
-	}
-	t->reader->choices[t->choice].said |= text.size > 0;
 	chat_tell_text(t, text_kind(t->p, value) == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
 	return 0;
 }
@@ -112,9 +108,9 @@ static int tell_candidate(const struct chat_telling *t, json_ref candidate)
 	if (err)
 		return err;
 	end = gemini_read_end(t->p, candidate, t->reader->choices[t->choice].tool_count > 0, &finish);
-	if (end == GEMINI_FAILED && !t->reader->choices[t->choice].said)
-		return -EPROTO;
-	if (end != GEMINI_GOES_ON)
+	if (end == GEMINI_FAILED)
+		chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_ERROR, .error = candidate});
+	else if (end != GEMINI_GOES_ON)
 		chat_tell_finish(t, finish);
 	return 0;
 }

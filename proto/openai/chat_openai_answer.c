@@ -47,7 +47,8 @@ static int read_call(const struct json_parser *p, struct chat *chat, struct chat
 	part->id = chat_member_text(p, value, SLICE("id"));
 	part->name = chat_member_text(p, function, SLICE("name"));
 	part->arguments = chat_openai_arguments(p, function);
-	if (!part->id.size || !part->name.size)
+	part->signature = chat_openai_read_signature(p, value);
+	if (!part->name.size)
 		return -EPROTO;
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
@@ -94,8 +95,6 @@ static int read_choice(const struct json_parser *p, struct chat *chat, struct ch
 
 	if (message == JSON_NONE || json_type(p, message) != JSON_OBJECT)
 		return -EPROTO;
-	if (slice_equal(chat_member_text(p, choice, SLICE("finish_reason")), SLICE("error")))
-		return -EPROTO; /* the provider broke off */
 	answer->finish = chat_finish_of(chat_member_text(p, choice, SLICE("finish_reason")));
 	return read_message(p, chat, answer, message);
 }
@@ -109,6 +108,7 @@ int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, stru
 		return -EPROTO;
 	answer->id = chat_member_text(p, 0, SLICE("id"));
 	answer->usage = figures.usage;
+	answer->hollow = figures.hollow;
 	return chat_read_choices(p, chat, answer, json_member(p, 0, SLICE("choices")), read_choice);
 }
 

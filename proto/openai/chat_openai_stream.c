@@ -1,71 +1,11 @@
 /* Streams in OpenAI's dialect (chat completions), event by event: chunks taken apart, and put together. */
 #include "proto/openai/chat_openai.h"
 
+#include "proto/repair/call_pieces.h"
+
 #include <assert.h>
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
-
-/*
- * Whether this piece begins a call. Calls are told apart by their index; servers that leave it out, or always say 0,
- * tell them by a new id, which others repeat in every piece.
- */
-static bool is_new_call(const struct chat_reader_choice *state, int64_t index, const struct chat_event *event)
-{
-	if (state->tool_count == 0 || index > (int64_t)state->tool_index)
-		return true;
-	return index == (int64_t)state->tool_index && event->id.size && event->name.size &&
-	       chat_hash(event->id) != state->tool_hash;
-}
-
-/* A call that has no id gets one: of the answer's, its choice and its number, so that no two of a conversation are
- * alike. */
-static struct slice make_id(const struct chat_telling *t, struct text *memory)
-{
-	uint64_t hash = chat_hash(chat_member_text(t->p, 0, SLICE("id")));
-
-	text_literal(memory, "call_");
-	text_hex(memory, &hash, sizeof(hash));
-	if (t->choice) {
-		text_u64(memory, t->choice);
-		text_char(memory, '_');
-	}
-	text_u64(memory, t->reader->choices[t->choice].tool_count);
-	return text_slice(memory);
-}
-
-/*
- * A call's id and name come with its first piece. Pieces of a call behind the beginning of the next one would have to
- * be held back to the end, so that a stream which mixes them is not translated.
- */
-static int read_call(const struct chat_telling *t, json_ref value)
-{
-	const struct json_parser *p = t->p;
-	struct chat_reader_choice *state = &t->reader->choices[t->choice];
-	json_ref function = json_member(p, value, SLICE("function")), number = json_member(p, value, SLICE("index"));
-	struct chat_event event = {.kind = CHAT_EVENT_TOOL,
-		.id = chat_member_text(p, value, SLICE("id")),
-		.name = chat_member_text(p, function, SLICE("name"))};
-	int64_t index = state->tool_count ? (int64_t)state->tool_index : 0;
-	char made[48];
-	struct text memory = text_over(made, sizeof(made));
-
-	if (chat_given(p, number) && !json_integer(p, number, &index))
-		return -EPROTO;
-	if (is_new_call(state, index, &event)) {
-		if (!event.name.size || index < 0 || index > UINT32_MAX)
-			return -EPROTO;
-		if (!event.id.size)
-			event.id = make_id(t, &memory);
-		state->tool_index = (uint32_t)index;
-		state->tool_hash = chat_hash(event.id);
-		state->tool_count++;
-		chat_tell(t, event);
-	} else if (index < (int64_t)state->tool_index) {
-		return -EPROTO;
-	}
-	chat_tell_text(t, CHAT_EVENT_ARGUMENTS, chat_openai_arguments(p, function));
-	return 0;
-}
 
 static int tell_piece(void *context, enum chat_part_kind kind, struct slice text)
 {
@@ -77,42 +17,29 @@ static int read_delta(struct chat_telling *t, json_ref delta)
 {
 	const struct json_parser *p = t->p;
 	struct slice thinking = chat_member_text(p, delta, SLICE("reasoning_content"));
-	json_ref calls = json_member(p, delta, SLICE("tool_calls"));
-	int err = 0;
 
 	chat_tell_text(
 		t, CHAT_EVENT_THINKING, thinking.data ? thinking : chat_member_text(p, delta, SLICE("reasoning")));
 	chat_openai_each_text(p, json_member(p, delta, SLICE("content")), tell_piece, t);
 	chat_tell_text(t, CHAT_EVENT_REFUSAL, chat_member_text(p, delta, SLICE("refusal")));
-	if (calls == JSON_NONE || json_type(p, calls) != JSON_ARRAY)
-		return 0;
-	for (json_ref v = json_first(p, calls); v != JSON_NONE && !err; v = json_next(p, v))
-		err = read_call(t, v);
-	return err;
+	return call_pieces_take(t, delta);
 }
 
 static int read_choice(struct chat_telling *t, json_ref choice)
 {
-	const struct json_parser *p = t->p;
-	json_ref delta = json_member(p, choice, SLICE("delta"));
-	enum chat_finish finish;
+	enum chat_finish finish = chat_finish_of(chat_member_text(t->p, choice, SLICE("finish_reason")));
+	int err;
 
 	chat_tell_start(t, SLICE("id"));
-	if (slice_equal(chat_member_text(p, choice, SLICE("finish_reason")), SLICE("error"))) {
-		chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_ERROR, .error = choice});
-		return 0;
-	}
-	if (delta != JSON_NONE && json_type(p, delta) == JSON_OBJECT && read_delta(t, delta) < 0)
-		return -EPROTO;
-	finish = chat_finish_of(chat_member_text(p, choice, SLICE("finish_reason")));
-	if (finish != CHAT_FINISH_NONE)
-		chat_tell_finish(t, finish);
-	return 0;
+	err = read_delta(t, json_member(t->p, choice, SLICE("delta")));
+	if (err || finish == CHAT_FINISH_NONE)
+		return err;
+	return call_pieces_finish(t, finish);
 }
 
 int chat_openai_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
-	struct chat_choices choices = chat_choices_of(p, json_member(p, 0, SLICE("choices")), reader->asked > 1);
+	struct chat_choices choices;
 	struct chat_event event = {.kind = CHAT_EVENT_ERROR};
 	struct api_chunk chunk;
 	int err = 0;
@@ -126,6 +53,7 @@ int chat_openai_read_event(struct chat_reader *reader, const struct json_parser 
 	}
 	if (chunk.usage.present)
 		reader->usage = chunk.usage;
+	choices = chat_choices_of(p, chunk.choices, reader->asked > 1);
 	for (json_ref c = chat_next_choice(p, &choices); c != JSON_NONE && !err; c = chat_next_choice(p, &choices)) {
 		struct chat_telling t = {p, sink, reader, choices.number};
 

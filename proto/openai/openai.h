@@ -22,10 +22,15 @@ void openai_edit_request(const struct json_parser *p, const struct api_request *
 
 /* False for a figure that is no count that one call can have used. That, null and an absent one leave *figure. */
 bool openai_read_figure(const struct json_parser *p, json_ref object, struct slice key, uint64_t *figure);
+bool openai_read_count(const struct json_parser *p, json_ref value, uint64_t *count); /* the same, of a value */
 
 /* The object of an answer or an event, by the names of the Responses API or else by those of all others. Leaves *usage
  * when it says nothing, or nothing credible. */
 void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage);
+
+/* For every dialect. Media that exceed the usage's own figures, and a tier that is not known, make it unpriced. */
+void openai_set_media(struct usage *usage, struct usage_medium audio, struct usage_medium image);
+void openai_set_tier(struct usage *usage, struct slice name);
 
 /* 0; -EPROTO when the document is no answer: no object, or an error in a successful status. */
 int openai_read_answer(const struct json_parser *p, struct api_answer *answer);
@@ -35,7 +40,7 @@ int openai_read_answer(const struct json_parser *p, struct api_answer *answer);
 void openai_edit_answer(const struct json_parser *p, const struct api_answer *answer, struct slice model_json,
 	struct slice members, size_t value_at, char *added, struct json_edits *edits);
 
-/* 0; -EPROTO when the document is no object. A true-like "error" member is left to the caller in chunk->error. */
+/* 0; -EPROTO when the document is no object. An error, also that of a choice, is left to the caller in chunk->error. */
 int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk);
 
 /* `keep_usage`: the client asked. `members`: to insert, or empty. */

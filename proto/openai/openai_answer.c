@@ -4,22 +4,6 @@
 
 #include <errno.h>
 
-/* Figures beyond this are no count of tokens that one call can have used. */
-#define CREDIBLE_TOKENS_MAX 100000000
-
-bool openai_read_figure(const struct json_parser *p, json_ref object, struct slice key, uint64_t *figure)
-{
-	json_ref value = json_member(p, object, key);
-	int64_t number;
-
-	if (value == JSON_NONE || json_type(p, value) == JSON_NULL)
-		return true;
-	if (!json_integer(p, value, &number) || number < 0 || number > CREDIBLE_TOKENS_MAX)
-		return false;
-	*figure = (uint64_t)number;
-	return true;
-}
-
 /* llama.cpp's own figures: what was read anew and from its cache, and what was written. */
 static void read_timings(const struct json_parser *p, json_ref timings, struct usage *usage)
 {
@@ -34,41 +18,6 @@ static void read_timings(const struct json_parser *p, json_ref timings, struct u
 		return;
 	u.prompt_tokens = anew + u.cached_tokens;
 	if (u.prompt_tokens > 0)
-		*usage = u;
-}
-
-/* The APIs' names for the same figures. */
-static const struct usage_names {
-	struct slice input, output, input_details, output_details;
-} usage_names[] = {
-	{{"prompt_tokens", 13}, {"completion_tokens", 17}, {"prompt_tokens_details", 21},
-		{"completion_tokens_details", 25}},
-	{{"input_tokens", 12}, {"output_tokens", 13}, {"input_tokens_details", 20}, {"output_tokens_details", 21}},
-};
-
-void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage)
-{
-	const struct usage_names *names = &usage_names[responses];
-	struct usage u = {.present = true};
-	json_ref details;
-	bool credible;
-
-	if (value == JSON_NONE || json_type(p, value) != JSON_OBJECT)
-		return;
-	/* No figure of its own means that nothing is known, not that nothing was used. */
-	if (json_member(p, value, names->input) == JSON_NONE)
-		return;
-	credible = openai_read_figure(p, value, names->input, &u.prompt_tokens) &&
-		   openai_read_figure(p, value, names->output, &u.completion_tokens);
-	details = json_member(p, value, names->input_details);
-	if (credible && details != JSON_NONE)
-		credible = openai_read_figure(p, details, SLICE("cached_tokens"), &u.cached_tokens) &&
-			   openai_read_figure(p, details, SLICE("cache_write_tokens"), &u.cache_write_tokens);
-	details = json_member(p, value, names->output_details);
-	if (credible && details != JSON_NONE)
-		credible = openai_read_figure(p, details, SLICE("reasoning_tokens"), &u.reasoning_tokens);
-	if (credible && u.cached_tokens + u.cache_write_tokens <= u.prompt_tokens &&
-		u.reasoning_tokens <= u.completion_tokens && u.prompt_tokens > 0)
 		*usage = u;
 }
 
@@ -95,48 +44,6 @@ static uint64_t text_bytes(const struct json_parser *p, json_ref value)
 	}
 }
 
-/* Bytes in a message or a delta that a reader sees; whatever it is called: only what is known to be no content is left
- * out. */
-static uint64_t message_bytes(const struct json_parser *p, json_ref message)
-{
-	uint64_t bytes = 0;
-
-	for (json_ref m = json_first(p, message); m != JSON_NONE; m = json_next(p, m)) {
-		struct slice key = json_key(p, m);
-
-		if (slice_equal(key, SLICE("role")) || slice_equal(key, SLICE("annotations")))
-			continue;
-		bytes += text_bytes(p, m);
-	}
-	return bytes;
-}
-
-static uint64_t choices_bytes(const struct json_parser *p, json_ref choices, struct slice *finish_reason)
-{
-	uint64_t bytes = 0;
-
-	if (choices == JSON_NONE || json_type(p, choices) != JSON_ARRAY)
-		return 0;
-	for (json_ref c = json_first(p, choices); c != JSON_NONE; c = json_next(p, c)) {
-		if (json_type(p, c) != JSON_OBJECT)
-			continue;
-		for (json_ref m = json_first(p, c); m != JSON_NONE; m = json_next(p, m)) {
-			struct slice key = json_key(p, m);
-			enum json_type type = json_type(p, m);
-
-			if (type == JSON_OBJECT &&
-				(slice_equal(key, SLICE("delta")) || slice_equal(key, SLICE("message"))))
-				bytes += message_bytes(p, m);
-			else if (slice_equal(key, SLICE("text")))
-				bytes += text_bytes(p, m);
-			else if (type == JSON_STRING && !finish_reason->data &&
-				 slice_equal(key, SLICE("finish_reason")))
-				*finish_reason = json_string(p, m);
-		}
-	}
-	return bytes;
-}
-
 static bool is_true_like(const struct json_parser *p, json_ref value)
 {
 	enum json_type type;
@@ -147,9 +54,79 @@ static bool is_true_like(const struct json_parser *p, json_ref value)
 	return type != JSON_NULL && type != JSON_FALSE;
 }
 
+/* What the choices of an answer or a chunk hold. */
+struct choices {
+	uint64_t bytes;
+	struct slice finish_reason;
+	json_ref error;
+	bool calls, has_text; /* the text may be empty */
+};
+
+/* Every member counts as something that a reader sees, but those that are known to be no content. */
+static void read_message(const struct json_parser *p, json_ref message, struct choices *choices)
+{
+	for (json_ref m = json_first(p, message); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_key(p, m);
+		uint64_t bytes;
+
+		if (slice_equal(key, SLICE("role")) || slice_equal(key, SLICE("annotations")))
+			continue;
+		bytes = text_bytes(p, m);
+		choices->bytes += bytes;
+		if (bytes)
+			choices->calls |= slice_equal(key, SLICE("tool_calls"));
+		else if (slice_equal(key, SLICE("content")))
+			choices->has_text |= json_type(p, m) == JSON_STRING;
+	}
+}
+
+static void read_choice(const struct json_parser *p, json_ref choice, struct choices *choices)
+{
+	for (json_ref m = json_first(p, choice); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_key(p, m), reason;
+
+		if (slice_equal(key, SLICE("delta")) || slice_equal(key, SLICE("message"))) {
+			if (json_type(p, m) == JSON_OBJECT)
+				read_message(p, m, choices);
+		} else if (slice_equal(key, SLICE("text"))) {
+			choices->bytes += text_bytes(p, m);
+			choices->has_text |= json_type(p, m) == JSON_STRING;
+		} else if (slice_equal(key, SLICE("finish_reason"))) {
+			reason = json_string(p, m);
+			if (!choices->finish_reason.size && reason.data)
+				choices->finish_reason = reason;
+			if (slice_equal(reason, SLICE("error")) && choices->error == JSON_NONE)
+				choices->error = choice;
+		} else if (slice_equal(key, SLICE("error")) && is_true_like(p, m)) {
+			choices->error = m;
+		}
+	}
+}
+
+static json_ref first_choice(const struct json_parser *p, json_ref list)
+{
+	return list != JSON_NONE && json_type(p, list) == JSON_ARRAY ? json_first(p, list) : JSON_NONE;
+}
+
+static struct choices read_choices(const struct json_parser *p, json_ref list)
+{
+	struct choices choices = {.error = JSON_NONE};
+
+	for (json_ref c = first_choice(p, list); c != JSON_NONE; c = json_next(p, c))
+		read_choice(p, c, &choices);
+	return choices;
+}
+
+static void read_tier(const struct json_parser *p, json_ref tier, struct usage *usage)
+{
+	if (tier != JSON_NONE && usage->present)
+		openai_set_tier(usage, json_string(p, tier));
+}
+
 int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 {
-	json_ref error = JSON_NONE, usage = JSON_NONE, choices = JSON_NONE, timings = JSON_NONE;
+	json_ref error = JSON_NONE, usage = JSON_NONE, choices = JSON_NONE, timings = JSON_NONE, tier = JSON_NONE;
+	struct choices found;
 
 	*answer = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
 	if (json_type(p, 0) != JSON_OBJECT)
@@ -167,14 +144,21 @@ int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 			error = m;
 		else if (slice_equal(key, SLICE("timings")))
 			timings = m;
+		else if (slice_equal(key, SLICE("service_tier")))
+			tier = m;
 		else if (slice_equal(key, SLICE("x-llm-gateway")))
 			answer->gateway = m;
 	}
-	if (is_true_like(p, error))
+	found = read_choices(p, choices);
+	if (is_true_like(p, error) || found.error != JSON_NONE)
 		return -EPROTO;
-	answer->output_bytes = choices_bytes(p, choices, &answer->finish_reason);
+	answer->output_bytes = found.bytes;
+	answer->finish_reason = found.finish_reason;
+	answer->calls = found.calls;
+	answer->hollow = !found.bytes && !found.has_text;
 	read_usage(p, usage, &answer->usage);
 	read_timings(p, timings, &answer->usage);
+	read_tier(p, tier, &answer->usage);
 	return 0;
 }
 
@@ -207,9 +191,7 @@ static bool is_empty(const struct json_parser *p, json_ref choices)
 {
 	static const struct slice said[] = {{"delta", 5}, {"text", 4}, {"finish_reason", 13}};
 
-	if (choices == JSON_NONE || json_type(p, choices) != JSON_ARRAY)
-		return false;
-	for (json_ref c = json_first(p, choices); c != JSON_NONE; c = json_next(p, c))
+	for (json_ref c = first_choice(p, choices); c != JSON_NONE; c = json_next(p, c))
 		for (size_t i = 0; i < sizeof(said) / sizeof(said[0]); i++) {
 			json_ref value = json_type(p, c) == JSON_OBJECT ? json_member(p, c, said[i]) : JSON_NONE;
 
@@ -221,7 +203,8 @@ static bool is_empty(const struct json_parser *p, json_ref choices)
 
 int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 {
-	json_ref choices = JSON_NONE, groq = JSON_NONE, timings = JSON_NONE;
+	json_ref choices = JSON_NONE, groq = JSON_NONE, timings = JSON_NONE, tier = JSON_NONE;
+	struct choices found;
 
 	*chunk = (struct api_chunk){
 		.model = JSON_NONE, .usage_value = JSON_NONE, .error = JSON_NONE, .gateway = JSON_NONE};
@@ -242,10 +225,18 @@ int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 			groq = m;
 		else if (slice_equal(key, SLICE("timings")))
 			timings = m;
+		else if (slice_equal(key, SLICE("service_tier")))
+			tier = m;
 		else if (slice_equal(key, SLICE("x-llm-gateway")))
 			chunk->gateway = m;
 	}
-	chunk->output_bytes = choices_bytes(p, choices, &chunk->finish_reason);
+	found = read_choices(p, choices);
+	if (chunk->error == JSON_NONE)
+		chunk->error = found.error;
+	chunk->choices = choices;
+	chunk->output_bytes = found.bytes;
+	chunk->finish_reason = found.finish_reason;
+	chunk->calls = found.calls;
 	chunk->content = chunk->output_bytes > 0;
 	read_usage(p, chunk->usage_value, &chunk->usage);
 	if (groq != JSON_NONE && !chunk->usage.present)
@@ -253,11 +244,10 @@ int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 	if (groq != JSON_NONE && is_true_like(p, json_member(p, groq, SLICE("error"))))
 		chunk->error = json_member(p, groq, SLICE("error"));
 	read_timings(p, timings, &chunk->usage);
+	read_tier(p, tier, &chunk->usage);
 	chunk->usage_only = chunk->usage_value != JSON_NONE && json_type(p, chunk->usage_value) == JSON_OBJECT &&
-			    choices != JSON_NONE && json_type(p, choices) == JSON_ARRAY &&
-			    json_first(p, choices) == JSON_NONE;
-	chunk->empty = !chunk->content && chunk->error == JSON_NONE && !chunk->usage.present && !chunk->usage_only &&
-		       is_empty(p, choices);
+			    first_choice(p, choices) == JSON_NONE;
+	chunk->empty = !chunk->content && chunk->error == JSON_NONE && !chunk->usage_only && is_empty(p, choices);
 	return 0;
 }
 

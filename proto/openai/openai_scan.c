@@ -68,6 +68,7 @@ static const struct member delta_members[] = {
 struct reader {
 	const char *at, *end;
 	struct openai_scan *scan;
+	bool has_delta;
 };
 
 static bool take(struct reader *r, const char *bytes, size_t size)
@@ -214,6 +215,7 @@ static bool take_value(struct reader *r, unsigned kinds, const char *key)
 	case KIND_CHOICES:
 		return take_char(r, '[') && take_object(r, choice_members, COUNT(choice_members)) && take_char(r, ']');
 	case KIND_DELTA:
+		r->has_delta = true;
 		return take_object(r, delta_members, COUNT(delta_members));
 	case KIND_INTEGER:
 		return take_integer(r);
@@ -257,10 +259,11 @@ static bool take_object(struct reader *r, const struct member *members, unsigned
 bool openai_scan_chunk(struct slice document, struct openai_scan *scan)
 {
 	const char *end = document.data + document.size;
-	struct reader r = {document.data, end, scan};
+	struct reader r = {document.data, end, scan, false};
 
 	*scan = (struct openai_scan){.usage = slice_of(end, 0)};
-	return take_object(&r, root_members, COUNT(root_members)) && r.at == end && scan->model.data;
+	return take_object(&r, root_members, COUNT(root_members)) && r.at == end && scan->model.data &&
+	       (r.has_delta || scan->output_bytes);
 }
 
 static unsigned put(struct iovec *iov, unsigned used, size_t *size, struct slice bytes)

@@ -39,12 +39,13 @@ static void set_member(
 void responses_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 	char *memory, struct json_edits *edits)
 {
-	enum { DIGITS_MAX = 20, CAP_MIN = 16 /* which OpenAI takes */ };
+	enum { DIGITS_MAX = 20 };
 	struct text cap = text_over(memory, DIGITS_MAX);
 	struct text added = text_over(memory + DIGITS_MAX, OPENAI_ADDED_BYTES - DIGITS_MAX);
 
 	json_replace(edits, p, request->model_value, model_json);
-	text_u64(&cap, request->output_cap > CAP_MIN ? request->output_cap : CAP_MIN);
+	text_u64(&cap,
+		request->output_cap > RESPONSES_OUTPUT_TOKENS_MIN ? request->output_cap : RESPONSES_OUTPUT_TOKENS_MIN);
 	if (request->output_cap)
 		set_member(p, SLICE("max_output_tokens"), text_slice(&cap), &added, edits);
 	if (request->unstored)
@@ -90,10 +91,35 @@ bool responses_write_unmarked(const struct json_parser *p, struct text *input)
 
 /* ---- answers ------------------------------------------------------------------------------------------------ */
 
+static bool is_call(struct slice type)
+{
+	return slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call"));
+}
+
+/* Tools that the provider runs have prices beside the tokens. Opening a page that a search found has none. */
+static void read_usage(const struct json_parser *p, json_ref response, struct usage *usage)
+{
+	openai_read_usage(p, json_member(p, response, SLICE("usage")), true, usage);
+	openai_set_tier(usage, chat_member_text(p, response, SLICE("service_tier")));
+	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE;
+		v = json_next(p, v)) {
+		struct slice type = chat_member_text(p, v, SLICE("type"));
+
+		if (slice_equal(type, SLICE("web_search_call"))) {
+			struct slice action = chat_member_text(p, json_member(p, v, SLICE("action")), SLICE("type"));
+
+			usage->web_searches += !action.size || slice_equal(action, SLICE("search"));
+		}
+		usage->unpriced |= slice_equal(type, SLICE("file_search_call")) ||
+				   slice_equal(type, SLICE("code_interpreter_call")) ||
+				   slice_equal(type, SLICE("image_generation_call"));
+	}
+}
+
 static bool calls_functions(const struct json_parser *p, json_ref output)
 {
 	for (json_ref v = chat_first(p, output); v != JSON_NONE; v = json_next(p, v))
-		if (slice_equal(chat_member_text(p, v, SLICE("type")), SLICE("function_call")))
+		if (is_call(chat_member_text(p, v, SLICE("type"))))
 			return true;
 	return false;
 }
@@ -119,14 +145,15 @@ int responses_read_figures(const struct json_parser *p, struct api_answer *answe
 		chat_given(p, json_member(p, 0, SLICE("error"))) ||
 		slice_equal(chat_member_text(p, 0, SLICE("status")), SLICE("failed")))
 		return -EPROTO;
-	openai_read_usage(p, json_member(p, 0, SLICE("usage")), true, &answer->usage);
+	read_usage(p, 0, &answer->usage);
 	answer->finish_reason = chat_finish_name(read_finish(p, 0));
+	answer->calls = calls_functions(p, output);
 	if (json_first(p, output) != JSON_NONE)
 		answer->output_bytes = json_raw(p, output).size;
 	return 0;
 }
 
-/* ---- events that stay as they are ----------------------------------------------------------------------------- */
+/* ---- events ------------------------------------------------------------------------------------------------- */
 
 void responses_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits)
 {
@@ -171,7 +198,7 @@ static void read_end(struct chat_reader *reader, const struct json_parser *p, st
 {
 	json_ref response = json_member(p, 0, SLICE("response"));
 
-	openai_read_usage(p, json_member(p, response, SLICE("usage")), true, &reader->usage);
+	read_usage(p, response, &reader->usage);
 	tell(sink, &(struct chat_event){
 			   .kind = CHAT_EVENT_FINISH, .finish = read_finish(p, response), .error = JSON_NONE});
 	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
@@ -198,21 +225,45 @@ static void read_start(struct chat_reader *reader, const struct json_parser *p, 
 			   .error = JSON_NONE});
 }
 
-/* What this gateway marked in a reasoning item, for its provider to have back. */
-static void read_sealed(const struct json_parser *p, struct chat_sink *sink)
+/* What a reasoning item holds for its provider to have back. */
+static int read_sealed(struct chat_reader *reader, const struct json_parser *p, json_ref item, struct chat_sink *sink)
 {
-	json_ref item = json_member(p, 0, SLICE("item"));
 	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
-	struct chat_event event = {.kind = CHAT_EVENT_SIGNATURE, .error = JSON_NONE};
+	struct chat_event event = {.kind = CHAT_EVENT_SIGNATURE, .first_piece = true, .error = JSON_NONE};
 
-	if (slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK)) {
-		event.text = slice_after(sealed, RESPONSES_SIGNATURE_MARK.size);
-	} else if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK)) {
+	if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK)) {
 		event.kind = CHAT_EVENT_REDACTED;
 		event.text = slice_after(sealed, RESPONSES_REDACTED_MARK.size);
+	} else {
+		event.text = responses_signature(p, item, reader->arena);
 	}
 	if (event.text.size)
 		tell(sink, &event);
+	return event.text.data ? 0 : -ENOMEM;
+}
+
+/* Some servers send a call's arguments only when it is done. */
+static int read_item_done(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref item = json_member(p, 0, SLICE("item"));
+
+	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("function_call")))
+		return reader->passing ? 0 : read_sealed(reader, p, item, sink);
+	if (!reader->arguments_seen)
+		chat_tell_arguments(reader, sink, chat_openai_arguments(p, item));
+	if (!reader->arguments_seen)
+		chat_tell_arguments(reader, sink, SLICE("{}"));
+	return 0;
+}
+
+/* The parts of a summary are the paragraphs of one thought. */
+static void read_summary_part(const struct json_parser *p, struct chat_sink *sink)
+{
+	uint64_t index = 0;
+
+	if (openai_read_figure(p, 0, SLICE("summary_index"), &index) && index)
+		tell(sink,
+			&(struct chat_event){.kind = CHAT_EVENT_THINKING, .text = SLICE("\n\n"), .error = JSON_NONE});
 }
 
 /* Of the items only calls are content as they open. */
@@ -224,8 +275,9 @@ static void read_item(struct chat_reader *reader, const struct json_parser *p, s
 		.name = chat_member_text(p, item, SLICE("name")),
 		.error = JSON_NONE};
 
-	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("function_call")))
+	if (!is_call(chat_member_text(p, item, SLICE("type"))))
 		return;
+	reader->arguments_seen = false;
 	reader->tool_count++;
 	tell(sink, &event);
 }
@@ -244,7 +296,9 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 		if (!slice_equal(type, slice_of_string(deltas[i].type)))
 			continue;
 		event.text = chat_member_text(p, 0, SLICE("delta"));
-		if (event.text.size)
+		if (event.kind == CHAT_EVENT_ARGUMENTS)
+			chat_tell_arguments(reader, sink, event.text);
+		else if (event.text.size)
 			tell(sink, &event);
 		return 0;
 	}
@@ -253,7 +307,9 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 	else if (slice_equal(type, SLICE("response.output_item.added")))
 		read_item(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.output_item.done")))
-		read_sealed(p, sink);
+		return read_item_done(reader, p, sink);
+	else if (slice_equal(type, SLICE("response.reasoning_summary_part.added")))
+		read_summary_part(p, sink);
 	else if (slice_equal(type, SLICE("response.completed")) || slice_equal(type, SLICE("response.incomplete")))
 		read_end(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.failed")) || slice_equal(type, SLICE("error")) ||
@@ -266,8 +322,9 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 
 const struct chat_dialect chat_responses = {
 	.name = "responses",
-	.has = (1 << CHAT_NEEDS) - 1,
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA,
 	.read_request = responses_read_request,
+	.write_request = responses_write_request,
 	.read_answer = responses_read_answer,
 	.write_answer = responses_write_answer,
 	.read_event = responses_read_event,

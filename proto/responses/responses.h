@@ -17,6 +17,12 @@
 /* The other way: a provider's own reasoning item as a signature is this mark, its id, "." and its encrypted_content. */
 #define RESPONSES_OPENAI_MARK SLICE("tollgate1.openai.")
 
+/* The phase of a message that leads to a call, and of one that ends its turn. */
+#define RESPONSES_COMMENTARY SLICE(",\"phase\":\"commentary\"")
+#define RESPONSES_FINAL_ANSWER SLICE(",\"phase\":\"final_answer\"")
+
+enum { RESPONSES_OUTPUT_TOKENS_MIN = 16 }; /* OpenAI refuses a lower limit */
+
 /* Output that a stream repeats at its end, as JSON; a longer answer ends as a failure. 128 Ki tokens are some 600 KiB.
  */
 enum { RESPONSES_KEPT_BYTES_MAX = 4 * 1024 * 1024 };
@@ -81,6 +87,8 @@ void responses_edit_event(const struct json_parser *p, struct slice model_json, 
 int responses_read_input(struct chat_reading *r, json_ref value);
 
 int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
+int responses_write_request(
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 int responses_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int responses_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 int responses_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
@@ -111,8 +119,16 @@ void responses_write_item_id(struct text *t, const char *prefix, const struct ch
 /* An item from its opening brace into what it holds: a message's parts, a reasoning's summary, a call's arguments. */
 void responses_open_message(struct text *t, const struct chat_frame *frame, uint32_t place);
 void responses_open_reasoning(struct text *t, const struct chat_frame *frame, uint32_t place);
-void responses_open_call(
-	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice call_id, struct slice name);
+void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *call);
+
+/* The free text of a custom tool's call, quoted: the `input` of its arguments, or all of them where they have none. */
+void responses_write_custom_input(struct text *t, struct slice arguments);
+
+/* As the inside of a JSON string. */
+void responses_write_unquoted(struct text *t, struct slice bytes);
+
+/* The signature that carries a reasoning item's encrypted_content; empty: it has none. NULL data: memory is out. */
+struct slice responses_signature(const struct json_parser *p, json_ref item, struct arena *arena);
 
 /* A stream's end as a failure: `error` is JSON of an object. Writes the opening events too when none came. */
 void responses_write_failure(

@@ -1,6 +1,9 @@
 /* Whole answers of the Responses API, read into the form of a chat and written from it. */
 #include "proto/responses/responses.h"
 
+#include "core/arena_text.h"
+#include "proto/repair/nesting.h"
+
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
 static int add_part(struct chat *chat, struct chat_answer *answer, enum chat_part_kind kind, struct slice text,
@@ -41,29 +44,61 @@ static int read_call(const struct json_parser *p, struct chat *chat, struct chat
 		return err;
 	part->id = chat_member_text(p, item, SLICE("call_id"));
 	part->name = chat_member_text(p, item, SLICE("name"));
-	part->arguments = chat_member_text(p, item, SLICE("arguments"));
+	part->arguments = chat_openai_arguments(p, item);
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
 	answer->output_bytes += part->name.size + part->arguments.size;
-	return part->id.size && part->name.size ? 0 : -EPROTO;
+	return part->name.size ? 0 : -EPROTO;
+}
+
+struct slice responses_signature(const struct json_parser *p, json_ref item, struct arena *arena)
+{
+	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	const struct iovec pieces[] = {iovec_of(RESPONSES_OPENAI_MARK),
+		iovec_of(chat_member_text(p, item, SLICE("id"))), iovec_of(SLICE(".")), iovec_of(sealed)};
+
+	if (slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK))
+		return slice_after(sealed, RESPONSES_SIGNATURE_MARK.size);
+	return sealed.size ? arena_join_padded(arena, pieces, sizeof(pieces) / sizeof(pieces[0])) : SLICE("");
+}
+
+/* The texts of a reasoning item as paragraphs. NULL data: memory is out. */
+static struct slice join_thoughts(const struct json_parser *p, json_ref item, struct arena *arena)
+{
+	json_ref list = json_member(p, item, SLICE("summary"));
+	struct text joined;
+
+	if (chat_first(p, list) == JSON_NONE)
+		list = json_member(p, item, SLICE("content"));
+	if (chat_first(p, list) == JSON_NONE)
+		return SLICE("");
+	joined = arena_text(arena, json_raw(p, list).size);
+	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v)) {
+		if (joined.size)
+			text_literal(&joined, "\n\n");
+		text_add(&joined, chat_member_text(p, v, SLICE("text")));
+	}
+	return text_or(&joined, SLICE_NONE);
 }
 
 static int read_reasoning(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
-	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content")), text, signature;
 	struct chat_part *part;
-	int err = 0;
+	int err;
 
 	if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK))
 		return add_part(
 			chat, answer, CHAT_REDACTED_THINKING, slice_after(sealed, RESPONSES_REDACTED_MARK.size), &part);
-	for (json_ref v = chat_first(p, json_member(p, item, SLICE("summary"))); v != JSON_NONE && !err;
-		v = json_next(p, v))
-		err = add_part(chat, answer, CHAT_THINKING, chat_member_text(p, v, SLICE("text")), &part);
-	if (!err && !answer->parts.last && sealed.size)
-		err = add_part(chat, answer, CHAT_THINKING, slice_of(NULL, 0), &part);
-	if (!err && slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK))
-		answer->parts.last->signature = slice_after(sealed, RESPONSES_SIGNATURE_MARK.size);
+	text = join_thoughts(p, item, chat->arena);
+	signature = responses_signature(p, item, chat->arena);
+	if (!text.data || !signature.data)
+		return -ENOMEM;
+	if (!text.size && !signature.size)
+		return 0;
+	err = add_part(chat, answer, CHAT_THINKING, text, &part);
+	if (part)
+		part->signature = signature;
 	return err;
 }
 
@@ -198,16 +233,69 @@ void responses_open_reasoning(struct text *t, const struct chat_frame *frame, ui
 	text_literal(t, ",\"summary\":[");
 }
 
-void responses_open_call(
-	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice call_id, struct slice name)
+static bool is_custom(const struct chat_part *call)
 {
-	text_literal(t, "{\"type\":\"function_call\",\"id\":");
-	responses_write_item_id(t, "fc_", frame, place);
+	return call->origin && call->origin->custom;
+}
+
+void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *call)
+{
+	text_string(
+		t, is_custom(call) ? "{\"type\":\"custom_tool_call\",\"id\":" : "{\"type\":\"function_call\",\"id\":");
+	responses_write_item_id(t, is_custom(call) ? "ctc_" : "fc_", frame, place);
 	text_literal(t, ",\"call_id\":");
-	text_json(t, call_id);
+	text_json(t, call->id);
+	if (call->origin)
+		chat_write_text(t, SLICE("namespace"), call->origin->group);
 	text_literal(t, ",\"name\":");
-	text_json(t, name);
-	text_literal(t, ",\"arguments\":");
+	text_json(t, call->name);
+	text_string(t, is_custom(call) ? ",\"input\":" : ",\"arguments\":");
+}
+
+/* The member `input` of an object that is valid JSON, with its quotes. NULL data: it is absent, or no string. */
+static struct slice find_input(struct slice object)
+{
+	struct nesting nesting = {0};
+	struct slice key = SLICE_NONE;
+	size_t begin = 0;
+
+	for (size_t i = 0; i < object.size; i++) {
+		bool was_in_string = nesting.in_string;
+
+		nesting_step(&nesting, object.data[i]);
+		if (nesting.depth != 1)
+			continue;
+		if (!was_in_string) {
+			begin = i;
+			key = object.data[i] == ',' ? SLICE_NONE : key;
+		} else if (!nesting.in_string) {
+			if (slice_equal(key, SLICE("\"input\"")))
+				return slice_of(object.data + begin, i + 1 - begin);
+			key = slice_of(object.data + begin, i + 1 - begin);
+		}
+	}
+	return SLICE_NONE;
+}
+
+void responses_write_custom_input(struct text *t, struct slice arguments)
+{
+	struct slice input = chat_is_object(arguments) ? find_input(arguments) : SLICE_NONE;
+
+	if (input.data)
+		text_add(t, input);
+	else
+		text_json(t, arguments);
+}
+
+void responses_write_unquoted(struct text *t, struct slice bytes)
+{
+	size_t begin = t->size;
+
+	text_json(t, bytes);
+	if (t->full)
+		return;
+	t->size -= 2;
+	memmove(t->data + begin, t->data + begin + 1, t->size - begin);
 }
 
 static void close_item(struct text *t, const char *status)
@@ -220,16 +308,10 @@ static void close_item(struct text *t, const char *status)
 /* A mark and what the provider wants back, as one string. */
 static void write_sealed(struct text *t, struct slice mark, struct slice bytes)
 {
-	size_t end;
-
 	text_literal(t, ",\"encrypted_content\":\"");
 	text_add(t, mark);
-	end = t->size;
-	text_json(t, bytes);
-	if (!t->full) {
-		memmove(t->data + end, t->data + end + 1, t->size - end - 1); /* its opening quote */
-		t->size--;
-	}
+	responses_write_unquoted(t, bytes);
+	text_char(t, '"');
 }
 
 static void write_reasoning(
@@ -285,6 +367,10 @@ static const struct chat_part *write_message(struct text *t, const struct chat_f
 		write_said(t, part);
 	}
 	text_char(t, ']');
+	if (part && part->kind == CHAT_TOOL_CALL)
+		text_add(t, RESPONSES_COMMENTARY);
+	else if (!part && finish == CHAT_FINISH_STOP)
+		text_add(t, RESPONSES_FINAL_ANSWER);
 	close_item(t, part ? "completed" : responses_status(finish));
 	return part;
 }
@@ -301,8 +387,11 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 			continue;
 		}
 		if (part->kind == CHAT_TOOL_CALL) {
-			responses_open_call(t, frame, place, part->id, part->name);
-			text_json(t, part->arguments);
+			responses_open_call(t, frame, place, part);
+			if (is_custom(part))
+				responses_write_custom_input(t, part->arguments);
+			else
+				text_json(t, part->arguments);
 			close_item(t, part->next ? "completed" : responses_status(answer->finish));
 		} else {
 			write_reasoning(t, frame, place, part);

@@ -26,6 +26,7 @@ static bool make_room(struct chat_kept *kept, size_t more)
 	for (capacity = capacity ? capacity : KEPT_FIRST_BYTES; capacity < wanted;)
 		capacity *= 2;
 	memory = arena_alloc(kept->arena, capacity);
+	kept->no_memory = !memory;
 	if (!memory)
 		return false;
 	if (kept->output.size)
@@ -72,7 +73,9 @@ static void close_event(struct text *out)
 
 static const char *item_prefix(const struct chat_writer *w)
 {
-	return w->open == CHAT_THINKING ? "rs_" : w->open == CHAT_TOOL_CALL ? "fc_" : "msg_";
+	if (w->open == CHAT_TOOL_CALL)
+		return w->kept.custom ? "ctc_" : "fc_";
+	return w->open == CHAT_THINKING ? "rs_" : "msg_";
 }
 
 /* An event about the open item. */
@@ -168,12 +171,33 @@ static void close_arguments(struct chat_writer *w, const struct chat_frame *fram
 	close_event(out);
 }
 
-/* The open item's end, as it stands there. */
-static void close_item(struct chat_writer *w, const char *status, const struct chat_frame *frame, struct text *out)
+/* A custom tool's arguments were kept as they came. Its input takes their place, and is told in one piece. */
+static void close_input(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
+{
+	size_t begin;
+
+	open_item_event(w, "response.custom_tool_call_input.delta", frame, out);
+	text_literal(out, ",\"delta\":");
+	begin = out->size;
+	responses_write_custom_input(out, kept_from(w, w->kept.text_at));
+	w->kept.output.size = w->kept.text_at - 1;
+	keep(w, slice_after(text_slice(out), begin), out);
+	close_event(out);
+	open_item_event(w, "response.custom_tool_call_input.done", frame, out);
+	text_literal(out, ",\"input\":");
+	text_add(out, kept_from(w, w->kept.text_at - 1));
+	close_event(out);
+}
+
+/* The open item's end, as it stands there. `phase` counts for a message, and may be empty. */
+static void close_item(
+	struct chat_writer *w, const char *status, struct slice phase, const struct chat_frame *frame, struct text *out)
 {
 	if (w->open < 0)
 		return;
-	if (w->open == CHAT_TOOL_CALL) {
+	if (w->open == CHAT_TOOL_CALL && w->kept.custom) {
+		close_input(w, frame, out);
+	} else if (w->open == CHAT_TOOL_CALL) {
 		close_arguments(w, frame, out);
 	} else if (w->kept.sealed) {
 		keep(w, SLICE("\""), out);
@@ -181,6 +205,8 @@ static void close_item(struct chat_writer *w, const char *status, const struct c
 		close_part(w, frame, out);
 		keep(w, SLICE("]"), out);
 	}
+	if (is_said(w->open))
+		keep(w, phase, out);
 	if (w->open != CHAT_THINKING) {
 		keep(w, SLICE(",\"status\":\""), out);
 		keep(w, slice_of_string(status), out);
@@ -233,7 +259,7 @@ static void open_said(struct chat_writer *w, int kind, const struct chat_frame *
 		open_part(w, kind, frame, out);
 		return;
 	}
-	close_item(w, "completed", frame, out);
+	close_item(w, "completed", SLICE_NONE, frame, out);
 	if (kind == CHAT_THINKING)
 		responses_open_reasoning(&item, frame, w->block_count);
 	else
@@ -272,7 +298,7 @@ static void seal(struct chat_writer *w, struct slice mark, const struct chat_fra
 	if (w->open == CHAT_THINKING && !w->kept.sealed) {
 		close_part(w, frame, out);
 	} else {
-		close_item(w, "completed", frame, out);
+		close_item(w, "completed", SLICE_NONE, frame, out);
 		responses_open_reasoning(&item, frame, w->block_count);
 		keep_item(w, text_slice(&item), out);
 		write_item_event(w, "response.output_item.added", text_slice(&item), "]}", out);
@@ -300,15 +326,17 @@ static void keep_escaped(struct chat_writer *w, struct slice bytes, struct text 
 static void write_tool(
 	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
 {
+	const struct chat_part call = {.id = event->id, .name = event->name, .origin = event->origin};
 	size_t item, name;
 
-	close_item(w, "completed", frame, out);
+	close_item(w, "completed", RESPONSES_COMMENTARY, frame, out);
+	w->kept.custom = call.origin && call.origin->custom;
 	open_event(w, "response.output_item.added", out);
 	text_literal(out, ",\"output_index\":");
 	text_u64(out, w->block_count);
 	text_literal(out, ",\"item\":");
 	item = out->size;
-	responses_open_call(out, frame, w->block_count, event->id, event->name);
+	responses_open_call(out, frame, w->block_count, &call);
 	if (out->full)
 		return;
 	keep_item(w, slice_of(out->data + item, out->size - item), out);
@@ -333,6 +361,10 @@ static void write_arguments(struct chat_writer *w, struct slice piece, const str
 
 	if (w->open != CHAT_TOOL_CALL)
 		return; /* of no call */
+	if (w->kept.custom) {
+		keep(w, piece, out);
+		return;
+	}
 	open_item_event(w, "response.function_call_arguments.delta", frame, out);
 	text_literal(out, ",\"delta\":");
 	begin = out->size;
@@ -379,7 +411,7 @@ static void write_end(struct chat_writer *w, const struct chat_frame *frame, str
 	struct responses_object object = {.status = status, .finish = w->finish, .usage = &frame->usage};
 	size_t begin;
 
-	close_item(w, status, frame, out);
+	close_item(w, status, w->finish == CHAT_FINISH_STOP ? RESPONSES_FINAL_ANSWER : SLICE_NONE, frame, out);
 	begin = out->size;
 	write_object_event(w, strcmp(status, "completed") == 0 ? "response.completed" : "response.incomplete", frame,
 		&object, true, out);
@@ -445,15 +477,15 @@ void responses_write_event(
 		write_piece(w, CHAT_THINKING, event->text, frame, out);
 		break;
 	case CHAT_EVENT_SIGNATURE:
-		if (w->open != CHAT_THINKING || !w->kept.sealed)
+		if (w->open != CHAT_THINKING || !w->kept.sealed || event->first_piece)
 			seal(w, RESPONSES_SIGNATURE_MARK, frame, out);
 		keep_escaped(w, event->text, out);
 		break;
 	case CHAT_EVENT_REDACTED:
-		close_item(w, "completed", frame, out);
+		close_item(w, "completed", SLICE_NONE, frame, out);
 		seal(w, RESPONSES_REDACTED_MARK, frame, out);
 		keep_escaped(w, event->text, out);
-		close_item(w, "completed", frame, out);
+		close_item(w, "completed", SLICE_NONE, frame, out);
 		break;
 	case CHAT_EVENT_TOOL:
 		write_tool(w, event, frame, out);

@@ -77,8 +77,10 @@ struct attempt_stream {
 	struct event_stream messages; /* instead, of a provider whose streams are such */
 	struct chat_reader reader;
 	struct chat_writer writer;
-	struct text held; /* opening events that wait for the first content; the end of sound */
+	struct text held;          /* opening events that wait for the first content; the end of sound */
+	uint32_t called, finished; /* choices, a bit for each */
 	bool usage_sent;
+	bool calls_verbatim; /* they are of a kind that is not repaired */
 };
 
 /* What the next attempt needs to continue this one's stream: see continuation.c. */

@@ -1,6 +1,10 @@
 /* A provider's whole body: collected, judged, and then edited in place or translated into the client's answer. */
 #include "route/attempt/internal.h"
 
+#include "proto/fit/restore.h"
+#include "proto/repair/judge.h"
+#include "proto/repair/passing.h"
+#include "proto/repair/surrogates.h"
 #include "route/attempt/media.h"
 #include "route/kept/conversation.h"
 
@@ -65,7 +69,7 @@ void collect_data(struct attempt *attempt, struct slice data, struct buffer *buf
 	}
 }
 
-/* ---- reading: 0; 1: another batch follows; -EPROTO; -ENOMEM ---- */
+/* ---- reading: 0; 1: another batch follows; -EPROTO; -ENODATA: the answer is empty; -ENOMEM ---- */
 
 static int read_chat(struct attempt *attempt, struct reading *reading)
 {
@@ -76,8 +80,12 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 		return -ENOMEM;
 	chat_init(parts, &attempt->request->arena);
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
+	if (!err)
+		err = judge_answer(&reading->chat, &attempt->request->arena, attempt_id_seed(attempt));
 	if (err)
 		return err;
+	if (attempt->changes)
+		fit_restore_answer(attempt->changes, &reading->chat);
 	if (!reading->chat.id.size)
 		reading->chat.id = request_id(attempt->request);
 	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
@@ -86,13 +94,41 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	return 0;
 }
 
+static int repair_calls(struct attempt *attempt, struct api_answer *figures)
+{
+	struct json_parser *json = attempt->payload->json;
+	int repaired =
+		repair_passing_calls(json, attempt->payload->api, &attempt->request->arena, attempt_id_seed(attempt));
+
+	if (repaired <= 0)
+		return repaired;
+	attempt_forget_answer(attempt);
+	attempt->collected.body = json_document(json);
+	attempt->collected.capacity = attempt->collected.body.size;
+	return attempt->candidate->dialect->read_answer(json, figures);
+}
+
+/* The older API completes a text, which may need nothing more. */
+static bool is_empty(const struct payload *payload, const struct api_answer *figures)
+{
+	if (figures->output_bytes || !payload_wants_text(payload))
+		return false;
+	if (payload->api == API_COMPLETIONS && !figures->hollow)
+		return false;
+	return judge_silence_fails(chat_finish_of(figures->finish_reason), &figures->usage, figures->hollow);
+}
+
 static int read_passing(struct attempt *attempt, struct api_answer *figures)
 {
 	const struct dialect *dialect = attempt->candidate->dialect;
 	int err = dialect->read_answer(attempt->payload->json, figures);
 
+	if (!err && figures->calls)
+		err = repair_calls(attempt, figures);
 	if (err)
 		return err;
+	if (is_empty(attempt->payload, figures))
+		return -ENODATA;
 	figures->finish_reason = dialect_finish(dialect, figures->finish_reason);
 	if (payload_is_media(attempt->payload))
 		media_read_answer(attempt->payload, &attempt->media, &figures->usage);
@@ -101,15 +137,40 @@ static int read_passing(struct attempt *attempt, struct api_answer *figures)
 	return 0;
 }
 
-static int read_answer(struct attempt *attempt, struct reading *reading)
+static int repair_body(struct attempt *attempt)
+{
+	struct collected *collected = &attempt->collected;
+
+	if (!collected->capacity && !move_to_arena(attempt, collected->body.size))
+		return -ENOMEM;
+	repair_surrogates((char *)(uintptr_t)collected->body.data, collected->body.size);
+	return 0;
+}
+
+static int parse_body(struct attempt *attempt)
 {
 	struct json_error error;
+	int err;
+
+	if (!attempt->collected.body.size)
+		return -EPROTO;
+	err = json_parse(attempt->payload->json, attempt->collected.body, &error);
+	if (err == -EINVAL)
+		err = repair_body(attempt) < 0 ? -ENOMEM
+					       : json_parse(attempt->payload->json, attempt->collected.body, &error);
+	return err && err != -ENOMEM ? -EPROTO : err;
+}
+
+static int read_answer(struct attempt *attempt, struct reading *reading)
+{
+	int err;
 
 	reading->figures = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
 	if (attempt->payload->media.plain) /* a web page is no transcript */
 		return http_has_media_type(&attempt->head, SLICE("text/html")) ? -EPROTO : 0;
-	if (!attempt->collected.body.size || json_parse(attempt->payload->json, attempt->collected.body, &error))
-		return -EPROTO;
+	err = parse_body(attempt);
+	if (err)
+		return err;
 	if (!attempt->translates)
 		return read_passing(attempt, &reading->figures);
 	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
@@ -183,7 +244,10 @@ static int write_answer(struct attempt *attempt, const struct reading *reading, 
 
 static void fail(struct attempt *attempt, int err)
 {
-	attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
+	if (err == -ENODATA)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+	else
+		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
 }
 
 static void serve(struct attempt *attempt, const struct reading *reading)
@@ -214,6 +278,7 @@ void collect_ended(struct attempt *attempt)
 	int result;
 
 	if (attempt->head.status / 100 != 2) {
+		(void)parse_body(attempt); /* for its repairs: an error may quote half an emoji, and need not be JSON */
 		provider_error_in_body(attempt);
 		return;
 	}

@@ -1,10 +1,9 @@
 /*
- * A provider's stream, event by event. An event takes the cheapest of three ways: the usual chunk is scanned without a
- * view, other chunks are parsed and edited, and events of named or foreign dialects are taken apart (translate.c).
+ * A provider's stream, event by event. OpenAI's chunks pass with edits (chunks.c); events of named or foreign dialects
+ * are taken apart (translate.c).
  */
 #include "route/attempt/internal.h"
 
-#include "proto/openai/chat_openai.h"
 #include "route/kept/conversation.h"
 
 #include <errno.h>
@@ -18,10 +17,14 @@ void events_begin(struct attempt *attempt)
 
 	sse_init_growing(&stream->sse, arena, attempt->shard->event_joined, STREAM_EVENT_BYTES);
 	event_stream_init(&stream->messages, arena, STREAM_EVENT_BYTES / 2);
-	stream->reader = (struct chat_reader){.asked = attempt->translates ? attempt->payload->chat->n : 1};
+	stream->reader = (struct chat_reader){.arena = arena,
+		.id_seed = attempt_id_seed(attempt),
+		.passing = !attempt->translates,
+		.asked = attempt->translates ? attempt->payload->chat->n : 1};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
 	stream->held = text_over(NULL, 0);
-	stream->usage_sent = false;
+	stream->called = stream->finished = 0;
+	stream->usage_sent = stream->calls_verbatim = false;
 }
 
 static void fail(struct attempt *attempt, struct slice message)
@@ -29,83 +32,17 @@ static void fail(struct attempt *attempt, struct slice message)
 	attempt_fail(attempt, FAILURE_BROKEN_STREAM, message);
 }
 
-/* ---- chunks of OpenAI's dialect ---- */
-
-static void forward_scanned(struct attempt *attempt, struct slice data, const struct openai_scan *scan)
-{
-	struct iovec pieces[OPENAI_SCAN_PIECES];
-	struct event_out event = {.lead = SLICE("data: "), .pieces = pieces, .content = scan->output_bytes > 0};
-	size_t size;
-
-	attempt->output_bytes += scan->output_bytes;
-	event.count =
-		openai_scan_edit(scan, data, attempt->model_json, attempt->payload->asked.include_usage, pieces, &size);
-	sink_event(attempt, &event);
-}
-
-/* A metered stream may be ended by a chunk of the gateway's own, which has to have the others' id. */
-static bool needs_id(const struct attempt *attempt)
-{
-	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
-}
-
-static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
-{
-	const struct json_parser *json = attempt->payload->json;
-	struct attempt_stream *stream = &attempt->stream;
-
-	attempt->output_bytes += chunk->output_bytes;
-	if (chunk->usage.present)
-		attempt->usage = chunk->usage;
-	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
-	if (needs_id(attempt) || (attempt->payload->asked.include_usage && !stream->writer.id_size))
-		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
-	if (chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
-		stream->usage_sent = true;
-}
-
-static void forward_chunk(struct attempt *attempt, struct slice data, const struct api_chunk *chunk)
-{
-	const struct payload *payload = attempt->payload;
-	struct slice summary = chunk->usage_only ? sink_summary(attempt) : SLICE_NONE;
-	struct event_out event = {.lead = SLICE("data: "),
-		.pieces = attempt->pieces,
-		.content = chunk->content || chunk->finish_reason.size};
-	struct json_edits edits;
-	size_t size;
-
-	if (!attempt_is_running(attempt))
-		return;
-	json_edits_init(&edits);
-	openai_edit_chunk(payload->json, chunk, attempt->model_json, payload->asked.include_usage, summary, &edits);
-	dialect_edit_finish(attempt->candidate->dialect, payload->json, &edits);
-	event.count = json_edited(&edits, data, attempt->pieces, &size);
-	sink_event(attempt, &event);
-}
-
-static void forward_parsed(struct attempt *attempt, struct slice data)
-{
-	const struct payload *payload = attempt->payload;
-	struct json_error error;
-	struct api_chunk chunk;
-
-	if (json_parse(payload->json, data, &error) ||
-		attempt->candidate->dialect->read_chunk(payload->json, &chunk) < 0) {
-		fail(attempt, SLICE_NONE);
-		return;
-	}
-	if (chunk.error != JSON_NONE) {
-		provider_error_in_stream(attempt, chunk.error);
-		return;
-	}
-	take_figures(attempt, &chunk);
-	if (!chunk.empty && (!chunk.usage_only || payload->asked.include_usage))
-		forward_chunk(attempt, data, &chunk);
-}
-
 /* ---- events that are taken apart ---- */
 
-static unsigned edit_named(struct attempt *attempt, struct slice data)
+static void edit_stop_reason(const struct json_parser *json, struct json_edits *edits)
+{
+	json_ref reason = json_member(json, json_member(json, 0, SLICE("delta")), SLICE("stop_reason"));
+
+	if (reason != JSON_NONE && slice_equal(json_string(json, reason), SLICE("end_turn")))
+		json_replace(edits, json, reason, SLICE("\"tool_use\""));
+}
+
+static unsigned edit_named(struct attempt *attempt, struct slice data, const struct translated *read)
 {
 	const struct payload *payload = attempt->payload;
 	struct json_edits edits;
@@ -113,6 +50,8 @@ static unsigned edit_named(struct attempt *attempt, struct slice data)
 
 	json_edits_init(&edits);
 	attempt->candidate->dialect->edit_event(payload->json, attempt->model_json, &edits);
+	if (read->stops_for_tools)
+		edit_stop_reason(payload->json, &edits);
 	if (payload->conversation)
 		conversation_edit_answer(
 			payload->conversation, json_member(payload->json, 0, SLICE("response")), &edits);
@@ -132,65 +71,62 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 	text_literal(&lead, "\ndata: ");
 	if (!name.size || lead.full)
 		return;
-	event = (struct event_out){text_slice(&lead), attempt->pieces, edit_named(attempt, data), read->content};
-	if (read->ended)
-		events_end_with(attempt, sink_copy_event(attempt, &event));
-	else
+	event = (struct event_out){text_slice(&lead), attempt->pieces, edit_named(attempt, data, read), read->content};
+	if (!read->ended)
 		sink_event(attempt, &event);
+	else if (events_check_content(attempt))
+		events_end_with(attempt, sink_copy_event(attempt, &event));
 }
 
-static void forward_translated(struct attempt *attempt, const struct translated *read)
-{
-	const struct iovec piece = iovec_of(read->written);
-
-	if (read->written.size)
-		sink_event(attempt, &(struct event_out){.pieces = &piece, .count = 1, .content = read->content});
-	if (read->ended && attempt_is_running(attempt))
-		events_end(attempt);
-}
-
+/* What an event said before its error reaches a client that has the beginning; any other can still be served anew. */
 static void forward_read(struct attempt *attempt, struct slice data)
 {
 	struct translated read = {.error = JSON_NONE};
-	struct json_error error;
-	int err = json_parse(attempt->payload->json, data, &error);
+	int err = events_parse(attempt, &data);
 
 	if (!err)
 		err = translate_event(attempt, &read);
-	if (err == -E2BIG)
-		fail(attempt,
-			SLICE("The provider's stream says more than its end can repeat, or than one event can hold."));
-	else if (err)
-		fail(attempt, SLICE("The provider's stream holds an event that is not its own."));
+	if (attempt->committed || (!err && read.error == JSON_NONE))
+		events_pass(attempt, &read);
+	if (!attempt_is_running(attempt))
+		return;
+	if (err)
+		events_fail(attempt, err);
 	else if (read.error != JSON_NONE)
 		provider_error_in_stream(attempt, read.error);
-	else if (attempt->translates)
-		forward_translated(attempt, &read);
-	else if (read.ended && attempt->request->dialect->end_event.data)
+	else if (read.ended && (attempt->translates || attempt->request->dialect->end_event.data))
 		events_end(attempt);
-	else
+	else if (!attempt->translates)
 		forward_named(attempt, data, &read);
 }
 
 /* ---- framing ---- */
 
+/* An event of several `data:` lines goes on as one. To JSON a tab is what a line feed is, in strings too. */
+static void join_lines(char *data, size_t size)
+{
+	for (char *at = data; (at = memchr(at, '\n', size - (size_t)(at - data)));)
+		*at = '\t';
+}
+
 static void forward(struct attempt *attempt, struct slice data)
 {
 	const struct dialect *dialect = attempt->candidate->dialect;
-	struct openai_scan scan;
 
-	while (data.size && data.data[data.size - 1] == ' ')
+	if (data.data == attempt->shard->event_joined)
+		join_lines(attempt->shard->event_joined, data.size);
+	while (data.size && (data.data[data.size - 1] == ' ' || data.data[data.size - 1] == '\t'))
 		data.size--;
+	if (!data.size)
+		return;
 	if (attempt->payload->form)
 		transcript_event(attempt, data);
 	else if (dialect->end_marker.data && slice_equal(data, dialect->end_marker))
 		events_end(attempt);
 	else if (attempt->translates || !dialect->read_chunk)
 		forward_read(attempt, data);
-	else if (!needs_id(attempt) && dialect->scan_chunk(data, &scan))
-		forward_scanned(attempt, data, &scan);
 	else
-		forward_parsed(attempt, data);
+		chunks_forward(attempt, data);
 }
 
 static void meter(struct attempt *attempt)
@@ -251,10 +187,33 @@ void events_data(struct attempt *attempt, struct slice data)
 	}
 }
 
-/* A provider without an end marker may give fewer choices than were asked for: then its end is the end. */
+/* A provider may give fewer choices than were asked for, but of chunks that pass it is not known which began. */
+static bool all_finished(struct attempt *attempt)
+{
+	const struct attempt_stream *stream = &attempt->stream;
+
+	if (!stream->finished || stream->reader.begun & ~stream->finished)
+		return false;
+	if (attempt->translates || !attempt->candidate->dialect->read_chunk)
+		return true;
+	return payload_view(attempt->payload) == 0 &&
+	       (uint64_t)__builtin_popcount(stream->finished) >= payload_answer_count(attempt->payload);
+}
+
+/* Some servers leave out the empty line behind their end marker. */
+static bool ended_between_events(const struct attempt *attempt)
+{
+	const struct attempt_stream *stream = &attempt->stream;
+
+	if (attempt->candidate->dialect->event_stream)
+		return stream->messages.yielded || !stream->messages.pending.size;
+	return sse_at_boundary(&stream->sse) ||
+	       slice_starts_with(text_slice(&stream->sse.pending), SLICE("data: [DONE]"));
+}
+
 void events_body_ended(struct attempt *attempt)
 {
-	if (!attempt->candidate->dialect->end_marker.data && chat_all_ended(&attempt->stream.reader, 1))
+	if (ended_between_events(attempt) && all_finished(attempt))
 		events_end(attempt);
 	else
 		fail(attempt, SLICE("The provider's stream ended before its end marker."));

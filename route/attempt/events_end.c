@@ -1,6 +1,54 @@
 /* How a stream ends: in order, cut short, or with an error. Its last event is left to the sink, which stores first. */
 #include "route/attempt/internal.h"
 
+#include "proto/repair/judge.h"
+
+void events_fail(struct attempt *attempt, int err)
+{
+	if (err == -ENOMEM)
+		attempt_fail_memory(attempt);
+	else if (err == -E2BIG)
+		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
+			SLICE("The provider's stream says more than its end can repeat, or than one event can hold."));
+	else
+		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
+			SLICE("The provider's stream holds an event that is not its own."));
+}
+
+void events_pass(struct attempt *attempt, const struct translated *event)
+{
+	const struct iovec piece = iovec_of(event->written);
+
+	if (event->written.size && attempt_is_running(attempt))
+		sink_event(attempt, &(struct event_out){.pieces = &piece, .count = 1, .content = event->content});
+}
+
+/* The older API, and a continuation, complete a text that may need nothing more. */
+static bool is_empty(const struct attempt *attempt)
+{
+	enum chat_finish finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
+
+	if (attempt->output_bytes || attempt->committed)
+		return false;
+	if (attempt->payload->api == API_COMPLETIONS || attempt->options.continues)
+		return finish == CHAT_FINISH_NONE;
+	return judge_silence_fails(finish, &attempt->usage, false);
+}
+
+bool events_check_content(struct attempt *attempt)
+{
+	struct translated rest = {.error = JSON_NONE};
+	int err = attempt->stream.calls_verbatim ? 0 : translate_rest(attempt, &rest);
+
+	if (err)
+		events_fail(attempt, err);
+	else if (is_empty(attempt))
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+	else
+		events_pass(attempt, &rest);
+	return attempt_is_running(attempt);
+}
+
 void events_end_with(struct attempt *attempt, struct slice last)
 {
 	if (!attempt_is_running(attempt) || !sink_commit_stream(attempt))
@@ -36,6 +84,8 @@ static bool owes_usage(const struct attempt *attempt)
 
 void events_end(struct attempt *attempt)
 {
+	if (!attempt->payload->form && !events_check_content(attempt))
+		return;
 	if (attempt->translates || owes_usage(attempt))
 		write_end(attempt);
 	else

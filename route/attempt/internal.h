@@ -12,6 +12,7 @@
 
 /* usage.c */
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
+uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
 
 /* sink.c: the way to the sink. Where these give false or NULL data, the attempt has failed. */
@@ -69,22 +70,34 @@ void binary_begin(struct attempt *attempt);
 void binary_data(struct attempt *attempt, struct slice data);
 void binary_ended(struct attempt *attempt);
 
-/* translate.c: events that are taken apart. What is written is valid until the next of these calls. -E2BIG. */
+/* translate.c: events that are taken apart. What is written is valid until the next of these calls.
+ * -E2BIG, -ENOMEM; those that fill a struct translated also -EPROTO. */
 struct translated {
 	struct slice written;
 	bool content, ended;
-	json_ref error; /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
+	bool stops_for_tools; /* although the provider gave another reason */
+	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
 };
-int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data; also -EPROTO */
+int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data */
+/* The calls of a chunk that passes, and their finish: they stand in for the chunk's own if reader.calls_repaired. */
+int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
+int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
 int translate_length(struct attempt *attempt, struct slice *written);
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
 
 /* events_end.c */
+void events_fail(struct attempt *attempt, int err); /* of translate.c or events_parse() */
+void events_pass(struct attempt *attempt, const struct translated *event);
+bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);
 void events_end(struct attempt *attempt); /* with what the client's dialect wants last */
 void events_cut(struct attempt *attempt);
 /* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
+
+/* chunks.c: OpenAI's chunks that pass. */
+int events_parse(struct attempt *attempt, struct slice *data); /* any event's; a repaired one lies elsewhere */
+void chunks_forward(struct attempt *attempt, struct slice data);
 
 /* transcript.c */
 void transcript_event(struct attempt *attempt, struct slice data);

@@ -40,14 +40,13 @@ static void pass_on(struct attempt *attempt, struct slice data)
 void transcript_event(struct attempt *attempt, struct slice data)
 {
 	struct json_parser *json = attempt->payload->json;
-	struct json_error json_error;
 	json_ref error;
 
 	if (slice_equal(data, SLICE("[DONE]"))) {
 		events_end(attempt);
 		return;
 	}
-	if (json_parse(json, data, &json_error) || json_type(json, 0) != JSON_OBJECT) {
+	if (events_parse(attempt, &data) || json_type(json, 0) != JSON_OBJECT) {
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM, SLICE_NONE);
 		return;
 	}

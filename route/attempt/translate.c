@@ -1,6 +1,10 @@
 /* A stream's events, taken apart by the provider's dialect and, where it is another, put together by the client's. */
 #include "route/attempt/internal.h"
 
+#include "proto/fit/restore.h"
+#include "proto/repair/call_pieces.h"
+#include "proto/repair/judge.h"
+
 #include <errno.h>
 
 struct translation {
@@ -9,6 +13,7 @@ struct translation {
 	struct chat_frame frame;
 	struct text out;
 	struct translated *result;
+	char call_id[CALL_ID_BYTES];
 };
 
 static void begin(struct translation *translation, struct attempt *attempt, struct slice members)
@@ -27,8 +32,9 @@ static void write_event(struct translation *translation, const struct chat_event
 	struct text *out = &translation->out;
 
 	/* What an event repeats of earlier ones may not fit the scratch. Without memory the text comes out full. */
-	if (repeated_bytes > (out->capacity - out->size) / 2)
-		arena_text_reserve(&attempt->request->arena, out, repeated_bytes + STREAM_WRITTEN_BYTES);
+	if (repeated_bytes > (out->capacity - out->size) / 2 &&
+		!arena_text_reserve(&attempt->request->arena, out, repeated_bytes + STREAM_WRITTEN_BYTES))
+		writer->kept.no_memory = true;
 	dialect->write_event(writer, event, &translation->frame, out);
 }
 
@@ -40,15 +46,15 @@ static void set_id(struct chat_writer *writer, struct slice id)
 	writer->id_size = (unsigned)id.size;
 }
 
-static void pass_on(struct translation *translation, struct chat_event event)
+static void pass_on(struct translation *translation, struct chat_event *event)
 {
 	struct attempt *attempt = translation->attempt;
 
-	if (attempt->options.recoverable && !continuation_take_event(attempt, &event))
+	if (attempt->options.recoverable && !continuation_take_event(attempt, event))
 		return;
-	if (event.kind == CHAT_EVENT_START && !event.id.size)
-		event.id = request_id(attempt->request);
-	write_event(translation, &event);
+	if (event->kind == CHAT_EVENT_START && !event->id.size)
+		event->id = request_id(attempt->request);
+	write_event(translation, event);
 }
 
 /* Of a stream that passes as it is, the writer needs this much for an error event of the gateway's own. */
@@ -59,34 +65,105 @@ static void follow(struct chat_writer *writer, const struct chat_event *event)
 		set_id(writer, event->id);
 }
 
-static void on_event(struct chat_sink *sink, const struct chat_event *event)
+/* A finish is no content: an answer that turns out empty can still go to another provider. */
+static void take_finish(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+	enum chat_finish said = event->finish;
+
+	attempt->stream.finished |= 1u << event->choice;
+	if (attempt->output_bytes)
+		event->finish = judge_finish(said, attempt->stream.called >> event->choice & 1);
+	translation->result->stops_for_tools |= event->finish == CHAT_FINISH_TOOLS && said != CHAT_FINISH_TOOLS;
+}
+
+static void take_call(struct translation *translation, struct chat_event *event)
+{
+	struct attempt_stream *stream = &translation->attempt->stream;
+	struct text id = text_over(translation->call_id, sizeof(translation->call_id));
+
+	stream->called |= 1u << event->choice;
+	if (event->id.size)
+		return;
+	judge_make_call_id(stream->reader.id_seed, stream->reader.tool_count, &id);
+	event->id = text_slice(&id);
+}
+
+static void note_finish(struct attempt *attempt, const struct chat_event *event)
+{
+	if (event->kind == CHAT_EVENT_FINISH && event->choice == 0)
+		attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
+}
+
+static void on_event(struct chat_sink *sink, const struct chat_event *told)
 {
 	struct translation *translation = container_of(sink, struct translation, sink);
 	struct attempt *attempt = translation->attempt;
+	struct chat_event event = *told;
 
-	switch (event->kind) {
+	switch (event.kind) {
 	case CHAT_EVENT_END:
 		translation->result->ended = true;
 		return;
 	case CHAT_EVENT_ERROR:
-		translation->result->error = event->error;
+		translation->result->error = event.error;
 		return;
 	case CHAT_EVENT_START:
 		break;
 	case CHAT_EVENT_FINISH:
-		translation->result->content = true;
-		if (event->choice == 0)
-			attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
+		take_finish(translation, &event);
 		break;
 	default:
+		if (event.kind == CHAT_EVENT_TOOL)
+			take_call(translation, &event);
 		translation->result->content = true;
-		attempt->output_bytes += event->text.size + event->name.size;
+		attempt->output_bytes += event.text.size + event.name.size;
 		break;
 	}
+	if (attempt->changes && !fit_restore_event(attempt->changes, &event))
+		return;
+	note_finish(attempt, &event);
 	if (attempt->translates)
-		pass_on(translation, *event);
+		pass_on(translation, &event);
 	else
-		follow(&attempt->stream.writer, event);
+		follow(&attempt->stream.writer, &event);
+}
+
+/* The chunk's bytes are counted already, and the finish of a choice without calls passes as it is. */
+static void on_passing_call(struct chat_sink *sink, const struct chat_event *told)
+{
+	struct translation *translation = container_of(sink, struct translation, sink);
+	struct attempt_stream *stream = &translation->attempt->stream;
+	struct chat_event event = *told;
+
+	if (event.kind == CHAT_EVENT_TOOL)
+		take_call(translation, &event);
+	if (event.kind == CHAT_EVENT_FINISH)
+		take_finish(translation, &event);
+	if (!(stream->called >> event.choice & 1))
+		return;
+	stream->reader.calls_repaired |= translation->result->stops_for_tools;
+	translation->result->content = true;
+	note_finish(translation->attempt, &event);
+	write_event(translation, &event);
+}
+
+static void begin_reading(struct translation *translation, struct attempt *attempt, struct translated *result)
+{
+	bool chunks_pass = !attempt->translates && attempt->candidate->dialect->read_chunk;
+
+	begin(translation, attempt, SLICE_NONE);
+	translation->sink.event = chunks_pass ? on_passing_call : on_event;
+	translation->result = result;
+	attempt->stream.reader.request = attempt->payload->body;
+}
+
+static int end_reading(const struct translation *translation, int err)
+{
+	if (translation->out.full)
+		return translation->attempt->stream.writer.kept.no_memory ? -ENOMEM : -E2BIG;
+	translation->result->written = text_slice(&translation->out);
+	return err;
 }
 
 int translate_event(struct attempt *attempt, struct translated *event)
@@ -95,15 +172,47 @@ int translate_event(struct attempt *attempt, struct translated *event)
 	struct translation translation;
 	int err;
 
-	begin(&translation, attempt, SLICE_NONE);
-	translation.sink.event = on_event;
-	translation.result = event;
+	begin_reading(&translation, attempt, event);
 	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
 	attempt->usage = stream->reader.usage;
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
-	event->written = text_slice(&translation.out);
-	return translation.out.full ? -E2BIG : err;
+	return end_reading(&translation, err);
+}
+
+int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct chat_choices walk = chat_choices_of(json, choices, true);
+	struct translation translation;
+	int err = 0;
+
+	begin_reading(&translation, attempt, event);
+	for (json_ref c = chat_next_choice(json, &walk); c != JSON_NONE && !err; c = chat_next_choice(json, &walk)) {
+		const struct chat_telling telling = {json, &translation.sink, &attempt->stream.reader, walk.number};
+		enum chat_finish finish = chat_finish_of(chat_member_text(json, c, SLICE("finish_reason")));
+
+		err = call_pieces_take(&telling, json_member(json, c, SLICE("delta")));
+		if (!err && finish != CHAT_FINISH_NONE)
+			err = call_pieces_finish(&telling, finish);
+	}
+	return end_reading(&translation, err);
+}
+
+int translate_rest(struct attempt *attempt, struct translated *event)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct translation translation;
+	int err = 0;
+
+	begin_reading(&translation, attempt, event);
+	for (uint32_t choice = 0; choice < CHAT_CHOICES_MAX && !err; choice++) {
+		const struct chat_telling telling = {NULL, &translation.sink, &stream->reader, choice};
+
+		if (stream->reader.choices[choice].last_call || (stream->called & ~stream->finished) >> choice & 1)
+			err = call_pieces_finish(&telling, CHAT_FINISH_TOOLS);
+	}
+	return end_reading(&translation, err);
 }
 
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last)

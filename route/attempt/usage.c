@@ -13,7 +13,11 @@ void attempt_count_usage(struct attempt *attempt)
 	} else if (!usage->present) {
 		if (!attempt->prompt_estimate)
 			attempt->prompt_estimate = estimate_request(attempt->payload->body);
-		*usage = (struct usage){.prompt_tokens = attempt->prompt_estimate, .estimated = true};
+		*usage = (struct usage){.prompt_tokens = attempt->prompt_estimate,
+			.web_searches = usage->web_searches,
+			.tier = usage->tier,
+			.unpriced = usage->unpriced,
+			.estimated = true};
 	}
 	/* A provider that counts nothing for what it sent is not believed either. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
@@ -32,6 +36,9 @@ void attempt_count_partial_usage(struct attempt *attempt)
 		usage->prompt_tokens = reported.prompt_tokens;
 		usage->cached_tokens = reported.cached_tokens;
 		usage->cache_write_tokens = reported.cache_write_tokens;
+		usage->cache_write_1h_tokens = reported.cache_write_1h_tokens;
+		usage->audio = reported.audio;
+		usage->image = reported.image;
 	}
 	if (usage->completion_tokens < reported.completion_tokens)
 		usage->completion_tokens = reported.completion_tokens;
@@ -46,12 +53,18 @@ void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)
 	attempt->finish_reason_size = (unsigned)reason.size;
 }
 
+uint64_t attempt_id_seed(const struct attempt *attempt)
+{
+	return chat_hash(request_id(attempt->request));
+}
+
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame)
 {
 	payload_frame(attempt->payload, frame);
 	frame->model_json = attempt->model_json;
 	frame->members = members;
-	usage_add_tokens(&frame->usage, &attempt->usage);
+	frame->usage = attempt->usage;
+	frame->usage.present = true;
 	if (attempt->options.continues)
 		usage_add_tokens(&frame->usage, attempt->options.usage_before);
 }

@@ -134,7 +134,7 @@ static void usage(void **state)
 	struct fixture *f = *state;
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		uint64_t raw[5] = {0};
+		uint64_t raw[ANTHROPIC_FIGURES] = {0};
 		struct usage found;
 
 		parse(f, slice_of_string(table[i].in));

@@ -112,8 +112,7 @@ static void from_openai(void **state)
 		 "details\":"
 		 "{\"cached_tokens\":3,\"cache_write_tokens\":2}}}",
 			MESSAGE("{\"type\":\"thinking\",\"thinking\":\"hm\",\"signature\":\"\"},{\"type\":\"text\","
-				"\"text\":\"Hi\","
-				"\"citations\":null}",
+				"\"text\":\"Hi\"}",
 				"end_turn", TOKENS("9", "2", "3", "5")),
 			CHAT_FINISH_STOP, 4},
 		{"{\"id\":\"1\",\"choices\":[{\"message\":{\"content\":null,\"tool_calls\":[{\"id\":\"t\",\"type\":"
@@ -128,8 +127,7 @@ static void from_openai(void **state)
 			CHAT_FINISH_TOOLS, 14},
 		{"{\"id\":\"1\",\"choices\":[{\"message\":{\"content\":null,\"refusal\":\"No.\"},\"finish_reason\":"
 		 "\"stop\"}]}",
-			MESSAGE("{\"type\":\"text\",\"text\":\"No.\",\"citations\":null}", "refusal",
-				TOKENS("0", "0", "0", "0")),
+			MESSAGE("{\"type\":\"text\",\"text\":\"No.\"}", "refusal", TOKENS("0", "0", "0", "0")),
 			CHAT_FINISH_STOP, 3},
 		{"{\"id\":\"1\",\"choices\":[{\"message\":{\"content\":\"\"},\"finish_reason\":\"length\"}]}",
 			MESSAGE("", "max_tokens", TOKENS("0", "0", "0", "0")), CHAT_FINISH_LENGTH, 0},
@@ -158,7 +156,7 @@ static void no_answers(void **state)
 		{&chat_anthropic, "{}"},
 		{&chat_anthropic, "{\"content\":\"x\"}"},
 		{&chat_anthropic, "{\"type\":\"error\",\"content\":[]}"},
-		{&chat_anthropic, "{\"content\":[{\"type\":\"tool_use\",\"name\":\"f\"}]}"},
+		{&chat_anthropic, "{\"content\":[{\"type\":\"tool_use\",\"id\":\"t\"}]}"},
 	};
 	struct fixture *f = *state;
 	struct chat_answer answer;
@@ -256,6 +254,7 @@ static int relay_stream(struct fixture *f, const struct chat_dialect *from, stru
 	size_t size = strlen(stream);
 	int err = 0;
 
+	reader->arena = &f->arena;
 	sse_init(&sse, memory, FIXTURE_DOCUMENT_BYTES);
 	for (size_t at = 0; at < size && !err; at += piece) {
 		struct slice bytes = slice_of(stream + at, size - at < piece ? size - at : piece);
@@ -446,14 +445,18 @@ static void broken_streams(void **state)
 		{&chat_openai, "data: {\"choices\":[],\"error\":\"x\"}\n\n", true},
 		/* Pieces of a call that has ended for the reader; a call without a name. */
 		{&chat_openai,
-			PIECE("\"tool_calls\":[{\"index\":0,\"id\":\"t\",\"function\":{\"name\":\"f\"}}]")
+			PIECE("\"tool_calls\":[{\"index\":0,\"id\":\"t\",\"function\":{\"name\":\"f\",\"arguments\":\"{"
+			      "}\"}}]")
 				PIECE("\"tool_calls\":[{\"index\":1,\"id\":\"u\",\"function\":{\"name\":\"g\"}}]")
 					PIECE("\"tool_calls\":[{\"index\":0,\"function\":{\"arguments\":\"{}\"}}]"),
 			false},
-		{&chat_openai, PIECE("\"tool_calls\":[{\"index\":0,\"function\":{\"arguments\":\"{}\"}}]"), false},
+		{&chat_openai,
+			PIECE("\"tool_calls\":[{\"index\":0,\"function\":{\"arguments\":\"{}\"}}]")
+				CHUNK("{\"finish_reason\":\"stop\"}", ""),
+			false},
 		{&chat_anthropic, "data: 7\n\n", false},
 		{&chat_anthropic, EVENT("error", ",\"error\":{\"type\":\"overloaded_error\",\"message\":\"x\"}"), true},
-		{&chat_anthropic, START("0", "\"type\":\"tool_use\",\"name\":\"f\""), false},
+		{&chat_anthropic, START("0", "\"type\":\"tool_use\",\"id\":\"t\""), false},
 		{&chat_anthropic,
 			START("0", "\"type\":\"tool_use\",\"id\":\"t\",\"name\":\"f\"")
 				DELTA("1", "\"type\":\"input_json_delta\",\"partial_json\":\"{}\""),

@@ -226,7 +226,7 @@ static void relay_stream(struct relay *relay, const struct chat_dialect *from, s
 	int err = 0;
 
 	clear_out(relay->f);
-	relay->reader = (struct chat_reader){.asked = relay->asked};
+	relay->reader = (struct chat_reader){.arena = &relay->f->arena, .asked = relay->asked};
 	relay->writer = (struct chat_writer){.open = -1, .kept.arena = &relay->f->arena};
 	relay->frame = make_frame(&relay->reader.usage);
 	relay->over = false;
@@ -414,7 +414,7 @@ static void digest_stream(
 	struct fixture *f, const struct chat_dialect *client, struct slice stream, struct digests *all)
 {
 	static char memory[2 * FIXTURE_DOCUMENT_BYTES];
-	struct chat_reader reader = {.asked = SEVERAL_ANSWERS};
+	struct chat_reader reader = {.arena = &f->arena, .asked = SEVERAL_ANSWERS};
 	struct sse_event event;
 	struct sse_parser sse;
 

@@ -52,9 +52,6 @@ static const char *const usual[] = {
 	HEAD DELTA("\"long enough for several words, a quote \\\" and more behind it\"") "}",
 	"{\"usage\":null,\"model\":\"up\"," DELTA("\"Hi\"") "}",
 	"{" DELTA("\"Hi\"") ",\"usage\":null,\"model\":\"up\"}",
-	"{\"model\":\"up\",\"usage\":null}",
-	"{\"model\":\"up\"}",
-	"{\"created\":0,\"model\":\"\",\"choices\":[{}]}",
 	"{\"created\":999999999999999999,\"model\":\"up\",\"choices\":[{\"delta\":{}}]}",
 	"{\"model\":\"up\",\"choices\":[{\"text\":\"Hi\",\"index\":0,\"logprobs\":null,\"finish_reason\":null}]}",
 	"{\"model\":\"up\",\"choices\":[{\"delta\":{\"role\":\"assistant\",\"content\":null,\"reasoning_content\":"
@@ -75,6 +72,9 @@ static void unusual_is_left(void **state)
 {
 	static const char *const table[] = {
 		/* Valid, but for the view to read. */
+		"{\"model\":\"up\",\"usage\":null}",
+		"{\"model\":\"up\"}",
+		"{\"created\":0,\"model\":\"\",\"choices\":[{}]}",
 		HEAD DELTA("\"Hi\"") ",\"usage\":{\"prompt_tokens\":9,\"completion_tokens\":5}}",
 		HEAD "\"choices\":[{\"index\":0,\"delta\":{},\"finish_reason\":\"stop\"}]}",
 		HEAD "\"choices\":[{\"index\":0,\"delta\":{\"tool_calls\":[{\"index\":0}]},\"finish_reason\":null}]}",
@@ -158,7 +158,7 @@ static void every_byte_everywhere(void **state)
 
 	for (unsigned at = 0; at < 17; at++) {
 		for (unsigned byte = 0; byte < 256; byte++) {
-			char text[] = "{\"model\":\"................q\"}";
+			char text[] = "{\"model\":\"................q\"," DELTA("null") "}";
 
 			text[10 + at] = (char)byte;
 			taken += check(p, slice_of(text, sizeof(text) - 1));

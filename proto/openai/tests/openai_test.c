@@ -352,7 +352,7 @@ static void chunks_of_others(void **state)
 		{"{\"choices\":[{\"index\":0,\"delta\":null},{\"index\":1,\"delta\":{}}]}", false, false, 0, 0, 0},
 		{"{\"choices\":[],\"usage\":{\"prompt_tokens\":-9}}", false, false, 0, 0,
 			0}, /* asked for all the same */
-		{"{\"object\":\"x\"}", false, false, 0, 0, 0},
+		{"{\"object\":\"x\"}", true, false, 0, 0, 0},
 	};
 	struct fixture *f = *state;
 	struct api_chunk chunk;

@@ -1,0 +1,1 @@
+obj-y += call_pieces.o judge.o passing.o surrogates.o usage_report.o
