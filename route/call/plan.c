@@ -4,6 +4,7 @@
 #include "route/fleet/affinity.h"
 #include "route/fleet/failover.h"
 #include "route/fleet/references.h"
+#include "route/providers/provider_kind.h"
 
 #include <limits.h>
 
@@ -140,6 +141,14 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 	return CALL_NEXT;
 }
 
+/* Some of OpenAI's models take certain chats through the Responses API alone. */
+static void choose_dialect(struct payload *payload, struct candidate *candidate)
+{
+	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) && payload->api != API_RESPONSES &&
+		payload_chat(payload))
+		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
+}
+
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
 static bool can_serve(struct payload *payload, const struct candidate *candidate)
@@ -187,11 +196,12 @@ static bool is_shared(const struct request *request, const struct candidate *can
 	return false;
 }
 
-static enum receipt_verdict judge(void *context, const struct candidate *candidate)
+static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
 	const struct judging *judging = context;
 	struct call *call = judging->call;
 
+	choose_dialect(&call->payload, candidate);
 	if (!can_serve(&call->payload, candidate))
 		return VERDICT_NO_CAPABILITY;
 	if (!judging->reference.data || !is_shared(call->request, candidate))

@@ -34,8 +34,8 @@ struct plan_request {
 	const char *workspace; /* whose own credentials go first; NULL: nobody's */
 	/* What tells one conversation from others (route/fleet/affinity.h); NULL data: nothing does. */
 	struct slice conversation;
-	/* VERDICT_CHOSEN, or why what the request holds cannot go there; NULL: it can go anywhere. */
-	enum receipt_verdict (*judge)(void *context, const struct candidate *candidate);
+	/* VERDICT_CHOSEN, or why what the request holds cannot go there. May change the dialect. NULL: none. */
+	enum receipt_verdict (*judge)(void *context, struct candidate *candidate);
 	void *context;
 	const uint8_t
 		*provider_ranks; /* by index: the least first, PLAN_PROVIDER_EXCLUDED: not at all; NULL: all alike */

@@ -25,6 +25,10 @@ static bool same_pair(const char *name, const char *before, const char *after)
 
 static bool names_model(const struct settings *settings, const struct model_settings *model, const char *name)
 {
+	const char *slash = model->id ? strrchr(model->id, '/') : NULL;
+
+	if (slash && same(name, slash + 1))
+		return true;
 	if (same(name, model->id) || (model->hosted && same_pair(name, "pr", model->slug)))
 		return true;
 	for (unsigned i = 0; i < model->aliases.count; i++)

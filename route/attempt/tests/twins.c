@@ -140,6 +140,11 @@ void http_call_pause(struct http_call *call)
 	upstream_of(call)->paused = true;
 }
 
+void http_call_set_idle(struct http_call *call, uint64_t idle_ns)
+{
+	call->timeouts.idle_ns = idle_ns;
+}
+
 void http_call_resume(struct http_call *call)
 {
 	upstream_of(call)->paused = false;
