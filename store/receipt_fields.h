@@ -94,6 +94,7 @@ struct receipt {
 	uint64_t prompt_tokens, completion_tokens, cached_tokens, reasoning_tokens;
 	bool tokens_estimated;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
+	bool cost_incomplete;
 	uint64_t free_tokens;
 	struct slice cache_status; /* "miss", "hit", "semantic", "bypass" */
 	bool hosted;               /* paid from the workspace's balance */
@@ -131,6 +132,8 @@ struct receipt {
 		"Whether the gateway estimated tokens that the provider did not count.") \
 	STORED(1, flag, r->client_gone) \
 	STORED(1, flag, r->hosted) \
+	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
+		"Whether something that the call used has no price, so that the cost may be wrong.") \
 	STORED(1, spare_bits, *r) \
 	FIELD(1, api, r->api, 10, "api", api, "The API that was called.") \
 	FIELD(1, u16, r->status, 12, "status", integer, "The call's HTTP status; 499 if the client left first.") \

@@ -91,7 +91,7 @@ static void tell_refusal(const struct client *client, bool parsed)
 
 bool client_ask(struct client *client, const char *method, const char *path, const char *json)
 {
-	const struct http_question question = {method, path, client->bearer, json};
+	const struct http_question question = {.method = method, .path = path, .bearer = client->bearer, .json = json};
 	char why[HTTP_GET_WHY_BYTES] = "out of memory";
 	struct json_error error;
 	bool parsed;

@@ -3,6 +3,7 @@
  */
 #include "tools/http_get.h"
 
+#include "core/clock.h"
 #include "core/kconfig.h"
 
 #include <errno.h>
@@ -20,6 +21,8 @@ enum { PATIENCE_S = 30 };
 struct target {
 	bool https;
 	char host[256], port[8], prefix[512], authority[300];
+	const char *server_name;
+	unsigned patience_s;
 };
 
 struct connection {
@@ -70,9 +73,9 @@ static int parse_base(const char *base, struct target *target, char *why)
 	return -EINVAL;
 }
 
-static int connect_one(const struct addrinfo *info)
+static int connect_one(const struct addrinfo *info, unsigned patience_s)
 {
-	const struct timeval patience = {.tv_sec = PATIENCE_S};
+	const struct timeval patience = {.tv_sec = patience_s};
 	int fd = socket(info->ai_family, info->ai_socktype | SOCK_CLOEXEC, info->ai_protocol), rc;
 
 	if (fd < 0)
@@ -97,7 +100,7 @@ static int connect_to(const struct target *target, char *why)
 		return -ENOENT;
 	}
 	for (struct addrinfo *info = list; info && fd < 0; info = info->ai_next)
-		fd = connect_one(info);
+		fd = connect_one(info, target->patience_s);
 	freeaddrinfo(list);
 	if (fd < 0)
 		snprintf(why, HTTP_GET_WHY_BYTES, "cannot connect to %.100s: %s; is the gateway running there?",
@@ -138,7 +141,7 @@ static ssize_t receive(const struct connection *c, char *bytes, size_t capacity)
 static int send_request(const struct connection *c, const struct target *target, const struct http_question *q)
 {
 	static const char form[] = "%s %s%s HTTP/1.1\r\nhost: %s\r\naccept: application/json\r\nconnection: close\r\n"
-				   "%s%s%s%s\r\n%s";
+				   "%s%s%s%s%s\r\n%s";
 	char *request = NULL, length[96] = "";
 	int size, rc;
 
@@ -146,8 +149,8 @@ static int send_request(const struct connection *c, const struct target *target,
 		snprintf(length, sizeof(length), "content-type: application/json\r\ncontent-length: %zu\r\n",
 			strlen(q->json));
 	size = asprintf(&request, form, q->method, target->prefix, q->path, target->authority,
-		q->bearer ? "authorization: Bearer " : "", q->bearer ? q->bearer : "", q->bearer ? "\r\n" : "", length,
-		q->json ? q->json : "");
+		q->bearer ? "authorization: Bearer " : "", q->bearer ? q->bearer : "", q->bearer ? "\r\n" : "",
+		q->headers ? q->headers : "", length, q->json ? q->json : "");
 	if (size < 0)
 		return -ENOMEM;
 	rc = send_all(c, request, (size_t)size);
@@ -157,15 +160,19 @@ static int send_request(const struct connection *c, const struct target *target,
 }
 
 /* Until the other side closes. *bytes has HTTP_GET_PADDING bytes of room behind *size. */
-static int read_all(const struct connection *c, char **bytes, size_t *size)
+static int read_all(const struct connection *c, unsigned timeout_s, char **bytes, size_t *size)
 {
+	uint64_t deadline_ns = timeout_s ? clock_monotonic_ns() + timeout_s * NS_PER_S : UINT64_MAX;
 	size_t capacity = 65536;
 	char *memory = malloc(capacity + HTTP_GET_PADDING), *larger;
 
 	*size = 0;
 	while (memory) {
-		ssize_t n = receive(c, memory + *size, capacity - *size);
+		ssize_t n =
+			clock_monotonic_ns() < deadline_ns ? receive(c, memory + *size, capacity - *size) : -ETIMEDOUT;
 
+		if (n == -ECONNRESET && *size) /* many servers end TLS without a word; the parser tells a cut answer */
+			n = 0;
 		if (n < 0 || *size + (size_t)n > HTTP_GET_BYTES_MAX) {
 			free(memory);
 			return n < 0 ? (int)n : -EFBIG;
@@ -212,7 +219,7 @@ static int open_connection(struct connection *c, const struct target *target, co
 	*c = (struct connection){.fd = connect_to(target, why)};
 	if (c->fd < 0 || !CONFIG(TLS) || !target->https)
 		return c->fd < 0 ? c->fd : 0;
-	rc = http_tls_peer_open(&c->peer, target->host, trust, cause, sizeof(cause));
+	rc = http_tls_peer_open(&c->peer, target->server_name, trust, cause, sizeof(cause));
 	if (rc == 0)
 		rc = http_tls_open(&c->tls, c->fd, c->peer, cause, sizeof(cause));
 	if (rc == 0)
@@ -238,12 +245,14 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 		snprintf(why, HTTP_GET_WHY_BYTES, "the key and the URL may not hold control characters");
 		return -EINVAL;
 	}
+	target.server_name = question->server_name ? question->server_name : target.host;
+	target.patience_s = question->timeout_s ? question->timeout_s : PATIENCE_S;
 	rc = open_connection(&connection, &target, trust, why);
 	if (rc < 0)
 		return rc;
 	rc = send_request(&connection, &target, question);
 	if (rc == 0)
-		rc = read_all(&connection, &bytes, &size);
+		rc = read_all(&connection, question->timeout_s, &bytes, &size);
 	if (rc < 0)
 		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, strerror(-rc));
 	close_connection(&connection);

@@ -16,6 +16,9 @@ struct http_question {
 	const char *method, *path; /* the path begins with "/" */
 	const char *bearer;        /* may be NULL */
 	const char *json;          /* the body; NULL: none */
+	const char *headers;       /* more lines, each with its CRLF; may be NULL */
+	const char *server_name;   /* that the certificate must have; NULL: the host */
+	unsigned timeout_s;        /* replaces the 30 s, and also bounds the whole answer; 0: neither */
 };
 
 /* `base` is http[s]://HOST[:PORT][/PREFIX]. 0, or -errno with `why` for people. Gives up after 30 s without progress.

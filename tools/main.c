@@ -11,6 +11,7 @@ static const struct command {
 } commands[] = {
 	{"run", cli_run, "serve in the foreground"},
 	{"check", cli_check, "validate a configuration, or the receipts of a data directory"},
+	{"catalog", cli_catalog, "print what is known of a model, and from where"},
 	{"receipts", cli_receipts, "print receipts, and follow new ones"},
 	{"explain", cli_explain, "explain from a receipt why a request went where it went"},
 	{"keys", cli_keys, "create, list, show, update, rotate and revoke keys"},

@@ -309,9 +309,12 @@ int cli_run(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	set_limits();
 	umask(077);
+	provider_lists_init(&run.config.lists, run_warn, &run.config);
 	settings = run_config_load(&run.config);
-	if (!settings)
+	if (!settings) {
+		provider_lists_fini(&run.config.lists);
 		return 1;
+	}
 	data_dir_close(settings->data_dir, run_warn, &run.config);
 	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	run.shard_count = run.shard_count ? run.shard_count : 1;
@@ -334,6 +337,7 @@ int cli_run(int argc, char **argv)
 		node_stop(run.node);
 		node_close(run.node);
 	}
+	provider_lists_fini(&run.config.lists);
 	sem_destroy(&run.started);
 	return rc < 0 ? 1 : 0;
 }

@@ -87,7 +87,8 @@ static void on_warning(void *context, unsigned line, unsigned column, const char
 struct settings *run_config_load(struct run_config *config)
 {
 	struct reading reading = {.config = config};
-	struct settings *settings = settings_load(config->path, on_error, on_warning, &reading);
+	struct settings *settings =
+		settings_load_listing(config->path, &config->lists.lister, on_error, on_warning, &reading);
 
 	if (settings)
 		config->format = settings->log.format;

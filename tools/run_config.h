@@ -4,11 +4,13 @@
 
 #include "route/admin/reload.h"
 #include "route/gateway/node.h"
+#include "tools/catalog/provider_lists.h"
 
 struct run_config {
 	const char *path;
 	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
 	bool serving;
+	struct provider_lists lists;
 	struct reload_job *job; /* that asked for the reload under way; NULL: none */
 };
 

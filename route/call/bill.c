@@ -32,7 +32,7 @@ void bill_charge(struct call *call, struct attempt *attempt)
 	struct cost cost;
 
 	attempt_count_usage(attempt);
-	cost = price_cost(&model->price, &attempt->usage, call_fee_ppm(call));
+	cost = price_charge(&model->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
 	*total = call->bill.earlier;
 	if (bill_allowance(call, model))
 		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);
@@ -40,6 +40,7 @@ void bill_charge(struct call *call, struct attempt *attempt)
 	total->cost.provider_nusd = add_nusd(total->cost.provider_nusd, cost.provider_nusd);
 	total->cost.fee_nusd = add_nusd(total->cost.fee_nusd, cost.fee_nusd);
 	total->cost.total_nusd = add_nusd(total->cost.total_nusd, cost.total_nusd);
+	total->cost.incomplete |= cost.incomplete;
 }
 
 void bill_charge_earlier(struct call *call, struct attempt *attempt)
@@ -76,6 +77,8 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 	text_add(json, choice_strategy(call));
 	text_literal(json, "\",\"cost_usd\":");
 	text_usd(json, call->bill.total.cost.total_nusd);
+	if (call->bill.total.cost.incomplete)
+		text_literal(json, ",\"cost_incomplete\":true");
 	text_literal(json, ",\"latency_ms\":");
 	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
 	text_add(json,

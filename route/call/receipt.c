@@ -77,6 +77,7 @@ static void fill_outcome(const struct call *call, struct receipt *receipt)
 	receipt->free_tokens = total->free_tokens;
 	receipt->provider_cost_nusd = total->cost.provider_nusd;
 	receipt->platform_fee_nusd = total->cost.fee_nusd;
+	receipt->cost_incomplete = total->cost.incomplete;
 	receipt->cache_status = SLICE("bypass");
 }
 
@@ -85,14 +86,15 @@ static int64_t savings_nusd(const struct call *call, const struct attempt *attem
 {
 	const char *name = call->request->settings->routing.baseline_model;
 	const struct model_settings *baseline;
+	struct cost cost;
 
 	if (!name || payload_is_media(&call->payload) || !attempt->candidate->model->price.known)
 		return 0;
 	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
 		return 0;
-	return price_cost(&baseline->price, &attempt->usage, call_fee_ppm(call)).total_nusd -
-	       call->bill.total.cost.total_nusd;
+	cost = price_charge(&baseline->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
+	return cost.total_nusd - call->bill.total.cost.total_nusd;
 }
 
 static struct slice fallback_reason(struct call *call)

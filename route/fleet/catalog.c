@@ -1,12 +1,13 @@
 /*
  * Names of models. One table holds every name with the model it means; where two models want a name, an id wins over an
- * alias, that over provider/model, that over pr/slug, and the earlier model over the later.
+ * alias, that over provider/model, that over pr/slug, that over a plain name, and the earlier model over the later.
  */
 #include "route/fleet/catalog.h"
 
 #include "core/clock.h"
 #include "core/nearest.h"
 #include "route/fleet/allowed.h"
+#include "route/money/price.h"
 
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -74,6 +75,25 @@ static const char *after_last_slash(const char *id)
 	return slash ? slash + 1 : id;
 }
 
+static const char *slug_of(const struct model_settings *model)
+{
+	return model->slug ? model->slug : after_last_slash(model->id);
+}
+
+static void add_unless_reserved(struct catalog *catalog, const struct model_settings *model, const char *name)
+{
+	if (strcmp(name, "auto") != 0 && strncmp(name, "pr/", 3) != 0)
+		add(catalog, model, name);
+}
+
+/* What an application would send to the provider itself. That name may have slashes of its own. */
+static void add_plain_names(struct catalog *catalog, const struct model_settings *model)
+{
+	add_unless_reserved(catalog, model, after_last_slash(model->id));
+	if (model->from_wildcard)
+		add_unless_reserved(catalog, model, model->deployments[0].upstream_model);
+}
+
 static bool add_all(struct catalog *catalog)
 {
 	const struct settings *s = catalog->settings;
@@ -92,14 +112,11 @@ static bool add_all(struct catalog *catalog)
 					model->deployments[d].upstream_model))
 				return false;
 	}
-	for (unsigned i = 0; i < s->model_count; i++) {
-		const struct model_settings *model = &s->models[i];
-
-		const char *slug = model->slug ? model->slug : after_last_slash(model->id);
-
-		if (model->hosted && !add_composed(catalog, model, "pr", slug))
+	for (unsigned i = 0; i < s->model_count; i++)
+		if (s->models[i].hosted && !add_composed(catalog, &s->models[i], "pr", slug_of(&s->models[i])))
 			return false;
-	}
+	for (unsigned i = 0; i < s->model_count; i++)
+		add_plain_names(catalog, &s->models[i]);
 	return true;
 }
 
@@ -109,7 +126,7 @@ struct catalog *catalog_make(const struct settings *settings)
 	struct catalog *catalog;
 
 	for (unsigned i = 0; i < settings->model_count; i++)
-		name_count += 2 + settings->models[i].aliases.count + settings->models[i].deployment_count;
+		name_count += 4 + settings->models[i].aliases.count + settings->models[i].deployment_count;
 	while (slot_count < 2 * name_count)
 		slot_count *= 2;
 	catalog = calloc(1, sizeof(*catalog) + slot_count * sizeof(catalog->slots[0]));
@@ -207,8 +224,53 @@ static void print_capabilities(const struct strings *capabilities, struct text *
 	text_char(text, ']');
 }
 
-void catalog_print_model(
-	const struct catalog *catalog, const struct model_settings *model, uint64_t created_s, struct text *text)
+/* Pico-USD a token as USD per million tokens. */
+static void print_rate(struct text *text, const char *name, int64_t pusd)
+{
+	text_string(text, name);
+	text_usd(text, pusd * 1000);
+}
+
+static void print_piece(struct text *text, const char *name, int64_t nusd)
+{
+	if (nusd == 0)
+		return;
+	text_string(text, name);
+	text_usd(text, nusd);
+}
+
+/* The main rates, in the words and units of the configuration. */
+static void print_price(const struct price_settings *price, struct text *text)
+{
+	print_rate(text, ",\"price\":{\"input\":", price->input_pusd);
+	if (price->has_cached_input)
+		print_rate(text, ",\"cached_input\":", price->cached_input_pusd);
+	if (price->has_cache_write)
+		print_rate(text, ",\"cache_write\":", price->cache_write_pusd);
+	print_rate(text, ",\"output\":", price->output_pusd);
+	print_piece(text, ",\"image\":", price->image_nusd);
+	print_piece(text, ",\"per_minute\":", price->per_minute_nusd);
+	print_piece(text, ",\"per_million_chars\":", price->per_million_chars_nusd);
+	if (price->above_tokens) {
+		text_literal(text, ",\"above\":{\"tokens\":");
+		text_u64(text, price->above_tokens);
+		print_rate(text, ",\"input\":", price->above_input_pusd);
+		print_rate(text, ",\"output\":", price->above_output_pusd);
+		text_char(text, '}');
+	}
+	text_char(text, '}');
+}
+
+static void print_hosted(const struct model_settings *model, struct text *text)
+{
+	text_literal(text, ",\"hosted_name\":\"pr/");
+	text_string(text, slug_of(model)); /* none of its characters needs an escape */
+	text_literal(text, "\",\"free_tokens_per_month\":");
+	text_u64(text, model->free_tokens_per_month);
+}
+
+void catalog_print_model(const struct catalog *catalog, const struct model_settings *model, uint64_t created_s,
+	uint64_t wall_ns, struct text *text)
 {
 	const char *owner = model->deployment_count ? catalog->settings->providers[model->deployments[0].provider].name
 						    : "tollgate";
@@ -229,18 +291,24 @@ void catalog_print_model(
 	}
 	if (model->capabilities.count)
 		print_capabilities(&model->capabilities, text);
+	if (model->price.known)
+		print_price(price_at(&model->price, wall_ns), text);
+	if (model->hosted)
+		print_hosted(model, text);
 	text_char(text, '}');
 }
 
-bool catalog_shows(const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model)
+bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, const struct model_settings *model)
 {
 	struct slice id = slice_of_string(model->id);
 
-	return (!key || key_allows_model(key, id)) && routing_allows_model(catalog->settings, id);
+	if (viewer.key && !key_allows_model(viewer.key, id))
+		return false;
+	return workspace_allows_model(viewer.workspace, id) && routing_allows_model(catalog->settings, id);
 }
 
-void catalog_print_list(
-	const struct catalog *catalog, const struct key_settings *key, uint64_t created_s, struct text *text)
+void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
+	uint64_t wall_ns, struct text *text)
 {
 	bool first = true;
 
@@ -248,12 +316,12 @@ void catalog_print_list(
 	for (unsigned i = 0; i < catalog->settings->model_count; i++) {
 		const struct model_settings *model = &catalog->settings->models[i];
 
-		if (!catalog_shows(catalog, key, model))
+		if (!catalog_shows(catalog, viewer, model))
 			continue;
 		if (!first)
 			text_char(text, ',');
 		first = false;
-		catalog_print_model(catalog, model, created_s, text);
+		catalog_print_model(catalog, model, created_s, wall_ns, text);
 	}
 	text_literal(text, "]}");
 }
@@ -287,7 +355,7 @@ struct range {
 };
 
 static struct range page_range(
-	const struct catalog *catalog, const struct key_settings *key, const struct catalog_page *page)
+	const struct catalog *catalog, struct catalog_viewer viewer, const struct catalog_page *page)
 {
 	const struct model_settings *models = catalog->settings->models;
 	struct range range = {.begin = page->after ? (unsigned)(page->after - models) + 1 : 0,
@@ -298,7 +366,7 @@ static struct range page_range(
 	for (unsigned n = 0; range.begin + n < range.end; n++) {
 		unsigned i = backwards ? range.end - 1 - n : range.begin + n;
 
-		if (!catalog_shows(catalog, key, &models[i]) || shown++ < page->limit)
+		if (!catalog_shows(catalog, viewer, &models[i]) || shown++ < page->limit)
 			continue;
 		range.more = true;
 		if (backwards)
@@ -310,17 +378,17 @@ static struct range page_range(
 	return range;
 }
 
-void catalog_print_messages_list(const struct catalog *catalog, const struct key_settings *key, uint64_t created_s,
+void catalog_print_messages_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
 	const struct catalog_page *page, struct text *text)
 {
-	struct range range = page_range(catalog, key, page);
+	struct range range = page_range(catalog, viewer, page);
 	const struct model_settings *first = NULL, *last = NULL;
 
 	text_literal(text, "{\"data\":[");
 	for (unsigned i = range.begin; i < range.end; i++) {
 		const struct model_settings *model = &catalog->settings->models[i];
 
-		if (!catalog_shows(catalog, key, model))
+		if (!catalog_shows(catalog, viewer, model))
 			continue;
 		if (first)
 			text_char(text, ',');

@@ -1,6 +1,6 @@
 /*
- * The catalog: which model a name means. A read-only index over the settings' models by id, alias, provider/model and
- * pr/slug, shared by shards.
+ * The catalog: which model a name means. A read-only index over the settings' models by id, alias, provider/model,
+ * pr/slug and plain name, shared by shards.
  */
 #ifndef ROUTE_CATALOG_H
 #define ROUTE_CATALOG_H
@@ -20,16 +20,23 @@ const struct model_settings *catalog_find(const struct catalog *catalog, struct 
  * near. */
 bool catalog_suggest(const struct catalog *catalog, struct slice name, struct text *text);
 
-/* {"object":"list","data":[...]} of what the key may use, or one model object. `text` may come out full: try with more.
- */
-struct key_settings;
-void catalog_print_list(
-	const struct catalog *catalog, const struct key_settings *key, uint64_t created_s, struct text *text);
-void catalog_print_model(
-	const struct catalog *catalog, const struct model_settings *model, uint64_t created_s, struct text *text);
+/* Who asks for models. NULL does not restrict them. */
+struct catalog_viewer {
+	const struct key_settings *key;
+	const struct workspace_settings *workspace;
+};
 
-/* Whether the key may use the model, and routing reaches it. NULL key: any. */
-bool catalog_shows(const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
+/*
+ * {"object":"list","data":[...]} of what the key may use, or one model object, with the prices at `wall_ns`. `text` may
+ * come out full: try with more.
+ */
+void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
+	uint64_t wall_ns, struct text *text);
+void catalog_print_model(const struct catalog *catalog, const struct model_settings *model, uint64_t created_s,
+	uint64_t wall_ns, struct text *text);
+
+/* Whether the viewer may use the model, and routing reaches it. */
+bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, const struct model_settings *model);
 
 /*
  * The same as Anthropic's clients (Messages) expect them, in pages: the models behind `after`, or the last ones before
@@ -40,7 +47,7 @@ struct catalog_page {
 	const struct model_settings *after, *before;
 	unsigned limit;
 };
-void catalog_print_messages_list(const struct catalog *catalog, const struct key_settings *key, uint64_t created_s,
+void catalog_print_messages_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
 	const struct catalog_page *page, struct text *text);
 void catalog_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text);
 

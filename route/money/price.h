@@ -1,6 +1,4 @@
-/*
- * Money: what a request cost. Summed in pico-USD (128 bits), rounded up once to nano-USD (contract, section 7). Pure.
- */
+/* What a request cost, and the most that it can cost. Summed in pico-USD, rounded up once to nano-USD. Pure. */
 #ifndef ROUTE_PRICE_H
 #define ROUTE_PRICE_H
 
@@ -9,14 +7,42 @@
 
 struct cost {
 	int64_t provider_nusd, fee_nusd, total_nusd;
+	bool incomplete; /* something that was used has no price */
 };
 
-/* Price unknown: all zero. Never negative; saturates at INT64_MAX. */
+/* At exactly these rates. Price unknown: zero and incomplete. Never negative; saturates at INT64_MAX. */
 struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm);
 
-/* The most that so many tokens can cost, whichever of them are cached, written to a cache or reasoning, and in
- * whichever tier: nano-USD, saturating at INT64_MAX. The price is known. */
-int64_t price_worst_nusd(
-	const struct price_settings *price, uint64_t prompt_tokens, uint64_t completion_tokens, uint32_t fee_ppm);
+/* The standard rates at that time. */
+const struct price_settings *price_at(const struct price_settings *price, uint64_t wall_ns);
+
+/* At the rates of that time and of the usage's service tier. A tier without a price is charged as the standard one. */
+struct cost price_charge(
+	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm);
+
+/* Dearer rates that only a request that asks for them can incur. */
+enum price_extra { PRICE_EXTRA_CACHE_1H = 1, PRICE_EXTRA_PRIORITY = 2, PRICE_EXTRA_AUDIO = 4 };
+
+struct price_bound {
+	uint64_t prompt_tokens, completion_tokens;
+	uint64_t wall_ns;
+	uint32_t extras; /* enum price_extra */
+};
+
+/* False: a bound's extras make no difference, so a request need not be searched for them. */
+static inline bool price_has_extras(const struct price_settings *price)
+{
+	return price->variant_count || price->cache_write_1h_pusd || price->above_cache_write_1h_pusd ||
+	       price->audio.input_pusd || price->audio.output_pusd;
+}
+
+/* The most that so many tokens can cost, of whichever sort they are. Saturates at INT64_MAX. The price is known. */
+int64_t price_bound_nusd(const struct price_settings *price, const struct price_bound *bound, uint32_t fee_ppm);
+
+static inline int64_t price_worst_nusd(
+	const struct price_settings *price, uint64_t prompt_tokens, uint64_t completion_tokens, uint32_t fee_ppm)
+{
+	return price_bound_nusd(price, &(struct price_bound){prompt_tokens, completion_tokens, 0, 0}, fee_ppm);
+}
 
 #endif

@@ -14,9 +14,14 @@ static bool is_anthropic(const struct request *request)
 	return request_header(request, SLICE("anthropic-version")).size > 0;
 }
 
+static struct catalog_viewer viewer_of(const struct request *request)
+{
+	return (struct catalog_viewer){request->key, request->workspace};
+}
+
 static bool is_shown(const struct request *request, const struct model_settings *model)
 {
-	return model && catalog_shows(request->snapshot->catalog, request->key, model);
+	return model && catalog_shows(request->snapshot->catalog, viewer_of(request), model);
 }
 
 /* ---- pages of a list, as Anthropic's clients ask for them ----------------------------------------------------- */
@@ -73,7 +78,7 @@ static void answer_list(struct request *request, const struct catalog_page *page
 	size_t capacity = FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * CATALOG_MODEL_BYTES;
 	struct text text = arena_text(&request->arena, capacity);
 
-	catalog_print_messages_list(catalog, request->key, created_s(request), page, &text);
+	catalog_print_messages_list(catalog, viewer_of(request), created_s(request), page, &text);
 	request_answer_json(request, &text);
 }
 
@@ -96,7 +101,8 @@ static void list_for_anthropic(struct request *request)
 
 static void print_models(const struct request *request, struct text *text)
 {
-	catalog_print_list(request->snapshot->catalog, request->key, created_s(request), text);
+	catalog_print_list(
+		request->snapshot->catalog, viewer_of(request), created_s(request), request->received_wall_ns, text);
 }
 
 static void page_models(struct request *request)
@@ -115,7 +121,7 @@ static void print_model(const struct request *request, struct text *text)
 	if (is_anthropic(request))
 		catalog_print_messages_model(model, created_s(request), text);
 	else
-		catalog_print_model(catalog, model, created_s(request), text);
+		catalog_print_model(catalog, model, created_s(request), request->received_wall_ns, text);
 }
 
 static void page_model(struct request *request)

@@ -1,7 +1,6 @@
 /* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
 #include "core/ulid.h"
-#include "route/settings/catalog_known.h"
-#include "route/settings/settings_load.h"
+#include "route/settings/settings_models.h"
 #include "route/settings/settings_tables.h"
 
 #include <arpa/inet.h>
@@ -110,105 +109,6 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 		provider->api_version = copy_string(load, provider->kind->default_version);
 }
 
-/* What the provider calls it, when nothing is said: the id without "PROVIDER/" before it. */
-static char *default_upstream_model(const struct model_settings *model, const char *provider_name)
-{
-	size_t size = strlen(provider_name);
-
-	if (strncmp(model->id, provider_name, size) == 0 && model->id[size] == '/')
-		return model->id + size + 1;
-	return model->id;
-}
-
-static void derive_deployments(struct settings_load *load, struct model_settings *model)
-{
-	unsigned i;
-
-	if (model->provider_name && model->deployment_count == 0) {
-		model->deployments = config_alloc(load->walk.memory, 1, sizeof(*model->deployments));
-		if (!model->deployments)
-			return;
-		model->deployment_count = 1;
-		model->deployments[0] = (struct deployment_settings){
-			.provider_name = model->provider_name, .weight = 1, .upstream_model = model->upstream_model};
-	}
-	for (i = 0; i < model->deployment_count; i++) {
-		struct deployment_settings *deployment = &model->deployments[i];
-
-		if (!deployment->upstream_model)
-			deployment->upstream_model = model->upstream_model;
-		if (!deployment->upstream_model && model->id && deployment->provider_name)
-			deployment->upstream_model = default_upstream_model(model, deployment->provider_name);
-	}
-}
-
-/* What the built-in catalog knows of the model that is called first; NULL: nothing. */
-static const struct catalog_row *known_model(const struct settings_load *load, const struct model_settings *model)
-{
-	const struct deployment_settings *first = model->deployment_count ? model->deployments : NULL;
-	const struct settings *settings = load->settings;
-
-	if (!first || !first->provider_name || !first->upstream_model)
-		return NULL;
-	for (unsigned i = 0; i < settings->provider_count; i++)
-		if (settings->providers[i].name && strcmp(settings->providers[i].name, first->provider_name) == 0)
-			return catalog_known(settings->providers[i].kind->name, first->upstream_model);
-	return NULL;
-}
-
-static void derive_capabilities(
-	struct settings_load *load, struct model_settings *model, const struct catalog_row *known)
-{
-	enum { NAMES_MAX = 32 };
-	const char *names[NAMES_MAX];
-	unsigned count = catalog_list_capabilities(known, names, NAMES_MAX);
-	char **list = config_alloc(load->walk.memory, count, sizeof(*list));
-
-	if (!list)
-		return;
-	for (unsigned i = 0; i < count; i++)
-		list[i] = copy_string(load, names[i]);
-	model->capabilities = (struct strings){.count = count, .list = list};
-}
-
-/* What the configuration says wins, each field by itself. */
-static void derive_known(struct settings_load *load, struct model_settings *model)
-{
-	const struct catalog_row *known = known_model(load, model);
-
-	if (!known)
-		return;
-	catalog_fill_price(known, &model->price);
-	if (!model->context_window)
-		model->context_window = known->context_window;
-	if (!model->max_output_tokens)
-		model->max_output_tokens = known->max_output_tokens;
-	if (!model->has_quality && known->quality_milli)
-		model->quality_milli = known->quality_milli;
-	if (model->capabilities.count == 0)
-		derive_capabilities(load, model, known);
-}
-
-static void derive_model(struct settings_load *load, struct model_settings *model)
-{
-	struct price_settings *price = &model->price;
-	const char *slash = model->id ? strrchr(model->id, '/') : NULL;
-
-	if (!model->slug && model->id)
-		model->slug = copy_string(load, slash ? slash + 1 : model->id);
-	derive_deployments(load, model);
-	derive_known(load, model);
-	if (!price->has_cached_input)
-		price->cached_input_pusd = price->input_pusd;
-	if (price->above_input_pusd < 0)
-		price->above_input_pusd = price->input_pusd;
-	if (price->above_cached_input_pusd < 0)
-		price->above_cached_input_pusd =
-			price->has_cached_input ? price->cached_input_pusd : price->above_input_pusd;
-	if (price->above_output_pusd < 0)
-		price->above_output_pusd = price->output_pusd;
-}
-
 /* SHA-256("key" NUL workspace NUL name): the same on every node, after a restart and with a new secret. */
 static void derive_key(struct settings_load *load, struct key_settings *key)
 {
@@ -259,8 +159,7 @@ void settings_derive(struct settings_load *load)
 	derive_routing(load);
 	for (i = 0; i < settings->provider_count; i++)
 		derive_provider(load, &settings->providers[i]);
-	for (i = 0; i < settings->model_count; i++)
-		derive_model(load, &settings->models[i]);
+	settings_derive_models(load);
 	for (i = 0; i < settings->key_count; i++)
 		derive_key(load, &settings->keys[i]);
 }

@@ -1,5 +1,6 @@
 /* Tables: providers with their credentials, and models with their prices. */
 #include "core/kconfig.h"
+#include "route/settings/settings_catalog.h"
 #include "route/settings/settings_tables.h"
 
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
@@ -195,91 +196,45 @@ static const struct schema_field deployment_fields[] = {
 		.min = 1,
 		.max = 256,
 		.meaning = "The model's name at this provider. Unset: the model's `upstream_model`."},
+	{.name = "catalog_provider",
+		.type = SCHEMA_STRING,
+		MEMBER(struct deployment_settings, catalog.provider),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "Whose rows in the [catalog](models.md) apply. Unset: the model's."},
+	{.name = "catalog_model",
+		.type = SCHEMA_STRING,
+		MEMBER(struct deployment_settings, catalog.model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.meaning = "The name to look up in the catalog. Unset: the model's."},
+	{.name = "vendor",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct deployment_settings, catalog.vendor),
+		.names = vendor_names,
+		.meaning = "Who made the model, where no name tells it. Unset: the model's."},
 	ROW_INT("weight", struct deployment_settings, weight, 0, 1000, "1",
 		"The deployment's share of calls. 0: it is used only when the others fail."),
 };
 static const struct schema deployment_schema = SCHEMA(deployment_fields);
 
-/* USD per million tokens is micro-USD a token, 10^6 pico-USD: six decimals are exact. At most a USD a token. */
-#define ROW_TOKEN(n, m, says)                                                                                          \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
-		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
-	}
-#define ROW_NUSD(n, m, says)                                                                                           \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 9,                    \
-		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
-	}
-
-static const struct schema_field above_fields[] = {
-	{.name = "tokens",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct price_settings, above_tokens),
-		.min = 1,
-		.max = INT32_MAX,
-		.required = true,
-		.meaning = "These prices apply when the prompt has more tokens than this."},
-	{.name = "input",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_input_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million prompt tokens. Unset: the base price."},
-	{.name = "cached_input",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_cached_input_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million cached tokens. Unset: the base `cached_input` if given, otherwise this "
-			   "`input`."},
-	{.name = "output",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct price_settings, above_output_pusd),
-		.digits = 6,
-		.max = INT64_C(1000000000000),
-		.absent = -1,
-		.meaning = "USD per million answer tokens. Unset: the base price."},
-};
-static const struct schema above_schema = SCHEMA(above_fields);
-
-#define ROW_TOKEN_MAYBE(n, m, p, says)                                                                                 \
-	{                                                                                                              \
-		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
-		.max = INT64_C(1000000000000), PRESENT(struct price_settings, p), .meaning = (says)                    \
-	}
-
-static const struct schema_field price_fields[] = {
-	ROW_TOKEN("input", input_pusd, "USD per million prompt tokens. Unset: 0."),
-	ROW_TOKEN_MAYBE("cached_input", cached_input_pusd, has_cached_input,
-		"USD per million tokens read from the provider's cache. Unset: `input`."),
-	ROW_TOKEN("output", output_pusd, "USD per million answer tokens. Unset: 0."),
-	ROW_TOKEN_MAYBE("cache_write", cache_write_pusd, has_cache_write,
-		"USD per million tokens written to the provider's cache. Unset: `input`."),
-	ROW_TOKEN_MAYBE(
-		"reasoning", reasoning_pusd, has_reasoning, "USD per million reasoning tokens. Unset: `output`."),
-	ROW_NUSD("image", image_nusd, "USD per generated image, where the call is not priced by tokens."),
-	ROW_NUSD("per_minute", per_minute_nusd,
-		"USD per minute of transcribed audio, where the call is not priced by tokens."),
-	ROW_NUSD("per_million_chars", per_million_chars_nusd, "USD per million characters of speech."),
-	{.name = "above",
-		.type = SCHEMA_OBJECT,
-		.object = &above_schema,
-		PRESENT(struct price_settings, has_above),
-		.meaning = "Prices for a request with a long prompt. They apply to the whole request."},
-};
-static const struct schema price_schema = SCHEMA(price_fields);
+static bool check_id_or_wildcard(struct slice text)
+{
+	if (!slice_ends_with(text, SLICE("*")))
+		return check_model_id(text);
+	text.size -= slice_ends_with(text, SLICE("/*")) && text.size > 2 ? 2 : 1;
+	return text.size == 0 || check_model_id(text);
+}
 
 static const struct schema_field model_fields[] = {
 	{.name = "id",
 		.type = SCHEMA_STRING,
 		MEMBER(struct model_settings, id),
 		.required = true,
-		.check = check_model_id,
+		.check = check_id_or_wildcard,
 		.expected = EXPECTED_MODEL_ID,
-		.meaning = "The name that clients use. `auto` and names that begin with `pr/` are reserved."},
+		.meaning = "The name that clients use. One that ends in `*` is a [wildcard](models.md#wildcards). "
+			   "`auto` and names that begin with `pr/` are reserved."},
 	{.name = "provider",
 		.type = SCHEMA_STRING,
 		MEMBER(struct model_settings, provider_name),
@@ -297,6 +252,23 @@ static const struct schema_field model_fields[] = {
 		.min = 1,
 		.max = 256,
 		.meaning = "The model's name at the provider. Unset: `id` without a leading `PROVIDER/`."},
+	{.name = "catalog_provider",
+		.type = SCHEMA_STRING,
+		MEMBER(struct model_settings, catalog.provider),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "Whose rows in the [catalog](models.md) apply. Unset: the provider's host or kind decides."},
+	{.name = "catalog_model",
+		.type = SCHEMA_STRING,
+		MEMBER(struct model_settings, catalog.model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.meaning = "The name to look up in the catalog. Unset: `upstream_model`."},
+	{.name = "vendor",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct model_settings, catalog.vendor),
+		.names = vendor_names,
+		.meaning = "Who made the model, where no name tells it. Unset: the catalog's word."},
 	{.name = "aliases",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct model_settings, aliases),
@@ -314,8 +286,12 @@ static const struct schema_field model_fields[] = {
 		.object = &price_schema,
 		.offset = offsetof(struct model_settings, price),
 		PRESENT(struct model_settings, price.known),
-		.meaning = "What the model costs. Unset: the built-in catalog's price. A model without any counts as "
+		.meaning = "What the model costs. Unset: the catalog's price. A model without any counts as "
 			   "free, and keys with a budget cannot call it."},
+	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
+		price_variant_schema,
+		"Prices for a service tier, from a day on or at certain hours. The last one that applies replaces "
+		"`price`."),
 	ROW_INT("context_window", struct model_settings, context_window, 1, INT32_MAX, NULL,
 		"The most tokens that the model reads. Unset: the catalog's figure, if any."),
 	ROW_INT("max_output_tokens", struct model_settings, max_output_tokens, 1, INT32_MAX, NULL,

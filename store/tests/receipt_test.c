@@ -34,7 +34,7 @@ static void fill_longest(struct receipt *r)
 	r->node = r->region = r->workspace = r->team = r->key_id = r->endpoint = r->finish_reason = text;
 	r->strategy = r->requested_model = r->winner = r->reason = r->bucket = text;
 	r->provider = r->model = r->credential = r->cache_status = r->client_certificate = text;
-	r->stream = r->has_score = r->tokens_estimated = r->client_gone = true;
+	r->stream = r->has_score = r->tokens_estimated = r->cost_incomplete = r->client_gone = true;
 	r->score_milli = UINT32_MAX;
 	r->status = UINT16_MAX;
 	r->latency_ns = r->ttft_ns = r->overhead_ns = r->prompt_tokens = r->completion_tokens = UINT64_MAX;

@@ -17,8 +17,8 @@ FLOORS = {
 }
 # The rooms of route/. Each may include those before it.
 ROOMS = [
-    "types", "dialects", "providers", "settings", "money", "limits", "fleet", "tenancy", "auto", "endpoints", "kept",
-    "snapshot", "notify", "request", "attempt", "call", "pages", "admin", "gateway",
+    "types", "dialects", "providers", "catalog", "settings", "money", "limits", "fleet", "tenancy", "auto",
+    "endpoints", "kept", "snapshot", "notify", "request", "attempt", "call", "pages", "admin", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200

@@ -46,7 +46,8 @@ static void test_names(void **state)
 		{"pr/mini", -1},
 		{"", -1},
 		{"A/gpt-4o-mini", -1},
-		{"two", -1},
+		{"two", 1},
+		{"gpt-4o-mini", 0},
 		{"openai/mini", -1},
 	};
 	struct catalog *catalog = catalog_make(&settings);
@@ -97,20 +98,20 @@ static void test_print(void **state)
 
 	(void)state;
 	assert_non_null(catalog);
-	catalog_print_list(catalog, &key, 17, &text);
+	catalog_print_list(catalog, (struct catalog_viewer){.key = &key}, 17, 0, &text);
 	text_char(&text, '\0');
 	assert_string_equal(memory,
 		"{\"object\":\"list\",\"data\":[{\"id\":\"a/gpt-4o-mini\",\"object\":\"model\",\"created\":17,"
 		"\"owned_by\":\"openai\",\"context_window\":128000,\"max_output_tokens\":16384,"
 		"\"capabilities\":[\"chat\"]},{\"id\":\"b/two\",\"object\":\"model\",\"created\":17,"
-		"\"owned_by\":\"local\"}]}");
+		"\"owned_by\":\"local\",\"hosted_name\":\"pr/two\",\"free_tokens_per_month\":0}]}");
 	text = text_over(memory, sizeof(memory));
 	key.models.count = 0;
-	catalog_print_list(catalog, &key, 17, &text);
+	catalog_print_list(catalog, (struct catalog_viewer){.key = &key}, 17, 0, &text);
 	text_char(&text, '\0');
 	assert_string_equal(memory, "{\"object\":\"list\",\"data\":[]}");
 	text = text_over(memory, 20);
-	catalog_print_model(catalog, &models[0], 17, &text);
+	catalog_print_model(catalog, &models[0], 17, 0, &text);
 	assert_true(text.full);
 	catalog_free(catalog);
 }
@@ -158,7 +159,8 @@ static void test_pages(void **state)
 	assert_non_null(catalog);
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		text = text_over(memory, sizeof(memory));
-		catalog_print_messages_list(catalog, rows[i].narrow ? &key : NULL, 17, &rows[i].page, &text);
+		catalog_print_messages_list(catalog, (struct catalog_viewer){.key = rows[i].narrow ? &key : NULL}, 17,
+			&rows[i].page, &text);
 		text_char(&text, '\0');
 		assert_string_equal(memory, rows[i].expected);
 	}

@@ -18,7 +18,9 @@ struct row {
 	struct price_settings price;
 	struct usage usage;
 	uint32_t fee_ppm;
-	struct cost cost;
+	struct {
+		int64_t provider_nusd, fee_nusd, total_nusd;
+	} cost;
 };
 
 static void check(const struct row *rows, unsigned count)
@@ -145,7 +147,7 @@ static void test_worst(void **state)
 
 	(void)state;
 	for (unsigned p = 0; p < sizeof(prices) / sizeof(prices[0]); p++) {
-		int64_t worst = price_worst_nusd(&prices[p], 150, 40, 20000);
+		int64_t worst = price_bound_nusd(&prices[p], &(struct price_bound){150, 40, 0, 0}, 20000);
 
 		for (uint64_t prompt = 0; prompt <= 150; prompt += 15) {
 			for (unsigned parts = 0; parts < 8; parts++) {
@@ -159,8 +161,9 @@ static void test_worst(void **state)
 			}
 		}
 	}
-	assert_int_equal(price_worst_nusd(&prices[0], 150, 89, 0), 75900);
-	assert_true(price_worst_nusd(&prices[0], UINT64_MAX, UINT64_MAX, 1000000) == INT64_MAX);
+	assert_int_equal(price_bound_nusd(&prices[0], &(struct price_bound){150, 89, 0, 0}, 0), 75900);
+	assert_true(price_bound_nusd(&prices[0], &(struct price_bound){UINT64_MAX, UINT64_MAX, 0, 0}, 1000000) ==
+		    INT64_MAX);
 }
 
 int main(void)

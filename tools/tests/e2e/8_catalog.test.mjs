@@ -39,7 +39,7 @@ const tests = {
     for (const [model, more, param] of [
       ["claude/claude-opus-5-5", { tools, tool_choice: "required" }, "tool_choice"],
       ["claude/claude-opus-5-5", { messages: [...messages, { role: "assistant", content: "Hel" }] }, "messages"],
-      ["openai/gpt-3.5-turbo", { response_format: { type: "json_schema", json_schema: { name: "n", schema } } }, "response_format"],
+      ["openai/gpt-4", { response_format: { type: "json_object" } }, "response_format"],
       ["openai/gpt-3.5-turbo", { messages: [{ role: "user", content: [{ type: "image_url", image_url: { url: "data:image/png;base64,AAAA" } }] }] }, "messages"]]) {
       const error = await refusal(openai(world).chat.completions.create({ model, messages, ...more }));
       assert.equal(error.code, "unsupported_feature", `${model} ${param}`);
@@ -91,7 +91,7 @@ const provider = (name, kind) => `  - name: ${name}
 `;
 const options = {
   extraProviders: provider("openai", "openai") + provider("claude", "anthropic"),
-  extraModels: ["openai/gpt-4o-mini", "openai/o3", "openai/gpt-3.5-turbo", "claude/claude-opus-5-5"].map((id) =>
+  extraModels: ["openai/gpt-4o-mini", "openai/o3", "openai/gpt-4", "openai/gpt-3.5-turbo", "claude/claude-opus-5-5"].map((id) =>
     `  - { id: ${id}, provider: ${id.split("/")[0]} }\n`).join("") +
     "  - { id: mine, provider: openai, upstream_model: gpt-4o-mini, price: { input: 1, output: 1 } }\n",
 };

@@ -1,0 +1,100 @@
+# What the generated files lack or have wrong. The first row that states a field wins, and this file goes before them,
+# so narrow patterns stand above wide ones. Keep the layout: ../embed.awk reads it by its indentation.
+# The sources are the vendors' documentation and SDKs; "reported" marks what only their users' bug reports tell.
+source: "tollgate"
+providers:
+- name: "anthropic bedrock"
+  models:
+  - { names: "claude-opus-5-5* claude-sonnet-5-5* claude-fable-5-1*", always_thinks: true, refuses_forced_tools: true }
+  - { names: "claude-fable-*", always_thinks: true }
+  - { names: "claude-opus-4-7*", system_in_place: false }
+  - { names: "claude-opus-4-[78]* claude-opus-[5-9]* claude-sonnet-[5-9]* claude-haiku-[5-9]* claude-fable-*",
+      use: chat, thinking: adaptive, efforts: [low, medium, high, xhigh, max], refuses_budget: true,
+      hides_thinking: true, reasons_for_minutes: true, sampling: never, refuses_prefill: true, system_in_place: true,
+      max_output_tokens: 128000 }
+  - { names: "claude-opus-4-6* claude-sonnet-4-6*", use: chat, thinking: adaptive, efforts: [low, medium, high, max],
+      min_budget_tokens: 1024, refuses_prefill: true, refuses_temperature_with_top_p: true }
+  - { names: "claude-*-4-5* claude-opus-4-1*", use: chat, thinking: budget, min_budget_tokens: 1024,
+      refuses_temperature_with_top_p: true }
+  - { names: "claude-3-7-* claude-*-4 claude-*-4-0 claude-*-4-2025*", use: chat, thinking: budget,
+      min_budget_tokens: 1024, lacks_native_schema: true }
+  - { names: "claude-3-5-*", max_output_tokens: 8192 }
+  - { names: "claude-3-haiku* claude-3-sonnet* claude-3-opus*", max_output_tokens: 4096 }
+  - { names: "claude-3-*", use: chat, thinking: never, lacks_native_schema: true, context_window: 200000 }
+  - { names: "claude-*", always_thinks: false }
+
+- name: "openai azure"
+  models:
+  # Which requests need the Responses API is reported.
+  - { names: "gpt-*-codex* codex-* gpt-*-pro gpt-*-pro-* o[1-9]-pro* o*-deep-research*", responses_api: always }
+  - { names: "!*-chat* gpt-5.[45]*", responses_api: for_tools_with_effort }
+  - { names: "gpt-5.6*", efforts: [none, low, medium, high, xhigh, max], responses_api: for_tools }
+  - { names: "gpt-6*", sampling: never, context_window: 922000 }
+  - { names: "gpt-5.6* gpt-6*", use: chat, thinking: effort, max_output_tokens: 128000, takes_cache_breakpoints: true }
+  - { names: "!*-chat* !*-codex* !*-pro* gpt-5.[1-6]*", sampling: without_reasoning }
+  - { names: "!*-chat* !o3-mini* gpt-[56]* o3 o3-* o4-*", refuses_stop: true }
+  - { names: "!*-chat* gpt-[56]* o[134] o[134]-*", refuses_penalties: true }
+  # The rest of their 400,000 tokens is kept for the answer.
+  - { names: "gpt-5 gpt-5-mini gpt-5-nano", context_window: 272000 }
+  - { names: "*-moderation-*", use: moderations }
+  - { names: "whisper* gpt-*transcribe*", use: transcription }
+  - { names: "tts-* gpt-*-tts", use: speech }
+  - { names: "gpt-image-* dall-e-*", use: images }
+
+- name: "openai"
+  models:
+  - { names: "gpt-4", refuses_json_mode: true, max_output_tokens: 4096 }
+  - { names: "gpt-3.5-turbo", refuses_tools: false }
+  - { names: "gpt-6.1-terra", price: { input: 1, cached_input: 0.05, cache_write: 1.25, output: 5,
+      above: { tokens: 272000, input: 2, cached_input: 0.1, cache_write: 2.5, output: 7.5 } } }
+  - { names: "gpt-6.2-astra", price: { input: 8, output: 40, above: { tokens: 272000, input: 16, output: 60 } } }
+  - { names: "omni-moderation-latest", price: { input: 0 } }
+  - { names: "tts-1", price: { per_million_chars: 15 } }
+  - { names: "dall-e-3", price: { image: 0.04 } }
+
+- name: "gemini"
+  models:
+  - { names: "gemini-3.8-flash* gemini-flash-latest", use: chat, efforts: [low, medium, high], max_output_tokens: 65536 }
+  # The three refusals are reported.
+  - { names: "gemini-[3-9]* gemini-flash-latest gemini-flash-lite-latest gemini-pro-latest", thinking: effort,
+      always_thinks: true, refuses_penalties: true, refuses_several_answers: true }
+  - { names: "gemini-2.5-*", refuses_penalties: true, refuses_json_with_tools: true }
+  - { names: "gemini-2.5-pro*", thinking: budget, min_budget_tokens: 128, always_thinks: true }
+
+- name: "mistral"
+  models:
+  - { names: "mistral-medium-latest", thinking: effort, efforts: [none, high] }
+
+- name: "cohere"
+  models:
+  - { names: "command*", refuses_json_with_tools: true }
+  - { names: "embed-*", use: embeddings }
+
+- name: "together"
+  models:
+  - { names: "deepseek-ai/DeepSeek-V3.1", use: chat, refuses_images: true, refuses_files: true, context_window: 128000,
+      max_output_tokens: 16384, price: { input: 0.6, output: 1.7 } }
+
+- name: "bedrock"
+  models:
+  - { names: "amazon.titan-text-express-v1", use: chat, thinking: never, refuses_tools: true, refuses_images: true,
+      refuses_files: true, context_window: 42000, max_output_tokens: 8000 }
+  - { names: "meta.llama3-70b-instruct-v1:0", use: chat, thinking: never, refuses_images: true, context_window: 8192,
+      max_output_tokens: 8192 }
+  - { names: "amazon.nova-* meta.llama*", lacks_native_schema: true }
+
+# What holds whoever serves the model.
+- name: "*"
+  models:
+  - { names: "gpt-[56]* o[134] o[134]-* gemini-[3-9]* *deepseek-r1* *deepseek-v4* *-thinking*", reasons_for_minutes: true }
+  # Reported.
+  - { names: "*deepseek-v4* deepseek-reasoner deepseek-flash", wants_reasoning_back: true }
+  - { names: "*claude* *anthropic.*", vendor: anthropic }
+  - { names: "*gpt-* o[134] o[134]-*", vendor: openai }
+  - { names: "*gemini-* *gemma-*", vendor: google }
+  - { names: "*deepseek*", vendor: deepseek }
+  - { names: "*stral* *xtral*", vendor: mistral }
+  - { names: "command* *cohere*", vendor: cohere }
+  - { names: "*llama*", vendor: meta }
+  - { names: "amazon.*", vendor: amazon }
+  - { names: "*grok-*", vendor: xai }

@@ -1,0 +1,30 @@
+/* What follows for the configured models: their deployments, what wildcards stand for, and what the catalog knows. */
+#ifndef ROUTE_SETTINGS_MODELS_H
+#define ROUTE_SETTINGS_MODELS_H
+
+#include "route/catalog/model_catalog.h"
+#include "route/settings/settings_load.h"
+
+/* Asks providers for their models. It may block, and it reports its own failures. */
+struct model_lister {
+	/* `credential` is NULL where the provider has none. */
+	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
+		const struct credential_settings *credential, catalog_visit *visit, void *context);
+};
+
+/* The providers have been derived. Like all of that, this runs after wrong fields too: any string may be missing. */
+void settings_derive_models(struct settings_load *load);
+
+/* Replaces each wildcard with its models, in the settings and in the tree, where they all have the wildcard's node. */
+void settings_expand_wildcards(struct settings_load *load, const struct catalog_source *catalog);
+
+/* NULL: none has the name that the deployment gives. */
+const struct provider_settings *settings_provider_of(
+	const struct settings *settings, const struct deployment_settings *deployment);
+
+static inline bool is_wildcard(const char *name)
+{
+	return slice_ends_with(slice_of_string(name), SLICE("*"));
+}
+
+#endif

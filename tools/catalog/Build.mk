@@ -1,0 +1,1 @@
+tollgate-y += cli_catalog.o provider_lists.o

@@ -1,0 +1,22 @@
+/*
+ * Asks providers which models they have, for wildcards. It blocks, so only the control thread uses it, at the start
+ * and at a reload. Where a provider does not answer, its last list stands.
+ */
+#ifndef TOOLS_CATALOG_PROVIDER_LISTS_H
+#define TOOLS_CATALOG_PROVIDER_LISTS_H
+
+#include "route/settings/settings_models.h"
+
+struct provider_list;
+
+struct provider_lists {
+	struct model_lister lister; /* first: for settings_load_listing() */
+	void (*warn)(void *context, const char *line);
+	void *context;
+	struct provider_list *last_lists;
+};
+
+void provider_lists_init(struct provider_lists *lists, void (*warn)(void *context, const char *line), void *context);
+void provider_lists_fini(struct provider_lists *lists);
+
+#endif
