@@ -29,7 +29,7 @@ int64_t auto_usual_cost_nusd(const struct call *call, const struct model_setting
 	const struct usage usage = {.prompt_tokens = payload_tokens_by_size(&call->payload),
 		.completion_tokens = asked ? asked : OUTPUT_TOKENS_USUAL};
 
-	return price_cost(&model->price, &usage, 0).total_nusd;
+	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
 }
 
 uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *option)

@@ -1,7 +1,9 @@
 /* See failover.h. */
 #include "route/fleet/failover.h"
 
+#include "route/catalog/model_names.h"
 #include "route/fleet/catalog.h"
+#include "route/settings/settings_catalog.h"
 
 #include <stdlib.h>
 
@@ -73,6 +75,22 @@ static bool take_declared(
 	return false;
 }
 
+/* Where memory is out, the model's traits stay unknown, and requests go to it as they were written. */
+static struct deployment_settings from_catalog(const struct provider_settings *provider, char *upstream)
+{
+	enum { FACTS_BYTES_MAX = 1024 * 1024 };
+	struct config_memory memory;
+	struct config_report report;
+	struct schema_walk walk = {.memory = &memory, .errors = &report, .warnings = &report};
+	struct model_facts facts;
+
+	config_memory_init(&memory, FACTS_BYTES_MAX);
+	config_report_init(&report, &memory);
+	settings_catalog_facts(&walk, catalog_built_in, catalog_provider_of(provider), upstream, &facts);
+	config_memory_fini(&memory);
+	return (struct deployment_settings){.upstream_model = upstream, .weight = 1, .traits = facts.traits};
+}
+
 /* A configured model that has the deployment knows its price best. False: the entry adds nothing. */
 static bool resolve(const struct settings *settings, char *entry, struct failover *failover)
 {
@@ -92,8 +110,8 @@ static bool resolve(const struct settings *settings, char *entry, struct failove
 	if (!replaces)
 		return false;
 	failover->model = replaces;
-	failover->deployment = upstream ? (struct deployment_settings){.upstream_model = upstream, .weight = 1}
-					: replaces->deployments[0];
+	failover->deployment =
+		upstream ? from_catalog(&settings->providers[provider], upstream) : replaces->deployments[0];
 	failover->deployment.provider = provider;
 	failover->deployment.provider_name = settings->providers[provider].name;
 	return true;

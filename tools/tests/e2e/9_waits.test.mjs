@@ -19,6 +19,7 @@ ${["x", "y", "cold0", "cold1", "cold2"].map((id) => `  - { id: ${id}, provider: 
   - { id: plain, provider: one, upstream_model: up, capabilities: [chat] }
   - { id: quick, provider: hasty, upstream_model: up }
   - { id: thinker, provider: hasty, upstream_model: up, capabilities: [chat, streaming, reasoning] }
+  - { id: known, provider: hasty, upstream_model: o3 }
 keys: [{ name: app, secret: ${KEY} }, { name: limited, secret: ${LIMITED_KEY}, limits: { rpm: 1 } }]
 `;
 
@@ -131,7 +132,7 @@ const tests = {
     };
     for (const opening of ["", ": waiting\n\n", chunk({ role: "assistant" })]) {
       await world.answer(slow(opening));
-      assert.match((await ask(world, "thinker", { stream: true })).text, /Hello[^]*\[DONE\]/);
+      for (const model of ["thinker", "known"]) assert.match((await ask(world, model, { stream: true })).text, /Hello[^]*\[DONE\]/);
     }
     await world.answer((call, response) => response);
     assert.equal((await ask(world, "quick", { stream: true })).status, 504);
