@@ -31,10 +31,10 @@ static const char usage[] =
 	"Models: mock, with any of -events-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"
 	"-slow-MS -split -parallel -empty-input -thinking -cached -error-first -json -safety -blocked -too-long\n"
-	"-wrong-finish -gzip -crlf -multiline -frames\n"
+	"-no-finish -wrong-finish -gzip -crlf -multiline -frames\n"
 	"  chat completions: -no-index -no-ids -same-index -name-pieces -name-late -name-last -null-arguments\n"
 	"    -partial-arguments -no-choices -no-message -null-content -done-only -choice-error -bare-chunks\n"
-	"    -no-finish -half-emoji -reasoning-apart\n"
+	"    -half-emoji -reasoning-apart\n"
 	"  Anthropic: -hidden-thinking -interleaved; Gemini: -malformed-call -missing-signature -unknown-finish\n"
 	"A real model's name brings that model's rules; its options stand in the prompt, as [mock-tool].\n"
 	"GET /mock/stats counts; GET /mock/last?path=/v1/chat/completions is the last body that came.\n";

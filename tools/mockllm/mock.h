@@ -73,6 +73,7 @@ enum mock_fault {
 	MOCK_INVALID_JSON, /* in the body, or in the third event */
 	MOCK_CUT,          /* a stream that closes in the middle of its fourth event */
 	MOCK_NO_DONE,      /* a stream that ends in order, without [DONE] */
+	MOCK_NO_FINISH,    /* the same after three events, without a finish reason either */
 	MOCK_ERROR_EVENT,  /* an error object after three events */
 };
 

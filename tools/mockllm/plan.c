@@ -20,6 +20,7 @@ enum option {
 	DRIP,
 	CUT,
 	NO_DONE,
+	NO_FINISH,
 	ERROR_EVENT,
 	LARGE,
 	SLOW,
@@ -44,6 +45,7 @@ static const struct {
 	{SLICE("drip"), DRIP, false},
 	{SLICE("cut"), CUT, false},
 	{SLICE("no-done"), NO_DONE, false},
+	{SLICE("no-finish"), NO_FINISH, false},
 	{SLICE("error-event"), ERROR_EVENT, false},
 	{SLICE("large-"), LARGE, true},
 	{SLICE("slow-"), SLOW, true},
@@ -143,6 +145,9 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 		break;
 	case NO_DONE:
 		plan->fault = MOCK_NO_DONE;
+		break;
+	case NO_FINISH:
+		plan->fault = MOCK_NO_FINISH;
 		break;
 	case ERROR_EVENT:
 		plan->fault = MOCK_ERROR_EVENT;

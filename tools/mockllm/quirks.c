@@ -71,7 +71,6 @@ static const struct mock_quirk quirks[] = {
 	{"bare-chunks", SAYS("'Fine.'", "'stop'"),
 		{CHUNK(""), ROLE, TEXT("Fine."), CHUNK(",'choices':null"), DELTA("", "'stop'"), CHUNK(USAGE),
 			"[DONE]"}},
-	{"no-finish", SAYS("'Fine.'", "null"), {ROLE, TEXT("Fine.")}},
 	{"half-emoji", SAYS("'Fine \\ud83d'", "'length'"), {ROLE, TEXT("Fine "), TEXT("\\ud83d"), END("'length'")}},
 	{"reasoning-apart", ANSWER(CHOICE("'content':'Fine.'", "'stop'"), APART),
 		{ROLE, TEXT("Fine."), DELTA("", "'stop'"), CHUNK(",'choices':[]" APART), "[DONE]"}},

@@ -284,6 +284,9 @@ static bool add_fault(struct mock_connection *c, const struct mock_steps *steps)
 		c->out_size -= (c->out_size - before) / 2;
 		c->close_after = true;
 		break;
+	case MOCK_NO_FINISH:
+		mock_stream_close(c);
+		break;
 	case MOCK_ERROR_EVENT:
 		steps->error(c);
 		break;

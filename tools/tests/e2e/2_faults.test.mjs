@@ -28,7 +28,7 @@ const UNARY = [
 ];
 
 // A head that stalls fails after keepalive_ms, when the client's head has left with the first comment.
-const BROKEN_STREAMS = ["mock-cut", "mock-no-done", "mock-stall-body", "mock-error-event", "mock-stall-head"];
+const BROKEN_STREAMS = ["mock-cut", "mock-no-finish", "mock-stall-body", "mock-error-event", "mock-stall-head"];
 const REFUSED_STREAMS = ["mock-status-400", "mock-status-401", "mock-status-429", "mock-status-500", "mock-refuse", "mock-reset",
   "nowhere"];
 

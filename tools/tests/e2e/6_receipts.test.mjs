@@ -74,7 +74,7 @@ const filters = {
   },
 
   async "a stream that broke after its head left keeps its error's status everywhere"(world) {
-    for (const [model, status] of [["test/mock-cut", 502], ["test/mock-no-done", 502], ["test/mock-error-event", 502],
+    for (const [model, status] of [["test/mock-cut", 502], ["test/mock-no-finish", 502], ["test/mock-error-event", 502],
       ["test/mock-stall-body", 504], ["test/mock-stall-head", 504]]) {
       const before = await counted(world, "5xx");
       const answer = await post(world, "/v1/chat/completions", chat(model, { stream: true }));

@@ -32,7 +32,7 @@ const FAULTS = [
   { fault: "cut", status: 502, error: "truncated", late: true },
   { fault: "invalid-json", status: 502, error: { unary: "bad_answer", stream: "broken_stream" }, late: true },
   { fault: "error-event", status: 502, error: "stream_error", late: true, only: "stream" },
-  { fault: "no-done", status: 502, error: "broken_stream", late: true, only: "stream" },
+  { fault: "no-finish", status: 502, error: "broken_stream", late: true, only: "stream" },
 ];
 
 // Which of the three candidates fail.

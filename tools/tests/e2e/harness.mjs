@@ -101,7 +101,7 @@ export async function startMock(build, port = 0) {
 const FAULTS = ["mock", "mock-status-400", "mock-status-401", "mock-status-403", "mock-status-404", "mock-status-408", "mock-status-409",
   "mock-status-413", "mock-status-422", "mock-status-429", "mock-status-500", "mock-status-502", "mock-status-503", "mock-status-504",
   "mock-status-529", "mock-retry-after-7", "mock-refuse", "mock-reset", "mock-stall-head", "mock-stall-body", "mock-truncated",
-  "mock-invalid-json", "mock-drip", "mock-cut", "mock-no-done", "mock-error-event", "mock-large-300", "mock-no-usage", "mock-tool",
+  "mock-invalid-json", "mock-drip", "mock-cut", "mock-no-done", "mock-no-finish", "mock-error-event", "mock-large-300", "mock-no-usage", "mock-tool",
   "mock-split", "mock-slow-150", "mock-events-100", "mock-events-1000-paced-20", "mock-events-20000", "mock-events-3-paced-600"];
 
 // What a provider says of a credential holds for all that uses it: these have one each.

@@ -39,7 +39,7 @@ export const UPSTREAM = [
   { fault: "cut", ...broken("502 upstream_error (truncated)", "200 served by the second (truncated)", "event upstream_error (truncated)") },
   { fault: "invalid-json", ...broken("502 upstream_error (bad_answer)", "200 served by the second (bad_answer)",
     "event upstream_error (broken_stream)") },
-  { fault: "no-done", ...broken(SERVED, SERVED, "event upstream_error (broken_stream)") },
+  { fault: "no-finish", ...broken(SERVED, SERVED, "event upstream_error (broken_stream)") },
   { fault: "error-event", ...broken(SERVED, SERVED, "event upstream_error (stream_error)") },
   { fault: "drip", upstream: "mock-events-4-drip", patient: true, unary: SERVED, stream: SERVED, unary2: SERVED, stream2: SERVED },
   { fault: "split", unary: SERVED, stream: SERVED, unary2: SERVED, stream2: SERVED },
