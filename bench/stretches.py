@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""How long one large body or answer holds its shard, and what a byte of it costs. All figures are processor time.
+
+usage: bench/stretches.py TOLLGATE [CASE-PART]
+
+A stretch is what the shard's thread uses between two calls of io_uring_enter, in which it serves nobody else. The thread is
+stopped with ptrace at each system call to read its clock. The cost is that of all threads, in calls that are not traced.
+"""
+import ctypes
+import http.client
+import http.server
+import json
+import os
+import signal
+import statistics
+import struct
+import sys
+import tempfile
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+from programs import Programs, free_port, processor_ns, rss_kib, wait_ready
+
+MB, ROUNDS = 1_000_000, 5
+PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_GET_SYSCALL_INFO = 17, 24, 0x4206, 0x4207, 0x420E
+TRACESYSGOOD, ALL_THREADS, SYSCALL_ENTRY, IO_URING_ENTER = 1, 0x40000000, 1, 426
+CHAT, MESSAGES, EMBEDDINGS = "/v1/chat/completions", "/v1/messages", "/v1/embeddings"
+LINE = "The quick brown fox jumps over the lazy dog, and the dog, being lazy, lets it pass without a word.\n"
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+class Provider(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    answer = b""
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["content-length"]))
+        self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: %d\r\n\r\n" % len(self.answer) + self.answer)
+
+
+def text(size: int) -> str:
+    return LINE * (size // len(LINE) + 1)
+
+
+def asking(content: object, count: int = 1) -> dict[str, object]:
+    return {"model": "m", "max_tokens": 9, "messages": [{"role": "user", "content": content}] * count}
+
+
+def answering(content: str) -> dict[str, object]:
+    return {"id": "c", "model": "m", "usage": {"prompt_tokens": 1, "completion_tokens": 1},
+            "choices": [{"index": 0, "message": {"role": "assistant", "content": content}, "finish_reason": "stop"}]}
+
+
+def cases() -> Iterator[tuple[str, str, object, object]]:
+    for size in (1, 30):
+        for way, path in (("passing", CHAT), ("translated", MESSAGES)):
+            yield f"body of {size} MB, {way}", path, asking(text(size * MB)), answering("Hi")
+            yield f"answer of {size} MB, {way}", path, asking("Hi"), answering(text(size * MB))
+    vectors = {"data": [{"index": i, "embedding": [-0.012345678] * 1536} for i in range(1500)], "usage": {"prompt_tokens": 1}}
+    for way, encoding in (("passing", "float"), ("translated", "base64")):
+        yield f"vectors of 30 MB, {way}", EMBEDDINGS, {"model": "m", "input": ["Hi"] * 1500, "encoding_format": encoding}, vectors
+    yield "230,000 messages, passing", CHAT, asking(LINE, 230_000), answering("Hi")
+    yield "10 million values", CHAT, {"model": "m", "messages": [[]] * (10 * MB)}, answering("Hi")
+
+
+def post(port: int, path: str, body: bytes) -> int:
+    connection = http.client.HTTPConnection("127.0.0.1", port)
+    connection.request("POST", path, body, {"authorization": "Bearer bench-key", "content-type": "application/json"})
+    answer = connection.getresponse()
+    answer.read()
+    connection.close()
+    return answer.status
+
+
+def ptrace(request: int, thread: int, address: int = 0, data: int = 0) -> None:
+    if libc.ptrace(request, thread, ctypes.c_void_p(address), ctypes.c_void_p(data)) < 0:
+        raise SystemExit(f"bench: ptrace: {os.strerror(ctypes.get_errno())}")
+
+
+def longest_stretch_ns(task: Path, call: Callable[[], int]) -> int:
+    thread, info = int(task.name), ctypes.create_string_buffer(128)
+    longest_ns, left_ns, in_ring = 0, 0, True
+    ptrace(PTRACE_SEIZE, thread, 0, TRACESYSGOOD)
+    ptrace(PTRACE_INTERRUPT, thread)
+    with ThreadPoolExecutor(1) as pool:
+        client = pool.submit(call)
+        while True:
+            stop = os.WSTOPSIG(os.waitpid(thread, ALL_THREADS)[1])
+            ptrace(PTRACE_GET_SYSCALL_INFO, thread, len(info), ctypes.addressof(info))
+            used_ns = int((task / "schedstat").read_text().split()[0])
+            if in_ring:
+                left_ns = used_ns
+            longest_ns = max(longest_ns, used_ns - left_ns)
+            in_ring = struct.unpack_from("B23xQ", info) == (SYSCALL_ENTRY, IO_URING_ENTER)
+            if in_ring and client.done():
+                break
+            ptrace(PTRACE_SYSCALL, thread, 0, 0 if stop & 0x7F == signal.SIGTRAP else stop)
+    ptrace(PTRACE_DETACH, thread)
+    client.result()
+    return longest_ns
+
+
+def measure(pid: int, port: int, part: str) -> None:
+    shard = next(task for task in Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text().startswith("shard"))
+    print(f"{'case':32} status  longest stretch, ms  ns a byte  resident after, MiB")
+    for name, path, request, answer in cases():
+        if part not in name:
+            continue
+        body, Provider.answer = (json.dumps(one, separators=(",", ":")).encode() for one in (request, answer))
+        call = partial(post, port, path, body)
+        status = call()
+        before_ns = processor_ns(pid)
+        for _ in range(ROUNDS):
+            call()
+        byte_ns = (processor_ns(pid) - before_ns) / ROUNDS / (len(body) + len(Provider.answer))
+        stretch_ns = statistics.median(longest_stretch_ns(shard, call) for _ in range(ROUNDS))
+        print(f"{name:32} {status:6} {stretch_ns / 1e6:20.1f} {byte_ns:10.2f} {rss_kib(pid) // 1024:20}", flush=True)
+
+
+def main(tollgate: str, part: str = "") -> None:
+    provider = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Provider)
+    port, programs = free_port(), Programs()
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "tollgate.yaml").write_text(json.dumps({
+            "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": os.urandom(16).hex()}, "data_dir": "data", "shards": 1,
+            "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"http://127.0.0.1:{provider.server_port}/v1"}],
+            "models": [{"id": "m", "provider": "p"}], "keys": [{"name": "bench", "secret": "bench-key"}]}))
+        try:
+            gateway = programs.start("tollgate", [os.path.abspath(tollgate), "run", "-c", "tollgate.yaml"], os.sched_getaffinity(0), folder)
+            threading.Thread(target=provider.serve_forever, daemon=True).start()
+            wait_ready("tollgate", gateway, port, "/readyz", folder)
+            measure(gateway.pid, port, part)
+        finally:
+            programs.stop()
+
+
+if __name__ == "__main__":
+    if len(sys.argv) not in (2, 3):
+        raise SystemExit(__doc__)
+    main(*sys.argv[1:])
