@@ -5,13 +5,8 @@
 #ifndef ROUTE_CALL_BODY_H
 #define ROUTE_CALL_BODY_H
 
-#include "core/tally.h"
+#include "core/slice.h"
 #include "route/call/steps.h"
-
-struct body_shard {
-	uint64_t bytes;
-	struct tally by_workspace, by_address;
-};
 
 struct call_body {
 	uint64_t counted_bytes, address_id;

@@ -8,6 +8,7 @@
 
 #include "route/attempt/attempt.h"
 #include "route/auto/score.h"
+#include "route/call/body.h"
 #include "route/call/call_shard.h"
 #include "route/call/steps.h"
 #include "route/endpoints/endpoint_table.h"
@@ -40,6 +41,7 @@ struct call_budget {
 	uint64_t extend_at_bytes;              /* of a stream's output: more is asked for then; 0: never */
 	uint64_t asked_tokens;                 /* by the extension */
 	uint32_t answer_count;
+	uint32_t price_extras;             /* enum price_extra */
 	bool extending;                    /* the owner shard's reply is awaited */
 	const struct candidate *asked_for; /* last; if it still needs more, that was refused */
 };

@@ -2,10 +2,12 @@
 #ifndef ROUTE_CALL_CALL_SHARD_H
 #define ROUTE_CALL_CALL_SHARD_H
 
+#include "core/tally.h"
 #include "route/attempt/attempt_shard.h"
-#include "route/call/body.h"
 #include "route/kept/content.h"
 #include "route/request/route.h"
+
+struct call;
 
 enum token_kind { TOKENS_PROMPT, TOKENS_COMPLETION, TOKENS_CACHED, TOKENS_REASONING, TOKEN_KINDS };
 
@@ -24,6 +26,12 @@ enum { REFUSAL_SLOTS = 256 };
 struct refusal_slot {
 	const struct key_settings *key;
 	uint32_t status, second, count;
+};
+
+/* Bytes of bodies that are not parsed yet: body.c. */
+struct body_shard {
+	uint64_t bytes;
+	struct tally by_workspace, by_address;
 };
 
 struct revocation {

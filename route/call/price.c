@@ -6,6 +6,7 @@
 
 #include "route/attempt/media.h"
 #include "route/money/budget_bound.h"
+#include "route/money/price_extras.h"
 
 /* ---- whose limits: both give NULL when memory is out ---- */
 
@@ -69,6 +70,17 @@ static void bound_output(struct call *call)
 		budget->output_cap_tokens = part;
 }
 
+/* Only a request that could be charged a dearer rate is searched for one. */
+static uint32_t find_extras(const struct call *call)
+{
+	if (payload_is_media(&call->payload))
+		return PRICE_EXTRA_AUDIO;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (price_has_extras(&call->plan.candidates[i].model->price))
+			return price_extras_read(call->payload.json);
+	return 0;
+}
+
 static void bound_payload(struct call *call, struct prompt_bound *prompt)
 {
 	const struct payload *payload = &call->payload;
@@ -76,6 +88,7 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 	prompt_bound_read(payload->json, payload_document(payload).size, prompt);
 	prompt->prompts = payload->counts.prompts;
 	call->budget.predicted_tokens = prompt->prediction_bytes;
+	call->budget.price_extras = find_extras(call);
 	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
 	if (payload_wants_text(payload)) {
 		bound_output(call);
@@ -92,7 +105,8 @@ static int64_t pieces_nusd(const struct call *call, const struct model_settings 
 	struct usage pieces = media_usage_most(&call->payload);
 
 	pieces.prompt_tokens = pieces.completion_tokens = 0;
-	return price_cost(&model->price, &pieces, call_fee_ppm(call)).total_nusd;
+	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(call))
+		.total_nusd;
 }
 
 int64_t price_most_nusd(
@@ -104,7 +118,10 @@ int64_t price_most_nusd(
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
 	output_tokens += call->budget.predicted_tokens * call->budget.answer_count;
-	nusd = price_worst_nusd(&model->price, prompt_tokens, output_tokens, call_fee_ppm(call));
+	nusd = price_bound_nusd(&model->price,
+		&(struct price_bound){
+			prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras},
+		call_fee_ppm(call));
 	if (payload_is_media(&call->payload))
 		nusd = add_nusd(nusd, pieces_nusd(call, model));
 	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
