@@ -16,7 +16,7 @@
 fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o
 fuzz-y += multipart_fuzz.o
 fuzz-y += event_stream_fuzz.o
-fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o
+fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += chat_fuzz.o
 fuzz-y += config_fuzz.o zone_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o

@@ -17,7 +17,7 @@ enum day {
 	DAY_BREAKS,      /* breaks the connection in the middle */
 	DAY_NONSENSE,    /* a body that is no answer */
 	DAY_NO_HTTP,     /* bytes that are no HTTP */
-	DAY_NO_END,      /* a stream without its end marker */
+	DAY_NO_END,      /* a stream without its finish reason */
 	DAY_ERROR_EVENT, /* a stream with an error in it */
 	DAYS
 };
@@ -132,12 +132,14 @@ static void stream_body(
 		}
 		add_event(body, tongue, &told, TOLD_TEXT, k);
 	}
+	if (day == DAY_NO_END)
+		return;
 	count = day == DAY_ERROR_EVENT ? error_at : attempt->deltas;
 	if (day == DAY_ERROR_EVENT)
 		add_event(body, tongue, &told, TOLD_ERROR, count);
 	add_event(body, tongue, &told, TOLD_FINISH, count);
 	add_event(body, tongue, &told, TOLD_USAGE, count);
-	if (day != DAY_NO_END && day != DAY_ERROR_EVENT)
+	if (day != DAY_ERROR_EVENT)
 		add_event(body, tongue, &told, TOLD_END, count);
 }
 

@@ -78,9 +78,9 @@ static void repair_choice(struct repair *repair, json_ref choice)
 		if (!is_object(json, function))
 			continue;
 		repair_id(repair, call, SLICE("id"));
-		repair_arguments(repair, function);
 		if (!chat_member_text(json, call, SLICE("type")).size)
 			set_member(repair, call, SLICE("type"), SLICE("\"function\""));
+		repair_arguments(repair, function);
 	}
 	if (chat_first(json, calls) != JSON_NONE && judge_finish(said, true) != said)
 		set_member(repair, choice, SLICE("finish_reason"), SLICE("\"tool_calls\""));

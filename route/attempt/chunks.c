@@ -147,6 +147,8 @@ static void forward_parsed(struct attempt *attempt, struct slice data)
 		provider_error_in_stream(attempt, chunk.error);
 		return;
 	}
+	/* The summary charges the call, so usage that comes before any content waits for the end. */
+	chunk.empty |= chunk.usage_only && !attempt->committed;
 	take_figures(attempt, &chunk);
 	if (chunk.calls || chunk.finish_reason.size)
 		forward_followed(attempt, &chunk);

@@ -4,6 +4,7 @@
  */
 #include "route/attempt/internal.h"
 
+#include "proto/repair/judge.h"
 #include "route/kept/conversation.h"
 
 #include <errno.h>
@@ -42,6 +43,21 @@ static void edit_stop_reason(const struct json_parser *json, struct json_edits *
 		json_replace(edits, json, reason, SLICE("\"tool_use\""));
 }
 
+/* An event that passes leaves the scratch of written ones free. */
+static void edit_call_id(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct json_parser *json = attempt->payload->json;
+	json_ref block = json_member(json, 0, SLICE("content_block")), empty = json_member(json, block, SLICE("id"));
+	struct text member = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
+
+	text_literal(&member, "\"id\":\"");
+	judge_make_call_id(attempt->stream.reader.id_seed, attempt->stream.reader.tool_count, &member);
+	text_char(&member, '"');
+	if (empty != JSON_NONE)
+		json_remove(edits, json, block, empty);
+	json_insert(edits, json, block, text_slice(&member));
+}
+
 static unsigned edit_named(struct attempt *attempt, struct slice data, const struct translated *read)
 {
 	const struct payload *payload = attempt->payload;
@@ -50,6 +66,8 @@ static unsigned edit_named(struct attempt *attempt, struct slice data, const str
 
 	json_edits_init(&edits);
 	attempt->candidate->dialect->edit_event(payload->json, attempt->model_json, &edits);
+	if (read->lacks_call_id && payload->api == API_MESSAGES)
+		edit_call_id(attempt, &edits);
 	if (read->stops_for_tools)
 		edit_stop_reason(payload->json, &edits);
 	if (payload->conversation)

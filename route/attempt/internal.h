@@ -75,6 +75,7 @@ void binary_ended(struct attempt *attempt);
 struct translated {
 	struct slice written;
 	bool content, ended;
+	bool lacks_call_id;
 	bool stops_for_tools; /* although the provider gave another reason */
 	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
 };

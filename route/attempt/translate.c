@@ -85,6 +85,7 @@ static void take_call(struct translation *translation, struct chat_event *event)
 	stream->called |= 1u << event->choice;
 	if (event->id.size)
 		return;
+	translation->result->lacks_call_id = true;
 	judge_make_call_id(stream->reader.id_seed, stream->reader.tool_count, &id);
 	event->id = text_slice(&id);
 }

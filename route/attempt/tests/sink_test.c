@@ -421,6 +421,18 @@ SPEC(a_stream_that_fails_before_content_shows_nothing)
 	assert_failed_unseen(FAILURE_FIRST_TOKEN_TIMEOUT);
 }
 
+SPEC(no_memory_for_what_a_stream_keeps_is_not_the_providers_fault)
+{
+	start("/v1/responses", "claude", "{\"model\":\"claude\",\"input\":\"Hi\",\"stream\":true}");
+	provider_streams(0, CLAUDE_OPENING);
+	payload.request->arena.max_bytes = payload.request->arena.used_bytes;
+	while (arena_alloc(&payload.request->arena, 1))
+		continue;
+	provider_sends(0, CLAUDE_WORDS("Hello"));
+	assert_failed_unseen(FAILURE_NO_MEMORY);
+	assert_false(attempt->failure.provider_fault);
+}
+
 SPEC(a_refused_commit_fails_the_attempt)
 {
 	start_chat("solo", STREAM("solo"));
@@ -460,6 +472,7 @@ int main(void)
 		TEST(a_status_decides_the_kind_and_whose_fault_it_is),
 		TEST(an_answer_of_the_wrong_form_fails),
 		TEST(a_stream_that_fails_before_content_shows_nothing),
+		TEST(no_memory_for_what_a_stream_keeps_is_not_the_providers_fault),
 		TEST(a_refused_commit_fails_the_attempt),
 		TEST(a_request_that_cannot_be_written_reaches_nobody),
 	};

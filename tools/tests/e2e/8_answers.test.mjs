@@ -1,6 +1,7 @@
 // Answers are judged by their content: what servers really send, through each API, passing and translated.
 import assert from "node:assert/strict";
 import zlib from "node:zlib";
+import { KEY } from "./harness.mjs";
 import {
   APIS, USAGE, ask, chunk, claude, claudeEvents, completion, converse, events, frames, gemini, openScripted, response, whole,
 } from "./scripted.mjs";
@@ -72,7 +73,8 @@ const calls = {
   },
 
   "streams of other dialects end for their calls": async (world) => {
-    await expect(world, "anthropic", events(...claudeEvents({ type: "tool_use", id: "a", name: "now", input: {} })), { finish: "tool_calls" });
+    const blocks = ["a", "", _].map((id) => ({ type: "tool_use", id, name: "now", input: {} }));
+    await expect(world, "anthropic", events(...claudeEvents(...blocks)), { finish: "tool_calls" });
     const call = [{ contentBlockStart: { start: { toolUse: { name: "now" } } } }, { contentBlockStop: {} }];
     await expect(world, "bedrock", frames(...BEDROCK_HI, ...call, ...call, { messageStop: { stopReason: "end_turn" } }, { metadata: {} }),
       { calls: [["now", "{}"], ["now", "{}"]], finish: "tool_calls" });
@@ -115,6 +117,15 @@ const ends = {
         const { text, raw } = await ask(world, api, `${kind}/rescued`, script);
         assert.ok(text && raw.includes('"test/mock"'), `${api}: ${script.pieces}: ${raw}`);
       }));
+    }
+  },
+
+  "an empty answer costs nothing": async (world) => {
+    for (const script of [completion({ content: null }), events(ROLE, { choices: [], usage: USAGE }, DONE)]) {
+      const { status, error } = await ask(world, "chat", `${LIKE}/m`, script, script.stream && { stream_options: { include_usage: true } });
+      assert.deepEqual([status, error.message], [502, "The provider's answer is empty."]);
+      const receipt = await fetch(`${world.base}/v1/receipts/${error.request_id}`, { headers: { authorization: `Bearer ${KEY}` } });
+      assert.equal((await receipt.json()).cost.provider_cost_usd, 0);
     }
   },
 
