@@ -66,6 +66,8 @@ bool parameter_time(struct slice s, uint64_t *wall_ns)
 {
 	uint64_t number;
 
+	if (s.size && memchr(s.data, ' ', s.size)) /* RFC 3339's grammar has "T"; the space is for YAML */
+		return false;
 	if (!parameter_u64(s, &number))
 		return read_time(s, wall_ns);
 	if (s.size == 8 && number >= 19700000 && number < 30000000) /* a day; as seconds it would be in 1970 */

@@ -98,10 +98,10 @@ static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lis
 	config_report_init(&errors, scratch);
 	config_report_init(&warnings, scratch);
 	load.root = config_parse(&source, scratch, &errors);
+	if (load.root && load.root->kind == CONFIG_MAP && !scratch->failed) /* first: fill() expands wildcards in it */
+		loaded->outline = settings_outline_make(load.root, &loaded->memory);
 	if (load.root || errors.count == 0)
 		fill(&load);
-	if (load.root && errors.count == 0 && !scratch->failed)
-		loaded->outline = settings_outline_make(load.root, &loaded->memory);
 	config_report_tell(&errors, tell_error, context);
 	if (scratch->failed || loaded->memory.failed) {
 		tell_error(context, 0, 0, "not enough memory to load this configuration");

@@ -15,7 +15,7 @@ struct settings_outline {
 	unsigned count;
 };
 
-/* `root` was loaded without errors. memory->failed tells when memory is out. */
+/* `root` is a map. memory->failed tells when memory is out. */
 struct settings_outline settings_outline_make(const struct config_node *root, struct config_memory *memory);
 
 /* Only for what settings_load() or settings_parse() returned. */
