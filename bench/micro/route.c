@@ -87,7 +87,8 @@ static void run_plan(void *state, uint64_t times)
 
 struct callers {
 	struct settings settings;
-	struct key_index *index;
+	struct tenant_index *index;
+	struct limit_table limits;
 	struct key_cache cache;
 	char secrets[KEYS][SECRET_BYTES];
 	struct key_settings keys[KEYS];
@@ -97,7 +98,7 @@ static void close_callers(void *state)
 {
 	struct callers *callers = state;
 
-	key_index_free(callers->index);
+	tenant_index_free(callers->index);
 	free(callers);
 }
 
@@ -109,11 +110,12 @@ static void *open_callers(void)
 		return NULL;
 	for (unsigned i = 0; i < KEYS; i++) {
 		snprintf(callers->secrets[i], SECRET_BYTES, "gw_virt_%08u", i);
+		snprintf(callers->keys[i].id, sizeof(callers->keys[i].id), "vk_%u", i);
 		wc_Sha256Hash((const byte *)callers->secrets[i], (word32)strlen(callers->secrets[i]),
 			callers->keys[i].secret_sha256);
 	}
 	callers->settings = (struct settings){.key_count = KEYS, .keys = callers->keys};
-	callers->index = key_index_make(&callers->settings);
+	callers->index = tenant_index_make(&callers->settings, NULL);
 	if (callers->index)
 		return callers;
 	close_callers(callers);
@@ -124,7 +126,8 @@ static void find(struct callers *callers, unsigned i)
 {
 	struct slice secret = slice_of_string(callers->secrets[i]);
 
-	micro_expect(key_find(callers->index, &callers->cache, secret, 1) == &callers->keys[i], "finding a key");
+	micro_expect(
+		key_find(callers->index, &callers->limits, &callers->cache, secret, 1).key != NULL, "finding a key");
 }
 
 static void run_known_key(void *state, uint64_t times)

@@ -28,4 +28,11 @@ void admin_workspace_update(struct request *request, struct slice id, struct sli
  * request. */
 void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer);
 
+/* The same in two steps, when the client may leave in between. NULL: memory is out. */
+struct admin_ask *admin_ask_make(struct request *request);
+void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer);
+
+void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* as the tenancy refused it */
+void admin_audit(struct request *request);
+
 #endif

@@ -10,28 +10,28 @@
 
 #include <errno.h>
 
-enum { USD_DIGITS = 9, ANSWER_BYTES = 2048, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
+enum { USD_DIGITS = 9, ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
 
 struct admin_post {
 	struct request *request;
 	struct ledger_post post;
 	struct limit_credit credit;
+	struct admin_ask *audit;
+	char answer[ANSWER_BYTES];
 };
 
 /* The workspace that the path names; NULL: refused. */
 static const struct workspace_settings *find_workspace(struct request *request)
 {
-	const struct settings *settings = request->settings;
 	struct slice id = request_unescape(request, request->argument);
+	const struct workspace_settings *workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, id);
 	struct api_error error = {.status = 404,
 		.code = SLICE("workspace_not_found"),
 		.message = SLICE("There is no workspace of this id. GET /admin/workspaces lists them.")};
 
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		if (slice_equal(id, slice_of_string(settings->workspaces[i].id)))
-			return &settings->workspaces[i];
-	request_refuse(request, &error);
-	return NULL;
+	if (!workspace)
+		request_refuse(request, &error);
+	return workspace;
 }
 
 /* ---- looking ---- */
@@ -154,28 +154,19 @@ static void print_transaction(const struct ledger_post *post, struct text *json)
 	text_string(json, post->repeated ? ",\"repeated\":true}" : ",\"repeated\":false}");
 }
 
-/* What is new goes to the audit log as well. */
-static void answer(struct request *request, const struct ledger_post *post)
-{
-	struct text json = arena_text(&request->arena, ANSWER_BYTES);
-	struct tenancy_note note = {.kind = "balance", .verb = ledger_kind_name(post->kind), .object = post->workspace};
-
-	if (!json.data) {
-		request_refuse_memory(request);
-		return;
-	}
-	print_transaction(post, &json);
-	note.after = text_slice(&json);
-	if (post->repeated)
-		request_answer(request, 200, MEDIA_JSON, text_slice(&json));
-	else
-		admin_note(request, &note, text_slice(&json));
-}
-
+/* What is new goes to the audit log, also when the client has left. */
 static void finish(struct admin_post *post)
 {
-	if (!post->request->gone)
-		answer(post->request, &post->post);
+	struct text json = text_over(post->answer, sizeof(post->answer));
+	struct tenancy_note note = {
+		.kind = "balance", .verb = ledger_kind_name(post->post.kind), .object = post->post.workspace};
+
+	print_transaction(&post->post, &json);
+	note.after = text_slice(&json);
+	if (!post->post.repeated)
+		admin_ask_note(post->audit, &note, note.after);
+	else if (!post->request->gone)
+		request_answer(post->request, 200, MEDIA_JSON, note.after);
 	request_release(post->request);
 }
 
@@ -221,7 +212,9 @@ static void begin_post(struct request *request, enum ledger_kind kind)
 
 	if (!workspace)
 		return;
-	if (!post) {
+	if (post)
+		post->audit = admin_ask_make(request);
+	if (!post || !post->audit) {
 		request_refuse_memory(request);
 		return;
 	}

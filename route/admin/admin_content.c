@@ -29,11 +29,17 @@ static void print_text(struct request *request, struct slice text, bool whole, s
 		text_json_or_null(json, text);
 }
 
+/* Nothing is shown before the reading is in the audit log. */
 static void answer_content(struct request *request, const struct sealed_name *name, const struct content *content)
 {
 	size_t bytes = name->owner.size + content->request.size + content->answer.size;
 	struct text json = arena_text(&request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
+	struct text workspace = arena_text(&request->arena, name->owner.size + 1);
+	const struct tenancy_note note = {
+		.kind = "content", .verb = "read", .object = name->id, .workspace = workspace.data};
 
+	text_add(&workspace, name->owner);
+	text_char(&workspace, '\0');
 	text_literal(&json, "{\"request_id\":");
 	text_json(&json, name->id);
 	text_literal(&json, ",\"workspace\":");
@@ -47,7 +53,10 @@ static void answer_content(struct request *request, const struct sealed_name *na
 	text_literal(&json, ",\"response_truncated\":");
 	text_string(&json, content->answer_cut ? "true" : "false");
 	text_literal(&json, "}\n");
-	request_answer_json(request, &json);
+	if (json.full || workspace.full)
+		request_refuse_memory(request);
+	else
+		admin_note(request, &note, text_slice(&json));
 }
 
 static void content_found(struct kept *kept)

@@ -51,14 +51,6 @@ static void admin_shadow(struct request *request)
 
 enum { EXPLAIN_BODY_BYTES = 4 << 20 };
 
-static const struct key_settings *find_key(const struct settings *settings, struct slice id)
-{
-	for (unsigned i = 0; i < settings->key_count; i++)
-		if (slice_equal(slice_of_string(settings->keys[i].id), id))
-			return &settings->keys[i];
-	return NULL;
-}
-
 static bool find_api(struct slice name, enum api *api)
 {
 	static const enum api apis[] = {
@@ -79,7 +71,7 @@ static bool read_query(struct request *request, enum api *api)
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("key"))) {
-			request->key = find_key(request->settings, value);
+			request->key = key_find_by_id(request->snapshot->keys, value);
 			if (request->key)
 				continue;
 			page_refuse(request, 404, SLICE("key_not_found"),
@@ -107,7 +99,7 @@ static void admin_explain(struct request *request)
 
 	if (!read_query(request, &api))
 		return;
-	request->workspace = workspace_of_key(request->settings, request->key);
+	request_set_key(request, request->key);
 	call_explain(request, api);
 }
 

@@ -14,7 +14,7 @@ struct admin_ask {
 	struct slice noted; /* of a note that is stored: the answer */
 };
 
-static void tell_refusal(struct request *request, const struct tenancy_ask *ask)
+void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
 {
 	struct api_error error = {.status = ask->status,
 		.code = ask->code,
@@ -30,10 +30,10 @@ static void answer(struct request *request, const struct tenancy_ask *ask, struc
 	if (noted.data && ask->status == 200)
 		request_answer(request, 200, MEDIA_JSON, noted);
 	else if (ask->answer)
-		request_answer(request, ask->status, ask->csv ? SLICE("text/csv; charset=utf-8") : MEDIA_JSON,
+		request_answer(request, ask->status, MEDIA_JSON,
 			arena_copy(&request->arena, slice_of(ask->answer, ask->answer_bytes)));
 	else
-		tell_refusal(request, ask);
+		admin_refuse_ask(request, ask);
 }
 
 static void answered(struct tenancy_ask *ask)
@@ -51,19 +51,28 @@ static void answered(struct tenancy_ask *ask)
 	request_release(request);
 }
 
-static void start(struct request *request, struct admin_ask *ask)
+struct admin_ask *admin_ask_make(struct request *request)
 {
+	struct admin_ask *ask = arena_zalloc(&request->arena, sizeof(*ask));
+
+	if (!ask)
+		return NULL;
 	ask->request = request;
 	ask->ask.shard = request->worker->shard;
 	ask->ask.done = answered;
 	request_actor(request, &ask->ask.actor);
+	return ask;
+}
+
+static void start(struct request *request, struct admin_ask *ask)
+{
 	request_hold(request);
 	tenancy_ask_start(request->worker->services->tenancy, &ask->ask);
 }
 
 void admin_tenancy(struct request *request)
 {
-	struct admin_ask *ask = arena_zalloc(&request->arena, sizeof(*ask));
+	struct admin_ask *ask = admin_ask_make(request);
 
 	if (!ask) {
 		request_refuse_memory(request);
@@ -84,7 +93,7 @@ void admin_tenancy(struct request *request)
 
 void admin_workspace_update(struct request *request, struct slice id, struct slice body)
 {
-	struct admin_ask *ask = arena_zalloc(&request->arena, sizeof(*ask));
+	struct admin_ask *ask = admin_ask_make(request);
 
 	if (!ask) {
 		request_refuse_memory(request);
@@ -101,18 +110,25 @@ void admin_workspace_update(struct request *request, struct slice id, struct sli
 		request_refuse_memory(request);
 }
 
-void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer)
+void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer)
 {
-	struct admin_ask *ask = arena_zalloc(&request->arena, sizeof(*ask));
-
-	if (!ask) {
-		request_answer(request, 200, MEDIA_JSON, answer);
-		return;
-	}
 	ask->noted = answer;
 	ask->ask.verb = TENANCY_NOTE;
 	ask->ask.note = *note;
-	start(request, ask);
+	start(ask->request, ask);
+}
+
+void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer)
+{
+	struct admin_ask *ask = admin_ask_make(request);
+
+	if (ask) {
+		admin_ask_note(ask, note, answer);
+		return;
+	}
+	if (note->undo)
+		note->undo(request, note);
+	request_refuse_memory(request);
 }
 
 #define TENANT_ROUTE(method, path, kind, what, action)                                                                 \
@@ -151,6 +167,6 @@ const struct route admin_tenants_routes[] = {
 	{TENANT_ROUTE(POST, "/admin/tokens", TOKEN, CREATE, CHANGE_TOKENS)},
 	{TENANT_ROUTE(GET, "/admin/tokens/*", TOKEN, SHOW, VIEW_TOKENS)},
 	{TENANT_ROUTE(DELETE, "/admin/tokens/*", TOKEN, REMOVE, CHANGE_TOKENS)},
-	{TENANT_ROUTE(GET, "/admin/audit", KEY, AUDIT, VIEW_AUDIT)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit)},
 	{0},
 };

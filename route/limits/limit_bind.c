@@ -1,4 +1,4 @@
-/* A configuration's table: balances, tags, endpoints, credentials and addresses, then its keys. */
+/* The parts of a table that are no caller's: balances, tags, endpoints, credentials and addresses. */
 #include "route/limits/limit_bind.h"
 
 #include "core/text.h"
@@ -62,32 +62,16 @@ struct allowance_meter *limit_book_allowance(
 	return entry->allowance;
 }
 
-static bool bind_balances(
-	struct limit_book *book, const struct settings *settings, const struct store *store, struct limit_table *table)
+bool limit_bind_balance(struct limit_binding *b, struct limit_balance *balance)
 {
-	struct allowance *allowances = (struct allowance *)(void *)&table->balances[settings->workspace_count];
-
-	for (unsigned i = 0; hosts_any(settings) && i < settings->workspace_count; i++) {
-		struct limit_balance *balance = &table->balances[table->balance_count++];
-
-		balance->allowances = allowances + (size_t)i * limit_allowances_each(settings);
-		if (!bind_balance(book, store, settings->workspaces[i].id, balance) ||
-			!limit_bind_allowances(book, settings, store, balance))
-			return false;
-	}
-	return true;
+	if (!hosts_any(b->settings))
+		return true;
+	b->subject->balance = balance;
+	return bind_balance(b->book, b->store, b->workspace->id, balance) &&
+	       limit_bind_allowances(b->book, b->settings, b->store, balance);
 }
 
 /* ---- tags ---- */
-
-static unsigned tag_budget_count(const struct settings *settings)
-{
-	unsigned count = 0;
-
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		count += settings->workspaces[i].tag_budget_count;
-	return count;
-}
 
 /* One that is named twice has one account, and the tighter limits of both. */
 static bool is_named_before(const struct workspace_settings *workspace, unsigned number)
@@ -121,24 +105,20 @@ static struct budget_settings tightest_of(const struct workspace_settings *works
 	return budget;
 }
 
-static bool bind_tags(
-	struct limit_book *book, const struct settings *settings, const struct store *store, struct limit_table *table)
+bool limit_bind_tags(struct limit_binding *b, struct limit_subject *tags)
 {
-	struct limit_subject *own = (struct limit_subject *)(uintptr_t)table->tags;
+	const struct workspace_settings *workspace = b->workspace;
+	struct limit_binding tag = *b;
 
-	for (unsigned i = 0; i < settings->workspace_count; i++) {
-		const struct workspace_settings *workspace = &settings->workspaces[i];
-		const struct key_settings anybody = {.workspace = workspace->id};
+	b->subject->tags = workspace->tag_budget_count ? tags : NULL;
+	for (unsigned t = 0; t < workspace->tag_budget_count; t++) {
+		struct budget_settings budget = tightest_of(workspace, t);
 
-		for (unsigned t = 0; t < workspace->tag_budget_count; t++, own++) {
-			struct limit_binding b = {book, settings, store, own, &anybody};
-			struct budget_settings budget = tightest_of(workspace, t);
-
-			own->per_request_nusd = -1;
-			if (!is_named_before(workspace, t) &&
-				!limit_bind_budget(&b, BUDGET_TAG, workspace->tag_budgets[t].tag, &budget))
-				return false;
-		}
+		tag.subject = &tags[t];
+		tag.subject->per_request_nusd = -1;
+		if (!is_named_before(workspace, t) &&
+			!limit_bind_budget(&tag, BUDGET_TAG, workspace->tag_budgets[t].tag, &budget))
+			return false;
 	}
 	return true;
 }
@@ -188,18 +168,22 @@ static bool is_limited(const struct limit_subject *subject)
 }
 
 /* An endpoint is met before its key is known: only the workspace counts. */
-static bool bind_endpoints(
-	struct limit_book *book, const struct settings *settings, const struct store *store, struct limit_table *table)
+static bool bind_endpoints(const struct limit_binder *binder, struct limit_subject *first)
 {
-	struct limit_subject *first = &table->subjects[settings->key_count + credential_count(settings)], *own = first;
+	const struct settings *settings = binder->settings;
+	struct limit_table *table = binder->table;
+	struct limit_subject *own = first;
 
 	for (unsigned i = 0; i < settings->project_count; i++) {
 		const struct project_settings *project = &settings->projects[i];
 		const struct key_settings anybody = {.workspace = project->workspace};
 
 		for (unsigned k = 0; k < project->endpoint_count; k++, own++) {
-			struct limit_binding b = {book, settings, store, own, &anybody};
+			struct limit_binding b = limit_binding_of(binder);
 
+			b.subject = own;
+			b.key = &anybody;
+			b.workspace = limit_subject_of(table, &anybody)->workspace;
 			if (!bind_endpoint(&b, project->id, &project->endpoints[k]))
 				return false;
 			if (is_limited(own))
@@ -230,15 +214,10 @@ static bool bind_credential(struct limit_book *book, const struct provider_setti
 	return true;
 }
 
-static bool bind_credentials(struct limit_book *book, const struct settings *settings, struct limit_table *table)
+static bool bind_credentials(struct limit_book *book, const struct settings *settings, struct limit_table *table,
+	struct limit_subject *subject)
 {
-	struct limit_subject *subject = &table->subjects[settings->key_count];
-
 	table->credentials = subject;
-	struct allowance *allowances = (struct allowance *)(void *)&table->balances[settings->workspace_count];
-
-	table->first_credential =
-		(unsigned *)(void *)(allowances + (size_t)settings->workspace_count * limit_allowances_each(settings));
 	for (unsigned i = 0; i < settings->provider_count; i++) {
 		const struct provider_settings *provider = &settings->providers[i];
 
@@ -267,44 +246,21 @@ static bool bind_addresses(struct limit_book *book, const struct settings *setti
 	return true;
 }
 
-/* ---- the table ---- */
-
-static bool bind_all(
-	struct limit_book *book, const struct settings *settings, const struct store *store, struct limit_table *table)
+bool limit_bind_upstream(const struct limit_binder *binder)
 {
-	struct limit_subject *tags =
-		&table->subjects[settings->key_count + credential_count(settings) + endpoint_subject_count(settings)];
-	struct limit_subject *addresses = tags + tag_budget_count(settings);
+	const struct settings *settings = binder->settings;
+	struct limit_table *table = binder->table;
+	unsigned credentials = credential_count(settings), count = credentials + endpoint_subject_count(settings) + 1;
+	struct limit_subject *subjects =
+		calloc(1, count * sizeof(*subjects) + settings->provider_count * sizeof(unsigned));
 
-	table->count = settings->key_count;
-	table->tags = tags;
-	table->balances = (struct limit_balance *)(void *)(addresses + 1);
-	if (!bind_balances(book, settings, store, table) || !bind_credentials(book, settings, table) ||
-		!bind_endpoints(book, settings, store, table) || !bind_tags(book, settings, store, table) ||
-		!bind_addresses(book, settings, table, addresses))
+	if (!subjects)
 		return false;
-	for (unsigned i = 0; i < settings->key_count; i++) {
-		struct limit_binding b = {book, settings, store, &table->subjects[i], &settings->keys[i]};
-
-		if (!limit_bind_key(&b, table))
-			return false;
-	}
-	return true;
-}
-
-struct limit_table *limit_book_bind(struct limit_book *book, const struct settings *settings, const struct store *store)
-{
-	size_t subjects = (size_t)settings->key_count + credential_count(settings) + endpoint_subject_count(settings) +
-			  tag_budget_count(settings) + 1;
-	struct limit_table *table = calloc(1,
-		sizeof(*table) + subjects * sizeof(struct limit_subject) +
-			settings->workspace_count * sizeof(struct limit_balance) +
-			(size_t)settings->workspace_count * limit_allowances_each(settings) * sizeof(struct allowance) +
-			settings->provider_count * sizeof(unsigned));
-
-	if (table && !bind_all(book, settings, store, table)) {
-		free(table);
-		return NULL;
-	}
-	return table;
+	*table = (struct limit_table){.subjects = table->subjects,
+		.first_credential = (unsigned *)(void *)(subjects + count),
+		.credential_count = credentials,
+		.memory = subjects};
+	return bind_credentials(binder->book, settings, table, subjects) &&
+	       bind_endpoints(binder, subjects + credentials) &&
+	       bind_addresses(binder->book, settings, table, subjects + count - 1);
 }

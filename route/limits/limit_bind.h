@@ -4,18 +4,16 @@
 
 #include "route/limits/limit_book.h"
 
-enum { BUCKETS = 4096, NAME_BYTES_MAX = 512 };
+enum { NAME_BYTES_MAX = 512 };
 
 /* One name that was ever limited. */
 struct limit_entry {
 	struct limit_meter meter;
-	struct limit_entry *next;
 	struct limit_debtor *debtors;      /* NULL: nobody asks for it by itself */
 	struct balance_meter *balance;     /* of a workspace, once there was a hosted model; NULL: none */
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
 	uint64_t hash;
-	size_t name_bytes;
 	char name[];
 };
 
@@ -23,7 +21,7 @@ struct limit_book {
 	unsigned shard_count;
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
-	struct limit_entry *buckets[BUCKETS];
+	struct trie entries;
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
 };
@@ -33,10 +31,20 @@ struct limit_binding {
 	const struct settings *settings;
 	const struct store *store;
 	struct limit_subject *subject;
-	const struct key_settings *key;
+	const struct key_settings *key;             /* without an id: any key of the workspace or team */
+	const struct workspace_settings *workspace; /* NULL: it is gone */
+	const struct team_settings *team;           /* NULL: none */
 };
 
-/* limit_book.c: NULL: it was never limited. */
+static inline struct limit_binding limit_binding_of(const struct limit_binder *binder)
+{
+	return (struct limit_binding){.book = binder->book, .settings = binder->settings, .store = binder->store};
+}
+
+/* limit_book.c */
+struct slice limit_name(
+	char memory[static NAME_BYTES_MAX], enum limit_place place, struct slice workspace, const char *id);
+/* NULL: it was never limited. */
 struct limit_entry *limit_entry_find(
 	const struct limit_book *book, enum limit_place place, const char *workspace, const char *id);
 /* Found or made, with what `store` counted before the start (NULL: nothing); NULL: memory is out. */
@@ -50,6 +58,12 @@ bool limit_bind_scope(
 	struct limit_binding *binding, enum limit_place place, const char *id, const struct limit_settings *limits);
 bool limit_bind_budget(
 	struct limit_binding *binding, enum budget_place place, const char *id, const struct budget_settings *budget);
-bool limit_bind_key(struct limit_binding *binding, const struct limit_table *table);
+bool limit_bind_caller(struct limit_binding *binding); /* the subject has its workspace's balance and tags already */
+bool limit_key_has_own(
+	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace);
+
+/* limit_bind.c: these fill in a workspace's parts, and point binding->subject to them if there are any. */
+bool limit_bind_balance(struct limit_binding *binding, struct limit_balance *balance);
+bool limit_bind_tags(struct limit_binding *binding, struct limit_subject *tags);
 
 #endif

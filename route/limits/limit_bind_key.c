@@ -5,6 +5,7 @@
 #include "store/store.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 bool limit_bind_scope(
@@ -26,32 +27,10 @@ bool limit_bind_scope(
 	return true;
 }
 
-static const struct team_settings *team_of(const struct limit_binding *b)
-{
-	for (unsigned i = 0; b->key->team && i < b->settings->team_count; i++) {
-		const struct team_settings *team = &b->settings->teams[i];
-
-		if (strcmp(team->id, b->key->team) == 0 && strcmp(team->workspace, b->key->workspace) == 0)
-			return team;
-	}
-	return NULL;
-}
-
-static const struct workspace_settings *limit_workspace_of(const struct limit_binding *b)
-{
-	for (unsigned i = 0; i < b->settings->workspace_count; i++)
-		if (strcmp(b->settings->workspaces[i].id, b->key->workspace) == 0)
-			return &b->settings->workspaces[i];
-	return NULL;
-}
-
 static const struct limit_settings *plan_limits(const struct limit_binding *b)
 {
-	const struct workspace_settings *workspace = limit_workspace_of(b);
-	const char *plan = workspace ? workspace->plan : NULL;
-
-	for (unsigned i = 0; plan && i < b->settings->plan_count; i++)
-		if (strcmp(b->settings->plans[i].id, plan) == 0)
+	for (unsigned i = 0; i < b->settings->plan_count; i++)
+		if (strcmp(b->settings->plans[i].id, b->workspace->plan) == 0)
 			return &b->settings->plans[i].limits;
 	return NULL;
 }
@@ -124,7 +103,7 @@ static struct budget_meter *make_budget(
 /* What was reached before the start was told before it. */
 static void take_for_told(const struct limit_binding *b, const struct budget_scope *scope)
 {
-	const struct workspace_settings *workspace = limit_workspace_of(b);
+	const struct workspace_settings *workspace = b->workspace;
 	uint32_t percent = workspace ? workspace->alert_threshold_percent : 100;
 	const struct budget_account *account;
 
@@ -183,13 +162,10 @@ bool limit_bind_budget(
 
 static bool add_budgets(struct limit_binding *b)
 {
-	const struct team_settings *team = team_of(b);
-	const struct workspace_settings *workspace = limit_workspace_of(b);
-
 	b->subject->per_request_nusd = -1;
-	return limit_bind_budget(b, BUDGET_KEY, b->key->id, &b->key->budget) &&
-	       limit_bind_budget(b, BUDGET_TEAM, b->key->team, team ? &team->budget : NULL) &&
-	       limit_bind_budget(b, BUDGET_WORKSPACE, "", workspace ? &workspace->budget : NULL);
+	return limit_bind_budget(b, BUDGET_KEY, b->key->id, b->key->id[0] ? &b->key->budget : NULL) &&
+	       limit_bind_budget(b, BUDGET_TEAM, b->key->team, b->team ? &b->team->budget : NULL) &&
+	       limit_bind_budget(b, BUDGET_WORKSPACE, "", &b->workspace->budget);
 }
 
 /* ---- the key ---- */
@@ -206,68 +182,67 @@ static bool has_tag(const struct key_settings *key, const char *tag)
 	return false;
 }
 
-/* All requests of the key have its tags. */
-static void add_own_tags(struct limit_binding *b, const struct limit_table *table)
+/* Which of the workspace's tag budgets hold all requests of the key, as bits. */
+static uint32_t own_tags(const struct key_settings *key, const struct workspace_settings *workspace)
 {
-	const struct workspace_settings *workspace = limit_workspace_of(b), *all = b->settings->workspaces;
-	struct limit_subject *subject = b->subject;
+	uint32_t tags = 0;
 
-	if (!workspace || !workspace->tag_budget_count)
-		return;
-	subject->tags = table->tags;
-	for (const struct workspace_settings *before = all; before < workspace; before++)
-		subject->tags += before->tag_budget_count;
-	for (unsigned t = 0; t < workspace->tag_budget_count; t++) {
-		if (!has_tag(b->key, workspace->tag_budgets[t].tag))
-			continue;
-		subject->own_tags |= 1u << t;
-		limit_subject_add(subject, &subject->tags[t]);
-	}
+	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
+		if (has_tag(key, workspace->tag_budgets[t].tag))
+			tags |= 1u << t;
+	return tags;
 }
 
-/* Behind the budgets, where a request finds it that a hosted model may serve. */
-static void add_balance(struct limit_binding *b, const struct limit_table *table)
+bool limit_key_has_own(
+	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace)
 {
-	struct limit_subject *subject = b->subject;
-	const struct workspace_settings *workspace = limit_workspace_of(b);
+	const struct limit_entry *entry;
 
-	for (unsigned i = 0; i < table->balance_count; i++) {
-		if (strcmp(table->balances[i].workspace, b->key->workspace) != 0)
-			continue;
-		subject->has_balance = true;
-		subject->balance = &table->balances[i];
-		subject->budgets[subject->budget_count] =
-			(struct budget_scope){.place = BUDGET_BALANCE, .balance = table->balances[i].meter};
-	}
-	subject->key = b->key;
-	subject->workspace = workspace;
-	if (!subject->has_budget && workspace)
-		subject->reserve_output_tokens = workspace->budget.reserve_output_tokens;
+	if (limit_settings_any(&key->limits) || budget_limits(&key->budget) || key->budget.per_request_nusd >= 0 ||
+		own_tags(key, workspace))
+		return true;
+	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
+	return entry && entry->budget; /* which goes on counting, since the budget may come back */
 }
 
-bool limit_bind_key(struct limit_binding *b, const struct limit_table *table)
+/* Keys that share a subject share its leases, under a name that no key has. */
+static bool add_debtors(struct limit_binding *b)
 {
-	const struct team_settings *team = team_of(b);
-	const struct workspace_settings *workspace = limit_workspace_of(b);
+	char group[NAME_BYTES_MAX];
+	struct limit_entry *entry;
+
+	snprintf(group, sizeof(group), "*%s", b->team ? b->team->id : "");
+	entry = limit_entry_of(b->book, b->store, LIMIT_KEY, b->key->workspace, b->key->id[0] ? b->key->id : group);
+	if (entry)
+		b->subject->debtors = entry->debtors;
+	return entry != NULL;
+}
+
+bool limit_bind_caller(struct limit_binding *b)
+{
 	struct limit_subject *subject = b->subject;
-	struct limit_entry *own;
 
 	if (!limit_bind_scope(b, LIMIT_KEY, b->key->id, &b->key->limits) ||
-		!limit_bind_scope(b, LIMIT_TEAM, b->key->team, team ? &team->limits : NULL) ||
-		!limit_bind_scope(b, LIMIT_WORKSPACE, "", workspace ? &workspace->limits : NULL) ||
+		!limit_bind_scope(b, LIMIT_TEAM, b->key->team, b->team ? &b->team->limits : NULL) ||
+		!limit_bind_scope(b, LIMIT_WORKSPACE, "", &b->workspace->limits) ||
 		!limit_bind_scope(b, LIMIT_PLAN, "", plan_limits(b)) || !add_budgets(b))
 		return false;
-	add_own_tags(b, table);
-	add_balance(b, table);
-	if (!subject->scope_count && !subject->budget_count && !subject->has_balance && !table->endpoints &&
-		!subject->tags)
-		return true;
-	own = limit_entry_of(b->book, b->store, LIMIT_KEY, b->key->workspace, b->key->id);
-	if (!own)
-		return false;
-	subject->debtors = own->debtors;
+	subject->own_tags = own_tags(b->key, b->workspace);
+	for (unsigned t = 0; t < b->workspace->tag_budget_count; t++)
+		if (subject->own_tags & 1u << t)
+			limit_subject_add(subject, &subject->tags[t]);
+	subject->has_balance = subject->balance != NULL;
+	if (subject->balance) /* behind the budgets, where a request for a hosted model finds it */
+		subject->budgets[subject->budget_count] =
+			(struct budget_scope){.place = BUDGET_BALANCE, .balance = subject->balance->meter};
+	if (!subject->has_budget)
+		subject->reserve_output_tokens = b->workspace->budget.reserve_output_tokens;
+	subject->key = b->key;
+	subject->workspace = b->workspace;
 	subject->owner = limit_owner_of_workspace(b->book, b->key->workspace);
 	subject->counts_tokens = limit_counts_tokens(subject->scopes, subject->scope_count);
 	subject->counts_concurrency = limit_counts_concurrency(subject->scopes, subject->scope_count);
-	return true;
+	if (!subject->scope_count && !subject->budget_count && !subject->has_balance)
+		return true;
+	return add_debtors(b);
 }

@@ -30,18 +30,7 @@ static void free_addresses(struct limit_book *book)
 void limit_book_close(struct limit_book *book)
 {
 	free_addresses(book);
-	for (unsigned i = 0; i < BUCKETS; i++) {
-		struct limit_entry *entry;
-
-		while ((entry = book->buckets[i])) {
-			book->buckets[i] = entry->next;
-			free(entry->debtors);
-			free(entry->budget);
-			free(entry->balance);
-			free(entry->allowance);
-			free(entry);
-		}
-	}
+	trie_fini(&book->entries);
 	free(book);
 }
 
@@ -49,10 +38,12 @@ int64_t limit_book_reserved_nusd(const struct limit_book *book)
 {
 	int64_t reserved_nusd = 0;
 
-	for (unsigned i = 0; i < BUCKETS; i++)
-		for (const struct limit_entry *entry = book->buckets[i]; entry; entry = entry->next)
-			reserved_nusd += (entry->budget ? budget_meter_reserved(entry->budget) : 0) +
-					 (entry->balance ? entry->balance->reserved_nusd : 0);
+	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		reserved_nusd += (entry->budget ? budget_meter_reserved(entry->budget) : 0) +
+				 (entry->balance ? entry->balance->reserved_nusd : 0);
+	}
 	return reserved_nusd;
 }
 
@@ -65,10 +56,11 @@ uint64_t limit_book_in_flight(const struct limit_book *book)
 {
 	uint64_t in_flight = 0;
 
-	for (unsigned i = 0; i < BUCKETS; i++)
-		for (const struct limit_entry *entry = book->buckets[i]; entry; entry = entry->next)
-			in_flight += entry->meter.concurrency +
-				     (entry->allowance ? allowance_reserved(entry->allowance) : 0);
+	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		in_flight += entry->meter.concurrency + (entry->allowance ? allowance_reserved(entry->allowance) : 0);
+	}
 	for (unsigned i = 0; book->addresses && i < book->shard_count; i++)
 		in_flight += limit_addresses_in_flight(book->addresses[i]);
 	return in_flight;
@@ -95,6 +87,17 @@ static bool asks(enum limit_place place)
 	return place == LIMIT_KEY || place == LIMIT_CREDENTIAL;
 }
 
+static void free_entry(void *value)
+{
+	struct limit_entry *entry = value;
+
+	free(entry->debtors);
+	free(entry->budget);
+	free(entry->balance);
+	free(entry->allowance);
+	free(entry);
+}
+
 static struct limit_entry *make_entry(struct limit_book *book, enum limit_place place, struct slice name, uint64_t hash)
 {
 	struct limit_entry *entry = calloc(1, sizeof(*entry) + name.size + 1); /* what ends the name is 0 */
@@ -102,7 +105,6 @@ static struct limit_entry *make_entry(struct limit_book *book, enum limit_place 
 	if (!entry)
 		return NULL;
 	entry->hash = hash;
-	entry->name_bytes = name.size;
 	memcpy(entry->name, name.data, name.size);
 	limit_meter_init(&entry->meter);
 	if (asks(place))
@@ -111,9 +113,7 @@ static struct limit_entry *make_entry(struct limit_book *book, enum limit_place 
 		free(entry);
 		return NULL;
 	}
-	entry->next = book->buckets[hash % BUCKETS];
-	book->buckets[hash % BUCKETS] = entry;
-	return entry;
+	return trie_put(&book->entries, name, entry, free_entry) ? entry : NULL;
 }
 
 /* What was used before the start. A minute's calls are put where they are free again late rather than early. */
@@ -160,13 +160,13 @@ static const struct recent *recent_of(
 }
 
 /* Workspace and id, under the place's letter. */
-static struct slice print_name(
-	char memory[static NAME_BYTES_MAX], enum limit_place place, const char *workspace, const char *id)
+struct slice limit_name(
+	char memory[static NAME_BYTES_MAX], enum limit_place place, struct slice workspace, const char *id)
 {
 	struct text name = text_over(memory, NAME_BYTES_MAX);
 
 	text_char(&name, (char)('0' + (int)place));
-	text_string(&name, workspace);
+	text_add(&name, workspace);
 	text_char(&name, '\0');
 	text_string(&name, id);
 	assert(!name.full); /* names are checked to be far shorter */
@@ -178,13 +178,8 @@ struct limit_entry *limit_entry_find(
 	const struct limit_book *book, enum limit_place place, const char *workspace, const char *id)
 {
 	char memory[NAME_BYTES_MAX];
-	struct slice name = print_name(memory, place, workspace, id);
-	uint64_t hash = XXH3_64bits(name.data, name.size);
 
-	for (struct limit_entry *entry = book->buckets[hash % BUCKETS]; entry; entry = entry->next)
-		if (entry->hash == hash && slice_equal(slice_of(entry->name, entry->name_bytes), name))
-			return entry;
-	return NULL;
+	return trie_get(&book->entries, limit_name(memory, place, slice_of_string(workspace), id));
 }
 
 struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
@@ -196,7 +191,7 @@ struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *
 
 	if (entry)
 		return entry;
-	name = print_name(memory, place, workspace, id);
+	name = limit_name(memory, place, slice_of_string(workspace), id);
 	entry = make_entry(book, place, name, XXH3_64bits(name.data, name.size));
 	if (entry && store)
 		bring_back(&entry->meter, recent_of(store, place, workspace, id));

@@ -126,10 +126,7 @@ int limit_credit_start(struct limit_credit *credit, const struct limit_table *ta
 {
 	struct limit_shard *owner;
 
-	credit->balance = NULL;
-	for (unsigned i = 0; table && i < table->balance_count; i++)
-		if (slice_equal(slice_of_string(table->balances[i].workspace), workspace))
-			credit->balance = &table->balances[i];
+	credit->balance = table ? limit_balance_of(table, workspace) : NULL;
 	if (!credit->balance)
 		return 1;
 	owner = limit_owner(credit->shard, credit->balance->owner);

@@ -109,9 +109,7 @@ static void owed_for_long(struct timer *timer)
 /* Only the current table can be held until the owner shard has been told. */
 static bool is_current(const struct limit_shard *own, const struct limit_subject *subject)
 {
-	const struct limit_table *table = own->table;
-
-	return table && subject >= table->subjects && (const void *)subject < (const void *)table->balances;
+	return own->table && limit_table_has(own->table, subject);
 }
 
 static void begin_owing(struct limit_debtor *debtor, const struct limit_request *request)
@@ -132,7 +130,9 @@ bool limit_owe(struct limit_request *request)
 	struct limit_debtor *debtor = request->debtor;
 	bool first = debtor->owed.count == 0;
 
-	if (debtor->telling || debtor->address != request->address || !is_current(request->shard, request->subject))
+	if (debtor->telling || debtor->address != request->address)
+		return false;
+	if (first && !is_current(request->shard, request->subject))
 		return false;
 	if (!first && (debtor->owed_subject != request->subject || debtor->owed_meter != request->meter))
 		return false;

@@ -15,6 +15,7 @@
 #include "core/shard.h"
 #include "route/limits/limit_lease.h"
 #include "route/limits/limit_shard.h"
+#include "route/limits/limit_table.h"
 #include "store/ledger.h"
 
 struct limit_book;
@@ -24,7 +25,7 @@ struct store;
 /* All that may hold one request, its tags among them. */
 enum { LIMIT_BUDGETS_MAX = BUDGET_PLACES + TAG_BUDGETS_MAX };
 
-/* What the requests of one key, of any address, or with one credential are held against. */
+/* What the requests of a key, of any address, or with one credential are held against. */
 struct limit_subject {
 	unsigned owner;       /* the shard's index */
 	unsigned scope_count; /* this and budget_count 0: nothing is limited */
@@ -33,8 +34,8 @@ struct limit_subject {
 	int64_t per_request_nusd; /* the least of all; -1: none */
 	enum budget_place per_request_place;
 	uint32_t reserve_output_tokens;
-	const struct key_settings *key;                 /* the settings' */
-	const struct workspace_settings *workspace;     /* likewise; NULL: unknown */
+	const struct key_settings *key;                 /* without an id where keys share the subject */
+	const struct workspace_settings *workspace;     /* NULL: unknown */
 	struct budget_scope budgets[LIMIT_BUDGETS_MAX]; /* behind those that are counted, the balance */
 	bool has_balance;
 	const struct limit_balance *balance; /* NULL: has none */
@@ -54,17 +55,8 @@ struct limit_balance {
 	const char *workspace;
 	unsigned owner; /* the shard's index */
 	struct balance_meter *meter;
-	struct allowance *allowances; /* of the workspace; behind the balances */
+	struct allowance *allowances; /* of the workspace */
 	unsigned allowance_count;
-};
-
-struct limit_table {
-	unsigned count, balance_count;
-	struct limit_balance *balances; /* behind the subjects, in the same memory */
-	unsigned *first_credential;     /* by the provider's index; behind the balances */
-	/* Behind the keys' subjects; NULL: none is limited. Endpoints by their number, what each has of its own. */
-	const struct limit_subject *credentials, *endpoints, *addresses, *tags;
-	struct limit_subject subjects[]; /* by the key's index in the settings */
 };
 
 struct limit_book *limit_book_open(unsigned shard_count); /* NULL when memory is out */
@@ -76,11 +68,6 @@ int64_t limit_book_reserved_nusd(const struct limit_book *book);
 
 /* Any thread: what the budgets of keys, teams or workspaces hold back this month for calls that a death cut off. */
 int64_t limit_book_lost_nusd(const struct limit_book *book, enum budget_place place);
-
-/* The table of a configuration, to be freed with it. What `store` counted before the start is brought back (NULL:
- * nothing). */
-struct limit_table *limit_book_bind(
-	struct limit_book *book, const struct settings *settings, const struct store *store);
 
 /*
  * Calls of an endpoint that has limits or a budget are held against those besides the key's own: what both come to, or
@@ -175,7 +162,7 @@ int limit_credit_start(struct limit_credit *credit, const struct limit_table *ta
 
 /*
  * How many tokens an answer has whose request does not say how many it may: the running mean of such answers to this
- * key on this shard, and before the first one a part of the limit, at most `reserve`.
+ * subject on this shard, and before the first one a part of the limit, at most `reserve`.
  */
 uint64_t limit_guess_output(const struct limit_request *request, uint64_t reserve);
 void limit_learn_output(struct limit_request *request, uint64_t tokens);

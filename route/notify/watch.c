@@ -269,14 +269,6 @@ static unsigned stage_of(uint64_t until_ns, uint64_t now_ns)
 	return stage;
 }
 
-static const struct workspace_settings *workspace_of(const struct settings *settings, const struct key_settings *key)
-{
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		if (strcmp(settings->workspaces[i].id, key->workspace) == 0)
-			return &settings->workspaces[i];
-	return NULL;
-}
-
 static void look_at_end(
 	struct watch *watch, const struct key_settings *key, struct subject *subject, const char *member)
 {
@@ -286,7 +278,8 @@ static void look_at_end(
 	subject->stage = stage_of(subject->until_ns, shard_wall_ns(watch->shard));
 	if (subject->stage == 0)
 		return;
-	subject->workspace = workspace_of(watch->snapshot->settings, key);
+	subject->workspace =
+		tenant_index_item(watch->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
 	report = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
 	if (!report)
 		return;
@@ -323,12 +316,19 @@ static void look_at_key(struct watch *watch, const struct key_settings *key)
 
 /* ---- hours ---- */
 
+static int compare_to_hour(const void *workspace, const void *hour)
+{
+	return strcmp(workspace, ((const struct hour *)hour)->workspace);
+}
+
+/* A snapshot lists its workspaces in the order of their ids. */
 static const struct anomaly *anomaly_of(const struct watch *watch, const char *workspace)
 {
-	for (unsigned i = 0; i < watch->hour_count; i++)
-		if (strcmp(watch->hours[i].workspace, workspace) == 0)
-			return &watch->hours[i].anomaly;
-	return NULL;
+	const struct hour *hour =
+		watch->hours ? bsearch(workspace, watch->hours, watch->hour_count, sizeof(*hour), compare_to_hour)
+			     : NULL;
+
+	return hour ? &hour->anomaly : NULL;
 }
 
 /* For the workspaces that there are now. */
@@ -432,7 +432,8 @@ static void forget_over(struct watch *watch, uint64_t now_ns)
 
 void watch_look(struct watch *watch, struct shard *shard, struct snapshot *snapshot)
 {
-	const struct settings *settings = snapshot->settings;
+	struct tenant_walk expiring = {.index = snapshot->keys, .kind = TENANT_KEY, .group = GROUP_EXPIRING};
+	const struct key_settings *key;
 	uint64_t now_ns = shard_wall_ns(shard);
 
 	watch->shard = shard;
@@ -440,8 +441,8 @@ void watch_look(struct watch *watch, struct shard *shard, struct snapshot *snaps
 		return;
 	watch->record_count = watch->told_count = 0;
 	forget_over(watch, now_ns);
-	for (unsigned i = 0; i < settings->key_count; i++)
-		look_at_key(watch, &settings->keys[i]);
+	while ((key = tenant_walk_next(&expiring)))
+		look_at_key(watch, key);
 	look_at_hours(watch, now_ns);
 	if (watch->record_count == 0)
 		return;

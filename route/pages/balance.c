@@ -3,20 +3,10 @@
 
 #include "route/limits/limits.h"
 
-static const struct limit_balance *balance_of(const struct request *request, const char *workspace)
-{
-	const struct limit_table *limits = request->snapshot->limits;
-
-	for (unsigned i = 0; limits && i < limits->balance_count; i++)
-		if (strcmp(limits->balances[i].workspace, workspace) == 0)
-			return &limits->balances[i];
-	return NULL;
-}
-
 /* The store tells what was used of this month's allowances. */
 void page_answer_balance(struct request *request, const char *workspace)
 {
-	const struct limit_balance *balance = balance_of(request, workspace);
+	const struct limit_balance *balance = limit_balance_of(request->snapshot->limits, slice_of_string(workspace));
 	unsigned count = balance ? balance->allowance_count : 0;
 	struct store_allowance *allowances = arena_alloc(&request->arena, count * sizeof(*allowances));
 	uint32_t today = (uint32_t)(request->received_wall_ns / LIMIT_DAY_NS);

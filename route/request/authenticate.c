@@ -23,48 +23,107 @@ static bool refuse_locked_out(const struct request *request, uint64_t left_ns, s
 	return false;
 }
 
-static uint64_t address_locked_ns(const struct request *request)
-{
-	const struct lockout *lockout = request->worker->services->lockout;
-	uint64_t now_ns = request_now_ns(request);
+/* ---- failures ---- */
 
-	if (!lockout || !lockout_is_used(lockout, now_ns))
-		return 0;
-	return lockout_left_ns(lockout, lockout_id_of_address(lockout, request->client), now_ns);
+struct failure_note {
+	struct tenancy_ask ask;
+	struct request *request;
+	char details[128];
+};
+
+static void on_audited(struct tenancy_ask *ask)
+{
+	request_release(container_of(ask, struct failure_note, ask)->request);
 }
 
-static void count_guess(const struct request *request, uint64_t id)
+/* The refusal does not wait for its record. `key` is NULL when the secret is no key's. */
+static void audit(struct request *request, enum auth_event event, struct slice reason, const struct key_settings *key)
 {
-	if (lockout_fail(request->worker->services->lockout, &request->settings->lockout, id, request_now_ns(request)))
-		metric_add(&request->worker->tenancy->metrics.lockouts, 1);
+	static const char *const verbs[AUTH_EVENTS] = {"wrong_key", "wrong_admin_key", "lockout"};
+	const struct services *services = request->worker->services;
+	struct failure_note *note;
+	struct text details;
+	uint64_t skipped;
+
+	if (!services->lockout || !services->tenancy ||
+		!lockout_may_audit(services->lockout, event, lockout_id_of_address(services->lockout, request->client),
+			request_now_ns(request), &skipped))
+		return;
+	note = arena_zalloc(&request->arena, sizeof(*note));
+	if (!note)
+		return;
+	details = text_over(note->details, sizeof(note->details));
+	text_literal(&details, "{\"reason\":");
+	text_json(&details, reason);
+	text_literal(&details, ",\"skipped\":");
+	text_u64(&details, skipped);
+	text_char(&details, '}');
+	note->request = request;
+	note->ask = (struct tenancy_ask){
+		.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE, .actor.anonymous = true};
+	request_actor(request, &note->ask.actor);
+	note->ask.note = (struct tenancy_note){.kind = "auth",
+		.verb = verbs[event],
+		.object = slice_of_string(key ? key->id : note->ask.actor.address),
+		.after = text_slice(&details),
+		.workspace = key ? key->workspace : NULL};
+	request_hold(request);
+	tenancy_ask_start(services->tenancy, &note->ask);
+}
+
+static void report_lockout(struct request *request, struct slice locked)
+{
+	char memory[CLIENT_ADDRESS_TEXT_BYTES];
+	struct text address = text_over(memory, sizeof(memory));
+
+	client_address_print(request->client, &address);
+	if (request->worker->log) {
+		struct log_field fields[] = {LOG_TEXT("client", text_slice(&address)), LOG_TEXT("locked", locked)};
+
+		log_say(request->worker->log, LOG_WARN, "unknown keys are locked out", fields,
+			sizeof(fields) / sizeof(fields[0]));
+	}
+	audit(request, AUTH_LOCKOUT, locked, NULL);
+}
+
+/* Returns how long the guess is still locked out. 0: it is not, and was counted. */
+static uint64_t count_guess(struct request *request, struct slice secret)
+{
+	struct lockout *lockout = request->worker->services->lockout;
+	const struct lockout_settings *rules = &request->settings->lockout;
+	uint64_t address = lockout_id_of_address(lockout, request->client),
+		 guess = lockout_id_of_secret(lockout, secret);
+	uint64_t now_ns = request_now_ns(request), left_ns = lockout_left_ns(lockout, address, now_ns);
+	bool locks_address, locks_guess;
+
+	if (!left_ns)
+		left_ns = lockout_left_ns(lockout, guess, now_ns);
+	if (left_ns)
+		return left_ns;
+	locks_guess = lockout_fail(lockout, rules, guess, now_ns);
+	locks_address = lockout_fail(lockout, rules, address, now_ns);
+	metric_add(&request->worker->tenancy->metrics.lockouts, (uint64_t)locks_guess + locks_address);
+	if (locks_guess || locks_address)
+		report_lockout(request, locks_address ? SLICE("address") : SLICE("key"));
+	return 0;
 }
 
 static bool refuse_unknown(
-	const struct request *request, struct slice secret, struct slice message, struct api_error *refusal)
+	struct request *request, struct slice secret, struct slice message, struct api_error *refusal)
 {
-	const struct lockout *lockout = request->worker->services->lockout;
+	uint64_t left_ns = 0;
 
-	if (lockout && request->settings->lockout.failures) {
-		uint64_t id = lockout_id_of_secret(lockout, secret);
-		uint64_t left_ns = lockout_left_ns(lockout, id, request_now_ns(request));
-
-		if (left_ns)
-			return refuse_locked_out(request, left_ns, refusal);
-		count_guess(request, id);
-		count_guess(request, lockout_id_of_address(lockout, request->client));
-	}
+	audit(request, request->route->access == ACCESS_KEY ? AUTH_WRONG_KEY : AUTH_WRONG_ADMIN_KEY,
+		SLICE("invalid_api_key"), NULL);
+	if (request->worker->services->lockout && request->settings->lockout.failures &&
+		!secret_is_known(request->snapshot->keys, request->settings, secret))
+		left_ns = count_guess(request, secret);
+	if (left_ns)
+		return refuse_locked_out(request, left_ns, refusal);
 	return refuse(refusal, 401, SLICE("invalid_api_key"), message);
 }
 
-const struct workspace_settings *workspace_of_key(const struct settings *settings, const struct key_settings *key)
-{
-	if (key->home)
-		return key->home;
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		if (strcmp(settings->workspaces[i].id, key->workspace) == 0)
-			return &settings->workspaces[i];
-	return NULL;
-}
+/* ---- keys and tokens ---- */
 
 /* Whether a key that exists is good now, from this address, for this workspace. */
 static bool check_key(const struct request *request, const struct key_settings *key, struct api_error *refusal)
@@ -93,20 +152,24 @@ static bool check_key(const struct request *request, const struct key_settings *
 
 static bool authenticate_key(struct request *request, struct slice secret, struct api_error *refusal)
 {
-	const struct key_settings *key;
+	struct caller caller;
 
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"),
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
-	key = key_find(request->snapshot->keys, &request->worker->tenancy->keys, secret, request->received_wall_ns);
-	if (!key)
+	caller = key_find(request->snapshot->keys, request->snapshot->limits, &request->worker->tenancy->keys, secret,
+		request->received_wall_ns);
+	if (!caller.key)
 		return refuse_unknown(request, secret,
 			SLICE("This API key is not known here. Check it for a typing error."), refusal);
-	request->workspace = workspace_of_key(request->settings, key);
-	if (!check_key(request, key, refusal))
+	request->workspace = caller.subject->workspace;
+	if (!check_key(request, caller.key, refusal)) {
+		audit(request, AUTH_WRONG_KEY, refusal->code, caller.key);
 		return false;
-	request->key = key;
-	if (!(key->scopes & request->route->permission))
+	}
+	request->key = caller.key;
+	request->subject = caller.subject;
+	if (!(caller.key->scopes & request->route->permission))
 		return refuse(
 			refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
 	return true;
@@ -121,6 +184,20 @@ bool same_secret(struct slice a, struct slice b)
 	return difference == 0;
 }
 
+/* `token` is NULL for the master key. */
+static bool check_admin(
+	const struct request *request, const struct admin_token_settings *token, struct api_error *refusal)
+{
+	if (token && token->expires_at_ns && token->expires_at_ns <= request->received_wall_ns)
+		return refuse(refusal, 401, SLICE("expired_api_key"),
+			SLICE("This admin token has expired. Ask an owner for a new one."));
+	if (!address_allowed(&request->settings->admin_allow_ips, request->client) ||
+		(token && !address_allowed(&token->allow_ips, request->client)))
+		return refuse(refusal, 403, SLICE("ip_not_allowed"),
+			SLICE("The admin API may not be used from this address."));
+	return true;
+}
+
 static bool authenticate_admin(struct request *request, struct slice secret, struct api_error *refusal)
 {
 	const struct slice wanted = SLICE("Send the master key or an admin token as 'Authorization: Bearer KEY'.");
@@ -132,13 +209,10 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 	token = admin_token_find(settings, secret);
 	if (!token && !same_secret(secret, slice_of_string(settings->admin_master_key)))
 		return refuse_unknown(request, secret, wanted, refusal);
-	if (token && token->expires_at_ns && token->expires_at_ns <= request->received_wall_ns)
-		return refuse(refusal, 401, SLICE("expired_api_key"),
-			SLICE("This admin token has expired. Ask an owner for a new one."));
-	if (!address_allowed(&settings->admin_allow_ips, request->client) ||
-		(token && !address_allowed(&token->allow_ips, request->client)))
-		return refuse(refusal, 403, SLICE("ip_not_allowed"),
-			SLICE("The admin API may not be used from this address."));
+	if (!check_admin(request, token, refusal)) {
+		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
+		return false;
+	}
 	if (token && !role_may(token->role, request->route->permission))
 		return refuse(refusal, 403, SLICE("role_missing"),
 			SLICE("This admin token's role does not allow this. Ask an owner."));
@@ -149,13 +223,9 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 bool request_authenticate(struct request *request, struct api_error *refusal)
 {
 	struct slice secret;
-	uint64_t locked_ns;
 
 	if (request->route->access == ACCESS_OPEN)
 		return true;
-	locked_ns = address_locked_ns(request);
-	if (locked_ns)
-		return refuse_locked_out(request, locked_ns, refusal);
 	secret = key_presented(&request->http->head);
 	if (request->route->access == ACCESS_KEY)
 		return authenticate_key(request, secret, refusal);
@@ -165,7 +235,8 @@ bool request_authenticate(struct request *request, struct api_error *refusal)
 void request_set_key(struct request *request, const struct key_settings *key)
 {
 	request->key = key;
-	request->workspace = workspace_of_key(request->settings, key);
+	request->subject = limit_subject_of(request->snapshot->limits, key);
+	request->workspace = request->subject->workspace;
 }
 
 void request_actor(const struct request *request, struct tenancy_actor *actor)

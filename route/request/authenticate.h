@@ -11,9 +11,6 @@
  */
 bool request_authenticate(struct request *request, struct api_error *refusal);
 
-/* NULL: the key's workspace is gone. */
-const struct workspace_settings *workspace_of_key(const struct settings *settings, const struct key_settings *key);
-
 /* Compares in a time that does not depend on where the first difference is. */
 bool same_secret(struct slice a, struct slice b);
 
@@ -27,7 +24,7 @@ void request_set_key(struct request *request, const struct key_settings *key);
 /* What the calls of the request's key are held against. */
 static inline const struct limit_subject *request_key_subject(const struct request *request)
 {
-	return &request->snapshot->limits->subjects[request->key - request->settings->keys];
+	return request->subject;
 }
 
 #endif

@@ -1,2 +1,3 @@
 obj-y += shard_snapshot.o snapshot.o
 obj-$(CONFIG_TLS) += snapshot_tls.o
+test-y += version_test

@@ -5,6 +5,7 @@
 #include "route/endpoints/endpoint_table.h"
 #include "route/limits/limits.h"
 #include "route/snapshot/snapshot_tls.h"
+#include "route/tenancy/tenancy.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,13 +25,14 @@ static void destroy(struct settings_ref *ref)
 
 	if (!c->base)
 		free_own(c);
-	else if (c->fleet != c->base->fleet)
+	else if (!c->upstream && c->fleet != c->base->fleet)
 		fleet_view_free(c->fleet);
-	if (c->keys)
-		key_index_free(c->keys);
-	endpoint_table_free(c->endpoints);
-	free(c->limits);
+	if (!c->upstream)
+		endpoint_table_free(c->endpoints);
+	limit_table_free(c->limits);
+	tenant_index_free(c->keys);
 	c->settings_free(c->settings);
+	snapshot_give(&c->upstream);
 	snapshot_give(&c->base);
 	free(c);
 }
@@ -47,62 +49,145 @@ struct snapshot *snapshot_make(
 	}
 	snapshot->settings = settings;
 	snapshot->settings_free = settings_free;
-	snapshot->ref = (struct settings_ref){settings, destroy, 1};
-	snapshot->keys = key_index_make(settings);
+	snapshot->ref = (struct settings_ref){.settings = settings, .destroy = destroy, .count = 1};
 	snapshot->endpoints = endpoint_table_make(settings);
 	snapshot->catalog = catalog_make(settings);
 	snapshot->fleet = fleet_view_make(fleet, settings);
-	if (!snapshot->keys || !snapshot->endpoints || !snapshot->catalog || !snapshot->fleet ||
+	if (!snapshot->endpoints || !snapshot->catalog || !snapshot->fleet ||
 		(CONFIG(TLS) && snapshot_tls_make(&snapshot->tls, settings, tickets, why, why_bytes) < 0))
 		snapshot_give(&snapshot);
 	return snapshot;
 }
 
-struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, struct settings *settings,
-	void (*settings_free_over)(struct settings *settings))
-{
-	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
-	bool own_fleet = settings->providers != base->settings->providers || settings->project_count;
+/* ---- limits ---- */
 
-	if (!snapshot) {
-		settings_free_over(settings);
-		return NULL;
-	}
-	*snapshot = (struct snapshot){.settings = settings,
-		.settings_free = settings_free_over,
-		.base = snapshot_borrow(base),
-		.ref = {settings, destroy, 1},
-		.keys = key_index_make(settings),
-		.endpoints = endpoint_table_make(settings),
-		.catalog = base->catalog,
-		.fleet = own_fleet ? fleet_view_make(fleet, settings) : base->fleet,
-		.tls = base->tls};
-	for (unsigned i = 0; i < settings->key_count; i++)
-		snapshot->default_has_keys |= strcmp(settings->keys[i].workspace, "default") == 0;
-	if (!snapshot->keys || !snapshot->endpoints || !snapshot->fleet)
-		snapshot_give(&snapshot);
-	return snapshot;
+static bool bind_tenant(
+	const struct limit_binder *binder, const struct tenant_index *index, enum tenant_kind kind, const void *item)
+{
+	const struct key_settings *key = item;
+
+	if (kind == TENANT_WORKSPACE)
+		return limit_bind_workspace(binder, item);
+	if (kind == TENANT_TEAM)
+		return limit_bind_team(binder, item);
+	return limit_bind_key(binder, key, tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team)));
+}
+
+static bool bind_each(const struct limit_binder *binder, struct tenant_walk walk)
+{
+	const void *item;
+
+	while ((item = tenant_walk_next(&walk)))
+		if (!bind_tenant(binder, walk.index, walk.kind, item))
+			return false;
+	return true;
+}
+
+static bool bind_all(const struct limit_binder *binder, const struct tenant_index *index)
+{
+	return bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_WORKSPACE}) &&
+	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_TEAM}) &&
+	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_KEY}) &&
+	       limit_bind_upstream(binder);
+}
+
+/* A workspace or a team, and its members. */
+static bool bind_group(const struct limit_binder *binder, const struct tenancy_version *version)
+{
+	const void *before = tenant_index_item(version->previous->tenants, version->kind, version->id);
+	const void *after = tenant_index_item(version->tenants, version->kind, version->id);
+	bool good;
+
+	if (after)
+		good = bind_tenant(binder, version->tenants, version->kind, after);
+	else if (version->kind == TENANT_TEAM)
+		good = limit_unbind_team(binder->table, before);
+	else
+		good = limit_unbind_workspace(binder->table, before);
+	return good && bind_each(binder, tenant_members(version->tenants, TENANT_TEAM, version->kind, version->id)) &&
+	       bind_each(binder, tenant_members(version->tenants, TENANT_KEY, version->kind, version->id));
+}
+
+static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version *version, struct limit_book *book,
+	const struct store *store)
+{
+	const struct limit_binder binder = {book, snapshot->settings, store,
+		limit_table_make(version->previous ? snapshot_of(version->previous)->limits : NULL)};
+
+	snapshot->limits = binder.table;
+	if (!binder.table)
+		return false;
+	if (!version->previous)
+		return bind_all(&binder, version->tenants);
+	if (!version->same_upstream)
+		return limit_bind_upstream(&binder);
+	if (version->kind == TENANT_KEY)
+		return bind_tenant(
+			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
+	return version->kind == TENANT_TOKEN || bind_group(&binder, version);
+}
+
+/* ---- snapshots that serve ---- */
+
+static void take_tenants(struct snapshot *snapshot, struct tenant_index *tenants)
+{
+	struct tenant_walk keys = tenant_members(tenants, TENANT_KEY, TENANT_WORKSPACE, SLICE("default"));
+
+	snapshot->ref.tenants = snapshot->keys = tenants;
+	snapshot->default_has_keys = tenant_walk_next(&keys) != NULL;
+}
+
+static void share_upstream(struct snapshot *snapshot, struct snapshot *previous)
+{
+	snapshot->upstream = snapshot_borrow(previous->upstream ? previous->upstream : previous);
+	snapshot->endpoints = previous->endpoints;
+	snapshot->fleet = previous->fleet;
+}
+
+static void make_upstream(struct snapshot *snapshot, struct fleet *fleet)
+{
+	const struct settings *settings = snapshot->settings;
+	bool own_fleet = settings->providers != snapshot->base->settings->providers || settings->project_count;
+
+	snapshot->endpoints = endpoint_table_make(settings);
+	snapshot->fleet = own_fleet ? fleet_view_make(fleet, settings) : snapshot->base->fleet;
 }
 
 struct settings_ref *snapshot_make_version(
 	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store)
 {
-	struct snapshot *snapshot =
-		snapshot_make_over(snapshot_of(version->base), fleet, version->settings, version->free_settings);
+	struct snapshot *snapshot = malloc(sizeof(*snapshot)), *base = snapshot_of(version->base);
 
-	if (!snapshot)
+	if (!snapshot) {
+		tenant_index_free(version->tenants);
+		version->free_settings(version->settings);
 		return NULL;
-	snapshot->limits = limit_book_bind(book, version->settings, store);
-	if (snapshot->limits)
+	}
+	*snapshot = (struct snapshot){.settings = version->settings,
+		.settings_free = version->free_settings,
+		.base = snapshot_borrow(base),
+		.ref = {.settings = version->settings, .destroy = destroy, .count = 1},
+		.catalog = base->catalog,
+		.tls = base->tls};
+	take_tenants(snapshot, version->tenants);
+	if (version->same_upstream)
+		share_upstream(snapshot, snapshot_of(version->previous));
+	else
+		make_upstream(snapshot, fleet);
+	if (snapshot->endpoints && snapshot->fleet && bind_limits(snapshot, version, book, store))
 		return &snapshot->ref;
-	snapshot_give(&snapshot);
+	destroy(&snapshot->ref);
 	return NULL;
 }
 
 bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book)
 {
-	snapshot->limits = limit_book_bind(book, snapshot->settings, NULL);
-	return snapshot->limits != NULL;
+	const struct tenancy_version version = {.tenants = tenant_index_make(snapshot->settings, NULL)};
+
+	if (!version.tenants)
+		return false;
+	take_tenants(snapshot, version.tenants);
+	return bind_limits(snapshot, &version, book, NULL);
 }
 
 struct snapshot *snapshot_borrow(struct snapshot *snapshot)

@@ -14,20 +14,21 @@ struct endpoint_table;
 struct limit_book;
 struct limit_table;
 struct snapshot_tls;
+struct tenancy_version;
 struct tls_tickets;
 
 /*
- * Settings and what is derived from them; replaced whole on reload. Each shard that uses it holds one reference. When
- * only keys, teams, workspaces or tokens changed, catalog, fleet and certificates are those of `base`, which it holds;
- * with connections the fleet is its own.
+ * Settings and what is derived from them. Each shard that uses it holds one reference. Catalog and certificates are
+ * those of `base`. Look tenants up in `keys`: the settings list only the keys and teams that the file declares.
  */
 struct snapshot {
 	struct settings *settings;
-	struct snapshot *base; /* NULL: all of it is its own */
+	struct snapshot *base;     /* NULL: all of it is its own */
+	struct snapshot *upstream; /* whose providers, routing, fleet and endpoints it has; NULL: its own */
 	void (*settings_free)(struct settings *settings);
-	struct key_index *keys;
+	struct tenant_index *keys; /* and all other tenants; NULL in a base */
 	struct catalog *catalog;
-	struct endpoint_table *endpoints; /* its own, also over a base */
+	struct endpoint_table *endpoints;
 	struct fleet_view *fleet;
 	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
 	struct limit_table *limits; /* every snapshot that serves requests has one */
@@ -42,12 +43,7 @@ struct snapshot {
 struct snapshot *snapshot_make(
 	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
 
-/*
- * The same with other keys, teams, workspaces and tokens, and with more credentials when it has other providers'
- * settings; takes over `settings`, also when it fails. NULL: memory is out.
- */
-struct snapshot *snapshot_make_over(struct snapshot *base, struct fleet *fleet, struct settings *settings,
-	void (*settings_free)(struct settings *settings));
+/* A snapshot that serves requests. Takes over what `version` owns, also on failure. NULL: memory is out. */
 struct settings_ref *snapshot_make_version(
 	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store);
 

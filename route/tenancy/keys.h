@@ -1,19 +1,20 @@
 /*
- * Virtual keys: who calls. A read-only index over the keys, built from settings, shared by shards; the SHA-256 of a
- * presented key is looked up, and compared in constant time. A shard remembers the SHA-256 of keys that it has seen
- * (struct key_cache), so that a busy key is hashed once.
+ * Virtual keys: who calls. The SHA-256 of a presented secret is looked up in the snapshot's index. A shard remembers
+ * what it found (struct key_cache), so that a busy key is hashed and looked up once.
  */
 #ifndef ROUTE_KEYS_H
 #define ROUTE_KEYS_H
 
 #include "core/shard.h"
 #include "route/fleet/allowed.h"
-#include "route/settings/settings.h"
+#include "route/limits/limit_table.h"
+#include "route/settings/networks.h"
+#include "route/tenancy/tenant_index.h"
 
-struct key_index;
-
-struct key_index *key_index_make(const struct settings *settings); /* NULL when memory is out */
-void key_index_free(struct key_index *index);
+struct caller {
+	const struct key_settings *key;      /* NULL: nobody */
+	const struct limit_subject *subject; /* which also names its workspace */
+};
 
 enum { KEY_CACHE_SLOTS = 256, KEY_SECRET_BYTES_MAX = 256 };
 
@@ -22,27 +23,34 @@ struct key_cache { /* zero-initialised; one a shard; wiped on close */
 		uint64_t hash;
 		uint16_t secret_bytes;
 		char secret[KEY_SECRET_BYTES_MAX];
-		const struct key_settings *key;
+		struct caller caller;
 		uint64_t until_ns; /* wall; 0: as long as the key */
 		uint64_t index_id; /* of the index that found it: a reload makes every slot stale */
 	} slots[KEY_CACHE_SLOTS];
 };
 
 /*
- * The key with that secret, or NULL; of a rotated key also with the one before, until it ends. Whether the key is
- * disabled, revoked or expired is the caller's to see. Never logs, compares in constant time.
+ * The key with that secret; of a rotated key also with the one before, until it ends. Whether the key is
+ * disabled, revoked or expired is the caller's to see.
  */
-const struct key_settings *key_find(
-	const struct key_index *index, struct key_cache *cache, struct slice secret, uint64_t wall_ns);
-const struct key_settings *key_find_by_id(const struct key_index *index, struct slice id);                 /* or NULL */
+struct caller key_find(const struct tenant_index *index, const struct limit_table *limits, struct key_cache *cache,
+	struct slice secret, uint64_t wall_ns);
+const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id);              /* or NULL */
 const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
 void key_cache_wipe(struct key_cache *cache);
+
+/* Whether it is or was the secret of a key or an admin token, or the master key. */
+bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret);
+bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]); /* false: it could not be hashed */
 
 /* The secret that a request presents: "Authorization: Bearer K" or "x-api-key: K"; NULL data when none. */
 struct http_head;
 struct slice key_presented(const struct http_head *head);
 
-/* CIDR or plain addresses, v4 and v6, v4-mapped v6 as v4. An empty list allows all. */
-bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address);
+/* An empty list allows all. */
+static inline bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address)
+{
+	return !allow->count || networks_contain(allow, address);
+}
 
 #endif

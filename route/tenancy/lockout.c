@@ -1,6 +1,7 @@
 /* The table of failures: see lockout.h. */
 #include "route/tenancy/lockout.h"
 
+#include "core/clock.h"
 #include "core/rand.h"
 
 #include <netinet/in.h>
@@ -21,6 +22,9 @@ struct failures {
 struct lockout {
 	uint64_t seed;                         /* nobody can aim at a set */
 	_Alignas(64) _Atomic uint64_t last_ns; /* nobody is locked out from then on */
+	struct ration {
+		_Atomic uint64_t until_ns, used, skipped;
+	} rations[AUTH_EVENTS];
 	_Alignas(64) struct failures sets[LOCKOUT_SETS][LOCKOUT_WAYS];
 };
 
@@ -138,13 +142,15 @@ static void raise_to(_Atomic uint64_t *most, uint64_t value)
 bool lockout_fail(struct lockout *lockout, const struct lockout_settings *rules, uint64_t id, uint64_t now_ns)
 {
 	struct failures *f;
+	uint64_t until_ns;
 
 	if (!rules->failures)
 		return false;
 	f = find(lockout, id);
 	if (!f)
 		f = take(lockout, id, now_ns);
-	if (atomic_load(&f->until_ns) > now_ns)
+	until_ns = atomic_load(&f->until_ns);
+	if (until_ns > now_ns)
 		return false; /* what comes while it is locked out does not count for later */
 	if (now_ns >= atomic_load(&f->since_ns) + rules->window_ns) {
 		atomic_store(&f->since_ns, now_ns);
@@ -152,10 +158,33 @@ bool lockout_fail(struct lockout *lockout, const struct lockout_settings *rules,
 	}
 	if (atomic_fetch_add(&f->count, 1) + 1 < rules->failures)
 		return false;
+	if (!atomic_compare_exchange_strong(&f->until_ns, &until_ns, now_ns + rules->lock_ns))
+		return false; /* another shard has locked it out, and reports it */
 	/* The next window begins when it is let in again. */
 	atomic_store(&f->count, 0);
 	atomic_store(&f->since_ns, now_ns + rules->lock_ns);
-	raise_to(&f->until_ns, now_ns + rules->lock_ns);
 	raise_to(&lockout->last_ns, now_ns + rules->lock_ns);
 	return true;
+}
+
+/* An address pauses as a lockout after one failure does, under an id of its own. */
+bool lockout_may_audit(
+	struct lockout *lockout, enum auth_event event, uint64_t address, uint64_t now_ns, uint64_t *skipped)
+{
+	static const struct lockout_settings pause = {.failures = 1, .lock_ns = AUDIT_PAUSE_S * NS_PER_S};
+	const uint64_t name[] = {address, event};
+	struct ration *ration = &lockout->rations[event];
+	uint64_t until_ns = atomic_load(&ration->until_ns);
+
+	if (now_ns >= until_ns &&
+		atomic_compare_exchange_strong(&ration->until_ns, &until_ns, now_ns + 3600 * NS_PER_S))
+		atomic_store(&ration->used, 0);
+	if (atomic_load(&ration->used) < AUDITS_AN_HOUR &&
+		lockout_fail(lockout, &pause, id_of(lockout, name, sizeof(name)), now_ns) &&
+		atomic_fetch_add(&ration->used, 1) < AUDITS_AN_HOUR) {
+		*skipped = atomic_exchange(&ration->skipped, 0);
+		return true;
+	}
+	atomic_fetch_add(&ration->skipped, 1);
+	return false;
 }

@@ -1,12 +1,10 @@
 /*
- * Brute force: who presents keys that do not exist, so often in a window, is refused for a while. Counted by address,
- * and by the SHA-256 of what was presented, so that neither many guesses from one place nor one guess from many go on;
- * never by a prefix, which would lock out everybody. Keys that exist are never counted: whoever has the secret of a
- * disabled key guesses nothing.
+ * Whoever presents secrets that never existed, so often in a window, gets 429 for further ones for a while. Failures
+ * are counted by address and by the SHA-256 of the secret. A secret that exists or existed is never counted or locked
+ * out, so nobody behind a shared address suffers for a neighbour.
  *
- * Shared by all shards, without locks: a table of fixed size, written by failures alone. As long as nobody is locked
- * out, a request reads one number of it. A race can cost a count, not make one up; a full set forgets who failed
- * longest ago, and who is locked out last of all.
+ * All shards share one table of fixed size without locks, and only failures touch it. A race can cost a count, not make
+ * one up. A full set forgets who failed longest ago, and who is locked out last of all.
  */
 #ifndef ROUTE_LOCKOUT_H
 #define ROUTE_LOCKOUT_H
@@ -35,5 +33,15 @@ uint64_t lockout_left_ns(const struct lockout *lockout, uint64_t id, uint64_t no
 
 /* Counts a failure. True when this one locks it out. `failures` 0 in the rules: nobody ever is. */
 bool lockout_fail(struct lockout *lockout, const struct lockout_settings *rules, uint64_t id, uint64_t now_ns);
+
+enum auth_event { AUTH_WRONG_KEY, AUTH_WRONG_ADMIN_KEY, AUTH_LOCKOUT, AUTH_EVENTS };
+enum { AUDITS_AN_HOUR = 60, AUDIT_PAUSE_S = 600 };
+
+/*
+ * Rations the audit log, for each kind of event apart: AUDITS_AN_HOUR in all, and one for an address in AUDIT_PAUSE_S.
+ * When it returns true, *skipped is how many events went without a record since the last one.
+ */
+bool lockout_may_audit(
+	struct lockout *lockout, enum auth_event event, uint64_t address, uint64_t now_ns, uint64_t *skipped);
 
 #endif

@@ -13,6 +13,7 @@ struct settings_ref {
 	const struct settings *settings;
 	void (*destroy)(struct settings_ref *ref); /* frees the struct that embeds it */
 	_Atomic uint32_t count;
+	const struct tenant_index *tenants; /* NULL in one of the file alone */
 };
 
 static inline struct settings_ref *settings_ref_borrow(struct settings_ref *ref)
@@ -30,11 +31,5 @@ static inline void settings_ref_give(struct settings_ref **ref)
 	if (given && atomic_fetch_sub_explicit(&given->count, 1, memory_order_acq_rel) == 1)
 		given->destroy(given);
 }
-
-struct tenancy_version {
-	struct settings_ref *base;
-	struct settings *settings;
-	void (*free_settings)(struct settings *settings);
-};
 
 #endif

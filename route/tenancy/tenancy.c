@@ -34,30 +34,31 @@ void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 /* ---- a change: on its way ---- */
 
-static void swap_in(struct tenancy_change *change, struct tenant_tables *tables, int *rc)
+static bool remember_secrets(struct tenancy *tenancy)
 {
-	*rc = 0;
-	if (change->before || change->after)
-		*rc = tenant_tables_swap(tables, change->kind, change->before, change->after);
-	if (*rc == 0 && change->has_override)
-		*rc = tenant_tables_set_override(tables, &change->override);
-	if (*rc == 0 && change->has_routing)
-		tables->routing = change->routing_after;
+	const struct tenant *before = tenancy->change.before, *after = tenancy->change.after;
+
+	if (tenancy->change.base)
+		return tenancy_remember_declared(tenancy, tenancy->change.base->settings);
+	if (!before || (after && memcmp(before->meta.secret_sha256, after->meta.secret_sha256, SECRET_HASH_BYTES) == 0))
+		return true;
+	return tenancy_remember_secret(tenancy, before->meta.secret_sha256);
 }
 
-static void swap_back(struct tenancy_change *change, struct tenant_tables *tables)
+static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 {
-	int rc = 0;
-
-	if (change->before || change->after)
-		rc = tenant_tables_swap(tables, change->kind, change->after, change->before);
-	assert(rc == 0); /* there is room where something was */
-	if (change->has_routing)
-		tables->routing = change->routing_before;
-	if (change->has_override && change->had_override)
-		tenant_tables_set_override(tables, &change->was);
-	else if (change->has_override)
-		tenant_tables_drop_override(tables, slice_of_string(change->override.id));
+	change->tables_before = tenant_tables_share(tables);
+	if (change->after)
+		return tenant_tables_put(tables, change->after);
+	if (change->before)
+		return trie_remove(&tables->of[change->kind], slice_of_string(change->before->id));
+	if (change->has_override)
+		return tenant_tables_set_override(tables, &change->override);
+	if (change->has_routing) {
+		stored_routing_give(&tables->routing);
+		tables->routing = stored_routing_borrow(change->routing_after);
+	}
+	return true;
 }
 
 void tenancy_drop_records(struct tenancy_change *change)
@@ -70,11 +71,13 @@ void tenancy_drop_records(struct tenancy_change *change)
 	memset(change, 0, sizeof(*change));
 }
 
-/* All of a change but what went over to the tables. */
 static void forget(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
 
+	tenant_tables_fini(&change->tables_before);
+	tenant_give(&change->after);
+	stored_routing_give(&change->routing_after);
 	settings_ref_give(&change->config);
 	settings_ref_give(&change->base);
 	tenancy_drop_records(change);
@@ -85,9 +88,8 @@ static void undo(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
 
-	swap_back(change, &tenancy->tables);
-	tenant_give(&change->after);
-	stored_routing_give(&change->routing_after);
+	tenant_tables_fini(&tenancy->tables);
+	tenancy->tables = tenant_tables_share(&change->tables_before);
 }
 
 static void finish(struct tenancy *tenancy)
@@ -100,9 +102,8 @@ static void finish(struct tenancy *tenancy)
 		tenancy_refuse(ask, 503, SLICE("not_everywhere"), NULL,
 			"The change is stored, but the gateway ran out of memory while it was put in force. Try it "
 			"again.");
-	tenant_give(&change->before);
-	stored_routing_give(&change->routing_before);
 	forget(tenancy);
+	tenancy_store_secrets(tenancy);
 	if (reload)
 		atomic_fetch_sub(&tenancy->unsettled, 1);
 	if (ask)
@@ -205,18 +206,15 @@ static bool take_spares(struct tenancy *tenancy)
 bool tenancy_begin(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
-	int rc;
 
 	assert(!tenancy->busy);
 	tenancy->busy = true;
-	swap_in(change, &tenancy->tables, &rc);
-	if (rc < 0) {
-		assert(!change->has_routing); /* which takes no memory */
-		tenant_give(&change->after);
+	if (!remember_secrets(tenancy)) {
 		forget(tenancy);
 		return false;
 	}
-	change->config = tenancy_make_config(tenancy, change->base ? change->base : tenancy->base);
+	if (apply(change, &tenancy->tables))
+		change->config = tenancy_make_config(tenancy);
 	if (!change->config || !take_spares(tenancy)) {
 		undo(tenancy);
 		forget(tenancy);
@@ -372,6 +370,7 @@ static void on_watch_timer(struct timer *timer)
 {
 	struct tenancy *tenancy = container_of(timer, struct tenancy, watch_timer);
 
+	tenancy_store_secrets(tenancy);
 	tenancy->hooks->watch(tenancy->context, &tenancy->shard, tenancy->config);
 	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + WATCH_NS);
 }
@@ -380,6 +379,7 @@ static void on_start(struct shard *shard)
 {
 	struct tenancy *tenancy = container_of(shard, struct tenancy, shard);
 
+	tenancy_store_secrets(tenancy);
 	timer_arm(&shard->timers, &tenancy->prune_timer, shard_now_ns(shard) + NS_PER_S);
 	timer_arm(&shard->timers, &tenancy->watch_timer, shard_now_ns(shard) + NS_PER_S);
 }
@@ -424,8 +424,12 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	rc = open_parts(made, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	snprintf(why, why_bytes, "out of memory");
-	made->config = tenancy_make_config(made, made->base);
+	rc = tenancy_load_secrets(made);
+	snprintf(why, why_bytes, "%s",
+		rc == -EIO ? "the stored keys cannot be read: is the disk sound?" : "out of memory");
+	if (rc < 0)
+		return rc;
+	made->config = tenancy_make_config(made);
 	if (!made->config)
 		return -ENOMEM;
 	rand_system(&shard.seed, sizeof(shard.seed));
@@ -457,6 +461,9 @@ void tenancy_close(struct tenancy *tenancy)
 	for (unsigned i = 0; tenancy->spreads && i < tenancy->shard_count; i++)
 		free(tenancy->spreads[i].spare);
 	free(tenancy->spreads);
+	free(tenancy->secrets.write);
+	trie_fini(&tenancy->secrets.known);
+	trie_fini(&tenancy->secrets.unwritten);
 	free(tenancy->pruned);
 	free(tenancy->pruned_ids);
 	free(tenancy->retention_rules.list);

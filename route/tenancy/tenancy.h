@@ -19,13 +19,21 @@
 #include "store/records.h"
 
 struct tenancy;
-struct tenancy_version;
+
+/* What a snapshot is made of. It owns `settings` and `tenants`. */
+struct tenancy_version {
+	struct settings_ref *base; /* of the file */
+	struct settings *settings;
+	void (*free_settings)(struct settings *settings);
+	struct tenant_index *tenants;
+	struct settings_ref *previous; /* NULL at the start and on a reload: anything may differ */
+	enum tenant_kind kind;
+	struct slice id;    /* of the one tenant that differs from `previous`; NULL data: none does */
+	bool same_upstream; /* `settings` point to the providers, projects and routing of `previous` */
+};
 
 /* What the tenancy needs from the rooms above it. Only configure() runs in a request shard's thread. */
 struct tenancy_hooks {
-	/* Makes a snapshot of `settings` over `base`. Takes `settings` over, also on failure. NULL: memory is out. */
-	struct settings_ref *(*make)(void *context, struct settings_ref *base, struct settings *settings,
-		void (*free_settings)(struct settings *settings));
 	/* Takes over what `version` owns, also on failure. NULL: memory is out. */
 	struct settings_ref *(*make_snapshot)(void *context, const struct tenancy_version *version);
 	struct shard *(*shard)(void *context, unsigned index);
@@ -81,6 +89,7 @@ enum { TENANCY_MESSAGE_BYTES = 512, TENANCY_PARAM_BYTES = 160, TENANCY_ADDRESS_B
 
 struct tenancy_actor { /* who asks; NULL data: the master key */
 	struct slice id, name;
+	bool anonymous; /* its authentication failed */
 	enum admin_role role;
 	struct slice request_id;
 	struct slice client_certificate; /* NULL data: none was asked for */
@@ -98,6 +107,13 @@ struct tenancy_note {
 	void (*undo)(void *asker, const struct tenancy_note *note);
 };
 
+/* TENANCY_AUDIT answers in pieces, so that other questions get their turn: ask again while `more`. It starts zeroed. */
+struct audit_progress {
+	bool more;
+	uint64_t shown, looked_at;
+	char last[ULID_TEXT_BYTES]; /* the id of the last record looked at */
+};
+
 /* The tenancy's until done() runs on `shard`; all that it points to is the asker's and stays until then. */
 struct tenancy_ask {
 	struct letter letter;
@@ -110,6 +126,7 @@ struct tenancy_ask {
 	struct slice body;        /* with BUFFER_PADDING_BYTES behind it */
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
 	struct tenancy_actor actor;
+	struct audit_progress audit;
 	/* The answer: JSON (or CSV) from malloc(), the asker's to free; or an error with its code. */
 	unsigned status;
 	bool csv;

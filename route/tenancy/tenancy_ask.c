@@ -90,7 +90,7 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 
 static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {ask->kind, tenant_item_find(tenancy->config->settings, ask->kind, ask->id)};
+	struct shown shown = {ask->kind, tenancy_item(tenancy, ask->kind, ask->id)};
 
 	if (shown.item)
 		tenancy_print_answer(tenancy, ask, 200, print_shown, &shown);
@@ -104,7 +104,7 @@ struct list_query {
 	enum tenant_kind kind;
 	struct slice workspace, team, status, cursor; /* NULL data: any */
 	unsigned limit;
-	const void **items; /* all that match, by id */
+	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
 	unsigned count;
 };
 
@@ -124,34 +124,15 @@ static bool matches(const struct tenancy *tenancy, const struct list_query *quer
 	       (same(query->team, key->team) && same(query->status, tenant_key_status(key, tenancy_wall_ns(tenancy))));
 }
 
-static int compare_ids(const void *left, const void *right, void *context)
-{
-	const struct tenant_shape *shape = context;
-
-	return strcmp(shape->id_of(*(const void *const *)left), shape->id_of(*(const void *const *)right));
-}
-
-static bool is_after(struct slice cursor, const char *id)
-{
-	size_t size = strlen(id);
-	int order = cursor.size ? memcmp(id, cursor.data, size < cursor.size ? size : cursor.size) : 1;
-
-	return order > 0 || (order == 0 && size > cursor.size);
-}
-
 static void print_list(const struct tenancy *tenancy, const void *context, struct text *text)
 {
 	const struct list_query *query = context;
 	const struct tenant_shape *shape = &tenant_shapes[query->kind];
-	unsigned first = 0, end;
+	unsigned end = query->count > query->limit ? query->limit : query->count;
 
-	while (first < query->count && query->cursor.data &&
-		!is_after(query->cursor, shape->id_of(query->items[first])))
-		first++;
-	end = query->count - first > query->limit ? first + query->limit : query->count;
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	for (unsigned i = first; i < end; i++) {
-		if (i > first)
+	for (unsigned i = 0; i < end; i++) {
+		if (i)
 			text_char(text, ',');
 		print_item(tenancy, query->kind, query->items[i], text);
 	}
@@ -226,26 +207,21 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 
 static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	const struct settings *settings = tenancy->config->settings;
 	struct list_query query = {.kind = ask->kind, .limit = LIST_DEFAULT};
-	unsigned count = tenant_count_of(settings, ask->kind);
+	struct tenant_walk walk = {.index = tenancy->config->tenants, .kind = ask->kind};
+	const void *item;
 
 	if (!read_query(ask, &query))
 		return;
-	query.items = calloc(count + 1, sizeof(void *));
-	if (!query.items) {
-		tenancy_refuse_memory(ask);
-		return;
-	}
-	for (unsigned i = 0; i < count; i++) {
-		const void *item = tenant_item_of(settings, ask->kind, i);
-
+	if (query.team.data)
+		walk = tenant_members(walk.index, ask->kind, TENANT_TEAM, query.team);
+	else if (query.workspace.data)
+		walk = tenant_members(walk.index, ask->kind, TENANT_WORKSPACE, query.workspace);
+	walk.after = query.cursor;
+	while (query.count <= query.limit && (item = tenant_walk_next(&walk)))
 		if (matches(tenancy, &query, item))
 			query.items[query.count++] = item;
-	}
-	qsort_r(query.items, query.count, sizeof(void *), compare_ids, (void *)(uintptr_t)&tenant_shapes[ask->kind]);
 	tenancy_print_answer(tenancy, ask, 200, print_list, &query);
-	free(query.items);
 }
 
 void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)

@@ -14,7 +14,9 @@
 enum {
 	AUDIT_BYTES_MAX = 3 * TENANT_ROW_BYTES_MAX,
 	AUDIT_LIST_DEFAULT = 100,
-	AUDIT_ROWS_LOOKED_AT_MAX = 100000,
+	AUDIT_ROWS_LOOKED_AT_MAX = 100000, /* for one page of JSON */
+	PIECE_ROWS = 500,
+	PIECE_BYTES = 512 * 1024, /* of rows looked at */
 	AUDIT_DAYS_LEAST = 7,
 	AUDIT_DAYS_MOST = 365,
 	PRUNED_A_WRITE = 512
@@ -23,13 +25,16 @@ enum {
 static void print_actor(const struct tenancy_actor *actor, struct text *json)
 {
 	text_literal(json, ",\"actor\":{\"kind\":");
-	text_add(json, actor->id.data ? SLICE("\"token\"") : SLICE("\"master_key\""));
+	if (actor->anonymous)
+		text_literal(json, "\"anonymous\"");
+	else
+		text_add(json, actor->id.data ? SLICE("\"token\"") : SLICE("\"master_key\""));
 	text_literal(json, ",\"id\":");
 	text_json_or_null(json, actor->id);
 	text_literal(json, ",\"name\":");
 	text_json_or_null(json, actor->name);
 	text_literal(json, ",\"role\":");
-	text_json(json, slice_of_string(role_name(actor->role)));
+	text_json_or_null(json, slice_of_string(actor->anonymous ? NULL : role_name(actor->role)));
 	if (actor->client_certificate.data) {
 		text_literal(json, ",\"client_certificate\":");
 		text_json(json, actor->client_certificate);
@@ -111,9 +116,10 @@ struct audit_page {
 	struct tenancy *tenancy;
 	struct slice action, object, workspace; /* NULL data: any */
 	struct slice cursor;
-	unsigned limit, count, looked_at;
-	bool csv, more, failed;
-	char last[ULID_TEXT_BYTES]; /* of the last row shown or looked at */
+	unsigned limit; /* 0: none */
+	struct audit_progress *progress;
+	size_t rows, bytes; /* looked at for this piece */
+	bool csv, has_next_page, failed;
 	struct text text;
 };
 
@@ -179,29 +185,34 @@ static bool is_wanted(const struct audit_page *page, struct slice wanted, struct
 static bool tell_page(void *context, struct slice id, struct slice row)
 {
 	struct audit_page *page = context;
+	struct audit_progress *progress = page->progress;
 	char *copy = NULL;
 	bool parsed;
 
 	if (id.size != ULID_TEXT_BYTES || slice_equal(id, page->cursor))
 		return true;
-	if (page->count == page->limit || ++page->looked_at > AUDIT_ROWS_LOOKED_AT_MAX) {
-		page->more = true;
+	page->has_next_page = (page->limit && progress->shown == page->limit) ||
+			      (!page->csv && progress->looked_at == AUDIT_ROWS_LOOKED_AT_MAX);
+	progress->more = !page->has_next_page && (page->rows == PIECE_ROWS || page->bytes >= PIECE_BYTES);
+	if (page->has_next_page || progress->more)
 		return false;
-	}
+	progress->looked_at++;
+	page->rows++;
+	page->bytes += row.size;
 	parsed = parse_row(page->tenancy->json, row, &copy);
 	if (parsed && is_wanted(page, page->action, SLICE("action")) &&
 		is_wanted(page, page->object, SLICE("object")) &&
 		is_wanted(page, page->workspace, SLICE("workspace"))) {
 		if (page->csv)
 			add_csv(page);
-		else if (page->count)
+		else if (progress->shown)
 			text_char(&page->text, ',');
 		if (!page->csv)
 			text_add(&page->text, row);
-		page->count++;
+		progress->shown++;
 	}
 	free(copy);
-	memcpy(page->last, id.data, ULID_TEXT_BYTES);
+	memcpy(progress->last, id.data, ULID_TEXT_BYTES);
 	page->failed = page->failed || !parsed;
 	return !page->text.full;
 }
@@ -237,52 +248,51 @@ static bool read_query(struct tenancy_ask *ask, struct audit_page *page)
 	return false;
 }
 
-static int print_page(struct audit_page *page)
+static int print_piece(struct audit_page *page)
 {
+	const struct audit_progress before = *page->progress;
 	int rc;
 
-	page->count = page->looked_at = 0;
-	page->more = false;
-	text_add(&page->text,
-		page->csv ? slice_of(csv_head, sizeof(csv_head) - 1) : SLICE("{\"object\":\"list\",\"data\":["));
+	if (before.more)
+		page->cursor = slice_of(before.last, sizeof(before.last));
+	else
+		text_string(&page->text, page->csv ? csv_head : "{\"object\":\"list\",\"data\":[");
+	page->progress->more = false;
 	rc = records_read(page->tenancy->store, RECORDS_AUDIT, page->cursor, true, tell_page, page);
-	if (page->csv)
+	page->cursor = SLICE_NONE;
+	if (page->csv || page->progress->more)
 		return rc;
 	text_literal(&page->text, "],\"next_cursor\":");
-	if (page->more)
-		text_json(&page->text, slice_of(page->last, sizeof(page->last)));
-	else
-		text_literal(&page->text, "null");
+	text_json_or_null(
+		&page->text, page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
 	text_char(&page->text, '}');
 	return rc;
 }
 
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct audit_page page = {.tenancy = tenancy, .limit = AUDIT_LIST_DEFAULT};
-	int rc = -ENOMEM;
+	const size_t capacity = (size_t)2 * (PIECE_BYTES + AUDIT_BYTES_MAX); /* CSV doubles the quotes */
+	struct audit_page page = {.tenancy = tenancy, .progress = &ask->audit};
 
-	ask->code = slice_of(NULL, 0);
+	ask->code = SLICE_NONE;
 	if (!read_query(ask, &page))
 		return;
-	for (size_t capacity = 65536; capacity <= (size_t)64 << 20; capacity *= 4) {
-		page.text = text_over(malloc(capacity), capacity);
-		if (!page.text.data)
-			break;
-		rc = print_page(&page);
-		if (rc == 0 && !page.text.full && !page.failed) {
-			ask->status = 200;
-			ask->csv = page.csv;
-			ask->answer = page.text.data;
-			ask->answer_bytes = page.text.size;
-			return;
-		}
-		free(page.text.data);
-		if (rc < 0 || page.failed)
-			break;
+	if (!page.limit && !page.csv)
+		page.limit = AUDIT_LIST_DEFAULT;
+	ask->answer = malloc(capacity);
+	if (!ask->answer) {
+		tenancy_refuse_memory(ask);
+		return;
 	}
-	tenancy_refuse(ask, 503, rc == -EIO || page.failed ? SLICE("store_failed") : SLICE("out_of_memory"), NULL,
-		"The audit log could not be read. Ask for fewer records with limit, or try again in a moment.");
+	page.text = text_over(ask->answer, capacity);
+	if (print_piece(&page) < 0 || page.text.full || page.failed) {
+		tenancy_refuse(ask, 503, SLICE("store_failed"), NULL,
+			"The audit log could not be read. Try again in a moment.");
+		return;
+	}
+	ask->status = 200;
+	ask->csv = page.csv;
+	ask->answer_bytes = page.text.size;
 }
 
 /* ---- its retention ---- */
@@ -296,7 +306,7 @@ struct pruning {
 static uint64_t kept_days(const struct tenancy *tenancy, struct slice workspace)
 {
 	const struct workspace_settings *found =
-		workspace.data ? tenant_item_find(tenancy->config->settings, TENANT_WORKSPACE, workspace) : NULL;
+		workspace.data ? tenancy_item(tenancy, TENANT_WORKSPACE, workspace) : NULL;
 
 	return found ? found->audit_days : AUDIT_DAYS_MOST;
 }

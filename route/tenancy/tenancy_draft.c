@@ -4,6 +4,7 @@
  */
 #include "route/tenancy/tenancy_draft.h"
 
+#include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
 #include "route/settings/webhook_rule.h"
 #include "route/tenancy/connection.h"
@@ -190,7 +191,7 @@ struct tenant *draft_read_tenant(struct draft *d, const struct config_node *tree
 
 static bool check_workspace(struct draft *d, const char *workspace)
 {
-	if (tenant_item_find(draft_settings(d), TENANT_WORKSPACE, slice_of_string(workspace)))
+	if (tenancy_item(d->tenancy, TENANT_WORKSPACE, slice_of_string(workspace)))
 		return true;
 	return draft_refuse(
 		d, 400, SLICE("invalid_value"), "workspace", "workspace: there is no workspace \"%s\"", workspace);
@@ -204,6 +205,17 @@ static bool check_expiry(struct draft *d, uint64_t expires_ns, uint64_t before_n
 		"expires_at lies in the past (expected a time to come, or null)");
 }
 
+static bool check_preferences(struct draft *d, const struct routing_preferences *preferences)
+{
+	struct endpoint_complaint complaint;
+	char param[TENANCY_PARAM_BYTES];
+
+	if (settings_check_preferences(draft_settings(d), preferences, &complaint))
+		return true;
+	snprintf(param, sizeof(param), "routing.%s", complaint.member);
+	return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, complaint.message);
+}
+
 static bool check_key(struct draft *d, const struct key_settings *key, const struct key_settings *before)
 {
 	const struct team_settings *team;
@@ -213,7 +225,7 @@ static bool check_key(struct draft *d, const struct key_settings *key, const str
 		return false;
 	if (!key->team)
 		return true;
-	team = tenant_item_find(draft_settings(d), TENANT_TEAM, slice_of_string(key->team));
+	team = tenancy_item(d->tenancy, TENANT_TEAM, slice_of_string(key->team));
 	if (!team)
 		return draft_refuse(d, 400, SLICE("invalid_value"), "team", "team: there is no team \"%s\"", key->team);
 	if (strcmp(team->workspace, key->workspace) == 0)
@@ -307,11 +319,12 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 
 	switch (tenant->kind) {
 	case TENANT_KEY:
-		return check_key(d, &tenant->item.key, before);
+		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing);
 	case TENANT_TEAM:
 		return check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
-		return check_workspace_fields(d, &tenant->item.workspace);
+		return check_workspace_fields(d, &tenant->item.workspace) &&
+		       check_preferences(d, &tenant->item.workspace.routing);
 	case TENANT_TOKEN:
 		return check_expiry(d, token->expires_at_ns,
 			before ? ((const struct admin_token_settings *)before)->expires_at_ns : 0);
@@ -375,28 +388,25 @@ bool draft_check_unchanged(struct draft *d, const struct tenant *tenant, const v
 /* The first that would be left without it. */
 bool draft_is_used(struct draft *d, const char *id)
 {
-	const struct settings *settings = draft_settings(d);
-	bool team = d->ask->kind == TENANT_TEAM;
+	static const struct {
+		enum tenant_kind kind;
+		const char *name, *remedy;
+	} members[] = {{TENANT_KEY, "Key", "revoke"}, {TENANT_TEAM, "Team", "remove"},
+		{TENANT_CONNECTION, "Connection", "remove"}, {TENANT_PROJECT, "Project", "remove"}};
 
-	for (unsigned i = 0; i < settings->key_count; i++) {
-		const struct key_settings *key = &settings->keys[i];
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		struct tenant_walk walk =
+			tenant_members(d->tenancy->config->tenants, members[i].kind, d->ask->kind, slice_of_string(id));
+		const void *item;
 
-		if (!key->revoked_at_ns && draft_same_text(team ? key->team : key->workspace, id))
-			return !draft_refuse(d, 409, SLICE("in_use"), NULL,
-				"Key %s belongs to this %s: revoke it first.", key->id, d->shape->name);
+		while ((item = tenant_walk_next(&walk))) {
+			if (walk.kind == TENANT_KEY && ((const struct key_settings *)item)->revoked_at_ns)
+				continue;
+			draft_refuse(d, 409, SLICE("in_use"), NULL, "%s %s belongs to this %s: %s it first.",
+				members[i].name, tenant_shapes[walk.kind].id_of(item), d->shape->name,
+				members[i].remedy);
+			return true;
+		}
 	}
-	for (unsigned i = 0; !team && i < settings->team_count; i++)
-		if (draft_same_text(settings->teams[i].workspace, id))
-			return !draft_refuse(d, 409, SLICE("in_use"), NULL,
-				"Team %s belongs to this workspace: remove it first.", settings->teams[i].id);
-	for (unsigned i = 0; !team && i < settings->connection_count; i++)
-		if (draft_same_text(settings->connections[i].workspace, id))
-			return !draft_refuse(d, 409, SLICE("in_use"), NULL,
-				"Connection %s belongs to this workspace: remove it first.",
-				settings->connections[i].id);
-	for (unsigned i = 0; !team && i < settings->project_count; i++)
-		if (draft_same_text(settings->projects[i].workspace, id))
-			return !draft_refuse(d, 409, SLICE("in_use"), NULL,
-				"Project %s belongs to this workspace: remove it first.", settings->projects[i].id);
 	return false;
 }

@@ -85,7 +85,7 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 
 void tenancy_show_endpoints(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {tenant_item_find(tenancy->config->settings, TENANT_PROJECT, ask->id), ask->part};
+	struct shown shown = {tenancy_item(tenancy, TENANT_PROJECT, ask->id), ask->part};
 
 	if (!shown.project)
 		tenancy_refuse_unknown(ask);

@@ -5,30 +5,10 @@
 #include "core/shard.h"
 #include "proto/json/json.h"
 #include "route/tenancy/keys.h"
-#include "route/tenancy/stored_routing.h"
 #include "route/tenancy/tenancy.h"
+#include "route/tenancy/tenancy_tables.h"
 #include "store/retention.h"
 #include "store/store.h"
-
-/* What an operator said of a declared key: stored, and stronger than the configuration. */
-struct tenant_override {
-	char id[sizeof(((struct key_settings *)NULL)->id)];
-	bool disabled;
-	uint64_t revoked_ns, updated_ns;
-};
-
-/* Stored tenants of a kind, by id. */
-struct tenant_list {
-	struct tenant **items;
-	unsigned count, capacity;
-};
-
-struct tenant_tables {
-	struct tenant_list of[TENANT_KINDS];
-	struct tenant_override *overrides;
-	unsigned override_count, override_capacity;
-	struct stored_routing *routing; /* NULL: nothing was ever said */
-};
 
 /* On its way to one shard and back. */
 struct tenancy_spread {
@@ -47,17 +27,18 @@ struct tenancy_change {
 	enum tenant_kind kind;
 	/* Stored; before NULL: new, after NULL: it goes. Both NULL: an override, routing, or a reload. */
 	struct tenant *before, *after;
-	struct tenant_override was, override; /* with has_override */
-	bool has_override, had_override;
+	struct tenant_override override; /* with has_override */
+	bool has_override;
 	bool has_routing;
-	struct stored_routing *routing_before, *routing_after; /* with has_routing */
-	struct settings_ref *config;                           /* with the change; until it is current */
-	struct settings_ref *base;                             /* of a reload */
+	struct stored_routing *routing_after; /* with has_routing */
+	struct settings_ref *config;          /* with the change; until it is current */
+	struct settings_ref *base;            /* of a reload */
 	struct record records[CHANGE_RECORDS];
 	char *memory[CHANGE_RECORDS];
 	char record_ids[CHANGE_RECORDS][RECORD_ID_BYTES_MAX];
 	unsigned record_count;
-	bool note; /* an audit record alone: nothing has to reach the shards */
+	struct tenant_tables tables_before; /* to go back to */
+	bool note;                          /* an audit record alone: nothing has to reach the shards */
 	int result;
 };
 
@@ -69,6 +50,11 @@ struct tenancy {
 	void *context;                      /* of the hooks */
 	struct settings_ref *base, *config; /* declared; current */
 	struct tenant_tables tables;
+	struct {
+		struct trie known;           /* by SHA-256, without values */
+		struct trie unwritten;       /* records, by table and id */
+		struct secrets_write *write; /* NULL: none is under way */
+	} secrets;
 	struct json_parser *json;
 	struct list asks;
 	struct list reloads; /* of struct reload_message; they go first */
@@ -95,24 +81,23 @@ struct tenancy {
 	bool running;
 };
 
-/* tenancy_tables.c */
-int tenant_tables_load(
-	struct tenant_tables *tables, const struct store *store, struct json_parser *json, char *why, size_t why_bytes);
-void tenant_tables_fini(struct tenant_tables *tables);
-struct tenant *tenant_tables_find(const struct tenant_tables *tables, enum tenant_kind kind, struct slice id);
-const struct tenant_override *tenant_tables_override(const struct tenant_tables *tables, struct slice id);
-/* Puts `after` where `before` was; either may be NULL. 0, -ENOMEM (never without `after`, or with both). */
-int tenant_tables_swap(
-	struct tenant_tables *tables, enum tenant_kind kind, struct tenant *before, struct tenant *after);
-int tenant_tables_set_override(struct tenant_tables *tables, const struct tenant_override *override);
-void tenant_tables_drop_override(struct tenant_tables *tables, struct slice id);
-void tenant_override_print(const struct tenant_override *override, struct text *json);
+/* The current settings of that id. NULL: none. */
+static inline const void *tenancy_item(const struct tenancy *tenancy, enum tenant_kind kind, struct slice id)
+{
+	return tenant_index_item(tenancy->config->tenants, kind, id);
+}
 
-/* The stored one of that id, unless the configuration declares one since, which counts then. NULL: none. */
+/* tenancy_version.c: the stored one of that id, unless the configuration declares one since. NULL: none. */
 struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind kind, struct slice id);
 
-/* A configuration of these over `base`. NULL: memory is out. */
-struct settings_ref *tenancy_make_config(struct tenancy *tenancy, struct settings_ref *base);
+/* A configuration with the tables as they are: the first, or the one after tenancy->change. NULL: memory is out. */
+struct settings_ref *tenancy_make_config(struct tenancy *tenancy);
+
+/* tenancy_secrets.c: false when memory is out. */
+int tenancy_load_secrets(struct tenancy *tenancy);
+bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *base);
+bool tenancy_remember_secret(struct tenancy *tenancy, const uint8_t *sha256);
+void tenancy_store_secrets(struct tenancy *tenancy); /* in the background; what fails is left for the next call */
 
 /* tenancy.c: the rest of a change that was checked. False: refused, for lack of memory. */
 bool tenancy_begin(struct tenancy *tenancy);

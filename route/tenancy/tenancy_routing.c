@@ -90,8 +90,7 @@ static bool commit(struct draft *d, struct stored_routing *after, const struct s
 	struct stored_routing *before = d->tenancy->tables.routing;
 	bool stored;
 
-	*change = (struct tenancy_change){
-		.ask = d->ask, .has_routing = true, .routing_before = before, .routing_after = after};
+	*change = (struct tenancy_change){.ask = d->ask, .has_routing = true, .routing_after = after};
 	stored = add_records(d, before, after);
 	if (!stored || !tenancy_print_answer(d->tenancy, d->ask, 200, print_shown, shown)) {
 		tenancy_drop_records(change);

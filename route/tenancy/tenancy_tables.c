@@ -1,130 +1,55 @@
-/* The stored tenants in memory, and settings that hold them beside what the configuration declares. */
-#include "route/tenancy/tenancy_internal.h"
+/* See tenancy_tables.h. */
+#include "route/tenancy/tenancy_tables.h"
 #include "route/tenancy/connection.h"
 
 #include "core/schema.h"
 #include "route/settings/settings_tables.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Where `id` is, or would be. */
-static unsigned place_of(const struct tenant_list *list, struct slice id, bool *found)
+bool tenant_tables_put(struct tenant_tables *tables, struct tenant *tenant)
 {
-	unsigned low = 0, high = list->count;
-
-	*found = false;
-	while (low < high) {
-		unsigned middle = low + (high - low) / 2;
-		struct slice there = slice_of_string(list->items[middle]->id);
-		int order = memcmp(there.data, id.data, there.size < id.size ? there.size : id.size);
-
-		if (order == 0)
-			order = there.size < id.size ? -1 : there.size > id.size;
-		if (order == 0) {
-			*found = true;
-			return middle;
-		}
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-struct tenant *tenant_tables_find(const struct tenant_tables *tables, enum tenant_kind kind, struct slice id)
-{
-	const struct tenant_list *list = &tables->of[kind];
-	bool found;
-	unsigned place = place_of(list, id, &found);
-
-	return found ? list->items[place] : NULL;
-}
-
-static int insert(struct tenant_list *list, struct tenant *tenant)
-{
-	unsigned capacity = list->capacity ? 2 * list->capacity : 16, place;
-	struct tenant **larger;
-	bool found;
-
-	if (list->count == list->capacity) {
-		larger = realloc(list->items, capacity * sizeof(struct tenant *));
-		if (!larger)
-			return -ENOMEM;
-		list->items = larger;
-		list->capacity = capacity;
-	}
-	place = place_of(list, slice_of_string(tenant->id), &found);
-	assert(!found);
-	memmove(list->items + place + 1, list->items + place, (list->count - place) * sizeof(struct tenant *));
-	list->items[place] = tenant;
-	list->count++;
-	return 0;
-}
-
-int tenant_tables_swap(struct tenant_tables *tables, enum tenant_kind kind, struct tenant *before, struct tenant *after)
-{
-	struct tenant_list *list = &tables->of[kind];
-	unsigned place;
-	bool found;
-
-	assert(before || after);
-	if (!before)
-		return insert(list, after);
-	place = place_of(list, slice_of_string(before->id), &found);
-	assert(found);
-	if (after) {
-		list->items[place] = after;
-		return 0;
-	}
-	list->count--;
-	memmove(list->items + place, list->items + place + 1, (list->count - place) * sizeof(struct tenant *));
-	return 0;
+	return trie_put(&tables->of[tenant->kind], slice_of_string(tenant->id), tenant_borrow(tenant), tenant_release);
 }
 
 /* ---- overrides ---- */
 
-static struct tenant_override *find_override(const struct tenant_tables *tables, struct slice id)
+/* A revocation is final; otherwise the later word counts. Either may be NULL. */
+static const struct tenant_override *stronger(const struct tenant_override *a, const struct tenant_override *b)
 {
-	for (unsigned i = 0; i < tables->override_count; i++)
-		if (slice_equal(slice_of_string(tables->overrides[i].id), id))
-			return &tables->overrides[i];
-	return NULL;
+	if (!a || !b)
+		return a ? a : b;
+	if (a->revoked_ns || b->revoked_ns)
+		return a->revoked_ns ? a : b;
+	return a->updated_ns >= b->updated_ns ? a : b;
 }
 
-const struct tenant_override *tenant_tables_override(const struct tenant_tables *tables, struct slice id)
+const struct tenant_override *tenant_tables_override(const struct tenant_tables *tables, const struct key_settings *key)
 {
-	return find_override(tables, id);
+	return stronger(trie_get(&tables->overrides, slice_of_string(key->id)),
+		trie_get(&tables->overrides_by_secret, secret_hash_slice(key->secret_sha256)));
 }
 
-int tenant_tables_set_override(struct tenant_tables *tables, const struct tenant_override *override)
+static bool put_override(struct trie *trie, struct slice name, const struct tenant_override *override)
 {
-	struct tenant_override *there = find_override(tables, slice_of_string(override->id)), *larger;
-	unsigned capacity = tables->override_capacity ? 2 * tables->override_capacity : 16;
+	struct tenant_override *copy = malloc(sizeof(*copy));
 
-	if (!there && tables->override_count == tables->override_capacity) {
-		larger = realloc(tables->overrides, capacity * sizeof(*larger));
-		if (!larger)
-			return -ENOMEM;
-		tables->overrides = larger;
-		tables->override_capacity = capacity;
-	}
-	if (!there)
-		there = &tables->overrides[tables->override_count++];
-	*there = *override;
-	return 0;
+	if (!copy)
+		return false;
+	*copy = *override;
+	return trie_put(trie, name, copy, free);
 }
 
-void tenant_tables_drop_override(struct tenant_tables *tables, struct slice id)
+bool tenant_tables_set_override(struct tenant_tables *tables, const struct tenant_override *override)
 {
-	struct tenant_override *there = find_override(tables, id);
+	struct slice secret = secret_hash_slice(override->secret_sha256);
 
-	if (there)
-		*there = tables->overrides[--tables->override_count];
+	return put_override(&tables->overrides_by_secret, secret,
+		       stronger(override, trie_get(&tables->overrides_by_secret, secret))) &&
+	       put_override(&tables->overrides, slice_of_string(override->id), override);
 }
 
 static const struct schema_field override_fields[] = {
@@ -139,6 +64,13 @@ static const struct schema_field override_fields[] = {
 		MEMBER(struct tenant_override, updated_ns),
 		.max = INT64_MAX,
 		.fallback = "0"},
+	{.name = "secret_sha256",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct tenant_override, secret_sha256),
+		.parse = parse_sha256_hex,
+		.print = print_sha256,
+		.expected = EXPECTED_SHA256,
+		.secret = true},
 };
 static const struct schema override_schema = SCHEMA(override_fields);
 
@@ -207,6 +139,7 @@ static bool load_tenant(void *context, struct slice id, struct slice row)
 	struct loading *loading = context;
 	char *copy = json_config_pad(row);
 	struct tenant *tenant;
+	bool good;
 
 	if (!copy)
 		return fail_at(loading, id, -ENOMEM);
@@ -215,10 +148,9 @@ static bool load_tenant(void *context, struct slice id, struct slice row)
 	free(copy);
 	if (!tenant)
 		return fail_at(loading, id, -EBADMSG);
-	if (insert(&loading->tables->of[loading->kind], tenant) == 0)
-		return true;
+	good = tenant_tables_put(loading->tables, tenant);
 	tenant_give(&tenant);
-	return fail_at(loading, id, -ENOMEM);
+	return good ? true : fail_at(loading, id, -ENOMEM);
 }
 
 static bool load_override(void *context, struct slice id, struct slice row)
@@ -231,7 +163,7 @@ static bool load_override(void *context, struct slice id, struct slice row)
 	free(copy);
 	if (!good)
 		return fail_at(loading, id, -EBADMSG);
-	return tenant_tables_set_override(loading->tables, &override) == 0 || fail_at(loading, id, -ENOMEM);
+	return tenant_tables_set_override(loading->tables, &override) ? true : fail_at(loading, id, -ENOMEM);
 }
 
 static bool load_routing(void *context, struct slice id, struct slice row)
@@ -250,10 +182,10 @@ static bool load_routing(void *context, struct slice id, struct slice row)
 /* Who has another TOLLGATE_KEK than the one that they are sealed under is told at once. */
 static int load_connection_keys(struct loading *loading, const struct store *store)
 {
-	const struct tenant_list *list = &loading->tables->of[TENANT_CONNECTION];
+	const struct trie *list = &loading->tables->of[TENANT_CONNECTION];
 
-	for (unsigned i = 0; i < list->count; i++) {
-		struct tenant *tenant = list->items[i];
+	for (const struct trie_entry *at = trie_first(list); at; at = trie_after(list, at->name)) {
+		struct tenant *tenant = at->value;
 		struct connection_settings *connection = &tenant->item.connection;
 		char *value = NULL;
 		size_t size = 0;
@@ -299,198 +231,22 @@ int tenant_tables_load(
 	return load_connection_keys(&loading, store);
 }
 
-void tenant_tables_fini(struct tenant_tables *tables)
+struct tenant_tables tenant_tables_share(const struct tenant_tables *tables)
 {
-	for (unsigned kind = 0; kind < TENANT_KINDS; kind++) {
-		for (unsigned i = 0; i < tables->of[kind].count; i++)
-			tenant_give(&tables->of[kind].items[i]);
-		free(tables->of[kind].items);
-	}
-	free(tables->overrides);
-	stored_routing_give(&tables->routing);
-}
-
-/* ---- settings of both ---- */
-
-/* Settings whose lists of tenants are its own; the rest is the base's. */
-struct merged {
-	struct settings settings; /* first: merged_free() gets its address */
-	unsigned tenant_count;
-	struct tenant **tenants;                  /* whose texts the lists refer to */
-	struct stored_routing *routing;           /* whose texts routing refers to; NULL: the base's alone */
-	struct credential_settings **credentials; /* by the provider's index; NULL: the base's. NULL: all are */
-};
-
-static void merged_free(struct settings *settings)
-{
-	struct merged *merged = (struct merged *)settings;
+	struct tenant_tables version = {.overrides = trie_share(&tables->overrides),
+		.overrides_by_secret = trie_share(&tables->overrides_by_secret),
+		.routing = stored_routing_borrow(tables->routing)};
 
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
-		free(*(void **)(void *)((char *)settings + tenant_shapes[kind].list_at));
-	if (merged->credentials) {
-		for (unsigned i = 0; i < settings->provider_count; i++)
-			free(merged->credentials[i]);
-		free(merged->credentials);
-		free(settings->providers);
-	}
-	for (unsigned i = 0; i < merged->tenant_count; i++)
-		tenant_give(&merged->tenants[i]);
-	free(merged->tenants);
-	stored_routing_give(&merged->routing);
-	free(merged);
+		version.of[kind] = trie_share(&tables->of[kind]);
+	return version;
 }
 
-/* The one workspace that is there without being declared gives way to a stored one; what is declared does not. */
-static bool gives_way(enum tenant_kind kind, const void *declared)
+void tenant_tables_fini(struct tenant_tables *tables)
 {
-	return kind == TENANT_WORKSPACE && ((const struct workspace_settings *)declared)->built_in;
-}
-
-static bool is_current(const struct settings *base, const struct tenant *tenant)
-{
-	const void *same = tenant_item_find(base, tenant->kind, slice_of_string(tenant->id));
-
-	return !same || gives_way(tenant->kind, same);
-}
-
-struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind kind, struct slice id)
-{
-	struct tenant *tenant = tenant_tables_find(&tenancy->tables, kind, id);
-
-	return tenant && is_current(tenancy->base->settings, tenant) ? tenant : NULL;
-}
-
-static bool merge_kind(
-	struct merged *merged, const struct settings *base, const struct tenant_tables *tables, enum tenant_kind kind)
-{
-	const struct tenant_shape *shape = &tenant_shapes[kind];
-	const struct tenant_list *stored = &tables->of[kind];
-	unsigned declared = tenant_count_of(base, kind), count = 0;
-	char *list = calloc(declared + stored->count + 1, shape->item_bytes);
-
-	*(char **)(void *)((char *)&merged->settings + shape->list_at) = list;
-	if (!list)
-		return false;
-	for (unsigned i = 0; i < declared; i++) {
-		const void *item = tenant_item_of(base, kind, i);
-
-		if (!gives_way(kind, item) || !tenant_tables_find(tables, kind, slice_of_string(shape->id_of(item))))
-			memcpy(list + count++ * shape->item_bytes, item, shape->item_bytes);
-	}
-	for (unsigned i = 0; i < stored->count; i++) {
-		struct tenant *tenant = stored->items[i];
-
-		if (!is_current(base, tenant))
-			continue; /* declared since */
-		memcpy(list + count++ * shape->item_bytes, &tenant->item, shape->item_bytes);
-		merged->tenants[merged->tenant_count++] = tenant_borrow(tenant);
-	}
-	*(unsigned *)(void *)((char *)&merged->settings + shape->count_at) = count;
-	return true;
-}
-
-/* A key whose workspace or team has left the configuration is as good as revoked until that is back. */
-static void settle_keys(struct settings *settings, const struct tenant_tables *tables)
-{
-	for (unsigned i = 0; i < settings->key_count; i++) {
-		struct key_settings *key = &settings->keys[i];
-		const struct tenant_override *override = find_override(tables, slice_of_string(key->id));
-
-		if (override) {
-			key->disabled = override->disabled;
-			key->revoked_at_ns = override->revoked_ns;
-		}
-		key->home = tenant_item_find(settings, TENANT_WORKSPACE, slice_of_string(key->workspace));
-		if (!key->home || (key->team && !tenant_item_find(settings, TENANT_TEAM, slice_of_string(key->team))))
-			key->disabled = true;
-	}
-}
-
-static unsigned connections_at(const struct settings *settings, const char *provider)
-{
-	unsigned count = 0;
-
-	for (unsigned i = 0; i < settings->connection_count; i++)
-		count += !settings->connections[i].disabled && strcmp(settings->connections[i].provider, provider) == 0;
-	return count;
-}
-
-/* Behind the provider's own credentials, those of workspaces. */
-static bool extend_provider(struct merged *merged, const struct settings *base, unsigned index)
-{
-	struct settings *settings = &merged->settings;
-	struct provider_settings *provider = &settings->providers[index];
-	unsigned more = connections_at(settings, provider->name), count = base->providers[index].credential_count;
-	struct credential_settings *list;
-
-	if (!more)
-		return true;
-	list = merged->credentials[index] = calloc(count + more, sizeof(*list));
-	if (!list)
-		return false;
-	if (count)
-		memcpy(list, base->providers[index].credentials, count * sizeof(*list));
-	for (unsigned i = 0; i < settings->connection_count; i++) {
-		const struct connection_settings *connection = &settings->connections[i];
-
-		if (!connection->disabled && strcmp(connection->provider, provider->name) == 0)
-			list[count++] = connection_credential(connection);
-	}
-	provider->credentials = list;
-	provider->credential_count = count;
-	return true;
-}
-
-static bool merge_connections(struct merged *merged, const struct settings *base)
-{
-	struct settings *settings = &merged->settings;
-
-	if (!settings->connection_count)
-		return true;
-	merged->credentials = calloc(base->provider_count + 1, sizeof(struct credential_settings *));
-	if (!merged->credentials)
-		return false;
-	settings->providers = calloc(base->provider_count + 1, sizeof(*settings->providers));
-	if (!settings->providers) {
-		free(merged->credentials);
-		merged->credentials = NULL;
-		return false;
-	}
-	if (base->provider_count)
-		memcpy(settings->providers, base->providers, base->provider_count * sizeof(*settings->providers));
-	for (unsigned i = 0; i < base->provider_count; i++)
-		if (!extend_provider(merged, base, i))
-			return false;
-	return true;
-}
-
-struct settings_ref *tenancy_make_config(struct tenancy *tenancy, struct settings_ref *base)
-{
-	struct merged *merged = calloc(1, sizeof(*merged));
-	unsigned stored = 0;
-	bool good;
-
-	if (!merged)
-		return NULL;
-	merged->settings = *base->settings;
-	for (unsigned kind = 0; kind < TENANT_KINDS; kind++) {
-		*(void **)(void *)((char *)&merged->settings + tenant_shapes[kind].list_at) = NULL;
-		stored += tenancy->tables.of[kind].count;
-	}
-	merged->tenants = calloc(stored + 1, sizeof(struct tenant *));
-	good = merged->tenants;
-	for (unsigned kind = 0; good && kind < TENANT_KINDS; kind++)
-		good = merge_kind(merged, base->settings, &tenancy->tables, kind);
-	good = good && merge_connections(merged, base->settings);
-	if (!good) {
-		merged_free(&merged->settings);
-		return NULL;
-	}
-	settle_keys(&merged->settings, &tenancy->tables);
-	merged->routing = stored_routing_borrow(tenancy->tables.routing);
-	stored_routing_apply(merged->routing, &merged->settings);
-	if (tenancy->hooks->make_snapshot)
-		return tenancy->hooks->make_snapshot(
-			tenancy->context, &(struct tenancy_version){base, &merged->settings, merged_free});
-	return tenancy->hooks->make(tenancy->context, base, &merged->settings, merged_free);
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
+		trie_fini(&tables->of[kind]);
+	trie_fini(&tables->overrides);
+	trie_fini(&tables->overrides_by_secret);
+	stored_routing_give(&tables->routing);
 }

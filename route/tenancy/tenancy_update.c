@@ -11,7 +11,8 @@
 
 enum {
 	OBJECT_BYTES_MAX = TENANT_ROW_BYTES_MAX,
-	TENANTS_MAX = 100000, /* of a kind; each change makes their index anew */
+	KEYS_MAX = 2000000,   /* all of them are in memory */
+	TENANTS_MAX = 100000, /* of each other kind */
 	OVERLAP_DEFAULT_S = 86400,
 	OVERLAP_MAX_S = 30 * 86400,
 };
@@ -170,7 +171,7 @@ static bool take_id(struct draft *d, struct tenant *tenant)
 {
 	const char *id = d->shape->id_of(&tenant->item);
 
-	if (tenant_item_find(draft_settings(d), tenant->kind, slice_of_string(id)))
+	if (tenancy_item(d->tenancy, tenant->kind, slice_of_string(id)))
 		return draft_refuse(
 			d, 409, SLICE("already_exists"), "id", "There is a %s \"%s\" already.", d->shape->name, id);
 	assert(strlen(id) <= TENANT_ID_BYTES_MAX); /* check_name */
@@ -187,11 +188,13 @@ static bool seal_connection(struct draft *d, struct tenant *tenant)
 
 static bool prepare_new(struct draft *d, struct tenant *tenant)
 {
+	unsigned most = tenant->kind == TENANT_KEY ? KEYS_MAX : TENANTS_MAX;
+
 	if (!draft_check(d, tenant, NULL))
 		return false;
-	if (d->tenancy->tables.of[tenant->kind].count >= TENANTS_MAX)
+	if (d->tenancy->tables.of[tenant->kind].count >= most)
 		return draft_refuse(d, 409, SLICE("too_many"), NULL,
-			"There are %d %ss already (expected at most as many).", TENANTS_MAX, d->shape->name);
+			"There are %u %ss already (expected at most as many).", most, d->shape->name);
 	touch(d, tenant, NULL);
 	if (!draft_guard_webhooks(d, tenant, NULL))
 		return false;
@@ -229,16 +232,17 @@ static bool commit_override(
 	struct draft *d, const char *verb, const struct key_settings *before, struct key_settings *after)
 {
 	struct tenancy_change *change = &d->tenancy->change;
-	const struct tenant_override *was = tenant_tables_override(&d->tenancy->tables, slice_of_string(before->id));
+	const struct tenant_override *was = tenant_tables_override(&d->tenancy->tables, before);
 	struct text row = text_over(malloc(OBJECT_BYTES_MAX), OBJECT_BYTES_MAX);
 	bool good;
 
-	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .has_override = true, .had_override = was};
-	if (was)
-		change->was = *was;
+	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .has_override = true};
 	change->override = (struct tenant_override){.disabled = after->disabled,
 		.revoked_ns = after->revoked_at_ns,
 		.updated_ns = tenancy_wall_ns(d->tenancy)};
+	if (was && was->updated_ns >= change->override.updated_ns) /* the clock was set back */
+		change->override.updated_ns = was->updated_ns + 1;
+	memcpy(change->override.secret_sha256, before->secret_sha256, SECRET_HASH_BYTES);
 	memcpy(change->override.id, before->id, sizeof(before->id));
 	if (row.data)
 		tenant_override_print(&change->override, &row);
@@ -462,7 +466,7 @@ static bool work(struct draft *d)
 		return draft_change_routing(d);
 	if (ask->verb == TENANCY_CREATE)
 		return create(d);
-	item = tenant_item_find(draft_settings(d), ask->kind, ask->id);
+	item = tenancy_item(d->tenancy, ask->kind, ask->id);
 	stored = tenancy_stored(d->tenancy, ask->kind, ask->id);
 	if (!item && ask->verb == TENANCY_PUT && !ask->part.data)
 		return create(d);

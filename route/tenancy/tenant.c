@@ -130,17 +130,44 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.workspace_of = project_workspace},
 };
 
-const void *tenant_item_find(const struct settings *settings, enum tenant_kind kind, struct slice id)
+static struct tenant *wrap(enum tenant_kind kind, const void *item)
 {
-	unsigned count = tenant_count_of(settings, kind);
+	struct tenant *tenant = calloc(1, sizeof(*tenant));
+	const char *id = tenant_shapes[kind].id_of(item);
 
-	for (unsigned i = 0; i < count; i++) {
-		const void *item = tenant_item_of(settings, kind, i);
+	if (!tenant)
+		return NULL;
+	assert(strlen(id) <= TENANT_ID_BYTES_MAX);
+	tenant->kind = kind;
+	tenant->references = 1;
+	memcpy(tenant->id, id, strlen(id) + 1);
+	memcpy(&tenant->item, item, tenant_shapes[kind].item_bytes);
+	return tenant;
+}
 
-		if (slice_equal(slice_of_string(tenant_shapes[kind].id_of(item)), id))
-			return item;
-	}
-	return NULL;
+struct tenant *tenant_of_declared(enum tenant_kind kind, const void *item)
+{
+	struct tenant *tenant = wrap(kind, item);
+
+	if (tenant)
+		tenant->declared = true;
+	return tenant;
+}
+
+struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns)
+{
+	struct tenant *tenant;
+
+	if (key->item.key.disabled == disabled && key->item.key.revoked_at_ns == revoked_ns)
+		return tenant_borrow(key);
+	tenant = wrap(TENANT_KEY, &key->item);
+	if (!tenant)
+		return NULL;
+	tenant->declared = key->declared;
+	tenant->original = tenant_borrow(key);
+	tenant->item.key.disabled = disabled;
+	tenant->item.key.revoked_at_ns = revoked_ns;
+	return tenant;
 }
 
 struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
@@ -196,16 +223,24 @@ struct tenant *tenant_borrow(struct tenant *tenant)
 	return tenant;
 }
 
+void tenant_release(void *tenant)
+{
+	struct tenant *t = tenant;
+
+	while (t && atomic_fetch_sub_explicit(&t->references, 1, memory_order_acq_rel) == 1) {
+		struct tenant *original = t->original;
+
+		config_memory_fini(&t->memory);
+		explicit_bzero(t, sizeof(*t));
+		free(t);
+		t = original;
+	}
+}
+
 void tenant_give(struct tenant **tenant)
 {
-	struct tenant *t = *tenant;
-
+	tenant_release(*tenant);
 	*tenant = NULL;
-	if (!t || atomic_fetch_sub_explicit(&t->references, 1, memory_order_acq_rel) != 1)
-		return;
-	config_memory_fini(&t->memory);
-	explicit_bzero(t, sizeof(*t));
-	free(t);
 }
 
 /* ---- rows ---- */
@@ -279,7 +314,7 @@ static struct config_node *parse(struct json_parser *json, struct slice row, str
 
 struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row)
 {
-	struct json_config *document = calloc(1, sizeof(*document));
+	struct json_config *document = malloc(sizeof(*document)); /* its paths are written before they are read */
 	struct config_memory scratch;
 	struct config_report report;
 	struct config_node *tree;
@@ -291,6 +326,8 @@ struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct js
 	}
 	config_memory_init(&scratch, MEMORY_BYTES_MAX);
 	config_report_init(&report, &scratch);
+	document->count = 0;
+	document->paths[0] = "";
 	document->memory = &scratch;
 	document->report = &report;
 	tree = parse(json, row, document);

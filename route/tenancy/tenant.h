@@ -24,6 +24,7 @@ enum tenant_kind {
 };
 
 enum {
+	SECRET_HASH_BYTES = 32,
 	TENANT_ID_BYTES_MAX = 64,
 	TENANT_SECRET_BYTES_MAX = 80,
 	TENANT_ROW_BYTES_MAX = 512 * 1024 /* a body of 64 KiB, escaped at its worst */
@@ -40,6 +41,8 @@ struct tenant_meta {
 struct tenant {
 	enum tenant_kind kind;
 	_Atomic uint32_t references;
+	bool declared;           /* its texts are the configuration's, and it has no meta */
+	struct tenant *original; /* a reference, when this is that key in another state; else NULL */
 	struct config_memory memory;
 	char id[TENANT_ID_BYTES_MAX + 1];
 	struct tenant_meta meta;
@@ -81,8 +84,9 @@ static inline unsigned tenant_count_of(const struct settings *settings, enum ten
 	return *(const unsigned *)(const void *)((const char *)settings + tenant_shapes[kind].count_at);
 }
 
-/* NULL: there is none of that id. */
-const void *tenant_item_find(const struct settings *settings, enum tenant_kind kind, struct slice id);
+/* Both return NULL when memory is out. */
+struct tenant *tenant_of_declared(enum tenant_kind kind, const void *item); /* whose texts outlive it */
+struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns);
 
 /*
  * From the members that `tree` holds; what is wrong goes to the document's report. NULL only when memory is out. The
@@ -92,6 +96,7 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 void tenant_settle(struct tenant *tenant); /* what its settings repeat of id and meta */
 struct tenant *tenant_borrow(struct tenant *tenant);
 void tenant_give(struct tenant **tenant);
+void tenant_release(void *tenant); /* the same for a trie */
 
 /* The row of the store, and back: NULL when it cannot be read. */
 bool tenant_fits(const struct tenant *tenant); /* into a row */
@@ -109,6 +114,11 @@ struct tenant *tenant_copy(const struct tenant *tenant, struct json_parser *json
 void tenant_print(
 	enum tenant_kind kind, const void *item, const struct tenant *tenant, uint64_t wall_ns, struct text *json);
 const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns);
+
+static inline struct slice secret_hash_slice(const uint8_t *sha256)
+{
+	return slice_of(sha256, SECRET_HASH_BYTES);
+}
 
 /* A new secret of 256 random bits behind the prefix that tells what it is for. Returns its size. */
 size_t tenant_make_secret(const struct tenant *tenant, char secret[static TENANT_SECRET_BYTES_MAX]);

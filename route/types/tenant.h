@@ -87,7 +87,6 @@ struct key_settings {
 	struct named_value *tags;
 	struct routing_preferences routing;
 	/* Of the admin API, which keeps its word over what is declared. */
-	const struct workspace_settings *home; /* found once; NULL: not yet */
 	bool disabled;
 	uint64_t revoked_at_ns; /* wall; 0: it is not */
 	uint8_t previous_sha256[32];

@@ -81,7 +81,7 @@ static void names_the_client(void **state)
 
 static void nobody_is_trusted_by_default(void **state)
 {
-	const struct strings proxies = {0, NULL};
+	const struct strings proxies = {0};
 	struct http_head *head = calloc(1, sizeof(*head));
 	struct sockaddr_storage peer = address_of("10.0.0.1"), client;
 

@@ -19,12 +19,60 @@ static void secret_of(unsigned i, char text[static 32])
 	snprintf(text, 32, "gw_virt_%u", i);
 }
 
+static const char *found_id(const struct tenant_index *index, struct key_cache *cache, struct slice secret)
+{
+	const struct key_settings *key = key_find(index, &(struct limit_table){0}, cache, secret, 1).key;
+
+	return key ? key->id : NULL;
+}
+
+/* Lists with nested, adjacent and repeated networks of both families, against plain arithmetic. */
+static void test_compiled_networks(void **state)
+{
+	enum { SEED = 3, NETWORKS = 12, ADDRESSES = 256 };
+	struct rand rand;
+
+	(void)state;
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (unsigned round = 0; round < 200; round++) {
+		char texts[NETWORKS][48], *list[NETWORKS];
+		struct strings networks = {.count = 1 + round % NETWORKS, .list = list};
+		bool inside[2][ADDRESSES] = {{false}};
+		struct config_memory memory;
+
+		for (unsigned i = 0; i < networks.count; i++) {
+			unsigned base = (unsigned)rand_below(&rand, ADDRESSES),
+				 host_bits = (unsigned)rand_below(&rand, 8);
+			bool v6 = rand_below(&rand, 2);
+
+			snprintf(texts[i], sizeof(texts[i]), v6 ? "a00:%x::/%u" : "10.0.0.%u/%u", base, 32 - host_bits);
+			list[i] = texts[i];
+			for (unsigned a = 0; a < ADDRESSES; a++)
+				inside[v6][a] |= a >> host_bits == base >> host_bits;
+		}
+		config_memory_init(&memory, 4096);
+		networks.compiled = networks_compile(&networks, &memory);
+		assert_non_null(networks.compiled);
+		for (unsigned a = 0; a < ADDRESSES; a++) {
+			struct sockaddr_storage v4 = {.ss_family = AF_INET}, v6 = {.ss_family = AF_INET6};
+			const uint8_t bytes[] = {10, 0, 0, (uint8_t)a};
+
+			memcpy(&((struct sockaddr_in *)&v4)->sin_addr, bytes, sizeof(bytes));
+			memcpy(&((struct sockaddr_in6 *)&v6)->sin6_addr, bytes, sizeof(bytes));
+			assert_int_equal(address_allowed(&networks, &v4), inside[0][a]);
+			assert_int_equal(address_allowed(&networks, &v6), inside[1][a]);
+		}
+		config_memory_fini(&memory);
+	}
+}
+
 static void test_find(void **state)
 {
 	struct key_settings *keys = calloc(KEY_COUNT, sizeof(*keys));
 	struct key_cache *cache = calloc(1, sizeof(*cache));
 	struct settings settings = {.key_count = KEY_COUNT, .keys = keys};
-	struct key_index *index, *second;
+	struct tenant_index *index, *second;
 	char secret[32];
 
 	(void)state;
@@ -32,43 +80,44 @@ static void test_find(void **state)
 	assert_non_null(cache);
 	for (unsigned i = 0; i < KEY_COUNT; i++) {
 		secret_of(i, secret);
+		snprintf(keys[i].id, sizeof(keys[i].id), "vk_%u", i);
 		wc_Sha256Hash((const byte *)secret, (word32)strlen(secret), keys[i].secret_sha256);
 	}
-	index = key_index_make(&settings);
+	index = tenant_index_make(&settings, NULL);
 	assert_non_null(index);
 	for (unsigned round = 0; round < 2; round++)
 		for (unsigned i = 0; i < KEY_COUNT; i++) {
 			secret_of(i, secret);
 			for (unsigned again = 0; again < 2; again++)
-				assert_ptr_equal(key_find(index, cache, slice_of_string(secret), 1), &keys[i]);
+				assert_string_equal(found_id(index, cache, slice_of_string(secret)), keys[i].id);
 		}
 	secret_of(KEY_COUNT, secret);
-	assert_null(key_find(index, cache, slice_of_string(secret), 1));
-	assert_null(key_find(index, cache, SLICE("gw_virt_"), 1));
-	assert_null(key_find(index, cache, slice_of(NULL, 0), 1));
+	assert_null(found_id(index, cache, slice_of_string(secret)));
+	assert_null(found_id(index, cache, SLICE("gw_virt_")));
+	assert_null(found_id(index, cache, slice_of(NULL, 0)));
 
 	/* A second index: what the cache knows of the first must not count. */
 	settings.key_count = 1;
-	second = key_index_make(&settings);
+	second = tenant_index_make(&settings, NULL);
 	assert_non_null(second);
 	secret_of(1, secret);
-	assert_ptr_equal(key_find(index, cache, slice_of_string(secret), 1), &keys[1]);
-	assert_null(key_find(second, cache, slice_of_string(secret), 1));
+	assert_string_equal(found_id(index, cache, slice_of_string(secret)), keys[1].id);
+	assert_null(found_id(second, cache, slice_of_string(secret)));
 	key_cache_wipe(cache);
 	for (size_t i = 0; i < sizeof(*cache); i++)
 		assert_int_equal(((const char *)cache)[i], 0);
-	key_index_free(second);
-	key_index_free(index);
+	tenant_index_free(second);
+	tenant_index_free(index);
 	free(cache);
 	free(keys);
 }
 
 static void test_long_secret(void **state)
 {
-	struct key_settings key = {.name = NULL};
+	struct key_settings key = {.id = "vk_1"};
 	struct settings settings = {.key_count = 1, .keys = &key};
 	struct key_cache *cache = calloc(1, sizeof(*cache));
-	struct key_index *index;
+	struct tenant_index *index;
 	char secret[KEY_SECRET_BYTES_MAX + 1];
 
 	(void)state;
@@ -76,12 +125,12 @@ static void test_long_secret(void **state)
 	memset(secret, 's', sizeof(secret));
 	for (size_t size = KEY_SECRET_BYTES_MAX; size <= KEY_SECRET_BYTES_MAX + 1; size++) {
 		wc_Sha256Hash((const byte *)secret, (word32)size, key.secret_sha256);
-		index = key_index_make(&settings);
+		index = tenant_index_make(&settings, NULL);
 		assert_non_null(index);
 		for (unsigned again = 0; again < 2; again++)
-			assert_ptr_equal(key_find(index, cache, slice_of(secret, size), 1), &key);
-		assert_null(key_find(index, cache, slice_of(secret, size - 1), 1));
-		key_index_free(index);
+			assert_string_equal(found_id(index, cache, slice_of(secret, size)), key.id);
+		assert_null(found_id(index, cache, slice_of(secret, size - 1)));
+		tenant_index_free(index);
 	}
 	free(cache);
 }
@@ -195,7 +244,7 @@ static void test_addresses(void **state)
 		{"example", "10.0.0.0", false},
 	};
 	struct sockaddr_storage local = {.ss_family = AF_UNIX};
-	struct strings none = {0, NULL};
+	struct strings none = {0};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -242,6 +291,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_find),
+		cmocka_unit_test(test_compiled_networks),
 		cmocka_unit_test(test_long_secret),
 		cmocka_unit_test(test_globs),
 		cmocka_unit_test(test_routing),

@@ -167,9 +167,31 @@ static void threads_lose_no_count(void **state)
 	lockout_close(race.lockout);
 }
 
+static void audit_records_are_rationed(void **state)
+{
+	struct lockout *lockout = lockout_open();
+	uint64_t skipped, granted = 0, later_ns = (1 + AUDIT_PAUSE_S) * NS_PER_S;
+
+	(void)state;
+	assert_non_null(lockout);
+	for (unsigned i = 0; i < 100; i++)
+		assert_int_equal(lockout_may_audit(lockout, AUTH_WRONG_KEY, 1, NS_PER_S, &skipped), i == 0);
+	assert_int_equal(lockout_left_ns(lockout, 1, NS_PER_S), 0);
+	assert_true(lockout_may_audit(lockout, AUTH_WRONG_KEY, 1, later_ns, &skipped));
+	assert_int_equal(skipped, 99);
+	for (uint64_t address = 2; address < 1002; address++)
+		granted += lockout_may_audit(lockout, AUTH_WRONG_KEY, address, later_ns, &skipped);
+	assert_int_equal(granted, AUDITS_AN_HOUR - 2);
+	assert_true(lockout_may_audit(lockout, AUTH_WRONG_ADMIN_KEY, 1, later_ns, &skipped));
+	assert_true(lockout_may_audit(lockout, AUTH_WRONG_KEY, 1, 3601 * NS_PER_S, &skipped));
+	assert_int_equal(skipped, 1000 - granted);
+	lockout_close(lockout);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(audit_records_are_rationed),
 		cmocka_unit_test(begins_and_ends),
 		cmocka_unit_test(off_when_told),
 		cmocka_unit_test(who_counts_as_one),

@@ -21,6 +21,7 @@ struct world {
 	struct workspace_settings workspaces[2];
 	struct settings settings;
 	struct settings_ref config;
+	struct tenant_index *tenants;
 	struct tenancy tenancy;
 	bool written;
 	unsigned count;
@@ -48,6 +49,7 @@ static struct world *make_world(void)
 	world->workspaces[1] = (struct workspace_settings){.id = (char *)(uintptr_t) "short", .audit_days = 7};
 	world->settings = (struct settings){.workspaces = world->workspaces, .workspace_count = 2};
 	world->config.settings = &world->settings;
+	world->config.tenants = world->tenants = tenant_index_make(&world->settings, NULL);
 	world->tenancy.config = &world->config;
 	world->tenancy.json = json_parser_open(JSON_BYTES_MAX);
 	if (shard_open(&world->tenancy.shard, &shard, why, sizeof(why)) < 0 ||
@@ -62,6 +64,7 @@ static void end(struct world *world)
 {
 	char command[128];
 
+	tenant_index_free(world->tenants);
 	store_close(world->tenancy.store);
 	shard_close(&world->tenancy.shard);
 	json_parser_close(world->tenancy.json);

@@ -85,6 +85,29 @@ static const struct {
 		"{\"name\":\"ci\",\"role\":\"billing\",\"allow_ips\":[\"127.0.0.1\"],\"expires_at\":null}", NULL},
 };
 
+static bool is_ordered_subset(struct slice wanted, struct slice printed)
+{
+	while (wanted.size) {
+		size_t size = strcspn(wanted.data, "{},");
+		const char *at;
+
+		if (!size) {
+			wanted = slice_after(wanted, 1);
+			continue;
+		}
+		do {
+			at = printed.data;
+			if (!printed.size)
+				return false;
+			printed = slice_after(printed, strcspn(at, "{},") + 1);
+		} while (strcspn(at, "{},") != size || memcmp(at, wanted.data, size) != 0);
+		wanted = slice_after(wanted, size);
+	}
+	return true;
+}
+
+/* A printed row has every expected member. It may have more, so that a new field or kind of limit changes nothing here.
+ */
 static void rows_come_back(void **state)
 {
 	struct fixture *f = *state;
@@ -101,7 +124,11 @@ static void rows_come_back(void **state)
 		assert_non_null(tenant);
 		tenant_print_row(tenant, &printed);
 		text_char(&printed, '\0');
-		assert_string_equal(memory, expected);
+		if (!is_ordered_subset(slice_of_string(expected), slice_of_string(memory)))
+			fail_msg("%s lacks something of %s", memory, expected);
+		tenant_give(&tenant);
+		tenant = tenant_read_row(rows[i].kind, slice_of_string(rows[i].id), f->json, pad(f, memory));
+		assert_non_null(tenant);
 		assert_string_equal(tenant->id, rows[i].id);
 		if (rows[i].kind == TENANT_KEY) {
 			assert_string_equal(tenant->item.key.id, rows[i].id);

@@ -359,13 +359,15 @@ export const suites = [
 const lockout = {
   async "an address that guesses is locked out for a while, and no other"(world) {
     for (let i = 0; i < 5; i++) assert.equal((await call("127.0.0.20", world, `guess-${i}`)).status, 401);
-    const refused = await call("127.0.0.20", world, KEY);
+    const refused = await call("127.0.0.20", world, "guess-5");
     assert.deepEqual([refused.status, refused.error.type, refused.error.code], [429, "rate_limit_exceeded", "locked_out"]);
     assert.ok(Number(refused.headers["retry-after"]) >= 1 && Number(refused.headers["retry-after"]) <= 3);
-    assert.equal((await from("127.0.0.20", world, "/admin/status", { key: MASTER_KEY })).status, 429, "the admin API is behind it too");
+    assert.equal((await from("127.0.0.20", world, "/admin/status", { key: "guess-6" })).status, 429, "the admin API is behind it too");
+    assert.equal((await from("127.0.0.20", world, "/admin/status", { key: MASTER_KEY })).status, 200);
+    assert.equal((await call("127.0.0.20", world, KEY)).status, 200);
     assert.equal((await from("127.0.0.20", world, "/healthz", { key: null })).status, 200, "what is open to all is not");
-    assert.equal((await call("127.0.0.21", world, KEY)).status, 200);
-    await eventually(async () => (await call("127.0.0.20", world, KEY)).status === 200, "it ends");
+    assert.equal((await call("127.0.0.21", world, "guess-7")).status, 401);
+    await eventually(async () => (await call("127.0.0.20", world, "guess-8")).status === 401, "it ends");
   },
 
   async "a key that is none is locked out wherever it comes from, and no other"(world) {
@@ -377,19 +379,19 @@ const lockout = {
 
   async "the wrong master key counts, a key that exists does not"(world) {
     for (let i = 0; i < 5; i++) assert.equal((await from("127.0.0.30", world, "/admin/status", { key: `wrong-${i}` })).status, 401);
-    assert.equal((await from("127.0.0.30", world, "/admin/status", { key: MASTER_KEY })).error.code, "locked_out");
+    assert.equal((await from("127.0.0.30", world, "/admin/status", { key: "wrong-5" })).error.code, "locked_out");
     for (let i = 0; i < 8; i++) assert.equal((await call("127.0.0.31", world, "expired-key")).status, 401);
     for (let i = 0; i < 8; i++) assert.equal((await call("127.0.0.31", world, null)).status, 401);
-    assert.equal((await call("127.0.0.31", world, KEY)).status, 200);
+    assert.equal((await call("127.0.0.31", world, "first-guess")).status, 401);
   },
 
   async "behind a trusted proxy it is the client that is counted"(world) {
     const by = (client, key) => call("127.0.0.9", world, key, { "x-forwarded-for": client });
     for (let i = 0; i < 5; i++) assert.equal((await by("198.51.100.1", `proxied-${i}`)).status, 401);
-    assert.equal((await by("198.51.100.1", KEY)).status, 429);
-    assert.equal((await by("198.51.100.2", KEY)).status, 200);
+    assert.equal((await by("198.51.100.1", "proxied-5")).status, 429);
+    assert.equal((await by("198.51.100.2", "proxied-6")).status, 401);
     for (let i = 0; i < 5; i++) assert.equal((await call("127.0.0.40", world, `direct-${i}`, { "x-forwarded-for": `198.51.100.${i}` })).status, 401);
-    assert.equal((await call("127.0.0.40", world, KEY, { "x-forwarded-for": "198.51.100.9" })).status, 429, "whom nobody trusts speaks for nobody");
+    assert.equal((await call("127.0.0.40", world, "direct-5", { "x-forwarded-for": "198.51.100.9" })).status, 429, "whom nobody trusts speaks for nobody");
   },
 
   async "metrics count it"(world) {

@@ -586,7 +586,7 @@ const restarts = {
       assert.equal((await changed(world, "GET", `/admin/teams/t${round}`)).workspace, `w${round}`);
     }
     const { data } = await changed(world, "GET", "/admin/audit?limit=1000");
-    assert.equal(data.length, 4 * 6, "each change left one record");
+    assert.equal(data.filter(({ action }) => !action.startsWith("auth.")).length, 4 * 6, "each change left one record");
   },
 
   async "a declared key's revocation and a rotation outlive it too"(world) {

@@ -1,0 +1,195 @@
+/*
+ * The next configuration: the file's settings with the stored tenants. Keys and teams are in the index alone. The other
+ * kinds are also listed in the settings, and a list is made again only when one of its kind changes.
+ */
+#include "route/tenancy/connection.h"
+#include "route/tenancy/tenancy_internal.h"
+
+#include <stdlib.h>
+
+static const enum tenant_kind listed_kinds[] = {TENANT_WORKSPACE, TENANT_TOKEN, TENANT_CONNECTION, TENANT_PROJECT};
+
+/* Copies of settings, whose texts the index keeps alive. */
+struct item_list {
+	_Atomic uint32_t references;
+	unsigned count;
+	_Alignas(max_align_t) char items[];
+};
+
+struct merged {
+	struct settings settings; /* first: merged_free() gets its address */
+	struct item_list *lists[TENANT_KINDS];
+	struct stored_routing *routing;           /* whose texts routing refers to; NULL: the base's alone */
+	struct credential_settings **credentials; /* by the provider's index; NULL: the providers are not its own */
+};
+
+static void merged_free(struct settings *settings)
+{
+	struct merged *merged = (struct merged *)settings;
+
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
+		if (merged->lists[kind] && atomic_fetch_sub(&merged->lists[kind]->references, 1) == 1)
+			free(merged->lists[kind]);
+	if (merged->credentials) {
+		for (unsigned i = 0; i < settings->provider_count; i++)
+			free(merged->credentials[i]);
+		free(merged->credentials);
+		free(settings->providers);
+	}
+	stored_routing_give(&merged->routing);
+	free(merged);
+}
+
+struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind kind, struct slice id)
+{
+	const struct tenant *current = trie_get(&tenancy->config->tenants->by_id[kind], id);
+
+	return current && !current->declared ? trie_get(&tenancy->tables.of[kind], id) : NULL;
+}
+
+static struct item_list *make_list(const struct tenant_index *index, enum tenant_kind kind)
+{
+	size_t item_bytes = tenant_shapes[kind].item_bytes;
+	struct item_list *list = calloc(1, sizeof(*list) + index->by_id[kind].count * item_bytes);
+	struct tenant_walk walk = {.index = index, .kind = kind};
+	const void *item;
+
+	while (list && (item = tenant_walk_next(&walk)))
+		memcpy(list->items + list->count++ * item_bytes, item, item_bytes);
+	return list;
+}
+
+static bool merge_lists(struct merged *merged, const struct tenancy_version *version)
+{
+	const struct merged *previous = version->previous ? (const struct merged *)version->previous->settings : NULL;
+
+	for (size_t i = 0; i < sizeof(listed_kinds) / sizeof(listed_kinds[0]); i++) {
+		enum tenant_kind kind = listed_kinds[i];
+		struct item_list *list =
+			previous && kind != version->kind ? previous->lists[kind] : make_list(version->tenants, kind);
+
+		if (!list)
+			return false;
+		atomic_fetch_add(&list->references, 1);
+		merged->lists[kind] = list;
+		*(char **)(void *)((char *)&merged->settings + tenant_shapes[kind].list_at) = list->items;
+		*(unsigned *)(void *)((char *)&merged->settings + tenant_shapes[kind].count_at) = list->count;
+	}
+	return true;
+}
+
+static unsigned connections_at(const struct settings *settings, const char *provider)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < settings->connection_count; i++)
+		count += !settings->connections[i].disabled && strcmp(settings->connections[i].provider, provider) == 0;
+	return count;
+}
+
+/* Behind the provider's own credentials, those of workspaces. */
+static bool extend_provider(struct merged *merged, const struct settings *base, unsigned index)
+{
+	struct settings *settings = &merged->settings;
+	struct provider_settings *provider = &settings->providers[index];
+	unsigned more = connections_at(settings, provider->name), count = base->providers[index].credential_count;
+	struct credential_settings *list;
+
+	if (!more)
+		return true;
+	list = merged->credentials[index] = calloc(count + more, sizeof(*list));
+	if (!list)
+		return false;
+	if (count)
+		memcpy(list, base->providers[index].credentials, count * sizeof(*list));
+	for (unsigned i = 0; i < settings->connection_count; i++) {
+		const struct connection_settings *connection = &settings->connections[i];
+
+		if (!connection->disabled && strcmp(connection->provider, provider->name) == 0)
+			list[count++] = connection_credential(connection);
+	}
+	provider->credentials = list;
+	provider->credential_count = count;
+	return true;
+}
+
+static bool merge_connections(struct merged *merged, const struct settings *base)
+{
+	struct settings *settings = &merged->settings;
+
+	if (!settings->connection_count)
+		return true;
+	merged->credentials = calloc(base->provider_count + 1, sizeof(struct credential_settings *));
+	if (!merged->credentials)
+		return false;
+	settings->providers = calloc(base->provider_count + 1, sizeof(*settings->providers));
+	if (!settings->providers) {
+		free(merged->credentials);
+		merged->credentials = NULL;
+		return false;
+	}
+	if (base->provider_count)
+		memcpy(settings->providers, base->providers, base->provider_count * sizeof(*settings->providers));
+	for (unsigned i = 0; i < base->provider_count; i++)
+		if (!extend_provider(merged, base, i))
+			return false;
+	return true;
+}
+
+static bool merge(struct merged *merged, const struct tenancy_version *version, struct stored_routing *routing)
+{
+	if (version->same_upstream) {
+		merged->settings = *version->previous->settings;
+		return merge_lists(merged, version);
+	}
+	merged->settings = *version->base->settings;
+	merged->routing = stored_routing_borrow(routing);
+	stored_routing_apply(merged->routing, &merged->settings);
+	return merge_lists(merged, version) && merge_connections(merged, version->base->settings);
+}
+
+static struct tenancy_version describe_change(const struct tenancy *tenancy)
+{
+	const struct tenancy_change *change = &tenancy->change;
+	const struct tenant *tenant = change->after ? change->after : change->before;
+	struct tenancy_version version = {.base = change->base ? change->base : tenancy->base,
+		.free_settings = merged_free,
+		.previous = change->base ? NULL : tenancy->config,
+		.kind = change->kind};
+
+	if (tenant)
+		version.id = slice_of_string(tenant->id);
+	else if (change->has_override)
+		version.id = slice_of_string(change->override.id);
+	version.same_upstream = version.previous && version.id.data && version.kind != TENANT_CONNECTION &&
+				version.kind != TENANT_PROJECT;
+	return version;
+}
+
+static bool index_tenants(const struct tenancy *tenancy, struct tenancy_version *version)
+{
+	const struct settings *base = version->base->settings;
+
+	version->tenants = version->previous ? tenant_index_share(version->previous->tenants)
+					     : tenant_index_make(base, &tenancy->tables);
+	if (!version->tenants)
+		return false;
+	version->tenants->known_secrets = trie_share(&tenancy->secrets.known);
+	return !version->id.data ||
+	       tenant_index_update(version->tenants, base, &tenancy->tables, version->kind, version->id);
+}
+
+struct settings_ref *tenancy_make_config(struct tenancy *tenancy)
+{
+	struct tenancy_version version = describe_change(tenancy);
+	struct merged *merged = calloc(1, sizeof(*merged));
+
+	if (!merged)
+		return NULL;
+	version.settings = &merged->settings;
+	if (index_tenants(tenancy, &version) && merge(merged, &version, tenancy->tables.routing))
+		return tenancy->hooks->make_snapshot(tenancy->context, &version);
+	tenant_index_free(version.tenants);
+	merged_free(version.settings);
+	return NULL;
+}
