@@ -39,10 +39,4 @@ static inline bool price_has_extras(const struct price_settings *price)
 /* The most that so many tokens can cost, of whichever sort they are. Saturates at INT64_MAX. The price is known. */
 int64_t price_bound_nusd(const struct price_settings *price, const struct price_bound *bound, uint32_t fee_ppm);
 
-static inline int64_t price_worst_nusd(
-	const struct price_settings *price, uint64_t prompt_tokens, uint64_t completion_tokens, uint32_t fee_ppm)
-{
-	return price_bound_nusd(price, &(struct price_bound){prompt_tokens, completion_tokens, 0, 0}, fee_ppm);
-}
-
 #endif

@@ -36,6 +36,8 @@ providers:
   - { names: "!*-chat* gpt-[56]* o[134] o[134]-*", refuses_penalties: true }
   # The rest of their 400,000 tokens is kept for the answer.
   - { names: "gpt-5 gpt-5-mini gpt-5-nano", context_window: 272000 }
+  # A budget reserves no more than the context window, so that must not be rounded down.
+  - { names: "gpt-4.1*", context_window: 1047576 }
   - { names: "*-moderation-*", use: moderations }
   - { names: "whisper* gpt-*transcribe*", use: transcription }
   - { names: "tts-* gpt-*-tts", use: speech }
@@ -60,6 +62,11 @@ providers:
       always_thinks: true, refuses_penalties: true, refuses_several_answers: true }
   - { names: "gemini-2.5-*", refuses_penalties: true, refuses_json_with_tools: true }
   - { names: "gemini-2.5-pro*", thinking: budget, min_budget_tokens: 128, always_thinks: true }
+  - { names: "!*-image* !*-tts* !*-live* !*-audio* gemini-[23]*-flash* gemini-flash-*latest", context_window: 1048576 }
+
+- name: "deepseek"
+  models:
+  - { names: "deepseek-chat deepseek-reasoner", context_window: 1000000 }
 
 - name: "mistral"
   models:
@@ -81,6 +88,7 @@ providers:
       refuses_files: true, context_window: 42000, max_output_tokens: 8000 }
   - { names: "meta.llama3-70b-instruct-v1:0", use: chat, thinking: never, refuses_images: true, context_window: 8192,
       max_output_tokens: 8192 }
+  - { names: "writer.palmyra-x5*", context_window: 1040000 }
   - { names: "amazon.nova-* meta.llama*", lacks_native_schema: true }
 
 # What holds whoever serves the model.

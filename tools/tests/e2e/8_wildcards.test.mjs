@@ -2,15 +2,19 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
-import http from "node:http";
+import https from "node:https";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { issue } from "./certificates.mjs";
 import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, freePort, post, run, startGateway, temporaryFolder } from "./harness.mjs";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const named = (...ids) => ({ data: ids.map((id) => ({ id })) });
 
-async function startProvider() {
+// It has a name and TLS, as real ones do: a reload must get through both under the system call filter.
+async function startProvider(folder) {
+  issue(folder, "localhost");
+  const [cert, key] = ["pem", "key"].map((ending) => fs.readFileSync(path.join(folder, `localhost.${ending}`)));
   const provider = {
     lists: {
       "/openai/models": named("gpt-4o-mini", "gpt-next"),
@@ -21,7 +25,7 @@ async function startProvider() {
       "/google/models?pageToken=a%3D": { models: [{ name: "models/gemini-two" }] },
     },
   };
-  provider.server = http.createServer(async (request, response) => {
+  provider.server = https.createServer({ cert, key }, async (request, response) => {
     const send = (status, body) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     const { authorization, "x-api-key": anthropic, "x-goog-api-key": google } = request.headers;
     if (!request.url.startsWith("/local") && !(authorization ?? anthropic ?? google)?.endsWith("upstream-secret")) return send(401, {});
@@ -38,9 +42,10 @@ async function startProvider() {
 const catalogWith = (rows) => `source: "our contract"\nproviders:\n- name: openai\n  models: [${rows}]\n`;
 
 async function open(build) {
-  const dataDir = temporaryFolder(), provider = await startProvider(), port = await freePort();
-  const catalog = path.join(dataDir, "catalog.yaml"), url = `http://127.0.0.1:${provider.server.address().port}`;
-  const keyed = (name, kind) => `{ name: ${name}, kind: ${kind}, base_url: "${url}/${name}", credentials: [{ api_key: upstream-secret }] }`;
+  const dataDir = temporaryFolder(), provider = await startProvider(dataDir), port = await freePort();
+  const catalog = path.join(dataDir, "catalog.yaml"), url = `https://localhost:${provider.server.address().port}`;
+  const at = (name) => `name: ${name}, base_url: "${url}/${name}", tls: { ca: ${dataDir}/issuer.pem }`;
+  const keyed = (name, kind) => `{ ${at(name)}, kind: ${kind}, credentials: [{ api_key: upstream-secret }] }`;
   fs.writeFileSync(catalog, catalogWith(""));
   const gateway = await startGateway(build, { dataDir, config: `
 listen: [{ address: "127.0.0.1:${port}" }]
@@ -53,7 +58,7 @@ providers:
   - ${keyed("openai", "openai")}
   - ${keyed("claude", "anthropic")}
   - ${keyed("google", "gemini")}
-  - { name: local, kind: openai_compatible, base_url: "${url}/local" }
+  - { ${at("local")}, kind: openai_compatible }
 models:
   - { id: "openai/*", provider: openai, upstream_model: "*" }
   - { id: "claude/*", provider: claude }
@@ -181,4 +186,7 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "wildcards", open, tests }];
+const configured = fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8");
+const hasTls = configured.includes("CONFIG_TLS 1");
+
+export const suites = hasTls ? [{ name: "wildcards", open, tests }] : [];
