@@ -98,3 +98,13 @@ void json_ahead_withdraw(struct json_ahead *ahead, struct json_parser *p)
 		at = &(*at)->next;
 	*at = ahead->next;
 }
+
+bool json_ahead_is_shown(const struct json_ahead *ahead, const struct json_parser *p)
+{
+	return p->shown == ahead;
+}
+
+struct json_parser *json_ahead_view(struct json_ahead *ahead)
+{
+	return ahead->own;
+}

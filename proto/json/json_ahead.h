@@ -18,4 +18,9 @@ void json_ahead_free(struct json_ahead *ahead); /* of one that is not lent, or N
 void json_ahead_lend(struct json_ahead *ahead, struct json_parser *parser);
 void json_ahead_withdraw(struct json_ahead *ahead, struct json_parser *parser);
 
+bool json_ahead_is_shown(const struct json_ahead *ahead, const struct json_parser *parser); /* the view holds it */
+
+/* Of one that was shown and is withdrawn, for any thread. What was read through the borrower stays valid. */
+struct json_parser *json_ahead_view(struct json_ahead *ahead);
+
 #endif

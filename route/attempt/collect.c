@@ -5,6 +5,7 @@
 #include "proto/repair/judge.h"
 #include "proto/repair/passing.h"
 #include "proto/repair/surrogates.h"
+#include "route/attempt/large_json.h"
 #include "route/attempt/media.h"
 #include "route/kept/conversation.h"
 
@@ -195,6 +196,8 @@ static int write_translated(struct attempt *attempt, const struct chat_answer *c
 
 	attempt_count_usage(attempt);
 	attempt_frame(attempt, summary, &frame);
+	if (large_answer_defer(attempt, chat, &frame, capacity))
+		return 0;
 	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
 		struct text body = arena_text(&attempt->request->arena, capacity);
 

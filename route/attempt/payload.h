@@ -33,6 +33,7 @@ struct payload {
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */
 	struct conversation *conversation; /* NULL: it is no request of the Responses API */
+	struct large_answer *large_answer; /* that is being read or translated; NULL: none */
 	struct chat *chat;                 /* NULL: nobody needed it so far */
 	bool chat_current;                 /* it was read from this view, and nobody has changed it */
 	int chat_error;

@@ -94,10 +94,10 @@ static void on_broken(struct request *request, unsigned status)
 {
 	struct call *call = request->handler;
 
-	if (!call_is_open(call))
-		return;
-	request->status = status;
-	call_interrupt(call, CALL_ABANDON);
+	if (call->step <= CALL_SETTLE)
+		request->status = status;
+	if (call_is_open(call))
+		call_interrupt(call, CALL_ABANDON);
 }
 
 /* The call may still wait for the store. */

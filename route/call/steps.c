@@ -35,7 +35,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL)},
 	/* The cost is final. The answer, or a stream's end, is made ready and held. */
-	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
+	[CALL_SETTLE] = {step_settle, step_settle, TO(FAIL) | TO(RECEIPT)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 
 	/* The place of guardrails on the way out, and behind them of storing into the cache. */

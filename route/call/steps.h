@@ -22,7 +22,7 @@ enum call_step {
 	CALL_LIMIT_KEY,
 	CALL_ATTEMPT,
 	CALL_AWAIT,
-	/* From here on the outcome is decided: the client's leaving changes nothing. */
+	/* From here on the cost is decided: the client's leaving interrupts nothing. */
 	CALL_SETTLE,
 	CALL_CHECK_OUTPUT,
 	CALL_KEEP_TURN,

@@ -33,6 +33,40 @@ SPEC(a_client_leaves_before_its_body_is_parsed)
 	assert_int_equal(upstream_count, 0);
 }
 
+static void get_large_answer(void)
+{
+	char blanks[1024];
+
+	chat("free", CHAT("claude"));
+	provider_head(0, 200, "application/json");
+	memset(blanks, ' ', sizeof(blanks));
+	for (unsigned i = 0; i < LARGE_JSON_BYTES / sizeof(blanks); i++)
+		provider_bytes(0, slice_of(blanks, sizeof(blanks)));
+	provider_sends(0, CLAUDE_ANSWER("Hel\\nlo"));
+	provider_ends(0);
+}
+
+SPEC(a_large_answer_is_parsed_and_translated_elsewhere)
+{
+	get_large_answer();
+	assert_waits(CALL_AWAIT);
+	owner_replies();
+	assert_waits(CALL_SETTLE);
+	owner_replies();
+	assert_answer(200, "\"content\":\"Hel\\nlo\"");
+}
+
+SPEC(a_client_leaves_while_its_answer_is_elsewhere)
+{
+	get_large_answer();
+	leave_at(CALL_AWAIT);
+	get_large_answer();
+	owner_replies();
+	leave_at(CALL_SETTLE);
+	owner_replies();
+	assert_contains(storage.receipt_json, "\"completion\":5");
+}
+
 SPEC(a_refused_body_counts_as_a_request_if_it_is_large)
 {
 	chat("once", CHAT_WITH("solo", ",]"));
@@ -88,6 +122,8 @@ int bodies_tests(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_large_body_is_parsed_elsewhere_for_each_attempt),
 		TEST(a_client_leaves_before_its_body_is_parsed),
+		TEST(a_large_answer_is_parsed_and_translated_elsewhere),
+		TEST(a_client_leaves_while_its_answer_is_elsewhere),
 		TEST(a_refused_body_counts_as_a_request_if_it_is_large),
 		TEST(a_stream_is_cut_and_charged_when_its_key_expires),
 		TEST(a_call_that_reached_no_provider_is_refused_within_a_second),

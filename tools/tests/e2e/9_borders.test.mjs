@@ -115,6 +115,11 @@ const defaults = {
     assert.equal((await answer.json()).data.length, 2048);
   },
 
+  "a large answer is translated even where it grows": async (world) => {
+    const { data } = await (await post(world, "/v1/embeddings", { model: "gpt", input: Array(100).fill("Hi"), encoding_format: "base64" })).json();
+    assert.equal(data[99].embedding, Buffer.from(new Float32Array(1536).fill(-12).buffer).toString("base64"));
+  },
+
   "large bodies and answers keep their own text while others are served": async (world) => {
     await Promise.all(Array.from({ length: 18 }, async (_, i) => {
       const text = `line "${i}"\n`.repeat(i % 2 ? 1 : 50000);

@@ -14,8 +14,9 @@ const STARTS = {
 };
 const settings = `shards: 2
 models:
-  - { id: gpt, provider: openai, price: { input: 1, output: 4 } }
-  - { id: claude, provider: anthropic, price: { input: 1, output: 4 } }
+  - { id: gpt, provider: openai, price: { input: 1, output: 4, audio_output: 40 },
+      price_variants: [{ service_tier: priority, price: { input: 5, output: 20, audio_output: 200 } }] }
+  - { id: claude, provider: anthropic, price: { input: 1, output: 4, cache_write_1h: 8 } }
   - { id: vectors, provider: openai, context_window: ${WINDOW}, price: { input: 1, output: 0 } }
 projects: [{ id: p, endpoints: [{ slug: talk, model: gpt }] }]
 keys:
@@ -35,13 +36,17 @@ function bill(text, { url }) {
   const prompts = Array.isArray(body.prompt) ? body.prompt.length : 1;
   const output = url === EMBEDDINGS ? 0 : (most(limits, 20000) + (body.prediction?.content.length ?? 0)) * most([body.n, body.best_of], 1) * prompts;
   const fetches = body.web_search_options || body.mcp_servers || body.prompt?.id || [body.tools].flat().some((tool) => tool?.type === "web_search");
-  const input = JSON.stringify([body.messages, body.input, body.prompt, body.system]).length + (fetches && url !== EMBEDDINGS ? 30000 : 0);
-  spentMicroUsd += input + 4 * output;
-  const usage = { input_tokens: input, output_tokens: output }, content = [{ type: "text", text: "Hello" }];
+  const input = JSON.stringify([body.messages, body.input, body.prompt, url === CLAUDE && body.system]).length + (fetches && url !== EMBEDDINGS ? 30000 : 0);
+  const forAnHour = url === CLAUDE && text.includes('"1h"') ? input : 0, spoken = url === CHAT && body.audio ? output : 0;
+  const tier = [CHAT, RESPONSES].includes(url) ? { service_tier: body.service_tier } : {};
+  spentMicroUsd += (input + 7 * forAnHour + 4 * output + 36 * spoken) * (tier.service_tier === "priority" ? 5 : 1);
+  const cached = forAnHour ? { cache_creation_input_tokens: forAnHour, cache_creation: { ephemeral_1h_input_tokens: forAnHour } } : {};
+  const usage = { input_tokens: input - forAnHour, output_tokens: output, ...cached }, content = [{ type: "text", text: "Hello" }];
+  const item = { type: "message", role: "assistant", content: [{ type: "output_text", text: "Hello" }] };
   if (url === CLAUDE) return { id: "msg_1", type: "message", role: "assistant", model: "m", content, stop_reason: "end_turn", usage };
-  if (url === RESPONSES) return { id: "resp_1", object: "response", status: "completed", model: "m", output: [], usage };
+  if (url === RESPONSES) return { id: "resp_1", object: "response", status: "completed", model: "m", output: [item], usage, ...tier };
   if (url === EMBEDDINGS) return { object: "list", data: body.input.map((_, index) => ({ index, embedding: [0.5] })), usage: { prompt_tokens: input } };
-  return chatAnswer("Hello", { prompt_tokens: input, completion_tokens: output });
+  return { ...chatAnswer("Hello", { prompt_tokens: input, completion_tokens: output, completion_tokens_details: { audio_tokens: spoken } }), ...tier };
 }
 
 function picker(seed) {
@@ -61,6 +66,8 @@ function oddRequest(pick) {
   const extra = () => pick([
     '"tools":[]', '"tools":[{"type":"function","type":"web_search"}]', '"tools":{"type":"web_search"}', '"tools":[{"type":"web_search"}]',
     '"web_search_options":null,"web_search_options":{}', '"mcp_servers":[{"type":"url"}]', '"user":"a","user":"b"',
+    '"service_tier":"pri\\u006frity"', '"service_tier":"flex","service_tier":"priority"', '"modalities":["audio"],"audio":{"voice":"alloy"}',
+    `"system":[{"type":"text","text":"${"x".repeat(2000)}","cache_control":{"type":"ephemeral",${pick(["", '"ttl":"5m",'])}"ttl":"1h"}}]`,
     `"prediction":{"type":"content","content":"${"x".repeat(3000)}"}`,
   ]);
   const list = (text) => JSON.stringify(Array(pick([2, 12])).fill(text));
@@ -69,7 +76,7 @@ function oddRequest(pick) {
     [COMPLETIONS, `"model":"gpt","prompt":${list("Hi")}`], [EMBEDDINGS, `"model":"vectors","input":${list("x".repeat(WINDOW - 100))}`],
     [RESPONSES, '"model":"gpt","store":false,"prompt":{"id":"pmpt_1"}'],
   ]);
-  const members = Array.from({ length: pick([1, 1, 2, 3]) }, () => pick([String, String, escaped])(pick([limit, limit, answers, extra])()));
+  const members = Array.from({ length: pick([1, 1, 2, 3]) }, () => pick([String, String, escaped])(pick([limit, limit, answers, extra, extra])()));
   return [path, `{${start},${members}}`];
 }
 
@@ -116,6 +123,7 @@ const tests = {
   "a form names its model once and plainly, and may repeat the name of a list": async (world) => {
     await expectRefusal(await sendForm(world, [['name="model"', "dear"]]), 400, "duplicate_field", "model");
     await expectRefusal(await sendForm(world, [['name="mo\\del"', "dear"]]), 400, "invalid_multipart");
+    await expectRefusal(await sendForm(world, [["name=\"x\"; name*=utf-8''model", "dear"]]), 400, "invalid_multipart");
     assert.equal((await sendForm(world, [['name="include[]"', "one"], ['name="include[]"', "two"]])).status, 200);
     assert.match(world.seen.at(-1), /one.*two/s);
   },
@@ -143,7 +151,7 @@ const tests = {
       mostMicroUsd = Math.max(mostMicroUsd, spentMicroUsd);
     }
     assert.ok(Object.values(counts).every((count) => count > SEEDS) && mostMicroUsd > 0.8 * BUDGET_MICRO_USD, JSON.stringify([counts, mostMicroUsd]));
-    assert.doesNotMatch(world.gateway.child.output(), /cost more than was reserved/);
+    assert.equal(world.gateway.child.output().match(/cost more than was reserved.*/g), null);
   },
 };
 
