@@ -17,10 +17,10 @@ static struct model_settings models[] = {
 	{.id = (char[]){"a/gpt-4o-mini"},
 		.deployment_count = 2,
 		.deployments = deployments_one,
-		.aliases = {2, aliases},
+		.aliases = {.count = 2, .list = aliases},
 		.context_window = 128000,
 		.max_output_tokens = 16384,
-		.capabilities = {1, capabilities}},
+		.capabilities = {.count = 1, .list = capabilities}},
 	{.id = (char[]){"b/two"}, .deployment_count = 1, .deployments = deployments_two, .hosted = true},
 	{.id = (char[]){"three"}, .slug = (char[]){"third"}, .hosted = true},
 };
@@ -92,7 +92,7 @@ static void test_suggest(void **state)
 static void test_print(void **state)
 {
 	char *allowed[] = {(char[]){"*t*o"}, (char[]){"a/*"}}, memory[1024];
-	struct key_settings key = {.models = {2, allowed}};
+	struct key_settings key = {.models = {.count = 2, .list = allowed}};
 	struct catalog *catalog = catalog_make(&settings);
 	struct text text = text_over(memory, sizeof(memory));
 
@@ -151,7 +151,7 @@ static void test_pages(void **state)
 		{{&models[0], NULL, 1}, true, PAGE(C, "false", "\"three\"", "\"three\"")},
 	};
 	char *allowed[] = {(char[]){"a/*"}, (char[]){"three"}}, memory[1024];
-	struct key_settings key = {.models = {2, allowed}};
+	struct key_settings key = {.models = {.count = 2, .list = allowed}};
 	struct catalog *catalog = catalog_make(&settings);
 	struct text text;
 
