@@ -7,6 +7,8 @@
  * An input: a byte that chooses, a byte of choices, a seed of cuts, then the document.
  */
 #include "fuzz/document.h"
+#include "proto/fit/tests/fitted.h"
+#include "proto/json/json_arena.h"
 #include "proto/responses/responses.h"
 #include "proto/http/sse.h"
 
@@ -72,7 +74,7 @@ static bool rewrite(struct room *room, const struct chat_dialect *from, const st
 		err = chat_check(chat, to->has, &problem);
 	*out = open_out(room);
 	if (!err)
-		err = to->write_request(chat, target, out, &problem);
+		err = write_fitted(room->parser, to, chat, target, out, &problem);
 	if (err) {
 		check_problem(err, &problem);
 		return false;
@@ -184,24 +186,67 @@ static bool is_clients(const struct chat_dialect *dialect)
 	return dialect->read_request && dialect != &chat_mistral && dialect != &chat_cohere;
 }
 
-static void fuzz_request(
-	struct room *room, const struct chat_dialect *from, const struct chat_dialect *to, unsigned choices)
+static struct chat_target target_of(unsigned choices)
 {
-	struct chat_target target = {.model = choices & CHOICE_NEW_MODEL ? SLICE("gemini-3") : SLICE("m"),
+	static const struct model_traits traits[] = {
+		{0},
+		{.vendor = VENDOR_ANTHROPIC, .thinking = THINKING_BY_BUDGET, .max_output_tokens = 8192},
+		{.vendor = VENDOR_ANTHROPIC,
+			.thinking = THINKING_ADAPTIVE,
+			.refuses_budget = true,
+			.system_in_place = true},
+		{.thinking = THINKING_BY_EFFORT,
+			.efforts = EFFORT_HIGH,
+			.refuses_stop = true,
+			.wants_reasoning_back = true,
+			.refuses_json_with_tools = true,
+			.takes_cache_breakpoints = true},
+	};
+
+	return (struct chat_target){.model = SLICE("m"),
 		.max_tokens_default = 4096,
 		.sampling = choices & CHOICE_SAMPLING,
 		.reasoning = choices & CHOICE_REASONING,
-		.max_completion_tokens = choices & CHOICE_NEW_LIMIT};
+		.max_completion_tokens = choices & CHOICE_NEW_LIMIT,
+		.one_limit_name = true,
+		.traits = traits[choices & CHOICE_NEW_MODEL ? choices / CHOICE_ANSWERS : 0]};
+}
+
+/* A request that is fitted by edits is still JSON. */
+static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, const struct chat_target *target)
+{
+	struct fit fit = {.rules = dialect == &chat_openai && !target->sampling ? &fit_groq : rules_of(dialect),
+		.target = target,
+		.json = room->parser,
+		.arena = &room->arena,
+		.without_seals = !target->reasoning};
+	enum api api = dialect == &chat_anthropic ? API_MESSAGES : API_CHAT_COMPLETIONS;
+	struct json_edits edits;
+	int err;
+
+	json_edits_init(&edits);
+	err = fit_passing(&fit, dialect == &chat_responses ? API_RESPONSES : api, &(struct api_request){0}, &edits);
+	assert(err == 0);
+	assert(edits.full || chat_is_object(json_edited_copy(&edits, json_document(room->parser), &room->arena)));
+}
+
+static void fuzz_request(
+	struct room *room, const struct chat_dialect *from, const struct chat_dialect *to, unsigned choices)
+{
+	struct chat_target target = target_of(choices);
 	struct text first, back, again, meant, kept;
 	unsigned dropped = 0;
 	char *document;
 
-	if (json_type(room->parser, 0) != JSON_OBJECT || !is_clients(from) || !to->write_request ||
-		!rewrite(room, from, to, &target, &first, &dropped))
+	if (json_type(room->parser, 0) != JSON_OBJECT || !is_clients(from))
+		return;
+	fuzz_passing(room, from, &target);
+	if (!to->write_request || !rewrite(room, from, to, &target, &first, &dropped))
 		return;
 	document = parse(room, text_slice(&first));
 	assert(document);
-	if (from->write_request && is_clients(to) && rewrite(room, to, from, &target, &back, &dropped)) {
+	if (from != &chat_responses && to != &chat_responses && is_clients(to) &&
+		rewrite(room, to, from, &target, &back, &dropped)) {
 		free(document);
 		document = parse(room, text_slice(&back));
 		assert(document);

@@ -5,6 +5,7 @@
 #include "bench/micro/micro.h"
 
 #include "proto/chat/chat.h"
+#include "proto/fit/tests/fitted.h"
 
 enum { REQUEST_KB = 20, DOCUMENT_MAX_BYTES = 1 << 20, OUT_BYTES = 1 << 16, POOL_KEPT = 8, ARENA_BYTES = 1 << 22 };
 
@@ -59,7 +60,8 @@ static void run_request(void *state, uint64_t times)
 	static const struct chat_target target = {.model = {"gemini-3.1-pro-preview", 22},
 		.max_tokens_default = 4096,
 		.sampling = true,
-		.reasoning = true};
+		.reasoning = true,
+		.traits.thinking = THINKING_BY_EFFORT};
 	struct translation *s = state;
 	struct api_problem problem;
 	struct arena arena;
@@ -75,7 +77,7 @@ static void run_request(void *state, uint64_t times)
 		chat_init(chat, &arena);
 		out = text_over(s->out, sizeof(s->out));
 		good &= s->from->read_request(s->json, chat, &problem) == 0 &&
-			s->to->write_request(chat, &target, &out, &problem) == 0 && !out.full;
+			write_fitted(s->json, s->to, chat, &target, &out, &problem) == 0 && !out.full;
 		micro_use(out.data);
 		arena_fini(&arena);
 	}

@@ -256,24 +256,9 @@ static int read_top_k(struct chat_reading *r, json_ref value)
 	return chat_read_number(r, value, &r->chat->knobs[CHAT_TOP_K]);
 }
 
-/* A budget of thinking as the effort that OpenAI would make of it; an effort that is said itself wins. */
 static int read_thinking_option(struct chat_reading *r, json_ref value)
 {
-	enum { LOW_TOKENS = 2048, MEDIUM_TOKENS = 8192 };
-	json_ref budget = json_member(r->p, value, SLICE("budget_tokens"));
-	int64_t tokens;
-
-	r->chat->thinking = json_raw(r->p, value);
-	if (slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("disabled")))
-		return 0;
-	if (budget == JSON_NONE || !json_integer(r->p, budget, &tokens)) {
-		if (!r->chat->effort.data)
-			chat_drop(r->chat, SLICE("thinking"));
-	} else if (!r->chat->effort.data) {
-		r->chat->effort = tokens <= LOW_TOKENS      ? SLICE("low")
-				  : tokens <= MEDIUM_TOKENS ? SLICE("medium")
-							    : SLICE("high");
-	}
+	chat_read_thinking(r->chat, r->p, value);
 	return 0;
 }
 
@@ -294,6 +279,7 @@ static int read_output_config(struct chat_reading *r, json_ref value)
 			SLICE("'output_config.format' has to be of type json_schema, with a schema."),
 			SLICE("output_config"));
 	chat->format = CHAT_FORMAT_JSON_SCHEMA;
+	chat->schema_value = json_member(r->p, format, SLICE("schema"));
 	chat->schema_strict = SLICE("true"); /* which it always is here */
 	chat_need(chat, CHAT_JSON_SCHEMA, SLICE("output_config"));
 	return 0;
@@ -328,6 +314,7 @@ static const struct chat_field fields[] = {
 	{"thinking", read_thinking_option, 0},
 	{.name = "output_config"}, /* read first */
 	{"metadata", read_metadata, 0},
+	{"cache_control", chat_read_cache_control, 0},
 	{"container", NULL, CHAT_OWN_OPTIONS},
 	{"mcp_servers", need_servers, 0},
 	{.name = "x-routing-hints"},
@@ -346,6 +333,7 @@ int anthropic_read_request(const struct json_parser *p, struct chat *chat, struc
 	json_ref output = json_member(p, 0, SLICE("output_config"));
 	int err = read_system(&r);
 
+	chat->from_messages = true;
 	if (!err && chat_given(p, output))
 		err = read_output_config(&r, output);
 	if (!err)

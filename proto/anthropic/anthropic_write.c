@@ -102,7 +102,6 @@ static bool is_told(struct chat *chat, const struct chat_part *part)
 	return is_block(part);
 }
 
-/* What the system says anywhere is said first: few models take it in the midst of a conversation. */
 static void write_system(struct chat *chat, struct text *t)
 {
 	struct chat_turn_part at = {0};
@@ -172,16 +171,14 @@ static void write_tools(const struct chat *chat, struct text *t)
 }
 
 /* From 0 to 1 here; of two samplings at once some models take neither. */
-static void write_sampling(struct chat *chat, const struct chat_target *target, struct text *t)
+static void write_sampling(struct chat *chat, struct text *t)
 {
-	if (chat->temperature.data && target->sampling && chat->temperature_number <= 1) {
-		chat_write_json(t, SLICE("temperature"), chat->temperature);
-	} else if (chat->temperature.data) {
+	if (chat->temperature.data && chat->temperature_number > 1) {
 		chat_drop(chat, SLICE("temperature"));
-		if (target->sampling)
-			text_literal(t, ",\"temperature\":1");
+		chat->temperature = SLICE("1");
 	}
-	if (chat->top_p.data && target->sampling && !chat->temperature.data)
+	chat_write_json(t, SLICE("temperature"), chat->temperature);
+	if (!chat->temperature.data)
 		chat_write_json(t, SLICE("top_p"), chat->top_p);
 	else if (chat->top_p.data)
 		chat_drop(chat, SLICE("top_p"));
@@ -205,21 +202,12 @@ static void write_stops(struct chat *chat, struct text *t)
 		text_char(t, ']');
 }
 
-static void write_output(struct chat *chat, const struct chat_target *target, struct text *t)
+static void write_output(const struct chat *chat, struct text *t)
 {
 	struct slice effort = chat->effort;
 	bool schema = chat->format == CHAT_FORMAT_JSON_SCHEMA;
 
-	if (effort.data && !target->reasoning) {
-		chat_drop(chat, SLICE("reasoning_effort"));
-		effort = slice_of(NULL, 0);
-	}
-	if (slice_equal(effort, SLICE("none"))) {
-		text_literal(t, ",\"thinking\":{\"type\":\"disabled\"}");
-		effort = slice_of(NULL, 0);
-	}
-	if (slice_equal(effort, SLICE("minimal")))
-		effort = SLICE("low");
+	chat_write_json(t, SLICE("thinking"), chat->thinking.json);
 	if (!effort.data && !schema)
 		return;
 	text_literal(t, ",\"output_config\":{");
@@ -267,8 +255,8 @@ int anthropic_write_request(
 			SLICE("messages"));
 	write_tools(chat, body);
 	write_stops(chat, body);
-	write_sampling(chat, target, body);
-	write_output(chat, target, body);
+	write_sampling(chat, body);
+	write_output(chat, body);
 	if (chat->user.size) {
 		text_literal(body, ",\"metadata\":{\"user_id\":");
 		text_json(body, chat->user);

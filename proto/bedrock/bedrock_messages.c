@@ -35,7 +35,6 @@ static const char *format_of(const struct chat_part *part)
 	} table[] = {
 		{CHAT_IMAGE, {"image/png", 9}, "png"},
 		{CHAT_IMAGE, {"image/jpeg", 10}, "jpeg"},
-		{CHAT_IMAGE, {"image/jpg", 9}, "jpeg"},
 		{CHAT_IMAGE, {"image/gif", 9}, "gif"},
 		{CHAT_IMAGE, {"image/webp", 10}, "webp"},
 		{CHAT_FILE, {"application/pdf", 15}, "pdf"},
@@ -146,15 +145,10 @@ static void write_thinking(struct writing *w, const struct chat_part *part)
 	text_literal(w->t, "}}}");
 }
 
-/* Thinking that nobody signed is not taken back. */
 static bool is_told(struct chat *chat, const struct chat_part *part)
 {
-	if (part->kind == CHAT_TEXT || part->kind == CHAT_REFUSAL)
-		return !chat_is_blank(part->text);
-	if (part->kind != CHAT_THINKING || part->signature.size)
-		return true;
-	chat_drop(chat, SLICE("thinking"));
-	return false;
+	(void)chat;
+	return (part->kind != CHAT_TEXT && part->kind != CHAT_REFUSAL) || !chat_is_blank(part->text);
 }
 
 static int write_block(void *context, const struct chat_part *part)

@@ -4,10 +4,7 @@
 /* Members that only models of one vendor have go apart from the others; those of Anthropic's are known here. */
 static bool is_claude(const struct chat_target *target)
 {
-	static const struct slice vendor = {"anthropic.", 10};
-
-	return target->model.size >= vendor.size &&
-	       memmem(target->model.data, target->model.size, vendor.data, vendor.size);
+	return target->traits.vendor == VENDOR_ANTHROPIC;
 }
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */
@@ -123,11 +120,11 @@ static void write_sampling(struct chat *chat, const struct chat_target *target, 
 {
 	bool both = chat->temperature.data && is_claude(target);
 
-	if (chat->temperature.data && target->sampling)
+	if (chat->temperature.data)
 		add_member(m, "temperature", chat->temperature_number <= 1 ? chat->temperature : SLICE("1"));
-	if (chat->temperature.data && (!target->sampling || chat->temperature_number > 1))
+	if (chat->temperature.data && chat->temperature_number > 1)
 		chat_drop(chat, SLICE("temperature"));
-	if (chat->top_p.data && target->sampling && !both)
+	if (chat->top_p.data && !both)
 		add_member(m, "topP", chat->top_p);
 	else if (chat->top_p.data)
 		chat_drop(chat, SLICE("top_p"));
@@ -173,14 +170,12 @@ static void write_additional(struct chat *chat, const struct chat_target *target
 {
 	struct members m = {.t = t, .object = ",\"additionalModelRequestFields\":{"};
 
-	if (chat->knobs[CHAT_TOP_K].data && is_claude(target) && target->sampling) {
+	if (chat->knobs[CHAT_TOP_K].data && is_claude(target)) {
 		add_member(&m, "top_k", chat->knobs[CHAT_TOP_K]);
 		chat->knobs[CHAT_TOP_K] = slice_of(NULL, 0);
 	}
-	if (chat->thinking.data && is_claude(target) && target->reasoning) {
-		add_member(&m, "thinking", chat->thinking);
-		chat->effort = slice_of(NULL, 0);
-	}
+	if (chat->thinking.json.data)
+		add_member(&m, "thinking", chat->thinking.json);
 	close_members(&m);
 	chat_write_knobs(chat, NULL, t);
 }
@@ -197,16 +192,14 @@ static void write_format(const struct chat *chat, struct members *m)
 	text_literal(m->t, "}}}");
 }
 
-static void write_output(struct chat *chat, const struct chat_target *target, struct text *t)
+static void write_output(const struct chat *chat, struct text *t)
 {
 	struct members m = {.t = t, .object = ",\"outputConfig\":{"};
 	char memory[24];
 	struct text effort = text_over(memory, sizeof(memory));
 
 	write_format(chat, &m);
-	if (chat->effort.data && !target->reasoning)
-		chat_drop(chat, chat->thinking.data ? SLICE("thinking") : SLICE("reasoning_effort"));
-	else if (chat->effort.data && !slice_equal(chat->effort, SLICE("none"))) {
+	if (chat->effort.data && !slice_equal(chat->effort, SLICE("none"))) {
 		text_json(&effort, slice_equal(chat->effort, SLICE("minimal")) ? SLICE("low") : chat->effort);
 		if (!effort.full)
 			add_member(&m, "effort", text_slice(&effort));
@@ -226,7 +219,7 @@ int bedrock_write_request(
 	write_tools(chat, body);
 	write_inference(chat, target, body);
 	write_additional(chat, target, body);
-	write_output(chat, target, body);
+	write_output(chat, body);
 	if (chat->user.data)
 		chat_drop(chat, SLICE("user"));
 	chat_drop_verbosity(chat);

@@ -159,6 +159,8 @@ int chat_check(const struct chat *chat, uint32_t has, struct api_problem *proble
 {
 	uint32_t missing = chat->needs & ~has;
 
+	if (chat->prefix && (has & CHAT_PREFIX))
+		missing &= ~(uint32_t)CHAT_PREFILL;
 	if (!missing)
 		return 0;
 	return chat_refuse(problem, SLICE("unsupported_feature"), needs[bit_of(missing)].message,
@@ -259,11 +261,36 @@ struct slice chat_member_json(const struct json_parser *p, json_ref object, stru
 	return chat_given(p, value) ? json_raw(p, value) : slice_of(NULL, 0);
 }
 
-void chat_forget_signatures(struct chat *chat)
+void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value)
 {
-	for (struct chat_message *message = chat->messages; message; message = message->next)
-		for (struct chat_part *part = message->parts.first; part; part = part->next)
-			part->signature = slice_of(NULL, 0);
+	enum { LOW_TOKENS = 2048, MEDIUM_TOKENS = 8192 };
+	struct slice type = chat_member_text(p, value, SLICE("type"));
+	json_ref budget = json_member(p, value, SLICE("budget_tokens"));
+	int64_t tokens;
+
+	chat->thinking.json = json_raw(p, value);
+	if (slice_equal(type, SLICE("disabled"))) {
+		chat->thinking.mode = CHAT_THINKS_NOT;
+	} else if (slice_equal(type, SLICE("adaptive"))) {
+		chat->thinking.mode = CHAT_THINKS_ADAPTIVELY;
+	} else if (budget != JSON_NONE && json_integer(p, budget, &tokens)) {
+		chat->thinking.mode = CHAT_THINKS_BY_BUDGET;
+		chat->thinking.budget_tokens = tokens;
+		chat->thinking.implies_effort = !chat->effort.data;
+		if (!chat->effort.data)
+			chat->effort = slice_of_string(tokens <= LOW_TOKENS      ? "low"
+						       : tokens <= MEDIUM_TOKENS ? "medium"
+										 : "high");
+	}
+}
+
+unsigned chat_effort_budget(struct slice effort)
+{
+	if (slice_equal(effort, SLICE("none")))
+		return 0;
+	if (slice_equal(effort, SLICE("minimal")) || slice_equal(effort, SLICE("low")))
+		return 1024;
+	return !effort.data || slice_equal(effort, SLICE("medium")) ? 4096 : 16384;
 }
 
 static const struct slice knob_names[CHAT_KNOBS] = {

@@ -15,6 +15,7 @@
 #include "core/arena.h"
 #include "core/text.h"
 #include "proto/chat/answer.h"
+#include "proto/chat/model_traits.h"
 
 #include <errno.h>
 
@@ -43,7 +44,8 @@ enum chat_need {
 	CHAT_OWN_PARTS = 1 << 11, /* parts of a message that the form does not know, files by id */
 	CHAT_AUDIO_OUTPUT = 1 << 12,
 	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
-	CHAT_NEEDS = 14
+	CHAT_NEEDS = 14,
+	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
 };
 
 enum chat_role { CHAT_SYSTEM, CHAT_USER, CHAT_ASSISTANT };
@@ -51,16 +53,19 @@ enum chat_role { CHAT_SYSTEM, CHAT_USER, CHAT_ASSISTANT };
 struct chat_message {
 	struct chat_message *next;
 	enum chat_role role;
+	bool in_place; /* a system message that stays among the turns */
 	struct chat_parts parts;
 };
 
 struct chat_tool {
 	struct chat_tool *next;
 	struct slice name, description;
-	struct slice parameters;    /* JSON of an object; NULL data: none */
-	bool untyped;               /* parameters say no "type" */
-	struct slice strict;        /* JSON true or false; NULL data: not said */
-	struct slice cache_control; /* JSON */
+	struct slice parameters;               /* JSON of an object; NULL data: none */
+	json_ref parameters_value;             /* in the view; 0: they are not there */
+	const struct chat_tool_origin *origin; /* NULL: a plain function */
+	bool untyped;                          /* parameters say no "type" */
+	struct slice strict;                   /* JSON true or false; NULL data: not said */
+	struct slice cache_control;            /* JSON */
 };
 
 enum chat_choice { CHAT_CHOICE_UNSAID, CHAT_CHOICE_AUTO, CHAT_CHOICE_NONE, CHAT_CHOICE_REQUIRED, CHAT_CHOICE_TOOL };
@@ -69,6 +74,16 @@ enum chat_choice { CHAT_CHOICE_UNSAID, CHAT_CHOICE_AUTO, CHAT_CHOICE_NONE, CHAT_
 enum chat_knob { CHAT_SEED, CHAT_TOP_K, CHAT_FREQUENCY_PENALTY, CHAT_PRESENCE_PENALTY, CHAT_KNOBS };
 
 enum chat_format { CHAT_FORMAT_TEXT, CHAT_FORMAT_JSON_OBJECT, CHAT_FORMAT_JSON_SCHEMA };
+
+enum chat_thinking_mode { CHAT_THINKS_UNSAID, CHAT_THINKS_NOT, CHAT_THINKS_BY_BUDGET, CHAT_THINKS_ADAPTIVELY };
+
+/* Anthropic's `thinking`. */
+struct chat_thinking {
+	struct slice json; /* NULL data: not said */
+	enum chat_thinking_mode mode;
+	int64_t budget_tokens;
+	bool implies_effort; /* the chat's effort was made of this budget */
+};
 
 struct chat {
 	struct arena *arena;
@@ -81,21 +96,27 @@ struct chat {
 	int parallel_tools; /* -1: not said */
 	enum chat_format format;
 	struct slice schema_name, schema_description, schema, schema_strict; /* schema, strict: JSON */
+	json_ref schema_value;
 	struct slice stops[CHAT_STOPS_MAX];
 	unsigned stop_count;
 	int64_t max_tokens;              /* 0: not said */
+	struct slice max_tokens_param;   /* the client's name of it */
 	unsigned n;                      /* answers asked for, as far as they can be counted; 0: not said */
 	struct slice temperature, top_p; /* JSON numbers; NULL data: not said */
 	double temperature_number;
-	struct slice knobs[CHAT_KNOBS];          /* JSON numbers; NULL data: not said */
-	struct slice effort;                     /* none minimal low medium high xhigh max; NULL data: not said */
-	struct slice thinking;                   /* JSON, in the words of Anthropic; NULL data: not said */
+	struct slice knobs[CHAT_KNOBS]; /* JSON numbers; NULL data: not said */
+	struct slice effort;            /* none minimal low medium high xhigh max; NULL data: not said */
+	struct chat_thinking thinking;
 	struct slice verbosity, verbosity_param; /* low medium high, and the client's name of it; NULL data: not said */
 	struct slice user;
-	struct slice own_members; /* `,"name":value` for each field that the provider takes as the client wrote it */
+	struct slice own_members;   /* `,"name":value` for each field that the provider takes as the client wrote it */
+	struct slice cache_control; /* JSON: a mark for the end of the conversation */
 	bool stream;
-	struct slice echo;                    /* JSON members of the request that its answers repeat, in the arena */
-	uint32_t needs;                       /* enum chat_need */
+	bool from_messages; /* the client speaks Messages, where an effort alone does not ask for thinking */
+	bool breakpoints;   /* its cache marks came as prompt_cache_breakpoint */
+	bool prefix;        /* Mistral's mark on the last message: the answer repeats and continues it */
+	struct slice echo;  /* JSON members of the request that its answers repeat, in the arena */
+	uint32_t needs;     /* enum chat_need */
 	struct slice need_params[CHAT_NEEDS]; /* static: the field of each */
 	unsigned dropped_count;
 	struct slice dropped[CHAT_DROPPED_MAX]; /* each once */
@@ -128,6 +149,10 @@ struct chat_target {
 	int64_t max_tokens_default;
 	bool sampling, reasoning;   /* the model takes such fields */
 	bool max_completion_tokens; /* the name that the limit has there */
+	bool one_limit_name;        /* the other name is refused or ignored */
+	bool old_version;           /* of the API: it knows no effort or cache fields */
+	uint32_t lacks_formats;     /* CHAT_JSON_OBJECT, CHAT_JSON_SCHEMA: a forced tool stands in */
+	struct model_traits traits;
 };
 
 struct chat_dialect {
@@ -136,7 +161,7 @@ struct chat_dialect {
 	/* Where no provider is spoken to in this dialect through the form, write_request and read_answer are NULL. */
 	/* 0; -EINVAL with *problem; -ENOMEM. */
 	int (*read_request)(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
-	/* 0; -EINVAL with *problem. The caller looks at body->full. */
+	/* Of a chat that is fitted (proto/fit/fit.h). 0; -EINVAL with *problem. The caller looks at body->full. */
 	int (*write_request)(
 		struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
 	/* 0; -EPROTO: no answer; -ENOMEM. `chat` owns the parts. */
@@ -173,8 +198,20 @@ void chat_write_knobs(struct chat *chat, const char *const *names, struct text *
 /* For who knows of none: it is dropped by the client's name of it. */
 void chat_drop_verbosity(struct chat *chat);
 
-/* What another provider has signed is a field too many for who knows of none. */
-void chat_forget_signatures(struct chat *chat);
+/* Sets chat->thinking. A budget also gives an effort, unless the chat has one. */
+void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value);
+/* The tokens of thinking that an effort stands for. */
+unsigned chat_effort_budget(struct slice effort);
+
+static inline bool chat_forces_tool(const struct chat *chat)
+{
+	return chat->choice == CHAT_CHOICE_REQUIRED || chat->choice == CHAT_CHOICE_TOOL;
+}
+
+static inline struct slice chat_cache_param(const struct chat *chat)
+{
+	return chat->breakpoints ? SLICE("prompt_cache_breakpoint") : SLICE("cache_control");
+}
 
 /* An event's own `type`, as the line `event:` wants it; NULL data: none that can stand there. */
 struct slice chat_event_name(const struct json_parser *p);

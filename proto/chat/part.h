@@ -30,11 +30,11 @@ struct chat_parts {
 struct chat_part {
 	struct chat_part *next;
 	enum chat_part_kind kind;
-	bool is_error;                         /* a tool's result */
-	struct slice text;                     /* text, refusal, thinking, redacted thinking's data */
-	struct slice url;                      /* image, file: where it is; NULL data: it is `data` */
-	struct slice media_type, data;         /* base64 */
-	struct slice name;                     /* a tool's, a file's */
+	bool is_error;                 /* a tool's result */
+	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
+	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
+	struct slice media_type, data; /* base64 */
+	struct slice name;             /* a tool's, a file's; of thinking the client's field, if not `thinking` */
 	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
 	struct slice id;                       /* a tool call's, also in its result */
 	struct slice arguments;                /* JSON of an object */

@@ -74,9 +74,25 @@ int chat_read_tool(struct chat_reading *r, json_ref value, struct slice schema)
 	if (tool->parameters.data && tool->parameters.data[0] != '{')
 		return chat_read_refuse(r, CHAT_MISTYPED,
 			SLICE("A function's parameters have to be a JSON Schema: an object."), SLICE("tools"));
-	tool->untyped = tool->parameters.data &&
-			json_member(r->p, json_member(r->p, value, schema), SLICE("type")) == JSON_NONE;
+	if (tool->parameters.data) {
+		tool->parameters_value = json_member(r->p, value, schema);
+		tool->untyped = json_member(r->p, tool->parameters_value, SLICE("type")) == JSON_NONE;
+	}
 	return 0;
+}
+
+int chat_read_origin(struct chat_reading *r, bool custom, struct slice group, const struct chat_tool_origin **origin)
+{
+	struct chat_tool_origin *made;
+
+	if (!custom && !group.size)
+		return 0;
+	made = arena_alloc(r->chat->arena, sizeof(*made));
+	if (!made)
+		return -ENOMEM;
+	*made = (struct chat_tool_origin){custom, group.size ? arena_copy(r->chat->arena, group) : SLICE_NONE};
+	*origin = made;
+	return group.size && !made->group.data ? -ENOMEM : 0;
 }
 
 /* ---- options ------------------------------------------------------------------------------------------------ */
@@ -96,8 +112,10 @@ int chat_read_limit(struct chat_reading *r, json_ref value)
 	if (!json_integer(r->p, value, &limit) || limit < 1)
 		return chat_read_refuse(
 			r, CHAT_INVALID, SLICE("The limit of tokens has to be a positive integer."), r->field);
-	if (!r->chat->max_tokens || !slice_equal(r->field, SLICE("max_tokens")))
+	if (!r->chat->max_tokens || !slice_equal(r->field, SLICE("max_tokens"))) {
 		r->chat->max_tokens = limit;
+		r->chat->max_tokens_param = r->field;
+	}
 	return 0;
 }
 
@@ -145,6 +163,22 @@ int chat_read_stop(struct chat_reading *r, json_ref value)
 	for (json_ref v = json_first(r->p, value); v != JSON_NONE && !err; v = json_next(r->p, v))
 		err = add_stop(r, v);
 	return err;
+}
+
+int chat_read_cache_control(struct chat_reading *r, json_ref value)
+{
+	r->chat->cache_control = json_raw(r->p, value);
+	return 0;
+}
+
+struct slice chat_read_mark(struct chat_reading *r, json_ref object)
+{
+	struct slice mark = chat_member_json(r->p, object, SLICE("cache_control"));
+
+	if (mark.data || !chat_member_json(r->p, object, SLICE("prompt_cache_breakpoint")).data)
+		return mark;
+	r->chat->breakpoints = true;
+	return SLICE("{\"type\":\"ephemeral\"}");
 }
 
 int chat_read_stream(struct chat_reading *r, json_ref value)

@@ -41,9 +41,15 @@ int chat_read_tools(struct chat_reading *r, json_ref value, chat_read_value *rea
 /* A tool's name, description, schema and strictness, the schema under `schema`. */
 int chat_read_tool(struct chat_reading *r, json_ref value, struct slice schema);
 
+/* *origin stays NULL for a plain function. It is a copy, which outlives the view. 0; -ENOMEM. */
+int chat_read_origin(struct chat_reading *r, bool custom, struct slice group, const struct chat_tool_origin **origin);
+
 int chat_read_number(struct chat_reading *r, json_ref value, struct slice *number);
 /* By the field's own name; of the two that OpenAI has for a limit the newer wins. */
 chat_read_value chat_read_limit, chat_read_temperature, chat_read_top_p, chat_read_knob, chat_read_stop,
-	chat_read_stream;
+	chat_read_stream, chat_read_cache_control;
+
+/* The cache mark of a part or a message, in Anthropic's words whoever's it has. NULL data: none. */
+struct slice chat_read_mark(struct chat_reading *r, json_ref object);
 
 #endif

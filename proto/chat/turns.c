@@ -3,14 +3,14 @@
 
 static bool goes_first(const struct chat_part *part)
 {
-	return part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING || part->kind == CHAT_TOOL_RESULT;
+	return part->kind == CHAT_TOOL_RESULT;
 }
 
 /* From this message on, the first one of a turn. */
 static const struct chat_message *next_told(const struct chat_turns *turns, const struct chat_message *message)
 {
 	for (; message; message = message->next) {
-		if ((message->role == CHAT_SYSTEM) != turns->system)
+		if ((message->role == CHAT_SYSTEM && !message->in_place) != turns->system)
 			continue;
 		for (const struct chat_part *part = message->parts.first; part; part = part->next)
 			if (turns->is_told(turns->chat, part))
@@ -56,6 +56,8 @@ const struct chat_part *chat_next_part(const struct chat_turns *turns, struct ch
 int chat_write_turns(struct chat *chat, chat_is_told *is_told, struct text *t,
 	int (*write)(void *context, const struct chat_part *part), void *context)
 {
+	static const char *const roles[] = {
+		[CHAT_SYSTEM] = "\"system\"", [CHAT_USER] = "\"user\"", [CHAT_ASSISTANT] = "\"assistant\""};
 	struct chat_turns turns;
 	int count = 0, err = 0;
 
@@ -65,7 +67,8 @@ int chat_write_turns(struct chat *chat, chat_is_told *is_told, struct text *t,
 		const struct chat_part *part = chat_next_part(&turns, &at);
 
 		text_string(t, count ? ",{\"role\":" : "{\"role\":");
-		text_string(t, turns.role == CHAT_USER ? "\"user\",\"content\":[" : "\"assistant\",\"content\":[");
+		text_string(t, roles[turns.role]);
+		text_literal(t, ",\"content\":[");
 		while (part && !err) {
 			err = write(context, part);
 			part = chat_next_part(&turns, &at);

@@ -1,6 +1,6 @@
 /*
  * A conversation as most providers want it told: in turns. Neighbours of one role are one turn; what the system says
- * stands elsewhere, and what says nothing is left out. Thinking and results go before what else a turn says.
+ * stands elsewhere unless it is in_place, and what says nothing is left out. Results go before what else a turn says.
  */
 #ifndef PROTO_CHAT_TURNS_H
 #define PROTO_CHAT_TURNS_H

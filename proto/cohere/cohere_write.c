@@ -20,21 +20,15 @@ static void write_format(const struct chat *chat, struct text *t)
 /* Thinking is bounded by a number of tokens: as many as other providers are given for these words. */
 static void write_effort(struct chat *chat, struct text *t)
 {
-	static const struct {
-		struct slice effort;
-		const char *thinking;
-	} table[] = {
-		{{"none", 4}, "{\"type\":\"disabled\"}"},
-		{{"minimal", 7}, "{\"type\":\"enabled\",\"token_budget\":1024}"},
-		{{"low", 3}, "{\"type\":\"enabled\",\"token_budget\":1024}"},
-		{{"medium", 6}, "{\"type\":\"enabled\",\"token_budget\":4096}"},
-	};
-	const char *thinking = "{\"type\":\"enabled\",\"token_budget\":16384}";
+	unsigned tokens = chat_effort_budget(chat->effort);
 
-	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
-		if (slice_equal(chat->effort, table[i].effort))
-			thinking = table[i].thinking;
-	chat_write_json(t, SLICE("thinking"), slice_of_string(thinking));
+	if (!tokens) {
+		text_literal(t, ",\"thinking\":{\"type\":\"disabled\"}");
+		return;
+	}
+	text_literal(t, ",\"thinking\":{\"type\":\"enabled\",\"token_budget\":");
+	text_u64(t, tokens);
+	text_char(t, '}');
 }
 
 /* Tools are forced in capitals; that the model may choose is what it does unasked. */
@@ -93,6 +87,5 @@ int cohere_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
 {
 	keep_ranges(chat);
-	chat_forget_signatures(chat);
 	return chat_openai_write_as(&cohere, chat, target, body, problem);
 }

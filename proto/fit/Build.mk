@@ -1,1 +1,3 @@
-obj-y += restore.o
+obj-y += cache.o conversation.o fit.o json_map.o options.o passing.o passing_messages.o passing_tools.o
+obj-y += restore.o rules.o schema.o thinking.o tools.o words.o
+test-$(CONFIG_ANTHROPIC) += fit_test passing_test

@@ -17,17 +17,34 @@ static bool is_format_tool(const struct fit_changes *changes, struct slice name)
 	return changes->format_tool.data && slice_equal(name, changes->format_tool);
 }
 
+/* The first such call is the answer's only text: anything beside it would not be JSON. */
+static void restore_format(const struct fit_changes *changes, struct chat_parts *parts)
+{
+	struct chat_part *call = parts->first;
+
+	while (call && !is_format_tool(changes, call->name))
+		call = call->next;
+	if (!call)
+		return;
+	for (struct chat_part **link = &parts->first, *part; (part = *link);) {
+		if (part != call && (part->kind == CHAT_TEXT || is_format_tool(changes, part->name))) {
+			*link = part->next;
+		} else {
+			parts->last = part;
+			link = &part->next;
+		}
+	}
+	*call = (struct chat_part){.next = call->next, .kind = CHAT_TEXT, .text = call->arguments};
+}
+
 static void restore_choice(const struct fit_changes *changes, struct chat_answer *answer)
 {
 	bool called = false;
 
+	restore_format(changes, &answer->parts);
 	for (struct chat_part *part = answer->parts.first; part; part = part->next) {
 		if (part->kind != CHAT_TOOL_CALL)
 			continue;
-		if (is_format_tool(changes, part->name)) {
-			*part = (struct chat_part){.next = part->next, .kind = CHAT_TEXT, .text = part->arguments};
-			continue;
-		}
 		called = true;
 		part->origin = restore(changes->names, &part->name);
 		restore(changes->ids, &part->id);
@@ -48,6 +65,8 @@ bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
 
 	if (event->kind == CHAT_EVENT_TOOL && is_format_tool(changes, event->name)) {
 		changes->in_format |= choice;
+		changes->repeats |= changes->answered & choice;
+		changes->answered |= choice;
 		return false;
 	}
 	if (event->kind == CHAT_EVENT_TOOL) {
@@ -56,8 +75,10 @@ bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
 		event->origin = restore(changes->names, &event->name);
 		restore(changes->ids, &event->id);
 	}
-	if (event->kind == CHAT_EVENT_ARGUMENTS && (changes->in_format & choice))
+	if (event->kind == CHAT_EVENT_ARGUMENTS && (changes->in_format & choice)) {
 		event->kind = CHAT_EVENT_TEXT;
+		return !(changes->repeats & choice);
+	}
 	if (event->kind == CHAT_EVENT_FINISH && event->finish == CHAT_FINISH_TOOLS && !(changes->called & choice))
 		event->finish = CHAT_FINISH_STOP;
 	return true;

@@ -18,8 +18,9 @@ struct fit_changes {
 	struct fit_rename *names, *ids;
 	struct slice format_tool; /* its name; NULL data: there is none */
 	/* Of a stream, a bit for each choice. */
-	uint32_t in_format; /* the call begun last is of the format tool */
-	uint32_t called;    /* a tool of the client's was called */
+	uint32_t in_format;         /* the call begun last is of the format tool */
+	uint32_t answered, repeats; /* it was called once, and again */
+	uint32_t called;            /* a tool of the client's was called */
 };
 
 /* Each choice of the answer. */

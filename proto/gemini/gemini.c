@@ -3,21 +3,6 @@
 
 #include "core/kconfig.h"
 
-unsigned gemini_generation(struct slice model)
-{
-	static const struct slice name = {"gemini-", 7};
-	const char *found = model.size >= name.size ? memmem(model.data, model.size, name.data, name.size) : NULL;
-	unsigned generation = 0;
-	struct slice rest;
-
-	if (!found)
-		return 0;
-	rest = slice_after(model, (size_t)(found - model.data) + name.size);
-	for (size_t i = 0; i < rest.size && i < 4 && rest.data[i] >= '0' && rest.data[i] <= '9'; i++)
-		generation = generation * 10 + (unsigned)(rest.data[i] - '0');
-	return generation;
-}
-
 /* Of a list of {"modality","tokenCount"}. */
 static void read_modalities(const struct json_parser *p, json_ref list, uint32_t *audio, uint32_t *image)
 {

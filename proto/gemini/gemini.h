@@ -18,15 +18,6 @@ int gemini_read_event(struct chat_reader *reader, const struct json_parser *p, s
 int gemini_write_contents(
 	struct chat *chat, const struct chat_target *target, struct text *t, struct api_problem *problem);
 
-/*
- * A JSON Schema, of which the provider takes a known list of keywords and refuses the rest: those are left out and
- * named as dropped. `schema` is good JSON. `of_object`: it says no type and is one of an object.
- */
-void gemini_write_schema(struct chat *chat, struct text *t, struct slice schema, bool of_object);
-
-/* The model's generation: 3 of gemini-3.1-pro-preview; 0 when its name does not tell. */
-unsigned gemini_generation(struct slice model);
-
 /* `usageMetadata`: false when there is none that is credible. */
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage);
 

@@ -195,8 +195,6 @@ static bool is_told(struct chat *chat, const struct chat_part *part)
 
 static int write_part(struct writing *w, const struct chat_part *part)
 {
-	if (part->cache_control.data)
-		chat_drop(w->chat, SLICE("cache_control"));
 	switch (part->kind) {
 	case CHAT_TOOL_RESULT:
 		return write_result(w, part);
@@ -227,27 +225,10 @@ static void open_content(struct writing *w, const struct chat_turns *turns)
 	w->call_signed = false;
 }
 
-/* A response holds no images: those of results go with what else the user says. */
-static void write_results_media(struct writing *w, const struct chat_turns *turns, bool *opened)
-{
-	struct chat_turn_part at = {0};
-
-	for (const struct chat_part *result; (result = chat_next_part(turns, &at)) && !at.rest;)
-		for (const struct chat_part *part = result->content.first; part; part = part->next) {
-			if (part->kind != CHAT_IMAGE && part->kind != CHAT_FILE)
-				continue;
-			if (!*opened)
-				open_content(w, turns);
-			*opened = true;
-			write_media(w, part);
-		}
-}
-
 static int write_turn(struct writing *w, const struct chat_turns *turns)
 {
 	struct chat_turn_part at = {0};
 	const struct chat_part *part = chat_next_part(turns, &at);
-	bool opened = false;
 	int err = 0;
 
 	w->in_content = false;
@@ -255,9 +236,7 @@ static int write_turn(struct writing *w, const struct chat_turns *turns)
 		open_content(w, turns);
 	for (; part && !at.rest && !err; part = chat_next_part(turns, &at))
 		err = write_part(w, part);
-	if (w->in_content)
-		write_results_media(w, turns, &opened);
-	if (part && !opened)
+	if (part)
 		open_content(w, turns);
 	for (; part && !err; part = chat_next_part(turns, &at))
 		err = write_part(w, part);
@@ -298,10 +277,9 @@ static void write_system(struct writing *w)
 int gemini_write_contents(
 	struct chat *chat, const struct chat_target *target, struct text *t, struct api_problem *problem)
 {
-	enum { SIGNS_CALLS = 3 }; /* the generation that began to want signatures back */
 	struct writing w = {.chat = chat,
 		.t = t,
-		.wants_signatures = gemini_generation(target->model) >= SIGNS_CALLS,
+		.wants_signatures = target->traits.thinking == THINKING_BY_EFFORT, /* both came with Gemini 3 */
 		.first_content = true};
 
 	if (open_calls(&w.calls, chat) < 0)

@@ -9,18 +9,13 @@ static void write_tools(struct chat *chat, struct text *t)
 		return;
 	text_literal(t, ",\"tools\":[{\"functionDeclarations\":[");
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
-		if (tool->cache_control.data)
-			chat_drop(chat, SLICE("cache_control"));
 		if (tool->strict.data && tool->strict.data[0] == 't')
 			chat_drop(chat, SLICE("strict"));
 		text_string(t, first ? "{\"name\":" : ",{\"name\":");
 		first = false;
 		text_json(t, tool->name);
 		chat_write_text(t, SLICE("description"), tool->description);
-		if (tool->parameters.data) {
-			text_literal(t, ",\"parametersJsonSchema\":");
-			gemini_write_schema(chat, t, tool->parameters, tool->untyped);
-		}
+		chat_write_json(t, SLICE("parametersJsonSchema"), tool->parameters);
 		text_char(t, '}');
 	}
 	text_literal(t, "]}]");
@@ -57,24 +52,20 @@ static void open_option(struct text *t, bool *open, struct slice name)
 	text_literal(t, "\":");
 }
 
-static void write_sampling(struct chat *chat, const struct chat_target *target, struct text *t, bool *open)
+static void write_sampling(const struct chat *chat, struct text *t, bool *open)
 {
 	static const char *const knobs[CHAT_KNOBS] = {[CHAT_SEED] = "seed",
 		[CHAT_TOP_K] = "topK",
 		[CHAT_FREQUENCY_PENALTY] = "frequencyPenalty",
 		[CHAT_PRESENCE_PENALTY] = "presencePenalty"};
 
-	if (chat->temperature.data && target->sampling) {
+	if (chat->temperature.data) {
 		open_option(t, open, SLICE("temperature"));
 		text_add(t, chat->temperature);
-	} else if (chat->temperature.data) {
-		chat_drop(chat, SLICE("temperature"));
 	}
-	if (chat->top_p.data && target->sampling) {
+	if (chat->top_p.data) {
 		open_option(t, open, SLICE("topP"));
 		text_add(t, chat->top_p);
-	} else if (chat->top_p.data) {
-		chat_drop(chat, SLICE("top_p"));
 	}
 	for (unsigned i = 0; i < CHAT_KNOBS; i++)
 		if (chat->knobs[i].data) {
@@ -104,45 +95,52 @@ static void write_format(struct chat *chat, struct text *t, bool *open)
 	if (chat->format != CHAT_FORMAT_JSON_SCHEMA)
 		return;
 	open_option(t, open, SLICE("responseJsonSchema"));
-	gemini_write_schema(chat, t, chat->schema, false);
+	text_add(t, chat->schema);
 }
 
-/* How far a model thinks: a level from the third generation on, tokens before. None at all is a budget of 0 there; a
- * newer model thinks at least a little. */
 static const struct {
 	const char *effort, *level;
-	unsigned budget_tokens;
 } efforts[] = {
-	{"none", "MINIMAL", 0},
-	{"minimal", "MINIMAL", 1024},
-	{"low", "LOW", 1024},
-	{"medium", "MEDIUM", 4096},
-	{"high", "HIGH", 16384},
-	{"xhigh", "HIGH", 16384},
-	{"max", "HIGH", 16384},
+	{"none", "MINIMAL"},
+	{"minimal", "MINIMAL"},
+	{"low", "LOW"},
+	{"medium", "MEDIUM"},
+	{"high", "HIGH"},
+	{"xhigh", "HIGH"},
+	{"max", "HIGH"},
 };
+
+/* A budget of 0 turns thinking off, where a model allows that. */
+static unsigned budget_tokens(struct chat *chat, const struct model_traits *traits)
+{
+	unsigned tokens = chat_effort_budget(chat->effort);
+
+	if (tokens || !traits->always_thinks)
+		return tokens;
+	chat_drop(chat, SLICE("reasoning_effort"));
+	return traits->min_budget_tokens;
+}
 
 static void write_thinking(struct chat *chat, const struct chat_target *target, struct text *t, bool *open)
 {
-	enum { HAS_LEVELS = 3 };
 	bool none = slice_equal(chat->effort, SLICE("none"));
 	size_t i = 0;
 
 	while (i < sizeof(efforts) / sizeof(efforts[0]) &&
 		!slice_equal(chat->effort, slice_of_string(efforts[i].effort)))
 		i++;
-	if (!target->reasoning || i == sizeof(efforts) / sizeof(efforts[0])) {
+	if (i == sizeof(efforts) / sizeof(efforts[0])) {
 		if (chat->effort.data)
-			chat_drop(chat, chat->thinking.data ? SLICE("thinking") : SLICE("reasoning_effort"));
+			chat_drop(chat, SLICE("reasoning_effort"));
 		return;
 	}
 	open_option(t, open, SLICE("thinkingConfig"));
-	if (gemini_generation(target->model) >= HAS_LEVELS) {
+	if (target->traits.thinking == THINKING_BY_EFFORT) {
 		text_literal(t, "{\"thinkingLevel\":");
 		text_json(t, slice_of_string(efforts[i].level));
 	} else {
 		text_literal(t, "{\"thinkingBudget\":");
-		text_u64(t, efforts[i].budget_tokens);
+		text_u64(t, budget_tokens(chat, &target->traits));
 	}
 	text_string(t, none ? "}" : ",\"includeThoughts\":true}");
 }
@@ -159,7 +157,7 @@ static void write_options(struct chat *chat, const struct chat_target *target, s
 		open_option(t, &open, SLICE("candidateCount"));
 		text_u64(t, chat->n);
 	}
-	write_sampling(chat, target, t, &open);
+	write_sampling(chat, t, &open);
 	write_stops(chat, t, &open);
 	write_format(chat, t, &open);
 	write_thinking(chat, target, t, &open);

@@ -20,7 +20,7 @@ static int read_text_part(
 	if (!part)
 		return r->chat->err;
 	part->text = text;
-	part->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
+	part->cache_control = chat_read_mark(r, value);
 	return 0;
 }
 
@@ -68,7 +68,7 @@ static int read_image(struct chat_reading *r, struct chat_parts *parts, json_ref
 	if (!url.size)
 		return refuse_message(r, SLICE("A part of type image_url needs 'image_url.url'."));
 	chat_openai_drop_detail(r, image);
-	part->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
+	part->cache_control = chat_read_mark(r, value);
 	return chat_openai_set_image(r, part, url, SLICE("messages"));
 }
 
@@ -86,7 +86,7 @@ static int read_file(struct chat_reading *r, struct chat_parts *parts, json_ref 
 	if (!part)
 		return r->chat->err;
 	part->name = chat_member_text(r->p, file, SLICE("filename"));
-	part->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
+	part->cache_control = chat_read_mark(r, value);
 	return chat_openai_set_file(r, part, data, SLICE("messages"));
 }
 
@@ -112,8 +112,6 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
 
-	if (json_member(r->p, value, SLICE("prompt_cache_breakpoint")) != JSON_NONE)
-		chat_drop(r->chat, SLICE("prompt_cache_breakpoint"));
 	if (slice_equal(type, SLICE("text")))
 		return read_text_part(r, parts, value, CHAT_TEXT, SLICE("text"));
 	if (slice_equal(type, SLICE("refusal")))
@@ -134,6 +132,7 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 static int read_content(struct chat_reading *r, struct chat_parts *parts, json_ref message)
 {
 	json_ref content = json_member(r->p, message, SLICE("content"));
+	struct slice mark = chat_member_json(r->p, message, SLICE("cache_control"));
 	struct chat_part *part;
 	int err = 0;
 
@@ -144,7 +143,7 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 		if (!part)
 			return r->chat->err;
 		part->text = json_string(r->p, content);
-		part->cache_control = chat_member_json(r->p, message, SLICE("cache_control"));
+		part->cache_control = mark;
 		return 0;
 	}
 	if (json_type(r->p, content) != JSON_ARRAY)
@@ -152,6 +151,8 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 			SLICE("A message's content has to be a string or an array of parts."), SLICE("messages"));
 	for (json_ref v = json_first(r->p, content); v != JSON_NONE && !err; v = json_next(r->p, v))
 		err = read_part(r, parts, v);
+	if (mark.data && parts->last)
+		parts->last->cache_control = mark;
 	return err;
 }
 
@@ -168,7 +169,7 @@ static int read_tool_result(struct chat_reading *r, json_ref value)
 	if (!id.size)
 		return refuse_message(r, SLICE("A message of role tool needs the 'tool_call_id' that it answers."));
 	part->id = id;
-	part->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
+	part->cache_control = chat_read_mark(r, value);
 	return read_content(r, &part->content, value);
 }
 
@@ -239,6 +240,8 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 	struct chat_part *part;
 	int err = message ? read_thinking(r, message, value) : r->chat->err;
 
+	if (json_next(r->p, value) == JSON_NONE)
+		r->chat->prefix = chat_is_true(r->p, json_member(r->p, value, SLICE("prefix")));
 	if (!err)
 		err = read_content(r, &message->parts, value);
 	if (!err && refusal.size) {

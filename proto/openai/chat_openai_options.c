@@ -46,8 +46,6 @@ static bool write_tool_list(const struct chat_openai_flavour *flavour, struct ch
 	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
 		if (!is_offered(flavour, chat, tool))
 			continue;
-		if (tool->cache_control.data)
-			chat_drop(chat, SLICE("cache_control"));
 		if (!first)
 			text_char(t, ',');
 		first = false;
@@ -91,18 +89,10 @@ void chat_openai_write_effort(struct chat *chat, struct text *t)
 	chat_write_text(t, SLICE("reasoning_effort"), chat->effort);
 }
 
-static void write_sampling(
-	const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target, struct text *t)
+static void write_sampling(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t)
 {
-	if (target->sampling) {
-		chat_write_json(t, SLICE("temperature"), chat->temperature);
-		chat_write_json(t, slice_of_string(flavour->top_p), chat->top_p);
-	} else {
-		if (chat->temperature.data)
-			chat_drop(chat, SLICE("temperature"));
-		if (chat->top_p.data)
-			chat_drop(chat, SLICE("top_p"));
-	}
+	chat_write_json(t, SLICE("temperature"), chat->temperature);
+	chat_write_json(t, slice_of_string(flavour->top_p), chat->top_p);
 	chat_write_knobs(chat, flavour->knobs, t);
 }
 
@@ -134,12 +124,11 @@ static void write_options(
 	const struct chat_openai_flavour *flavour, struct chat *chat, const struct chat_target *target, struct text *t)
 {
 	write_limit(flavour, chat, target, t);
-	write_sampling(flavour, chat, target, t);
+	write_sampling(flavour, chat, t);
 	write_stops(flavour, chat, t);
-	if (target->reasoning && chat->effort.data)
+	if (chat->effort.data)
 		flavour->write_effort(chat, t);
-	else if (chat->effort.data)
-		chat_drop(chat, chat->thinking.data ? SLICE("thinking") : SLICE("reasoning_effort"));
+	text_add(t, chat->own_members);
 	if (flavour->user)
 		chat_write_text(t, SLICE("user"), chat->user);
 	else if (chat->user.data)

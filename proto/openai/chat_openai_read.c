@@ -26,7 +26,8 @@ static int read_tools(struct chat_reading *r, json_ref value)
 
 int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 {
-	struct slice word = json_type(r->p, value) == JSON_STRING ? json_string(r->p, value) : slice_of(NULL, 0);
+	struct slice word = json_type(r->p, value) == JSON_STRING ? json_string(r->p, value)
+								  : chat_member_text(r->p, value, SLICE("type"));
 	struct chat *chat = r->chat;
 
 	if (slice_equal(word, SLICE("auto"))) {
@@ -69,6 +70,7 @@ static int read_schema(struct chat_reading *r, json_ref schema, struct slice par
 	chat->schema_name = chat_member_text(r->p, schema, SLICE("name"));
 	chat->schema_description = chat_member_text(r->p, schema, SLICE("description"));
 	chat->schema = chat_member_json(r->p, schema, SLICE("schema"));
+	chat->schema_value = json_member(r->p, schema, SLICE("schema"));
 	chat->schema_strict = chat_member_json(r->p, schema, SLICE("strict"));
 	chat_need(chat, CHAT_JSON_SCHEMA, param);
 	if (!chat->schema.data || chat->schema.data[0] != '{')
@@ -163,6 +165,7 @@ static const struct chat_field options[] = {
 	{"parallel_tool_calls", read_parallel, 0},
 	{"user", read_user, 0},
 	{"safety_identifier", read_user, 0},
+	{"cache_control", chat_read_cache_control, 0},
 	{"moderation", NULL, CHAT_OWN_OPTIONS},
 	{.name = "x-routing-hints"},
 	{.name = "x-fallback-chain"},

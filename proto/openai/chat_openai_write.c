@@ -9,12 +9,6 @@ static void separate(struct text *t, bool *first)
 	*first = false;
 }
 
-static void drop_cache_control(struct chat *chat, const struct chat_part *part)
-{
-	if (part->cache_control.data)
-		chat_drop(chat, SLICE("cache_control"));
-}
-
 static void write_data_url(struct text *t, const struct chat_part *part)
 {
 	/* Base64 and a media type need no escapes; what needs some is not base64, and the provider's to refuse. */
@@ -41,20 +35,20 @@ static void write_part(struct text *t, const struct chat_part *part)
 			text_json(t, part->url);
 		else
 			write_data_url(t, part);
-		text_literal(t, "}}");
+		text_char(t, '}');
 		break;
 	case CHAT_FILE:
 		text_literal(t, "{\"type\":\"file\",\"file\":{\"file_data\":");
 		write_data_url(t, part);
 		chat_write_text(t, SLICE("filename"), part->name.data ? part->name : SLICE("file.pdf"));
-		text_literal(t, "}}");
+		text_char(t, '}');
 		break;
 	default:
 		text_literal(t, "{\"type\":\"text\",\"text\":");
 		text_json(t, part->text);
-		text_char(t, '}');
 		break;
 	}
+	text_string(t, part->cache_control.data ? ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}}" : "}");
 }
 
 /* An empty text says nothing: other dialects refuse it, so that it would not come back from them. */
@@ -74,14 +68,13 @@ static bool has_content(const struct chat_parts *parts)
 }
 
 /* A single text as a string, which every server takes; else parts. Returns how many there were. */
-static unsigned write_content(struct chat *chat, struct text *t, const struct chat_parts *parts, bool texts_only)
+static unsigned write_content(struct text *t, const struct chat_parts *parts, bool texts_only)
 {
 	const struct chat_part *only = NULL;
 	unsigned count = 0;
 	bool first = true;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		drop_cache_control(chat, part);
 		if (!is_content(part) || (texts_only && part->kind != CHAT_TEXT))
 			continue;
 		only = part;
@@ -91,7 +84,7 @@ static unsigned write_content(struct chat *chat, struct text *t, const struct ch
 		text_literal(t, "\"\"");
 		return 0;
 	}
-	if (count == 1 && only->kind == CHAT_TEXT) {
+	if (count == 1 && only->kind == CHAT_TEXT && !only->cache_control.data) {
 		text_json(t, only->text);
 		return 1;
 	}
@@ -153,98 +146,74 @@ static bool has_kind(const struct chat_parts *parts, enum chat_part_kind kind)
 	return false;
 }
 
+/* Fitting leaves a message at most one thought, and only for a model that wants it back. */
+static void write_reasoning(struct text *t, const struct chat_parts *parts)
+{
+	const struct chat_part *part = parts->first;
+
+	while (part && part->kind != CHAT_THINKING)
+		part = part->next;
+	if (part)
+		chat_write_text(t, SLICE("reasoning_content"), part->text);
+}
+
 static void write_assistant(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t,
 	const struct chat_message *message, bool *first)
 {
 	bool content = has_content(&message->parts);
 
-	if (has_kind(&message->parts, CHAT_THINKING) || has_kind(&message->parts, CHAT_REDACTED_THINKING))
-		chat_drop(chat, SLICE("thinking"));
 	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"assistant\"");
 	if (content) {
 		text_literal(t, ",\"content\":");
-		write_content(chat, t, &message->parts, false);
+		write_content(t, &message->parts, false);
 	} else if (!flavour->omits_content) {
 		text_literal(t, ",\"content\":null");
 	}
+	write_reasoning(t, &message->parts);
 	chat_openai_write_calls(t, &message->parts);
+	if (chat->prefix && !message->next)
+		text_literal(t, ",\"prefix\":true");
 	text_char(t, '}');
 }
 
-/*
- * A message of results becomes one message for each, then one of the user's with what else it said. Tool messages hold
- * text alone: images of a result go with the user's.
- */
+/* Each result is a message of its own. */
 static void write_results(struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
 {
 	for (const struct chat_part *part = message->parts.first; part; part = part->next) {
 		if (part->kind != CHAT_TOOL_RESULT)
 			continue;
-		drop_cache_control(chat, part);
 		if (part->is_error)
 			chat_drop(chat, SLICE("is_error"));
 		separate(t, first);
 		text_literal(t, "{\"role\":\"tool\",\"tool_call_id\":");
 		text_json(t, part->id);
 		text_literal(t, ",\"content\":");
-		write_content(chat, t, &part->content, true);
+		write_content(t, &part->content, true);
 		text_char(t, '}');
 	}
 }
 
-static void write_result_images(struct text *t, const struct chat_message *message, bool *first)
-{
-	for (const struct chat_part *part = message->parts.first; part; part = part->next)
-		for (const struct chat_part *inner = part->content.first; inner; inner = inner->next) {
-			if (inner->kind != CHAT_IMAGE && inner->kind != CHAT_FILE)
-				continue;
-			separate(t, first);
-			write_part(t, inner);
-		}
-}
-
-static bool has_result_images(const struct chat_message *message)
-{
-	for (const struct chat_part *part = message->parts.first; part; part = part->next)
-		if (has_kind(&part->content, CHAT_IMAGE) || has_kind(&part->content, CHAT_FILE))
-			return true;
-	return false;
-}
-
 static void write_user(struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
 {
-	bool first_part = true;
-
 	write_results(chat, t, message, first);
-	if (!has_content(&message->parts) && !has_result_images(message))
+	if (!has_content(&message->parts))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"user\",\"content\":");
-	if (!has_result_images(message)) {
-		write_content(chat, t, &message->parts, false);
-	} else {
-		text_char(t, '[');
-		write_result_images(t, message, &first_part);
-		for (const struct chat_part *part = message->parts.first; part; part = part->next)
-			if (is_content(part)) {
-				separate(t, &first_part);
-				write_part(t, part);
-			}
-		text_char(t, ']');
-	}
+	write_content(t, &message->parts, false);
 	text_char(t, '}');
 }
 
-static void write_system(struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+static void write_system(struct text *t, const struct chat_message *message, bool *first)
 {
 	if (!has_content(&message->parts))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"system\",\"content\":");
-	write_content(chat, t, &message->parts, true);
+	write_content(t, &message->parts, true);
 	text_char(t, '}');
 }
 
@@ -256,7 +225,7 @@ bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struc
 	for (const struct chat_message *message = chat->messages; message; message = message->next) {
 		switch (message->role) {
 		case CHAT_SYSTEM:
-			write_system(chat, t, message, &first);
+			write_system(t, message, &first);
 			break;
 		case CHAT_USER:
 			write_user(chat, t, message, &first);

@@ -44,6 +44,7 @@ static int shorten(struct chat *chat, struct slice *id)
 		return -ENOMEM;
 	for (unsigned i = 0; i < SHORT_ID_BYTES; i++, hash /= sizeof(alphabet) - 1)
 		made[i] = alphabet[hash % (sizeof(alphabet) - 1)];
+	chat_drop(chat, SLICE("tool_call_id"));
 	*id = slice_of(made, SHORT_ID_BYTES);
 	return 0;
 }
@@ -64,13 +65,13 @@ static int write_request(
 {
 	int err = shorten_ids(chat);
 
-	chat_forget_signatures(chat);
 	return err ? err : chat_openai_write_as(&mistral, chat, target, body, problem);
 }
 
 const struct chat_dialect chat_mistral = {
 	.name = "mistral",
-	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA | CHAT_N,
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA | CHAT_N |
+	       CHAT_PREFIX,
 	.read_request = chat_openai_read_request,
 	.write_request = write_request,
 	.read_answer = chat_openai_read_answer,

@@ -1,6 +1,8 @@
 /* Reads the input of a request to the Responses API, a text or a list of items, into the messages of a chat. */
 #include "proto/responses/responses.h"
 
+#include "core/arena_text.h"
+
 #define INPUT SLICE("input")
 
 static int refuse(struct chat_reading *r, struct slice message)
@@ -71,8 +73,6 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
 
-	if (json_member(r->p, value, SLICE("prompt_cache_breakpoint")) != JSON_NONE)
-		chat_drop(r->chat, SLICE("prompt_cache_breakpoint"));
 	if (slice_equal(type, SLICE("input_text")) || slice_equal(type, SLICE("output_text")) ||
 		slice_equal(type, SLICE("text")))
 		return add_text(r, parts, CHAT_TEXT, chat_member_text(r->p, value, SLICE("text")));
@@ -103,8 +103,13 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 	if (json_type(r->p, content) != JSON_ARRAY)
 		return chat_refuse(r->problem, CHAT_MISTYPED,
 			SLICE("An item's content has to be a string or an array of parts."), INPUT);
-	for (json_ref v = json_first(r->p, content); v != JSON_NONE && !err; v = json_next(r->p, v))
+	for (json_ref v = json_first(r->p, content); v != JSON_NONE && !err; v = json_next(r->p, v)) {
+		struct slice mark = chat_read_mark(r, v);
+
 		err = read_part(r, parts, v);
+		if (mark.data && parts->last)
+			parts->last->cache_control = mark;
+	}
 	return err;
 }
 
@@ -125,11 +130,26 @@ static int read_message(struct chat_reading *r, json_ref item)
 		return refuse(r, SLICE("A message's role has to be user, assistant, system or developer."));
 	if (!message)
 		return r->chat->err;
+	if (chat_member_json(r->p, item, SLICE("phase")).data)
+		chat_drop(r->chat, SLICE("phase"));
 	return read_content(r, &message->parts, json_member(r->p, item, SLICE("content")));
+}
+
+static int read_custom_input(struct chat_reading *r, json_ref item, struct chat_part *call)
+{
+	struct slice input = chat_member_json(r->p, item, SLICE("input"));
+	struct text arguments = arena_text(r->chat->arena, input.size + sizeof("{\"input\":\"\"}"));
+
+	text_literal(&arguments, "{\"input\":");
+	text_add(&arguments, input.data ? input : SLICE("\"\""));
+	text_char(&arguments, '}');
+	call->arguments = text_slice(&arguments);
+	return arguments.full ? -ENOMEM : 0;
 }
 
 static int read_call(struct chat_reading *r, json_ref item)
 {
+	bool custom = slice_equal(chat_member_text(r->p, item, SLICE("type")), SLICE("custom_tool_call"));
 	struct chat_message *message = assistant_message(r->chat);
 	struct chat_part *part = message ? chat_add_part(r->chat, &message->parts, CHAT_TOOL_CALL) : NULL;
 
@@ -140,6 +160,10 @@ static int read_call(struct chat_reading *r, json_ref item)
 	part->arguments = chat_member_text(r->p, item, SLICE("arguments"));
 	if (!part->id.size || !part->name.size)
 		return refuse(r, SLICE("An item of type function_call needs a 'call_id' and a name."));
+	if (chat_read_origin(r, custom, chat_member_text(r->p, item, SLICE("namespace")), &part->origin) < 0)
+		return -ENOMEM;
+	if (custom)
+		return read_custom_input(r, item, part);
 	if (!part->arguments.size)
 		part->arguments = SLICE("{}");
 	if (!chat_is_object(part->arguments))
@@ -183,15 +207,16 @@ static int join_summary(struct chat_reading *r, json_ref summary, struct slice *
 	return 0;
 }
 
-/* Only what this gateway marked goes back to the provider that made it; all else has no reader there. */
+/* Only seals that this gateway marked can go back to a provider. Some models want unsealed thoughts back as well. */
 static int read_reasoning(struct chat_reading *r, json_ref item)
 {
 	struct slice sealed = chat_member_text(r->p, item, SLICE("encrypted_content"));
 	bool redacted = slice_starts_with(sealed, RESPONSES_REDACTED_MARK);
+	bool is_signed = slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK);
 	struct chat_message *message;
 	struct chat_part *part;
 
-	if (!redacted && !slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK)) {
+	if (!redacted && !is_signed && (sealed.size || json_next(r->p, item) == JSON_NONE)) {
 		chat_drop(r->chat, SLICE("reasoning_items"));
 		return 0;
 	}
@@ -200,12 +225,21 @@ static int read_reasoning(struct chat_reading *r, json_ref item)
 		       : NULL;
 	if (!part)
 		return r->chat->err;
+	part->name = SLICE("reasoning_items");
 	if (redacted) {
 		part->text = slice_after(sealed, RESPONSES_REDACTED_MARK.size);
 		return 0;
 	}
-	part->signature = slice_after(sealed, RESPONSES_SIGNATURE_MARK.size);
+	if (is_signed)
+		part->signature = slice_after(sealed, RESPONSES_SIGNATURE_MARK.size);
 	return join_summary(r, json_member(r->p, item, SLICE("summary")), &part->text);
+}
+
+/* What a tool found that OpenAI ran is in the answer that follows it. */
+static int drop_hosted_call(struct chat_reading *r, json_ref item)
+{
+	chat_drop(r->chat, chat_member_text(r->p, item, SLICE("type")));
+	return 0;
 }
 
 static const struct {
@@ -216,6 +250,14 @@ static const struct {
 	{"function_call", read_call},
 	{"function_call_output", read_call_output},
 	{"reasoning", read_reasoning},
+	{"custom_tool_call", read_call},
+	{"custom_tool_call_output", read_call_output},
+	{"web_search_call", drop_hosted_call},
+	{"file_search_call", drop_hosted_call},
+	{"code_interpreter_call", drop_hosted_call},
+	{"image_generation_call", drop_hosted_call},
+	{"tool_search_call", drop_hosted_call},
+	{"tool_search_output", drop_hosted_call},
 };
 
 static int read_item(struct chat_reading *r, json_ref item)

@@ -1,41 +1,95 @@
 /* Reads a request to the Responses API into the form of a chat: all but its input, which is responses_items.c's. */
 #include "proto/responses/responses.h"
 
+#include "core/arena_text.h"
+
 /* ---- tools -------------------------------------------------------------------------------------------------- */
 
-/* A tool that OpenAI runs, or a kind of its own: refused by its name. */
-static int refuse_tool(struct chat_reading *r, struct slice type)
+static int add_description(struct chat_reading *r, struct chat_tool *tool, struct slice heading, struct slice more)
 {
-	struct text message = text_over(arena_alloc(r->chat->arena, 256), 256);
+	struct text description;
 
-	if (!message.data)
-		return -ENOMEM;
-	text_literal(&message, "This model's provider has no tool of type '");
-	for (size_t i = 0; i < type.size && i < 64; i++)
-		text_char(&message, type.data[i] > ' ' && type.data[i] <= '~' ? type.data[i] : '?');
-	text_literal(
-		&message, "'. Send tools of type function, or use a model of a provider that serves /v1/responses.");
-	return chat_read_refuse(r, SLICE("unsupported_feature"), text_slice(&message), SLICE("tools"));
+	if (!more.size)
+		return 0;
+	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
+	text_add(&description, tool->description);
+	text_string(&description, description.size ? "\n\n" : "");
+	text_add(&description, heading);
+	text_add(&description, more);
+	tool->description = text_slice(&description);
+	return description.full ? -ENOMEM : 0;
+}
+
+/* A custom tool becomes a function of one string. Its grammar is described, and no longer enforced. */
+static int make_function(struct chat_reading *r, struct chat_tool *tool, json_ref value)
+{
+	struct slice grammar = chat_member_text(r->p, json_member(r->p, value, SLICE("format")), SLICE("definition"));
+
+	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{\"input\":{\"type\":\"string\"}},"
+				 "\"required\":[\"input\"],\"additionalProperties\":false}");
+	tool->parameters_value = 0;
+	tool->untyped = false;
+	if (grammar.size)
+		chat_drop(r->chat, SLICE("tools.format"));
+	return add_description(r, tool, SLICE("The string `input` follows this grammar:\n"), grammar);
+}
+
+/* Codex always offers tools that OpenAI runs itself, so these are dropped and not refused. */
+static int read_member_tool(struct chat_reading *r, json_ref value, struct slice group)
+{
+	struct slice type = chat_member_text(r->p, value, SLICE("type"));
+	bool custom = slice_equal(type, SLICE("custom"));
+	int err;
+
+	if (!type.size)
+		return chat_read_refuse(r, CHAT_INVALID, SLICE("Each of 'tools' needs a type."), SLICE("tools"));
+	if (!custom && !slice_equal(type, SLICE("function"))) {
+		chat_drop(r->chat, type);
+		return 0;
+	}
+	err = chat_read_tool(r, value, SLICE("parameters"));
+	if (!err && custom)
+		err = make_function(r, r->chat->last_tool, value);
+	return err ? err : chat_read_origin(r, custom, group, &r->chat->last_tool->origin);
+}
+
+/* Its description is said once, with its last tool. */
+static int read_namespace(struct chat_reading *r, json_ref value)
+{
+	struct slice group = chat_member_text(r->p, value, SLICE("name"));
+	json_ref tools = json_member(r->p, value, SLICE("tools"));
+	const struct chat_tool *before = r->chat->last_tool;
+	int err = 0;
+
+	for (json_ref v = chat_first(r->p, tools); v != JSON_NONE && !err; v = json_next(r->p, v))
+		err = read_member_tool(r, v, group);
+	if (err || r->chat->last_tool == before)
+		return err;
+	return add_description(r, r->chat->last_tool, SLICE("About all tools with this prefix: "),
+		chat_member_text(r->p, value, SLICE("description")));
 }
 
 static int read_tool(struct chat_reading *r, json_ref value)
 {
-	struct slice type = chat_member_text(r->p, value, SLICE("type"));
-
-	if (!type.data)
-		return chat_read_refuse(r, CHAT_INVALID, SLICE("Each of 'tools' needs a type."), SLICE("tools"));
-	return slice_equal(type, SLICE("function")) ? chat_read_tool(r, value, SLICE("parameters"))
-						    : refuse_tool(r, type);
+	if (slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("namespace")))
+		return read_namespace(r, value);
+	return read_member_tool(r, value, SLICE_NONE);
 }
 
 static int read_tools(struct chat_reading *r, json_ref value)
 {
-	return chat_read_tools(r, value, read_tool);
+	int err = chat_read_tools(r, value, read_tool);
+
+	if (!r->chat->tools)
+		r->chat->needs &= ~(uint32_t)CHAT_TOOLS;
+	return err;
 }
 
 static int read_choice(struct chat_reading *r, json_ref value)
 {
-	if (!slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("function")))
+	struct slice type = chat_member_text(r->p, value, SLICE("type"));
+
+	if (!slice_equal(type, SLICE("function")) && !slice_equal(type, SLICE("custom")))
 		return chat_openai_read_choice(r, value);
 	r->chat->choice = CHAT_CHOICE_TOOL;
 	r->chat->choice_name = chat_member_text(r->p, value, SLICE("name"));
@@ -71,7 +125,7 @@ static int read_reasoning(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
-/* Most of what can be included is told anyway or belongs to tools that are refused. */
+/* Most of what can be included is told anyway or belongs to tools that are dropped. */
 static int read_include(struct chat_reading *r, json_ref value)
 {
 	for (json_ref v = chat_first(r->p, value); v != JSON_NONE; v = json_next(r->p, v))

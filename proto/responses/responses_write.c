@@ -253,25 +253,17 @@ static void write_effort(struct chat *chat, const struct chat_target *target, st
 {
 	if (target->reasoning)
 		text_literal(t, ",\"include\":[\"reasoning.encrypted_content\"]");
-	if (chat->effort.data && target->reasoning) {
+	if (chat->effort.data) {
 		text_literal(t, ",\"reasoning\":{\"effort\":");
 		text_json(t, chat->effort);
 		text_char(t, '}');
-	} else if (chat->effort.data) {
-		chat_drop(chat, chat->thinking.data ? SLICE("thinking") : SLICE("reasoning_effort"));
 	}
 }
 
-static void write_sampling(struct chat *chat, const struct chat_target *target, struct text *t)
+static void write_sampling(struct chat *chat, struct text *t)
 {
-	const struct slice fields[][2] = {{SLICE("temperature"), chat->temperature}, {SLICE("top_p"), chat->top_p}};
-
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
-		if (target->sampling)
-			chat_write_json(t, fields[i][0], fields[i][1]);
-		else if (fields[i][1].data)
-			chat_drop(chat, fields[i][0]);
-	}
+	chat_write_json(t, SLICE("temperature"), chat->temperature);
+	chat_write_json(t, SLICE("top_p"), chat->top_p);
 	chat_write_knobs(chat, NULL, t);
 	if (chat->stop_count)
 		chat_drop(chat, SLICE("stop"));
@@ -288,7 +280,7 @@ int responses_write_request(
 	write_tools(chat, body);
 	write_format(chat, body);
 	write_effort(chat, target, body);
-	write_sampling(chat, target, body);
+	write_sampling(chat, body);
 	if (chat->max_tokens) {
 		text_literal(body, ",\"max_output_tokens\":");
 		text_i64(body, chat->max_tokens > RESPONSES_OUTPUT_TOKENS_MIN ? chat->max_tokens

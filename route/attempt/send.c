@@ -1,10 +1,10 @@
 /*
  * The request to the provider. Where it speaks the client's dialect, the body is edited and never rebuilt: untouched
- * slices and small patches. Else it is read as a chat and written anew.
+ * slices and small patches. Else it is read as a chat and written anew. Either way a chat is fitted to its model.
  */
 #include "route/attempt/internal.h"
 
-#include "proto/responses/responses.h"
+#include "proto/fit/fit.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -25,9 +25,39 @@ static struct chat_target target_of(const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
-	if (deployment_is_unsampled(attempt))
+	if (deployment_is_unsampled(attempt)) {
 		target.sampling = false;
+		target.one_limit_name |= target.max_completion_tokens;
+	}
+	target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
 	return target;
+}
+
+/* A chat has been read wherever a model lists its capabilities or the dialect is foreign. */
+static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct payload *payload = attempt->payload;
+
+	if (payload->chat && payload->chat->format != CHAT_FORMAT_TEXT)
+		target->lacks_formats = dialect_lacks_formats(candidate->dialect, candidate->model);
+	if (target->traits.lacks_native_schema)
+		target->lacks_formats |= CHAT_JSON_SCHEMA;
+	return (struct fit){
+		.rules =
+			candidate->dialect->chat == &chat_responses ? &fit_responses : candidate->provider->kind->rules,
+		.target = target,
+		.json = payload->json,
+		.arena = &attempt->request->arena,
+		.without_seals = payload->without_seals,
+	};
+}
+
+/* Only an answer that the gateway writes can be restored. */
+static void keep_changes(struct attempt *attempt, const struct fit *fit)
+{
+	attempt->changes = fit->changes;
+	attempt->translates |= fit->changes != NULL;
 }
 
 /* No more than the model writes, which its provider might refuse. */
@@ -41,11 +71,11 @@ static uint64_t output_cap_tokens(const struct attempt *attempt)
 /* ---- written anew ---- */
 
 /* Few requests grow by more than a quarter: many tiny parts, arguments that are escaped. */
-static int write_growing(struct attempt *attempt, struct chat *chat, struct text *body)
+static int write_growing(
+	struct attempt *attempt, struct chat *chat, const struct chat_target *target, struct text *body)
 {
 	struct payload *payload = attempt->payload;
 	size_t capacity = payload->body.size + payload->body.size / 4 + 4096;
-	struct chat_target target = target_of(attempt);
 	int err;
 
 	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
@@ -55,17 +85,18 @@ static int write_growing(struct attempt *attempt, struct chat *chat, struct text
 		if (attempt->vectors)
 			err = vectors_write_request(attempt, chat, body);
 		else
-			err = attempt->candidate->dialect->chat->write_request(chat, &target, body, &payload->problem);
+			err = attempt->candidate->dialect->chat->write_request(chat, target, body, &payload->problem);
 		if (err || !body->full)
 			return err;
 	}
 	return -ENOMEM;
 }
 
-static int write_anew(struct attempt *attempt, struct chat *chat)
+/* `target` is NULL for embeddings. */
+static int write_anew(struct attempt *attempt, struct chat *chat, const struct chat_target *target)
 {
 	struct text dropped = arena_text(&attempt->request->arena, DROPPED_BYTES), body;
-	int err = write_growing(attempt, chat, &body);
+	int err = write_growing(attempt, chat, target, &body);
 
 	if (err)
 		return err;
@@ -79,6 +110,9 @@ static int write_anew(struct attempt *attempt, struct chat *chat)
 static int translate_chat(struct attempt *attempt)
 {
 	struct chat *chat = payload_take_chat(attempt->payload);
+	struct chat_target target = target_of(attempt);
+	struct fit fit = fit_of(attempt, &target);
+	int err;
 
 	if (!chat)
 		return attempt->payload->chat_error;
@@ -86,61 +120,60 @@ static int translate_chat(struct attempt *attempt)
 		return -ENOMEM;
 	if (!chat->max_tokens)
 		chat->max_tokens = (int64_t)output_cap_tokens(attempt);
-	return write_anew(attempt, chat);
+	err = fit_chat(&fit, chat, &attempt->payload->problem);
+	if (err)
+		return err;
+	keep_changes(attempt, &fit);
+	return write_anew(attempt, chat, &target);
 }
 
 /* ---- edited ---- */
 
-/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
-static const struct dialect_field *sampling_fields(const struct attempt *attempt)
-{
-	struct chat_target target = target_of(attempt);
-
-	if (attempt->payload->api == API_MESSAGES)
-		target.sampling = !deployment_is_unsampled(attempt) && dialect_samples(attempt->candidate->model);
-	return target.sampling ? NULL : dialect_unsampled_fields(target.max_completion_tokens);
-}
-
-/* A provider that speaks the Responses API itself cannot read the reasoning that the gateway sealed for another. */
-static int drop_foreign_reasoning(struct attempt *attempt, struct json_edits *edits, struct text *dropped)
-{
-	const struct payload *payload = attempt->payload;
-	const struct slice mark = SLICE("\"tollgate1.");
-	struct text input;
-
-	if (!memmem(payload->body.data, payload->body.size, mark.data, mark.size))
-		return 0;
-	input = arena_text(&attempt->request->arena, payload->body.size);
-	if (input.full)
-		return -ENOMEM;
-	if (!responses_write_unmarked(payload->json, &input))
-		return 0;
-	json_replace(edits, payload->json, payload_messages(payload), text_slice(&input));
-	text_string(dropped, dropped->size ? ",reasoning_items" : "reasoning_items");
-	return 0;
-}
-
-/* What this provider, or this model, knows otherwise than the client. */
+/* What this provider knows otherwise than the client. */
 static int edit_fields(struct attempt *attempt, struct json_edits *edits)
 {
-	const struct dialect_field *fields = attempt->candidate->dialect->fields, *sampling = sampling_fields(attempt);
 	const struct payload *payload = attempt->payload;
 	struct arena *arena = &attempt->request->arena;
-	struct text dropped;
+	struct text dropped = arena_text(arena, DROPPED_BYTES);
 	int err;
 
-	if (!fields && !sampling && !payload->conversation)
-		return 0;
-	dropped = arena_text(arena, DROPPED_BYTES);
 	if (dropped.full)
 		return -ENOMEM;
-	err = dialect_edit_fields(fields, payload->api, payload->json, arena, edits, &dropped);
-	if (!err)
-		err = dialect_edit_fields(sampling, payload->api, payload->json, arena, edits, &dropped);
-	if (!err && payload->conversation)
-		err = drop_foreign_reasoning(attempt, edits, &dropped);
+	err = dialect_edit_fields(
+		attempt->candidate->dialect->fields, payload->api, payload->json, arena, edits, &dropped);
 	attempt->dropped = text_slice(&dropped);
 	return err;
+}
+
+static int add_dropped(struct attempt *attempt, const struct chat *chat)
+{
+	struct text dropped = arena_text(&attempt->request->arena, attempt->dropped.size + DROPPED_BYTES);
+
+	text_add(&dropped, attempt->dropped);
+	text_string(&dropped, dropped.size ? "," : "");
+	chat_print_dropped(chat, &dropped);
+	attempt->dropped = text_slice(&dropped);
+	return dropped.full ? -ENOMEM : 0;
+}
+
+/* As fit_passing(). */
+static int fit_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
+{
+	struct payload *payload = attempt->payload;
+	struct fit fit = fit_of(attempt, target);
+	int err;
+
+	/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
+	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
+		target->sampling = !deployment_is_unsampled(attempt) && dialect_samples(attempt->candidate->model);
+	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
+	err = fit_passing(&fit, payload->api, &payload->asked, edits);
+	if (err || !fit.chat || !fit.chat->dropped_count)
+		return err;
+	if (fit.changes && !payload_chat(payload)) /* a written answer repeats some of it */
+		return payload->chat_error;
+	keep_changes(attempt, &fit);
+	return add_dropped(attempt, fit.chat);
 }
 
 static int list_edits(struct attempt *attempt, struct json_edits *edits)
@@ -150,17 +183,35 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 	struct slice model_json = arena_quote(&request->arena, upstream_model(attempt));
 	char *added = arena_alloc(&request->arena, model_json.size + OPENAI_ADDED_BYTES);
 	struct api_request asked = payload->asked;
+	struct chat_target target = target_of(attempt);
 
 	if (!model_json.data || !added)
 		return -ENOMEM;
 	asked.output_cap = output_cap_tokens(attempt);
 	if (asked.output_cap)
-		asked.output_cap_name = dialect_output_cap_name(attempt->candidate->provider, payload->api);
+		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
 	asked.unstored = payload->conversation && !kept_allows_conversations(request->workspace);
 	json_edits_init(edits);
 	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
-	return edit_fields(attempt, edits);
+	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)
+		return -ENOMEM;
+	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : 0;
+}
+
+/* Planning has not asked whether the neutral form holds all of a request in the provider's own dialect. */
+static int translate_own_chat(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct payload *payload = attempt->payload;
+
+	if (!payload_is_chat(payload) || !candidate->dialect->chat->write_request)
+		return -E2BIG;
+	if (!payload_chat(payload))
+		return payload->chat_error;
+	if (chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &payload->problem) < 0)
+		return -EINVAL;
+	return translate_chat(attempt);
 }
 
 static int edit_body(struct attempt *attempt)
@@ -169,16 +220,12 @@ static int edit_body(struct attempt *attempt)
 	size_t size;
 	int err = list_edits(attempt, &edits);
 
-	if (err)
+	if (err < 0)
 		return err;
-	if (!edits.full) {
-		attempt->http.body_count = json_edited(&edits, attempt->payload->body, attempt->body, &size);
-		return 0;
-	}
-	/* More than edits hold, as names in many messages. */
-	if (payload_is_chat(attempt->payload) && attempt->candidate->dialect->chat->write_request)
-		return translate_chat(attempt);
-	return -E2BIG;
+	if (err == FIT_NEEDS_TRANSLATION || edits.full)
+		return translate_own_chat(attempt);
+	attempt->http.body_count = json_edited(&edits, attempt->payload->body, attempt->body, &size);
+	return 0;
 }
 
 /* ---- by API ---- */
@@ -201,7 +248,7 @@ static int write_embeddings(struct attempt *attempt)
 	if (foreign < 0)
 		return foreign;
 	attempt->translates = foreign;
-	return foreign ? write_anew(attempt, &dropped) : edit_body(attempt);
+	return foreign ? write_anew(attempt, &dropped, NULL) : edit_body(attempt);
 }
 
 static int write_form(struct attempt *attempt)
@@ -285,7 +332,8 @@ static int write_head(struct attempt *attempt)
 	};
 	struct text head;
 
-	if (!attempt->translates && (payload->api == API_MESSAGES || payload->api == API_COUNT_TOKENS)) {
+	if ((payload->api == API_MESSAGES || payload->api == API_COUNT_TOKENS) &&
+		!dialect_translates(request->dialect, upstream.dialect)) {
 		upstream.anthropic_version = request_header(request, SLICE("anthropic-version"));
 		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta"));
 	}

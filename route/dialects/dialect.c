@@ -65,7 +65,7 @@ bool dialect_takes_prefill(const struct dialect *dialect, const struct model_set
 
 /* Where nothing is translated, what has no capability's name is between client and provider, and so is the last
  * message's role. */
-uint32_t dialect_has(const struct dialect *dialect, const struct model_settings *model, bool translated)
+static uint32_t has_natively(const struct dialect *dialect, const struct model_settings *model, bool translated)
 {
 	uint32_t has = (translated ? dialect->chat->has : UINT32_MAX) & ~dialect->lacks, listed = 0;
 
@@ -74,4 +74,16 @@ uint32_t dialect_has(const struct dialect *dialect, const struct model_settings 
 	for (unsigned i = 0; i < model->capabilities.count; i++)
 		listed |= chat_capability(slice_of_string(model->capabilities.list[i]));
 	return has & (listed | ~(uint32_t)CHAT_CAPABILITIES | (translated ? 0 : CHAT_PREFILL));
+}
+
+uint32_t dialect_has(const struct dialect *dialect, const struct model_settings *model, bool translated)
+{
+	uint32_t has = has_natively(dialect, model, translated);
+
+	return (has & CHAT_TOOLS) && (has & CHAT_FORCED_TOOLS) ? has | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA : has;
+}
+
+uint32_t dialect_lacks_formats(const struct dialect *dialect, const struct model_settings *model)
+{
+	return (CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA) & ~has_natively(dialect, model, true);
 }

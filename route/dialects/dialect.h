@@ -20,8 +20,7 @@ struct upstream_request;
 enum dialect_field_rule {
 	DIALECT_FIELD_DROPPED,
 	DIALECT_FIELD_RENAMED,
-	DIALECT_FIELD_LISTED,         /* a string becomes a list of one */
-	DIALECT_FIELD_MESSAGE_DROPPED /* in each message */
+	DIALECT_FIELD_LISTED, /* a string becomes a list of one */
 };
 
 struct dialect_field {
@@ -133,8 +132,6 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
  */
 int dialect_edit_fields(const struct dialect_field *fields, enum api api, const struct json_parser *p,
 	struct arena *arena, struct json_edits *edits, struct text *dropped);
-/* For a model that takes no sampling: its fields go, and `max_tokens` has the name that such models know. */
-const struct dialect_field *dialect_unsampled_fields(bool max_completion_tokens);
 /* OpenAI's word for the provider's; any that no row of `finishes` names is the same. */
 struct slice dialect_finish(const struct dialect *dialect, struct slice theirs);
 /* Edits the reasons for which an answer's or an event's choices ended. */
@@ -156,6 +153,9 @@ bool dialect_samples(const struct model_settings *model);
 
 /* enum chat_need: what the model can do in its provider's dialect, and what its settings leave of that. */
 uint32_t dialect_has(const struct dialect *dialect, const struct model_settings *model, bool translated);
+
+/* Of CHAT_JSON_OBJECT and CHAT_JSON_SCHEMA, those that it has only by a forced tool, if at all. */
+uint32_t dialect_lacks_formats(const struct dialect *dialect, const struct model_settings *model);
 
 /* Whether the begin of an answer may be sent along, for the model to go on with. */
 bool dialect_takes_prefill(const struct dialect *dialect, const struct model_settings *model);

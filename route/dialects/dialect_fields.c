@@ -1,8 +1,6 @@
 /* Edits of what passes between a client and a provider that speak the same dialect, but for some fields. */
 #include "route/dialects/dialect.h"
 
-#define CHATS (1u << API_CHAT_COMPLETIONS)
-
 /* Between two names; the end is "..." when they do not fit. */
 static void note(struct text *dropped, struct slice name)
 {
@@ -27,24 +25,6 @@ static void drop(
 	if (is_said(p, value))
 		note(dropped, json_key(p, value));
 	json_remove(edits, p, object, value);
-}
-
-static void drop_in_messages(
-	struct slice name, const struct json_parser *p, struct json_edits *edits, struct text *dropped)
-{
-	json_ref messages = json_member(p, 0, SLICE("messages"));
-	bool said = false;
-
-	for (json_ref m = chat_first(p, messages); m != JSON_NONE; m = json_next(p, m)) {
-		json_ref value = json_type(p, m) == JSON_OBJECT ? json_member(p, m, name) : JSON_NONE;
-
-		if (value == JSON_NONE)
-			continue;
-		said |= is_said(p, value);
-		json_remove(edits, p, m, value);
-	}
-	if (said)
-		note(dropped, name);
 }
 
 static int make_list(const struct json_parser *p, json_ref value, struct arena *arena, struct json_edits *edits)
@@ -94,8 +74,6 @@ static int edit_field(const struct dialect_field *field, const struct json_parse
 		return rename(field, p, value, arena, edits);
 	case DIALECT_FIELD_LISTED:
 		return make_list(p, value, arena, edits);
-	case DIALECT_FIELD_MESSAGE_DROPPED:
-		break;
 	}
 	return 0;
 }
@@ -110,39 +88,11 @@ int dialect_edit_fields(const struct dialect_field *fields, enum api api, const 
 
 		if (!(fields->apis & 1u << api))
 			continue;
-		if (fields->rule == DIALECT_FIELD_MESSAGE_DROPPED) {
-			drop_in_messages(fields->name, p, edits, dropped);
-			continue;
-		}
 		value = json_member(p, 0, fields->name);
 		if (value != JSON_NONE)
 			err = edit_field(fields, p, value, arena, edits, dropped);
 	}
 	return err;
-}
-
-/* Of every kind of client; chats alone have penalties. */
-#define SAMPLED (CHATS | 1u << API_MESSAGES | 1u << API_RESPONSES)
-
-#define UNSAMPLED                                                                                                      \
-	{{"temperature", 11}, DIALECT_FIELD_DROPPED, {0}, SAMPLED},                                                    \
-		{{"top_p", 5}, DIALECT_FIELD_DROPPED, {0}, SAMPLED},                                                   \
-		{{"top_k", 5}, DIALECT_FIELD_DROPPED, {0}, SAMPLED},                                                   \
-		{{"presence_penalty", 16}, DIALECT_FIELD_DROPPED, {0}, CHATS},                                         \
-	{                                                                                                              \
-		{"frequency_penalty", 17}, DIALECT_FIELD_DROPPED, {0}, CHATS                                           \
-	}
-
-const struct dialect_field *dialect_unsampled_fields(bool max_completion_tokens)
-{
-	static const struct dialect_field plain[] = {UNSAMPLED, {.name = {0}}};
-	static const struct dialect_field renamed[] = {
-		UNSAMPLED,
-		{{"max_tokens", 10}, DIALECT_FIELD_RENAMED, {"max_completion_tokens", 21}, CHATS},
-		{.name = {0}},
-	};
-
-	return max_completion_tokens ? renamed : plain;
 }
 
 /* ---- reasons ------------------------------------------------------------------------------------------------ */

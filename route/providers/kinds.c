@@ -1,8 +1,9 @@
 /*
  * The table of kinds. A new kind that speaks OpenAI needs a row here and a line in tests/kinds_test.c. If it refuses
- * fields or lacks APIs, it states them above the table, as Groq does. A new wire format goes to route/dialects/.
+ * fields or lacks APIs, it states them above the table, as Together does. A new wire format goes to route/dialects/.
  */
 #include "core/kconfig.h"
+#include "proto/fit/rules.h"
 #include "route/dialects/dialect_errors.h"
 #include "route/providers/provider_kind.h"
 
@@ -14,15 +15,6 @@
  * Servers of one's own count as many tokens as OpenAI, or fewer.
  */
 enum { IMAGE_TOKENS_OPENAI = 2833 + 8 * 5667, IMAGE_TOKENS_ANTHROPIC = 4784 };
-
-/* Groq answers 400 to each of these. */
-static const struct dialect_field groq_fields[] = {
-	{SLICE_INIT("logit_bias"), DIALECT_FIELD_DROPPED, {0}, CHAT},
-	{SLICE_INIT("top_logprobs"), DIALECT_FIELD_DROPPED, {0}, CHAT},
-	{SLICE_INIT("logprobs"), DIALECT_FIELD_DROPPED, {0}, CHAT}, /* only false gets here: see `lacks` */
-	{SLICE_INIT("name"), DIALECT_FIELD_MESSAGE_DROPPED, {0}, CHAT},
-	{.name = {0}},
-};
 
 /* 498: the tier's capacity is used up for now. */
 static const struct dialect_error groq_errors[] = {
@@ -37,7 +29,6 @@ static const struct dialect groq = {
 	DIALECT_SPEAKS_OPENAI,
 	.paths = {DIALECT_CHAT_PATHS, DIALECT_AUDIO_PATHS},
 	.lacks = CHAT_N | CHAT_LOGPROBS,
-	.fields = groq_fields,
 	.authorize = dialect_authorize_bearer,
 	.errors = groq_errors,
 };
@@ -92,6 +83,7 @@ static void write_azure_list_prefix(const struct provider_settings *provider, st
 const struct provider_kind provider_kinds[] = {
 	{
 		.name = "openai",
+		.rules = &fit_openai,
 		.url = "https://api.openai.com/v1",
 		.dialect = &dialect_openai,
 		.responses_dialect = &dialect_responses,
@@ -101,6 +93,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "anthropic",
+		.rules = &fit_anthropic,
 		.url = "https://api.anthropic.com/v1",
 		.version_path = "/v1",
 		.dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic : NULL,
@@ -111,6 +104,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "gemini",
+		.rules = &fit_gemini,
 		.url = "https://generativelanguage.googleapis.com/v1beta",
 		.version_path = "/v1beta",
 		.dialect = &dialect_gemini,
@@ -119,6 +113,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "mistral",
+		.rules = &fit_mistral,
 		.url = "https://api.mistral.ai/v1",
 		.dialect = &dialect_mistral,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
@@ -126,6 +121,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "cohere",
+		.rules = &fit_cohere,
 		.url = "https://api.cohere.com/v2",
 		.version_path = "/v2",
 		.dialect = &dialect_cohere,
@@ -135,6 +131,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "groq",
+		.rules = &fit_groq,
 		.url = "https://api.groq.com/openai/v1",
 		.dialect = &groq,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
@@ -142,6 +139,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "together",
+		.rules = &fit_together,
 		.url = "https://api.together.ai/v1",
 		.dialect = &together,
 		.image_tokens = IMAGE_TOKENS_OPENAI,
@@ -149,6 +147,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "bedrock",
+		.rules = &fit_bedrock,
 		.url = "https://bedrock-runtime.{region}.amazonaws.com",
 		.dialect = &dialect_bedrock,
 		.default_region = "us-east-1",
@@ -160,11 +159,13 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "azure",
+		.rules = &fit_openai,
 		.dialect = &dialect_azure,
 		.responses_dialect = &dialect_azure_responses,
 		.credential_fields = CREDENTIAL_API_VERSION,
 		.output_cap_name = CAP_BY_MODEL, /* its older versions know only max_tokens */
 		.default_version = "2024-10-21",
+		.effort_since_version = "2024-12-01",
 		.responses_since_version = "2025-03-01",
 		.unversioned_suffix = "/v1",
 		.image_tokens = IMAGE_TOKENS_OPENAI,
@@ -173,6 +174,7 @@ const struct provider_kind provider_kinds[] = {
 	},
 	{
 		.name = "openai_compatible",
+		.rules = &fit_compatible,
 		.dialect = &dialect_openai,
 		.credentials_optional = true,
 		.image_tokens = IMAGE_TOKENS_OPENAI,

@@ -1,6 +1,7 @@
 /* What follows from a provider's settings and the row of its kind. */
 #include "route/providers/provider_kind.h"
 
+#include "proto/fit/rules.h"
 #include "route/dialects/upstream.h"
 
 #include <assert.h>
@@ -106,20 +107,42 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 {
 	enum { OUTPUT_TOKENS_DEFAULT = 4096 };
 	enum output_cap_name cap = provider->kind->output_cap_name;
-	bool sampling = dialect_samples(model) && version_samples(provider);
-
-	return (struct chat_target){
+	const struct model_traits *traits = &deployment->traits;
+	bool sampling = dialect_samples(model) && version_samples(provider) && traits->sampling != SAMPLING_NEVER;
+	bool reasons = traits->vendor == VENDOR_OPENAI &&
+		       (traits->thinking == THINKING_BY_EFFORT || traits->reasons_for_minutes);
+	struct chat_target target = {
 		.model = slice_of_string(deployment->upstream_model),
 		.max_tokens_default = model->max_output_tokens ? model->max_output_tokens : OUTPUT_TOKENS_DEFAULT,
 		.sampling = sampling,
 		.reasoning = dialect_model_lists(model, "reasoning"),
-		.max_completion_tokens = cap == CAP_MAX_COMPLETION_TOKENS || (cap == CAP_BY_MODEL && !sampling),
+		.max_completion_tokens =
+			cap == CAP_MAX_COMPLETION_TOKENS || (cap == CAP_BY_MODEL && (reasons || !sampling)),
+		.traits = *traits,
 	};
+
+	/* OpenAI's reasoning models refuse max_tokens, also behind a proxy. */
+	if (target.max_completion_tokens)
+		target.one_limit_name = reasons || !sampling;
+	else
+		target.one_limit_name = provider->kind->rules->ignores_max_completion_tokens && !reasons;
+	if (!traits->max_output_tokens)
+		target.traits.max_output_tokens = model->max_output_tokens;
+	return target;
 }
 
-struct slice dialect_output_cap_name(const struct provider_settings *provider, enum api api)
+bool provider_lacks_effort(const struct provider_settings *provider, const struct credential_settings *credential)
 {
-	if (api == API_CHAT_COMPLETIONS && provider->kind->output_cap_name == CAP_MAX_COMPLETION_TOKENS)
-		return SLICE("max_completion_tokens");
-	return SLICE("max_tokens");
+	const char *since = provider->kind->effort_since_version, *version;
+
+	if (!since || provider_is_unversioned(provider))
+		return false;
+	version = credential && credential->api_version ? credential->api_version : provider->api_version;
+	return version && strcmp(version, since) < 0;
+}
+
+struct slice dialect_output_cap_name(const struct chat_target *target, enum api api)
+{
+	return api == API_CHAT_COMPLETIONS && target->max_completion_tokens ? SLICE("max_completion_tokens")
+									    : SLICE("max_tokens");
 }

@@ -13,6 +13,7 @@
 struct chat;
 struct chat_target;
 struct dialect;
+struct fit_rules;
 
 /* What a credential may hold besides an api_key. */
 enum credential_field {
@@ -24,7 +25,7 @@ enum credential_field {
 enum output_cap_name {
 	CAP_MAX_TOKENS,
 	CAP_MAX_COMPLETION_TOKENS,
-	CAP_BY_MODEL, /* max_completion_tokens for models that take no sampling, max_tokens for the others */
+	CAP_BY_MODEL, /* max_completion_tokens for models that reason, max_tokens for the others */
 };
 
 struct provider_kind {
@@ -38,11 +39,13 @@ struct provider_kind {
 	const struct dialect *dialect;           /* with its paths and refused fields; NULL: not in this build */
 	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
+	const struct fit_rules *rules;           /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens; /* the most that one image can count, for reserving money */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
 	const char *default_version;
+	const char *effort_since_version;
 	const char *responses_since_version;
 	const char *sampling_before_version;
 	const char *unversioned_suffix; /* a base_url that ends so needs no version, also for Responses */
@@ -83,11 +86,14 @@ const struct dialect *dialect_of_call(
 const struct dialect *dialect_of_chat(const struct provider_settings *provider,
 	const struct deployment_settings *deployment, const struct chat *chat);
 
-/* What a translated request is written for. */
+/* What a request is fitted to and written for, but for `lacks_formats`, which depends on the call's dialect. */
 struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
 	const struct provider_settings *provider);
 
+/* Whether the API version in use predates reasoning_effort. `credential` may be NULL. */
+bool provider_lacks_effort(const struct provider_settings *provider, const struct credential_settings *credential);
+
 /* The name under which a cap on the answer is added to a request that passes untranslated. */
-struct slice dialect_output_cap_name(const struct provider_settings *provider, enum api api);
+struct slice dialect_output_cap_name(const struct chat_target *target, enum api api);
 
 #endif

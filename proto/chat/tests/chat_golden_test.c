@@ -11,6 +11,7 @@
  */
 #include "proto/http/sse.h"
 #include "proto/chat/tests/golden.h"
+#include "proto/fit/tests/fitted.h"
 
 #include <unistd.h>
 
@@ -100,8 +101,8 @@ static void print_refusal(const struct api_problem *problem, struct text *t)
 static void check_request(struct fixture *f, const char *name, const struct chat_dialect *from,
 	const struct chat_dialect *to, struct slice in)
 {
-	/* A name that tells what the model's generation wants, where the dialect depends on it. */
-	const struct chat_target target = {.model = to == &chat_gemini ? SLICE("gemini-3.1-pro-preview") : SLICE("up"),
+	const struct chat_target target = {.model = SLICE("up"),
+		.traits.thinking = to == &chat_gemini ? THINKING_BY_EFFORT : THINKING_UNKNOWN,
 		.max_tokens_default = 4096,
 		.sampling = true,
 		.reasoning = true,
@@ -113,7 +114,7 @@ static void check_request(struct fixture *f, const char *name, const struct chat
 	start(f, &chat);
 	text_literal(&f->out, "{\"request\":");
 	if (from->read_request(f->parser, &chat, &problem) || chat_check(&chat, to->has, &problem) ||
-		to->write_request(&chat, &target, &f->out, &problem)) {
+		write_fitted(f->parser, to, &chat, &target, &f->out, &problem)) {
 		clear_out(f);
 		print_refusal(&problem, &f->out);
 	} else {

@@ -1,5 +1,6 @@
 /* Requests from one dialect to the other: whole bodies compared, what is dropped by name, what is refused. */
 #include "proto/chat/tests/chat_fixture.h"
+#include "proto/fit/tests/fitted.h"
 
 #define USER "\"messages\":[{\"role\":\"user\",\"content\":\"hi\"}]"
 #define ANTHROPIC_USER "\"messages\":[{\"role\":\"user\",\"content\":[{\"type\":\"text\",\"text\":\"hi\"}]}]"
@@ -29,7 +30,7 @@ static void translate(struct fixture *f, const struct chat_dialect *from, const 
 	clear_out(f);
 	chat_init(&chat, &f->arena);
 	if (from->read_request(f->parser, &chat, &problem) || chat_check(&chat, to->has, &problem) ||
-		to->write_request(&chat, for_target, &f->out, &problem))
+		write_fitted(f->parser, to, &chat, for_target, &f->out, &problem))
 		fail_msg("row %zu: %.*s", number, (int)problem.message.size, problem.message.data);
 	assert_false(f->out.full);
 	expect_text(number, text_slice(&f->out), row->out);
@@ -57,7 +58,7 @@ static void from_openai_to_anthropic(void **state)
 			"\"text\":\"c\",\"cache_control\":{\"type\":\"ephemeral\"}}],\"messages\":[{\"role\":\"user\","
 			"\"content\":"
 			"[{\"type\":\"text\",\"text\":\"b\"},{\"type\":\"text\",\"text\":\"d\\n\xc3\xa9\"}]}]}",
-			NULL},
+			"messages.system"},
 		/* Calls and their results: one turn each, results first, images after; arguments that are empty are {}.
 		 */
 		{OPENAI "\"messages\":[{\"role\":\"user\",\"content\":\"q\"},{\"role\":\"assistant\",\"content\":null,"
@@ -123,12 +124,13 @@ static void from_openai_to_anthropic(void **state)
 			",\"tools\":[{\"name\":\"a\",\"input_schema\":"
 			"{\"type\":\"object\",\"properties\":{}}},{\"name\":\"b\",\"description\":\"d\",\"input_"
 			"schema\":{\"type\":"
-			"\"object\",\"properties\":{}},\"strict\":true},{\"name\":\"c\",\"input_schema\":{\"type\":"
+			"\"object\",\"additionalProperties\":false},\"strict\":true},{\"name\":\"c\",\"input_schema\":{"
+			"\"type\":"
 			"\"object\","
 			"\"properties\":{\"type\":{}}}},{\"name\":\"e\",\"input_schema\":{\"type\":\"object\"}}],"
 			"\"tool_choice\":"
 			"{\"type\":\"any\",\"disable_parallel_tool_use\":true}}",
-			NULL},
+			"additionalProperties"},
 		{OPENAI "\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\"}}],\"tool_choice\":{\"type\":"
 			"\"function\","
 			"\"function\":{\"name\":\"a\"}},\"parallel_tool_calls\":true," USER "}",
@@ -165,9 +167,9 @@ static void from_openai_to_anthropic(void **state)
 			"schema\":{\"name\":"
 			"\"n\",\"strict\":true,\"schema\":{\"type\":\"object\"}}}," USER "}",
 			"{\"model\":\"up\",\"max_tokens\":4096," ANTHROPIC_USER
-			",\"output_config\":{\"effort\":\"low\",\"format\":"
-			"{\"type\":\"json_schema\",\"schema\":{\"type\":\"object\"}}}}",
-			NULL},
+			",\"output_config\":{\"effort\":\"low\",\"format\":{\"type\":\"json_schema\",\"schema\":{"
+			"\"type\":\"object\",\"additionalProperties\":false}}}}",
+			"additionalProperties,reasoning_effort"},
 		{OPENAI "\"reasoning_effort\":\"none\",\"response_format\":{\"type\":\"text\"}," USER "}",
 			"{\"model\":\"up\",\"max_tokens\":4096," ANTHROPIC_USER
 			",\"thinking\":{\"type\":\"disabled\"}}",
@@ -269,22 +271,23 @@ static void from_anthropic_to_openai(void **state)
 			"\"disable_parallel_tool_use\":true}," USER "}",
 			"{\"model\":\"up\"," USER
 			",\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\",\"description\":\"d\","
-			"\"parameters\":{\"type\":\"object\"},\"strict\":true}},{\"type\":\"function\",\"function\":{"
-			"\"name\":\"b\","
-			"\"parameters\":{}}}],\"tool_choice\":\"auto\",\"parallel_tool_calls\":false,\"max_completion_"
+			"\"parameters\":{\"properties\":{},\"type\":\"object\"},\"strict\":false}},{\"type\":"
+			"\"function\",\"function\":{\"name\":\"b\",\"parameters\":{\"type\":\"object\",\"properties\":{"
+			"}}}}],\"tool_choice\":\"auto\",\"parallel_tool_calls\":false,\"max_completion_"
 			"tokens\":9}",
-			NULL},
+			"strict"},
 		{ANTHROPIC "\"tools\":[{\"name\":\"a\",\"input_schema\":{}}],\"tool_choice\":{\"type\":\"any\"}," USER
 			   "}",
 			"{\"model\":\"up\"," USER
-			",\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\",\"parameters\":{}}}],"
-			"\"tool_choice\":\"required\",\"max_completion_tokens\":9}",
+			",\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\",\"parameters\":{\"type\":"
+			"\"object\",\"properties\":{}}}}],\"tool_choice\":\"required\",\"max_completion_tokens\":9}",
 			NULL},
 		{ANTHROPIC "\"tools\":[{\"name\":\"a\",\"input_schema\":{}}],\"tool_choice\":{\"type\":\"tool\","
 			   "\"name\":\"a\"}," USER "}",
 			"{\"model\":\"up\"," USER
-			",\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\",\"parameters\":{}}}],"
-			"\"tool_choice\":{\"type\":\"function\",\"function\":{\"name\":\"a\"}},\"max_completion_"
+			",\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"a\",\"parameters\":{\"type\":"
+			"\"object\",\"properties\":{}}}}],\"tool_choice\":{\"type\":\"function\",\"function\":{"
+			"\"name\":\"a\"}},\"max_completion_"
 			"tokens\":9}",
 			NULL},
 		/* Effort, thinking, schema. */
@@ -296,9 +299,9 @@ static void from_anthropic_to_openai(void **state)
 			   "\"json_schema\",\"schema\":{\"type\":\"object\"}}}}",
 			"{\"model\":\"up\"," USER
 			",\"response_format\":{\"type\":\"json_schema\",\"json_schema\":{\"name\":\"answer\","
-			"\"schema\":{\"type\":\"object\"},\"strict\":true}},\"max_completion_tokens\":9,\"reasoning_"
+			"\"schema\":{\"type\":\"object\"},\"strict\":false}},\"max_completion_tokens\":9,\"reasoning_"
 			"effort\":\"max\"}",
-			NULL},
+			"strict"},
 		{ANTHROPIC "\"thinking\":{\"type\":\"adaptive\"}," USER "}",
 			"{\"model\":\"up\"," USER ",\"max_completion_tokens\":9}", "thinking"},
 		{ANTHROPIC "\"thinking\":{\"type\":\"disabled\"}," USER "}",
@@ -315,11 +318,11 @@ static void models_of_fewer_fields(void **state)
 	static const struct chat_target few = {.model = {"up", 2}, .max_tokens_default = 64};
 	static const struct row to_anthropic = {OPENAI
 		"\"temperature\":0.5,\"top_p\":0.5,\"reasoning_effort\":\"high\"," USER "}",
-		"{\"model\":\"up\",\"max_tokens\":64," ANTHROPIC_USER "}", "temperature,top_p,reasoning_effort"};
+		"{\"model\":\"up\",\"max_tokens\":64," ANTHROPIC_USER "}", "reasoning_effort,temperature,top_p"};
 	static const struct row to_openai = {ANTHROPIC
 		"\"temperature\":0.5,\"top_p\":0.5,\"thinking\":{\"type\":\"enabled\",\"budget_tokens\":1024}," USER
 		"}",
-		"{\"model\":\"up\"," USER ",\"max_tokens\":9}", "temperature,top_p,thinking"};
+		"{\"model\":\"up\"," USER ",\"max_tokens\":9}", "thinking,temperature,top_p"};
 
 	translate(*state, &chat_openai, &chat_anthropic, &few, &to_anthropic, 0);
 	translate(*state, &chat_anthropic, &chat_openai, &few, &to_openai, 1);
@@ -448,7 +451,7 @@ static void refused(void **state)
 		chat_init(&chat, &f->arena);
 		if (table[i].from->read_request(f->parser, &chat, &problem) == 0 &&
 			chat_check(&chat, table[i].to->has, &problem) == 0 &&
-			table[i].to->write_request(&chat, &target, &f->out, &problem) == 0)
+			write_fitted(f->parser, table[i].to, &chat, &target, &f->out, &problem) == 0)
 			fail_msg("row %zu was not refused: %.*s", i, (int)f->out.size, f->out.data);
 		expect_text(i, problem.code, table[i].code);
 		expect_text(i, problem.param, table[i].param);

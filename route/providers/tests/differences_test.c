@@ -123,25 +123,18 @@ static void put_together(const struct iovec *iov, unsigned count, struct text *o
 static void fields(void **state)
 {
 	const struct {
-		const struct dialect *dialect; /* NULL: a model without sampling */
+		const struct dialect *dialect;
 		enum api api;
 		const char *before, *after, *dropped;
 	} table[] = {
 		{&dialect_openai, API_CHAT_COMPLETIONS, "{\"logit_bias\":{}}", "{\"logit_bias\":{}}", ""},
-		{provider_kind_find("groq")->dialect, API_CHAT_COMPLETIONS,
-			"{\"model\":\"m\",\"logit_bias\":{\"1\":2},\"logprobs\":false,\"seed\":1,\"top_logprobs\":null,"
-			"\"messages\":[{\"role\":\"user\",\"name\":\"bo\",\"content\":\"x\"},{\"name\":\"al\"}]}",
-			"{\"model\":\"m\",\"seed\":1,\"messages\":[{\"role\":\"user\",\"content\":\"x\"},{}]}",
-			"logit_bias,name"},
-		{provider_kind_find("groq")->dialect, API_COMPLETIONS, "{\"logprobs\":1}", "{\"logprobs\":1}", ""},
+		{provider_kind_find("together")->dialect, API_CHAT_COMPLETIONS,
+			"{\"logprobs\":false,\"seed\":1,\"top_logprobs\":2}", "{\"seed\":1}", "top_logprobs"},
+		{provider_kind_find("together")->dialect, API_COMPLETIONS, "{\"logprobs\":1}", "{\"logprobs\":1}", ""},
 		{provider_kind_find("together")->dialect, API_CHAT_COMPLETIONS, "{\"stop\":\"\\u0041\",\"user\":\"u\"}",
 			"{\"stop\":[\"\\u0041\"],\"user\":\"u\"}", ""},
 		{provider_kind_find("together")->dialect, API_CHAT_COMPLETIONS, "{\"stop\":[\"a\"]}",
 			"{\"stop\":[\"a\"]}", ""},
-		{NULL, API_CHAT_COMPLETIONS, "{\"temperature\":0.5,\"max_tokens\":7,\"top_p\":1}",
-			"{\"max_completion_tokens\":7}", "temperature,top_p"},
-		{NULL, API_CHAT_COMPLETIONS, "{\"max_completion_tokens\":8,\"max_tokens\":7}",
-			"{\"max_completion_tokens\":8}", ""},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -155,8 +148,7 @@ static void fields(void **state)
 
 		json_edits_init(&edits);
 		assert_int_equal(dialect_edit_fields(
-					 table[i].dialect ? table[i].dialect->fields : dialect_unsampled_fields(true),
-					 table[i].api, f->json, &f->arena, &edits, &dropped),
+					 table[i].dialect->fields, table[i].api, f->json, &f->arena, &edits, &dropped),
 			0);
 		put_together(iov, json_edited(&edits, document, iov, &size), &out);
 		assert_int_equal(out.size, size);

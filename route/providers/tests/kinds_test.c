@@ -19,7 +19,7 @@ static const struct {
 	{"gemini", "https://generativelanguage.googleapis.com/v1beta", "max_tokens", ""},
 	{"mistral", "https://api.mistral.ai/v1", "max_tokens", "dimensions user"},
 	{"cohere", "https://api.cohere.com/v2", "max_tokens", ""},
-	{"groq", "https://api.groq.com/openai/v1", "max_tokens", "logit_bias top_logprobs logprobs name"},
+	{"groq", "https://api.groq.com/openai/v1", "max_tokens", ""},
 	{"together", "https://api.together.ai/v1", "max_tokens", "stop logprobs top_logprobs"},
 	{"bedrock", "https://bedrock-runtime.us-east-1.amazonaws.com", "max_tokens", ""},
 	{"azure", "", "max_tokens", ""},
@@ -58,11 +58,13 @@ static void each_kind(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(expected); i++) {
 		const struct provider_settings provider = {.kind = provider_kind_find(expected[i].name)};
+		const struct chat_target target =
+			dialect_target(&(struct model_settings){0}, &(struct deployment_settings){0}, &provider);
 
 		assert_ptr_equal(provider.kind, &provider_kinds[i]);
 		expect_url(&provider, expected[i].url);
-		expect(dialect_output_cap_name(&provider, API_CHAT_COMPLETIONS), expected[i].cap_name);
-		expect(dialect_output_cap_name(&provider, API_COMPLETIONS), "max_tokens");
+		expect(dialect_output_cap_name(&target, API_CHAT_COMPLETIONS), expected[i].cap_name);
+		expect(dialect_output_cap_name(&target, API_COMPLETIONS), "max_tokens");
 		if (provider.kind->dialect)
 			expect_fields(provider.kind->dialect->fields, expected[i].edited_fields);
 	}

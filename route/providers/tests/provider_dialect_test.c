@@ -107,7 +107,7 @@ static void what_a_model_can_do(void **state)
 	struct model_settings all = {0}, listed = {.capabilities = {.count = COUNT(list), .list = list}};
 
 	(void)state;
-	assert_int_equal(dialect_has(&dialect_anthropic, &all, true), chat_anthropic.has);
+	assert_int_equal(dialect_has(&dialect_anthropic, &all, true), chat_anthropic.has | CHAT_JSON_OBJECT);
 	assert_int_equal(dialect_has(&dialect_anthropic, &listed, true), CHAT_VISION);
 	assert_int_equal(dialect_has(&dialect_openai, &all, false), UINT32_MAX);
 	/* Between two sides of one dialect a list says what capabilities there are, and nothing of what has no name in

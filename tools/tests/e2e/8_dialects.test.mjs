@@ -89,7 +89,7 @@ const tests = {
       { type: "image_url", image_url: { url: "data:image/png;base64,AAAA" } }, { type: "text", text: "What is it?" }] }] });
     const sent = await lastTo(world, "/v1/messages");
     assert.deepEqual(sent.messages[0].content[0], { type: "image", source: { type: "base64", media_type: "image/png", data: "AAAA" } });
-    assert.deepEqual(sent.output_config, { format: { type: "json_schema", schema: { type: "object" } } });
+    assert.deepEqual(sent.output_config, { format: { type: "json_schema", schema: { type: "object", additionalProperties: false } } });
     const thought = await openai(world).chat.completions.create({ model: "claude/mock-thinking", messages });
     await openai(world).chat.completions.create({ model: "claude/mock", messages: [...messages, thought.choices[0].message, ...messages] });
     assert.deepEqual((await lastTo(world, "/v1/messages")).messages[1].content[0],
@@ -111,7 +111,7 @@ const tests = {
 
   async "what a provider cannot do is refused by name before it is called"(world) {
     const before = (await world.mock.stats()).requests;
-    for (const [param, more] of [["n", { n: 2 }], ["logprobs", { logprobs: true }], ["response_format", { response_format: { type: "json_object" } }],
+    for (const [param, more] of [["n", { n: 2 }], ["logprobs", { logprobs: true }],
       ["tools", { tools: [{ type: "custom", custom: { name: "c" } }] }]]) {
       const error = await refusal(openai(world).chat.completions.create({ model: "claude/mock", messages, ...more }));
       assert.equal(error.status, 400);
@@ -249,7 +249,7 @@ const tests = {
   },
 
   async "a stream that breaks never ends like a whole one"(world) {
-    for (const fault of ["cut", "truncated", "no-done", "error-event", "invalid-json"]) {
+    for (const fault of ["cut", "truncated", "no-finish", "error-event", "invalid-json"]) {
       const { text } = await sse(await post(world, "/v1/chat/completions", { model: `claude/mock-${fault}`, messages, stream: true }));
       assert.doesNotMatch(text, /\[DONE\]/, fault);
       assert.match(text, /^data: \{"error":\{/m, fault);
@@ -306,7 +306,7 @@ const tests = {
 };
 
 const BEHAVIOURS = ["mock", "mock-tool-parallel", "mock-tool-empty-input", "mock-thinking", "mock-split", "mock-cached", "mock-cut", "mock-truncated",
-  "mock-no-done", "mock-error-event", "mock-invalid-json", "mock-error-first", "mock-no-usage", "mock-status-400", "mock-status-401",
+  "mock-no-finish", "mock-error-event", "mock-invalid-json", "mock-error-first", "mock-no-usage", "mock-status-400", "mock-status-401",
   "mock-status-429", "mock-status-500", "mock-status-504", "mock-status-529", "mock-retry-after-7"];
 const model = (name, provider, upstream, more = "") =>
   `  - { id: ${name}, provider: ${provider}, upstream_model: ${upstream}, price: { input: 1, output: 2 }${more} }\n`;

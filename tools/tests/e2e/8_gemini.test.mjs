@@ -113,7 +113,7 @@ const tests = {
     for (const call of message.tool_calls) delete call.extra_content;
     const forgetful = await ask("gemini/gemini-3-mock", { messages: [...messages, message, ...results] });
     assert.equal(forgetful.choices[0].finish_reason, "stop");
-    assert.equal((await lastSent(world)).contents[1].parts[1].thoughtSignature, "skip_thought_signature_validator");
+    assert.equal((await lastSent(world)).contents[1].parts[0].thoughtSignature, "skip_thought_signature_validator");
   },
 
   async "pitfall 11: the signature comes in a stream as well"(world) {
@@ -149,7 +149,8 @@ const tests = {
     assert.equal(response.headers.get("x-gateway-dropped"), "pattern,exclusiveMinimum,uniqueItems");
     const sent = await lastSent(world);
     assert.deepEqual(sent.tools[0].functionDeclarations[0].parametersJsonSchema, { type: "object", properties: {
-      uniqueItems: { type: "string", enum: ["a"] }, list: { type: "array", items: { type: "integer" } } } });
+      uniqueItems: { type: "string", enum: ["a"], description: '{pattern: "^a"}' },
+      list: { type: "array", items: { type: "integer", description: "{exclusiveMinimum: 0}" }, description: "{uniqueItems: true}" } } });
     assert.deepEqual(sent.generationConfig, { responseMimeType: "application/json", responseJsonSchema: schema });
   },
 
@@ -191,7 +192,7 @@ const tests = {
   },
 
   async "several answers: each has its number, its calls and its end, whole and in a stream; what they used is counted once"(world) {
-    for (const name of ["gemini/mock", "gemini/gemini-3-mock-tool-parallel", "gemini/mock-thinking", "gemini/mock-blocked"]) {
+    for (const name of ["gemini/mock", "gemini/mock-tool-parallel", "gemini/mock-thinking", "gemini/mock-blocked"]) {
       const n = name === "gemini/mock-blocked" ? 1 : 3; // a refused prompt has one answer, which says so
       const whole = await openai(world).chat.completions.create({ model: name, messages, n: 3 });
       assert.deepEqual(whole.choices.map((choice) => choice.index), [...Array(n).keys()]);
@@ -337,7 +338,7 @@ const tests = {
       turn(call(), user({ text: "x" })), turn(call(), user(result(), result())), turn(call(), user(result({ response: "x" }))),
       { generationConfig: { temperature: 3 } }, { generationConfig: { maxOutputTokens: 0 } }, { generationConfig: { stopSequences: ["1", "2", "3", "4", "5", "6"] } },
       { generationConfig: { responseJsonSchema: schema } }, { generationConfig: { max_tokens: 5 } }, { generationConfig: { thinkingConfig: { thinkingLevel: "low" } } },
-      { tools: [{ functionDeclarations: [{ name: "f", parametersJsonSchema: { type: "object", $schema: "x" } }] }] }, { tools: [{ type: "function" }] },
+      { tools: [{ functionDeclarations: [{ name: "f", parametersJsonSchema: { type: "object", uniqueItems: true } }] }] }, { tools: [{ type: "function" }] },
       { toolConfig: { functionCallingConfig: { mode: "required" } } }, { toolConfig: { functionCallingConfig: { mode: "AUTO", allowedFunctionNames: ["f"] } } }]) {
       const response = await ask(body);
       assert.equal(response.status, 400, JSON.stringify(body));

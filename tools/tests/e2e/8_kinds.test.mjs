@@ -195,7 +195,7 @@ const tests = {
   async "names in more messages than edits hold are left out as well"(world) {
     const many = Array.from({ length: 60 }, (_, i) => ({ role: "user", name: "bo", content: `line ${i}` }));
     const { response } = await openai(world).chat.completions.create({ model: "groq/mock", messages: many, logit_bias: { 5: 1 } }).withResponse();
-    assert.equal(response.headers.get("x-gateway-dropped"), "name,logit_bias");
+    assert.equal(response.headers.get("x-gateway-dropped"), "logit_bias,name");
     const sent = await lastTo(world, "groq");
     assert.equal(sent.messages.length, 60);
     assert.ok(sent.messages.every((message) => !("name" in message)));
@@ -203,7 +203,7 @@ const tests = {
 
   async "what passes as it is keeps its bytes"(world) {
     for (const name of ["azure", "azure-v1", "groq", "together"]) {
-      const body = `{ "messages" : [ {"role":"user","content":"\\u0048i"} ],  "model":"${name}/mock", "unknown": [1, 2 ] }`;
+      const body = `{ "messages" : [ {"role":"user","content":"\\u0048i"} ],  "model":"${name}/mock", "${name === "groq" ? "documents" : "unknown"}": [1, 2 ] }`;
       assert.equal((await post(world, "/v1/chat/completions", body)).status, 200);
       const sent = await (await fetch(`${world.mock.base}/mock/last?path=${KINDS[name].path}`)).text();
       assert.equal(sent, body.replace(`"${name}/mock"`, '"mock"'));
@@ -211,7 +211,7 @@ const tests = {
   },
 
   async "errors are in the client's dialect, with the provider's own words behind them"(world) {
-    const cases = [[400, 400], [401, 502], [403, 502], [404, 502], [413, 413], [422, 422], [429, 429], [500, 502], [503, 503], [504, 504]];
+    const cases = [[400, 400], [401, 502], [403, 502], [404, 404], [413, 413], [422, 422], [429, 429], [500, 502], [503, 503], [504, 504]];
     for (const name of names)
       for (const [status, expected] of cases) {
         await forgive(world);
@@ -239,7 +239,7 @@ const tests = {
 
   async "a stream that breaks never ends like a whole one"(world) {
     for (const name of names)
-      for (const fault of ["cut", "truncated", "no-done", "error-event", "invalid-json", "error-first"]) {
+      for (const fault of ["cut", "truncated", "no-finish", "error-event", "invalid-json", "error-first"]) {
         const { text } = await sse(await post(world, "/v1/chat/completions", { model: `${name}/mock-${fault}`, messages, stream: true }));
         const what = `${name} ${fault}`;
         assert.doesNotMatch(text, /\[DONE\]/, what);
@@ -289,7 +289,8 @@ const tests = {
   async "the simulator refuses what these providers refuse"(world) {
     const ask = (path, body, headers = { authorization: "Bearer k" }) => fetch(`${world.mock.base}${path}`, { method: "POST",
       body: JSON.stringify({ model: "mock", messages, ...body }), headers });
-    const call = (id) => ({ messages: [...messages, { role: "assistant", content: "", tool_calls: [{ id, function: { name: "f", arguments: "{}" } }] }] });
+    const call = (id) => ({ messages: [...messages, { role: "assistant", content: "", tool_calls: [{ id, function: { name: "f", arguments: "{}" } }] },
+      { role: "tool", tool_call_id: id, content: "r" }] });
     const azure = `${KINDS.azure.path}?api-version=2024-10-21`, key = { "api-key": "k" };
     for (const [path, body, status, headers] of [
       [KINDS.mistral.path, {}, 200], [KINDS.mistral.path, { seed: 1 }, 422], [KINDS.mistral.path, { max_completion_tokens: 1 }, 422],
@@ -312,7 +313,7 @@ const tests = {
   },
 };
 
-const BEHAVIOURS = ["mock", "mock-tool", "mock-tool-parallel", "mock-tool-empty-input", "mock-thinking", "mock-split", "mock-cut", "mock-truncated", "mock-no-done",
+const BEHAVIOURS = ["mock", "mock-tool", "mock-tool-parallel", "mock-tool-empty-input", "mock-thinking", "mock-split", "mock-cut", "mock-truncated", "mock-no-finish",
   "mock-error-event", "mock-invalid-json", "mock-error-first", "mock-no-usage", "mock-retry-after-7", "gone",
   ...[400, 401, 403, 404, 413, 422, 429, 500, 503, 504].map((status) => `mock-status-${status}`)];
 

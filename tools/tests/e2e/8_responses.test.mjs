@@ -102,7 +102,7 @@ const tests = {
       assert.deepEqual(done.map((e) => [e.name, JSON.parse(e.arguments || "{}")]), calls.map((call) => [call.name, JSON.parse(call.arguments || "{}")]));
       assert.deepEqual(list.at(-1).response.output.map((item) => [item.type, item.call_id?.slice(0, 5)]),
         first.output.map((item) => [item.type, item.call_id?.slice(0, 5)]));
-      const stream = openai(world).responses.stream({ model, input, tools: [weather] });
+      const stream = openai(world).responses.stream({ model, input, tools: [weather], tool_choice: "required" });
       assert.equal((await stream.finalResponse()).output.length, first.output.length);
       const outputs = calls.map((call) => ({ type: "function_call_output", call_id: call.call_id, output: "7 degrees" }));
       const second = await openai(world).responses.create({ model: `${provider}/mock`, tools: [weather],
@@ -135,7 +135,7 @@ const tests = {
     assert.equal(chat.reasoning_effort, "low");
     const sent = await lastTo(world, "/v1/messages");
     assert.deepEqual(sent.messages[0].content[1], { type: "image", source: { type: "base64", media_type: "image/png", data: "AAAA" } });
-    assert.deepEqual(sent.output_config, { effort: "low", format: { type: "json_schema", schema: { type: "object" } } });
+    assert.deepEqual(sent.output_config, { effort: "low", format: { type: "json_schema", schema: { type: "object", additionalProperties: false } } });
     assert.equal(sent.max_tokens, 3);
     const list = await events(world, { model: "claude/mock", input, max_output_tokens: 3 });
     assert.equal(list.at(-1).type, "response.incomplete");
@@ -160,7 +160,8 @@ const tests = {
 
   async "what a bridge cannot do is refused by name before a provider is called"(world) {
     const before = (await world.mock.stats()).requests;
-    for (const [param, more, words] of [["tools", { tools: [{ type: "web_search" }] }, /web_search/], ["background", { background: true }, /background/],
+    for (const [param, more, words] of [["tool_choice", { tools: [{ type: "web_search" }], tool_choice: { type: "web_search" } }, /kind of tool/],
+      ["background", { background: true }, /background/],
       ["conversation", { conversation: "conv_1" }, /option/], ["input", { input: [{ type: "item_reference", id: "msg_1" }] }, /part/],
       ["include", { include: ["message.output_text.logprobs"] }, /probabilities/]]) {
       const error = await refusal(openai(world).responses.create({ model: "claude/mock", input, ...more }));
@@ -180,7 +181,7 @@ const tests = {
 
   async "pitfall 20: a stream that breaks ends as a failed response, never as a complete one"(world) {
     for (const provider of BRIDGED)
-      for (const fault of ["cut", "error-event", "no-done", "truncated"]) {
+      for (const fault of ["cut", "error-event", "no-finish", "truncated"]) {
         const list = await events(world, { model: `${provider}/mock-${fault}`, input });
         assert.equal(list.at(-1).type, "response.failed", `${provider} ${fault}`);
         assert.equal(list.at(-1).response.status, "failed");
@@ -246,7 +247,7 @@ Object.assign(tests, {
   },
 
   async "a provider that serves it and fails in mid-stream ends as a failed response; before that, another takes over"(world) {
-    for (const fault of ["cut", "error-event", "no-done", "truncated"]) {
+    for (const fault of ["cut", "error-event", "no-finish", "truncated"]) {
       const list = await events(world, { model: `native/mock-${fault}`, input });
       assert.equal(list.at(-1).type, "response.failed", fault);
       assert.match(list.at(-1).response.id, /^resp_/);
@@ -467,7 +468,7 @@ const BUDGET_KEY = "budget-key-for-tests-0123456789";
 const BRIEF_KEY = "brief-key-for-tests-0123456789";
 
 const model = (id, provider, upstream, more = "") => `  - { id: ${id}, provider: ${provider}, upstream_model: ${upstream}${more}, price: { input: 1, output: 2 } }\n`;
-const BEHAVIOURS = ["mock", "mock-tool-parallel", "mock-thinking", "mock-cut", "mock-error-event", "mock-no-done", "mock-truncated", "mock-status-400",
+const BEHAVIOURS = ["mock", "mock-tool-parallel", "mock-thinking", "mock-cut", "mock-error-event", "mock-no-finish", "mock-truncated", "mock-status-400",
   "mock-large-300", "mock-cached", "mock-split", "mock-events-1000"];
 const AZURE = { "azure-v1": "/openai/v1", "azure-dated": "/\n    api_version: 2025-04-01-preview", "azure-older": "" };
 const options = {
