@@ -1,7 +1,7 @@
 /*
  * Fuzzes what is read and edited of the OpenAI dialect: requests, answers, stream events, errors. A request that is
- * let pass must say after its edits what the gateway understood, whichever of two members of one name a provider
- * takes; an edited answer or event must carry the gateway's model and members, and be the same otherwise.
+ * let pass must say after its edits what the gateway understood; an edited answer or event must carry
+ * the gateway's model and members, and be the same otherwise.
  *
  * An input: a byte that chooses what the document is, a byte of choices, then the document.
  */
@@ -97,13 +97,15 @@ static void check_media_answer(const struct json_parser *p, const struct json_pa
 	check_usage(&usage, &usage_after);
 }
 
-static void fuzz_request(const struct json_parser *p, struct json_parser *again, enum api api)
+static void fuzz_request(struct json_parser *p, struct json_parser *again, enum api api)
 {
 	struct api_problem problem = {0};
 	struct api_request before, after;
 	struct json_edits edits;
 	char added[ADDED_BYTES], *edited;
 
+	if (json_find_repeats(p)) /* they are refused or removed before a dialect reads the request */
+		return;
 	if (openai_read_request(p, api, &before, &problem) < 0) {
 		assert(problem.code.size && problem.message.size);
 		return;

@@ -88,22 +88,21 @@ static bool opens_name(struct slice json)
 	return slice_ends_with(json, SLICE("\"name\""));
 }
 
-/* The request has this name, and no longer one that begins with it. Its JSON view is long gone. */
-static bool is_whole_name(struct slice request, struct slice name)
+enum name_match { NAME_EQUAL = 1, NAME_LONGER = 2 };
+
+/* Which of the request's names begin with this one. Its JSON view is long gone. */
+static unsigned match_name(struct slice request, struct slice name)
 {
 	struct slice rest = request;
-	bool found = false;
+	unsigned found = 0;
 	const char *at;
 
 	while (name.size && rest.size && (at = memmem(rest.data, rest.size, name.data, name.size))) {
 		size_t offset = (size_t)(at - request.data);
 
 		rest = slice_after(request, offset + name.size);
-		if (!opens_name(slice_of(request.data, offset)))
-			continue;
-		if (!slice_starts_with(rest, SLICE("\"")))
-			return false;
-		found = true;
+		if (opens_name(slice_of(request.data, offset)))
+			found |= slice_starts_with(rest, SLICE("\"")) ? NAME_EQUAL : NAME_LONGER;
 	}
 	return found;
 }
@@ -118,8 +117,7 @@ static struct pieced_call *add_call(const struct chat_telling *telling, const st
 		return NULL;
 	*call = (struct pieced_call){.previous = choice->last_call,
 		.index = piece->index == NO_INDEX ? choice->tool_count : piece->index,
-		.number = choice->tool_count,
-		.name_whole = judge_no_arguments(piece->arguments) && is_whole_name(reader->request, piece->name)};
+		.number = choice->tool_count};
 	if (choice->last_call)
 		choice->last_call->next = call;
 	else
@@ -147,7 +145,7 @@ static int keep_opening(struct arena *arena, struct pieced_call *call, const str
 {
 	struct slice name = piece->name;
 
-	if (slice_starts_with(name, text_slice(&call->name))) /* it is repeated as far as it has come */
+	if (name.size && slice_starts_with(name, text_slice(&call->name))) /* it is repeated as far as it has come */
 		name = slice_after(name, call->name.size);
 	if (call->name.size + name.size > NAME_BYTES_MAX)
 		return -EPROTO;
@@ -158,17 +156,23 @@ static int keep_opening(struct arena *arena, struct pieced_call *call, const str
 	return append(arena, &call->name, name) ? 0 : -ENOMEM;
 }
 
-/* What of a piece's arguments counts. A name is whole once arguments begin behind it. */
+/* What of a piece's arguments counts. */
 static struct slice follow_arguments(struct pieced_call *call, struct slice arguments)
 {
 	if (!call->has_arguments && judge_no_arguments(arguments))
 		return SLICE_NONE;
-	if (!call->has_arguments)
-		call->name_whole = call->name.size > 0;
 	call->has_arguments = true;
 	for (size_t i = 0; i < arguments.size; i++)
 		nesting_step(&call->nesting, arguments.data[i]);
 	return arguments;
+}
+
+/* The request is asked when a name begins and when arguments do. Where it does not tell, arguments end a name. */
+static void follow_name(struct slice request, struct pieced_call *call)
+{
+	unsigned match = match_name(request, text_slice(&call->name));
+
+	call->name_whole = call->has_arguments ? call->name.size && match != NAME_LONGER : match == NAME_EQUAL;
 }
 
 /* ---- telling ---- */
@@ -206,11 +210,14 @@ static int add_piece(const struct chat_telling *telling, struct pieced_call *cal
 {
 	struct chat_reader *reader = telling->reader;
 	struct chat_reader_choice *choice = &reader->choices[telling->choice];
+	bool had_name = call->name.size, had_arguments = call->has_arguments;
 	int err = call->told ? 0 : keep_opening(reader->arena, call, piece);
 	struct slice arguments = follow_arguments(call, piece->arguments);
 
 	if (err)
 		return err;
+	if (!call->name_whole && !had_arguments && (!had_name || call->has_arguments))
+		follow_name(reader->request, call);
 	reader->calls_repaired |= piece->index != call->number || piece->odd_arguments ||
 				  arguments.size != piece->arguments.size ||
 				  (call->told && (piece->name.size || piece->id.size));

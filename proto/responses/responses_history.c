@@ -100,11 +100,13 @@ static void add_output(const struct json_parser *p, json_ref item, struct text *
 		copy_member(p, item, SLICE("content"), items);
 		copy_member(p, item, SLICE("phase"), items);
 		text_char(items, '}');
-	} else if (slice_equal(type, SLICE("function_call"))) {
-		text_literal(items, "{\"type\":\"function_call\"");
+	} else if (slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call"))) {
+		text_literal(items, "{\"type\":");
+		text_json(items, type);
 		copy_member(p, item, SLICE("call_id"), items);
 		copy_member(p, item, SLICE("name"), items);
 		copy_member(p, item, SLICE("arguments"), items);
+		copy_member(p, item, SLICE("input"), items);
 		copy_member(p, item, SLICE("namespace"), items);
 		text_char(items, '}');
 	} else {
@@ -150,7 +152,7 @@ static bool is_reference(const struct json_parser *p, json_ref item)
 /* What responses_write_item_id() writes, "fc_ULID_PLACE": its middle; NULL data: an id of somebody else's making. */
 static struct slice response_of(struct slice id)
 {
-	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"rs_", 3}};
+	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}};
 	const size_t size = 26; /* a ULID's */
 
 	for (unsigned i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {

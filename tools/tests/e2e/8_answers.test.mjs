@@ -56,8 +56,10 @@ const calls = {
 
   "a piece of a name is not taken for a shorter tool": async (world) => {
     const tools = [...TOOLS, { type: "function", function: { name: "weather_map" } }];
-    const script = events(...calling([piece(0, "a", "weather", ""), piece(0, _, "_map", BERN)]), DONE);
-    assert.equal((await ask(world, "chat", `${LIKE}/m`, script, { tools })).calls[0].name, "weather_map");
+    for (const pieces of [[piece(0, "a", "weather", ""), piece(0, _, "_map", BERN)], [piece(0, "a", "weather_", BERN), piece(0, _, "map")]]) {
+      const seen = await ask(world, "chat", `${LIKE}/m`, events(...calling(pieces), DONE), { tools });
+      assert.deepEqual(seen.calls, [{ id: "a", name: "weather_map", arguments: BERN }]);
+    }
   },
 
   "a call that never gets a name is a failure": (world) => expect(world, LIKE, events(...calling([piece(0, "a", _, BERN)]), STOP, DONE), { failed: true }),
