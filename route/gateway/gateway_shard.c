@@ -185,6 +185,7 @@ static void look_at_drain(struct gateway_shard *gs)
 	}
 	if (http_client_idle(gs->calls.worker.client)) {
 		fleet_reporter_stop(&gs->fleet); /* what it would tell concerns nobody any more */
+		timer_disarm(&gs->shard->timers, &gs->calls.revocation.timer);
 		atomic_store(&gs->drained, true);
 	}
 }

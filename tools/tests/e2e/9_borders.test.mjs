@@ -73,7 +73,7 @@ const bounds = {
     for (const whole of [false, true]) {
       const { socket, finish } = begin(world, "a-key", "192.0.2.1", 0.6 * MB);
       if (whole) finish();
-      await once(socket.end(), "close");
+      await new Promise((resolve) => socket.end().on("close", resolve));
     }
     await eventually(async () => {
       const client = begin(world, "a-key", "192.0.2.1", 3 * MB, true);
