@@ -35,7 +35,7 @@ struct report {
 };
 
 struct hour {
-	const char *workspace; /* the configuration's */
+	const struct workspace_settings *workspace; /* the snapshot's */
 	struct anomaly anomaly;
 };
 
@@ -45,7 +45,7 @@ struct watch {
 	atomic_uint unsettled;  /* messages on their way to the sender */
 	struct notice *notices; /* by id */
 	unsigned count, capacity;
-	struct hour *hours; /* one for each workspace of `snapshot`, found again by name when that changes */
+	struct hour *hours; /* one for each workspace of `snapshot`, in the order of their ids */
 	unsigned hour_count;
 	struct snapshot *snapshot; /* a reference */
 	/* What is about to be told, once it is written; and what is over. */
@@ -318,10 +318,9 @@ static void look_at_key(struct watch *watch, const struct key_settings *key)
 
 static int compare_to_hour(const void *workspace, const void *hour)
 {
-	return strcmp(workspace, ((const struct hour *)hour)->workspace);
+	return strcmp(workspace, ((const struct hour *)hour)->workspace->id);
 }
 
-/* A snapshot lists its workspaces in the order of their ids. */
 static const struct anomaly *anomaly_of(const struct watch *watch, const char *workspace)
 {
 	const struct hour *hour =
@@ -335,6 +334,7 @@ static const struct anomaly *anomaly_of(const struct watch *watch, const char *w
 static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 {
 	const struct settings *settings = snapshot->settings;
+	struct tenant_walk workspaces = {.index = snapshot->keys, .kind = TENANT_WORKSPACE};
 	struct hour *hours;
 
 	if (watch->snapshot == snapshot)
@@ -343,9 +343,10 @@ static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 	if (!hours)
 		return false;
 	for (unsigned i = 0; i < settings->workspace_count; i++) {
-		const struct anomaly *before = anomaly_of(watch, settings->workspaces[i].id);
+		const struct workspace_settings *workspace = tenant_walk_next(&workspaces);
+		const struct anomaly *before = anomaly_of(watch, workspace->id);
 
-		hours[i].workspace = settings->workspaces[i].id;
+		hours[i].workspace = workspace;
 		if (before)
 			hours[i].anomaly = *before;
 	}
@@ -398,16 +399,15 @@ static void tell_hour(struct watch *watch, const struct workspace_settings *work
 
 static void look_at_hours(struct watch *watch, uint64_t now_ns)
 {
-	const struct settings *settings = watch->snapshot->settings;
-
 	for (unsigned i = 0; i < watch->hour_count; i++) {
+		const struct workspace_settings *workspace = watch->hours[i].workspace;
 		struct anomaly *anomaly = &watch->hours[i].anomaly;
 		int64_t spent_nusd, total_nusd = store_total_nusd(watch->options.store, COUNTER_WORKSPACE,
-					    slice_of_string(settings->workspaces[i].id), SLICE(""));
+					    slice_of_string(workspace->id), SLICE(""));
 
-		learn_usual(watch, settings->workspaces[i].id, (uint32_t)(now_ns / DAY_NS), anomaly);
+		learn_usual(watch, workspace->id, (uint32_t)(now_ns / DAY_NS), anomaly);
 		if (anomaly_look(anomaly, (uint32_t)(now_ns / HOUR_NS), total_nusd, &spent_nusd))
-			tell_hour(watch, &settings->workspaces[i], anomaly, spent_nusd);
+			tell_hour(watch, workspace, anomaly, spent_nusd);
 	}
 }
 

@@ -47,15 +47,27 @@ struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind ki
 	return current && !current->declared ? trie_get(&tenancy->tables.of[kind], id) : NULL;
 }
 
-static struct item_list *make_list(const struct tenant_index *index, enum tenant_kind kind)
+/* The declared ones come first, in the file's order. */
+static struct item_list *make_list(const struct tenancy_version *version, enum tenant_kind kind)
 {
-	size_t item_bytes = tenant_shapes[kind].item_bytes;
-	struct item_list *list = calloc(1, sizeof(*list) + index->by_id[kind].count * item_bytes);
-	struct tenant_walk walk = {.index = index, .kind = kind};
-	const void *item;
+	const struct tenant_shape *shape = &tenant_shapes[kind];
+	const struct settings *base = version->base->settings;
+	const struct trie *all = &version->tenants->by_id[kind];
+	struct item_list *list = calloc(1, sizeof(*list) + all->count * shape->item_bytes);
+	const struct tenant *tenant;
 
-	while (list && (item = tenant_walk_next(&walk)))
-		memcpy(list->items + list->count++ * item_bytes, item, item_bytes);
+	if (!list)
+		return NULL;
+	for (unsigned i = 0; i < tenant_count_of(base, kind); i++) {
+		tenant = trie_get(all, slice_of_string(shape->id_of(tenant_item_of(base, kind, i))));
+		if (tenant && tenant->declared)
+			memcpy(list->items + list->count++ * shape->item_bytes, &tenant->item, shape->item_bytes);
+	}
+	for (const struct trie_entry *at = trie_first(all); list->count < all->count; at = trie_after(all, at->name)) {
+		tenant = at->value;
+		if (!tenant->declared)
+			memcpy(list->items + list->count++ * shape->item_bytes, &tenant->item, shape->item_bytes);
+	}
 	return list;
 }
 
@@ -66,7 +78,7 @@ static bool merge_lists(struct merged *merged, const struct tenancy_version *ver
 	for (size_t i = 0; i < sizeof(listed_kinds) / sizeof(listed_kinds[0]); i++) {
 		enum tenant_kind kind = listed_kinds[i];
 		struct item_list *list =
-			previous && kind != version->kind ? previous->lists[kind] : make_list(version->tenants, kind);
+			previous && kind != version->kind ? previous->lists[kind] : make_list(version, kind);
 
 		if (!list)
 			return false;

@@ -159,6 +159,7 @@ const audit = {
     assert.equal((await records(world, `object=${first.id}`)).length, 1);
     const page = (await admin(world, "GET", "/admin/audit?action=key.create")).body;
     assert.deepEqual((await records(world, `action=key.create&cursor=${page.next_cursor}`)).map(({ id }) => id), ids.slice(100));
+    assert.equal((await admin(world, "HEAD", "/admin/audit?format=csv")).status, 200);
     await sendAndLeave(world, "GET", "/admin/audit?format=csv");
   },
 };
