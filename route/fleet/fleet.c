@@ -52,13 +52,13 @@ static void *find_or_add(struct registry *registry, struct slice name)
 	if (2 * registry->count >= registry->capacity && !grow(registry))
 		return NULL;
 	slot = slot_of(registry, name);
-	if (*slot)
-		return *slot;
-	*slot = calloc(1, registry->item_bytes + name.size + 1);
-	if (!*slot)
-		return NULL;
-	memcpy((char *)*slot + registry->name_offset, name.data, name.size);
-	registry->count++;
+	if (!*slot) {
+		*slot = calloc(1, registry->item_bytes + name.size + 1);
+		if (!*slot)
+			return NULL;
+		memcpy((char *)*slot + registry->name_offset, name.data, name.size);
+		registry->count++;
+	}
 	return *slot;
 }
 
