@@ -35,7 +35,8 @@ const storeSuite = (name) => ({
         const { question, answer } = JSON.parse(line);
         const now = await ask(world, question);
         // The questions before it try ended keys and read stored content, which the release did not audit.
-        if (question.target === "/admin/audit") now.body.data = now.body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
+        if (question.target === "/admin/audit" && now.body?.data)
+          now.body.data = now.body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
         assertKept(now, answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
       }
     },
