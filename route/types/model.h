@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_MODEL_H
 
 #include "core/config_values.h"
+#include "core/slice.h"
 #include "proto/chat/model_traits.h"
 
 #include <stdbool.h>
@@ -48,6 +49,7 @@ struct deployment_settings {
 	char *provider_name; /* as written */
 	char *credential;    /* NULL: any of the provider's */
 	char *upstream_model;
+	struct slice upstream_json; /* that name, quoted; NULL data: not prepared */
 	unsigned weight;
 	struct catalog_hint catalog;
 	struct model_traits traits;
@@ -55,6 +57,7 @@ struct deployment_settings {
 
 struct model_settings {
 	char *id, *slug;                      /* slug: never NULL, by default what follows the id's last "/" */
+	struct slice id_json;                 /* quoted; NULL data: not prepared */
 	char *provider_name, *upstream_model; /* the short form of a single deployment, as written; may be NULL */
 	unsigned deployment_count;            /* at least 1 */
 	struct deployment_settings *deployments;
