@@ -239,12 +239,12 @@ static bool check_contents(struct mock_connection *c, const struct json_parser *
 
 /* ---- tools and options -------------------------------------------------------------------------------------- */
 
-/* Keywords of JSON Schema that are taken; members of these are schemas again. */
+/* The documented keywords, and $schema, which says nothing. The service ignores some others: a silent loss. */
 static bool check_schema(struct mock_connection *c, const struct json_parser *p, json_ref schema)
 {
-	static const char *const known[] = {"$id", "$defs", "$ref", "$anchor", "type", "format", "title", "description",
-		"enum", "items", "prefixItems", "minItems", "maxItems", "minimum", "maximum", "anyOf", "oneOf",
-		"properties", "additionalProperties", "required", "propertyOrdering", NULL};
+	static const char *const known[] = {"$schema", "$id", "$defs", "$ref", "$anchor", "type", "format", "title",
+		"description", "enum", "items", "prefixItems", "minItems", "maxItems", "minimum", "maximum", "anyOf",
+		"oneOf", "properties", "additionalProperties", "required", "propertyOrdering", NULL};
 	static const char *const named[] = {"properties", "$defs"}, *const lists[] = {"anyOf", "oneOf", "prefixItems"};
 
 	if (schema == JSON_NONE || json_type(p, schema) != JSON_OBJECT)
@@ -359,10 +359,11 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
-/* /v1beta/models/NAME:METHOD */
+/* /v1beta/models/NAME:METHOD, or the same under /v1 */
 static bool read_model(struct mock_connection *c)
 {
-	struct slice rest = slice_after(c->head.path, SLICE("/v1beta/models/").size), method;
+	bool beta = slice_starts_with(c->head.path, SLICE("/v1beta/"));
+	struct slice rest = slice_after(c->head.path, strlen(beta ? "/v1beta/models/" : "/v1/models/")), method;
 	const char *colon = rest.size ? memrchr(rest.data, ':', rest.size) : NULL;
 
 	if (!colon || !mock_take_model(c, slice_of(rest.data, (size_t)(colon - rest.data))))

@@ -41,6 +41,8 @@ static enum mock_path find_path(struct slice path)
 			return paths[i].id;
 	if (slice_starts_with(path, SLICE("/v1beta/models/")))
 		return slice_ends_with(path, SLICE(":batchEmbedContents")) ? MOCK_GEMINI_EMBED : MOCK_GEMINI;
+	if (slice_starts_with(path, SLICE("/v1/models/gemini")))
+		return MOCK_GEMINI;
 	if (slice_starts_with(path, SLICE("/model/")))
 		return slice_ends_with(path, SLICE("/invoke")) ? MOCK_BEDROCK_EMBED : MOCK_BEDROCK;
 	return slice_starts_with(path, SLICE("/v1/models/")) ? MOCK_MODELS : mock_kind_path(path);

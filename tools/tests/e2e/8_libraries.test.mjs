@@ -1,29 +1,41 @@
 // Programs talk to a gateway through libraries. Each of them asks each kind of provider for what programs ask for: an answer, a stream of it, calls of
 // tools and what follows them, calls from a stream, a value of a schema, and what is refused. A row of `libraries` is how one of them asks.
 import assert from "node:assert/strict";
-import { webcrypto } from "node:crypto";
+import { createAnthropic } from "@ai-sdk/anthropic";
+import { createGoogleGenerativeAI } from "@ai-sdk/google";
 import { createOpenAI } from "@ai-sdk/openai";
+import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import Anthropic from "@anthropic-ai/sdk";
+import { GoogleGenAI } from "@google/genai";
 import { HumanMessage, SystemMessage, ToolMessage } from "@langchain/core/messages";
+import { StringOutputParser } from "@langchain/core/output_parsers";
+import { ChatPromptTemplate } from "@langchain/core/prompts";
 import { tool as langchainTool } from "@langchain/core/tools";
 import { ChatOpenAI, OpenAIEmbeddings } from "@langchain/openai";
+import { getResponseSynthesizer } from "@llamaindex/core/response-synthesizers";
+import { Document } from "@llamaindex/core/schema";
 import { tool as llamaTool } from "@llamaindex/core/tools";
 import { OpenAI as LlamaOpenAI, OpenAIResponses as LlamaResponses } from "@llamaindex/openai";
 import { Output, generateText, stepCountIs, streamText, tool } from "ai";
 import OpenAI from "openai";
 import { zodResponseFormat, zodTextFormat } from "openai/helpers/zod";
 import { z } from "zod";
-import { KINDS, kindOptions } from "./8_kinds.test.mjs";
-import { KEY, openWorld } from "./harness.mjs";
+import { KEY } from "./harness.mjs";
+import { PROVIDERS, USUAL_MODELS, atEveryProvider, checkEach, idsOf, openProviders, openUsualModels } from "./providers.mjs";
 
-// Debian 12's Node.js (18) has it under this name alone, and LangChain asks for it when it is used.
-globalThis.crypto ??= webcrypto;
+// No library may trace or download: a developer's settings for that are removed, and fetch stays on this machine.
+for (const name of Object.keys(process.env)) if (/^(LANGCHAIN|LANGSMITH|GOOGLE|GEMINI)_/.test(name)) delete process.env[name];
+const anyFetch = globalThis.fetch;
+globalThis.fetch = async (target, options) => {
+  assert.match(new URL(target.url ?? target).hostname, /^(127\.0\.0\.1|localhost|\[::1\]|)$/);
+  return anyFetch(target, options);
+};
 globalThis.AI_SDK_LOG_WARNINGS = false; // that it leaves reasoning out
 
 const SYSTEM = "Be brief.", HELLO = "Say hello.", QUESTION = "Weather?", RESULT = "7 degrees";
 const WORDS = /^(\w+ )+$/;
 const CITY = { city: "Bern" };
-const city = z.object({ city: z.string() });
+const city = z.object({ city: z.string().min(2).max(40) });
 const schema = { type: "object", properties: { city: { type: "string" } }, required: ["city"], additionalProperties: false };
 
 // ---- the libraries -----------------------------------------------------------------------------------------------------
@@ -169,13 +181,13 @@ const llamaindex = (Model) => (world) => {
   };
 };
 
-// What its provider makes of a name alone speaks the Responses API.
-const vercel = (api) => (world) => {
-  const provider = createOpenAI({ apiKey: KEY, baseURL: `${world.base}/v1` });
-  const body = (model, more) => ({ model: api === "chat" ? provider.chat(model) : provider(model), maxRetries: 0, prompt: QUESTION, ...more });
+// `connect` gives a provider: a function from a name to a model.
+const vercel = (connect, shape = city) => (world) => {
+  const provider = connect({ apiKey: KEY, baseURL: `${world.base}/v1` });
+  const body = (model, more) => ({ model: provider(model), maxRetries: 0, prompt: QUESTION, ...more });
   const greeting = { system: SYSTEM, prompt: HELLO };
   const calls = (list) => list.map(({ toolName, input }) => [toolName, input]);
-  const weather = (more = {}) => ({ get_weather: tool({ description: "The weather.", inputSchema: city, ...more }) });
+  const weather = (more = {}) => ({ get_weather: tool({ description: "The weather.", inputSchema: shape, ...more }) });
   return {
     async say(at) {
       const { text, usage } = await generateText(body(at("mock"), greeting));
@@ -196,7 +208,7 @@ const vercel = (api) => (world) => {
       return { calls: calls(steps[0].toolCalls) };
     },
     toolsOfStream: async (at) => calls(await streamText(body(at("mock-tool"), { tools: weather() })).toolCalls),
-    typed: async (at) => (await generateText(body(at("mock-json"), { experimental_output: Output.object({ schema: city }) }))).experimental_output,
+    typed: async (at) => (await generateText(body(at("mock-json"), { output: Output.object({ schema: shape }) }))).output,
     refused: (at) => generateText(body(at("mock-status-400"))),
   };
 };
@@ -209,8 +221,11 @@ const libraries = {
   "LangChain, Responses": langchain(true),
   "LlamaIndex, chat": llamaindex(LlamaOpenAI),
   "LlamaIndex, Responses": llamaindex(LlamaResponses),
-  "Vercel's AI SDK, chat": vercel("chat"),
-  "Vercel's AI SDK, Responses": vercel("responses"),
+  "Vercel's AI SDK, chat": vercel((settings) => createOpenAI(settings).chat),
+  "Vercel's AI SDK, Responses": vercel(createOpenAI),
+  "Vercel's AI SDK, OpenAI-compatible": vercel((settings) =>
+    createOpenAICompatible({ name: "tollgate", includeUsage: true, supportsStructuredOutputs: true, ...settings })),
+  "Vercel's AI SDK, Anthropic": vercel(createAnthropic),
 };
 
 // ---- what they are asked for -------------------------------------------------------------------------------------------
@@ -253,23 +268,8 @@ async function askAll(world, open) {
 
 // ---- the world ---------------------------------------------------------------------------------------------------------
 
-const MORE_KINDS = {
-  openai: { base: "/v1" }, openai_compatible: { base: "/v1" }, anthropic: { base: "/v1" }, gemini: { base: "/v1beta" },
-  bedrock: { base: "", credential: "access_key_id: AKIDEXAMPLE, secret_access_key: mock-secret/key+1, region: eu-west-1" },
-};
-const kinds = [...Object.keys(KINDS), ...Object.keys(MORE_KINDS)];
+const kinds = Object.keys(PROVIDERS);
 const BEHAVIOURS = ["mock", "mock-tool", "mock-status-400", "mock-json"];
-
-const model = (name, upstream) => `  - { id: ${name}/${upstream}, provider: ${name}, upstream_model: ${upstream}, price: { input: 1, output: 2 } }\n`;
-const options = {
-  extraProviders: kindOptions.extraProviders + Object.entries(MORE_KINDS).map(([kind, { base, credential = "api_key: upstream-secret" }]) => `  - name: ${kind}
-    kind: ${kind}
-    base_url: http://127.0.0.1:MOCK${base}
-    credentials: [{ name: primary, ${credential} }]
-`).join(""),
-  extraModels: kindOptions.extraModels + Object.keys(KINDS).map((name) => model(name, "mock-json")).join("") +
-    Object.keys(MORE_KINDS).flatMap((name) => BEHAVIOURS.map((behaviour) => model(name, behaviour))).join(""),
-};
 
 const tests = {
   ...Object.fromEntries(Object.entries(libraries).map(([name, open]) => [`${name}, over every kind of provider`, (world) => askAll(world, open)])),
@@ -295,4 +295,52 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "libraries", open: (build) => openWorld(build, options), tests }];
+const REAL_IDS = [...idsOf(USUAL_MODELS), "auto"];
+
+const realModelTests = {
+  "each library's answer and stream": (world) => checkEach(Object.keys(libraries), (name) => checkEach(REAL_IDS, async (model) => {
+    const library = libraries[name](world);
+    assert.match((await library.say(() => model)).text, WORDS);
+    assert.match((await library.stream(() => model)).text, WORDS);
+  })),
+
+  "LangChain's prompt chain": (world) => checkEach(REAL_IDS, async (model) => {
+    const llm = new ChatOpenAI({ model, apiKey: KEY, maxRetries: 0, configuration: { baseURL: `${world.base}/v1` } });
+    const chain = ChatPromptTemplate.fromMessages([["system", SYSTEM], ["user", "Explain {topic}."]]).pipe(llm).pipe(new StringOutputParser());
+    assert.match(await chain.invoke({ topic: "tolls" }), WORDS);
+    assert.match(await world.mock.last(), /Explain tolls/);
+  }),
+
+  "LlamaIndex's question over documents": (world) => checkEach(REAL_IDS, async (model) => {
+    const llm = new LlamaOpenAI({ model, apiKey: KEY, baseURL: `${world.base}/v1`, maxRetries: 0 });
+    const nodes = [{ node: new Document({ text: "The toll for a bicycle is two coins." }) }];
+    assert.match(String(await getResponseSynthesizer("compact", { llm }).synthesize({ query: "What does a bicycle pay?", nodes })), WORDS);
+    assert.match(await world.mock.last(), /two coins.*What does a bicycle pay/);
+  }),
+
+  // The gateway serves no Gemini API. Google's clients show that the simulator, which judges what the gateway sends to Gemini, speaks it.
+  async "Google's SDK takes the simulator for Gemini, and reads what the gateway reads"(world) {
+    const { models, chats } = new GoogleGenAI({ apiKey: "simulated", httpOptions: { baseUrl: world.mock.base } });
+    const request = { model: "gemini-2.5-flash", contents: [{ role: "user", parts: [{ text: HELLO }] }] };
+    const { text, usageMetadata } = await models.generateContent(request), direct = JSON.parse(await world.mock.last());
+    assert.match(text, WORDS);
+    assert.equal((await Array.fromAsync(await models.generateContentStream(request), (piece) => piece.text)).join(""), text);
+    assert.equal((await openaiChat(world).say(() => "gemini/gemini-2.5-flash")).tokens, usageMetadata.candidatesTokenCount);
+    assert.deepEqual(JSON.parse(await world.mock.last()).contents, direct.contents);
+
+    const chat = chats.create({ model: "gemini-3.8-flash", config: { tools: [{ functionDeclarations: [{ name: "weather", parametersJsonSchema: schema }] }] } });
+    assert.deepEqual((await chat.sendMessage({ message: "[mock-tool]" })).functionCalls, [{ name: "weather", args: CITY }]);
+    assert.match((await chat.sendMessage({ message: { functionResponse: { name: "weather", response: { result: "[mock]" } } } })).text, WORDS);
+  },
+
+  async "Vercel's AI SDK takes the simulator for Gemini"(world) {
+    const google = () => createGoogleGenerativeAI({ apiKey: "simulated", baseURL: `${world.mock.base}/v1beta` });
+    const library = vercel(google, z.object({ city: z.string() }))(world); // only keywords that Gemini documents
+    await checkEach(Object.keys(uses), (use) => uses[use](library, (behaviour) => `gemini-3-${behaviour}`));
+  },
+};
+
+export const suites = [
+  { name: "libraries", open: (build) => openProviders(build, atEveryProvider(BEHAVIOURS)), tests },
+  { name: "libraries, real models and auto", open: openUsualModels, tests: realModelTests },
+];

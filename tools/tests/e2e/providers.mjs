@@ -1,4 +1,5 @@
 // A gateway in front of every kind of simulated provider.
+import assert from "node:assert/strict";
 import { openWorld } from "./harness.mjs";
 
 export const PROVIDERS = {
@@ -19,12 +20,48 @@ export const atEveryProvider = (names) => Object.fromEntries(Object.keys(PROVIDE
 export const idsOf = (models) => Object.entries(models).flatMap(([provider, names]) => names.map((name) => `${provider}/${name}`));
 
 // `models` lists upstream names by provider; clients call them "PROVIDER/NAME".
-export function openProviders(build, models, { extraProviders = "", extraModels = "", ...options } = {}) {
+export function openProviders(build, models, { extraProviders = "", extraModels = "", modelFields = "", ...options } = {}) {
   for (const [name, upstreams] of Object.entries(models)) {
     const { kind = name, base, credential = "api_key: upstream-secret" } = PROVIDERS[name];
     extraProviders += `  - { name: ${name}, kind: ${kind}, base_url: "http://127.0.0.1:MOCK${base}", credentials: [{ name: primary, ${credential} }] }\n`;
     for (const upstream of upstreams)
-      extraModels += `  - { id: "${name}/${upstream}", provider: ${name}, upstream_model: "${upstream}", price: { input: 1, output: 2 } }\n`;
+      extraModels += `  - { id: "${name}/${upstream}", provider: ${name}, upstream_model: "${upstream}", price: { input: 1, output: 2 }${modelFields} }\n`;
   }
   return openWorld(build, { extraProviders, extraModels, keepaliveMs: 60000, ...options });
+}
+
+// One real model of each kind, so that the catalog's row and the simulator's rules for it apply.
+export const USUAL_MODELS = {
+  openai: ["gpt-4o"],
+  openai_compatible: ["llama3.2:3b"],
+  azure: ["gpt-4o"],
+  groq: ["llama-3.3-70b-versatile"],
+  together: ["meta-llama/Llama-3.3-70B-Instruct-Turbo"],
+  anthropic: ["claude-haiku-4-5"],
+  gemini: ["gemini-2.5-flash"],
+  mistral: ["mistral-large-latest"],
+  cohere: ["command-a-03-2025"],
+  bedrock: ["us.anthropic.claude-sonnet-4-6"],
+};
+
+// `auto` chooses among these, and not among the harness's faulty models.
+export const openUsualModels = (build) => openProviders(build, USUAL_MODELS, { modelFields: ", quality: 1", extra: "routing: { default_priority: quality }\n" });
+
+// The usual models, and those whose rules differ from theirs.
+export const REAL_MODELS = {
+  ...USUAL_MODELS,
+  openai: ["gpt-4o", "gpt-5", "gpt-5.1", "gpt-5.4", "gpt-5-codex", "o3"],
+  openai_compatible: ["llama3.2:3b", "deepseek-v4-pro"],
+  "azure-v1": ["gpt-5.4"],
+  groq: ["llama-3.3-70b-versatile", "openai/gpt-oss-120b"],
+  anthropic: ["claude-haiku-4-5", "claude-sonnet-4-6", "claude-opus-5-5"],
+  gemini: ["gemini-2.5-flash", "gemini-2.5-pro", "gemini-3.1-pro-preview"],
+  bedrock: ["us.anthropic.claude-sonnet-4-6", "us.anthropic.claude-haiku-4-5-20251001-v1:0", "amazon.nova-lite-v1:0"],
+};
+
+// Runs `check` for each, one after another, and fails with all that failed.
+export async function checkEach(list, check) {
+  const failures = [];
+  for (const each of list) await check(each).catch((error) => failures.push(`${each}: ${error.message}`));
+  assert.equal(failures.length, 0, failures.join("\n"));
 }
