@@ -398,11 +398,13 @@ const tests = {
   async "pitfall 29: a compressed answer is never passed on as if it were plain"(world) {
     for (const status of [200, 400]) {
       await forgive(world);
-      say(world, { status, headers: { "content-encoding": "gzip" }, body: gzipSync(JSON.stringify(whole())) });
+      const body = status === 200 ? whole() : { error: { message: "Not so." } };
+      say(world, { status, headers: { "content-encoding": "gzip" }, body: gzipSync(JSON.stringify(body)) });
       const response = await chat(world, "openai_compatible");
       assert.equal(response.headers.get("content-encoding"), null);
-      assert.equal(response.status, 502);
-      assert.equal(typeof (await response.json()).error.message, "string");
+      assert.equal(response.status, status);
+      const { choices, error } = await response.json();
+      assert.deepEqual([choices, error?.message], [body.choices, body.error?.message]);
       assert.doesNotMatch(world.script.requests[0].headers["accept-encoding"] ?? "", /gzip|deflate|br/);
     }
   },

@@ -13,7 +13,7 @@ const FAULTS = [
   { fault: "status-401", status: 502, error: "credential" },
   { fault: "status-402", status: 502, error: "credential" },
   { fault: "status-403", status: 502, error: "credential" },
-  { fault: "status-404", status: 502, error: "status" },
+  { fault: "status-404", status: 404, error: "model_gone" },
   { fault: "status-408", status: 504, error: "status_timeout" },
   { fault: "status-409", status: 502, error: "status" },
   { fault: "status-424", status: 502, error: "status" },

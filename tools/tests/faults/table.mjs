@@ -49,7 +49,7 @@ export const UPSTREAM = [
   { fault: "status-401", ...failing("502 upstream_error", "credential") },
   { fault: "status-402", ...failing("502 upstream_error", "credential") },
   { fault: "status-403", ...failing("502 upstream_error", "credential") },
-  { fault: "status-404", ...failing("502 upstream_error", "status") },
+  { fault: "status-404", ...failing("404 not_found_error", "model_gone") },
   { fault: "status-408", ...failing("504 upstream_timeout", "status_timeout") },
   { fault: "status-409", ...failing("502 upstream_error", "status") },
   { fault: "status-413", ...refused(413) },
