@@ -144,12 +144,18 @@ static void refuse_too_long(struct mock_connection *c)
 void mock_answer_planned_error(struct mock_connection *c)
 {
 	const struct mock_plan *plan = &c->request.plan;
-	char memory[64];
+	char memory[64 + MOCK_MODEL_MAX_BYTES];
 	struct text t = text_over(memory, sizeof(memory));
 	const char *code = NULL;
 
 	if (plan->too_long) {
 		refuse_too_long(c);
+		return;
+	}
+	if (plan->status == 404 && c->request.path == MOCK_MESSAGES) {
+		text_literal(&t, "model: "); /* Anthropic has no code for it */
+		text_add(&t, c->request.model);
+		mock_answer_error(c, 404, text_slice(&t), NULL, NULL);
 		return;
 	}
 	if (plan->retry_after_s) {

@@ -31,6 +31,12 @@ static bool is_other(void *first, json_ref value)
 	return value != *(json_ref *)first;
 }
 
+static bool remember(void *last, json_ref value)
+{
+	*(json_ref *)last = value;
+	return false;
+}
+
 static void take_name(char name[MOCK_TOOL_NAME_BYTES], const struct json_parser *p, json_ref value, struct slice usual)
 {
 	struct slice raw = value != JSON_NONE && json_type(p, value) == JSON_STRING ? json_raw(p, value) : SLICE_NONE;
@@ -50,6 +56,9 @@ void mock_calls_choose(struct mock_request *r, const struct json_parser *p)
 		named = mock_find(p, 0, paths->named);
 		r->forced = named != JSON_NONE || mock_find(p, 0, paths->forced) != JSON_NONE;
 	}
+	/* A model that must call some tool and wants to answer takes the tool for answers, which comes last. */
+	if (r->forced && r->plan.json && named == JSON_NONE)
+		mock_select(p, 0, slice_of_string(paths->offered), &(struct mock_filter){remember, &named});
 	if (r->forced) {
 		r->plan.tool = true;
 		r->plan.json = false;

@@ -25,6 +25,7 @@ static const struct table {
 	{API(AZURE), .rules = mock_azure_rules},
 	{CHATS, .rules = mock_chat_rules},
 	{CHATS, mock_chat_tool_rules, .word = "tool"},
+	{OPENAI_CHATS, mock_call_id_rules, .word = "tool_calls"},
 	{API(CHAT), mock_deepseek_rules, .models = "deepseek-v4"},
 	{OPENAI_CHATS, mock_gpt_chat_rules, .models = GPT},
 	{OPENAI_CHATS | RESPONSES, mock_gpt_rules, .models = GPT},

@@ -114,7 +114,6 @@ const struct mock_rule mock_chat_tool_rules[] = {
 		.says = "Invalid value for '%k': '%k' is only allowed when 'tools' are specified."},
 	{"tool_choice.function.name", AMONG("tools.*.function.name"),
 		.says = "Invalid value for 'tool_choice': no function named '%v' was specified in 'tools'."},
-	{"messages.*.tool_calls.*.id", AT_MOST(64)},
 	{"messages.*.tool_calls.*.function.name", PATTERN},
 	{"messages.*", has_unanswered_call,
 		.says = "An assistant message with 'tool_calls' must be followed by tool messages responding to each "
@@ -122,6 +121,12 @@ const struct mock_rule mock_chat_tool_rules[] = {
 	{"messages.*.?role=tool", answers_no_call,
 		.says = "Invalid parameter: messages with role 'tool' must be a response to a preceeding message with "
 			"'tool_calls'."},
+	{0},
+};
+
+/* No such limit is known of Groq and Together. */
+const struct mock_rule mock_call_id_rules[] = {
+	{"messages.*.tool_calls.*.id", AT_MOST(64)},
 	{0},
 };
 

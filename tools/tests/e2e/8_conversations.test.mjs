@@ -42,7 +42,7 @@ const TRACES = {
 class Conversation {
   history = [];
   ordered = []; // marks that must reach the provider in this order
-  anywhere = []; // marks that may move: of system messages, tools and images
+  anywhere = []; // marks that may move: of system messages and images
   #draws = 0;
 
   constructor(seed, dialect, model) {
@@ -77,7 +77,7 @@ class Conversation {
     return { type: "object", properties: { city: { type: "string" }, other }, required: ["city"], definitions };
   }
 
-  tool = (name) => ({ name, description: this.mark(this.anywhere), schema: this.below(4) ? this.schema() : { type: "object" } });
+  tool = (name) => ({ name, description: this.mark([]), schema: this.below(4) ? this.schema() : { type: "object" } });
 
   answerCalls(calls) {
     const takesImages = this.sees && this.dialect !== DIALECTS.chat;
@@ -119,11 +119,14 @@ class Conversation {
 function assertNothingLost(conversation, options, { sent, dropped }) {
   const marks = sent.match(/Mark\d{4}/g);
   assert.equal(marks.filter((mark) => conversation.ordered.includes(mark)).join(), conversation.ordered.join(), "a text is lost, doubled or moved");
-  for (const mark of conversation.anywhere) assert.ok(marks.includes(mark), "an image, a tool or a system message is lost");
+  for (const mark of conversation.anywhere) assert.ok(marks.includes(mark), "an image or a system message is lost");
+  // Cohere cannot name a forced tool, so it is offered that one alone.
+  const offered = (options.tools ?? []).filter(({ name }) => !options.model.startsWith("cohere/") || [undefined, true, name].includes(options.force));
+  for (const { name, description } of offered) assert.ok(marks.includes(description), `the tool ${name} is lost`);
   for (const [option, [trace, name]] of Object.entries(TRACES))
     if (options[option] && options[option] !== "none") assert.ok(trace.test(sent) || name.test(dropped), `${option} is lost and not named`);
   if (options.limit) assert.ok(sent.includes(`:${options.limit}`) || /max_\w*tokens/.test(dropped), "the limit is changed and not named");
-  for (const [member, keyword, value] of JSON.stringify([options.tools, options.schema]).matchAll(/"(\w+)":(170\d)/g))
+  for (const [member, keyword, value] of JSON.stringify([offered, options.schema]).matchAll(/"(\w+)":(170\d)/g))
     assert.ok(sent.replaceAll("\\", "").includes(member) || (dropped.includes(keyword) && sent.includes(value)), `${keyword} is not kept, nor named and described`);
 }
 
@@ -132,7 +135,8 @@ function assertAnswer(options, callCount, { text, calls, called }) {
   assert.equal(new Set(calls.map(({ id }) => id)).size, callCount, "calls share an id");
   assert.equal(called, callCount > 0, "the finish reason is wrong");
   if (callCount) assert.deepEqual(calls[0].input, { city: "Bern" });
-  else assert.match(text, options.schema ? /^\{"city":"Bern"\}$/ : /^(\w{5} ){26}$/);
+  else if (options.schema) assert.deepEqual(JSON.parse(text), { city: "Bern" });
+  else assert.match(text, /^(\w{5} ){26}$/);
 }
 
 async function takeTurn(world, conversation, model) {

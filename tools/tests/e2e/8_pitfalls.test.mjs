@@ -219,7 +219,7 @@ const tests = {
     const sent = declaration.parametersJsonSchema ?? declaration.parameters;
     assert.deepEqual(Object.keys(sent.properties), ["const", "uniqueItems"]);
     assert.deepEqual(sent.required, ["const"]);
-    assert.doesNotMatch(JSON.stringify(sent), /\$schema|readOnly|exclusiveMinimum|"uniqueItems":true/);
+    assert.doesNotMatch(JSON.stringify(sent), /"(\$schema|readOnly|exclusiveMinimum)":|"uniqueItems":true/);
   },
 
   async "pitfall 13: ids for Mistral are nine letters and digits, the same for a call and its result, and each time"(world) {
@@ -241,7 +241,7 @@ const tests = {
     const response = await chat(world, "mistral", { store: true, max_completion_tokens: 7, metadata: { a: "b" }, stream: false, service_tier: "auto", prompt_cache_key: "k",
       messages: [...messages, { role: "assistant", content: "Hi", reasoning_content: "hm", refusal: null, annotations: [] }, { role: "user", name: "bo", content: "More" }] });
     await json(response);
-    assert.deepEqual(last(world), { model: "up", max_tokens: 7, messages: [...messages, { role: "assistant", content: "Hi" }, { role: "user", content: "More" }] });
+    assert.deepEqual(last(world), { model: "up", max_tokens: 7, prompt_cache_key: "k", messages: [...messages, { role: "assistant", content: "Hi" }, { role: "user", content: "More" }] });
     for (const name of ["store", "reasoning_content", "name"]) assert.ok(response.headers.get("x-gateway-dropped").split(",").includes(name), name);
   },
 

@@ -90,7 +90,8 @@ const responses = {
   }),
   async send(world, body, fetch) {
     const client = openai(world, fetch);
-    const { output } = await (body.stream ? client.responses.stream(body).finalResponse() : client.responses.create(body));
+    const { output, error } = await (body.stream ? client.responses.stream(body).finalResponse() : client.responses.create(body));
+    if (error) throw new Error(error.message);
     const calls = ofType(output, "function_call").map((item) => ({ id: item.call_id, name: item.name, input: JSON.parse(item.arguments || "{}") }));
     return {
       text: textOf(ofType(output, "message").flatMap(({ content }) => content)), calls, called: calls.length > 0, turn: output,
