@@ -43,6 +43,8 @@ class Conversation {
   history = [];
   ordered = []; // marks that must reach the provider in this order
   anywhere = []; // marks that may move: of system messages and images
+  thoughts = []; // of the answers so far
+  #cacheMarks = 0; // Anthropic takes four
   #draws = 0;
 
   constructor(seed, dialect, model) {
@@ -68,7 +70,7 @@ class Conversation {
     return list.at(-1);
   }
 
-  text = () => ({ text: this.mark() + this.pick(ODD_TEXTS) });
+  text = () => ({ text: this.mark() + this.pick(ODD_TEXTS), cache: this.maybe(6, () => this.#cacheMarks++ < 4) });
   image = () => ({ image: this.mark(this.anywhere), type: this.pick(["image/png", "image/jpeg", "image/jpg", "image/JPEG"]) });
   parts = () => this.some(3, () => (this.sees && this.maybe(4, this.image)) || this.text());
 
@@ -123,6 +125,7 @@ function assertNothingLost(conversation, options, { sent, dropped }) {
   // Cohere cannot name a forced tool, so it is offered that one alone.
   const offered = (options.tools ?? []).filter(({ name }) => !options.model.startsWith("cohere/") || [undefined, true, name].includes(options.force));
   for (const { name, description } of offered) assert.ok(marks.includes(description), `the tool ${name} is lost`);
+  for (const thought of conversation.thoughts) assert.ok(sent.includes(thought) || /thinking|reasoning/.test(dropped), "a thought is lost and not named");
   for (const [option, [trace, name]] of Object.entries(TRACES))
     if (options[option] && options[option] !== "none") assert.ok(trace.test(sent) || name.test(dropped), `${option} is lost and not named`);
   if (options.limit) assert.ok(sent.includes(`:${options.limit}`) || /max_\w*tokens/.test(dropped), "the limit is changed and not named");
@@ -152,6 +155,7 @@ async function takeTurn(world, conversation, model) {
     assertNothingLost(conversation, options, answer);
     assertAnswer(options, callCount, answer);
     conversation.history.push(...answer.turn);
+    if (answer.thought) conversation.thoughts.push(answer.thought);
     if (callCount) conversation.answerCalls(answer.calls);
   } catch (cause) {
     const bodies = `\nasked: ${JSON.stringify(conversation.dialect.body(conversation.history, options))}\nsent: ${await world.mock.last()}`;
