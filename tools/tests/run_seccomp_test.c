@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <pthread.h>
 #include <stdbool.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -31,7 +30,7 @@ static void require(bool holds, const char *what)
 	_exit(1);
 }
 #define REQUIRE(condition) require(condition, #condition)
-#define DENIED(call) require((intptr_t)(call) == -1 && errno == ENOSYS, #call)
+#define DENIED(call) require((call) == -1 && errno == ENOSYS, #call)
 
 static void run_filtered(void (*body)(void))
 {
@@ -53,8 +52,8 @@ static void run_filtered(void (*body)(void))
 static void try_denied(void)
 {
 	DENIED(execl("/bin/false", "false", (char *)NULL));
-	DENIED(mmap(NULL, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
-	DENIED(socket(AF_UNIX, SOCK_STREAM, 0));
+	DENIED(syscall(SYS_mmap, NULL, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+	DENIED(syscall(SYS_socket, AF_UNIX, SOCK_STREAM, 0));
 	DENIED(syscall(SYS_io_uring_setup, 0, NULL));
 	DENIED(syscall(SYS_kill, getpid(), 0));
 	if (!CONFIG(SANITIZE))
@@ -77,7 +76,7 @@ static void try_allowed(void)
 	pthread_t thread;
 
 	REQUIRE(pthread_create(&thread, NULL, use_files, NULL) == 0 && pthread_join(thread, NULL) == 0);
-	REQUIRE(socket(AF_INET, SOCK_DGRAM, 0) >= 0);
+	REQUIRE(syscall(SYS_socket, AF_INET, SOCK_DGRAM, 0) >= 0);
 }
 
 static void test_denied(void **state)
