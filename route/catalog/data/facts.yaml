@@ -360,8 +360,8 @@ providers:
   - { names: "gpt-5.1-chat", context_window: 128000 }
   - { names: "gpt-5.1-codex-max", use: chat, context_window: 272000, max_output_tokens: 128000, thinking: effort, efforts: [low, medium, high, xhigh], always_thinks: true, reasons_for_minutes: true, sampling: never }
   - { names: "gpt-5.1-codex-mini", use: chat, context_window: 400000, max_output_tokens: 128000, thinking: effort, efforts: [low, medium, high], always_thinks: true, reasons_for_minutes: true, sampling: never }
-  - { names: "gpt-5.1-codex", context_window: 400000 }
-  - { names: "gpt-5.1", context_window: 272000 }
+  - { names: "gpt-5.1-codex", use: chat, context_window: 400000, max_output_tokens: 128000, thinking: effort, efforts: [low, medium, high], always_thinks: true, reasons_for_minutes: true, sampling: never }
+  - { names: "gpt-5.1", use: chat, context_window: 272000, max_output_tokens: 128000, thinking: effort, efforts: [none, low, medium, high], reasons_for_minutes: true, sampling: never }
   - { names: "gpt-5.2-chat", use: chat, context_window: 128000, max_output_tokens: 16384, thinking: effort, efforts: [medium], always_thinks: true, reasons_for_minutes: true, sampling: never }
   - { names: "gpt-5.2-codex", use: chat, context_window: 400000, max_output_tokens: 128000, thinking: effort, efforts: [low, medium, high, xhigh], always_thinks: true, reasons_for_minutes: true, sampling: never }
   - { names: "gpt-5.2", use: chat, context_window: 400000, max_output_tokens: 128000, thinking: effort, efforts: [none, low, medium, high, xhigh], reasons_for_minutes: true, sampling: never }
