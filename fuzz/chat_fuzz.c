@@ -241,6 +241,8 @@ static void fuzz_request(
 	if (json_type(room->parser, 0) != JSON_OBJECT || !is_clients(from))
 		return;
 	fuzz_passing(room, from, &target);
+	if (from == &chat_anthropic && !chat_member_json(room->parser, 0, SLICE("max_tokens")).data)
+		dropped++; /* the way back adds a limit */
 	if (!to->write_request || !rewrite(room, from, to, &target, &first, &dropped))
 		return;
 	document = parse(room, text_slice(&first));

@@ -61,8 +61,8 @@ static const struct slice names[FIELDS] = {
 struct root {
 	struct passing passing;
 	struct json_edits *edits;
-	uint32_t found; /* a bit for each field */
-	json_ref values[FIELDS];
+	uint32_t found;          /* a bit for each field */
+	json_ref values[FIELDS]; /* set only where found */
 };
 
 static json_ref value_of(const struct root *root, enum field field)
@@ -87,7 +87,7 @@ static bool is_edited(const struct root *root, json_ref value)
 	return false;
 }
 
-static void edit(struct root *root, json_ref member, struct slice mapped)
+static inline void edit(struct root *root, json_ref member, struct slice mapped)
 {
 	if (!mapped.data || member == JSON_NONE || is_edited(root, member))
 		return;
@@ -364,8 +364,11 @@ static bool lacks_format(const struct root *root)
 
 int fit_passing(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits)
 {
-	struct root root = {.passing = {.fit = fit, .p = fit->json, .api = api}, .edits = edits};
+	struct root root;
 
+	root.passing = (struct passing){.fit = fit, .p = fit->json, .api = api};
+	root.edits = edits;
+	root.found = 0;
 	find_fields(&root, request);
 	if (fit->target->lacks_formats && lacks_format(&root))
 		return FIT_NEEDS_TRANSLATION;

@@ -94,19 +94,27 @@ static struct slice map_item_member(struct passing *passing, json_ref member)
 	return fit_key_is(passing, member, "call_id") ? map_id(passing, member) : fit_map_named(passing, member);
 }
 
-/* The provider cannot read the reasoning that the gateway sealed for another. */
+/* A bridged answer's reasoning has the gateway's mark or no seal. Its id, if the client kept it, is rs_REQUEST_PLACE.
+ */
+static bool is_bridged_reasoning(const struct json_parser *p, json_ref item)
+{
+	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	struct slice id = chat_member_text(p, item, SLICE("id"));
+
+	if (sealed.size)
+		return slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK) ||
+		       slice_starts_with(sealed, RESPONSES_REDACTED_MARK);
+	return !id.size || memchr(id.data, '_', id.size) != memrchr(id.data, '_', id.size);
+}
+
 static struct slice map_item(struct passing *passing, json_ref item)
 {
-	struct slice sealed;
-
 	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
 		(passing->fit->without_seals && member_is(passing, item, "role", "assistant")))
 		return fit_map(passing, item, map_item_member);
 	if (!member_is(passing, item, "type", "reasoning"))
 		return FIT_SAME;
-	sealed = chat_member_text(passing->p, item, SLICE("encrypted_content"));
-	if (!passing->fit->without_seals && !slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK) &&
-		!slice_starts_with(sealed, RESPONSES_REDACTED_MARK))
+	if (!passing->fit->without_seals && !is_bridged_reasoning(passing->p, item))
 		return FIT_SAME;
 	fit_note(passing->fit, SLICE("reasoning_items"));
 	return FIT_REMOVED;

@@ -156,6 +156,19 @@ static void forget_thinking(struct fit *fit)
 	thinking->mode = CHAT_THINKS_UNSAID;
 }
 
+/* Claude's "disabled" is the effort "none", for a model that is known to take that. */
+static void turn_off(struct fit *fit)
+{
+	const struct model_traits *traits = &fit->target->traits;
+	bool can =
+		(traits->efforts & EFFORT_NONE) || (traits->thinking == THINKING_BY_BUDGET && !traits->always_thinks);
+
+	if (can && !fit->chat->effort.data)
+		fit->chat->effort = words[NONE];
+	else
+		fit_note(fit, SLICE("thinking"));
+}
+
 void fit_thinking(struct fit *fit, enum fit_ending ending, bool limit_lowered)
 {
 	const struct model_traits *traits = &fit->target->traits;
@@ -169,6 +182,8 @@ void fit_thinking(struct fit *fit, enum fit_ending ending, bool limit_lowered)
 		fit_claude(fit, ending, limit_lowered);
 	} else {
 		choose_effort(fit, traits->efforts);
+		if (fit->chat->thinking.mode == CHAT_THINKS_NOT)
+			turn_off(fit);
 		forget_thinking(fit);
 	}
 }

@@ -20,7 +20,12 @@ static struct slice upstream_model(const struct attempt *attempt)
 	return slice_of_string(attempt->candidate->deployment->upstream_model);
 }
 
-static struct chat_target target_of(const struct attempt *attempt)
+static struct slice quoted(const struct attempt *attempt, const char *name, struct slice prepared)
+{
+	return prepared.data ? prepared : arena_quote(&attempt->request->arena, slice_of_string(name));
+}
+
+static inline struct chat_target target_of(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
@@ -29,7 +34,8 @@ static struct chat_target target_of(const struct attempt *attempt)
 		target.sampling = false;
 		target.one_limit_name |= target.max_completion_tokens;
 	}
-	target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
+	if (candidate->provider->kind->effort_since_version)
+		target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
 	return target;
 }
 
@@ -180,7 +186,8 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct payload *payload = attempt->payload;
 	struct request *request = attempt->request;
-	struct slice model_json = arena_quote(&request->arena, upstream_model(attempt));
+	const struct deployment_settings *deployment = attempt->candidate->deployment;
+	struct slice model_json = quoted(attempt, deployment->upstream_model, deployment->upstream_json);
 	char *added = arena_alloc(&request->arena, model_json.size + OPENAI_ADDED_BYTES);
 	struct api_request asked = payload->asked;
 	struct chat_target target = target_of(attempt);
@@ -358,7 +365,7 @@ bool send_write_request(struct attempt *attempt)
 {
 	int err;
 
-	attempt->model_json = arena_quote(&attempt->request->arena, slice_of_string(attempt->candidate->model->id));
+	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
 	err = attempt->model_json.data ? write_body(attempt) : -ENOMEM;
 	if (!err)
 		err = write_head(attempt);

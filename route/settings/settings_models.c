@@ -180,6 +180,16 @@ static void derive_price(struct price_settings *price)
 	}
 }
 
+/* Done here, so that no call has to. */
+static struct slice quote_name(struct settings_load *load, const char *name)
+{
+	char memory[256];
+	struct text quoted = text_over(memory, sizeof(memory));
+
+	text_json(&quoted, slice_of_string(name));
+	return quoted.full ? SLICE_NONE : slice_of_string(config_copy(load->walk.memory, text_slice(&quoted)));
+}
+
 static void derive_model(struct settings_load *load, const struct catalog_source *catalog, struct model_settings *model,
 	const struct config_node *node)
 {
@@ -193,6 +203,9 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 	model->by_name_only = model->from_wildcard && !model->has_quality;
 	apply_catalog(load, catalog, model, node);
 	derive_price(&model->price);
+	model->id_json = quote_name(load, model->id);
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		model->deployments[i].upstream_json = quote_name(load, model->deployments[i].upstream_model);
 }
 
 void settings_derive_models(struct settings_load *load)

@@ -305,7 +305,7 @@ static void from_anthropic_to_openai(void **state)
 		{ANTHROPIC "\"thinking\":{\"type\":\"adaptive\"}," USER "}",
 			"{\"model\":\"up\"," USER ",\"max_completion_tokens\":9}", "thinking"},
 		{ANTHROPIC "\"thinking\":{\"type\":\"disabled\"}," USER "}",
-			"{\"model\":\"up\"," USER ",\"max_completion_tokens\":9}", NULL},
+			"{\"model\":\"up\"," USER ",\"max_completion_tokens\":9}", "thinking"},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++)

@@ -77,6 +77,10 @@ static void thinking_and_sampling(void **state)
 			"reasoning_effort"},
 		{&chat_openai, &chat_mistral, &two_words, ASK("'reasoning_effort':'low','safe_prompt':true"),
 			"'reasoning_effort':'high','safe_prompt':true}", "reasoning_effort"},
+		{&chat_anthropic, &chat_openai, &gpt, ASK("'thinking':{'type':'disabled'}"),
+			"'reasoning_effort':'none'", ""},
+		{&chat_anthropic, &chat_gemini, &levels, ASK("'thinking':{'type':'disabled'}"), "'hi'}]}]}",
+			"thinking"},
 		{&chat_anthropic, &chat_openai, &gpt, ASK("'max_tokens':1001,'stop_sequences':['x'],'temperature':0"),
 			"'max_tokens':1000,'temperature':0}", "max_tokens,stop"},
 	};

@@ -78,6 +78,10 @@ static void chat_completions_and_responses(void **state)
 		{&fit_compatible, &deepseek, "{'messages':[{'role':'assistant','content':null,'tool_calls':[]}]}",
 			"{'messages':[{'reasoning_content':'','role':'assistant','content':null,'tool_calls':[]}]}",
 			""},
+		{&fit_responses, &gpt,
+			"{'input':[{'type':'reasoning','id':'rs_01K_0'},{'type':'reasoning'},{'type':'reasoning','id':'"
+			"rs_ab'}]}",
+			"{'input':[{'type':'reasoning','id':'rs_ab'}]}", "reasoning_items"},
 		{&fit_responses, &gpt, "{'reasoning':{'effort':'minimal'},'top_p':0.5,'max_output_tokens':2000}",
 			"{'reasoning':{'effort':'low'},'max_output_tokens':1000}",
 			"max_output_tokens,reasoning_effort,top_p"},

@@ -39,7 +39,7 @@ const tests = {
     for (const [model, more, param] of [
       ["claude/claude-opus-5-5", { tools, tool_choice: "required" }, "tool_choice"],
       ["claude/claude-opus-5-5", { messages: [...messages, { role: "assistant", content: "Hel" }] }, "messages"],
-      ["openai/gpt-4", { response_format: { type: "json_object" } }, "response_format"],
+      ["claude/claude-opus-5-5", { response_format: { type: "json_object" } }, "response_format"],
       ["openai/gpt-3.5-turbo", { messages: [{ role: "user", content: [{ type: "image_url", image_url: { url: "data:image/png;base64,AAAA" } }] }] }, "messages"]]) {
       const error = await refusal(openai(world).chat.completions.create({ model, messages, ...more }));
       assert.equal(error.code, "unsupported_feature", `${model} ${param}`);

@@ -211,7 +211,7 @@ const tests = {
   },
 
   async "errors are in the client's dialect, with the provider's own words behind them"(world) {
-    const cases = [[400, 400], [401, 502], [403, 502], [404, 404], [413, 413], [422, 422], [429, 429], [500, 502], [503, 503], [504, 504]];
+    const cases = [[400, 400], [401, 502], [403, 502], [404, 502], [413, 413], [422, 422], [429, 429], [500, 502], [503, 503], [504, 504]];
     for (const name of names)
       for (const [status, expected] of cases) {
         await forgive(world);
@@ -233,7 +233,7 @@ const tests = {
     assert.equal(blocked.code, "content_filter");
     assert.equal(blocked.error.upstream.innererror.code, "ResponsibleAIPolicyViolation");
     const missing = await refusal(openai(world).chat.completions.create({ model: "azure/gone", messages }));
-    assert.equal(missing.status, 502);
+    assert.equal(missing.status, 404);
     assert.equal(missing.error.upstream.code, "DeploymentNotFound");
   },
 
