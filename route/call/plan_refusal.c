@@ -136,6 +136,12 @@ static const struct api_error shared_credential = {.status = 403,
 		"This request names something that the provider stores, at a credential that other workspaces use too. "
 		"Send the content itself, or give this workspace a connection of its own.")};
 
+/* Under a budget, a connection of its own would not help either. */
+static const struct api_error unbounded_reference = {.status = 400,
+	.code = SLICE_INIT("unbounded_input"),
+	.message = SLICE_INIT("This API key has a budget, and the size of what the provider stores is not known. Send "
+			      "the content itself.")};
+
 enum call_step plan_refuse_empty(struct call *call)
 {
 	const struct plan *plan = &call->plan;
@@ -144,7 +150,7 @@ enum call_step plan_refuse_empty(struct call *call)
 	if (plan->verdicts_given & TEMPORARY)
 		return plan_refuse_for_now(call);
 	if (plan->refused_reference.data) {
-		call->error = shared_credential;
+		call->error = call_key_subject(call)->has_budget ? unbounded_reference : shared_credential;
 		call->error.param = plan->refused_reference;
 		return CALL_REFUSE;
 	}
