@@ -22,6 +22,9 @@
 
 enum { FINDINGS_MAX = 50, LINE_BYTES = 400 };
 
+/* The check holds all days in memory. This was also the bound of 0.1.0, whose stores have a rest beyond it. */
+enum { NAMES_MAX = 131072 };
+
 struct check {
 	void (*say)(void *context, const char *line);
 	void *context;
@@ -371,6 +374,7 @@ int store_check(const char *data_dir, void (*say_line)(void *context, const char
 	check->context = context;
 	if (counters_open(&check->counters) < 0)
 		goto out;
+	counters_bound_names(check->counters, NAMES_MAX);
 	rc = disk_lock(&lock, data_dir, false, why, sizeof(why));
 	if (rc < 0)
 		goto out;

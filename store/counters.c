@@ -11,13 +11,12 @@
 enum counters_bounds {
 	PLAIN_VERSION = 1,
 	RECENT_VERSION = 2,         /* a struct recent follows */
-	COUNTERS_MAX = 131072,      /* in each table, some 160 bytes each: 20 MB */
-	COUNTER_TAGS_MAX = 65536,   /* of them at most; beyond, tags add to the rest */
+	COUNTER_TAGS_MAX = 65536,   /* in each table; beyond, tags add to the rest */
 	WORKSPACE_TAGS_MAX = 8192,  /* of one workspace: in all, and in a day */
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
-	SLOT_COUNT = 2 * COUNTERS_MAX,
+	SLOTS_FIRST = 4096,
 	NAME_BYTES_MAX = COUNTER_KEY_BYTES_MAX,
 	DAY_BYTES = 4,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
@@ -38,7 +37,8 @@ struct entry {
 
 struct table {
 	struct entry **slots; /* open addressing, linear */
-	uint32_t count, tag_count;
+	size_t slot_count;    /* a power of two, at least twice the count */
+	uint32_t count, count_max, tag_count;
 	uint32_t tags_by_owner[TAG_OWNER_SLOTS]; /* by hash: the rare two that collide share a bound */
 	struct entry *all;                       /* so that a table with few entries is not searched for them */
 	struct entry *rest[COUNTER_DIMENSIONS];
@@ -79,14 +79,14 @@ static struct table *table_of(struct counters *counters, struct slice key)
 
 static struct entry **slot_of(const struct table *table, uint64_t hash, struct slice key)
 {
-	size_t at = hash % SLOT_COUNT;
+	size_t at = hash & (table->slot_count - 1);
 
 	while (table->slots[at]) {
 		const struct entry *entry = table->slots[at];
 
 		if (entry->hash == hash && slice_equal(slice_of(entry->key, entry->key_bytes), key))
 			break;
-		at = (at + 1) % SLOT_COUNT;
+		at = (at + 1) & (table->slot_count - 1);
 	}
 	return &table->slots[at];
 }
@@ -108,16 +108,35 @@ static void count_tag(struct table *table, struct slice key)
 	++*tags_of_owner(table, key);
 }
 
-static struct entry *make_entry(struct table *table, struct entry **slot, uint64_t hash, struct slice key)
+/* For one more entry. False: memory is out. */
+static bool make_room(struct table *table)
 {
-	struct entry *entry = calloc(1, sizeof(*entry) + key.size);
+	size_t slot_count = table->slot_count ? 2 * table->slot_count : SLOTS_FIRST;
+	struct entry **slots;
+
+	if (table->count < table->slot_count / 2)
+		return true;
+	slots = calloc(slot_count, sizeof(struct entry *));
+	if (!slots)
+		return false;
+	free(table->slots);
+	table->slots = slots;
+	table->slot_count = slot_count;
+	for (struct entry *entry = table->all; entry; entry = entry->next)
+		*slot_of(table, entry->hash, slice_of(entry->key, entry->key_bytes)) = entry;
+	return true;
+}
+
+static struct entry *make_entry(struct table *table, uint64_t hash, struct slice key)
+{
+	struct entry *entry = make_room(table) ? calloc(1, sizeof(*entry) + key.size) : NULL;
 
 	if (!entry)
 		return NULL;
 	entry->hash = hash;
 	entry->key_bytes = (uint16_t)key.size;
 	memcpy(entry->key, key.data, key.size);
-	*slot = entry;
+	*slot_of(table, hash, key) = entry;
 	entry->next = table->all;
 	table->all = entry;
 	table->count++;
@@ -136,7 +155,7 @@ static bool has_room_for_tag(struct table *table, struct slice key)
 
 static bool is_full(struct table *table, struct slice key)
 {
-	return table->count >= COUNTERS_MAX || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
+	return table->count >= table->count_max || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
 }
 
 /* What the database has of a day's key that is not in memory. False: that cannot be read, so nothing may be put over
@@ -150,14 +169,14 @@ static bool fetch_row(const struct counters *counters, struct slice key, struct 
 	return rc == 0 || rc == -ENOENT;
 }
 
-static struct entry *new_entry(struct counters *counters, struct entry **slot, uint64_t hash, struct slice key)
+static struct entry *new_entry(struct counters *counters, uint64_t hash, struct slice key)
 {
 	struct counter before = {0};
 	struct entry *entry;
 
 	if (is_of_day(key) && !fetch_row(counters, key, &before))
 		return NULL;
-	entry = make_entry(table_of(counters, key), slot, hash, key);
+	entry = make_entry(table_of(counters, key), hash, key);
 	if (entry)
 		entry->counter = before;
 	return entry;
@@ -168,16 +187,15 @@ static struct entry *entry_of(struct counters *counters, struct slice key)
 {
 	struct table *table = table_of(counters, key);
 	unsigned dimension = dimension_of(key);
-	struct entry *entry = table->last[dimension], **slot;
+	struct entry *entry = table->last[dimension];
 	uint64_t hash;
 
 	if (entry && slice_equal(slice_of(entry->key, entry->key_bytes), key))
 		return entry;
 	hash = XXH3_64bits(key.data, key.size);
-	slot = slot_of(table, hash, key);
-	entry = *slot;
+	entry = *slot_of(table, hash, key);
 	if (!entry && !is_full(table, key))
-		entry = new_entry(counters, slot, hash, key);
+		entry = new_entry(counters, hash, key);
 	if (!entry)
 		entry = table->rest[dimension];
 	table->last[dimension] = entry;
@@ -186,17 +204,17 @@ static struct entry *entry_of(struct counters *counters, struct slice key)
 
 static int open_table(struct table *table, unsigned flag)
 {
-	table->slots = calloc(SLOT_COUNT, sizeof(struct entry *));
-	for (unsigned d = 1; table->slots && d < COUNTER_DIMENSIONS; d++) {
+	table->count_max = UINT32_MAX;
+	for (unsigned d = 1; d < COUNTER_DIMENSIONS; d++) {
 		const char key[2] = {(char)(d | flag), 1};
 		struct slice name = slice_of(key, sizeof(key));
 		uint64_t hash = XXH3_64bits(key, sizeof(key));
 
-		table->rest[d] = make_entry(table, slot_of(table, hash, name), hash, name);
+		table->rest[d] = make_entry(table, hash, name);
 		if (!table->rest[d])
 			return -ENOMEM;
 	}
-	return table->slots ? 0 : -ENOMEM;
+	return 0;
 }
 
 static void close_table(struct table *table)
@@ -232,6 +250,11 @@ void counters_fetch_by(struct counters *counters, counters_fetch *fetch, void *c
 	counters->fetch_context = context;
 }
 
+void counters_bound_names(struct counters *counters, uint32_t count_max)
+{
+	counters->totals.count_max = counters->days.count_max = count_max;
+}
+
 void counters_close(struct counters *counters)
 {
 	close_table(&counters->totals);
@@ -260,7 +283,7 @@ static void let_days_go(struct counters *counters)
 	if (!counters->fetch || !counters->has_old_days || counters->touched)
 		return;
 	counters->has_old_days = false;
-	memset(table->slots, 0, SLOT_COUNT * sizeof(struct entry *));
+	memset(table->slots, 0, table->slot_count * sizeof(struct entry *));
 	memset(table->last, 0, sizeof(table->last));
 	table->all = NULL;
 	table->count = table->tag_count = 0;
@@ -313,7 +336,7 @@ int counters_load(struct counters *counters, struct slice key, struct slice valu
 	struct counter counter;
 	struct recent recent;
 	struct table *table;
-	struct entry **slot;
+	struct entry *entry;
 	uint8_t version = unpack_u8(&u);
 	uint64_t hash;
 
@@ -329,19 +352,19 @@ int counters_load(struct counters *counters, struct slice key, struct slice valu
 		return 0;
 	table = table_of(counters, key);
 	hash = XXH3_64bits(key.data, key.size);
-	slot = slot_of(table, hash, key);
-	/* Rows were made within the bound, and a bound that shrank must not lose them: only the table's size is hard.
-	 */
-	if (!*slot && (table->count >= SLOT_COUNT / 2 || !make_entry(table, slot, hash, key)))
+	entry = *slot_of(table, hash, key);
+	if (!entry) /* whatever the bounds: one that shrank must not lose rows */
+		entry = make_entry(table, hash, key);
+	if (!entry)
 		return -ENOMEM;
-	(*slot)->counter = counter;
-	if (version == RECENT_VERSION && !(*slot)->recent) {
-		(*slot)->recent = malloc(sizeof(recent));
-		if (!(*slot)->recent)
+	entry->counter = counter;
+	if (version == RECENT_VERSION && !entry->recent) {
+		entry->recent = malloc(sizeof(recent));
+		if (!entry->recent)
 			return -ENOMEM;
 	}
 	if (version == RECENT_VERSION)
-		*(*slot)->recent = recent;
+		*entry->recent = recent;
 	return 0;
 }
 

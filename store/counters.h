@@ -11,8 +11,9 @@
  *          from version 2 on, of keys, teams, workspaces and endpoints: the calls of the current day and hour
  * (recent.h)
  *
- * Names that come from clients must not make memory grow: when a bound is reached, new names add to their dimension's
- * rest. Days that are over leave memory once their rows are written; a call that ends late fetches its row again.
+ * Tags come from clients and must not make memory grow: when a bound is reached, new ones add to their dimension's
+ * rest. The tables grow for all other names, which operators make and budgets depend on.
+ * Days that are over leave memory once their rows are written; a call that ends late fetches its row again.
  */
 #ifndef STORE_COUNTERS_H
 #define STORE_COUNTERS_H
@@ -54,6 +55,9 @@ void counters_close(struct counters *counters);
  */
 typedef int counters_fetch(void *context, struct slice key, struct counter *counter);
 void counters_fetch_by(struct counters *counters, counters_fetch *fetch, void *context);
+
+/* Beyond so many totals, or so many rows of days, new names of every dimension add to its rest. */
+void counters_bound_names(struct counters *counters, uint32_t count_max);
 
 /* A row as it was written: 0, -EBADMSG, -ENOMEM. */
 int counters_load(struct counters *counters, struct slice key, struct slice value);

@@ -1,4 +1,4 @@
-/* One workspace's tags leave room for another's. */
+/* One workspace's tags leave room for another's, and names that operators make have no bound. */
 #include "store/counters.h"
 
 #include <setjmp.h>
@@ -67,12 +67,65 @@ static void the_bound_holds_over_a_restart(void **state)
 	assert_int_equal(flood(*state, "loud", 9000), 8192);
 }
 
+enum { KEY_COUNT = 140000 };
+
+static struct slice key_id(char id[static 16], unsigned number)
+{
+	return slice_of(id, (size_t)snprintf(id, 16, "key%u", number));
+}
+
+static void expect_spend(const struct counters *counters, struct slice key, int64_t spend_nusd)
+{
+	const struct counter *counter = counters_find(counters, key);
+
+	assert_non_null(counter);
+	assert_int_equal(counter->spend_nusd, spend_nusd);
+}
+
+static void every_key_keeps_its_spend_over_a_restart(void **state)
+{
+	static struct receipt receipt;
+	char id[16], key[COUNTER_KEY_BYTES_MAX];
+	struct counters *before;
+
+	assert_int_equal(counters_open(&before), 0);
+	for (unsigned i = 0; i < KEY_COUNT; i++) {
+		receipt.key_id = key_id(id, i);
+		receipt.provider_cost_nusd = i;
+		counters_add(before, &receipt);
+	}
+	counters_take_touched(before, load, *state);
+	counters_close(before);
+	assert_false(counters_has_rest(*state));
+	for (unsigned i = 0; i < KEY_COUNT; i++) {
+		expect_spend(*state, slice_of(key, counters_key(key, COUNTER_KEY, key_id(id, i), SLICE_NONE)), i);
+		expect_spend(*state, slice_of(key, counters_day_key(key, COUNTER_KEY, 0, key_id(id, i))), i);
+	}
+	assert_int_equal(flood(*state, "loud", 9000), 8192);
+}
+
+static void a_bound_on_all_names_loses_no_receipt(void **state)
+{
+	static struct receipt receipt;
+	char id[16];
+
+	counters_bound_names(*state, 100);
+	for (unsigned i = 0; i < 200; i++) {
+		receipt.key_id = key_id(id, i);
+		counters_add(*state, &receipt);
+	}
+	assert_true(counters_has_rest(*state));
+	assert_int_equal(counters_total(*state).receipts, 200);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_flood_ends_at_its_workspaces_bound, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(many_floods_leave_a_reserve, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_bound_holds_over_a_restart, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(every_key_keeps_its_spend_over_a_restart, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_bound_on_all_names_loses_no_receipt, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
