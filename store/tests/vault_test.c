@@ -1,7 +1,7 @@
 /* The vault on the simulated disk: quotas, chains, claims and expiry. Damage needs real files: 9_kept.test.mjs. */
 #include "store/disk.h"
 #include "store/disk_sim.h"
-#include "store/vault/vault.h"
+#include "store/vault/internal.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -17,7 +17,7 @@ static struct kv *receipts;
 static struct sealed *keys;
 static struct vault *vault;
 static unsigned warnings;
-static uint64_t now_s, key_quota, workspace_quota;
+static uint64_t now_s, key_quota, workspace_quota, reserve_bytes;
 
 static void warn(void *context, const char *message, const char *detail)
 {
@@ -29,7 +29,10 @@ static void reopen(void)
 {
 	if (vault)
 		vault_close(vault);
-	vault = vault_open(&(struct vault_options){.data_dir = "/data", .keys = keys, .warn = warn}, now_s);
+	vault = vault_open(
+		&(struct vault_options){
+			.data_dir = "/data", .keys = keys, .reserve_bytes = reserve_bytes, .warn = warn},
+		now_s);
 	assert_non_null(vault);
 }
 
@@ -48,7 +51,7 @@ static int set_up(void **state)
 	assert_int_equal(sealed_open(&keys, receipts, "/data", NULL, NULL, why, sizeof(why)), 0);
 	vault = NULL;
 	now_s = NOW_S;
-	key_quota = workspace_quota = warnings = 0;
+	key_quota = workspace_quota = reserve_bytes = warnings = 0;
 	reopen();
 	return 0;
 }
@@ -243,6 +246,68 @@ SPEC(a_disk_at_its_reserve_takes_nothing_and_is_told_once)
 	put("a2", "");
 }
 
+static void put_in_schema_9(const char *id, struct slice value)
+{
+	struct vault_row row = row_of(id);
+	struct kv_batch *batch = kv_batch_open();
+	char key[SEALED_KEY_BYTES], *sealed;
+
+	sealed_key(&row.name, key);
+	assert_int_equal(sealed_seal(keys, key, value, NOW_S + TTL_S, &sealed), 0);
+	kv_batch_put(receipts, batch, KV_SEALED_9, slice_of(key, sizeof(key)),
+		slice_of(sealed, value.size + SEALED_OVERHEAD_BYTES));
+	assert_int_equal(kv_write(receipts, batch, true), 0);
+	kv_batch_close(batch);
+	free(sealed);
+}
+
+/* By the hashes of their owners, the rows of b come before those of a. */
+SPEC(an_upgrade_in_two_starts_brings_no_deleted_row_back)
+{
+	put_in_schema_9("b1", SLICE("b1"));
+	put_in_schema_9("b2", SLICE("b2"));
+	put_in_schema_9("a-large", SLICE("a-large"));
+	reserve_bytes = disk_free_bytes("/data") - ROW_BYTES;
+	reopen();
+	vault_adopt(vault, receipts, now_s);
+	assert_false(serial_of("a-large"));
+	assert_int_equal(remove_row("b1"), 0);
+	reserve_bytes = 0;
+	reopen();
+	vault_adopt(vault, receipts, now_s);
+	assert_false(serial_of("b1"));
+	expect("b2", "b2");
+	expect("a-large", "a-large");
+}
+
+SPEC(a_new_vault_survives_a_power_cut)
+{
+	for (char path[] = "/a"; path[1] <= 'p'; path[1]++) {
+		const struct vault_options options = {.data_dir = path, .keys = keys, .sync = true, .warn = warn};
+		struct disk_lock *lock;
+		char why[256];
+
+		assert_int_equal(disk_lock(&lock, path, true, why, sizeof(why)), 0);
+		vault_close(vault);
+		vault = vault_open(&options, now_s);
+		put("a1", "");
+		sim_disk_cut_power(disk);
+		vault_close(vault);
+		vault = vault_open(&options, now_s);
+		expect("a1", "a1");
+	}
+}
+
+SPEC(a_compaction_never_fills_the_disk)
+{
+	enum { RESERVE = 256 };
+
+	assert_false(compaction_fits(1000, RESERVE + 1, RESERVE));
+	assert_false(compaction_fits(200, RESERVE - 1, RESERVE));
+	assert_true(compaction_fits(100, RESERVE - 1, RESERVE));
+	assert_true(compaction_fits(1000, RESERVE + 1000, RESERVE));
+}
+
 SPEC(drawn_trees_stay_whole_and_within_their_quota)
 {
 	enum { ROWS = 1500, QUOTA_ROWS = 24 };
@@ -286,6 +351,9 @@ int main(void)
 		TEST(rows_expire_at_once_and_are_swept_in_parts),
 		TEST(a_claim_leaves_what_is_there),
 		TEST(a_disk_at_its_reserve_takes_nothing_and_is_told_once),
+		TEST(an_upgrade_in_two_starts_brings_no_deleted_row_back),
+		TEST(a_new_vault_survives_a_power_cut),
+		TEST(a_compaction_never_fills_the_disk),
 		TEST(drawn_trees_stay_whole_and_within_their_quota),
 	};
 

@@ -5,8 +5,8 @@
  *   KV_RECORDS   row key                                  -> its entry
  *   KV_INDEX     'a', account, serial (be64)              -> row key: an account's rows, oldest first
  *                'x', expiry (be64), serial (be64)        -> row key
- *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row in the
- * index "all"                                    -> u64 rows, u64 bytes, u64 last serial
+ *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row
+ *                "all"                                    -> u64 rows, u64 bytes, u64 last serial
  *
  * Entries are not sealed. Whoever can write the database could give a row another parent, but only one of the same
  * owner.
@@ -61,6 +61,12 @@ struct vault {
 	size_t history_bytes;
 	unsigned history_hand;
 };
+
+/* A compaction writes what stays once more. Where that reaches the reserve, it may take half of what is free. */
+static inline bool compaction_fits(uint64_t kept_bytes, uint64_t free_bytes, uint64_t reserve_bytes)
+{
+	return kept_bytes <= free_bytes / 2 || (free_bytes > reserve_bytes && kept_bytes <= free_bytes - reserve_bytes);
+}
 
 /* entry.c. Those that write do so in one batch, with indexes, accounts and the parent's count of children. */
 int totals_read(struct vault *vault);

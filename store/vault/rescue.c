@@ -142,6 +142,12 @@ static int open_database(struct vault *vault, char why[static WHY_BYTES])
 
 	if (rc < 0)
 		return rc;
+	rc = disk_sync_names(vault->options.data_dir); /* RocksDB syncs what is in its folder, not the folder's name */
+	if (rc < 0) {
+		snprintf(why, WHY_BYTES, "data_dir cannot be synced: %s", strerror(-rc));
+		close_database(vault);
+		return rc;
+	}
 	if (totals_read(vault) == 0)
 		return 0;
 	rc = kv_damage(vault->kv) ? -EBADMSG : -EIO;
@@ -161,8 +167,6 @@ static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_B
 	rc = disk_rename(vault->path, aside.path);
 	if (rc == 0)
 		rc = open_database(vault, why);
-	if (rc == 0)
-		rc = disk_sync_names(vault->options.data_dir);
 	if (rc < 0)
 		return rc;
 	if (rescue_rows(vault, aside.path) == 0 && disk_each_name(aside.path, remove_if_sound, &aside) == 0)
@@ -232,21 +236,41 @@ static int adopt_row(struct copy *copy, struct slice key, struct slice value)
 	return insert_if_new(copy->vault, &entry, value);
 }
 
+static int delete_if_adopted(struct copy *copy, struct slice key, struct slice value)
+{
+	struct entry entry;
+	int rc = entry_read(copy->vault, key, &entry);
+
+	(void)value;
+	if (rc == 0)
+		kv_batch_delete(copy->from, copy->vault->batch, KV_SEALED_9, key);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* Otherwise the next start would bring back the rows that clients delete until then. */
+static int delete_adopted(struct copy *copy)
+{
+	int rc;
+
+	kv_batch_clear(copy->vault->batch);
+	rc = walk_around_damage(copy, KV_SEALED_9, delete_if_adopted);
+	return rc < 0 ? rc : kv_write(copy->from, copy->vault->batch, true);
+}
+
 void vault_adopt(struct vault *vault, struct kv *receipts, uint64_t now_s)
 {
 	struct copy copy = {.vault = vault, .from = receipts, .now_s = now_s};
-	int rc = walk_around_damage(&copy, KV_SEALED_9, adopt_row);
+	int copied = walk_around_damage(&copy, KV_SEALED_9, adopt_row), rc;
 
 	if (kv_damage(receipts))
 		warn(vault, "kept content is damaged", kv_damage(receipts));
-	if (rc == 0 && copy.row_count == 0)
+	if (copied == 0 && copy.row_count == 0)
 		return;
+	rc = totals_sync(vault);
 	if (rc == 0)
-		rc = totals_sync(vault);
+		rc = copied == 0 ? kv_clear(receipts, KV_SEALED_9) : delete_adopted(&copy);
 	if (rc == 0)
-		rc = disk_sync_names(vault->options.data_dir);
-	if (rc == 0)
-		rc = kv_clear(receipts, KV_SEALED_9);
+		rc = copied;
 	if (rc < 0)
 		warn(vault, "not all kept content could be moved to data_dir/kept; the next start goes on",
 			strerror(-rc));

@@ -65,8 +65,9 @@ static void give_space_back(struct vault *vault)
 
 	if (vault->freed_bytes < WORTH_BYTES || (vault->freed_bytes < vault->totals.bytes && !vault->short_of_disk))
 		return;
-	if (!vault_has_room(vault, 0) && vault->totals.bytes > disk_free_bytes(vault->options.data_dir) / 2)
-		return; /* rewriting what stays could fill the disk */
+	if (!compaction_fits(
+		    vault->totals.bytes, disk_free_bytes(vault->options.data_dir), vault->options.reserve_bytes))
+		return;
 	kv_compact(vault->kv, KV_META);
 	vault->freed_bytes = 0;
 }
