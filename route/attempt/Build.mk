@@ -5,3 +5,4 @@ obj-y += attempt.o attempt_shard.o binary.o body.o collect.o continuation.o depl
 obj-y += provider_error.o send.o chunks.o events.o events_end.o transcript.o translate.o usage.o
 test-$(CONFIG_ANTHROPIC) += sink_test
 sink_test-y := tests/fixture.o tests/twins.o
+test-y += media_price_test

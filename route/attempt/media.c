@@ -89,6 +89,25 @@ static struct usage guess_tokens(const struct usage *pieces)
 				     pieces->audio_ms * SAID_TOKENS_PER_S / MS_PER_S};
 }
 
+static uint32_t narrow(uint64_t tokens)
+{
+	return tokens < UINT32_MAX ? (uint32_t)tokens : UINT32_MAX;
+}
+
+/* Where the usage does not say which tokens are images or sound, the API does: they must not pass as cheaper text. */
+static void assume_medium(enum api api, const struct price_settings *price, struct usage *usage)
+{
+	if (api == API_IMAGES) {
+		if (price->image.output_pusd && !usage->image.completion_tokens)
+			usage->image.completion_tokens = narrow(usage->completion_tokens);
+	} else if (api == API_SPEECH) {
+		if (price->audio.output_pusd && !usage->audio.completion_tokens)
+			usage->audio.completion_tokens = narrow(usage->completion_tokens);
+	} else if (price->audio.input_pusd && !usage->audio.prompt_tokens) {
+		usage->audio.prompt_tokens = narrow(usage->prompt_tokens);
+	}
+}
+
 /* Tokens that have no price of their own stand on the receipt, and the pieces are paid. */
 void media_count_usage(const struct payload *payload, const struct openai_media *made,
 	const struct price_settings *price, struct usage *usage)
@@ -103,4 +122,5 @@ void media_count_usage(const struct payload *payload, const struct openai_media 
 		pieces.present = true;
 		*usage = pieces;
 	}
+	assume_medium(payload->api, price, usage);
 }

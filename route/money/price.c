@@ -65,15 +65,23 @@ static unsigned __int128 divide_up(unsigned __int128 value, unsigned divisor)
 	return (value + divisor - 1) / divisor;
 }
 
+static uint64_t charged_audio_ms(const struct price_settings *price, uint64_t audio_ms)
+{
+	uint64_t min_ms = price->min_audio_s * UINT64_C(1000);
+
+	return audio_ms && audio_ms < min_ms ? min_ms : audio_ms;
+}
+
 static unsigned __int128 pieces_pusd(const struct price_settings *price, const struct usage *usage)
 {
 	enum { MS_PER_MINUTE = 60000, MILLION = 1000000 };
+	uint64_t audio_ms = charged_audio_ms(price, usage->audio_ms);
 	unsigned __int128 nusd =
 		term(usage->images, price->image_nusd) + term(usage->web_searches, price->web_search_nusd);
 
 	/* A sum of four that are cut has room for the factor. */
 	return cut(nusd * PUSD_PER_NUSD +
-		   divide_up(term(usage->audio_ms, price->per_minute_nusd) * PUSD_PER_NUSD, MS_PER_MINUTE) +
+		   divide_up(term(audio_ms, price->per_minute_nusd) * PUSD_PER_NUSD, MS_PER_MINUTE) +
 		   divide_up(term(usage->characters, price->per_million_chars_nusd) * PUSD_PER_NUSD, MILLION));
 }
 

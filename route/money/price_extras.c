@@ -15,6 +15,12 @@ static const struct sign {
 	{SLICE_INIT("input_audio"), {0}, PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("file_data"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("file_data"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("url"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("url"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("image_url"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("image_url"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("media_type"), SLICE_INIT("audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("media_type"), SLICE_INIT("video/"), PRICE_EXTRA_AUDIO},
 };
 
 static uint32_t read_signs(const struct json_parser *json, struct slice key, json_ref value)

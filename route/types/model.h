@@ -14,6 +14,7 @@ struct price_settings { /* pico-USD a token (1 USD per million tokens is 1e6 pic
 	int64_t input_pusd, cached_input_pusd, output_pusd, cache_write_pusd, reasoning_pusd;
 	bool has_cached_input, has_cache_write, has_reasoning, has_above;
 	int64_t image_nusd, per_minute_nusd, per_million_chars_nusd;
+	uint32_t min_audio_s;  /* a shorter recording is charged as this long */
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;
 	/* 0: these have no rate of their own. */

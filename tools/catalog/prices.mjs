@@ -67,8 +67,14 @@ function variantsOf(model) {
   }));
 }
 
+// The package has this in its code, not in its data.
+const MIN_AUDIO_S = { groq: 10 };
+
 function rowOf(model, providerId) {
   const [{ price }, ...variants] = variantsOf(model);
+  for (const rates of [price, ...variants.map((variant) => variant.price)]) {
+    if (rates.per_minute) rates.min_audio_s = MIN_AUDIO_S[providerId];
+  }
   // Wildcards need whole names, and some rules have only patterns. Other ids are the package's own labels.
   const isName = !/^(regional\.|ft:|moderation$)|-$/.test(model.id) && calcPrice({}, model.id, { providerId })?.model.id === model.id;
   return {

@@ -17,8 +17,11 @@ function groups() {
   return Object.values(Object.groupBy(models, shape));
 }
 
+// by_hand.yaml has another price for these.
+const CORRECTED = ["mistral-large-latest"];
+
 function drawName(model) {
-  const pattern = pick(patternsOf(model.match).filter((name) => name[0] !== "!"));
+  const pattern = pick(patternsOf(model.match).filter((name) => name[0] !== "!" && !CORRECTED.includes(name)));
   return pattern.replace(/^\*/, "").replace(/\*$/, pick(["", "-x"])).replaceAll("[0-9]", "1").replace("[-@]", "@");
 }
 

@@ -71,6 +71,8 @@ providers:
 - name: "mistral"
   models:
   - { names: "mistral-medium-latest", thinking: effort, efforts: [none, high] }
+  # The name means mistral-large-2512, as models.dev and LiteLLM have it. prices.yaml has the price of 2411.
+  - { names: "mistral-large-latest", price: { input: 0.5, cached_input: 0.05, output: 1.5 } }
 
 - name: "cohere"
   models:

@@ -266,8 +266,8 @@ providers:
   - { names: "openai/gpt-oss-safeguard-20b", context_window: 131072, price: { input: 0.075, cached_input: 0.0375, output: 0.3 } }
   - { names: "qwen/qwen3-32b", context_window: 131072, price: { input: 0.29, output: 0.59 } }
   - { names: "qwen/qwen3.8-27b", context_window: 131072, price: { input: 0.8, output: 4 } }
-  - { names: "whisper-large-v3", price: { input: 0, per_minute: 0.00185 }, price_variants: [{ service_tier: batch, price: { input: 0, per_minute: 0.000925 } }] }
-  - { names: "whisper-large-v3-turbo", price: { input: 0, per_minute: 0.000666667 }, price_variants: [{ service_tier: batch, price: { input: 0, per_minute: 0.000333333 } }] }
+  - { names: "whisper-large-v3", price: { input: 0, per_minute: 0.00185, min_audio_s: 10 }, price_variants: [{ service_tier: batch, price: { input: 0, per_minute: 0.000925, min_audio_s: 10 } }] }
+  - { names: "whisper-large-v3-turbo", price: { input: 0, per_minute: 0.000666667, min_audio_s: 10 }, price_variants: [{ service_tier: batch, price: { input: 0, per_minute: 0.000333333, min_audio_s: 10 } }] }
 - name: "together"
   models:
   - { names: "Austism/chronos-hermes-13b", price: { input: 0.3, output: 0.3 } }

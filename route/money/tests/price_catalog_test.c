@@ -150,6 +150,10 @@ static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
 			1, 2},
 		{"{\"system\":[{\"cache_control\":{\"ttl\":\"\\u0031h\"}}]}", 3, 2},
 		{"{\"messages\":[{\"content\":[{\"input_audio\":{}}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"image_url\":{\"url\":\"data:audio/wav;base64,\"}}]}]}", 4, 5},
+		{"{\"input\":[{\"content\":[{\"image_url\":\"data:video/mp4;base64,\"}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"source\":{\"media_type\":\"audio/wav\"}}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"source\":{\"media_type\":\"image/png\"}}]}]}", 1, 2},
 		{"{\"audio\":{\"voice\":\"alloy\"}}", 4, 5},
 		{"{\"service_tier\":\"flex\",\"service_tier\":\"priority\"}", 6, 7},
 	};
@@ -186,6 +190,34 @@ static void days_and_hours_begin_and_end_to_the_second(void **state)
 	settings_free(settings);
 }
 
+static int64_t charge_nusd(const char *provider, const char *model, struct usage usage)
+{
+	struct settings *settings = load_model(provider, model, "");
+	struct cost cost = price_charge(&settings->models[0].price, &usage, 0, 0);
+
+	settings_free(settings);
+	assert_false(cost.incomplete);
+	return cost.total_nusd;
+}
+
+static void groq_charges_ten_seconds_at_least(void **state)
+{
+	(void)state;
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 1000}), 308334);
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 12000}), 370000);
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){0}), 0);
+	assert_int_equal(charge_nusd("openai", "whisper-1", (struct usage){.audio_ms = 1000}), 100000);
+}
+
+static void the_latest_mistral_large_costs_what_its_dated_name_does(void **state)
+{
+	const struct usage usage = {.prompt_tokens = 100, .cached_tokens = 10, .completion_tokens = 7};
+
+	(void)state;
+	assert_int_equal(charge_nusd("mistral", "mistral-large-latest", usage),
+		charge_nusd("mistral", "mistral-large-2512", usage));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +225,8 @@ int main(void)
 		cmocka_unit_test(what_has_no_rate_is_incomplete),
 		cmocka_unit_test(only_a_request_that_asks_for_a_dearer_rate_reserves_it),
 		cmocka_unit_test(days_and_hours_begin_and_end_to_the_second),
+		cmocka_unit_test(groq_charges_ten_seconds_at_least),
+		cmocka_unit_test(the_latest_mistral_large_costs_what_its_dated_name_does),
 	};
 
 	return cmocka_run_group_tests_name("price_catalog", tests, NULL, NULL);
