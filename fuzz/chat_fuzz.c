@@ -92,7 +92,8 @@ static void print_said(struct text *t, enum chat_role role, const struct chat_pa
 {
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
 		const struct slice fields[] = {part->text, part->url, part->media_type, part->data, part->name,
-			part->id, part->arguments, part->signature, part->cache_control};
+			part->id, part->arguments, part->signature,
+			part->cache_control.data ? SLICE("marked") : SLICE_NONE};
 
 		if ((part->kind == CHAT_TEXT && !part->text.size) || (part->kind == CHAT_TOOL_RESULT) != results)
 			continue;

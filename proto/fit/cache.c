@@ -32,6 +32,13 @@ static void move_mark(struct slice *from, struct slice *to)
 	*from = SLICE_NONE;
 }
 
+static bool has_lifetime(struct slice mark)
+{
+	const struct slice key = SLICE("\"ttl\"");
+
+	return mark.size && memmem(mark.data, mark.size, key.data, key.size);
+}
+
 static bool takes_marks(const struct fit *fit, bool on_tool)
 {
 	const struct model_traits *traits = &fit->target->traits;
@@ -60,6 +67,8 @@ static void fit_part(struct marks *marks, struct chat_part *part)
 		taken = false;
 	if (only_content && (part->kind == CHAT_TOOL_CALL || part->kind == CHAT_TOOL_RESULT))
 		taken = false;
+	if (taken && only_content && has_lifetime(part->cache_control))
+		fit_note(marks->fit, SLICE("cache_control.ttl"));
 	count_mark(marks, &part->cache_control, taken);
 }
 

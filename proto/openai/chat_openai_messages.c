@@ -229,6 +229,10 @@ static int read_thinking(struct chat_reading *r, struct chat_message *message, j
 	}
 	if (whole.size && !kept)
 		chat_drop(r->chat, SLICE("reasoning_content"));
+	if (chat_member_text(r->p, value, SLICE("reasoning")).size) /* Groq's and Together's name */
+		chat_drop(r->chat, SLICE("reasoning"));
+	if (chat_member_json(r->p, value, SLICE("reasoning_details")).data) /* OpenRouter's */
+		chat_drop(r->chat, SLICE("reasoning_details"));
 	return 0;
 }
 

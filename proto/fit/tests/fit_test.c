@@ -143,6 +143,9 @@ static void conversations(void **state)
 			AFTER_HI("{'role':'assistant','content':[{'type':'tool_use','id':'c','name':'f'},{'type':'"
 				 "thinking','thinking':'t','signature':'s'}]}"),
 			"'input':{}}},{'reasoningContent'", ""},
+		{&chat_openai, &chat_gemini, &unknown,
+			AFTER_HI("{'role':'assistant','content':'a','reasoning':'t','reasoning_details':[]}," HI),
+			"[{'text':'a'}]", "reasoning,reasoning_details"},
 		{&chat_anthropic, &chat_openai, &deepseek,
 			AFTER_HI("{'role':'assistant','content':[{'type':'thinking','thinking':'a'},{'type':'tool_use',"
 				 "'id':'c','name':'f'},{'type':'thinking','thinking':'b'}]}"),
@@ -162,6 +165,8 @@ static void cache_marks(void **state)
 {
 	static const struct row rows[] = {
 		{&chat_anthropic, &chat_openai, &gpt, ASK("'system':[" MARKED "]"), "'text':'m'," BREAKPOINT, ""},
+		{&chat_anthropic, &chat_openai, &gpt, ASK("'cache_control':{'ttl':'1h'}"), BREAKPOINT,
+			"cache_control.ttl"},
 		{&chat_anthropic, &chat_openai, &unknown, ASK("'system':[" MARKED "]"), "'content':'m'}",
 			"cache_control"},
 		{&chat_anthropic, &chat_bedrock, &deepseek, ASK("'system':[" MARKED "]"), "[{'text':'m'}]",

@@ -15,22 +15,22 @@ struct row {
 
 static int fit_row(struct fixture *f, const struct row *row, struct fit *fit, struct json_edits *edits)
 {
+	struct chat_target *kept = arena_alloc(&f->arena, sizeof(*kept));
 	const struct chat_target target = {.sampling = true,
 		.reasoning = true,
 		.max_completion_tokens = row->rules == &fit_openai,
 		.one_limit_name = true,
 		.traits = *row->traits};
 	enum api api = row->rules == &fit_anthropic ? API_MESSAGES : API_CHAT_COMPLETIONS;
-	int err;
 
 	parse(f, requoted(f, row->request));
 	json_edits_init(edits);
 	fit->rules = row->rules;
-	fit->target = &target;
+	assert_non_null(kept);
+	*kept = target;
+	fit->target = kept;
 	fit->json = f->parser;
-	err = fit_passing(fit, row->rules == &fit_responses ? API_RESPONSES : api, &(struct api_request){0}, edits);
-	fit->target = NULL;
-	return err;
+	return fit_passing(fit, row->rules == &fit_responses ? API_RESPONSES : api, &(struct api_request){0}, edits);
 }
 
 static void check(struct fixture *f, const struct row *rows, size_t count, bool without_seals)
