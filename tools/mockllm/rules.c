@@ -16,7 +16,7 @@ static const struct table {
 	uint32_t apis;
 	const struct mock_rule *rules;
 	const char *models;
-	const char *word; /* that a body must contain to break any of them; spares the benchmarks' calls the table */
+	bool of_tools;    /* skipped for chats without any, such as the benchmarks' */
 	const char *root; /* where its paths begin; NULL: at the body */
 	const char *lead; /* before each message */
 } tables[] = {
@@ -24,8 +24,8 @@ static const struct table {
 	{API(GROQ), .rules = mock_groq_rules},
 	{API(AZURE), .rules = mock_azure_rules},
 	{CHATS, .rules = mock_chat_rules},
-	{CHATS, mock_chat_tool_rules, .word = "tool"},
-	{OPENAI_CHATS, mock_call_id_rules, .word = "tool_calls"},
+	{CHATS, mock_chat_tool_rules, .of_tools = true},
+	{OPENAI_CHATS, mock_call_id_rules, .of_tools = true},
 	{API(CHAT), mock_deepseek_rules, .models = "deepseek-v4"},
 	{OPENAI_CHATS, mock_gpt_chat_rules, .models = GPT},
 	{OPENAI_CHATS | RESPONSES, mock_gpt_rules, .models = GPT},
@@ -187,12 +187,14 @@ static bool check_table(struct mock_connection *c, const struct json_parser *p, 
 bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 {
 	const struct mock_request *r = &c->request;
+	bool has_tools = mock_find(p, 0, "tools|tool_choice|parallel_tool_calls") != JSON_NONE ||
+			 mock_find(p, 0, "messages.*.tool_calls|tool_call_id") != JSON_NONE;
 
 	_Static_assert(MOCK_PATHS <= 32, "a table's APIs are bits of a word");
 	for (const struct table *table = tables; table < tables + sizeof(tables) / sizeof(tables[0]); table++) {
 		if (!(table->apis & 1u << r->path) || (table->models && !mock_model_is(r, table->models)))
 			continue;
-		if (table->word && !contains(r->body, slice_of_string(table->word)))
+		if (table->of_tools && !has_tools)
 			continue;
 		if (!check_table(c, p, table))
 			return false;

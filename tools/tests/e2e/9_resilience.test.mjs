@@ -5,7 +5,7 @@ import { KEY, MASTER_KEY, PATIENT, chat, forgive, openWorld, post } from "./harn
 
 // What a chain of providers that all fail like this ends with. `error` is the last attempt's in the receipt; `refused`: the request is to
 // blame, so that no other provider is asked; `late`: of a stream some content is out by then; `unary`, `stream`: only there it is a fault.
-const TYPES = { 429: "rate_limit_exceeded", 502: "upstream_error", 503: "overloaded", 504: "upstream_timeout" };
+const TYPES = { 404: "not_found_error", 429: "rate_limit_exceeded", 502: "upstream_error", 503: "overloaded", 504: "upstream_timeout" };
 const FAULTS = [
   { fault: "status-400", status: 400, error: "refused_request", refused: true },
   { fault: "status-413", status: 413, error: "refused_request", refused: true },
