@@ -18,7 +18,7 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def free_port():
+def free_port() -> int:
     with socket.socket() as s:
         s.bind(("127.0.0.1", 0))
         return s.getsockname()[1]
@@ -45,17 +45,17 @@ def die_with_parent():
 class Programs:
     """What was started here, by its id; ended in reverse order."""
 
-    def __init__(self):
-        self.running = []
+    def __init__(self) -> None:
+        self.running: list[subprocess.Popen[bytes]] = []
 
-    def start(self, name, command, cpus, directory):
+    def start(self, name: str, command: list[str], cpus: set[int], directory: str) -> subprocess.Popen[bytes]:
         with open(f"{directory}/{name}.out", "wb") as out:
             program = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=directory,
                                        preexec_fn=lambda: (die_with_parent(), os.sched_setaffinity(0, cpus)))
         self.running.append(program)
         return program
 
-    def stop(self):
+    def stop(self) -> None:
         for program in reversed(self.running):
             if program.poll() is None:
                 program.terminate()
@@ -67,7 +67,7 @@ class Programs:
         self.running.clear()
 
 
-def wait_ready(name, program, port, path, directory):
+def wait_ready(name: str, program: subprocess.Popen[bytes], port: int, path: str, directory: str) -> None:
     end = time.monotonic() + 15
     why = "no answer"
     while time.monotonic() < end and program.poll() is None:
@@ -87,7 +87,7 @@ def children(pid):
         return [int(child) for child in file.read().split()]
 
 
-def processor_ns(pid):
+def processor_ns(pid: int) -> int:
     total = 0
     for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
         with contextlib.suppress(OSError):
@@ -100,7 +100,7 @@ def processor_all_ns(pids):
     return sum(map(processor_ns, pids))
 
 
-def rss_kib(pid):
+def rss_kib(pid: int) -> int:
     with open(f"/proc/{pid}/status", encoding="ascii") as file:
         for line in file:
             if line.startswith("VmRSS:"):

@@ -85,20 +85,6 @@ static int read_extensions(const struct json_parser *p, struct api_request *requ
 	return 0;
 }
 
-/* A second member of one name could tell the provider another thing than the gateway. */
-static int refuse_duplicates(const struct json_parser *p, struct api_problem *problem)
-{
-	static const struct slice acted_on[] = {{"model", 5}, {"stream", 6}, {"messages", 8}, {"max_tokens", 10},
-		{"x-routing-hints", 15}, {"x-fallback-chain", 16}};
-	struct slice twice = json_duplicate(p, 0, acted_on, sizeof(acted_on) / sizeof(acted_on[0]));
-
-	for (size_t i = 0; twice.data && i < sizeof(acted_on) / sizeof(acted_on[0]); i++)
-		if (slice_equal(twice, acted_on[i]))
-			return chat_refuse(problem, SLICE("duplicate_field"),
-				SLICE("This field is there twice. Send it once."), acted_on[i]);
-	return 0;
-}
-
 static int read_common(
 	const struct json_parser *p, bool counts, struct api_request *request, struct api_problem *problem)
 {
@@ -113,9 +99,7 @@ static int read_common(
 	if (json_type(p, 0) != JSON_OBJECT)
 		return chat_refuse(
 			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
-	err = refuse_duplicates(p, problem);
-	if (!err)
-		err = read_model(p, request, problem);
+	err = read_model(p, request, problem);
 	if (!err)
 		err = read_stream(p, request, problem);
 	if (!err && !counts)

@@ -54,9 +54,6 @@ bool json_number(const struct json_parser *p, json_ref value, double *number);
 /* Member of an object by unescaped key; JSON_NONE when absent or not an object. */
 json_ref json_member(const struct json_parser *p, json_ref object, struct slice key);
 
-/* The key that occurs twice directly in `object` among `keys`, or a slice with NULL data. */
-struct slice json_duplicate(const struct json_parser *p, json_ref object, const struct slice *keys, unsigned count);
-
 /* How many members, at any depth, repeat the unescaped key of an earlier one in their object; or -ENOMEM. */
 int json_find_repeats(struct json_parser *p);
 /* After that. `copy` has room for the document; its size is returned. */

@@ -352,27 +352,6 @@ json_ref json_member(const struct json_parser *p, json_ref object, struct slice 
 	return JSON_NONE;
 }
 
-struct slice json_duplicate(const struct json_parser *p, json_ref object, const struct slice *keys, unsigned count)
-{
-	uint64_t seen = 0;
-
-	assert(count <= 64);
-	if (!is_object(p, object))
-		return slice_of(NULL, 0);
-	for (json_ref v = json_first(p, object); v != JSON_NONE; v = json_next(p, v)) {
-		struct slice key = json_key(p, v);
-
-		for (unsigned i = 0; i < count; i++) {
-			if (!slice_equal(key, keys[i]))
-				continue;
-			if (seen >> i & 1)
-				return keys[i];
-			seen |= 1ull << i;
-		}
-	}
-	return slice_of(NULL, 0);
-}
-
 uint32_t json_count(const struct json_parser *p, json_ref container)
 {
 	return node_of(p, container)->count;

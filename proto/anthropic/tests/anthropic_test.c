@@ -33,8 +33,6 @@ static void requests_refused(void **state)
 		{"{\"model\":\"m\",\"max_tokens\":1}", "missing_required_parameter", "messages"},
 		{"{\"model\":\"m\",\"max_tokens\":1,\"messages\":[]}", "invalid_type", "messages"},
 		{"{\"model\":\"m\",\"max_tokens\":1,\"messages\":[7]}", "invalid_type", "messages"},
-		{"{\"model\":\"m\",\"model\":\"n\",\"max_tokens\":1," MESSAGES "}", "duplicate_field", "model"},
-		{"{\"model\":\"m\",\"max_tokens\":1,\"max_tokens\":2," MESSAGES "}", "duplicate_field", "max_tokens"},
 		{"{\"model\":\"m\",\"max_tokens\":1,\"x-routing-hints\":[]," MESSAGES "}", "invalid_type",
 			"x-routing-hints"},
 		{"{\"model\":\"m\",\"max_tokens\":1,\"x-fallback-chain\":[1]," MESSAGES "}", "invalid_type",

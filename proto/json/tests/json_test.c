@@ -214,40 +214,6 @@ static void integers_are_whole_and_fit(void **state)
 	json_parser_close(p);
 }
 
-static void duplicates_are_seen(void **state)
-{
-	static const struct slice keys[] = {{"model", 5}, {"stream", 6}, {"n", 1}};
-	static const struct {
-		const char *text;
-		const char *duplicate;
-	} table[] = {
-		{"{\"model\":1,\"stream\":2}", NULL},
-		{"{\"model\":1,\"n\":2,\"m\\u006fdel\":3}", "model"},
-		{"{\"x\":1,\"x\":2}", NULL},
-		{"{\"n\":{\"model\":1},\"model\":2}", NULL},
-		{"{\"n\":1,\"stream\":1,\"stream\":1,\"n\":1}", "stream"},
-		{"[\"model\",\"model\"]", NULL},
-		{"{}", NULL},
-		{"1", NULL},
-	};
-	struct json_parser *p = open_parser();
-
-	(void)state;
-	for (size_t i = 0; i < COUNT(table); i++) {
-		struct slice document = padded(slice_of_string(table[i].text)), got;
-		struct json_error error;
-
-		assert_int_equal(json_parse(p, document, &error), 0);
-		got = json_duplicate(p, 0, keys, COUNT(keys));
-		if (table[i].duplicate)
-			assert_slice(got, table[i].duplicate);
-		else
-			assert_null(got.data);
-		free((void *)(uintptr_t)document.data);
-	}
-	json_parser_close(p);
-}
-
 static void faults_are_located(void **state)
 {
 	static const struct {
@@ -483,7 +449,6 @@ int main(void)
 		cmocka_unit_test(members_are_found_by_unescaped_key),
 		cmocka_unit_test(escaped_texts_lie_apart),
 		cmocka_unit_test(integers_are_whole_and_fit),
-		cmocka_unit_test(duplicates_are_seen),
 		cmocka_unit_test(faults_are_located),
 		cmocka_unit_test(depth_and_size_are_bounded),
 		cmocka_unit_test(large_and_small_alternate),

@@ -84,7 +84,6 @@ static const struct {
 	{"", "", "{\"messages\":{}}", NULL, "messages"},
 	{"", "", "{\"messages\":[]}", NULL, "messages"},
 	{"", "", "{\"input\":\"a\",\"model\":null}", NULL, "model"},
-	{"", "", "{\"input\":\"a\",\"stream\":false,\"stream\":true}", NULL, "stream"},
 	{"", "", "[]", NULL, NULL},
 };
 

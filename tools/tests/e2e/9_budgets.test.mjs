@@ -125,11 +125,10 @@ const tests = {
   },
 
   async "input without a bound is refused to a key with a budget"(world) {
-    const messages = [{ role: "user", content: [{ type: "file", file: { file_id: "file-1" } }] }];
-    const answer = await call(world, "rich-key", { messages });
-    assert.equal(answer.status, 400);
-    assert.equal(answer.error.code, "unbounded_input");
-    assert.equal(answer.error.param, "file_id");
+    for (const [param, value] of Object.entries({ web_search_options: {}, mcp_servers: [{ type: "url" }] })) {
+      const answer = await call(world, "rich-key", { [param]: value });
+      assert.deepEqual([answer.status, answer.error.code, answer.error.param], [400, "unbounded_input", param]);
+    }
   },
 
   async "a unary call without a limit gets one, and keeps its own"(world) {

@@ -134,6 +134,8 @@ const tests = {
       [CHAT, '"max_tokens":4294967301'], [COMPLETIONS, '"max_tokens":60,"best_of":100.0'], [RESPONSES, '"max_tokens":5,"max_output_tokens":20000'],
     ];
     for (const [path, more] of dear) assert.equal((await send(world, path, more, "racer-0")).status, 402, more);
+    const messages = [{ role: "user", content: [{ type: "file", file: { file_id: "file-1" } }] }];
+    await expectRefusal(await post(world, CHAT, { model: "gpt", messages }, { key: "racer-0" }), 400, "unbounded_input", "file_id");
   },
 
   [`racing odd requests never spend more than the budget at the provider, seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1}`]: async (world) => {
