@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """Prints the gateway's processor time for admin calls beside many keys and workspaces."""
+# programs.py has no annotations.
+# mypy: allow-untyped-calls
 import argparse
 import contextlib
 import json
@@ -40,7 +42,7 @@ class Gateway:
         text = "" if body is None else json.dumps(body)
         head = f"{method} /admin/{path} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {MASTER_KEY}\r\n"
         self.connection.sendall(f"{head}Content-Length: {len(text)}\r\n\r\n{text}".encode() * times)
-        return json.loads([self.read_answer() for _ in range(times)][-1])
+        return dict(json.loads([self.read_answer() for _ in range(times)][-1]))
 
     def measure(self, name: str, times: int, work: Callable[[int], object]) -> None:
         before_ns = processor_ns(self.pid)

@@ -202,7 +202,7 @@ struct tenant_index *tenant_index_make(const struct settings *base, const struct
 	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
 
 	_Static_assert(TENANT_KEY == 0, "keys come last, since they look for their teams and workspaces");
-	for (unsigned kind = TENANT_KINDS; index && kind-- > 0;) {
+	for (int kind = TENANT_KINDS - 1; index && kind >= 0; kind--) {
 		if (!enter_kind(index, base, tables ? tables : &nothing, kind)) {
 			tenant_index_free(index);
 			return NULL;
