@@ -91,6 +91,7 @@ struct chat_reader {
 	bool passing;         /* the client gets the provider's own events */
 
 	bool calls_repaired; /* from here on calls are told otherwise than they came */
+	bool text_seen;      /* in chunks of chat completions, though it was empty */
 	bool signature_seen; /* in the open block */
 	struct usage usage;  /* present: as far as it is known */
 	uint64_t raw[9];     /* the provider's own figures, cumulative */

@@ -44,6 +44,7 @@ struct api_chunk {
 	json_ref model, usage_value, error, gateway, choices;
 	bool calls;      /* holds pieces of tool calls */
 	bool content;    /* holds something that a reader sees: text, reasoning, refusal, tool call, audio */
+	bool has_text;   /* an empty one, where it has no content */
 	bool usage_only; /* the extra chunk: usage, and no choice */
 	bool empty;      /* says nothing to a client: no choice, or one with neither delta nor text nor a reason */
 	struct slice finish_reason;

@@ -53,6 +53,7 @@ int chat_openai_read_event(struct chat_reader *reader, const struct json_parser 
 	}
 	if (chunk.usage.present)
 		reader->usage = chunk.usage;
+	reader->text_seen |= chunk.has_text;
 	choices = chat_choices_of(p, chunk.choices, reader->asked > 1);
 	for (json_ref c = chat_next_choice(p, &choices); c != JSON_NONE && !err; c = chat_next_choice(p, &choices)) {
 		struct chat_telling t = {p, sink, reader, choices.number};

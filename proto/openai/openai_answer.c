@@ -236,6 +236,7 @@ int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 	chunk->choices = choices;
 	chunk->output_bytes = found.bytes;
 	chunk->finish_reason = found.finish_reason;
+	chunk->has_text = found.has_text;
 	chunk->calls = found.calls;
 	chunk->content = chunk->output_bytes > 0;
 	read_usage(p, chunk->usage_value, &chunk->usage);

@@ -178,6 +178,7 @@ static bool take_content(struct reader *r)
 		return true;
 	if (!take_string(r))
 		return false;
+	r->scan->has_text = true;
 	r->scan->output_bytes += (uint64_t)(r->at - begin) - 2;
 	return true;
 }

@@ -15,6 +15,7 @@ struct openai_scan {
 	struct slice model;    /* the value, quoted */
 	struct slice usage;    /* the member that is null, and one comma; empty at the document's end: there is none */
 	uint64_t output_bytes; /* 0: nothing that a reader sees */
+	bool has_text;         /* which may be empty */
 };
 
 /* `document` has BUFFER_PADDING_BYTES readable bytes behind it. The slices lie in it. */

@@ -28,6 +28,7 @@ static void forward_scanned(struct attempt *attempt, struct slice data, const st
 	size_t size;
 
 	attempt->output_bytes += scan->output_bytes;
+	attempt->stream.reader.text_seen |= scan->has_text;
 	event.count =
 		openai_scan_edit(scan, data, attempt->model_json, attempt->payload->asked.include_usage, pieces, &size);
 	sink_event(attempt, &event);
@@ -45,6 +46,7 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 	struct attempt_stream *stream = &attempt->stream;
 
 	attempt->output_bytes += chunk->output_bytes;
+	stream->reader.text_seen |= chunk->has_text;
 	if (chunk->usage.present)
 		attempt->usage = chunk->usage;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));

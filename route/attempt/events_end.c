@@ -27,12 +27,13 @@ void events_pass(struct attempt *attempt, const struct translated *event)
 static bool is_empty(const struct attempt *attempt)
 {
 	enum chat_finish finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
+	bool in_chunks = attempt->candidate->dialect->chat->read_event == chat_openai.read_event;
 
 	if (attempt->output_bytes || attempt->committed)
 		return false;
 	if (attempt->payload->api == API_COMPLETIONS || attempt->options.continues)
 		return finish == CHAT_FINISH_NONE;
-	return judge_silence_fails(finish, &attempt->usage, false);
+	return judge_silence_fails(finish, &attempt->usage, in_chunks && !attempt->stream.reader.text_seen);
 }
 
 bool events_check_content(struct attempt *attempt)

@@ -98,6 +98,8 @@ const NO_ANSWERS = [
   [LIKE, completion({ content: "Hi" }, "error")],
   [LIKE, whole({ choices: [{ message: { content: "Hi" }, ...ERROR }] })],
   [LIKE, events(DONE)],
+  [LIKE, events(chunk({ role: "assistant", content: null }), STOP, DONE)],
+  [LIKE, events(chunk(), STOP, { choices: [], usage: USAGE }, DONE)],
   [LIKE, events(ROLE, DONE)],
   [LIKE, events(ROLE, STOP, { choices: [], usage: { ...USAGE, completion_tokens: 0 } }, DONE)],
   [LIKE, events(ROLE, chunk({}, null, ERROR), DONE)],
@@ -137,6 +139,7 @@ const ends = {
       await expect(world, LIKE, events(ROLE, chunk({}, finish), DONE), { finish });
     }
     await expect(world, LIKE, completion({ content: "" }), { finish: "stop" });
+    await expect(world, LIKE, events(ROLE, STOP, DONE), { finish: "stop" });
     await expect(world, "anthropic", whole(claude([])), { finish: "stop" });
     await expect(world, "anthropic", events(...claudeEvents()), { finish: "stop" });
   },
