@@ -7,7 +7,7 @@
 
 #include "proto/chat/api.h"
 
-/* 0; or -EINVAL with *problem for a field that is missing, mistyped or there twice. */
+/* 0; or -EINVAL with *problem for a field that is missing or mistyped. The caller has settled repeated names. */
 int openai_read_request(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem);
 
