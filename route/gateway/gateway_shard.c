@@ -137,6 +137,9 @@ static void copy_counts(struct gateway_shard *gs)
 	struct ring_counts ring = ring_counts(gs->shard->ring);
 	struct gateway_metrics *m = &gs->metrics;
 
+	/* However a handshake ends, a completion comes with it or follows: an idle shard has nothing new. */
+	if (CONFIG(TLS) && ring.completions != metric_get(&m->ring_completions))
+		copy_tls_counts(m, &gs->tls->counts);
 	metric_set(&m->accepted, server.accepted);
 	metric_set(&gs->calls.worker.metrics.connections, server.connections);
 	metric_set(&m->bad_requests, server.bad_requests);
@@ -150,8 +153,6 @@ static void copy_counts(struct gateway_shard *gs)
 	metric_set(&m->ring_enters, ring.enters);
 	metric_set(&m->ring_completions, ring.completions);
 	metric_set(&m->ring_starved, ring.starved);
-	if (CONFIG(TLS))
-		copy_tls_counts(m, &gs->tls->counts);
 }
 
 static void close_doors(struct gateway_shard *gs)
