@@ -99,12 +99,18 @@ static bool reasons_for_minutes(const struct candidate *candidate)
 	       dialect_model_lists(candidate->model, "reasoning");
 }
 
+/* A wait that the operator wrote holds for every model. */
+static bool may_be_silent(const struct candidate *candidate)
+{
+	return !candidate->provider->has_first_token && reasons_for_minutes(candidate);
+}
+
 static void await_first_token(struct attempt *attempt)
 {
 	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
 
 	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload) &&
-		!reasons_for_minutes(attempt->candidate))
+		!may_be_silent(attempt->candidate))
 		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
 			request_now_ns(attempt->request) + wait_ns);
 }
@@ -128,7 +134,7 @@ static struct http_timeouts timeouts_of(const struct attempt *attempt)
 	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
 	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
 
-	if (attempt->payload->stream && reasons_for_minutes(attempt->candidate)) /* on_data() adds the idle timeout */
+	if (attempt->payload->stream && may_be_silent(attempt->candidate)) /* on_data() adds the idle timeout */
 		return (struct http_timeouts){.connect_ns = provider->connect_ns, .total_ns = left_ns};
 	return (struct http_timeouts){.connect_ns = provider->connect_ns,
 		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,

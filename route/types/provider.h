@@ -21,6 +21,7 @@ struct provider_settings {
 	unsigned credential_count;
 	struct credential_settings *credentials;
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
+	bool has_first_token;                                            /* set in the file, not the default */
 	uint32_t max_concurrency;
 	char *tls_ca, *tls_server_name;
 	bool tls_insecure;

@@ -12,14 +12,16 @@ const YAML = `providers:
     base_url: ORIGIN/v1
     credentials: [{ name: a, api_key: ${SECRET} }, { name: b, api_key: ${SPARE}, weight: 0 }]
   - { name: hasty, kind: openai_compatible, base_url: ORIGIN/v1, timeouts: { first_token_ms: 50, idle_ms: 50 } }
+  - { name: watchful, kind: openai_compatible, base_url: ORIGIN/v1, timeouts: { idle_ms: 50 } }
 models:
 ${["x", "y", "cold0", "cold1", "cold2"].map((id) => `  - { id: ${id}, provider: one, upstream_model: up-${id} }`).join("\n")}
   - { id: pair, provider: two, upstream_model: up }
   - { id: backed, provider: one, upstream_model: up-x, fallback: [y] }
   - { id: plain, provider: one, upstream_model: up, capabilities: [chat] }
   - { id: quick, provider: hasty, upstream_model: up }
-  - { id: thinker, provider: hasty, upstream_model: up, capabilities: [chat, streaming, reasoning] }
-  - { id: known, provider: hasty, upstream_model: o3 }
+  - { id: thinker, provider: watchful, upstream_model: up, capabilities: [chat, streaming, reasoning] }
+  - { id: known, provider: watchful, upstream_model: o3 }
+  - { id: hurried, provider: hasty, upstream_model: o3 }
 keys: [{ name: app, secret: ${KEY} }, { name: limited, secret: ${LIMITED_KEY}, limits: { rpm: 1 } }]
 `;
 
@@ -135,7 +137,7 @@ const tests = {
       for (const model of ["thinker", "known"]) assert.match((await ask(world, model, { stream: true })).text, /Hello[^]*\[DONE\]/);
     }
     await world.answer((call, response) => response);
-    assert.equal((await ask(world, "quick", { stream: true })).status, 504);
+    for (const model of ["quick", "hurried"]) assert.equal((await ask(world, model, { stream: true })).status, 504, model);
     await world.answer((call, response) => (response.writeHead(200, EVENTS).write(chunk({ content: "Hel" })), response));
     assert.match((await ask(world, "thinker", { stream: true })).text, /Hel[^]*stopped in the middle/);
   },
