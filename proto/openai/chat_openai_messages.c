@@ -199,41 +199,74 @@ static int read_tool_call(struct chat_reading *r, struct chat_message *message, 
 	return 0;
 }
 
-/* Thinking that an earlier answer carried: told by its signature; without one no provider takes it back. */
-static int read_thinking(struct chat_reading *r, struct chat_message *message, json_ref value)
-{
-	json_ref blocks = json_member(r->p, value, SLICE("thinking_blocks"));
-	struct slice whole = chat_member_text(r->p, value, SLICE("reasoning_content"));
-	struct slice signature, type;
-	struct chat_part *part;
-	bool kept = false;
+/*
+ * A message's thinking_blocks, as far as they are read. Claude wants each back in its place, so a block says in
+ * `after_calls` how many calls went before it. A stream's blocks have no text: theirs begins at `from_byte` of
+ * reasoning_content.
+ */
+struct thoughts {
+	json_ref next;
+	struct slice whole;
+	struct chat_part *streamed; /* the last thought whose text is the rest of `whole` */
+	bool any_signed;
+};
 
-	for (json_ref b = chat_first(r->p, blocks); b != JSON_NONE; b = json_next(r->p, b)) {
-		type = chat_member_text(r->p, b, SLICE("type"));
-		signature = chat_member_text(r->p, b, SLICE("signature"));
-		if (slice_equal(type, SLICE("redacted_thinking"))) {
-			part = chat_add_part(r->chat, &message->parts, CHAT_REDACTED_THINKING);
-			if (!part)
-				return r->chat->err;
-			part->text = chat_member_text(r->p, b, SLICE("data"));
-		} else if (signature.size) {
-			part = chat_add_part(r->chat, &message->parts, CHAT_THINKING);
-			if (!part)
-				return r->chat->err;
-			part->text = chat_member_text(r->p, b, SLICE("thinking"));
-			if (!part->text.size)
-				part->text = whole; /* as streams carry it */
-			part->signature = signature;
-			kept = true;
-		}
+static size_t count_in(const struct json_parser *p, json_ref block, struct slice key)
+{
+	json_ref value = json_member(p, block, key);
+	int64_t count;
+
+	return value != JSON_NONE && json_integer(p, value, &count) && count > 0 ? (size_t)count : 0;
+}
+
+/* No provider takes a thought back without its signature. */
+static int read_thought(struct chat_reading *r, struct chat_message *message, struct thoughts *thoughts)
+{
+	json_ref block = thoughts->next;
+	bool redacted = slice_equal(chat_member_text(r->p, block, SLICE("type")), SLICE("redacted_thinking"));
+	struct slice signature = chat_member_text(r->p, block, SLICE("signature"));
+	struct chat_part *part;
+
+	if (!redacted && !signature.size)
+		return 0;
+	part = chat_add_part(r->chat, &message->parts, redacted ? CHAT_REDACTED_THINKING : CHAT_THINKING);
+	if (!part)
+		return r->chat->err;
+	part->text = chat_member_text(r->p, block, redacted ? SLICE("data") : SLICE("thinking"));
+	if (redacted)
+		return 0;
+	part->signature = signature;
+	thoughts->any_signed = true;
+	if (part->text.size || !thoughts->whole.size)
+		return 0;
+	part->text = slice_after(thoughts->whole, count_in(r->p, block, SLICE("from_byte")));
+	if (thoughts->streamed && thoughts->streamed->text.size >= part->text.size)
+		thoughts->streamed->text.size -= part->text.size;
+	thoughts->streamed = part;
+	return 0;
+}
+
+static int read_thoughts(
+	struct chat_reading *r, struct chat_message *message, struct thoughts *thoughts, size_t calls_read)
+{
+	int err = 0;
+
+	while (!err && thoughts->next != JSON_NONE &&
+		count_in(r->p, thoughts->next, SLICE("after_calls")) <= calls_read) {
+		err = read_thought(r, message, thoughts);
+		thoughts->next = json_next(r->p, thoughts->next);
 	}
-	if (whole.size && !kept)
+	return err;
+}
+
+static void drop_unsigned(struct chat_reading *r, json_ref value, const struct thoughts *thoughts)
+{
+	if (thoughts->whole.size && !thoughts->any_signed)
 		chat_drop(r->chat, SLICE("reasoning_content"));
 	if (chat_member_text(r->p, value, SLICE("reasoning")).size) /* Groq's and Together's name */
 		chat_drop(r->chat, SLICE("reasoning"));
 	if (chat_member_json(r->p, value, SLICE("reasoning_details")).data) /* OpenRouter's */
 		chat_drop(r->chat, SLICE("reasoning_details"));
-	return 0;
 }
 
 static int read_assistant(struct chat_reading *r, json_ref value)
@@ -242,7 +275,10 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 	json_ref calls = json_member(r->p, value, SLICE("tool_calls"));
 	struct slice refusal = chat_member_text(r->p, value, SLICE("refusal"));
 	struct chat_part *part;
-	int err = message ? read_thinking(r, message, value) : r->chat->err;
+	struct thoughts thoughts = {.next = chat_first(r->p, json_member(r->p, value, SLICE("thinking_blocks"))),
+		.whole = chat_member_text(r->p, value, SLICE("reasoning_content"))};
+	size_t calls_read = 0;
+	int err = message ? read_thoughts(r, message, &thoughts, 0) : r->chat->err;
 
 	if (json_next(r->p, value) == JSON_NONE)
 		r->chat->prefix = chat_is_true(r->p, json_member(r->p, value, SLICE("prefix")));
@@ -258,10 +294,14 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("messages"));
 	if (!err && chat_given(r->p, json_member(r->p, value, SLICE("audio"))))
 		chat_need(r->chat, CHAT_AUDIO_OUTPUT, SLICE("messages"));
-	if (err || !chat_given(r->p, calls))
-		return err;
-	for (json_ref v = json_first(r->p, calls); v != JSON_NONE && !err; v = json_next(r->p, v))
-		err = read_tool_call(r, message, v);
+	for (json_ref v = chat_first(r->p, calls); v != JSON_NONE && !err; v = json_next(r->p, v)) {
+		err = read_thoughts(r, message, &thoughts, calls_read++);
+		if (!err)
+			err = read_tool_call(r, message, v);
+	}
+	if (!err)
+		err = read_thoughts(r, message, &thoughts, SIZE_MAX);
+	drop_unsigned(r, value, &thoughts);
 	return err;
 }
 

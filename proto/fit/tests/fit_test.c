@@ -146,6 +146,14 @@ static void conversations(void **state)
 		{&chat_openai, &chat_gemini, &unknown,
 			AFTER_HI("{'role':'assistant','content':'a','reasoning':'t','reasoning_details':[]}," HI),
 			"[{'text':'a'}]", "reasoning,reasoning_details"},
+		{&chat_openai, &chat_anthropic, &unknown,
+			AFTER_HI("{'role':'assistant','reasoning_content':'abc','tool_calls':[{'id':'c','function':{'"
+				 "name':'f'}}],"
+				 "'thinking_blocks':[{'signature':'1'},{'signature':'2','after_calls':1,'from_byte':2}]"
+				 "}"),
+			"'ab','signature':'1'},{'type':'tool_use','id':'c','name':'f','input':{}},"
+			"{'type':'thinking','thinking':'c','signature':'2'}",
+			""},
 		{&chat_anthropic, &chat_openai, &deepseek,
 			AFTER_HI("{'role':'assistant','content':[{'type':'thinking','thinking':'a'},{'type':'tool_use',"
 				 "'id':'c','name':'f'},{'type':'thinking','thinking':'b'}]}"),
