@@ -148,6 +148,7 @@ struct chat_writer {
 	uint32_t block_count;
 	uint32_t ended; /* choices whose reason is told, a bit for each */
 	uint32_t tool_counts[CHAT_CHOICES_MAX];
+	size_t thinking_bytes, signed_bytes; /* of reasoning_content: so far, and up to the last signature */
 	enum chat_finish finish;
 	size_t last_bytes; /* of what the end wrote: the dialect's last event, which the receipt goes before; 0: none */
 	struct chat_kept kept;

@@ -65,6 +65,9 @@ void chat_openai_write_usage(const struct usage *usage, struct text *t);
 struct slice chat_openai_read_signature(const struct json_parser *p, json_ref call);
 void chat_openai_write_signature(struct text *t, struct slice signature);
 
+/* Where one of thinking_blocks stands in its answer; zeros are not written. See chat_openai_messages.c. */
+void chat_openai_write_place(struct text *t, uint32_t after_calls, size_t from_byte);
+
 /* `,"tool_calls":[...]` as messages of requests and answers carry it; nothing when there are none. */
 void chat_openai_write_calls(struct text *t, const struct chat_parts *parts);
 

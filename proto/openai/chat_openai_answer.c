@@ -152,13 +152,27 @@ static bool write_joined(struct text *t, const struct chat_parts *parts, enum ch
 	return any;
 }
 
+void chat_openai_write_place(struct text *t, uint32_t after_calls, size_t from_byte)
+{
+	if (after_calls) {
+		text_literal(t, ",\"after_calls\":");
+		text_u64(t, after_calls);
+	}
+	if (from_byte) {
+		text_literal(t, ",\"from_byte\":");
+		text_u64(t, from_byte);
+	}
+}
+
 /* Signatures and what was redacted, for a client to send back: OpenAI has no place for them, other gateways call it so.
  */
 static void write_thinking_blocks(struct text *t, const struct chat_parts *parts)
 {
+	uint32_t calls = 0;
 	bool first = true;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		calls += part->kind == CHAT_TOOL_CALL;
 		if (part->kind != CHAT_REDACTED_THINKING && !(part->kind == CHAT_THINKING && part->signature.size))
 			continue;
 		text_string(t, first ? ",\"thinking_blocks\":[" : ",");
@@ -171,6 +185,7 @@ static void write_thinking_blocks(struct text *t, const struct chat_parts *parts
 			chat_write_text(t, SLICE("thinking"), part->text);
 			chat_write_text(t, SLICE("signature"), part->signature);
 		}
+		chat_openai_write_place(t, calls, 0);
 		text_char(t, '}');
 	}
 	if (!first)

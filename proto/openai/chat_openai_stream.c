@@ -105,7 +105,7 @@ static void write_text(const struct chat_writer *w, const struct chat_frame *fra
 
 /* The signature closes the thinking that came as reasoning_content; see chat_openai_answer.c. */
 static void write_thinking_block(
-	const struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
+	struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
 {
 	open_delta(w, frame, event, out);
 	if (event->kind == CHAT_EVENT_REDACTED)
@@ -113,6 +113,9 @@ static void write_thinking_block(
 	else
 		text_literal(out, "\"thinking_blocks\":[{\"type\":\"thinking\",\"thinking\":\"\",\"signature\":");
 	text_json(out, event->text);
+	chat_openai_write_place(
+		out, w->tool_counts[event->choice], event->kind == CHAT_EVENT_SIGNATURE ? w->signed_bytes : 0);
+	w->signed_bytes = w->thinking_bytes;
 	text_literal(out, "}]");
 	close_delta(frame, CHAT_FINISH_NONE, out);
 }
@@ -181,6 +184,7 @@ void chat_openai_write_event(
 		write_text(w, frame, SLICE("refusal"), event, out);
 		break;
 	case CHAT_EVENT_THINKING:
+		w->thinking_bytes += event->text.size;
 		write_text(w, frame, SLICE("reasoning_content"), event, out);
 		break;
 	case CHAT_EVENT_SIGNATURE:
