@@ -23,6 +23,7 @@ struct fit {
 	struct chat *chat;           /* of a passing request only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
 	struct fit_seen_id *seen_ids;
+	size_t reference_work; /* members searched and bytes repeated for the references of all its schemas */
 	bool out_of_memory;
 };
 

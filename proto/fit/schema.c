@@ -10,7 +10,7 @@ enum {
 	COHERE = FIT_SCHEMA_COHERE,
 	ALL = CLAUDE | GEMINI | COHERE
 };
-enum { MOVED_MAX = 64, POINTER_STEP_BYTES_MAX = 256, LOOKUP_STEPS_MAX = 1 << 20 };
+enum { MOVED_MAX = 64, POINTER_STEP_BYTES_MAX = 256, REFERENCE_WORK_MAX = 1 << 20 };
 
 #define DEFS "#/$defs/"
 #define DEFINITIONS "#/definitions/"
@@ -76,7 +76,6 @@ struct reduction {
 	struct slice definitions_prefix; /* of references into those */
 	bool adds_type, changed;
 	struct text out;
-	unsigned lookup_steps;     /* bounds the work for a schema of very many references */
 	json_ref moved[MOVED_MAX]; /* other targets of references, which are repeated in $defs */
 	unsigned moved_count;
 };
@@ -121,8 +120,8 @@ static json_ref follow_step(struct reduction *r, json_ref at, struct slice step)
 	char memory[POINTER_STEP_BYTES_MAX];
 	uint64_t index = 0;
 
-	for (json_ref v = json_first(r->p, at); v != JSON_NONE && r->lookup_steps < LOOKUP_STEPS_MAX;
-		v = json_next(r->p, v), r->lookup_steps++) {
+	for (json_ref v = json_first(r->p, at); v != JSON_NONE && r->fit->reference_work < REFERENCE_WORK_MAX;
+		v = json_next(r->p, v), r->fit->reference_work++) {
 		struct text escaped = text_over(memory, sizeof(memory));
 		struct slice key = json_key(r->p, v);
 
@@ -151,6 +150,9 @@ static int move_target(struct reduction *r, struct slice pointer)
 		if (r->moved[i] == at)
 			return (int)i;
 	if (at == JSON_NONE || r->moved_count == MOVED_MAX)
+		return -1;
+	r->fit->reference_work += json_raw(r->p, at).size; /* targets may contain each other */
+	if (r->fit->reference_work > REFERENCE_WORK_MAX)
 		return -1;
 	r->moved[r->moved_count] = at;
 	return (int)r->moved_count++;

@@ -240,7 +240,9 @@ static int read_thought(struct chat_reading *r, struct chat_message *message, st
 	if (part->text.size || !thoughts->whole.size)
 		return 0;
 	part->text = slice_after(thoughts->whole, count_in(r->p, block, SLICE("from_byte")));
-	if (thoughts->streamed && thoughts->streamed->text.size >= part->text.size)
+	if (thoughts->streamed && thoughts->streamed->text.size < part->text.size)
+		part->text = thoughts->streamed->text; /* no byte goes twice: budgets reserve by the request's size */
+	if (thoughts->streamed)
 		thoughts->streamed->text.size -= part->text.size;
 	thoughts->streamed = part;
 	return 0;

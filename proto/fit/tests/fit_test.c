@@ -1,4 +1,5 @@
 /* Translated requests: what the provider gets, what is named as dropped, and the way back. */
+#include "proto/fit/internal.h"
 #include "proto/fit/tests/rows.h"
 
 #define HI "{'role':'user','content':'hi'}"
@@ -90,6 +91,7 @@ static void thinking_and_sampling(void **state)
 
 static void schemas_and_formats(void **state)
 {
+	static const struct model_traits either = {.refuses_json_with_tools = true};
 	static const struct row rows[] = {
 		{&chat_openai, &chat_anthropic, &unknown,
 			SCHEMA("{'properties':{'minimum':{'description':'d','minimum':1,'format':'x'}}}"),
@@ -108,11 +110,32 @@ static void schemas_and_formats(void **state)
 			"'$defs':{'tollgate_ref_0':{'items':{'$ref':'#/$defs/tollgate_ref_0'}}}", ""},
 		{&chat_openai, &chat_bedrock, &unknown, ASK("'response_format':{'type':'json_object'}"),
 			"'toolChoice':{'tool':{'name':'tollgate_json_answer'}}}}", "response_format"},
+		{&chat_openai, &chat_gemini, &either, ASK("'response_format':{'type':'json_object'}," TOOL),
+			"'name':'tollgate_json_answer'", "response_format"},
 		{&chat_openai, &chat_cohere, &unknown, ASK("'response_format':{'type':'json_object'}," TOOL),
 			"'additionalProperties':true}}}],'tool_choice':'REQUIRED'}", "response_format"},
 	};
 
 	check(*state, rows, COUNT(rows));
+}
+
+static void references_repeat_a_bounded_amount_in_all_schemas(void **state)
+{
+	enum { TITLE_BYTES = 8192, SCHEMAS = 130 };
+	struct fixture *f = *state;
+	struct text schema = arena_text(&f->arena, (size_t)2 * TITLE_BYTES);
+	struct fit fit = {.rules = &fit_anthropic, .json = f->parser, .arena = &f->arena};
+
+	text_add(&schema, requoted(f, "{'$ref':'#/items','items':{'title':'"));
+	for (unsigned i = 0; i < TITLE_BYTES; i++)
+		text_char(&schema, 't');
+	text_literal(&schema, "\"}}");
+	parse(f, text_slice(&schema));
+	assert_true(fit_format_schema(&fit, 0).size > schema.size + TITLE_BYTES);
+	for (unsigned i = 0; i < SCHEMAS; i++)
+		fit_format_schema(&fit, 0);
+	assert_null(fit_format_schema(&fit, 0).data);
+	assert_false(fit.out_of_memory);
 }
 
 static void conversations(void **state)
@@ -154,6 +177,10 @@ static void conversations(void **state)
 			"'ab','signature':'1'},{'type':'tool_use','id':'c','name':'f','input':{}},"
 			"{'type':'thinking','thinking':'c','signature':'2'}",
 			""},
+		{&chat_openai, &chat_anthropic, &unknown,
+			AFTER_HI("{'role':'assistant','reasoning_content':'abc','thinking_blocks':["
+				 "{'signature':'1'},{'signature':'2','from_byte':2},{'signature':'3'}]}"),
+			"'','signature':'2'},{'type':'thinking','thinking':'c','signature':'3'}", ""},
 		{&chat_anthropic, &chat_openai, &deepseek,
 			AFTER_HI("{'role':'assistant','content':[{'type':'thinking','thinking':'a'},{'type':'tool_use',"
 				 "'id':'c','name':'f'},{'type':'thinking','thinking':'b'}]}"),
@@ -228,6 +255,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(thinking_and_sampling),
 		cmocka_unit_test(schemas_and_formats),
+		cmocka_unit_test(references_repeat_a_bounded_amount_in_all_schemas),
 		cmocka_unit_test(conversations),
 		cmocka_unit_test(cache_marks),
 		cmocka_unit_test(only_the_first_format_call_is_the_text),
