@@ -121,11 +121,13 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 		.traits = *traits,
 	};
 
-	/* OpenAI's reasoning models refuse max_tokens, also behind a proxy. */
+	/* OpenAI's reasoning models refuse max_tokens, also behind a proxy. Its open ones, which always sample, do not.
+	 */
 	if (target.max_completion_tokens)
 		target.one_limit_name = reasons || !sampling;
 	else
-		target.one_limit_name = provider->kind->rules->ignores_max_completion_tokens && !reasons;
+		target.one_limit_name = provider->kind->rules->ignores_max_completion_tokens &&
+					(!reasons || traits->sampling == SAMPLING_ALWAYS);
 	if (!traits->max_output_tokens)
 		target.traits.max_output_tokens = model->max_output_tokens;
 	return target;

@@ -140,6 +140,14 @@ static void what_a_request_is_written_for(void **state)
 	provider.kind = provider_kind_find("openai");
 	target = dialect_target(&model, &deployment, &provider);
 	assert_true(target.sampling && target.max_completion_tokens);
+	provider.kind = provider_kind_find("together");
+	deployment.traits = (struct model_traits){
+		.vendor = VENDOR_OPENAI, .thinking = THINKING_BY_EFFORT, .sampling = SAMPLING_ALWAYS};
+	assert_true(dialect_target(&model, &deployment, &provider).one_limit_name);
+	provider.kind = provider_kind_find("openai_compatible");
+	assert_true(dialect_target(&model, &deployment, &provider).one_limit_name);
+	deployment.traits.sampling = SAMPLING_NEVER;
+	assert_false(dialect_target(&model, &deployment, &provider).one_limit_name);
 }
 
 static void heads(void **state)
