@@ -24,7 +24,7 @@ enum chat_finish judge_finish(enum chat_finish said, bool called)
 bool judge_silence_fails(enum chat_finish finish, const struct usage *usage, bool hollow)
 {
 	if (finish == CHAT_FINISH_STOP)
-		return hollow || (usage->present && usage->completion_tokens == usage->reasoning_tokens);
+		return hollow || (usage->present && !usage->completion_tokens);
 	return finish == CHAT_FINISH_NONE || finish == CHAT_FINISH_TOOLS;
 }
 

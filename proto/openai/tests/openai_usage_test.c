@@ -1,4 +1,5 @@
 /* The parts of a usage that have prices of their own, from each provider's answers and streams. */
+#include "proto/repair/judge.h"
 #include "proto/chat/tests/chat_fixture.h"
 
 enum { COMPLETION_TOKENS = 50 };
@@ -142,9 +143,20 @@ static void of_streams(void **state)
 	}
 }
 
+/* A failure is free, and a client can ask for long reasoning and no text. */
+static void silence_after_reasoning_is_paid(void **state)
+{
+	const struct usage reasoned = {.present = true, .completion_tokens = 5000, .reasoning_tokens = 5000};
+
+	(void)state;
+	assert_false(judge_silence_fails(CHAT_FINISH_STOP, &reasoned, false));
+	assert_true(judge_silence_fails(CHAT_FINISH_STOP, &(struct usage){.present = true}, false));
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(of_answers), cmocka_unit_test(of_streams)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(silence_after_reasoning_is_paid),
+		cmocka_unit_test(of_answers), cmocka_unit_test(of_streams)};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }
