@@ -114,6 +114,16 @@ static void start_audit(struct reload_job *job)
 	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
 }
 
+static void refuse_mistakes(const struct reload_job *job)
+{
+	const struct api_error error = {.status = 400,
+		.code = SLICE("invalid_configuration"),
+		.message = text_slice(&job->errors),
+		.whole = true};
+
+	request_refuse(job->request, &error);
+}
+
 static void on_finished(struct letter *message)
 {
 	struct reload_job *job = container_of(message, struct reload_job, message);
@@ -126,7 +136,7 @@ static void on_finished(struct letter *message)
 	if (!request->gone && job->result == RELOAD_DRAINING)
 		request_refuse_overloaded(request, SLICE("draining"), SLICE("The gateway is shutting down."));
 	else if (!request->gone)
-		request_refuse_invalid(request, SLICE("invalid_configuration"), text_slice(&job->errors), SLICE_NONE);
+		refuse_mistakes(job);
 	request_release(request);
 }
 

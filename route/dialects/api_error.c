@@ -43,7 +43,7 @@ void api_error_print_member(const struct api_error *error, struct slice request_
 	text_literal(json, "\"error\":{\"type\":");
 	text_json(json, error->type.data ? error->type : api_error_type(error->status));
 	text_literal(json, ",\"message\":");
-	text_json(json, api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
+	text_json(json, error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
 	text_literal(json, ",\"code\":");
 	text_json_or_null(json, error->code);
 	text_literal(json, ",\"param\":");

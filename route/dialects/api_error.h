@@ -19,6 +19,7 @@ struct api_error {
 	struct slice upstream;  /* a provider's own error as JSON text; NULL data: left out */
 	struct slice headers;   /* whole lines that its answer has besides the usual ones */
 	bool final;             /* SDKs are told not to try again */
+	bool whole;             /* `message` has a bound of its own, and is not cut */
 };
 
 #define API_NO_MEMORY_MESSAGE "The gateway is out of memory. Try again in a moment."

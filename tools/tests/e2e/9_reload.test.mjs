@@ -41,6 +41,14 @@ export const suites = [operatorSuite("reload by the API", {
     assert.deepEqual([await statusOf(world, KEY), await statusOf(world, "fresh-secret"), await audited(world)], [200, 401, []]);
   },
 
+  async "a long list of mistakes is not cut"(world) {
+    await world.start();
+    for (const length of [1, 90, 900]) {
+      const { json } = await world.reload(world.config(Array.from({ length }, (_, i) => `colour${i}: red\n`).join("")));
+      assert.equal(json.error.message.match(/unknown field "colour/g).length, length);
+    }
+  },
+
   async "it needs the role admin"(world) {
     await world.start();
     for (const [role, status] of [["viewer", 403], ["developer", 403], ["admin", 200]]) {
