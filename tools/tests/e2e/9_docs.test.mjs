@@ -99,8 +99,11 @@ const tests = {
     await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini"), { key: DEMO_KEY })).text();
 
     const [record] = await eventually(() => gateway.child.output().match(/^\{.*"message":"request".*\}$/m), "the access record");
+    await errorCodeOf(demo, { method: "GET", target: "/admin/status" }, DEMO_MASTER_KEY);
+    const [adminRecord] = await eventually(() => gateway.child.output().match(/^\{.*"path":"\/admin\/status".*\}$/m), "the admin's record");
+    const logged = Object.keys({ ...JSON.parse(record), ...JSON.parse(adminRecord) });
     const fields = rows("docs/operations.md", "Logs").flatMap(([names]) => codeSpans(names));
-    assert.deepEqual([...Object.keys(JSON.parse(record)), "client_certificate"].sort(), ["time", "level", "message", ...fields].sort());
+    assert.deepEqual([...logged, "client_certificate"].sort(), ["time", "level", "message", ...fields].sort());
 
     const text = await (await fetch(`${demo.base}/metrics`)).text();
     const listed = rows("docs/operations.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));

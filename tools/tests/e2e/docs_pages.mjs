@@ -49,6 +49,7 @@ const LITERAL = String.raw`(?:\w+\(\s*|\{)?"([a-z][a-z0-9_]*)"(?:\)|, \d+\})?`;
 const SENTENCE = String.raw`(?:\w+\(\s*|\{)?"(?:[A-Z']|\\"|%s)[^"]* `;
 const CODE_PATTERNS = [
   String.raw`[.>]code =\s*${LITERAL}`,
+  String.raw`[.>]code = \w+ == \w+ \? ${LITERAL}`,
   String.raw`\b[45]\d\d,\s*${LITERAL},\s*${SENTENCE}`, // between status and message
   String.raw`\b\w*refuse\w*\([^";{]*?${LITERAL},`, // the first literal of a refusal; a last argument is the field at fault
   String.raw`\bapi_error_(?:of\(\s*\d+,|overloaded\()\s*${LITERAL}`,
