@@ -17,6 +17,7 @@ const WRONG_EXAMPLES = [
   [fenced("sh", "make everything"), /no target everything/],
   [fenced("sh", "true"), /unknown command/],
   [fenced("yaml", "routing: { hedges: true }"), /exit status 1/],
+  [fenced("yaml", "source: ours\nprovider: []"), /catalog\.yaml.*unknown field/],
   [fenced("js", 'import OpenAI from "openai";'), /must set baseURL/],
   [fenced("python", "print(1)"), /must set base_url/],
   [fenced("python", 'base_url="http://127.0.0.1:8080"\nprint(1)  # prints: 2'), /but the output is/],

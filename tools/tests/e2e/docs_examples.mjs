@@ -171,6 +171,11 @@ function checkConfiguration(demo, text) {
   assert.doesNotMatch(execute(demo, "tollgate", "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
 }
 
+function checkCatalog(demo, text) {
+  fs.writeFileSync(demo.at("catalog.yaml"), text);
+  checkConfiguration(demo, "catalog: { file: catalog.yaml }\n");
+}
+
 function checkExcerpt(_, text) {
   const all = squeezed(source("core", "tls", "store", "proto", "route"));
   for (const piece of text.split("…")) assert.ok(all.includes(squeezed(piece)), `not in the source:\n${piece}`);
@@ -181,7 +186,7 @@ const KINDS = {
   sh: runShell,
   js: runModule,
   python: runPython,
-  yaml: checkConfiguration,
+  yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
   c: checkExcerpt,
   text: (_, text) => assert.doesNotMatch(text, /^(\$|curl|make|build\/tollgate) /m, "a command belongs in a console or sh block"),
