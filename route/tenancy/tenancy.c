@@ -52,7 +52,7 @@ static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 		return tenant_tables_put(tables, change->after);
 	if (change->before)
 		return trie_remove(&tables->of[change->kind], slice_of_string(change->before->id));
-	if (change->has_override)
+	if (change->overridden)
 		return tenant_tables_set_override(tables, &change->override);
 	if (change->has_routing) {
 		stored_routing_give(&tables->routing);

@@ -27,8 +27,8 @@ struct tenancy_change {
 	enum tenant_kind kind;
 	/* Stored; before NULL: new, after NULL: it goes. Both NULL: an override, routing, or a reload. */
 	struct tenant *before, *after;
-	struct tenant_override override; /* with has_override */
-	bool has_override;
+	struct tenant_override override; /* with `overridden` */
+	const struct key_settings *overridden; /* in the version that is changed */
 	bool has_routing;
 	struct stored_routing *routing_after; /* with has_routing */
 	struct settings_ref *config;          /* with the change; until it is current */

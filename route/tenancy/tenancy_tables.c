@@ -33,6 +33,28 @@ const struct tenant_override *tenant_tables_override(const struct tenant_tables 
 		trie_get(&tables->overrides_by_secret, secret_hash_slice(key->secret_sha256)));
 }
 
+bool tenant_tables_revokes_name_only(const struct tenant_tables *tables, const struct key_settings *key)
+{
+	const struct tenant_override *of_name = trie_get(&tables->overrides, slice_of_string(key->id));
+	const struct tenant_override *of_secret =
+		trie_get(&tables->overrides_by_secret, secret_hash_slice(key->secret_sha256));
+
+	return of_name && of_name->revoked_ns && !(of_secret && of_secret->revoked_ns);
+}
+
+/* The row under a revoked key's id holds to an earlier secret, so a later one gets a row named by its hash. */
+void tenant_override_identify(struct tenant_override *override, const struct key_settings *key)
+{
+	struct text id = text_over(override->id, sizeof(override->id) - 1);
+
+	memcpy(override->secret_sha256, key->secret_sha256, SECRET_HASH_BYTES);
+	if (key->revoked_at_ns)
+		text_hex(&id, key->secret_sha256, (sizeof(override->id) - 1) / 2);
+	else
+		text_string(&id, key->id);
+	override->id[id.size] = '\0';
+}
+
 static bool put_override(struct trie *trie, struct slice name, const struct tenant_override *override)
 {
 	struct tenant_override *copy = malloc(sizeof(*copy));

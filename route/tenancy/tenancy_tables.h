@@ -31,6 +31,9 @@ bool tenant_tables_set_override(struct tenant_tables *tables, const struct tenan
 
 const struct tenant_override *tenant_tables_override(
 	const struct tenant_tables *tables, const struct key_settings *key); /* or NULL */
+/* The key was revoked while it had another secret. */
+bool tenant_tables_revokes_name_only(const struct tenant_tables *tables, const struct key_settings *key);
+void tenant_override_identify(struct tenant_override *override, const struct key_settings *key); /* id and secret */
 void tenant_override_print(const struct tenant_override *override, struct text *json);
 
 #endif

@@ -236,17 +236,16 @@ static bool commit_override(
 	struct text row = text_over(malloc(OBJECT_BYTES_MAX), OBJECT_BYTES_MAX);
 	bool good;
 
-	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .has_override = true};
+	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .overridden = before};
 	change->override = (struct tenant_override){.disabled = after->disabled,
 		.revoked_ns = after->revoked_at_ns,
 		.updated_ns = tenancy_wall_ns(d->tenancy)};
 	if (was && was->updated_ns >= change->override.updated_ns) /* the clock was set back */
 		change->override.updated_ns = was->updated_ns + 1;
-	memcpy(change->override.secret_sha256, before->secret_sha256, SECRET_HASH_BYTES);
-	memcpy(change->override.id, before->id, sizeof(before->id));
+	tenant_override_identify(&change->override, before);
 	if (row.data)
 		tenant_override_print(&change->override, &row);
-	good = tenancy_add_record(change, RECORDS_OVERRIDES, slice_of_string(before->id), &row);
+	good = tenancy_add_record(change, RECORDS_OVERRIDES, slice_of_string(change->override.id), &row);
 	if (!good)
 		free(row.data);
 	d->item = after;
@@ -377,6 +376,8 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	struct key_settings declared = *key;
 	struct tenant *after;
 
+	if (!before && tenant_tables_revokes_name_only(&d->tenancy->tables, key))
+		return commit_override(d, "revoke", key, &declared);
 	if (key->revoked_at_ns) { /* it is so already */
 		d->item = key;
 		d->stored = before;
@@ -390,7 +391,8 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	if (!after)
 		return draft_refuse_memory(d);
 	after->meta.updated_ns = after->meta.revoked_ns = tenancy_wall_ns(d->tenancy);
-	after->meta.previous_until_ns = 0;
+	/* A secret in its overlap ends now, but stays this key's, so that declaring it does not bring it back. */
+	after->meta.previous_until_ns = key->previous_until_ns > after->meta.revoked_ns ? after->meta.revoked_ns : 0;
 	tenant_settle(after);
 	return commit(d, "revoke", 200, before, key, after);
 }

@@ -171,8 +171,8 @@ static struct tenancy_version describe_change(const struct tenancy *tenancy)
 
 	if (tenant)
 		version.id = slice_of_string(tenant->id);
-	else if (change->has_override)
-		version.id = slice_of_string(change->override.id);
+	else if (change->overridden)
+		version.id = slice_of_string(change->overridden->id);
 	version.same_upstream = version.previous && version.id.data && version.kind != TENANT_CONNECTION &&
 				version.kind != TENANT_PROJECT;
 	return version;

@@ -398,7 +398,7 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 	text_string(json, tenant_key_status(key, wall_ns));
 	text_literal(json, "\",\"secret_prefix\":");
 	text_json_or_null(json, slice_of_string(tenant ? tenant->meta.secret_prefix : NULL));
-	print_time(json, SLICE(",\"previous_secret_until\":"), key->previous_until_ns);
+	print_time(json, SLICE(",\"previous_secret_until\":"), key->revoked_at_ns ? 0 : key->previous_until_ns);
 	print_time(json, SLICE(",\"revoked_at\":"), key->revoked_at_ns);
 	text_char(json, ',');
 }

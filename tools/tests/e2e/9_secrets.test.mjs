@@ -80,6 +80,22 @@ const secrets = {
     assert.equal(await verdict(world, "disabled-secret"), "ok");
   },
 
+  async "a revocation holds to a secret in its overlap, and to each secret revoked under one name"(world) {
+    const first = await make(world, "/admin/keys", { name: "overlapping" });
+    await make(world, `/admin/keys/${first.id}/rotate`, { overlap_seconds: 3600 });
+    assert.equal((await admin(world, "DELETE", `/admin/keys/${first.id}`)).body.previous_secret_until, null);
+    for (const [before, after] of [["\nkeys:\n", `\nkeys:\n${line("twice", "twice-one")}`], ["twice-one", "twice-two"]]) {
+      await reload(world, [before, after]);
+      assert.equal((await admin(world, "DELETE", `/admin/keys/${(await keyNamed(world, "twice")).id}`)).status, 200);
+    }
+    await reload(world, [line("twice", "twice-two"), line("one", "twice-one") + line("two", "twice-two") + line("three", first.secret)]);
+    for (const restarted of [false, true]) {
+      if (restarted) await restart(world);
+      assert.deepEqual(await Promise.all(["twice-one", "twice-two", first.secret].map((secret) => verdict(world, secret))),
+        ["revoked_api_key", "revoked_api_key", "invalid_api_key"]);
+    }
+  },
+
   async "a secret that only left the file works again under any name"(world) {
     await reload(world, [line("returns"), ""]);
     assert.equal(await verdict(world, "returns-secret"), "invalid_api_key");
