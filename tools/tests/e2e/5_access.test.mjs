@@ -326,7 +326,7 @@ const framing = {
   },
 
   async "a chunked body is the same request however it is cut"(world) {
-    const text = JSON.stringify(chat("test/mock", { user: "x".repeat(40000) }));
+    const text = JSON.stringify(chat("test/mock", { messages: [{ role: "user", content: "x".repeat(40000) }] }));
     const head = `POST /v1/chat/completions HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer ${KEY}\r\nContent-Type: application/json\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n`;
     for (const size of [1, 7, 4096, 16384, 100000]) {
       const chunks = [];
