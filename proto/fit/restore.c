@@ -1,6 +1,8 @@
 /* Undoing in an answer what was changed in its request: see restore.h. */
 #include "proto/fit/restore.h"
 
+#include "core/arena_text.h"
+
 static const struct chat_tool_origin *restore(const struct fit_rename *renames, struct slice *word)
 {
 	for (; renames; renames = renames->next) {
@@ -82,4 +84,29 @@ bool fit_restore_event(struct fit_changes *changes, struct chat_event *event)
 	if (event->kind == CHAT_EVENT_FINISH && event->finish == CHAT_FINISH_TOOLS && !(changes->called & choice))
 		event->finish = CHAT_FINISH_STOP;
 	return true;
+}
+
+bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event)
+{
+	enum { PREAMBLE_BYTES_MAX = 1024 }; /* more is the answer of a model that ignores the tool */
+	struct text *held = &changes->held[event->choice];
+
+	if (changes->answered >> event->choice & 1)
+		return true;
+	if (!changes->format_tool.data || changes->released >> event->choice & 1)
+		return false;
+	if (!held->data)
+		*held = arena_text(arena, PREAMBLE_BYTES_MAX);
+	if (held->full || event->text.size > held->capacity - held->size)
+		return false;
+	text_add(held, event->text);
+	return true;
+}
+
+struct slice fit_release_text(struct fit_changes *changes, uint32_t choice)
+{
+	if ((changes->answered | changes->released) >> choice & 1)
+		return SLICE_NONE;
+	changes->released |= 1u << choice;
+	return text_slice(&changes->held[choice]);
 }

@@ -21,6 +21,8 @@ struct fit_changes {
 	uint32_t in_format;         /* the call begun last is of the format tool */
 	uint32_t answered, repeats; /* it was called once, and again */
 	uint32_t called;            /* a tool of the client's was called */
+	uint32_t released;          /* its text is no longer held */
+	struct text held[CHAT_CHOICES_MAX];
 };
 
 /* Each choice of the answer. */
@@ -28,5 +30,12 @@ void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *a
 
 /* A call's event must have its whole name. False: the client does not get this event. */
 bool fit_restore_event(struct fit_changes *changes, struct chat_event *event);
+
+/*
+ * With a format tool, a stream's first text may be a preamble to its call, and would spoil the JSON. True: this text
+ * event is held or dropped. False: it goes on, behind what fit_release_text() gives, which is also due when a choice ends.
+ */
+bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event);
+struct slice fit_release_text(struct fit_changes *changes, uint32_t choice);
 
 #endif

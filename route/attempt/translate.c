@@ -96,6 +96,35 @@ static void note_finish(struct attempt *attempt, const struct chat_event *event)
 		attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
 }
 
+static void release_text(struct translation *translation, uint32_t choice)
+{
+	struct chat_event held = {.kind = CHAT_EVENT_TEXT, .choice = choice, .error = JSON_NONE};
+
+	held.text = fit_release_text(translation->attempt->changes, choice);
+	if (held.text.size)
+		pass_on(translation, &held);
+}
+
+static void release_texts(struct translation *translation)
+{
+	for (uint32_t choice = 0; translation->attempt->changes && choice < CHAT_CHOICES_MAX; choice++)
+		release_text(translation, choice);
+}
+
+/* False: the client does not get this event, or not yet. */
+static bool restore_event(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+
+	if (event->kind == CHAT_EVENT_TEXT && fit_hold_text(attempt->changes, &attempt->request->arena, event))
+		return false;
+	if (!fit_restore_event(attempt->changes, event))
+		return false;
+	if (event->kind == CHAT_EVENT_TEXT || event->kind == CHAT_EVENT_TOOL || event->kind == CHAT_EVENT_FINISH)
+		release_text(translation, event->choice);
+	return true;
+}
+
 static void on_event(struct chat_sink *sink, const struct chat_event *told)
 {
 	struct translation *translation = container_of(sink, struct translation, sink);
@@ -121,7 +150,7 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 		attempt->output_bytes += event.text.size + event.name.size;
 		break;
 	}
-	if (attempt->changes && !fit_restore_event(attempt->changes, &event))
+	if (attempt->changes && !restore_event(translation, &event))
 		return;
 	note_finish(attempt, &event);
 	if (attempt->translates)
@@ -222,6 +251,7 @@ int translate_end(struct attempt *attempt, struct slice members, struct slice *w
 	struct translation translation;
 
 	begin(&translation, attempt, members);
+	release_texts(&translation);
 	write_event(&translation, &end);
 	if (translation.out.full)
 		return -E2BIG;
@@ -249,6 +279,7 @@ static void write_choices_length(struct translation *translation)
 	const struct attempt *attempt = translation->attempt;
 	struct chat_event finish = {.kind = CHAT_EVENT_FINISH, .finish = CHAT_FINISH_LENGTH, .error = JSON_NONE};
 
+	release_texts(translation);
 	do {
 		if (!(attempt->stream.writer.ended >> finish.choice & 1))
 			write_event(translation, &finish);

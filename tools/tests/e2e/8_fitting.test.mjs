@@ -69,6 +69,12 @@ const tests = {
     { status: 400, code: "unsupported_feature", param: "response_format" });
   },
 
+  async "several answers are refused by name where the model gives only one"(world) {
+    const ask = (model) => openai(world).chat.completions.create({ model, messages, n: 2 });
+    assert.equal((await ask("gemini/gemini-2.5-pro")).choices.length, 2);
+    await assert.rejects(ask("gemini/gemini-3.1-pro-preview"), { status: 400, code: "unsupported_feature", param: "n" });
+  },
+
   async "a limit is lowered to the model's"(world) {
     for (const model of ["openai/gpt-5", "anthropic/claude-haiku-4-5"])
       assert.deepEqual(droppedOf(await anthropic(world).messages.create({ model, messages, max_tokens: 150000 }).withResponse()), ["max_tokens"]);
