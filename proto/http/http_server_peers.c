@@ -1,15 +1,34 @@
-/* The table of http_server_peers.h. Entries live as long as an address has a connection. */
+/*
+ * The table of http_server_peers.h. A slot is one word, an address's fingerprint above its count, so it changes without
+ * a lock, and is free at count 0. Two threads that bring the same new address may take a slot each: an address's count
+ * is the sum of its slots. Chain and fingerprint are 52 bits of a seeded hash.
+ */
 #include "proto/http/http_server_peers.h"
 
-#include "core/tally.h"
+#include "core/seeded_hash.h"
 
 #include <errno.h>
-#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
+enum { CHAINS = 4096, BLOCK_SLOTS = 7, COUNT_MASK = (1 << 24) - 1 };
+
+struct block {
+	_Atomic uint64_t slots[BLOCK_SLOTS];
+	_Atomic(struct block *) next; /* stays until the table is closed */
+};
+
 struct peers {
-	pthread_mutex_t lock;
-	struct tally connections;
+	uint64_t seed;
+	struct block chains[CHAINS];
+};
+
+/* What one pass over a chain saw of an address. */
+struct finding {
+	uint64_t count;
+	_Atomic uint64_t *slot; /* one of its own if it has a count, else a free one; NULL: the chain is full */
+	uint64_t word;          /* that the slot held */
+	struct block *last;
 };
 
 struct peer peer_of(const struct sockaddr_storage *address)
@@ -58,32 +77,82 @@ struct peers *peers_open(uint64_t seed)
 {
 	struct peers *peers = calloc(1, sizeof(*peers));
 
-	if (!peers)
-		return NULL;
-	peers->lock = (pthread_mutex_t)PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP; /* spins before it sleeps */
-	peers->connections.seed = seed;
+	if (peers)
+		peers->seed = seed;
 	return peers;
 }
 
 void peers_close(struct peers *peers)
 {
+	for (unsigned i = 0; peers && i < CHAINS; i++) {
+		for (struct block *block = atomic_load(&peers->chains[i].next), *next; block; block = next) {
+			next = atomic_load(&block->next);
+			free(block);
+		}
+	}
 	free(peers);
+}
+
+static uint64_t fingerprint(uint64_t word)
+{
+	return word & ~(uint64_t)COUNT_MASK;
+}
+
+static struct finding find(struct peers *peers, uint64_t hash)
+{
+	struct finding found = {0};
+
+	for (struct block *block = &peers->chains[hash % CHAINS]; block; block = atomic_load(&block->next)) {
+		found.last = block;
+		for (unsigned i = 0; i < BLOCK_SLOTS; i++) {
+			uint64_t word = atomic_load(&block->slots[i]), count = word & COUNT_MASK;
+
+			if (count ? fingerprint(word) != fingerprint(hash) : found.slot != NULL)
+				continue;
+			found.count += count;
+			found.slot = &block->slots[i];
+			found.word = word;
+		}
+	}
+	return found;
+}
+
+static bool lengthen(struct block *last)
+{
+	struct block *block = calloc(1, sizeof(*block)), *none = NULL;
+
+	if (!block)
+		return false;
+	if (!atomic_compare_exchange_strong(&last->next, &none, block))
+		free(block);
+	return true;
 }
 
 int peers_add(struct peers *peers, const struct peer *peer, uint32_t most)
 {
-	int err = -EUSERS;
+	uint64_t hash = seeded_hash(peers->seed, name_of(peer)), raised;
+	struct finding found;
 
-	pthread_mutex_lock(&peers->lock);
-	if (tally_get(&peers->connections, name_of(peer)) < most)
-		err = tally_add(&peers->connections, name_of(peer), 1) ? 0 : -ENOMEM;
-	pthread_mutex_unlock(&peers->lock);
-	return err;
+	do {
+		found = find(peers, hash);
+		if (found.count >= most || found.count >= COUNT_MASK)
+			return -EUSERS;
+		if (!found.slot && !lengthen(found.last))
+			return -ENOMEM;
+		raised = fingerprint(hash) + (found.word & COUNT_MASK) + 1;
+	} while (!found.slot || !atomic_compare_exchange_weak(found.slot, &found.word, raised));
+	if (find(peers, hash).count <= most) /* else another of its slots was raised meanwhile */
+		return 0;
+	peers_remove(peers, peer);
+	return -EUSERS;
 }
 
 void peers_remove(struct peers *peers, const struct peer *peer)
 {
-	pthread_mutex_lock(&peers->lock);
-	tally_subtract(&peers->connections, name_of(peer), 1);
-	pthread_mutex_unlock(&peers->lock);
+	uint64_t hash = seeded_hash(peers->seed, name_of(peer));
+	struct finding found;
+
+	do
+		found = find(peers, hash);
+	while (!found.count || !atomic_compare_exchange_weak(found.slot, &found.word, found.word - 1));
 }

@@ -1,7 +1,4 @@
-/*
- * How many connections each client address has. The servers of all shards share one table, which is locked for a
- * look-up when a connection opens or closes, and never for a request.
- */
+/* How many connections each client address has. The servers of all shards share one table, without a lock. */
 #ifndef PROTO_HTTP_SERVER_PEERS_H
 #define PROTO_HTTP_SERVER_PEERS_H
 
@@ -28,6 +25,6 @@ void peers_close(struct peers *peers);
 
 /* Counts one more. -EUSERS: the address has `most` already; -ENOMEM. */
 int peers_add(struct peers *peers, const struct peer *peer, uint32_t most);
-void peers_remove(struct peers *peers, const struct peer *peer);
+void peers_remove(struct peers *peers, const struct peer *peer); /* one that was counted */
 
 #endif
