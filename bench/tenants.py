@@ -62,7 +62,7 @@ def running(program: Path, folder: str, keys: int, workspaces: int) -> Iterator[
         "keys": [{"name": f"k{i}", "secret": f"secret-{i}", "workspace": f"w{i % workspaces}" if workspaces else "default"}
                  for i in range(keys)]}, indent=1), encoding="ascii")
     try:
-        child = programs.start("gateway", [program.resolve(), "run", "-c", file], os.sched_getaffinity(0), folder)
+        child = programs.start("gateway", [str(program.resolve()), "run", "-c", str(file)], os.sched_getaffinity(0), folder)
         while "; ready" not in (said := Path(folder, "gateway.out").read_text(encoding="utf-8")):
             if child.poll() is not None:
                 raise SystemExit(f"bench: {said}")
