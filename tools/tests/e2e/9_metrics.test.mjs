@@ -34,7 +34,7 @@ function readMetrics(page) {
 
 const format = {
   name: "metrics, format",
-  open: (build) => openWorld(build, { shards: 2, extraModels: String.raw`  - { id: odd, provider: mock, upstream_model: "a\tb\"c\\é" }
+  open: (build) => openWorld(build, { shards: 2, extraModels: String.raw`  - { id: odd, provider: mock, upstream_model: "a\tb\"c\\é\nd" }
   - { id: same-as-mock, provider: mock, upstream_model: mock }
 ` }),
   tests: {
@@ -42,7 +42,7 @@ const format = {
       for (const model of ["mock", "mock-status-500", "mock-invalid-json"])
         for (const stream of [false, true]) await (await post(world, "/v1/chat/completions", chat(model, { stream }))).text();
       const series = readMetrics(await (await fetch(`${world.base}/metrics`)).text());
-      assert.equal(series.get('tollgate_deployment_attempts_total{deployment="mock/primary/a\tb\\"c\\\\é"}'), 0);
+      assert.equal(series.get('tollgate_deployment_attempts_total{deployment="mock/primary/a\tb\\"c\\\\é\\nd"}'), 0);
       assert.ok(series.get('tollgate_upstream_failures_total{kind="status"}') >= 2);
     },
   },
