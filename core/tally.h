@@ -1,6 +1,6 @@
 /*
- * Amounts by name, such as the bytes that each address is sending. A name takes memory only while its amount is above 0. The
- * hash is seeded, since clients choose the names. For one thread at a time.
+ * Amounts by name, such as the bytes that each address is sending. A name takes memory only while its amount is above
+ * 0. The hash is seeded, since clients choose the names. For one thread at a time.
  */
 #ifndef CORE_TALLY_H
 #define CORE_TALLY_H

@@ -33,7 +33,8 @@ bool fit_restore_event(struct fit_changes *changes, struct chat_event *event);
 
 /*
  * With a format tool, a stream's first text may be a preamble to its call, and would spoil the JSON. True: this text
- * event is held or dropped. False: it goes on, behind what fit_release_text() gives, which is also due when a choice ends.
+ * event is held or dropped. False: it goes on, behind what fit_release_text() gives, which is also due when a choice
+ * ends.
  */
 bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event);
 struct slice fit_release_text(struct fit_changes *changes, uint32_t choice);
