@@ -4,7 +4,7 @@
  *
  * Signals are blocked in every thread and taken by sigtimedwait() here, so that no code ever runs in a signal handler.
  *   SIGTERM, SIGINT  drain: refuse new calls, finish what is in flight up to drain_timeout_ms; a second one breaks off
- * at once SIGHUP           read the configuration again; a broken one is refused and the old one stays
+ *   SIGHUP           read the configuration again; a broken one is refused and the old one stays
  */
 #include <assert.h>
 #include <errno.h>

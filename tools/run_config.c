@@ -23,12 +23,18 @@ struct reading {
 	char *warnings[CONFIG_COMPLAINTS_MAX];
 };
 
-/* What is said while serving is not worth waiting for whoever does not read it: signals are taken in between. */
+/*
+ * A reader may be just behind, as after a batch of the access log. One that lets the wait pass gets no other until it
+ * reads again, since this thread also takes the signals.
+ */
 static bool can_say(void)
 {
+	enum { WAIT_MS = 2000 };
+	static bool stalled;
 	struct pollfd sink = {.fd = STDERR_FILENO, .events = POLLOUT};
 
-	return poll(&sink, 1, 0) != 0;
+	stalled = poll(&sink, 1, stalled ? 0 : WAIT_MS) == 0;
+	return !stalled;
 }
 
 void run_say(const struct run_config *config, enum log_level level, const char *format, ...)

@@ -14,7 +14,7 @@ struct run_config {
 	struct reload_job *job; /* that asked for the reload under way; NULL: none */
 };
 
-/* Writes a line to standard error at once, whatever log.level is. While serving, it does not wait for a reader. */
+/* Writes a line to standard error at once, whatever log.level is. While serving, a stalled reader loses it. */
 void run_say(const struct run_config *config, enum log_level level, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 

@@ -23,6 +23,15 @@ export const suites = [operatorSuite("reload by the API", {
     assert.deepEqual((await world.reload(config)).json, { change_count: 0, changes: [], warning_count: 0, warnings: [], audited: true });
   },
 
+  async "its lines reach a reader of the log who is a moment behind"(world) {
+    await world.start();
+    const models = Array.from({ length: 90 }, (_, i) => `  - { id: unpriced-${"x".repeat(50)}-${i}, provider: p }\n`).join("");
+    fs.writeFileSync(world.file, world.config(`providers: [{ name: p, kind: openai_compatible, base_url: "http://127.0.0.1:9/v1" }]\nmodels:\n${models}`));
+    world.gateway.child.kill("SIGHUP");
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100); // nothing is read meanwhile, and the warnings fill the pipe
+    await eventually(() => world.said().includes("configuration reloaded"), "the last line");
+  },
+
   async "a long list is cut and counted"(world) {
     await world.start();
     const { json } = await world.reload(world.config(Array.from({ length: 2000 }, (_, i) => `  - { name: k${i}, secret: s${i} }\n`).join("")));
