@@ -15,6 +15,7 @@ MIN_XXHASH := 0.8.1
 MIN_ROCKSDB := 7.8.3
 MIN_LIBYAML := 0.2.5
 MIN_CARES := 1.18.1
+MIN_HYPERSCAN := 5.4.0
 MIN_CMOCKA := 1.1.5
 
 # For `make lint`, from PyPI. Its other tools are those of the running release. Node.js, eslint and the SDKs that the
