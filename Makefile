@@ -152,7 +152,7 @@ endif
 # Whatever folder has a Build.mk, down to the second level.
 rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk))
 
-programs := tollgate mockllm loadgen lookup micro train reference
+programs := tollgate mockllm loadgen lookup micro train reference pairs
 objs :=
 tests :=
 tollgate_objs :=
@@ -162,6 +162,7 @@ lookup_objs :=
 micro_objs :=
 train_objs :=
 reference_objs :=
+pairs_objs :=
 fuzz_objs :=
 sim_objs :=
 instructions_objs :=
