@@ -9,11 +9,14 @@ static void count(struct limit_lease *lease, uint64_t now_ns)
 	uint64_t period = now_ns / LIMIT_LEASE_NS;
 
 	if (period != lease->period) {
+		if (period - lease->period > NS_PER_S / LIMIT_LEASE_NS)
+			lease->run_count = 0;
 		lease->period_before = period == lease->period + 1 ? lease->period_count : 0;
 		lease->period_count = 0;
 		lease->period = period;
 	}
 	lease->period_count++;
+	lease->run_count++;
 }
 
 uint32_t limit_lease_wish(struct limit_lease *lease, uint64_t now_ns)
@@ -22,7 +25,7 @@ uint32_t limit_lease_wish(struct limit_lease *lease, uint64_t now_ns)
 
 	count(lease, now_ns);
 	rate = lease->period_before > lease->period_count ? lease->period_before : lease->period_count;
-	if (rate < LIMIT_LEASE_WORTH || lease->asked || limit_lease_holds(lease))
+	if (rate < LIMIT_LEASE_WORTH || lease->run_count < LIMIT_LEASE_RUN || lease->asked || limit_lease_holds(lease))
 		return 0;
 	return rate < LIMIT_LEASE_REQUESTS_MAX ? rate : LIMIT_LEASE_REQUESTS_MAX;
 }

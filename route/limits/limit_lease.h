@@ -18,10 +18,14 @@ struct limit_lease {       /* zero-initialised */
 	bool asked;      /* one is on its way */
 	uint64_t period; /* of the borrower's own rate: so many requests in this one and the one before */
 	uint32_t period_count, period_before;
+	uint64_t run_count; /* requests since the last quiet second */
 };
 
 /* Below this many requests a lease's time, asking for each costs less than what lies unused. */
 enum { LIMIT_LEASE_WORTH = 4 };
+
+/* A shorter burst saves nothing by a lease. Without one, its headers and refusals are exact however fast it comes. */
+enum { LIMIT_LEASE_RUN = 32 };
 
 /* Counts a request, and says for how many more to ask: 0 when it is not worth it, or a lease is on its way or has not
  * ended. */

@@ -252,9 +252,9 @@ static void test_states(void **state)
 
 	(void)state;
 	assert_false(limit_lease_take(&lease, NS_PER_S, &(struct limit_ask){.tokens = 1}, &own));
-	for (unsigned i = 1; i < LIMIT_LEASE_WORTH; i++)
+	for (unsigned i = 1; i < LIMIT_LEASE_RUN; i++)
 		assert_int_equal(limit_lease_wish(&lease, NS_PER_S), 0);
-	assert_int_equal(limit_lease_wish(&lease, NS_PER_S), LIMIT_LEASE_WORTH);
+	assert_int_equal(limit_lease_wish(&lease, NS_PER_S), LIMIT_LEASE_RUN);
 	lease.asked = true;
 	assert_int_equal(limit_lease_wish(&lease, NS_PER_S), 0); /* one is on its way */
 	limit_lease_receive(&lease, &ask, &answer);
@@ -271,6 +271,8 @@ static void test_states(void **state)
 	assert_true(back.requests == 1 && back.tokens == 0 && back.debited_ns == NS_PER_S && back.day == 3);
 	assert_false(limit_lease_end(&lease, &back));
 	assert_int_equal(limit_lease_wish(&lease, NS_PER_S + 10 * LIMIT_LEASE_NS), 0); /* calm again */
+	for (unsigned i = 1; i < LIMIT_LEASE_RUN; i++)
+		assert_int_equal(limit_lease_wish(&lease, 3 * NS_PER_S), 0);
 }
 
 /* Money goes with the requests: of the day it was reserved in, and no more than there is. */

@@ -66,6 +66,13 @@ async function race(world, key, kind, count, atOnce, more = {}) {
   return admitted;
 }
 
+// Leases may hold the last few when a race ends. They come back, so the rest is admitted then, and no more.
+async function raceTo(allowed, world, key, kind, count, atOnce) {
+  let admitted = await race(world, key, kind, count, atOnce);
+  await eventually(async () => (admitted += await race(world, key, kind, 1, 1)) >= allowed, `${allowed} are admitted`);
+  assert.equal(admitted + await race(world, key, kind, 4, 4), allowed);
+}
+
 const tests = {
   async "requests a minute: each answer says what is left, then 429"(world) {
     for (let left = 4; left >= 0; left--) {
@@ -211,7 +218,7 @@ const tests = {
 
   async "many connections at once: exactly what is allowed is admitted"(world) {
     const before = (await world.mock.stats()).requests;
-    assert.equal(await race(world, "racer-key", "rpm", 900, 64), 300);
+    await raceTo(300, world, "racer-key", "rpm", 900, 64);
     assert.equal((await world.mock.stats()).requests - before, 300);
   },
 
@@ -247,9 +254,10 @@ const leasing = {
   async "a busy key asks its owner shard for few of its requests"(world) {
     const before = (await call(world, "ample-key")).number("x-ratelimit-remaining");
     assert.equal(await race(world, "ample-key", "rpm", 6000, 48), 6000);
-    // An answer from a lease knows what was left when the lease was given.
-    const after = (await call(world, "ample-key")).number("x-ratelimit-remaining");
-    assert.ok(Math.abs(before - after - 6001) <= 64, `${before - after}`);
+    // An answer from a lease knows only what was left when the lease was given.
+    let calls = 6000;
+    await eventually(async () => before - (await call(world, "ample-key")).number("x-ratelimit-remaining") === ++calls,
+      "the leases have ended, and each call was counted once");
     const metrics = await (await fetch(`${world.base}/metrics`)).text();
     assert.ok(Number(metrics.match(/tollgate_limit_leased_total (\d+)/)[1]) > 0);
   },
@@ -314,7 +322,7 @@ const restarting = {
       const { number } = await call(world, "loaded-key");
       const left = number("x-ratelimit-remaining");
       assert.ok(answered + 1 + left <= 900, `${answered} answered, ${left} left`);
-      assert.equal(await race(world, "loaded-key", "rpd", left + 100, 32), left);
+      await raceTo(left, world, "loaded-key", "rpd", left + 100, 32);
       const admin = { headers: { authorization: `Bearer ${MASTER_KEY}` } };
       let receipts = 0, cursor = "";
       do {
