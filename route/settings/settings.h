@@ -80,7 +80,7 @@ struct settings {
 	} log;
 	bool log_access;
 	struct http_settings http;
-	uint64_t drain_timeout_ns;
+	uint64_t drain_announce_ns, drain_timeout_ns;
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;

@@ -218,6 +218,8 @@ static const struct schema_field root_fields[] = {
 		.meaning = "This node's region. Receipts record it and rules can match it."},
 	ROW_PART("log", log_schema, "The log."),
 	ROW_PART("http", http_schema, "Bounds and timeouts for clients."),
+	ROW_MS("drain_announce_ms", struct settings, drain_announce_ns, 0, "0",
+		"How long calls are still served after SIGTERM, while `/readyz` tells load balancers 503."),
 	ROW_MS("drain_timeout_ms", struct settings, drain_timeout_ns, 0, "30000",
 		"How long running calls may take to finish at shutdown."),
 	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,
