@@ -32,6 +32,7 @@ struct config_node {
 	unsigned line, column; /* from 1 */
 	struct slice text;     /* scalar; a NUL follows */
 	const char *blank;     /* scalar: the name of a blank variable in it that has no default; NULL: none */
+	const char *unset;     /* scalar: the name of an unset variable in it, whose text then stays; NULL: none */
 	bool plain;            /* scalar without quotes: may be null, a number, a boolean */
 	bool replaced;         /* scalar with a variable in it: quotes then do not make it a text */
 	bool open;             /* still being read: an alias to it would be a cycle */
@@ -47,6 +48,7 @@ struct config_source {
 	struct slice yaml;
 	config_lookup *lookup;
 	void *lookup_context;
+	bool unset_later; /* the caller tells of unset variables, by config_complain_of_unset() */
 };
 
 /* The root, or NULL when the text is not YAML (told in `errors`) or holds nothing. */

@@ -26,7 +26,7 @@ fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
-fuzzed_rooms := types dialects providers catalog settings money limits fleet tenancy auto endpoints
+fuzzed_rooms := types dialects providers catalog settings money limits fleet tenancy auto semantic guardrails endpoints
 
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o

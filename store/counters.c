@@ -57,7 +57,7 @@ struct counters {
 const char *counter_dimension_name(enum counter_dimension dimension)
 {
 	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
-		"provider", "model", "tag", "endpoint", "project", "hosted", "free"};
+		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user"};
 
 	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
 }
@@ -371,7 +371,7 @@ int counters_load(struct counters *counters, struct slice key, struct slice valu
 static bool has_recent(unsigned dimension)
 {
 	return dimension == COUNTER_KEY || dimension == COUNTER_TEAM || dimension == COUNTER_WORKSPACE ||
-	       dimension == COUNTER_ENDPOINT;
+	       dimension == COUNTER_ENDPOINT || dimension == COUNTER_USER;
 }
 
 /* Without memory a limit of a day begins anew at the next start: calls go on. */
@@ -490,6 +490,8 @@ void counters_add(struct counters *counters, const struct receipt *receipt)
 		add(counters, COUNTER_WORKSPACE, &receipt->workspace, 1, receipt);
 	if (receipt->team.data)
 		add(counters, COUNTER_TEAM, team, 2, receipt);
+	if (receipt->user.data)
+		add(counters, COUNTER_USER, (struct slice[]){receipt->workspace, receipt->user}, 2, receipt);
 	if (receipt->key_id.data)
 		add(counters, COUNTER_KEY, &receipt->key_id, 1, receipt);
 	if (receipt->provider.data)

@@ -35,6 +35,7 @@ enum counter_dimension {
 	COUNTER_HOSTED, /* what a workspace paid from its balance */
 	COUNTER_FREE, /* of a workspace and a hosted model: tokens (as those of prompts) that were free; it has no spend
 		       */
+	COUNTER_USER, /* a workspace admits a bounded number of them */
 	COUNTER_DIMENSIONS,
 };
 enum { COUNTER_OF_DAY = 0x80 };

@@ -13,8 +13,8 @@
 #include "core/ulid.h"
 #include "store/api.h"
 
-/* Of the records that are written. Stores of schema 9 hold versions 1 and 2 as well. */
-enum { RECEIPT_VERSION = 3 };
+/* Of the records that are written. Stores of schema 9 hold versions 1 to 3. */
+enum { RECEIPT_VERSION = 4 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -79,7 +79,7 @@ struct receipt_tag {
 struct receipt {
 	struct ulid request_id;
 	uint64_t wall_ns; /* when the head was received */
-	struct slice node, region, workspace, team, key_id, endpoint;
+	struct slice node, region, workspace, team, key_id, endpoint, user;
 	enum api api;
 	bool stream;
 	uint16_t status;
@@ -190,6 +190,7 @@ struct receipt {
 	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
+	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
 	STORED(3, decision, *r)
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \

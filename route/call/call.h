@@ -116,7 +116,10 @@ struct call {
 	const struct endpoint *endpoint;
 	struct session *session;
 	struct idempotency *idempotency;
-	struct shadow *shadow; /* the call is one */
+	struct limit_user *user;
+	struct call_semantic *semantic;
+	struct shadow *shadow;    /* the call is one */
+	struct inner_call *inner; /* the gateway makes this call for itself */
 	struct call_choice choice;
 	struct call_budget budget;
 	struct call_attempts attempts;

@@ -3,7 +3,7 @@
 
 #include <stddef.h>
 
-#define TO(step) (1u << CALL_##step)
+#define TO(step) (UINT64_C(1) << CALL_##step)
 
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
 const struct call_step_row call_steps[CALL_DONE] = {

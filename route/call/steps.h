@@ -46,7 +46,7 @@ typedef enum call_step call_step_function(struct call *call);
 struct call_step_row {
 	call_step_function *run;
 	call_step_function *resume; /* NULL: it never waits */
-	uint32_t jumps;             /* 1 << enum call_step: where it may go besides the row below */
+	uint64_t jumps;             /* 1 << enum call_step: where it may go besides the row below */
 };
 
 extern const struct call_step_row call_steps[CALL_DONE];

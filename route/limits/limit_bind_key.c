@@ -64,6 +64,8 @@ static int64_t spend_nusd(
 		return store_spend_nusd(b->store, COUNTER_ENDPOINT, slice_of_string(id), SLICE(""), from_day, day);
 	case BUDGET_TAG:
 		return tag_spend_nusd(b, id, from_day, day);
+	case BUDGET_USER:
+		return store_spend_nusd(b->store, COUNTER_USER, workspace, slice_of_string(id), from_day, day);
 	case BUDGET_TEAM:
 		return store_spend_nusd(b->store, COUNTER_TEAM, workspace, slice_of_string(id), from_day, day);
 	case BUDGET_WORKSPACE:
@@ -132,7 +134,7 @@ bool limit_bind_budget(
 	struct limit_binding *b, enum budget_place place, const char *id, const struct budget_settings *budget)
 {
 	static const enum limit_place places[BUDGET_PLACES] = {
-		LIMIT_KEY, LIMIT_TEAM, LIMIT_PLAN, LIMIT_ENDPOINT, LIMIT_TAG};
+		LIMIT_KEY, LIMIT_TEAM, LIMIT_PLAN, LIMIT_ENDPOINT, LIMIT_TAG, LIMIT_USER};
 	struct limit_subject *subject = b->subject;
 	bool limits = budget && budget_limits(budget), is_new;
 	struct limit_entry *entry;

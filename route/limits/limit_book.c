@@ -150,6 +150,8 @@ static const struct recent *recent_of(
 	case LIMIT_CREDENTIAL:
 	case LIMIT_PLACES:
 		break; /* the store does not count their calls */
+	case LIMIT_USER:
+		return store_recent(store, COUNTER_USER, slice_of_string(workspace), slice_of_string(id));
 	case LIMIT_TEAM:
 		return store_recent(store, COUNTER_TEAM, slice_of_string(workspace), slice_of_string(id));
 	case LIMIT_WORKSPACE:

@@ -19,6 +19,7 @@ enum limit_place {
 	LIMIT_TAG, /* which has a budget alone */
 	LIMIT_ADDRESS,
 	LIMIT_CREDENTIAL, /* at a provider */
+	LIMIT_USER,
 	LIMIT_PLACES
 };
 

@@ -22,7 +22,7 @@ const char *budget_window_name(enum budget_window window)
 const char *budget_place_name(enum budget_place place)
 {
 	static const char *const names[BUDGET_PLACES] = {"this API key", "this API key's team", "this workspace",
-		"this endpoint", "the tag", "this workspace's balance"};
+		"this endpoint", "the tag", "the user", "this workspace's balance"};
 
 	assert(place < BUDGET_PLACES);
 	return names[place];
@@ -323,7 +323,8 @@ int64_t budget_meter_reserved(const struct budget_meter *meter)
 
 const char *budget_scope_name(enum budget_place place)
 {
-	static const char *const names[BUDGET_PLACES] = {"key", "team", "workspace", "endpoint", "tag", "balance"};
+	static const char *const names[BUDGET_PLACES] = {
+		"key", "team", "workspace", "endpoint", "tag", "user", "balance"};
 
 	return names[place];
 }

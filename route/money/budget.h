@@ -21,6 +21,7 @@ enum budget_place {
 	BUDGET_WORKSPACE,
 	BUDGET_ENDPOINT,
 	BUDGET_TAG,
+	BUDGET_USER,
 	BUDGET_BALANCE,
 	BUDGET_PLACES
 };
@@ -60,7 +61,7 @@ struct budget_scope {
 	struct budget_meter *meter;
 	int64_t limits_nusd[BUDGET_WINDOWS]; /* -1: none; counted all the same */
 	enum budget_place place;
-	const char *name;              /* of a tag: "name=value"; for as long as the meter lives */
+	const char *name;              /* of a user, or a tag's "name=value"; for as long as the meter lives */
 	struct balance_meter *balance; /* of BUDGET_BALANCE, instead of a meter and its limits */
 };
 

@@ -56,6 +56,14 @@ struct deployment_settings {
 	struct model_traits traits;
 };
 
+/* What a model's calls get where they say nothing themselves. The texts are JSON objects; NULL: none. */
+struct model_defaults {
+	char *written;
+	char *chat, *responses, *messages; /* the common fields, as a client of that API would write them */
+	char *native;                      /* the others, for the provider's body */
+	uint32_t max_tokens;
+};
+
 struct model_settings {
 	char *id, *slug;                      /* slug: never NULL, by default what follows the id's last "/" */
 	struct slice id_json;                 /* quoted; NULL data: not prepared */
@@ -72,6 +80,7 @@ struct model_settings {
 	bool by_name_only;           /* `auto` does not consider it */
 	struct catalog_hint catalog; /* for deployments without their own */
 	uint64_t free_tokens_per_month;
+	struct model_defaults defaults;
 };
 
 #endif

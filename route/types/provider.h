@@ -10,6 +10,9 @@ struct credential_settings {
 	char *name, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
 	char *api_version; /* of a connection at azure; NULL: the provider's */
+	char *organization;
+	bool disabled;
+	struct strings models; /* globs; empty: all */
 	unsigned weight;
 	struct limit_settings limits; /* rpm and tpm alone */
 	const char *workspace;        /* whose own it is, and before others for it; NULL: for everybody */
@@ -22,6 +25,9 @@ struct provider_settings {
 	struct credential_settings *credentials;
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
 	bool has_first_token;                                            /* set in the file, not the default */
+	bool optional;
+	unsigned header_count;
+	struct named_value *headers;
 	uint32_t max_concurrency;
 	char *tls_ca, *tls_server_name;
 	bool tls_insecure;

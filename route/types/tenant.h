@@ -26,6 +26,15 @@ struct tag_budget_settings {
 /* So many at most in a workspace: as many may hold one request, which has several tags. */
 enum { TAG_BUDGETS_MAX = 8 };
 
+/* The end users behind a workspace's keys. Each has the budget and the limits for itself. */
+struct user_settings {
+	char *header; /* NULL: users are not told apart */
+	bool required;
+	uint32_t count_max;
+	struct budget_settings budget;
+	struct limit_settings limits;
+};
+
 struct plan_settings {
 	char *id;
 	struct limit_settings limits;
@@ -41,6 +50,7 @@ struct workspace_settings {
 	struct limit_settings limits; /* besides the plan's */
 	unsigned tag_budget_count;
 	struct tag_budget_settings *tag_budgets;
+	struct user_settings users;
 	uint32_t platform_fee_ppm; /* parts per million */
 	uint32_t alert_threshold_percent;
 	char *alert_webhook_url;

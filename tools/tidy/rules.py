@@ -18,7 +18,8 @@ FLOORS = {
 # The rooms of route/. Each may include those before it.
 ROOMS = [
     "types", "dialects", "providers", "catalog", "settings", "money", "limits", "fleet", "tenancy", "auto",
-    "endpoints", "kept", "snapshot", "notify", "request", "attempt", "call", "pages", "admin", "gateway",
+    "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
+    "request", "attempt", "call", "pages", "admin", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200

@@ -1,16 +1,16 @@
 /* Runs the topics beside this file on a traced table of steps, and then demands that they took every way in it. */
 #include "route/call/tests/steps_test.h"
 
-uint32_t trace[CALL_DONE];
-static uint32_t ever[CALL_DONE];
+uint64_t trace[CALL_DONE];
+static uint64_t ever[CALL_DONE];
 static bool left_at[CALL_DONE];
 
 static enum call_step traced(struct call *call, call_step_function *function)
 {
 	enum call_step step = call->step, next = function(call);
 
-	trace[step] |= 1u << next;
-	ever[step] |= 1u << next;
+	trace[step] |= UINT64_C(1) << next;
+	ever[step] |= UINT64_C(1) << next;
 	return next;
 }
 
@@ -86,8 +86,8 @@ SPEC(every_way_in_the_table_was_tested)
 {
 	for (unsigned step = 0; step < CALL_DONE; step++) {
 		const struct call_step_row *row = &call_steps[step];
-		uint32_t ways =
-			row->jumps | (step < CALL_SHADOW ? 1u << CALL_NEXT : 0) | (row->resume ? 1u << CALL_WAIT : 0);
+		uint64_t ways = row->jumps | (step < CALL_SHADOW ? UINT64_C(1) << CALL_NEXT : 0) |
+				(row->resume ? UINT64_C(1) << CALL_WAIT : 0);
 
 		if (ways & ~ever[step])
 			fail_msg("in no test does step %u return %d", step, __builtin_ctz(ways & ~ever[step]));
