@@ -1,0 +1,28 @@
+/* The settings of the response cache, and what a workspace, an endpoint or a key overrides of them. */
+#ifndef ROUTE_TYPES_CACHE_H
+#define ROUTE_TYPES_CACHE_H
+
+#include "core/config_values.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct cache_settings {
+	bool enabled, semantic;
+	uint64_t ttl_s, max_bytes;
+	struct strings exclude_models;
+	uint32_t similarity_threshold_ppm, semantic_entries_max, verify_percent;
+	uint64_t embedding_timeout_ns;
+	char *embedding_model, *table_file;
+};
+
+struct cache_overrides { /* -1, NULL: not set */
+	bool given;      /* false: the other members mean nothing */
+	int8_t enabled, semantic, verify_percent;
+	int32_t ttl_s, similarity_threshold_ppm;
+	int64_t max_bytes;
+	struct strings exclude_models; /* besides those above it */
+	char *embedding_model;
+};
+
+#endif
