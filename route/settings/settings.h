@@ -59,7 +59,10 @@ struct telemetry_settings {
 	bool metrics;
 	enum metrics_on metrics_on;
 	char *metrics_token; /* NULL: none is needed */
-	char *otlp_endpoint;
+	char *otlp_endpoint; /* NULL: nothing is exported */
+	char *otlp_header, *otlp_ca, *service_name;
+	uint64_t otlp_interval_ns;
+	uint32_t trace_ppm;
 };
 
 struct settings {
@@ -77,6 +80,7 @@ struct settings {
 	struct {
 		enum log_level level;
 		enum log_format format;
+		char *file; /* NULL: standard error */
 	} log;
 	bool log_access;
 	struct http_settings http;

@@ -114,14 +114,50 @@ const struct schema lockout_schema = SCHEMA(lockout_fields);
 
 static const char *const metrics_places[] = {"all", "admin", NULL}; /* enum metrics_on */
 
+static bool check_header(struct slice text)
+{
+	struct slice value = text, name = slice_cut(&value, ':');
+
+	return check_name(name) && value.size > 0 && text.size <= 2048;
+}
+
 static const struct schema_field telemetry_fields[] = {
 	{.name = "otlp_endpoint",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, telemetry.otlp_endpoint),
 		.check = check_url,
 		.expected = EXPECTED_URL,
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: any value is refused."},
+		.meaning = "An OTLP/HTTP receiver, without `/v1/traces` or `/v1/metrics`. Unset: nothing is exported."},
+	{.name = "otlp_header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.otlp_header),
+		.check = check_header,
+		.expected = "NAME: VALUE, at most 2048 bytes",
+		.secret = true,
+		.meaning = "A header for the receiver, such as `Authorization: Bearer TOKEN`."},
+	ROW_TEXT("otlp_ca", struct settings, telemetry.otlp_ca,
+		"A PEM file of the issuers trusted for the receiver. Unset: the system's."),
+	{.name = "otlp_interval_ms",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, telemetry.otlp_interval_ns),
+		.max = 3600000,
+		.unit = 1000000,
+		.fallback = "60000",
+		.meaning = "The time between two exports of metrics. 0: only traces are exported."},
+	{.name = "trace_percent",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct settings, telemetry.trace_ppm),
+		.digits = 4,
+		.max = 1000000,
+		.fallback = "100",
+		.meaning = "The share of calls without a `traceparent` whose spans are exported."},
+	{.name = "service_name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.service_name),
+		.min = 1,
+		.max = 128,
+		.fallback = "tollgate",
+		.meaning = "The `service.name` of exported traces and metrics."},
 	{.name = "metrics",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct settings, telemetry.metrics),

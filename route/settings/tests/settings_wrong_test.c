@@ -158,7 +158,7 @@ static const struct wrong wrong_parts[] = {
 	{"guardrails: { pii_types: [emails] }", "1:27: pii_types: \"emails\" will not do (did you mean \"email\"?"},
 	{"cluster: { enabled: true }", "1:21: enabled is not in this build"},
 	{"cluster: { join: [nowhere] }", "1:19: join: \"nowhere\" will not do (expected HOST:PORT)"},
-	{"telemetry: { otlp_endpoint: 'http://h/' }", "1:29: otlp_endpoint is not in this build"},
+	{"telemetry: { otlp_header: token }", "1:27: "},
 	{"projects: [{ id: x, endpoints: [{ slug: a/b }] }]", "1:41: slug: \"a/b\" will not do"},
 	{"projects: [{ id: x, endpoints: [{ slug: s }, { slug: s }] }]", "1:32: slug \"s\" is there twice"},
 	{"projects: [{ id: x, endpoints: [{ slug: s, model: nn }] }]", "1:51: there is no model \"nn\""},
