@@ -98,11 +98,11 @@ struct settings {
 	unsigned connection_count; /* likewise */
 	struct connection_settings *connections;
 	struct routing_settings routing;
+	struct cache_settings cache;
 	struct telemetry_settings telemetry;
 	struct strings webhooks_allow;
 	struct lockout_settings lockout;
 	struct {
-		struct cache_settings cache;
 		struct guardrail_settings guardrails;
 		struct cluster_settings cluster;
 	} planned; /* checked, but without effect */

@@ -502,7 +502,7 @@ static void check_rest(struct settings_load *load, const struct names *models, c
 
 	if (listen && listen->kind == CONFIG_LIST && listen->count == 0)
 		settings_error(load, listen, NULL, "listen is empty (expected at least one address)");
-	refer(load, models, settings->planned.cache.embedding_model, semantic, "embedding_model");
+	refer(load, models, settings->cache.embedding_model, semantic, "embedding_model");
 	for (i = 0; i < settings->project_count; i++, entry = next_entry(entry)) {
 		refer(load, workspaces, settings->projects[i].workspace, value_of(entry), "workspace");
 		add_name(&projects, settings->projects[i].id, value_of(entry), "id");

@@ -7,6 +7,7 @@
 
 #include "core/config_values.h"
 #include "core/zone.h"
+#include "route/types/cache.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -55,14 +56,6 @@ struct routing_features {
 	struct rule_settings *rules;
 };
 
-struct cache_settings {
-	bool enabled, semantic;
-	uint64_t ttl_s, max_bytes;
-	struct strings exclude_models;
-	uint32_t similarity_threshold_ppm, semantic_entries_max;
-	char *embedding_model;
-};
-
 enum pii_action { PII_REDACT, PII_BLOCK, PII_FLAG };
 enum pii_type { PII_EMAIL = 1, PII_PHONE = 2, PII_SSN = 4, PII_CREDIT_CARD = 8, PII_API_KEY = 16 };
 
@@ -108,6 +101,7 @@ struct endpoint_settings {
 	uint64_t request_tokens_max;                                     /* 0: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd; /* -1: none */
 	uint32_t reserve_output_tokens;
+	struct cache_overrides cache;
 	unsigned rule_count;
 	struct rule_settings *rules;
 };

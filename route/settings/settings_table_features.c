@@ -1,4 +1,4 @@
-/* Tables: cache, guardrails, lockout, telemetry, cluster, projects with their endpoints. */
+/* Tables: guardrails, lockout, telemetry, cluster, projects with their endpoints. */
 #include "route/settings/template_syntax.h"
 #include "route/settings/settings_tables.h"
 
@@ -7,44 +7,6 @@ static const char *const pii_types[] = {
 	"email", "phone", "ssn", "credit_card", "api_key", NULL};                 /* enum pii_type's bits */
 static const char *const budget_modes[] = {"strict", "bounded", "observe", NULL}; /* enum cluster_budget */
 static const char *const cut_off_modes[] = {"share", "deny", "open", NULL};       /* enum cluster_cut_off */
-
-static const struct schema_field semantic_fields[] = {
-	{.name = "enabled",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, planned.cache.semantic),
-		.fallback = "false",
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: `true` is refused."},
-	{.name = "similarity_threshold",
-		.type = SCHEMA_DECIMAL,
-		MEMBER(struct settings, planned.cache.similarity_threshold_ppm),
-		.digits = 6,
-		.max = 1000000,
-		.fallback = "0.95",
-		.meaning = "No effect: how similar two prompts must be."},
-	ROW_TEXT("embedding_model", struct settings, planned.cache.embedding_model,
-		"No effect: the model that embeds prompts. It must be declared."),
-	ROW_INT("max_entries", struct settings, planned.cache.semantic_entries_max, 1, 100000000, "100000",
-		"No effect: the most entries."),
-};
-static const struct schema semantic_schema = SCHEMA(semantic_fields);
-
-static const struct schema_field cache_fields[] = {
-	{.name = "cache_enabled",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, planned.cache.enabled),
-		.fallback = "false",
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: `true` is refused."},
-	ROW_INT("ttl_seconds", struct settings, planned.cache.ttl_s, 1, 31536000, "3600",
-		"No effect: how long an answer is cached."),
-	ROW_NAMES("exclude_models", struct settings, planned.cache.exclude_models,
-		"No effect: models that are never cached."),
-	ROW_INT("max_bytes", struct settings, planned.cache.max_bytes, 0, INT64_C(1) << 44, "1073741824",
-		"No effect: the size of the cache."),
-	ROW_PART("semantic", semantic_schema, "No effect: caching by similar prompts."),
-};
-const struct schema cache_schema = SCHEMA(cache_fields);
 
 static const struct schema_field pattern_fields[] = {
 	{.name = "name",
@@ -333,6 +295,7 @@ static const struct schema_field endpoint_fields[] = {
 		"budget", endpoint_budget_schema, "The budget of all its callers together, besides their own."),
 	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
 		"Rules that are tried before those of `routing`."),
+	ROW_CACHE(struct endpoint_settings, "Its cache settings, over its workspace's."),
 };
 const struct schema endpoint_schema = SCHEMA(endpoint_fields);
 

@@ -167,6 +167,7 @@ static const struct schema_field workspace_fields[] = {
 		.type = SCHEMA_OBJECT,
 		.object = &auto_reload_schema,
 		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
+	ROW_CACHE(struct workspace_settings, "Its cache settings, over `cache`."),
 	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, over `routing`."),
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
@@ -255,6 +256,7 @@ static const struct schema_field key_fields[] = {
 		.type = SCHEMA_OBJECT,
 		.object = &key_retention_schema,
 		.meaning = "How much is kept."},
+	ROW_CACHE(struct key_settings, "Its cache settings, over its workspace's and an endpoint's."),
 	ROW_PREFERENCES(struct key_settings, "Its routing preferences, over its workspace's."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),

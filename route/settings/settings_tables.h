@@ -12,7 +12,7 @@
 extern const struct schema settings_schema;
 
 /* Parts that several tables share, or that another file holds. */
-extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema;
+extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
 	token_schema, connection_schema, connection_input_schema;
 extern const struct schema routing_schema, cache_schema, guardrail_schema, lockout_schema, telemetry_schema,
@@ -70,6 +70,11 @@ extern const char *const admin_role_names[];
 #define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \
+	}
+#define ROW_CACHE(s, says)                                                                                             \
+	{                                                                                                              \
+		.name = "cache", .type = SCHEMA_OBJECT, .offset = offsetof(s, cache), PRESENT(s, cache.given),         \
+		.object = &cache_override_schema, .meaning = (says)                                                    \
 	}
 #define ROW_ITEMS(n, t, s, m, c, table, ...)                                                                           \
 	{                                                                                                              \

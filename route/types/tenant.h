@@ -3,6 +3,7 @@
 #define ROUTE_TYPES_TENANT_H
 
 #include "core/config_values.h"
+#include "route/types/cache.h"
 #include "route/types/preferences.h"
 
 #include <stdbool.h>
@@ -62,6 +63,7 @@ struct workspace_settings {
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
+	struct cache_overrides cache;
 	struct routing_preferences routing;
 };
 
@@ -95,6 +97,7 @@ struct key_settings {
 	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
 	unsigned tag_count;
 	struct named_value *tags;
+	struct cache_overrides cache;
 	struct routing_preferences routing;
 	/* Of the admin API, which keeps its word over what is declared. */
 	bool disabled;

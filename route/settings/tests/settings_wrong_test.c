@@ -152,7 +152,6 @@ static const struct wrong wrong_parts[] = {
 		"1:43: time_of_day: \"22:00-22:00\" will not do (expected " EXPECTED_DAY_SPAN ")"},
 	{"routing: { rules: [{ use: { priority: cheap } }] }",
 		"1:39: priority: \"cheap\" will not do (expected one of cost latency quality)"},
-	{"cache: { cache_enabled: true }", "1:25: cache_enabled is not in this build"},
 	{"cache: { semantic: { embedding_model: n } }", "1:39: there is no model \"n\""},
 	{"guardrails: { pii_detection_enabled: true }", "1:38: pii_detection_enabled is not in this build"},
 	{"guardrails: { pii_types: [emails] }", "1:27: pii_types: \"emails\" will not do (did you mean \"email\"?"},
