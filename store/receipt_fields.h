@@ -96,9 +96,12 @@ struct receipt {
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
 	bool cost_incomplete;
 	uint64_t free_tokens;
-	struct slice cache_status; /* "miss", "hit", "semantic", "bypass" */
-	bool hosted;               /* paid from the workspace's balance */
-	bool client_gone;          /* the client left before the end */
+	struct slice cache_status;
+	uint32_t cache_similarity_ppm; /* 0: none */
+	int64_t cache_savings_nusd;
+	struct slice redactions; /* "email=2,phone=1" */
+	bool hosted;             /* paid from the workspace's balance */
+	bool client_gone;        /* the client left before the end */
 	struct slice
 		client_certificate; /* who the client proved to be (tls/identity.h); NULL data: none was asked for */
 	struct receipt_decision decision;
@@ -177,9 +180,12 @@ struct receipt {
 	FIELD(1, text, r->model, 41, "execution.model", text, "The model that served or was tried last.") \
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
-	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`bypass`: there is no response cache.") \
-	SHOWN("null", 71, "cache.similarity", reserved, "Always `null`.") \
-	SHOWN("{}", 80, "guardrails.redactions", reserved, "Always `{}`.") \
+	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
+	FIELD(4, u32, r->cache_similarity_ppm, 71, "cache.similarity", ppm_or_null, \
+		"How close the prompt of a semantic hit was, from 0 to 1.") \
+	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
+		"What a cached or shared answer cost when it was bought.") \
+	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
 	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \

@@ -235,11 +235,33 @@ static void print_score(struct printer *p, struct slice path, const struct recei
 		text_literal(print_key(p, path), "null");
 }
 
-static const struct format format_reserved = {.type = "reserved"};
+static const struct format format_ppm_or_null = {.type = "number or null"};
 
-static void print_reserved(struct printer *p, struct slice path, const char *json)
+static void print_ppm_or_null(struct printer *p, struct slice path, uint32_t ppm)
 {
-	text_string(print_key(p, path), json);
+	if (ppm)
+		text_usd(print_key(p, path), (int64_t)ppm * 1000); /* which prints billionths */
+	else
+		text_literal(print_key(p, path), "null");
+}
+
+static const struct format format_counts = {.type = "object of integers"};
+
+static void print_counts(struct printer *p, struct slice path, struct slice pairs)
+{
+	text_char(print_key(p, path), '{');
+	while (pairs.size) {
+		struct slice digits = slice_cut(&pairs, ',');
+		uint64_t count = 0;
+
+		text_json(p->json, slice_cut(&digits, '='));
+		for (size_t i = 0; i < digits.size; i++)
+			count = count * 10 + (uint64_t)(digits.data[i] - '0');
+		text_char(p->json, ':');
+		text_u64(p->json, count);
+		text_string(p->json, pairs.size ? "," : "");
+	}
+	text_char(p->json, '}');
 }
 
 static const struct format format_tags = {.type = "object of strings"};

@@ -114,6 +114,8 @@ struct call {
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
 	/* Each is NULL where the call has none. */
 	const struct endpoint *endpoint;
+	struct call_guard *guard;
+	struct call_cache *cache;
 	struct session *session;
 	struct idempotency *idempotency;
 	struct limit_user *user;

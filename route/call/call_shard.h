@@ -45,6 +45,8 @@ struct call_shard {
 	struct worker worker;
 	const struct call_step_row *steps;
 	struct analysis_terms *terms;
+	struct guard_tools *guard_tools;
+	struct cache_shard *cache;
 	struct spares spare_calls;
 	unsigned shadow_count; /* under way */
 	struct content_shard content;

@@ -12,9 +12,9 @@
 #define CONTINUED_STREAM CHAT_WITH("solo", ",\"stream\":true,\"x-fallback-chain\":[\"claude\"]")
 
 /* By step, 1 << each result that it returned for the latest request. */
-extern uint32_t trace[CALL_DONE];
+extern uint64_t trace[CALL_DONE];
 
-#define assert_went(from, to) assert_true(trace[from] & 1u << (to))
+#define assert_went(from, to) assert_true(trace[from] & UINT64_C(1) << (to))
 #define assert_waits(at) assert_int_equal(current_call()->waiting ? current_call()->step : CALL_DONE, at)
 #define assert_answer(expected_status, part)                                                                           \
 	do {                                                                                                           \
