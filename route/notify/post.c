@@ -1,0 +1,116 @@
+/* See post.h. */
+#include "route/notify/post.h"
+
+#include "core/arena_text.h"
+
+enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 };
+
+void post_end_head(const struct post *post, struct text *head)
+{
+	bool v6 = memchr(post->url.host.data, ':', post->url.host.size);
+
+	text_string(head, v6 ? "Host: [" : "Host: ");
+	text_add(head, post->url.host);
+	text_string(head, v6 ? "]" : "");
+	if (post->url.port != (post->url.https ? 443 : 80)) {
+		text_char(head, ':');
+		text_u64(head, post->url.port);
+	}
+	text_literal(head, "\r\nUser-Agent: tollgate\r\nContent-Length: ");
+	text_u64(head, post->body.size);
+	text_literal(head, "\r\n\r\n");
+}
+
+static void fail(struct post *post, const char *failure)
+{
+	post->status = 0;
+	post->failure = failure;
+	post->done(post);
+}
+
+static void on_head(struct http_call *call)
+{
+	container_of(call, struct post, call)->status = call->head->status;
+}
+
+static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
+{
+	(void)call, (void)data, (void)buffer;
+}
+
+static void on_end(struct http_call *call)
+{
+	struct post *post = container_of(call, struct post, call);
+
+	post->done(post);
+}
+
+static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
+{
+	(void)error, (void)detail;
+	fail(container_of(call, struct post, call), http_failure_name(failure));
+}
+
+static void on_resolved(struct resolve_query *query)
+{
+	struct post *post = container_of(query, struct post, query);
+
+	if (post->cancelled) {
+		fail(post, "cancelled");
+		return;
+	}
+	http_origin_set_addresses(post->call.origin, query->addresses, query->result == 0 ? query->count : 0);
+	http_call_start(post->courier->client, &post->call);
+}
+
+static struct http_origin *find_origin(const struct post *post)
+{
+	const struct url_parts *url = &post->url;
+	struct http_origin *origin =
+		http_client_origin(post->courier->client, url->host, url->port, url->https ? post->trust : SLICE_NONE);
+
+	if (!origin || !url->https)
+		return origin;
+	return post->issuers && http_origin_set_tls(origin, post->courier->tls, post->issuers, url->host) == 0 ? origin
+													       : NULL;
+}
+
+bool post_start(struct post *post)
+{
+	static const struct http_call_handler handler = {
+		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
+	struct http_origin *origin = post->url.host.size <= RESOLVE_NAME_MAX ? find_origin(post) : NULL;
+	struct resolver *resolver = post->courier->options.resolver;
+
+	post->status = 0;
+	post->cancelled = false;
+	post->failure = origin ? NULL : "no connection can be made";
+	if (!origin)
+		return false;
+	post->body_iov = iovec_of(post->body);
+	post->call = (struct http_call){.handler = &handler,
+		.origin = origin,
+		.request_head = post->head,
+		.body = &post->body_iov,
+		.body_count = 1,
+		.timeouts = {.connect_ns = post->timeout_ns, .total_ns = post->timeout_ns},
+		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, ANSWER_BYTES_MAX},
+		.head = &post->answer_head};
+	post->query =
+		(struct resolve_query){.shard = &post->courier->shard, .done = on_resolved, .port = post->url.port};
+	memcpy(post->query.name, post->url.host.data, post->url.host.size);
+	if (resolve_known(&post->query) || !resolver)
+		on_resolved(&post->query);
+	else
+		resolve_start(resolver, &post->query);
+	return true;
+}
+
+void post_cancel(struct post *post)
+{
+	post->cancelled = true;
+	if (!post->call.active)
+		return;
+	http_call_cancel(&post->call);
+	fail(post, "cancelled");
+}
