@@ -107,7 +107,7 @@ struct attempt {
 	struct fit_changes *changes; /* what its answer has to undo; NULL: nothing */
 	struct fleet_call fleet_call;
 	struct timer first_token_timer;
-	uint64_t started_ns, committed_ns;
+	uint64_t started_ns, committed_ns, ended_ns;
 	struct gzip *gzip; /* NULL: the answer is not compressed */
 	struct collected collected;
 	struct vectors *vectors; /* of embeddings */

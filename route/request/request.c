@@ -139,7 +139,7 @@ void request_done(struct request *request)
 
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count)
 {
-	enum { OWN_FIELDS_MAX = 9 };
+	enum { OWN_FIELDS_MAX = 10 };
 	char memory[CLIENT_ADDRESS_TEXT_BYTES];
 	struct text client = text_over(memory, sizeof(memory));
 	struct log_field fields[OWN_FIELDS_MAX + REQUEST_LOG_FIELDS_MAX];
@@ -157,6 +157,8 @@ void request_log(const struct request *request, const struct log_field *more, un
 	fields[count++] = LOG_TEXT("path", request->http->head.path);
 	fields[count++] = LOG_INT("status", request->status);
 	fields[count++] = LOG_INT("latency_us", (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	if (request->cause.data)
+		fields[count++] = LOG_TEXT("cause", request->cause);
 	if (request->key)
 		fields[count++] = LOG_TEXT("key_id", slice_of_string(request->key->id));
 	if (request->admin_token)

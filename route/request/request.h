@@ -47,6 +47,7 @@ struct request {
 	const struct request_events *events; /* NULL: it is a page */
 	void *handler;                       /* the handler's own */
 	bool on_admin_listener;
+	struct trace *trace; /* NULL: none has begun */
 	/* Who calls. */
 	const struct sockaddr_storage *client; /* the peer, or whom a trusted proxy names */
 	struct slice client_certificate;       /* tls/identity.h; NULL data: none was asked for */
@@ -57,6 +58,7 @@ struct request {
 	bool master_key;                                /* it was shown, and accepted */
 	/* Its answer. */
 	unsigned status;
+	struct slice cause; /* the code of its error, for the log; NULL data: none */
 	bool head_sent;
 	bool gone; /* nobody listens any more */
 };
@@ -78,7 +80,7 @@ void request_refused_by_server(struct request *request, unsigned status);
 void request_done(struct request *request);
 
 /* The line of the access log, with so many fields more. */
-enum { REQUEST_LOG_FIELDS_MAX = 4 };
+enum { REQUEST_LOG_FIELDS_MAX = 10 };
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count);
 
 static inline bool request_is_logged(const struct request *request)
