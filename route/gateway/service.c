@@ -189,6 +189,8 @@ static void write_error(void *context, struct http_request *http, unsigned statu
 	struct ulid id = note_server_error(&gs->calls.worker, request, status);
 	char id_text[REQUEST_ID_BYTES];
 
+	if (request)
+		request->cause = arena_copy(&request->arena, code);
 	request_id_print(&id, id_text);
 	if (error.retry_after_s)
 		header_add_number(headers, SLICE("Retry-After: "), error.retry_after_s);

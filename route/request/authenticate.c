@@ -232,6 +232,18 @@ bool request_authenticate(struct request *request, struct api_error *refusal)
 	return authenticate_admin(request, secret, refusal);
 }
 
+bool request_admin_stands(const struct request *request, const struct settings *current)
+{
+	struct slice secret = key_presented(&request->http->head);
+	const struct admin_token_settings *token = admin_token_find(current, secret);
+
+	if (!address_allowed(&current->admin_allow_ips, request->client))
+		return false;
+	if (!token)
+		return same_secret(secret, slice_of_string(current->admin_master_key));
+	return !token->expires_at_ns || token->expires_at_ns > shard_wall_ns(request->worker->shard);
+}
+
 void request_set_key(struct request *request, const struct key_settings *key)
 {
 	request->key = key;

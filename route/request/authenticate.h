@@ -27,4 +27,7 @@ static inline const struct limit_subject *request_key_subject(const struct reque
 	return request->subject;
 }
 
+/* For an answer that lasts: whether its master key or admin token is still good. The client has not left. */
+bool request_admin_stands(const struct request *request, const struct settings *current);
+
 #endif

@@ -62,6 +62,19 @@ bool parameter_u64(struct slice s, uint64_t *number)
 	return true;
 }
 
+static bool read_fractional_seconds(struct slice s, uint64_t *wall_ns)
+{
+	enum { DIGITS = 9 };
+	uint64_t seconds, fraction;
+
+	if (!parameter_u64(slice_cut(&s, '.'), &seconds) || s.size > DIGITS || !parameter_u64(s, &fraction))
+		return false;
+	for (size_t i = s.size; i < DIGITS; i++)
+		fraction *= 10;
+	*wall_ns = seconds * NS_PER_S + fraction;
+	return seconds < UINT64_MAX / NS_PER_S;
+}
+
 bool parameter_time(struct slice s, uint64_t *wall_ns)
 {
 	uint64_t number;
@@ -69,7 +82,7 @@ bool parameter_time(struct slice s, uint64_t *wall_ns)
 	if (s.size && memchr(s.data, ' ', s.size)) /* RFC 3339's grammar has "T"; the space is for YAML */
 		return false;
 	if (!parameter_u64(s, &number))
-		return read_time(s, wall_ns);
+		return read_time(s, wall_ns) || read_fractional_seconds(s, wall_ns);
 	if (s.size == 8 && number >= 19700000 && number < 30000000) /* a day; as seconds it would be in 1970 */
 		return read_time(s, wall_ns);
 	return !__builtin_mul_overflow(number, NS_PER_S, wall_ns);

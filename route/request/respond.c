@@ -42,6 +42,7 @@ void response_init_error(struct response *response, struct request *request, con
 	struct text body = arena_text(&request->arena, capacity);
 
 	print_error(request->dialect, *error, request_id(request), &body);
+	request->cause = error->code.size ? arena_copy(&request->arena, error->code) : api_error_type(error->status);
 	response_init(response, request, error->status, MEDIA_JSON);
 	response_set_body(response, request, text_or(&body, SLICE_NONE));
 	if (error->retry_after_s)

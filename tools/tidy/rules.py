@@ -19,7 +19,7 @@ FLOORS = {
 ROOMS = [
     "types", "dialects", "providers", "catalog", "settings", "money", "limits", "fleet", "tenancy", "auto",
     "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
-    "request", "attempt", "call", "pages", "admin", "gateway",
+    "telemetry", "request", "attempt", "call", "pages", "admin", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
