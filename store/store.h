@@ -114,7 +114,13 @@ void store_query_fini(struct store_query *query);
  * An operation on the vault, which runs on the keeper's thread. What is kept or removed is as durable as receipts are
  * when done() runs on the shard. Its memory is its owner's; slices stay valid until done.
  */
-enum store_sealed_kind { STORE_SEALED_PUT, STORE_SEALED_CLAIM, STORE_SEALED_GET, STORE_SEALED_REMOVE };
+enum store_sealed_kind {
+	STORE_SEALED_PUT,
+	STORE_SEALED_CLAIM,
+	STORE_SEALED_GET,
+	STORE_SEALED_REMOVE,
+	STORE_SEALED_WORK
+};
 
 struct store_sealed {
 	struct letter letter;
@@ -124,6 +130,8 @@ struct store_sealed {
 	struct vault_row row;     /* its name alone, where nothing is kept */
 	vault_replaces *replaces; /* of a claim; on the keeper's thread */
 	bool with_inherited;      /* of a get */
+	/* Several operations in one message, on the keeper's thread. It may run again after -EIO. */
+	int (*work)(struct store_sealed *sealed, struct vault *vault, uint64_t now_s);
 	/* Out. */
 	int result;               /* as the function of vault.h */
 	struct vault_found found; /* for store_sealed_fini() */
