@@ -63,11 +63,15 @@ bool store_writable(const struct store *store);
 enum store_query_kind {
 	STORE_QUERY_BY_ID,
 	STORE_QUERY_LIST,
+	STORE_QUERY_FOLLOW, /* reader.h */
 	STORE_QUERY_SPEND,
 	STORE_QUERY_BALANCE,
 	STORE_QUERY_TRANSACTIONS
 };
 enum store_query_fallback { STORE_FALLBACK_ANY, STORE_FALLBACK_USED, STORE_FALLBACK_UNUSED };
+
+/* Any but JSON gives bare rows, each with its line end. */
+enum store_format { STORE_FORMAT_JSON, STORE_FORMAT_JSONL, STORE_FORMAT_CSV, STORE_FORMAT_EVENTS };
 
 struct store_allowance {
 	struct slice model;
@@ -81,9 +85,9 @@ struct store_query {
 	enum store_query_kind kind;
 	/* In. Slices stay valid until done. */
 	struct ulid request_id;
-	struct slice workspace;     /* NULL data: any */
-	struct slice key_id, model; /* filters; NULL data: any */
-	struct slice cache;         /* its status; NULL data: any */
+	struct slice workspace;           /* NULL data: any */
+	struct slice key_id, model, user; /* filters; NULL data: any */
+	struct slice cache;               /* its status; NULL data: any */
 	enum store_query_fallback fallback;
 	uint16_t status;             /* 0: any */
 	uint64_t since_ns, until_ns; /* wall; 0: open */
@@ -92,9 +96,11 @@ struct store_query {
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;
+	struct spend_export *spend_export; /* spend.h; with any format but JSON */
 	/* Of a balance: the workspace's free allowances, and of which month, by its first day and last. */
 	const struct store_allowance *allowances;
 	unsigned allowance_count;
+	enum store_format format;
 	receipt_printer *print; /* how a receipt is told; NULL: receipt_print() */
 	/* Out: `result` 0, -ENOENT, -EIO, of spend -E2BIG: too many rows; `json` is malloc'ed by the reader and freed
 	 * by store_query_fini(): a receipt, an array, or the whole answer about spend. */
