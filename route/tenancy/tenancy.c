@@ -306,6 +306,11 @@ static void on_ask(struct letter *message)
 	work_off(tenancy);
 }
 
+struct shard *tenancy_thread(struct tenancy *tenancy)
+{
+	return &tenancy->shard;
+}
+
 void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
 	ask->tenancy = tenancy;

@@ -67,6 +67,9 @@ int tenancy_reload(struct tenancy *tenancy, struct settings_ref *base); /* 0, -E
 /* Nothing that was begun is still on its way to a shard. Any thread. */
 bool tenancy_settled(const struct tenancy *tenancy);
 
+/* For messages whose work has to be done by the thread that makes snapshots. */
+struct shard *tenancy_thread(struct tenancy *tenancy);
+
 void tenancy_stop(struct tenancy *tenancy);  /* after the shards' threads, before the store closes */
 void tenancy_close(struct tenancy *tenancy); /* after it closed; NULL is nothing */
 
