@@ -1,9 +1,8 @@
 /* `tollgate features`: how this program was built, and with which libraries. */
-#include "tools/cli.h"
+#include "tools/cli/commands.h"
 #include "tools/library_versions.h"
 
 #include <ares.h>
-#include <getopt.h>
 #include <liburing.h>
 #include <llhttp.h>
 #include <seccomp.h>
@@ -21,14 +20,6 @@
 #endif
 
 enum { VERSION_BYTES = 48, LIBRARIES_MAX = 11 };
-
-static const char help[] =
-	"usage: tollgate features [--json]\n"
-	"\n"
-	"Prints the choices of the build (make menuconfig) and the versions of the libraries it uses.\n"
-	"\n"
-	"      --json  print JSON\n"
-	"  -h, --help  this text\n";
 
 #define SPELL(x) #x
 #define SPELL_VALUE(x) SPELL(x)
@@ -109,29 +100,23 @@ static void print_lists(const struct library *libraries, unsigned count)
 		printf("  %-22s %s\n", libraries[i].name, libraries[i].version);
 }
 
-int cli_features(int argc, char **argv)
+static int show_features(const struct arguments *arguments)
 {
-	static const struct option options[] = {
-		{"json", no_argument, NULL, 'j'},
-		{"help", no_argument, NULL, 'h'},
-		{NULL, 0, NULL, 0},
-	};
 	struct library libraries[LIBRARIES_MAX];
-	bool json = false;
 
-	optind = 1;
-	for (int c; (c = getopt_long(argc, argv, "h", options, NULL)) != -1;) {
-		if (c == 'j') {
-			json = true;
-			continue;
-		}
-		fputs(help, c == 'h' ? stdout : stderr);
-		return c == 'h' ? CLI_DONE : CLI_USAGE;
-	}
-	if (optind != argc) {
-		fputs(help, stderr);
-		return CLI_USAGE;
-	}
-	(json ? print_json : print_lists)(libraries, read_versions(libraries));
+	(argument(arguments, "json") ? print_json : print_lists)(libraries, read_versions(libraries));
 	return CLI_DONE;
 }
+
+static const struct command_option options[] = {
+	{"json", .help = "print JSON"},
+	{0},
+};
+
+const struct command command_features = {
+	.name = "features",
+	.summary = "print the choices of the build and the versions of its libraries",
+	.description = "Prints the choices of the build (make menuconfig) and the versions of the libraries it uses.",
+	.options = options,
+	.run = show_features,
+};

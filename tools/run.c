@@ -8,7 +8,6 @@
  */
 #include <assert.h>
 #include <errno.h>
-#include <getopt.h>
 #include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -27,7 +26,7 @@
 #include "route/gateway/node.h"
 #include "route/notify/webhook.h"
 #include "route/tenancy/tenancy.h"
-#include "tools/cli.h"
+#include "tools/cli/commands.h"
 #include "tools/data_dir.h"
 #include "tools/run_addresses.h"
 #include "tools/run_config.h"
@@ -53,59 +52,15 @@ struct run {
 	sigset_t signals;
 };
 
-static const char help[] =
-	"usage: tollgate run -c FILE [--ring-without LIST] [--no-seccomp]\n"
-	"\n"
-	"Serves in the foreground. SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, what is in flight "
-	"is finished,\n"
-	"up to drain_timeout_ms; a second one ends at once. SIGHUP reads FILE again without dropping a connection.\n"
-	"\n"
-	"  -c, --config FILE      the configuration (YAML); try it first with `tollgate check -c FILE`\n"
-	"      --ring-without LIST  do as if the kernel lacked these: a comma-separated list of no_sqarray, "
-	"socket_options,\n"
-	"                       receive_limit, or all\n"
-	"      --no-seccomp       do not restrict system calls after the start\n"
-	"  -h, --help             this text\n";
-
-/* 0: go on; 1: help was asked for; -1: usage error, said. */
-static int read_options(struct run *run, int argc, char **argv)
+static int read_options(struct run *run, const struct arguments *arguments)
 {
-	static const struct option options[] = {
-		{"config", required_argument, NULL, 'c'},
-		{"ring-without", required_argument, NULL, 'w'},
-		{"no-seccomp", no_argument, NULL, 's'},
-		{"help", no_argument, NULL, 'h'},
-		{NULL, 0, NULL, 0},
-	};
+	const char *without = argument(arguments, "ring-without");
 
-	optind = 1;
-	for (int c; (c = getopt_long(argc, argv, "c:h", options, NULL)) != -1;) {
-		switch (c) {
-		case 'c':
-			run->config.path = optarg;
-			break;
-		case 'w':
-			if (ring_features_parse(optarg, &run->ring_without) < 0) {
-				fprintf(stderr, "tollgate run: --ring-without: unknown feature in \"%s\"\n", optarg);
-				return -1;
-			}
-			break;
-		case 's':
-			run->no_seccomp = true;
-			break;
-		case 'h':
-			fputs(help, stdout);
-			return 1;
-		default:
-			fputs(help, stderr);
-			return -1;
-		}
-	}
-	if (!run->config.path || optind != argc) {
-		fputs(help, stderr);
-		return -1;
-	}
-	return 0;
+	run->config.path = argument(arguments, "config");
+	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
+	if (without && ring_features_parse(without, &run->ring_without) < 0)
+		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
+	return CLI_DONE;
 }
 
 /* Raises what may be raised; what is missing shows as a clear error when it is needed. Cores could hold keys: none are
@@ -290,16 +245,16 @@ static void abandon(struct run *run)
 	}
 }
 
-int cli_run(int argc, char **argv)
+static int run_gateway(const struct arguments *arguments)
 {
 	struct run run = {.config.format = LOG_HUMAN};
 	struct settings *settings;
 	int cpus[SETTINGS_SHARDS_MAX];
 	char why[512] = "out of memory";
-	int rc = read_options(&run, argc, argv);
+	int rc = read_options(&run, arguments);
 
-	if (rc != 0)
-		return rc < 0 ? 2 : 0;
+	if (rc != CLI_DONE)
+		return rc;
 	sem_init(&run.started, 0, 0);
 	sigemptyset(&run.signals);
 	sigaddset(&run.signals, SIGTERM);
@@ -341,3 +296,24 @@ int cli_run(int argc, char **argv)
 	sem_destroy(&run.started);
 	return rc < 0 ? 1 : 0;
 }
+
+static const struct command_option run_options[] = {
+	{"config", "FILE", "the configuration; try it first with `tollgate check`", .letter = 'c', .required = true},
+	{"ring-without", "LIST",
+		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
+			"receive_limit, or all"},
+	{"no-seccomp", .help = "do not restrict system calls after the start"},
+	{0},
+};
+
+const struct command command_run = {
+	.name = "run",
+	.summary = "serve in the foreground",
+	.description = "Serves in the foreground.\n"
+		       "SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, and calls in flight get "
+		       "drain_timeout_ms to finish. A second signal ends them at once.\n"
+		       "SIGHUP reads the configuration and the certificates again without dropping a connection. A "
+		       "file with errors changes nothing.",
+	.options = run_options,
+	.run = run_gateway,
+};

@@ -4,23 +4,11 @@
 #include "route/catalog/model_names.h"
 #include "route/fleet/catalog.h"
 #include "route/settings/settings_catalog.h"
-#include "tools/cli.h"
+#include "tools/cli/commands.h"
 
-#include <getopt.h>
 #include <stdio.h>
 
 enum { MEMORY_BYTES_MAX = 1 << 30 };
-
-static const char help[] =
-	"usage: tollgate catalog [-c FILE] [MODEL]\n"
-	"\n"
-	"Prints what the catalog knows of MODEL, with the source of each field. MODEL is NAME, PROVIDER/NAME or a\n"
-	"model of the configuration. Without it, prints every source and the names that it has.\n"
-	"\n"
-	"  -c, --config FILE    use this configuration's models and catalog file\n"
-	"  -h, --help           this text\n"
-	"\n"
-	"Exit status: 0 found, 1 not, 2 wrong command line.\n";
 
 struct query {
 	struct config_memory memory;
@@ -155,30 +143,34 @@ static int show(struct query *query, const struct settings *settings, const char
 	return found && !query->memory.failed ? CLI_DONE : CLI_FAILED;
 }
 
-int cli_catalog(int argc, char **argv)
+static int show_catalog(const struct arguments *arguments)
 {
-	static const struct option options[] = {
-		{"config", required_argument, NULL, 'c'},
-		{"help", no_argument, NULL, 'h'},
-		{NULL, 0, NULL, 0},
-	};
 	struct query query = {.catalog = catalog_built_in};
 	struct settings *settings = NULL;
-	char *path = NULL;
-	int option, status;
+	const char *path = argument(arguments, "config");
+	int status;
 
-	optind = 1;
-	while ((option = getopt_long(argc, argv, "c:h", options, NULL)) == 'c')
-		path = optarg;
-	if (option != -1 || argc - optind > 1) {
-		fputs(help, option == 'h' ? stdout : stderr);
-		return option == 'h' ? CLI_DONE : CLI_USAGE;
-	}
-	if (path && !(settings = settings_load(path, complain, NULL, path)))
+	if (path && !(settings = settings_load(path, complain, NULL, (void *)path)))
 		return CLI_FAILED;
 	config_memory_init(&query.memory, MEMORY_BYTES_MAX);
-	status = show(&query, settings, argv[optind]);
+	status = show(&query, settings, arguments->operand);
 	config_memory_fini(&query.memory);
 	settings_free(settings);
 	return status;
 }
+
+static const struct command_option options[] = {
+	{"config", "FILE", "use this configuration's models and catalog file", .letter = 'c'},
+	{0},
+};
+
+const struct command command_catalog = {
+	.name = "catalog",
+	.summary = "print what is known of a model, and from where",
+	.description = "Prints what the catalog knows of MODEL, with the source of each field. MODEL is NAME, "
+		       "PROVIDER/NAME or a model of the configuration. Without it, prints every source and the names "
+		       "that it has. The exit status is 1 if nothing matches.",
+	.operand = "[MODEL]",
+	.options = options,
+	.run = show_catalog,
+};

@@ -554,7 +554,7 @@ const command = {
     assert.match(bad.stderr, /rpm/);
     for (const args of [[], ["make"], ["create"], ["show"], ["show", "../x"], ["revoke", key.id, "--rpm", "1"], ["update", key.id], ["list", "--rpm", "1"]]) {
       const wrong = await keys(...args);
-      assert.deepEqual([wrong.code, /usage:/.test(wrong.stderr)], [2, true], args.join(" "));
+      assert.deepEqual([wrong.code, /^tollgate keys: .*\n$/.test(wrong.stderr)], [2, true], args.join(" "));
     }
   },
 };

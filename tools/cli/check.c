@@ -6,39 +6,12 @@
 #include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings.h"
 #include "store/ledger.h"
-#include "tools/cli.h"
+#include "tools/cli/commands.h"
 #include "tools/data_dir.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
-
-static const char help[] =
-	"usage: tollgate check [--strict] -c FILE\n"
-	"       tollgate check --receipts -d DATA_DIR\n"
-	"       tollgate check --ledger -d DATA_DIR\n"
-	"\n"
-	"The first reads a configuration and prints everything that is wrong with it, each as\n"
-	"FILE:LINE:COLUMN: message. It also warns of what the configuration leaves open.\n"
-	"The second reads the receipts of a gateway that does not run, and verifies their hash chain,\n"
-	"indexes and sums.\n"
-	"The third reads what was paid into the workspaces' balances: numbers, sums, and what is left by the "
-	"receipts.\n"
-	"\n"
-	"  -c, --config FILE    the configuration (YAML)\n"
-	"      --strict         fail if anything is open\n"
-	"      --receipts       verify receipts\n"
-	"      --ledger         verify the ledger\n"
-	"  -d, --data-dir DIR   where they are: data_dir of the configuration\n"
-	"  -h, --help           this text\n"
-	"\n"
-	"Exit status: 0 sound, 1 not, 2 wrong command line.\n";
-
-struct check {
-	const char *config_path, *data_dir;
-	bool receipts, ledger, strict;
-};
 
 struct reader {
 	const char *path;
@@ -145,63 +118,40 @@ static int check_ledger(const char *data_dir)
 	return rc == 0 ? CLI_DONE : CLI_FAILED;
 }
 
-/* 0: go on; 1: help was asked for; -1: wrong, and said so. */
-static int read_options(struct check *check, int argc, char **argv)
+static int check(const struct arguments *arguments)
 {
-	static const struct option options[] = {
-		{"config", required_argument, NULL, 'c'},
-		{"data-dir", required_argument, NULL, 'd'},
-		{"receipts", no_argument, NULL, 'r'},
-		{"ledger", no_argument, NULL, 'l'},
-		{"strict", no_argument, NULL, 's'},
-		{"help", no_argument, NULL, 'h'},
-		{NULL, 0, NULL, 0},
-	};
+	const char *data_dir = argument(arguments, "data-dir"), *path = argument(arguments, "config");
 
-	optind = 1;
-	for (int c; (c = getopt_long(argc, argv, "c:d:h", options, NULL)) != -1;) {
-		switch (c) {
-		case 'c':
-			check->config_path = optarg;
-			break;
-		case 'd':
-			check->data_dir = optarg;
-			break;
-		case 'l':
-			check->ledger = true;
-			break;
-		case 'r':
-			check->receipts = true;
-			break;
-		case 's':
-			check->strict = true;
-			break;
-		case 'h':
-			fputs(help, stdout);
-			return 1;
-		default:
-			fputs(help, stderr);
-			return -1;
-		}
-	}
-	/* One of the three, and only with what belongs to it. */
-	if (optind != argc || (check->receipts || check->ledger) != !!check->data_dir ||
-		(check->receipts && check->ledger) || !!check->data_dir == !!check->config_path ||
-		(check->strict && !check->config_path)) {
-		fputs(help, stderr);
-		return -1;
-	}
-	return 0;
+	if (argument(arguments, "ledger"))
+		return check_ledger(data_dir);
+	if (argument(arguments, "receipts"))
+		return check_receipts(data_dir);
+	if (data_dir)
+		return usage_error(arguments, "--data-dir needs --receipts or --ledger");
+	if (!path)
+		return usage_error(arguments, "--config is missing");
+	return check_config(path, argument(arguments, "strict") != NULL);
 }
 
-int cli_check(int argc, char **argv)
-{
-	struct check check = {.receipts = false};
-	int rc = read_options(&check, argc, argv);
+static const struct command_option options[] = {
+	{"config", "FILE", "the configuration", .letter = 'c'},
+	{"strict", .help = "fail if the configuration leaves anything open"},
+	{"receipts", NULL, "verify the receipts: hash chain, indexes and sums", .needs = "data-dir",
+		.excludes = "ledger"},
+	{"ledger", NULL, "verify the workspaces' balances: numbering, sums, and what the receipts leave",
+		.needs = "data-dir"},
+	{"data-dir", "DIR", "data_dir of a gateway that is stopped", .letter = 'd', .excludes = "config strict"},
+	{0},
+};
 
-	if (rc != 0)
-		return rc < 0 ? CLI_USAGE : CLI_DONE;
-	if (check.ledger)
-		return check_ledger(check.data_dir);
-	return check.receipts ? check_receipts(check.data_dir) : check_config(check.config_path, check.strict);
-}
+const struct command command_check = {
+	.name = "check",
+	.summary = "validate a configuration, or the receipts of a data directory",
+	.description = "Prints everything that is wrong with a configuration, each as FILE:LINE:COLUMN: message. It "
+		       "warns of what the configuration leaves open, and of certificates that expire within 30 days.\n"
+		       "With --receipts or --ledger it verifies a data directory instead. The exit status is 1 if "
+		       "anything is wrong.",
+	.examples = "tollgate check --strict -c tollgate.yaml\ntollgate check --receipts -d /var/lib/tollgate",
+	.options = options,
+	.run = check,
+};

@@ -1,7 +1,7 @@
 /* Any JSON as an indented outline: one line for what is plain; a container's members below its name, further in. */
-#include "tools/outline.h"
+#include "tools/cli/outline.h"
 
-#include "tools/client.h"
+#include "tools/cli/terminal.h"
 
 static void print_members(const struct json_parser *p, json_ref container, unsigned depth, FILE *to);
 
@@ -10,14 +10,14 @@ static void print_member(const struct json_parser *p, json_ref member, struct sl
 	enum json_type type = json_type(p, member);
 
 	fprintf(to, "%*s", (int)(2 * depth), "");
-	client_print_safely(name, to);
+	terminal_print(name, to);
 	if (type == JSON_OBJECT || type == JSON_ARRAY) {
 		fputs(json_count(p, member) ? ":\n" : ": none\n", to);
 		print_members(p, member, depth + 1, to);
 		return;
 	}
 	fputs(": ", to);
-	client_print_safely(type == JSON_STRING ? json_string(p, member) : json_raw(p, member), to);
+	terminal_print(type == JSON_STRING ? json_string(p, member) : json_raw(p, member), to);
 	fputc('\n', to);
 }
 

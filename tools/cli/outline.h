@@ -1,6 +1,6 @@
 /* Any JSON as an indented outline for people. */
-#ifndef TOOLS_OUTLINE_H
-#define TOOLS_OUTLINE_H
+#ifndef TOOLS_CLI_OUTLINE_H
+#define TOOLS_CLI_OUTLINE_H
 
 #include "proto/json/json.h"
 
