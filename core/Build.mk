@@ -1,4 +1,4 @@
-obj-y += arena.o arena_text.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o heap.o large.o log.o
+obj-y += glob.o arena.o arena_text.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o heap.o large.o log.o
 obj-y += log_format.o mailbox.o metrics.o metrics_print.o nearest.o offload.o pool.o rand.o rand_system.o resolve.o resolve_known.o
 obj-y += ring_accept.o ring_buffers.o ring_close.o ring_features.o ring_listen.o ring_open.o ring_uring.o schema.o
 obj-y += schema_print.o schema_value.o shard.o shard_thread.o tally.o text.o timer.o trie.o ulid.o zone.o

@@ -13,8 +13,8 @@ struct expansion {
 	const struct config_source *source;
 	struct text out;
 	bool replaced;
-	struct slice blank; /* as config_node.blank */
-	char why[384];      /* empty: no error */
+	struct slice blank, unset; /* as in struct config_node */
+	char why[384];             /* empty: no error */
 };
 
 static bool is_name(struct slice name)
@@ -51,10 +51,8 @@ static void add_variable(struct expansion *expansion, struct slice inside)
 		text_add(&expansion->out, slice_after(inside, name.size + 2));
 	else if (value)
 		text_add(&expansion->out, slice_of_string(value));
-	else
-		snprintf(expansion->why, sizeof(expansion->why),
-			"environment variable %s is not set (set it, or give a default: ${%s:-value})", terminated,
-			terminated);
+	else if (!expansion->unset.size)
+		expansion->unset = name;
 	if (!mark && value && !value[strspn(value, " \t\r\n")])
 		expansion->blank = name;
 	expansion->replaced = true;
@@ -89,6 +87,13 @@ static void expand(struct expansion *expansion, struct slice in)
 	}
 }
 
+void config_complain_of_unset(const struct config_node *scalar, struct config_report *errors)
+{
+	config_complain(errors, scalar->line, scalar->column,
+		"environment variable %s is not set (set it, or give a default: ${%s:-value})", scalar->unset,
+		scalar->unset);
+}
+
 void config_expand(struct config_node *scalar, const struct config_source *source, struct config_memory *memory,
 	struct config_report *errors)
 {
@@ -105,6 +110,10 @@ void config_expand(struct config_node *scalar, const struct config_source *sourc
 			CONFIG_TEXT_MAX);
 	if (expansion.why[0]) {
 		config_complain(errors, scalar->line, scalar->column, "%s", expansion.why);
+	} else if (expansion.unset.size) {
+		scalar->unset = config_copy(memory, expansion.unset);
+		if (scalar->unset && !source->unset_later)
+			config_complain_of_unset(scalar, errors);
 	} else {
 		const char *copy = config_copy(memory, text_slice(&expansion.out));
 

@@ -8,4 +8,6 @@
 void config_expand(struct config_node *scalar, const struct config_source *source, struct config_memory *memory,
 	struct config_report *errors);
 
+void config_complain_of_unset(const struct config_node *scalar, struct config_report *errors);
+
 #endif

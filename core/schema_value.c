@@ -77,6 +77,22 @@ bool schema_decimal(struct slice text, unsigned digits, int64_t *value)
 	return any && text.data[text.size - 1] != '.';
 }
 
+/* Prices are often written as 3e-05. */
+static bool read_with_exponent(struct slice text, unsigned digits, int64_t *value)
+{
+	enum { DIGITS_MAX = 36 };
+	struct slice power = text, mantissa = slice_cut(&power, memchr(text.data, 'E', text.size) ? 'E' : 'e');
+	int64_t exponent;
+
+	if (mantissa.size == text.size)
+		return schema_decimal(text, digits, value);
+	if (power.size > 1 && power.data[0] == '+' && power.data[1] != '-')
+		power = slice_after(power, 1);
+	if (!schema_decimal(power, 0, &exponent) || exponent < -(int64_t)digits || exponent > DIGITS_MAX)
+		return false;
+	return schema_decimal(mantissa, (unsigned)(digits + exponent), value);
+}
+
 static const void *row_at(const struct schema_field *field, size_t index)
 {
 	return (const char *)field->rows + index * field->item_size;
@@ -257,7 +273,8 @@ bool schema_accepts(const struct schema_field *field, struct slice text)
 
 static bool read_number(const struct schema_field *field, struct slice text, int64_t *value)
 {
-	if (!schema_decimal(text, field->digits, value) || *value < field->min || *value > field->max)
+	if (!(field->type == SCHEMA_DECIMAL ? read_with_exponent : schema_decimal)(text, field->digits, value) ||
+		*value < field->min || *value > field->max)
 		return false;
 	if (field->type == SCHEMA_INTEGER && memchr(text.data, '.', text.size))
 		return false;

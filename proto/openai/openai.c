@@ -213,7 +213,7 @@ static void ask_for_usage(const struct json_parser *p, const struct api_request 
 		json_replace(edits, p, request->include_usage_value, SLICE("true"));
 }
 
-/* Only where the request names a model, and nothing else is inserted: a stream has its options, be they null. */
+/* Only where the request names a model: `added` is free then, and the object takes a second insertion. */
 static void cap_output(
 	const struct json_parser *p, const struct api_request *request, char *added, struct json_edits *edits)
 {
@@ -248,8 +248,7 @@ void openai_edit_request(const struct json_parser *p, const struct api_request *
 		json_remove(edits, p, 0, request->chain);
 	if (request->stream)
 		ask_for_usage(p, request, edits);
-	if (request->output_cap && request->model_value != JSON_NONE &&
-		(!request->stream || request->stream_options != JSON_NONE))
+	if (request->output_cap && request->model_value != JSON_NONE)
 		cap_output(p, request, added, edits);
 }
 

@@ -73,6 +73,30 @@ static void add_request_line(const struct upstream_request *request, struct text
 	text_literal(head, " HTTP/1.1\r\n");
 }
 
+static struct slice organization_of(const struct upstream_request *request)
+{
+	return request->credential ? slice_of_string(request->credential->organization) : SLICE_NONE;
+}
+
+size_t upstream_configured_bytes(const struct upstream_request *request)
+{
+	const struct named_value *headers = request->provider->headers;
+	size_t bytes = strlen("OpenAI-Organization: \r\n") + organization_of(request).size;
+
+	for (unsigned i = 0; i < request->provider->header_count; i++)
+		bytes += strlen(headers[i].name) + strlen(": \r\n") + strlen(headers[i].value);
+	return bytes;
+}
+
+static void add_configured(const struct upstream_request *request, struct text *head)
+{
+	const struct named_value *headers = request->provider->headers;
+
+	add_line(head, SLICE("OpenAI-Organization"), organization_of(request));
+	for (unsigned i = 0; i < request->provider->header_count; i++)
+		add_line(head, slice_of_string(headers[i].name), slice_of_string(headers[i].value));
+}
+
 void upstream_head(const struct upstream_request *request, struct text *head)
 {
 	add_request_line(request, head);
@@ -94,6 +118,7 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 		text_literal(head, "application/json");
 	text_literal(head, "\r\n");
 	text_literal(head, "User-Agent: tollgate/" TOLLGATE_VERSION "\r\n");
+	add_configured(request, head);
 	add_line(head, SLICE("traceparent"), request->traceparent);
 	add_line(head, SLICE("tracestate"), request->tracestate);
 	text_literal(head, "\r\n");

@@ -33,6 +33,9 @@ void upstream_add_segment(struct text *head, struct slice name);
 /* The content type of the streams that a provider of that dialect sends. */
 struct slice upstream_stream_type(const struct dialect *dialect);
 
+/* Of the headers that the configuration adds, at most. */
+size_t upstream_configured_bytes(const struct upstream_request *request);
+
 /* Request line, headers and the empty line. */
 void upstream_head(const struct upstream_request *request, struct text *head);
 

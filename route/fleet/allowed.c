@@ -1,34 +1,6 @@
 /* See allowed.h. */
 #include "route/fleet/allowed.h"
 
-/*
- * Iterative, so that a pattern of many stars costs at most its length times the text's: only the last star is ever
- * retried.
- */
-bool glob_match(const char *pattern, struct slice text)
-{
-	const char *star = NULL;
-	size_t at = 0, star_at = 0;
-
-	while (at < text.size) {
-		if (*pattern == '*') {
-			star = pattern++;
-			star_at = at;
-		} else if (*pattern && (*pattern == '?' || *pattern == text.data[at])) {
-			pattern++;
-			at++;
-		} else if (star) {
-			pattern = star + 1;
-			at = ++star_at;
-		} else {
-			return false;
-		}
-	}
-	while (*pattern == '*')
-		pattern++;
-	return !*pattern;
-}
-
 static bool matches_any(const struct strings *patterns, struct slice text)
 {
 	for (unsigned i = 0; i < patterns->count; i++)
@@ -137,4 +109,15 @@ struct routing_defaults routing_defaults(
 	if (key->routing.given)
 		override(&defaults, &key->routing);
 	return defaults;
+}
+
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment)
+{
+	bool listed = credential->models.count == 0;
+
+	for (unsigned i = 0; i < credential->models.count && !listed; i++)
+		listed = glob_match(credential->models.list[i], slice_of_string(model->id)) ||
+			 glob_match(credential->models.list[i], slice_of_string(deployment->upstream_model));
+	return listed && !credential->disabled;
 }

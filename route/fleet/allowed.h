@@ -2,6 +2,7 @@
 #ifndef ROUTE_ALLOWED_H
 #define ROUTE_ALLOWED_H
 
+#include "core/glob.h"
 #include "core/slice.h"
 #include "route/settings/settings.h"
 
@@ -16,7 +17,6 @@ bool workspace_allows_provider(const struct workspace_settings *workspace, const
 /* What routing.allowed_* and routing.blocked_* leave in use; models by globs, providers by name. */
 bool routing_allows_model(const struct settings *settings, struct slice model_id);
 bool routing_allows_provider(const struct settings *settings, const char *name);
-bool glob_match(const char *pattern, struct slice text); /* with * and ? */
 
 static inline bool key_has_preferences(const struct workspace_settings *workspace, const struct key_settings *key)
 {
@@ -39,5 +39,9 @@ static inline const char *routing_default_model(
 {
 	return routing_defaults(settings, workspace, key).model;
 }
+
+/* Whether it is switched on, and its `models` have this one. */
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment);
 
 #endif

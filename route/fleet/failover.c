@@ -2,6 +2,7 @@
 #include "route/fleet/failover.h"
 
 #include "route/catalog/model_names.h"
+#include "route/fleet/allowed.h"
 #include "route/fleet/catalog.h"
 #include "route/settings/settings_catalog.h"
 
@@ -88,7 +89,7 @@ static struct deployment_settings from_catalog(const struct provider_settings *p
 	config_report_init(&report, &memory);
 	settings_catalog_facts(&walk, catalog_built_in, catalog_provider_of(provider), upstream, &facts);
 	config_memory_fini(&memory);
-	return (struct deployment_settings){.upstream_model = upstream, .weight = 1, .traits = facts.traits};
+	return (struct deployment_settings){.upstream_model = upstream, .weight_milli = 1000, .traits = facts.traits};
 }
 
 /* A configured model that has the deployment knows its price best. False: the entry adds nothing. */
@@ -122,7 +123,8 @@ static void add_entries(struct fleet_view *view, const struct strings *entries, 
 	for (unsigned i = 0; i < entries->count; i++) {
 		struct failover failover = {.entry = entries->list[i], .replaces = model};
 
-		if (!find(view, failover.entry, model) && resolve(view->settings, entries->list[i], &failover))
+		if (!find(view, failover.entry, model) && resolve(view->settings, entries->list[i], &failover) &&
+			credential_serves(failover.credential, failover.model, &failover.deployment))
 			view->failovers[view->failover_count++] = failover;
 	}
 }

@@ -1,6 +1,7 @@
 /* One configuration's view of the fleet: see fleet.h. */
 #include "route/fleet/registry.h"
 
+#include "route/fleet/allowed.h"
 #include "route/fleet/failover.h"
 
 #include <stdlib.h>
@@ -9,19 +10,21 @@
  * The share of a deployment's weight that one of its credentials has. A scale keeps what a division would lose: weights
  * are at most 1000 each, so that the product stays far below what balance_choose() takes.
  */
-static uint64_t weight_of(const struct deployment_settings *deployment, const struct provider_settings *provider,
-	const struct credential_settings *credential)
+static uint64_t weight_of(const struct model_settings *model, const struct deployment_settings *deployment,
+	const struct provider_settings *provider, const struct credential_settings *credential)
 {
 	enum { SCALE = 65536 };
-	uint64_t sum = 0;
+	uint64_t whole = (uint64_t)deployment->weight_milli * SCALE / 1000, sum = 0;
 
 	if (!credential || deployment->credential || credential->workspace)
-		return (uint64_t)deployment->weight * SCALE;
+		return whole;
 	for (unsigned i = 0; i < provider->credential_count; i++)
-		sum += provider->credentials[i].workspace ? 0 : provider->credentials[i].weight;
+		if (!provider->credentials[i].workspace &&
+			credential_serves(&provider->credentials[i], model, deployment))
+			sum += provider->credentials[i].weight;
 	if (sum == 0)
-		return credential == provider->credentials ? (uint64_t)deployment->weight * SCALE : 0;
-	return (uint64_t)deployment->weight * SCALE * credential->weight / sum;
+		return credential == provider->credentials ? whole : 0;
+	return whole * credential->weight / sum;
 }
 
 static uint32_t calls_max(const struct provider_settings *provider)
@@ -46,7 +49,7 @@ static bool add_option(struct fleet *fleet, struct fleet_view *view, const struc
 		.provider = provider,
 		.credential = credential,
 		.of = d,
-		.weight = weight_of(deployment, provider, credential),
+		.weight = weight_of(model, deployment, provider, credential),
 		.calls_max = calls_max(provider),
 		.filled_first = provider->has_gpu};
 	return true;
@@ -67,7 +70,8 @@ static bool add_common(struct fleet *fleet, struct fleet_view *view, const struc
 		common++;
 		if (deployment->credential && strcmp(deployment->credential, credential->name) != 0)
 			continue;
-		if (!add_option(fleet, view, model, deployment, credential))
+		if (credential_serves(credential, model, deployment) &&
+			!add_option(fleet, view, model, deployment, credential))
 			return false;
 	}
 	return common || add_option(fleet, view, model, deployment, NULL);

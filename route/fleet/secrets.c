@@ -92,6 +92,11 @@ static void add_redacted(const struct secrets *secrets, struct slice text, bool 
 	for (unsigned i = 0; i < provider->credential_count; i++)
 		if (!provider->credentials[i].workspace && &provider->credentials[i] != secrets->used)
 			mark_credential(text, &provider->credentials[i], hidden);
+	for (unsigned i = 0; i < provider->header_count; i++) {
+		const char *value = provider->headers[i].value, *after_scheme = strrchr(value, ' ');
+
+		mark_secret(text, slice_of_string(after_scheme ? after_scheme + 1 : value), hidden);
+	}
 	for (size_t i = 0; i < text.size; i++) {
 		if (!hidden[i])
 			text_char(out, text.data[i]);

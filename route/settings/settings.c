@@ -88,7 +88,7 @@ static void fill(struct settings_load *load)
 static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lister *lister,
 	struct config_memory *scratch, settings_complain *tell_error, settings_complain *tell_warning, void *context)
 {
-	const struct config_source source = {.yaml = yaml, .lookup = look_up};
+	const struct config_source source = {.yaml = yaml, .lookup = look_up, .unset_later = true};
 	struct config_report errors, warnings;
 	struct settings_load load = {.settings = &loaded->settings,
 		.lister = lister,
@@ -98,6 +98,8 @@ static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lis
 	config_report_init(&errors, scratch);
 	config_report_init(&warnings, scratch);
 	load.root = config_parse(&source, scratch, &errors);
+	if (load.root && !scratch->failed)
+		settings_remove_optional(&load);
 	if (load.root && load.root->kind == CONFIG_MAP && !scratch->failed) /* first: fill() expands wildcards in it */
 		loaded->outline = settings_outline_make(load.root, &loaded->memory);
 	if (load.root || errors.count == 0)

@@ -59,12 +59,19 @@ static bool refer(struct settings_load *load, const struct names *names, const c
 	const struct config_node *node, const char *member)
 {
 	struct nearest nearest;
+	const char *variable;
 	unsigned i;
 
 	if (!name || find_name(names, name))
 		return true;
 	if (load->walk.errors->count == CONFIG_COMPLAINTS_MAX)
 		return false;
+	variable = settings_switched_off(load, names->what, name);
+	if (variable) {
+		settings_error(load, node, member, "%s %.128s is off until %s is set (expected one that is on)",
+			names->what, name, variable);
+		return false;
+	}
 	nearest_begin(&nearest, slice_of_string(name));
 	for (i = 0; i < names->count; i++)
 		nearest_offer(&nearest, names->list[i].name);
@@ -74,7 +81,7 @@ static bool refer(struct settings_load *load, const struct names *names, const c
 	return false;
 }
 
-/* The same for a list of names. */
+/* The same for a list of names, which may hold some that are switched off. */
 static void refer_each(struct settings_load *load, const struct names *names, const struct strings *strings,
 	const struct config_node *list)
 {
@@ -84,7 +91,8 @@ static void refer_each(struct settings_load *load, const struct names *names, co
 	if (!list || list->kind != CONFIG_LIST || list->count != strings->count)
 		return; /* told already, or a default */
 	for (i = 0, entry = list->first; i < strings->count; i++, entry = entry->next)
-		refer(load, names, strings->list[i], entry->value, NULL);
+		if (!settings_switched_off(load, names->what, strings->list[i]))
+			refer(load, names, strings->list[i], entry->value, NULL);
 }
 
 static int compare_places(const void *left, const void *right)
@@ -192,6 +200,7 @@ static void check_provider(
 			"%s needs TLS, which is not in this build: calls to provider %s will fail", provider->base_url,
 			provider->name ? provider->name : "");
 	check_credentials(load, provider, node);
+	settings_check_headers(load, provider, config_member(node, "headers"));
 }
 
 static void check_providers(struct settings_load *load, struct names *names)
@@ -332,6 +341,8 @@ static void check_models(struct settings_load *load, const struct names *provide
 
 		check_deployments(load, providers, model, node);
 		check_price(load, model, node);
+		if (model->defaults.written)
+			settings_read_defaults(load, &model->defaults, config_member(node, "defaults"));
 		if (model->free_tokens_per_month && !model->hosted)
 			settings_error(load, node, "free_tokens_per_month",
 				"'free_tokens_per_month' is of hosted models alone (expected hosted: true)");

@@ -11,6 +11,7 @@ struct settings_load {
 	struct model_lister *lister;   /* NULL: providers are not asked */
 	struct schema_walk walk;       /* its memory outlives the load */
 	struct config_memory *scratch; /* this one does not; reports lie in it too */
+	const struct switched_off *switched_off;
 };
 
 /* The entries of a part of the root, in the order of the settings' items; NULL beyond them or when it is not given. */
@@ -26,6 +27,12 @@ void settings_error(const struct settings_load *load, const struct config_node *
 void settings_warning(const struct settings_load *load, const struct config_node *node, const char *member,
 	const char *format, ...) __attribute__((format(printf, 4, 5)));
 
+/* Takes optional providers that lack a variable out of the tree, and complains of the unset variables that are left. */
+void settings_remove_optional(struct settings_load *load);
+
+/* The variable for lack of which this "provider" or "model" was taken out; NULL: it was not. */
+const char *settings_switched_off(const struct settings_load *load, const char *what, const char *name);
+
 /* Fills in what follows from other fields: the default listener, plans and workspace, deployments, URLs' parts, keys'
  * ids. */
 void settings_derive(struct settings_load *load);
@@ -36,5 +43,8 @@ void settings_check(struct settings_load *load);
 /* Its parts in other files. */
 void settings_check_addresses(struct settings_load *load);
 void settings_check_projects(struct settings_load *load);
+void settings_check_headers(
+	struct settings_load *load, const struct provider_settings *provider, const struct config_node *map);
+void settings_read_defaults(struct settings_load *load, struct model_defaults *defaults, const struct config_node *map);
 
 #endif

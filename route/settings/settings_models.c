@@ -72,7 +72,7 @@ static void derive_deployments(struct settings_load *load, const struct catalog_
 			return;
 		model->deployment_count = 1;
 		model->deployments[0] =
-			(struct deployment_settings){.provider_name = model->provider_name, .weight = 1};
+			(struct deployment_settings){.provider_name = model->provider_name, .weight_milli = 1000};
 	}
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		struct deployment_settings *deployment = &model->deployments[i];

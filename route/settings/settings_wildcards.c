@@ -135,7 +135,8 @@ static const struct credential_settings *credential_of(
 	const struct provider_settings *provider, const struct deployment_settings *deployment)
 {
 	for (unsigned i = 0; i < provider->credential_count; i++)
-		if (!deployment->credential || strcmp(provider->credentials[i].name, deployment->credential) == 0)
+		if (deployment->credential ? strcmp(provider->credentials[i].name, deployment->credential) == 0
+					   : !provider->credentials[i].disabled)
 			return &provider->credentials[i];
 	return NULL;
 }

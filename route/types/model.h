@@ -51,7 +51,7 @@ struct deployment_settings {
 	char *credential;    /* NULL: any of the provider's */
 	char *upstream_model;
 	struct slice upstream_json; /* that name, quoted; NULL data: not prepared */
-	unsigned weight;
+	uint32_t weight_milli;
 	struct catalog_hint catalog;
 	struct model_traits traits;
 };

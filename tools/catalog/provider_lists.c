@@ -218,7 +218,7 @@ static bool can_ask(const struct provider_settings *provider, const struct crede
 {
 	if (!provider->kind->list_path || !provider->kind->dialect || !provider->host)
 		return false;
-	return credential ? credential->api_key != NULL : provider->kind->credentials_optional;
+	return credential ? credential->api_key && !credential->disabled : provider->kind->credentials_optional;
 }
 
 static void list_models(struct model_lister *lister, const struct provider_settings *provider,

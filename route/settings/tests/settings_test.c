@@ -311,7 +311,7 @@ static void test_values(void **state)
 	assert_string_equal(settings->providers[0].path_prefix, "/a/b");
 	assert_string_equal(settings->models[0].slug, "y");
 	assert_int_equal(settings->models[0].deployment_count, 2);
-	assert_int_equal(settings->models[0].deployments[0].weight, 0);
+	assert_int_equal(settings->models[0].deployments[0].weight_milli, 0);
 	assert_string_equal(settings->models[0].deployments[0].upstream_model, "x/y");
 	assert_string_equal(settings->models[0].deployments[1].upstream_model, "z");
 	assert_int_equal(settings->models[0].price.input_pusd, 2500000);

@@ -32,7 +32,7 @@ export async function openScripted(build, yaml) {
   let script = null;
   const provider = http.createServer(async (request, response) => {
     const secret = request.headers["x-api-key"] ?? request.headers.authorization?.replace("Bearer ", "");
-    const call = { path: request.url, secret, body: JSON.parse(await text(request) || "{}") };
+    const call = { path: request.url, secret, headers: request.headers, body: JSON.parse(await text(request) || "{}") };
     world.calls.push(call);
     const answer = await script?.(call, response) || served(call);
     if (answer === response) return;
