@@ -118,7 +118,7 @@ struct call {
 	struct call_cache *cache;
 	struct session *session;
 	struct idempotency *idempotency;
-	struct limit_user *user;
+	struct call_user *user;
 	struct call_semantic *semantic;
 	struct shadow *shadow;    /* the call is one */
 	struct inner_call *inner; /* the gateway makes this call for itself */

@@ -11,6 +11,8 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_AUTHENTICATE] = {step_authenticate, NULL, TO(REFUSE)},
 	/* The body, or the beginning of a form that may pass while it comes. */
 	[CALL_RECEIVE] = {step_wait, step_received, TO(REFUSE)},
+	/* The end user that a header names gets meters on first sight. */
+	[CALL_USER] = {step_user, step_user_found, TO(REFUSE)},
 	/* An Idempotency-Key is claimed, or has its answer already. */
 	[CALL_CLAIM] = {step_claim, step_claimed, TO(REFUSE) | TO(RECEIPT)},
 	/* An endpoint's input and session become a chat request. */

@@ -12,6 +12,7 @@ struct call;
 enum call_step {
 	CALL_AUTHENTICATE,
 	CALL_RECEIVE,
+	CALL_USER,
 	CALL_CLAIM,
 	CALL_ENDPOINT,
 	CALL_READ,
@@ -54,6 +55,7 @@ extern const struct call_step_row call_steps[CALL_DONE];
 call_step_function step_wait, step_go_on;                                                      /* call.c */
 call_step_function step_authenticate, step_received, step_read;                                /* read.c */
 call_step_function step_parse, step_parse_and_attempt;                                         /* body.c */
+call_step_function step_user, step_user_found;                                                 /* user.c */
 call_step_function step_cut;                                                                   /* revocation.c */
 call_step_function step_claim, step_claimed, step_recall, step_recalled;                       /* keep.c */
 call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */

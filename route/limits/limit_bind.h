@@ -4,7 +4,7 @@
 
 #include "route/limits/limit_book.h"
 
-enum { NAME_BYTES_MAX = 512 };
+enum { NAME_BYTES_MAX = 512, LIMIT_USER_SLOTS = 1 << 17 };
 
 /* One name that was ever limited. */
 struct limit_entry {
@@ -13,6 +13,7 @@ struct limit_entry {
 	struct balance_meter *balance;     /* of a workspace, once there was a hosted model; NULL: none */
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
+	uint32_t user_count;               /* of a workspace, in its user without a name */
 	uint64_t hash;
 	char name[];
 };
@@ -24,6 +25,7 @@ struct limit_book {
 	struct trie entries;
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
+	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; of two that collide, the later */
 };
 
 struct limit_binding {

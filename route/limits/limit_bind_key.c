@@ -136,7 +136,8 @@ bool limit_bind_budget(
 	static const enum limit_place places[BUDGET_PLACES] = {
 		LIMIT_KEY, LIMIT_TEAM, LIMIT_PLAN, LIMIT_ENDPOINT, LIMIT_TAG, LIMIT_USER};
 	struct limit_subject *subject = b->subject;
-	bool limits = budget && budget_limits(budget), is_new;
+	/* A user is bound once, so its spend is counted for a budget that may come later. */
+	bool limits = budget && (budget_limits(budget) || place == BUDGET_USER), is_new;
 	struct limit_entry *entry;
 
 	if (budget && (limits || budget->per_request_nusd >= 0))

@@ -7,7 +7,7 @@
  *
  * The book keeps what was used, for as long as the process lives; a configuration has a table of what is limited and
  * how. Both are made by the control thread before any shard sees them. The book grows with the keys, teams and
- * workspaces that configurations name, and with nothing that clients send.
+ * workspaces that configurations name, and with a bounded number of end users (limit_user.h).
  */
 #ifndef ROUTE_LIMITS_H
 #define ROUTE_LIMITS_H

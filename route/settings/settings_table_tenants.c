@@ -128,11 +128,43 @@ static const struct schema_field tag_budget_fields[] = {
 };
 static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
 
+/* Its value goes into receipts. */
+static bool check_user_header(struct slice name)
+{
+	static const char *const secret[] = {"authorization", "proxy-authorization", "x-api-key", "api-key", "cookie"};
+
+	for (size_t i = 0; i < sizeof(secret) / sizeof(secret[0]); i++)
+		if (slice_equal_nocase(name, slice_of_string(secret[i])))
+			return false;
+	return check_name(name);
+}
+
+static const struct schema_field user_fields[] = {
+	{.name = "header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct user_settings, header),
+		.check = check_user_header,
+		.expected = "the name of a header that holds no key",
+		.meaning = "The request header that names the end user. Unset: users are not told apart."},
+	ROW_BOOL("required", struct user_settings, required, "false", "Whether a call that names no user is refused."),
+	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
+		"The most users since the gateway's start. Calls of further ones are refused."),
+	ROW_BUDGET(struct user_settings, "The budget of each user."),
+	ROW_LIMITS(struct user_settings, "The limits of each user."),
+};
+static const struct schema user_schema = SCHEMA(user_fields);
+
 static const struct schema_field workspace_fields[] = {
 	ROW_ID("id", struct workspace_settings, id, "The workspace's unique name."),
 	ROW_NAME("plan", struct workspace_settings, plan, "enterprise", "The plan whose limits apply."),
 	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, besides the plan's."),
+	{.name = "users",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct workspace_settings, users),
+		.object = &user_schema,
+		.meaning = "Spend, budgets and limits of [end users](budgets.md#end-users)."},
 	{.name = "tag_budgets",
 		.restricts = true,
 		.type = SCHEMA_LIST,

@@ -1,0 +1,16 @@
+/* The end user of a call, as other steps need it. */
+#ifndef ROUTE_CALL_USER_H
+#define ROUTE_CALL_USER_H
+
+#include "route/call/call.h"
+
+/* Whether the call's workspace tells end users apart. Such a call may wait before its body is read. */
+static inline bool call_names_users(const struct call *call)
+{
+	return call->request->workspace && call->request->workspace->users.header;
+}
+
+/* `subject` with the limits and the budget of the call's user. NULL: memory is out. */
+const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject);
+
+#endif
