@@ -71,5 +71,5 @@ void offload_start(const struct offload *offload, struct shard *shard, struct of
 {
 	job->shard = shard;
 	job->message.open = run;
-	shard_post(&offload->threads[shard->index % offload->count], &job->message, shard);
+	shard_post(offload_thread(offload, shard), &job->message, shard);
 }

@@ -25,6 +25,11 @@ int offload_open(struct offload *offload, unsigned count, unsigned ring_without,
 void offload_stop(struct offload *offload); /* after the shards have stopped, before they are closed */
 void offload_close(struct offload *offload);
 
+static inline struct shard *offload_thread(const struct offload *offload, const struct shard *shard)
+{
+	return &offload->threads[shard->index % offload->count];
+}
+
 void offload_start(const struct offload *offload, struct shard *shard, struct offload_job *job);
 
 #endif

@@ -1,6 +1,7 @@
 /* Sealed rows: see sealed.h. */
 #include "store/sealed.h"
 
+#include "core/buffer.h"
 #include "core/rand.h"
 #include "store/disk.h"
 #include "store/pack.h"
@@ -317,7 +318,7 @@ int sealed_read(
 	rc = found.value.size < SEALED_OVERHEAD_BYTES ? -EBADMSG : expires_s && expires_s <= now_s ? -ENOENT : 0;
 	if (rc == 0) {
 		*size = found.value.size - SEALED_OVERHEAD_BYTES;
-		*value = malloc(*size + 1);
+		*value = calloc(1, *size + BUFFER_PADDING_BYTES);
 		rc = *value ? open_row(sealed, key.data, found.value, *value) : -ENOMEM;
 	}
 	kv_row_fini(&found);

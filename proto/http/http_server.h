@@ -96,8 +96,10 @@ void http_server_abort(struct http_server *server);
 bool http_server_idle(const struct http_server *server); /* no connection is left */
 void http_server_close(struct http_server *server);      /* idle only */
 
-/* From on_request on: the large block that the body lies in becomes the caller's (core/large.h). NULL: it has none. */
-void *http_take_body(struct http_request *request, size_t *block_bytes);
+/* From on_request on: head and body stay, and on_done waits, until each pin is gone. It may come inside http_unpin().
+ */
+void http_pin(struct http_request *request);
+void http_unpin(struct http_request *request);
 
 /* Back-pressure on a body that passes: what has come is still handed over, and the body's time does not run. */
 void http_pause_body(struct http_request *request);

@@ -56,7 +56,9 @@ struct http_exchange {
 	struct held held[HELD_MAX];
 	unsigned held_count;
 	enum framing framing;
-	bool in_hand;         /* the body came whole with the head */
+	bool in_hand; /* the body came whole with the head */
+	uint8_t pins;
+	bool release_due;     /* when the last pin goes */
 	bool introduced;      /* the service knows the request: on_done is due */
 	bool answered, ended; /* the answer has begun; nothing will be added to it */
 	bool broken;          /* ends by closing in mid-answer */

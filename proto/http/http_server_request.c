@@ -81,14 +81,19 @@ static void give_body(struct http_exchange *x)
 	x->body_capacity = 0;
 }
 
-void *http_take_body(struct http_request *request, size_t *block_bytes)
+void http_pin(struct http_request *request)
+{
+	exchange_of(request)->pins++;
+}
+
+void http_unpin(struct http_request *request)
 {
 	struct http_exchange *x = exchange_of(request);
-	void *block = x->body;
 
-	*block_bytes = x->body_capacity + BUFFER_PADDING_BYTES;
-	x->body = NULL;
-	return block;
+	if (--x->pins || !x->release_due)
+		return;
+	x->release_due = false;
+	http_exchange_release(x);
 }
 
 void http_exchange_release(struct http_exchange *x)
@@ -97,6 +102,11 @@ void http_exchange_release(struct http_exchange *x)
 
 	if (x->connection)
 		x->connection->exchange = NULL;
+	if (x->pins) {
+		x->connection = NULL;
+		x->release_due = true;
+		return;
+	}
 	if (x->introduced)
 		server->service->on_done(server->context, &x->request);
 	turn_hook_withdraw(&x->hook);

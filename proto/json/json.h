@@ -29,6 +29,7 @@ struct json_error {
 
 /* max_document_bytes bounds what it will ever hold. NULL when memory is out. */
 struct json_parser *json_parser_open(size_t max_document_bytes);
+struct json_parser *json_parser_open_like(const struct json_parser *other); /* with the same bound */
 void json_parser_close(struct json_parser *parser);
 
 /* Parses `document`, which has BUFFER_PADDING_BYTES readable bytes behind it. 0; -EINVAL (error is filled in), -E2BIG,

@@ -34,6 +34,11 @@ struct json_parser *json_parser_open(size_t max_document_bytes)
 	return p;
 }
 
+struct json_parser *json_parser_open_like(const struct json_parser *other)
+{
+	return json_parser_open(other->max_bytes);
+}
+
 void json_parser_close(struct json_parser *p)
 {
 	if (!p)
@@ -102,8 +107,6 @@ int json_parse_bounded(struct json_parser *p, struct slice document, uint32_t va
 	int rc;
 
 	p->generation++;
-	if (p->lent && json_ahead_show(p, document, &rc, error))
-		return rc;
 	p->repeats_known = false;
 	p->node_count = 0;
 	p->document = document;
@@ -218,12 +221,6 @@ static struct slice string_at(const struct json_parser *p, uint32_t token)
 	if (text->size == JSON_TEXT_UNWRITTEN)
 		text->size = (uint32_t)json_unescape(string, written);
 	return slice_of(written, text->size);
-}
-
-void json_write_texts(const struct json_parser *p)
-{
-	for (uint32_t i = 0; i < p->text_count; i++)
-		string_at(p, p->texts[i].token);
 }
 
 struct slice json_string(const struct json_parser *p, json_ref value)

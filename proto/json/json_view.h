@@ -36,16 +36,9 @@ struct json_parser {
 	bool repeats_known;
 	int repeat_count;
 	bool *repeated; /* by value, where repeat_count is above 0 */
-	/* What stands above is the view, which json_ahead.c swaps as a whole. */
 	uint64_t generation;
 	size_t max_bytes;
-	struct json_ahead *lent, *shown;
 };
-
-/* False: `document` is none of those that are lent, and the parser has its own view back. */
-bool json_ahead_show(struct json_parser *p, struct slice document, int *result, struct json_error *error);
-
-void json_write_texts(const struct json_parser *p);
 
 /*
  * Checks the document, whose tokens are there, and makes its nodes and texts. -EINVAL when it is not JSON or beyond our

@@ -2,7 +2,6 @@
 #include "route/attempt/internal.h"
 
 #include "core/kconfig.h"
-#include "route/attempt/large_json.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -12,6 +11,7 @@
 enum { ANSWER_HEAD_BYTES_MAX = 65536 };
 
 static const struct http_call_handler http_handler;
+static void catch_up(struct attempt *attempt);
 
 /* ---- the end ---- */
 
@@ -34,11 +34,12 @@ static void stop(struct attempt *attempt, enum fleet_outcome outcome)
 
 static void report_failed(struct attempt *attempt)
 {
-	enum fleet_outcome outcome = deployment_outcome(attempt);
+	enum fleet_outcome outcome = attempt->unwritten ? FLEET_ABANDONED : deployment_outcome(attempt);
 
 	attempt->failure.provider_fault = outcome == FLEET_FAULT;
 	stop(attempt, outcome);
-	metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
+	if (!attempt->unwritten)
+		metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
 	attempt->options.sink->failed(attempt);
 }
 
@@ -77,12 +78,66 @@ void attempt_cut(struct attempt *attempt)
 	report(attempt);
 }
 
+/* ---- large work ---- */
+
+/* work() runs on the offload thread. then() follows on the shard, unless the client has left. */
+struct job {
+	struct attempt *attempt;
+	void (*work)(struct attempt *attempt, struct reading *reading);
+	void (*then)(struct job *job);
+	struct reading reading; /* of a request that is written, only the result */
+};
+
+static struct job *new_job(struct attempt *attempt)
+{
+	struct job *job = arena_alloc(&attempt->request->arena, sizeof(*job));
+
+	if (job)
+		job->attempt = attempt;
+	return job;
+}
+
+static void run_job(void *user)
+{
+	struct job *job = user;
+
+	job->work(job->attempt, &job->reading);
+}
+
+static void finish_job(void *user)
+{
+	struct job *job = user;
+	struct payload *payload = job->attempt->payload;
+
+	if (attempt_is_running(job->attempt)) {
+		job->then(job);
+		report(job->attempt);
+	}
+	payload_close_parser(payload);
+	for (struct attempt *other = payload->attempts; other && !payload->request->offloaded; other = other->earlier)
+		catch_up(other);
+}
+
+/* An attempt beside this one waits meanwhile. False: the shard does the work. */
+static bool offload(struct job *job, void (*work)(struct attempt *, struct reading *), void (*then)(struct job *))
+{
+	if (!job || !payload_offload(job->attempt->payload, run_job, finish_job, job))
+		return false;
+	job->work = work;
+	job->then = then;
+	for (struct attempt *other = job->attempt->payload->attempts; other; other = other->earlier)
+		attempt_pause(other, PAUSE_OFFLOAD);
+	return true;
+}
+
 /* ---- the start ---- */
 
 static void first_token_expired(struct timer *timer)
 {
 	struct attempt *attempt = container_of(timer, struct attempt, first_token_timer);
 
+	if (request_postpones(attempt->request, timer))
+		return;
 	attempt_fail(attempt, FAILURE_FIRST_TOKEN_TIMEOUT, SLICE_NONE);
 	attempt->failure.status = 0; /* a head alone is no answer */
 	report(attempt);
@@ -148,6 +203,34 @@ static uint64_t answer_bytes_max(const struct payload *payload)
 								: payload->request->settings->http.max_body_bytes;
 }
 
+static bool send_written(struct attempt *attempt, int err)
+{
+	if (err) {
+		send_fail(attempt, err);
+		attempt->unwritten = !vectors_kept_bytes(attempt);
+		return false;
+	}
+	await_first_token(attempt);
+	attempt->connected = true;
+	request_hold(attempt->request);
+	metric_add(&attempt->shard->metrics.attempts, 1);
+	http_call_start(attempt->request->worker->client, &attempt->http);
+	return true;
+}
+
+/* A stream that breaks off and an attempt that is outrun are charged by an estimate, which cannot wait then. */
+static void write_large_request(struct attempt *attempt, struct reading *reading)
+{
+	reading->result = send_write_request(attempt);
+	if (attempt->payload->stream || attempt->request->settings->routing.more.hedge)
+		attempt_estimate_prompt(attempt);
+}
+
+static void send_large_request(struct job *job)
+{
+	send_written(job->attempt, job->reading.result);
+}
+
 static bool send_request(struct attempt *attempt)
 {
 	struct request *request = attempt->request;
@@ -159,20 +242,19 @@ static bool send_request(struct attempt *attempt)
 		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, answer_bytes_max(attempt->payload)},
 		.head = &attempt->head,
 		.user = attempt};
-	if (!send_write_request(attempt))
-		return false;
-	await_first_token(attempt);
-	attempt->connected = true;
-	request_hold(request);
-	metric_add(&attempt->shard->metrics.attempts, 1);
-	http_call_start(request->worker->client, &attempt->http);
-	return true;
+	attempt->unsampled = deployment_is_unsampled(attempt);
+	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
+		offload(new_job(attempt), write_large_request, send_large_request))
+		return true;
+	return send_written(attempt, send_write_request(attempt));
 }
 
 bool attempt_start(struct attempt *attempt)
 {
 	assert(attempt->state == ATTEMPT_NEW && attempt->fleet_call.deployment);
 	attempt->state = ATTEMPT_SENDING;
+	attempt->earlier = attempt->payload->attempts;
+	attempt->payload->attempts = attempt;
 	if (send_request(attempt))
 		return true;
 	deployment_leave(attempt, FLEET_ABANDONED);
@@ -274,7 +356,9 @@ static void on_head(struct http_call *http)
 {
 	struct attempt *attempt = http->user;
 
-	if (attempt->head.status / 100 == 2 && upload_is_open(attempt->payload->upload))
+	if (attempt->pauses & PAUSE_OFFLOAD)
+		attempt->postponed.head = true;
+	else if (attempt->head.status / 100 == 2 && upload_is_open(attempt->payload->upload))
 		attempt_pause(attempt, PAUSE_UPLOAD);
 	else
 		take_head(attempt);
@@ -292,23 +376,51 @@ static void on_data(struct http_call *http, struct slice data, struct buffer *bu
 	report(attempt);
 }
 
+static void serve_large_answer(struct job *job)
+{
+	collect_serve(job->attempt, &job->reading);
+}
+
+/* `large` is the job that has `reading`, where the writing is to be offloaded too. */
+static void take_reading(struct attempt *attempt, struct reading *reading, struct job *large)
+{
+	if (!collect_commit(attempt, reading)) {
+		if (attempt_is_running(attempt))
+			send_next_batch(attempt);
+	} else if (!offload(large, collect_write, serve_large_answer)) {
+		collect_write(attempt, reading);
+		collect_serve(attempt, reading);
+	}
+}
+
+static void take_large_reading(struct job *job)
+{
+	take_reading(job->attempt, &job->reading, collect_bytes(job->attempt) >= OFFLOAD_BYTES ? job : NULL);
+}
+
+/* The request's size counts too, since its tokens may have to be estimated. */
+static void take_whole_answer(struct attempt *attempt)
+{
+	bool large = collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
+	struct reading reading;
+
+	if (large && collect_detach(attempt) && offload(new_job(attempt), collect_read, take_large_reading))
+		return;
+	collect_read(attempt, &reading);
+	take_reading(attempt, &reading, NULL);
+}
+
 static void take_end(struct attempt *attempt)
 {
+	assert(!attempt->request->offloaded); /* a paused call does not end */
 	if (attempt->state == ATTEMPT_SENDING)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER,
 			SLICE("The provider ended its answer before it had the whole request."));
 	else
 		body_ended(attempt);
 	if (attempt_is_running(attempt))
-		send_next_batch(attempt);
+		take_whole_answer(attempt);
 	report(attempt);
-}
-
-static void on_parsed(void *user, struct large_json *large)
-{
-	if (attempt_is_running(user))
-		take_end(user);
-	large_json_drop(large);
 }
 
 static void on_end(struct http_call *http)
@@ -316,7 +428,7 @@ static void on_end(struct http_call *http)
 	struct attempt *attempt = http->user;
 
 	attempt->connected = false;
-	if (attempt_is_running(attempt) && !large_answer_start(attempt, on_parsed))
+	if (attempt_is_running(attempt))
 		take_end(attempt);
 	request_release(attempt->request);
 }
@@ -358,9 +470,27 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 
 	(void)detail;
 	attempt->connected = false;
-	if (attempt_is_running(attempt))
+	if (attempt->pauses & PAUSE_OFFLOAD)
+		attempt->postponed = (struct postponed){.failed = true, .failure = failure, .error = error};
+	else if (attempt_is_running(attempt))
 		take_failure(attempt, failure, error);
 	request_release(attempt->request);
+}
+
+static void catch_up(struct attempt *attempt)
+{
+	const struct postponed postponed = attempt->postponed;
+
+	if (!attempt_is_running(attempt))
+		return;
+	attempt->postponed = (struct postponed){0};
+	if (postponed.failed) {
+		take_failure(attempt, postponed.failure, postponed.error);
+		return;
+	}
+	attempt_resume(attempt, PAUSE_OFFLOAD);
+	if (postponed.head)
+		take_head(attempt);
 }
 
 static void on_room(struct http_call *http)

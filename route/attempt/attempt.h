@@ -57,7 +57,7 @@ enum attempt_state {
 };
 
 /* Why nothing is read from the provider. */
-enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4 };
+enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8 };
 
 struct attempt_answer {
 	struct slice media_type; /* of a whole answer or sound, from commit() on */
@@ -69,7 +69,9 @@ struct attempt_answer {
 struct collected {
 	struct slice body;
 	struct buffer *buffer;
-	size_t capacity; /* 0: the body is not in the arena */
+	size_t capacity;          /* 0: the body is not in the arena */
+	struct collected *before; /* a large body of unknown length lies in parts, which are joined at its end */
+	size_t before_bytes;
 };
 
 struct attempt_stream {
@@ -90,7 +92,15 @@ struct recovery {
 	unsigned unsent_bytes; /* white space at the end of that, which this provider was not sent */
 };
 
+/* What its connection reported while the request was offloaded for another attempt. */
+struct postponed {
+	bool head, failed;
+	enum http_failure failure;
+	int error;
+};
+
 struct attempt {
+	struct attempt *earlier; /* in payload->attempts */
 	struct attempt_shard *shard;
 	struct request *request;
 	struct payload *payload;
@@ -101,6 +111,9 @@ struct attempt {
 	bool connected;  /* the HTTP client has `http` */
 	bool translates; /* the gateway writes the answer, and does not just edit it */
 	bool committed;
+	bool unsampled; /* its deployment is known to refuse sampling parameters */
+	bool unwritten; /* it failed because its request could not be written */
+	struct postponed postponed;
 	bool cut;                    /* its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
@@ -133,7 +146,8 @@ void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct p
 /* Takes a place at the deployment: VERDICT_CHOSEN, or why there is none now. */
 enum receipt_verdict attempt_admit(struct attempt *attempt);
 
-/* False: the request could not be written; attempt->failure says why, and the sink hears nothing. */
+/* False: the request could not be written; attempt->failure says why, and the sink hears nothing. A large
+ * request is written later, on the offload thread; the sink hears of that failure, with `unwritten`. */
 bool attempt_start(struct attempt *attempt);
 
 /* Breaks off one that runs; the sink hears nothing more. The caller holds the request. */

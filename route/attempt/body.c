@@ -85,7 +85,7 @@ void body_ended(struct attempt *attempt)
 	if (attempt->gzip && !gzip_is_complete(attempt->gzip))
 		fail_gzip(attempt, -EPROTO);
 	else if (attempt->state == ATTEMPT_COLLECTING)
-		collect_ended(attempt);
+		return;
 	else if (payload_wants_binary(attempt->payload))
 		binary_ended(attempt);
 	else

@@ -5,19 +5,12 @@
 #include "proto/repair/judge.h"
 #include "proto/repair/passing.h"
 #include "proto/repair/surrogates.h"
-#include "route/attempt/large_json.h"
 #include "route/attempt/media.h"
 #include "route/kept/conversation.h"
 
 #include <errno.h>
 
-enum { COLLECT_FIRST_BYTES = 16384, GROWTHS_MAX = 5 };
-
-/* What was read of the answer, which the view holds. */
-struct reading {
-	struct api_answer figures;
-	struct chat_answer chat; /* where a chat is translated */
-};
+enum { COLLECT_FIRST_BYTES = 16384, PART_BYTES = 4000000, GROWTHS_MAX = 5 };
 
 void attempt_forget_answer(struct attempt *attempt)
 {
@@ -52,25 +45,85 @@ static bool move_to_arena(struct attempt *attempt, size_t capacity)
 	return true;
 }
 
+/* Where the length is unknown, growing would copy a large body on the shard. */
+static bool begin_part(struct attempt *attempt, size_t least_bytes)
+{
+	struct collected *collected = &attempt->collected;
+	size_t capacity = least_bytes > PART_BYTES ? least_bytes : PART_BYTES;
+	struct collected *before =
+		arena_alloc(&attempt->request->arena, sizeof(*before) + capacity + BUFFER_PADDING_BYTES);
+
+	if (!before)
+		return false;
+	*before = *collected;
+	*collected = (struct collected){.body = slice_of(before + 1, 0),
+		.capacity = capacity,
+		.before = before,
+		.before_bytes = before->before_bytes + before->body.size};
+	return true;
+}
+
+static bool make_room(struct attempt *attempt, size_t more_bytes)
+{
+	if (attempt->collected.capacity >= OFFLOAD_BYTES)
+		return begin_part(attempt, more_bytes);
+	return move_to_arena(attempt, capacity_for(&attempt->head, attempt->collected.body.size + more_bytes));
+}
+
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
 {
 	struct collected *collected = &attempt->collected;
 	size_t size = collected->body.size + data.size;
 
-	if (size > attempt->request->settings->http.max_body_bytes) {
+	if (collected->before_bytes + size > attempt->request->settings->http.max_body_bytes) {
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large."));
 	} else if (collected->body.size == 0 && buffer && attempt->shard->borrowed_buffers < BUFFERS_KEPT_MAX) {
 		attempt->shard->borrowed_buffers++;
 		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
-	} else if (size > collected->capacity && !move_to_arena(attempt, capacity_for(&attempt->head, size))) {
+	} else if (size > collected->capacity && !make_room(attempt, data.size)) {
 		attempt_fail_memory(attempt);
 	} else {
 		memcpy((char *)(uintptr_t)collected->body.data + collected->body.size, data.data, data.size);
-		collected->body.size = size;
+		collected->body.size += data.size;
 	}
 }
 
-/* ---- reading: 0; 1: another batch follows; -EPROTO; -ENODATA: the answer is empty; -ENOMEM ---- */
+size_t collect_bytes(const struct attempt *attempt)
+{
+	return attempt->collected.before_bytes + attempt->collected.body.size + vectors_kept_bytes(attempt);
+}
+
+bool collect_detach(struct attempt *attempt)
+{
+	struct arena *arena = &attempt->request->arena;
+
+	for (unsigned i = 0; i < attempt->head.header_count; i++) {
+		struct http_header *header = &attempt->head.headers[i];
+		struct http_header copy = {arena_copy(arena, header->name), arena_copy(arena, header->value)};
+
+		if (!copy.name.data || !copy.value.data)
+			return false;
+		*header = copy;
+	}
+	return !attempt->collected.buffer || move_to_arena(attempt, attempt->collected.body.size);
+}
+
+/* ---- reading: results as in struct reading ---- */
+
+static int join_parts(struct attempt *attempt)
+{
+	struct collected *collected = &attempt->collected;
+	size_t size = collected->before_bytes + collected->body.size;
+	char *whole = arena_alloc(&attempt->request->arena, size + BUFFER_PADDING_BYTES);
+
+	if (!whole)
+		return -ENOMEM;
+	for (const struct collected *part = collected; part; part = part->before)
+		memcpy(whole + part->before_bytes, part->body.data, part->body.size);
+	memset(whole + size, 0, BUFFER_PADDING_BYTES);
+	*collected = (struct collected){.body = slice_of(whole, size), .capacity = size};
+	return 0;
+}
 
 static int read_chat(struct attempt *attempt, struct reading *reading)
 {
@@ -103,7 +156,8 @@ static int repair_calls(struct attempt *attempt, struct api_answer *figures)
 
 	if (repaired <= 0)
 		return repaired;
-	attempt_forget_answer(attempt);
+	if (attempt->collected.buffer) /* never on the offload thread */
+		attempt_forget_answer(attempt);
 	attempt->collected.body = json_document(json);
 	attempt->collected.capacity = attempt->collected.body.size;
 	return attempt->candidate->dialect->read_answer(json, figures);
@@ -148,17 +202,28 @@ static int repair_body(struct attempt *attempt)
 	return 0;
 }
 
+/* Embeddings are the richest answers: "-12," for each dimension of a quantised vector. */
+static int parse_bounded(struct attempt *attempt)
+{
+	enum { BYTES_PER_VALUE = 4 };
+	const struct settings *settings = attempt->request->settings;
+	uint32_t values_max = (uint32_t)(settings->http.max_body_bytes / BYTES_PER_VALUE);
+	struct json_error error;
+
+	if (values_max < settings->http.max_json_values)
+		values_max = settings->http.max_json_values;
+	return json_parse_bounded(attempt->payload->json, attempt->collected.body, values_max, &error);
+}
+
 static int parse_body(struct attempt *attempt)
 {
-	struct json_error error;
 	int err;
 
 	if (!attempt->collected.body.size)
 		return -EPROTO;
-	err = json_parse(attempt->payload->json, attempt->collected.body, &error);
+	err = parse_bounded(attempt);
 	if (err == -EINVAL)
-		err = repair_body(attempt) < 0 ? -ENOMEM
-					       : json_parse(attempt->payload->json, attempt->collected.body, &error);
+		err = repair_body(attempt) < 0 ? -ENOMEM : parse_bounded(attempt);
 	return err && err != -ENOMEM ? -EPROTO : err;
 }
 
@@ -175,6 +240,25 @@ static int read_answer(struct attempt *attempt, struct reading *reading)
 	if (!attempt->translates)
 		return read_passing(attempt, &reading->figures);
 	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
+}
+
+void collect_read(struct attempt *attempt, struct reading *reading)
+{
+	reading->result = attempt->collected.before ? join_parts(attempt) : 0;
+	if (reading->result)
+		return;
+	if (attempt->head.status / 100 != 2) {
+		(void)parse_body(attempt); /* for its repairs: an error may quote half an emoji, and need not be JSON */
+		provider_error_read(attempt, &reading->error);
+		return;
+	}
+	reading->result = read_answer(attempt, reading);
+	if (reading->result)
+		return;
+	attempt->usage = reading->figures.usage;
+	attempt->output_bytes = reading->figures.output_bytes;
+	if (!attempt->usage.present)
+		attempt_estimate_prompt(attempt);
 }
 
 /* ---- writing ---- */
@@ -196,8 +280,6 @@ static int write_translated(struct attempt *attempt, const struct chat_answer *c
 
 	attempt_count_usage(attempt);
 	attempt_frame(attempt, summary, &frame);
-	if (large_answer_defer(attempt, chat, &frame, capacity))
-		return 0;
 	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
 		struct text body = arena_text(&attempt->request->arena, capacity);
 
@@ -236,14 +318,17 @@ static int write_edited(struct attempt *attempt, const struct api_answer *figure
 	return 0;
 }
 
-static int write_answer(struct attempt *attempt, const struct reading *reading, struct slice summary)
+void collect_write(struct attempt *attempt, struct reading *reading)
 {
 	if (attempt->payload->media.plain)
-		return set_answer(attempt, attempt->collected.body);
-	if (attempt->translates)
-		return write_translated(attempt, &reading->chat, summary);
-	return write_edited(attempt, &reading->figures, summary);
+		reading->result = set_answer(attempt, attempt->collected.body);
+	else if (attempt->translates)
+		reading->result = write_translated(attempt, &reading->chat, reading->summary);
+	else
+		reading->result = write_edited(attempt, &reading->figures, reading->summary);
 }
+
+/* ---- on the shard ---- */
 
 static void fail(struct attempt *attempt, int err)
 {
@@ -253,41 +338,29 @@ static void fail(struct attempt *attempt, int err)
 		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
 }
 
-static void serve(struct attempt *attempt, const struct reading *reading)
+bool collect_commit(struct attempt *attempt, struct reading *reading)
 {
-	struct slice summary;
-	int err;
-
-	attempt->usage = reading->figures.usage;
-	attempt->output_bytes = reading->figures.output_bytes;
+	if (reading->result < 0)
+		fail(attempt, reading->result);
+	if (reading->result)
+		return false;
+	if (attempt->head.status / 100 != 2) {
+		provider_error_take(attempt, &reading->error);
+		return false;
+	}
 	attempt_set_finish_reason(attempt, reading->figures.finish_reason);
 	attempt->answer.media_type =
 		attempt->payload->media.plain ? SLICE("text/plain; charset=utf-8") : SLICE("application/json");
 	if (!sink_commit(attempt))
-		return;
-	summary = sink_summary(attempt);
-	if (!summary.data)
-		return;
-	err = write_answer(attempt, reading, summary);
-	if (err)
-		fail(attempt, err);
-	else
-		attempt_serve(attempt);
+		return false;
+	reading->summary = sink_summary(attempt);
+	return reading->summary.data != NULL;
 }
 
-void collect_ended(struct attempt *attempt)
+void collect_serve(struct attempt *attempt, const struct reading *reading)
 {
-	struct reading reading;
-	int result;
-
-	if (attempt->head.status / 100 != 2) {
-		(void)parse_body(attempt); /* for its repairs: an error may quote half an emoji, and need not be JSON */
-		provider_error_in_body(attempt);
-		return;
-	}
-	result = read_answer(attempt, &reading);
-	if (result < 0)
-		fail(attempt, result);
-	else if (result == 0)
-		serve(attempt, &reading);
+	if (reading->result)
+		fail(attempt, reading->result);
+	else
+		attempt_serve(attempt);
 }

@@ -1,16 +1,18 @@
 /*
  * The parts of an attempt, for each other; each file calls only those listed before it. A part ends the attempt by
  * attempt_fail() or attempt_serve() and returns: attempt.c alone cleans up and tells the sink, when no part runs any
- * more.
+ * more. What is marked "either thread" may run on the offload thread (route/request/offload.h).
  */
 #ifndef ROUTE_ATTEMPT_INTERNAL_H
 #define ROUTE_ATTEMPT_INTERNAL_H
 
 #include "route/attempt/attempt.h"
+#include "route/dialects/dialect_errors.h"
 
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
 
 /* usage.c */
+void attempt_estimate_prompt(struct attempt *attempt); /* either thread */
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
 uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
@@ -41,8 +43,16 @@ bool deployment_learn_unsampled(struct attempt *attempt); /* false: it was known
 enum fleet_outcome deployment_outcome(const struct attempt *attempt);
 void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
 
-/* provider_error.c: both fail the attempt. */
-void provider_error_in_body(struct attempt *attempt);
+/* provider_error.c: the first runs on either thread, the others fail the attempt. */
+struct error_reading {
+	struct provider_error error;
+	unsigned means; /* as a status */
+	uint32_t usual_wait_s;
+	enum error_cause cause;
+};
+void provider_error_read(struct attempt *attempt, struct error_reading *reading);
+void provider_error_take(struct attempt *attempt, const struct error_reading *reading);
+void provider_error_in_body(struct attempt *attempt);                   /* both of these */
 void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */
 
 /* continuation.c */
@@ -58,12 +68,25 @@ bool vectors_need_encoding(struct attempt *attempt);
 size_t vectors_kept_bytes(const struct attempt *attempt);
 int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
 
-/* send.c: sets the head and the body of attempt->http. False: the attempt has failed. */
-bool send_write_request(struct attempt *attempt);
+/* send.c */
+int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */
+void send_fail(struct attempt *attempt, int err);
 
-/* collect.c: whole answers. */
+/* collect.c: whole answers. At its end one is read, committed, written and served. */
+struct reading {
+	int result; /* 0; 1: another batch is to be sent; -EPROTO; -ENODATA: the answer is empty; -ENOMEM */
+	struct api_answer figures;
+	struct chat_answer chat;    /* where a chat is translated */
+	struct error_reading error; /* instead, where the status is no success */
+	struct slice summary;
+};
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
-void collect_ended(struct attempt *attempt); /* if the attempt runs on, another batch is to be sent */
+size_t collect_bytes(const struct attempt *attempt); /* with earlier batches */
+bool collect_detach(struct attempt *attempt); /* from the connection's memory, before a wait; false: memory is out */
+void collect_read(struct attempt *attempt, struct reading *reading);   /* either thread */
+bool collect_commit(struct attempt *attempt, struct reading *reading); /* false: it has failed, or a batch is due */
+void collect_write(struct attempt *attempt, struct reading *reading);  /* either thread */
+void collect_serve(struct attempt *attempt, const struct reading *reading);
 
 /* binary.c: sound. */
 void binary_begin(struct attempt *attempt);
@@ -111,6 +134,6 @@ void events_body_ended(struct attempt *attempt);
 /* body.c: inflates the answer's body where need be, and hands it to one of the parts above. */
 bool body_begin(struct attempt *attempt); /* false: the attempt has failed */
 void body_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
-void body_ended(struct attempt *attempt);
+void body_ended(struct attempt *attempt); /* if the attempt runs on, its whole answer is to be read */
 
 #endif

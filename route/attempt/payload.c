@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "proto/json/json_arena.h"
 #include "route/attempt/form.h"
+#include "route/attempt/upload.h"
 #include "route/fleet/allowed.h"
 #include "route/kept/conversation.h"
 
@@ -172,6 +173,35 @@ int payload_view(struct payload *payload)
 		return 0;
 	return json_parse(payload->json, payload_document(payload), &error) || read_view(payload, &problem) ? -ENOMEM
 													    : 0;
+}
+
+static void use_parser(struct payload *payload, struct json_parser *parser)
+{
+	if (parser == payload->json)
+		return;
+	payload->json = parser;
+	payload->generation = UINT64_MAX;
+	if (payload->conversation)
+		payload->conversation->kept.scope.json = parser;
+}
+
+bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user)
+{
+	struct json_parser *parser = upload_is_open(payload->upload) ? NULL : request_open_parser(payload->request);
+
+	if (!parser)
+		return false;
+	use_parser(payload, parser);
+	request_offload(payload->request, work, done, user);
+	return true;
+}
+
+void payload_close_parser(struct payload *payload)
+{
+	if (payload->request->offloaded)
+		return;
+	use_parser(payload, payload->request->worker->json);
+	request_close_parser(payload->request);
 }
 
 static int read_chat(struct payload *payload)

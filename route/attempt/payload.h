@@ -9,7 +9,7 @@
 #define ROUTE_ATTEMPT_PAYLOAD_H
 
 #include "proto/openai/openai_media.h"
-#include "route/request/request.h"
+#include "route/request/offload.h"
 
 /* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
 struct payload_counts {
@@ -33,7 +33,7 @@ struct payload {
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */
 	struct conversation *conversation; /* NULL: it is no request of the Responses API */
-	struct large_answer *large_answer; /* that is being read or translated; NULL: none */
+	struct attempt *attempts;          /* that were started, the latest first */
 	struct chat *chat;                 /* NULL: nobody needed it so far */
 	bool chat_current;                 /* it was read from this view, and nobody has changed it */
 	int chat_error;
@@ -72,6 +72,15 @@ bool payload_read(struct payload *payload, struct api_error *refusal);
 
 /* Brings a payload that was read back into the view, if the view has gone to another document. 0; -ENOMEM. */
 int payload_view(struct payload *payload);
+
+/*
+ * As request_offload(), and `json` becomes the request's own parser. False: the caller does the work itself, since
+ * memory is out or the client still sends.
+ */
+bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user);
+
+/* Back to the shard's parser, unless the request is offloaded again. A view can be larger than its document. */
+void payload_close_parser(struct payload *payload);
 
 /* The view holds the payload. NULL: chat_error is -ENOMEM, or -EINVAL with `problem`. */
 const struct chat *payload_chat(struct payload *payload);

@@ -122,29 +122,40 @@ static enum failure_kind kind_of(enum error_cause cause, unsigned status)
 	}
 }
 
-void provider_error_in_body(struct attempt *attempt)
+void provider_error_read(struct attempt *attempt, struct error_reading *reading)
 {
-	struct failure *failure = &attempt->failure;
-	struct provider_error error;
-	uint32_t usual_wait_s;
-	enum error_cause cause;
-	unsigned means;
+	read_error(attempt, &reading->error);
+	reading->means = dialect_error_means(
+		attempt->candidate->dialect, attempt->head.status, &reading->error, &reading->usual_wait_s);
+	reading->cause = dialect_error_cause(reading->means, &reading->error);
+}
 
-	read_error(attempt, &error);
-	means = dialect_error_means(attempt->candidate->dialect, attempt->head.status, &error, &usual_wait_s);
-	cause = dialect_error_cause(means, &error);
-	attempt_fail(attempt, kind_of(cause, means), SLICE_NONE);
-	failure->all_models = cause == CAUSE_CREDENTIAL_LIMITED;
-	failure->upstream = quote_json(attempt, error.raw);
+void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
+{
+	const struct provider_error *error = &reading->error;
+	struct failure *failure = &attempt->failure;
+	unsigned means = reading->means;
+
+	attempt_fail(attempt, kind_of(reading->cause, means), SLICE_NONE);
+	failure->all_models = reading->cause == CAUSE_CREDENTIAL_LIMITED;
+	failure->upstream = quote_json(attempt, error->raw);
 	failure->retry_after_s = retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
 	if (!failure->retry_after_s)
-		failure->retry_after_s = error.retry_after_s ? error.retry_after_s : usual_wait_s;
+		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST)
-		take_refusal(attempt, &error, cause);
+		take_refusal(attempt, error, reading->cause);
 	else if (failure->kind == FAILURE_MODEL_GONE)
 		name_model(attempt);
 	else if (means == 404 || means == 405 || means / 100 == 3)
 		name_address(attempt);
+}
+
+void provider_error_in_body(struct attempt *attempt)
+{
+	struct error_reading reading;
+
+	provider_error_read(attempt, &reading);
+	provider_error_take(attempt, &reading);
 }
 
 /* What an error in a stream means, where its kind is told by name: Anthropic's and Bedrock's as its type,

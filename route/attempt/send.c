@@ -30,7 +30,7 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
-	if (deployment_is_unsampled(attempt)) {
+	if (attempt->unsampled) {
 		target.sampling = false;
 		target.one_limit_name |= target.max_completion_tokens;
 	}
@@ -171,7 +171,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 
 	/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
 	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
-		target->sampling = !deployment_is_unsampled(attempt) && dialect_samples(attempt->candidate->model);
+		target->sampling = !attempt->unsampled && dialect_samples(attempt->candidate->model);
 	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
 	err = fit_passing(&fit, payload->api, &payload->asked, edits);
 	if (err || !fit.chat || !fit.chat->dropped_count)
@@ -333,7 +333,7 @@ static int write_head(struct attempt *attempt)
 			payload->form ? form_content_type(payload->form, &request->arena) : SLICE("application/json"),
 		.body = attempt->body,
 		.body_count = attempt->http.body_count,
-		.wall_ns = shard_wall_ns(request->worker->shard),
+		.wall_ns = request->received_wall_ns + (attempt->started_ns - request->received_ns),
 		.traceparent = request_header(request, SLICE("traceparent")),
 		.tracestate = request_header(request, SLICE("tracestate")),
 	};
@@ -352,26 +352,26 @@ static int write_head(struct attempt *attempt)
 	return head.full ? -E2BIG : 0;
 }
 
-/* A request that the provider's dialect cannot express is refused in the provider's place. */
-static void refuse(struct attempt *attempt, const struct api_problem *problem)
-{
-	attempt_fail(attempt, FAILURE_REFUSED_REQUEST, problem->message);
-	attempt->failure.status = 400;
-	attempt->failure.code = problem->code;
-	attempt->failure.param = problem->param;
-}
-
-bool send_write_request(struct attempt *attempt)
+int send_write_request(struct attempt *attempt)
 {
 	int err;
 
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
 	err = attempt->model_json.data ? write_body(attempt) : -ENOMEM;
-	if (!err)
-		err = write_head(attempt);
-	if (err == -EINVAL)
-		refuse(attempt, &attempt->payload->problem);
-	else if (err)
+	return err ? err : write_head(attempt);
+}
+
+/* A request that the provider's dialect cannot express is refused in the provider's place. */
+void send_fail(struct attempt *attempt, int err)
+{
+	const struct api_problem *problem = &attempt->payload->problem;
+
+	if (err != -EINVAL) {
 		attempt_fail_memory(attempt);
-	return err == 0;
+		return;
+	}
+	attempt_fail(attempt, FAILURE_REFUSED_REQUEST, problem->message);
+	attempt->failure.status = 400;
+	attempt->failure.code = problem->code;
+	attempt->failure.param = problem->param;
 }

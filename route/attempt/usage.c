@@ -4,6 +4,12 @@
 #include "proto/chat/estimate.h"
 #include "route/attempt/media.h"
 
+void attempt_estimate_prompt(struct attempt *attempt)
+{
+	if (!attempt->prompt_estimate && !payload_is_media(attempt->payload))
+		attempt->prompt_estimate = estimate_request(attempt->payload->body);
+}
+
 void attempt_count_usage(struct attempt *attempt)
 {
 	struct usage *usage = &attempt->usage;
@@ -11,8 +17,7 @@ void attempt_count_usage(struct attempt *attempt)
 	if (payload_is_media(attempt->payload)) {
 		media_count_usage(attempt->payload, &attempt->media, &attempt->candidate->model->price, usage);
 	} else if (!usage->present) {
-		if (!attempt->prompt_estimate)
-			attempt->prompt_estimate = estimate_request(attempt->payload->body);
+		attempt_estimate_prompt(attempt);
 		*usage = (struct usage){.prompt_tokens = attempt->prompt_estimate,
 			.web_searches = usage->web_searches,
 			.tier = usage->tier,

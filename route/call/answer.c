@@ -1,10 +1,7 @@
 /* The steps that decide a call's outcome and make its answer ready, and the one that sends it behind the receipt. */
 #include "route/call/internal.h"
 
-#include "route/attempt/large_json.h"
-
 #include <assert.h>
-#include <errno.h>
 
 /* It was charged when its summary was written into it. */
 static bool prepare_whole(struct call *call, const struct attempt *attempt)
@@ -36,28 +33,13 @@ static bool prepare_stream_end(struct call *call, struct attempt *attempt)
 	return !end.full;
 }
 
-static void on_written(struct attempt *attempt)
-{
-	call_wake(attempt->options.user, CALL_SETTLE);
-}
-
 enum call_step step_settle(struct call *call)
 {
 	struct attempt *attempt = call->attempts.latest;
-	int err = large_answer_write(attempt, on_written);
 	bool ready;
 
 	assert(attempt->state == ATTEMPT_SERVED && !call->attempts.rival);
 	call->outcome = OUTCOME_SERVED;
-	if (err == -EINPROGRESS)
-		return CALL_WAIT;
-	if (call->request->status == STATUS_CLIENT_GONE) { /* during the translation; the whole answer is charged */
-		call->outcome = OUTCOME_ABANDONED;
-		return CALL_RECEIPT;
-	}
-	if (err)
-		return call_fail(call, failure_error(&(struct failure){
-					       .kind = err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY}));
 	ready = call->request->head_sent ? prepare_stream_end(call, attempt) : prepare_whole(call, attempt);
 	return ready ? CALL_NEXT : call_fail(call, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 }
@@ -95,7 +77,7 @@ static enum call_step count_refusal(struct call *call)
 enum call_step step_refuse(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN && !call->request->head_sent);
-	if (call->payload.body.size >= LARGE_JSON_BYTES && !call->limits.asked && !call->shadow &&
+	if (call->payload.body.size >= OFFLOAD_BYTES && !call->limits.asked && !call->shadow &&
 		call->error.status < 500)
 		return count_refusal(call);
 	call->outcome = OUTCOME_REFUSED;

@@ -69,6 +69,7 @@ static bool on_commit(struct attempt *attempt)
 		sticky_remember(call->request->snapshot->fleet->sticky, call->plan.conversation,
 			attempt->candidate->option->of->credential->number);
 	count_overhead(call, request_now_ns(call->request));
+	call->overhead_ns += attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
 	return attempt->state == ATTEMPT_STREAMING ? relay_commit(call, attempt) : true;
 }
 
@@ -188,8 +189,11 @@ static void launch_hedge(struct timer *timer)
 {
 	struct call *call = container_of(timer, struct call, attempts.hedge_timer);
 	struct attempt *first = call->attempts.latest, *second;
-	const struct candidate *candidate = hedge_candidate(call, first);
+	const struct candidate *candidate;
 
+	if (request_postpones(call->request, timer))
+		return;
+	candidate = hedge_candidate(call, first);
 	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (!candidate || !may_make_another(call))
 		return;
@@ -342,11 +346,11 @@ static enum call_step before_content(struct call *call, struct attempt *attempt)
 {
 	struct attempt *other;
 
-	if (attempt->failure.kind == FAILURE_REFUSED_REQUEST) { /* others would refuse it too */
+	if (attempt->failure.kind == FAILURE_REFUSED_REQUEST && !attempt->unwritten) { /* others would refuse it too */
 		keep_only(call, attempt);
 		return give_up(call);
 	}
-	limits_settle_credential(call, &(struct limit_use){.tokens = 0}); /* it counts as a request */
+	limits_settle_credential(call, &(struct limit_use){.undone = attempt->unwritten}); /* else a request */
 	other = end_race(call, attempt);
 	if (!other)
 		return CALL_ATTEMPT;

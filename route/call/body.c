@@ -1,7 +1,6 @@
-/* The bounds of bodies, and the steps that wait for a large one to be parsed: see body.h. */
+/* The bounds of bodies, and steps that wait for work on a large one: see body.h. */
 #include "route/call/internal.h"
 
-#include "route/attempt/large_json.h"
 #include "route/tenancy/lockout.h"
 
 enum { UNCOUNTED_BYTES = 32 * 1024 }; /* as much as a head may have: small calls pass while large ones are refused */
@@ -86,74 +85,37 @@ void body_uncount(struct call *call)
 	call->body.counted_bytes = 0;
 }
 
-/* ---- parsing ahead ---- */
+/* ---- large work ---- */
 
-static void drop_parsed(struct call_body *body)
-{
-	if (!body->large)
-		return;
-	large_json_drop(body->large);
-	body->large = NULL;
-	body->parsed = NULL;
-}
-
-static void on_parsed(void *user, struct large_json *large)
+static void run_work(void *user)
 {
 	struct call *call = user;
 
-	call->body.parsing = false;
-	call->body.large = large;
-	if (call_is_open(call))
-		call_wake(call, call->step);
+	call->body.result = call->body.work(call);
 }
 
-enum call_step body_parse_ahead(struct call *call)
+static enum call_step take_result(struct call *call)
 {
-	struct request *request = call->request;
-	struct slice document = call->payload.body;
-	struct call_body *body = &call->body;
+	const struct call_body *body = &call->body;
 
-	if (document.size < LARGE_JSON_BYTES || call->payload.api == API_TRANSCRIPTIONS)
-		return CALL_NEXT;
-	if (body->parsed == document.data)
-		return body->parsing ? CALL_WAIT : CALL_NEXT;
-	drop_parsed(body);
-	if (!body->block && !call->shadow)
-		body->block = http_take_body(request->http, &body->block_bytes);
-	if (!large_json_start(request, document, request->settings->http.max_json_values, on_parsed, call))
-		return call_refuse_memory(call);
-	body->parsed = document.data;
-	body->parsing = true;
-	return CALL_WAIT;
+	return body->result == CALL_NEXT && body->then ? body->then(call) : body->result;
 }
 
-enum call_step step_parse(struct call *call)
+/* The view of the payload stays for the first attempt. */
+static void finish_work(void *user)
 {
-	enum call_step next = body_parse_ahead(call);
+	struct call *call = user;
 
-	return next == CALL_NEXT ? step_read(call) : next;
+	if (call->step == call->body.step) /* else the client has left */
+		call_resume(call, take_result);
+	if (call->step > CALL_ATTEMPT)
+		payload_close_parser(&call->payload);
 }
 
-/* A view can be larger than its document, so it is not kept while a provider works. A retry has it made anew. */
-enum call_step step_parse_and_attempt(struct call *call)
+bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then)
 {
-	enum call_step next;
-
-	if (call->payload.body.size >= LARGE_JSON_BYTES && call_next_candidate(call)) {
-		next = body_parse_ahead(call);
-		if (next != CALL_NEXT)
-			return next == CALL_WAIT ? CALL_WAIT : CALL_FAIL; /* a stream's head may be out */
-	}
-	next = step_attempt(call);
-	if (next != CALL_WAIT)
-		drop_parsed(&call->body);
-	return next;
-}
-
-void body_free(struct call *call)
-{
-	body_uncount(call);
-	drop_parsed(&call->body);
-	if (call->body.block)
-		large_give(&call->request->worker->shard->arenas.large, call->body.block, call->body.block_bytes);
+	call->body.work = work;
+	call->body.then = then;
+	call->body.step = call->step;
+	return payload_offload(&call->payload, run_work, finish_work, call);
 }

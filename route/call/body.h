@@ -1,29 +1,55 @@
 /*
  * What a call's body may take of its shard. Its bytes count for the shard, the workspace and the client's address from
- * their arrival until they are parsed, and a large body is parsed on another thread.
+ * their arrival until they are parsed, and steps work on a large body on another thread.
  */
 #ifndef ROUTE_CALL_BODY_H
 #define ROUTE_CALL_BODY_H
 
-#include "core/slice.h"
 #include "route/call/steps.h"
+#include "route/money/budget_bound.h"
+#include "route/request/offload.h"
+
+/* What planning needs of a payload, and only a walk through all of it can tell: plan.c. */
+struct survey {
+	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
+	struct slice beginning; /* of the prompt */
+	const uint8_t *provider_ranks;
+	uint64_t conversation; /* as route/fleet/sticky.h has it; 0: a small payload, which is searched on demand */
+	bool sticky;
+};
 
 struct call_body {
 	uint64_t counted_bytes, address_id;
-	bool parsing;
-	const char *parsed; /* the document that `large` is for */
-	struct large_json *large;
-	void *block; /* the server's, taken over so that it outlives the client */
-	size_t block_bytes;
+	struct survey survey;
+	struct prompt_bound prompt; /* price.c */
+	/* Of call_offload(). */
+	call_step_function *work, *then;
+	enum call_step step, result;
 };
 
 /* So many bytes of the body are there. CALL_NEXT, or CALL_REFUSE. */
 enum call_step body_count(struct call *call, size_t bytes);
 void body_uncount(struct call *call);
 
-/* CALL_NEXT: the payload is small, or parsed ahead. CALL_WAIT: the current step will be woken. CALL_REFUSE. */
-enum call_step body_parse_ahead(struct call *call);
+/* The work of two steps, which explain.c does too: read.c, plan.c. plan_candidates() follows them. */
+call_step_function call_read, plan_survey;
 
-void body_free(struct call *call);
+bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then);
+
+/*
+ * For a step to return. work() handles so many bytes, and runs on the offload thread if they are many, under the rules
+ * of route/request/offload.h. The view may hold another document there. Its result is the step's; but after CALL_NEXT,
+ * then() decides on the shard, unless it is NULL.
+ */
+static inline enum call_step call_offload(
+	struct call *call, size_t bytes, call_step_function *work, call_step_function *then)
+{
+	enum call_step next;
+
+	if (bytes >= OFFLOAD_BYTES && call_start_offload(call, work, then))
+		return CALL_WAIT;
+	next = work(call);
+	return next == CALL_NEXT && then ? then(call) : next;
+}
 
 #endif

@@ -17,7 +17,7 @@ static void drive(struct call *call, call_step_function *function)
 			return;
 		function = rows[step].run;
 	}
-	assert(rows[step].resume);
+	assert(rows[step].resume || call->request->offloaded);
 	call->waiting = true;
 }
 
@@ -42,9 +42,15 @@ bool call_wake(struct call *call, enum call_step step)
 	return true;
 }
 
+void call_resume(struct call *call, call_step_function *function)
+{
+	assert(call->waiting);
+	drive(call, function);
+}
+
 void call_interrupt(struct call *call, enum call_step way_out)
 {
-	assert(call->waiting && call_is_open(call));
+	assert(call->waiting && call_is_open(call) && !call->request->offloaded);
 	assert(way_out == CALL_REFUSE || way_out == CALL_ABANDON || way_out == CALL_CUT);
 	enter(call, way_out);
 }
@@ -94,7 +100,7 @@ void call_free(struct request *request)
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
 	list_remove(&call->link);
-	body_free(call);
+	body_uncount(call);
 	spares_give(&call->shard->spare_calls, call);
 	request->handler = NULL;
 }

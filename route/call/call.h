@@ -150,6 +150,7 @@ void call_start(struct call *call, enum call_step first);
 
 /* What `step` waited for has happened. False: the call does not wait there any more. */
 bool call_wake(struct call *call, enum call_step step);
+void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
 
 /* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
 void call_interrupt(struct call *call, enum call_step way_out);

@@ -86,43 +86,62 @@ static void wake_endpoint(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_ENDPOINT);
 }
 
+static bool has_session(const struct call *call)
+{
+	return call->endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
+							     kept_allows_conversations(call->request->workspace));
+}
+
+/* The view may have gone to other documents meanwhile. */
+static enum call_step write_session_request(struct call *call)
+{
+	struct endpoint_call input;
+
+	return read_input(call, &input) == CALL_NEXT ? write_request(call, &input) : CALL_REFUSE;
+}
+
+static enum call_step continue_session(struct call *call)
+{
+	return call_offload(call, call->payload.body.size + call->session->history.size, write_session_request, NULL);
+}
+
 static enum call_step open_session(struct call *call)
 {
 	struct request *request = call->request;
 	struct slice id = request_header(request, SLICE("x-session-id"));
+	enum call_step next;
 
-	if (!call->endpoint->settings->sessions || (!id.data && !kept_allows_conversations(request->workspace)))
-		return CALL_NEXT;
 	call->session = arena_alloc(&request->arena, sizeof(*call->session));
 	if (!call->session)
 		return call_refuse_memory(call);
 	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = call->endpoint};
-	return step_after_kept(session_open(call->session, id, wake_endpoint, &call->error));
+	next = step_after_kept(session_open(call->session, id, wake_endpoint, &call->error));
+	return next == CALL_NEXT ? continue_session(call) : next;
+}
+
+/* The request of a session is written once that is open. */
+static enum call_step take_input(struct call *call)
+{
+	struct endpoint_call input;
+	enum call_step next = read_input(call, &input);
+
+	if (next == CALL_NEXT)
+		next = endpoint_check_input(call, input.input);
+	return next == CALL_NEXT && !has_session(call) ? write_request(call, &input) : next;
 }
 
 enum call_step step_endpoint(struct call *call)
 {
-	struct endpoint_call input;
-	enum call_step next;
-
 	if (!call->endpoint)
 		return CALL_NEXT;
-	next = read_input(call, &input);
-	if (next == CALL_NEXT)
-		next = endpoint_check_input(call, input.input);
-	if (next == CALL_NEXT)
-		next = open_session(call);
-	return next == CALL_NEXT ? write_request(call, &input) : next;
+	return call_offload(call, call->payload.body.size, take_input, has_session(call) ? open_session : NULL);
 }
 
-/* The view has gone to other documents meanwhile. */
 enum call_step step_session_found(struct call *call)
 {
-	struct endpoint_call input;
-
 	if (session_take_history(call->session, &call->error) == KEPT_REFUSED)
 		return CALL_REFUSE;
-	return read_input(call, &input) == CALL_NEXT ? write_request(call, &input) : CALL_REFUSE;
+	return continue_session(call);
 }
 
 /* ---- tokens of one request ---- */

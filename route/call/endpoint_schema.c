@@ -94,16 +94,12 @@ static bool is_valid(struct call *call, struct slice output, struct violation *v
 	return false;
 }
 
-/* A stream has reached the client by now, and is not checked. */
-enum call_step step_check_output(struct call *call)
+static enum call_step check_outputs(struct call *call)
 {
 	struct slice outputs[CHAT_CHOICES_MAX];
 	struct violation violation;
-	int count;
+	int count = copy_outputs(call, outputs);
 
-	if (!call->endpoint || !call->endpoint->output_schema || call->payload.stream)
-		return CALL_NEXT;
-	count = copy_outputs(call, outputs);
 	if (count < 0)
 		return call_fail(call, api_error_no_memory());
 	for (int i = 0; i < count; i++)
@@ -112,6 +108,14 @@ enum call_step step_check_output(struct call *call)
 				call, error_of(call, &violation, SLICE("output"),
 					      SLICE("The model's answer is not as this endpoint's schema says")));
 	return CALL_NEXT;
+}
+
+/* A stream has reached the client by now, and is not checked. */
+enum call_step step_check_output(struct call *call)
+{
+	if (!call->endpoint || !call->endpoint->output_schema || call->payload.stream)
+		return CALL_NEXT;
+	return call_offload(call, iovec_bytes(call->response.body, call->response.body_count), check_outputs, NULL);
 }
 
 /* The schema is sent where a provider of the model takes one; `auto` then chooses among those that do. */

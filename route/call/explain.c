@@ -97,6 +97,25 @@ static void print_explanation(const struct request *request, struct text *json)
 	text_literal(json, "}\n");
 }
 
+static void survey(void *user)
+{
+	struct call *call = user;
+
+	call->body.result = call_read(call) == CALL_NEXT ? plan_survey(call) : CALL_REFUSE;
+}
+
+static void answer(void *user)
+{
+	struct call *call = user;
+	struct request *request = call->request;
+
+	if (call->body.result == CALL_NEXT && plan_candidates(call) == CALL_NEXT)
+		request_answer_printed(request, MEDIA_JSON, print_explanation);
+	else
+		request_refuse(request, &call->error);
+	call_free(request);
+}
+
 void call_explain(struct request *request, enum api api)
 {
 	struct call *call = call_make(request, api);
@@ -106,9 +125,8 @@ void call_explain(struct request *request, enum api api)
 		return;
 	}
 	call->payload.body = request->http->body;
-	if (step_read(call) == CALL_NEXT && plan_candidates(call) == CALL_NEXT)
-		request_answer_printed(request, MEDIA_JSON, print_explanation);
-	else
-		request_refuse(request, &call->error);
-	call_free(request);
+	if (call->payload.body.size >= OFFLOAD_BYTES && payload_offload(&call->payload, survey, answer, call))
+		return;
+	survey(call);
+	answer(call);
 }

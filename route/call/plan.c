@@ -42,7 +42,7 @@ static unsigned place_in(const struct json_parser *json, json_ref list, const ch
 }
 
 /* The preferred ones in their order, then all others; those that hints or settings exclude not at all. */
-static enum call_step rank_providers(struct call *call, struct plan_request *wanted)
+static enum call_step rank_providers(struct call *call)
 {
 	const struct settings *settings = call->request->settings;
 	const struct json_parser *json = call->payload.json;
@@ -70,7 +70,7 @@ static enum call_step rank_providers(struct call *call, struct plan_request *wan
 			!key_allows_provider(call->request->workspace, call->request->key, name))
 			ranks[i] = PLAN_PROVIDER_EXCLUDED;
 	}
-	wanted->provider_ranks = ranks;
+	call->body.survey.provider_ranks = ranks;
 	return CALL_NEXT;
 }
 
@@ -164,11 +164,6 @@ static bool can_serve(struct payload *payload, const struct candidate *candidate
 		       &payload->problem) == 0;
 }
 
-struct judging {
-	struct call *call;
-	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
-};
-
 static struct slice find_reference(const struct call *call)
 {
 	const struct payload *payload = &call->payload;
@@ -198,16 +193,26 @@ static bool is_shared(const struct request *request, const struct candidate *can
 
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
-	const struct judging *judging = context;
-	struct call *call = judging->call;
+	struct call *call = context;
+	struct slice reference = call->body.survey.reference;
 
 	choose_dialect(&call->payload, candidate);
 	if (!can_serve(&call->payload, candidate))
 		return VERDICT_NO_CAPABILITY;
-	if (!judging->reference.data || !is_shared(call->request, candidate))
+	if (!reference.data || !is_shared(call->request, candidate))
 		return VERDICT_CHOSEN;
-	call->plan.refused_reference = judging->reference;
+	call->plan.refused_reference = reference;
 	return VERDICT_NOT_ALLOWED;
+}
+
+static uint64_t conversation_of(const struct call *call)
+{
+	return sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id);
+}
+
+static bool is_sticky(const struct payload *payload)
+{
+	return sticky_is_needed(payload->json, payload_messages(payload));
 }
 
 /* Self-hosted replicas have an affinity of their own, which also bounds their load. */
@@ -217,16 +222,15 @@ static void stay_with_credential(struct call *call, const struct plan_request *w
 	const struct payload *payload = &call->payload;
 	struct plan *plan = &call->plan;
 	unsigned model = fleet_model_index(view, plan->candidates[0].model);
-	json_ref messages;
+	const struct survey *survey = &call->body.survey;
 	uint32_t credential;
 
 	if (view->first_option[model + 1] - view->first_option[model] < 2 || !payload_is_chat(payload) ||
 		plan->candidates[0].option->filled_first || call->shadow)
 		return;
-	messages = payload_messages(payload);
-	plan->conversation = sticky_conversation(payload->json, messages, call->request->key->id);
+	plan->conversation = survey->conversation ? survey->conversation : conversation_of(call);
 	credential = sticky_recall(view->sticky, plan->conversation);
-	if (credential && sticky_is_needed(payload->json, messages))
+	if (credential && (survey->conversation ? survey->sticky : is_sticky(payload)))
 		plan_stay(plan, wanted, credential);
 }
 
@@ -265,11 +269,28 @@ static struct slice prompt_beginning(const struct payload *payload)
 	return slice_of(raw.data, raw.size < AFFINITY_PROMPT_BYTES ? raw.size : AFFINITY_PROMPT_BYTES);
 }
 
+/* Of a large chat, everything that a candidate might ask for is worked out beforehand. */
+enum call_step plan_survey(struct call *call)
+{
+	struct payload *payload = &call->payload;
+	struct survey *survey = &call->body.survey;
+
+	plan_begin(&call->plan);
+	if (payload_view(payload) < 0)
+		return call_refuse_memory(call);
+	*survey = (struct survey){.reference = find_reference(call), .beginning = prompt_beginning(payload)};
+	if (call->request->offloaded && payload_is_chat(payload)) {
+		(void)payload_chat(payload);
+		survey->conversation = conversation_of(call);
+		survey->sticky = is_sticky(payload);
+	}
+	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;
+}
+
 enum call_step plan_candidates(struct call *call)
 {
 	const struct request *request = call->request;
 	struct shard *shard = request->worker->shard;
-	struct judging judging = {call, find_reference(call)};
 	struct plan_request wanted = {
 		.view = request->snapshot->fleet,
 		.shard = shard->index,
@@ -280,17 +301,13 @@ enum call_step plan_candidates(struct call *call)
 		.tokens = payload_tokens_by_size(&call->payload),
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
-		.conversation = prompt_beginning(&call->payload),
+		.conversation = call->body.survey.beginning,
+		.provider_ranks = call->body.survey.provider_ranks,
 		.judge = judge,
-		.context = &judging,
+		.context = call,
 	};
-	enum call_step next = rank_providers(call, &wanted);
+	enum call_step next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
 
-	plan_begin(&call->plan);
-	if (next == CALL_NEXT)
-		next = choice_make(call);
-	if (next == CALL_NEXT)
-		next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
 	if (next != CALL_NEXT)
 		return next;
 	if (call->plan.candidate_count)
@@ -304,11 +321,13 @@ enum call_step plan_candidates(struct call *call)
 /* ---- the step ---- */
 
 /* count_tokens for a model whose provider has no such call: the estimate that limits use, marked as one. */
-static enum call_step answer_estimate(struct call *call)
+static enum call_step write_estimate(struct call *call)
 {
 	enum { BODY_BYTES = 256 };
 	struct text body = arena_text(&call->request->arena, BODY_BYTES);
 
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(call);
 	text_literal(&body, "{\"input_tokens\":");
 	text_u64(&body, payload_prompt_tokens(&call->payload));
 	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
@@ -318,6 +337,11 @@ static enum call_step answer_estimate(struct call *call)
 		return call_refuse_memory(call);
 	response_init(&call->response, call->request, 200, MEDIA_JSON);
 	response_set_body(&call->response, call->request, text_slice(&body));
+	return CALL_NEXT;
+}
+
+static enum call_step send_estimate(struct call *call)
+{
 	call->outcome = OUTCOME_ESTIMATED;
 	return CALL_RECEIPT;
 }
@@ -335,7 +359,7 @@ static enum call_step pass_or_gather(struct call *call)
 	return CALL_RECEIVE;
 }
 
-enum call_step step_plan(struct call *call)
+static enum call_step make_plan(struct call *call)
 {
 	const struct plan *plan = &call->plan;
 
@@ -348,6 +372,11 @@ enum call_step step_plan(struct call *call)
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
 	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
-		return answer_estimate(call);
+		return call_offload(call, call->payload.body.size, write_estimate, send_estimate);
 	return plan_refuse_empty(call);
+}
+
+enum call_step step_plan(struct call *call)
+{
+	return call_offload(call, call->payload.body.size, plan_survey, make_plan);
 }

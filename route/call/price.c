@@ -132,9 +132,8 @@ bool price_is_hosted(const struct call *call, const struct candidate *candidate)
 	return candidate->model->hosted && call->limits.key.subject->has_balance;
 }
 
+/* Of the candidates that are skipped. */
 struct pricing {
-	struct prompt_bound prompt;
-	/* Of the candidates that are skipped. */
 	bool unbounded;
 	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
 };
@@ -151,7 +150,8 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		return VERDICT_CHOSEN;
 	if (!model->price.known)
 		return VERDICT_PRICE_UNKNOWN;
-	if (!prompt_bound_tokens(&pricing->prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
+	if (!prompt_bound_tokens(
+		    &call->body.prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}
@@ -171,11 +171,11 @@ static enum call_step refuse_all(struct call *call, const struct pricing *pricin
 	if (pricing->least_nusd != INT64_MAX)
 		return limit_refuse_per_request(call, pricing->least_nusd);
 	if (pricing->unbounded)
-		return call_refuse(
-			call, api_error_of(400, SLICE("unbounded_input"),
-				      SLICE("This API key has a budget, and nothing tells how much input this field "
-					    "brings. Send the content itself, or use a key without a budget."),
-				      pricing->prompt.unbounded.data ? pricing->prompt.unbounded : SLICE("messages")));
+		return call_refuse(call,
+			api_error_of(400, SLICE("unbounded_input"),
+				SLICE("This API key has a budget, and nothing tells how much input this field "
+				      "brings. Send the content itself, or use a key without a budget."),
+				call->body.prompt.unbounded.data ? call->body.prompt.unbounded : SLICE("messages")));
 	return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
 					 SLICE("This API key has a budget, and this model has no price. Use another "
 					       "model, or tell the gateway's operator."),
@@ -209,7 +209,6 @@ static enum call_step price_candidates(struct call *call)
 	struct plan *plan = &call->plan;
 	unsigned kept = 0;
 
-	bound_payload(call, &pricing.prompt);
 	for (unsigned i = 0; i < plan->candidate_count; i++) {
 		enum receipt_verdict verdict = price_candidate(call, &pricing, &plan->candidates[i]);
 
@@ -250,6 +249,24 @@ static void count_tokens(struct call *call)
 	limits->output_guessed = limits->output_tokens == 0;
 }
 
+/* ---- the step ---- */
+
+static bool counts_money(const struct call *call)
+{
+	return call->limits.key.subject->has_budget || limits_count_balance(call);
+}
+
+static enum call_step measure_payload(struct call *call)
+{
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(call);
+	if (any_limit_counts_tokens(call))
+		count_tokens(call);
+	if (counts_money(call))
+		bound_payload(call, &call->body.prompt);
+	return CALL_NEXT;
+}
+
 enum call_step step_price(struct call *call)
 {
 	const struct limit_subject *subject = with_endpoint(call, call_key_subject(call));
@@ -260,7 +277,8 @@ enum call_step step_price(struct call *call)
 		return call_refuse_memory(call);
 	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
 	call->limits.key.ask = (struct limit_ask){0};
-	if (any_limit_counts_tokens(call))
-		count_tokens(call);
-	return subject->has_budget || limits_count_balance(call) ? price_candidates(call) : CALL_NEXT;
+	if (!any_limit_counts_tokens(call) && !counts_money(call))
+		return CALL_NEXT;
+	return call_offload(
+		call, call->payload.body.size, measure_payload, counts_money(call) ? price_candidates : NULL);
 }

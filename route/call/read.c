@@ -41,7 +41,7 @@ enum call_step step_received(struct call *call)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
 				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
-	return call->endpoint ? body_parse_ahead(call) : CALL_NEXT;
+	return CALL_NEXT;
 }
 
 static bool read_form(struct call *call)
@@ -54,9 +54,8 @@ static bool read_form(struct call *call)
 	return payload->form != NULL;
 }
 
-enum call_step step_read(struct call *call)
+enum call_step call_read(struct call *call)
 {
-	body_uncount(call);
 	if (call->payload.api == API_TRANSCRIPTIONS && !read_form(call))
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &call->error))
@@ -66,4 +65,15 @@ enum call_step step_read(struct call *call)
 	if (!call->model_name.data)
 		return call_refuse_memory(call);
 	return call->endpoint ? endpoint_bound_tokens(call) : CALL_NEXT;
+}
+
+static enum call_step uncount(struct call *call)
+{
+	body_uncount(call);
+	return CALL_NEXT;
+}
+
+enum call_step step_read(struct call *call)
+{
+	return call_offload(call, call->payload.body.size, call_read, uncount);
 }

@@ -81,6 +81,8 @@ static void keep_alive(struct timer *timer)
 	struct call *call = container_of(timer, struct call, relay.keepalive_timer);
 	uint64_t period_ns = call->request->settings->http.keepalive_ns;
 
+	if (request_postpones(call->request, timer))
+		return;
 	if (!call->payload.stream) /* a transcription has come whole after all */
 		return;
 	if (call->relay.last_write_ns + period_ns <= request_now_ns(call->request)) {

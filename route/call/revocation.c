@@ -73,7 +73,9 @@ static void check_calls(struct timer *timer)
 	for (struct list *link = calls->next; link != calls; link = link->next) {
 		struct call *call = container_of(link, struct call, link);
 
-		if (can_be_cut(call))
+		if (call->request->offloaded)
+			check_within(call->shard, CHECK_DELAY_NS);
+		else if (can_be_cut(call))
 			check_call(call);
 	}
 }

@@ -17,8 +17,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_CLAIM] = {step_claim, step_claimed, TO(REFUSE) | TO(RECEIPT)},
 	/* An endpoint's input and session become a chat request. */
 	[CALL_ENDPOINT] = {step_endpoint, step_session_found, TO(REFUSE)},
-	/* A large body is parsed on another thread first. */
-	[CALL_READ] = {step_parse, step_read, TO(REFUSE)},
+	[CALL_READ] = {step_read, NULL, TO(REFUSE)},
 	/* What a request of the Responses API refers to is put in, and the request is read again. */
 	[CALL_RECALL] = {step_recall, step_recalled, TO(REFUSE) | TO(READ)},
 
@@ -33,11 +32,11 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
 	/* The next candidate that has time, money and room at its credential is called. */
-	[CALL_ATTEMPT] = {step_parse_and_attempt, step_parse_and_attempt, TO(REFUSE) | TO(FAIL)},
+	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL)},
 	/* The cost is final. The answer, or a stream's end, is made ready and held. */
-	[CALL_SETTLE] = {step_settle, step_settle, TO(FAIL) | TO(RECEIPT)},
+	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 
 	/* The place of guardrails on the way out, and behind them of storing into the cache. */

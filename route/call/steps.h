@@ -46,7 +46,7 @@ typedef enum call_step call_step_function(struct call *call);
 
 struct call_step_row {
 	call_step_function *run;
-	call_step_function *resume; /* NULL: it never waits */
+	call_step_function *resume; /* NULL: it waits only in call_offload() */
 	uint64_t jumps;             /* 1 << enum call_step: where it may go besides the row below */
 };
 
@@ -54,7 +54,6 @@ extern const struct call_step_row call_steps[CALL_DONE];
 
 call_step_function step_wait, step_go_on;                                                      /* call.c */
 call_step_function step_authenticate, step_received, step_read;                                /* read.c */
-call_step_function step_parse, step_parse_and_attempt;                                         /* body.c */
 call_step_function step_user, step_user_found;                                                 /* user.c */
 call_step_function step_cut;                                                                   /* revocation.c */
 call_step_function step_claim, step_claimed, step_recall, step_recalled;                       /* keep.c */

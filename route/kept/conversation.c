@@ -8,20 +8,24 @@
 
 enum { LOOKUPS_MAX = 64, ITEMS_MAX = 256, TTL_DEFAULT_S = 86400 };
 
-static enum kept_progress ask(
-	struct conversation *conversation, struct slice id, kept_done *done, struct api_error *refusal)
+static enum kept_progress want(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
 	if (!id.data || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
 		return kept_refuse(refusal, api_error_no_memory());
+	conversation->wants_row = true;
+	return KEPT_READY;
+}
+
+void conversation_ask(struct conversation *conversation, kept_done *done)
+{
+	conversation->wants_row = false;
 	if (conversation->lookups)
 		kept_get(&conversation->kept, done);
 	else
 		kept_get_chain(&conversation->kept, done);
-	return KEPT_WAITING;
 }
 
-static enum kept_progress ask_previous(
-	struct conversation *conversation, struct slice id, kept_done *done, struct api_error *refusal)
+static enum kept_progress want_previous(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 
@@ -35,11 +39,11 @@ static enum kept_progress ask_previous(
 	conversation->previous_json = arena_quote(scope->arena, id);
 	if (!conversation->previous_json.data)
 		return kept_refuse(refusal, api_error_no_memory());
-	return ask(conversation, conversation->previous_id, done, refusal);
+	return want(conversation, conversation->previous_id, refusal);
 }
 
 /* A reference that is not looked up here stays in the request: the provider, or the translation, judges it. */
-static enum kept_progress ask_items(struct conversation *conversation, kept_done *done, struct api_error *refusal)
+static enum kept_progress want_items(struct conversation *conversation, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 	struct slice prefix = SLICE("resp_"), referred = responses_referred(scope->json);
@@ -51,10 +55,10 @@ static enum kept_progress ask_items(struct conversation *conversation, kept_done
 	id = arena_text(scope->arena, prefix.size + referred.size);
 	text_add(&id, prefix);
 	text_add(&id, referred);
-	return ask(conversation, text_or(&id, SLICE_NONE), done, refusal);
+	return want(conversation, text_or(&id, SLICE_NONE), refusal);
 }
 
-enum kept_progress conversation_recall(struct conversation *conversation, kept_done *done, struct api_error *refusal)
+enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 	struct responses_conversation asked;
@@ -69,8 +73,8 @@ enum kept_progress conversation_recall(struct conversation *conversation, kept_d
 						    SLICE("The gateway cannot keep conversations at the moment. Send "
 							  "'store' as false to do without.")));
 	if (asked.previous_id.data)
-		return ask_previous(conversation, asked.previous_id, done, refusal);
-	return ask_items(conversation, done, refusal);
+		return want_previous(conversation, asked.previous_id, refusal);
+	return want_items(conversation, refusal);
 }
 
 static struct slice without_brackets(struct slice list)
@@ -78,37 +82,55 @@ static struct slice without_brackets(struct slice list)
 	return slice_of(list.data + 1, list.size - 2);
 }
 
-/* All that was said up to the row, which the view holds; and the link by which the next row inherits most of it. */
+/* The items of the row, which the view holds; and the link by which the next row inherits its input. */
 static int read_history(struct conversation *conversation, struct text *items)
 {
 	const struct kept *kept = &conversation->kept;
 	const struct json_parser *json = kept->scope.json;
 	json_ref list = json_member(json, 0, SLICE("input"));
 	struct slice input;
-	int err;
+	int err = responses_read_kept(json, items);
 
-	if (kept->inherited.size) /* without its last comma */
-		text_add(items, slice_of(kept->inherited.data, kept->inherited.size - 1));
-	err = responses_read_kept(json, items);
 	if (err || items->full)
 		return err;
 	input = without_brackets(json_raw(json, list));
 	if (json_count(json, list) == 0)
 		return 0;
-	conversation->history = slice_of(items->data, kept->inherited.size + input.size);
 	conversation->link = (struct vault_link){conversation->previous_id, kept->serial,
 		(uint32_t)(input.data - kept->found.data), (uint32_t)input.size};
 	return 0;
 }
 
+/* The edited body, with what the row inherits at the beginning of `input`. That is most of it, and is copied once. */
+static struct slice join_history(
+	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice input)
+{
+	const struct kept *kept = &conversation->kept;
+	struct iovec pieces[JSON_PIECES_MAX + 2];
+	size_t size;
+	unsigned count = json_edited(edits, body, pieces, &size), at = 0;
+	struct slice joined;
+
+	while (pieces[at].iov_base != input.data)
+		at++;
+	memmove(pieces + at + 2, pieces + at, (count - at) * sizeof(pieces[0]));
+	pieces[at].iov_len = strlen("[");
+	pieces[at + 1] = iovec_of(kept->inherited);
+	pieces[at + 2] = iovec_of(slice_after(input, strlen("[")));
+	joined = arena_join_padded(kept->scope.arena, pieces, count + 2);
+	if (joined.data)
+		conversation->history = slice_of(
+			joined.data + iovec_bytes(pieces, at + 1), kept->inherited.size + conversation->link.size);
+	return joined;
+}
+
 /* Puts the earlier turns in front of the request's input. The view holds the row. */
-static int edit_previous(struct conversation *conversation, struct slice body, struct json_edits *edits)
+static int merge_previous(
+	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice *merged)
 {
 	const struct kept *kept = &conversation->kept;
 	struct json_parser *json = kept->scope.json;
-	struct text items = arena_text(
-			    kept->scope.arena, kept->inherited.size + kept->found.size + RESPONSES_KEPT_FRAME_BYTES),
-		    input;
+	struct text items = arena_text(kept->scope.arena, kept->found.size + RESPONSES_KEPT_FRAME_BYTES), input;
 	struct responses_conversation asked;
 	struct api_problem problem;
 	struct json_error error;
@@ -124,11 +146,14 @@ static int edit_previous(struct conversation *conversation, struct slice body, s
 	if (input.full)
 		return -ENOMEM;
 	responses_continue(json, &asked, text_slice(&items), &input, edits);
-	return items.full || input.full ? -ENOMEM : 0;
+	if (items.full || input.full)
+		return -ENOMEM;
+	*merged = join_history(conversation, body, edits, text_slice(&input));
+	return 0;
 }
 
 /* Puts a response's items in the places that refer to them. The view holds the row. */
-static int edit_items(const struct kept *kept, struct slice body, struct json_edits *edits)
+static int merge_items(const struct kept *kept, struct slice body, struct json_edits *edits, struct slice *merged)
 {
 	struct json_parser *json = kept->scope.json;
 	struct responses_kept_item *items = arena_alloc(kept->scope.arena, ITEMS_MAX * sizeof(*items));
@@ -149,7 +174,10 @@ static int edit_items(const struct kept *kept, struct slice body, struct json_ed
 	if (!responses_write_referred(json, items, count, &input))
 		return -ENOENT;
 	json_replace(edits, json, json_member(json, 0, SLICE("input")), text_slice(&input));
-	return input.full ? -ENOMEM : 0;
+	if (input.full)
+		return -ENOMEM;
+	*merged = json_edited_copy(edits, body, kept->scope.arena);
+	return 0;
 }
 
 static struct api_error error_of(const struct conversation *conversation, int err)
@@ -174,18 +202,17 @@ enum kept_progress conversation_merge(struct conversation *conversation, struct 
 	const struct kept *kept = &conversation->kept;
 	struct json_edits edits;
 	struct json_error error;
-	struct slice merged;
+	struct slice merged = SLICE_NONE;
 	int err = kept->result;
 
 	json_edits_init(&edits);
 	if (!err)
 		err = json_parse(kept->scope.json, kept->found, &error);
 	if (!err)
-		err = conversation->lookups ? edit_items(kept, *body, &edits)
-					    : edit_previous(conversation, *body, &edits);
+		err = conversation->lookups ? merge_items(kept, *body, &edits, &merged)
+					    : merge_previous(conversation, *body, &edits, &merged);
 	if (err)
 		return kept_refuse(refusal, error_of(conversation, err));
-	merged = json_edited_copy(&edits, *body, kept->scope.arena);
 	if (!merged.data)
 		return kept_refuse(refusal, api_error_no_memory());
 	*body = merged;
@@ -214,7 +241,9 @@ static struct slice new_input(const struct conversation *conversation)
 		return SLICE_NONE;
 	items = slice_after(conversation->input, 1);
 	rest = slice_after(items, conversation->history.size);
-	if (!slice_starts_with(items, conversation->history) || !slice_starts_with(rest, SLICE(",")))
+	if (items.data != conversation->history.data && !slice_starts_with(items, conversation->history))
+		return SLICE_NONE;
+	if (!slice_starts_with(rest, SLICE(",")))
 		return SLICE_NONE;
 	list = arena_text(conversation->kept.scope.arena, rest.size);
 	text_char(&list, '[');
@@ -222,38 +251,40 @@ static struct slice new_input(const struct conversation *conversation)
 	return text_or(&list, SLICE_NONE);
 }
 
-static int put_row(struct conversation *conversation, struct slice input, struct vault_link link, kept_done *done)
+static int write_row(struct conversation *conversation, struct slice input)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
-	uint32_t ttl_s = scope->workspace ? scope->workspace->responses_ttl_s : TTL_DEFAULT_S;
-	struct text row = arena_text(scope->arena, input.size + conversation->answer.size + RESPONSES_KEPT_FRAME_BYTES);
+	struct text row = arena_text(
+		conversation->kept.scope.arena, input.size + conversation->answer.size + RESPONSES_KEPT_FRAME_BYTES);
 
 	if (!row.full)
 		responses_write_kept(input, conversation->answer, &row);
-	if (row.full)
-		return -ENOMEM;
-	kept_put_linked(&conversation->kept, text_slice(&row), ttl_s, link, done);
-	return 1;
+	conversation->row = text_slice(&row);
+	return row.full ? -ENOMEM : 0;
 }
 
-static int put_whole(struct conversation *conversation)
+int conversation_write_whole(struct conversation *conversation)
 {
-	return put_row(conversation, conversation->input, (struct vault_link){.parent_serial = 0}, conversation->done);
+	conversation->link = (struct vault_link){.parent_serial = 0};
+	return write_row(conversation, conversation->input);
 }
 
-/* The turn before may have gone meanwhile; or the chain is beyond a quota, which one row without its answers may fit.
- */
-static void linked_row_kept(struct kept *kept)
+/* The turn before may have gone meanwhile; or the chain is beyond a quota, which a row without its answers may fit. */
+bool conversation_needs_whole(const struct conversation *conversation)
 {
-	struct conversation *conversation = container_of(kept, struct conversation, kept);
-	bool unlinked = kept->result == -ESTALE || kept->result == -EDQUOT;
+	int result = conversation->kept.result;
 
-	if (unlinked && put_whole(conversation) > 0)
-		return;
-	conversation->done(kept);
+	return conversation->link.parent_serial && (result == -ESTALE || result == -EDQUOT);
 }
 
-static int keep(struct conversation *conversation, json_ref response, kept_done *done)
+void conversation_keep(struct conversation *conversation, kept_done *done)
+{
+	const struct workspace_settings *workspace = conversation->kept.scope.workspace;
+
+	kept_put_linked(&conversation->kept, conversation->row, workspace ? workspace->responses_ttl_s : TTL_DEFAULT_S,
+		conversation->link, done);
+}
+
+static int write_turn(struct conversation *conversation, json_ref response)
 {
 	const struct json_parser *json = conversation->kept.scope.json;
 	struct slice id = response == JSON_NONE ? SLICE_NONE : chat_member_text(json, response, SLICE("id"));
@@ -264,20 +295,18 @@ static int keep(struct conversation *conversation, json_ref response, kept_done 
 	if (!kept_name(&conversation->kept, SEALED_RESPONSE, id))
 		return -ENOMEM;
 	conversation->answer = json_raw(json, response);
-	conversation->done = done;
-	return input.data ? put_row(conversation, input, conversation->link, linked_row_kept) : put_whole(conversation);
+	return input.data ? write_row(conversation, input) : conversation_write_whole(conversation);
 }
 
-int conversation_keep_answer(
-	struct conversation *conversation, const struct iovec *pieces, unsigned count, kept_done *done)
+int conversation_write_answer(struct conversation *conversation, const struct iovec *pieces, unsigned count)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 	int err = json_parse_pieces(scope->json, scope->arena, pieces, count);
 
-	return err ? err : keep(conversation, 0, done);
+	return err ? err : write_turn(conversation, 0);
 }
 
-int conversation_keep_event(struct conversation *conversation, struct slice event, kept_done *done)
+int conversation_write_event(struct conversation *conversation, struct slice event)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 	const struct slice lead = SLICE("\ndata: ");
@@ -287,5 +316,5 @@ int conversation_keep_event(struct conversation *conversation, struct slice even
 	if (!at)
 		return -EPROTO;
 	err = json_parse_copy(scope->json, scope->arena, slice_after(event, (size_t)(at - event.data) + lead.size));
-	return err ? err : keep(conversation, json_member(scope->json, 0, SLICE("response")), done);
+	return err ? err : write_turn(conversation, json_member(scope->json, 0, SLICE("response")));
 }

@@ -19,12 +19,16 @@ struct conversation { /* zeroed but for kept.scope */
 	unsigned lookups;                        /* of responses whose items the input refers to */
 	struct slice history;                    /* the items at the beginning of the input that earlier rows hold */
 	struct vault_link link;                  /* to the last of these */
-	struct slice answer;                     /* while it is being kept */
-	kept_done *done;
+	struct slice answer, row;                /* while it is being kept */
+	bool wants_row;                          /* the request refers to the one that `kept` names */
 };
 
-/* Asks for the next thing that the request refers to; the view holds it. READY: it refers to nothing more. */
-enum kept_progress conversation_recall(struct conversation *conversation, kept_done *done, struct api_error *refusal);
+/* These two use the shard, and done() follows. All others run on any thread. */
+void conversation_ask(struct conversation *conversation, kept_done *done);  /* for the row that is wanted */
+void conversation_keep(struct conversation *conversation, kept_done *done); /* the row that was written */
+
+/* Finds the next thing that the request refers to, and sets wants_row. The view holds the request. */
+enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal);
 
 /* After done(): *body becomes the request with what was found in the place of the reference. Takes the view. */
 enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal);
@@ -32,9 +36,12 @@ enum kept_progress conversation_merge(struct conversation *conversation, struct 
 /* Puts back the id that the provider was not told. The view holds the answer; `response` may be JSON_NONE. */
 void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits);
 
-/* Keep a whole answer, or the one in a stream's last event. Take the view. 1: done() follows; -errno: it is lost. */
-int conversation_keep_answer(
-	struct conversation *conversation, const struct iovec *pieces, unsigned count, kept_done *done);
-int conversation_keep_event(struct conversation *conversation, struct slice event, kept_done *done);
+/* Write the row for a whole answer, or for the one in a stream's last event. Take the view. 0; -errno. */
+int conversation_write_answer(struct conversation *conversation, const struct iovec *pieces, unsigned count);
+int conversation_write_event(struct conversation *conversation, struct slice event);
+
+/* After done(): whether the row was refused for its link, and is to be written again with all of its history. */
+bool conversation_needs_whole(const struct conversation *conversation);
+int conversation_write_whole(struct conversation *conversation);
 
 #endif

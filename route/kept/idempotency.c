@@ -51,9 +51,9 @@ static void hash_body(wc_Sha256 *sha, const struct http_request *request)
 	wc_Sha256Update(sha, (const byte *)rest.data, (word32)rest.size);
 }
 
-static void write_head(
-	char head[static IDEMPOTENCY_HEAD_BYTES], const struct http_request *request, uint64_t started_ns)
+void idempotency_hash(struct idempotency *idempotency, const struct http_request *request, uint64_t started_ns)
 {
+	char *head = idempotency->head;
 	wc_Sha256 sha;
 
 	head[0] = CLAIMED;
@@ -71,8 +71,8 @@ static enum kept_progress refuse(struct api_error *refusal, unsigned status, str
 	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("Idempotency-Key")));
 }
 
-enum kept_progress idempotency_claim(struct idempotency *idempotency, struct slice key,
-	const struct http_request *request, uint64_t process_started_ns, kept_done *done, struct api_error *refusal)
+enum kept_progress idempotency_claim(
+	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal)
 {
 	if (key.size == 0 || key.size > KEY_BYTES_MAX)
 		return refuse(
@@ -81,7 +81,6 @@ enum kept_progress idempotency_claim(struct idempotency *idempotency, struct sli
 		return kept_refuse(refusal, api_error_no_memory());
 	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
 	idempotency->done = done;
-	write_head(idempotency->head, request, process_started_ns);
 	kept_claim(
 		&idempotency->kept, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES), TTL_S, may_replace, replied);
 	return KEPT_WAITING;
@@ -124,24 +123,30 @@ enum kept_progress idempotency_judge(
 			SLICE("The gateway cannot keep an Idempotency-Key at the moment. Try again in a moment.")));
 }
 
-bool idempotency_keep(
-	struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed, kept_done *done)
+void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed)
 {
 	struct slice sent = text_slice(&idempotency->sent.events);
 	struct text row;
 
 	if (!idempotency->claimed || idempotency->sent.cut)
-		return false;
+		return;
 	row = arena_text(
 		idempotency->kept.scope.arena, IDEMPOTENCY_HEAD_BYTES + sent.size + iovec_bytes(pieces, count));
 	if (row.full)
-		return false;
+		return;
 	idempotency->head[0] = streamed ? STREAMED : ANSWERED;
 	text_add(&row, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES));
 	text_add(&row, sent);
 	text_add_pieces(&row, pieces, count);
+	idempotency->row = text_slice(&row);
+}
+
+bool idempotency_keep(struct idempotency *idempotency, kept_done *done)
+{
+	if (!idempotency->row.data)
+		return false;
 	idempotency->done = done;
-	kept_put(&idempotency->kept, text_slice(&row), TTL_S, replied);
+	kept_put(&idempotency->kept, idempotency->row, TTL_S, replied);
 	return true;
 }
 

@@ -19,6 +19,7 @@ enum { IDEMPOTENCY_HEAD_BYTES = 1 + 8 + 32 };
 struct idempotency { /* zeroed but for kept.scope */
 	struct kept kept;
 	struct recording sent; /* a stream that is cut here is not kept, and its key is free again */
+	struct slice row;      /* with the answer; NULL data: none is to be kept */
 	kept_done *done;
 	char head[IDEMPOTENCY_HEAD_BYTES];
 	bool claimed; /* the row is this request's claim */
@@ -31,16 +32,21 @@ struct replay {
 	bool streamed;
 };
 
-enum kept_progress idempotency_claim(struct idempotency *idempotency, struct slice key,
-	const struct http_request *request, uint64_t process_started_ns, kept_done *done, struct api_error *refusal);
+/* On any thread, before the claim. `started_ns` is when this process began. */
+void idempotency_hash(struct idempotency *idempotency, const struct http_request *request, uint64_t started_ns);
+
+enum kept_progress idempotency_claim(
+	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal);
 
 /* After done(). READY: the key is this request's, or *replay is its answer. */
 enum kept_progress idempotency_judge(
 	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal);
 
-/* Keeps what was recorded, followed by these pieces. False: nothing is kept, and done() does not follow. */
-bool idempotency_keep(
-	struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed, kept_done *done);
+/* On any thread. The answer is what was recorded, followed by these pieces. */
+void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed);
+
+/* False: there is no row, and done() does not follow. */
+bool idempotency_keep(struct idempotency *idempotency, kept_done *done);
 
 /* The request is over: a key without an answer is freed, as soon as the store has replied to what is under way. */
 void idempotency_close(struct idempotency *idempotency);

@@ -30,10 +30,14 @@ bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, stru
 	return name_row(kept, purpose, arena_copy(kept->scope.arena, workspace), id);
 }
 
-static void take_found(struct kept *kept, const struct vault_found *found)
+static void take_found(struct kept *kept, struct vault_found *found)
 {
-	struct slice copy = arena_copy_padded(kept->scope.arena, slice_of(found->bytes, found->size));
+	struct slice copy = slice_of(found->bytes, found->size);
 
+	if (kept->scope.adopt && kept->scope.adopt(kept->scope.user, found->bytes, found->size))
+		found->bytes = NULL;
+	else
+		copy = arena_copy_padded(kept->scope.arena, copy);
 	if (!copy.data) {
 		kept->result = -ENOMEM;
 		return;

@@ -23,6 +23,7 @@ struct kept_scope {
 	void *user;
 	void (*hold)(void *user); /* the arena lives until release() */
 	void (*release)(void *user);
+	bool (*adopt)(void *user, char *block, size_t bytes); /* NULL, or false: a found row is copied instead */
 };
 
 struct kept;

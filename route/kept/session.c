@@ -139,7 +139,7 @@ static struct text list_all(const struct session *session, struct slice content,
 	return list;
 }
 
-static int keep(struct session *session, struct slice content, struct slice tool_calls, kept_done *done)
+static int write_row(struct session *session, struct slice content, struct slice tool_calls)
 {
 	const struct kept_scope *scope = &session->kept.scope;
 	const struct endpoint_settings *bounds = session->endpoint->settings;
@@ -152,8 +152,8 @@ static int keep(struct session *session, struct slice content, struct slice tool
 	text_char(&row, '[');
 	text_add(&row, newest(scope->json, bounds));
 	text_char(&row, ']');
-	kept_put(&session->kept, text_slice(&row), (uint32_t)bounds->session_ttl_s, done);
-	return 1;
+	session->row = text_slice(&row);
+	return 0;
 }
 
 static json_ref first_message(const struct json_parser *json)
@@ -164,7 +164,7 @@ static json_ref first_message(const struct json_parser *json)
 	return first == JSON_NONE ? JSON_NONE : json_member(json, first, SLICE("message"));
 }
 
-int session_keep_answer(struct session *session, const struct iovec *pieces, unsigned count, kept_done *done)
+int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count)
 {
 	struct json_parser *json = session->kept.scope.json;
 	int err = json_parse_pieces(json, session->kept.scope.arena, pieces, count);
@@ -176,16 +176,23 @@ int session_keep_answer(struct session *session, const struct iovec *pieces, uns
 	content = json_member(json, message, SLICE("content"));
 	calls = json_member(json, message, SLICE("tool_calls"));
 	has_calls = calls != JSON_NONE && json_type(json, calls) == JSON_ARRAY && json_count(json, calls);
-	return keep(session, content == JSON_NONE ? SLICE("null") : json_raw(json, content),
-		has_calls ? json_raw(json, calls) : SLICE_NONE, done);
+	return write_row(session, content == JSON_NONE ? SLICE("null") : json_raw(json, content),
+		has_calls ? json_raw(json, calls) : SLICE_NONE);
 }
 
-int session_keep_text(struct session *session, struct slice text, kept_done *done)
+int session_write_text(struct session *session, struct slice text)
 {
 	struct slice content;
 
 	if (!text.size)
 		return 0;
 	content = arena_quote(session->kept.scope.arena, text);
-	return content.data ? keep(session, content, SLICE_NONE, done) : -ENOMEM;
+	return content.data ? write_row(session, content, SLICE_NONE) : -ENOMEM;
+}
+
+bool session_keep(struct session *session, kept_done *done)
+{
+	if (session->row.data)
+		kept_put(&session->kept, session->row, (uint32_t)session->endpoint->settings->session_ttl_s, done);
+	return session->row.data != NULL;
 }

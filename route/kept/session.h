@@ -17,6 +17,7 @@ struct session { /* zeroed but for kept.scope and endpoint */
 	char id[SESSION_ID_BYTES];
 	/* Messages without the list's brackets: of earlier calls (NULL data: the session is new), and of this one. */
 	struct slice history, said;
+	struct slice row; /* that is to be kept */
 };
 
 /* Asks for the session of that id; with NULL data, begins a new one. */
@@ -25,11 +26,11 @@ enum kept_progress session_open(struct session *session, struct slice id, kept_d
 /* After done(). */
 enum kept_progress session_take_history(struct session *session, struct api_error *refusal);
 
-/*
- * Keep this call with its answer: a chat completion, or the text of a stream. Take the view. 1: done() follows. 0: the
- * answer has no message, so nothing of the call is kept. -errno: it is lost.
- */
-int session_keep_answer(struct session *session, const struct iovec *pieces, unsigned count, kept_done *done);
-int session_keep_text(struct session *session, struct slice text, kept_done *done);
+/* On any thread: write the row, with a chat completion or the text of a stream. Take the view. 0; -errno. */
+int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count);
+int session_write_text(struct session *session, struct slice text);
+
+/* False: the answer had no message, so nothing of the call is kept, and done() does not follow. */
+bool session_keep(struct session *session, kept_done *done);
 
 #endif

@@ -2,6 +2,7 @@
 #include "route/request/request.h"
 
 #include "core/clock.h"
+#include "route/request/offload.h"
 #include "route/tenancy/client_address.h"
 
 #include <assert.h>
@@ -85,7 +86,7 @@ struct request *request_open_internal(const struct request *on_behalf_of, struct
 	request->key = on_behalf_of->key;
 	request->subject = on_behalf_of->subject;
 	request->workspace = on_behalf_of->workspace;
-	request->gone = true;
+	request->gone = request->internal = true;
 	return request;
 }
 
@@ -96,6 +97,8 @@ void request_release(struct request *request)
 		return;
 	if (request->events)
 		request->events->freed(request);
+	if (request->offload)
+		request_free_offload(request);
 	arena_fini(&request->arena);
 	metric_add(&request->worker->metrics.in_flight, (uint64_t)-1);
 	shard_snapshot_give(request->shard_snapshot);
@@ -112,6 +115,8 @@ static void break_off(struct request *request, unsigned status)
 
 void request_client_left(struct request *request)
 {
+	if (request->offloaded) /* it is told again afterwards */
+		return;
 	request->gone = true;
 	break_off(request, STATUS_CLIENT_GONE);
 }
@@ -180,6 +185,11 @@ static void release_for_kept(void *request)
 	request_release(request);
 }
 
+static bool adopt_for_kept(void *request, char *block, size_t bytes)
+{
+	return request_adopt(request, block, bytes);
+}
+
 struct kept_scope request_kept_scope(struct request *request)
 {
 	return (struct kept_scope){.store = request->worker->services->store,
@@ -190,7 +200,8 @@ struct kept_scope request_kept_scope(struct request *request)
 		.workspace = request->workspace,
 		.user = request,
 		.hold = hold_for_kept,
-		.release = release_for_kept};
+		.release = release_for_kept,
+		.adopt = adopt_for_kept};
 }
 
 struct kept *request_new_kept(struct request *request)

@@ -36,7 +36,10 @@ struct request {
 	const struct snapshot *snapshot;
 	const struct settings *settings;
 	struct arena arena;
+	struct request_offload *offload; /* NULL: nothing of it was large so far */
 	unsigned holds;
+	bool offloaded; /* another thread has it: see offload.h */
+	bool internal;  /* `http` is not the server's */
 	struct ulid id;
 	char id_text[REQUEST_ID_BYTES];
 	uint64_t received_ns, received_wall_ns;

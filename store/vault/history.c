@@ -72,7 +72,8 @@ static int fill(struct vault *vault, struct entry entry, char *bytes)
 		int rc;
 
 		if (known->serial == entry.serial && known->size == entry.inherited_bytes) {
-			memcpy(bytes, known->bytes, known->size);
+			if (bytes != known->bytes)
+				memcpy(bytes, known->bytes, known->size);
 			return 0;
 		}
 		rc = entry_read_parent(vault, &entry, &parent);
@@ -87,11 +88,34 @@ static int fill(struct vault *vault, struct entry entry, char *bytes)
 	return 0;
 }
 
+static size_t capacity_for(size_t size)
+{
+	size_t capacity = 1;
+
+	while (capacity < size)
+		capacity *= 2;
+	return capacity;
+}
+
+/* A history takes over its parent's memory where that has room, so that a turn copies only what is new. */
+static char *memory_for(const struct entry *entry, const struct history *parent)
+{
+	size_t capacity = capacity_for(entry->inherited_bytes);
+
+	return parent->serial == entry->parent_serial && capacity_for(parent->size) == capacity ? parent->bytes
+												: malloc(capacity);
+}
+
 int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited)
 {
-	struct history history = {entry->serial, malloc(entry->inherited_bytes), entry->inherited_bytes};
+	struct history *parent = slot_of(vault, entry->parent_serial);
+	struct history history = {entry->serial, memory_for(entry, parent), entry->inherited_bytes};
 	int rc = history.bytes ? fill(vault, *entry, history.bytes) : -ENOMEM;
 
+	if (history.bytes == parent->bytes) {
+		vault->history_bytes -= parent->size;
+		*parent = (struct history){0};
+	}
 	if (rc < 0) {
 		sealed_free(history.bytes, history.size);
 		return rc;

@@ -1,6 +1,7 @@
 /* Keeping, finding and removing rows within their quotas: see vault.h. */
 #include "store/vault/internal.h"
 
+#include "core/buffer.h"
 #include "store/disk.h"
 
 #include <errno.h>
@@ -215,12 +216,12 @@ static int prepend_inherited(struct vault *vault, const struct entry *entry, str
 {
 	struct slice inherited;
 	int rc = history_of(vault, entry, &inherited);
-	char *whole = rc == 0 ? malloc(inherited.size + found->size) : NULL;
+	char *whole = rc == 0 ? malloc(inherited.size + found->size + BUFFER_PADDING_BYTES) : NULL;
 
 	if (!whole)
 		return rc < 0 ? rc : -ENOMEM;
 	memcpy(whole, inherited.data, inherited.size);
-	memcpy(whole + inherited.size, found->bytes, found->size);
+	memcpy(whole + inherited.size, found->bytes, found->size + BUFFER_PADDING_BYTES);
 	sealed_free(found->bytes, found->size);
 	*found = (struct vault_found){whole, inherited.size + found->size, inherited.size, entry->serial};
 	return 0;

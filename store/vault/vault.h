@@ -41,7 +41,7 @@ struct vault_row {
 
 /* For vault_found_fini(). */
 struct vault_found {
-	char *bytes; /* the inherited pieces, oldest first and each followed by a comma; then the value */
+	char *bytes; /* the inherited pieces, oldest first and each followed by a comma; then the value, padded */
 	size_t size, inherited_size;
 	uint64_t serial;
 };

@@ -1,5 +1,5 @@
-/* What a request's body goes through beyond its grammar: repeated names, the bound of values, parsing ahead. */
-#include "proto/json/json_ahead.h"
+/* What a request's body goes through beyond its grammar: repeated names and the bound of values. */
+#include "proto/json/json.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -64,55 +64,12 @@ static void test_the_bound_of_values_is_exact(void **state)
 	assert_int_equal(parse("[[],[],[],[],[],[],[],[]]", 4), -ERANGE);
 }
 
-static void test_a_lent_document_outlives_other_parses(void **state)
-{
-	static const char texts[2][128] = {"[\"a\\n\"]", "[\"b\\n\"]"};
-	struct json_ahead *ahead[2];
-	uint64_t generation;
-
-	(void)state;
-	for (unsigned i = 0; i < 2; i++) {
-		ahead[i] = json_ahead_parse(slice_of_string(texts[i]), 2);
-		json_ahead_lend(ahead[i], p);
-	}
-	for (unsigned i = 0; i < 6; i++) {
-		if (i % 3 == 0)
-			expect_once("{\"a\":1,\"a\":2}", 1, "{\"a\":1}");
-		assert_int_equal(
-			json_parse_bounded(p, slice_of_string(texts[i % 2]), 0, &error), 0); /* no real parse */
-		assert_true(slice_equal(json_string(p, 1), i % 2 ? SLICE("b\n") : SLICE("a\n")));
-		assert_int_equal(json_find_repeats(p), 0);
-	}
-	generation = json_generation(p);
-	for (unsigned i = 0; i < 2; i++) {
-		json_ahead_withdraw(ahead[i], p);
-		json_ahead_free(ahead[i]);
-		assert_int_equal(json_generation(p), generation + i);
-	}
-}
-
-static void test_a_refused_document_may_be_repaired(void **state)
-{
-	char text[128] = "[1,x]";
-	struct json_ahead *ahead = json_ahead_parse(slice_of_string(text), 3);
-
-	(void)state;
-	json_ahead_lend(ahead, p);
-	assert_int_equal(json_parse(p, slice_of_string(text), &error), -EINVAL);
-	text[error.offset] = '2';
-	assert_int_equal(json_parse(p, slice_of_string(text), &error), 0);
-	json_ahead_withdraw(ahead, p);
-	json_ahead_free(ahead);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_repeats),
 		cmocka_unit_test(test_repeats_in_objects_of_every_size),
 		cmocka_unit_test(test_the_bound_of_values_is_exact),
-		cmocka_unit_test(test_a_lent_document_outlives_other_parses),
-		cmocka_unit_test(test_a_refused_document_may_be_repaired),
 	};
 	int failed;
 

@@ -159,6 +159,7 @@ static void open_shard(unsigned index)
 	rand_seed(&shard->rand, 1);
 	mailbox_init(&shard->mailbox);
 	list_init(&shard->turn_end);
+	list_init(&shard->turn_end);
 	limit_shard_open(&world.limits[index], shard, world.book, &hooks);
 	fleet_shard_open(&world.fleets[index], shard, world.fleet);
 	world.limits[index].table = world.snapshot.shared->limits;
@@ -192,6 +193,12 @@ int fixture_open(void **state)
 
 void owner_replies(void)
 {
+	while (!list_empty(&world.shards[OWN].turn_end)) {
+		struct turn_hook *hook = container_of(world.shards[OWN].turn_end.next, struct turn_hook, link);
+
+		turn_hook_withdraw(hook);
+		hook->run(hook);
+	}
 	mailbox_open_all(&world.shards[OWNER].mailbox);
 	mailbox_open_all(&world.shards[OWN].mailbox);
 }
@@ -286,12 +293,14 @@ void client_close(void)
 	struct request *request = client.request;
 	struct received *received = container_of(request->http, struct received, http);
 
-	client.request = NULL;
-	if (!client.ended)
+	if (!client.ended && !received->http.gone) {
+		received->http.gone = true;
 		request_client_left(request);
-	request_done(request);
-	if (client.body_taken)
+	}
+	if (client.pins)
 		return;
+	client.request = NULL;
+	request_done(request);
 	explicit_bzero(received, sizeof(*received));
 	free(received);
 }

@@ -1,7 +1,7 @@
 /*
  * A gateway without sockets, threads or a real clock, for the tests of attempts and calls. Settings, limits and fleet
  * are real (fixture.c). The test plays the client, the providers and the store through link-time twins (twins.c).
- * Requests run on one shard. Another owns all limits and parses large bodies, and replies only when the test lets it.
+ * Requests run on one shard. Another owns all limits and does offloaded work, and replies only when the test lets it.
  */
 #ifndef ROUTE_ATTEMPT_TESTS_FIXTURE_H
 #define ROUTE_ATTEMPT_TESTS_FIXTURE_H
@@ -37,7 +37,8 @@ enum { CAPTURE_BYTES = 16384, UPSTREAMS_MAX = 4 };
 struct client_twin {
 	struct request *request; /* NULL: the server is done with it */
 	unsigned status;         /* 0: no answer has begun */
-	bool ended, broken, paused, body_taken;
+	bool ended, broken, paused;
+	unsigned pins;
 	bool slow; /* set by the test: its queue is full */
 	char headers[CAPTURE_BYTES], body[CAPTURE_BYTES];
 };

@@ -78,12 +78,16 @@ void http_respond(struct http_request *request, unsigned status, struct slice he
 	http_end(request);
 }
 
-/* The body lies behind its request (fixture.c), in one block of the heap. */
-void *http_take_body(struct http_request *request, size_t *block_bytes)
+void http_pin(struct http_request *request)
 {
-	client.body_taken = true;
-	*block_bytes = sizeof(*request);
-	return request;
+	assert_ptr_equal(client.request->http, request);
+	client.pins++;
+}
+
+void http_unpin(struct http_request *request)
+{
+	if (--client.pins == 0 && request->gone)
+		client_close();
 }
 
 void http_pause_body(struct http_request *request)

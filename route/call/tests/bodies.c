@@ -1,36 +1,131 @@
 /* Large bodies, which wait for another thread, and calls whose key ends under them. */
 #include "route/call/tests/steps_test.h"
 
-#include "route/attempt/large_json.h"
-
 /* The padding is in the routing hints, which no provider gets. */
 static const char *large_chat(const char *model, const char *more)
 {
-	static char body[LARGE_JSON_BYTES + 256];
+	static char body[OFFLOAD_BYTES + 256];
 
-	snprintf(
-		body, sizeof(body), CHAT_WITH("%s", ",\"x-routing-hints\":{%*s}%s"), model, LARGE_JSON_BYTES, "", more);
+	snprintf(body, sizeof(body), CHAT_WITH("%s", ",\"x-routing-hints\":{%*s}%s"), model, OFFLOAD_BYTES, "", more);
 	return body;
 }
 
-SPEC(a_large_body_is_parsed_elsewhere_for_each_attempt)
+static void finish_offloads(void)
 {
-	chat("free", large_chat("first", ""));
-	assert_waits(CALL_READ);
-	owner_replies();
-	assert_null(current_call()->body.large);
-	provider_answers(0, 500, PROVIDER_ERROR);
-	assert_waits(CALL_ATTEMPT);
-	owner_replies();
-	assert_contains(upstreams[1].request, "\"content\":\"Hi\"");
-	serve(1);
+	while (client.request && client.request->offloaded)
+		owner_replies();
 }
 
-SPEC(a_client_leaves_before_its_body_is_parsed)
+/* Nothing happens to the call until it is back. */
+static void leave_offloaded(void)
 {
-	chat("free", large_chat("solo", ""));
-	leave_at(CALL_READ);
-	assert_int_equal(upstream_count, 0);
+	assert_true(client.request->offloaded);
+	client_close();
+	assert_int_equal(trace[CALL_ABANDON], 0);
+	fixture_settle();
+	assert_int_equal(storage.receipt_count, 1);
+	assert_int_equal(storage.receipt.status, 499);
+}
+
+SPEC(the_shard_never_parses_a_large_body)
+{
+	uint64_t generation = json_generation(calls.worker.json);
+
+	chat("free", large_chat("first", ""));
+	finish_offloads();
+	assert_ptr_equal(current_call()->payload.json, calls.worker.json); /* its own is closed meanwhile */
+	provider_answers(0, 500, PROVIDER_ERROR);
+	finish_offloads();
+	assert_contains(upstreams[1].request, "\"content\":\"Hi\"");
+	provider_answers(1, 200, ANSWER("Hello"));
+	finish_offloads();
+	assert_answer(200, "Hello");
+	assert_int_equal(json_generation(calls.worker.json), generation);
+}
+
+SPEC(a_client_leaves_during_each_work_on_its_body)
+{
+	static const enum call_step steps[] = {CALL_CLAIM, CALL_READ, CALL_PLAN, CALL_PRICE, CALL_AWAIT};
+
+	for (unsigned i = 0; i < COUNT(steps); i++) {
+		post(CHAT_PATH, "rich", i == 0 ? IDEMPOTENT : "", large_chat("claude", ""));
+		while (current_call()->step < steps[i])
+			owner_replies();
+		assert_waits(steps[i]);
+		leave_offloaded();
+		assert_int_equal(upstream_count, 0);
+	}
+}
+
+SPEC(a_keep_alive_waits_for_an_offloaded_call)
+{
+	chat("free", large_chat("solo", ",\"stream\":true"));
+	while (current_call()->step < CALL_AWAIT)
+		owner_replies();
+	advance_ms(client.request->settings->http.keepalive_ns / NS_PER_MS);
+	assert_int_equal(client.status, 0);
+	finish_offloads();
+	advance_ms(1);
+	assert_contains(client.body, "keep-alive");
+}
+
+/* Titan takes no tokens as input, which only its writer finds out. */
+SPEC(a_request_that_cannot_be_written_goes_to_the_next_candidate)
+{
+	static char body[OFFLOAD_BYTES + 256];
+
+	for (int padding = 0; padding <= OFFLOAD_BYTES; padding += OFFLOAD_BYTES) {
+		snprintf(body, sizeof(body), "{\"model\":\"titan\",\"input\":[1],\"x-fallback-chain\":[%*s\"solo\"]}",
+			padding, "");
+		post("/v1/embeddings", "free", "", body);
+		finish_offloads();
+		assert_int_equal(current_call()->receipt.attempt_count, 1);
+		assert_contains(upstreams[0].request, "\"input\":[1]");
+	}
+}
+
+/* Quick calls earn a hedge; then a slow one gets it, and its request is being written. */
+static void begin_large_hedge(void)
+{
+	for (unsigned i = 0; i < HEDGE_SAMPLES_MIN; i++) {
+		chat("free", large_chat("first", ""));
+		finish_offloads();
+		advance_ms(10);
+		provider_answers(0, 200, ANSWER("Hello"));
+		finish_offloads();
+	}
+	chat("free", large_chat("first", ""));
+	finish_offloads();
+	advance_ms(100);
+	assert_true(client.request->offloaded && upstreams[0].paused);
+}
+
+SPEC(an_answer_waits_while_a_hedge_is_written)
+{
+	begin_large_hedge();
+	provider_head(0, 200, "application/json");
+	assert_int_equal(current_call()->first_attempt.state, ATTEMPT_SENDING);
+	finish_offloads();
+	provider_sends(0, ANSWER("First"));
+	provider_ends(0);
+	assert_true(upstreams[1].paused);
+	finish_offloads();
+	assert_answer(200, "First");
+	assert_true(upstreams[1].cancelled);
+}
+
+SPEC(a_failure_waits_while_a_hedge_is_written)
+{
+	begin_large_hedge();
+	provider_fails(0, HTTP_FAILURE_CONNECT, -ECONNREFUSED);
+	assert_int_equal(current_call()->receipt.attempt_count, 0);
+	finish_offloads();
+	assert_int_equal(current_call()->receipt.attempt_count, 1);
+	provider_answers(1, 200, ANSWER("Second"));
+	finish_offloads();
+	assert_answer(200, "Second");
+	begin_large_hedge();
+	leave_offloaded();
 }
 
 static void get_large_answer(void)
@@ -40,7 +135,7 @@ static void get_large_answer(void)
 	chat("free", CHAT("claude"));
 	provider_head(0, 200, "application/json");
 	memset(blanks, ' ', sizeof(blanks));
-	for (unsigned i = 0; i < LARGE_JSON_BYTES / sizeof(blanks); i++)
+	for (unsigned i = 0; i < OFFLOAD_BYTES / sizeof(blanks); i++)
 		provider_bytes(0, slice_of(blanks, sizeof(blanks)));
 	provider_sends(0, CLAUDE_ANSWER("Hel\\nlo"));
 	provider_ends(0);
@@ -51,7 +146,7 @@ SPEC(a_large_answer_is_parsed_and_translated_elsewhere)
 	get_large_answer();
 	assert_waits(CALL_AWAIT);
 	owner_replies();
-	assert_waits(CALL_SETTLE);
+	assert_true(client.request->offloaded);
 	owner_replies();
 	assert_answer(200, "\"content\":\"Hel\\nlo\"");
 }
@@ -59,11 +154,10 @@ SPEC(a_large_answer_is_parsed_and_translated_elsewhere)
 SPEC(a_client_leaves_while_its_answer_is_elsewhere)
 {
 	get_large_answer();
-	leave_at(CALL_AWAIT);
+	leave_offloaded();
 	get_large_answer();
 	owner_replies();
-	leave_at(CALL_SETTLE);
-	owner_replies();
+	leave_offloaded();
 	assert_contains(storage.receipt_json, "\"completion\":5");
 }
 
@@ -74,7 +168,7 @@ SPEC(a_refused_body_counts_as_a_request_if_it_is_large)
 	chat("once", large_chat("solo", ",]"));
 	owner_replies();
 	owner_replies();
-	assert_refused(CALL_READ, 400, "invalid_json");
+	assert_answer(400, "invalid_json");
 	chat("once", CHAT("solo"));
 	owner_replies();
 	assert_int_equal(client.status, 429);
@@ -109,6 +203,17 @@ SPEC(a_call_that_reached_no_provider_is_refused_within_a_second)
 	assert_refused(CALL_CUT, 401, "disabled_api_key");
 }
 
+SPEC(an_offloaded_call_is_cut_when_it_is_back)
+{
+	chat("free", large_chat("solo", ",\"stream\":true"));
+	change_key()->disabled = true;
+	advance_ms(200);
+	assert_waits(CALL_READ);
+	finish_offloads();
+	advance_ms(200);
+	assert_answer(401, "disabled_api_key");
+}
+
 SPEC(a_whole_answer_that_is_bought_is_delivered)
 {
 	chat("free", CHAT("solo"));
@@ -120,8 +225,13 @@ SPEC(a_whole_answer_that_is_bought_is_delivered)
 int bodies_tests(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_large_body_is_parsed_elsewhere_for_each_attempt),
-		TEST(a_client_leaves_before_its_body_is_parsed),
+		TEST(the_shard_never_parses_a_large_body),
+		TEST(a_client_leaves_during_each_work_on_its_body),
+		TEST(a_keep_alive_waits_for_an_offloaded_call),
+		TEST(a_request_that_cannot_be_written_goes_to_the_next_candidate),
+		TEST(an_offloaded_call_is_cut_when_it_is_back),
+		TEST_WITH(an_answer_waits_while_a_hedge_is_written, "routing: { hedge: { enabled: true } }"),
+		TEST_WITH(a_failure_waits_while_a_hedge_is_written, "routing: { hedge: { enabled: true } }"),
 		TEST(a_large_answer_is_parsed_and_translated_elsewhere),
 		TEST(a_client_leaves_while_its_answer_is_elsewhere),
 		TEST(a_refused_body_counts_as_a_request_if_it_is_large),

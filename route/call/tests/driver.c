@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+static struct request request;
 static struct call call;
 static struct call_step_row rows[CALL_DONE];
 static enum call_step results[CALL_DONE];
@@ -28,7 +29,7 @@ static void script(enum call_step step, enum call_step result)
 		results[i] = i == step ? result : CALL_WAIT;
 	}
 	calls.steps = rows;
-	call = (struct call){.shard = &calls};
+	call = (struct call){.request = &request, .shard = &calls};
 }
 
 SPEC(a_step_goes_on_or_takes_a_jump_of_its_row)
