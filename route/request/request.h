@@ -88,7 +88,7 @@ void request_log(const struct request *request, const struct log_field *more, un
 
 static inline bool request_is_logged(const struct request *request)
 {
-	return request->worker->log && request->settings->log_access;
+	return request->worker->log && request->settings->log.access;
 }
 
 struct kept_scope request_kept_scope(struct request *request);

@@ -81,8 +81,8 @@ struct settings {
 		enum log_level level;
 		enum log_format format;
 		char *file; /* NULL: standard error */
+		bool access;
 	} log;
-	bool log_access;
 	struct http_settings http;
 	uint64_t drain_announce_ns, drain_timeout_ns;
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;

@@ -121,7 +121,7 @@ static const struct schema_field log_fields[] = {
 		.names = log_formats,
 		.fallback = "json",
 		.meaning = "Whether log lines are JSON or plain text."},
-	ROW_BOOL("access", struct settings, log_access, "true", "Whether calls are written to the access log."),
+	ROW_BOOL("access", struct settings, log.access, "true", "Whether calls are written to the access log."),
 	ROW_TEXT("file", struct settings, log.file,
 		"A file to append the log to. SIGUSR1 and a reload open it again. Unset: standard error."),
 };

@@ -116,7 +116,7 @@ static void test_causes_are_named(void **state)
 		parse(CLOSED "log: { access: FALSE }\nrouting: { score_always: True }", &told, &told);
 
 	(void)state;
-	assert_true(settings && !settings->log_access && settings->routing.score_always);
+	assert_true(settings && !settings->log.access && settings->routing.score_always);
 	settings_free(settings);
 	ASSERT_ROWS(refused, false);
 }

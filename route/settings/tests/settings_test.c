@@ -37,7 +37,7 @@ static void test_defaults(void **state)
 	assert_string_equal(settings->region, "eu-west");
 	assert_int_equal(settings->log.level, LOG_INFO);
 	assert_int_equal(settings->log.format, LOG_JSON);
-	assert_true(settings->log_access);
+	assert_true(settings->log.access);
 	assert_int_equal(settings->http.max_head_bytes, 32768);
 	assert_int_equal(settings->http.max_headers, 100);
 	assert_int_equal(settings->http.max_body_bytes, 33554432);
