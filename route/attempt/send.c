@@ -5,6 +5,7 @@
 #include "route/attempt/internal.h"
 
 #include "proto/fit/fit.h"
+#include "route/attempt/defaults.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -69,7 +70,7 @@ static void keep_changes(struct attempt *attempt, const struct fit *fit)
 /* No more than the model writes, which its provider might refuse. */
 static uint64_t output_cap_tokens(const struct attempt *attempt)
 {
-	uint64_t cap = attempt->options.output_cap_tokens, most = attempt->candidate->model->max_output_tokens;
+	uint64_t cap = defaults_output_cap_tokens(attempt), most = attempt->candidate->model->max_output_tokens;
 
 	return most && cap > most ? most : cap;
 }
@@ -310,7 +311,7 @@ static size_t head_bytes(const struct upstream_request *upstream)
 	enum { FIXED_BYTES = 448 };
 	const struct provider_settings *provider = upstream->provider;
 
-	return FIXED_BYTES + 3 * upstream->model.size + strlen(provider->host) +
+	return FIXED_BYTES + upstream_configured_bytes(upstream) + 3 * upstream->model.size + strlen(provider->host) +
 	       credential_bytes(upstream->credential) + slice_of_string(provider->path_prefix).size +
 	       slice_of_string(provider->api_version).size + upstream->traceparent.size + upstream->tracestate.size +
 	       upstream->anthropic_version.size + upstream->anthropic_beta.size + upstream->content_type.size;
@@ -357,7 +358,7 @@ int send_write_request(struct attempt *attempt)
 	int err;
 
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
-	err = attempt->model_json.data ? write_body(attempt) : -ENOMEM;
+	err = attempt->model_json.data ? defaults_write_body(attempt, write_body) : -ENOMEM;
 	return err ? err : write_head(attempt);
 }
 

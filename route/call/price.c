@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 #include "route/attempt/media.h"
+#include "route/call/user.h"
 #include "route/money/budget_bound.h"
 #include "route/money/price_extras.h"
 
@@ -273,6 +274,8 @@ enum call_step step_price(struct call *call)
 
 	if (subject)
 		subject = with_tags(call, subject);
+	if (subject && call->user)
+		subject = call_with_user(call, subject);
 	if (!subject)
 		return call_refuse_memory(call);
 	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "route/attempt/upload.h"
+#include "route/call/user.h"
 #include "route/request/authenticate.h"
 
 enum call_step step_authenticate(struct call *call)
@@ -20,7 +21,7 @@ enum call_step step_authenticate(struct call *call)
 		return CALL_REFUSE;
 	if (!request_check_media_type(request, form, &call->error))
 		return CALL_REFUSE;
-	request->http->watched = form && upload_is_possible(request);
+	request->http->watched = form && upload_is_possible(request) && !call_names_users(call);
 	request->http->metered = true;
 	revocation_watch(call);
 	return CALL_NEXT;
