@@ -1,0 +1,9 @@
+/* Processor time of the semantic cache's steps, by the size of the index. */
+#ifndef BENCH_PAIRS_SPEED_H
+#define BENCH_PAIRS_SPEED_H
+
+#include "route/semantic/guards.h"
+
+void speed_print(const struct guards *guards, char *const *texts, size_t count);
+
+#endif

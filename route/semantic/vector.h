@@ -1,0 +1,36 @@
+/* Embeddings as the index keeps them: a byte for each dimension, and 256 sign bits for the first pass. Pure. */
+#ifndef ROUTE_SEMANTIC_VECTOR_H
+#define ROUTE_SEMANTIC_VECTOR_H
+
+#include "core/slice.h"
+
+enum { VECTOR_DIMENSIONS_MAX = 4096, SIGN_BITS = 256, SIGN_WORDS = SIGN_BITS / 64 };
+
+struct vector {
+	const int8_t *values; /* borrowed */
+	uint32_t dimensions;
+	float length;
+};
+
+struct signs {
+	uint64_t words[SIGN_WORDS];
+};
+
+/* `memory` has a byte for each number. False: they are all zero, or one is not finite. */
+bool vector_make(struct vector *vector, int8_t *memory, const float *numbers, uint32_t count);
+
+/* 0 for vectors of different dimensions. */
+float vector_cosine(const struct vector *a, const struct vector *b);
+
+void vector_add_scaled(float *sum, const int8_t *values, float scale, uint32_t count);
+
+struct signs vector_signs(const struct vector *vector);
+
+/* Vectors of this cosine hardly ever differ in more sign bits. */
+unsigned signs_distance_max(float cosine);
+unsigned signs_distance(const struct signs *a, const struct signs *b);
+
+/* The first of list[from..count) that differs from `wanted` in fewer than `below` bits, or `count`. */
+size_t signs_find(const struct signs *list, size_t from, size_t count, struct signs wanted, unsigned below);
+
+#endif
