@@ -6,7 +6,7 @@
 #include <errno.h>
 
 enum { ENTRY_VERSION = 1, ENTRY_BYTES_MAX = 128, INDEX_KEY_BYTES_MAX = 1 + ACCOUNT_BYTES + 8, NUMBERS_MAX = 3 };
-enum { USED_BYTES, FLOOR_SERIAL, ACCOUNT_NUMBERS };
+enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, ACCOUNT_NUMBERS };
 
 #define TOTALS_KEY SLICE("all")
 
@@ -55,7 +55,16 @@ int totals_read(struct vault *vault)
 	return rc;
 }
 
-static int count_in_account(struct vault *vault, const char name[static ACCOUNT_BYTES], int64_t bytes)
+int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage)
+{
+	uint64_t numbers[ACCOUNT_NUMBERS];
+	int rc = read_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
+
+	*usage = (struct vault_usage){numbers[USED_ROWS], numbers[USED_BYTES]};
+	return rc;
+}
+
+static int count_in_account(struct vault *vault, const char name[static ACCOUNT_BYTES], int rows, int64_t bytes)
 {
 	struct slice account = slice_of(name, ACCOUNT_BYTES);
 	uint64_t numbers[ACCOUNT_NUMBERS];
@@ -65,6 +74,7 @@ static int count_in_account(struct vault *vault, const char name[static ACCOUNT_
 		return 0;
 	rc = read_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
 	numbers[USED_BYTES] += (uint64_t)bytes;
+	numbers[USED_ROWS] += (uint64_t)rows;
 	if (numbers[USED_BYTES])
 		put_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
 	else
@@ -80,9 +90,10 @@ static int count_in_accounts(struct vault *vault, const struct entry *added, con
 	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++) {
 		bool same = memcmp(added->accounts[i], removed->accounts[i], ACCOUNT_BYTES) == 0;
 
-		rc = count_in_account(vault, added->accounts[i], (int64_t)(added->bytes - (same ? removed->bytes : 0)));
+		rc = count_in_account(
+			vault, added->accounts[i], !same, (int64_t)(added->bytes - (same ? removed->bytes : 0)));
 		if (rc == 0 && !same)
-			rc = count_in_account(vault, removed->accounts[i], -(int64_t)removed->bytes);
+			rc = count_in_account(vault, removed->accounts[i], -1, -(int64_t)removed->bytes);
 	}
 	return rc;
 }

@@ -5,7 +5,7 @@
  *   KV_RECORDS   row key                                  -> its entry
  *   KV_INDEX     'a', account, serial (be64)              -> row key: an account's rows, oldest first
  *                'x', expiry (be64), serial (be64)        -> row key
- *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row
+ *   KV_COUNTERS  account                                  -> u64 bytes, u64 serial below which it has no row, u64 rows
  *                "all"                                    -> u64 rows, u64 bytes, u64 last serial
  *
  * Entries are not sealed. Whoever can write the database could give a row another parent, but only one of the same
@@ -71,6 +71,7 @@ static inline bool compaction_fits(uint64_t kept_bytes, uint64_t free_bytes, uin
 /* entry.c. Those that write do so in one batch, with indexes, accounts and the parent's count of children. */
 int totals_read(struct vault *vault);
 int totals_sync(struct vault *vault); /* and so all that was written before */
+int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage);
 int entry_decode(struct slice key, struct slice value, struct entry *entry);
 int entry_read(struct vault *vault, struct slice key, struct entry *entry);
 int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent); /* -ENOENT: it has none */

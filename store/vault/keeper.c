@@ -79,6 +79,8 @@ static int perform(struct keeper *keeper, struct store_sealed *asked)
 		return vault_get(keeper->vault, &asked->row.name, wall_s(keeper), asked->with_inherited, &asked->found);
 	case STORE_SEALED_REMOVE:
 		return vault_remove(keeper->vault, &asked->row.name);
+	case STORE_SEALED_WORK:
+		return asked->work(asked, keeper->vault, wall_s(keeper));
 	}
 	return -EINVAL;
 }

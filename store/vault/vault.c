@@ -53,6 +53,56 @@ int vault_remove(struct vault *vault, const struct sealed_name *name)
 	return rc < 0 ? rc : drop(vault, entry, vault->options.sync);
 }
 
+static int sweep_row(struct vault *vault, struct vault_sweep *sweep, const struct entry *entry, uint64_t now_s)
+{
+	struct vault_found found = {0};
+	int rc = sealed_read(vault->options.keys, vault->kv, entry_key(entry), now_s, &found.bytes, &found.size);
+	bool matches = rc == 0 && sweep->matches(sweep, slice_of(found.bytes, found.size));
+
+	vault_found_fini(&found);
+	if (matches || rc == -ENOENT || rc == -EBADMSG)
+		rc = drop(vault, *entry, false);
+	sweep->removed += matches && rc == 0;
+	return rc;
+}
+
+static int sweep_rows(struct vault *vault, struct vault_sweep *sweep, struct kv_walk *walk, uint64_t now_s)
+{
+	enum { PURPOSE_BYTES = SEALED_KEY_BYTES - 2 * SEALED_HASH_BYTES, BYTES_A_SWEEP = 256 * 1024 };
+	char any[SEALED_KEY_BYTES];
+	uint64_t bytes = 0;
+
+	sealed_key(&(struct sealed_name){sweep->purpose, SLICE(""), SLICE("")}, any);
+	memcpy(sweep->next, any, PURPOSE_BYTES);
+	kv_walk_seek(walk, slice_of(sweep->next, sizeof(sweep->next)));
+	for (; kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), slice_of(any, PURPOSE_BYTES));
+		kv_walk_next(walk)) {
+		struct entry entry;
+		int rc;
+
+		if (entry_decode(kv_walk_key(walk), kv_walk_value(walk), &entry) < 0 || entry.retired)
+			continue;
+		memcpy(sweep->next, entry.key, sizeof(sweep->next));
+		rc = bytes < BYTES_A_SWEEP ? sweep_row(vault, sweep, &entry, now_s) : 1;
+		if (rc != 0)
+			return rc;
+		bytes += entry.bytes;
+	}
+	return kv_walk_error(walk);
+}
+
+int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
+{
+	struct kv_walk *walk = vault->kv ? kv_walk_open(vault->kv, KV_RECORDS) : NULL;
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	rc = sweep_rows(vault, sweep, walk, now_s);
+	kv_walk_close(walk);
+	return rc == 0 && vault->options.sync ? totals_sync(vault) : rc;
+}
+
 static int expire(struct vault *vault, struct entry entry)
 {
 	vault->expired++;
@@ -96,6 +146,12 @@ bool vault_has_room(struct vault *vault, uint64_t bytes)
 	return !short_of_disk && free_bytes - vault->options.reserve_bytes >= bytes;
 }
 
+static void name_account(enum vault_account kind, struct slice name, char account[static ACCOUNT_BYTES])
+{
+	sealed_hash(name, account);
+	account[0] = (char)(1 + kind); /* a key and a workspace may have one name */
+}
+
 static struct entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
 	struct entry entry = {.serial = vault->totals.last_serial + 1,
@@ -104,12 +160,9 @@ static struct entry entry_for(const struct vault *vault, const struct vault_row 
 
 	entry.chain_bytes = entry.bytes;
 	sealed_key(&row->name, entry.key);
-	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		if (!row->quotas[i].account.data)
-			continue;
-		sealed_hash(row->quotas[i].account, entry.accounts[i]);
-		entry.accounts[i][0] = (char)(1 + i); /* a key and a workspace may have one name */
-	}
+	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
+		if (row->quotas[i].account.data)
+			name_account(i, row->quotas[i].account, entry.accounts[i]);
 	return entry;
 }
 
@@ -154,16 +207,16 @@ static int check_bounds(struct vault *vault, const struct vault_row *row, const 
 	return vault_has_room(vault, entry->bytes) ? 0 : -ENOSPC;
 }
 
-static int write_row(struct vault *vault, const struct entry *entry, struct slice value, const struct entry *parent,
-	const struct entry *replaced)
+static int write_row(struct vault *vault, const struct entry *entry, const struct vault_row *row,
+	const struct entry *parent, const struct entry *replaced)
 {
 	char *sealed;
-	int rc = sealed_seal(vault->options.keys, entry->key, value, entry->expires_s, &sealed);
+	int rc = sealed_seal(vault->options.keys, entry->key, row->value, entry->expires_s, &sealed);
 
 	if (rc < 0)
 		return rc;
-	rc = entry_insert(vault, entry, slice_of(sealed, value.size + SEALED_OVERHEAD_BYTES), parent, replaced,
-		vault->options.sync);
+	rc = entry_insert(vault, entry, slice_of(sealed, row->value.size + SEALED_OVERHEAD_BYTES), parent, replaced,
+		vault->options.sync && !row->expendable);
 	free(sealed);
 	if (replaced)
 		history_forget(vault, replaced->serial);
@@ -196,8 +249,8 @@ int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 	if (rc == 0)
 		rc = find_replaced(vault, &entry, &replaced);
 	if (rc == 0)
-		rc = write_row(vault, &entry, row->value, entry.parent_serial ? &parent : NULL,
-			replaced.serial ? &replaced : NULL);
+		rc = write_row(
+			vault, &entry, row, entry.parent_serial ? &parent : NULL, replaced.serial ? &replaced : NULL);
 	for (unsigned i = 0; rc == 0 && i < VAULT_ACCOUNTS; i++)
 		if (row->quotas[i].bytes_max)
 			rc = evict(vault, &entry, i, row->quotas[i].bytes_max);
@@ -257,6 +310,14 @@ int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s
 	if (rc < 0 && rc != -ENOENT && rc != -EBADMSG)
 		return rc;
 	return vault_put(vault, row, now_s);
+}
+
+int vault_usage(struct vault *vault, enum vault_account kind, struct slice account, struct vault_usage *usage)
+{
+	char name[ACCOUNT_BYTES];
+
+	name_account(kind, account, name);
+	return vault->kv ? account_read(vault, name, usage) : -EIO;
 }
 
 struct vault_counts vault_counts(const struct vault *vault)

@@ -35,6 +35,7 @@ struct vault_row {
 	struct sealed_name name;
 	struct slice value;
 	uint32_t ttl_s;
+	bool expendable; /* it is never synced */
 	struct vault_quota quotas[VAULT_ACCOUNTS];
 	struct vault_link link;
 };
@@ -80,6 +81,22 @@ int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_
 void vault_found_fini(struct vault_found *found);
 
 int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT */
+
+struct vault_sweep { /* zeroed but for the first three */
+	enum sealed_purpose purpose;
+	bool (*matches)(const struct vault_sweep *sweep, struct slice value);
+	const void *context;
+	uint64_t removed;
+	char next[SEALED_KEY_BYTES];
+};
+
+/* Looks at the next few rows of a purpose, and removes those that match or cannot be read. 1: more are left. */
+int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s);
+
+struct vault_usage {
+	uint64_t rows, bytes;
+};
+int vault_usage(struct vault *vault, enum vault_account kind, struct slice account, struct vault_usage *usage);
 
 /* Removes at most so many rows whose time is over, and returns how many. */
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max);

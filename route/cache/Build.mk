@@ -1,0 +1,2 @@
+obj-y += canonical.o key.o key_messages.o
+obj-y += cache_shard.o convert.o entry.o flight.o memory.o playback.o policy.o purge.o storage.o

@@ -1,0 +1,43 @@
+/* Removing entries by a filter: see purge.h. */
+#include "route/cache/purge.h"
+
+#include "route/cache/entry.h"
+#include "route/fleet/allowed.h"
+
+static bool matches(const struct vault_sweep *sweep, struct slice value)
+{
+	const struct cache_filter *filter = sweep->context;
+	struct cache_entry entry;
+
+	if (!cache_entry_decode(value, &entry))
+		return true;
+	return (!filter->workspace.data || slice_equal(filter->workspace, entry.workspace)) &&
+	       (!filter->key_id.data || slice_equal(filter->key_id, entry.key_id)) &&
+	       (!filter->model.data || glob_match(filter->model.data, entry.model)) &&
+	       (!filter->prefix.data || slice_starts_with(entry.question, filter->prefix));
+}
+
+static int sweep_some(struct store_sealed *sealed, struct vault *vault, uint64_t now_s)
+{
+	return vault_sweep(vault, &container_of(sealed, struct cache_purge, sealed)->sweep, now_s);
+}
+
+static void on_swept(struct store_sealed *sealed)
+{
+	struct cache_purge *purge = container_of(sealed, struct cache_purge, sealed);
+
+	if (sealed->result > 0) {
+		store_sealed_start(purge->store, sealed);
+		return;
+	}
+	atomic_fetch_add(&purge->versions->purges, 1);
+	purge->done(purge, sealed->result);
+}
+
+void cache_purge_start(struct cache_purge *purge, struct shard *shard)
+{
+	purge->sweep = (struct vault_sweep){.purpose = SEALED_CACHE, .matches = matches, .context = &purge->filter};
+	purge->sealed =
+		(struct store_sealed){.kind = STORE_SEALED_WORK, .shard = shard, .work = sweep_some, .done = on_swept};
+	store_sealed_start(purge->store, &purge->sealed);
+}

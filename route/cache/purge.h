@@ -1,0 +1,24 @@
+/* Removes the entries that match a filter, a few with each message, so that the vault serves calls in between. */
+#ifndef ROUTE_CACHE_PURGE_H
+#define ROUTE_CACHE_PURGE_H
+
+#include "route/cache/storage.h"
+
+struct cache_filter { /* NULL data: any */
+	struct slice workspace, key_id;
+	struct slice model;  /* a glob, with a NUL behind it */
+	struct slice prefix; /* of the question */
+};
+
+struct cache_purge { /* zeroed but for the first four; it lives until done() */
+	struct cache_filter filter;
+	struct cache_versions *versions;
+	struct store *store;
+	void (*done)(struct cache_purge *purge, int result);
+	struct vault_sweep sweep; /* `removed` counts them */
+	struct store_sealed sealed;
+};
+
+void cache_purge_start(struct cache_purge *purge, struct shard *shard);
+
+#endif
