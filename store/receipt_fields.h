@@ -1,7 +1,7 @@
 /*
  * The fields of a receipt: its structs, and the table from which its record, its JSON and their reference come.
  *
- * To add a field, add its member, raise RECEIPT_VERSION, and add a row with that version. Older records then read it as
+ * To add a field, add its member, raise RECEIPT_VERSION, and append a row with that version. Older records read it as
  * zero or null. A row that was released never moves or changes its coding: stores hold such records for ever.
  *
  * Money is nano-USD, times are nanoseconds; "null" of the JSON is a slice with NULL data or an absent flag.
@@ -181,11 +181,6 @@ struct receipt {
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
 	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
-	FIELD(4, u32, r->cache_similarity_ppm, 71, "cache.similarity", ppm_or_null, \
-		"How close the prompt of a semantic hit was, from 0 to 1.") \
-	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
-		"What a cached or shared answer cost when it was bought.") \
-	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
 	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
@@ -196,8 +191,13 @@ struct receipt {
 	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
-	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
-	STORED(3, decision, *r)
+	STORED(3, decision, *r) \
+	FIELD(4, u32, r->cache_similarity_ppm, 71, "cache.similarity", ppm_or_null, \
+		"How close the prompt of a semantic hit was, from 0 to 1.") \
+	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
+		"What a cached or shared answer cost when it was bought.") \
+	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
+	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \

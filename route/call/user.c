@@ -3,7 +3,6 @@
 
 #include "route/limits/limit_user.h"
 #include "route/settings/settings_text.h"
-#include "route/tenancy/tenancy.h"
 
 #include <errno.h>
 
@@ -33,7 +32,7 @@ static void bind_user(struct letter *message)
 	user->result = limit_user_bind(
 		worker->limits->book, worker->services->store, request->workspace, user->name, &user->entry);
 	message->open = on_bound;
-	shard_post(worker->shard, message, tenancy_thread(worker->services->tenancy));
+	shard_post(worker->shard, message, worker->services->tenancy_thread);
 }
 
 static enum call_step refuse_header(struct call *call, const char *header)
@@ -74,7 +73,7 @@ static enum call_step find_user(struct call *call, struct slice name)
 	if (user->entry)
 		return step_user_found(call);
 	request_hold(request);
-	shard_post(tenancy_thread(worker->services->tenancy), &user->message, worker->shard);
+	shard_post(worker->services->tenancy_thread, &user->message, worker->shard);
 	return CALL_WAIT;
 }
 

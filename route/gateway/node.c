@@ -126,6 +126,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
 	if (rc < 0)
 		return rc;
+	gateway->services.tenancy_thread = tenancy_thread(gateway->services.tenancy);
 	rc = open_shared(node, why, why_bytes);
 	if (rc < 0)
 		return rc;

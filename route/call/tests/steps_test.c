@@ -90,7 +90,7 @@ SPEC(every_way_in_the_table_was_tested)
 				(row->resume ? UINT64_C(1) << CALL_WAIT : 0);
 
 		if (ways & ~ever[step])
-			fail_msg("in no test does step %u return %d", step, __builtin_ctz(ways & ~ever[step]));
+			fail_msg("in no test does step %u return %d", step, __builtin_ctzll(ways & ~ever[step]));
 		if (row->resume && !left_at[step])
 			fail_msg("in no test does the client leave while step %u waits", step);
 	}
@@ -99,8 +99,8 @@ SPEC(every_way_in_the_table_was_tested)
 int main(void)
 {
 	const struct CMUnitTest last[] = {cmocka_unit_test(every_way_in_the_table_was_tested)};
-	int (*const topics[])(void) = {
-		driver_tests, intake_tests, admission_tests, attempts_tests, bodies_tests, ending_tests, memory_tests};
+	int (*const topics[])(void) = {driver_tests, intake_tests, admission_tests, attempts_tests, bodies_tests,
+		ending_tests, memory_tests, users_tests};
 	int failed = 0;
 
 	for (size_t i = 0; i < COUNT(topics); i++)

@@ -44,5 +44,6 @@ int attempts_tests(void);
 int bodies_tests(void);
 int ending_tests(void);
 int memory_tests(void);
+int users_tests(void);
 
 #endif

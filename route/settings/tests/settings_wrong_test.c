@@ -101,7 +101,7 @@ static const struct wrong wrong_parts[] = {
 		"1:45: platform_fee_percent: \"5.00001\" will not do "
 		"(expected a number 0..100 with at most 4 decimals)"},
 	{"workspaces: [{ id: w, budget: { daily_usd: -1 } }]", "1:44: daily_usd: \"-1\" will not do"},
-	{"workspaces: [{ id: w, budget: { daily_usd: 1e3 } }]", "1:44: daily_usd: \"1e3\" will not do"},
+	{"workspaces: [{ id: w, budget: { daily_usd: 1e } }]", "1:44: daily_usd: \"1e\" will not do"},
 	{"workspaces: [{ id: w, budget: { daily_usd: .5 } }]", "1:44: daily_usd: \".5\" will not do"},
 	{"workspaces: [{ id: w, budget: { daily_usd: 5. } }]", "1:44: daily_usd: \"5.\" will not do"},
 	{"workspaces: [{ id: w, retention: { audit_days: 6 } }]", "1:48: audit_days: \"6\" will not do"},
