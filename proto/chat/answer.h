@@ -86,9 +86,10 @@ struct chat_reader_choice {
 struct chat_reader {
 	/* The caller's. */
 	struct arena *arena;
-	struct slice request; /* the client's JSON, which tells a tool's whole name from a piece of it; may be empty */
-	uint64_t id_seed;     /* makes the ids that are made up for calls differ from those of other answers */
-	bool passing;         /* the client gets the provider's own events */
+	struct slice tools; /* the client's JSON, which tells a tool's whole name from a piece of it; may be empty */
+	struct slice tool_names; /* in those; NULL data: not listed yet */
+	uint64_t id_seed;        /* makes the ids that are made up for calls differ from those of other answers */
+	bool passing;            /* the client gets the provider's own events */
 
 	bool calls_repaired; /* from here on calls are told otherwise than they came */
 	bool text_seen;      /* in chunks of chat completions, though it was empty */

@@ -6,7 +6,7 @@
 #include "proto/repair/judge.h"
 #include "proto/repair/nesting.h"
 
-enum { CALLS_MAX = 1024, NAME_BYTES_MAX = 1024, NO_INDEX = -1 };
+enum { CALLS_MAX = 1024, NAME_BYTES_MAX = 1024, NAMES_BYTES_MAX = 32768, NO_INDEX = -1 };
 
 struct pieced_call {
 	struct pieced_call *previous, *next;
@@ -77,32 +77,41 @@ static struct pieced_call *find_call(const struct chat_reader_choice *choice, co
 	return latest && !begins_another(latest, piece) ? latest : NULL;
 }
 
-/* Whether `json` ends with the key "name", its colon and the quote that opens its value. */
-static bool opens_name(struct slice json)
+/* Each name is followed by a quote. A list that is cut would mislead, so too many names count as none. */
+struct slice call_pieces_list_names(struct slice tools, struct arena *arena)
 {
-	if (!slice_ends_with(json, SLICE("\"")))
-		return false;
-	json.size--;
-	while (slice_ends_with(json, SLICE(" ")) || slice_ends_with(json, SLICE(":")))
-		json.size--;
-	return slice_ends_with(json, SLICE("\"name\""));
+	const struct slice key = SLICE("\"name\"");
+	char memory[NAMES_BYTES_MAX];
+	struct text names = text_over(memory, sizeof(memory));
+	const char *at;
+
+	while (tools.size && !names.full && (at = memmem(tools.data, tools.size, key.data, key.size))) {
+		tools = slice_after(tools, (size_t)(at - tools.data) + key.size);
+		while (tools.size && (tools.data[0] == ':' || (unsigned char)tools.data[0] <= ' '))
+			tools = slice_after(tools, 1);
+		if (!slice_starts_with(tools, SLICE("\"")))
+			continue;
+		tools = slice_after(tools, 1);
+		text_add(&names, slice_cut(&tools, '"'));
+		text_char(&names, '"');
+	}
+	return arena_copy(arena, text_or(&names, SLICE("")));
 }
 
 enum name_match { NAME_EQUAL = 1, NAME_LONGER = 2 };
 
 /* Which of the request's names begin with this one. Its JSON view is long gone. */
-static unsigned match_name(struct slice request, struct slice name)
+static unsigned match_name(struct chat_reader *reader, struct slice name)
 {
-	struct slice rest = request;
 	unsigned found = 0;
-	const char *at;
 
-	while (name.size && rest.size && (at = memmem(rest.data, rest.size, name.data, name.size))) {
-		size_t offset = (size_t)(at - request.data);
+	if (!reader->tool_names.data)
+		reader->tool_names = call_pieces_list_names(reader->tools, reader->arena);
+	for (struct slice rest = reader->tool_names; name.size && rest.size;) {
+		struct slice listed = slice_cut(&rest, '"');
 
-		rest = slice_after(request, offset + name.size);
-		if (opens_name(slice_of(request.data, offset)))
-			found |= slice_starts_with(rest, SLICE("\"")) ? NAME_EQUAL : NAME_LONGER;
+		if (slice_starts_with(listed, name))
+			found |= listed.size == name.size ? NAME_EQUAL : NAME_LONGER;
 	}
 	return found;
 }
@@ -168,9 +177,9 @@ static struct slice follow_arguments(struct pieced_call *call, struct slice argu
 }
 
 /* The request is asked when a name begins and when arguments do. Where it does not tell, arguments end a name. */
-static void follow_name(struct slice request, struct pieced_call *call)
+static void follow_name(struct chat_reader *reader, struct pieced_call *call)
 {
-	unsigned match = match_name(request, text_slice(&call->name));
+	unsigned match = match_name(reader, text_slice(&call->name));
 
 	call->name_whole = call->has_arguments ? call->name.size && match != NAME_LONGER : match == NAME_EQUAL;
 }
@@ -217,7 +226,7 @@ static int add_piece(const struct chat_telling *telling, struct pieced_call *cal
 	if (err)
 		return err;
 	if (!call->name_whole && !had_arguments && (!had_name || call->has_arguments))
-		follow_name(reader->request, call);
+		follow_name(reader, call);
 	reader->calls_repaired |= piece->index != call->number || piece->odd_arguments ||
 				  arguments.size != piece->arguments.size ||
 				  (call->told && (piece->name.size || piece->id.size));

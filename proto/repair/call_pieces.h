@@ -17,4 +17,7 @@ int call_pieces_take(const struct chat_telling *telling, json_ref delta);
 /* The choice has ended: tells all that waits, and then the finish. */
 int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish);
 
+/* For reader->tool_names, where the first call should not wait for this search. NULL data: memory is out. */
+struct slice call_pieces_list_names(struct slice tools, struct arena *arena);
+
 #endif

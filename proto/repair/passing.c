@@ -1,38 +1,53 @@
 /* Tool calls of answers that pass: see passing.h. */
 #include "proto/repair/passing.h"
 
-#include "proto/json/json_arena.h"
+#include "core/arena_text.h"
+#include "core/buffer.h"
 #include "proto/repair/judge.h"
+
+#include <stdlib.h>
+
+struct patch {
+	struct slice old; /* in the document; empty at the end of an object that gets a member */
+	struct slice with;
+};
 
 struct repair {
 	const struct json_parser *json;
 	struct arena *arena;
 	uint64_t id_seed;
 	uint32_t call_count;
-	json_ref extended; /* the object that got a member last; each may get one in a round */
 	bool no_memory;
-	struct json_edits edits;
+	struct text patches; /* of struct patch */
+	size_t added_bytes;
 };
 
+static void add_patch(struct repair *repair, struct patch patch)
+{
+	repair->no_memory |= !patch.with.data || !arena_text_reserve(repair->arena, &repair->patches, sizeof(patch));
+	if (!repair->no_memory)
+		text_add(&repair->patches, slice_of(&patch, sizeof(patch)));
+	repair->added_bytes += patch.with.size;
+}
+
+/* An empty object gets one member at most. */
 static void set_member(struct repair *repair, json_ref object, struct slice key, struct slice value)
 {
 	json_ref old = json_member(repair->json, object, key);
+	struct slice raw = json_raw(repair->json, old == JSON_NONE ? object : old);
 	struct text member;
 
-	repair->no_memory |= !value.data;
 	if (old != JSON_NONE) {
-		json_replace(&repair->edits, repair->json, old, value);
+		add_patch(repair, (struct patch){raw, value});
 		return;
 	}
-	if (repair->extended == object)
-		return;
-	repair->extended = object;
-	member = arena_text(repair->arena, key.size + value.size + sizeof("\"\":"));
+	repair->no_memory |= !value.data;
+	member = arena_text(repair->arena, key.size + value.size + sizeof(",\"\":"));
+	text_string(&member, json_count(repair->json, object) ? "," : "");
 	text_json(&member, key);
 	text_char(&member, ':');
 	text_add(&member, value);
-	repair->no_memory |= member.full;
-	json_insert(&repair->edits, repair->json, object, text_slice(&member));
+	add_patch(repair, (struct patch){slice_of(raw.data + raw.size - 1, 0), text_or(&member, SLICE_NONE)});
 }
 
 static bool is_object(const struct json_parser *json, json_ref value)
@@ -46,7 +61,7 @@ static void repair_id(struct repair *repair, json_ref call, struct slice key)
 	struct text id = text_over(memory, sizeof(memory));
 	uint32_t number = repair->call_count++;
 
-	if (chat_member_text(repair->json, call, key).size || repair->edits.full)
+	if (chat_member_text(repair->json, call, key).size)
 		return;
 	judge_make_call_id(repair->id_seed, number, &id);
 	set_member(repair, call, key, arena_quote(repair->arena, text_slice(&id)));
@@ -58,8 +73,6 @@ static void repair_arguments(struct repair *repair, json_ref function)
 	const struct slice key = SLICE("arguments");
 	json_ref arguments = json_member(repair->json, function, key);
 
-	if (repair->edits.full)
-		return;
 	if (is_object(repair->json, arguments))
 		set_member(repair, function, key, arena_quote(repair->arena, json_raw(repair->json, arguments)));
 	else if (judge_no_arguments(chat_member_text(repair->json, function, key)))
@@ -86,14 +99,20 @@ static void repair_choice(struct repair *repair, json_ref choice)
 		set_member(repair, choice, SLICE("finish_reason"), SLICE("\"tool_calls\""));
 }
 
+static bool says_no_tool_use(const struct json_parser *json)
+{
+	struct slice reason = chat_member_text(json, 0, SLICE("stop_reason"));
+
+	return !reason.size || slice_equal(reason, SLICE("end_turn"));
+}
+
 static void repair_block(struct repair *repair, json_ref block)
 {
 	const struct json_parser *json = repair->json;
-	struct slice reason = chat_member_text(json, 0, SLICE("stop_reason"));
 
 	if (!slice_equal(chat_member_text(json, block, SLICE("type")), SLICE("tool_use")))
 		return;
-	if (!repair->call_count && (!reason.size || slice_equal(reason, SLICE("end_turn"))))
+	if (!repair->call_count && says_no_tool_use(json))
 		set_member(repair, 0, SLICE("stop_reason"), SLICE("\"tool_use\""));
 	repair_id(repair, block, SLICE("id"));
 	if (!chat_given(json, json_member(json, block, SLICE("input"))))
@@ -117,11 +136,43 @@ static const struct {
 	[API_RESPONSES] = {SLICE_INIT("output"), repair_item},
 };
 
-/* As many repairs as one list of edits holds. */
-static int repair_round(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
+/* New members of one object come in the order of their names. */
+static int by_place(const void *left, const void *right)
 {
-	struct repair repair = {.json = json, .arena = arena, .id_seed = id_seed, .extended = JSON_NONE};
-	json_ref list = json_member(json, 0, apis[api].list);
+	const struct patch *a = left, *b = right;
+
+	if (a->old.data != b->old.data)
+		return a->old.data < b->old.data ? -1 : 1;
+	return memcmp(a->with.data, b->with.data, a->with.size < b->with.size ? a->with.size : b->with.size);
+}
+
+/* NULL data: memory is out. */
+static struct slice apply_patches(struct repair *repair)
+{
+	struct patch *patches = (struct patch *)(void *)repair->patches.data;
+	size_t count = repair->patches.size / sizeof(*patches);
+	struct slice rest = json_document(repair->json);
+	struct text out = arena_text(repair->arena, rest.size + repair->added_bytes + BUFFER_PADDING_BYTES);
+
+	if (out.full)
+		return SLICE_NONE;
+	qsort(patches, count, sizeof(*patches), by_place);
+	for (const struct patch *patch = patches; patch < patches + count; patch++) {
+		size_t kept_bytes = (size_t)(patch->old.data - rest.data);
+
+		text_add(&out, slice_of(rest.data, kept_bytes));
+		text_add(&out, patch->with);
+		rest = slice_after(rest, kept_bytes + patch->old.size);
+	}
+	text_add(&out, rest);
+	memset(out.data + out.size, 0, BUFFER_PADDING_BYTES);
+	return text_slice(&out);
+}
+
+int repair_passing_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
+{
+	struct repair repair = {.json = json, .arena = arena, .id_seed = id_seed};
+	json_ref list = apis[api].repair ? json_member(json, 0, apis[api].list) : JSON_NONE;
 	struct json_error error;
 	struct slice repaired;
 	int err;
@@ -130,21 +181,9 @@ static int repair_round(struct json_parser *json, enum api api, struct arena *ar
 		apis[api].repair(&repair, element);
 	if (repair.no_memory)
 		return -ENOMEM;
-	if (!repair.edits.count)
+	if (!repair.patches.size)
 		return 0;
-	repair.edits.full = false;
-	repaired = json_edited_copy(&repair.edits, json_document(json), arena);
+	repaired = apply_patches(&repair);
 	err = repaired.data ? json_parse(json, repaired, &error) : -ENOMEM;
 	return err ? err : 1;
-}
-
-int repair_passing_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
-{
-	int result, repaired = 0;
-
-	if (!apis[api].repair)
-		return 0;
-	while ((result = repair_round(json, api, arena, id_seed)) > 0)
-		repaired = 1;
-	return result < 0 ? result : repaired;
 }

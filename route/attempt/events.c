@@ -20,6 +20,8 @@ void events_begin(struct attempt *attempt)
 	event_stream_init(&stream->messages, arena, STREAM_EVENT_BYTES / 2);
 	stream->reader = (struct chat_reader){.arena = arena,
 		.id_seed = attempt_id_seed(attempt),
+		.tools = attempt->payload->tools,
+		.tool_names = attempt->payload->tool_names,
 		.passing = !attempt->translates,
 		.asked = attempt->translates ? attempt->payload->chat->n : 1};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);

@@ -27,6 +27,7 @@ struct payload {
 	uint64_t generation;  /* of the view that held it last */
 	struct api_request asked;
 	struct payload_counts counts;
+	struct slice tools, tool_names; /* as struct chat_reader has them */
 	bool stream;
 	bool without_seals; /* a provider could not read its sealed thoughts: they are left out */
 	struct openai_media media;

@@ -5,6 +5,7 @@
  */
 #include "route/attempt/payload.h"
 
+#include "proto/repair/call_pieces.h"
 #include "route/request/route.h"
 
 #include <math.h>
@@ -145,11 +146,14 @@ static bool read_count(
 	return true;
 }
 
-static bool check_tools(const struct payload *payload, json_ref tools, struct api_error *refusal)
+static bool check_tools(struct payload *payload, json_ref tools, struct api_error *refusal)
 {
 	const struct json_parser *json = payload->json;
 	bool right = json_type(json, tools) == JSON_ARRAY || json_type(json, tools) == JSON_NULL;
 
+	payload->tools = json_raw(json, tools);
+	if (payload->request->offloaded)
+		payload->tool_names = call_pieces_list_names(payload->tools, &payload->request->arena);
 	for (json_ref tool = json_first(json, tools); right && tool != JSON_NONE; tool = json_next(json, tool))
 		right = json_type(json, tool) == JSON_OBJECT;
 	if (right)

@@ -185,7 +185,6 @@ static void begin_reading(struct translation *translation, struct attempt *attem
 	begin(translation, attempt, SLICE_NONE);
 	translation->sink.event = chunks_pass ? on_passing_call : on_event;
 	translation->result = result;
-	attempt->stream.reader.request = attempt->payload->body;
 }
 
 static int end_reading(const struct translation *translation, int err)
