@@ -73,10 +73,22 @@ static int rescue_row(struct copy *copy, struct slice key, struct slice value)
 
 	if (entry_decode(key, value, &entry) < 0 || kv_get(copy->from, KV_META, key, &row) < 0)
 		return 0;
-	entry.children = 0; /* some may be lost: they are counted anew */
 	rc = insert_if_new(copy->vault, &entry, row.value);
 	kv_row_fini(&row);
 	return rc;
+}
+
+/* Some may be lost, and a rescue that was cut short may have counted others. */
+static int forget_children(struct copy *copy, struct slice key, struct slice value)
+{
+	struct entry entry, childless;
+	int rc = entry_decode(key, value, &entry);
+
+	if (rc < 0 || !entry.children)
+		return rc;
+	childless = entry;
+	childless.children = 0;
+	return entry_update(copy->vault, &entry, &childless, false);
 }
 
 static int count_as_child(struct copy *copy, struct slice key, struct slice value)
@@ -93,7 +105,8 @@ static int count_as_child(struct copy *copy, struct slice key, struct slice valu
 	return entry_update(copy->vault, &parent, &counted, false);
 }
 
-static int rescue_rows(struct vault *vault, const char *path)
+/* An empty `damage` gets the words for what the walk meets. */
+static int rescue_rows(struct vault *vault, const char *path, char damage[static WHY_BYTES])
 {
 	struct copy old = {.vault = vault}, new = {.vault = vault, .from = vault->kv};
 	char why[WHY_BYTES];
@@ -102,8 +115,12 @@ static int rescue_rows(struct vault *vault, const char *path)
 	if (rc < 0)
 		return rc;
 	rc = walk_around_damage(&old, KV_RECORDS, rescue_row);
+	if (!damage[0] && kv_damage(old.from))
+		snprintf(damage, WHY_BYTES, "%s", kv_damage(old.from));
 	kv_close(old.from);
-	counted = walk_one_way(&new, KV_RECORDS, true, count_as_child);
+	counted = walk_one_way(&new, KV_RECORDS, true, forget_children);
+	if (counted == 0)
+		counted = walk_one_way(&new, KV_RECORDS, true, count_as_child);
 	if (rc < 0 || counted < 0)
 		return rc < 0 ? rc : counted;
 	return totals_sync(vault);
@@ -119,7 +136,7 @@ static int remove_if_sound(void *context, const char *name)
 	const struct aside *aside = context;
 	char path[2 * LONG_PATH_BYTES];
 
-	if (name[0] == '.' || strstr(aside->damage, name))
+	if (name[0] == '.' || !aside->damage[0] || strstr(aside->damage, name))
 		return 0;
 	snprintf(path, sizeof(path), "%s/%s", aside->path, name);
 	return disk_remove(path);
@@ -156,24 +173,61 @@ static int open_database(struct vault *vault, char why[static WHY_BYTES])
 	return rc;
 }
 
-/* Where not all could be copied, the whole old database stays for the operator. */
+/* A damaged database has this name until its rows are copied, so a start after a crash finds the work. */
+static const char rescuing_name[] = "kept-rescuing";
+
+static int is_rescuing(void *context, const char *name)
+{
+	(void)context;
+	return strcmp(name, rescuing_name) == 0;
+}
+
+static bool is_rescue_due(const struct vault *vault)
+{
+	return disk_each_name(vault->data_dir, is_rescuing, NULL) == 1;
+}
+
+/* During a rescue the damaged database is only a part of a copy. */
 static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES])
 {
-	struct aside aside = {.damage = why};
+	char path[LONG_PATH_BYTES];
 	int rc;
 
 	warn(vault, "kept content is damaged", why);
+	snprintf(path, sizeof(path), "%s/%s", vault->data_dir, rescuing_name);
+	if (is_rescue_due(vault)) {
+		snprintf(path, sizeof(path), "%s-damaged-%" PRIu64 "-copy", vault->path, now_s);
+		why[0] = '\0';
+	}
+	rc = disk_rename(vault->path, path);
+	return rc < 0 ? rc : open_database(vault, why);
+}
+
+/*
+ * Where not all could be copied, the whole old database stays for the operator. Nothing is served before it has its
+ * last name, since another rescue would bring back the rows that clients delete.
+ */
+static int rescue(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES])
+{
+	struct aside aside = {.damage = why};
+	char path[LONG_PATH_BYTES];
+	int copied, rc;
+
+	snprintf(path, sizeof(path), "%s/%s", vault->data_dir, rescuing_name);
 	snprintf(aside.path, sizeof(aside.path), "%s-damaged-%" PRIu64, vault->path, now_s);
-	rc = disk_rename(vault->path, aside.path);
+	copied = rescue_rows(vault, path, why);
+	rc = disk_rename(path, aside.path);
 	if (rc == 0)
-		rc = open_database(vault, why);
-	if (rc < 0)
-		return rc;
-	if (rescue_rows(vault, aside.path) == 0 && disk_each_name(aside.path, remove_if_sound, &aside) == 0)
+		rc = disk_sync_names(vault->data_dir);
+	if (rc < 0) {
+		snprintf(why, WHY_BYTES, "%s cannot be renamed: %s", rescuing_name, strerror(-rc));
+		close_database(vault);
+	} else if (copied == 0 && disk_each_name(aside.path, remove_if_sound, &aside) == 0) {
 		warn(vault, "the damaged file was set aside; all readable content is kept", aside.path);
-	else
+	} else {
 		warn(vault, "the damaged database was set aside; not all of its content could be kept", aside.path);
-	return 0;
+	}
+	return rc;
 }
 
 int vault_recover(struct vault *vault, uint64_t now_s)
@@ -185,8 +239,12 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 	snprintf(why, sizeof(why), "%s", damaged ? kv_damage(vault->kv) : "");
 	close_database(vault);
 	rc = damaged ? -EBADMSG : open_database(vault, why);
+	if (rc == 0)
+		why[0] = '\0';
 	if (rc == -EBADMSG)
 		rc = start_anew(vault, now_s, why);
+	if (rc == 0 && is_rescue_due(vault))
+		rc = rescue(vault, now_s, why);
 	if (rc < 0 && !vault->unavailable)
 		warn(vault, "kept content is not available; calls that need none are served", why);
 	vault->unavailable = rc < 0;

@@ -130,7 +130,35 @@ const damage = (pattern, placeIn, lostRows) => async (world) => {
   await world.start();
 };
 
+// What a crash leaves: the old database under its name for the rescue, and as much of the new one as `leave` makes.
+const crashedRescue = (leave) => async (world) => {
+  const kept = path.join(world.data, "kept"), old = `${kept}-rescuing`, ids = [];
+  for (const input of ["one", "two", "three"]) ids.push((await respond(world, "large", { input, previous_response_id: ids.at(-1) })).id);
+  await world.stop();
+  fs.renameSync(kept, old);
+  leave(old, kept);
+  await world.start();
+  assert.deepEqual(await questions(world, ids[2]), ["one", "two", "three"]);
+  assert.ok(!fs.existsSync(old));
+  for (const id of ids) await ask(world, "large", id, "DELETE");
+  await world.stop();
+  for (const name of fs.readdirSync(world.data).filter((one) => one.startsWith("kept-damaged-"))) fs.rmSync(path.join(world.data, name), { recursive: true });
+  await world.start();
+  assert.deepEqual(await statuses(world, "large", ids), [404, 404, 404]);
+  assert.equal(await metric(world, "tollgate_sealed_bytes"), 0);
+};
+
+const rescues = {
+  "before the first row": crashedRescue(() => {}),
+  "after the last row": crashedRescue((old, kept) => fs.cpSync(old, kept, { recursive: true })),
+  "with a copy that is damaged itself": crashedRescue((old, kept) => {
+    fs.cpSync(old, kept, { recursive: true });
+    flipByte(kept, /^MANIFEST/, () => 20);
+  }),
+};
+
 export const suites = [
+  { name: "kept, a rescue is resumed", open, tests: rescues },
   { name: "kept", open, tests: borders },
   { name: "kept, a damaged row", open, tests: { "is lost alone": damage(/\.sst$/, (size) => size >> 1, 1) } },
   { name: "kept, a damaged file's end", open, tests: { "loses that file": damage(/\.sst$/, (size) => size - 1, 10) } },
