@@ -71,6 +71,14 @@ static void bound_output(struct call *call)
 		budget->output_cap_tokens = part;
 }
 
+static bool may_hold_sound(const struct call *call)
+{
+	for (unsigned i = 0; call->body.prompt.has_unsure_image && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].provider->kind->image_may_be_recording)
+			return true;
+	return call->body.prompt.has_recording;
+}
+
 /* Only a request that could be charged a dearer rate is searched for one. */
 static uint32_t find_extras(const struct call *call)
 {
@@ -78,7 +86,7 @@ static uint32_t find_extras(const struct call *call)
 		return PRICE_EXTRA_AUDIO;
 	for (unsigned i = 0; i < call->plan.candidate_count; i++)
 		if (price_has_extras(&call->plan.candidates[i].model->price))
-			return price_extras_read(call->payload.json);
+			return price_extras_read(call->payload.json) | (may_hold_sound(call) ? PRICE_EXTRA_AUDIO : 0);
 	return 0;
 }
 
@@ -135,7 +143,7 @@ bool price_is_hosted(const struct call *call, const struct candidate *candidate)
 
 /* Of the candidates that are skipped. */
 struct pricing {
-	bool unbounded;
+	bool unbounded, fast;
 	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
 };
 
@@ -151,6 +159,11 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		return VERDICT_CHOSEN;
 	if (!model->price.known)
 		return VERDICT_PRICE_UNKNOWN;
+	if (call->body.prompt.fast && call->payload.api == API_MESSAGES &&
+		!dialect_translates(call->request->dialect, candidate->dialect)) {
+		pricing->fast = true;
+		return VERDICT_PRICE_UNKNOWN;
+	}
 	if (!prompt_bound_tokens(
 		    &call->body.prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
 		pricing->unbounded = true;
@@ -171,6 +184,11 @@ static enum call_step refuse_all(struct call *call, const struct pricing *pricin
 {
 	if (pricing->least_nusd != INT64_MAX)
 		return limit_refuse_per_request(call, pricing->least_nusd);
+	if (pricing->fast)
+		return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
+						 SLICE("This API key has a budget, and fast mode has no price. Leave "
+						       "out 'speed', or use a key without a budget."),
+						 SLICE("speed")));
 	if (pricing->unbounded)
 		return call_refuse(call,
 			api_error_of(400, SLICE("unbounded_input"),

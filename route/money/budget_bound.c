@@ -1,6 +1,8 @@
 /* Upper bounds of prompts: see budget_bound.h. */
 #include "route/money/budget_bound.h"
 
+#include "proto/chat/media_type.h"
+
 enum {
 	MESSAGE_TOKENS = 16, /* around each message: roles and separators, and the priming of the answer */
 	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
@@ -54,10 +56,32 @@ static void read_file(const struct json_parser *json, json_ref part, struct prom
 	bound->files++;
 }
 
+/* The URL stands in a member that is named like the part's type, in an object of that name, or in `source`. */
+static struct slice url_of(const struct json_parser *json, json_ref part, struct slice name)
+{
+	struct slice url = member_text(json, part, name);
+
+	if (!url.data)
+		url = member_text(json, json_member(json, part, name), SLICE("url"));
+	return url.data ? url : member_text(json, json_member(json, part, SLICE("source")), SLICE("url"));
+}
+
+static bool is_surely_image(const struct json_parser *json, json_ref part)
+{
+	struct slice url = url_of(json, part, SLICE("image_url"));
+	struct slice type = member_text(json, json_member(json, part, SLICE("source")), SLICE("media_type"));
+
+	if (url.data)
+		type = slice_starts_with(url, SLICE("data:")) ? slice_after(url, strlen("data:"))
+							      : media_type_of_url(url);
+	return slice_starts_with(type, SLICE("image/"));
+}
+
 static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound)
 {
 	static const char *const images[] = {"image_url", "image", "input_image", NULL};
 	static const char *const files[] = {"file", "document", "input_file", NULL};
+	static const char *const recordings[] = {"audio_url", "video_url", NULL};
 
 	if (parts == JSON_NONE || json_type(json, parts) != JSON_ARRAY)
 		return;
@@ -67,6 +91,10 @@ static void read_parts(const struct json_parser *json, json_ref parts, unsigned 
 		if (is_one_of(type, images)) {
 			leave_out(json, m, bound);
 			bound->images++;
+			bound->has_unsure_image |= !is_surely_image(json, m);
+		} else if (is_one_of(type, recordings)) {
+			bound->files += !slice_starts_with(url_of(json, m, type), SLICE("data:"));
+			bound->has_recording = true;
 		} else if (is_one_of(type, files)) {
 			read_file(json, m, bound);
 		} else if (depth > 0) {
@@ -138,6 +166,7 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 	read_items(json, SLICE("messages"), bound);
 	read_items(json, SLICE("input"), bound);
 	read_tools(json, bound);
+	bound->fast = slice_equal(member_text(json, 0, SLICE("speed")), SLICE("fast"));
 	for (unsigned i = 0; i < sizeof(kept_elsewhere) / sizeof(kept_elsewhere[0]); i++)
 		if (is_given(json, 0, kept_elsewhere[i]))
 			bound->unbounded = kept_elsewhere[i];
@@ -146,12 +175,14 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 bool prompt_bound_tokens(
 	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens)
 {
+	bool has_file = bound->files || (bound->has_unsure_image && kind->image_may_be_recording);
+
 	*tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + bound->images * kind->image_tokens +
 		  (bound->has_tools ? TOOLS_TOKENS : 0);
-	if (bound->unbounded.data || (bound->files && !context_window))
+	if (bound->unbounded.data || (has_file && !context_window))
 		return false;
 	/* What a model cannot read it cannot be paid for; how many tokens a file has nothing else tells. */
-	if (context_window && (bound->files || *tokens > context_window * bound->prompts))
+	if (context_window && (has_file || *tokens > context_window * bound->prompts))
 		*tokens = context_window * bound->prompts;
 	return true;
 }

@@ -105,6 +105,7 @@ const struct provider_kind provider_kinds[] = {
 	{
 		.name = "gemini",
 		.rules = &fit_gemini,
+		.image_may_be_recording = true,
 		.url = "https://generativelanguage.googleapis.com/v1beta",
 		.version_path = "/v1beta",
 		.dialect = &dialect_gemini,

@@ -41,7 +41,8 @@ struct provider_kind {
 	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
 	const struct fit_rules *rules;           /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
-	uint32_t image_tokens; /* the most that one image can count, for reserving money */
+	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
+	bool image_may_be_recording; /* it reads whatever an image part holds or names */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
 	const char *default_version;

@@ -17,6 +17,7 @@ models:
   - { id: gpt, provider: openai, price: { input: 1, output: 4, audio_output: 40 },
       price_variants: [{ service_tier: priority, price: { input: 5, output: 20, audio_output: 200 } }] }
   - { id: claude, provider: anthropic, price: { input: 1, output: 4, cache_write_1h: 8 } }
+  - { id: gemini, provider: gemini, context_window: 100000, price: { input: 0.1, output: 1, audio_input: 1 } }
   - { id: vectors, provider: openai, context_window: ${WINDOW}, price: { input: 1, output: 0 } }
 projects: [{ id: p, endpoints: [{ slug: talk, model: gpt }] }]
 keys:
@@ -27,10 +28,42 @@ ${Array.from({ length: SEEDS }, (_, i) =>
 
 let spentMicroUsd = 0;
 
+// A provider that writes for ever unless it has a limit. It writes a piece when its client has the one before.
+const writers = new Map();
+function beginStream(body, response) {
+  const [name, pieceTokens] = body.messages[0].content.split(" "), event = (choice) => `data: ${JSON.stringify({ id: "c", model: "m", choices: [{ index: 0, ...choice }] })}\n\n`;
+  let left = body.max_tokens ?? body.max_completion_tokens ?? Infinity;
+  response.setHeader("content-type", "text/event-stream");
+  writers.set(name, () => {
+    const tokens = Math.min(left, pieceTokens);
+    left -= tokens;
+    spentMicroUsd += 4 * tokens * (body.n ?? 1);
+    if (!tokens) return response.end(`${event({ delta: {}, finish_reason: "length" })}data: [DONE]\n\n`);
+    return response.write(Array.from({ length: body.n ?? 1 }, (_, index) => event({ index, delta: { content: "word".repeat(tokens) } })).join(""));
+  });
+  spentMicroUsd += body.messages[0].content.length;
+  writers.get(name)();
+  return null;
+}
+
+async function readStream(world, key, name, pick) {
+  const messages = [{ role: "user", content: `${name} ${pick([15, 30])}` }];
+  const more = pick([{}, {}, { max_tokens: 0 }, { max_tokens: null }, { max_output_tokens: 5 }, { n: 2 }, { max_tokens: 40 }]);
+  const answer = await post(world, CHAT, { model: "gpt", stream: true, messages, ...more }, { key });
+  let text = "", pieces = 0;
+  for await (const part of answer.body.pipeThrough(new TextDecoderStream())) {
+    text += part;
+    for (; pieces < text.split('"index":0,"delta":{"content":"word').length - 1 && !text.includes('"length"'); pieces++) writers.get(name)();
+  }
+  assert.match(text, /"finish_reason":"length"|budget_exceeded/);
+}
+
 // The dearest reading that real servers have: the last name wins, "100" is a number, and what is not positive is no limit.
-function bill(text, { url }) {
+function bill(text, { url }, response) {
   if (url.includes("/audio/")) return { text: "Hello" };
   const body = JSON.parse(text);
+  if (body.contents) return { candidates: [{ content: { parts: [{ text: "Hello" }] }, finishReason: "STOP" }] };
+  if (body.stream) return beginStream(body, response);
   const limits = { [CHAT]: [body.max_tokens, body.max_completion_tokens], [RESPONSES]: [body.max_output_tokens] }[url] ?? [body.max_tokens];
   const most = (values, otherwise) => Math.min(Math.max(0, ...values.map((value) => Math.ceil(value) || 0)) || otherwise, 20000);
   const prompts = Array.isArray(body.prompt) ? body.prompt.length : 1;
@@ -136,6 +169,29 @@ const tests = {
     for (const [path, more] of dear) assert.equal((await send(world, path, more, "racer-0")).status, 402, more);
     const messages = [{ role: "user", content: [{ type: "file", file: { file_id: "file-1" } }] }];
     await expectRefusal(await post(world, CHAT, { model: "gpt", messages }, { key: "racer-0" }), 400, "unbounded_input", "file_id");
+  },
+
+  "sound behind a URL and fast mode do not get past a budget": async (world) => {
+    const { secret: key } = await world.admin("POST", "/admin/keys", { name: "media", budget: { per_request_usd: 0.06, reserve_output_tokens: 9 } });
+    const ask = (model, type, url) => post(world, CHAT, { model, messages: [{ role: "user", content: [{ type, [type]: { url } }] }] }, { key });
+    for (const [url, status] of [["https://a.test/b.png?c", 200], ["data:image/png;base64,AAAA", 200], ["https://a.test/b.mp3", 402],
+      ["https://a.test/watch?v=.png", 402], ["data:audio/wav;base64,AAAA", 402]])
+      assert.equal((await ask("gemini", "image_url", url)).status, status, url);
+    assert.equal((await ask("gpt", "image_url", "https://a.test/b")).status, 200);
+    for (const type of ["audio_url", "video_url"]) await expectRefusal(await ask("gpt", type, "https://a.test/b"), 400, "unbounded_input", "messages");
+    await expectRefusal(await send(world, CLAUDE, '"speed":"fast"', key), 400, "price_unknown", "speed");
+    assert.equal((await send(world, CLAUDE, '"speed":"standard"', key)).status, 200);
+    assert.equal((await send(world, CLAUDE, '"speed":"fast"')).status, 200);
+  },
+
+  [`racing streams without a cap end within the budget, seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1}`]: async (world) => {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      const pick = picker(seed), budgetMicroUsd = pick([4000, 8000]);
+      const { secret } = await world.admin("POST", "/admin/keys", { name: "streams", budget: { monthly_usd: budgetMicroUsd / 1e6, reserve_output_tokens: 300 } });
+      spentMicroUsd = 0;
+      await Promise.all(Array.from({ length: 6 }, (_, name) => readStream(world, secret, String(name), pick)));
+      assert.ok(spentMicroUsd > 0 && spentMicroUsd <= budgetMicroUsd, `seed ${seed} spent ${spentMicroUsd} of ${budgetMicroUsd}`);
+    }
   },
 
   [`racing odd requests never spend more than the budget at the provider, seeds ${FIRST_SEED} to ${FIRST_SEED + SEEDS - 1}`]: async (world) => {

@@ -26,6 +26,7 @@ log: { access: false }
 providers:
   - { name: openai, kind: openai, base_url: "${url}/v1", credentials: [{ api_key: upstream-secret }] }
   - { name: anthropic, kind: anthropic, base_url: "${url}", credentials: [{ api_key: upstream-secret }] }
+  - { name: gemini, kind: gemini, base_url: "${url}/v1beta", credentials: [{ api_key: upstream-secret }] }
 ${settings}` });
   const admin = async (method, path, body) => {
     const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
