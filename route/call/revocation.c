@@ -1,6 +1,7 @@
 /*
- * Calls end with their key: when it is revoked, disabled or removed, or expires. A shard lists its calls, and checks
- * them after a change of keys and at the earliest expiry among them. Events and an idle shard pay nothing for this.
+ * Calls end with their key: when it is revoked, disabled, removed or given another secret by the file, or expires. A
+ * shard lists its calls, and checks them after a change of keys and at the earliest expiry among them. Events and an
+ * idle shard pay nothing for this.
  */
 #include "route/call/internal.h"
 
@@ -59,6 +60,9 @@ static void check_call(struct call *call)
 		shard->revocation.current ? shard->revocation.current : call->request->snapshot;
 	const struct key_settings *key = key_find_by_id(current->keys, slice_of_string(call->request->key->id));
 
+	if (key && memcmp(key->secret_sha256, call->request->key->secret_sha256, SECRET_HASH_BYTES) != 0 &&
+		tenant_index_declares(current->keys, TENANT_KEY, key->id))
+		key = NULL; /* unlike a rotation, this leaves no overlap */
 	if (has_ended(key, shard_wall_ns(shard->worker.shard), &call->error))
 		call_interrupt(call, CALL_CUT);
 	else

@@ -28,6 +28,13 @@ const void *tenant_index_item(const struct tenant_index *index, enum tenant_kind
 	return entry && entry->name.size == id.size ? &((const struct tenant *)entry->value)->item : NULL;
 }
 
+bool tenant_index_declares(const struct tenant_index *index, enum tenant_kind kind, const char *id)
+{
+	const struct tenant *tenant = trie_get(&index->by_id[kind], slice_of_string(id));
+
+	return tenant && tenant->declared;
+}
+
 static const struct trie_entry *next_in_group(const struct tenant_walk *walk)
 {
 	struct slice after = walk->after, name;

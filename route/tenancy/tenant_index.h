@@ -30,6 +30,8 @@ bool tenant_index_update(struct tenant_index *index, const struct settings *base
 /* The settings of that id. NULL: none. */
 const void *tenant_index_item(const struct tenant_index *index, enum tenant_kind kind, struct slice id);
 
+bool tenant_index_declares(const struct tenant_index *index, enum tenant_kind kind, const char *id); /* the file does */
+
 enum tenant_group {
 	GROUP_ALL,
 	GROUP_WORKSPACE,
@@ -47,6 +49,16 @@ struct tenant_walk {
 };
 
 const void *tenant_walk_next(struct tenant_walk *walk); /* its settings; NULL at the end */
+
+static inline struct tenant_walk tenant_workspaces(const struct tenant_index *index)
+{
+	return (struct tenant_walk){.index = index, .kind = TENANT_WORKSPACE};
+}
+
+static inline unsigned tenant_workspace_count(const struct tenant_index *index)
+{
+	return (unsigned)index->by_id[TENANT_WORKSPACE].count;
+}
 
 /* Walks those of a kind that belong to a workspace or a team. */
 static inline struct tenant_walk tenant_members(

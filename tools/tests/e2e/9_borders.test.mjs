@@ -13,6 +13,7 @@ workspaces: [{ id: default }, { id: a }, { id: b }, { id: c }]
 keys:
   - { name: free, secret: ${KEY} }
   - { name: twice, secret: twice-key, limits: { rpm: 2 } }
+  - { name: replaced, secret: replaced-key }
   - { name: leaving, secret: leaving-key }
 ${["a", "b", "c"].map((id) => `  - { name: ${id}, secret: ${id}-key, workspace: ${id} }\n`).join("")}`;
 
@@ -129,14 +130,20 @@ const defaults = {
     }));
   },
 
-  "streams end with a key that is revoked, disabled or removed, and no others do": async (world) => {
-    const other = await post(world, CHAT, chat("gpt", { stream: true })), upstream = streams.at(-1);
+  "streams end with a key that is revoked, disabled, removed or replaced, and no others do": async (world) => {
+    const rotated = await world.admin("POST", "/admin/keys", { name: "rotated" });
+    const other = await post(world, CHAT, chat("gpt", { stream: true }), { key: rotated.secret }), upstream = streams.at(-1);
+    assert.ok((await world.admin("POST", `/admin/keys/${rotated.id}/rotate`, {})).secret);
     const [first, second] = await Promise.all(["first", "second"].map((name) => world.admin("POST", "/admin/keys", { name })));
     await expectCut(world, first.secret, () => world.admin("DELETE", `/admin/keys/${first.id}`), "revoked_api_key");
     await expectCut(world, second.secret, () => world.admin("PATCH", `/admin/keys/${second.id}`, { disabled: true }), "authentication_error", "/v1/messages");
     await expectCut(world, "leaving-key", () => {
       fs.writeFileSync(world.gateway.file, fs.readFileSync(world.gateway.file, "utf8").replace(/.*leaving-key.*\n/, ""));
       world.gateway.child.kill("SIGHUP");
+    }, "revoked_api_key");
+    await expectCut(world, "replaced-key", () => {
+      fs.writeFileSync(world.gateway.file, fs.readFileSync(world.gateway.file, "utf8").replace("replaced-key", "another-key"));
+      return world.admin("POST", "/admin/reload");
     }, "revoked_api_key");
     upstream.end('data: {"choices":[{"index":0,"delta":{},"finish_reason":"stop"}]}\n\ndata: [DONE]\n\n');
     assert.match(await other.text(), /"stop".*\[DONE\]/s);
