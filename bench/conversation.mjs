@@ -1,5 +1,6 @@
 // What a turn of one long conversation costs the gateway, by `previous_response_id`: processor time of all its threads, and
-// the size of its databases. Each turn adds 1 kB.
+// the size of its databases. Each turn adds 1 kB. Beside it stands what the same turns cost when the client sends the whole history
+// and nothing is kept.
 //
 // usage: node conversation.mjs BUILD
 import assert from "node:assert/strict";
@@ -15,13 +16,26 @@ const processorNs = () => sum(fs.readdirSync(tasks).map((task) => parseInt(fs.re
 const databaseBytes = () => sum(fs.readdirSync(data, { recursive: true }).filter((name) => /\.(sst|log)$/.test(name))
   .map((name) => fs.statSync(path.join(data, name), { throwIfNoEntry: false })?.size ?? 0));
 
-for (let turn = 1, id, beforeNs = processorNs(); turn <= TURNS; turn++) {
-  const response = await post(world, "/v1/responses", { model: "mock", input: "word ".repeat(200), previous_response_id: id });
+async function respond(body) {
+  const response = await post(world, "/v1/responses", { model: "mock", ...body });
   assert.equal(response.status, 200);
-  ({ id } = await response.json());
-  if (turn % TURNS_A_LINE) continue;
-  const turnMs = (processorNs() - beforeNs) / TURNS_A_LINE / 1e6;
-  console.log(`up to turn ${turn}: ${turnMs.toFixed(2)} ms a turn, ${(databaseBytes() / 1e6).toFixed(1)} MB`);
-  beforeNs = processorNs();
+  return response.json();
+}
+
+async function meanMs(turn) {
+  const beforeNs = processorNs();
+  for (let i = 0; i < TURNS_A_LINE; i++) await turn();
+  return ((processorNs() - beforeNs) / TURNS_A_LINE / 1e6).toFixed(2);
+}
+
+const content = "word ".repeat(200), history = [];
+let id;
+for (let turns = TURNS_A_LINE; turns <= TURNS; turns += TURNS_A_LINE) {
+  const keptMs = await meanMs(async () => ({ id } = await respond({ input: content, previous_response_id: id })));
+  const sentMs = await meanMs(async () => {
+    history.push({ role: "user", content });
+    history.push(...(await respond({ input: history, store: false })).output);
+  });
+  console.log(`up to turn ${turns}: ${keptMs} ms a turn, ${sentMs} ms with the history sent, ${(databaseBytes() / 1e6).toFixed(1)} MB`);
 }
 await world.close();

@@ -35,10 +35,12 @@ libc = ctypes.CDLL(None, use_errno=True)
 class Provider(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     answer = b""
+    chunked = False
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["content-length"]))
-        self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: %d\r\n\r\n" % len(self.answer) + self.answer)
+        framing = b"transfer-encoding: chunked\r\n\r\n%x\r\n%b\r\n0\r\n\r\n" if self.chunked else b"content-length: %d\r\n\r\n%b"
+        self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n" + framing % (len(self.answer), self.answer))
 
 
 def text(size: int) -> str:
@@ -63,12 +65,24 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     for way, encoding in (("passing", "float"), ("translated", "base64")):
         yield f"vectors of 30 MB, {way}", EMBEDDINGS, {"model": "m", "input": ["Hi"] * 1500, "encoding_format": encoding}, vectors
     yield "230,000 messages, passing", CHAT, asking(LINE, 230_000), answering("Hi")
+    yield "230,000 messages, translated", MESSAGES, asking(LINE, 230_000), answering("Hi")
+    yield "16,000 tiny messages, translated", MESSAGES, asking("Hi", 16_000), answering("Hi")
+    yield "170,000 values", CHAT, asking("Hi") | {"more": [[]] * 170_000}, answering("Hi")
+    yield "body of 0.5 MB, no usage told", CHAT, asking(text(MB // 2)), answering("Hi") | {"usage": None}
+    large = text(30 * MB)
+    yield "body of 30 MB, default model", CHAT, asking(large) | {"model": None}, answering("Hi")
+    yield "body of 30 MB, endpoint", "/api/p/talk", {"input": large}, answering("Hi")
+    yield "body of 30 MB, idempotent", CHAT, asking(large), answering("Hi")
+    yield "body of 8 MB, conversation", "/v1/responses", {"model": "m", "input": text(8 * MB)}, answering("Hi")
+    yield "answer of 30 MB, chunked", CHAT, asking("Hi"), answering(large)
+    yield "answer of 30 MB, repaired", CHAT, asking("Hi"), answering(large + "\ud83d")
     yield "10 million values", CHAT, {"model": "m", "messages": [[]] * (10 * MB)}, answering("Hi")
 
 
-def post(port: int, path: str, body: bytes) -> int:
+def post(port: int, path: str, body: bytes, idempotent: bool) -> int:
+    more = {"idempotency-key": os.urandom(8).hex()} if idempotent else {}
     connection = http.client.HTTPConnection("127.0.0.1", port)
-    connection.request("POST", path, body, {"authorization": "Bearer bench-key", "content-type": "application/json"})
+    connection.request("POST", path, body, {"authorization": "Bearer bench-key", "content-type": "application/json"} | more)
     answer = connection.getresponse()
     answer.read()
     connection.close()
@@ -110,7 +124,8 @@ def measure(pid: int, port: int, part: str) -> None:
         if part not in name:
             continue
         body, Provider.answer = (json.dumps(one, separators=(",", ":")).encode() for one in (request, answer))
-        call = partial(post, port, path, body)
+        Provider.chunked = "chunked" in name
+        call = partial(post, port, path, body, "idempotent" in name)
         status = call()
         before_ns = processor_ns(pid)
         for _ in range(ROUNDS):
@@ -127,6 +142,7 @@ def main(tollgate: str, part: str = "") -> None:
         Path(folder, "tollgate.yaml").write_text(json.dumps({
             "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": os.urandom(16).hex()}, "data_dir": "data", "shards": 1,
             "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"http://127.0.0.1:{provider.server_port}/v1"}],
+            "routing": {"default_model": "m"}, "projects": [{"id": "p", "endpoints": [{"slug": "talk", "model": "m"}]}],
             "models": [{"id": "m", "provider": "p"}], "keys": [{"name": "bench", "secret": "bench-key"}]}))
         try:
             gateway = programs.start("tollgate", [os.path.abspath(tollgate), "run", "-c", "tollgate.yaml"], os.sched_getaffinity(0), folder)

@@ -16,7 +16,7 @@ from typing import Any
 from programs import Programs, free_port, processor_ns, rss_kib
 
 MASTER_KEY = "master-key-of-the-benchmark"
-PIPELINE = 50
+PIPELINE, MODELS = 50, 100
 
 
 class Gateway:
@@ -58,6 +58,8 @@ def running(program: Path, folder: str, keys: int, workspaces: int) -> Iterator[
     file.write_text(json.dumps({
         "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": MASTER_KEY},
         "data_dir": f"{folder}/data", "shards": 1, "log": {"access": False},
+        "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"http://127.0.0.1:{port}/v1"}],
+        "models": [{"id": f"m{i}", "provider": "p"} for i in range(MODELS)],
         "workspaces": [{"id": f"w{i}"} for i in range(workspaces)],
         "keys": [{"name": f"k{i}", "secret": f"secret-{i}", "workspace": f"w{i % workspaces}" if workspaces else "default"}
                  for i in range(keys)]}, indent=1), encoding="ascii")
@@ -96,6 +98,9 @@ def measure_changes(gateway: Gateway, times: int) -> None:
     gateway.measure("change a key", times, lambda i: ask("PATCH", f"keys/{ids[i]}", {"limits": {"rpm": 10}}))
     gateway.measure("revoke a key", times, lambda i: ask("DELETE", f"keys/{ids[i]}"))
     gateway.measure("make a workspace", times, lambda i: ask("POST", "workspaces", {"id": f"new{i}"}))
+    gateway.measure("make a connection", times,
+                    lambda i: ask("POST", "connections", {"name": "own", "workspace": f"new{i}", "provider": "p", "api_key": f"secret-of-new{i}"}))
+    gateway.measure("make a project", times, lambda i: ask("POST", "projects", {"id": f"p{i}", "endpoints": [{"slug": "talk", "model": "m0"}]}))
     gateway.measure("a page of 100 keys", times, lambda _: ask("GET", "keys"))
     gateway.measure("change the workspace default", 1, lambda _: ask("PATCH", "workspaces/default", {"plan": "pro"}))
     gateway.measure("list all keys", 1, lambda _: print(count_keys(gateway), "keys"))

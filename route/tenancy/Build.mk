@@ -2,3 +2,5 @@ obj-y += client_address.o connection.o json_config.o keys.o lockout.o roles.o st
 obj-y += tenancy_draft.o tenancy_endpoints.o tenancy_retention.o tenancy_routing.o tenancy_shard.o tenancy_tables.o tenancy_update.o tenant.o
 obj-y += tenancy_secrets.o tenancy_version.o tenant_index.o
 test-y += tenancy_audit_test connection_test keys_test client_address_test lockout_test roles_test stored_routing_test tenant_test
+test-y += networks_work_test
+$B/route/tenancy/tests/networks_work_test.o: own_flags = -finstrument-functions

@@ -1,8 +1,11 @@
 // Where webhooks may go. Every URL here leads to the test's own server; webhook_rule_test.c covers other addresses.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import fs from "node:fs";
 import http from "node:http";
+import https from "node:https";
 import path from "node:path";
+import { issue } from "./certificates.mjs";
 import { chat, eventually } from "./harness.mjs";
 import { operatorSuite } from "./operator.mjs";
 import { here, tar } from "./release/stores.mjs";
@@ -71,6 +74,28 @@ export const suites = [operatorSuite("webhooks", {
     await world.reload(config());
     await assertRefused(world);
     assert.deepEqual(new Set(calls), new Set(["/moved"]));
+  }),
+
+  // The file names nothing with TLS, so the system's issuers are read for this webhook, behind the seccomp filter.
+  "an HTTPS webhook is bound likewise, and tells nothing to an unknown issuer's server": withReceiver(async (world, { config }) => {
+    issue(world.folder, "localhost");
+    const read = (ending) => fs.readFileSync(path.join(world.folder, `localhost.${ending}`)), seen = [];
+    const server = https.createServer({ key: read("key"), cert: read("pem"), SNICallback: (name, goOn) => seen.push(name) && goOn() });
+    for (const event of ["connection", "tlsClientError", "request"]) server.on(event, () => seen.push(event));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    try {
+      await world.start(config());
+      assert.equal((await setAlerts(world, `https://127.0.0.1:${server.address().port}/`)).status, 400);
+      assert.equal((await setAlerts(world, `https://localhost:${server.address().port}/`)).status, 200);
+      await assertRefused(world);
+      assert.deepEqual(seen, []);
+      await world.reload(config(ALLOW));
+      await raiseAlert(world);
+      await eventually(() => seen.includes("tlsClientError"), "the handshake's end");
+      assert.deepEqual(new Set(seen), new Set(["connection", "localhost", "tlsClientError"]));
+    } finally {
+      server.close();
+    }
   }),
 
   "one that release 0.1.0 stored goes on and is named, until its URL changes": withReceiver(async (world, { calls, url, config }) => {
