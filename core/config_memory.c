@@ -30,25 +30,40 @@ void config_memory_fini(struct config_memory *memory)
 	*memory = (struct config_memory){0};
 }
 
+/* A piece's size is what is used of it. */
+static bool add_piece(struct config_memory *memory, size_t least_bytes)
+{
+	enum { PACKED_BYTES = 16384 };
+	size_t bytes = memory->packed && least_bytes < PACKED_BYTES ? PACKED_BYTES : least_bytes;
+	struct config_piece *piece = calloc(1, sizeof(*piece) + bytes);
+
+	if (!piece)
+		return false;
+	piece->size = least_bytes;
+	piece->next = memory->pieces;
+	memory->pieces = piece;
+	memory->spare_bytes = (uint32_t)(bytes - least_bytes);
+	return true;
+}
+
 void *config_alloc(struct config_memory *memory, size_t count, size_t size)
 {
-	struct config_piece *piece;
-	size_t bytes;
+	size_t bytes, taken_bytes;
 
 	if (__builtin_mul_overflow(count, size, &bytes) || bytes > memory->max_bytes - memory->used_bytes) {
 		memory->failed = true;
 		return NULL;
 	}
-	piece = calloc(1, sizeof(*piece) + bytes);
-	if (!piece) {
+	taken_bytes = memory->packed ? (bytes + 15) & ~(size_t)15 : bytes;
+	if (taken_bytes < memory->spare_bytes) {
+		memory->spare_bytes -= (uint32_t)taken_bytes;
+		memory->pieces->size += taken_bytes;
+	} else if (!add_piece(memory, taken_bytes)) {
 		memory->failed = true;
 		return NULL;
 	}
-	piece->size = bytes;
-	piece->next = memory->pieces;
-	memory->pieces = piece;
 	memory->used_bytes += bytes;
-	return piece + 1;
+	return (char *)(memory->pieces + 1) + memory->pieces->size - taken_bytes;
 }
 
 char *config_copy(struct config_memory *memory, struct slice text)

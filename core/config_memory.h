@@ -13,6 +13,8 @@ struct config_memory {
 	struct config_piece *pieces;
 	size_t used_bytes, max_bytes;
 	bool failed; /* an allocation did not succeed; sticky, checked once at the end */
+	bool packed; /* set by the owner: small allocations share pieces, which is quicker and takes more memory */
+	uint32_t spare_bytes; /* behind the latest piece */
 };
 
 void config_memory_init(struct config_memory *memory, size_t max_bytes);

@@ -325,6 +325,7 @@ struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct js
 		return NULL;
 	}
 	config_memory_init(&scratch, MEMORY_BYTES_MAX);
+	scratch.packed = true;
 	config_report_init(&report, &scratch);
 	document->count = 0;
 	document->paths[0] = "";
