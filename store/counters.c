@@ -11,6 +11,7 @@
 enum counters_bounds {
 	PLAIN_VERSION = 1,
 	RECENT_VERSION = 2,         /* a struct recent follows */
+	WITH_SAVINGS = 0x80,        /* a bit of the version */
 	COUNTER_TAGS_MAX = 65536,   /* in each table; beyond, tags add to the rest */
 	WORKSPACE_TAGS_MAX = 8192,  /* of one workspace: in all, and in a day */
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
@@ -20,7 +21,7 @@ enum counters_bounds {
 	NAME_BYTES_MAX = COUNTER_KEY_BYTES_MAX,
 	DAY_BYTES = 4,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
-	VALUE_BYTES = 33,
+	VALUE_BYTES = 41,
 	SECONDS_PER_DAY = 86400,
 };
 
@@ -304,22 +305,26 @@ static void let_days_go(struct counters *counters)
 	}
 }
 
-static void read_counter(struct unpacker *u, struct counter *counter)
+/* Returns the row's version. */
+static uint8_t read_counter(struct unpacker *u, struct counter *counter)
 {
+	uint8_t version = unpack_u8(u);
+
 	counter->receipts = unpack_u64(u);
 	counter->spend_nusd = (int64_t)unpack_u64(u);
 	counter->prompt_tokens = unpack_u64(u);
 	counter->completion_tokens = unpack_u64(u);
+	counter->cache_savings_nusd = version & WITH_SAVINGS ? (int64_t)unpack_u64(u) : 0;
+	return version & ~WITH_SAVINGS;
 }
 
 int counters_read_row(struct slice value, struct counter *counter)
 {
 	struct unpacker u = {value.data, value.data + value.size, false};
-	uint8_t version = unpack_u8(&u);
+	uint8_t version = read_counter(&u, counter);
 
 	if (version != PLAIN_VERSION && version != RECENT_VERSION)
 		return -EBADMSG;
-	read_counter(&u, counter);
 	return u.bad ? -EBADMSG : 0;
 }
 
@@ -337,12 +342,11 @@ int counters_load(struct counters *counters, struct slice key, struct slice valu
 	struct recent recent;
 	struct table *table;
 	struct entry *entry;
-	uint8_t version = unpack_u8(&u);
+	uint8_t version = read_counter(&u, &counter);
 	uint64_t hash;
 
 	if (!is_key(key) || (version != PLAIN_VERSION && version != RECENT_VERSION))
 		return -EBADMSG;
-	read_counter(&u, &counter);
 	if (version == RECENT_VERSION)
 		recent_unpack(&recent, &u);
 	if (u.bad || u.at != u.end)
@@ -393,6 +397,9 @@ static void add_to(struct counters *counters, struct slice key, const struct rec
 	entry->counter.spend_nusd = add_nusd(entry->counter.spend_nusd, receipt_total_nusd(receipt));
 	entry->counter.prompt_tokens += receipt->prompt_tokens;
 	entry->counter.completion_tokens += receipt->completion_tokens;
+	if (receipt->cache_savings_nusd)
+		entry->counter.cache_savings_nusd =
+			add_nusd(entry->counter.cache_savings_nusd, receipt->cache_savings_nusd);
 	if (!is_of_day(key) && has_recent(dimension_of(key)))
 		add_recent(entry, receipt);
 	if (entry->touched)
@@ -523,11 +530,14 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 	char value[VALUE_BYTES + RECENT_BYTES_MAX];
 	struct packer p = {value, value + sizeof(value), false};
 
-	pack_u8(&p, entry->recent ? RECENT_VERSION : PLAIN_VERSION);
+	pack_u8(&p, (entry->recent ? RECENT_VERSION : PLAIN_VERSION) |
+			    (entry->counter.cache_savings_nusd ? WITH_SAVINGS : 0));
 	pack_u64(&p, entry->counter.receipts);
 	pack_u64(&p, (uint64_t)entry->counter.spend_nusd);
 	pack_u64(&p, entry->counter.prompt_tokens);
 	pack_u64(&p, entry->counter.completion_tokens);
+	if (entry->counter.cache_savings_nusd)
+		pack_u64(&p, (uint64_t)entry->counter.cache_savings_nusd);
 	if (entry->recent)
 		recent_pack(entry->recent, &p);
 	emit(context, slice_of(entry->key, entry->key_bytes), slice_of(value, (size_t)(p.at - value)));

@@ -8,6 +8,7 @@
  *   key:   u8 dimension, u8 0 and the name; or u8 1 and nothing: the rest
  *          u8 dimension | COUNTER_OF_DAY, u8 0, be32 day since 1970 and the name; or u8 1 and nothing: the rest
  *   value: u8 version, u64 receipts, u64 spend (nano-USD, two's complement), u64 prompt tokens, u64 completion tokens;
+ *          where the version has bit 7 set, u64 savings of the cache (nano-USD);
  *          from version 2 on, of keys, teams, workspaces and endpoints: the calls of the current day and hour
  * (recent.h)
  *
@@ -44,7 +45,7 @@ const char *counter_dimension_name(enum counter_dimension dimension); /* "total"
 
 struct counter {
 	uint64_t receipts, prompt_tokens, completion_tokens;
-	int64_t spend_nusd;
+	int64_t spend_nusd, cache_savings_nusd;
 };
 
 struct counters;

@@ -173,6 +173,7 @@ static void add_counter(struct counter *sum, const struct counter *counter)
 	sum->prompt_tokens += counter->prompt_tokens;
 	sum->completion_tokens += counter->completion_tokens;
 	sum->spend_nusd = add_nusd(sum->spend_nusd, counter->spend_nusd);
+	sum->cache_savings_nusd = add_nusd(sum->cache_savings_nusd, counter->cache_savings_nusd);
 }
 
 static void merge(struct rows *rows)
@@ -202,6 +203,10 @@ static void print_figures(struct text *json, const struct counter *counter)
 	text_u64(json, counter->completion_tokens);
 	text_literal(json, ",\"spend_usd\":");
 	text_usd(json, counter->spend_nusd);
+	if (!counter->cache_savings_nusd)
+		return;
+	text_literal(json, ",\"cache_savings_usd\":");
+	text_usd(json, counter->cache_savings_nusd);
 }
 
 static void print_day(struct text *json, struct slice name)

@@ -51,7 +51,8 @@ static void write_text(struct canonical *form, const struct turn *turn, json_ref
 static void write_text_part(struct canonical *form, struct turn *turn, json_ref part)
 {
 	json_ref text, annotations;
-	const struct canonical_member members[] = {TAKE("text", &text), IGNORE("type"), IGNORE("cache_control"),
+	const struct canonical_member members[] = {TAKE("text", &text), IGNORE("type"),
+		IGNORE("prompt_cache_breakpoint"), IGNORE("cache_control"),
 		TAKE_IN(IN_RESPONSES, "annotations", &annotations), TAKE_IN(IN_RESPONSES, "logprobs", NULL)};
 
 	SPLIT(form, part, members);

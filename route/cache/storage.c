@@ -1,7 +1,6 @@
 /* Reading and writing entries: see storage.h. */
 #include "route/cache/storage.h"
 
-#include "core/arena_text.h"
 #include "core/clock.h"
 
 #include <errno.h>
@@ -58,15 +57,23 @@ static int read_vault(struct store_sealed *sealed, struct vault *vault, uint64_t
 	return 0;
 }
 
+static struct slice take_found(const struct kept_scope *scope, struct vault_found *found)
+{
+	struct slice value = slice_of(found->bytes, found->size);
+
+	if (scope->adopt(scope->user, found->bytes, found->size))
+		found->bytes = NULL;
+	else
+		value = arena_copy(scope->arena, value);
+	vault_found_fini(found);
+	return value;
+}
+
 void cache_read_take(struct cache_read *read)
 {
-	for (struct cache_item *item = read->items; read->replied && item < read->items + read->count; item++) {
-		if (!item->found.bytes)
-			continue;
-		item->value =
-			arena_copy_padded(read->access->scope.arena, slice_of(item->found.bytes, item->found.size));
-		vault_found_fini(&item->found);
-	}
+	for (struct cache_item *item = read->items; read->replied && item < read->items + read->count; item++)
+		if (item->found.bytes)
+			item->value = take_found(&read->access->scope, &item->found);
 }
 
 static void free_found(struct cache_read *read)
@@ -128,7 +135,7 @@ static bool read_memory(struct cache_read *read)
 			item->value = cache_memory_get(
 				&access->storage->memory, &item->key, item->version, access->memory_bytes);
 		if (item->value.data)
-			item->value = arena_copy_padded(access->scope.arena, item->value);
+			item->value = arena_copy(access->scope.arena, item->value);
 		complete &= item->value.data != NULL;
 	}
 	return complete;

@@ -44,7 +44,7 @@ struct cache_access {
 struct cache_item {
 	struct cache_key key;
 	uint32_t version;
-	struct slice value;       /* an entry's bytes; padded where they were read. NULL data: there is none */
+	struct slice value;       /* an entry's bytes; NULL data: there is none */
 	struct vault_found found; /* the reader's own */
 };
 

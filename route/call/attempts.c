@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/call/cache.h"
 
 #include <assert.h>
 
@@ -73,10 +74,13 @@ static bool on_commit(struct attempt *attempt)
 	return attempt->state == ATTEMPT_STREAMING ? relay_commit(call, attempt) : true;
 }
 
-/* A client that reads slowly holds back its own provider. */
+/* A client that reads slowly holds back its own provider, unless others share the stream. */
 static void on_bytes(struct attempt *attempt, struct slice bytes)
 {
-	if (!relay_write(attempt->options.user, bytes))
+	struct call *call = attempt->options.user;
+	bool followed = call->cache && cache_record(call, bytes);
+
+	if (!relay_write(call, bytes) && !followed)
 		attempt_pause(attempt, PAUSE_CLIENT);
 }
 
@@ -101,6 +105,8 @@ static void on_ended(struct attempt *attempt)
 	struct call *call = attempt->options.user;
 
 	assert(call->step == CALL_AWAIT);
+	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
+		cache_record(call, attempt->answer.last);
 	call->attempts.ended = attempt;
 	call_wake(call, CALL_AWAIT);
 }

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/call/cache.h"
 
 const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model)
 {
@@ -85,7 +86,7 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 		call->receipt.attempt_count ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
 	if (call->payload.stream) { /* whose headers could not know these */
 		text_literal(json, ",\"model\":");
-		text_add(json, attempt->model_json);
+		text_add(json, attempt ? attempt->model_json : call->cache->model_json);
 		print_usage(&call->bill.total.usage, json);
 	}
 	text_literal(json, "}");

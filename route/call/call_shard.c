@@ -2,6 +2,7 @@
 #include "route/call/call_shard.h"
 
 #include "route/auto/analysis.h"
+#include "route/cache/cache_shard.h"
 #include "route/call/steps.h"
 
 #include <errno.h>
@@ -13,12 +14,14 @@ int call_shard_init(struct call_shard *shard)
 	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
 	shard->bodies.by_address.seed = shard->bodies.by_workspace.seed;
 	shard->terms = analysis_terms_make();
-	return shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
+	shard->cache = cache_shard_open();
+	return shard->cache && shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
 }
 
 void call_shard_fini(struct call_shard *shard)
 {
 	attempt_shard_fini(&shard->attempts);
+	cache_shard_close(shard->cache);
 	analysis_terms_free(shard->terms);
 	spares_fini(&shard->spare_calls);
 	spares_fini(&shard->worker.spare_requests);

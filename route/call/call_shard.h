@@ -74,6 +74,7 @@ void call_explain(struct request *request, enum api api);
 /* Any thread: the metric at `offset` in struct call_shard over all shards; all of them as Prometheus text. */
 uint64_t call_shards_sum(const struct services *services, size_t offset);
 void call_metrics_print(const struct services *services, struct text *text);
+void call_cache_metrics_print(const struct services *services, struct text *text);
 
 #define CALL_SHARDS_SUM(services, member) call_shards_sum(services, offsetof(struct call_shard, member))
 

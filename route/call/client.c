@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "route/attempt/upload.h"
+#include "route/call/cache.h"
 #include "route/kept/idempotency.h"
 
 /* ---- a form that passes while it comes ---- */
@@ -88,6 +89,8 @@ static void on_drained(struct request *request)
 
 	if (call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
+	else if (call->cache)
+		cache_client_drained(call);
 }
 
 static void on_broken(struct request *request, unsigned status)
@@ -96,7 +99,7 @@ static void on_broken(struct request *request, unsigned status)
 
 	if (call->step <= CALL_SETTLE)
 		request->status = status;
-	if (call_is_open(call))
+	if (call_is_open(call) && !(call->cache && cache_outlives_client(call)))
 		call_interrupt(call, CALL_ABANDON);
 }
 

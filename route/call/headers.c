@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/call/cache.h"
 #include "route/kept/session.h"
 
 /* ---- limits: of all that the call was held against, the tightest ---- */
@@ -93,11 +94,12 @@ static unsigned retry_count(const struct call *call)
 	return failed && call->request->status != 200 ? failed - 1 : failed;
 }
 
-static void add_route(const struct call *call, const struct attempt *attempt, struct text *headers)
+static void add_route(
+	const struct call *call, const struct model_settings *model, struct slice dropped, struct text *headers)
 {
-	if (attempt->dropped.size)
-		header_add(headers, SLICE("X-Gateway-Dropped: "), attempt->dropped);
-	header_add(headers, SLICE("X-Gateway-Decision: "), slice_of_string(attempt->candidate->model->id));
+	if (dropped.size)
+		header_add(headers, SLICE("X-Gateway-Dropped: "), dropped);
+	header_add(headers, SLICE("X-Gateway-Decision: "), slice_of_string(model->id));
 	header_add(headers, SLICE("X-Gateway-Route-Bucket: "), choice_bucket(call));
 	if (choice_shows_score(call)) {
 		text_literal(headers, "X-Gateway-Route-Score: ");
@@ -107,7 +109,10 @@ static void add_route(const struct call *call, const struct attempt *attempt, st
 	/* A new session exists only once it has an answer. */
 	if (call->session && (call->session->history.data || call->request->status == 200))
 		header_add(headers, SLICE("X-Session-ID: "), slice_of(call->session->id, SESSION_ID_BYTES));
-	text_literal(headers, "X-Gateway-Cache: bypass\r\n");
+	if (call->cache)
+		cache_add_headers(call, headers);
+	else
+		text_literal(headers, "X-Gateway-Cache: bypass\r\n");
 	header_add_number(headers, SLICE("X-Gateway-Retries: "), retry_count(call));
 	header_add_number(headers, SLICE("X-Gateway-Overhead-Us: "), call->overhead_ns / NS_PER_US);
 }
@@ -116,7 +121,9 @@ void headers_add(const struct call *call, struct text *headers)
 {
 	add_limits(call, headers);
 	if (call->attempts.latest)
-		add_route(call, call->attempts.latest, headers);
+		add_route(call, call->attempts.latest->candidate->model, call->attempts.latest->dropped, headers);
+	else if (call_is_cached(call) && call->outcome != OUTCOME_REFUSED)
+		add_route(call, call->cache->model, call->cache->dropped, headers);
 }
 
 void headers_add_cost(const struct call *call, struct text *headers)

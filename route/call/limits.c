@@ -1,6 +1,7 @@
 /* The steps that take a call past the limits of its address and of its key, and the settling of what it reserved. */
 #include "route/call/internal.h"
 
+#include "route/call/cache.h"
 #include "route/tenancy/lockout.h"
 
 /* ---- settling ---- */
@@ -11,7 +12,7 @@ static bool settle(struct call *call, struct limit_request *limit, const struct 
 	if (!limit->admitted)
 		return true;
 	if (call->outcome == OUTCOME_SERVED && call->limits.output_guessed && limit->subject->counts_tokens &&
-		call->attempts.latest->usage.completion_tokens)
+		call->attempts.latest && call->attempts.latest->usage.completion_tokens)
 		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
 	if (limit_request_settle(limit, use) == 1)
 		return true;
@@ -46,14 +47,14 @@ static void report_overrun(const struct call *call)
 			sizeof(fields) / sizeof(fields[0]));
 }
 
-/* A call that reached no provider leaves no trace in its limits, unless its body was large and at fault. */
+/* A call that reached no provider leaves no trace in its limits, unless it was cached, or large and at fault. */
 void limits_settle(struct call *call)
 {
 	const struct attempt *latest = call->attempts.latest;
 	const struct charge *total = &call->bill.total;
 	const struct limit_use use = {.tokens = total->usage.prompt_tokens + total->usage.completion_tokens,
 		.nusd = total->cost.total_nusd,
-		.undone = !latest && !call->limits.only_counted,
+		.undone = !latest && !call->limits.only_counted && !call_is_cached(call),
 		.hosted = latest && latest->candidate->model->hosted,
 		.free_tokens = total->free_tokens};
 

@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 #include "route/attempt/media.h"
+#include "route/call/cache.h"
 #include "route/call/user.h"
 #include "route/money/budget_bound.h"
 #include "route/money/price_extras.h"
@@ -298,7 +299,7 @@ enum call_step step_price(struct call *call)
 		return call_refuse_memory(call);
 	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
 	call->limits.key.ask = (struct limit_ask){0};
-	if (!any_limit_counts_tokens(call) && !counts_money(call))
+	if ((!any_limit_counts_tokens(call) && !counts_money(call)) || call_is_cached(call))
 		return CALL_NEXT;
 	return call_offload(
 		call, call->payload.body.size, measure_payload, counts_money(call) ? price_candidates : NULL);

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/call/cache.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
@@ -78,7 +79,7 @@ static void fill_outcome(const struct call *call, struct receipt *receipt)
 	receipt->provider_cost_nusd = total->cost.provider_nusd;
 	receipt->platform_fee_nusd = total->cost.fee_nusd;
 	receipt->cost_incomplete = total->cost.incomplete;
-	receipt->cache_status = SLICE("bypass");
+	receipt->cache_status = call_cache_status(call);
 }
 
 /* What the baseline's model would have cost more for the same tokens; negative when it would have been cheaper. */
@@ -168,7 +169,8 @@ static bool gets_receipt(struct call *call)
 {
 	if (!call->request->key)
 		return false;
-	if (call->attempts.latest || call->outcome == OUTCOME_FAILED || call->outcome == OUTCOME_REPLAYED)
+	if (call->attempts.latest || call->outcome == OUTCOME_FAILED || call->outcome == OUTCOME_REPLAYED ||
+		call_is_cached(call))
 		return true;
 	if (take_ration(call) && store_writable(call->request->worker->services->store))
 		return true;
@@ -195,7 +197,7 @@ static bool append(struct call *call)
 	fill_outcome(call, &call->receipt);
 	if (call->attempts.latest)
 		fill_route(call, call->attempts.latest, &call->receipt);
-	if (call->choice.automatic || call->choice.rule)
+	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))
 		auto_fill_receipt(call);
 	keep_content(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
@@ -212,6 +214,8 @@ enum call_step step_receipt(struct call *call)
 	bool pending;
 
 	assert(call->outcome != OUTCOME_OPEN);
+	if (call->cache)
+		cache_end(call);
 	pending = gets_receipt(call) && append(call);
 	/* In this order: a crash in between leaves the receipt and the reservation, rather than neither. */
 	limits_settle(call);

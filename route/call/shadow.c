@@ -136,9 +136,10 @@ static bool is_drawn(const struct call *call)
 	const struct call_choice *choice = &call->choice;
 	uint32_t percent = request->settings->routing.more.shadow_percent;
 
-	return percent && call->outcome == OUTCOME_SERVED && choice->automatic && choice->scored &&
-	       choice->score.bucket == BUCKET_SIMPLE && !call->payload.stream && !request->gone && !call->endpoint &&
-	       !call->payload.conversation && rand_below(&request->worker->shard->rand, 100) < percent;
+	return percent && call->attempts.latest && call->outcome == OUTCOME_SERVED && choice->automatic &&
+	       choice->scored && choice->score.bucket == BUCKET_SIMPLE && !call->payload.stream && !request->gone &&
+	       !call->endpoint && !call->payload.conversation &&
+	       rand_below(&request->worker->shard->rand, 100) < percent;
 }
 
 /* Of those that might have served the request; NULL: none is better than the one that did. */

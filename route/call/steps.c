@@ -22,7 +22,9 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_RECALL] = {step_recall, step_recalled, TO(REFUSE) | TO(READ)},
 
 	/* The place of guardrails on the way in: the payload is whole, and nothing has left. */
-	/* The place of the response cache: a hit goes to CALL_RECEIPT, as a replay does. */
+	/* A call that the cache does not concern goes to its plan, and a hit skips it. */
+	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
+	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},
 
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
 	[CALL_PLAN] = {step_plan, NULL, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
@@ -31,6 +33,12 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
+	/* A miss follows an equal call that is under way, or leads those that come. */
+	[CALL_SHARE] = {step_share, step_shared, TO(PLAY) | TO(ATTEMPT)},
+	/* An equal call may have ended since the miss. */
+	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
+	/* A cached or shared answer passes to the client, and joins the others behind CALL_SETTLE. */
+	[CALL_PLAY] = {step_play, step_play_on, TO(CHECK_OUTPUT) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
 	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
@@ -38,9 +46,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* The cost is final. The answer, or a stream's end, is made ready and held. */
 	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
-
-	/* The place of guardrails on the way out, and behind them of storing into the cache. */
-
+	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
 	/* The turn of a conversation or a session. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
 	/* The answer to an Idempotency-Key. One that cannot be kept is sent all the same, and frees its key. */

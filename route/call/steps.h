@@ -17,15 +17,21 @@ enum call_step {
 	CALL_ENDPOINT,
 	CALL_READ,
 	CALL_RECALL,
+	CALL_CACHE_KEY,
+	CALL_CACHE_FIND,
 	CALL_PLAN,
 	CALL_PRICE,
 	CALL_LIMIT_ADDRESS,
 	CALL_LIMIT_KEY,
+	CALL_SHARE,
+	CALL_LEAD,
+	CALL_PLAY,
 	CALL_ATTEMPT,
 	CALL_AWAIT,
 	/* From here on the cost is decided: the client's leaving interrupts nothing. */
 	CALL_SETTLE,
 	CALL_CHECK_OUTPUT,
+	CALL_CACHE_STORE,
 	CALL_KEEP_TURN,
 	CALL_KEEP_REPLAY,
 	CALL_RECEIPT,
@@ -60,6 +66,10 @@ call_step_function step_claim, step_claimed, step_recall, step_recalled;        
 call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */
 call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */
 call_step_function step_check_output;                                                          /* endpoint_schema.c */
+call_step_function step_cache_key, step_cache_find, step_cache_found;                          /* cache_find.c */
+call_step_function step_share, step_shared, step_lead, step_lead_fetched;                      /* cache_share.c */
+call_step_function step_play, step_play_on;                                                    /* cache_play.c */
+call_step_function step_cache_store;                                                           /* cache_store.c */
 call_step_function step_plan;                                                                  /* plan.c */
 call_step_function step_price;                                                                 /* price.c */
 call_step_function step_limit_address, step_address_decided, step_limit_key, step_key_decided; /* limits.c */

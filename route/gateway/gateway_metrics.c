@@ -152,6 +152,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	struct metrics_shards shards = open_shards(gateway, bases);
 
 	call_metrics_print(&gateway->services, text);
+	call_cache_metrics_print(&gateway->services, text);
 	deployment_metrics_print(request->snapshot->fleet, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "proto/http/http_server_peers.h"
+#include "route/cache/storage.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
@@ -176,7 +177,8 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 	}
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
-	if (!node->gateway.limits || !node->gateway.services.lockout) {
+	node->gateway.services.cache_versions = calloc(1, sizeof(struct cache_versions));
+	if (!node->gateway.limits || !node->gateway.services.lockout || !node->gateway.services.cache_versions) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -343,6 +345,7 @@ void node_close(struct node *node)
 	fleet_close(node->gateway.fleet);
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
+	free(node->gateway.services.cache_versions);
 	lockout_close(node->gateway.services.lockout);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);

@@ -86,7 +86,7 @@ SPEC(every_way_in_the_table_was_tested)
 {
 	for (unsigned step = 0; step < CALL_DONE; step++) {
 		const struct call_step_row *row = &call_steps[step];
-		uint64_t ways = row->jumps | (step < CALL_SHADOW ? UINT64_C(1) << CALL_NEXT : 0) |
+		uint64_t ways = row->jumps | (step < CALL_SHADOW && step != CALL_PLAY ? UINT64_C(1) << CALL_NEXT : 0) |
 				(row->resume ? UINT64_C(1) << CALL_WAIT : 0);
 
 		if (ways & ~ever[step])
@@ -100,7 +100,7 @@ int main(void)
 {
 	const struct CMUnitTest last[] = {cmocka_unit_test(every_way_in_the_table_was_tested)};
 	int (*const topics[])(void) = {driver_tests, intake_tests, admission_tests, attempts_tests, bodies_tests,
-		ending_tests, memory_tests, users_tests};
+		cache_tests, ending_tests, memory_tests, users_tests};
 	int failed = 0;
 
 	for (size_t i = 0; i < COUNT(topics); i++)

@@ -42,6 +42,7 @@ int intake_tests(void);
 int admission_tests(void);
 int attempts_tests(void);
 int bodies_tests(void);
+int cache_tests(void);
 int ending_tests(void);
 int memory_tests(void);
 int users_tests(void);
