@@ -134,7 +134,7 @@ static void place(struct reader *reader, struct config_node *node, const yaml_ma
 		take_key(reader, level, node, mark);
 		return;
 	}
-	if (find(level->node, level->key->text))
+	if (!reader->source->verbatim && find(level->node, level->key->text))
 		config_complain(reader->errors, level->key->line, level->key->column,
 			"\"%.64s\" is given twice in this map (expected once)", level->key->text.data);
 	else
@@ -200,7 +200,7 @@ static void on_scalar(struct reader *reader, const yaml_event_t *event)
 	copy = config_copy(reader->memory, text);
 	node->text = slice_of(copy, copy ? text.size : 0);
 	node->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-	if (copy && !is_key)
+	if (copy && !is_key && !reader->source->verbatim)
 		config_expand(node, reader->source, reader->memory, reader->errors);
 	take_anchor(reader, event->data.scalar.anchor, node, mark);
 	place(reader, node, mark);

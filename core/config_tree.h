@@ -46,6 +46,7 @@ typedef const char *config_lookup(void *context, const char *name);
 
 struct config_source {
 	struct slice yaml;
+	bool verbatim; /* another program's file: variables stay as written, and a map may repeat a name */
 	config_lookup *lookup;
 	void *lookup_context;
 	bool unset_later; /* the caller tells of unset variables, by config_complain_of_unset() */

@@ -84,11 +84,10 @@ static void fill(struct settings_load *load)
 		settings_check(load);
 }
 
-/* Whether `yaml` became settings without an error. */
-static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lister *lister,
+/* Whether `source` became settings without an error. */
+static bool load_into(struct loaded *loaded, struct config_source source, struct model_lister *lister,
 	struct config_memory *scratch, settings_complain *tell_error, settings_complain *tell_warning, void *context)
 {
-	const struct config_source source = {.yaml = yaml, .lookup = look_up, .unset_later = true};
 	struct config_report errors, warnings;
 	struct settings_load load = {.settings = &loaded->settings,
 		.lister = lister,
@@ -97,6 +96,7 @@ static bool load_into(struct loaded *loaded, struct slice yaml, struct model_lis
 
 	config_report_init(&errors, scratch);
 	config_report_init(&warnings, scratch);
+	source.unset_later = true;
 	load.root = config_parse(&source, scratch, &errors);
 	if (load.root && !scratch->failed)
 		settings_remove_optional(&load);
@@ -121,8 +121,8 @@ static void discard(struct loaded *loaded)
 	free(loaded);
 }
 
-static struct settings *parse(struct slice yaml, struct model_lister *lister, settings_complain *complain_of,
-	settings_complain *warn, void *context)
+struct settings *settings_parse_source(const struct config_source *source, struct model_lister *lister,
+	settings_complain *complain_of, settings_complain *warn, void *context)
 {
 	struct loaded *loaded = calloc(1, sizeof(*loaded));
 	struct config_memory scratch;
@@ -134,7 +134,7 @@ static struct settings *parse(struct slice yaml, struct model_lister *lister, se
 	}
 	config_memory_init(&loaded->memory, MEMORY_BYTES_MAX);
 	config_memory_init(&scratch, MEMORY_BYTES_MAX);
-	good = load_into(loaded, yaml, lister, &scratch, complain_of, warn, context);
+	good = load_into(loaded, *source, lister, &scratch, complain_of, warn, context);
 	config_memory_fini(&scratch);
 	if (good)
 		return &loaded->settings;
@@ -185,7 +185,9 @@ struct settings *settings_load_listing(const char *path, struct model_lister *li
 		snprintf(message, sizeof(message), "cannot be read: %s", strerror(-rc));
 		complain_of(context, 0, 0, message);
 	} else {
-		settings = parse(slice_of(data, size), lister, complain_of, warn, context);
+		settings =
+			settings_parse_source(&(struct config_source){.yaml = slice_of(data, size), .lookup = look_up},
+				lister, complain_of, warn, context);
 	}
 	if (data)
 		explicit_bzero(data, size);
@@ -201,5 +203,7 @@ struct settings *settings_load(const char *path, settings_complain *complain_of,
 struct settings *settings_parse(
 	struct slice yaml, settings_complain *complain_of, settings_complain *warn, void *context)
 {
-	return parse(yaml, NULL, complain_of, warn, context);
+	const struct config_source source = {.yaml = yaml, .lookup = look_up};
+
+	return settings_parse_source(&source, NULL, complain_of, warn, context);
 }

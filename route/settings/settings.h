@@ -132,6 +132,9 @@ void settings_free(struct settings *settings);
 
 /* As settings_load(); wildcards also stand for the models that `lister` finds. */
 struct model_lister;
+struct config_source;
+struct settings *settings_parse_source(const struct config_source *source, struct model_lister *lister,
+	settings_complain *complain, settings_complain *warn, void *context);
 struct settings *settings_load_listing(const char *path, struct model_lister *lister, settings_complain *complain,
 	settings_complain *warn, void *context);
 
