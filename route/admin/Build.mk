@@ -1,2 +1,15 @@
-obj-y += admin.o admin_alerts.o admin_audit.o admin_balance.o admin_cache.o admin_connections.o admin_content.o admin_deployments.o admin_receipts.o
-obj-y += admin_reload.o admin_routing.o admin_spend.o admin_status.o admin_tenants.o
+obj-y += admin.o
+obj-y += admin_alerts.o
+obj-y += admin_audit.o
+obj-y += admin_balance.o
+obj-y += admin_cache.o
+obj-y += admin_calls.o
+obj-y += admin_connections.o
+obj-y += admin_content.o
+obj-y += admin_deployments.o
+obj-y += admin_receipts.o
+obj-y += admin_reload.o
+obj-y += admin_routing.o
+obj-y += admin_spend.o
+obj-y += admin_status.o
+obj-y += admin_tenants.o

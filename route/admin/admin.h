@@ -14,10 +14,19 @@ enum { ADMIN_BODY_BYTES = 65536 };
 		.body_bytes_max = (method) == HTTP_GET || (method) == HTTP_DELETE ? 0 : ADMIN_BODY_BYTES
 
 extern const struct route *const admin_routes[];
-extern const struct route admin_alerts_routes[], admin_balance_routes[], admin_cache_routes[],
-	admin_connections_routes[], admin_content_routes[], admin_deployments_routes[], admin_receipts_routes[],
-	admin_reload_routes[], admin_routing_routes[], admin_spend_routes[], admin_status_routes[],
-	admin_tenants_routes[];
+extern const struct route admin_alerts_routes[];
+extern const struct route admin_balance_routes[];
+extern const struct route admin_cache_routes[];
+extern const struct route admin_calls_routes[];
+extern const struct route admin_connections_routes[];
+extern const struct route admin_content_routes[];
+extern const struct route admin_deployments_routes[];
+extern const struct route admin_receipts_routes[];
+extern const struct route admin_reload_routes[];
+extern const struct route admin_routing_routes[];
+extern const struct route admin_spend_routes[];
+extern const struct route admin_status_routes[];
+extern const struct route admin_tenants_routes[];
 
 /* Hands the request to the tenancy's thread: its route has an enum tenancy_verb, and an enum tenant_kind as subject. */
 void admin_tenancy(struct request *request);
