@@ -18,6 +18,7 @@ enum { SEED = 1, SIZE_SMALL = 10, SIZE_LARGE = 70, WINDOW_BYTES = 1 << 18, DELAY
 
 #define PLAIN_KEY "plain-key-0123456789"
 #define LIMITED_KEY "limited-key-0123456789"
+#define CACHED_KEY "cached-key-0123456789"
 #define CHAT "/v1/chat/completions"
 #define FIELDS "\"model\":\"test/small\",\"max_tokens\":200,\"messages\":[{\"role\":\"user\",\"content\":\"Hello.\"}]"
 #define UNARY "{" FIELDS "}"
@@ -35,6 +36,7 @@ static const char configuration[] =
 	"  - { id: test/small, provider: test, upstream_model: small, price: { input: 0.15, output: 0.60 } }\n"
 	"keys:\n"
 	"  - { name: plain, secret: " PLAIN_KEY " }\n"
+	"  - { name: cached, secret: " CACHED_KEY ", cache: { cache_enabled: true } }\n"
 	"  - name: limited\n"
 	"    secret: " LIMITED_KEY "\n"
 	"    limits: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }\n"
@@ -80,6 +82,8 @@ static unsigned run_ticks(struct peers *peers, const struct client_request *requ
 static const struct scenario scenarios[] = {
 	{"unary-call", run_calls, {CHAT, PLAIN_KEY, UNARY, "total_tokens"}},
 	{"limited-call", run_calls, {CHAT, LIMITED_KEY, UNARY, "total_tokens"}},
+	{"cache-hit", run_calls, {CHAT, CACHED_KEY, UNARY, "total_tokens"}},
+	{"cache-miss", run_calls, {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", "total_tokens"}},
 	{"stream-event", run_events, {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
 #ifdef CONFIG_ANTHROPIC
 	{"translated-event", run_events, {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},

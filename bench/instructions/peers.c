@@ -150,6 +150,18 @@ static void check_answer(const char *answer, const char *end, unsigned word_coun
 		errx(1, "expected status 200, %u times '" WORD "' and '%s', but got:\n%s", word_count, end, answer);
 }
 
+/* A # in the body becomes another number each time. */
+static void send_numbered(struct peer *client, const char *head, const char *body)
+{
+	static unsigned number = 100000;
+	const char *mark = strchr(body, '#');
+	char numbered[512];
+
+	if (mark)
+		snprintf(numbered, sizeof(numbered), "%.*s%u%s", (int)(mark - body), body, number++, mark + 1);
+	send_json(client, head, mark ? numbered : body);
+}
+
 void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count)
 {
 	char head[256];
@@ -159,7 +171,7 @@ void peers_call(struct peers *peers, const struct client_request *request, unsig
 	peers->event_count = event_count;
 	for (unsigned i = 0; i < CLIENT_COUNT; i++) {
 		clear_inbox(&peers->clients[i]);
-		send_json(&peers->clients[i], head, request->body);
+		send_numbered(&peers->clients[i], head, request->body);
 	}
 	sim_run_until(peers->sim, sim_now_ns(peers->sim) + CALL_NS + event_count * EVENT_GAP_NS);
 	for (unsigned i = 0; i < CLIENT_COUNT; i++)
