@@ -1,0 +1,136 @@
+/* The deciders for addresses of e-mail, IP and MAC, and for placeholders. */
+#include "proto/pii/internal.h"
+
+#include <arpa/inet.h>
+
+enum { LOCAL_BYTES_MAX = 64, DOMAIN_BYTES_MAX = 253 }; /* RFC 5321 */
+enum { LABEL_BYTES_MAX = 72, NUMBER_DIGITS_MAX = 7 };  /* of a placeholder */
+
+/* Letters, digits, `others`, and the accented Latin letters U+00C0 to U+017F. */
+static inline size_t skip_name(struct probe *probe, size_t at, size_t last, const char *others)
+{
+	while (at < last) {
+		int c = peek(probe, at);
+
+		if (is_alnum(c) || is_any(c, others))
+			at++;
+		else if (c >= 0xc3 && c <= 0xc5 && peek(probe, at + 1))
+			at += 2;
+		else
+			break;
+	}
+	return at;
+}
+
+/* Files such as logo@2x.png, and systemd's units. */
+static bool is_file_ending(struct slice label)
+{
+	static const char *const endings[] = {
+		"png", "jpg", "jpeg", "gif", "svg", "webp", "js", "css", "json", "tgz", "service", "socket", "timer"};
+
+	for (size_t i = 0; i < COUNT_OF(endings); i++)
+		if (slice_equal_nocase(label, slice_of_string(endings[i])))
+			return true;
+	return false;
+}
+
+/* Behind the last label that can be a top-level domain; 0: there is none. */
+static size_t domain_end(struct probe *probe, size_t at)
+{
+	size_t last = at + DOMAIN_BYTES_MAX, end = 0, dot;
+
+	while ((dot = skip_name(probe, at, last, "-")) > at && peek(probe, dot) == '.') {
+		size_t letters_end = skip(probe, dot + 1, is_letter, LOCAL_BYTES_MAX);
+
+		at = dot + 1;
+		if (letters_end >= at + 2 && !is_file_ending(slice_of(probe->bytes + at, letters_end - at)))
+			end = peek_word(probe, at, "xn--") ? skip_name(probe, at, last, "-") : letters_end;
+	}
+	return end;
+}
+
+bool pii_decide_email(struct probe *probe, size_t begin)
+{
+	size_t at, end;
+
+	if (is_any(probe->bytes[begin], "+-"))
+		return false;
+	at = skip_name(probe, begin, begin + LOCAL_BYTES_MAX, "._%+-'");
+	if (at == begin || peek(probe, at) != '@' || peek_word(probe, begin, "git@"))
+		return false;
+	end = domain_end(probe, at + 1);
+	return end && pii_accept(probe, PII_KIND_EMAIL, begin, end, SCORE_CERTAIN);
+}
+
+static bool is_in_ipv4(int c)
+{
+	return is_digit(c) || c == '.';
+}
+
+static bool is_in_ipv6(int c)
+{
+	return is_hex(c) || c == ':' || c == '.';
+}
+
+/* Its end; 0: there is none. */
+static size_t read_ip(struct probe *probe, size_t begin, int family, uint8_t address[static 16])
+{
+	char text[INET6_ADDRSTRLEN];
+	size_t end = skip(probe, begin, family == AF_INET ? is_in_ipv4 : is_in_ipv6, sizeof(text) - 1);
+
+	while (end > begin && is_any(probe->bytes[end - 1], ".:"))
+		end--;
+	if (end - begin < strlen("1.1.1.1") || is_alnum(peek(probe, end)))
+		return 0;
+	memcpy(text, probe->bytes + begin, end - begin);
+	text[end - begin] = '\0';
+	return inet_pton(family, text, address) == 1 ? end : 0;
+}
+
+/* Loopback, multicast and masks identify nobody. IPv6 counts in 2000::/3 and from fc00:: to feff::. */
+bool pii_decide_ip(struct probe *probe, size_t begin)
+{
+	uint8_t address[16];
+	size_t end;
+
+	if (peek_back(probe, begin, 1) == '.' && is_digit(peek_back(probe, begin, 2)))
+		return false;
+	end = read_ip(probe, begin, AF_INET, address);
+	if (end)
+		return address[0] && address[0] != 127 && address[0] < 224 &&
+		       pii_accept(probe, PII_KIND_IP, begin, end, SCORE_LIKELY);
+	end = read_ip(probe, begin, AF_INET6, address);
+	return end && (address[0] >> 5 == 1 || (address[0] >= 0xfc && address[0] < 0xff)) &&
+	       pii_accept(probe, PII_KIND_IP, begin, end, SCORE_CERTAIN);
+}
+
+/* Six pairs, and no part of a longer row such as a fingerprint. */
+bool pii_decide_mac(struct probe *probe, size_t begin)
+{
+	size_t end = skip(probe, begin, is_hex, 2), pairs = 1;
+	int separator = peek(probe, end);
+
+	if (end != begin + 2 || !is_any(separator, ":-"))
+		return false;
+	if (peek_back(probe, begin, 1) == separator && peek_back(probe, begin, 4) == separator)
+		return false;
+	for (; pairs < 7 && peek(probe, end) == separator && skip(probe, end + 1, is_hex, 2) == end + 3; end += 3)
+		pairs++;
+	return pairs == 6 && !is_alnum(peek(probe, end)) && pii_accept(probe, PII_KIND_MAC, begin, end, SCORE_CERTAIN);
+}
+
+static bool is_in_placeholder(int c)
+{
+	return is_upper(c) || is_digit(c) || c == '_';
+}
+
+bool pii_decide_placeholder(struct probe *probe, size_t begin)
+{
+	size_t end = skip(probe, begin + 1, is_in_placeholder, LABEL_BYTES_MAX), digits = 0;
+
+	while (is_digit(probe->bytes[end - 1 - digits]))
+		digits++;
+	return peek(probe, end) == '>' && digits && digits <= NUMBER_DIGITS_MAX &&
+	       probe->bytes[end - 1 - digits] == '_' &&
+	       pii_accept(probe, PII_KIND_PLACEHOLDER, begin, end + 1, SCORE_CERTAIN);
+}

@@ -1,0 +1,105 @@
+/* JSON escapes inside a text, as tool arguments and results have them. JSON inside such JSON has more backslashes. */
+#include "proto/pii/internal.h"
+
+enum { BACKSLASHES_MAX = 4 };
+
+struct escape {
+	size_t bytes, plain_bytes;
+	char plain[3];
+	bool unfinished;
+};
+
+/* Surrogates stay as they are written: no built-in kind has characters beyond U+FFFF. */
+static void read_code_point(struct probe *probe, size_t at, struct escape *escape)
+{
+	unsigned code = 0;
+
+	if (skip(probe, at, is_hex, 4) != at + 4)
+		return;
+	for (size_t i = at; i < at + 4; i++)
+		code = code << 4 | ((probe->bytes[i] & 15u) + (is_digit(probe->bytes[i]) ? 0 : 9));
+	if (code >= 0xd800 && code <= 0xdfff)
+		return;
+	escape->bytes = at + 4;
+	escape->plain_bytes = 1 + (code >= 0x80) + (code >= 0x800);
+	for (size_t i = escape->plain_bytes - 1; i > 0; i--, code >>= 6)
+		escape->plain[i] = (char)(0x80 | (code & 0x3f));
+	escape->plain[0] = (char)(code | (unsigned char)"\x00\xc0\xe0"[escape->plain_bytes - 1]);
+}
+
+static bool is_backslash(int c)
+{
+	return c == '\\';
+}
+
+/* The text begins with a backslash. One that begins no escape stands for itself. */
+static struct escape read_escape(struct slice text)
+{
+	static const char letters[] = "nrtbf/", meanings[] = "\n\r\t\b\f/";
+	struct probe probe = {.bytes = (const unsigned char *)text.data, .size = text.size};
+	struct escape escape = {.bytes = 1, .plain_bytes = 1, .plain = {'\\'}};
+	size_t at = skip(&probe, 0, is_backslash, BACKSLASHES_MAX);
+	int letter = peek(&probe, at);
+
+	if (at > 1 || letter == '"') {
+		escape.bytes = 2;
+		escape.plain[0] = text.data[1];
+	}
+	if (letter == 'u') {
+		read_code_point(&probe, at + 1, &escape);
+	} else if (is_any(letter, letters)) {
+		escape.bytes = at + 1;
+		escape.plain[0] = meanings[strchr(letters, letter) - letters];
+	}
+	escape.unfinished = probe.hit_end;
+	return escape;
+}
+
+static size_t before_backslash(const char *bytes, size_t size)
+{
+	const char *backslash = size ? memchr(bytes, '\\', size) : NULL;
+
+	return backslash ? (size_t)(backslash - bytes) : size;
+}
+
+size_t pii_unescape(struct slice text, char *plain)
+{
+	struct text out = text_over(plain, text.size);
+
+	while (text.size) {
+		size_t same = before_backslash(text.data, text.size);
+		struct escape escape = same < text.size ? read_escape(slice_after(text, same)) : (struct escape){0};
+
+		text_add(&out, slice_of(text.data, same));
+		text_add(&out, slice_of(escape.plain, escape.plain_bytes));
+		text = slice_after(text, same + escape.bytes);
+	}
+	return out.size;
+}
+
+size_t pii_escaped_offset(struct escape_walk *walk, size_t plain_at)
+{
+	while (walk->plain_at < plain_at) {
+		size_t same = before_backslash(walk->text.data + walk->at, plain_at - walk->plain_at);
+		struct escape escape = same ? (struct escape){.bytes = same, .plain_bytes = same}
+					    : read_escape(slice_after(walk->text, walk->at));
+
+		walk->at += escape.bytes;
+		walk->plain_at += escape.plain_bytes;
+	}
+	return walk->at;
+}
+
+size_t pii_whole_escapes(struct slice text)
+{
+	size_t at = 0;
+
+	while ((at += before_backslash(text.data + at, text.size - at)) < text.size) {
+		struct escape escape = read_escape(slice_after(text, at));
+
+		if (escape.unfinished)
+			break;
+		at += escape.bytes;
+	}
+	return at;
+}

@@ -1,0 +1,337 @@
+/* The search: which places the deciders are asked about, and how custom matches join theirs. See pii.h. */
+#include "proto/pii/internal.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+enum {
+	SHORT_TEXT_BYTES = 24, /* asking at each word costs less than starting Hyperscan */
+	/* A value begins in the last LEAD_BYTES of a proposal, or in the word that reaches into them. */
+	LEAD_BYTES = 12,
+	WORD_BYTES_MAX = 68,
+};
+
+const char *const pii_kind_names[] = {
+	"email", "phone", "ssn", "credit_card", "api_key", "iban", "ip_address", "mac_address", NULL};
+
+/* ---- proposals ---- */
+
+static const struct patterns *proposals;
+
+static void compile_proposals(void)
+{
+	static struct config_memory memory; /* for the life of the process */
+	char prefixes[1024] = "";
+	struct text text = text_over(prefixes, sizeof(prefixes) - 1);
+	const char *const expressions[] = {
+		prefixes,
+		"@",
+		"-----BEGIN ",
+		"_\\d{1,7}>",
+		"\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
+		"[A-Za-z]{2}\\d\\d",
+		"[[:xdigit:]]{4}:[[:xdigit:]:]",
+		"[-:][[:xdigit:]]{2}[-:]",
+		"(?i)(key|token|secret|bearer)( is)?[ \"'`:=]{1,8}[-\\w.+/~]{11}",
+	};
+	struct pattern_problem problem;
+
+	pii_print_key_prefixes(&text);
+	assert(!text.full);
+	config_memory_init(&memory, SIZE_MAX);
+	proposals = patterns_compile(expressions, COUNT_OF(expressions), PATTERNS_ENDS, &memory, &problem);
+}
+
+bool pii_prepare(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, compile_proposals);
+	return proposals != NULL;
+}
+
+/* ---- built-in kinds ---- */
+
+struct search {
+	struct pii_scanner *scanner;
+	struct pii_text text; /* without escapes */
+	struct probe probe;
+	size_t next; /* every place before it is decided */
+	uint8_t set; /* of custom patterns that is being matched */
+	bool failed; /* memory is out */
+};
+
+static void add_match(struct search *search, struct pii_match match)
+{
+	struct pii_scanner *scanner = search->scanner;
+
+	if (scanner->match_count == scanner->match_capacity) {
+		size_t capacity = 2 * scanner->match_capacity + 256;
+		struct pii_match *matches = reallocarray(scanner->matches, capacity, sizeof(*matches));
+
+		if (!matches) {
+			search->failed = true;
+			return;
+		}
+		scanner->matches = matches;
+		scanner->match_capacity = capacity;
+	}
+	scanner->matches[scanner->match_count++] = match;
+}
+
+static bool decide(struct probe *probe, size_t at)
+{
+	static const struct {
+		uint32_t kinds;
+		decider *decide;
+	} deciders[] = {
+		{1 << PII_KIND_EMAIL, pii_decide_email},
+		{1 << PII_KIND_API_KEY, pii_decide_key},
+		{1 << PII_KIND_IBAN, pii_decide_iban},
+		{1 << PII_KIND_MAC, pii_decide_mac},
+		{1 << PII_KIND_IP, pii_decide_ip},
+		{1 << PII_KIND_CARD | 1 << PII_KIND_SSN | 1 << PII_KIND_PHONE, pii_decide_number},
+	};
+	int c = probe->bytes[at];
+
+	if (c == '<')
+		return is_wanted(probe, PII_KIND_PLACEHOLDER) && pii_decide_placeholder(probe, at);
+	if (c == '-' && is_wanted(probe, PII_KIND_API_KEY) && pii_decide_private_key(probe, at))
+		return true;
+	if (is_alnum(peek_back(probe, at, 1)) || !(is_alnum(c) || is_any(c, "_+-/(") || (c >= 0xc3 && c <= 0xc5)))
+		return false;
+	for (size_t i = 0; i < COUNT_OF(deciders); i++)
+		if ((probe->rules->kinds & deciders[i].kinds) && deciders[i].decide(probe, at))
+			return true;
+	return false;
+}
+
+/* In an open text it stops at the first place whose decision needs more bytes. */
+static void decide_up_to(struct search *search, size_t end)
+{
+	struct probe *probe = &search->probe;
+
+	while (search->next < end) {
+		bool found = decide(probe, search->next);
+
+		if (probe->hit_end && search->text.open)
+			return;
+		if (found)
+			add_match(search, probe->match);
+		search->next = found ? probe->match.end : search->next + 1;
+	}
+}
+
+static int on_proposal(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+{
+	struct search *search = context;
+	size_t at = end > LEAD_BYTES ? end - LEAD_BYTES : 0;
+
+	(void)index, (void)begin, (void)flags;
+	while (at > search->next && end - at < LEAD_BYTES + WORD_BYTES_MAX && search->probe.bytes[at - 1] > ' ')
+		at--;
+	if (at > search->next)
+		search->next = at;
+	decide_up_to(search, end);
+	return 0;
+}
+
+/* Hyperscan cannot tell that a match has begun, so an open text is decided at every place. */
+static void find_built_in(struct search *search)
+{
+	const struct pii_rules *rules = search->probe.rules;
+	struct slice bytes = search->text.bytes;
+
+	if (search->text.open || rules->is_known || bytes.size - search->next < SHORT_TEXT_BYTES) {
+		decide_up_to(search, bytes.size);
+		return;
+	}
+	assert(proposals);
+	if (patterns_scan(proposals, &search->scanner->scratch, bytes, on_proposal, search) < 0)
+		search->failed = true;
+	search->next = bytes.size;
+}
+
+/* ---- custom patterns ---- */
+
+/* Hyperscan tells every end of a match, so most calls only lengthen the last one. */
+static int on_custom(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+{
+	struct search *search = context;
+	struct pii_scanner *scanner = search->scanner;
+	const struct pii_match match = {.begin = (uint32_t)(begin > search->text.from ? begin : search->text.from),
+		.end = (uint32_t)end,
+		.kind = PII_KIND_CUSTOM,
+		.set = search->set,
+		.pattern = (uint8_t)index};
+	struct pii_match *last = scanner->match_count ? &scanner->matches[scanner->match_count - 1] : NULL;
+
+	(void)flags;
+	if (match.end <= match.begin)
+		return 0;
+	if (!last || last->kind != PII_KIND_CUSTOM || match.begin < last->begin || match.begin >= last->end)
+		add_match(search, match);
+	else if (match.end > last->end)
+		last->end = match.end;
+	return 0;
+}
+
+static int compare_matches(const void *left, const void *right)
+{
+	const struct pii_match *a = left, *b = right;
+
+	if (a->begin != b->begin)
+		return a->begin < b->begin ? -1 : 1;
+	return a->kind != b->kind ? a->kind - b->kind : a->set - b->set;
+}
+
+/* Overlapping matches become one, of the first one's kind. A placeholder hides no custom match. */
+static void merge_matches(struct pii_scanner *scanner)
+{
+	struct pii_match *matches = scanner->matches, *last = matches;
+
+	if (scanner->match_count < 2)
+		return;
+	qsort(matches, scanner->match_count, sizeof(*matches), compare_matches);
+	for (size_t i = 1; i < scanner->match_count; i++) {
+		struct pii_match merged = last->kind == PII_KIND_PLACEHOLDER ? matches[i] : *last;
+
+		merged.begin = last->begin;
+		merged.end = matches[i].end > last->end ? matches[i].end : last->end;
+		if (matches[i].begin < last->end)
+			*last = merged;
+		else
+			*++last = matches[i];
+	}
+	scanner->match_count = (size_t)(last - matches) + 1;
+}
+
+/* The beginning of the character that lies `distance` bytes before `at`. */
+static size_t step_back(struct slice text, size_t at, size_t distance)
+{
+	at = at > distance ? at - distance : 0;
+	while (at && at < text.size && (text.data[at] & 0xc0) == 0x80)
+		at--;
+	return at;
+}
+
+/* A custom match may begin anywhere in the last `width_bytes`. One that reaches into them may still grow. */
+static void hold_back(struct search *search, size_t width_bytes)
+{
+	struct pii_scanner *scanner = search->scanner;
+	size_t limit = step_back(search->text.bytes, search->text.bytes.size, width_bytes);
+
+	if (limit < search->next)
+		search->next = limit > search->text.from ? limit : search->text.from;
+	while (scanner->match_count && scanner->matches[scanner->match_count - 1].end > search->next) {
+		const struct pii_match *last = &scanner->matches[--scanner->match_count];
+
+		if (last->begin < search->next)
+			search->next = last->begin;
+	}
+}
+
+static void find_custom(struct search *search)
+{
+	const struct pii_rules *rules = search->probe.rules;
+	size_t width_bytes = 0;
+
+	for (search->set = 0; search->set < rules->custom_count; search->set++) {
+		const struct patterns *set = rules->custom[search->set];
+
+		if (patterns_scan(set, &search->scanner->scratch, search->text.bytes, on_custom, search) < 0)
+			search->failed = true;
+		width_bytes = set->width_bytes > width_bytes ? set->width_bytes : width_bytes;
+	}
+	merge_matches(search->scanner);
+	if (search->text.open)
+		hold_back(search, width_bytes);
+}
+
+/* ---- texts with escapes ---- */
+
+static bool has_escapes(struct slice text)
+{
+	return text.size && memchr(text.data, '\\', text.size);
+}
+
+/* `from` lies between two escapes. False: memory is out. */
+static bool unescape(struct pii_scanner *scanner, struct pii_text *text)
+{
+	struct slice rest = slice_after(text->bytes, text->from);
+
+	if (scanner->plain_capacity < text->bytes.size) {
+		free(scanner->plain);
+		scanner->plain = malloc(2 * text->bytes.size);
+		scanner->plain_capacity = scanner->plain ? 2 * text->bytes.size : 0;
+	}
+	if (!scanner->plain)
+		return false;
+	if (text->open)
+		rest.size = pii_whole_escapes(rest);
+	text->from = pii_unescape(slice_of(text->bytes.data, text->from), scanner->plain);
+	text->bytes = slice_of(scanner->plain, text->from + pii_unescape(rest, scanner->plain + text->from));
+	return true;
+}
+
+static void point_into_escaped(struct pii_scanner *scanner, struct slice text, struct pii_found *found)
+{
+	struct escape_walk walk = {.text = text};
+
+	for (size_t i = 0; i < found->count; i++) {
+		scanner->matches[i].begin = (uint32_t)pii_escaped_offset(&walk, scanner->matches[i].begin);
+		scanner->matches[i].end = (uint32_t)pii_escaped_offset(&walk, scanner->matches[i].end);
+	}
+	found->decided = pii_escaped_offset(&walk, found->decided);
+	found->context = pii_escaped_offset(&(struct escape_walk){.text = text}, found->context);
+}
+
+int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found)
+{
+	struct search search = {.scanner = scanner, .text = text, .probe.rules = rules};
+	bool escaped = has_escapes(text.bytes);
+
+	assert(text.from <= text.bytes.size && text.bytes.size <= UINT32_MAX);
+	if (escaped && !unescape(scanner, &search.text))
+		return -ENOMEM;
+	search.probe.bytes = (const unsigned char *)search.text.bytes.data;
+	search.probe.size = search.text.bytes.size;
+	search.next = search.text.from;
+	scanner->match_count = 0;
+	find_built_in(&search);
+	if (rules->custom_count)
+		find_custom(&search);
+	*found = (struct pii_found){.matches = scanner->matches,
+		.count = scanner->match_count,
+		.decided = search.next,
+		.context = text.open ? step_back(search.text.bytes, search.next, CONTEXT_BYTES) : 0};
+	if (escaped)
+		point_into_escaped(scanner, text.bytes, found);
+	return search.failed ? -ENOMEM : 0;
+}
+
+static int stop(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
+{
+	(void)index, (void)begin, (void)end, (void)flags, (void)context;
+	return 1;
+}
+
+int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text)
+{
+	struct pii_text plain = {.bytes = text};
+	int result = patterns_scan(patterns, &scanner->scratch, text, stop, NULL);
+
+	if (result || !has_escapes(text))
+		return result;
+	return unescape(scanner, &plain) ? patterns_scan(patterns, &scanner->scratch, plain.bytes, stop, NULL)
+					 : -ENOMEM;
+}
+
+void pii_scanner_fini(struct pii_scanner *scanner)
+{
+	pattern_scratch_fini(&scanner->scratch);
+	free(scanner->matches);
+	free(scanner->plain);
+}

@@ -1,0 +1,112 @@
+/*
+ * The deciders. Each says whether a value of its kinds begins at a place. It reads at most CONTEXT_BYTES before that
+ * place, and a bounded way ahead, through peek(). So a search takes linear time, and knows when a decision depended on
+ * bytes that have not come yet.
+ */
+#ifndef PROTO_PII_INTERNAL_H
+#define PROTO_PII_INTERNAL_H
+
+#include "core/text.h"
+#include "proto/pii/pii.h"
+
+#define COUNT_OF(table) (sizeof(table) / sizeof((table)[0]))
+
+enum { CONTEXT_BYTES = 64 };
+
+struct probe {
+	const unsigned char *bytes;
+	size_t size;
+	const struct pii_rules *rules;
+	bool hit_end;
+	struct pii_match match; /* of the decider that said yes */
+};
+
+static inline int peek(struct probe *probe, size_t at)
+{
+	if (at < probe->size)
+		return probe->bytes[at];
+	probe->hit_end = true;
+	return 0;
+}
+
+static inline int peek_back(const struct probe *probe, size_t at, size_t distance)
+{
+	return at >= distance ? probe->bytes[at - distance] : 0;
+}
+
+static inline bool peek_word(struct probe *probe, size_t at, const char *word)
+{
+	while (*word)
+		if (peek(probe, at++) != (unsigned char)*word++)
+			return false;
+	return true;
+}
+
+static inline bool is_digit(int c)
+{
+	return (unsigned)(c - '0') < 10;
+}
+
+static inline bool is_upper(int c)
+{
+	return (unsigned)(c - 'A') < 26;
+}
+
+static inline bool is_letter(int c)
+{
+	return is_upper(c & ~0x20);
+}
+
+static inline bool is_alnum(int c)
+{
+	return is_letter(c) || is_digit(c);
+}
+
+static inline bool is_hex(int c)
+{
+	return is_digit(c) || (unsigned)((c | 0x20) - 'a') < 6;
+}
+
+static inline bool is_any(int c, const char *set)
+{
+	for (; *set; set++)
+		if (c == *set)
+			return true;
+	return false;
+}
+
+/* The end of at most `most` characters of a class. */
+static inline size_t skip(struct probe *probe, size_t at, bool (*belongs)(int c), size_t most)
+{
+	for (; most && belongs(peek(probe, at)); most--)
+		at++;
+	return at;
+}
+
+static inline bool is_wanted(const struct probe *probe, enum pii_kind kind)
+{
+	return probe->rules->kinds >> kind & 1;
+}
+
+/* What a value's form alone says. The words nearby add or take one, and SCORE_LIKELY is enough. */
+enum score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
+
+/* cues.c. True: it is probe->match. */
+bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score);
+
+typedef bool decider(struct probe *probe, size_t begin);
+decider pii_decide_email, pii_decide_ip, pii_decide_mac, pii_decide_placeholder; /* addresses.c */
+decider pii_decide_number, pii_decide_iban;                                      /* numbers.c */
+decider pii_decide_key, pii_decide_private_key;                                  /* secrets.c */
+
+void pii_print_key_prefixes(struct text *expression); /* secrets.c: as alternatives */
+
+/* escapes.c: a walk over a text and its unescaped copy. */
+struct escape_walk {
+	struct slice text;
+	size_t at, plain_at;
+};
+size_t pii_escaped_offset(struct escape_walk *walk, size_t plain_at); /* in rising order */
+size_t pii_whole_escapes(struct slice text);                          /* the size without an unfinished last escape */
+
+#endif

@@ -1,0 +1,81 @@
+/*
+ * Finds personal data and secrets in UTF-8 text. Hyperscan proposes places, and plain C decides there. JSON escapes
+ * are read as the characters that they stand for, in any text.
+ *
+ * A text may be open: more of it follows. The search then stops where a value may have begun. stream.h builds on that.
+ */
+#ifndef PROTO_PII_PII_H
+#define PROTO_PII_PII_H
+
+#include "proto/pii/patterns.h"
+
+enum pii_kind {
+	PII_KIND_EMAIL,
+	PII_KIND_PHONE,
+	PII_KIND_SSN,
+	PII_KIND_CARD,
+	PII_KIND_API_KEY,
+	PII_KIND_IBAN,
+	PII_KIND_IP,
+	PII_KIND_MAC,
+	PII_KIND_PLACEHOLDER, /* such as <EMAIL_1> */
+	PII_KIND_CUSTOM
+};
+
+enum { PII_BUILT_IN = (1 << PII_KIND_PLACEHOLDER) - 1, PII_CUSTOM_SETS_MAX = 4, PII_VALUE_BYTES_MAX = 16384 };
+
+extern const char *const pii_kind_names[]; /* of the built-in kinds; ends with NULL */
+
+struct pii_rules {
+	uint32_t kinds; /* 1 << enum pii_kind */
+	unsigned custom_count;
+	const struct patterns *custom[PII_CUSTOM_SETS_MAX];
+	/* Accepts a value that lacks only the words around it. With it, C looks at every place. May be NULL. */
+	bool (*is_known)(const void *context, struct slice value);
+	const void *context;
+};
+
+struct pii_text {
+	struct slice bytes;
+	size_t from; /* what lies before was searched earlier, and is context */
+	bool open;
+};
+
+struct pii_match {
+	uint32_t begin, end;
+	uint8_t kind;
+	uint8_t set, pattern; /* of PII_KIND_CUSTOM */
+	bool by_words;        /* it would not be found among other words */
+};
+
+struct pii_found {
+	const struct pii_match *matches; /* in order, without overlaps; valid until the scanner's next use */
+	size_t count;
+	size_t decided; /* the search goes on from here; the size of a text that is not open */
+	size_t context; /* the next search needs the bytes from here on */
+};
+
+/* The working memory of one thread, which grows as needed. It begins zeroed. */
+struct pii_scanner {
+	struct pattern_scratch scratch;
+	struct pii_match *matches;
+	size_t match_count, match_capacity;
+	char *plain; /* a text without its escapes */
+	size_t plain_capacity;
+};
+
+void pii_scanner_fini(struct pii_scanner *scanner);
+
+/* Compiles the proposals, once in a process. It comes before any search for a built-in kind. False: it failed. */
+bool pii_prepare(void);
+
+/* 0; -ENOMEM. */
+int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found);
+
+/* 1: a pattern occurs in the text, as written or without its escapes. 0; -ENOMEM. */
+int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text);
+
+/* `plain` has room for the text. Returns its size. */
+size_t pii_unescape(struct slice text, char *plain);
+
+#endif

@@ -1,0 +1,215 @@
+/* The deciders for API keys, by their prefix or the name that they are assigned to, and for private keys. */
+#include "proto/pii/internal.h"
+
+#include <math.h>
+
+enum { KEY_BYTES_MIN = 20, SAMPLE_BYTES = 96, PEM_LINE_BYTES_MIN = 16, PEM_SHORT_WORDS_MAX = 16 };
+
+static const struct maker {
+	const char *prefix;
+	uint8_t least_bytes; /* behind the prefix */
+	enum {
+		TOKEN,    /* letters, digits, - and _ */
+		CAPITALS, /* exactly so many capitals and digits */
+		DOTTED,   /* tokens with points between them */
+		JWT       /* three of those at least */
+	} form;
+} makers[] = {
+	{"sk-", 20, TOKEN}, /* OpenAI, Anthropic, OpenRouter, DeepSeek */
+	{"sk_", 24, TOKEN}, /* Stripe, ElevenLabs */
+	{"rk_live_", 20, TOKEN},
+	{"whsec_", 24, TOKEN}, /* Stripe */
+	{"AKIA", 16, CAPITALS},
+	{"ASIA", 16, CAPITALS}, /* AWS */
+	{"AIza", 35, TOKEN},
+	{"GOCSPX-", 24, TOKEN},
+	{"ya29.", 40, DOTTED}, /* Google */
+	{"ghp_", 30, TOKEN},
+	{"gho_", 30, TOKEN},
+	{"ghu_", 30, TOKEN},
+	{"ghs_", 30, TOKEN},
+	{"ghr_", 30, TOKEN},
+	{"github_pat_", 40, TOKEN},
+	{"glpat-", 20, DOTTED}, /* GitHub, GitLab */
+	{"xoxb-", 24, TOKEN},
+	{"xoxp-", 24, TOKEN},
+	{"xapp-", 24, TOKEN}, /* Slack */
+	{"hf_", 30, TOKEN},
+	{"gsk_", 40, TOKEN},
+	{"r8_", 30, TOKEN}, /* Hugging Face, Groq, Replicate */
+	{"xai-", 40, TOKEN},
+	{"pplx-", 40, TOKEN},
+	{"nvapi-", 40, TOKEN}, /* xAI, Perplexity, NVIDIA */
+	{"pcsk_", 40, TOKEN},
+	{"lsv2_", 32, TOKEN},
+	{"tvly-", 24, TOKEN}, /* Pinecone, LangSmith, Tavily */
+	{"npm_", 36, TOKEN},
+	{"pypi-", 50, TOKEN},
+	{"dckr_pat_", 24, TOKEN}, /* npm, PyPI, Docker */
+	{"SG.", 60, DOTTED},
+	{"shpat_", 32, TOKEN},
+	{"sq0atp-", 22, TOKEN}, /* SendGrid, Shopify, Square */
+	{"dop_v1_", 60, TOKEN},
+	{"dapi", 32, TOKEN},
+	{"hvs.", 24, TOKEN}, /* DigitalOcean, Databricks, Vault */
+	{"lin_api_", 32, TOKEN},
+	{"ntn_", 40, TOKEN},
+	{"PMAK-", 50, TOKEN}, /* Linear, Notion, Postman */
+	{"gw_virt_", 32, TOKEN},
+	{"llm_gw_", 32, TOKEN},
+	{"pg_live_", 32, TOKEN}, /* tollgate */
+	{"eyJ", 40, JWT},
+};
+
+void pii_print_key_prefixes(struct text *expression)
+{
+	for (size_t i = 0; i < COUNT_OF(makers); i++) {
+		text_string(expression, i ? "|\\Q" : "\\Q");
+		text_string(expression, makers[i].prefix);
+		text_literal(expression, "\\E");
+	}
+}
+
+static bool is_in_token(int c)
+{
+	return is_alnum(c) || c == '-' || c == '_';
+}
+
+static bool is_in_dotted(int c)
+{
+	return is_in_token(c) || c == '.';
+}
+
+static bool is_in_secret(int c)
+{
+	return is_in_dotted(c) || c == '+' || c == '/' || c == '~';
+}
+
+static bool is_padding(int c)
+{
+	return c == '=';
+}
+
+static bool is_base64(int c)
+{
+	return is_alnum(c) || c == '+' || c == '/' || c == '=';
+}
+
+static bool is_capital_or_digit(int c)
+{
+	return is_upper(c) || is_digit(c);
+}
+
+static size_t without_last_points(const struct probe *probe, size_t begin, size_t end)
+{
+	while (end > begin && probe->bytes[end - 1] == '.')
+		end--;
+	return end;
+}
+
+/* Its beginning has entropy, and changes between digits, capitals and small letters more often than names do. */
+static bool looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes)
+{
+	const unsigned char *sample = probe->bytes + begin;
+	size_t size = end - begin < SAMPLE_BYTES ? end - begin : SAMPLE_BYTES;
+	uint8_t counts[128] = {0};
+	unsigned changes = 0;
+	float bits = 0;
+
+	for (size_t i = 1; i < size; i++)
+		changes += is_alnum(sample[i - 1]) && is_alnum(sample[i]) && sample[i - 1] >> 5 != sample[i] >> 5;
+	if (changes < least_changes || memmem(sample, size, "EXAMPLE", strlen("EXAMPLE")))
+		return false;
+	for (size_t i = 0; i < size; i++)
+		counts[sample[i]]++;
+	for (size_t i = 0; i < size; i++)
+		bits += log2f((float)size / counts[sample[i]]);
+	return bits >= 2.5f * (float)size;
+}
+
+static bool has_three_parts(const struct probe *probe, size_t begin, size_t end)
+{
+	return memchr(probe->bytes + begin, '.', end - begin) != memrchr(probe->bytes + begin, '.', end - begin);
+}
+
+static bool decide_prefixed(struct probe *probe, size_t begin, const struct maker *maker)
+{
+	static bool (*const alphabets[])(int c) = {
+		[TOKEN] = is_in_token, [CAPITALS] = is_capital_or_digit, [DOTTED] = is_in_dotted, [JWT] = is_in_dotted};
+	size_t tail = begin + strlen(maker->prefix), end = skip(probe, tail, alphabets[maker->form], SAMPLE_BYTES);
+
+	if (end - tail < maker->least_bytes || !looks_random(probe, tail, end, maker->form == CAPITALS ? 0 : 4))
+		return false;
+	end = without_last_points(probe, tail, skip(probe, end, alphabets[maker->form], PII_VALUE_BYTES_MAX));
+	if (maker->form == CAPITALS && (end - tail != maker->least_bytes || is_alnum(peek(probe, end))))
+		return false;
+	if (maker->form == JWT && !has_three_parts(probe, tail, end))
+		return false;
+	return pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_CERTAIN);
+}
+
+/* The digits tell it from a name such as getTokenFromTheCache. */
+static bool decide_unprefixed(struct probe *probe, size_t begin)
+{
+	size_t end = without_last_points(probe, begin, skip(probe, begin, is_in_secret, PII_VALUE_BYTES_MAX));
+	unsigned digits = 0;
+
+	for (size_t i = begin; i < end; i++)
+		digits += is_digit(probe->bytes[i]);
+	return end - begin >= KEY_BYTES_MIN && digits && looks_random(probe, begin, end, digits > 2 ? 6 : 12) &&
+	       pii_accept(probe, PII_KIND_API_KEY, begin, skip(probe, end, is_padding, 2), SCORE_POSSIBLE);
+}
+
+/* No key begins inside a token, so a long token is read once. */
+bool pii_decide_key(struct probe *probe, size_t begin)
+{
+	int before = peek_back(probe, begin, 1);
+
+	if (is_in_token(before) && is_in_token(peek_back(probe, begin, 2)))
+		return false;
+	if (skip(probe, begin, is_in_secret, KEY_BYTES_MIN) != begin + KEY_BYTES_MIN)
+		return false;
+	for (size_t i = 0; i < COUNT_OF(makers); i++)
+		if (peek_word(probe, begin, makers[i].prefix) && decide_prefixed(probe, begin, &makers[i]))
+			return true;
+	return !is_in_secret(before) && decide_unprefixed(probe, begin);
+}
+
+/* ---- private keys (RFC 7468, OpenSSH, OpenPGP) ---- */
+
+static bool is_in_title(int c)
+{
+	return is_capital_or_digit(c) || c == ' ';
+}
+
+/* Behind a line such as -----BEGIN RSA PRIVATE KEY-----; 0: there is none. */
+static size_t boundary_end(struct probe *probe, size_t at, const char *lead)
+{
+	size_t end = peek_word(probe, at, lead) ? skip(probe, at + strlen(lead), is_in_title, 40) : 0;
+
+	if (!end || !peek_word(probe, end, "-----"))
+		return 0;
+	return memmem(probe->bytes + at, end - at, "PRIVATE KEY", strlen("PRIVATE KEY")) ? end + strlen("-----") : 0;
+}
+
+/* A key without its last line ends with its last long run of base64. */
+bool pii_decide_private_key(struct probe *probe, size_t begin)
+{
+	size_t at = boundary_end(probe, begin, "-----BEGIN "), last = begin + PII_VALUE_BYTES_MAX, end = 0, closed;
+	unsigned short_words = 0;
+
+	if (!at)
+		return false;
+	while (at < last && short_words < PEM_SHORT_WORDS_MAX && peek(probe, at) && !peek_word(probe, at, "-----")) {
+		size_t word_end = skip(probe, at, is_base64, last - at);
+
+		short_words += word_end > at;
+		if (word_end - at >= PEM_LINE_BYTES_MIN) {
+			end = word_end;
+			short_words = 0;
+		}
+		at = word_end > at ? word_end : at + 1;
+	}
+	closed = boundary_end(probe, at, "-----END ");
+	return end && pii_accept(probe, PII_KIND_API_KEY, begin, closed ? closed : end, SCORE_CERTAIN);
+}

@@ -1,0 +1,48 @@
+/* See stream.h. */
+#include "proto/pii/stream.h"
+
+#include <errno.h>
+
+enum { LONG_HOLD_BYTES = 2 * PATTERN_WIDTH_BYTES_MAX };
+
+static void drop_old_context(struct pii_stream *stream)
+{
+	struct text *window = &stream->window;
+
+	if (!stream->context)
+		return;
+	window->size -= stream->context;
+	memmove(window->data, window->data + stream->context, window->size);
+	stream->decided -= stream->context;
+	stream->context = 0;
+}
+
+/* Each search reads the held bytes again. A long value has to grow by an eighth first, which keeps the time linear. */
+static bool is_search_due(const struct pii_stream *stream)
+{
+	return stream->held_bytes < LONG_HOLD_BYTES ||
+	       stream->window.size - stream->decided >= stream->held_bytes + stream->held_bytes / 8;
+}
+
+int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_scanner *scanner,
+	const struct pii_rules *rules, struct slice piece, bool last, struct pii_release *release)
+{
+	struct text *window = &stream->window;
+	int err;
+
+	drop_old_context(stream);
+	if (!arena_text_reserve(arena, window, piece.size + 1))
+		return -ENOMEM;
+	text_add(window, piece);
+	*release =
+		(struct pii_release){.bytes = window->data, .from = stream->decided, .found.decided = stream->decided};
+	if (!last && !is_search_due(stream))
+		return 0;
+	err = pii_find(scanner, rules, (struct pii_text){text_slice(window), stream->decided, !last}, &release->found);
+	if (err)
+		return err;
+	stream->decided = release->found.decided;
+	stream->context = last ? window->size : release->found.context;
+	stream->held_bytes = window->size - stream->decided;
+	return 0;
+}

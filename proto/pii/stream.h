@@ -1,0 +1,25 @@
+/* A search in a text that comes in pieces. However the text is cut, it finds what one search of the whole finds. */
+#ifndef PROTO_PII_STREAM_H
+#define PROTO_PII_STREAM_H
+
+#include "core/arena_text.h"
+#include "proto/pii/pii.h"
+
+struct pii_stream {         /* begins zeroed */
+	struct text window; /* context, then the bytes that are held back */
+	size_t context, decided;
+	size_t held_bytes; /* after the last search */
+};
+
+/* The bytes from `from` to found.decided may go on, but for the matches. Valid until the next piece. */
+struct pii_release {
+	const char *bytes;
+	size_t from;
+	struct pii_found found;
+};
+
+/* A piece has whole characters. With `last` nothing stays held. 0; -ENOMEM. */
+int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_scanner *scanner,
+	const struct pii_rules *rules, struct slice piece, bool last, struct pii_release *release);
+
+#endif
