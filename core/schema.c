@@ -208,6 +208,8 @@ static void read_object(struct schema_walk *walk, const struct schema_field *fie
 	if (!node && field->present_at)
 		walk->quiet = true; /* what an absent part would require is not missing */
 	schema_read(walk, field->object, node, node ? node : owner, at(base, field->offset));
+	if (node && field->finish)
+		field->finish(walk, node, at(base, field->offset));
 	walk->quiet = quiet;
 }
 

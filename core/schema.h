@@ -42,6 +42,10 @@ typedef bool schema_check(struct slice text);
 /* Reads a text into `field`: false when it is not as it should be; then nothing has changed. */
 typedef bool schema_parse(struct slice text, void *field, struct config_memory *memory);
 
+/* Derives what follows from a map that was given and read, and complains of what no single field shows. */
+struct schema_walk;
+typedef void schema_finish(struct schema_walk *walk, const struct config_node *node, void *target);
+
 struct schema_field {
 	const char *name;
 	const char *meaning; /* for the reference page: one line of Markdown */
@@ -68,6 +72,7 @@ struct schema_field {
 	const void *(*compile)(const struct strings *strings, struct config_memory *memory); /* STRINGS */
 	schema_print *print;                                                                 /* PARSED: as JSON */
 	const struct schema *object;
+	schema_finish *finish; /* OBJECT */
 };
 
 struct schema {

@@ -1,19 +1,8 @@
-/* /admin/routing: the current settings and their change, what shadows have found, and where a request would go. */
+/* /admin/routing: what shadows have found, and where a request would go. */
 #include "route/admin/admin.h"
 
 #include "route/call/call_shard.h"
 #include "route/request/authenticate.h"
-#include "route/tenancy/stored_routing.h"
-
-static void print_routing(const struct request *request, struct text *text)
-{
-	stored_routing_print(request->settings, text);
-}
-
-static void admin_routing(struct request *request)
-{
-	request_answer_printed(request, MEDIA_JSON, print_routing);
-}
 
 /* ---- shadows, since the start ---- */
 
@@ -104,8 +93,6 @@ static void admin_explain(struct request *request)
 }
 
 const struct route admin_routing_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/routing", ACTION_VIEW, admin_routing)},
-	{ADMIN_ROUTE(HTTP_PATCH, "/admin/routing", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_ROUTING},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/routing/shadow", ACTION_VIEW, admin_shadow)},
 	{HTTP_POST, SLICE_INIT("/admin/routing/explain"), ACCESS_ADMIN, ACTION_VIEW, EXPLAIN_BODY_BYTES,
 		.handle = admin_explain},

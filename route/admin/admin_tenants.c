@@ -79,9 +79,12 @@ void admin_tenancy(struct request *request)
 		return;
 	}
 	ask->ask.verb = request->route->verb;
-	ask->ask.kind = request->route->subject;
+	if (ask->ask.verb == TENANCY_SECTION)
+		ask->ask.section = request->route->subject;
+	else
+		ask->ask.kind = request->route->subject;
 	ask->ask.id = request_unescape(request, request->argument);
-	if (request->route->subject == TENANT_PROJECT)
+	if (ask->ask.kind == TENANT_PROJECT)
 		tenancy_split_endpoint(&ask->ask);
 	ask->ask.query = arena_copy(&request->arena, request->http->head.query);
 	ask->ask.body = arena_copy_padded(&request->arena, request->http->body);

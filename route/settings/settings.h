@@ -50,7 +50,6 @@ struct routing_settings {
 	bool fallback_enabled, score_always;
 	struct strings fallback_chain;
 	struct routing_features more;
-	uint32_t declared; /* rows of routing_schema that the file gives, as bits */
 };
 
 enum metrics_on { METRICS_ON_ALL, METRICS_ON_ADMIN };
@@ -64,6 +63,8 @@ struct telemetry_settings {
 	uint64_t otlp_interval_ns;
 	uint32_t trace_ppm;
 };
+
+enum section { SECTION_ROUTING, SECTION_CACHE, SECTION_GUARDRAILS, SECTION_COUNT }; /* see sections.h */
 
 struct settings {
 	unsigned listener_count;
@@ -98,12 +99,13 @@ struct settings {
 	unsigned connection_count; /* likewise */
 	struct connection_settings *connections;
 	struct routing_settings routing;
+	struct guardrails guardrails;
+	uint32_t declared[SECTION_COUNT]; /* the fields of each that the file gives, as bits */
 	struct cache_settings cache;
 	struct telemetry_settings telemetry;
 	struct strings webhooks_allow;
 	struct lockout_settings lockout;
 	struct {
-		struct guardrail_settings guardrails;
 		struct cluster_settings cluster;
 	} planned; /* checked, but without effect */
 	unsigned project_count;

@@ -1,5 +1,6 @@
 /* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
 #include "core/ulid.h"
+#include "route/settings/sections.h"
 #include "route/settings/settings_models.h"
 #include "route/settings/settings_tables.h"
 
@@ -138,14 +139,14 @@ static void derive_key(struct settings_load *load, struct key_settings *key)
 	key->id[3 + ULID_TEXT_BYTES] = 0;
 }
 
-static void derive_routing(struct settings_load *load)
+static void derive_declared(struct settings_load *load, enum section section)
 {
-	const struct config_node *node = config_member(load->root, "routing");
+	const struct schema_field *row = section_row(section);
+	const struct config_node *node = config_member(load->root, row->name);
 
-	assert(routing_schema.count <= 8 * sizeof(load->settings->routing.declared));
-	for (unsigned i = 0; i < routing_schema.count; i++)
-		if (!config_is_null(config_member(node, routing_schema.fields[i].name)))
-			load->settings->routing.declared |= UINT32_C(1) << i;
+	for (unsigned i = 0; i < row->object->count; i++)
+		if (!config_is_null(config_member(node, row->object->fields[i].name)))
+			load->settings->declared[section] |= UINT32_C(1) << i;
 }
 
 void settings_derive(struct settings_load *load)
@@ -156,7 +157,8 @@ void settings_derive(struct settings_load *load)
 	derive_listener(load);
 	derive_plans(load);
 	derive_workspace(load);
-	derive_routing(load);
+	for (i = 0; i < SECTION_COUNT; i++)
+		derive_declared(load, i);
 	for (i = 0; i < settings->provider_count; i++)
 		derive_provider(load, &settings->providers[i]);
 	settings_derive_models(load);

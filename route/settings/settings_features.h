@@ -7,6 +7,7 @@
 
 #include "core/config_values.h"
 #include "core/zone.h"
+#include "route/types/guardrails.h"
 #include "route/types/cache.h"
 
 #include <stdbool.h>
@@ -56,21 +57,6 @@ struct routing_features {
 	struct rule_settings *rules;
 };
 
-enum pii_action { PII_REDACT, PII_BLOCK, PII_FLAG };
-enum pii_type { PII_EMAIL = 1, PII_PHONE = 2, PII_SSN = 4, PII_CREDIT_CARD = 8, PII_API_KEY = 16 };
-
-struct pii_pattern {
-	char *name, *pattern;
-};
-
-struct guardrail_settings {
-	bool pii_detection, pii_responses;
-	enum pii_action pii_action;
-	uint32_t pii_types; /* enum pii_type */
-	unsigned pii_custom_count;
-	struct pii_pattern *pii_custom;
-};
-
 struct lockout_settings {
 	uint32_t failures;
 	uint64_t window_ns, lock_ns;
@@ -104,6 +90,7 @@ struct endpoint_settings {
 	struct cache_overrides cache;
 	unsigned rule_count;
 	struct rule_settings *rules;
+	struct guardrails guardrails;
 };
 
 struct project_settings {

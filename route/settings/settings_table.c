@@ -1,6 +1,7 @@
 /* Tables: the root, and what concerns this node: listeners, administration, log, HTTP. */
 #include "core/kconfig.h"
 #include "proto/http/http.h"
+#include "route/settings/guardrails.h"
 #include "route/settings/settings_tables.h"
 
 static const char *const tls_versions[] = {"1.2", "1.3", NULL};
@@ -248,8 +249,12 @@ static const struct schema_field root_fields[] = {
 		"The keys that clients call with. The admin API can add more."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
-	ROW_PART("guardrails", guardrail_schema,
-		"Guardrails are not implemented. Their fields are checked and have no effect."),
+	{.name = "guardrails",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct settings, guardrails),
+		.object = &guardrail_schema,
+		.finish = guardrails_finish,
+		.meaning = "What may leave for a provider, and what may come back."},
 	ROW_PART("lockout", lockout_schema, "The lockout of clients that present keys that do not exist."),
 	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),

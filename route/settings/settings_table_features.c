@@ -1,60 +1,10 @@
-/* Tables: guardrails, lockout, telemetry, cluster, projects with their endpoints. */
+/* Tables: lockout, telemetry, cluster, projects with their endpoints. */
+#include "route/settings/guardrails.h"
 #include "route/settings/template_syntax.h"
 #include "route/settings/settings_tables.h"
 
-static const char *const pii_actions[] = {"redact", "block", "flag", NULL}; /* enum pii_action */
-static const char *const pii_types[] = {
-	"email", "phone", "ssn", "credit_card", "api_key", NULL};                 /* enum pii_type's bits */
 static const char *const budget_modes[] = {"strict", "bounded", "observe", NULL}; /* enum cluster_budget */
 static const char *const cut_off_modes[] = {"share", "deny", "open", NULL};       /* enum cluster_cut_off */
-
-static const struct schema_field pattern_fields[] = {
-	{.name = "name",
-		.type = SCHEMA_STRING,
-		MEMBER(struct pii_pattern, name),
-		.required = true,
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "No effect: the pattern's name."},
-	{.name = "pattern",
-		.type = SCHEMA_STRING,
-		MEMBER(struct pii_pattern, pattern),
-		.required = true,
-		.min = 1,
-		.max = 1024,
-		.meaning = "No effect: what to look for."},
-};
-static const struct schema pattern_schema = SCHEMA(pattern_fields);
-
-static const struct schema_field guardrail_fields[] = {
-	{.name = "pii_detection_enabled",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, planned.guardrails.pii_detection),
-		.fallback = "false",
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: `true` is refused."},
-	{.name = "pii_action",
-		.type = SCHEMA_ENUM,
-		MEMBER(struct settings, planned.guardrails.pii_action),
-		.names = pii_actions,
-		.fallback = "redact",
-		.meaning = "No effect: what is done with personal data."},
-	{.name = "pii_types",
-		.type = SCHEMA_FLAGS,
-		MEMBER(struct settings, planned.guardrails.pii_types),
-		.names = pii_types,
-		.fallback = "email phone ssn credit_card api_key",
-		.meaning = "No effect: the kinds of personal data to look for."},
-	ROW_ITEMS("pii_custom", SCHEMA_LIST, struct settings, planned.guardrails.pii_custom,
-		planned.guardrails.pii_custom_count, pattern_schema, "No effect: more patterns to look for."),
-	{.name = "pii_responses",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, planned.guardrails.pii_responses),
-		.fallback = "false",
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: `true` is refused."},
-};
-const struct schema guardrail_schema = SCHEMA(guardrail_fields);
 
 #define ROW_SECONDS(n, m, d, says)                                                                                     \
 	{                                                                                                              \
@@ -296,6 +246,7 @@ static const struct schema_field endpoint_fields[] = {
 	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
 		"Rules that are tried before those of `routing`."),
 	ROW_CACHE(struct endpoint_settings, "Its cache settings, over its workspace's."),
+	ROW_GUARDRAILS(struct endpoint_settings, "Its guardrails, over those of its caller."),
 };
 const struct schema endpoint_schema = SCHEMA(endpoint_fields);
 

@@ -1,4 +1,5 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
 
@@ -200,6 +201,7 @@ static const struct schema_field workspace_fields[] = {
 		.object = &auto_reload_schema,
 		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
 	ROW_CACHE(struct workspace_settings, "Its cache settings, over `cache`."),
+	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, over `guardrails`."),
 	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, over `routing`."),
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
@@ -289,6 +291,7 @@ static const struct schema_field key_fields[] = {
 		.object = &key_retention_schema,
 		.meaning = "How much is kept."},
 	ROW_CACHE(struct key_settings, "Its cache settings, over its workspace's and an endpoint's."),
+	ROW_GUARDRAILS(struct key_settings, "Its guardrails, over its workspace's."),
 	ROW_PREFERENCES(struct key_settings, "Its routing preferences, over its workspace's."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),

@@ -15,8 +15,8 @@ extern const struct schema settings_schema;
 extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
 	token_schema, connection_schema, connection_input_schema;
-extern const struct schema routing_schema, cache_schema, guardrail_schema, lockout_schema, telemetry_schema,
-	cluster_schema, project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
+extern const struct schema routing_schema, cache_schema, lockout_schema, telemetry_schema, cluster_schema,
+	project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
 
 extern const char *const admin_role_names[];
 

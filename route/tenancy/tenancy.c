@@ -54,9 +54,9 @@ static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 		return trie_remove(&tables->of[change->kind], slice_of_string(change->before->id));
 	if (change->overridden)
 		return tenant_tables_set_override(tables, &change->override);
-	if (change->has_routing) {
-		stored_routing_give(&tables->routing);
-		tables->routing = stored_routing_borrow(change->routing_after);
+	if (change->section_after) {
+		stored_section_give(&tables->sections[change->ask->section]);
+		tables->sections[change->ask->section] = stored_section_borrow(change->section_after);
 	}
 	return true;
 }
@@ -77,7 +77,7 @@ static void forget(struct tenancy *tenancy)
 
 	tenant_tables_fini(&change->tables_before);
 	tenant_give(&change->after);
-	stored_routing_give(&change->routing_after);
+	stored_section_give(&change->section_after);
 	settings_ref_give(&change->config);
 	settings_ref_give(&change->base);
 	tenancy_drop_records(change);

@@ -83,7 +83,7 @@ enum tenancy_verb {
 	TENANCY_PUT, /* made, or changed as by an update */
 	TENANCY_REMOVE,
 	TENANCY_ROTATE,
-	TENANCY_ROUTING, /* a patch of it; of no kind */
+	TENANCY_SECTION, /* a patch of one; of no kind */
 	TENANCY_AUDIT,
 	TENANCY_NOTE
 };
@@ -123,6 +123,7 @@ struct tenancy_ask {
 	struct shard *shard;
 	void (*done)(struct tenancy_ask *ask);
 	enum tenancy_verb verb;
+	enum section section; /* of TENANCY_SECTION */
 	enum tenant_kind kind;
 	struct slice id, query;
 	struct slice part;        /* of a project: an endpoint's slug, empty for all of them; NULL data: the whole */

@@ -4,6 +4,7 @@
  */
 #include "route/tenancy/tenancy_draft.h"
 
+#include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
 #include "route/settings/webhook_rule.h"
@@ -216,6 +217,16 @@ static bool check_preferences(struct draft *d, const struct routing_preferences 
 	return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, complaint.message);
 }
 
+static bool check_hooks(struct draft *d, const struct guardrails *guardrails)
+{
+	struct endpoint_complaint complaint;
+
+	if (guardrails_check_hooks(draft_settings(d), guardrails, &complaint))
+		return true;
+	return draft_refuse(
+		d, 400, SLICE("invalid_value"), complaint.member, "%s: %s", complaint.member, complaint.message);
+}
+
 static bool check_key(struct draft *d, const struct key_settings *key, const struct key_settings *before)
 {
 	const struct team_settings *team;
@@ -295,6 +306,9 @@ static bool check_project(struct draft *d, const struct tenant *tenant)
 		if (!settings_check_endpoint(draft_settings(d), &project->endpoints[i], &complaint))
 			return draft_refuse(d, 400, SLICE("invalid_value"), one ? complaint.member : "endpoints",
 				"%s: %s", complaint.member, complaint.message);
+	for (unsigned i = 0; i < project->endpoint_count; i++)
+		if (!check_hooks(d, &project->endpoints[i].guardrails))
+			return false;
 	if (tenant_fits(tenant))
 		return true;
 	return draft_refuse(d, 409, SLICE("too_large"), one ? NULL : "endpoints",
@@ -319,12 +333,14 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 
 	switch (tenant->kind) {
 	case TENANT_KEY:
-		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing);
+		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing) &&
+		       check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
 		return check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
 		return check_workspace_fields(d, &tenant->item.workspace) &&
-		       check_preferences(d, &tenant->item.workspace.routing);
+		       check_preferences(d, &tenant->item.workspace.routing) &&
+		       check_hooks(d, &tenant->item.workspace.guardrails);
 	case TENANT_TOKEN:
 		return check_expiry(d, token->expires_at_ns,
 			before ? ((const struct admin_token_settings *)before)->expires_at_ns : 0);

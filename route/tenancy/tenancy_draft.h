@@ -53,8 +53,8 @@ bool draft_check_unchanged(struct draft *draft, const struct tenant *tenant, con
 /* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
 bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struct workspace_settings *before);
 
-/* A patch of routing, whole. True: it is on its way. */
-bool draft_change_routing(struct draft *draft);
+/* A patch of a section, whole. True: it is on its way. */
+bool draft_change_section(struct draft *draft);
 
 /* Whether a team or a workspace is referred to. True: refused, with the first that would be left without it. */
 bool draft_is_used(struct draft *draft, const char *id);

@@ -25,14 +25,13 @@ enum { CHANGE_RECORDS = 3, SCRATCH_BYTES_MAX = 8 << 20 };
 struct tenancy_change {
 	struct tenancy_ask *ask; /* NULL: a reload */
 	enum tenant_kind kind;
-	/* Stored; before NULL: new, after NULL: it goes. Both NULL: an override, routing, or a reload. */
+	/* Stored; before NULL: new, after NULL: it goes. Both NULL: an override, a section, or a reload. */
 	struct tenant *before, *after;
-	struct tenant_override override; /* with `overridden` */
+	struct tenant_override override;       /* with `overridden` */
 	const struct key_settings *overridden; /* in the version that is changed */
-	bool has_routing;
-	struct stored_routing *routing_after; /* with has_routing */
-	struct settings_ref *config;          /* with the change; until it is current */
-	struct settings_ref *base;            /* of a reload */
+	struct stored_section *section_after;  /* NULL: no section changes */
+	struct settings_ref *config;           /* with the change; until it is current */
+	struct settings_ref *base;             /* of a reload */
 	struct record records[CHANGE_RECORDS];
 	char *memory[CHANGE_RECORDS];
 	char record_ids[CHANGE_RECORDS][RECORD_ID_BYTES_MAX];

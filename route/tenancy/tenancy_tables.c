@@ -188,17 +188,17 @@ static bool load_override(void *context, struct slice id, struct slice row)
 	return tenant_tables_set_override(loading->tables, &override) ? true : fail_at(loading, id, -ENOMEM);
 }
 
-static bool load_routing(void *context, struct slice id, struct slice row)
+static bool load_section(void *context, struct slice id, struct slice row)
 {
 	struct loading *loading = context;
 	struct tenant_tables *tables = loading->tables;
 	char *copy = json_config_pad(row);
+	int section = section_named(id);
 
-	stored_routing_give(&tables->routing);
-	if (copy)
-		tables->routing = stored_routing_read_row(loading->json, slice_of(copy, row.size));
+	if (copy && section >= 0)
+		tables->sections[section] = stored_section_read_row(section, loading->json, slice_of(copy, row.size));
 	free(copy);
-	return tables->routing || fail_at(loading, id, -EBADMSG);
+	return (section >= 0 && tables->sections[section]) || fail_at(loading, id, -EBADMSG);
 }
 
 /* Who has another TOLLGATE_KEK than the one that they are sealed under is told at once. */
@@ -243,9 +243,9 @@ int tenant_tables_load(
 	loading.name = tenant_shapes[TENANT_KEY].name;
 	if (rc == 0 && loading.result == 0)
 		rc = records_read(store, RECORDS_OVERRIDES, slice_of(NULL, 0), false, load_override, &loading);
-	loading.name = "routing";
+	loading.name = "section";
 	if (rc == 0 && loading.result == 0)
-		rc = records_read(store, RECORDS_ROUTING, slice_of(NULL, 0), false, load_routing, &loading);
+		rc = records_read(store, RECORDS_SECTIONS, slice_of(NULL, 0), false, load_section, &loading);
 	if (rc < 0)
 		snprintf(why, why_bytes, "the stored keys cannot be read: is the disk sound?");
 	if (rc < 0 || loading.result < 0)
@@ -256,9 +256,10 @@ int tenant_tables_load(
 struct tenant_tables tenant_tables_share(const struct tenant_tables *tables)
 {
 	struct tenant_tables version = {.overrides = trie_share(&tables->overrides),
-		.overrides_by_secret = trie_share(&tables->overrides_by_secret),
-		.routing = stored_routing_borrow(tables->routing)};
+		.overrides_by_secret = trie_share(&tables->overrides_by_secret)};
 
+	for (unsigned i = 0; i < SECTION_COUNT; i++)
+		version.sections[i] = stored_section_borrow(tables->sections[i]);
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		version.of[kind] = trie_share(&tables->of[kind]);
 	return version;
@@ -270,5 +271,6 @@ void tenant_tables_fini(struct tenant_tables *tables)
 		trie_fini(&tables->of[kind]);
 	trie_fini(&tables->overrides);
 	trie_fini(&tables->overrides_by_secret);
-	stored_routing_give(&tables->routing);
+	for (unsigned i = 0; i < SECTION_COUNT; i++)
+		stored_section_give(&tables->sections[i]);
 }

@@ -3,7 +3,7 @@
 #define ROUTE_TENANCY_TABLES_H
 
 #include "core/trie.h"
-#include "route/tenancy/stored_routing.h"
+#include "route/tenancy/stored_section.h"
 #include "route/tenancy/tenant.h"
 
 /* What an operator said of a declared key. It overrides the file, and holds to the key's id and to its secret. */
@@ -17,7 +17,7 @@ struct tenant_override {
 struct tenant_tables {                /* zeroed: empty */
 	struct trie of[TENANT_KINDS]; /* by id */
 	struct trie overrides, overrides_by_secret;
-	struct stored_routing *routing; /* NULL: nothing was ever said */
+	struct stored_section *sections[SECTION_COUNT]; /* NULL: nothing was ever said */
 };
 
 int tenant_tables_load(

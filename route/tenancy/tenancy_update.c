@@ -464,8 +464,8 @@ static bool work(struct draft *d)
 	const void *item;
 	struct tenant *stored;
 
-	if (ask->verb == TENANCY_ROUTING)
-		return draft_change_routing(d);
+	if (ask->verb == TENANCY_SECTION)
+		return draft_change_section(d);
 	if (ask->verb == TENANCY_CREATE)
 		return create(d);
 	item = tenancy_item(d->tenancy, ask->kind, ask->id);

@@ -19,7 +19,7 @@ struct item_list {
 struct merged {
 	struct settings settings; /* first: merged_free() gets its address */
 	struct item_list *lists[TENANT_KINDS];
-	struct stored_routing *routing;           /* whose texts routing refers to; NULL: the base's alone */
+	struct stored_section *sections[SECTION_COUNT]; /* whose texts the settings refer to */
 	struct credential_settings **credentials; /* by the provider's index; NULL: the providers are not its own */
 };
 
@@ -36,7 +36,8 @@ static void merged_free(struct settings *settings)
 		free(merged->credentials);
 		free(settings->providers);
 	}
-	stored_routing_give(&merged->routing);
+	for (unsigned i = 0; i < SECTION_COUNT; i++)
+		stored_section_give(&merged->sections[i]);
 	free(merged);
 }
 
@@ -148,15 +149,17 @@ static bool merge_connections(struct merged *merged, const struct settings *base
 	return true;
 }
 
-static bool merge(struct merged *merged, const struct tenancy_version *version, struct stored_routing *routing)
+static bool merge(struct merged *merged, const struct tenancy_version *version, const struct tenant_tables *tables)
 {
 	if (version->same_upstream) {
 		merged->settings = *version->previous->settings;
 		return merge_lists(merged, version);
 	}
 	merged->settings = *version->base->settings;
-	merged->routing = stored_routing_borrow(routing);
-	stored_routing_apply(merged->routing, &merged->settings);
+	for (unsigned i = 0; i < SECTION_COUNT; i++) {
+		merged->sections[i] = stored_section_borrow(tables->sections[i]);
+		stored_section_apply(merged->sections[i], &merged->settings);
+	}
 	return merge_lists(merged, version) && merge_connections(merged, version->base->settings);
 }
 
@@ -199,7 +202,7 @@ struct settings_ref *tenancy_make_config(struct tenancy *tenancy)
 	if (!merged)
 		return NULL;
 	version.settings = &merged->settings;
-	if (index_tenants(tenancy, &version) && merge(merged, &version, tenancy->tables.routing))
+	if (index_tenants(tenancy, &version) && merge(merged, &version, &tenancy->tables))
 		/* cppcheck-suppress returnDanglingLifetime ; the snapshot copies what it needs */
 		return tenancy->hooks->make_snapshot(tenancy->context, &version);
 	tenant_index_free(version.tenants);

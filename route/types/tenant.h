@@ -4,6 +4,7 @@
 
 #include "core/config_values.h"
 #include "route/types/cache.h"
+#include "route/types/guardrails.h"
 #include "route/types/preferences.h"
 
 #include <stdbool.h>
@@ -65,6 +66,7 @@ struct workspace_settings {
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
 	struct cache_overrides cache;
 	struct routing_preferences routing;
+	struct guardrails guardrails;
 };
 
 struct team_settings {
@@ -99,6 +101,7 @@ struct key_settings {
 	struct named_value *tags;
 	struct cache_overrides cache;
 	struct routing_preferences routing;
+	struct guardrails guardrails;
 	/* Of the admin API, which keeps its word over what is declared. */
 	bool disabled;
 	uint64_t revoked_at_ns; /* wall; 0: it is not */

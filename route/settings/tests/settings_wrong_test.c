@@ -153,7 +153,7 @@ static const struct wrong wrong_parts[] = {
 	{"routing: { rules: [{ use: { priority: cheap } }] }",
 		"1:39: priority: \"cheap\" will not do (expected one of cost latency quality)"},
 	{"cache: { semantic: { embedding_model: n } }", "1:39: there is no model \"n\""},
-	{"guardrails: { pii_detection_enabled: true }", "1:38: pii_detection_enabled is not in this build"},
+	{"guardrails: { deny_patterns: [\"(\"] }", "1:31: deny_patterns: pattern 1 cannot be used"},
 	{"guardrails: { pii_types: [emails] }", "1:27: pii_types: \"emails\" will not do (did you mean \"email\"?"},
 	{"cluster: { enabled: true }", "1:21: enabled is not in this build"},
 	{"cluster: { join: [nowhere] }", "1:19: join: \"nowhere\" will not do (expected HOST:PORT)"},

@@ -1,6 +1,6 @@
 /* Stored routing: what may change goes into the settings, what the file gives stays, and a row comes back as it was. */
 #include "core/buffer.h"
-#include "route/tenancy/stored_routing.h"
+#include "route/tenancy/stored_section.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -41,13 +41,13 @@ static struct settings *settings_of(const char *routing)
 	return settings;
 }
 
-static struct stored_routing *read_row(struct json_parser *json, const char *row)
+static struct stored_section *read_row(struct json_parser *json, const char *row)
 {
 	char *copy = json_config_pad(slice_of_string(row));
-	struct stored_routing *routing;
+	struct stored_section *routing;
 
 	assert_non_null(copy);
-	routing = stored_routing_read_row(json, slice_of(copy, strlen(row)));
+	routing = stored_section_read_row(SECTION_ROUTING, json, slice_of(copy, strlen(row)));
 	free(copy);
 	return routing;
 }
@@ -56,7 +56,7 @@ static void print(const struct settings *settings, char *memory, size_t size)
 {
 	struct text text = text_over(memory, size - 1);
 
-	stored_routing_print(settings, &text);
+	section_print(SECTION_ROUTING, settings, &text);
 	assert_false(text.full);
 	memory[text.size] = '\0';
 }
@@ -89,16 +89,16 @@ static void test_applied(void **state)
 
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct settings *settings = settings_of(rows[i].file), *same = settings_of(rows[i].same_as);
-		struct stored_routing *routing = read_row(*state, rows[i].row);
+		struct stored_section *routing = read_row(*state, rows[i].row);
 		char shown[2048], expected[2048];
 
 		assert_non_null(routing);
-		assert_string_equal(stored_routing_row_of(routing).data, rows[i].row);
-		stored_routing_apply(routing, settings);
+		assert_string_equal(stored_section_row_of(routing).data, rows[i].row);
+		stored_section_apply(routing, settings);
 		print(settings, shown, sizeof(shown));
 		print(same, expected, sizeof(expected));
 		assert_string_equal(shown, expected);
-		stored_routing_give(&routing);
+		stored_section_give(&routing);
 		settings_free(settings);
 		settings_free(same);
 	}
@@ -116,11 +116,11 @@ static void test_unreadable(void **state)
 static void test_names(void **state)
 {
 	(void)state;
-	assert_int_equal(stored_routing_row(SLICE("color")), -1);
-	assert_true(stored_routing_may_change(stored_routing_row(SLICE("score_always"))));
-	assert_false(stored_routing_may_change(stored_routing_row(SLICE("rules"))));
-	assert_false(stored_routing_may_change(stored_routing_row(SLICE("breaker"))));
-	assert_true(slice_equal(stored_routing_row_of(NULL), SLICE("{}")));
+	assert_int_equal(section_field(SECTION_ROUTING, SLICE("color")), -1);
+	assert_true(section_field_may_change(SECTION_ROUTING, section_field(SECTION_ROUTING, SLICE("score_always"))));
+	assert_false(section_field_may_change(SECTION_ROUTING, section_field(SECTION_ROUTING, SLICE("rules"))));
+	assert_false(section_field_may_change(SECTION_ROUTING, section_field(SECTION_ROUTING, SLICE("breaker"))));
+	assert_true(slice_equal(stored_section_row_of(NULL), SLICE("{}")));
 }
 
 int main(void)

@@ -1,0 +1,194 @@
+/* See guardrails.h. */
+#include "route/settings/guardrails.h"
+
+#include "core/kconfig.h"
+#include "proto/language/language.h"
+#include "proto/pii/pii.h"
+#include "route/settings/webhook_rule.h"
+
+#include <stdio.h>
+
+static const char *const actions[] = {"redact", "block", "flag", "mask", NULL};  /* enum guard_action */
+static const char *const moments[] = {"request", "response", "tool_call", NULL}; /* enum hook_moment */
+static const char *const failure_modes[] = {"close", "open", NULL};
+
+static const struct schema_field pattern_fields[] = {
+	{.name = "name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct custom_pattern, name),
+		.required = true,
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "The kind's name in receipts, errors and placeholders."},
+	{.name = "pattern",
+		.type = SCHEMA_STRING,
+		MEMBER(struct custom_pattern, pattern),
+		.required = true,
+		.min = 1,
+		.max = 1024,
+		.meaning = "A regular expression, without back references and lookaround."},
+};
+static const struct schema pattern_schema = SCHEMA(pattern_fields);
+
+static const struct schema_field hook_fields[] = {
+	{.name = "url",
+		.type = SCHEMA_STRING,
+		MEMBER(struct hook_settings, url),
+		.required = true,
+		.max = 1024,
+		.check = check_url,
+		.expected = EXPECTED_URL,
+		.meaning = "Where the texts are posted."},
+	{.name = "when",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct hook_settings, when),
+		.names = moments,
+		.fallback = "request",
+		.meaning = "What the hook checks."},
+	{.name = "timeout_ms",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct hook_settings, timeout_ns),
+		.min = 1,
+		.max = 60000,
+		.unit = 1000000,
+		.fallback = "2000",
+		.meaning = "How long a call waits for the hook."},
+	{.name = "on_failure",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct hook_settings, fails_open),
+		.names = failure_modes,
+		.fallback = "close",
+		.meaning = "Without a valid answer, `close` fails the call and `open` lets it go on."},
+};
+static const struct schema hook_schema = SCHEMA(hook_fields);
+
+static bool check_language(struct slice text)
+{
+	return language_is_known(text.data, text.size);
+}
+
+/* Only the gateway's level has defaults. */
+/* clang-format off */
+#define GUARDRAIL_FIELDS(off, action, types) \
+	{.name = "pii_detection_enabled", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_detection), \
+		.fallback = (off), .absent = -1, .meaning = "Whether requests are searched for personal data."}, \
+	{.name = "pii_action", .type = SCHEMA_ENUM, MEMBER(struct guardrails, pii_action), .names = actions, \
+		.fallback = (action), .absent = -1, .meaning = "What is done with personal data."}, \
+	{.name = "pii_types", .type = SCHEMA_FLAGS, MEMBER(struct guardrails, pii_types), .names = pii_kind_names, \
+		.fallback = (types), .meaning = "The built-in kinds to look for."}, \
+	ROW_ITEMS("pii_custom", SCHEMA_LIST, struct guardrails, custom, custom_count, pattern_schema, \
+		"More kinds to look for."), \
+	{.name = "pii_responses", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_responses), \
+		.fallback = (off), .absent = -1, .meaning = "Whether answers are searched, streams included."}, \
+	{.name = "deny_patterns", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, deny_patterns), .min = 1, \
+		.max = 1024, .restricts = true, .meaning = "Regular expressions that no request may match."}, \
+	ROW_RESTRICTING_NAMES("allowed_tools", struct guardrails, allowed_tools, \
+		"Names or globs of the tools that may be offered and called. Empty: all."), \
+	{.name = "max_input_bytes", .type = SCHEMA_INTEGER, MEMBER(struct guardrails, max_input_bytes), .min = 1, \
+		.max = INT32_MAX, .restricts = true, .meaning = "The largest body that a client may send."}, \
+	{.name = "languages", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, languages), .restricts = true, \
+		.check = check_language, .expected = "an ISO 639-1 code such as en", \
+		.meaning = "The languages that a client may write in. Empty: all."}, \
+	{.name = "hooks", .type = SCHEMA_LIST, MEMBER(struct guardrails, hooks), .max = 8, .restricts = true, \
+		.count_offset = offsetof(struct guardrails, hook_count), .item_size = sizeof(struct hook_settings), \
+		.object = &hook_schema, .meaning = "Checks of your own over HTTP, asked in order."}
+/* clang-format on */
+
+static const struct schema_field gateway_fields[] = {
+	GUARDRAIL_FIELDS("false", "redact", "email phone ssn credit_card api_key")};
+const struct schema guardrail_schema = SCHEMA(gateway_fields);
+
+static const struct schema_field override_fields[] = {GUARDRAIL_FIELDS(NULL, NULL, NULL)};
+const struct schema guardrail_override_schema = SCHEMA(override_fields);
+
+static void complain(struct config_report *report, const struct config_node *node, const char *list,
+	const struct pattern_problem *problem)
+{
+	const struct config_entry *entry = config_member(node, list)->first;
+
+	for (unsigned i = 0; i < problem->index && entry->next; i++)
+		entry = entry->next;
+	config_complain(report, entry->value->line, entry->value->column, "%s: pattern %u cannot be used: %s", list,
+		problem->index + 1, problem->message);
+}
+
+static void compile_custom(struct schema_walk *walk, struct config_report *report, const struct config_node *node,
+	struct guardrails *level)
+{
+	const char **expressions = config_alloc(walk->memory, level->custom_count, sizeof(*expressions));
+	struct pattern_problem problem;
+
+	if (!expressions)
+		return;
+	for (unsigned i = 0; i < level->custom_count; i++) {
+		expressions[i] = level->custom[i].pattern;
+		if (!expressions[i])
+			return; /* which was told */
+	}
+	level->custom->compiled =
+		patterns_compile(expressions, level->custom_count, PATTERNS_SPANS, walk->memory, &problem);
+	if (!level->custom->compiled)
+		complain(report, node, "pii_custom", &problem);
+}
+
+static void compile_denied(struct schema_walk *walk, const struct config_node *node, struct strings *denied)
+{
+	struct pattern_problem problem;
+
+	denied->compiled = patterns_compile(
+		(const char *const *)denied->list, denied->count, PATTERNS_PRESENCE, walk->memory, &problem);
+	if (!denied->compiled)
+		complain(walk->errors, node, "deny_patterns", &problem);
+}
+
+static void prepare_search(struct schema_walk *walk, const struct config_node *node, const char *name)
+{
+	const struct config_node *value = config_member(node, name);
+
+	if (!pii_prepare())
+		config_complain(walk->errors, value->line, value->column, "%s: %s (expected false)", name,
+			CONFIG(HYPERSCAN) ? "Hyperscan does not work on this machine" : PATTERNS_UNAVAILABLE);
+}
+
+static void finish(struct schema_walk *walk, struct config_report *of_custom, const struct config_node *node,
+	struct guardrails *level)
+{
+	level->active = guardrails_are_active(level);
+	for (unsigned i = 0; i < level->hook_count; i++)
+		level->hooks[i].guarded = walk->typed; /* JSON comes from the admin API, or from the store */
+	if (level->pii_detection > 0)
+		prepare_search(walk, node, "pii_detection_enabled");
+	if (level->pii_responses > 0)
+		prepare_search(walk, node, "pii_responses");
+	if (level->custom_count)
+		compile_custom(walk, of_custom, node, level);
+	if (level->deny_patterns.count)
+		compile_denied(walk, node, &level->deny_patterns);
+}
+
+/* Release 0.1.0 took any text as a pattern here, and could turn nothing on. Such a file still loads. */
+void guardrails_finish(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	finish(walk, walk->typed || guardrails_are_active(target) ? walk->errors : walk->warnings, node, target);
+}
+
+void guardrail_overrides_finish(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	finish(walk, walk->errors, node, target);
+}
+
+bool guardrails_check_hooks(
+	const struct settings *settings, const struct guardrails *level, struct endpoint_complaint *complaint)
+{
+	for (unsigned i = 0; i < level->hook_count; i++) {
+		if (!level->hooks[i].guarded || webhook_url_is_allowed(&settings->webhooks_allow, level->hooks[i].url))
+			continue;
+		complaint->member = level == &settings->guardrails ? "hooks" : "guardrails.hooks";
+		snprintf(complaint->message, sizeof(complaint->message),
+			"the address of hook %u is private (expected a public one, or one in webhooks.allow of the "
+			"configuration file)",
+			i + 1);
+		return false;
+	}
+	return true;
+}

@@ -1,0 +1,102 @@
+/* See sections.h. */
+#include "route/settings/sections.h"
+
+#include "core/text.h"
+#include "route/settings/guardrails.h"
+
+#include <assert.h>
+
+static bool check_guardrails(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
+{
+	(void)fields;
+	return guardrails_check_hooks(settings, &settings->guardrails, complaint);
+}
+
+static const struct {
+	const char *name;
+	const char *file_only[3]; /* ends with NULL */
+	bool (*check)(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint);
+} sections[SECTION_COUNT] = {
+	/* The breakers are the fleet's, which changes with the file alone; rules are checked as it is read. */
+	[SECTION_ROUTING] = {"routing", {"breaker", "rules"}, settings_check_routing},
+	[SECTION_CACHE] = {"cache", {NULL}, NULL},
+	[SECTION_GUARDRAILS] = {"guardrails", {NULL}, check_guardrails},
+};
+
+static int find_field(const struct schema *schema, struct slice name)
+{
+	for (unsigned i = 0; i < schema->count; i++)
+		if (slice_equal(slice_of_string(schema->fields[i].name), name))
+			return (int)i;
+	return -1;
+}
+
+const struct schema_field *section_row(enum section section)
+{
+	int row = find_field(&settings_schema, slice_of_string(sections[section].name));
+
+	assert(row >= 0 && settings_schema.fields[row].object->count <= SECTION_FIELDS_MAX);
+	return &settings_schema.fields[row];
+}
+
+int section_named(struct slice name)
+{
+	for (int section = 0; section < SECTION_COUNT; section++)
+		if (slice_equal(slice_of_string(sections[section].name), name))
+			return section;
+	return -1;
+}
+
+int section_field(enum section section, struct slice name)
+{
+	return find_field(section_row(section)->object, name);
+}
+
+bool section_field_may_change(enum section section, unsigned field)
+{
+	for (const char *const *name = sections[section].file_only; *name; name++)
+		if (section_field(section, slice_of_string(*name)) == (int)field)
+			return false;
+	return true;
+}
+
+bool section_check(
+	enum section section, const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
+{
+	return !sections[section].check || sections[section].check(settings, fields, complaint);
+}
+
+static void copy_fields(const struct schema_field *part, uint32_t fields, const char *from, char *to)
+{
+	from += part->offset;
+	to += part->offset;
+	for (unsigned i = 0; i < part->object->count; i++) {
+		const struct schema_field *field = &part->object->fields[i];
+
+		if (!(fields >> i & 1))
+			continue;
+		if (field->type == SCHEMA_OBJECT)
+			copy_fields(field, UINT32_MAX, from, to);
+		else
+			memcpy(to + field->offset, from + field->offset, field->size);
+		if (field->type == SCHEMA_LIST)
+			memcpy(to + field->count_offset, from + field->count_offset, sizeof(unsigned));
+	}
+}
+
+void section_copy(enum section section, uint32_t fields, const struct settings *from, struct settings *to)
+{
+	copy_fields(section_row(section), fields, (const char *)from, (char *)to);
+	to->guardrails.active = guardrails_are_active(&to->guardrails);
+}
+
+void section_print(enum section section, const struct settings *settings, struct text *json)
+{
+	const struct schema_field *row = section_row(section);
+
+	text_literal(json, "{\"object\":\"");
+	text_string(json, row->name);
+	text_literal(json, "\",");
+	schema_print_members(row->object, (const char *)settings + row->offset, json);
+	text_literal(json, "}\n");
+}

@@ -1,0 +1,47 @@
+/*
+ * The guardrails of one level: the gateway, a workspace, a key or an endpoint. A value that is set replaces the one of
+ * the level before. Patterns, hooks and limits of all levels hold together.
+ */
+#ifndef ROUTE_TYPES_GUARDRAILS_H
+#define ROUTE_TYPES_GUARDRAILS_H
+
+#include "core/config_values.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum guard_action { GUARD_REDACT, GUARD_BLOCK, GUARD_FLAG, GUARD_MASK };
+enum hook_moment { HOOK_REQUEST, HOOK_RESPONSE, HOOK_TOOL_CALL };
+
+struct custom_pattern {
+	char *name, *pattern;
+	const struct patterns *compiled; /* the whole list, in its first item; NULL: it cannot be compiled */
+};
+
+struct hook_settings {
+	char *url;
+	enum hook_moment when;
+	uint64_t timeout_ns;
+	bool fails_open;
+	bool guarded; /* it was set through the admin API, so webhooks.allow binds it */
+};
+
+struct guardrails {
+	bool active;                         /* this level turns something on */
+	int8_t pii_detection, pii_responses; /* 0, 1; -1: not set */
+	int8_t pii_action;                   /* enum guard_action; -1: not set */
+	uint32_t pii_types;                  /* 1 << enum pii_kind; 0: not set */
+	uint32_t max_input_bytes;            /* 0: no limit */
+	unsigned custom_count, hook_count;
+	struct custom_pattern *custom;
+	struct hook_settings *hooks;
+	struct strings deny_patterns, allowed_tools, languages;
+};
+
+static inline bool guardrails_are_active(const struct guardrails *level)
+{
+	return level->pii_detection > 0 || level->pii_responses > 0 || level->max_input_bytes || level->hook_count ||
+	       level->deny_patterns.count || level->allowed_tools.count || level->languages.count;
+}
+
+#endif
