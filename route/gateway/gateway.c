@@ -58,8 +58,8 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 int gateway_drain(struct gateway *gateway)
 {
 	atomic_store(&gateway->services.draining, true);
-	if (gateway->courier)
-		courier_drain(gateway->courier);
+	if (gateway->services.courier)
+		courier_drain(gateway->services.courier);
 	return tell_all(gateway, grant_drain);
 }
 
@@ -98,5 +98,5 @@ bool gateway_drained(const struct gateway *gateway)
 		return false;
 	if (!gateway_shards_drained(gateway))
 		return false;
-	return !gateway->courier || courier_drained(gateway->courier);
+	return !gateway->services.courier || courier_drained(gateway->services.courier);
 }

@@ -289,7 +289,7 @@ static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 		return -ENOMEM;
 	gs->webhooks = (struct webhook_shard){.shard = gs->shard,
 		.log = gs->calls.worker.log,
-		.courier = gateway->courier,
+		.courier = gateway->services.courier,
 		.store = gateway->services.store,
 		.node = gateway->services.node};
 	limit_shard_open(&gs->limits, gs->shard, gateway->limits, &hooks);

@@ -135,7 +135,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	if (rc < 0)
 		return rc;
 	courier.resolver = gateway->resolver;
-	return courier_open(&gateway->courier, &courier, why, why_bytes);
+	return courier_open(&gateway->services.courier, &courier, why, why_bytes);
 }
 
 static bool disable(void *context, struct slice id, struct slice name)
@@ -313,8 +313,8 @@ void node_stop(struct node *node)
 		}
 	}
 	offload_stop(&node->gateway.services.offload);
-	if (node->gateway.courier)
-		courier_stop(node->gateway.courier);
+	if (node->gateway.services.courier)
+		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)
 		tenancy_stop(node->gateway.services.tenancy);
 	if (node->gateway.resolver)
@@ -338,7 +338,7 @@ void node_close(struct node *node)
 	offload_close(&node->gateway.services.offload);
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
-	courier_close(node->gateway.courier);
+	courier_close(node->gateway.services.courier);
 	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);

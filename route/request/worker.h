@@ -15,6 +15,7 @@ struct services {
 	struct lockout *lockout; /* NULL: nobody is ever locked out */
 	struct tenancy *tenancy;
 	struct shard *tenancy_thread;
+	struct courier *courier;     /* NULL: no webhook is called */
 	struct telemetry *telemetry; /* NULL: nothing is counted by model, or traced */
 	struct semantic *semantic;
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
