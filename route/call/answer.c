@@ -77,7 +77,7 @@ static enum call_step count_refusal(struct call *call)
 enum call_step step_refuse(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN && !call->request->head_sent);
-	if (call->payload.body.size >= OFFLOAD_BYTES && !call->limits.asked && !call->shadow &&
+	if (call->payload.body.size > BODY_UNCOUNTED_BYTES && !call->limits.asked && !call->shadow &&
 		call->error.status < 500)
 		return count_refusal(call);
 	call->outcome = OUTCOME_REFUSED;

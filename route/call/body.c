@@ -3,8 +3,6 @@
 
 #include "route/tenancy/lockout.h"
 
-enum { UNCOUNTED_BYTES = 32 * 1024 }; /* as much as a head may have: small calls pass while large ones are refused */
-
 static struct slice workspace_name(const struct call *call)
 {
 	return slice_of_string(call->request->key->workspace);
@@ -54,7 +52,7 @@ enum call_step body_count(struct call *call, size_t bytes)
 	struct body_shard *all = &call->shard->bodies;
 	uint64_t more_bytes = bytes - call->body.counted_bytes;
 
-	if (bytes <= UNCOUNTED_BYTES || !more_bytes)
+	if (bytes <= BODY_UNCOUNTED_BYTES || !more_bytes)
 		return CALL_NEXT;
 	if (!call->body.counted_bytes)
 		call->body.address_id =

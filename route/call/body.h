@@ -9,6 +9,9 @@
 #include "route/money/budget_bound.h"
 #include "route/request/offload.h"
 
+/* As much as a head may have. Such calls pass while large ones are refused, and their refusal counts in no limit. */
+enum { BODY_UNCOUNTED_BYTES = 32 * 1024 };
+
 /* What planning needs of a payload, and only a walk through all of it can tell: plan.c. */
 struct survey {
 	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */

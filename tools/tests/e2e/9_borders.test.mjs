@@ -92,7 +92,7 @@ const bounds = {
 
   "large bodies that are refused count in the key's limits": async (world) => {
     const large = "x".repeat(0.6 * MB), statuses = [];
-    for (const body of ["{", large, saying(large, { model: "unknown" }), large, chat("gpt")])
+    for (const body of ["{".padEnd(32 * 1024), "{".padEnd(32 * 1024 + 1), saying(large, { model: "unknown" }), large, chat("gpt")])
       statuses.push((await post(world, CHAT, body, { key: "twice-key" })).status);
     assert.deepEqual(statuses, [400, 400, 404, 429, 429]);
   },
