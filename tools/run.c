@@ -140,8 +140,8 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	}
 	rc = node_open(&run->node, &options, why, why_bytes);
 	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
-		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->settings,
-			warn_of_webhook, &run->config);
+		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->tenants, warn_of_webhook,
+			&run->config);
 	for (unsigned i = 0; rc == 0 && i < run->shard_count; i++) {
 		rc = node_start_shard(run->node, i, run->shard_count <= cpu_count ? cpus[i] : -1, why, why_bytes);
 		if (rc < 0)

@@ -4,34 +4,45 @@
  */
 #include "route/admin/admin.h"
 
+#include "route/tenancy/tenant_index.h"
+
 enum { ROW_BYTES = 128 };
 
+static void print_row(const struct workspace_settings *workspace, struct text *json)
+{
+	text_string(json, slice_ends_with(text_slice(json), SLICE("[")) ? "{\"workspace\":" : ",{\"workspace\":");
+	text_json(json, slice_of_string(workspace->id));
+	text_literal(json, ",\"threshold_percent\":");
+	text_u64(json, workspace->alert_threshold_percent);
+	text_literal(json, ",\"webhook_url\":");
+	text_json_or_null(json, slice_of_string(workspace->alert_webhook_url));
+	text_char(json, '}');
+}
+
+/* The declared ones come first, in the file's order. */
 static void admin_alerts(struct request *request)
 {
 	const struct settings *settings = request->settings;
+	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
+	const struct workspace_settings *workspace;
 	size_t bytes = ROW_BYTES;
 	struct text json;
 
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		bytes += ROW_BYTES + 6 * (strlen(settings->workspaces[i].id) +
-						 slice_of_string(settings->workspaces[i].alert_webhook_url).size);
+	while ((workspace = tenant_walk_next(&workspaces)))
+		bytes += ROW_BYTES + 6 * (strlen(workspace->id) + slice_of_string(workspace->alert_webhook_url).size);
 	json = arena_text(&request->arena, bytes);
 	if (!json.data) {
 		request_refuse_memory(request);
 		return;
 	}
 	text_literal(&json, "{\"data\":[");
-	for (unsigned i = 0; i < settings->workspace_count; i++) {
-		const struct workspace_settings *workspace = &settings->workspaces[i];
-
-		text_string(&json, i ? ",{\"workspace\":" : "{\"workspace\":");
-		text_json(&json, slice_of_string(workspace->id));
-		text_literal(&json, ",\"threshold_percent\":");
-		text_u64(&json, workspace->alert_threshold_percent);
-		text_literal(&json, ",\"webhook_url\":");
-		text_json_or_null(&json, slice_of_string(workspace->alert_webhook_url));
-		text_char(&json, '}');
-	}
+	for (unsigned i = 0; i < settings->workspace_count; i++)
+		if (tenant_index_declares(workspaces.index, TENANT_WORKSPACE, settings->workspaces[i].id))
+			print_row(&settings->workspaces[i], &json);
+	workspaces.after = SLICE_NONE;
+	while ((workspace = tenant_walk_next(&workspaces)))
+		if (!tenant_index_declares(workspaces.index, TENANT_WORKSPACE, workspace->id))
+			print_row(workspace, &json);
 	text_literal(&json, "]}\n");
 	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }

@@ -95,7 +95,7 @@ static void print_status(const struct request *request, struct text *text)
 	print_totals(services, text);
 	print_store(services, text);
 	text_literal(text, ",\"unrestricted_webhooks\":[");
-	webhook_list_legacy(settings, print_legacy_webhook, text);
+	webhook_list_legacy(request->snapshot->keys, print_legacy_webhook, text);
 	text_literal(text, "]}\n");
 }
 

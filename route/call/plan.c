@@ -5,6 +5,7 @@
 #include "route/fleet/failover.h"
 #include "route/fleet/references.h"
 #include "route/providers/provider_kind.h"
+#include "route/tenancy/tenant_index.h"
 
 #include <limits.h>
 
@@ -168,7 +169,7 @@ static struct slice find_reference(const struct call *call)
 {
 	const struct payload *payload = &call->payload;
 
-	if (call->request->settings->workspace_count < 2)
+	if (tenant_workspace_count(call->request->snapshot->keys) < 2)
 		return SLICE_NONE;
 	return payload_is_chat(payload) || payload->api == API_COUNT_TOKENS ? references_find(payload->json)
 									    : SLICE_NONE;
@@ -177,11 +178,12 @@ static struct slice find_reference(const struct call *call)
 /* Whether another workspace can use the candidate's credential. */
 static bool is_shared(const struct request *request, const struct candidate *candidate)
 {
+	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
+	const struct workspace_settings *other;
+
 	if (candidate->credential && candidate->credential->workspace)
 		return false;
-	for (unsigned i = 0; i < request->settings->workspace_count; i++) {
-		const struct workspace_settings *other = &request->settings->workspaces[i];
-
+	while ((other = tenant_walk_next(&workspaces))) {
 		if (other->built_in && !request->snapshot->default_has_keys)
 			continue;
 		if (strcmp(other->id, request->key->workspace) != 0 &&

@@ -333,16 +333,16 @@ static const struct anomaly *anomaly_of(const struct watch *watch, const char *w
 /* For the workspaces that there are now. */
 static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 {
-	const struct settings *settings = snapshot->settings;
+	unsigned count = tenant_workspace_count(snapshot->keys);
 	struct tenant_walk workspaces = {.index = snapshot->keys, .kind = TENANT_WORKSPACE};
 	struct hour *hours;
 
 	if (watch->snapshot == snapshot)
 		return true;
-	hours = calloc(settings->workspace_count + 1, sizeof(*hours));
+	hours = calloc(count + 1, sizeof(*hours));
 	if (!hours)
 		return false;
-	for (unsigned i = 0; i < settings->workspace_count; i++) {
+	for (unsigned i = 0; i < count; i++) {
 		const struct workspace_settings *workspace = tenant_walk_next(&workspaces);
 		const struct anomaly *before = anomaly_of(watch, workspace->id);
 
@@ -352,7 +352,7 @@ static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 	}
 	free(watch->hours);
 	watch->hours = hours;
-	watch->hour_count = settings->workspace_count;
+	watch->hour_count = count;
 	if (watch->snapshot)
 		snapshot_give(&watch->snapshot);
 	watch->snapshot = snapshot_borrow(snapshot);

@@ -9,6 +9,7 @@
 #include "route/settings/settings_text.h"
 #include "route/settings/webhook_rule.h"
 #include "tls/client.h"
+#include "route/tenancy/tenant_index.h"
 
 #include <stdlib.h>
 #include <wolfssl/options.h>
@@ -58,11 +59,12 @@ static struct target target_of(const struct workspace_settings *workspace, enum 
 		"auto_reload.webhook_url", workspace->auto_reload_webhook_url, workspace->auto_reload_webhook_source};
 }
 
-void webhook_list_legacy(const struct settings *settings, webhook_tell *tell, void *context)
+void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context)
 {
-	for (unsigned i = 0; i < settings->workspace_count; i++) {
-		const struct workspace_settings *workspace = &settings->workspaces[i];
+	struct tenant_walk workspaces = tenant_workspaces(tenants);
+	const struct workspace_settings *workspace;
 
+	while ((workspace = tenant_walk_next(&workspaces))) {
 		for (unsigned kind = 0; kind < WEBHOOK_KINDS; kind++) {
 			struct target target = target_of(workspace, kind);
 			struct url_parts url;

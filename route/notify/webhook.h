@@ -34,7 +34,8 @@ enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
 
 /* Tells each webhook that release 0.1.0 stored: `webhooks.allow` does not bind it. A URL's path may be a secret. */
 typedef void webhook_tell(void *context, const char *workspace, const char *field, struct slice host);
-void webhook_list_legacy(const struct settings *settings, webhook_tell *tell, void *context);
+struct tenant_index;
+void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context);
 
 /* Once for each that was sent. taken: the answer was 2xx. */
 typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);

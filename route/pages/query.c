@@ -2,6 +2,7 @@
 #include "route/pages/pages.h"
 
 #include "core/clock.h"
+#include "route/tenancy/tenant_index.h"
 
 #include <errno.h>
 
@@ -16,14 +17,15 @@ struct page_query {
 /* How long receipts are kept at the most, where this one may be. */
 static uint32_t receipts_days(const struct request *request)
 {
-	const struct settings *settings = request->settings;
+	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
+	const struct workspace_settings *workspace;
 	uint32_t days = 0;
 
 	if (request->workspace)
 		return request->workspace->receipts_days;
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		if (settings->workspaces[i].receipts_days > days)
-			days = settings->workspaces[i].receipts_days;
+	while ((workspace = tenant_walk_next(&workspaces)))
+		if (workspace->receipts_days > days)
+			days = workspace->receipts_days;
 	return days;
 }
 

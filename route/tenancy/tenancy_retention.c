@@ -22,21 +22,23 @@ static void on_step(struct store_retention *step)
 
 void tenancy_expire_receipts(struct tenancy *tenancy)
 {
-	const struct settings *settings = tenancy->config->settings;
+	struct tenant_walk workspaces = tenant_workspaces(tenancy->config->tenants);
+	unsigned count = tenant_workspace_count(workspaces.index);
 	struct retention_rule *rules;
 
 	if (tenancy->retention_config)
 		return; /* the last one still goes on */
-	rules = reallocarray(tenancy->retention_rules.list, settings->workspace_count + 1, sizeof(*rules));
+	rules = reallocarray(tenancy->retention_rules.list, count + 1, sizeof(*rules));
 	if (!rules)
 		return;
 	tenancy->retention_rules.list = rules;
-	for (unsigned i = 0; i < settings->workspace_count; i++)
-		rules[i] = (struct retention_rule){
-			slice_of_string(settings->workspaces[i].id), settings->workspaces[i].receipts_days};
-	retention_rules_sort(rules, settings->workspace_count);
-	tenancy->retention_rules.all =
-		(struct retention_rules){rules, settings->workspace_count, RECEIPTS_DAYS_DEFAULT};
+	for (unsigned i = 0; i < count; i++) {
+		const struct workspace_settings *workspace = tenant_walk_next(&workspaces);
+
+		rules[i] = (struct retention_rule){slice_of_string(workspace->id), workspace->receipts_days};
+	}
+	retention_rules_sort(rules, count);
+	tenancy->retention_rules.all = (struct retention_rules){rules, count, RECEIPTS_DAYS_DEFAULT};
 	tenancy->retention_config = settings_ref_borrow(tenancy->config); /* the names are its */
 	tenancy->retention = (struct store_retention){
 		.shard = &tenancy->shard, .done = on_step, .rules = &tenancy->retention_rules.all};

@@ -1,13 +1,13 @@
 /*
- * The next configuration: the file's settings with the stored tenants. Keys and teams are in the index alone. The other
- * kinds are also listed in the settings, and a list is made again only when one of its kind changes.
+ * The next configuration: the file's settings with the stored tenants. Keys, teams and workspaces are in the index
+ * alone. The other kinds are also listed in the settings, and a list is made again only when one of its kind changes.
  */
 #include "route/tenancy/connection.h"
 #include "route/tenancy/tenancy_internal.h"
 
 #include <stdlib.h>
 
-static const enum tenant_kind listed_kinds[] = {TENANT_WORKSPACE, TENANT_TOKEN, TENANT_CONNECTION, TENANT_PROJECT};
+static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_CONNECTION, TENANT_PROJECT};
 
 /* Copies of settings, whose texts the index keeps alive. */
 struct item_list {
