@@ -1,5 +1,6 @@
 /* A look-up among 20,000 networks of the configuration is a binary search. */
 #include "core/tests/count_work.h"
+#include "core/text.h"
 #include "route/settings/networks.c" /* NOLINT(bugprone-suspicious-include) */
 #include "route/settings/settings.h"
 
@@ -20,12 +21,20 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 static struct settings *with_networks(const char *before, const char *after)
 {
 	static char yaml[32 * NETWORKS];
-	int size = sprintf(yaml, "admin: { master_key: master-key-of-the-test }\n%s [", before);
+	struct text text = text_over(yaml, sizeof(yaml));
 
-	for (unsigned i = 0; i < NETWORKS; i++)
-		size += sprintf(yaml + size, "10.%u.%u.0/24,\n ", i / 128, i % 128 * 2);
-	sprintf(yaml + size, "] %s\n", after);
-	return settings_parse(slice_of_string(yaml), complain, NULL, NULL);
+	text_literal(&text, "admin: { master_key: master-key-of-the-test }\n");
+	text_string(&text, before);
+	for (unsigned i = 0; i < NETWORKS; i++) {
+		text_string(&text, i ? ",\n 10." : " [10.");
+		text_u64(&text, i / 128);
+		text_char(&text, '.');
+		text_u64(&text, 2 * i % 256);
+		text_literal(&text, ".0/24");
+	}
+	text_char(&text, ']');
+	text_string(&text, after);
+	return settings_parse(text_slice(&text), complain, NULL, NULL);
 }
 
 static void expect_halving(const struct strings *networks)
