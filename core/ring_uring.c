@@ -30,7 +30,7 @@ void ring_connect(struct ring *ring, struct op *op, const struct sockaddr *addre
 	op->connect.address = address;
 	op->connect.address_bytes = address_bytes;
 	op->stage = CONNECT_SOCKET;
-	io_uring_prep_socket(entry, address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, IPPROTO_TCP, 0);
+	io_uring_prep_socket(entry, address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0, 0);
 	io_uring_sqe_set_data(entry, op);
 }
 
@@ -39,7 +39,7 @@ static void connect_step(struct ring *ring, struct op *op)
 {
 	struct io_uring_sqe *entry;
 
-	if (op->stage == CONNECT_SOCKET) {
+	if (op->stage == CONNECT_SOCKET && op->connect.address->sa_family != AF_UNIX) {
 		op->stage = CONNECT_OPTION;
 		if (ring->features & RING_SOCKET_OPTIONS) {
 			entry = next_entry(ring);

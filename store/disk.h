@@ -58,5 +58,10 @@ uint64_t disk_free_bytes(const char *directory);
 int disk_map(char **map, const char *path, size_t bytes);
 void disk_warm(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
+int disk_sync_map(char *map, size_t bytes);
+
+/* As disk_map(); and disk_is_held() is true of the file, in any process, for as long as this mapping lasts. */
+int disk_map_held(char **map, const char *path, size_t bytes);
+bool disk_is_held(const char *path); /* also when that cannot be found out */
 
 #endif

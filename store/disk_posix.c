@@ -226,22 +226,51 @@ int disk_remove(const char *path)
 	return unlink(path) < 0 ? -errno : 0;
 }
 
-int disk_map(char **map, const char *path, size_t bytes)
+static int map_file(char **map, const char *path, size_t bytes, bool hold)
 {
 	int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
-	void *mapped;
+	void *mapped = MAP_FAILED;
 	int rc;
 
 	*map = NULL;
 	if (path && fd < 0)
 		return -errno;
-	mapped = mmap(NULL, bytes, PROT_READ | PROT_WRITE, path ? MAP_SHARED : MAP_PRIVATE | MAP_ANONYMOUS, fd, 0);
+	if (!path || !hold || flock(fd, LOCK_EX) == 0)
+		mapped = mmap(
+			NULL, bytes, PROT_READ | PROT_WRITE, path ? MAP_SHARED : MAP_PRIVATE | MAP_ANONYMOUS, fd, 0);
 	rc = mapped == MAP_FAILED ? -errno : 0;
 	if (rc == 0)
 		*map = mapped;
 	if (fd >= 0)
-		close(fd); /* the mapping keeps the file */
+		close(fd); /* the mapping keeps the file and its lock */
 	return rc;
+}
+
+int disk_map(char **map, const char *path, size_t bytes)
+{
+	return map_file(map, path, bytes, false);
+}
+
+int disk_map_held(char **map, const char *path, size_t bytes)
+{
+	return map_file(map, path, bytes, true);
+}
+
+bool disk_is_held(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	bool held;
+
+	if (fd < 0)
+		return errno != ENOENT;
+	held = flock(fd, LOCK_SH | LOCK_NB) < 0;
+	close(fd);
+	return held;
+}
+
+int disk_sync_map(char *map, size_t bytes)
+{
+	return msync(map, bytes, MS_SYNC) < 0 ? -errno : 0;
 }
 
 void disk_warm(char *map, size_t bytes)

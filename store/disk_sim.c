@@ -413,6 +413,27 @@ int disk_map(char **map, const char *path, size_t bytes)
 	return 0;
 }
 
+/* A simulated disk has one process, and a file one mapping. */
+int disk_map_held(char **map, const char *path, size_t bytes)
+{
+	return disk_map(map, path, bytes);
+}
+
+bool disk_is_held(const char *path)
+{
+	const struct sim_object *file = sim_names_find(&current->names, path, SIM_FILE);
+
+	return file && file->taken;
+}
+
+/* Only a retired process asks for it. */
+int disk_sync_map(char *map, size_t bytes)
+{
+	(void)map;
+	(void)bytes;
+	return -ENOTSUP;
+}
+
 void disk_warm(char *map, size_t bytes)
 {
 	(void)map;

@@ -12,6 +12,7 @@
 
 enum journal_sizes {
 	HEADER_BYTES = 4096,
+	SHARED_AT = 2048, /* in the header's page */
 	FRAME_BYTES = 16,
 	/*
 	 * A journal that the writer has emptied starts again at its beginning once it is this part of it in, so that a
@@ -31,6 +32,10 @@ struct header {
 	char magic[8];
 	uint32_t version, header_bytes;
 	uint64_t capacity, generation, checksum; /* the checksum is of all before it */
+};
+
+struct shared {
+	_Atomic uint64_t tail, started_wall_ns;
 };
 
 struct frame {
@@ -95,7 +100,7 @@ static struct header make_header(size_t capacity, uint64_t generation)
 }
 
 /* NULL path: memory alone. */
-static int map_journal(struct journal **journal, const char *path, size_t capacity, uint64_t generation)
+static int map_journal(struct journal **journal, const char *path, size_t capacity, uint64_t generation, bool hold)
 {
 	struct journal *made = aligned_alloc(64, sizeof(*made));
 	int rc;
@@ -105,7 +110,7 @@ static int map_journal(struct journal **journal, const char *path, size_t capaci
 		return -ENOMEM;
 	memset(made, 0, sizeof(*made));
 	made->map_bytes = HEADER_BYTES + capacity;
-	rc = disk_map(&made->map, path, made->map_bytes);
+	rc = (hold ? disk_map_held : disk_map)(&made->map, path, made->map_bytes);
 	if (rc < 0) {
 		free(made);
 		return rc;
@@ -140,7 +145,7 @@ int journal_open(struct journal **journal, const char *path, size_t bytes, uint6
 
 	*journal = NULL;
 	if (rc == 0)
-		rc = map_journal(journal, path, capacity, generation);
+		rc = map_journal(journal, path, capacity, generation, true);
 	if (rc < 0)
 		return rc;
 	/* The pages that are used first, now, not on the shard. */
@@ -161,7 +166,7 @@ int journal_load(struct journal **journal, const char *path)
 	if (memcmp(&header, &expected, sizeof(header)) != 0 || header.capacity < JOURNAL_BYTES_MIN ||
 		header.capacity % HEADER_BYTES != 0 || file_bytes != HEADER_BYTES + header.capacity)
 		return -EBADMSG;
-	return map_journal(journal, path, header.capacity, header.generation);
+	return map_journal(journal, path, header.capacity, header.generation, false);
 }
 
 /* The frame at `position` when a record checks out there. The bytes may be anything. */
@@ -176,19 +181,64 @@ static bool check_record(const struct journal *journal, uint64_t position, struc
 		       checksum(journal, position, frame->size, frame->kind, journal->ring + offset + FRAME_BYTES);
 }
 
+static uint64_t find_head(const struct journal *journal, uint64_t tail, uint64_t head)
+{
+	struct frame frame;
+
+	while (head - tail < journal->capacity && check_record(journal, head, &frame))
+		head += FRAME_BYTES + aligned(frame.size);
+	return head;
+}
+
 int journal_recover(struct journal *journal, uint64_t tail)
 {
-	uint64_t head = tail;
-	struct frame frame;
+	uint64_t head;
 
 	if (tail % FRAME_BYTES != 0)
 		return -EBADMSG;
-	while (head - tail < journal->capacity && check_record(journal, head, &frame))
-		head += FRAME_BYTES + aligned(frame.size);
+	head = find_head(journal, tail, tail);
 	atomic_store(&journal->tail, tail);
 	atomic_store(&journal->head, head);
 	journal->head_offset = head % journal->capacity;
 	return 0;
+}
+
+static struct shared *shared_of(const struct journal *journal)
+{
+	return (struct shared *)(void *)(journal->map + SHARED_AT);
+}
+
+void journal_share(struct journal *journal, uint64_t started_wall_ns)
+{
+	atomic_store(&shared_of(journal)->tail, journal_tail(journal));
+	atomic_store(&shared_of(journal)->started_wall_ns, started_wall_ns);
+}
+
+void journal_release_followed(struct journal *journal)
+{
+	uint64_t tail = atomic_load(&shared_of(journal)->tail);
+
+	/* The follower can see a record just before the head has moved behind it. */
+	if (tail > journal_tail(journal) && tail <= journal_head(journal))
+		journal_release(journal, tail);
+}
+
+int journal_sync(struct journal *journal)
+{
+	return disk_sync_map(journal->map, journal->map_bytes);
+}
+
+void journal_follow(struct journal *journal)
+{
+	uint64_t tail = journal_tail(journal);
+
+	atomic_store(&journal->head, find_head(journal, tail, journal_head(journal)));
+	atomic_store(&shared_of(journal)->tail, tail);
+}
+
+uint64_t journal_started_wall_ns(const struct journal *journal)
+{
+	return atomic_load(&shared_of(journal)->started_wall_ns);
 }
 
 void journal_close(struct journal *journal)

@@ -21,7 +21,8 @@ enum { JOURNAL_BYTES_MIN = 128 << 10, JOURNAL_RECORD_BYTES_MAX = 32 << 10 };
 
 /*
  * An empty journal of a new generation. With a path: that file, reused when it has the right size, else made anew; what
- * it held is lost. Without: memory only. `bytes` is rounded up to whole pages.
+ * it held is lost. The file is held (disk_is_held()) until the journal is closed. Without: memory only. `bytes` is
+ * rounded up to whole pages.
  */
 int journal_open(struct journal **journal, const char *path, size_t bytes, uint64_t generation);
 
@@ -43,6 +44,16 @@ uint64_t journal_append(struct journal *journal, size_t bytes);
 /* The writer's side: the record at *position, which moves behind it; false at the head. */
 bool journal_next(const struct journal *journal, uint64_t *position, struct slice *record);
 void journal_release(struct journal *journal, uint64_t position); /* all before it is committed */
+
+/*
+ * After a hand-over the two sides are two processes. The follower finds new records by their checksums, and writes into
+ * the header's page how far it has got. That word only makes room: recovery never reads it.
+ */
+void journal_share(struct journal *journal, uint64_t started_wall_ns); /* the appender, before it is followed */
+void journal_release_followed(struct journal *journal);                /* the appender: up to the follower's word */
+int journal_sync(struct journal *journal);                             /* the appender: against a power cut */
+void journal_follow(struct journal *journal);                          /* the follower, after journal_recover() */
+uint64_t journal_started_wall_ns(const struct journal *journal);       /* of the appender's process */
 
 uint64_t journal_generation(const struct journal *journal);
 uint64_t journal_head(const struct journal *journal);

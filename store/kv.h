@@ -27,6 +27,11 @@ void kv_close(struct kv *kv);
  */
 int kv_reopen(struct kv *kv);
 
+/* For store/succession.c; the simulation has none of these three. */
+void kv_suspend(struct kv *kv); /* closes the files until kv_reopen() */
+void kv_flush(struct kv *kv);   /* a failure shows at the next write */
+int kv_checkpoint(struct kv *kv, const char *path, char *why, size_t why_bytes); /* a database that shares its tables */
+
 struct kv_batch *kv_batch_open(void);
 void kv_batch_close(struct kv_batch *batch);
 void kv_batch_clear(struct kv_batch *batch);

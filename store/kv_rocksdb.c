@@ -211,6 +211,47 @@ int kv_reopen(struct kv *kv)
 	return rc;
 }
 
+void kv_suspend(struct kv *kv)
+{
+	pthread_rwlock_wrlock(&kv->lock);
+	close_database(kv);
+	pthread_rwlock_unlock(&kv->lock);
+}
+
+void kv_flush(struct kv *kv)
+{
+	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
+	char *error = NULL;
+
+	pthread_rwlock_rdlock(&kv->lock);
+	for (unsigned i = 0; kv->db && !error && i < KV_FAMILY_COUNT; i++)
+		rocksdb_flush_cf(kv->db, options, kv->families[i], &error);
+	pthread_rwlock_unlock(&kv->lock);
+	take_error(kv, error);
+	rocksdb_flushoptions_destroy(options);
+}
+
+int kv_checkpoint(struct kv *kv, const char *path, char *why, size_t why_bytes)
+{
+	rocksdb_checkpoint_t *checkpoint;
+	char *error = NULL;
+	bool made = false;
+
+	pthread_rwlock_rdlock(&kv->lock);
+	checkpoint = kv->db ? rocksdb_checkpoint_object_create(kv->db, &error) : NULL;
+	if (checkpoint) {
+		rocksdb_checkpoint_create(checkpoint, path, 0, &error);
+		rocksdb_checkpoint_object_destroy(checkpoint);
+		made = !error;
+	}
+	pthread_rwlock_unlock(&kv->lock);
+	if (!made)
+		snprintf(why, why_bytes, "cannot make a checkpoint of %s: %s", kv->path,
+			error ? error : "it is not open");
+	take_error(kv, error);
+	return made ? 0 : -EIO;
+}
+
 struct kv_batch *kv_batch_open(void)
 {
 	struct kv_batch *batch = malloc(sizeof(*batch));

@@ -15,7 +15,7 @@
 #include "core/rand.h"
 #include "store/disk.h"
 
-enum { PATH_BYTES = 4096 };
+enum { PATH_BYTES = 4096, NO_FILE = UINT16_MAX };
 
 /* The shard's number in "journal-NUMBER"; -1 for another file. */
 static long journal_index(const char *name)
@@ -65,90 +65,249 @@ static int replay_journal(struct commit *commit, struct kv *kv, const char *path
 	return rc;
 }
 
-struct replay {
-	struct commit *commit;
-	struct kv *kv;
-	const char *data_dir;
-	long shards_kept;
-	uint64_t *replayed;
-	char *why;
-	size_t why_bytes;
-};
-
-static int replay_file(void *context, const char *name)
+static bool has_file(const struct journals *journals, long number)
 {
-	struct replay *replay = context;
-	long index = journal_index(name);
-	char path[PATH_BYTES];
-	int rc;
+	for (unsigned i = 0; i < journals->count; i++)
+		if (journals->numbers[i] == number)
+			return true;
+	return false;
+}
 
-	if (index < 0)
-		return 0;
-	rc = path_of(path, replay->data_dir, index);
-	if (rc == 0)
-		rc = replay_journal(replay->commit, replay->kv, path, replay->replayed);
+static void add(struct journals *journals, struct journal *journal, long number)
+{
+	journals->all[journals->count] = journal;
+	journals->numbers[journals->count] = (uint16_t)number;
+	journals->count++;
+}
+
+static void note_oldest(struct journals *journals)
+{
+	uint64_t oldest_ns = 0;
+
+	for (unsigned i = journals->own_count; i < journals->count; i++) {
+		uint64_t started_ns = journal_started_wall_ns(journals->all[i]);
+
+		if (started_ns && (!oldest_ns || started_ns < oldest_ns))
+			oldest_ns = started_ns;
+	}
+	atomic_store(&journals->oldest_start_ns, oldest_ns);
+}
+
+static int explain(int rc, const char *path, char *why, size_t why_bytes)
+{
 	if (rc == -EBADMSG)
-		snprintf(replay->why, replay->why_bytes,
+		snprintf(why, why_bytes,
 			"%s is damaged or of a newer version: its receipts cannot be taken "
 			"over; move it away to start without them",
 			path);
 	else if (rc < 0)
-		snprintf(
-			replay->why, replay->why_bytes, "cannot take over the receipts in %s: %s", path, strerror(-rc));
-	if (rc < 0 || index < replay->shards_kept)
-		return rc;
-	rc = disk_remove(path);
-	if (rc < 0)
-		snprintf(replay->why, replay->why_bytes, "cannot remove %s: %s", path, strerror(-rc));
+		snprintf(why, why_bytes, "cannot take over the receipts in %s: %s", path, strerror(-rc));
 	return rc;
 }
 
-int recovery_replay(struct commit *commit, struct kv *kv, const char *data_dir, unsigned shards_kept,
-	uint64_t *replayed, char *why, size_t why_bytes)
+/* Moves *number on to the next file that no process holds. */
+static int next_free(const char *data_dir, long *number, char path[static PATH_BYTES], char *why, size_t why_bytes)
 {
-	struct replay replay = {commit, kv, data_dir, (long)shards_kept, replayed, why, why_bytes};
+	while (++*number < COMMIT_JOURNALS_MAX && path_of(path, data_dir, *number) == 0)
+		if (!disk_is_held(path))
+			return 0;
+	snprintf(why, why_bytes, "%s has no free journal: too many old processes are still running", data_dir);
+	return -EMFILE;
+}
+
+static int make(struct journal **journal, const char *path, size_t bytes, char *why, size_t why_bytes)
+{
+	uint64_t generation;
 	int rc;
 
-	*replayed = 0;
-	snprintf(why, why_bytes, "%s", "");
-	rc = disk_each_name(data_dir, replay_file, &replay);
-	if (rc < 0 && *why == '\0')
-		snprintf(why, why_bytes, "cannot read %s: %s", data_dir, strerror(-rc));
+	rand_system(&generation, sizeof(generation));
+	rc = journal_open(journal, path, bytes, generation);
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot make %s of %zu bytes: %s", path ? path : "a journal", bytes,
+			strerror(-rc));
 	return rc;
 }
 
-int recovery_open_journals(struct commit *commit, const char *data_dir, bool in_memory, struct journal **journals,
-	unsigned count, size_t journal_bytes, char *why, size_t why_bytes)
+static bool is_missing(const char *path)
+{
+	uint64_t file_bytes;
+	char byte;
+
+	return disk_read_head(path, &byte, 1, &file_bytes) == -ENOENT;
+}
+
+int recovery_prepare(const char *data_dir, unsigned count, size_t journal_bytes, char *why, size_t why_bytes)
 {
 	char path[PATH_BYTES];
-	unsigned opened = 0;
+	long number = -1;
 	int rc = 0;
 
-	while (rc == 0 && opened < count) {
-		uint64_t generation;
+	for (unsigned i = 0; rc == 0 && i < count; i++) {
+		struct journal *journal = NULL;
 
-		rand_system(&generation, sizeof(generation));
-		rc = path_of(path, data_dir, opened);
-		if (rc == 0)
-			rc = journal_open(&journals[opened], in_memory ? NULL : path, journal_bytes, generation);
-		if (rc == 0)
-			opened++;
-		else
-			snprintf(why, why_bytes, "cannot make %s of %zu bytes: %s", path, journal_bytes, strerror(-rc));
+		rc = next_free(data_dir, &number, path, why, why_bytes);
+		if (rc == 0 && is_missing(path))
+			rc = make(&journal, path, journal_bytes, why, why_bytes);
+		if (journal)
+			journal_close(journal);
 	}
-	if (rc == 0) {
-		rc = disk_sync_names(data_dir);
-		if (rc < 0)
-			snprintf(why, why_bytes, "cannot sync %s: %s", data_dir, strerror(-rc));
-	}
-	if (rc == 0) {
-		rc = commit_forget_journals(commit, journals, count);
-		if (rc < 0)
-			snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
-	}
-	while (rc < 0 && opened > 0)
-		journal_close(journals[--opened]);
 	return rc;
+}
+
+int journals_open_spare(const struct journals *journals, struct journal **spare, char *why, size_t why_bytes)
+{
+	char path[PATH_BYTES];
+	long number = -1;
+	int rc;
+
+	do
+		rc = next_free(journals->data_dir, &number, path, why, why_bytes);
+	while (rc == 0 && !is_missing(path));
+	return rc < 0 ? rc : make(spare, path, journal_capacity(journals->all[0]), why, why_bytes);
+}
+
+static int open_own(struct journals *journals, struct recovery *recovery, long *number, char *why, size_t why_bytes)
+{
+	struct journal *journal;
+	char path[PATH_BYTES];
+	bool in_file = !recovery->in_memory;
+	int rc = in_file ? next_free(journals->data_dir, number, path, why, why_bytes) : 0;
+
+	if (rc == 0 && in_file && !is_missing(path))
+		rc = explain(replay_journal(recovery->commit, recovery->kv, path, &recovery->replayed), path, why,
+			why_bytes);
+	if (rc == 0)
+		rc = make(&journal, in_file ? path : NULL, recovery->journal_bytes, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	add(journals, journal, in_file ? *number : NO_FILE);
+	journals->own_count++;
+	return 0;
+}
+
+struct others {
+	struct journals *journals;
+	struct kv *kv;
+	struct recovery *recovery; /* NULL: a file that nobody holds is followed too */
+	char *why;
+	size_t why_bytes;
+};
+
+static int take_other(void *context, const char *name)
+{
+	const struct others *others = context;
+	long number = journal_index(name);
+	struct journal *journal;
+	char path[PATH_BYTES];
+	int rc;
+
+	if (number < 0 || has_file(others->journals, number))
+		return 0;
+	rc = path_of(path, others->journals->data_dir, number);
+	if (rc == 0 && others->recovery && !disk_is_held(path)) {
+		rc = replay_journal(others->recovery->commit, others->kv, path, &others->recovery->replayed);
+		if (rc == 0)
+			rc = disk_remove(path);
+	} else if (rc == 0) {
+		rc = others->journals->count < COMMIT_JOURNALS_MAX ? load(others->kv, path, &journal) : -EMFILE;
+		if (rc == 0)
+			add(others->journals, journal, number);
+	}
+	return explain(rc, path, others->why, others->why_bytes);
+}
+
+static int take_others(struct others others)
+{
+	const char *data_dir = others.journals->data_dir;
+	int rc;
+
+	snprintf(others.why, others.why_bytes, "%s", "");
+	rc = disk_each_name(data_dir, take_other, &others);
+	if (rc < 0 && *others.why == '\0')
+		snprintf(others.why, others.why_bytes, "cannot read %s: %s", data_dir, strerror(-rc));
+	note_oldest(others.journals);
+	return rc;
+}
+
+int journals_follow(struct journals *journals, struct kv *kv, char *why, size_t why_bytes)
+{
+	return take_others((struct others){journals, kv, NULL, why, why_bytes});
+}
+
+int journals_open(struct journals *journals, struct recovery *recovery, char *why, size_t why_bytes)
+{
+	long number = -1;
+	int rc = 0;
+
+	while (rc == 0 && journals->own_count < recovery->count)
+		rc = open_own(journals, recovery, &number, why, why_bytes);
+	if (rc == 0)
+		rc = take_others((struct others){journals, recovery->kv, recovery, why, why_bytes});
+	if (rc < 0)
+		return rc;
+	rc = disk_sync_names(journals->data_dir);
+	if (rc < 0) {
+		snprintf(why, why_bytes, "cannot sync %s: %s", journals->data_dir, strerror(-rc));
+		return rc;
+	}
+	rc = commit_forget_journals(recovery->commit, journals->all, journals->count);
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
+	return rc;
+}
+
+void journals_unfollow(struct journals *journals)
+{
+	while (journals->count > journals->own_count)
+		journal_close(journals->all[--journals->count]);
+}
+
+void journals_close(struct journals *journals)
+{
+	journals->own_count = 0;
+	journals_unfollow(journals);
+}
+
+static bool is_committed(struct journal *journal)
+{
+	uint64_t position = journal_tail(journal);
+	struct slice record;
+
+	journal_follow(journal);
+	return !journal_next(journal, &position, &record);
+}
+
+static int sync_database(struct kv *kv)
+{
+	struct kv_batch *nothing = kv_batch_open();
+	int rc = nothing ? kv_write(kv, nothing, true) : -EIO;
+
+	if (nothing)
+		kv_batch_close(nothing);
+	return rc;
+}
+
+/* Its position stays in the database until the next start. So a file that cannot be removed does no harm. */
+int journals_reap(struct journals *journals, struct kv *kv)
+{
+	char path[PATH_BYTES];
+
+	for (unsigned i = journals->count; i-- > journals->own_count;) {
+		unsigned last = journals->count - 1;
+
+		if (path_of(path, journals->data_dir, journals->numbers[i]) < 0 || disk_is_held(path) ||
+			!is_committed(journals->all[i]))
+			continue;
+		if (sync_database(kv) < 0)
+			return -EIO;
+		disk_remove(path);
+		journal_close(journals->all[i]);
+		journals->all[i] = journals->all[last];
+		journals->numbers[i] = journals->numbers[last];
+		journals->count = last;
+	}
+	note_oldest(journals);
+	return 0;
 }
 
 static int64_t count_journal(struct kv *kv, const char *path)

@@ -47,17 +47,17 @@ static int open_database(struct store *store, const struct store_options *option
 		snprintf(why, why_bytes, "out of memory");
 		return rc;
 	}
-	rc = reservations_open(
-		&store->reservations, options->data_dir, (uint32_t)(clock_wall_ns() / DAY_NS), why, why_bytes);
-	if (rc < 0)
-		return rc;
 	return sealed_open(&store->sealed, store->kv, options->data_dir, options->secret, options->previous_secret, why,
 		why_bytes);
 }
 
 static int open_journals(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
 {
-	bool in_memory = options->durability == DURABILITY_RELAXED;
+	struct recovery recovery = {.commit = store->commit,
+		.kv = store->kv,
+		.count = options->shard_count,
+		.journal_bytes = options->journal_bytes,
+		.in_memory = options->durability == DURABILITY_RELAXED};
 	int rc;
 
 	if (options->shard_count < 1 || options->shard_count > COMMIT_JOURNALS_MAX) {
@@ -65,19 +65,28 @@ static int open_journals(struct store *store, const struct store_options *option
 			options->shard_count);
 		return -EINVAL;
 	}
-	store->journals = calloc(options->shard_count, sizeof(struct journal *));
-	if (!store->journals) {
+	store->journals.data_dir = store->data_dir = strdup(options->data_dir);
+	if (!store->data_dir) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	rc = recovery_replay(store->commit, store->kv, options->data_dir, in_memory ? 0 : options->shard_count,
-		&store->replayed, why, why_bytes);
-	if (rc == 0)
-		rc = recovery_open_journals(store->commit, options->data_dir, in_memory, store->journals,
-			options->shard_count, options->journal_bytes, why, why_bytes);
-	if (rc == 0)
-		store->journal_count = options->shard_count;
+	rc = journals_open(&store->journals, &recovery, why, why_bytes);
+	store->replayed = recovery.replayed;
 	return rc;
+}
+
+/* On day 0 no slot is forgotten: a retired process may use one that it asked for months ago. */
+static int open_reservations(struct store *store, char *why, size_t why_bytes)
+{
+	bool alone = store->journals.count == store->journals.own_count;
+
+	return reservations_open(&store->reservations, store->data_dir,
+		alone ? (uint32_t)(clock_wall_ns() / DAY_NS) : 0, why, why_bytes);
+}
+
+uint64_t store_oldest_start_ns(const struct store *store)
+{
+	return atomic_load_explicit(&store->journals.oldest_start_ns, memory_order_relaxed);
 }
 
 /* Before the writer goes on counting. */
@@ -132,15 +141,14 @@ int64_t store_total_nusd(
 
 struct reservation *store_reservation(const struct store *store, uint64_t name, uint32_t day)
 {
-	return reservations_slot(store->reservations, name, day);
+	return store->writer.retired ? NULL : reservations_slot(store->reservations, name, day);
 }
 
 static int open_threads(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
 {
 	const struct writer_options writer = {.kv = store->kv,
 		.commit = store->commit,
-		.journals = store->journals,
-		.journal_count = store->journal_count,
+		.journals = &store->journals,
 		.durability = options->durability,
 		.ring_without = options->ring_without};
 	const struct shard_options reader = {.name = "store-reader", .cpu = -1, .ring = store_service_ring(options)};
@@ -193,9 +201,12 @@ int store_open(struct store **store, const struct store_options *options, char *
 		return -ENOMEM;
 	}
 	memset(made, 0, sizeof(*made));
+	made->started_wall_ns = options->started_wall_ns;
 	rc = open_database(made, options, why, why_bytes);
 	if (rc == 0)
 		rc = open_journals(made, options, why, why_bytes);
+	if (rc == 0)
+		rc = open_reservations(made, why, why_bytes);
 	if (rc == 0)
 		rc = copy_recents(made, why, why_bytes);
 	if (rc == 0)
@@ -214,9 +225,8 @@ void store_close(struct store *store)
 {
 	keeper_close(&store->keeper);
 	close_threads(store);
-	for (unsigned i = 0; i < store->journal_count; i++)
-		journal_close(store->journals[i]);
-	free(store->journals);
+	journals_close(&store->journals);
+	free(store->data_dir);
 	if (store->recents)
 		recents_close(store->recents);
 	reservations_close(store->reservations);
@@ -240,7 +250,7 @@ int store_append(struct store *store, struct shard *shard, const struct receipt 
 
 bool store_writable(const struct store *store)
 {
-	return writer_writable(&store->writer);
+	return writer_takes_receipts(&store->writer);
 }
 
 static struct store_query *query_of(struct letter *letter)
@@ -318,7 +328,7 @@ struct store_counts store_counts(const struct store *store)
 		.sealed_evicted = metric_get(&store->keeper.evicted),
 	};
 
-	for (unsigned i = 0; i < store->journal_count; i++)
-		counts.journal_used_bytes += journal_used(store->journals[i]);
+	for (unsigned i = 0; i < store->journals.own_count; i++)
+		counts.journal_used_bytes += journal_used(store->journals.all[i]);
 	return counts;
 }

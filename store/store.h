@@ -27,6 +27,7 @@ struct store_options {
 	size_t journal_bytes;  /* per shard */
 	uint32_t ring_without; /* for its service threads' rings */
 	const char *node;
+	uint64_t started_wall_ns;             /* of this process */
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
 	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
 	struct log *log;                      /* NULL: no log */
@@ -146,6 +147,9 @@ struct store_sealed {
 
 /* False while the vault takes nothing: the disk is down to its reserve, or its database does not open. Any thread. */
 bool store_keeps_content(const struct store *store);
+
+/* When the oldest retired process that still runs began (store/succession.h); 0: there is none. Any thread. */
+uint64_t store_oldest_start_ns(const struct store *store);
 
 void store_sealed_start(struct store *store, struct store_sealed *sealed);
 void store_sealed_fini(struct store_sealed *sealed);

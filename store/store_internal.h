@@ -2,6 +2,7 @@
 #ifndef STORE_STORE_INTERNAL_H
 #define STORE_STORE_INTERNAL_H
 
+#include "core/shard_pause.h"
 #include "store/vault/keeper.h"
 #include "store/writer.h"
 
@@ -15,8 +16,12 @@ struct store {
 	struct retention *retention;
 	_Atomic uint64_t expired; /* receipts; for store_counts() */
 	struct keeper keeper;
-	unsigned journal_count;
-	struct journal **journals;
+	char *data_dir;
+	uint64_t started_wall_ns;
+	struct journals journals;
+	struct {
+		struct shard_pause writer, reader, keeper;
+	} paused;
 	struct recents *recents;
 	struct reservations *reservations;
 	uint64_t replayed;

@@ -18,6 +18,7 @@ enum writer_sizes {
 
 #define DRAIN_NS (50 * NS_PER_MS) /* a group costs some 150 us however small; down to 1 us a receipt at 256 */
 #define IDLE_NS (200 * NS_PER_MS)
+#define REAP_NS (250 * NS_PER_MS)
 #define RETRY_NS NS_PER_S
 
 static void wake_later(struct writer *writer, uint64_t delay_ns)
@@ -31,7 +32,7 @@ static void wake_later(struct writer *writer, uint64_t delay_ns)
 static bool journals_empty(const struct writer *writer)
 {
 	for (unsigned i = 0; i < writer->port_count; i++)
-		if (journal_head(writer->journals[i]) != journal_tail(writer->journals[i]))
+		if (journal_head(writer->ports[i].journal) != journal_tail(writer->ports[i].journal))
 			return false;
 	return true;
 }
@@ -78,7 +79,7 @@ static void send_back(struct writer *writer, struct port *port, uint64_t positio
 static void send_back_committed(struct writer *writer)
 {
 	for (unsigned i = 0; i < writer->port_count; i++)
-		send_back(writer, &writer->ports[i], journal_tail(writer->journals[i]), 0);
+		send_back(writer, &writer->ports[i], journal_tail(writer->ports[i].journal), 0);
 }
 
 /* A journal counts as nearly full again only after it emptied to half of that, so that the answer does not flutter. */
@@ -94,13 +95,18 @@ static void note_room(struct writer *writer)
 	}
 }
 
-static void note_group(struct writer *writer, unsigned receipts)
+static void note_totals(struct writer *writer)
 {
 	struct counter total = commit_total(writer->commit);
 
 	atomic_store_explicit(&writer->receipts, total.receipts, memory_order_relaxed);
 	atomic_store_explicit(&writer->spend_nusd, total.spend_nusd, memory_order_relaxed);
-	atomic_fetch_add_explicit(&writer->groups, receipts > 0, memory_order_relaxed);
+}
+
+static void note_group(struct writer *writer)
+{
+	note_totals(writer);
+	atomic_fetch_add_explicit(&writer->groups, 1, memory_order_relaxed);
 	atomic_fetch_add_explicit(&writer->bytes, commit_bytes(writer->commit), memory_order_relaxed);
 }
 
@@ -122,20 +128,88 @@ static int drain(struct writer *writer, unsigned groups_max)
 	int rc = 0;
 
 	for (unsigned i = 0; i < groups_max; i++) {
-		rc = commit_group(
-			writer->commit, writer->journals, writer->port_count, shard_wall_ns(&writer->shard), sync);
+		rc = commit_group(writer->commit, writer->journals->all, writer->journals->count,
+			shard_wall_ns(&writer->shard), sync);
 		if (rc <= 0)
 			return rc < 0 ? rc : (int)i;
-		note_group(writer, (unsigned)rc);
+		note_group(writer);
 		note_room(writer);
 	}
 	return (int)groups_max;
 }
 
+/* ---- journals between processes ---- */
+
+static bool follows(const struct writer *writer)
+{
+	return writer->journals->count > writer->port_count;
+}
+
+static void follow(struct writer *writer)
+{
+	for (unsigned i = writer->port_count; i < writer->journals->count; i++)
+		journal_follow(writer->journals->all[i]);
+}
+
+static int reap(struct writer *writer)
+{
+	if (!follows(writer) || shard_now_ns(&writer->shard) < writer->reap_ns)
+		return 0;
+	writer->reap_ns = shard_now_ns(&writer->shard) + REAP_NS;
+	return journals_reap(writer->journals, writer->kv);
+}
+
+static void fill_spool(struct writer *writer)
+{
+	journal_release_followed(writer->spool);
+	for (unsigned i = 0; i < writer->port_count; i++) {
+		struct journal *journal = writer->ports[i].journal;
+		uint64_t position = journal_tail(journal);
+		struct slice record;
+		char *room;
+
+		while (journal_next(journal, &position, &record) &&
+			(room = journal_reserve(writer->spool, record.size))) {
+			memcpy(room, record.data, record.size);
+			journal_append(writer->spool, record.size);
+			journal_release(journal, position);
+		}
+	}
+}
+
+/* A synced journal is as durable as a synced commit, and does not depend on the successor's life. */
+static void run_retired(struct writer *writer)
+{
+	if (writer->spool)
+		fill_spool(writer);
+	for (unsigned i = 0; i < writer->port_count; i++) {
+		struct port *port = &writer->ports[i];
+
+		journal_release_followed(port->journal);
+		if (port->first)
+			send_back(writer, port, UINT64_MAX, journal_sync(port->journal) < 0 ? -EIO : 0);
+	}
+	note_room(writer);
+	wake_later(writer, DRAIN_NS);
+}
+
+void writer_restart(struct writer *writer)
+{
+	note_totals(writer);
+	note_room(writer);
+	wake_later(writer, DRAIN_NS);
+}
+
+/* ---- a turn ---- */
+
 void writer_run(struct writer *writer)
 {
 	int rc;
 
+	if (writer->retired) {
+		run_retired(writer);
+		return;
+	}
 	if (atomic_load(&writer->failing)) {
 		if (shard_now_ns(&writer->shard) < writer->retry_ns) {
 			/* Tickets that set out before failing was known. */
@@ -149,7 +223,10 @@ void writer_run(struct writer *writer)
 			return;
 		}
 	}
+	follow(writer);
 	rc = drain(writer, GROUPS_A_TURN);
+	if (rc >= 0 && reap(writer) < 0)
+		rc = -EIO;
 	send_back_committed(writer);
 	if (rc < 0) {
 		writer_failed(writer);
@@ -158,6 +235,8 @@ void writer_run(struct writer *writer)
 	atomic_store(&writer->failing, false);
 	if (rc == GROUPS_A_TURN)
 		shard_at_turn_end(&writer->shard, &writer->at_turn_end);
+	else if (follows(writer)) /* another process cannot nudge */
+		wake_later(writer, DRAIN_NS);
 	else if (writer->durability != DURABILITY_POWER)
 		sleep_or_watch(writer, rc > 0);
 }
@@ -165,7 +244,7 @@ void writer_run(struct writer *writer)
 void writer_run_counters(struct writer *writer)
 {
 	writer_run(writer);
-	if (!atomic_load(&writer->failing) && !commit_pending(writer->commit) &&
+	if (!writer->retired && !atomic_load(&writer->failing) && !commit_pending(writer->commit) &&
 		commit_write_counters(writer->commit, false) < 0)
 		writer_failed(writer);
 }
@@ -174,7 +253,7 @@ int writer_write(struct writer *writer, struct kv_batch *batch)
 {
 	int rc;
 
-	if (atomic_load(&writer->failing))
+	if (writer->retired || atomic_load(&writer->failing))
 		return -EIO;
 	rc = kv_write(writer->kv, batch, true);
 	if (rc < 0)
@@ -274,6 +353,11 @@ int writer_append(
 
 bool writer_writable(const struct writer *writer)
 {
+	return !writer->retired && writer_takes_receipts(writer);
+}
+
+bool writer_takes_receipts(const struct writer *writer)
+{
 	return !atomic_load_explicit(&writer->failing, memory_order_relaxed) &&
 	       atomic_load_explicit(&writer->nearly_full_count, memory_order_relaxed) == 0;
 }
@@ -307,22 +391,23 @@ int writer_open(struct writer *writer, const struct writer_options *options, cha
 	writer->commit = options->commit;
 	writer->durability = options->durability;
 	writer->journals = options->journals;
-	writer->port_count = options->journal_count;
-	writer->ports = aligned_alloc(64, options->journal_count * sizeof(struct port));
+	writer->port_count = options->journals->own_count;
+	writer->ports = aligned_alloc(64, options->journals->own_count * sizeof(struct port));
 	if (!writer->ports) {
 		shard_close(&writer->shard);
 		return -ENOMEM;
 	}
-	memset(writer->ports, 0, options->journal_count * sizeof(struct port));
-	for (unsigned i = 0; i < options->journal_count; i++)
-		init_port(&writer->ports[i], writer, options->journals[i]);
+	memset(writer->ports, 0, options->journals->own_count * sizeof(struct port));
+	for (unsigned i = 0; i < options->journals->own_count; i++)
+		init_port(&writer->ports[i], writer, options->journals->all[i]);
 	timer_init(&writer->timer, on_timer);
 	writer->at_turn_end.run = on_turn_end;
 	list_init(&writer->at_turn_end.link);
 	atomic_init(&writer->asleep, options->durability != DURABILITY_POWER);
 	atomic_init(&writer->failing, false);
-	note_group(writer, 0);
-	atomic_store(&writer->bytes, 0);
+	note_totals(writer);
+	if (follows(writer))
+		wake_later(writer, DRAIN_NS);
 	return 0;
 }
 
@@ -335,8 +420,10 @@ static int write_what_is_left(struct writer *writer)
 {
 	int rc = 1;
 
+	follow(writer);
 	while (rc > 0)
-		rc = commit_group(writer->commit, writer->journals, writer->port_count, clock_wall_ns(), true);
+		rc = commit_group(
+			writer->commit, writer->journals->all, writer->journals->count, clock_wall_ns(), true);
 	return rc < 0 ? rc : commit_write_counters(writer->commit, true);
 }
 
@@ -346,6 +433,10 @@ int writer_stop(struct writer *writer)
 
 	shard_stop(&writer->shard);
 	shard_join(&writer->shard);
+	if (writer->spool)
+		fill_spool(writer);
+	if (writer->retired)
+		return 0;
 	if (atomic_load(&writer->failing) && kv_reopen(writer->kv) < 0)
 		return -EIO;
 	rc = write_what_is_left(writer);
@@ -357,5 +448,7 @@ int writer_stop(struct writer *writer)
 void writer_close(struct writer *writer)
 {
 	shard_close(&writer->shard);
+	if (writer->spool)
+		journal_close(writer->spool);
 	free(writer->ports);
 }

@@ -10,7 +10,7 @@
 #ifndef STORE_WRITER_H
 #define STORE_WRITER_H
 
-#include "store/commit.h"
+#include "store/recovery.h"
 #include "store/store.h"
 
 struct writer;
@@ -35,7 +35,10 @@ struct writer {
 	enum durability durability;
 	unsigned port_count;
 	struct port *ports;
-	struct journal **journals; /* of the ports, in their order */
+	struct journals *journals; /* the first are the ports' */
+	uint64_t reap_ns;          /* followed journals are not looked over before */
+	bool retired;              /* another process commits the journals (store/succession.h) */
+	struct journal *spool;     /* then it takes what journals in memory hold; NULL: they are files */
 	struct timer timer;
 	struct turn_hook at_turn_end;
 	uint64_t worked_ns; /* when it last found something */
@@ -51,8 +54,7 @@ struct writer {
 struct writer_options {
 	struct kv *kv;
 	struct commit *commit;     /* goes over to the writer's thread; closed by its owner after the thread ended */
-	struct journal **journals; /* likewise */
-	unsigned journal_count;
+	struct journals *journals; /* likewise */
 	enum durability durability;
 	uint32_t ring_without;
 };
@@ -67,7 +69,13 @@ void writer_close(struct writer *writer);
 /* On a shard; see store_append(). */
 int writer_append(
 	struct writer *writer, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket);
+bool writer_takes_receipts(const struct writer *writer);
+
+/* In the writer's thread: whether the database takes other rows. */
 bool writer_writable(const struct writer *writer);
+
+/* While its thread does not run: takes in what another process has committed, and looks at the journals soon. */
+void writer_restart(struct writer *writer);
 
 /* In the writer's thread: rows of others than receipts, synced. 0, or -EIO: a restart may find them or not. */
 int writer_write(struct writer *writer, struct kv_batch *batch);

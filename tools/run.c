@@ -2,12 +2,14 @@
  * `tollgate run`: one process's life. The main thread is the control thread: it reads the configuration, opens store,
  * resolver and shards, then waits for signals and writes the log.
  *
- * Signals are blocked in every thread and taken by sigtimedwait() here, so that no code ever runs in a signal handler.
- *   SIGTERM, SIGINT  drain: refuse new calls, finish what is in flight up to drain_timeout_ms; a second one breaks off
+ * Signals are blocked in every thread and read from a descriptor here, so that no code ever runs in a signal handler.
+ *   SIGTERM          announce the drain for drain_announce_ms, then as SIGINT
+ *   SIGINT           drain: refuse new calls, finish what is in flight up to drain_timeout_ms; a second one breaks off
  *   SIGHUP           read the configuration again; a broken one is refused and the old one stays
  */
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -17,18 +19,21 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/clock.h"
 #include "core/heap.h"
 #include "core/kconfig.h"
+#include "route/gateway/handover.h"
 #include "route/gateway/node.h"
 #include "route/notify/webhook.h"
 #include "route/tenancy/tenancy.h"
+#include "store/succession.h"
 #include "tools/cli/commands.h"
+#include "tools/control/control.h"
 #include "tools/data_dir.h"
-#include "tools/run_addresses.h"
 #include "tools/run_config.h"
 #include "tools/run_seccomp.h"
 
@@ -49,7 +54,8 @@ struct run {
 	unsigned shard_count;
 	sem_t started; /* posted once by each shard */
 	char name[NODE_NAME_MAX + 1];
-	sigset_t signals;
+	int signals; /* a signalfd */
+	struct control control;
 };
 
 static int read_options(struct run *run, const struct arguments *arguments)
@@ -119,6 +125,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.secret = getenv("TOLLGATE_KEK"),
 		.previous_secret = getenv("TOLLGATE_KEK_PREVIOUS"),
 		.settings = settings,
+		.sockets = &run->control.sockets,
 		.shard_count = run->shard_count,
 		.journal_bytes = CONFIG_JOURNAL_BYTES,
 		.ring = {.entry_count = RING_ENTRIES,
@@ -132,13 +139,17 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.context = run};
 	int cpus[SETTINGS_SHARDS_MAX];
 	unsigned cpu_count = usable_cpus(cpus, SETTINGS_SHARDS_MAX);
-	int rc = run_addresses_try(settings, why, why_bytes);
+	int rc = control_inherit(&run->control, settings, run->shard_count, why, why_bytes);
 
 	if (rc < 0) {
 		settings_free(settings);
 		return rc;
 	}
+	options.accounts = run->control.accounts;
+	options.inherits_accounts = run->control.inherits_accounts;
 	rc = node_open(&run->node, &options, why, why_bytes);
+	if (rc == 0)
+		rc = control_listen(&run->control, settings, why, why_bytes);
 	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
 		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->tenants, warn_of_webhook,
 			&run->config);
@@ -153,32 +164,16 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	return rc;
 }
 
-/* The next signal, or 0 after `wait_ms`. The log is flushed; *flushed is how many records that were. */
+/* The next signal, or 0 within `wait_ms`. The log is flushed; *flushed is how many records that were. */
 static int next_signal(struct run *run, unsigned wait_ms, unsigned *flushed)
 {
-	struct timespec wait = {.tv_nsec = wait_ms * (long)NS_PER_MS};
-	int signal_number = sigtimedwait(&run->signals, NULL, &wait);
+	struct signalfd_siginfo taken;
+	bool came = control_wait(&run->control, run->signals, wait_ms) && read(run->signals, &taken, sizeof(taken)) > 0;
+	int signal_number = came ? (int)taken.ssi_signo : 0;
 	struct log *log = node_gateway(run->node)->log;
 
 	*flushed = log ? log_flush(log) : 0;
-	return signal_number > 0 ? signal_number : 0;
-}
-
-static void serve(struct run *run)
-{
-	unsigned flushed = 0;
-
-	run->config.serving = true;
-	for (;;) {
-		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
-		struct reload_job *job;
-
-		if (signal_number && signal_number != SIGHUP)
-			return;
-		job = reload_queue_take(&run->reloads);
-		if (job || signal_number == SIGHUP)
-			run_config_reload(&run->config, run->node, job);
-	}
+	return signal_number;
 }
 
 /* A job holds its request, so a drain would wait for it for ever. */
@@ -188,25 +183,100 @@ static void refuse_reloads(struct run *run)
 		reload_job_finish(job, RELOAD_DRAINING);
 }
 
-static void drain(struct run *run)
+static void reload(struct run *run, struct reload_job *job)
+{
+	const struct systemd *systemd = &run->control.systemd;
+	uintptr_t before = (uintptr_t)node_settings(run->node);
+
+	systemd_notify(
+		systemd, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64 "\nSTATUS=Reloading", clock_monotonic_ns() / 1000);
+	run_config_reload(&run->config, run->node, job);
+	systemd_notify(systemd, "READY=1\nSTATUS=Serving%s",
+		(uintptr_t)node_settings(run->node) == before ? "; the last reload failed" : "");
+}
+
+/* Returns for how long the drain is to be announced. */
+static uint64_t serve(struct run *run)
 {
 	struct gateway *gateway = node_gateway(run->node);
-	uint64_t deadline_ns = clock_monotonic_ns() + node_settings(run->node)->drain_timeout_ns;
-	bool aborted = false;
+	unsigned flushed = 0;
+
+	run->config.serving = true;
+	for (;;) {
+		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
+		struct reload_job *job;
+
+		if (signal_number == SIGINT || run->control.must_drain)
+			return 0;
+		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
+			return node_settings(run->node)->drain_announce_ns;
+		if (atomic_load(&gateway->retired)) {
+			refuse_reloads(run);
+			if (handover_finished(gateway))
+				return 0;
+			continue;
+		}
+		job = reload_queue_take(&run->reloads);
+		if (job || signal_number == SIGHUP)
+			reload(run, job);
+	}
+}
+
+/* Waits a moment. True: a signal asks to end at once. */
+static bool stop_tick(struct run *run)
+{
 	unsigned flushed;
+	int signal_number = next_signal(run, LOG_FLUSH_MS, &flushed);
 
-	run_say(&run->config, LOG_INFO, "tollgate: draining");
+	refuse_reloads(run);
+	return signal_number == SIGTERM || signal_number == SIGINT;
+}
+
+/* False: a signal cut it short. */
+static bool announce_drain(struct run *run, uint64_t announce_ns)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + announce_ns;
+
+	if (announce_ns == 0)
+		return true;
+	gateway_announce_drain(node_gateway(run->node));
+	run_say(&run->config, LOG_INFO, "tollgate: /readyz answers 503; calls are served for %llu ms more",
+		announce_ns / NS_PER_MS);
+	while (clock_monotonic_ns() < deadline_ns)
+		if (stop_tick(run))
+			return false;
+	return true;
+}
+
+/* Retired processes drain with this one, and need its store until they have ended. */
+static void drain(struct run *run, uint64_t timeout_ns)
+{
+	struct gateway *gateway = node_gateway(run->node);
+	uint64_t deadline_ns = clock_monotonic_ns() + timeout_ns;
+	bool aborted = false;
+
 	gateway_drain(gateway);
-	while (!gateway_drained(gateway)) {
-		int signal_number = next_signal(run, LOG_FLUSH_MS, &flushed);
-		bool now = signal_number == SIGTERM || signal_number == SIGINT;
+	while (!gateway_drained(gateway) || (!aborted && store_has_predecessors(gateway->services.store))) {
+		bool now = stop_tick(run);
 
-		refuse_reloads(run);
 		if (!aborted && (now || clock_monotonic_ns() >= deadline_ns)) {
 			gateway_abort(gateway);
 			aborted = true;
 		}
 	}
+}
+
+static void stop(struct run *run, uint64_t announce_ns)
+{
+	bool patient;
+
+	systemd_notify(&run->control.systemd, "STOPPING=1\nSTATUS=Draining");
+	patient = announce_drain(run, announce_ns);
+	if (atomic_load(&node_gateway(run->node)->retired))
+		run_say(&run->config, LOG_INFO, "tollgate: the retired process %d ends", (int)getpid());
+	else
+		run_say(&run->config, LOG_INFO, "tollgate: draining");
+	drain(run, patient ? node_settings(run->node)->drain_timeout_ns : 0);
 }
 
 /* Valgrind and some kernels have no seccomp. The gateway serves there all the same. */
@@ -235,14 +305,24 @@ static void say_ready(const struct run *run)
 static void abandon(struct run *run)
 {
 	struct gateway *gateway = node_gateway(run->node);
-	unsigned flushed;
 
 	gateway_drain(gateway);
 	gateway_abort(gateway);
-	while (!gateway_drained(gateway)) {
-		next_signal(run, LOG_FLUSH_MS, &flushed);
-		refuse_reloads(run);
-	}
+	while (!gateway_drained(gateway))
+		stop_tick(run);
+}
+
+static int open_signals(void)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, &signals, NULL);
+	signal(SIGPIPE, SIG_IGN);
+	return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 static int run_gateway(const struct arguments *arguments)
@@ -255,18 +335,18 @@ static int run_gateway(const struct arguments *arguments)
 
 	if (rc != CLI_DONE)
 		return rc;
+	run.signals = open_signals();
+	if (run.signals < 0)
+		return command_error(arguments, "cannot wait for signals: %s", strerror(errno));
 	sem_init(&run.started, 0, 0);
-	sigemptyset(&run.signals);
-	sigaddset(&run.signals, SIGTERM);
-	sigaddset(&run.signals, SIGINT);
-	sigaddset(&run.signals, SIGHUP);
-	pthread_sigmask(SIG_BLOCK, &run.signals, NULL);
-	signal(SIGPIPE, SIG_IGN);
 	set_limits();
 	umask(077);
+	control_init(&run.control, &run.config, arguments);
 	provider_lists_init(&run.config.lists, run_warn, &run.config);
 	settings = run_config_load(&run.config);
 	if (!settings) {
+		control_report_failure(&run.control, "the configuration has errors, which are in the gateway's log");
+		control_fini(&run.control);
 		provider_lists_fini(&run.config.lists);
 		return 1;
 	}
@@ -278,23 +358,27 @@ static int run_gateway(const struct arguments *arguments)
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
 		run_say(&run.config, LOG_ERROR, "tollgate: cannot start: %s", why);
+		control_report_failure(&run.control, why);
 		if (run.node)
 			abandon(&run);
 	} else {
 		heap_settle();
 		run_config_review(&run.config, run.node);
 		restrict_system_calls(&run);
+		control_ready(&run.control, node_gateway(run.node));
 		say_ready(&run);
-		serve(&run);
-		drain(&run);
+		stop(&run, serve(&run));
 	}
+	control_stop(&run.control);
 	if (run.node) {
 		node_stop(run.node);
 		node_close(run.node);
 	}
 	provider_lists_fini(&run.config.lists);
+	control_fini(&run.control);
+	close(run.signals);
 	sem_destroy(&run.started);
-	return rc < 0 ? 1 : 0;
+	return rc < 0 || run.control.failed ? 1 : 0;
 }
 
 static const struct command_option run_options[] = {
@@ -302,6 +386,7 @@ static const struct command_option run_options[] = {
 	{"ring-without", "LIST",
 		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
 			"receive_limit, or all"},
+	{"take-over", .help = "take the sockets and the store from the gateway that runs on the same data_dir"},
 	{"no-seccomp", .help = "do not restrict system calls after the start"},
 	{0},
 };
@@ -311,7 +396,8 @@ const struct command command_run = {
 	.summary = "serve in the foreground",
 	.description = "Serves in the foreground.\n"
 		       "SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, and calls in flight get "
-		       "drain_timeout_ms to finish. A second signal ends them at once.\n"
+		       "drain_timeout_ms to finish. After SIGTERM, calls are first served for drain_announce_ms more. "
+		       "A second signal ends them at once.\n"
 		       "SIGHUP reads the configuration and the certificates again without dropping a connection. A "
 		       "file with errors changes nothing.",
 	.options = run_options,

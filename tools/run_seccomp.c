@@ -111,12 +111,15 @@ static const int allowed[] = {
 	SCMP_SYS(getpeername),
 	SCMP_SYS(getsockopt),
 	SCMP_SYS(setsockopt),
+	/* The control socket, and the launcher's end. */
+	SCMP_SYS(accept4),
+	SCMP_SYS(geteuid),
+	SCMP_SYS(wait4),
 };
 
 /* The leak checker stops the threads from a process of its own. */
-static const int allowed_with_sanitizers[] = {SCMP_SYS(clone), SCMP_SYS(ptrace), SCMP_SYS(wait4), SCMP_SYS(prctl),
-	SCMP_SYS(getppid), SCMP_SYS(sigaltstack), SCMP_SYS(open), SCMP_SYS(stat), SCMP_SYS(getdents), SCMP_SYS(pipe),
-	SCMP_SYS(pipe2)};
+static const int allowed_with_sanitizers[] = {SCMP_SYS(clone), SCMP_SYS(ptrace), SCMP_SYS(prctl), SCMP_SYS(getppid),
+	SCMP_SYS(sigaltstack), SCMP_SYS(open), SCMP_SYS(stat), SCMP_SYS(getdents), SCMP_SYS(pipe), SCMP_SYS(pipe2)};
 
 static const struct {
 	int call;
@@ -126,6 +129,7 @@ static const struct {
 	{SCMP_SYS(mprotect), {2, SCMP_CMP_MASKED_EQ, PROT_EXEC, 0}},
 	{SCMP_SYS(clone), {0, SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD}},
 	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET, 0}}, {SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_INET6, 0}},
+	{SCMP_SYS(socket), {0, SCMP_CMP_EQ, AF_UNIX, 0}}, /* from a retired process to the serving one */
 	{SCMP_SYS(prctl), {0, SCMP_CMP_EQ, PR_SET_NAME, 0}},
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FS_IOC_GETVERSION, 0}}, /* RocksDB's identity of a file */
 	{SCMP_SYS(ioctl), {1, SCMP_CMP_EQ, FIONREAD, 0}},          /* getaddrinfo() */

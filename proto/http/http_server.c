@@ -2,6 +2,7 @@
 #include "proto/http/http_server_internal.h"
 
 #include "core/clock.h"
+#include "proto/http/http_server_relay.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -75,9 +76,9 @@ static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer
 	if (flags & OP_MORE)
 		return;
 	server->accepting_count--;
-	if (server->draining)
+	if (server->draining || server->retired)
 		close_listener(a);
-	else /* descriptors or memory are out: trying at once would only spin */
+	else if (!server->successor) /* descriptors or memory are out: trying at once would only spin */
 		timer_arm(&server->shard->timers, &a->retry, shard_now_ns(server->shard) + ACCEPT_RETRY_MS * NS_PER_MS);
 }
 
@@ -96,20 +97,55 @@ int http_server_listen(struct http_server *server, int listener, struct tls_list
 	timer_init(&a->retry, on_retry);
 	a->next = server->acceptors;
 	server->acceptors = a;
-	start_accepting(a);
+	if (!server->successor)
+		start_accepting(a);
 	return 0;
 }
 
-static void stop_accepting(struct http_server *server)
+static void cancel_accepts(struct http_server *server)
 {
-	server->winding_down = server->draining = true;
 	for (struct acceptor *a = server->acceptors; a; a = a->next) {
 		timer_disarm(&server->shard->timers, &a->retry);
 		if (a->accepting.op.in_flight)
 			ring_cancel(server->shard->ring, &a->accepting.op);
-		else
+		else if (server->draining || server->retired)
 			close_listener(a);
 	}
+}
+
+static void stop_accepting(struct http_server *server)
+{
+	server->last_answers = server->winding_down = server->draining = true;
+	cancel_accepts(server);
+}
+
+void http_server_end_keep_alive(struct http_server *server)
+{
+	server->last_answers = true;
+}
+
+void http_server_pause(struct http_server *server, const struct sockaddr_un *successor)
+{
+	server->successor = successor;
+	server->last_answers = true;
+	cancel_accepts(server);
+}
+
+void http_server_resume(struct http_server *server)
+{
+	assert(server->successor && !server->retired && !server->winding_down);
+	server->successor = NULL;
+	server->last_answers = false;
+	for (struct acceptor *a = server->acceptors; a; a = a->next)
+		if (!a->accepting.op.in_flight)
+			start_accepting(a);
+}
+
+void http_server_retire(struct http_server *server)
+{
+	assert(server->successor);
+	server->retired = true;
+	cancel_accepts(server);
 }
 
 /* `fresh`: also those that were opened for a request which has not come yet. */
@@ -128,7 +164,7 @@ void http_server_wind_down(struct http_server *server)
 {
 	if (server->winding_down)
 		return;
-	server->winding_down = true;
+	server->last_answers = server->winding_down = true;
 	close_idle(server, false);
 }
 
@@ -152,7 +188,8 @@ void http_server_abort(struct http_server *server)
 
 bool http_server_idle(const struct http_server *server)
 {
-	return list_empty(&server->connections) && !server->exchange_count && !server->accepting_count;
+	return list_empty(&server->connections) && !server->exchange_count && !server->accepting_count &&
+	       !server->relay_count;
 }
 
 void http_server_close(struct http_server *server)

@@ -92,7 +92,7 @@ void http_resume_body(struct http_request *request)
 	resume(c);
 }
 
-static void linger(struct connection *c)
+void connection_linger(struct connection *c)
 {
 	c->phase = PHASE_LINGER;
 	stream_shutdown(&c->stream);
@@ -115,7 +115,7 @@ void connection_next(struct connection *c)
 		c->phase = PHASE_IDLE;
 		connection_set_deadline(c, c->server->options.keepalive_timeout_ns);
 	} else {
-		linger(c);
+		connection_linger(c);
 	}
 	for (unsigned i = 0; i < held_count; i++) {
 		connection_receive(c, held[i].data, held[i].buffer);
@@ -150,6 +150,10 @@ static void drop(struct connection *c, size_t bytes)
 
 static bool start_request(struct connection *c)
 {
+	if (c->server->successor) {
+		http_relay_start(c);
+		return true;
+	}
 	if (!http_exchange_take(c)) {
 		connection_lose(c, true);
 		return false;
@@ -162,6 +166,11 @@ static bool start_request(struct connection *c)
 
 void connection_receive(struct connection *c, struct slice data, struct buffer *buffer)
 {
+	if (c->phase == PHASE_PREFACE) {
+		http_origin_received(c, &data);
+		if (!data.size)
+			return;
+	}
 	if (c->phase == PHASE_IDLE && !start_request(c))
 		return;
 	if (c->phase == PHASE_HEAD || c->phase == PHASE_BODY)
@@ -172,6 +181,8 @@ void connection_receive(struct connection *c, struct slice data, struct buffer *
 		hold(c, data, buffer);
 	else if (c->phase == PHASE_DROPPING || c->phase == PHASE_LINGER)
 		drop(c, data.size);
+	else if (c->phase == PHASE_RELAYING)
+		http_relay_received(c, data);
 }
 
 static void on_received(struct stream *stream, struct slice data, struct buffer *buffer)
@@ -196,6 +207,8 @@ static void on_sent(struct stream *stream, int result)
 		connection_lose(c, true);
 	else if (c->exchange)
 		http_exchange_sent(c->exchange);
+	else if (c->phase == PHASE_RELAYING)
+		http_relay_sent(c);
 }
 
 static void on_failed(struct stream *stream, int error)
@@ -211,6 +224,8 @@ static void on_closed(struct stream *stream)
 	struct http_exchange *x = c->exchange;
 
 	timer_disarm(&server->shard->timers, &c->timer);
+	if (c->relay || c->origin)
+		http_relay_closed(c);
 	if (c->counted_peer)
 		peers_remove(server->options.peers, &c->peer);
 	list_remove(&c->link);
@@ -233,7 +248,7 @@ struct slice http_client_certificate(const struct http_request *request)
 {
 	const struct connection *c = exchange_of(request)->connection;
 
-	return CONFIG(TLS) && c ? stream_tls_identity(&c->stream) : slice_of(NULL, 0);
+	return c ? connection_certificate(c) : slice_of(NULL, 0);
 }
 
 static const struct stream_handler stream_handler = {
@@ -258,10 +273,12 @@ static void expire(struct connection *c)
 		}
 		connection_lose(c, true);
 		break;
+	case PHASE_PREFACE:
 	case PHASE_IDLE:
 		connection_lose(c, false);
 		break;
 	case PHASE_SERVING: /* the client does not read: a FIN would wait behind what it does not take */
+	case PHASE_RELAYING:
 	case PHASE_DROPPING:
 	case PHASE_LINGER:
 		connection_lose(c, true);
@@ -298,6 +315,8 @@ static struct connection *connection_new(struct http_server *server)
 	}
 	c->server = server;
 	c->exchange = NULL;
+	c->relay = NULL;
+	c->origin = NULL;
 	c->deadline_ns = 0;
 	c->dropped_bytes = 0;
 	c->phase = PHASE_IDLE;
@@ -313,6 +332,7 @@ static struct connection *connection_new(struct http_server *server)
 static void refuse(struct connection *c, unsigned status, struct slice code, struct slice message)
 {
 	c->server->counts.refused_connections++;
+	c->phase = PHASE_IDLE;
 	if (!http_exchange_take(c)) {
 		connection_lose(c, true);
 		return;
@@ -327,7 +347,7 @@ static void admit(struct connection *c)
 	const struct http_server_options *options = &c->server->options;
 	int err = c->server->counts.connections > options->max_connections ? -EMFILE : 0;
 
-	if (!err && options->peers && c->peer.family != AF_UNSPEC) {
+	if (!err && options->peers && c->peer.family != AF_UNSPEC && c->phase != PHASE_PREFACE) {
 		err = peers_add(options->peers, &c->peer, options->max_connections_per_ip);
 		c->counted_peer = !err;
 	}
@@ -366,6 +386,8 @@ void connection_open(struct acceptor *a, int socket, const struct sockaddr_stora
 		return;
 	}
 	c->peer = peer_of(peer);
+	if (c->peer.family == AF_UNIX)
+		c->phase = PHASE_PREFACE;
 	list_append(&server->connections, &c->link);
 	server->counts.connections++;
 	server->counts.accepted++;

@@ -6,6 +6,7 @@
  *   http_server_connection.c  what a connection receives, its phases, its deadline, its end
  *   http_server_request.c     one request: head, body, handing over to the service
  *   http_server_answer.c      what the service calls to answer, and what is sent
+ *   http_server_relay.c       requests that go on to the next process
  */
 #ifndef PROTO_HTTP_SERVER_INTERNAL_H
 #define PROTO_HTTP_SERVER_INTERNAL_H
@@ -23,6 +24,8 @@ enum phase {
 	PHASE_SERVING,  /* the request is whole; what comes now is the next one's, and is held */
 	PHASE_DROPPING, /* an answer is on its way before the request was whole; what comes is dropped */
 	PHASE_LINGER,   /* our side is shut; waits for the client's end, so that a reset does not overtake the answer */
+	PHASE_PREFACE,  /* from a retired process, which first says whose connection it is; no exchange */
+	PHASE_RELAYING, /* its bytes go to the next process and back; no exchange */
 	PHASE_CLOSED,   /* the stream is being closed */
 };
 
@@ -73,6 +76,8 @@ struct connection {
 	struct list link;
 	struct http_server *server;
 	struct http_exchange *exchange;
+	struct http_relay *relay;   /* to the next process; NULL: none */
+	struct http_origin *origin; /* NULL: the client connected to this process */
 	struct stream stream;
 	struct timer timer;
 	uint64_t deadline_ns; /* 0: none */
@@ -107,6 +112,10 @@ struct http_server {
 	struct output_pool output_pool;
 	uint64_t date_s; /* which second `date` tells */
 	char date[HTTP_DATE_BYTES];
+	const struct sockaddr_un *successor; /* new requests go there, and nothing is accepted; NULL: they are served */
+	unsigned relay_count;
+	bool retired;      /* the listeners are the successor's alone */
+	bool last_answers; /* answers that begin say "Connection: close" */
 	bool winding_down; /* connections end after their answer */
 	bool draining;     /* and none is accepted any more */
 	struct http_server_counts counts;
@@ -122,7 +131,16 @@ void connection_open(struct acceptor *acceptor, int socket, const struct sockadd
 void connection_receive(struct connection *c, struct slice data, struct buffer *buffer);
 void connection_set_deadline(struct connection *c, uint64_t timeout_ns); /* from now; 0: none */
 void connection_lose(struct connection *c, bool reset); /* closes at once; tells the service when it is in mid-answer */
+void connection_linger(struct connection *c);
 void connection_next(struct connection *c); /* the answer has left: done with it, and on to the next request */
+
+/* http_server_relay.c */
+void http_relay_start(struct connection *c); /* of an idle one */
+void http_relay_received(struct connection *c, struct slice data);
+void http_relay_sent(struct connection *c);
+void http_relay_closed(struct connection *c);
+void http_origin_received(struct connection *c, struct slice *data);
+struct slice connection_certificate(const struct connection *c);
 
 /* http_server_request.c */
 struct http_exchange *http_exchange_take(struct connection *c); /* NULL when memory is out */

@@ -7,6 +7,7 @@ obj-y += admin_calls.o
 obj-y += admin_connections.o
 obj-y += admin_content.o
 obj-y += admin_deployments.o
+obj-y += admin_drain.o
 obj-y += admin_receipts.o
 obj-y += admin_reload.o
 obj-y += admin_routing.o

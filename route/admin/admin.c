@@ -9,6 +9,7 @@ const struct route *const admin_routes[] = {
 	admin_connections_routes,
 	admin_content_routes,
 	admin_deployments_routes,
+	admin_drain_routes,
 	admin_receipts_routes,
 	admin_reload_routes,
 	admin_routing_routes,

@@ -21,6 +21,7 @@ extern const struct route admin_calls_routes[];
 extern const struct route admin_connections_routes[];
 extern const struct route admin_content_routes[];
 extern const struct route admin_deployments_routes[];
+extern const struct route admin_drain_routes[];
 extern const struct route admin_receipts_routes[];
 extern const struct route admin_reload_routes[];
 extern const struct route admin_routing_routes[];

@@ -73,7 +73,7 @@ static void print_status(const struct request *request, struct text *text)
 {
 	const struct services *services = request->worker->services;
 	const struct settings *settings = request->settings;
-	bool draining = atomic_load(&services->draining);
+	bool draining = atomic_load(&services->drain_announced);
 
 	text_literal(text, "{\"status\":");
 	text_add(text, draining ? SLICE("\"draining\"") : SLICE("\"serving\""));

@@ -6,6 +6,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/call/revocation.h"
 #include "route/tenancy/keys.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
@@ -30,19 +31,40 @@ static void check_at_expiry(struct call_shard *shard, const struct key_settings 
 	check_within(shard, left_ns < EXPIRY_WAIT_MAX_NS ? left_ns : EXPIRY_WAIT_MAX_NS);
 }
 
-static bool has_ended(const struct key_settings *key, uint64_t wall_ns, struct api_error *why)
+const struct key_settings *revocation_find_key(
+	const struct snapshot *current, struct slice id, const uint8_t *secret_sha256)
+{
+	const struct key_settings *key = key_find_by_id(current->keys, id);
+
+	if (key && memcmp(key->secret_sha256, secret_sha256, SECRET_HASH_BYTES) != 0 &&
+		tenant_index_declares(current->keys, TENANT_KEY, key->id))
+		return NULL; /* unlike a rotation, this leaves no overlap */
+	return key;
+}
+
+enum key_end revocation_key_end(const struct key_settings *key, uint64_t wall_ns)
 {
 	if (!key || key->revoked_at_ns)
-		*why = api_error_of(
+		return KEY_END_REVOKED;
+	if (key->disabled)
+		return KEY_END_DISABLED;
+	return key->expires_at_ns && key->expires_at_ns <= wall_ns ? KEY_END_EXPIRED : KEY_END_NONE;
+}
+
+static bool cut_if_ended(struct call *call, enum key_end end)
+{
+	if (end == KEY_END_REVOKED)
+		call->error = api_error_of(
 			401, SLICE("revoked_api_key"), SLICE("This API key was revoked during the call."), SLICE_NONE);
-	else if (key->disabled)
-		*why = api_error_of(401, SLICE("disabled_api_key"), SLICE("This API key was disabled during the call."),
-			SLICE_NONE);
-	else if (key->expires_at_ns && key->expires_at_ns <= wall_ns)
-		*why = api_error_of(
+	else if (end == KEY_END_DISABLED)
+		call->error = api_error_of(401, SLICE("disabled_api_key"),
+			SLICE("This API key was disabled during the call."), SLICE_NONE);
+	else if (end == KEY_END_EXPIRED)
+		call->error = api_error_of(
 			401, SLICE("expired_api_key"), SLICE("This API key expired during the call."), SLICE_NONE);
 	else
 		return false;
+	call_interrupt(call, CALL_CUT);
 	return true;
 }
 
@@ -58,14 +80,10 @@ static void check_call(struct call *call)
 	struct call_shard *shard = call->shard;
 	const struct snapshot *current =
 		shard->revocation.current ? shard->revocation.current : call->request->snapshot;
-	const struct key_settings *key = key_find_by_id(current->keys, slice_of_string(call->request->key->id));
+	const struct key_settings *key = revocation_find_key(
+		current, slice_of_string(call->request->key->id), call->request->key->secret_sha256);
 
-	if (key && memcmp(key->secret_sha256, call->request->key->secret_sha256, SECRET_HASH_BYTES) != 0 &&
-		tenant_index_declares(current->keys, TENANT_KEY, key->id))
-		key = NULL; /* unlike a rotation, this leaves no overlap */
-	if (has_ended(key, shard_wall_ns(shard->worker.shard), &call->error))
-		call_interrupt(call, CALL_CUT);
-	else
+	if (!cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
 		check_at_expiry(shard, key);
 }
 
@@ -81,6 +99,18 @@ static void check_calls(struct timer *timer)
 			check_within(call->shard, CHECK_DELAY_NS);
 		else if (can_be_cut(call))
 			check_call(call);
+	}
+}
+
+void revocation_check_by(struct call_shard *shard, key_judge *judge, void *context)
+{
+	struct list *calls = &shard->revocation.calls;
+
+	for (struct list *link = calls->next; link != calls; link = link->next) {
+		struct call *call = container_of(link, struct call, link);
+
+		if (!call->request->offloaded && can_be_cut(call))
+			cut_if_ended(call, judge(context, call->request->key));
 	}
 }
 

@@ -57,6 +57,7 @@ static int tell_all(struct gateway *gateway, void (*grant)(struct wish *wish))
 
 int gateway_drain(struct gateway *gateway)
 {
+	atomic_store(&gateway->services.drain_announced, true);
 	atomic_store(&gateway->services.draining, true);
 	if (gateway->services.courier)
 		courier_drain(gateway->services.courier);

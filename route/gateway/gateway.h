@@ -11,6 +11,7 @@
 
 #include "core/resolve.h"
 #include "core/version.h"
+#include "route/gateway/sockets.h"
 #include "route/request/worker.h"
 #include "route/snapshot/snapshot.h"
 #include "store/store.h"
@@ -23,6 +24,9 @@ struct watch;
 
 struct gateway {
 	struct services services;
+	const struct gateway_sockets *sockets; /* NULL: each shard opens its own */
+	atomic_bool retired;                   /* see handover.h */
+
 	struct resolver *resolver;       /* NULL: only literal addresses in base_url */
 	struct log *log;                 /* NULL: no log */
 	struct limit_book *limits;       /* what was used; every configuration's table points into it */

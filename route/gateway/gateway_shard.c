@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "proto/http/http_server_relay.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/service.h"
 #include "tls/server.h"
@@ -223,6 +224,13 @@ void gateway_shard_abort(struct gateway_shard *gs)
 		http_server_abort(gs->admin_server);
 }
 
+void gateway_shard_pause(struct gateway_shard *gs)
+{
+	http_server_pause(gs->server, &gs->gateway->sockets->client_relay);
+	if (gs->admin_server)
+		http_server_pause(gs->admin_server, &gs->gateway->sockets->admin_relay);
+}
+
 /* ---- opening and closing ---- */
 
 static int open_parts(struct gateway_shard *gs, const struct settings *settings, char *why, size_t why_bytes)
@@ -324,6 +332,25 @@ static int open_listeners(struct gateway_shard *gs, const struct snapshot *snaps
 	return 0;
 }
 
+static int take_sockets(struct gateway_shard *gs, const struct settings *settings, char *why, size_t why_bytes)
+{
+	const struct gateway_sockets *sockets = gs->gateway->sockets;
+	int err = 0;
+
+	if (sockets->paused)
+		gateway_shard_pause(gs);
+	for (unsigned i = 0; !err && i < sockets->count; i++) {
+		int listener = sockets->all[i].listener;
+		bool admin = listener == SOCKET_ADMIN_RELAY || listener == (int)settings->listener_count;
+		bool tls = listener >= 0 && gs->listeners[listener].tls.server;
+
+		if (sockets->all[i].shard == gs->shard->index)
+			err = http_server_listen(admin && gs->admin_server ? gs->admin_server : gs->server,
+				sockets->all[i].fd, tls ? &gs->listeners[listener].tls : NULL);
+	}
+	return err ? say_why(why, why_bytes, "cannot listen", err) : 0;
+}
+
 static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapshot, char *why, size_t why_bytes)
 {
 	const struct settings *settings = snapshot->settings;
@@ -331,6 +358,8 @@ static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapsh
 
 	if (err)
 		return say_why(why, why_bytes, "cannot listen", err);
+	if (gs->gateway->sockets)
+		return take_sockets(gs, settings, why, why_bytes);
 	for (unsigned i = 0; i < settings->listener_count; i++) {
 		err = listen_on(gs, gs->server, &settings->listeners[i].address,
 			settings->listeners[i].has_tls ? &gs->listeners[i].tls : NULL);

@@ -81,5 +81,6 @@ int gateway_shard_snapshoture(
 /* In the shard's thread; the control thread reaches these through route/gateway/gateway.h. */
 void gateway_shard_drain(struct gateway_shard *gateway_shard);
 void gateway_shard_abort(struct gateway_shard *gateway_shard);
+void gateway_shard_pause(struct gateway_shard *gateway_shard); /* as http_server_pause() */
 
 #endif

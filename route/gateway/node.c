@@ -6,6 +6,7 @@
 #include "proto/http/http_server_peers.h"
 #include "route/cache/storage.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/limits/limit_accounts.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
 #include "route/snapshot/snapshot_tls.h"
@@ -63,7 +64,8 @@ static void run_watch(void *context, struct shard *shard, struct settings_ref *c
 {
 	struct gateway *gateway = context;
 
-	watch_look(gateway->watch, shard, snapshot_of(current));
+	if (!atomic_load(&gateway->retired))
+		watch_look(gateway->watch, shard, snapshot_of(current));
 }
 
 static const struct tenancy_hooks tenancy_hooks = {.make_snapshot = make_snapshot,
@@ -146,6 +148,12 @@ static bool disable(void *context, struct slice id, struct slice name)
 	return fleet_disable(node->gateway.fleet, name) == 0;
 }
 
+static bool share_accounts(struct node *node)
+{
+	return !node->options.accounts || limit_accounts_share(limit_book_accounts(node->gateway.limits),
+						  node->options.accounts, node->options.inherits_accounts);
+}
+
 static int open_services(struct node *node, char *why, size_t why_bytes)
 {
 	const struct settings *settings = node->config->settings;
@@ -155,6 +163,7 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		.journal_bytes = node->options.journal_bytes,
 		.ring_without = node->options.ring.without,
 		.node = node->options.name,
+		.started_wall_ns = node->gateway.services.started_wall_ns,
 		.secret = node->options.secret,
 		.previous_secret = node->options.previous_secret};
 	int rc = 0;
@@ -178,7 +187,8 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.cache_versions = calloc(1, sizeof(struct cache_versions));
-	if (!node->gateway.limits || !node->gateway.services.lockout || !node->gateway.services.cache_versions) {
+	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
+		!node->gateway.services.cache_versions) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -205,6 +215,7 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	}
 	made->options = *options;
 	made->options.settings = NULL;
+	made->gateway.sockets = options->sockets;
 	made->gateway.services.node = slice_of_string(options->name);
 	made->gateway.services.shard_count = options->shard_count;
 	made->gateway.services.shards_starting = options->shard_count;

@@ -16,9 +16,12 @@
 struct node;
 
 struct node_options {
-	const char *name;                     /* in receipts; outlives the node */
-	const char *secret, *previous_secret; /* of sealed content (store/sealed.h); NULL: none */
-	struct settings *settings;            /* goes over to the node, also when opening fails */
+	const char *name;                      /* in receipts; outlives the node */
+	const char *secret, *previous_secret;  /* of sealed content (store/sealed.h); NULL: none */
+	struct settings *settings;             /* goes over to the node, also when opening fails */
+	const struct gateway_sockets *sockets; /* filled in before the first shard starts; NULL: see gateway.h */
+	void *accounts;                        /* the region of route/limits/limit_accounts.h; NULL: none */
+	bool inherits_accounts;
 	unsigned shard_count;
 	size_t journal_bytes; /* of each shard */
 	struct ring_options ring;

@@ -32,9 +32,16 @@ static void replied(struct kept *kept)
 /* Runs on the store's thread. */
 static bool may_replace(struct slice found, struct slice claim)
 {
-	return found.size < IDEMPOTENCY_HEAD_BYTES ||
-	       (found.data[0] == CLAIMED &&
-		       memcmp(found.data + STARTED_AT, claim.data + STARTED_AT, HASH_AT - STARTED_AT) != 0);
+	uint64_t writer_ns, own_ns, oldest_ns;
+
+	if (found.size < IDEMPOTENCY_HEAD_BYTES)
+		return true;
+	memcpy(&writer_ns, found.data + STARTED_AT, sizeof(writer_ns));
+	memcpy(&own_ns, claim.data + STARTED_AT, sizeof(own_ns));
+	memcpy(&oldest_ns, claim.data + IDEMPOTENCY_HEAD_BYTES, sizeof(oldest_ns));
+	if (oldest_ns && oldest_ns <= writer_ns && writer_ns < own_ns)
+		return false;
+	return found.data[0] == CLAIMED && writer_ns != own_ns;
 }
 
 /* A form's boundary is drawn anew each time that the same form is sent. */
@@ -74,6 +81,8 @@ static enum kept_progress refuse(struct api_error *refusal, unsigned status, str
 enum kept_progress idempotency_claim(
 	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal)
 {
+	uint64_t oldest_ns = store_oldest_start_ns(idempotency->kept.scope.store);
+
 	if (key.size == 0 || key.size > KEY_BYTES_MAX)
 		return refuse(
 			refusal, 400, SLICE("invalid_value"), SLICE("An Idempotency-Key has 1 to 255 characters."));
@@ -81,8 +90,9 @@ enum kept_progress idempotency_claim(
 		return kept_refuse(refusal, api_error_no_memory());
 	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
 	idempotency->done = done;
-	kept_claim(
-		&idempotency->kept, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES), TTL_S, may_replace, replied);
+	memcpy(idempotency->head + IDEMPOTENCY_HEAD_BYTES, &oldest_ns, sizeof(oldest_ns));
+	kept_claim(&idempotency->kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
+		replied);
 	return KEPT_WAITING;
 }
 

@@ -5,7 +5,8 @@
  *
  *   row: state (1), when the process that wrote it began (8), SHA-256 of path and body (32), the answer's body
  *
- * A claim that another process left behind is nobody's: its request died with it.
+ * A claim that another process left behind is nobody's, unless that process is retired and may still run. To tell
+ * which, a claim has in place of the body when the oldest retired process began (8).
  */
 #ifndef ROUTE_KEPT_IDEMPOTENCY_H
 #define ROUTE_KEPT_IDEMPOTENCY_H
@@ -21,7 +22,7 @@ struct idempotency { /* zeroed but for kept.scope */
 	struct recording sent; /* a stream that is cut here is not kept, and its key is free again */
 	struct slice row;      /* with the answer; NULL data: none is to be kept */
 	kept_done *done;
-	char head[IDEMPOTENCY_HEAD_BYTES];
+	char head[IDEMPOTENCY_HEAD_BYTES + 8];
 	bool claimed; /* the row is this request's claim */
 	bool closed;
 };

@@ -18,16 +18,22 @@ static bool hosts_any(const struct settings *settings)
 }
 
 /* What the ledger and the receipts say; NULL when memory is out. Without the store's word there is nothing to spend. */
-static struct balance_meter *make_balance(const struct store *store, const char *workspace)
+static struct balance_meter *make_balance(
+	struct limit_book *book, const struct store *store, const char *workspace, uint64_t hash)
 {
-	struct balance_meter *meter = calloc(1, sizeof(*meter));
+	enum account_state found;
+	struct balance_meter *meter = limit_accounts_take(&book->accounts, ACCOUNT_BALANCE, hash, &found);
 	struct slice name = slice_of_string(workspace);
 	struct ledger_state state;
+	int64_t missing_nusd;
 
 	if (!meter || !store || ledger_state(store, name, &state) < 0)
 		return meter;
 	balance_credit(meter, state.number, state.credit_nusd);
-	meter->used_nusd = store_total_nusd(store, COUNTER_HOSTED, name, SLICE(""));
+	meter->reloading = false; /* a retired process cannot credit what it asked for */
+	missing_nusd = store_total_nusd(store, COUNTER_HOSTED, name, SLICE("")) - meter->used_nusd;
+	if (found != ACCOUNT_CURRENT && missing_nusd > 0)
+		meter->used_nusd += missing_nusd;
 	return meter;
 }
 
@@ -37,7 +43,7 @@ static bool bind_balance(
 	struct limit_entry *entry = limit_entry_of(book, store, LIMIT_PLAN, workspace, "");
 
 	if (entry && !entry->balance)
-		entry->balance = make_balance(store, workspace);
+		entry->balance = make_balance(book, store, workspace, entry->hash);
 	if (!entry || !entry->balance)
 		return false;
 	balance->workspace = workspace;
@@ -51,11 +57,12 @@ struct allowance_meter *limit_book_allowance(
 {
 	struct limit_entry *entry = limit_entry_of(book, NULL, LIMIT_PLACES, workspace, model);
 	uint32_t day = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS);
+	enum account_state found;
 
 	if (!entry || entry->allowance)
 		return entry ? entry->allowance : NULL;
-	entry->allowance = calloc(1, sizeof(*entry->allowance));
-	if (entry->allowance && store)
+	entry->allowance = limit_accounts_take(&book->accounts, ACCOUNT_ALLOWANCE, entry->hash, &found);
+	if (entry->allowance && store && found != ACCOUNT_CURRENT)
 		allowance_bring_back(entry->allowance, day,
 			store_free_tokens(store, slice_of_string(workspace), slice_of_string(model),
 				budget_first_day(BUDGET_MONTHLY, day), day));

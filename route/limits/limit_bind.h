@@ -2,6 +2,7 @@
 #ifndef ROUTE_LIMIT_BIND_H
 #define ROUTE_LIMIT_BIND_H
 
+#include "route/limits/limit_accounts.h"
 #include "route/limits/limit_book.h"
 
 enum { NAME_BYTES_MAX = 512, LIMIT_USER_SLOTS = 1 << 17 };
@@ -19,6 +20,7 @@ struct limit_entry {
 };
 
 struct limit_book {
+	struct limit_accounts accounts;
 	unsigned shard_count;
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */

@@ -78,27 +78,37 @@ static int64_t spend_nusd(
 	return 0;
 }
 
-/* What calls had reserved that an earlier process did not bring to an end. */
-static void bring_back_lost(
-	const struct limit_binding *b, enum budget_place place, struct budget_meter *meter, uint64_t name, uint32_t day)
+/* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
+static int64_t bring_back_lost(
+	struct budget_meter *meter, enum account_state found, struct reservation *kept, uint32_t day)
 {
-	struct reservation *kept = b->store ? store_reservation(b->store, name, day) : NULL;
+	uint32_t month = budget_period(BUDGET_MONTHLY, day);
 
-	if (kept)
-		atomic_fetch_add_explicit(
-			&b->book->lost_nusd[place], budget_keep(meter, kept, day), memory_order_relaxed);
+	if (found == ACCOUNT_NEW)
+		return budget_keep(meter, kept, day);
+	meter->kept = kept;
+	return kept->lost[BUDGET_MONTHLY].period == month ? kept->lost[BUDGET_MONTHLY].nusd : 0;
 }
 
 static struct budget_meter *make_budget(
 	const struct limit_binding *b, enum budget_place place, const char *id, uint64_t name)
 {
-	struct budget_meter *meter = calloc(1, sizeof(*meter));
+	enum account_state found;
+	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, name, &found);
+	struct budget_meter *meter = accounts ? calloc(1, sizeof(*meter)) : NULL;
 	uint32_t day = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS);
+	struct reservation *kept;
 
-	for (enum budget_window window = 0; meter && b->store && window < BUDGET_WINDOWS; window++)
+	if (!meter)
+		return NULL;
+	meter->accounts = accounts;
+	if (!b->store)
+		return meter;
+	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, day, spend_nusd(b, place, id, budget_first_day(window, day), day));
-	if (meter)
-		bring_back_lost(b, place, meter, name, day);
+	kept = store_reservation(b->store, name, day);
+	if (kept)
+		b->book->lost_nusd[place] += bring_back_lost(meter, found, kept, day);
 	return meter;
 }
 

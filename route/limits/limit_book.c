@@ -31,7 +31,13 @@ void limit_book_close(struct limit_book *book)
 {
 	free_addresses(book);
 	trie_fini(&book->entries);
+	limit_accounts_fini(&book->accounts);
 	free(book);
+}
+
+struct limit_accounts *limit_book_accounts(struct limit_book *book)
+{
+	return &book->accounts;
 }
 
 int64_t limit_book_reserved_nusd(const struct limit_book *book)
@@ -93,8 +99,6 @@ static void free_entry(void *value)
 
 	free(entry->debtors);
 	free(entry->budget);
-	free(entry->balance);
-	free(entry->allowance);
 	free(entry);
 }
 

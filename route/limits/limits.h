@@ -62,6 +62,8 @@ struct limit_balance {
 struct limit_book *limit_book_open(unsigned shard_count); /* NULL when memory is out */
 void limit_book_close(struct limit_book *book);           /* after the last shard */
 
+struct limit_accounts *limit_book_accounts(struct limit_book *book);
+
 /* Over all meters, and what is reserved of allowances; when no shard runs any more. */
 uint64_t limit_book_in_flight(const struct limit_book *book);
 int64_t limit_book_reserved_nusd(const struct limit_book *book);

@@ -42,7 +42,11 @@ void allowance_settle(const struct allowance *allowance, uint32_t day, uint64_t 
 
 void allowance_bring_back(struct allowance_meter *meter, uint32_t day, uint64_t used_tokens)
 {
-	meter->accounts[account_of(meter, day)].used_tokens = used_tokens;
+	unsigned i = account_of(meter, day);
+	uint64_t counted = meter->accounts[i].used_tokens;
+
+	if (used_tokens > counted)
+		meter->accounts[i].used_tokens += used_tokens - counted;
 }
 
 uint64_t allowance_reserved(const struct allowance_meter *meter)

@@ -13,7 +13,7 @@
 struct allowance_meter { /* zeroed: nothing was used */
 	struct {
 		uint32_t month;
-		uint64_t used_tokens, reserved_tokens;
+		_Atomic uint64_t used_tokens, reserved_tokens; /* retired processes share them */
 	} accounts[2];
 };
 
@@ -28,7 +28,7 @@ uint64_t allowance_left(const struct allowance *allowance, uint32_t day);
 void allowance_reserve(const struct allowance *allowance, uint32_t day, uint64_t tokens);
 void allowance_settle(const struct allowance *allowance, uint32_t day, uint64_t reserved_tokens, uint64_t used_tokens);
 
-/* What was used in the month of `day` before the start. */
+/* At least so much was used in the month of `day` before the start. */
 void allowance_bring_back(struct allowance_meter *meter, uint32_t day, uint64_t used_tokens);
 
 /* In both months; 0 when nothing is under way. */

@@ -73,21 +73,45 @@ uint32_t budget_first_day(enum budget_window window, uint32_t day)
 	return before < day ? day - before : 0;
 }
 
+/* Another process may begin the same period at once, and book in it. So the winner subtracts what it saw before. */
+static __attribute__((cold, noinline)) void begin_period(struct budget_account *account, uint32_t period)
+{
+	uint32_t before = account->period;
+	int64_t used_nusd = account->used_nusd, reserved_nusd = account->reserved_nusd;
+
+	if (before >= period || !atomic_compare_exchange_strong(&account->period, &before, period))
+		return;
+	account->used_nusd -= used_nusd;
+	account->reserved_nusd -= reserved_nusd;
+	account->lost_nusd = 0;
+	account->told = 0;
+}
+
+/* Saturates, as add_nusd() does. */
+static void add_to(_Atomic int64_t *sum_nusd, int64_t nusd)
+{
+	int64_t after_nusd;
+
+	if (__builtin_add_overflow(atomic_fetch_add(sum_nusd, nusd), nusd, &after_nusd))
+		atomic_store(sum_nusd, INT64_MAX);
+}
+
 /* That of the day's window; it begins at nothing. A clock that was set back by more than a window does not open an old
  * one again. */
 static struct budget_account *account_of(struct budget_meter *meter, enum budget_window window, uint32_t day)
 {
 	uint32_t period = budget_period(window, day);
-	struct budget_account *account = &meter->accounts[window][period & 1];
+	struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 	if (account->period < period)
-		*account = (struct budget_account){.period = period};
+		begin_period(account, period);
 	return account;
 }
 
 static int64_t left_in(const struct budget_account *account, int64_t limit_nusd)
 {
-	int64_t taken = add_nusd(add_nusd(account->used_nusd, account->lost_nusd), account->reserved_nusd);
+	int64_t reserved_nusd = account->reserved_nusd; /* first: see book() */
+	int64_t taken = add_nusd(add_nusd(account->used_nusd, account->lost_nusd), reserved_nusd);
 
 	return taken < limit_nusd ? limit_nusd - taken : 0;
 }
@@ -95,18 +119,19 @@ static int64_t left_in(const struct budget_account *account, int64_t limit_nusd)
 /* The amount first: who sees the month sees its amount, or a later one. */
 static void publish_month(struct budget_meter *meter)
 {
-	const struct budget_account *months = meter->accounts[BUDGET_MONTHLY];
+	const struct budget_account *months = meter->accounts->of[BUDGET_MONTHLY];
 	const struct budget_account *latest = &months[months[1].period > months[0].period];
 
-	atomic_store_explicit(&meter->month_used_nusd, latest->used_nusd, memory_order_relaxed);
-	atomic_store_explicit(&meter->month, latest->period, memory_order_release);
+	atomic_store_explicit(&meter->accounts->month_used_nusd, latest->used_nusd, memory_order_relaxed);
+	atomic_store_explicit(&meter->accounts->month, latest->period, memory_order_release);
 }
 
 /* ---- a balance, which is an account of its own ---- */
 
 static int64_t left_of(const struct balance_meter *balance)
 {
-	int64_t taken = add_nusd(balance->used_nusd, balance->reserved_nusd);
+	int64_t reserved_nusd = balance->reserved_nusd; /* first: see book() */
+	int64_t taken = add_nusd(balance->used_nusd, reserved_nusd);
 
 	return taken < balance->credit_nusd ? balance->credit_nusd - taken : 0;
 }
@@ -182,7 +207,8 @@ int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t 
 static void keep(const struct budget_meter *meter, uint32_t day)
 {
 	struct reservation *kept = meter->kept;
-	const struct budget_account *account = &meter->accounts[BUDGET_DAILY][day & 1];
+	const struct budget_account *account = &meter->accounts->of[BUDGET_DAILY][day & 1];
+	int64_t nusd;
 
 	if (!kept || account->period != day)
 		return;
@@ -190,7 +216,10 @@ static void keep(const struct budget_meter *meter, uint32_t day)
 		atomic_store_explicit(&kept->under_way[day & 1].nusd, 0, memory_order_relaxed);
 		atomic_store_explicit(&kept->under_way[day & 1].day, day, memory_order_relaxed);
 	}
-	atomic_store_explicit(&kept->under_way[day & 1].nusd, account->reserved_nusd, memory_order_relaxed);
+	do { /* again if another process has booked meanwhile, whose newer sum this may have overwritten */
+		nusd = account->reserved_nusd;
+		atomic_store(&kept->under_way[day & 1].nusd, nusd);
+	} while (nusd != account->reserved_nusd);
 }
 
 static void lose(struct reservation *kept, enum budget_window window, uint32_t period, int64_t nusd)
@@ -218,29 +247,31 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 		if (kept->lost[window].period == budget_period(window, day))
 			account_of(meter, window, day)->lost_nusd = kept->lost[window].nusd;
 	meter->kept = kept;
-	return meter->accounts[BUDGET_MONTHLY][budget_period(BUDGET_MONTHLY, day) & 1].lost_nusd;
+	return meter->accounts->of[BUDGET_MONTHLY][budget_period(BUDGET_MONTHLY, day) & 1].lost_nusd;
 }
 
 void budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd)
 {
 	for (unsigned i = 0; i < count; i++) {
 		if (scopes[i].balance)
-			scopes[i].balance->reserved_nusd = add_nusd(scopes[i].balance->reserved_nusd, nusd);
+			add_to(&scopes[i].balance->reserved_nusd, nusd);
 		for (enum budget_window window = 0; !scopes[i].balance && window < BUDGET_WINDOWS; window++) {
 			struct budget_account *account = account_of(scopes[i].meter, window, day);
 
-			account->reserved_nusd = add_nusd(account->reserved_nusd, nusd);
+			add_to(&account->reserved_nusd, nusd);
 		}
 		if (!scopes[i].balance)
 			keep(scopes[i].meter, day);
 	}
 }
 
-/* Never below nothing: what a clock that was set back took elsewhere. */
-static void book(int64_t *reserved_nusd, int64_t *used_nusd, int64_t reserved, int64_t used)
+/* Another process never sees the amount in neither sum. Never below nothing: what a clock that was set back took. */
+static void book(_Atomic int64_t *reserved_nusd, _Atomic int64_t *used_nusd, int64_t reserved, int64_t used)
 {
-	*reserved_nusd -= reserved < *reserved_nusd ? reserved : *reserved_nusd;
-	*used_nusd = add_nusd(*used_nusd, used);
+	int64_t held = *reserved_nusd;
+
+	add_to(used_nusd, used);
+	*reserved_nusd -= reserved < held ? reserved : held;
 }
 
 void budget_settle(
@@ -284,7 +315,11 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
 
 void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd)
 {
-	account_of(meter, window, day)->used_nusd = used_nusd;
+	struct budget_account *account = account_of(meter, window, day);
+	int64_t missing_nusd = used_nusd - account->used_nusd;
+
+	if (missing_nusd > 0)
+		add_to(&account->used_nusd, missing_nusd);
 	publish_month(meter);
 }
 
@@ -292,9 +327,9 @@ static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 {
 	int64_t limit = scope->limits_nusd[BUDGET_MONTHLY], used;
 
-	if (atomic_load_explicit(&scope->meter->month, memory_order_acquire) != month)
+	if (atomic_load_explicit(&scope->meter->accounts->month, memory_order_acquire) != month)
 		return 0; /* nothing was spent in it so far */
-	used = atomic_load_explicit(&scope->meter->month_used_nusd, memory_order_relaxed);
+	used = atomic_load_explicit(&scope->meter->accounts->month_used_nusd, memory_order_relaxed);
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;
 }
 
@@ -316,7 +351,7 @@ int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, 
 
 int64_t budget_meter_reserved(const struct budget_meter *meter)
 {
-	const struct budget_account *daily = meter->accounts[BUDGET_DAILY];
+	const struct budget_account *daily = meter->accounts->of[BUDGET_DAILY];
 
 	return add_nusd(daily[0].reserved_nusd, daily[1].reserved_nusd);
 }

@@ -1,8 +1,8 @@
 /*
  * Budgets: what a key, a team and a workspace may spend in a UTC day, week (from Monday) and month. Before a call its
  * worst case is reserved in all accounts at once, or in none; afterwards what it came to takes the reservation's place,
- * so that calls that run at the same time never overspend together. Pure; one shard, the scope's owner, is the only one
- * that touches its accounts.
+ * so that calls that run at the same time never overspend together. Pure; of a process only one shard, the scope's
+ * owner, touches its accounts. Amounts are atomic because retired processes share them (route/limits/limit_accounts.h).
  *
  * A request belongs to the day in which it was received, as its receipt does, so that what was spent is the sum of the
  * receipts of a window, whenever it is asked.
@@ -31,27 +31,31 @@ enum budget_window { BUDGET_DAILY, BUDGET_WEEKLY, BUDGET_MONTHLY, BUDGET_WINDOWS
 #define BUDGET_REQUEST_MAX_NUSD (INT64_C(10000) * 1000000000)
 
 struct budget_account {
-	uint32_t period; /* number of the day, week or month */
-	uint8_t told;    /* enum budget_mark: reached before */
-	int64_t used_nusd, reserved_nusd;
+	_Atomic uint32_t period; /* number of the day, week or month */
+	uint8_t told;            /* enum budget_mark: reached before */
+	_Atomic int64_t used_nusd, reserved_nusd;
 	int64_t lost_nusd; /* reserved when a process died: perhaps spent, and in no receipt */
 };
 
 enum budget_mark { BUDGET_NEAR = 1, BUDGET_FULL = 2 };
 
 /* Two of each window: around midnight requests of both days are under way. */
-struct budget_meter { /* zeroed: nothing was spent */
-	struct budget_account accounts[BUDGET_WINDOWS][2];
-	struct reservation *kept; /* what is reserved, where a death does not lose it; NULL: nowhere */
+struct budget_accounts { /* zeroed: nothing was spent */
+	struct budget_account of[BUDGET_WINDOWS][2];
 	/* What the latest month's account says, for all shards to read. */
 	_Atomic uint32_t month;
 	_Atomic int64_t month_used_nusd;
 };
 
+struct budget_meter {
+	struct budget_accounts *accounts;
+	struct reservation *kept; /* what is reserved, where a death does not lose it; NULL: nowhere */
+};
+
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */
 struct balance_meter {
 	uint64_t number; /* of the ledger's transaction up to which credit_nusd is the sum */
-	int64_t credit_nusd, used_nusd, reserved_nusd;
+	_Atomic int64_t credit_nusd, used_nusd, reserved_nusd;
 	bool reloading; /* more was asked for; and after that was refused, not before: */
 	uint64_t reload_after_ns;
 };
@@ -108,7 +112,7 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
  */
 int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t day);
 
-/* What was spent before the start, in the window of `day`. */
+/* At least so much was spent before the start, in the window of `day`. */
 void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd);
 
 /*

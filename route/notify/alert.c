@@ -125,6 +125,6 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 		return;
 	for (unsigned i = 0; i < subject->budget_count; i++)
 		alert_budget(own, subject, &subject->budgets[i], day, refusal);
-	if (subject->has_balance)
+	if (subject->has_balance && !own->retired)
 		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance);
 }

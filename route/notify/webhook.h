@@ -25,6 +25,7 @@ struct webhook_shard {
 	struct letter give_up;     /* to the courier's thread, once, while closing */
 	bool giving_up;
 	unsigned storing; /* messages to the store that follow from one */
+	bool retired;     /* the ledger is another process's */
 	bool closed;
 };
 

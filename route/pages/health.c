@@ -10,7 +10,7 @@ static void page_readyz(struct request *request)
 {
 	struct services *services = request->worker->services;
 
-	if (atomic_load_explicit(&services->draining, memory_order_relaxed))
+	if (atomic_load_explicit(&services->drain_announced, memory_order_relaxed))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"draining\"}\n"));
 	else if (atomic_load(&services->shards_starting))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"starting\"}\n"));

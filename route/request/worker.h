@@ -25,7 +25,7 @@ struct services {
 	struct slice node; /* this node's name in receipts */
 	uint64_t started_wall_ns;
 	unsigned shard_count;
-	atomic_bool draining;
+	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_uint shards_starting;
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
 };

@@ -41,7 +41,7 @@ struct machine {
 	struct kv *kv;
 	struct commit *commit;
 	struct retention *retention;
-	struct journal *journals[SHARDS_MAX];
+	struct journals journals;
 	unsigned journal_count;
 	uint64_t replayed;
 };
@@ -70,12 +70,15 @@ static void start_process(struct machine *machine)
 		rc = kv_open(&machine->kv, db, false, why, sizeof(why));
 	if (rc == 0)
 		rc = commit_open(&machine->commit, machine->kv, "node-1", why, sizeof(why));
+	struct recovery recovery = {.commit = machine->commit,
+		.kv = machine->kv,
+		.count = machine->journal_count,
+		.journal_bytes = journal_bytes};
+
+	machine->journals.data_dir = dir;
 	if (rc == 0)
-		rc = recovery_replay(machine->commit, machine->kv, dir, machine->journal_count, &machine->replayed, why,
-			sizeof(why));
-	if (rc == 0)
-		rc = recovery_open_journals(machine->commit, dir, false, machine->journals, machine->journal_count,
-			journal_bytes, why, sizeof(why));
+		rc = journals_open(&machine->journals, &recovery, why, sizeof(why));
+	machine->replayed = recovery.replayed;
 	if (rc == 0)
 		rc = retention_open(&machine->retention, machine->kv, machine->commit);
 	if (rc < 0)
@@ -85,8 +88,7 @@ static void start_process(struct machine *machine)
 /* Also of a process that has died, whose memory is freed by it. */
 static void close_process(struct machine *machine)
 {
-	for (unsigned i = 0; i < machine->journal_count; i++)
-		journal_close(machine->journals[i]);
+	journals_close(&machine->journals);
 	retention_close(machine->retention);
 	commit_close(machine->commit);
 	kv_close(machine->kv);
@@ -104,7 +106,7 @@ static void commit_all(struct machine *machine, bool sync)
 	bool wrote = false;
 	int rc;
 
-	while ((rc = commit_group(machine->commit, machine->journals, machine->journal_count, 0, sync)) > 0)
+	while ((rc = commit_group(machine->commit, machine->journals.all, machine->journal_count, 0, sync)) > 0)
 		wrote = true;
 	assert_int_equal(rc, 0);
 	for (uint64_t n = 0; wrote && sync && !sim_disk_stopped(machine->disk) && n < machine->next; n++)
@@ -113,7 +115,7 @@ static void commit_all(struct machine *machine, bool sync)
 
 static void append(struct machine *machine)
 {
-	struct journal *journal = machine->journals[rand_below(&machine->rand, machine->journal_count)];
+	struct journal *journal = machine->journals.all[rand_below(&machine->rand, machine->journal_count)];
 	struct receipt receipt;
 	char *room;
 	int size;
@@ -134,7 +136,7 @@ static bool meet_full_disk(struct machine *machine)
 {
 	append(machine);
 	sim_disk_fill(machine->disk, true);
-	assert_int_equal(commit_group(machine->commit, machine->journals, machine->journal_count, 0, true), -EIO);
+	assert_int_equal(commit_group(machine->commit, machine->journals.all, machine->journal_count, 0, true), -EIO);
 	append(machine);
 	if (rand_below(&machine->rand, 3) == 0)
 		return false;
@@ -331,7 +333,7 @@ static void writes_all_that_waits(void **state)
 	append(machine);
 	sim_disk_fill(machine->disk, false);
 	assert_int_equal(kv_reopen(machine->kv), 0);
-	assert_int_equal(commit_group(machine->commit, machine->journals, machine->journal_count, 0, true), 2);
+	assert_int_equal(commit_group(machine->commit, machine->journals.all, machine->journal_count, 0, true), 2);
 	assert_int_equal(commit_write_counters(machine->commit, true), 0);
 	close_process(machine);
 	free_machine(machine);

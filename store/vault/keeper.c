@@ -92,17 +92,25 @@ static void on_reply(struct letter *message)
 	asked->done(asked);
 }
 
-static void on_message(struct letter *message)
+void keeper_perform(struct keeper *keeper, struct store_sealed *asked)
 {
-	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
-	struct keeper *keeper = &asked->store->keeper;
-
 	asked->result = perform(keeper, asked);
 	if (asked->result == -EIO && recover(keeper))
 		asked->result = perform(keeper, asked);
 	if (asked->result == -EIO || asked->result == -ENOSPC)
 		plan_sweep(keeper, SWEEP_NS);
 	publish_counts(keeper);
+}
+
+static void on_message(struct letter *message)
+{
+	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
+	struct keeper *keeper = &asked->store->keeper;
+
+	if (keeper->forward)
+		asked->result = keeper->forward(keeper->forward_context, asked);
+	else
+		keeper_perform(keeper, asked);
 	message->open = on_reply;
 	shard_post(asked->shard, message, &keeper->shard);
 }

@@ -12,6 +12,8 @@ struct keeper {
 	struct log_writer *log; /* NULL: no log */
 	struct timer sweep;
 	uint64_t recover_after_ns;
+	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
+	void *forward_context;
 	atomic_bool takes_rows; /* for any thread, as these: */
 	metric rows, bytes, expired, evicted;
 };
@@ -20,5 +22,8 @@ struct keeper {
 int keeper_open(struct keeper *keeper, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes);
 void keeper_close(struct keeper *keeper);
+
+/* In its thread; sets asked->result. */
+void keeper_perform(struct keeper *keeper, struct store_sealed *asked);
 
 #endif

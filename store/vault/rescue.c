@@ -269,6 +269,11 @@ struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
 	return vault;
 }
 
+void vault_suspend(struct vault *vault)
+{
+	close_database(vault);
+}
+
 void vault_close(struct vault *vault)
 {
 	close_database(vault);

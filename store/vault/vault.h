@@ -59,6 +59,7 @@ struct vault_options {
 /* NULL: memory is out. A vault whose database does not open warns, and gives -EIO until it has recovered. */
 struct vault *vault_open(const struct vault_options *options, uint64_t now_s);
 void vault_close(struct vault *vault);
+void vault_suspend(struct vault *vault); /* closes its files until vault_recover() */
 
 /* Opens the database again. A damaged one is set aside, and what can be read of it is copied into a new one. */
 int vault_recover(struct vault *vault, uint64_t now_s);

@@ -4,6 +4,7 @@
 
 #include "tools/cli/command.h"
 
+extern const struct command command_backup;
 extern const struct command command_catalog;
 extern const struct command command_check;
 extern const struct command command_completion;
@@ -13,9 +14,11 @@ extern const struct command command_help;
 extern const struct command command_keys;
 extern const struct command command_manpage;
 extern const struct command command_receipts;
+extern const struct command command_restore;
 extern const struct command command_run;
 extern const struct command command_spend;
 extern const struct command command_status;
+extern const struct command command_upgrade;
 extern const struct command command_version;
 
 /* In the order of the help; NULL ends it. */

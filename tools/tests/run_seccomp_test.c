@@ -53,7 +53,7 @@ static void try_denied(void)
 {
 	DENIED(execl("/bin/false", "false", (char *)NULL));
 	DENIED(syscall(SYS_mmap, NULL, 4096, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
-	DENIED(syscall(SYS_socket, AF_UNIX, SOCK_STREAM, 0));
+	DENIED(syscall(SYS_socket, AF_NETLINK, SOCK_DGRAM, 0));
 	DENIED(syscall(SYS_io_uring_setup, 0, NULL));
 	DENIED(syscall(SYS_kill, getpid(), 0));
 	if (!CONFIG(SANITIZE))

@@ -64,6 +64,14 @@ int stream_accepted_secure(struct stream *s, struct shard *shard, int socket, co
 	return 0;
 }
 
+/* Relays are tested on real sockets. */
+int stream_connect(struct stream *s, struct shard *shard, const struct sockaddr *address, socklen_t address_bytes,
+	const struct stream_handler *handler)
+{
+	(void)s, (void)shard, (void)address, (void)address_bytes, (void)handler;
+	abort();
+}
+
 struct slice stream_tls_identity(const struct stream *stream)
 {
 	(void)stream;

@@ -272,6 +272,12 @@ void storage_syncs(int error)
 	ticket->done(ticket, error);
 }
 
+uint64_t store_oldest_start_ns(const struct store *store)
+{
+	(void)store;
+	return 0;
+}
+
 bool store_keeps_content(const struct store *store)
 {
 	return store_writable(store);

@@ -15,6 +15,7 @@ enum { DAY = 20000, ROUNDS = 2000, CALLS_MAX = 40, TOKENS = 100 };
 
 struct side {
 	struct limit_meter meter;
+	struct budget_accounts accounts;
 	struct budget_meter budget;
 	struct limit_scope scope;
 	struct budget_scope money;
@@ -26,6 +27,7 @@ static void side_init(struct side *side)
 		.money = {.limits_nusd = {1000000000, -1, -1}, .place = BUDGET_KEY}};
 	limit_meter_init(&side->meter);
 	side->scope.meter = &side->meter;
+	side->budget.accounts = &side->accounts;
 	side->money.meter = &side->budget;
 }
 
@@ -52,7 +54,7 @@ static void expect_same(struct side *a, struct side *b)
 {
 	assert_int_equal(a->meter.tpm.window.used, b->meter.tpm.window.used);
 	assert_memory_equal(a->meter.tpm.window.slots, b->meter.tpm.window.slots, sizeof(a->meter.tpm.window.slots));
-	assert_int_equal(a->budget.accounts[BUDGET_DAILY][0].used_nusd, b->budget.accounts[BUDGET_DAILY][0].used_nusd);
+	assert_int_equal(a->accounts.of[BUDGET_DAILY][0].used_nusd, b->accounts.of[BUDGET_DAILY][0].used_nusd);
 	assert_int_equal(budget_meter_reserved(&a->budget), budget_meter_reserved(&b->budget));
 }
 

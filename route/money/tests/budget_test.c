@@ -11,6 +11,8 @@
 
 enum { DAY = 20454 /* 2026-01-01, a Thursday */, CALLS = 64, SEEDS = 50 };
 
+#define EMPTY_METER ((struct budget_meter){.accounts = &(struct budget_accounts){.month = 0}})
+
 static void test_windows(void **state)
 {
 	static const struct {
@@ -54,7 +56,7 @@ static struct budget_scope scope_of(struct budget_meter *meter, int64_t daily, i
 /* The tightest of those that limit a month; what is reserved is not spent, and a new month begins at nothing. */
 static void test_month_percent(void **state)
 {
-	struct budget_meter key = {0}, workspace = {0};
+	struct budget_meter key = EMPTY_METER, workspace = EMPTY_METER;
 	struct budget_scope scopes[] = {scope_of(&key, 100, -1, 400), scope_of(&workspace, -1, -1, 1000)};
 	struct budget_scope daily = scope_of(&key, 100, -1, -1), none = scope_of(&workspace, -1, -1, 0);
 
@@ -79,7 +81,7 @@ static void test_month_percent(void **state)
 
 static void test_fits(void **state)
 {
-	struct budget_meter key = {0}, workspace = {0};
+	struct budget_meter key = EMPTY_METER, workspace = EMPTY_METER;
 	struct budget_scope scopes[] = {scope_of(&key, 100, -1, -1), scope_of(&workspace, -1, -1, 150)};
 	struct budget_refusal refusal;
 
@@ -111,7 +113,7 @@ static void test_fits(void **state)
 /* What is spent beyond a reservation is booked, and blocks; so does nothing at all once a budget is overdrawn. */
 static void test_overrun(void **state)
 {
-	struct budget_meter meter = {0};
+	struct budget_meter meter = EMPTY_METER;
 	struct budget_scope scope = scope_of(&meter, 100, -1, -1);
 	struct budget_refusal refusal;
 
@@ -128,7 +130,7 @@ static void test_overrun(void **state)
 /* What is free costs nothing, also where there is nothing; where nothing is allowed all else is refused. */
 static void test_nothing(void **state)
 {
-	struct budget_meter meter = {0};
+	struct budget_meter meter = EMPTY_METER;
 	struct budget_scope none = scope_of(&meter, 0, -1, -1), unlimited = scope_of(&meter, -1, -1, -1);
 	struct budget_refusal refusal;
 
@@ -141,7 +143,7 @@ static void test_nothing(void **state)
 
 static void test_bring_back(void **state)
 {
-	struct budget_meter meter = {0};
+	struct budget_meter meter = EMPTY_METER;
 	struct budget_scope scope = scope_of(&meter, 100, -1, 1000);
 
 	(void)state;
@@ -160,7 +162,7 @@ static void test_bring_back(void **state)
 static void test_lost(void **state)
 {
 	struct reservation kept = {.name = 1};
-	struct budget_meter first = {0}, second = {0}, third = {0}, fourth = {0};
+	struct budget_meter first = EMPTY_METER, second = EMPTY_METER, third = EMPTY_METER, fourth = EMPTY_METER;
 	struct budget_scope scope = scope_of(&first, 100, -1, 300);
 	struct budget_refusal refusal;
 
@@ -216,7 +218,7 @@ static void test_never_over(void **state)
 {
 	(void)state;
 	for (unsigned seed = 1; seed <= SEEDS; seed++) {
-		struct budget_meter meter = {0};
+		struct budget_meter meter = EMPTY_METER;
 		struct budget_scope scope = scope_of(&meter, 1000, 3000, 5000);
 		struct {
 			uint32_t day;
@@ -254,7 +256,7 @@ static void test_never_over(void **state)
 			if (calls[i].nusd)
 				budget_settle(&scope, 1, calls[i].day, calls[i].nusd, 0);
 		assert_true(budget_meter_reserved(&meter) == 0);
-		assert_true(meter.accounts[BUDGET_MONTHLY][672 & 1].used_nusd == spent[2]);
+		assert_true(meter.accounts->of[BUDGET_MONTHLY][672 & 1].used_nusd == spent[2]);
 	}
 }
 

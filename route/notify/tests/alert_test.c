@@ -39,7 +39,8 @@ static void test_pauses(void **state)
 
 static void test_marks(void **state)
 {
-	struct budget_meter meter = {0};
+	struct budget_accounts accounts = {0};
+	struct budget_meter meter = {.accounts = &accounts};
 	const struct budget_scope scope = {.meter = &meter, .limits_nusd = {1000, -1, 5000}, .place = BUDGET_KEY};
 	const struct budget_account *account;
 	static const struct {

@@ -1,0 +1,21 @@
+/* Blocking ways into a running shard, for the control thread's rare work. The simulation has no use for them. */
+#ifndef CORE_SHARD_PAUSE_H
+#define CORE_SHARD_PAUSE_H
+
+#include "core/shard.h"
+
+#include <semaphore.h>
+
+/* Returns when `function` has run in the shard's thread. */
+void shard_call(struct shard *shard, void (*function)(void *context), void *context);
+
+struct shard_pause {
+	struct letter message;
+	sem_t reached, resumed;
+};
+
+/* Between these two the shard's thread stands still, and its data but for the ring belongs to the caller. */
+void shard_pause(struct shard *shard, struct shard_pause *pause);
+void shard_resume(struct shard_pause *pause);
+
+#endif

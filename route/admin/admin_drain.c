@@ -1,0 +1,45 @@
+/* POST /admin/drain: what SIGTERM does. The control thread sees services->drain_announced, and does the rest. */
+#include "route/admin/admin.h"
+#include "route/request/authenticate.h"
+
+struct drain {
+	struct request *request; /* held */
+	struct tenancy_ask audit;
+};
+
+/* A gateway whose store takes no audit record can be drained too. */
+static void on_audited(struct tenancy_ask *audit)
+{
+	struct request *request = container_of(audit, struct drain, audit)->request;
+
+	atomic_store(&request->worker->services->drain_announced, true);
+	if (!request->gone)
+		request_answer(request, 200, MEDIA_JSON,
+			audit->status == 200 ? SLICE("{\"status\":\"draining\",\"audited\":true}\n")
+					     : SLICE("{\"status\":\"draining\",\"audited\":false}\n"));
+	request_release(request);
+}
+
+static void admin_drain(struct request *request)
+{
+	struct services *services = request->worker->services;
+	struct drain *drain = arena_alloc(&request->arena, sizeof(*drain));
+
+	if (!drain) {
+		request_refuse_memory(request);
+		return;
+	}
+	*drain = (struct drain){.request = request,
+		.audit = {.shard = request->worker->shard,
+			.done = on_audited,
+			.verb = TENANCY_NOTE,
+			.note = {.kind = "gateway", .verb = "drain", .object = services->node}}};
+	request_actor(request, &drain->audit.actor);
+	request_hold(request);
+	tenancy_ask_start(services->tenancy, &drain->audit);
+}
+
+const struct route admin_drain_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/drain", ACTION_OPERATE, admin_drain)},
+	{0},
+};

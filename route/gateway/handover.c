@@ -1,0 +1,171 @@
+/* See handover.h. */
+#include "route/gateway/handover.h"
+
+#include "core/clock.h"
+#include "proto/http/http_server_relay.h"
+#include "route/gateway/gateway_shard.h"
+#include "route/limits/limit_accounts.h"
+#include "route/tenancy/tenancy.h"
+#include "store/succession.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <time.h>
+
+#define PAGES_WAIT_NS (2 * NS_PER_S)
+
+struct visit {
+	struct gateway_shard *gs;
+	void (*function)(struct gateway_shard *gs, void *context);
+	void *context;
+};
+
+static void on_visit(void *context)
+{
+	const struct visit *visit = context;
+
+	visit->function(visit->gs, visit->context);
+}
+
+void gateway_each_shard(
+	struct gateway *gateway, void (*function)(struct gateway_shard *gs, void *context), void *context)
+{
+	for (unsigned i = 0; i < gateway->services.shard_count; i++) {
+		struct visit visit = {gateway_shard_at(gateway, i), function, context};
+
+		shard_call(visit.gs->shard, on_visit, &visit);
+	}
+}
+
+typedef void server_function(struct http_server *server);
+
+static void on_servers(struct gateway_shard *gs, void *context)
+{
+	server_function **function = context;
+
+	(*function)(gs->server);
+	if (gs->admin_server)
+		(*function)(gs->admin_server);
+}
+
+static void each_server(struct gateway *gateway, server_function *function)
+{
+	gateway_each_shard(gateway, on_servers, (void *)&function);
+}
+
+void gateway_announce_drain(struct gateway *gateway)
+{
+	each_server(gateway, http_server_end_keep_alive);
+	atomic_store(&gateway->services.drain_announced, true);
+}
+
+void handover_accept(struct gateway *gateway)
+{
+	limit_book_accounts(gateway->limits)->inheriting = false;
+	each_server(gateway, http_server_resume);
+}
+
+static void pause_shard(struct gateway_shard *gs, void *context)
+{
+	(void)context;
+	gateway_shard_pause(gs);
+}
+
+static bool is_page(const struct http_request *http)
+{
+	const struct request *request = http->user;
+
+	return request && request->route && !request->route->begin;
+}
+
+static void find_pages(struct gateway_shard *gs, void *found)
+{
+	if (http_server_any_unanswered(gs->server, is_page) ||
+		(gs->admin_server && http_server_any_unanswered(gs->admin_server, is_page)))
+		*(bool *)found = true;
+}
+
+/* Queries and admin changes need the databases, so those under way get a moment to finish. */
+static void wait_for_pages(struct gateway *gateway)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + PAGES_WAIT_NS;
+
+	for (;;) {
+		bool found = false;
+
+		gateway_each_shard(gateway, find_pages, &found);
+		if (!found || clock_monotonic_ns() >= deadline_ns)
+			return;
+		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+	}
+}
+
+static void serve_again(struct handover *handover)
+{
+	shard_resume(&handover->tenancy);
+	handover_accept(handover->gateway);
+}
+
+int handover_release(struct handover *handover, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = handover->gateway;
+	struct limit_accounts *accounts = limit_book_accounts(gateway->limits);
+	int rc;
+
+	if (accounts->overflowed) {
+		snprintf(why, why_bytes, "more than %d budgets were used since the last restart",
+			LIMIT_ACCOUNTS_MAX - 1);
+		return -ENOSPC;
+	}
+	store_flush(gateway->services.store);
+	gateway_each_shard(gateway, pause_shard, NULL);
+	wait_for_pages(gateway);
+	shard_pause(tenancy_thread(gateway->services.tenancy), &handover->tenancy);
+	limit_accounts_hand_over(accounts);
+	rc = store_release(gateway->services.store, why, why_bytes);
+	if (rc < 0)
+		serve_again(handover);
+	return rc;
+}
+
+int handover_reclaim(struct handover *handover, char *why, size_t why_bytes)
+{
+	int rc = store_reclaim(handover->gateway->services.store, why, why_bytes);
+
+	if (rc == 0)
+		serve_again(handover);
+	return rc;
+}
+
+static void retire_webhooks(struct gateway_shard *gs, void *context)
+{
+	(void)context;
+	gs->webhooks.retired = true;
+}
+
+void handover_retire(
+	struct handover *handover, int (*forward)(void *context, struct store_sealed *asked), void *context)
+{
+	struct gateway *gateway = handover->gateway;
+
+	atomic_store(&gateway->retired, true);
+	limit_book_accounts(gateway->limits)->retired = true;
+	store_retire(gateway->services.store, forward, context);
+	shard_resume(&handover->tenancy);
+	each_server(gateway, http_server_retire);
+	gateway_each_shard(gateway, retire_webhooks, NULL);
+}
+
+static void find_clients(struct gateway_shard *gs, void *found)
+{
+	if (!http_server_idle(gs->server) || (gs->admin_server && !http_server_idle(gs->admin_server)))
+		*(bool *)found = true;
+}
+
+bool handover_finished(struct gateway *gateway)
+{
+	bool found = false;
+
+	gateway_each_shard(gateway, find_clients, &found);
+	return !found;
+}

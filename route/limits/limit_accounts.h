@@ -1,0 +1,46 @@
+/*
+ * The memory of budgets, balances and allowances. All processes of a hand-over map one region, and find an account in
+ * it by a hash of its name. So the streams of a retired process reserve and settle in the accounts that its successor
+ * decides by. Only the serving process adds accounts, in the thread that binds limits; none is ever removed.
+ */
+#ifndef ROUTE_LIMIT_ACCOUNTS_H
+#define ROUTE_LIMIT_ACCOUNTS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { LIMIT_ACCOUNTS_MAX = 1 << 20, LIMIT_ACCOUNT_BYTES = 240 };
+
+enum account_kind { ACCOUNT_BUDGET, ACCOUNT_BALANCE, ACCOUNT_ALLOWANCE };
+
+enum account_state {
+	ACCOUNT_NEW,     /* zeroed */
+	ACCOUNT_STALE,   /* its reservations hold, but the store may know of more spend */
+	ACCOUNT_CURRENT, /* the predecessor counted in it until now */
+};
+
+struct limit_accounts {
+	struct account_region *region; /* NULL: every account is this process's own */
+	uint8_t *in_use;               /* a bit for each account of the region */
+	struct own_account *own;
+	atomic_bool inheriting; /* between a hand-over and this process's first call */
+	atomic_bool retired;
+	atomic_bool overflowed; /* an account found no room in the region */
+};
+
+size_t limit_accounts_region_bytes(void); /* zeroed, it is empty; only pages in use take memory */
+
+/* Of zeroed memory, which works without a region too. False: memory is out. */
+bool limit_accounts_share(struct limit_accounts *accounts, void *region, bool inheriting);
+void limit_accounts_fini(struct limit_accounts *accounts);
+
+/* LIMIT_ACCOUNT_BYTES that last until limit_accounts_fini(); once for a name and kind. NULL: memory is out. */
+void *limit_accounts_take(
+	struct limit_accounts *accounts, enum account_kind kind, uint64_t name, enum account_state *state);
+
+/* Tells the successor which accounts are current. */
+void limit_accounts_hand_over(struct limit_accounts *accounts);
+
+#endif

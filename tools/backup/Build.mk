@@ -1,0 +1,1 @@
+tollgate-y += backup.o files.o restore.o verify.o
