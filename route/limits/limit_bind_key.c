@@ -106,7 +106,8 @@ static struct budget_meter *make_budget(
 		return meter;
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, day, spend_nusd(b, place, id, budget_first_day(window, day), day));
-	kept = store_reservation(b->store, name, day);
+	/* There are few slots, and clients must not use them up by naming users. */
+	kept = place == BUDGET_USER ? NULL : store_reservation(b->store, name, day);
 	if (kept)
 		b->book->lost_nusd[place] += bring_back_lost(meter, found, kept, day);
 	return meter;

@@ -7,6 +7,8 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hash.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -188,17 +190,33 @@ struct limit_entry *limit_entry_find(
 	return trie_get(&book->entries, limit_name(memory, place, slice_of_string(workspace), id));
 }
 
+/* Accounts are found by this alone. Clients choose the names of users, and could make XXH3 meet another's. */
+static bool hash_name(enum limit_place place, struct slice name, uint64_t *hash)
+{
+	uint8_t digest[WC_SHA256_DIGEST_SIZE];
+
+	if (place != LIMIT_USER) {
+		*hash = XXH3_64bits(name.data, name.size);
+		return true;
+	}
+	if (wc_Sha256Hash((const uint8_t *)name.data, (word32)name.size, digest) != 0)
+		return false;
+	memcpy(hash, digest, sizeof(*hash));
+	return true;
+}
+
 struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
 	const char *workspace, const char *id)
 {
 	char memory[NAME_BYTES_MAX];
 	struct limit_entry *entry = limit_entry_find(book, place, workspace, id);
 	struct slice name;
+	uint64_t hash;
 
 	if (entry)
 		return entry;
 	name = limit_name(memory, place, slice_of_string(workspace), id);
-	entry = make_entry(book, place, name, XXH3_64bits(name.data, name.size));
+	entry = hash_name(place, name, &hash) ? make_entry(book, place, name, hash) : NULL;
 	if (entry && store)
 		bring_back(&entry->meter, recent_of(store, place, workspace, id));
 	return entry;

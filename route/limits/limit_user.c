@@ -18,12 +18,14 @@ static const char *name_of(const struct limit_entry *user)
 	return strchr(workspace_of(user), '\0') + 1;
 }
 
+static size_t slot_of(const char *workspace, const char *name)
+{
+	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(workspace, strlen(workspace))) % LIMIT_USER_SLOTS;
+}
+
 struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name)
 {
-	char memory[NAME_BYTES_MAX];
-	struct slice whole = limit_name(memory, LIMIT_USER, slice_of_string(workspace), name);
-	struct limit_entry *user = atomic_load_explicit(
-		&book->users[XXH3_64bits(whole.data, whole.size) % LIMIT_USER_SLOTS], memory_order_acquire);
+	struct limit_entry *user = atomic_load_explicit(&book->users[slot_of(workspace, name)], memory_order_acquire);
 
 	return user && strcmp(name_of(user), name) == 0 && strcmp(workspace_of(user), workspace) == 0 ? user : NULL;
 }
@@ -46,7 +48,7 @@ int limit_user_bind(struct limit_book *book, const struct store *store, const st
 		return -ENOMEM;
 	all->user_count += is_new;
 	*user = limit_entry_find(book, LIMIT_USER, workspace->id, name);
-	atomic_store_explicit(&book->users[(*user)->hash % LIMIT_USER_SLOTS], *user, memory_order_release);
+	atomic_store_explicit(&book->users[slot_of(workspace->id, name)], *user, memory_order_release);
 	return 0;
 }
 
