@@ -1,5 +1,6 @@
 /* What a call is routed by: its score, the rule that applies, and its own hints, each overriding the one before. */
 #include "route/call/internal.h"
+#include "route/call/shadow.h"
 
 #include "core/clock.h"
 #include "route/auto/rank.h"
@@ -247,7 +248,7 @@ struct slice choice_priority_name(enum route_priority priority)
 struct slice choice_strategy(const struct call *call)
 {
 	if (call->shadow)
-		return SLICE("shadow");
+		return call->shadow->kind->name;
 	if (call->choice.automatic)
 		return priorities[call->choice.priority].strategy;
 	return call->choice.rule ? SLICE("rule") : SLICE("direct");

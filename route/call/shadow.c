@@ -2,21 +2,14 @@
  * Shadows. Of the simple requests that `auto` gave to a small model, a share is also sent to the best model that could
  * have served, once the client has its answer, and the two answers are compared (route/auto/agreement.h). So an
  * operator learns from their own traffic what the small model's answers are worth.
- *
- * A shadow is a call that no client waits for. It is held to the same key's limits and budgets, and has a receipt of
- * strategy "shadow" with the tag shadow=true.
  */
-#include "route/call/internal.h"
+#include "route/call/shadow.h"
 
 #include "route/auto/agreement.h"
+#include "route/call/internal.h"
+#include "route/call/semantic.h"
 
-enum { SHADOWS_AT_ONCE = 8 /* on a shard */, BODY_BYTES_MAX = 256 * 1024, REASON_BYTES = 96 };
-
-struct shadow {
-	struct call *call;
-	struct timer timer;  /* to its start, then to its end: neither may run inside a step */
-	struct slice answer; /* the small model's */
-};
+enum { SHADOWS_AT_ONCE = 8 /* in the background, on a shard */ };
 
 /* ---- what an answer says ---- */
 
@@ -86,46 +79,54 @@ static void end(struct timer *timer)
 	struct call *call = container_of(timer, struct shadow, timer)->call;
 
 	call_count_usage(call);
-	call->shard->shadow_count--;
+	call->shard->shadow_count -= call->shadow->kind->background;
+	request_release(call->shadow->original);
 	request_release(call->request);
 }
 
-static void compare(struct call *call)
-{
-	struct call_metrics *metrics = &call->shard->metrics;
-	unsigned permille;
-
-	if (call->outcome != OUTCOME_SERVED) {
-		metric_add(&metrics->shadows_failed, 1);
-		return;
-	}
-	permille = agreement_permille(call->shadow->answer, text_of_answer(call));
-	metric_add(&metrics->shadows_compared, 1);
-	metric_add(&metrics->shadow_agreement_permille, permille);
-	metric_add(&metrics->shadows_agreed, permille >= AGREEMENT_MUCH_PERMILLE);
-}
-
-static bool make(
-	struct request *request, const struct call *original, const struct model_settings *model, struct slice answer)
+struct call *shadow_start(
+	struct request *original, const struct shadow_kind *kind, enum api api, const char *model, struct slice body)
 {
 	static const struct request_events events = {.freed = call_free};
-	struct shadow *shadow = arena_alloc(&request->arena, sizeof(*shadow));
-	struct text reason = arena_text(&request->arena, REASON_BYTES);
-	struct slice copy = arena_copy(&request->arena, answer);
-	struct call *call = shadow && copy.data && !reason.full ? call_make(request, original->payload.api) : NULL;
+	struct request *request = request_open_internal(original, body);
+	struct shadow *shadow;
+	struct text reason;
+	struct call *call;
 
-	if (!call)
-		return false;
+	if (!request)
+		return NULL;
+	shadow = arena_alloc(&request->arena, sizeof(*shadow));
+	reason = arena_text(&request->arena, kind->reason.size + REQUEST_ID_BYTES);
+	call = shadow && !reason.full ? call_make(request, api) : NULL;
+	if (!call) {
+		request_release(request);
+		return NULL;
+	}
 	request->events = &events;
-	*shadow = (struct shadow){.call = call, .answer = copy};
-	text_literal(&reason, "the better model, for comparison with ");
-	text_add(&reason, request_id(original->request));
+	request_hold(original);
+	*shadow = (struct shadow){.kind = kind, .original = original, .call = call};
+	text_add(&reason, kind->reason);
+	text_add(&reason, request_id(original));
 	call->receipt.reason = text_slice(&reason);
-	call->model_name = slice_of_string(model->id);
+	call->model_name = slice_of_string(model);
 	call->shadow = shadow;
-	call->shard->shadow_count++;
+	call->shard->shadow_count += kind->background;
 	soon(shadow, start);
-	return true;
+	return call;
+}
+
+void shadow_attribute(struct call *shadow, const struct call *original)
+{
+	shadow->user = original->user;
+	shadow->receipt.user = original->receipt.user;
+	shadow->tags_header = original->tags_header;
+}
+
+bool shadow_has_room(const struct call *original)
+{
+	return original->shard->shadow_count < SHADOWS_AT_ONCE &&
+	       original->payload.body.size <= SHADOW_BODY_BYTES_MAX &&
+	       !atomic_load_explicit(&original->request->worker->services->draining, memory_order_relaxed);
 }
 
 /* ---- which calls get one ---- */
@@ -153,32 +154,46 @@ static const struct model_settings *better_model(const struct call *call)
 	return best == call->attempts.latest->candidate->model ? NULL : best;
 }
 
-static bool has_room(const struct call *call)
+static void compare(struct call *call)
 {
-	return call->shard->shadow_count < SHADOWS_AT_ONCE && call->payload.body.size <= BODY_BYTES_MAX &&
-	       !atomic_load_explicit(&call->request->worker->services->draining, memory_order_relaxed);
+	struct call_metrics *metrics = &call->shard->metrics;
+	unsigned permille;
+
+	if (call->outcome != OUTCOME_SERVED) {
+		metric_add(&metrics->shadows_failed, 1);
+		return;
+	}
+	permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
+	metric_add(&metrics->shadows_compared, 1);
+	metric_add(&metrics->shadow_agreement_permille, permille);
+	metric_add(&metrics->shadows_agreed, permille >= AGREEMENT_MUCH_PERMILLE);
 }
 
 static void cast(struct call *call)
 {
+	static const struct shadow_kind kind = {SLICE_INIT("shadow"),
+		SLICE_INIT("the better model, for comparison with "), .background = true, .finished = compare};
 	const struct model_settings *model = better_model(call);
-	struct slice answer = model ? text_of_answer(call) : SLICE_NONE;
-	struct request *request;
+	struct slice text = model ? text_of_answer(call) : SLICE_NONE, *answer;
+	struct call *shadow = NULL;
 
-	if (!answer.size)
+	if (!text.size)
 		return;
-	request = has_room(call) ? request_open_internal(call->request, call->payload.body) : NULL;
-	if (request && make(request, call, model, answer))
-		return;
-	if (request)
-		request_release(request);
-	metric_add(&call->shard->metrics.shadows_left_out, 1);
+	answer = shadow_has_room(call) ? arena_alloc(&call->request->arena, sizeof(*answer)) : NULL;
+	if (answer)
+		*answer = arena_copy(&call->request->arena, text);
+	if (answer && answer->data)
+		shadow = shadow_start(call->request, &kind, call->payload.api, model->id, call->payload.body);
+	if (shadow)
+		shadow->shadow->user = answer;
+	else
+		metric_add(&call->shard->metrics.shadows_left_out, 1);
 }
 
 enum call_step step_shadow(struct call *call)
 {
 	if (call->shadow) {
-		compare(call);
+		call->shadow->kind->finished(call);
 		soon(call->shadow, end);
 	} else if (is_drawn(call)) {
 		cast(call);
