@@ -1,10 +1,9 @@
 # tollgate's build: one make over all folders. Each folder's Build.mk says what it contains; `make help` says what there is
-# to make. What is built goes below B, with its configuration; the two libraries built from source go to DEPS.
+# to make. What is built goes below B, with its configuration; libraries built from source go to DEPS. This file compiles and
+# links. tools/tasks.mk runs and checks, and tools/package/package.mk installs and packs.
 
 B ?= build
 DEPS ?= build/deps
-DESTDIR ?=
-PREFIX ?= /usr/local
 V ?= 0
 
 MAKEFLAGS += --no-builtin-rules --no-print-directory
@@ -34,7 +33,8 @@ include tools/setup/versions.mk
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
-	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python soak
+	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
+	deb tarball npm npm-files test-packages
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -73,7 +73,10 @@ savedefconfig: $B/packages
 
 liburing := $(DEPS)/liburing-$(LIBURING_VERSION)
 wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
-libraries := $(liburing)/recipe $(wolfssl)/recipe
+# Our objects wait only for the libraries' headers, so wolfSSL is compiled beside them.
+fetched := $(liburing)/recipe $(wolfssl)/recipe
+libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
+wolfssl_options := tools/setup/wolfssl_options.h
 
 # What a plain build needs is only looked at, never installed.
 $B/packages: tools/setup/packages tools/setup/versions.mk $(wildcard /var/lib/dpkg/status)
@@ -83,23 +86,17 @@ $B/packages: tools/setup/packages tools/setup/versions.mk $(wildcard /var/lib/dp
 check-packages:
 	$(Q)tools/setup/packages check build
 
-setup:
-	$(Q)tools/setup/packages install build
-	$(Q)tools/setup/dependencies $(DEPS) renew
-
-# Separate goals, so that `make test` can run them side by side.
-setup-libraries:
-	$(Q)MAKEFLAGS= tools/setup/dependencies $(DEPS)
-
-setup-node:
-	$(Q)tools/setup/node_modules
-
-setup-python:
-	$(Q)tools/setup/python_clients
-
-$(liburing)/recipe $(wolfssl)/recipe &: tools/setup/dependencies tools/setup/versions.mk | $B/packages
+$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk $(wolfssl_options) | $B/packages
 	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)touch $(libraries)
+	$(Q)touch $(fetched)
+
+$(wolfssl)/lib/libwolfssl.a: $(wolfssl)/recipe
+	$(call say,BUILD,$@) flock $(wolfssl) $(MAKE) $(if $Q,-s) -C $(wolfssl) -f $(CURDIR)/tools/setup/wolfssl.mk
+	$(Q)touch -c $@
+
+$B/embedder.table: tools/embedder/fetch
+	$(Q)tools/embedder/fetch $B
+	$(Q)touch $@
 
 # ---- flags ------------------------------------------------------------------------------------------------------------
 
@@ -199,14 +196,14 @@ all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 option_deps = $(Q)tools/kconfig/option_deps $B $@ $(@:.o=.d)
 
 # A renewed wolfSSL may have other headers, and -MMD does not follow those of libraries.
-$B/%.o: %.c $B/flags $(wildcard $(wolfssl)/revision) | $(auto_conf) $(libraries)
+$B/%.o: %.c $B/flags $(wolfssl_options) $(wildcard $(wolfssl)/revision) | $(auto_conf) $(fetched)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
 $B/tools/cli_features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
 
-$B/%.o: %.cc $B/flags | $(auto_conf) $(libraries)
+$B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 	$(call say,CXX,$@) mkdir -p $(@D)
 	$(Q)$(CXX) $(cc_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
@@ -222,7 +219,7 @@ $(library) $(fuzzed_library): $(llhttp) $B/flags
 	$(Q)$(AR) rcs $@ $(filter %.o,$^)
 
 define program
-$B/$1: $$($1_objs) $(library) $(libraries)
+$B/$1: $(libraries) $$($1_objs) $(library)
 	$$(call say,LINK,$$@) mkdir -p $$(@D)
 	$$(Q)$$(CC) $$(common) $$(links) $$(LDFLAGS) $$($1_objs) $$(libs) -o $$@
 endef
@@ -271,161 +268,8 @@ $(fuzz_programs): %: %.o $(fuzzed_library) $(libraries) $(if $(FUZZER),,$B/fuzz/
 
 -include $(all_objs:.o=.d)
 
-# ---- running and checking ---------------------------------------------------------------------------------------------
-
-unit-tests: $(tests)
-	@echo '$(tests)' >$B/unit-tests
-
-unit: $(tests)
-	$(Q)tools/tests/unit $(tests)
-
-# Set-up comes first; the build is a make of its own, whose graph is read when everything is there.
-remake = $(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
-
-test:
-	$(Q)tools/setup/packages install test
-	$(Q)$(remake) setup-libraries setup-node
-	$(Q)$(remake) setup-python all unit-tests $B/instructions
-	$(Q)$(MAKE) fuzz-builds
-	-$(Q)$(remake) -k plants
-	-$(Q)timeout 30 tools/setup/dependencies $(DEPS) compare
-	$(Q)tools/tests/all $B
-
-# What the quick part, in `make test`, does once or on a small scale, and the rest: some minutes. PART: of a case's name.
-faults:
-	$(Q)tools/setup/packages install faults
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)tools/tests/node tools/tests/faults/main.mjs $B full '$(PART)'
-
-soak:
-	$(Q)tools/setup/packages install faults
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)tools/tests/node bench/soak.mjs $B $(MINUTES)
-
-# SEEDS=1000000 for a night.
-SEEDS ?= 1000
-sim:
-	$(Q)tools/setup/packages install build
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)$B/sim --seeds 1-$(SEEDS)
-
-sim-check:
-	$(Q)$(remake) all
-	-$(Q)$(remake) -k plants
-	$(Q)fuzz/sim/check $B
-
-run:
-	$(Q)tools/setup/packages install run
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) $B/tollgate $B/mockllm
-	$(Q)exec tools/demo/run $B
-
-bench:
-	$(Q)tools/setup/packages install bench
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)bench/run $B $(BENCH)
-
-# The store alone, filled and asked.
-bench-lookup:
-	$(Q)tools/setup/packages install bench
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)bench/run $B --scenarios lookup --targets tollgate $(BENCH)
-
-# Single steps of the library, in seconds.
-bench-micro:
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) $B/micro
-	$(Q)$B/micro $(BENCH)
-
-# Status 77 means that the figures cannot be compared with the kept ones.
-bench-instructions:
-	$(Q)tools/setup/packages install instructions
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) $B/instructions
-	$(Q)bench/instructions/run $B $(BENCH) || [ $$? = 77 ]
-
-# The weights of the score of `auto`, from published verdicts (DATA: see docs/auto-score.md) and tools/train/prompts.jsonl.
-train:
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) $B/train
-	$(Q)tools/train/run $B '$(DATA)'
-
-# The functions of the gateway that use most, and a flame graph: BENCH='--scenario events-unpaced-64'.
-bench-profile:
-	$(Q)tools/setup/packages install profile
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)bench/profile $B $(BENCH)
-
-# A dated table for bench/results/; what became slower since the last one.
-bench-keep bench-compare: bench-%:
-	$(Q)tools/setup/packages install bench
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
-	$(Q)bench/kept $* $B
-
-fuzz-programs: $(fuzz_programs)
-
-# Builds of their own, with sanitizers: for the corpora with gcc, for libFuzzer with clang where there is one.
-fuzz_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && $(MAKE) B=$1 DEPS=$(DEPS) $2 \
-	$(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc)) fuzz-programs
-fuzz_gcc := CC=gcc CXX=g++
-fuzz_clang := CC=clang CXX=clang++ FUZZER=y
-
-fuzz-builds:
-	$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc))
-	$(Q)! tools/setup/packages check fuzz >/dev/null 2>&1 || { $(call fuzz_build,$B/fuzz-clang,$(fuzz_clang)); }
-
-fuzz-smoke: fuzz-builds
-	$(Q)fuzz/smoke $B
-
-fuzz:
-	$(Q)tools/setup/packages install fuzz
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(call fuzz_build,$B/fuzz-clang,$(fuzz_clang))
-	$(Q)JOBS=$(JOBS) fuzz/run $B '$(TARGET)' '$(SECONDS)'
-
-strace-check:
-	$(Q)tools/setup/packages install trace
-	$(Q)$(remake) all
-	$(Q)tools/strace_check $B
-
-# A build of its own: see VALGRIND in Kconfig.
-valgrind:
-	$(Q)tools/setup/packages install valgrind
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(MAKE) B=$B-valgrind DEPS=$(DEPS) valgrind_defconfig
-	$(Q)$(remake) B=$B-valgrind unit-tests
-	$(Q)tools/tests/valgrind $$(cat $B-valgrind/unit-tests)
-
-tidy docs:
-	$(Q)tools/setup/packages install tidy
-	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) $B/reference
-	$(Q)tools/tidy/run $B $(if $(filter docs,$@),--write-docs)
-
-linters := $(DEPS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
-
-lint:
-	$(Q)tools/setup/packages install lint
-	$(Q)[ -x $(linters)/bin/mypy ] || { /usr/bin/python3 -m venv $(linters) && \
-		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
-	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/tidy/lint.py
-
-example := $(DESTDIR)$(PREFIX)/share/doc/tollgate/examples/tollgate.yaml
-service := $(DESTDIR)$(PREFIX)/lib/systemd/system/tollgate.service
-
-install: $B/tollgate
-	install -D -m 755 $B/tollgate $(DESTDIR)$(PREFIX)/bin/tollgate
-	install -D -m 644 tools/man/tollgate.1 $(DESTDIR)$(PREFIX)/share/man/man1/tollgate.1
-	install -D -m 644 tools/install/tollgate.yaml $(example)
-	install -D -m 644 tools/install/tollgate.service $(service)
-	sed -i 's|@PREFIX@|$(PREFIX)|' $(service)
+include tools/tasks.mk
+include tools/package/package.mk
 
 # One entry an object, by what would compile it.
 compile_commands.json: $(auto_conf)
@@ -438,15 +282,12 @@ compile_commands.json: $(auto_conf)
 
 clean:
 	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim instructions plants)
-	$(Q)rm -f $(library) $(fuzzed_library)
+	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean
-	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $(DEPS)
+	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $B/embedder.* $(DEPS)
 
 help:
 	@sed 's/^/  /' tools/setup/help.txt
 
-.PHONY: all train setup check-packages menuconfig defconfig olddefconfig savedefconfig unit unit-tests test faults sim sim-check plants run \
-	bench bench-lookup bench-micro bench-profile bench-keep bench-compare fuzz fuzz-builds fuzz-programs fuzz-smoke strace-check \
-	bench-instructions docs lint setup-libraries setup-node setup-python soak \
-	valgrind tidy install clean distclean help compile_commands.json
+.PHONY: all check-packages menuconfig defconfig olddefconfig savedefconfig plants clean distclean help compile_commands.json

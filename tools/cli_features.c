@@ -1,6 +1,7 @@
 /* `tollgate features`: how this program was built, and with which libraries. */
 #include "tools/cli/commands.h"
 #include "tools/library_versions.h"
+#include "tools/package/sbom.h"
 
 #include <ares.h>
 #include <liburing.h>
@@ -36,6 +37,11 @@ static const struct choice {
 	{"ANTHROPIC", "y"},
 #else
 	{"ANTHROPIC", "n"},
+#endif
+#ifdef CONFIG_HYPERSCAN
+	{"HYPERSCAN", "y"},
+#else
+	{"HYPERSCAN", "n"},
 #endif
 #ifdef CONFIG_SANITIZE
 	{"SANITIZE", "y"},
@@ -104,12 +110,16 @@ static int show_features(const struct arguments *arguments)
 {
 	struct library libraries[LIBRARIES_MAX];
 
-	(argument(arguments, "json") ? print_json : print_lists)(libraries, read_versions(libraries));
+	if (argument(arguments, "sbom"))
+		puts(sbom_json);
+	else
+		(argument(arguments, "json") ? print_json : print_lists)(libraries, read_versions(libraries));
 	return CLI_DONE;
 }
 
 static const struct command_option options[] = {
 	{"json", .help = "print JSON"},
+	{"sbom", .help = "print the software bill of materials, as CycloneDX JSON", .excludes = "json"},
 	{0},
 };
 

@@ -11,6 +11,7 @@ admin:
 telemetry:
   metrics_token: ${TOLLGATE_METRICS_TOKEN}
 data_dir: ./data # with the systemd unit: /var/lib/tollgate/data
+drain_announce_ms: 5000 # on shutdown, /readyz fails this long while calls are still served
 
 providers:
   - name: openai

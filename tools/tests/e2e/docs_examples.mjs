@@ -87,7 +87,7 @@ function assertOutput(output, shown) {
 // ---- commands that build or take minutes: what they name must exist ----
 
 export function checkMake(words) {
-  const makefile = read("Makefile");
+  const makefile = ["Makefile", "tools/tasks.mk", "tools/package/package.mk"].map((file) => read(file)).join("\n");
   const targets = [...captures(makefile, /^([\w. -]+):(?!=)/gm).flatMap((names) => names.split(" ")), ...fs.readdirSync(path.join(ROOT, "tools/kconfig")).filter((name) => name.endsWith("_defconfig"))];
   for (const word of words.filter((each) => !each.startsWith("-"))) {
     const variable = word.match(/^(\w+)=/)?.[1];
@@ -101,7 +101,15 @@ function checkSimulation(words) {
   for (const option of words.filter((word) => word.startsWith("--"))) assert.ok(text.includes(option), `sim has no option ${option}`);
 }
 
+// `make test-packages` runs these. Here they must name a built file: the bare name would find a stranger's package in a registry.
+function checkInstaller(program, words) {
+  const version = read("core/version.h").match(/define TOLLGATE_VERSION "(.*)"/)[1];
+  const files = ["./build/tollgate_*.deb", `build/tollgate-${version}-linux-x86_64.tar.gz`, `file:build/tollgate-${version}.tgz`, `tollgate-${version}/tollgate`];
+  assert.ok([program, ...words].some((word) => files.includes(word)), `${program} must name one of ${files.join(", ")}`);
+}
+
 const NOT_RUN = [
+  [/^(apt|tar|npx|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation(words)],
   [/^build\/.*_test$/, (program) => fs.accessSync(path.join(ROOT, `${program.slice("build/".length)}.c`))],
@@ -113,7 +121,7 @@ export const wordsOf = (command) => command.replace(/'[^']*'|"[^"]*"|\\\n|\s#.*/
 // ---- the kinds of block ----
 
 async function runCommand(demo, command, shown, offline) {
-  const [program, ...words] = wordsOf(command.replace(/^(\w+=\w+ +)+/, ""));
+  const [program, ...words] = wordsOf(command.replace(/^(\w+=\w+ +)+|^sudo (?=apt |make )/, ""));
   const check = NOT_RUN.find(([pattern]) => pattern.test(program))?.[1];
   if (check) {
     assert.ok(!shown, `the output of ${program} cannot be checked`);

@@ -1,0 +1,53 @@
+#!/bin/bash
+# An operator's steps with the Debian package. It runs inside the emulated machine of ways.sh, and nowhere else.
+set -eu
+grep -q systemd.run=/opt/service.sh /proc/cmdline
+exec >/dev/console 2>&1
+trap 'echo "line $LINENO failed: $BASH_COMMAND"; journalctl --no-pager -o cat -n 20 -u tollgate' ERR
+export DEBIAN_FRONTEND=noninteractive
+
+property() { systemctl show --value -p "$1" tollgate; }
+answers() {
+	curl -sS --max-time 120 http://127.0.0.1:8080/v1/chat/completions -H "Authorization: Bearer $APP_KEY" \
+		-H 'Content-Type: application/json' -d '{"model":"gpt-4o-mini","messages":[{"role":"user","content":"Hello."}]}' |
+		grep '"role":"assistant"'
+}
+
+dpkg -i /opt/tollgate.deb
+[ "$(property UnitFileState) $(property ActiveState)" = 'disabled inactive' ]
+systemd-analyze security --threshold=15 tollgate >/dev/null
+
+# Without keys it does not start.
+if systemctl start tollgate; then false; fi
+systemctl stop tollgate
+systemctl reset-failed
+
+for name in TOLLGATE_MASTER_KEY TOLLGATE_METRICS_TOKEN APP_KEY OPENAI_API_KEY; do
+	export "$name=$(openssl rand -hex 32)"
+	sed -i "s/^$name=/&${!name}/" /etc/tollgate/environment
+done
+sed -i '/kind: openai/a\    base_url: http://127.0.0.1:8081/v1' /etc/tollgate/tollgate.yaml
+/opt/mockllm --listen 127.0.0.1:8081 --shards 1 &
+curl -s -o /dev/null --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:8081/v1/models
+systemctl enable --now tollgate
+answers
+[ "$(awk '/^Uid/ { print $2 }' "/proc/$(property MainPID)/status")" = "$(id -u tollgate)" ]
+systemctl reload tollgate
+answers
+
+# An upgrade is a new process in the same invocation of the unit.
+invocation=$(property InvocationID) old=$(property MainPID)
+dpkg -i /opt/tollgate.deb
+timeout 300 tail --pid="$old" -f /dev/null
+[ "$(property InvocationID) $(property ActiveState)" = "$invocation active" ]
+answers
+
+systemctl stop tollgate
+[ "$(property Result)" = success ]
+systemctl start tollgate.socket
+answers
+
+dpkg --purge tollgate
+[ "$(property ActiveState)" = inactive ]
+[ -d /var/lib/tollgate/data ]
+echo 'the service passed'
