@@ -5,6 +5,7 @@
 //   js        a module; its "// prints: " comments are its output
 //   python    a script; its "# prints: " comments are its output
 //   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
+//             "yaml litellm" becomes config.yaml
 //   json      must parse
 //   c         must be an excerpt of the source
 //   text      a diagram or a format, never a command
@@ -26,8 +27,7 @@ const DEMO_DATA = "build/demo-data";
 const wrapper = (program, base) => `#!/bin/sh
 case $1 in
 run) shift; exec '${program}' check "$@" ;;
-check | features | --help) exec '${program}' "$@" ;;
-*) exec '${program}' "$@" --url ${base} ;;
+*) TOLLGATE_URL=${base} exec '${program}' "$@" ;;
 esac
 `;
 
@@ -79,7 +79,7 @@ function localized(demo, text) {
 
 const squeezed = (text) => text.replace(/\s+/g, " ").trim();
 
-function assertOutput(output, shown) {
+export function assertOutput(output, shown) {
   const pieces = shown.split("…").map((piece) => squeezed(piece).replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
   assert.ok(new RegExp(`^${pieces.join(".*")}$`).test(squeezed(output)), `the page shows\n${shown}\nbut the output is\n${output}`);
 }
@@ -140,6 +140,7 @@ async function runCommand(demo, command, shown, offline) {
 }
 
 async function runConsole(demo, text) {
+  if (text.startsWith("$ tollgate run\n")) return; // 9_first_minute replays it
   const [before, ...steps] = text.split(/^\$ /m);
   assert.equal(before, "", "a console block begins with a command");
   for (const step of steps) {
@@ -194,6 +195,7 @@ const KINDS = {
   sh: runShell,
   js: runModule,
   python: runPython,
+  "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
   c: checkExcerpt,
