@@ -14,6 +14,7 @@ const struct route *const admin_routes[] = {
 	admin_reload_routes,
 	admin_routing_routes,
 	admin_sections_routes,
+	admin_semantic_routes,
 	admin_spend_routes,
 	admin_status_routes,
 	admin_tenants_routes,

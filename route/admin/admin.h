@@ -26,6 +26,7 @@ extern const struct route admin_receipts_routes[];
 extern const struct route admin_reload_routes[];
 extern const struct route admin_routing_routes[];
 extern const struct route admin_sections_routes[];
+extern const struct route admin_semantic_routes[];
 extern const struct route admin_spend_routes[];
 extern const struct route admin_status_routes[];
 extern const struct route admin_tenants_routes[];

@@ -120,8 +120,7 @@ struct call {
 	struct idempotency *idempotency;
 	struct call_user *user;
 	struct call_semantic *semantic;
-	struct shadow *shadow;    /* the call is one */
-	struct inner_call *inner; /* the gateway makes this call for itself */
+	struct shadow *shadow; /* the call is one */
 	struct call_choice choice;
 	struct call_budget budget;
 	struct call_attempts attempts;

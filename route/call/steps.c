@@ -25,6 +25,8 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* A call that the cache does not concern goes to its plan, and a hit skips it. */
 	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
 	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},
+	/* The answer to a question in other words. */
+	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
 	[CALL_PLAN] = {step_plan, NULL, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},

@@ -19,6 +19,7 @@ enum call_step {
 	CALL_RECALL,
 	CALL_CACHE_KEY,
 	CALL_CACHE_FIND,
+	CALL_SEMANTIC,
 	CALL_PLAN,
 	CALL_PRICE,
 	CALL_LIMIT_ADDRESS,
@@ -67,6 +68,7 @@ call_step_function step_keep_turn, step_turn_kept, step_keep_replay;            
 call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */
 call_step_function step_check_output;                                                          /* endpoint_schema.c */
 call_step_function step_cache_key, step_cache_find, step_cache_found;                          /* cache_find.c */
+call_step_function step_semantic, step_semantic_resume;                                        /* semantic.c */
 call_step_function step_share, step_shared, step_lead, step_lead_fetched;                      /* cache_share.c */
 call_step_function step_play, step_play_on;                                                    /* cache_play.c */
 call_step_function step_cache_store;                                                           /* cache_store.c */

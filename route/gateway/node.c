@@ -9,6 +9,7 @@
 #include "route/limits/limit_accounts.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
+#include "route/semantic/semantic.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/tenancy/lockout.h"
 #include "route/tenancy/tenancy.h"
@@ -103,6 +104,26 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 		&services->offload, (services->shard_count + 1) / 2, node->options.ring.without, why, why_bytes);
 }
 
+/* The table is mapped whether or not it is used, since a key may turn the semantic cache on at any time. */
+static int open_semantic(struct node *node, char *why, size_t why_bytes)
+{
+	struct services *services = &node->gateway.services;
+	const char *path = node->config->settings->cache.table_file;
+	const struct embedder *embedder;
+	int rc = embedder_open(&embedder, path);
+
+	if (rc < 0 && path) {
+		snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
+			rc == -EINVAL ? "it is no embedder table of this version" : strerror(-rc));
+		return rc;
+	}
+	services->semantic = semantic_open(&services->offload, embedder);
+	if (services->semantic)
+		return 0;
+	snprintf(why, why_bytes, "out of memory");
+	return -ENOMEM;
+}
+
 static int open_threads(struct node *node, char *why, size_t why_bytes)
 {
 	struct gateway *gateway = &node->gateway;
@@ -131,6 +152,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	gateway->services.tenancy_thread = tenancy_thread(gateway->services.tenancy);
 	rc = open_shared(node, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = open_semantic(node, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = resolver_open(&gateway->resolver, why, why_bytes);
@@ -286,6 +310,13 @@ const struct settings *node_settings(const struct node *node)
 	return node->config->settings;
 }
 
+bool node_lacks_embedder(const struct node *node)
+{
+	const struct cache_settings *cache = &node_settings(node)->cache;
+
+	return cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
+}
+
 const struct snapshot_tls *node_tls(const struct node *node)
 {
 	return node->config->tls;
@@ -347,6 +378,7 @@ void node_close(struct node *node)
 			shard_close(&own->shard);
 	}
 	offload_close(&node->gateway.services.offload);
+	semantic_close(node->gateway.services.semantic);
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);
