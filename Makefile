@@ -149,7 +149,7 @@ endif
 # Whatever folder has a Build.mk, down to the second level.
 rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk))
 
-programs := tollgate mockllm loadgen lookup micro train reference pairs
+programs := tollgate mockllm loadgen lookup micro train reference pairs pii
 objs :=
 tests :=
 tollgate_objs :=
@@ -160,6 +160,7 @@ micro_objs :=
 train_objs :=
 reference_objs :=
 pairs_objs :=
+pii_objs :=
 fuzz_objs :=
 sim_objs :=
 instructions_objs :=
