@@ -110,6 +110,8 @@ struct settings *run_config_load(struct run_config *config)
 void run_config_review(struct run_config *config, const struct node *node)
 {
 	exposure_list(node_settings(node), run_warn, config);
+	if (node_lacks_embedder(node))
+		run_warn(config, "cache.semantic finds nothing: no valid embedder.table is installed");
 	if (CONFIG(TLS))
 		snapshot_tls_warn(
 			node_tls(node), node_settings(node), (int64_t)(clock_wall_ns() / NS_PER_S), run_warn, config);
@@ -134,6 +136,8 @@ static void warn_of_restart(struct run_config *config, const struct settings *be
 		run_warn(config, "listen and admin.address changed, which needs a restart");
 	if (strcmp(before->data_dir, after->data_dir) != 0)
 		run_warn(config, "data_dir changed, which needs a restart");
+	if (!slice_equal(slice_of_string(before->cache.table_file), slice_of_string(after->cache.table_file)))
+		run_warn(config, "cache.semantic.table_file changed, which needs a restart");
 	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
 		run_warn(config, "disk_reserve_bytes changed, which needs a restart");
 	if (before->durability != after->durability)
