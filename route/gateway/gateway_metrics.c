@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/fleet/deployment_metrics.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/semantic/semantic.h"
 #include "route/request/authenticate.h"
 #include "route/request/respond.h"
 
@@ -153,6 +154,7 @@ static void print_metrics(const struct request *request, struct text *text)
 
 	call_metrics_print(&gateway->services, text);
 	call_cache_metrics_print(&gateway->services, text);
+	semantic_print_metrics(gateway->services.semantic, text);
 	deployment_metrics_print(request->snapshot->fleet, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
