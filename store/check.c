@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/check.h"
 #include "store/commit.h"
 #include "store/disk.h"
 #include "store/pack.h"
@@ -27,6 +28,7 @@ enum { NAMES_MAX = 131072 };
 
 struct check {
 	void (*say)(void *context, const char *line);
+	store_check_progress *progress; /* may be NULL */
 	void *context;
 	struct kv *kv;
 	struct counters *counters; /* as the receipts of the counted blocks add up */
@@ -184,6 +186,10 @@ static int check_blocks(struct check *check)
 			find(check, "a row among the receipts has a key of %zu bytes", key.size);
 		else
 			rc = check_block(check, block, kv_walk_value(walk));
+		if (check->progress)
+			check->progress(check->context,
+				block < check->counted ? (unsigned)(100 * block / check->counted) : 100,
+				check->receipts);
 	}
 	if (rc == 0)
 		rc = kv_walk_error(walk);
@@ -361,7 +367,8 @@ static int run(struct check *check, const char *data_dir)
 	return check->findings ? 1 : 0;
 }
 
-int store_check(const char *data_dir, void (*say_line)(void *context, const char *line), void *context)
+int store_check_watched(const char *data_dir, void (*say_line)(void *context, const char *line),
+	store_check_progress *progress, void *context)
 {
 	struct check *check = calloc(1, sizeof(*check));
 	char path[4096], why[LINE_BYTES] = "out of memory";
@@ -371,6 +378,7 @@ int store_check(const char *data_dir, void (*say_line)(void *context, const char
 	if (!check)
 		return -ENOMEM;
 	check->say = say_line;
+	check->progress = progress;
 	check->context = context;
 	if (counters_open(&check->counters) < 0)
 		goto out;
@@ -398,4 +406,9 @@ out:
 	free(check->ids);
 	free(check);
 	return rc;
+}
+
+int store_check(const char *data_dir, void (*say_line)(void *context, const char *line), void *context)
+{
+	return store_check_watched(data_dir, say_line, NULL, context);
 }

@@ -65,37 +65,42 @@ void run_warn(void *context, const char *line)
 		reload_job_warning(config->job, line);
 }
 
-static void on_error(void *context, unsigned line, unsigned column, const char *message)
-{
-	const struct run_config *config = ((struct reading *)context)->config;
-	char text[LINE_BYTES];
-
-	if (line)
-		snprintf(text, sizeof(text), "%s:%u:%u: %s", config->path, line, column, message);
-	else
-		snprintf(text, sizeof(text), "%s: %s", config->path, message);
-	run_say(config, LOG_ERROR, "%s", text);
-	if (config->job)
-		reload_job_error(config->job, text);
-}
-
-static void on_warning(void *context, unsigned line, unsigned column, const char *message)
+static void on_line(void *context, bool is_error, const char *line)
 {
 	struct reading *reading = context;
-	char *text;
+	const struct run_config *config = reading->config;
+	char *copy = !is_error && reading->warning_count < CONFIG_COMPLAINTS_MAX ? strdup(line) : NULL;
 
-	if (asprintf(&text, "%s:%u:%u: warning: %s", reading->config->path, line, column, message) < 0)
-		run_warn(reading->config, message);
-	else
-		reading->warnings[reading->warning_count++] = text;
+	if (copy) {
+		reading->warnings[reading->warning_count++] = copy;
+		return;
+	}
+	run_say(config, is_error ? LOG_ERROR : LOG_WARN, "%s", line);
+	if (config->job)
+		(is_error ? reload_job_error : reload_job_warning)(config->job, line);
+}
+
+void run_config_read_options(struct run_config *config, const struct arguments *arguments)
+{
+	config->path = configuration_find(arguments);
+	config->source = (struct configuration){
+		.listen = argument(arguments, "listen"), .data_dir = argument(arguments, "data-dir"), .serves = true};
+}
+
+void run_config_fini(struct run_config *config)
+{
+	provider_lists_fini(&config->lists);
+	configuration_fini(&config->source);
 }
 
 struct settings *run_config_load(struct run_config *config)
 {
 	struct reading reading = {.config = config};
-	struct settings *settings =
-		settings_load_listing(config->path, &config->lists.lister, on_error, on_warning, &reading);
+	struct settings *settings;
 
+	config->source.path = config->path;
+	config->source.lister = &config->lists.lister;
+	settings = configuration_load(&config->source, on_line, &reading);
 	if (settings)
 		config->format = settings->log.format;
 	for (unsigned i = 0; i < reading.warning_count; i++) {
@@ -157,7 +162,8 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 	char why[512];
 
 	if (!settings) {
-		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s has errors", config->path);
+		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s has errors",
+			config->path ? config->path : "it");
 		return RELOAD_REFUSED;
 	}
 	warn_of_restart(config, node_settings(node), settings);

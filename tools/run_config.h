@@ -5,14 +5,19 @@
 #include "route/admin/reload.h"
 #include "route/gateway/node.h"
 #include "tools/catalog/provider_lists.h"
+#include "tools/start/configuration.h"
 
 struct run_config {
-	const char *path;
+	const char *path; /* NULL: there is no file */
+	struct configuration source;
 	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
 	bool serving;
 	struct provider_lists lists;
 	struct reload_job *job; /* that asked for the reload under way; NULL: none */
 };
+
+void run_config_read_options(struct run_config *config, const struct arguments *arguments);
+void run_config_fini(struct run_config *config);
 
 /* Writes a line to standard error at once, whatever log.level is. While serving, a stalled reader loses it. */
 void run_say(const struct run_config *config, enum log_level level, const char *format, ...)

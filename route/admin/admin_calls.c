@@ -41,21 +41,30 @@ static void add_name(struct text *json, const char *before, struct slice name)
 	text_json_or_null(json, slice_of(name.data, name.size < NAME_BYTES_MAX ? name.size : NAME_BYTES_MAX));
 }
 
+static void print_progress(const struct call *call, struct text *json)
+{
+	const struct candidate *candidate = call->attempts.latest ? call->attempts.latest->candidate : NULL;
+
+	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : call->model_name);
+	add_name(json, ",\"provider\":", slice_of_string(candidate ? candidate->provider->name : NULL));
+	add_name(json, ",\"phase\":", slice_of_string(phase_of(call)));
+	text_literal(json, ",\"attempts\":");
+	text_u64(json, call->attempts.count);
+}
+
 static void print_call(const struct call *call, struct text *json)
 {
 	const struct request *request = call->request;
-	const struct candidate *candidate = call->attempts.latest ? call->attempts.latest->candidate : NULL;
 	uint64_t now_ns = request_now_ns(request);
 
 	add_name(json, "{\"request_id\":", request_id(request));
 	add_name(json, ",\"workspace\":", slice_of_string(request->key->workspace));
 	add_name(json, ",\"key_id\":", slice_of_string(request->key->id));
 	add_name(json, ",\"key_name\":", slice_of_string(request->key->name));
-	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : call->model_name);
-	add_name(json, ",\"provider\":", slice_of_string(candidate ? candidate->provider->name : NULL));
-	add_name(json, ",\"phase\":", slice_of_string(phase_of(call)));
-	text_literal(json, ",\"attempts\":");
-	text_u64(json, call->attempts.count);
+	if (request->offloaded) /* another thread is writing the call */
+		text_literal(json, ",\"model\":null,\"provider\":null,\"phase\":\"parsing\",\"attempts\":null");
+	else
+		print_progress(call, json);
 	text_literal(json, ",\"age_ms\":");
 	text_u64(json, now_ns > request->received_ns ? (now_ns - request->received_ns) / NS_PER_MS : 0);
 	text_char(json, '}');

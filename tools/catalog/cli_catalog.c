@@ -5,6 +5,7 @@
 #include "route/fleet/catalog.h"
 #include "route/settings/settings_catalog.h"
 #include "tools/cli/commands.h"
+#include "tools/start/configuration.h"
 
 #include <stdio.h>
 
@@ -147,10 +148,13 @@ static int show_catalog(const struct arguments *arguments)
 {
 	struct query query = {.catalog = catalog_built_in};
 	struct settings *settings = NULL;
-	const char *path = argument(arguments, "config");
+	struct configuration configuration = {.path = argument(arguments, "config")};
 	int status;
 
-	if (path && !(settings = settings_load(path, complain, NULL, (void *)path)))
+	if (configuration.path)
+		settings = configuration_load(&configuration, configuration_print_error, NULL);
+	configuration_fini(&configuration);
+	if (configuration.path && !settings)
 		return CLI_FAILED;
 	config_memory_init(&query.memory, MEMORY_BYTES_MAX);
 	status = show(&query, settings, arguments->operand);

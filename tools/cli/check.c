@@ -5,11 +5,14 @@
 #include "core/kconfig.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings.h"
+#include "store/check.h"
 #include "store/ledger.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/terminal.h"
 #include "tools/data_dir.h"
+#include "tools/start/configuration.h"
 
-#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -18,22 +21,12 @@ struct reader {
 	unsigned warnings, exposures;
 };
 
-static void complain(void *context, unsigned line, unsigned column, const char *message)
-{
-	const struct reader *reader = context;
-
-	if (line)
-		printf("%s:%u:%u: %s\n", reader->path, line, column, message);
-	else
-		printf("%s: %s\n", reader->path, message);
-}
-
-static void warn(void *context, unsigned line, unsigned column, const char *message)
+static void print_finding(void *context, bool is_error, const char *line)
 {
 	struct reader *reader = context;
 
-	reader->warnings++;
-	fprintf(stderr, "%s:%u:%u: warning: %s\n", reader->path, line, column, message);
+	reader->warnings += !is_error;
+	fprintf(is_error ? stdout : stderr, "%s\n", line);
 }
 
 static void warn_of_certificate(void *context, const char *line)
@@ -71,9 +64,11 @@ static void warn_of_exposure(void *context, const char *line)
 static int check_config(const char *path, bool strict)
 {
 	struct reader reader = {.path = path};
-	struct settings *settings = settings_load(path, complain, warn, &reader);
+	struct configuration configuration = {.path = path};
+	struct settings *settings = configuration_load(&configuration, print_finding, &reader);
 	bool good;
 
+	configuration_fini(&configuration);
 	if (!settings)
 		return CLI_FAILED;
 	if (CONFIG(TLS) && check_certificates(&reader, settings) < 0) {
@@ -94,47 +89,64 @@ static int check_config(const char *path, bool strict)
 	return good ? CLI_DONE : CLI_FAILED;
 }
 
+/* A line on a terminal that is redrawn until a result takes its place. */
+struct progress {
+	bool shown;
+	uint64_t next_ns;
+};
+
+static void show_progress(void *context, unsigned percent, uint64_t receipts)
+{
+	struct progress *progress = context;
+
+	if (clock_monotonic_ns() < progress->next_ns)
+		return;
+	fprintf(stderr, "\r\033[Kchecking: %u%%, %" PRIu64 " receipts", percent, receipts);
+	*progress = (struct progress){.shown = true, .next_ns = clock_monotonic_ns() + NS_PER_S / 10};
+}
+
 static void say(void *context, const char *line)
 {
-	(void)context;
+	struct progress *progress = context;
+
+	if (progress->shown)
+		fputs("\r\033[K", stderr);
+	progress->shown = false;
 	puts(line);
 }
 
-static int check_receipts(const char *data_dir)
+static int check_store(const struct arguments *arguments, const char *data_dir)
 {
-	int rc = store_check(data_dir, say, NULL);
+	struct progress progress = {0};
+	int rc;
 
+	if (argument(arguments, "ledger"))
+		rc = ledger_check(data_dir, say, &progress);
+	else
+		rc = store_check_watched(data_dir, say, terminal_of(stderr).escapes ? show_progress : NULL, &progress);
 	if (rc < 0)
-		fprintf(stderr, "tollgate check: %s: %s\n", data_dir, strerror(-rc));
-	return rc == 0 ? CLI_DONE : CLI_FAILED;
-}
-
-static int check_ledger(const char *data_dir)
-{
-	int rc = ledger_check(data_dir, say, NULL);
-
-	if (rc < 0)
-		fprintf(stderr, "tollgate check: %s: %s\n", data_dir, strerror(-rc));
+		return command_error(arguments, "%s: %s", data_dir, strerror(-rc));
 	return rc == 0 ? CLI_DONE : CLI_FAILED;
 }
 
 static int check(const struct arguments *arguments)
 {
-	const char *data_dir = argument(arguments, "data-dir"), *path = argument(arguments, "config");
+	const char *data_dir = argument(arguments, "data-dir"), *path;
 
-	if (argument(arguments, "ledger"))
-		return check_ledger(data_dir);
-	if (argument(arguments, "receipts"))
-		return check_receipts(data_dir);
+	if (argument(arguments, "ledger") || argument(arguments, "receipts"))
+		return check_store(arguments, data_dir);
 	if (data_dir)
 		return usage_error(arguments, "--data-dir needs --receipts or --ledger");
+	path = configuration_find(arguments);
 	if (!path)
-		return usage_error(arguments, "--config is missing");
+		return usage_error(
+			arguments, "there is no " CONFIGURATION_HERE " (name a file with -c, or run `tollgate init`)");
 	return check_config(path, argument(arguments, "strict") != NULL);
 }
 
 static const struct command_option options[] = {
-	{"config", "FILE", "the configuration", .letter = 'c'},
+	{"config", "FILE", "ours or LiteLLM's (default: ./" CONFIGURATION_HERE ", then " CONFIGURATION_OF_HOST ")",
+		.letter = 'c'},
 	{"strict", .help = "fail if the configuration leaves anything open"},
 	{"receipts", NULL, "verify the receipts: hash chain, indexes and sums", .needs = "data-dir",
 		.excludes = "ledger"},

@@ -11,7 +11,7 @@
 
 enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX };
 
-__attribute__((format(printf, 2, 3))) static bool fail(struct client *client, const char *format, ...)
+bool client_fail(struct client *client, const char *format, ...)
 {
 	va_list values;
 
@@ -56,7 +56,7 @@ bool client_open(struct client *client, const struct arguments *arguments)
 		.trust = {.ca = argument(arguments, "ca"), .insecure = argument(arguments, "insecure") != NULL},
 		.json = argument(arguments, "json") != NULL};
 	if (!key || !*key)
-		return fail(client, "no key: set TOLLGATE_MASTER_KEY or give --admin-key");
+		return client_fail(client, "no key: set TOLLGATE_MASTER_KEY or give --admin-key");
 	if (!take_key(client, key))
 		return false;
 	client->parser = json_parser_open(DOCUMENT_BYTES_MAX);
@@ -79,9 +79,10 @@ static bool fail_with_refusal(struct client *client, bool parsed)
 	struct slice message;
 
 	if (!parsed || client_find(client, 0, "error.message") == JSON_NONE)
-		return fail(client, "the gateway answered %u", client->answer.status);
+		return client_fail(client, "the gateway answered %u", client->answer.status);
 	message = client_text(client, 0, "error.message");
-	return fail(client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
+	return client_fail(
+		client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
 }
 
 bool client_ask(struct client *client, const char *method, const char *path, const char *json)
@@ -94,12 +95,12 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 
 	http_answer_fini(&client->answer);
 	if (http_ask(client->url, &client->trust, &question, &client->answer, why) < 0)
-		return fail(client, "%s", why);
+		return client_fail(client, "%s", why);
 	parsed = json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
 	if (client->answer.status != 200 && client->answer.status != 201)
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
-		return fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
+		return client_fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
 	return true;
 }
 
@@ -123,12 +124,12 @@ bool client_get_page(struct client *client, const char *path, const struct clien
 	if (*cursor)
 		fits &= client_add_query(target, sizeof(target), "cursor", cursor);
 	if (!fits)
-		return fail(client, "the filters are too long");
+		return client_fail(client, "the filters are too long");
 	if (!client_get(client, target))
 		return false;
 	data = client_find(client, 0, "data");
 	if (data == JSON_NONE || json_type(client->parser, data) != JSON_ARRAY)
-		return fail(client, "%.100s did not answer with a list; is it a tollgate?", client->url);
+		return client_fail(client, "%.100s did not answer with a list; is it a tollgate?", client->url);
 	next = client_find(client, 0, "next_cursor") == JSON_NONE ? SLICE("") : client_text(client, 0, "next_cursor");
 	snprintf(cursor, CLIENT_CURSOR_BYTES, "%.*s", (int)next.size, next.data);
 	return true;

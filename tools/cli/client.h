@@ -26,6 +26,9 @@ struct client {
 bool client_open(struct client *client, const struct arguments *arguments);
 void client_close(struct client *client);
 
+/* Notes a failure, and prints it unless the client is quiet. Returns false. */
+bool client_fail(struct client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* GETs and parses. True on 200; else says on stderr what is wrong. The view lives until the next call. */
 bool client_get(struct client *client, const char *path);
 

@@ -7,8 +7,11 @@
 
 const struct command *const commands[] = {
 	&command_run,
+	&command_init,
+	&command_adapt,
 	&command_check,
 	&command_status,
+	&command_top,
 	&command_keys,
 	&command_receipts,
 	&command_explain,

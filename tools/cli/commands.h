@@ -4,6 +4,7 @@
 
 #include "tools/cli/command.h"
 
+extern const struct command command_adapt;
 extern const struct command command_backup;
 extern const struct command command_catalog;
 extern const struct command command_check;
@@ -11,6 +12,7 @@ extern const struct command command_completion;
 extern const struct command command_explain;
 extern const struct command command_features;
 extern const struct command command_help;
+extern const struct command command_init;
 extern const struct command command_keys;
 extern const struct command command_manpage;
 extern const struct command command_receipts;
@@ -18,6 +20,7 @@ extern const struct command command_restore;
 extern const struct command command_run;
 extern const struct command command_spend;
 extern const struct command command_status;
+extern const struct command command_top;
 extern const struct command command_upgrade;
 extern const struct command command_version;
 

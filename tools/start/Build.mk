@@ -1,0 +1,1 @@
+tollgate-y += configuration.o demo.o init.o starter.o

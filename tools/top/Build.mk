@@ -1,0 +1,1 @@
+tollgate-y += top.o frame.o traffic.o screen.o
