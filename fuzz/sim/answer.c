@@ -6,6 +6,7 @@
 
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/look.h"
+#include "fuzz/sim/repeats.h"
 
 #define WRONG(s, call, invariant, ...) wrong((s), (call), (invariant), __VA_ARGS__)
 
@@ -79,11 +80,13 @@ static const struct attempt *attempt_numbered(struct scenario *s, struct call *c
 {
 	const struct attempt *attempt;
 
-	if (marker != call->id) {
+	if (s->terms.repeats && !repeats_note_source(s, call, marker))
+		return NULL;
+	if (marker != call->source) {
 		WRONG(s, call, "no answer reaches another's client", "it got what was meant for call %u", marker);
 		return NULL;
 	}
-	attempt = book_attempt(&s->book, call->id, number);
+	attempt = book_attempt(&s->book, call->source, number);
 	if (!attempt)
 		WRONG(s, call, "answers are well-formed", "it got an answer of attempt %u, which never was", number);
 	return attempt;
@@ -119,14 +122,15 @@ static const struct attempt *attempt_by_text(struct scenario *s, struct call *ca
 	return attempt_numbered(s, call, marker, number);
 }
 
-/* Of an answer that has the gateway's id: its tongue is such, or the provider gave none. */
+/* Of an answer that has the gateway's id: its tongue is such, it may be cached, or the provider gave none. */
 static bool has_own_id(const struct scenario *s, const struct call *call, struct slice id)
 {
 	bool nameless = false;
 
 	for (unsigned i = 0; i < PROVIDERS; i++)
 		nameless |= tongue_named(s->terms.provider_tongues[i])->nameless;
-	return tongue_of(call)->own_id || (nameless && slice_equal(id, slice_of(call->request_id, ID_BYTES)));
+	return s->terms.repeats || tongue_of(call)->own_id ||
+	       (nameless && slice_equal(id, slice_of(call->request_id, ID_BYTES)));
 }
 
 static const struct attempt *find_attempt(struct scenario *s, struct call *call, const struct said *said, bool own_id)
@@ -275,7 +279,7 @@ static void take_usage(struct scenario *s, struct call *call, struct answer *ans
 
 static void take_end(struct scenario *s, struct call *call, struct answer *answer)
 {
-	const struct attempt *attempt = book_attempt(&s->book, call->id, call->served_by);
+	const struct attempt *attempt = book_attempt(&s->book, call->source, call->served_by);
 
 	call->got_done = true;
 	if (!attempt || !attempt->good || !attempt->sent_whole)
@@ -330,7 +334,7 @@ static const struct attempt *speaker(struct scenario *s, struct call *call, cons
 {
 	if ((said->id.data && !own_id) || (!call->served_by && said->text.size))
 		return find_attempt(s, call, said, own_id);
-	return call->served_by ? book_attempt(&s->book, call->id, call->served_by) : NULL;
+	return call->served_by ? book_attempt(&s->book, call->source, call->served_by) : NULL;
 }
 
 static void take_said(struct scenario *s, struct call *call, struct answer *answer, const struct said *said)

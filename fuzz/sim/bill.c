@@ -140,6 +140,9 @@ static bool was_bought(struct scenario *s, const struct call *call, const struct
 
 	if (scenario_is_held_up(s) || receipt->attempt_count > 1)
 		return false;
+	/* After a reset the one that served may have been sent twice, and its first time looks like the other. */
+	if (s->terms.resets && served->provider == provider_named(outrun->provider))
+		return false;
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 

@@ -90,6 +90,8 @@ struct call {
 	enum tongue_name tongue;    /* the client's; of chats */
 	unsigned model, gate, life; /* at which gateway, and in which life of it */
 	bool include_usage, chain;
+	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
+	bool of_other;             /* workspace */
 	/* As the client saw it. */
 	enum call_outcome outcome;
 	bool sent_whole; /* all of the request was given to the network */

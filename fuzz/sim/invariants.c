@@ -389,7 +389,8 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 	if (call->status == 429 && (t->calls_a_day || t->race.on) && call->attempt_count == 0)
 		return call_is_served(call);
 	if (call->kind == CALL_RECEIPT && call->status == 404)
-		return s->was_full || gate_was_disturbed(s, call) || call->life > 1;
+		return s->was_full || gate_was_disturbed(s, call) || call->life > 1 ||
+		       t->repeats /* another workspace's */;
 	return call_is_served(call) && trouble && is_trouble(call->status);
 }
 
@@ -442,6 +443,8 @@ void invariants_call_whole(struct scenario *s, const struct call *call)
 
 void invariants_call_left(struct scenario *s, const struct call *call)
 {
+	if (s->terms.repeats) /* others may wait for its answer */
+		return;
 	/* Else the gateway may not read on, and so not hear of it, before it has answered the first. */
 	if (!call->pipelined)
 		look_at_upstreams_of(s, call);

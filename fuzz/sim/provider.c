@@ -255,6 +255,7 @@ static bool find_model(const struct upstream *u, struct slice name, unsigned *mo
 static struct call *read_request(struct upstream *u, unsigned *model)
 {
 	struct slice body = bytes_slice(&u->body);
+	bool repeats = u->provider->scenario->terms.repeats;
 	const char *problem;
 	struct asked asked;
 	struct call *call;
@@ -269,9 +270,10 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		problem = tongue_of(u)->check_head(&u->wire);
 	if (problem)
 		return wrong(u, problem), NULL;
-	if (!book_find_marker(asked.text, &id) || !(call = book_call(book_of(u), id)) || !call_is_served(call))
+	if (!book_find_marker(repeats ? wire_header(&u->wire, "tracestate") : asked.text, &id) ||
+		!(call = book_call(book_of(u), id)) || !call_is_served(call))
 		return wrong(u, "a request that no client made"), NULL;
-	if (!text_is_whole(id, asked.text))
+	if (!text_is_whole(call->question, asked.text))
 		return wrong(u, "a request whose text is not the client's"), NULL;
 	if (!find_model(u, asked.model, model))
 		return wrong(u, "a request for a model that is not here"), NULL;

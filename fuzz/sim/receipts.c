@@ -3,6 +3,7 @@
 
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/race.h"
+#include "fuzz/sim/repeats.h"
 #include "store/kv.h"
 #include "store/ledger.h"
 #include "store/receipt_block.h"
@@ -30,7 +31,7 @@ static bool same_id(const struct call *call, const struct receipt *receipt)
 /* The attempt that served, and the client has its answer as a whole. */
 static void check_served(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
-	const struct attempt *attempt = book_attempt(&s->book, call->id, call->served_by);
+	const struct attempt *attempt = book_attempt(&s->book, call->source, call->served_by);
 
 	if (!slice_equal(receipt->model, slice_of_string(model_terms[attempt->model].id)))
 		WRONG(s, "call %u: its receipt names the model %.*s", call->id, (int)receipt->model.size,
@@ -38,7 +39,10 @@ static void check_served(struct scenario *s, const struct call *call, const stru
 	if (call->cost_nusd != bill_cost_nusd(receipt))
 		WRONG(s, "call %u: the client was told %lld nano-USD, the receipt says %lld", call->id,
 			(long long)call->cost_nusd, (long long)bill_cost_nusd(receipt));
-	bill_check_served(s, call, receipt);
+	if (call->source == call->id)
+		bill_check_served(s, call, receipt);
+	else
+		repeats_check_receipt(s, call, receipt);
 }
 
 /* Over restarts and over shards: no more calls reach a provider on one day than the limit says. */

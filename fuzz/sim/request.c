@@ -2,6 +2,7 @@
 #include "fuzz/sim/request.h"
 
 #include "fuzz/sim/race.h"
+#include "fuzz/sim/repeats.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/words.h"
 
@@ -187,6 +188,8 @@ static void write_key(const struct call *call, struct bytes *bytes)
 		return;
 	if (call->kind == CALL_UNKNOWN_KEY)
 		bytes_add(bytes, SLICE("Authorization: Bearer gw_sim_none\r\n"));
+	else if (call->of_other)
+		bytes_add(bytes, SLICE("Authorization: Bearer " KEY_OF_OTHER "\r\n"));
 	else if (call->id % 2)
 		bytes_print(bytes, "x-api-key: %s\r\n", call->kind == CALL_NOT_ALLOWED ? KEY_OF_TWO : KEY_OF_ALL);
 	else
@@ -227,12 +230,19 @@ void request_write(struct scenario *s, struct call *call, const char *about, boo
 		return;
 	}
 	call->tongue = draw_tongue(s, call);
-	write_body(s, call, &body);
+	call->question = call->source = call->id;
+	if (s->terms.repeats && call_is_served(call))
+		repeats_write_body(s, call, &body);
+	else
+		write_body(s, call, &body);
 	call->body_bytes = body.size;
 	race_note_body(call, body.size);
 	bytes_print(bytes, "%s %s HTTP/1.1\r\nHost: gate\r\n", call->kind == CALL_WRONG_METHOD ? "PUT" : "POST",
 		path_of(call));
 	write_key(call, bytes);
+	if (s->terms.repeats)
+		bytes_print(bytes, "traceparent: 00-1%031x-1%015x-00\r\ntracestate: call=sim-%u\r\n", call->id,
+			call->id, call->id);
 	bytes_print(bytes, "Content-Type: %s\r\nX-Gateway-Tags: sim=sim-%u\r\n%s",
 		call->kind == CALL_WRONG_TYPE ? "text/plain" : "application/json", call->id,
 		close ? "Connection: close\r\n" : "");

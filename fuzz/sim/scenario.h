@@ -51,7 +51,8 @@ struct terms {
 	bool stalls;       /* the network may hold back bytes for longer than timeouts */
 	bool cuts, wedges; /* of the network between two hosts; of a gateway's machine */
 	bool client_tls, provider_tls;
-	bool mixed; /* chats alone, of clients of all dialects */
+	bool mixed;   /* chats alone, of clients of all dialects */
+	bool repeats; /* repeats.h */
 	enum tongue_name provider_tongues[PROVIDERS];
 	bool crashes, drains, reloads, full_disks, bad_names, outages, clock_steps;
 	/* Configuration. */

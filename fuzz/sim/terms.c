@@ -7,6 +7,7 @@
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/race.h"
+#include "fuzz/sim/repeats.h"
 #include "fuzz/sim/request.h"
 
 enum { SELDOM = 6000, MISCHIEF_SOME = 3000, HALF = 32768 }; /* of 65,536 */
@@ -143,12 +144,16 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 		bytes_print(yaml, ", budget: { daily_usd: %lld.%09lld, reserve_output_tokens: %u }",
 			(long long)(t->budget_nusd / 1000000000), (long long)(t->budget_nusd % 1000000000),
 			SIM_OUTPUT_RESERVED);
+	if (t->repeats)
+		bytes_print(yaml, " }, { id: other, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
 	bytes_print(yaml, " }]\n");
 	print_routing(t, yaml);
 	if (t->race.on)
 		race_print_key(s, yaml);
 	else
 		print_keys(t, yaml);
+	if (t->repeats)
+		repeats_print_cache(s, yaml);
 }
 
 /* ---- What is drawn at the start ---- */
@@ -328,7 +333,9 @@ void terms_draw(struct scenario *s)
 {
 	draw_terms(s);
 	draw_faults(s);
-	if (s->seed >= RACES_FROM)
+	if (s->seed >= REPEATS_FROM)
+		repeats_draw(s);
+	else if (s->seed >= RACES_FROM)
 		race_draw(s);
 }
 

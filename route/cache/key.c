@@ -7,7 +7,7 @@ struct fields {
 	json_ref system, messages, stream, hints, chain;
 	json_ref max_tokens, other_max_tokens, temperature, top_p, stop, n, logit_bias;
 	json_ref tools, tool_choice, parallel;
-	json_ref format, effort, verbosity, text, reasoning, output_config;
+	json_ref format, effort, verbosity, text, reasoning, output_config, thinking;
 };
 
 /* What makes an answer depend on the provider's state, or holds more than the neutral form of answers. */
@@ -142,6 +142,14 @@ static void write_hints(struct canonical *form, json_ref hints)
 		canonical_field(form, members[i].name, values[i]);
 }
 
+static void write_unordered(struct canonical *form, struct slice name, json_ref object)
+{
+	if (object == JSON_NONE)
+		return;
+	canonical_token(form, TAG_NAME, name);
+	canonical_split(form, object, NULL, 0);
+}
+
 static void write_options(struct canonical *form, const struct fields *fields)
 {
 	json_ref stop = fields->stop;
@@ -156,7 +164,8 @@ static void write_options(struct canonical *form, const struct fields *fields)
 	canonical_field(form, SLICE("effort"), fields->effort);
 	canonical_field(form, SLICE("verbosity"), fields->verbosity);
 	canonical_field(form, SLICE("chain"), fields->chain);
-	canonical_split(form, fields->logit_bias, NULL, 0);
+	write_unordered(form, SLICE("logit_bias"), fields->logit_bias);
+	write_unordered(form, SLICE("thinking"), fields->thinking);
 	if (fields->n != JSON_NONE && !slice_equal(json_raw(form->json, fields->n), SLICE("1")))
 		canonical_field(form, SLICE("n"), fields->n);
 	if (fields->format != JSON_NONE)
@@ -205,6 +214,7 @@ static void split_chat(struct canonical *form, struct fields *f)
 		TAKE_IN(IN_RESPONSES, "text", &f->text),
 		TAKE_IN(IN_RESPONSES, "reasoning", &f->reasoning),
 		TAKE_IN(IN_MESSAGES, "output_config", &f->output_config),
+		TAKE("thinking", &f->thinking),
 		TAKE("x-routing-hints", &f->hints),
 		TAKE("x-fallback-chain", &f->chain),
 		IGNORE("stream_options"),

@@ -21,6 +21,7 @@ struct call_cache {
 	uint32_t version;              /* of the key, before it was looked up */
 	struct cache_read *read;       /* the latest */
 	struct cache_vectors *vectors; /* of embeddings */
+	struct cache_item item;        /* that it stores */
 	/* What is served. A follower's entry lies in its leader's memory until it leaves. */
 	enum cache_status status;
 	struct cache_entry entry;

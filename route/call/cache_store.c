@@ -56,18 +56,6 @@ static bool is_whole(const struct call *call, const struct cache_entry *entry)
 	       !has_cut_choice(call, entry->answer);
 }
 
-static void put_answer(struct call *call, const struct cache_entry *entry)
-{
-	struct call_cache *cache = call->cache;
-	struct cache_item *item = arena_alloc(&call->request->arena, sizeof(*item));
-
-	if (!item)
-		return;
-	*item = (struct cache_item){.key = cache->key, .value = cache_entry_encode(entry, &call->request->arena)};
-	cache_put(call, item, 1);
-	cache->stored = item->value.data != NULL;
-}
-
 /* As the provider's attempt wrote it, before guardrails put anything back. NULL data: it is too large. */
 static struct slice answer_of(struct call *call)
 {
@@ -80,22 +68,6 @@ static struct slice answer_of(struct call *call)
 	return arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
 }
 
-static enum flight_state store_answer(struct call *call, struct cache_entry *entry)
-{
-	const struct attempt *attempt = call->attempts.latest;
-	const struct call_cache *cache = call->cache;
-
-	entry->answer = answer_of(call);
-	if (!entry->answer.data)
-		return FLIGHT_UNSHARED;
-	if (!is_whole(call, entry)) /* followers asked for the same limit, but have budgets of their own */
-		return attempt->cut || call->budget.output_cap_tokens ? FLIGHT_FAILED : FLIGHT_DONE;
-	if (cache->writes && !call->attempts.broken && entry->answer.size <= CACHE_STREAM_BYTES_MAX &&
-		!cache_policy_excludes(&cache->policy, attempt->candidate->model))
-		put_answer(call, entry);
-	return FLIGHT_DONE;
-}
-
 /* A call that went on for its followers alone ends as one whose client left. */
 static enum call_step land(struct call *call, enum flight_state state)
 {
@@ -105,6 +77,44 @@ static enum call_step land(struct call *call, enum flight_state state)
 	call->request->status = STATUS_CLIENT_GONE;
 	call->outcome = OUTCOME_ABANDONED;
 	return CALL_RECEIPT;
+}
+
+static enum call_step encode_answer(struct call *call)
+{
+	struct call_cache *cache = call->cache;
+
+	cache->item = (struct cache_item){
+		.key = cache->key, .value = cache_entry_encode(&cache->entry, &call->request->arena)};
+	return CALL_NEXT;
+}
+
+static enum call_step put_answer(struct call *call)
+{
+	cache_put(call, &call->cache->item, 1);
+	call->cache->stored = call->cache->item.value.data != NULL;
+	return land(call, FLIGHT_DONE);
+}
+
+static bool is_kept(const struct call *call)
+{
+	const struct call_cache *cache = call->cache;
+
+	return cache->writes && !call->attempts.broken && cache->entry.answer.size <= CACHE_STREAM_BYTES_MAX &&
+	       !cache_policy_excludes(&cache->policy, call->attempts.latest->candidate->model);
+}
+
+static enum call_step store_answer(struct call *call)
+{
+	struct cache_entry *entry = &call->cache->entry;
+
+	entry->answer = answer_of(call);
+	if (!entry->answer.data)
+		return land(call, FLIGHT_UNSHARED);
+	if (!is_whole(call, entry)) /* followers asked for the same limit, but have budgets of their own */
+		return land(call,
+			call->attempts.latest->cut || call->budget.output_cap_tokens ? FLIGHT_FAILED : FLIGHT_DONE);
+	return is_kept(call) ? call_offload(call, entry->answer.size, encode_answer, put_answer)
+			     : land(call, FLIGHT_DONE);
 }
 
 static enum call_step store_vectors(struct call *call)
@@ -125,7 +135,7 @@ static __attribute__((noinline)) enum call_step store(struct call *call)
 	cache->entry = cache_entry_of(call);
 	if (cache->vectors)
 		return cache_vectors_answer(call, store_vectors);
-	return land(call, store_answer(call, &cache->entry));
+	return store_answer(call);
 }
 
 enum call_step step_cache_store(struct call *call)
