@@ -58,7 +58,7 @@ struct counters {
 const char *counter_dimension_name(enum counter_dimension dimension)
 {
 	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
-		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user"};
+		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap"};
 
 	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
 }
@@ -514,6 +514,8 @@ void counters_add(struct counters *counters, const struct receipt *receipt)
 		const struct slice tag[3] = {receipt->workspace, receipt->tags[i].name, receipt->tags[i].value};
 
 		add(counters, COUNTER_TAG, tag, 3, receipt);
+		if (i > 0 && receipt->version >= 4) /* the stored totals of older records lack it */
+			add(counters, COUNTER_TAG_OVERLAP, tag, 1, receipt);
 	}
 }
 

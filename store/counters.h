@@ -37,6 +37,7 @@ enum counter_dimension {
 	COUNTER_FREE, /* of a workspace and a hosted model: tokens (as those of prompts) that were free; it has no spend
 		       */
 	COUNTER_USER, /* a workspace admits a bounded number of them */
+	COUNTER_TAG_OVERLAP, /* of a workspace: each call once for every tag but its first */
 	COUNTER_DIMENSIONS,
 };
 enum { COUNTER_OF_DAY = 0x80 };

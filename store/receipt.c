@@ -412,6 +412,7 @@ __attribute__((flatten)) int receipt_decode(struct slice record, struct receipt 
 		memset(receipt, 0, sizeof(*receipt));
 	if (d.version == 0)
 		return -EBADMSG;
+	receipt->version = (uint8_t)d.version;
 	read_receipt_fields(&d, receipt);
 	return d.in.bad || d.in.at != d.in.end ? -EBADMSG : 0;
 }

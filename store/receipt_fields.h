@@ -81,6 +81,7 @@ struct receipt {
 	uint64_t wall_ns; /* when the head was received */
 	struct slice node, region, workspace, team, key_id, endpoint, user;
 	enum api api;
+	uint8_t version; /* of the record that it was decoded from */
 	bool stream;
 	uint16_t status;
 	struct slice finish_reason;

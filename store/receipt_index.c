@@ -39,7 +39,7 @@ uint64_t index_key_hash(struct slice key_id)
 	return XXH3_64bits(key_id.data ? key_id.data : "", key_id.size);
 }
 
-static void put_time_key(char *key, uint32_t second, uint64_t block)
+void index_second_key(char key[static INDEX_TIME_KEY_BYTES], uint32_t second, uint64_t block)
 {
 	struct packer p = {key, key + INDEX_TIME_KEY_BYTES, false};
 
@@ -50,7 +50,16 @@ static void put_time_key(char *key, uint32_t second, uint64_t block)
 
 void index_time_key(char key[static INDEX_TIME_KEY_BYTES], const struct ulid *request_id, uint64_t block)
 {
-	put_time_key(key, second_of(request_id), block);
+	index_second_key(key, second_of(request_id), block);
+}
+
+bool index_time_second(struct slice key, uint32_t *second)
+{
+	if (key.size != INDEX_TIME_KEY_BYTES || key.data[0] != 't')
+		return false;
+	memcpy(second, key.data + 1, sizeof(*second));
+	*second = be32toh(*second);
+	return true;
 }
 
 void index_key_key(char key[static INDEX_KEY_KEY_BYTES], uint64_t key_hash, uint64_t block)
@@ -97,7 +106,7 @@ static void time_rows(struct index_builder *builder, uint64_t block, index_emit 
 
 			pack_bytes(&p, &bits, sizeof(bits));
 		}
-		put_time_key(key, (uint32_t)second, block);
+		index_second_key(key, (uint32_t)second, block);
 		emit(context, slice_of(key, sizeof(key)), slice_of(value, (size_t)(p.at - value)));
 	}
 }

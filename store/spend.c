@@ -1,13 +1,15 @@
 /*
  * Spend: rows of the counters, gathered, added up by name where they are of days, and printed with the dearest first.
- * Days come in their own order.
+ * Days come in their own order, and exports in that of their names.
  */
 #include "store/spend.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "core/text.h"
+#include "store/export/spend_row.h"
 #include "store/pack.h"
 
 enum spend_bounds {
@@ -55,13 +57,10 @@ static int make_room(struct rows *rows, size_t name_bytes)
 	return 0;
 }
 
-static int add_row(struct rows *rows, struct slice name, struct slice value)
+static int append_row(struct rows *rows, struct slice name, struct counter counter)
 {
-	struct counter counter;
-	int rc = counters_read_row(value, &counter);
+	int rc = make_room(rows, name.size);
 
-	if (rc == 0)
-		rc = make_room(rows, name.size);
 	if (rc < 0)
 		return rc;
 	rows->list[rows->count++] = (struct row){rows->names_size, name.size, counter};
@@ -69,6 +68,14 @@ static int add_row(struct rows *rows, struct slice name, struct slice value)
 		memcpy(rows->names + rows->names_size, name.data, name.size);
 	rows->names_size += name.size;
 	return 0;
+}
+
+static int add_row(struct rows *rows, struct slice name, struct slice value)
+{
+	struct counter counter;
+	int rc = counters_read_row(value, &counter);
+
+	return rc < 0 ? rc : append_row(rows, name, counter);
 }
 
 /* ---- which rows ---- */
@@ -191,81 +198,113 @@ static void merge(struct rows *rows)
 	rows->count = count;
 }
 
-/* ---- printing ---- */
-
-static void print_figures(struct text *json, const struct counter *counter)
+static void rows_fini(struct rows *rows)
 {
-	text_literal(json, "\"requests\":");
-	text_u64(json, counter->receipts);
-	text_literal(json, ",\"prompt_tokens\":");
-	text_u64(json, counter->prompt_tokens);
-	text_literal(json, ",\"completion_tokens\":");
-	text_u64(json, counter->completion_tokens);
-	text_literal(json, ",\"spend_usd\":");
-	text_usd(json, counter->spend_nusd);
-	if (!counter->cache_savings_nusd)
-		return;
-	text_literal(json, ",\"cache_savings_usd\":");
-	text_usd(json, counter->cache_savings_nusd);
+	free(rows->list);
+	free(rows->names);
 }
 
-static void print_day(struct text *json, struct slice name)
-{
-	enum { DATE_BYTES = 10 };
-	char memory[64];
-	struct text time = text_over(memory, sizeof(memory));
-	uint32_t day;
+/* ---- a piece of an export ---- */
 
-	memcpy(&day, name.data, sizeof(day));
-	text_rfc3339(&time, be32toh(day) * UINT64_C(86400) * 1000000000);
-	text_json(json, slice_of(memory, DATE_BYTES));
+/* Adds up, and keeps the first `count` names. */
+static int keep_first(struct rows *rows, size_t count)
+{
+	struct rows kept = {0};
+	int rc = 0;
+
+	merge(rows);
+	for (size_t i = 0; rc == 0 && i < rows->count && i < count; i++)
+		rc = append_row(&kept, row_name(rows, &rows->list[i]), rows->list[i].counter);
+	rows_fini(rows);
+	*rows = kept;
+	return rc;
 }
 
-/* The part before the next NUL, and what is behind it. */
-static struct slice next_part(struct slice *rest)
+/* Adds the rows under `prefix` that follow the last piece's, at most `limit`. Without a last piece, from `first` on. */
+static int gather_run(struct kv_walk *walk, const struct store_query *query, struct slice prefix, struct slice first,
+	struct rows *rows)
 {
-	const char *end = rest->size ? memchr(rest->data, 0, rest->size) : NULL;
-	struct slice part = *rest;
+	const struct spend_export *state = query->spend_export;
+	struct slice last = slice_of(state->last, state->last_bytes);
+	bool begins_with_day = state->daily || query->dimension == COUNTER_DAY;
+	size_t end = rows->count + query->limit;
+	char memory[2 * COUNTER_KEY_BYTES_MAX];
+	struct text key = text_over(memory, sizeof(memory));
+	int rc = 0;
 
-	if (end)
-		part.size = (size_t)(end - rest->data);
-	*rest = end ? slice_after(*rest, part.size + 1) : slice_of(NULL, 0);
-	return part;
-}
+	text_add(&key, prefix);
+	text_add(&key, query->cursor ? last : first);
+	for (kv_walk_seek(walk, text_slice(&key)); rc == 0 && rows->count < end && kv_walk_valid(walk);
+		kv_walk_next(walk)) {
+		struct slice name = slice_after(kv_walk_key(walk), prefix.size);
 
-static void print_member(struct text *json, const char *name, struct slice value)
-{
-	text_char(json, '"');
-	text_string(json, name);
-	text_literal(json, "\":");
-	text_json(json, value);
-	text_char(json, ',');
-}
-
-/* {"key":"vk_..."}; of teams and tags also whose workspace's; null: what found no room of its own. */
-static void print_name(struct text *json, const struct store_query *query, struct slice name)
-{
-	const char *by = counter_dimension_name(query->dimension);
-
-	if (!name.size) {
-		text_char(json, '"');
-		text_string(json, by);
-		text_literal(json, "\":null,");
-	} else if (query->dimension == COUNTER_DAY) {
-		text_literal(json, "\"day\":");
-		print_day(json, name);
-		text_char(json, ',');
-	} else if (query->dimension == COUNTER_TEAM) {
-		print_member(json, "workspace", next_part(&name));
-		print_member(json, by, name);
-	} else if (query->dimension == COUNTER_TAG) {
-		print_member(json, "workspace", next_part(&name));
-		print_member(json, by, next_part(&name));
-		print_member(json, "value", name);
-	} else {
-		print_member(json, by, name);
+		if (!slice_starts_with(kv_walk_key(walk), prefix) || (begins_with_day && !in_days(query, name)))
+			break;
+		if (name.size > sizeof(state->last))
+			return -EIO;
+		if (!query->cursor || !slice_equal(name, last))
+			rc = add_row(rows, name, kv_walk_value(walk));
 	}
+	return rc < 0 ? rc : kv_walk_error(walk);
 }
+
+/* A name among the first `limit` of all days is among the first `limit` of each day that has it. */
+static int gather_days(struct kv_walk *walk, const struct store_query *query, struct rows *rows)
+{
+	char key[2 + DAY_BYTES];
+	int rc = 0;
+
+	first_key(query, true, key);
+	while (rc == 0) {
+		uint32_t day;
+
+		kv_walk_seek(walk, slice_of(key, sizeof(key)));
+		if (!kv_walk_valid(walk) || !slice_starts_with(kv_walk_key(walk), slice_of(key, 2)) ||
+			!in_days(query, slice_after(kv_walk_key(walk), 2)))
+			return kv_walk_error(walk);
+		memcpy(key, kv_walk_key(walk).data, sizeof(key));
+		rc = gather_run(walk, query, slice_of(key, sizeof(key)), SLICE(""), rows);
+		if (rc == 0)
+			rc = keep_first(rows, query->limit);
+		memcpy(&day, key + 2, DAY_BYTES);
+		if (be32toh(day) == query->to_day)
+			break;
+		day = htobe32(be32toh(day) + 1);
+		memcpy(key + 2, &day, DAY_BYTES);
+	}
+	return rc;
+}
+
+/* The row of the names that found no room comes first, with an empty name. */
+static int gather_all_time(struct kv_walk *walk, const struct store_query *query, struct rows *rows)
+{
+	const char rest[2] = {(char)query->dimension, 1}, named[2] = {(char)query->dimension, 0};
+	int rc = query->cursor ? 0 : gather_run(walk, query, slice_of(rest, 2), SLICE(""), rows);
+
+	if (rc == 0)
+		rc = gather_run(walk, query, slice_of(named, 2), SLICE(""), rows);
+	return rc < 0 ? rc : keep_first(rows, query->limit);
+}
+
+static int gather_piece(struct kv *kv, const struct store_query *query, struct rows *rows)
+{
+	bool daily = query->spend_export->daily;
+	const char prefix[2] = {(char)(query->dimension | (daily ? COUNTER_OF_DAY : 0)), 0};
+	uint32_t from_day = htobe32(query->from_day);
+	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	if (daily || query->dimension == COUNTER_DAY)
+		rc = gather_run(walk, query, slice_of(prefix, 2), slice_of(&from_day, DAY_BYTES), rows);
+	else
+		rc = is_all_time(query) ? gather_all_time(walk, query, rows) : gather_days(walk, query, rows);
+	kv_walk_close(walk);
+	return rc;
+}
+
+/* ---- printing ---- */
 
 static struct counter sum_of(const struct rows *rows)
 {
@@ -285,12 +324,40 @@ static size_t json_bytes(const struct rows *rows, size_t from, size_t to)
 	return bytes;
 }
 
-static int print(struct store_query *query, const struct rows *rows)
+static int sum_dimension(
+	struct kv *kv, const struct store_query *query, enum counter_dimension dimension, struct counter *sum)
+{
+	const struct store_query same_days = {
+		.dimension = dimension, .from_day = query->from_day, .to_day = query->to_day};
+	struct rows rows = {0};
+	int rc = gather(kv, &same_days, &rows);
+
+	*sum = sum_of(&rows);
+	rows_fini(&rows);
+	return rc;
+}
+
+/* A call is in the row of each of its tags. Release 0.1.0 did not count that overlap, so all calls bound the total. */
+static int count_calls_once(struct kv *kv, const struct store_query *query, struct counter *total)
+{
+	struct counter overlap, all;
+	int rc = sum_dimension(kv, query, COUNTER_TAG_OVERLAP, &overlap);
+
+	if (rc == 0)
+		rc = sum_dimension(kv, query, COUNTER_DAY, &all);
+	if (rc < 0)
+		return rc;
+#define ONCE(figure) .figure = MIN(total->figure - MIN(total->figure, overlap.figure), all.figure)
+	*total = (struct counter){ONCE(receipts), ONCE(prompt_tokens), ONCE(completion_tokens), ONCE(spend_nusd),
+		ONCE(cache_savings_nusd)};
+	return 0;
+}
+
+static int print(struct store_query *query, const struct rows *rows, const struct counter *total)
 {
 	size_t from = query->cursor < rows->count ? (size_t)query->cursor : rows->count;
 	size_t to = rows->count - from > query->limit ? from + query->limit : rows->count;
 	size_t bytes = json_bytes(rows, from, to);
-	struct counter sum = sum_of(rows);
 	struct text json;
 
 	query->json = malloc(bytes);
@@ -301,13 +368,11 @@ static int print(struct store_query *query, const struct rows *rows)
 	text_json(&json, slice_of_string(counter_dimension_name(query->dimension)));
 	text_literal(&json, ",\"data\":[");
 	for (size_t i = from; i < to; i++) {
-		text_string(&json, i > from ? ",{" : "{");
-		print_name(&json, query, row_name(rows, &rows->list[i]));
-		print_figures(&json, &rows->list[i].counter);
-		text_char(&json, '}');
+		text_string(&json, i > from ? "," : "");
+		spend_print_row(query, row_name(rows, &rows->list[i]), &rows->list[i].counter, &json);
 	}
 	text_literal(&json, "],\"total\":{");
-	print_figures(&json, &sum);
+	spend_print_figures(total, false, &json);
 	text_literal(&json, "},\"next_cursor\":");
 	if (to < rows->count) {
 		text_char(&json, '"');
@@ -321,19 +386,54 @@ static int print(struct store_query *query, const struct rows *rows)
 	return json.full ? -ENOMEM : 0;
 }
 
+static int answer_page(struct kv *kv, struct store_query *query, struct rows *rows)
+{
+	struct counter total;
+	int rc = gather(kv, query, rows);
+
+	if (rc < 0)
+		return rc;
+	merge(rows);
+	if (query->dimension != COUNTER_DAY && rows->count)
+		qsort_r(rows->list, rows->count, sizeof(*rows->list), compare_spend, rows);
+	total = sum_of(rows);
+	if (query->dimension == COUNTER_TAG)
+		rc = count_calls_once(kv, query, &total);
+	return rc < 0 ? rc : print(query, rows, &total);
+}
+
+static int answer_piece(struct kv *kv, struct store_query *query, struct rows *rows)
+{
+	int rc = gather_piece(kv, query, rows);
+	size_t bytes = json_bytes(rows, 0, rows->count);
+	struct slice name = SLICE("");
+	struct text text;
+
+	if (rc < 0)
+		return rc;
+	query->json = malloc(bytes);
+	if (!query->json)
+		return -ENOMEM;
+	text = text_over(query->json, bytes);
+	for (size_t i = 0; i < rows->count; i++) {
+		name = row_name(rows, &rows->list[i]);
+		spend_print_row(query, name, &rows->list[i].counter, &text);
+		text_string(&text, query->format == STORE_FORMAT_CSV ? "\r\n" : "\n");
+	}
+	memcpy(query->spend_export->last, name.data, name.size);
+	query->spend_export->last_bytes = name.size;
+	query->json_size = text.size;
+	query->count = (uint32_t)rows->count;
+	query->next_cursor = query->count == query->limit ? query->cursor + query->count : 0;
+	return text.full ? -ENOMEM : 0;
+}
+
 void spend_answer(struct kv *kv, struct store_query *query)
 {
 	struct rows rows = {0};
-	int rc = gather(kv, query, &rows);
+	int rc = query->spend_export ? answer_piece(kv, query, &rows) : answer_page(kv, query, &rows);
 
-	if (rc == 0) {
-		merge(&rows);
-		if (query->dimension != COUNTER_DAY && rows.count)
-			qsort_r(rows.list, rows.count, sizeof(*rows.list), compare_spend, &rows);
-		rc = print(query, &rows);
-	}
-	free(rows.list);
-	free(rows.names);
+	rows_fini(&rows);
 	query->result = rc;
 	if (rc < 0)
 		store_query_fini(query);

@@ -11,6 +11,7 @@ obj-y += admin_drain.o
 obj-y += admin_receipts.o
 obj-y += admin_reload.o
 obj-y += admin_routing.o
+obj-y += admin_rows.o
 obj-y += admin_sections.o
 obj-y += admin_semantic.o
 obj-y += admin_spend.o

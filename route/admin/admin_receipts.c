@@ -1,7 +1,9 @@
-/* Receipts of all workspaces: one, the decision behind one, and lists with filters and cursors. */
-#include "route/admin/admin.h"
+/* Receipts of all workspaces: one, the decision behind one, lists, exports and the live stream. */
+#include "route/admin/admin_rows.h"
 
 #include "route/auto/decision.h"
+
+#include <sys/param.h>
 
 enum { RECEIPTS_DEFAULT = 100, RECEIPTS_MAX = 1000 };
 
@@ -41,7 +43,8 @@ static bool parse_fallback(struct slice value, enum store_query_fallback *fallba
 static bool is_cache_status(struct slice value)
 {
 	return slice_equal(value, SLICE("hit")) || slice_equal(value, SLICE("semantic")) ||
-	       slice_equal(value, SLICE("miss")) || slice_equal(value, SLICE("bypass"));
+	       slice_equal(value, SLICE("shared")) || slice_equal(value, SLICE("miss")) ||
+	       slice_equal(value, SLICE("bypass"));
 }
 
 static bool set_parameter(struct store_query *query, struct slice name, struct slice value)
@@ -56,6 +59,12 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 		query->model = value;
 		return true;
 	}
+	if (slice_equal(name, SLICE("user"))) {
+		query->user = value;
+		return true;
+	}
+	if (slice_equal(name, SLICE("format")))
+		return query->kind == STORE_QUERY_LIST && admin_read_format(value, &query->format);
 	if (slice_equal(name, SLICE("workspace"))) {
 		query->workspace = value;
 		return true;
@@ -77,7 +86,7 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 		return true;
 	}
 	if (slice_equal(name, SLICE("limit"))) {
-		query->limit = (uint32_t)(number < RECEIPTS_MAX ? number : RECEIPTS_MAX);
+		query->limit = (uint32_t)(number < UINT32_MAX ? number : UINT32_MAX);
 		return number > 0;
 	}
 	if (slice_equal(name, SLICE("status"))) {
@@ -87,28 +96,55 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 	return false;
 }
 
-static void admin_receipts(struct request *request)
+/* False: the request was refused. */
+static bool read_query(struct request *request, struct store_query *query)
 {
-	struct store_query query = {.kind = STORE_QUERY_LIST, .limit = RECEIPTS_DEFAULT};
 	struct slice rest = request->http->head.query, value, name;
-	struct api_error error = {.status = 400,
-		.code = SLICE("invalid_query"),
-		.message = SLICE("Filters are key, model, workspace, status, fallback (true or false), cache (hit, "
-				 "semantic, miss or bypass), since, until (RFC 3339 or Unix seconds), limit (1 to "
-				 "1000) and cursor.")};
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
-		if (!set_parameter(&query, name, value)) {
-			error.param = name;
-			request_refuse(request, &error);
-			return;
-		}
+		if (set_parameter(query, name, value))
+			continue;
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("Filters are key, model, workspace, user, status, fallback (true or false), cache (hit, "
+			      "semantic, shared, miss or bypass), since, until (RFC 3339 or Unix seconds), limit "
+			      "and cursor. A list also takes format (json, jsonl or csv)."),
+			name);
+		return false;
 	}
+	return true;
+}
+
+static void admin_receipts(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_LIST};
+
+	if (!read_query(request, &query))
+		return;
+	if (query.format != STORE_FORMAT_JSON) {
+		admin_send_rows(request, &query, query.limit ? query.limit : ROWS_ALL);
+		return;
+	}
+	query.limit = query.limit ? MIN(query.limit, RECEIPTS_MAX) : RECEIPTS_DEFAULT;
 	page_ask_store(request, &query, answer_list);
+}
+
+static void admin_receipts_stream(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_FOLLOW, .format = STORE_FORMAT_EVENTS};
+	struct slice last_id = request_header(request, SLICE("last-event-id"));
+
+	if (!read_query(request, &query))
+		return;
+	if (last_id.size && !parameter_u64(last_id, &query.cursor))
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("Last-Event-ID has to be the id of an event of this stream."), SLICE("Last-Event-ID"));
+	else
+		admin_send_rows(request, &query, query.limit ? query.limit : ROWS_ALL);
 }
 
 const struct route admin_receipts_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/stream", ACTION_VIEW_RECEIPTS, admin_receipts_stream)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt)},
 	{0},

@@ -16,11 +16,11 @@ struct report {
 
 static const char *scope_id(const struct report *r)
 {
-	return r->scope->place == BUDGET_KEY        ? r->subject->key->id
-	       : r->scope->place == BUDGET_TEAM     ? r->subject->key->team
-	       : r->scope->place == BUDGET_ENDPOINT ? r->subject->endpoint
-	       : r->scope->place == BUDGET_TAG      ? r->scope->name
-						    : r->subject->workspace->id;
+	return r->scope->place == BUDGET_KEY                                     ? r->subject->key->id
+	       : r->scope->place == BUDGET_TEAM                                  ? r->subject->key->team
+	       : r->scope->place == BUDGET_ENDPOINT                              ? r->subject->endpoint
+	       : r->scope->place == BUDGET_TAG || r->scope->place == BUDGET_USER ? r->scope->name
+										 : r->subject->workspace->id;
 }
 
 static void print_day(struct text *json, uint32_t day)

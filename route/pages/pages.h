@@ -20,6 +20,7 @@ page_found page_answer_found; /* as it is */
 /* query.c. What a query points to lives as long as the request. An error ends the request. */
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found);
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* that the path names */
+void page_refuse_store(struct request *request);                                             /* it could not be read */
 
 /* balance.c */
 void page_answer_balance(struct request *request, const char *workspace);

@@ -14,17 +14,17 @@ struct page_query {
 	page_found *found;
 };
 
-/* How long receipts are kept at the most, where this one may be. */
+/* A missing receipt does not tell whose it was, so for an admin the shortest retention counts. */
 static uint32_t receipts_days(const struct request *request)
 {
 	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
 	const struct workspace_settings *workspace;
-	uint32_t days = 0;
+	uint32_t days = UINT32_MAX;
 
 	if (request->workspace)
 		return request->workspace->receipts_days;
 	while ((workspace = tenant_walk_next(&workspaces)))
-		if (workspace->receipts_days > days)
+		if (workspace->receipts_days < days)
 			days = workspace->receipts_days;
 	return days;
 }
@@ -35,7 +35,8 @@ static void refuse_expired_receipt(struct request *request, uint32_t days)
 
 	text_literal(&message, "There is no receipt of this id any more: they are kept for ");
 	text_u64(&message, days);
-	text_literal(&message, " days here ('retention.receipts_days' of the workspace), and its request is older.");
+	text_string(&message, request->workspace ? " days here" : " days in one of the workspaces");
+	text_literal(&message, " ('retention.receipts_days'), and its request is older.");
 	page_refuse(request, 404, SLICE("receipt_expired"), text_slice(&message), SLICE_NONE);
 }
 
@@ -55,6 +56,12 @@ static void refuse_receipt(struct request *request)
 		request_refuse(request, &error);
 }
 
+void page_refuse_store(struct request *request)
+{
+	request_refuse_overloaded(
+		request, SLICE("store_failed"), SLICE("The store could not be read. Try again in a moment."));
+}
+
 static void take_result(const struct page_query *page)
 {
 	struct request *request = page->request;
@@ -64,10 +71,10 @@ static void take_result(const struct page_query *page)
 		refuse_receipt(request);
 	else if (result == -E2BIG)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
-			SLICE("These days hold too many rows. Ask for fewer days at a time."));
+			SLICE("These days hold too many rows. Ask for fewer days at a time, or for format=csv or "
+			      "jsonl."));
 	else if (result < 0)
-		request_refuse_overloaded(
-			request, SLICE("store_failed"), SLICE("The store could not be read. Try again in a moment."));
+		page_refuse_store(request);
 	else
 		page->found(request, &page->query);
 }

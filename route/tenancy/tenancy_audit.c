@@ -6,6 +6,7 @@
 #include "route/tenancy/tenancy_internal.h"
 
 #include "core/clock.h"
+#include "store/export/csv.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -131,18 +132,10 @@ static struct slice member_text(const struct json_parser *json, json_ref object,
 									   : slice_of(NULL, 0);
 }
 
-/* RFC 4180; what a spreadsheet would take for a formula is made a text of. */
 static void add_cell(struct text *csv, struct slice value, bool last)
 {
-	text_char(csv, '"');
-	if (value.size && memchr("=+-@\t\r", value.data[0], 6))
-		text_char(csv, '\'');
-	for (size_t i = 0; i < value.size; i++) {
-		if (value.data[i] == '"')
-			text_char(csv, '"');
-		text_char(csv, value.data[i]);
-	}
-	text_add(csv, last ? SLICE("\"\r\n") : SLICE("\","));
+	csv_text(csv, value);
+	text_string(csv, last ? "\r\n" : ",");
 }
 
 static const char csv_head[] =

@@ -1,0 +1,14 @@
+/* Answers of any length from the store's reader: one piece at a time, no faster than the client reads. */
+#ifndef ROUTE_ADMIN_ADMIN_ROWS_H
+#define ROUTE_ADMIN_ADMIN_ROWS_H
+
+#include "route/admin/admin.h"
+
+#define ROWS_ALL UINT64_MAX
+
+bool admin_read_format(struct slice name, enum store_format *format);
+
+/* Follows the query's cursors for at most `count` rows. What the query points to lives as long as the request. */
+void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count);
+
+#endif

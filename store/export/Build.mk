@@ -1,0 +1,1 @@
+obj-y += csv.o receipt_csv.o spend_row.o

@@ -1,0 +1,79 @@
+/* See receipt_csv.h. */
+#include "store/export/receipt_csv.h"
+
+#include "core/clock.h"
+#include "store/export/csv.h"
+
+/* Those after request_id. Users' scripts count columns, so a new one goes at the end. */
+#define COLUMNS(COLUMN)                                                                                                \
+	COLUMN("timestamp", text_rfc3339, r->wall_ns)                                                                  \
+	COLUMN("node", csv_text, r->node)                                                                              \
+	COLUMN("workspace", csv_text, r->workspace)                                                                    \
+	COLUMN("team", csv_text, r->team)                                                                              \
+	COLUMN("key_id", csv_text, r->key_id)                                                                          \
+	COLUMN("user", csv_text, r->user)                                                                              \
+	COLUMN("endpoint", csv_text, r->endpoint)                                                                      \
+	COLUMN("api", csv_text, receipt_api_name(r->api))                                                              \
+	COLUMN("stream", print_boolean, r->stream)                                                                     \
+	COLUMN("status", text_u64, r->status)                                                                          \
+	COLUMN("finish_reason", csv_text, r->finish_reason)                                                            \
+	COLUMN("requested_model", csv_text, r->requested_model)                                                        \
+	COLUMN("model", csv_text, r->model)                                                                            \
+	COLUMN("provider", csv_text, r->provider)                                                                      \
+	COLUMN("credential", csv_text, r->credential)                                                                  \
+	COLUMN("fallback_used", print_boolean, receipt_fallback_used(r))                                               \
+	COLUMN("cache", csv_text, r->cache_status)                                                                     \
+	COLUMN("latency_ms", text_milli, r->latency_ns / NS_PER_US)                                                    \
+	COLUMN("ttft_ms", print_ms_or_nothing, r->ttft_ns)                                                             \
+	COLUMN("prompt_tokens", text_u64, r->prompt_tokens)                                                            \
+	COLUMN("completion_tokens", text_u64, r->completion_tokens)                                                    \
+	COLUMN("cached_tokens", text_u64, r->cached_tokens)                                                            \
+	COLUMN("reasoning_tokens", text_u64, r->reasoning_tokens)                                                      \
+	COLUMN("tokens_estimated", print_boolean, r->tokens_estimated)                                                 \
+	COLUMN("provider_cost_usd", text_usd, r->provider_cost_nusd)                                                   \
+	COLUMN("platform_fee_usd", text_usd, r->platform_fee_nusd)                                                     \
+	COLUMN("total_usd", text_usd, receipt_total_nusd(r))                                                           \
+	COLUMN("cost_incomplete", print_boolean, r->cost_incomplete)                                                   \
+	COLUMN("tags", print_tags, r)
+
+static void print_boolean(struct text *csv, bool value)
+{
+	text_string(csv, value ? "true" : "false");
+}
+
+static void print_ms_or_nothing(struct text *csv, uint64_t ns)
+{
+	if (ns)
+		text_milli(csv, ns / NS_PER_US);
+}
+
+static void print_tags(struct text *csv, const struct receipt *receipt)
+{
+	char memory[RECEIPT_BYTES_MAX];
+	struct text tags = text_over(memory, sizeof(memory));
+
+	for (unsigned i = 0; i < receipt->tag_count; i++) {
+		text_string(&tags, i ? "," : "");
+		text_add(&tags, receipt->tags[i].name);
+		text_char(&tags, '=');
+		text_add(&tags, receipt->tags[i].value);
+	}
+	csv_text(csv, text_slice(&tags));
+}
+
+void receipt_csv_head(struct text *csv)
+{
+#define NAME(name, print, value) "," name
+	text_literal(csv, "request_id" COLUMNS(NAME));
+}
+
+void receipt_csv_row(const struct receipt *r, struct text *csv)
+{
+	char id[ULID_TEXT_BYTES];
+
+	ulid_print(&r->request_id, id);
+	text_literal(csv, "req_");
+	text_add(csv, slice_of(id, sizeof(id)));
+#define CELL(name, print, value) text_char(csv, ','), print(csv, value);
+	COLUMNS(CELL)
+}

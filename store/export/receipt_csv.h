@@ -1,0 +1,10 @@
+/* Receipts as rows of CSV. Both functions leave the line's end to their caller. */
+#ifndef STORE_EXPORT_RECEIPT_CSV_H
+#define STORE_EXPORT_RECEIPT_CSV_H
+
+#include "store/receipt.h"
+
+void receipt_csv_head(struct text *csv);
+receipt_printer receipt_csv_row;
+
+#endif

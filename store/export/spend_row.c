@@ -1,0 +1,101 @@
+/* See spend_row.h. */
+#include "store/export/spend_row.h"
+
+#include "core/clock.h"
+#include "store/export/csv.h"
+
+#include <endian.h>
+
+enum { PARTS_MAX = 3, DATE_BYTES = 10 };
+
+/* What the parts of a name, between its NULs, are called. */
+static unsigned part_names(enum counter_dimension dimension, const char *names[static PARTS_MAX])
+{
+	unsigned count = 0;
+
+	if (dimension == COUNTER_TEAM || dimension == COUNTER_USER || dimension == COUNTER_TAG)
+		names[count++] = "workspace";
+	if (dimension != COUNTER_DAY)
+		names[count++] = counter_dimension_name(dimension);
+	if (dimension == COUNTER_TAG)
+		names[count++] = "value";
+	return count;
+}
+
+static bool has_day(const struct store_query *query)
+{
+	return query->dimension == COUNTER_DAY || (query->spend_export && query->spend_export->daily);
+}
+
+void spend_csv_head(const struct store_query *query, struct text *csv)
+{
+	const char *names[PARTS_MAX];
+	unsigned count = part_names(query->dimension, names);
+
+	text_string(csv, has_day(query) ? "day," : "");
+	for (unsigned i = 0; i < count; i++) {
+		text_string(csv, names[i]);
+		text_char(csv, ',');
+	}
+	text_literal(csv, "requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd");
+}
+
+void spend_print_figures(const struct counter *counter, bool csv, struct text *text)
+{
+	text_string(text, csv ? "" : "\"requests\":");
+	text_u64(text, counter->receipts);
+	text_string(text, csv ? "," : ",\"prompt_tokens\":");
+	text_u64(text, counter->prompt_tokens);
+	text_string(text, csv ? "," : ",\"completion_tokens\":");
+	text_u64(text, counter->completion_tokens);
+	text_string(text, csv ? "," : ",\"spend_usd\":");
+	text_usd(text, counter->spend_nusd);
+	if (!csv && !counter->cache_savings_nusd)
+		return;
+	text_string(text, csv ? "," : ",\"cache_savings_usd\":");
+	text_usd(text, counter->cache_savings_nusd);
+}
+
+static void print_part(const char *name, struct slice value, bool csv, struct text *text)
+{
+	if (csv) {
+		csv_text(text, value);
+	} else {
+		text_json(text, slice_of_string(name));
+		text_char(text, ':');
+		text_json_or_null(text, value);
+	}
+	text_char(text, ',');
+}
+
+static struct slice take_date(struct slice *name, struct text *time)
+{
+	uint32_t day;
+
+	if (name->size < sizeof(day))
+		return SLICE_NONE;
+	memcpy(&day, name->data, sizeof(day));
+	*name = slice_after(*name, sizeof(day));
+	text_rfc3339(time, be32toh(day) * NS_PER_DAY);
+	return slice_of(time->data, DATE_BYTES);
+}
+
+void spend_print_row(
+	const struct store_query *query, struct slice name, const struct counter *counter, struct text *text)
+{
+	bool csv = query->format == STORE_FORMAT_CSV;
+	const char *names[PARTS_MAX];
+	unsigned count = part_names(query->dimension, names);
+	char memory[64];
+	struct text time = text_over(memory, sizeof(memory));
+
+	text_string(text, csv ? "" : "{");
+	if (has_day(query))
+		print_part("day", take_date(&name, &time), csv, text);
+	if (!name.size)
+		name = SLICE_NONE;
+	for (unsigned i = 0; i < count; i++)
+		print_part(names[i], i + 1 < count && name.data ? slice_cut(&name, '\0') : name, csv, text);
+	spend_print_figures(counter, csv, text);
+	text_string(text, csv ? "" : "}");
+}

@@ -1,0 +1,14 @@
+/* A row of spend as a JSON object or as CSV, as the query's format says. None of these ends the line. */
+#ifndef STORE_EXPORT_SPEND_ROW_H
+#define STORE_EXPORT_SPEND_ROW_H
+
+#include "store/spend.h"
+
+void spend_csv_head(const struct store_query *query, struct text *csv);
+
+/* `name` is as in the counter's key, behind its day in a daily export. Empty: the names that found no room. */
+void spend_print_row(
+	const struct store_query *query, struct slice name, const struct counter *counter, struct text *text);
+void spend_print_figures(const struct counter *counter, bool csv, struct text *text);
+
+#endif
