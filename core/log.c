@@ -16,6 +16,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
@@ -33,9 +34,9 @@ enum {
 	 */
 	RING_BYTES = 1 << 23,
 	HOT_BYTES = 1 << 20,
-	FIELDS_MAX = 16,
+	FIELDS_MAX = 20,
 	TEXT_BYTES_MAX = 256,
-	LINE_BYTES_MAX = 32768, /* 16 texts of 256 bytes, each byte escaped to 6, and names */
+	LINE_BYTES_MAX = 32768, /* 20 texts of 256 bytes, each byte escaped to 6, and names */
 	OUT_BYTES = 4 * LINE_BYTES_MAX,
 	NO_TEXT = UINT16_MAX, /* a text field whose slice had no data */
 };
@@ -68,7 +69,7 @@ struct log_writer {
 struct log {
 	_Atomic(enum log_level) level;
 	_Atomic(enum log_format) format;
-	int fd;
+	int fd, given_fd; /* they differ while it writes to a file of its own */
 	bool terminal;
 	bool may_stall; /* a write to the sink may have to wait for somebody */
 	uint64_t patient_until_ns;
@@ -86,6 +87,27 @@ static bool waits_for_a_reader(int fd)
 	return fstat(fd, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode) || isatty(fd));
 }
 
+static void use_sink(struct log *log, int fd)
+{
+	if (log->fd != log->given_fd)
+		close(log->fd);
+	log->fd = fd;
+	log->terminal = isatty(fd);
+	log->may_stall = waits_for_a_reader(fd);
+}
+
+/* O_NONBLOCK: a FIFO without a reader is an error, and no wait. */
+int log_use_file(struct log *log, const char *path)
+{
+	int fd = path ? open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0640)
+		      : log->given_fd;
+
+	if (fd < 0)
+		return -errno;
+	use_sink(log, fd);
+	return 0;
+}
+
 int log_open(struct log **log, enum log_level level, enum log_format format, int fd)
 {
 	struct log *l = malloc(sizeof(*l));
@@ -94,9 +116,8 @@ int log_open(struct log **log, enum log_level level, enum log_format format, int
 		return -ENOMEM;
 	atomic_init(&l->level, level);
 	atomic_init(&l->format, format);
-	l->fd = fd;
-	l->terminal = isatty(fd);
-	l->may_stall = waits_for_a_reader(fd);
+	l->fd = l->given_fd = fd;
+	use_sink(l, fd);
 	l->patient_until_ns = 0;
 	atomic_init(&l->writers, NULL);
 	atomic_init(&l->unwritten, 0);
@@ -121,6 +142,8 @@ void log_close(struct log *log)
 		free(writer);
 		writer = next;
 	}
+	if (log->fd != log->given_fd)
+		close(log->fd);
 	free(log);
 }
 
@@ -284,6 +307,15 @@ static bool make_room(struct log *log)
 	if (log->out.capacity - log->out.size < LINE_BYTES_MAX)
 		write_records(log);
 	return log->out.capacity - log->out.size >= LINE_BYTES_MAX;
+}
+
+void log_copy_to_file(struct log *log, struct slice line)
+{
+	assert(line.size <= LINE_BYTES_MAX);
+	if (log->fd == log->given_fd || !make_room(log))
+		return;
+	text_add(&log->out, line);
+	write_records(log);
 }
 
 static void print_line(struct log *log, const struct log_line *line)

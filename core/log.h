@@ -30,10 +30,14 @@ int log_open(struct log **log, enum log_level level, enum log_format format, int
 void log_close(struct log *log); /* flushes; no writer is in use */
 void log_set(struct log *log, enum log_level level, enum log_format format);
 
+/* For the thread that flushes. Appends to `path` from now on, with NULL to `fd` again. On -errno nothing changes. */
+int log_use_file(struct log *log, const char *path);
+void log_copy_to_file(struct log *log, struct slice line); /* a formatted one, if a file is in use */
+
 /* A ring for one thread; freed by log_close(). NULL when memory is out. */
 struct log_writer *log_writer_open(struct log *log);
 
-/* `message` is static text. At most 16 fields. */
+/* `message` is static text. At most 20 fields. */
 void log_say(struct log_writer *writer, enum log_level level, const char *message, const struct log_field *fields,
 	unsigned count);
 

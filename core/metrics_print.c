@@ -5,8 +5,11 @@
 static const uint64_t bounds_us[] = {10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 25000, 50000, 100000, 250000,
 	500000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 120000000, 300000000, 600000000};
 
-static const char *const type_names[] = {
-	[METRICS_COUNTER] = "counter", [METRICS_GAUGE] = "gauge", [METRICS_HISTOGRAM] = "histogram"};
+static const char *const type_names[] = {[METRICS_COUNTER] = "counter",
+	[METRICS_GAUGE] = "gauge",
+	[METRICS_HISTOGRAM] = "histogram",
+	[METRICS_COUNTER_NS] = "counter",
+	[METRICS_GAUGE_NS] = "gauge"};
 
 uint64_t metrics_sum(struct metrics_shards shards, size_t offset)
 {
@@ -39,7 +42,7 @@ void metrics_print_sample(struct text *text, const char *name, uint64_t value)
 }
 
 /* The text format has these three escapes and no others. */
-static void add_label_value(struct text *text, const char *value)
+void metrics_print_label_value(struct text *text, const char *value)
 {
 	text_char(text, '"');
 	for (struct slice rest = slice_of_string(value); rest.size;) {
@@ -63,16 +66,23 @@ void metrics_print_labelled(struct text *text, const char *name, const char *lab
 	text_char(text, '{');
 	text_string(text, label);
 	text_char(text, '=');
-	add_label_value(text, value);
+	metrics_print_label_value(text, value);
 	text_literal(text, "} ");
 	text_u64(text, number);
 	text_char(text, '\n');
 }
 
-/* Nanoseconds as decimal seconds. */
-static void add_seconds(struct text *text, uint64_t ns)
+void metrics_print_billionths(struct text *text, uint64_t value)
 {
-	text_usd(text, (int64_t)ns);
+	text_usd(text, (int64_t)(value & INT64_MAX)); /* a sum that wraps looks like a restart, and is never negative */
+}
+
+static void print_decimal_sample(struct text *text, const char *name, uint64_t billionths)
+{
+	text_string(text, name);
+	text_char(text, ' ');
+	metrics_print_billionths(text, billionths);
+	text_char(text, '\n');
 }
 
 static void print_histogram(struct text *text, struct metrics_shards shards, const char *name, size_t offset)
@@ -87,7 +97,7 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 				shards, offset + offsetof(struct histogram, buckets) + bucket++ * sizeof(metric));
 		text_string(text, name);
 		text_literal(text, "_bucket{le=\"");
-		add_seconds(text, bounds_us[b] * 1000);
+		metrics_print_billionths(text, bounds_us[b] * 1000);
 		text_literal(text, "\"} ");
 		text_u64(text, below);
 		text_char(text, '\n');
@@ -98,7 +108,7 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 	text_char(text, '\n');
 	text_string(text, name);
 	text_literal(text, "_sum ");
-	add_seconds(text, metrics_sum(shards, offset + offsetof(struct histogram, sum)));
+	metrics_print_billionths(text, metrics_sum(shards, offset + offsetof(struct histogram, sum)));
 	text_char(text, '\n');
 	text_string(text, name);
 	text_literal(text, "_count ");
@@ -128,6 +138,8 @@ void metrics_print_rows(struct text *text, struct metrics_shards shards, const s
 		metrics_print_head(text, row->name, row->type, row->help);
 		if (row->type == METRICS_HISTOGRAM)
 			print_histogram(text, shards, row->name, row->offset);
+		else if (row->type == METRICS_COUNTER_NS || row->type == METRICS_GAUGE_NS)
+			print_decimal_sample(text, row->name, metrics_sum(shards, row->offset));
 		else if (!row->label)
 			metrics_print_sample(text, row->name, metrics_sum(shards, row->offset));
 		for (unsigned i = 0; i < row->label_count; i++)

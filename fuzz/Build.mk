@@ -18,7 +18,7 @@ fuzz-y += multipart_fuzz.o
 fuzz-y += event_stream_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += chat_fuzz.o
-fuzz-y += config_fuzz.o zone_fuzz.o
+fuzz-y += config_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o
 fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o
@@ -31,3 +31,4 @@ fuzzed_rooms := types dialects providers catalog settings money limits fleet ten
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o
 $B/fuzz/tls_session_fuzz: $B/tls/tests/authority.o
+$B/fuzz/traceparent_fuzz: $B/route/telemetry/trace_context.o

@@ -30,6 +30,9 @@ struct reservation {
 		uint32_t period; /* number of the window */
 		int64_t nusd;
 	} lost[RESERVATION_WINDOWS]; /* found by starts before: day, week, month */
+	struct {
+		uint32_t period, limit_hash;
+	} told_full[RESERVATION_WINDOWS]; /* the budget of which `budget.exceeded` was sent last */
 };
 
 /* What an earlier run left, or nothing. What no start has asked for in 62 days is forgotten. 0, -errno and why. */

@@ -36,6 +36,7 @@
 #include "tools/data_dir.h"
 #include "tools/run_config.h"
 #include "tools/run_seccomp.h"
+#include "tools/run_watch.h"
 
 enum {
 	LOG_FLUSH_MS = 50,  /* how long a log record waits at most, while there are some */
@@ -47,6 +48,7 @@ enum {
 
 struct run {
 	struct run_config config;
+	struct run_watch watch;
 	struct reload_queue reloads;
 	bool no_seccomp;
 	uint32_t ring_without;
@@ -173,6 +175,8 @@ static int next_signal(struct run *run, unsigned wait_ms, unsigned *flushed)
 	struct log *log = node_gateway(run->node)->log;
 
 	*flushed = log ? log_flush(log) : 0;
+	if (signal_number == SIGUSR1 && log)
+		run_reopen_log(&run->config, run->node);
 	return signal_number;
 }
 
@@ -216,6 +220,7 @@ static uint64_t serve(struct run *run)
 				return 0;
 			continue;
 		}
+		run_watch_tick(&run->watch);
 		job = reload_queue_take(&run->reloads);
 		if (job || signal_number == SIGHUP)
 			reload(run, job);
@@ -320,6 +325,7 @@ static int open_signals(void)
 	sigaddset(&signals, SIGTERM);
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGUSR1);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -350,6 +356,7 @@ static int run_gateway(const struct arguments *arguments)
 		provider_lists_fini(&run.config.lists);
 		return 1;
 	}
+	run_say_data_dir(&run.config, settings->data_dir);
 	data_dir_close(settings->data_dir, run_warn, &run.config);
 	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	run.shard_count = run.shard_count ? run.shard_count : 1;
@@ -363,11 +370,13 @@ static int run_gateway(const struct arguments *arguments)
 			abandon(&run);
 	} else {
 		heap_settle();
+		run_watch_open(&run.watch, &run.config, run.node);
 		run_config_review(&run.config, run.node);
 		restrict_system_calls(&run);
 		control_ready(&run.control, node_gateway(run.node));
 		say_ready(&run);
 		stop(&run, serve(&run));
+		run_watch_close(&run.watch);
 	}
 	control_stop(&run.control);
 	if (run.node) {
@@ -399,7 +408,7 @@ const struct command command_run = {
 		       "drain_timeout_ms to finish. After SIGTERM, calls are first served for drain_announce_ms more. "
 		       "A second signal ends them at once.\n"
 		       "SIGHUP reads the configuration and the certificates again without dropping a connection. A "
-		       "file with errors changes nothing.",
+		       "file with errors changes nothing. SIGUSR1 reopens log.file.",
 	.options = run_options,
 	.run = run_gateway,
 };

@@ -7,6 +7,7 @@
 #include "route/settings/exposure.h"
 #include "route/settings/settings_changes.h"
 #include "route/snapshot/snapshot_tls.h"
+#include "route/telemetry/telemetry.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -52,6 +53,8 @@ void run_say(const struct run_config *config, enum log_level level, const char *
 		text_string(&out, line);
 		text_char(&out, '\n');
 	}
+	if (config->log)
+		log_copy_to_file(config->log, text_slice(&out));
 	if (!config->serving || can_say())
 		fwrite(out.data, 1, out.size, stderr);
 }
@@ -189,6 +192,7 @@ void run_config_reload(struct run_config *config, struct node *node, struct relo
 	config->job = job;
 	result = reload(config, node);
 	config->job = NULL;
+	telemetry_count_reload(node_gateway(node)->services.telemetry, result == RELOAD_DONE);
 	if (job)
 		reload_job_finish(job, result);
 }

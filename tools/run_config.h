@@ -11,6 +11,7 @@ struct run_config {
 	const char *path; /* NULL: there is no file */
 	struct configuration source;
 	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
+	struct log *log;        /* whose file also gets these lines; NULL: none is open */
 	bool serving;
 	struct provider_lists lists;
 	struct reload_job *job; /* that asked for the reload under way; NULL: none */

@@ -2,6 +2,7 @@
 #include "route/attempt/internal.h"
 
 #include "core/kconfig.h"
+#include "route/attempt/trace.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -236,6 +237,7 @@ static bool send_request(struct attempt *attempt)
 	struct request *request = attempt->request;
 
 	attempt->started_ns = request_now_ns(request);
+	attempt->whole.ended_ns = 0;
 	attempt->http = (struct http_call){.handler = &http_handler,
 		.origin = request->shard_snapshot->origins[attempt->candidate->deployment->provider].origin,
 		.timeouts = timeouts_of(attempt),
@@ -252,6 +254,9 @@ static bool send_request(struct attempt *attempt)
 bool attempt_start(struct attempt *attempt)
 {
 	assert(attempt->state == ATTEMPT_NEW && attempt->fleet_call.deployment);
+	attempt->whole.begun_ns = request_now_ns(attempt->request);
+	if (request_is_traced(attempt->request))
+		trace_add_attempt(attempt);
 	attempt->state = ATTEMPT_SENDING;
 	attempt->earlier = attempt->payload->attempts;
 	attempt->payload->attempts = attempt;

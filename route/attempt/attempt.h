@@ -110,17 +110,19 @@ struct attempt {
 	unsigned pauses; /* enum attempt_pause */
 	bool connected;  /* the HTTP client has `http` */
 	bool translates; /* the gateway writes the answer, and does not just edit it */
-	bool committed;
-	bool unsampled; /* its deployment is known to refuse sampling parameters */
-	bool unwritten; /* it failed because its request could not be written */
+	bool unsampled;  /* its deployment is known to refuse sampling parameters */
+	bool unwritten;  /* it failed because its request could not be written */
 	struct postponed postponed;
-	bool cut;                    /* its stream was ended here, while the provider went on */
+	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
 	struct fit_changes *changes; /* what its answer has to undo; NULL: nothing */
 	struct fleet_call fleet_call;
 	struct timer first_token_timer;
-	uint64_t started_ns, committed_ns, ended_ns;
+	uint64_t started_ns, committed_ns;
+	struct {
+		uint64_t begun_ns, ended_ns;
+	} whole;           /* over all batches of embeddings */
 	struct gzip *gzip; /* NULL: the answer is not compressed */
 	struct collected collected;
 	struct vectors *vectors; /* of embeddings */

@@ -95,6 +95,8 @@ void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome)
 		.wait_ns = attempt->state == ATTEMPT_FAILED ? attempt->failure.retry_after_s * NS_PER_S : 0};
 	enum fleet_change change = deployment ? fleet_call_end(&attempt->fleet_call, &end, worker->fleet) : FLEET_SAME;
 
+	if (!attempt->whole.ended_ns)
+		attempt->whole.ended_ns = shard_now_ns(worker->shard);
 	if (change != FLEET_SAME && worker->log)
 		log_change(worker->log, deployment, change);
 }

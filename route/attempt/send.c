@@ -6,6 +6,7 @@
 
 #include "proto/fit/fit.h"
 #include "route/attempt/defaults.h"
+#include "route/attempt/trace.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -345,6 +346,8 @@ static int write_head(struct attempt *attempt)
 		upstream.anthropic_version = request_header(request, SLICE("anthropic-version"));
 		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta"));
 	}
+	if (request->trace)
+		trace_set_headers(attempt, &upstream);
 	head = arena_text(&request->arena, head_bytes(&upstream));
 	if (head.full || !upstream.content_type.data)
 		return -ENOMEM;

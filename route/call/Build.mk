@@ -1,5 +1,5 @@
 # The driver, its table, and the ways in.
-obj-y += call.o call_shard.o client.o explain.o metrics.o steps.o
+obj-y += call.o call_shard.o client.o explain.o metrics.o report.o steps.o
 # The steps, and what they share.
 obj-y += answer.o attempts.o auto.o bill.o body.o budget.o choice.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
 obj-y += keep.o limit_refusal.o limits.o plan.o plan_refusal.o price.o read.o receipt.o relay.o revocation.o shadow.o tags.o user.o

@@ -192,6 +192,7 @@ void attempts_cancel(struct call *call);
 
 /* metrics.c */
 void call_count_usage(const struct call *call);
+void call_report(const struct call *call); /* report.c */
 void call_count_and_log(const struct call *call);
 
 #endif

@@ -1,13 +1,36 @@
-/* What is counted and logged of a call, and the metrics of requests, attempts and calls as Prometheus text. */
+/* What is counted of a call, and the metrics of requests, attempts and calls as Prometheus text. */
 #include "route/call/internal.h"
 
 #include "core/metrics_print.h"
+#include "route/telemetry/telemetry.h"
+
+static void count_by_model(const struct call *call, struct model_series *series)
+{
+	const struct request *request = call->request;
+	const struct candidate *candidate = call->attempts.latest->candidate;
+	const struct series_key key = {
+		candidate->model->id, candidate->provider->name, candidate->provider->kind->name, call->payload.api};
+	struct series_figures *figures = model_series_find(series, request->worker->shard->index, &key);
+	enum series_outcome outcome = request->status < 400 ? SERIES_OK : SERIES_ERROR;
+
+	if (request->status == STATUS_CLIENT_GONE)
+		outcome = SERIES_GONE;
+	series_record(
+		&figures->duration_ns[outcome], duration_bounds_ns, request_now_ns(request) - request->received_ns);
+	if (call->relay.first_content_ns)
+		series_record(&figures->first_token_ns, first_token_bounds_ns,
+			call->relay.first_content_ns - request->received_ns);
+	series_count_usage(figures, &call->bill.total.usage, call->bill.total.cost.total_nusd);
+}
 
 void call_count_usage(const struct call *call)
 {
 	const struct charge *total = &call->bill.total;
 	struct call_metrics *metrics = &call->shard->metrics;
+	const struct telemetry *telemetry = call->shard->worker.services->telemetry;
 
+	if (telemetry && call->attempts.latest)
+		count_by_model(call, telemetry->series);
 	metric_add(&metrics->tokens[TOKENS_PROMPT], total->usage.prompt_tokens);
 	metric_add(&metrics->tokens[TOKENS_COMPLETION], total->usage.completion_tokens);
 	metric_add(&metrics->tokens[TOKENS_CACHED], total->usage.cached_tokens);
@@ -27,15 +50,6 @@ static void count_attempts(const struct call *call)
 	call_count_usage(call);
 }
 
-static void log_with_model(const struct call *call, const struct candidate *candidate)
-{
-	const struct log_field fields[] = {LOG_TEXT("model", slice_of_string(candidate->model->id)),
-		LOG_TEXT("provider", slice_of_string(candidate->provider->name)),
-		LOG_INT("cost_nusd", call->bill.total.cost.total_nusd)};
-
-	request_log(call->request, fields, sizeof(fields) / sizeof(fields[0]));
-}
-
 void call_count_and_log(const struct call *call)
 {
 	const struct request *request = call->request;
@@ -43,13 +57,9 @@ void call_count_and_log(const struct call *call)
 
 	metric_add(&metrics->requests[request->route->subject][status_class(request->status)], 1);
 	histogram_record(&metrics->latency_ns, request_now_ns(request) - request->received_ns);
-	if (!call->attempts.latest) {
-		request_log(request, NULL, 0);
-		return;
-	}
-	count_attempts(call);
-	if (request_is_logged(request))
-		log_with_model(call, call->attempts.latest->candidate);
+	if (call->attempts.latest)
+		count_attempts(call);
+	call_report(call);
 }
 
 /* ---- over all shards ---- */

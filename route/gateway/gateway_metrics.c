@@ -7,6 +7,7 @@
 #include "route/semantic/semantic.h"
 #include "route/request/authenticate.h"
 #include "route/request/respond.h"
+#include "route/telemetry/telemetry.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -161,6 +162,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);
+	telemetry_print(gateway->services.telemetry, text);
 	if (CONFIG(TLS))
 		print_tls(gateway, text);
 	if (gateway->log) {

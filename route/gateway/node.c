@@ -11,6 +11,7 @@
 #include "route/notify/watch.h"
 #include "route/semantic/semantic.h"
 #include "route/snapshot/snapshot_tls.h"
+#include "route/telemetry/exporter.h"
 #include "route/tenancy/lockout.h"
 #include "route/tenancy/tenancy.h"
 #include "tls/ticket.h"
@@ -85,7 +86,40 @@ static struct webhook_shard *watch_sender(void *context)
 
 static bool senders_drained(void *context)
 {
-	return gateway_shards_drained(context);
+	struct gateway *gateway = context;
+
+	return gateway_shards_drained(gateway) && (!gateway->exporter || exporter_flush(gateway->exporter));
+}
+
+/* The log's file and the OTLP receiver change together or not at all. */
+static int configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes)
+{
+	struct export_target *target = export_target_make(&settings->telemetry, why, why_bytes);
+	int rc;
+
+	if (!target)
+		return -EINVAL;
+	rc = gateway->log ? log_use_file(gateway->log, settings->log.file) : 0;
+	if (rc < 0) {
+		snprintf(why, why_bytes, "cannot open log.file %s: %s", settings->log.file, strerror(-rc));
+		export_target_free(target);
+		return -EINVAL;
+	}
+	exporter_configure(gateway->exporter, target);
+	return 0;
+}
+
+static int open_telemetry(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+
+	gateway->services.telemetry = telemetry_open(gateway->services.node, gateway->services.shard_count);
+	gateway->exporter = exporter_open(gateway->services.telemetry, gateway->services.courier);
+	if (!gateway->services.telemetry || !gateway->exporter) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	return configure_outputs(gateway, node->config->settings, why, why_bytes);
 }
 
 static int open_shared(struct node *node, char *why, size_t why_bytes)
@@ -161,7 +195,8 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	if (rc < 0)
 		return rc;
 	courier.resolver = gateway->resolver;
-	return courier_open(&gateway->services.courier, &courier, why, why_bytes);
+	rc = courier_open(&gateway->services.courier, &courier, why, why_bytes);
+	return rc < 0 ? rc : open_telemetry(node, why, why_bytes);
 }
 
 static bool disable(void *context, struct slice id, struct slice name)
@@ -328,6 +363,10 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 
 	if (!config)
 		return -EINVAL;
+	if (configure_outputs(&node->gateway, settings, why, why_bytes) < 0) {
+		snapshot_give(&config);
+		return -EINVAL;
+	}
 	if (tenancy_reload(node->gateway.services.tenancy, settings_ref_borrow(&config->ref)) < 0) {
 		struct snapshot *borrowed = config;
 
@@ -382,6 +421,8 @@ void node_close(struct node *node)
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);
+	exporter_close(node->gateway.exporter);
+	telemetry_close(node->gateway.services.telemetry);
 	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);

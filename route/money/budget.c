@@ -294,6 +294,17 @@ void budget_settle(
 	}
 }
 
+/* A refusal leaves no trace in what was spent, so a restart has to find this note. False: it was there already. */
+static bool note_full(struct reservation *kept, enum budget_window window, uint32_t period, int64_t limit_nusd)
+{
+	uint32_t limit_hash = (uint32_t)(limit_nusd ^ limit_nusd >> 32);
+	bool is_new = kept->told_full[window].period != period || kept->told_full[window].limit_hash != limit_hash;
+
+	kept->told_full[window].period = period;
+	kept->told_full[window].limit_hash = limit_hash;
+	return is_new;
+}
+
 unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t day, uint32_t percent,
 	bool refused, const struct budget_account **account)
 {
@@ -310,6 +321,8 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
 		reached |= BUDGET_FULL;
 	reached &= ~(unsigned)own->told;
 	own->told |= (uint8_t)reached;
+	if (reached & BUDGET_FULL && scope->meter->kept && !note_full(scope->meter->kept, window, own->period, limit))
+		reached &= ~(unsigned)BUDGET_FULL;
 	return reached;
 }
 

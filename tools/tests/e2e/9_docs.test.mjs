@@ -41,7 +41,7 @@ async function errorCodeOf(demo, { method, target }, key) {
   const response = await fetch(demo.base + target.replace(/\{\w+\}/g, "none"), {
     method, headers: { authorization: `Bearer ${key}`, "content-type": "application/json" }, body: method.startsWith("P") ? "[]" : undefined,
   });
-  const body = await response.text();
+  const body = await (target.endsWith("/stream") && response.ok ? response.body.cancel() : response.text());
   const code = response.ok ? null : JSON.parse(body).error.code;
   assert.ok(code !== "unknown_path" && code !== "method_not_allowed" && response.status !== 401, `${method} ${target}: ${code}`);
   return code;
@@ -93,21 +93,22 @@ const tests = {
     }
   }),
 
-  "operations.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
+  "monitoring.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
     issue(demo.folder, "server"); // one metric exists only with a certificate
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${demo.at("server.pem")}, key: ${demo.at("server.key")} } }`;
     const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`));
-    await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini"), { key: DEMO_KEY })).text();
+    await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini", { stream: true }), { key: DEMO_KEY })).text();
 
     const [record] = await eventually(() => gateway.child.output().match(/^\{.*"message":"request".*\}$/m), "the access record");
     await errorCodeOf(demo, { method: "GET", target: "/admin/status" }, DEMO_MASTER_KEY);
     const [adminRecord] = await eventually(() => gateway.child.output().match(/^\{.*"path":"\/admin\/status".*\}$/m), "the admin's record");
     const logged = Object.keys({ ...JSON.parse(record), ...JSON.parse(adminRecord) });
-    const fields = rows("docs/operations.md", "Logs").flatMap(([names]) => codeSpans(names));
-    assert.deepEqual([...logged, "client_certificate"].sort(), ["time", "level", "message", ...fields].sort());
+    const fields = rows("docs/monitoring.md", "Logs").flatMap(([names]) => codeSpans(names));
+    const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "trace_id"];
+    assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
 
     const text = await (await fetch(`${demo.base}/metrics`)).text();
-    const listed = rows("docs/operations.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
+    const listed = rows("docs/monitoring.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
     assert.deepEqual(listed.map(({ name, type }) => `${name} ${type}`).sort(), captures(text, /^# TYPE (.*)$/gm).sort());
     for (const { name, labels } of listed) {
       const served = captures(text, new RegExp(`^${name}(?:_bucket)?\\{(.*)\\}`, "gm")).join();

@@ -12,7 +12,7 @@ function readMetrics(page) {
   const families = new Set(), series = new Map();
   for (const block of page.split(/^(?=# HELP )/m)) {
     const [help, typeLine, ...samples] = block.split("\n"), [, , family, type] = typeLine.split(" ");
-    assert.match(typeLine, /^# TYPE tollgate_\w+ (counter|gauge|histogram)$/);
+    assert.match(typeLine, /^# TYPE (tollgate|process)_\w+ (counter|gauge|histogram)$/);
     assert.match(help, new RegExp(String.raw`^# HELP ${family} [^\\]+$`));
     assert.ok(!families.has(family), `${family} is there twice`);
     families.add(family);
@@ -25,10 +25,11 @@ function readMetrics(page) {
       series.set(key, Number(value));
       if (name !== `${family}_bucket`) continue;
       assert.ok(Number(value) >= below, `buckets fall at ${line}`);
-      below = Number(value);
+      below = key.endsWith('"+Inf"}') ? 0 : Number(value);
     }
-    if (type === "histogram") assert.deepEqual([series.get(`${family}_bucket{le="+Inf"}`), series.get(`${family}_count`)], [below, below]);
   }
+  for (const [key, value] of series)
+    if (key.endsWith('"+Inf"}')) assert.equal(series.get(key.replace("_bucket", "_count").replace(/,?le="\+Inf"/, "").replace("{}", "")), value);
   return series;
 }
 

@@ -1,0 +1,82 @@
+# Prometheus alert rules for tollgate. TollgateDown expects the scrape job to be named "tollgate".
+groups:
+  - name: tollgate
+    rules:
+      - alert: TollgateDown
+        expr: up{job="tollgate"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+      - alert: TollgateStoreNotWritable
+        expr: tollgate_store_writable == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot store receipts and refuses calls"
+      - alert: TollgateDiskFilling
+        expr: tollgate_disk_free_bytes / tollgate_disk_size_bytes < 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has less than 10 % of its disk left"
+      - alert: TollgateDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) tollgate_build_info
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 80 % of its file descriptors"
+      - alert: TollgateReloadFailed
+        expr: tollgate_config_last_reload_successful == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refused its configuration file and would not start with it"
+      - alert: TollgateErrors
+        expr: |
+          sum by (instance) (rate(tollgate_requests_total{class="5xx"}[5m]))
+          / sum by (instance) (rate(tollgate_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} fails over 5 % of its calls"
+      - alert: TollgateFirstTokenSlow
+        expr: |
+          histogram_quantile(0.95,
+            sum by (instance, model, provider, le) (rate(tollgate_model_first_token_seconds_bucket[10m]))) > 10
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} waits over 10 s for {{ $labels.model }} at {{ $labels.provider }}"
+      - alert: TollgateOverheadHigh
+        expr: histogram_quantile(0.99, rate(tollgate_overhead_seconds_bucket[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} adds over 50 ms to 1 % of its calls"
+      - alert: TollgateBreakerOpen
+        expr: tollgate_deployment_breaker > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has taken {{ $labels.deployment }} out of use"
+      - alert: TollgateBudgetRefusals
+        expr: increase(tollgate_budget_refusals_total[15m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.instance }} refuses calls at a {{ $labels.window }} budget"
+      - alert: TollgateCertificateExpires
+        expr: tollgate_tls_certificate_days_left < 14
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a certificate with {{ $value }} days left"
+      - alert: TollgateLogDropped
+        expr: increase(tollgate_log_records_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} loses log records"
+      - alert: TollgateSpansDropped
+        expr: increase(tollgate_otlp_spans_dropped_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} loses spans"
