@@ -4,7 +4,6 @@
 #include "tls/certificate.h"
 #include "tls/entropy.h"
 #include "tls/peer.h"
-#include "tls/secret.h"
 #include "tls/session.h"
 
 #include <arpa/inet.h>
@@ -20,7 +19,7 @@
 struct tls_client {
 	_Atomic uint32_t references;
 	WOLFSSL_CTX *ctx;
-	bool insecure;
+	bool insecure, skips_issuer;
 };
 
 /* Where distributions keep the store in one file: Debian and its kin, Fedora and its kin, Alpine and SUSE. */
@@ -39,11 +38,9 @@ static const char *find_system_store(void)
 	return NULL;
 }
 
-static int trust(WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes)
+static int trust(struct tls_client *client, const char *path, char *why, size_t why_bytes)
 {
 	const char *store = path ? path : find_system_store();
-	size_t bytes;
-	char *pem;
 	int rc;
 
 	if (!store) {
@@ -51,17 +48,14 @@ static int trust(WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes
 			"the system has no store of trusted issuers (the package ca-certificates); name a file as ca");
 		return -ENOENT;
 	}
-	pem = tls_pem_read(store, &bytes, why, why_bytes);
-	if (!pem)
-		return -EINVAL;
-	/* One certificate of many that cannot be read is not the store's end. */
-	rc = wolfSSL_CTX_load_verify_buffer_ex(
-		ctx, (const byte *)pem, (long)bytes, WOLFSSL_FILETYPE_PEM, 0, path ? 0 : WOLFSSL_LOAD_FLAG_IGNORE_ERR);
-	secret_give(pem, bytes);
-	if (rc == WOLFSSL_SUCCESS)
-		return 0;
-	snprintf(why, why_bytes, "%s holds no certificate of an issuer in PEM form", store);
-	return -EINVAL;
+	rc = tls_trust_issuers(client->ctx, store, why, why_bytes);
+	client->skips_issuer = path && rc > 0;
+	return rc < 0 ? rc : 0;
+}
+
+bool tls_client_skips_issuer(const struct tls_client *client)
+{
+	return client->skips_issuer;
 }
 
 int tls_client_make(struct tls_client **out, const struct tls_client_options *options, char *why, size_t why_bytes)
@@ -81,7 +75,7 @@ int tls_client_make(struct tls_client **out, const struct tls_client_options *op
 		wolfSSL_CTX_set_verify(
 			client->ctx, options->insecure ? WOLFSSL_VERIFY_NONE : WOLFSSL_VERIFY_PEER, NULL);
 		wolfSSL_CTX_UseSessionTicket(client->ctx);
-		rc = options->insecure ? 0 : trust(client->ctx, options->ca, why, why_bytes);
+		rc = options->insecure ? 0 : trust(client, options->ca, why, why_bytes);
 	}
 	if (rc)
 		tls_client_give(&client);

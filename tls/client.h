@@ -22,6 +22,7 @@ struct tls_client_options {
 int tls_client_make(struct tls_client **client, const struct tls_client_options *options, char *why, size_t why_bytes);
 struct tls_client *tls_client_borrow(struct tls_client *client);
 void tls_client_give(struct tls_client **client);
+bool tls_client_skips_issuer(const struct tls_client *client); /* `ca` has one outside its dates */
 
 enum { TLS_HOST_MAX_BYTES = 255 };
 

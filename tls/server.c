@@ -4,7 +4,6 @@
 #include "tls/certificate.h"
 #include "tls/entropy.h"
 #include "tls/hello.h"
-#include "tls/secret.h"
 #include "tls/session.h"
 #include "tls/ticket.h"
 
@@ -34,18 +33,8 @@ static int no_tickets(WOLFSSL *ssl, unsigned char name[WOLFSSL_TICKET_NAME_SZ], 
 
 static int ask_for_certificate(WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes)
 {
-	size_t bytes;
-	char *pem = tls_pem_read(path, &bytes, why, why_bytes);
-	int rc;
-
-	if (!pem)
+	if (tls_trust_issuers(ctx, path, why, why_bytes) < 0)
 		return -EINVAL;
-	rc = wolfSSL_CTX_load_verify_buffer(ctx, (const byte *)pem, (long)bytes, WOLFSSL_FILETYPE_PEM);
-	secret_give(pem, bytes);
-	if (rc != WOLFSSL_SUCCESS) {
-		snprintf(why, why_bytes, "%s holds no certificate of an issuer in PEM form", path);
-		return -EINVAL;
-	}
 	wolfSSL_CTX_set_verify(ctx, WOLFSSL_VERIFY_PEER | WOLFSSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	return 0;
 }

@@ -5,7 +5,7 @@ struct receipt_figures decision_figures(const struct rank_model *ranked, unsigne
 {
 	return (struct receipt_figures){.known = true,
 		.place = (uint8_t)place,
-		.priced = ranked->model->price.known,
+		.priced = rank_is_priced(ranked),
 		.declared = declared,
 		.quality_milli = ranked->model->quality_milli,
 		.cost_nusd = ranked->cost_nusd,

@@ -49,8 +49,8 @@ static int compare(uint64_t a, uint64_t b)
 /* A price that is not known is dearer than any. */
 static int by_cost(const struct rank_model *a, const struct rank_model *b)
 {
-	return compare(a->model->price.known ? (uint64_t)a->cost_nusd : UINT64_MAX,
-		b->model->price.known ? (uint64_t)b->cost_nusd : UINT64_MAX);
+	return compare(rank_is_priced(a) ? (uint64_t)a->cost_nusd : UINT64_MAX,
+		rank_is_priced(b) ? (uint64_t)b->cost_nusd : UINT64_MAX);
 }
 
 /* One that was never tried is tried. */

@@ -18,6 +18,12 @@ struct rank_model {
 	uint8_t preference; /* of its provider, by the request; the least goes first */
 };
 
+/* A model without a price has a cost on a server that is paid by the hour. */
+static inline bool rank_is_priced(const struct rank_model *ranked)
+{
+	return ranked->model->price.known || ranked->cost_nusd > 0;
+}
+
 struct rank_rules {
 	enum route_priority priority;
 	uint32_t quality_milli; /* at least */

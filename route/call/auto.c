@@ -1,12 +1,17 @@
 /* The model `auto`: all models that may serve a call, ranked; and the figures by which its receipt explains that. */
 #include "route/call/internal.h"
 
+#include "core/clock.h"
 #include "route/auto/decision.h"
 #include "route/auto/rank.h"
+#include "route/money/hourly.h"
+
+#include <sys/param.h>
 
 enum {
 	REASON_BYTES = 320,
 	OUTPUT_TOKENS_USUAL = 500,                /* of an answer whose length is not bounded */
+	OWN_TOKENS_PER_S = 50,                    /* assumed of a server that costs by the hour */
 	SKIPPED_MAX = RECEIPT_CANDIDATES_MAX / 2, /* on a receipt, which needs room for what is tried */
 	RANKED_MAX = RECEIPT_CANDIDATES_MAX + SKIPPED_MAX
 };
@@ -23,12 +28,27 @@ static uint64_t asked_output_tokens(const struct call *call)
 	return chat && chat->max_tokens > 0 ? (uint64_t)chat->max_tokens : 0;
 }
 
-int64_t auto_usual_cost_nusd(const struct call *call, const struct model_settings *model)
+/* Own servers are filled first, so the first of them says what the model costs. */
+static const struct provider_settings *paid_provider(
+	const struct settings *settings, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (settings->providers[model->deployments[i].provider].has_gpu)
+			return &settings->providers[model->deployments[i].provider];
+	return &settings->providers[model->deployments[0].provider];
+}
+
+int64_t auto_usual_cost_nusd(
+	const struct call *call, const struct provider_settings *provider, const struct model_settings *model)
 {
 	uint64_t asked = asked_output_tokens(call);
 	const struct usage usage = {.prompt_tokens = payload_tokens_by_size(&call->payload),
 		.completion_tokens = asked ? asked : OUTPUT_TOKENS_USUAL};
 
+	if (hourly_applies(provider, model))
+		return hourly_cost(
+			provider, MIN(usage.completion_tokens, UINT32_MAX) * (NS_PER_S / OWN_TOKENS_PER_S), 0)
+			.total_nusd;
 	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
 }
 
@@ -77,8 +97,9 @@ static uint8_t preference_of(const struct model_settings *model, const uint8_t *
 static struct rank_model describe(const struct call *call, const struct plan_request *wanted, unsigned index)
 {
 	const struct model_settings *model = &call->request->settings->models[index];
+	const struct provider_settings *provider = paid_provider(call->request->settings, model);
 	struct rank_model described = {.model = model,
-		.cost_nusd = auto_usual_cost_nusd(call, model),
+		.cost_nusd = auto_usual_cost_nusd(call, provider, model),
 		.latency_ns = fastest_ns(call, wanted, index),
 		.verdict = VERDICT_CHOSEN,
 		.preference = preference_of(model, wanted->provider_ranks)};

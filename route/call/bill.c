@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/money/hourly.h"
 
 const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model)
 {
@@ -26,6 +27,18 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 	return free_tokens;
 }
 
+static struct cost cost_of(const struct call *call, struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+
+	if (!hourly_applies(candidate->provider, candidate->model))
+		return price_charge(
+			&candidate->model->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
+	if (!attempt->whole.ended_ns) /* the cost that the answer tells is final */
+		attempt->whole.ended_ns = request_now_ns(call->request);
+	return hourly_cost(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(call));
+}
+
 void bill_charge(struct call *call, struct attempt *attempt)
 {
 	const struct model_settings *model = attempt->candidate->model;
@@ -33,7 +46,7 @@ void bill_charge(struct call *call, struct attempt *attempt)
 	struct cost cost;
 
 	attempt_count_usage(attempt);
-	cost = price_charge(&model->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
+	cost = cost_of(call, attempt);
 	*total = call->bill.earlier;
 	if (bill_allowance(call, model))
 		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);

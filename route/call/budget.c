@@ -4,6 +4,8 @@
  */
 #include "route/call/internal.h"
 
+#include "route/money/hourly.h"
+
 static void add_to_reservation(struct call *call)
 {
 	const struct limit_extension *extension = &call->limits.extension;
@@ -125,6 +127,17 @@ static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_
 	return steps * BUDGET_STEP_TOKENS;
 }
 
+static int64_t extension_nusd(const struct call *call, const struct candidate *candidate)
+{
+	const struct model_settings *model = candidate->model;
+	const struct call_budget *budget = &call->budget;
+
+	if (hourly_applies(candidate->provider, model))
+		return 0; /* all of its time is reserved */
+	return price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + budget->asked_tokens) -
+	       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
+}
+
 static enum admission extend_stream(struct call *call, const struct attempt *attempt)
 {
 	const struct model_settings *model = attempt->candidate->model;
@@ -133,8 +146,7 @@ static enum admission extend_stream(struct call *call, const struct attempt *att
 	struct call_budget *budget = &call->budget;
 
 	budget->asked_tokens = wanted_tokens(budget, attempt->output_bytes);
-	more->nusd = price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + budget->asked_tokens) -
-		     price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
+	more->nusd = extension_nusd(call, attempt->candidate);
 	if (key->subject->per_request_nusd >= 0 && key->ask.nusd + more->nusd > key->subject->per_request_nusd)
 		return ADMISSION_REFUSED;
 	more->balance_nusd = key->ask.hosted ? more->nusd : 0;

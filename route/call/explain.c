@@ -39,14 +39,15 @@ static void print_score(const struct call *call, struct text *json)
 static void print_candidate(const struct call *call, const struct candidate *c, struct text *json)
 {
 	uint64_t ewma_ns = auto_latency_ns(call, c->option);
+	int64_t cost_nusd = auto_usual_cost_nusd(call, c->provider, c->model);
 
 	add_text(json, SLICE("{\"model\":"), slice_of_string(c->model->id));
 	add_text(json, SLICE(",\"deployment\":"), slice_of_string(c->option->of->name));
 	text_literal(json, ",\"quality\":");
 	text_milli(json, c->model->quality_milli);
 	text_literal(json, ",\"cost_usd\":");
-	if (c->model->price.known)
-		text_usd(json, auto_usual_cost_nusd(call, c->model));
+	if (c->model->price.known || cost_nusd)
+		text_usd(json, cost_nusd);
 	else
 		text_literal(json, "null");
 	text_literal(json, ",\"latency_ms\":");

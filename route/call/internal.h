@@ -54,10 +54,9 @@ static inline const struct limit_subject *call_key_subject(const struct call *ca
 /* A budget or a balance reserves one attempt at a time, and a conversation keeps one provider's answer. */
 static inline bool call_may_pay_twice(const struct call *call)
 {
-	const struct limit_subject *subject = call->limits.key.subject;
+	bool reserves_money = call->limits.key.ask.price_count > 0;
 
-	return payload_is_chat(&call->payload) && !call->payload.conversation && !subject->has_budget &&
-	       !subject->has_balance;
+	return payload_is_chat(&call->payload) && !call->payload.conversation && !reserves_money;
 }
 
 /* NULL: the plan, or routing.max_attempts, is used up. */
@@ -114,7 +113,8 @@ bool choice_shows_score(const struct call *call);
 struct slice choice_bucket(const struct call *call);
 
 /* auto.c */
-int64_t auto_usual_cost_nusd(const struct call *call, const struct model_settings *model);
+int64_t auto_usual_cost_nusd(
+	const struct call *call, const struct provider_settings *provider, const struct model_settings *model);
 uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *option); /* 0: not known */
 enum call_step auto_plan(struct call *call, const struct plan_request *wanted);
 void auto_fill_receipt(struct call *call); /* once the receipt has the candidates that were tried */

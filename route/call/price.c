@@ -8,6 +8,7 @@
 #include "route/call/cache.h"
 #include "route/call/user.h"
 #include "route/money/budget_bound.h"
+#include "route/money/hourly.h"
 #include "route/money/price_extras.h"
 
 /* ---- whose limits: both give NULL when memory is out ---- */
@@ -153,12 +154,13 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 {
 	const struct limit_subject *subject = call->limits.key.subject;
 	const struct model_settings *model = candidate->model;
+	bool hourly = hourly_applies(candidate->provider, model);
 	uint64_t prompt_tokens;
 
 	candidate->most_nusd = 0;
 	if (!subject->has_budget && !price_is_hosted(call, candidate))
 		return VERDICT_CHOSEN;
-	if (!model->price.known)
+	if (!model->price.known && !hourly)
 		return VERDICT_PRICE_UNKNOWN;
 	if (call->body.prompt.fast && call->payload.api == API_MESSAGES &&
 		!dialect_translates(call->request->dialect, candidate->dialect)) {
@@ -170,7 +172,8 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}
-	candidate->most_nusd = price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
+	candidate->most_nusd = hourly ? hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(call)).total_nusd
+				      : price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
 	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
 		if (candidate->most_nusd < pricing->least_nusd)
 			pricing->least_nusd = candidate->most_nusd;

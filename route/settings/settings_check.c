@@ -254,6 +254,17 @@ static void check_deployments(struct settings_load *load, const struct names *pr
 		check_deployment(load, providers, &model->deployments[i], entry ? entry->value : node);
 }
 
+static bool costs_by_the_hour(const struct settings *settings, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		unsigned provider = model->deployments[i].provider;
+
+		if (provider >= settings->provider_count || !settings->providers[provider].gpu_price_per_hour_nusd)
+			return false;
+	}
+	return model->deployment_count && !model->hosted;
+}
+
 static void check_price(struct settings_load *load, const struct model_settings *model, const struct config_node *node)
 {
 	const struct config_node *price = config_member(node, "price");
@@ -261,7 +272,7 @@ static void check_price(struct settings_load *load, const struct model_settings 
 	if (price && price->kind == CONFIG_MAP && price->count == 0)
 		settings_error(
 			load, price, NULL, "price is empty (expected at least input or output; null: the catalog's)");
-	if (!model->price.known && model->id && !model->from_wildcard)
+	if (!model->price.known && model->id && !model->from_wildcard && !costs_by_the_hour(load->settings, model))
 		settings_warning(load, node, NULL,
 			"model %s has no price: its cost counts as 0, and keys with a budget are refused it",
 			model->id);

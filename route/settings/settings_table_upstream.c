@@ -130,7 +130,7 @@ static const struct schema_field gpu_fields[] = {
 		.max = INT64_C(1000000000000000),
 		.fallback = "0",
 		.meaning = "The server's hourly cost. Unless it is 0, a call costs its time at this price, divided by "
-			   "`max_concurrency`, in place of the model's price."},
+			   "`max_concurrency`, if its model has no price of its own."},
 	ROW_INT("max_concurrency", struct provider_settings, gpu_max_concurrency, 0, 1000000, "0",
 		"The most calls at once. The gateway lowers it while the server slows down. 0: no bound."),
 };

@@ -237,4 +237,12 @@ void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *se
 				settings_listener(settings, i)->tls_cert);
 		say(context, line);
 	}
+	for (unsigned i = 0; i < tls->provider_count; i++) {
+		if (!tls->clients[i] || !tls_client_skips_issuer(tls->clients[i]))
+			continue;
+		snprintf(line, sizeof(line),
+			"tls of provider %s: an issuer has expired or is not valid yet, and is skipped (%s)",
+			settings->providers[i].name, settings->providers[i].tls_ca);
+		say(context, line);
+	}
 }

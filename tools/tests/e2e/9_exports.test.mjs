@@ -1,6 +1,7 @@
 // Receipts and spend as they leave the store: the order of lists, exports as CSV and JSON lines, and the live stream.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import { KEY, MASTER_KEY, OTHER_KEY, eventually, run } from "./harness.mjs";
 import { startOn, watchedSuite } from "./watched.mjs";
 
@@ -77,6 +78,7 @@ const lists = watchedSuite("lists", {
 
 const exported = watchedSuite("exports", {
   async "an export of many pieces has every receipt once, and a client may leave in the middle"(world) {
+    fs.mkdirSync(world.data);
     assert.equal((await run(`${world.build}/lookup`, ["--dir", world.data, "--receipts", "5000", "--lookups", "1", "--per-second", "3000"])).code, 0);
     await startOn(world, "2026-01-02", world.settings(TWO_WORKSPACES));
     const listed = await pages(world, "/admin/receipts?limit=1000");
