@@ -96,7 +96,7 @@ function filesWith(folder, text) {
   for (const entry of fs.readdirSync(folder, { withFileTypes: true })) {
     const whole = path.join(folder, entry.name);
     if (entry.isDirectory()) found.push(...filesWith(whole, text));
-    else if (fs.readFileSync(whole).includes(text)) found.push(whole);
+    else if (entry.isFile() && fs.readFileSync(whole).includes(text)) found.push(whole);
   }
   return found;
 }
