@@ -3,6 +3,7 @@
 
 #include "route/cache/purge.h"
 #include "route/call/cache.h"
+#include "route/semantic/semantic.h"
 #include "route/settings/settings_tables.h"
 
 /* ---- GET ---- */
@@ -41,6 +42,8 @@ static void print_cache(const struct request *request, struct text *json)
 	}
 	text_literal(json, ",\"savings_usd\":");
 	text_usd(json, (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
+	text_literal(json, ",\"semantic_index\":");
+	semantic_print_json(request->worker->services->semantic, SLICE_NONE, json);
 	text_literal(json, "}\n");
 }
 

@@ -17,7 +17,7 @@ struct call_cache {
 	const struct model_settings *asked; /* NULL: `auto` */
 	struct cache_key key, context;
 	struct slice question; /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
-	bool reads, writes, stored;
+	bool reads, writes;
 	uint32_t version;              /* of the key, before it was looked up */
 	struct cache_read *read;       /* the latest */
 	struct cache_vectors *vectors; /* of embeddings */

@@ -2,6 +2,7 @@
 #include "route/call/cache.h"
 
 #include "route/call/internal.h"
+#include "route/call/semantic.h"
 
 /* The vault's account of whoever has a share of its own. NULL data: nobody has, or memory is out. */
 static struct slice share_account(struct call *call)
@@ -91,7 +92,8 @@ static enum call_step encode_answer(struct call *call)
 static enum call_step put_answer(struct call *call)
 {
 	cache_put(call, &call->cache->item, 1);
-	call->cache->stored = call->cache->item.value.data != NULL;
+	if (call->semantic && call->cache->item.value.data)
+		call_semantic_stored(call, &call->cache->entry);
 	return land(call, FLIGHT_DONE);
 }
 
