@@ -17,7 +17,7 @@ fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o
 fuzz-y += multipart_fuzz.o
 fuzz-y += event_stream_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
-fuzz-$(CONFIG_ANTHROPIC) += chat_fuzz.o
+fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
 fuzz-y += config_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o
 fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o
@@ -26,7 +26,7 @@ fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
-fuzzed_rooms := types dialects providers catalog settings money limits fleet tenancy auto semantic guardrails endpoints
+fuzzed_rooms := types dialects providers catalog settings money limits fleet tenancy auto semantic guardrails endpoints cache
 
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o
