@@ -1,7 +1,7 @@
 /* See data_dir_option.h. */
 #include "tools/data_dir_option.h"
 
-#include "route/settings/settings.h"
+#include "tools/start/configuration.h"
 
 #include <stdio.h>
 
@@ -11,20 +11,14 @@ const struct command_option data_dir_options[] = {
 	{0},
 };
 
-static void complain(void *path, unsigned line, unsigned column, const char *message)
-{
-	if (line)
-		fprintf(stderr, "%s:%u:%u: %s\n", *(const char **)path, line, column, message);
-	else
-		fprintf(stderr, "%s: %s\n", *(const char **)path, message);
-}
-
 int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX])
 {
 	const char *given = argument(arguments, "data-dir"), *path = argument(arguments, "config");
-	struct settings *settings = path ? settings_load(path, complain, NULL, (void *)&path) : NULL;
+	struct configuration configuration = {.path = path};
+	struct settings *settings = path ? configuration_load(&configuration, configuration_print_error, NULL) : NULL;
 	int bytes;
 
+	configuration_fini(&configuration);
 	if (!given && !settings)
 		return path ? CLI_FAILED : usage_error(arguments, "name the gateway with -d DIR or -c FILE");
 	bytes = snprintf(data_dir, PATH_MAX, "%s", settings ? settings->data_dir : given);

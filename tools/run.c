@@ -64,7 +64,7 @@ static int read_options(struct run *run, const struct arguments *arguments)
 {
 	const char *without = argument(arguments, "ring-without");
 
-	run->config.path = argument(arguments, "config");
+	run_config_read_options(&run->config, arguments);
 	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
 	if (without && ring_features_parse(without, &run->ring_without) < 0)
 		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
@@ -353,7 +353,7 @@ static int run_gateway(const struct arguments *arguments)
 	if (!settings) {
 		control_report_failure(&run.control, "the configuration has errors, which are in the gateway's log");
 		control_fini(&run.control);
-		provider_lists_fini(&run.config.lists);
+		run_config_fini(&run.config);
 		return 1;
 	}
 	run_say_data_dir(&run.config, settings->data_dir);
@@ -375,6 +375,7 @@ static int run_gateway(const struct arguments *arguments)
 		restrict_system_calls(&run);
 		control_ready(&run.control, node_gateway(run.node));
 		say_ready(&run);
+		configuration_welcome(&run.config.source, node_settings(run.node));
 		stop(&run, serve(&run));
 		run_watch_close(&run.watch);
 	}
@@ -383,7 +384,7 @@ static int run_gateway(const struct arguments *arguments)
 		node_stop(run.node);
 		node_close(run.node);
 	}
-	provider_lists_fini(&run.config.lists);
+	run_config_fini(&run.config);
 	control_fini(&run.control);
 	close(run.signals);
 	sem_destroy(&run.started);
@@ -391,7 +392,11 @@ static int run_gateway(const struct arguments *arguments)
 }
 
 static const struct command_option run_options[] = {
-	{"config", "FILE", "the configuration; try it first with `tollgate check`", .letter = 'c', .required = true},
+	{"config", "FILE", "the configuration, ours or LiteLLM's", .letter = 'c'},
+	{"no-config", NULL, "start from the environment, even if there is a file", .excludes = "config"},
+	{"listen", "ADDRESS",
+		.help = "without a file of ours: where to listen (default: 127.0.0.1:8080; LiteLLM: port 4000)"},
+	{"data-dir", "DIR", .help = "without a file of ours: where the store is (default: ./tollgate-data)"},
 	{"ring-without", "LIST",
 		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
 			"receive_limit, or all"},
@@ -403,7 +408,9 @@ static const struct command_option run_options[] = {
 const struct command command_run = {
 	.name = "run",
 	.summary = "serve in the foreground",
-	.description = "Serves in the foreground.\n"
+	.description = "Serves in the foreground. Without -c it reads ./" CONFIGURATION_HERE
+		       ", then " CONFIGURATION_OF_HOST ". Without either it serves the providers whose keys are in the "
+						       "environment, or else a demo model, and prints how to call it.\n"
 		       "SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, and calls in flight get "
 		       "drain_timeout_ms to finish. After SIGTERM, calls are first served for drain_announce_ms more. "
 		       "A second signal ends them at once.\n"
