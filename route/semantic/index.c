@@ -37,10 +37,10 @@ static void rank(struct ranking *ranking, const struct semantic_entry *entry, fl
 }
 
 /*
- * The signs are masked with a hash of all that must be equal. Equal masks cancel, and unequal ones put an entry about
+ * A hash of all that must be equal gives the tag and masks the signs. Equal masks cancel, and others put an entry about
  * 128 bits away. So 100,000 questions that differ in an order number alone are no candidates for each other.
  */
-static struct signs masked_signs(const struct semantic_search *search)
+static struct signs_query query_of(const struct semantic_search *search)
 {
 	const struct question *question = search->question;
 	struct signs signs = vector_signs(&question->vector);
@@ -49,7 +49,13 @@ static struct signs masked_signs(const struct semantic_search *search)
 	mask = seeded_hash(mask, slice_of(search->terms->digests, sizeof(search->terms->digests)));
 	for (unsigned i = 0; i < SIGN_WORDS; i++)
 		signs.words[i] ^= seeded_hash(mask, slice_of(&i, sizeof(i)));
-	return signs;
+	return (struct signs_query){signs, (uint8_t)mask, signs_distance_max(search->threshold) + 1};
+}
+
+static bool next_near(const struct semantic_index *index, const struct signs_query *query, size_t *at)
+{
+	*at = signs_find(index->signs, index->tags, *at, index->end, query);
+	return *at < index->end;
 }
 
 static size_t entry_bytes(const struct question *question)
@@ -83,23 +89,27 @@ static void drop(struct semantic_index *index, size_t at)
 static bool compact(struct semantic_index *index)
 {
 	size_t capacity = index->count + index->count / 2 + CAPACITY_MIN, end = 0;
-	struct signs *signs = malloc(capacity * sizeof(*signs));
+	struct signs *signs = malloc(capacity * (sizeof(*signs) + sizeof(*index->tags)));
 	struct semantic_entry **entries = malloc(capacity * sizeof(*entries));
+	uint8_t *tags;
 
 	if (!signs || !entries) {
 		free(signs);
 		free(entries);
 		return false;
 	}
+	tags = (uint8_t *)(signs + capacity);
 	for (size_t at = index->first; at < index->end; at++) {
 		if (!index->entries[at])
 			continue;
 		signs[end] = index->signs[at];
+		tags[end] = index->tags[at];
 		entries[end++] = index->entries[at];
 	}
 	free(index->signs);
 	free(index->entries);
 	index->signs = signs;
+	index->tags = tags;
 	index->entries = entries;
 	index->first = 0;
 	index->end = end;
@@ -110,6 +120,7 @@ static bool compact(struct semantic_index *index)
 bool semantic_index_add(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer)
 {
+	struct signs_query query = query_of(search);
 	struct semantic_entry *entry;
 
 	if (index->end == index->capacity && !compact(index))
@@ -118,7 +129,8 @@ bool semantic_index_add(
 	if (!entry)
 		return false;
 	entry->answer = *answer;
-	index->signs[index->end] = masked_signs(search);
+	index->signs[index->end] = query.signs;
+	index->tags[index->end] = query.tag;
 	index->entries[index->end++] = entry;
 	index->count++;
 	index->bytes += entry_bytes(search->question);
@@ -208,17 +220,15 @@ static struct semantic_match judge(
 static void rank_by_signs(
 	const struct semantic_index *index, const struct semantic_search *search, struct ranking *near)
 {
-	struct signs wanted = masked_signs(search);
-	unsigned below = signs_distance_max(search->threshold) + 1;
+	struct signs_query query = query_of(search);
 
-	for (size_t at = index->first; (at = signs_find(index->signs, at, index->end, wanted, below)) < index->end;
-		at++) {
+	for (size_t at = index->first; next_near(index, &query, &at); at++) {
 		const struct semantic_entry *entry = index->entries[at];
 
 		if (is_live(entry, search->now_ns) && same_context(&entry->question, search->question))
-			rank(near, entry, -(float)signs_distance(&index->signs[at], &wanted));
+			rank(near, entry, -(float)signs_distance(&index->signs[at], &query.signs));
 		if (near->count == CANDIDATES_MAX)
-			below = (unsigned)-near->list[CANDIDATES_MAX - 1].score;
+			query.below = (unsigned)-near->list[CANDIDATES_MAX - 1].score;
 	}
 }
 
@@ -246,11 +256,9 @@ bool semantic_index_find(
 void semantic_index_forget(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer)
 {
-	struct signs wanted = masked_signs(search);
-	unsigned below = signs_distance_max(search->threshold) + 1;
+	struct signs_query query = query_of(search);
 
-	for (size_t at = index->first; (at = signs_find(index->signs, at, index->end, wanted, below)) < index->end;
-		at++)
+	for (size_t at = index->first; next_near(index, &query, &at); at++)
 		if (index->entries[at] && memcmp(index->entries[at]->answer.key, answer->key, SEMANTIC_KEY_BYTES) == 0)
 			drop(index, at);
 }

@@ -39,8 +39,9 @@ struct semantic_match {
 
 /* Zeroed, it is empty. */
 struct semantic_index {
-	/* Both hold [first, end) in the order of arrival. A forgotten entry is NULL until they are compacted. */
+	/* These hold [first, end) in the order of arrival. A forgotten entry is NULL until they are compacted. */
 	struct signs *signs;
+	uint8_t *tags; /* in the same block */
 	struct semantic_entry **entries;
 	size_t first, end, capacity;
 	size_t count, bytes;

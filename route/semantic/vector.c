@@ -49,15 +49,16 @@ AVX2 static uint32_t dot_blocks(const int8_t *a, const int8_t *b, uint32_t count
 	return at;
 }
 
-AVX2 static size_t skip_far(const struct signs *list, size_t at, size_t count, struct signs wanted, unsigned below)
+AVX2 static size_t skip_far(
+	const struct signs *list, const uint8_t *tags, size_t at, size_t count, struct signs_query query)
 {
-	for (; at < count; at++) {
-		/* Half the bits rule out nearly every entry. */
-		unsigned half = (unsigned)(__builtin_popcountll(list[at].words[0] ^ wanted.words[0]) +
-					   __builtin_popcountll(list[at].words[1] ^ wanted.words[1]));
+	for (; at + 32 <= count; at += 32) {
+		__m256i block = _mm256_loadu_si256((const void *)(tags + at));
+		unsigned equal = _mm256_movemask_epi8(_mm256_cmpeq_epi8(block, _mm256_set1_epi8((char)query.tag)));
 
-		if (__builtin_expect(half < below, 0) && distance(&list[at], &wanted) < below)
-			break;
+		for (; equal; equal &= equal - 1)
+			if (distance(&list[at + __builtin_ctz(equal)], &query.signs) < query.below)
+				return at + __builtin_ctz(equal);
 	}
 	return at;
 }
@@ -133,11 +134,12 @@ unsigned signs_distance(const struct signs *a, const struct signs *b)
 	return distance(a, b);
 }
 
-size_t signs_find(const struct signs *list, size_t from, size_t count, struct signs wanted, unsigned below)
+size_t signs_find(
+	const struct signs *list, const uint8_t *tags, size_t from, size_t count, const struct signs_query *query)
 {
-	size_t at = WITH_AVX2(skip_far(list, from, count, wanted, below), from);
+	size_t at = WITH_AVX2(skip_far(list, tags, from, count, *query), from);
 
-	while (at < count && distance(&list[at], &wanted) >= below)
+	while (at < count && (tags[at] != query->tag || distance(&list[at], &query->signs) >= query->below))
 		at++;
 	return at;
 }

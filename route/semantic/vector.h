@@ -30,7 +30,14 @@ struct signs vector_signs(const struct vector *vector);
 unsigned signs_distance_max(float cosine);
 unsigned signs_distance(const struct signs *a, const struct signs *b);
 
-/* The first of list[from..count) that differs from `wanted` in fewer than `below` bits, or `count`. */
-size_t signs_find(const struct signs *list, size_t from, size_t count, struct signs wanted, unsigned below);
+struct signs_query {
+	struct signs signs;
+	uint8_t tag;    /* must be equal; it spares reading most signs */
+	unsigned below; /* fewer bits than this may differ */
+};
+
+/* The first place in [from, count) that fits, or `count`. */
+size_t signs_find(
+	const struct signs *list, const uint8_t *tags, size_t from, size_t count, const struct signs_query *query);
 
 #endif

@@ -83,12 +83,13 @@ static void context_embedder_and_age_must_fit(void **state)
 	struct semantic_index index = {0};
 
 	add(&index, near(*state, 1, 1, "tea"));
-	for (unsigned change = 0; change < 4; change++) {
+	for (unsigned change = 0; change < 3000; change++) {
 		struct probe *probe = near(*state, 1, 1, "tea");
 
 		probe->search.threshold = -0.9f; /* so that the signs let everything pass */
-		probe->question.context[SEMANTIC_KEY_BYTES - 1] = change == 1;
-		probe->question.embedder_id = change == 2;
+		if (change % 2 && change != 3)   /* of so many, some have the same tag */
+			memcpy(probe->question.context, &change, sizeof(change));
+		probe->question.embedder_id = change % 2 ? 0 : change;
 		probe->search.now_ns = change == 3 ? EXPIRES_NS : 0;
 		assert_int_equal(find(&index, probe), change ? NONE : 1);
 	}
