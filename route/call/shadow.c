@@ -195,6 +195,9 @@ enum call_step step_shadow(struct call *call)
 	if (call->shadow) {
 		call->shadow->kind->finished(call);
 		soon(call->shadow, end);
+	} else if (call_is_cached(call)) {
+		if (call->semantic)
+			call_semantic_verify(call);
 	} else if (is_drawn(call)) {
 		cast(call);
 	}
