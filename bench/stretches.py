@@ -65,10 +65,11 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     for way, encoding in (("passing", "float"), ("translated", "base64")):
         yield f"vectors of 30 MB, {way}", EMBEDDINGS, {"model": "m", "input": ["Hi"] * 1500, "encoding_format": encoding}, vectors
     yield "230,000 messages, passing", CHAT, asking(LINE, 230_000), answering("Hi")
-    yield "230,000 messages, translated", MESSAGES, asking(LINE, 230_000), answering("Hi")
-    yield "16,000 tiny messages, translated", MESSAGES, asking("Hi", 16_000), answering("Hi")
-    yield "170,000 values", CHAT, asking("Hi") | {"more": [[]] * 170_000}, answering("Hi")
-    yield "body of 0.5 MB, no usage told", CHAT, asking(text(MB // 2)), answering("Hi") | {"usage": None}
+    yield "30,000 messages, translated", MESSAGES, asking(LINE, 30_000), answering("Hi")
+    # These three are just too small for the offload thread.
+    yield "8,400 tiny messages, translated", MESSAGES, asking("Hi", 8_400), answering("Hi")
+    yield "87,000 values", CHAT, asking("Hi") | {"more": [[]] * 87_000}, answering("Hi")
+    yield "body of 0.25 MB, no usage told", CHAT, asking(text(MB // 4)), answering("Hi") | {"usage": None}
     large = text(30 * MB)
     yield "body of 30 MB, default model", CHAT, asking(large) | {"model": None}, answering("Hi")
     yield "body of 30 MB, endpoint", "/api/p/talk", {"input": large}, answering("Hi")

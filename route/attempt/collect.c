@@ -10,7 +10,7 @@
 
 #include <errno.h>
 
-enum { COLLECT_FIRST_BYTES = 16384, PART_BYTES = 4000000, GROWTHS_MAX = 5 };
+enum { COLLECT_FIRST_BYTES = 16384, GROWTHS_MAX = 5 };
 
 void attempt_forget_answer(struct attempt *attempt)
 {
@@ -49,7 +49,7 @@ static bool move_to_arena(struct attempt *attempt, size_t capacity)
 static bool begin_part(struct attempt *attempt, size_t least_bytes)
 {
 	struct collected *collected = &attempt->collected;
-	size_t capacity = least_bytes > PART_BYTES ? least_bytes : PART_BYTES;
+	size_t capacity = collected->before_bytes + collected->body.size + least_bytes;
 	struct collected *before =
 		arena_alloc(&attempt->request->arena, sizeof(*before) + capacity + BUFFER_PADDING_BYTES);
 

@@ -8,7 +8,7 @@
 
 #include "route/request/request.h"
 
-enum { OFFLOAD_BYTES = 512 * 1024 }; /* work on less stays on the shard */
+enum { OFFLOAD_BYTES = 256 * 1024 }; /* work on less stays on the shard: at most 7 ns a byte */
 
 typedef void request_work(void *user);
 
