@@ -10,6 +10,7 @@
 #include "route/dialects/upstream.h"
 #include "route/fleet/secrets.h"
 #include "route/tenancy/connection.h"
+#include "route/tenancy/tenant_index.h"
 
 #include <errno.h>
 
@@ -245,11 +246,9 @@ static void prepare(struct request *request, const struct connection_settings *c
 static void admin_connection_test(struct request *request)
 {
 	const struct settings *settings = request->settings;
-	const struct connection_settings *connection = NULL;
+	const struct connection_settings *connection =
+		tenant_index_item(request->snapshot->keys, TENANT_CONNECTION, request->argument);
 
-	for (unsigned i = 0; i < settings->connection_count && !connection; i++)
-		if (slice_equal(request->argument, slice_of_string(settings->connections[i].id)))
-			connection = &settings->connections[i];
 	if (!connection) {
 		page_refuse(request, 404, SLICE("connection_not_found"),
 			SLICE("There is no connection of this id. GET /admin/connections lists them."), SLICE_NONE);

@@ -7,6 +7,7 @@
 #include "core/clock.h"
 #include "route/fleet/deployment_metrics.h"
 #include "route/fleet/fleet_call.h"
+#include "route/fleet/fleet_parts.h"
 
 static const char *const breaker_names[] = {
 	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
@@ -87,13 +88,14 @@ static void print_deployment(const struct request *request, const struct fleet_o
 
 static void print_deployments(const struct request *request, struct text *text)
 {
-	const struct fleet_view *view = request->snapshot->fleet;
+	struct fleet_walk walk = {.view = request->snapshot->fleet};
+	const struct fleet_option *use;
 
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	for (unsigned i = 0; i < view->deployment_count; i++) {
+	for (unsigned i = 0; (use = fleet_walk_next(&walk)); i++) {
 		if (i)
 			text_char(text, ',');
-		print_deployment(request, view->first_uses[i], text);
+		print_deployment(request, use, text);
 	}
 	text_literal(text, "]}\n");
 }
@@ -143,13 +145,13 @@ static void take_back(void *asker, const struct tenancy_note *note)
 static void note_down(
 	struct request *request, const struct fleet_deployment *deployment, const struct tenancy_note *note)
 {
-	const struct fleet_view *view = request->snapshot->fleet;
+	struct fleet_walk walk = {.view = request->snapshot->fleet};
 	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * request->settings->model_count;
 	struct text text = arena_text(&request->arena, capacity);
 
-	for (unsigned i = 0; i < view->deployment_count; i++)
-		if (view->deployments[i] == deployment)
-			print_deployment(request, view->first_uses[i], &text);
+	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));)
+		if (use->of == deployment)
+			print_deployment(request, use, &text);
 	admin_note(request, note, text_slice(&text));
 }
 

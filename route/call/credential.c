@@ -11,7 +11,7 @@ const struct limit_subject *credential_subject(const struct call *call, const st
 	const struct limit_table *limits = call->request->snapshot->limits;
 	const struct limit_subject *subject;
 
-	if (!candidate->credential)
+	if (!candidate->credential || candidate->credential->workspace) /* a connection has no limits */
 		return NULL;
 	subject = &limits->credentials[limits->first_credential[candidate->deployment->provider]];
 	subject += candidate->credential - candidate->provider->credentials;

@@ -224,10 +224,11 @@ static void stay_with_credential(struct call *call, const struct plan_request *w
 	const struct payload *payload = &call->payload;
 	struct plan *plan = &call->plan;
 	unsigned model = fleet_model_index(view, plan->candidates[0].model);
+	struct fleet_span common = fleet_common(view, model), own = fleet_connections(view, model, wanted->workspace);
 	const struct survey *survey = &call->body.survey;
 	uint32_t credential;
 
-	if (view->first_option[model + 1] - view->first_option[model] < 2 || !payload_is_chat(payload) ||
+	if ((common.end - common.first) + (own.end - own.first) < 2 || !payload_is_chat(payload) ||
 		plan->candidates[0].option->filled_first || call->shadow)
 		return;
 	plan->conversation = survey->conversation ? survey->conversation : conversation_of(call);

@@ -2,6 +2,7 @@
 #include "route/fleet/deployment_metrics.h"
 
 #include "core/metrics_print.h"
+#include "route/fleet/fleet_parts.h"
 
 #include <sys/param.h>
 
@@ -66,13 +67,15 @@ static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
 void deployment_metrics_print(const struct fleet_view *view, struct text *text)
 {
 	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+		struct fleet_walk walk = {.view = view};
+
 		metrics_print_head(text, row->name, row->type, row->help);
-		for (unsigned i = 0; i < view->deployment_count; i++) {
+		for (const struct fleet_option *use; (use = fleet_walk_next(&walk));) {
 			struct deployment_figures figures;
 
-			deployment_sum(view, view->deployments[i], &figures);
-			metrics_print_labelled(text, row->name, "deployment", view->deployments[i]->name,
-				sample_at(&figures, row->offset));
+			deployment_sum(view, use->of, &figures);
+			metrics_print_labelled(
+				text, row->name, "deployment", use->of->name, sample_at(&figures, row->offset));
 		}
 	}
 }

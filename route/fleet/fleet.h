@@ -13,6 +13,7 @@
 
 #include "core/metrics.h"
 #include "core/shard.h"
+#include "core/trie.h"
 #include "route/fleet/balance.h"
 #include "route/fleet/breaker.h"
 #include "route/fleet/hedge.h"
@@ -120,17 +121,20 @@ static inline uint32_t fleet_calls_max(const struct fleet_option *option)
 	return calls && calls < option->calls_max ? calls : option->calls_max;
 }
 
-/* The deployments of one configuration. */
+/*
+ * The deployments of one configuration. Those of a workspace's own credentials are a part of their own, which later
+ * views share. A part is a view that has only options and deployments.
+ */
 struct fleet_view {
 	const struct settings *settings;
 	struct breaker_rules rules;       /* of a deployment's owner */
 	struct breaker_rules rules_apart; /* of other shards: failures in a row alone */
 	unsigned option_count, deployment_count, shard_count;
-	struct fleet_option *options; /* model by model, as declared; then those of failovers */
-	unsigned *first_option;       /* by the model's index, and one behind the last */
-	unsigned *first_connection;   /* likewise: a model's last options are connections, sorted by workspace */
+	struct fleet_option *options;           /* model by model, as declared; then those of failovers */
+	unsigned *first_option;                 /* by the model's index, and one behind the last */
 	struct fleet_deployment **deployments;  /* each once */
 	const struct fleet_option **first_uses; /* of each of these */
+	struct trie parts;                      /* by workspace */
 	unsigned failover_count;
 	struct failover *failovers;   /* failover.h */
 	struct sticky_table *sticky;  /* the fleet's, which shards write */
@@ -165,7 +169,7 @@ struct fleet_span fleet_connections(const struct fleet_view *view, unsigned mode
 static inline struct fleet_span fleet_common(const struct fleet_view *view, unsigned model)
 {
 	return (struct fleet_span){
-		view->options + view->first_option[model], view->options + view->first_connection[model]};
+		view->options + view->first_option[model], view->options + view->first_option[model + 1]};
 }
 
 static inline unsigned fleet_model_index(const struct fleet_view *view, const struct model_settings *model)

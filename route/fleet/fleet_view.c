@@ -3,6 +3,7 @@
 
 #include "route/fleet/allowed.h"
 #include "route/fleet/failover.h"
+#include "route/fleet/fleet_parts.h"
 
 #include <stdlib.h>
 
@@ -19,8 +20,7 @@ static uint64_t weight_of(const struct model_settings *model, const struct deplo
 	if (!credential || deployment->credential || credential->workspace)
 		return whole;
 	for (unsigned i = 0; i < provider->credential_count; i++)
-		if (!provider->credentials[i].workspace &&
-			credential_serves(&provider->credentials[i], model, deployment))
+		if (credential_serves(&provider->credentials[i], model, deployment))
 			sum += provider->credentials[i].weight;
 	if (sum == 0)
 		return credential == provider->credentials ? whole : 0;
@@ -60,66 +60,26 @@ static bool add_common(struct fleet *fleet, struct fleet_view *view, const struc
 	const struct deployment_settings *deployment)
 {
 	const struct provider_settings *provider = &view->settings->providers[deployment->provider];
-	unsigned common = 0;
 
 	for (unsigned i = 0; i < provider->credential_count; i++) {
 		const struct credential_settings *credential = &provider->credentials[i];
 
-		if (credential->workspace)
-			continue;
-		common++;
 		if (deployment->credential && strcmp(deployment->credential, credential->name) != 0)
 			continue;
 		if (credential_serves(credential, model, deployment) &&
 			!add_option(fleet, view, model, deployment, credential))
 			return false;
 	}
-	return common || add_option(fleet, view, model, deployment, NULL);
-}
-
-/* Workspaces' own credentials serve a deployment whatever credential it names, so once for those that differ only
- * there. */
-static bool add_connections(struct fleet *fleet, struct fleet_view *view, const struct model_settings *model,
-	const struct deployment_settings *deployment)
-{
-	const struct provider_settings *provider = &view->settings->providers[deployment->provider];
-
-	for (const struct deployment_settings *earlier = model->deployments; earlier < deployment; earlier++)
-		if (earlier->provider == deployment->provider &&
-			strcmp(earlier->upstream_model, deployment->upstream_model) == 0)
-			return true;
-	for (unsigned i = 0; i < provider->credential_count; i++)
-		if (provider->credentials[i].workspace &&
-			!add_option(fleet, view, model, deployment, &provider->credentials[i]))
-			return false;
-	return true;
-}
-
-/* Within a workspace they stay as declared. */
-static int by_workspace(const void *left, const void *right)
-{
-	const struct fleet_option *a = left, *b = right;
-	int order = strcmp(a->credential->workspace, b->credential->workspace);
-
-	if (order)
-		return order;
-	return (int)(a->deployment == b->deployment ? a->credential - b->credential : a->deployment - b->deployment);
+	return provider->credential_count || add_option(fleet, view, model, deployment, NULL);
 }
 
 static bool add_model(struct fleet *fleet, struct fleet_view *view, unsigned index)
 {
 	const struct model_settings *model = &view->settings->models[index];
-	unsigned first;
 
 	for (unsigned d = 0; d < model->deployment_count; d++)
 		if (!add_common(fleet, view, model, &model->deployments[d]))
 			return false;
-	first = view->option_count;
-	for (unsigned d = 0; d < model->deployment_count; d++)
-		if (!add_connections(fleet, view, model, &model->deployments[d]))
-			return false;
-	qsort(view->options + first, view->option_count - first, sizeof(*view->options), by_workspace);
-	view->first_connection[index] = first;
 	view->first_option[index + 1] = view->option_count;
 	return true;
 }
@@ -179,20 +139,22 @@ static size_t options_max(const struct settings *settings)
 	return count;
 }
 
+static bool allocate_options(struct fleet_view *view, size_t most)
+{
+	view->options = calloc(most, sizeof(*view->options));
+	view->deployments = calloc(most, sizeof(struct fleet_deployment *));
+	view->first_uses = calloc(most, sizeof(struct fleet_option *));
+	view->first_option = calloc(view->settings->model_count + 1, sizeof(*view->first_option));
+	return view->options && view->deployments && view->first_uses && view->first_option;
+}
+
 static bool allocate(struct fleet_view *view)
 {
 	const struct settings *settings = view->settings;
-	size_t most = options_max(settings) + view->failover_count;
 
-	view->options = calloc(most, sizeof(*view->options));
-	view->deployments = calloc(most, sizeof(struct fleet_deployment *));
-	view->first_option = calloc(settings->model_count + 1, sizeof(*view->first_option));
 	view->budgets = calloc((size_t)settings->model_count * view->shard_count + 1, sizeof(*view->budgets));
 	view->hedges = calloc((size_t)settings->model_count * view->shard_count + 1, sizeof(*view->hedges));
-	view->first_uses = calloc(most, sizeof(struct fleet_option *));
-	view->first_connection = calloc(settings->model_count + 1, sizeof(*view->first_connection));
-	return view->options && view->deployments && view->first_option && view->budgets && view->hedges &&
-	       view->first_uses && view->first_connection;
+	return view->budgets && view->hedges && allocate_options(view, options_max(settings) + view->failover_count);
 }
 
 struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *settings)
@@ -225,7 +187,7 @@ void fleet_view_free(struct fleet_view *view)
 	if (!view)
 		return;
 	free(view->failovers);
-	free(view->first_connection);
+	trie_fini(&view->parts);
 	free(view->first_uses);
 	free(view->hedges);
 	free(view->budgets);
@@ -235,30 +197,114 @@ void fleet_view_free(struct fleet_view *view)
 	free(view);
 }
 
-struct fleet_deployment *fleet_view_find(const struct fleet_view *view, struct slice name)
+/* ---- parts ---- */
+
+struct part {
+	struct fleet_view view; /* first: fleet_view_free() frees the whole */
+	unsigned count;
+	struct fleet_connection connections[];
+};
+
+/* A connection serves a deployment whatever credential that names, so once for those that differ only there. */
+static bool add_connections(struct fleet *fleet, struct part *part, const struct model_settings *model,
+	const struct deployment_settings *deployment)
 {
-	for (unsigned i = 0; i < view->deployment_count; i++)
-		if (slice_equal(slice_of_string(view->deployments[i]->name), name))
-			return view->deployments[i];
-	return NULL;
+	for (const struct deployment_settings *earlier = model->deployments; earlier < deployment; earlier++)
+		if (earlier->provider == deployment->provider &&
+			strcmp(earlier->upstream_model, deployment->upstream_model) == 0)
+			return true;
+	for (unsigned i = 0; i < part->count; i++)
+		if (part->connections[i].provider == deployment->provider &&
+			!add_option(fleet, &part->view, model, deployment, &part->connections[i].credential))
+			return false;
+	return true;
+}
+
+static size_t part_options_max(const struct part *part)
+{
+	const struct settings *settings = part->view.settings;
+	size_t count = 1;
+
+	for (unsigned m = 0; m < settings->model_count; m++)
+		for (unsigned d = 0; d < settings->models[m].deployment_count; d++)
+			for (unsigned i = 0; i < part->count; i++)
+				count += part->connections[i].provider == settings->models[m].deployments[d].provider;
+	return count;
+}
+
+static bool fill_part_locked(struct fleet *fleet, struct part *part)
+{
+	struct fleet_view *view = &part->view;
+
+	for (unsigned m = 0; m < view->settings->model_count; m++) {
+		const struct model_settings *model = &view->settings->models[m];
+
+		for (unsigned d = 0; d < model->deployment_count; d++)
+			if (!add_connections(fleet, part, model, &model->deployments[d]))
+				return false;
+		view->first_option[m + 1] = view->option_count;
+	}
+	list_deployments(view);
+	return true;
+}
+
+static void free_part(void *part)
+{
+	fleet_view_free(part);
+}
+
+bool fleet_view_connect(struct fleet *fleet, struct fleet_view *view, const char *workspace,
+	const struct fleet_connection *connections, unsigned count)
+{
+	struct part *part;
+	bool filled;
+
+	if (!count)
+		return trie_remove(&view->parts, slice_of_string(workspace));
+	part = calloc(1, sizeof(*part) + count * sizeof(*connections));
+	if (!part || !trie_put(&view->parts, slice_of_string(workspace), part, free_part))
+		return false;
+	memcpy(part->connections, connections, count * sizeof(*connections));
+	part->count = count;
+	part->view.settings = view->settings;
+	pthread_mutex_lock(&fleet->making);
+	filled = allocate_options(&part->view, part_options_max(part)) && fill_part_locked(fleet, part);
+	pthread_mutex_unlock(&fleet->making);
+	part->view.settings = NULL; /* the part outlives them */
+	return filled;
 }
 
 struct fleet_span fleet_connections(const struct fleet_view *view, unsigned model, const char *workspace)
 {
-	const struct fleet_option *low = view->options + view->first_connection[model];
-	const struct fleet_option *end = view->options + view->first_option[model + 1], *high = end;
+	const struct fleet_view *part =
+		view->parts.count && workspace ? trie_get(&view->parts, slice_of_string(workspace)) : NULL;
 
-	if (low == end || !workspace)
-		return (struct fleet_span){end, end};
-	while (low < high) {
-		const struct fleet_option *middle = low + (high - low) / 2;
+	return part ? fleet_common(part, model) : (struct fleet_span){view->options, view->options};
+}
 
-		if (strcmp(middle->credential->workspace, workspace) < 0)
-			low = middle + 1;
-		else
-			high = middle;
+const struct fleet_option *fleet_walk_next(struct fleet_walk *walk)
+{
+	const struct trie *parts = &walk->view->parts;
+	const struct fleet_view *current = walk->part ? walk->part->value : walk->view;
+
+	while (walk->at == current->deployment_count) {
+		const struct trie_entry *next = walk->part ? trie_after(parts, walk->part->name) : trie_first(parts);
+
+		if (!next)
+			return NULL;
+		walk->part = next;
+		walk->at = 0;
+		current = next->value;
 	}
-	while (high < end && strcmp(high->credential->workspace, workspace) == 0)
-		high++;
-	return (struct fleet_span){low, high};
+	return current->first_uses[walk->at++];
+}
+
+struct fleet_deployment *fleet_view_find(const struct fleet_view *view, struct slice name)
+{
+	struct fleet_walk walk = {.view = view};
+
+	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));)
+		if (slice_equal(slice_of_string(use->of->name), name))
+			return use->of;
+	return NULL;
 }

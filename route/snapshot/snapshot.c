@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/endpoints/endpoint_table.h"
 #include "route/limits/limits.h"
+#include "route/snapshot/snapshot_fleet.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/tenancy/tenancy.h"
 
@@ -144,13 +145,13 @@ static void share_upstream(struct snapshot *snapshot, struct snapshot *previous)
 	snapshot->fleet = previous->fleet;
 }
 
-static void make_upstream(struct snapshot *snapshot, struct fleet *fleet)
+static void make_upstream(struct snapshot *snapshot, const struct tenancy_version *version, struct fleet *fleet)
 {
 	const struct settings *settings = snapshot->settings;
-	bool own_fleet = settings->providers != snapshot->base->settings->providers || settings->project_count;
+	bool own_fleet = version->tenants->by_id[TENANT_CONNECTION].count || settings->project_count;
 
 	snapshot->endpoints = endpoint_table_make(settings);
-	snapshot->fleet = own_fleet ? fleet_view_make(fleet, settings) : snapshot->base->fleet;
+	snapshot->fleet = own_fleet ? snapshot_fleet_make(fleet, version) : snapshot->base->fleet;
 }
 
 struct settings_ref *snapshot_make_version(
@@ -173,7 +174,7 @@ struct settings_ref *snapshot_make_version(
 	if (version->same_upstream)
 		share_upstream(snapshot, snapshot_of(version->previous));
 	else
-		make_upstream(snapshot, fleet);
+		make_upstream(snapshot, version, fleet);
 	if (snapshot->endpoints && snapshot->fleet && bind_limits(snapshot, version, book, store))
 		return &snapshot->ref;
 	destroy(&snapshot->ref);

@@ -1,13 +1,12 @@
 /*
- * The next configuration: the file's settings with the stored tenants. Keys, teams and workspaces are in the index
- * alone. The other kinds are also listed in the settings, and a list is made again only when one of its kind changes.
+ * The next configuration: the file's settings with the stored tenants. All are in the index. Tokens and projects are
+ * also listed in the settings, and a list is made again only when one of its kind changes.
  */
-#include "route/tenancy/connection.h"
 #include "route/tenancy/tenancy_internal.h"
 
 #include <stdlib.h>
 
-static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_CONNECTION, TENANT_PROJECT};
+static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_PROJECT};
 
 /* Copies of settings, whose texts the index keeps alive. */
 struct item_list {
@@ -20,7 +19,6 @@ struct merged {
 	struct settings settings; /* first: merged_free() gets its address */
 	struct item_list *lists[TENANT_KINDS];
 	struct stored_section *sections[SECTION_COUNT]; /* whose texts the settings refer to */
-	struct credential_settings **credentials; /* by the provider's index; NULL: the providers are not its own */
 };
 
 static void merged_free(struct settings *settings)
@@ -30,12 +28,6 @@ static void merged_free(struct settings *settings)
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		if (merged->lists[kind] && atomic_fetch_sub(&merged->lists[kind]->references, 1) == 1)
 			free(merged->lists[kind]);
-	if (merged->credentials) {
-		for (unsigned i = 0; i < settings->provider_count; i++)
-			free(merged->credentials[i]);
-		free(merged->credentials);
-		free(settings->providers);
-	}
 	for (unsigned i = 0; i < SECTION_COUNT; i++)
 		stored_section_give(&merged->sections[i]);
 	free(merged);
@@ -91,64 +83,6 @@ static bool merge_lists(struct merged *merged, const struct tenancy_version *ver
 	return true;
 }
 
-static unsigned connections_at(const struct settings *settings, const char *provider)
-{
-	unsigned count = 0;
-
-	for (unsigned i = 0; i < settings->connection_count; i++)
-		count += !settings->connections[i].disabled && strcmp(settings->connections[i].provider, provider) == 0;
-	return count;
-}
-
-/* Behind the provider's own credentials, those of workspaces. */
-static bool extend_provider(struct merged *merged, const struct settings *base, unsigned index)
-{
-	struct settings *settings = &merged->settings;
-	struct provider_settings *provider = &settings->providers[index];
-	unsigned more = connections_at(settings, provider->name), count = base->providers[index].credential_count;
-	struct credential_settings *list;
-
-	if (!more)
-		return true;
-	list = merged->credentials[index] = calloc(count + more, sizeof(*list));
-	if (!list)
-		return false;
-	if (count)
-		memcpy(list, base->providers[index].credentials, count * sizeof(*list));
-	for (unsigned i = 0; i < settings->connection_count; i++) {
-		const struct connection_settings *connection = &settings->connections[i];
-
-		if (!connection->disabled && strcmp(connection->provider, provider->name) == 0)
-			list[count++] = connection_credential(connection);
-	}
-	provider->credentials = list;
-	provider->credential_count = count;
-	return true;
-}
-
-static bool merge_connections(struct merged *merged, const struct settings *base)
-{
-	struct settings *settings = &merged->settings;
-
-	if (!settings->connection_count)
-		return true;
-	merged->credentials = calloc(base->provider_count + 1, sizeof(struct credential_settings *));
-	if (!merged->credentials)
-		return false;
-	settings->providers = calloc(base->provider_count + 1, sizeof(*settings->providers));
-	if (!settings->providers) {
-		free(merged->credentials);
-		merged->credentials = NULL;
-		return false;
-	}
-	if (base->provider_count)
-		memcpy(settings->providers, base->providers, base->provider_count * sizeof(*settings->providers));
-	for (unsigned i = 0; i < base->provider_count; i++)
-		if (!extend_provider(merged, base, i))
-			return false;
-	return true;
-}
-
 static bool merge(struct merged *merged, const struct tenancy_version *version, const struct tenant_tables *tables)
 {
 	if (version->same_upstream) {
@@ -160,7 +94,7 @@ static bool merge(struct merged *merged, const struct tenancy_version *version, 
 		merged->sections[i] = stored_section_borrow(tables->sections[i]);
 		stored_section_apply(merged->sections[i], &merged->settings);
 	}
-	return merge_lists(merged, version) && merge_connections(merged, version->base->settings);
+	return merge_lists(merged, version);
 }
 
 static struct tenancy_version describe_change(const struct tenancy *tenancy)

@@ -1,4 +1,5 @@
 /* A snapshot made from the previous one equals one made from nothing, and its cost does not grow with the tenants. */
+#include "route/fleet/fleet_parts.h"
 #include "route/limits/limits.h"
 #include "route/snapshot/snapshot.h"
 #include "route/tenancy/tenancy_internal.h"
@@ -13,6 +14,8 @@
 enum { ROW_BYTES = 1024, SEED = 11, MANY = 1500, CHANGE_BYTES_MAX = 24 * 1024 };
 
 static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
+			   "providers: [{ name: p, kind: openai_compatible, base_url: 'http://127.0.0.1/v1' }]\n"
+			   "models: [{ id: a, provider: p }, { id: b, provider: p }]\n"
 			   "keys: [{ name: declared, secret: declared-secret, allow_ips: [10.0.0.0/8] }]\n";
 
 static struct world {
@@ -86,7 +89,7 @@ static unsigned below(unsigned bound)
 	return (unsigned)rand_below(&world.rand, bound);
 }
 
-/* Teams and keys belong to workspace number % 3. */
+/* Teams and keys belong to workspace number % 3, connections to number / 2. */
 static struct tenant *read_tenant(enum tenant_kind kind, unsigned number)
 {
 	char id[16], own[256], row[ROW_BYTES + BUFFER_PADDING_BYTES] = "";
@@ -104,6 +107,11 @@ static struct tenant *read_tenant(enum tenant_kind kind, unsigned number)
 			"\"name\":\"n\",\"workspace\":\"w%u\",\"team\":\"t%u\",\"tags\":{\"a\":\"%u\"}", number % 3,
 			number % 3 + 3 * below(2), below(3));
 	snprintf(row, ROW_BYTES, "{\"meta\":{},\"settings\":{%s,\"limits\":{\"rpm\":%u}}}", own, below(3));
+	if (kind == TENANT_CONNECTION)
+		snprintf(row, ROW_BYTES,
+			"{\"meta\":{},\"settings\":{\"name\":\"n\",\"provider\":\"p\",\"workspace\":\"w%u\","
+			"\"disabled\":%s}}",
+			number / 2, below(4) ? "false" : "true");
 	tenant = tenant_read_row(kind, slice_of_string(id), world.tenancy.json, slice_of_string(row));
 	assert_non_null(tenant);
 	assert_true(secret_hash(slice_of_string(id), tenant->meta.secret_sha256));
@@ -191,8 +199,6 @@ static void a_change_shares_the_rest(void **state)
 			struct snapshot *before = snapshot_borrow(current());
 			size_t before_bytes = heap_bytes();
 
-			if (kind == TENANT_WORKSPACE) /* their list in the settings is copied */
-				before_bytes += MANY * sizeof(struct workspace_settings);
 			change(kind, number, false);
 			assert_in_range(heap_bytes(), 0, before_bytes + CHANGE_BYTES_MAX);
 			assert_int_equal(
@@ -203,6 +209,32 @@ static void a_change_shares_the_rest(void **state)
 			snapshot_give(&before);
 		}
 	}
+}
+
+static void a_connection_changes_one_part_of_the_fleet(void **state)
+{
+	(void)state;
+	for (unsigned step = 0; step < 300; step++) {
+		struct snapshot *before = snapshot_borrow(current()), *whole;
+		struct fleet_walk stepped, reloaded;
+
+		change(TENANT_CONNECTION, below(40), below(3) == 0);
+		assert_in_range(entries_not_shared(&current()->fleet->parts, &before->fleet->parts), 0, 1);
+		snapshot_give(&before);
+		whole = make((struct tenancy_change){.base = world.tenancy.base});
+		stepped = (struct fleet_walk){.view = current()->fleet};
+		reloaded = (struct fleet_walk){.view = whole->fleet};
+		for (const struct fleet_option *expected; (expected = fleet_walk_next(&reloaded));) {
+			const struct fleet_option *option = fleet_walk_next(&stepped);
+
+			assert_true(option->of == expected->of && option->provider == expected->provider);
+			if (expected->credential)
+				assert_ptr_equal(option->credential->workspace, expected->credential->workspace);
+		}
+		assert_null(fleet_walk_next(&stepped));
+		snapshot_give(&whole);
+	}
+	assert_true(current()->fleet->parts.count > 10);
 }
 
 static void an_override_of_0_1_0_takes_its_secret(void **state)
@@ -233,6 +265,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(steps_equal_a_reload, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_change_shares_the_rest, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_connection_changes_one_part_of_the_fleet, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_override_of_0_1_0_takes_its_secret, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(networks_are_compiled, set_up, tear_down),
 	};
