@@ -21,7 +21,7 @@ async function missUs(world) {
       const messages = [{ role: "user", content: `How can I change the delivery address of order ${orders++}?` }];
       const answer = await post(world, "/v1/chat/completions", { model: "mock", messages });
       await answer.text();
-      assert.equal(answer.headers.get("x-gateway-cache"), "miss");
+      assert.deepEqual([answer.status, answer.headers.get("x-gateway-cache")], [200, "miss"]);
     }
   }));
   return (busyUs(world) - before) / CALLS;
