@@ -287,7 +287,7 @@ static void on_event(struct reader *reader, const yaml_event_t *event)
 	}
 }
 
-/* libyaml's own words hide two common causes. */
+/* libyaml's own words hide some common causes. */
 static const char *expected_syntax(const struct reader *reader)
 {
 	struct slice rest = reader->source->yaml, line = slice_cut(&rest, '\n');
@@ -302,6 +302,10 @@ static const char *expected_syntax(const struct reader *reader)
 		return "spaces: YAML cannot be indented with a tab";
 	if (context && strstr(context, "flow") && line.size && memmem(line.data, line.size, "${", 2))
 		return "YAML; inside { } and [ ] a variable needs quotes, as in \"${NAME}\"";
+	if (slice_starts_with(line, SLICE("```")))
+		return "YAML without the ``` of Markdown";
+	if (memmem(reader->source->yaml.data, reader->source->yaml.size, "\xc2\xa0", 2))
+		return "YAML; this file has a no-break space, which YAML does not take for a space";
 	return "YAML";
 }
 

@@ -173,8 +173,7 @@ int settings_read_file(const char *path, char **data, size_t *size)
 	return rc;
 }
 
-struct settings *settings_load_listing(const char *path, struct model_lister *lister, settings_complain *complain_of,
-	settings_complain *warn, void *context)
+struct settings *settings_load(const char *path, settings_complain *complain_of, settings_complain *warn, void *context)
 {
 	struct settings *settings = NULL;
 	char *data = NULL, message[256];
@@ -185,19 +184,12 @@ struct settings *settings_load_listing(const char *path, struct model_lister *li
 		snprintf(message, sizeof(message), "cannot be read: %s", strerror(-rc));
 		complain_of(context, 0, 0, message);
 	} else {
-		settings =
-			settings_parse_source(&(struct config_source){.yaml = slice_of(data, size), .lookup = look_up},
-				lister, complain_of, warn, context);
+		settings = settings_parse(slice_of(data, size), complain_of, warn, context);
 	}
 	if (data)
 		explicit_bzero(data, size);
 	free(data);
 	return settings;
-}
-
-struct settings *settings_load(const char *path, settings_complain *complain_of, settings_complain *warn, void *context)
-{
-	return settings_load_listing(path, NULL, complain_of, warn, context);
 }
 
 struct settings *settings_parse(

@@ -132,13 +132,11 @@ struct settings *settings_load(const char *path, settings_complain *complain, se
 struct settings *settings_parse(struct slice yaml, settings_complain *complain, settings_complain *warn, void *context);
 void settings_free(struct settings *settings);
 
-/* As settings_load(); wildcards also stand for the models that `lister` finds. */
+/* As settings_parse(); wildcards also stand for the models that `lister` finds. */
 struct model_lister;
 struct config_source;
 struct settings *settings_parse_source(const struct config_source *source, struct model_lister *lister,
 	settings_complain *complain, settings_complain *warn, void *context);
-struct settings *settings_load_listing(const char *path, struct model_lister *lister, settings_complain *complain,
-	settings_complain *warn, void *context);
 
 /* What an endpoint refers to and is not there. False: *complaint says which of its members, and why. */
 struct endpoint_complaint {
