@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "route/settings/guardrails.h"
+#include "route/settings/preferences.h"
 
 #include <assert.h>
 
@@ -12,6 +13,15 @@ static bool check_guardrails(const struct settings *settings, uint32_t fields, s
 	return guardrails_check_hooks(settings, &settings->guardrails, complaint);
 }
 
+static bool check_cache(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
+{
+	bool known = settings_check_embedder(settings, settings->cache.embedding_model, complaint);
+
+	(void)fields;
+	complaint->member = "semantic";
+	return known;
+}
+
 static const struct {
 	const char *name;
 	const char *file_only[3]; /* ends with NULL */
@@ -19,7 +29,7 @@ static const struct {
 } sections[SECTION_COUNT] = {
 	/* The breakers are the fleet's, which changes with the file alone; rules are checked as it is read. */
 	[SECTION_ROUTING] = {"routing", {"breaker", "rules"}, settings_check_routing},
-	[SECTION_CACHE] = {"cache", {NULL}, NULL},
+	[SECTION_CACHE] = {"cache", {NULL}, check_cache},
 	[SECTION_GUARDRAILS] = {"guardrails", {NULL}, check_guardrails},
 };
 

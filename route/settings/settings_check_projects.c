@@ -121,6 +121,12 @@ static bool check_schema(const char *document, const char *member, struct endpoi
 	return !document || schema;
 }
 
+bool settings_check_embedder(const struct settings *settings, const char *model, struct endpoint_complaint *complaint)
+{
+	complaint->member = "cache";
+	return !model || refer_one_model(settings, model, complaint);
+}
+
 bool settings_check_endpoint(
 	const struct settings *settings, const struct endpoint_settings *endpoint, struct endpoint_complaint *complaint)
 {
@@ -129,6 +135,8 @@ bool settings_check_endpoint(
 		return false;
 	if (!check_schema(endpoint->input_schema, "input_schema", complaint) ||
 		!check_schema(endpoint->output_schema, "output_schema", complaint))
+		return false;
+	if (!settings_check_embedder(settings, endpoint->cache.embedding_model, complaint))
 		return false;
 	complaint->member = "failover";
 	for (unsigned i = 0; i < endpoint->failover.count; i++)
@@ -178,11 +186,13 @@ bool settings_check_preferences(const struct settings *settings, const struct ro
 	return refer_each(settings, &preferences->blocked_providers, refer_provider, complaint);
 }
 
-static void check_preferences(
-	struct settings_load *load, const struct routing_preferences *preferences, const struct config_node *owner)
+static void check_preferences(struct settings_load *load, const struct routing_preferences *preferences,
+	const struct cache_overrides *cache, const struct config_node *owner)
 {
 	struct endpoint_complaint complaint;
 
+	if (!settings_check_embedder(load->settings, cache->embedding_model, &complaint))
+		settings_error(load, owner, complaint.member, "%s", complaint.message);
 	if (!settings_check_preferences(load->settings, preferences, &complaint))
 		settings_error(load, config_member(owner, "routing"), complaint.member, "%s", complaint.message);
 }
@@ -193,10 +203,10 @@ static void check_all_preferences(struct settings_load *load)
 	const struct config_entry *entry = settings_entries(load, "workspaces");
 
 	for (unsigned i = 0; entry && i < settings->workspace_count; i++, entry = entry->next)
-		check_preferences(load, &settings->workspaces[i].routing, entry->value);
+		check_preferences(load, &settings->workspaces[i].routing, &settings->workspaces[i].cache, entry->value);
 	entry = settings_entries(load, "keys");
 	for (unsigned i = 0; entry && i < settings->key_count; i++, entry = entry->next)
-		check_preferences(load, &settings->keys[i].routing, entry->value);
+		check_preferences(load, &settings->keys[i].routing, &settings->keys[i].cache, entry->value);
 }
 
 const char *settings_same_slug(const struct project_settings *project)
