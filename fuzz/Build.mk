@@ -18,6 +18,7 @@ fuzz-y += multipart_fuzz.o
 fuzz-y += event_stream_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
+fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
 fuzz-y += config_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o
 fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o

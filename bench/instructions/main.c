@@ -19,9 +19,11 @@ enum { SEED = 1, SIZE_SMALL = 10, SIZE_LARGE = 70, WINDOW_BYTES = 1 << 18, DELAY
 #define PLAIN_KEY "plain-key-0123456789"
 #define LIMITED_KEY "limited-key-0123456789"
 #define CACHED_KEY "cached-key-0123456789"
+#define GUARDED_KEY "guarded-key-0123456789"
 #define CHAT "/v1/chat/completions"
 #define FIELDS "\"model\":\"test/small\",\"max_tokens\":200,\"messages\":[{\"role\":\"user\",\"content\":\"Hello.\"}]"
 #define UNARY "{" FIELDS "}"
+#define PERSONAL FIELDS ",\"user\":\"ann@example.org\""
 #define STREAM "{" FIELDS ",\"stream\":true}"
 
 static const char configuration[] =
@@ -37,6 +39,11 @@ static const char configuration[] =
 	"keys:\n"
 	"  - { name: plain, secret: " PLAIN_KEY " }\n"
 	"  - { name: cached, secret: " CACHED_KEY ", cache: { cache_enabled: true } }\n"
+#ifdef CONFIG_HYPERSCAN
+	"  - name: guarded\n"
+	"    secret: " GUARDED_KEY "\n"
+	"    guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
+#endif
 	"  - name: limited\n"
 	"    secret: " LIMITED_KEY "\n"
 	"    limits: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }\n"
@@ -84,6 +91,11 @@ static const struct scenario scenarios[] = {
 	{"limited-call", run_calls, {CHAT, LIMITED_KEY, UNARY, "total_tokens"}},
 	{"cache-hit", run_calls, {CHAT, CACHED_KEY, UNARY, "total_tokens"}},
 	{"cache-miss", run_calls, {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", "total_tokens"}},
+#ifdef CONFIG_HYPERSCAN
+	{"guarded-call", run_calls, {CHAT, GUARDED_KEY, UNARY, "total_tokens"}},
+	{"masked-call", run_calls, {CHAT, GUARDED_KEY, "{" PERSONAL "}", "total_tokens"}},
+	{"masked-event", run_events, {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", "[DONE]"}},
+#endif
 	{"stream-event", run_events, {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
 #ifdef CONFIG_ANTHROPIC
 	{"translated-event", run_events, {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},

@@ -1,1 +1,5 @@
 obj-y += addresses.o cues.o escapes.o find.o numbers.o patterns.o secrets.o stream.o
+test-$(CONFIG_HYPERSCAN) += pii_test linear_test
+pii_test-y := tests/samples.o
+linear_test-y := tests/samples.o
+$B/proto/pii/tests/linear_test.o: own_flags = -O0 -U_FORTIFY_SOURCE -finstrument-functions

@@ -25,8 +25,9 @@ static inline size_t skip_name(struct probe *probe, size_t at, size_t last, cons
 /* Files such as logo@2x.png, and systemd's units. */
 static bool is_file_ending(struct slice label)
 {
-	static const char *const endings[] = {
-		"png", "jpg", "jpeg", "gif", "svg", "webp", "js", "css", "json", "tgz", "service", "socket", "timer"};
+	static const char *const endings[] = {"png", "jpg", "jpeg", "gif", "svg", "webp", "js", "css", "json", "tgz",
+		"pdf", "txt", "csv", "docx", "wav", "ogg", "flac", "webm", "mpeg", "mpga", "service", "socket",
+		"timer"};
 
 	for (size_t i = 0; i < COUNT_OF(endings); i++)
 		if (slice_equal_nocase(label, slice_of_string(endings[i])))
@@ -43,6 +44,8 @@ static size_t domain_end(struct probe *probe, size_t at)
 		size_t letters_end = skip(probe, dot + 1, is_letter, LOCAL_BYTES_MAX);
 
 		at = dot + 1;
+		if (end && is_digit(peek(probe, letters_end))) /* as in ann@example.org.mp3 */
+			continue;
 		if (letters_end >= at + 2 && !is_file_ending(slice_of(probe->bytes + at, letters_end - at)))
 			end = peek_word(probe, at, "xn--") ? skip_name(probe, at, last, "-") : letters_end;
 	}

@@ -5,9 +5,9 @@ enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24, ASSIGNMENT_BYTES = 8 
 
 static const char *const phone_words[] = {"phone*", "tel", "telef*", "teleph*", "tél*", "teléf*", "tlf", "ph", "mob",
 	"mobil*", "móvil", "cell", "cellphone", "cellulare", "celular", "handy*", "portable", "call*", "dial*", "ring",
-	"text", "sms", "whatsapp", "fax*", "contact*", "reach", "hotline", "helpline", "landline", "voicemail",
-	"office", "desk", "rufnummer", "anruf*", "erreich*", "appel*", "llam*", "chiam*", "тел*", "Тел*", "電話*",
-	"电话*", "手机*", NULL};
+	"text", "sms", "whatsapp", "whats" /* App */, "llám*", "fax*", "contact*", "reach", "hotline", "helpline",
+	"landline", "voicemail", "office", "desk", "rufnummer", "anruf*", "erreich*", "appel*", "llam*", "chiam*",
+	"тел*", "Тел*", "電話*", "电话*", "手机*", NULL};
 static const char *const ssn_words[] = {"ssn*", "ss", "social", "taxpayer", "tin", NULL};
 static const char *const card_words[] = {"card*", "cc", "credit*", "debit", "visa", "mastercard", "maestro", "amex",
 	"pan", "karte*", "kreditkarte*", "carte", "carta", "tarjeta", NULL};
@@ -58,9 +58,18 @@ static bool begins_word(const struct probe *probe, size_t at)
 	return !is_in_word(before) || (is_upper(probe->bytes[at]) && !is_upper(before));
 }
 
+/* "My number" is a phone's, where "number" alone is anything's. */
+static bool is_owned_number(const unsigned char *word, size_t size, size_t bytes_to_value)
+{
+	static const char *const owners[] = {"my", "our", "your", "his", "her", "their", NULL};
+
+	return slice_starts_with(slice_of(word + size, bytes_to_value), SLICE(" number")) &&
+	       is_listed(owners, word, size);
+}
+
 static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at)
 {
-	size_t first = at > BEFORE_BYTES ? at - BEFORE_BYTES : 0, word_end = at;
+	size_t first = at > BEFORE_BYTES ? at - BEFORE_BYTES : 0, word_end = at, value = at;
 	bool in_label = true;
 
 	while (at-- > first) {
@@ -71,6 +80,8 @@ static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at
 			word_end = at;
 		} else if (begins_word(probe, at)) {
 			if (is_listed(raising[kind], word, word_end - at))
+				return 1;
+			if (kind == PII_KIND_PHONE && is_owned_number(word, word_end - at, value - word_end))
 				return 1;
 			if (in_label && is_listed(lowering, word, word_end - at))
 				return -1;
@@ -105,7 +116,7 @@ static bool ends_with_name(const struct probe *probe, size_t at, const char *nam
 	return true;
 }
 
-static bool is_assigned_secret(const struct probe *probe, size_t begin)
+bool pii_is_assigned_secret(const struct probe *probe, size_t begin)
 {
 	size_t at = begin;
 
@@ -123,7 +134,7 @@ static bool is_assigned_secret(const struct probe *probe, size_t begin)
 
 static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score)
 {
-	int weight = kind == PII_KIND_API_KEY ? is_assigned_secret(probe, begin) : weigh_before(probe, kind, begin);
+	int weight = kind == PII_KIND_API_KEY ? pii_is_assigned_secret(probe, begin) : weigh_before(probe, kind, begin);
 
 	if ((int)score + weight >= SCORE_LIKELY)
 		return true;
@@ -134,8 +145,10 @@ bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t en
 {
 	const struct pii_rules *rules = probe->rules;
 
-	probe->match = (struct pii_match){
-		.begin = (uint32_t)begin, .end = (uint32_t)end, .kind = kind, .by_words = score != SCORE_CERTAIN};
+	probe->match = (struct pii_match){.begin = (uint32_t)begin,
+		.end = (uint32_t)end,
+		.kind = (uint8_t)kind,
+		.by_words = score != SCORE_CERTAIN};
 	if (score == SCORE_CERTAIN || words_agree(probe, kind, begin, end, score))
 		return true;
 	return rules->is_known && rules->is_known(rules->context, slice_of(probe->bytes + begin, end - begin));

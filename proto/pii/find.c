@@ -18,7 +18,10 @@ const char *const pii_kind_names[] = {
 
 /* ---- proposals ---- */
 
-static const struct patterns *proposals;
+/* These are off by default, and their patterns take half of the time. */
+enum { RARE_KINDS = 1 << PII_KIND_IBAN | 1 << PII_KIND_IP | 1 << PII_KIND_MAC, RARE_KIND_COUNT = 3 };
+
+static const struct patterns *usual_proposals, *all_proposals;
 
 static void compile_proposals(void)
 {
@@ -29,19 +32,22 @@ static void compile_proposals(void)
 		prefixes,
 		"@",
 		"-----BEGIN ",
-		"_\\d{1,7}>",
+		"\\d>",
 		"\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
+		"(?i)(key|token|secret|bearer)( is)?[ \"'`:=]+[-\\w.+/~]{20}",
+		/* RARE_KINDS, one each */
 		"[A-Za-z]{2}\\d\\d",
 		"[[:xdigit:]]{4}:[[:xdigit:]:]",
 		"[-:][[:xdigit:]]{2}[-:]",
-		"(?i)(key|token|secret|bearer)( is)?[ \"'`:=]{1,8}[-\\w.+/~]{11}",
 	};
 	struct pattern_problem problem;
 
 	pii_print_key_prefixes(&text);
 	assert(!text.full);
 	config_memory_init(&memory, SIZE_MAX);
-	proposals = patterns_compile(expressions, COUNT_OF(expressions), PATTERNS_ENDS, &memory, &problem);
+	usual_proposals = patterns_compile(
+		expressions, COUNT_OF(expressions) - RARE_KIND_COUNT, PATTERNS_ENDS, &memory, &problem);
+	all_proposals = patterns_compile(expressions, COUNT_OF(expressions), PATTERNS_ENDS, &memory, &problem);
 }
 
 bool pii_prepare(void)
@@ -49,7 +55,7 @@ bool pii_prepare(void)
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 	pthread_once(&once, compile_proposals);
-	return proposals != NULL;
+	return usual_proposals && all_proposals;
 }
 
 /* ---- built-in kinds ---- */
@@ -142,6 +148,7 @@ static int on_proposal(unsigned index, unsigned long long begin, unsigned long l
 static void find_built_in(struct search *search)
 {
 	const struct pii_rules *rules = search->probe.rules;
+	const struct patterns *proposals = rules->kinds & RARE_KINDS ? all_proposals : usual_proposals;
 	struct slice bytes = search->text.bytes;
 
 	if (search->text.open || rules->is_known || bytes.size - search->next < SHORT_TEXT_BYTES) {

@@ -93,6 +93,7 @@ enum score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
 
 /* cues.c. True: it is probe->match. */
 bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score);
+bool pii_is_assigned_secret(const struct probe *probe, size_t begin); /* as in api_key = … */
 
 typedef bool decider(struct probe *probe, size_t begin);
 decider pii_decide_email, pii_decide_ip, pii_decide_mac, pii_decide_placeholder; /* addresses.c */

@@ -213,7 +213,7 @@ static bool is_year(const char *digits)
 	return value_of(digits, 2) == 19 || value_of(digits, 2) == 20;
 }
 
-/* Dates, spans of years, decimals, IPv4 addresses and round amounts. */
+/* Dates, spans of years, decimals, versions, IPv4 addresses and round amounts. */
 static bool is_other_number(const struct number *number, unsigned count)
 {
 	const struct group *groups = number->groups, *last = &groups[count - 1];
@@ -226,9 +226,16 @@ static bool is_other_number(const struct number *number, unsigned count)
 	if (count > 2 && groups[1].total <= 4 && groups[2].size == 4 && groups[1].separator != ' ' &&
 		is_year(number->digits + groups[1].total))
 		return true;
-	if (last->separator == '.' && (count == 2 || (count == 4 && widest <= 3)))
+	if (last->separator == '.' && (count == 2 || groups[1].size == 1 || (count == 4 && widest <= 3)))
 		return true;
 	return number->digits[0] != '0' && widest == 3 && !value_of(number->digits + last->total - 3, 3);
+}
+
+/* As in IL 62704-1234. */
+static bool is_zip_code(const struct probe *probe, const struct number *number, const struct group *last)
+{
+	return number->groups[0].size == 5 && last->total == 9 && is_upper(peek_back(probe, number->begin, 2)) &&
+	       !is_letter(peek_back(probe, number->begin, 4));
 }
 
 static size_t skip_extension(struct probe *probe, size_t at)
@@ -256,7 +263,7 @@ static bool decide_phone(struct probe *probe, const struct number *number, bool 
 		if (last->total < PHONE_DIGITS_MIN || last->total > PHONE_DIGITS_MAX || !ends_number(probe, end))
 			continue;
 		if (!international)
-			return count > 1 && !is_other_number(number, count) &&
+			return count > 1 && !is_other_number(number, count) && !is_zip_code(probe, number, last) &&
 			       pii_accept(probe, PII_KIND_PHONE, number->begin, end, SCORE_POSSIBLE);
 		if (fits_country(number, last->total))
 			return pii_accept(

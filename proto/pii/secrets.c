@@ -172,7 +172,10 @@ bool pii_decide_key(struct probe *probe, size_t begin)
 	for (size_t i = 0; i < COUNT_OF(makers); i++)
 		if (peek_word(probe, begin, makers[i].prefix) && decide_prefixed(probe, begin, &makers[i]))
 			return true;
-	return !is_in_secret(before) && decide_unprefixed(probe, begin);
+	if (is_in_secret(before))
+		return false;
+	/* Its name is looked for first, or a stream would hold back all base64. */
+	return (probe->rules->is_known || pii_is_assigned_secret(probe, begin)) && decide_unprefixed(probe, begin);
 }
 
 /* ---- private keys (RFC 7468, OpenSSH, OpenPGP) ---- */

@@ -1,4 +1,5 @@
 /* The steps that decide a call's outcome and make its answer ready, and the one that sends it behind the receipt. */
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 
 #include <assert.h>
@@ -58,6 +59,8 @@ static void prepare_error(struct call *call)
 	request->status = call->error.status;
 	call->last_bytes =
 		call->payload.stream ? events_error(&call->payload, call->attempts.latest, call->error) : SLICE_NONE;
+	if (guard_watches_answer(call))
+		call->last_bytes = guard_pass_error(call, call->last_bytes);
 }
 
 /* It asks for one request, and for neither tokens nor money. */

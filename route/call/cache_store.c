@@ -1,6 +1,7 @@
 /* The step that stores an answer and hands it to its followers, and what the cache adds to a receipt. */
 #include "route/call/cache.h"
 
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 #include "route/call/semantic.h"
 
@@ -101,7 +102,8 @@ static bool is_kept(const struct call *call)
 {
 	const struct call_cache *cache = call->cache;
 
-	return cache->writes && !call->attempts.broken && cache->entry.answer.size <= CACHE_STREAM_BYTES_MAX &&
+	return cache->writes && !guard_altered_answer(call) && !call->attempts.broken &&
+	       cache->entry.answer.size <= CACHE_STREAM_BYTES_MAX &&
 	       !cache_policy_excludes(&cache->policy, call->attempts.latest->candidate->model);
 }
 

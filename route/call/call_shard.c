@@ -4,6 +4,7 @@
 #include "route/auto/analysis.h"
 #include "route/cache/cache_shard.h"
 #include "route/call/steps.h"
+#include "route/guardrails/guard.h"
 
 #include <errno.h>
 
@@ -22,6 +23,7 @@ void call_shard_fini(struct call_shard *shard)
 {
 	attempt_shard_fini(&shard->attempts);
 	cache_shard_close(shard->cache);
+	guard_tools_close(shard->guard_tools);
 	analysis_terms_free(shard->terms);
 	spares_fini(&shard->spare_calls);
 	spares_fini(&shard->worker.spare_requests);

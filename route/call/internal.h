@@ -133,6 +133,7 @@ void headers_add_cost(const struct call *call, struct text *headers);
 void relay_open(struct call *call);                            /* of a stream; may be repeated */
 bool relay_commit(struct call *call, struct attempt *attempt); /* false: memory is out */
 bool relay_write(struct call *call, struct slice bytes);       /* false: the client reads slowly */
+bool relay_send(struct call *call, struct slice bytes);        /* the same behind the guardrails */
 void relay_stop_keepalive(struct call *call);
 
 /* keep.c */

@@ -1,4 +1,5 @@
 /* The steps that ask for what was kept, and keep what a call came to (route/kept/). */
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 
 #include "route/kept/conversation.h"
@@ -297,6 +298,8 @@ void keep_content(struct call *call)
 		content.request = call->payload.body;
 	if (workspace->store_responses)
 		add_answer(call, &content);
+	if (call_has_guardrails(call))
+		guard_mask_content(call, &content);
 	scope = request_kept_scope(call->request);
 	content_keep(&call->shard->content, &scope, request_id(call->request), &content);
 }

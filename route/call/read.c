@@ -1,4 +1,5 @@
 /* The steps that take a call in: its head, its body, and what that asks for. */
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 
 #include "route/attempt/upload.h"
@@ -21,7 +22,8 @@ enum call_step step_authenticate(struct call *call)
 		return CALL_REFUSE;
 	if (!request_check_media_type(request, form, &call->error))
 		return CALL_REFUSE;
-	request->http->watched = form && upload_is_possible(request) && !call_names_users(call);
+	request->http->watched =
+		form && upload_is_possible(request) && !call_names_users(call) && !call_has_guardrails(call);
 	request->http->metered = true;
 	revocation_watch(call);
 	return CALL_NEXT;

@@ -1,4 +1,5 @@
 /* The step that writes a call's receipt. A new field of receipts is filled in here. */
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 
 #include "core/clock.h"
@@ -199,6 +200,8 @@ static bool append(struct call *call)
 		fill_route(call, call->attempts.latest, &call->receipt);
 	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))
 		auto_fill_receipt(call);
+	if (call->guard)
+		call->receipt.redactions = guard_counts(&call->guard->guard);
 	keep_content(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
 	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);

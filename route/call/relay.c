@@ -2,13 +2,14 @@
  * An answer that reaches the client while it comes: events, or sound. Its head waits for the first content, so that a
  * call that fails before has a status of its own; or for keepalive_ms, after which comments keep the connection open.
  */
+#include "route/call/guard.h"
 #include "route/call/internal.h"
 
 #include "core/clock.h"
 #include "route/attempt/upload.h"
 #include "route/kept/idempotency.h"
 
-bool relay_write(struct call *call, struct slice bytes)
+bool relay_send(struct call *call, struct slice bytes)
 {
 	struct request *request = call->request;
 
@@ -18,6 +19,14 @@ bool relay_write(struct call *call, struct slice bytes)
 		recording_add(&call->relay.recording, &request->arena, bytes);
 	call->relay.last_write_ns = request_now_ns(request);
 	return request_write(request, bytes);
+}
+
+bool relay_write(struct call *call, struct slice bytes)
+{
+	if (!guard_watches_answer(call))
+		return relay_send(call, bytes);
+	bytes = guard_pass_events(call, bytes);
+	return !bytes.size || relay_send(call, bytes);
 }
 
 static bool send_head(struct call *call, struct response *head)
@@ -88,7 +97,7 @@ static void keep_alive(struct timer *timer)
 	if (call->relay.last_write_ns + period_ns <= request_now_ns(call->request)) {
 		if (!send_events_head(call))
 			return; /* memory is out: the call fails where it next needs some */
-		relay_write(call, SLICE(": keep-alive\n\n"));
+		relay_send(call, SLICE(": keep-alive\n\n"));
 	}
 	timer_arm(request_timers(call->request), timer, call->relay.last_write_ns + period_ns);
 }

@@ -21,7 +21,8 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* What a request of the Responses API refers to is put in, and the request is read again. */
 	[CALL_RECALL] = {step_recall, step_recalled, TO(REFUSE) | TO(READ)},
 
-	/* The place of guardrails on the way in: the payload is whole, and nothing has left. */
+	/* Guardrails. The payload is whole, and the steps below see only what may leave. */
+	[CALL_GUARD] = {step_guard, step_guard_woken, TO(REFUSE)},
 	/* A call that the cache does not concern goes to its plan, and a hit skips it. */
 	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
 	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},
@@ -40,13 +41,15 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* An equal call may have ended since the miss. */
 	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
 	/* A cached or shared answer passes to the client, and joins the others behind CALL_SETTLE. */
-	[CALL_PLAY] = {step_play, step_play_on, TO(CHECK_OUTPUT) | TO(FAIL)},
+	[CALL_PLAY] = {step_play, step_play_on, TO(GUARD_ANSWER) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
 	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL)},
 	/* The cost is final. The answer, or a stream's end, is made ready and held. */
 	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
+	/* The client's answer is screened and gets masked values back. The cache takes the attempt's own. */
+	[CALL_GUARD_ANSWER] = {step_guard_answer, step_guard_answer_woken, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
 	/* The turn of a conversation or a session. */

@@ -17,6 +17,7 @@ enum call_step {
 	CALL_ENDPOINT,
 	CALL_READ,
 	CALL_RECALL,
+	CALL_GUARD,
 	CALL_CACHE_KEY,
 	CALL_CACHE_FIND,
 	CALL_SEMANTIC,
@@ -31,6 +32,7 @@ enum call_step {
 	CALL_AWAIT,
 	/* From here on the cost is decided: the client's leaving interrupts nothing. */
 	CALL_SETTLE,
+	CALL_GUARD_ANSWER,
 	CALL_CHECK_OUTPUT,
 	CALL_CACHE_STORE,
 	CALL_KEEP_TURN,
@@ -72,6 +74,8 @@ call_step_function step_semantic, step_semantic_resume;                         
 call_step_function step_share, step_shared, step_lead, step_lead_fetched;                      /* cache_share.c */
 call_step_function step_play, step_play_on;                                                    /* cache_play.c */
 call_step_function step_cache_store;                                                           /* cache_store.c */
+call_step_function step_guard, step_guard_woken;                                               /* guard_request.c */
+call_step_function step_guard_answer, step_guard_answer_woken;                                 /* guard_answer.c */
 call_step_function step_plan;                                                                  /* plan.c */
 call_step_function step_price;                                                                 /* price.c */
 call_step_function step_limit_address, step_address_decided, step_limit_key, step_key_decided; /* limits.c */

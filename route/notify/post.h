@@ -3,6 +3,7 @@
 #define ROUTE_NOTIFY_POST_H
 
 #include "core/resolve.h"
+#include "core/text.h"
 #include "route/notify/courier.h"
 #include "route/settings/settings_text.h"
 
@@ -14,10 +15,14 @@ struct post {
 	struct slice trust;         /* names those issuers: connections are shared only under the same name */
 	struct slice head, body;
 	uint64_t timeout_ns;
+	const struct strings *allow; /* it reaches only public addresses and these; NULL: any */
+	bool keeps_answer;
 	void (*done)(struct post *post);
 	/* Out. */
 	unsigned status;     /* 0: there was no whole answer */
 	const char *failure; /* then why; static */
+	bool forbidden;      /* by `allow` */
+	struct text answer;  /* with keeps_answer; the owner frees its data */
 	/* Its own. */
 	struct resolve_query query;
 	struct http_call call;
@@ -29,7 +34,7 @@ struct post {
 /* Appends the header lines Host, User-Agent and Content-Length, and the empty line. */
 void post_end_head(const struct post *post, struct text *head);
 
-/* False: post->failure says why, and done() does not follow. */
+/* False: post->failure says why, and done() does not follow. It may run before this returns true. */
 bool post_start(struct post *post);
 
 /* Of one that was started. done() runs at once, or when the resolver has replied. */

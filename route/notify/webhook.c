@@ -3,11 +3,9 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "core/resolve.h"
-#include "route/notify/courier.h"
+#include "route/notify/post.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings_text.h"
-#include "route/settings/webhook_rule.h"
 #include "tls/client.h"
 #include "route/tenancy/tenant_index.h"
 
@@ -17,7 +15,7 @@
 
 enum {
 	PENDING_MAX = 256, /* of a shard; more at once are refused */
-	HEAD_BYTES = 1536,
+	TIMEOUT_S = 20,
 	PAUSES = 5,
 };
 
@@ -25,24 +23,16 @@ enum {
 struct webhook {
 	struct letter message;
 	struct list link;
-	struct courier *courier;
 	struct snapshot *snapshot; /* that it was sent under, and whose issuers it trusts; a reference */
 	struct webhook_shard *own;
 	webhook_done *done;
 	void *context;
 	bool taken;
-	struct resolve_query query;
 	struct timer timer;
-	struct http_call call;
-	struct http_head answer_head;
-	struct http_origin *origin;
-	struct iovec body_iov;
-	unsigned failures, status;
-	bool asking, calling, given_up;
-	size_t host_bytes, body_bytes, head_bytes;
-	uint16_t port;
-	bool tls, guarded;
-	char host[RESOLVE_NAME_MAX + 1], body[WEBHOOK_BODY_BYTES], head[HEAD_BYTES];
+	struct post post;
+	unsigned failures;
+	bool given_up;
+	char body[WEBHOOK_BODY_BYTES], head[WEBHOOK_HEAD_BYTES], url[];
 };
 
 struct target {
@@ -114,30 +104,22 @@ bool webhook_sign(struct slice master_key, struct slice workspace, struct slice 
 	return good && !hex.full;
 }
 
-static bool write_head(struct webhook *hook, const struct workspace_settings *workspace, struct slice path)
+bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
+	char memory[static WEBHOOK_HEAD_BYTES])
 {
-	const struct settings *settings = hook->snapshot->settings;
-	struct text head = text_over(hook->head, sizeof(hook->head));
+	struct text head = text_over(memory, WEBHOOK_HEAD_BYTES);
 	char signature[WEBHOOK_SIGNATURE_BYTES];
 
-	if (!webhook_sign(slice_of_string(settings->admin_master_key), slice_of_string(workspace->id),
-		    slice_of(hook->body, hook->body_bytes), signature))
+	if (!webhook_sign(slice_of_string(snapshot->settings->admin_master_key), slice_of_string(workspace), post->body,
+		    signature))
 		return false;
 	text_literal(&head, "POST ");
-	text_add(&head, path.size ? path : SLICE("/"));
-	text_literal(&head, " HTTP/1.1\r\nHost: ");
-	text_add(&head, slice_of(hook->host, hook->host_bytes));
-	if (hook->port != (hook->tls ? 443 : 80)) {
-		text_char(&head, ':');
-		text_u64(&head, hook->port);
-	}
-	text_literal(
-		&head, "\r\nContent-Type: application/json\r\nUser-Agent: tollgate\r\nX-Tollgate-Signature: sha256=");
+	text_add(&head, post->url.path.size ? post->url.path : SLICE("/"));
+	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/json\r\nX-Tollgate-Signature: sha256=");
 	text_add(&head, slice_of(signature, sizeof(signature)));
-	text_literal(&head, "\r\nContent-Length: ");
-	text_u64(&head, hook->body_bytes);
-	text_literal(&head, "\r\n\r\n");
-	hook->head_bytes = head.size;
+	text_literal(&head, "\r\n");
+	post_end_head(post, &head);
+	post->head = text_slice(&head);
 	return !head.full;
 }
 
@@ -145,9 +127,9 @@ static bool write_head(struct webhook *hook, const struct workspace_settings *wo
 
 static void say(const struct webhook *hook, enum log_level level, const char *what)
 {
-	struct log_writer *log = hook->courier->log;
-	struct log_field fields[] = {LOG_TEXT("host", slice_of(hook->host, hook->host_bytes)),
-		LOG_INT("status", hook->status), LOG_INT("failures", hook->failures)};
+	struct log_writer *log = hook->post.courier->log;
+	struct log_field fields[] = {LOG_TEXT("host", hook->post.url.host), LOG_INT("status", hook->post.status),
+		LOG_INT("failures", hook->failures)};
 
 	if (log)
 		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]));
@@ -166,10 +148,8 @@ static void on_returned(struct letter *message)
 /* Its owner is told once, whatever became of it. */
 static void give_back(struct webhook *hook, bool taken)
 {
-	struct courier *courier = hook->courier;
+	struct courier *courier = hook->post.courier;
 
-	if (hook->calling)
-		http_call_cancel(&hook->call);
 	timer_disarm(&courier->shard.timers, &hook->timer);
 	list_remove(&hook->link);
 	snapshot_give(&hook->snapshot);
@@ -180,7 +160,7 @@ static void give_back(struct webhook *hook, bool taken)
 
 static void failed(struct webhook *hook)
 {
-	struct shard *shard = &hook->courier->shard;
+	struct shard *shard = &hook->post.courier->shard;
 	uint64_t pause_ns = webhook_pause_ns(++hook->failures);
 
 	if (pause_ns && !hook->given_up) {
@@ -191,118 +171,24 @@ static void failed(struct webhook *hook)
 	give_back(hook, false);
 }
 
-static void on_head(struct http_call *call)
+static void on_posted(struct post *post)
 {
-	struct webhook *hook = call->user;
+	struct webhook *hook = container_of(post, struct webhook, post);
 
-	hook->status = call->head->status;
-}
-
-static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
-{
-	(void)call; /* what it says besides is of no interest */
-	(void)data;
-	(void)buffer;
-}
-
-static void on_end(struct http_call *call)
-{
-	struct webhook *hook = call->user;
-
-	hook->calling = false;
-	if (hook->status / 100 == 2)
-		give_back(hook, true);
+	if (post->forbidden)
+		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
+	if (post->forbidden || post->status / 100 == 2)
+		give_back(hook, !post->forbidden);
 	else
 		failed(hook);
 }
 
-static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
-{
-	struct webhook *hook = call->user;
-
-	(void)failure;
-	(void)error;
-	(void)detail;
-	hook->calling = false;
-	hook->status = 0;
-	failed(hook);
-}
-
-static const struct http_call_handler handler = {
-	.on_head = on_head,
-	.on_data = on_data,
-	.on_end = on_end,
-	.on_failed = on_failed,
-};
-
-static void start_call(struct webhook *hook)
-{
-	hook->body_iov = (struct iovec){hook->body, hook->body_bytes};
-	hook->call = (struct http_call){.handler = &handler,
-		.origin = hook->origin,
-		.request_head = slice_of(hook->head, hook->head_bytes),
-		.body = &hook->body_iov,
-		.body_count = 1,
-		.timeouts = {.connect_ns = 5 * NS_PER_S,
-			.head_ns = 10 * NS_PER_S,
-			.idle_ns = 10 * NS_PER_S,
-			.total_ns = 20 * NS_PER_S},
-		.limits = {16384, HTTP_HEADERS_MAX, 1 << 20},
-		.head = &hook->answer_head,
-		.user = hook};
-	hook->calling = true;
-	http_call_start(hook->courier->client, &hook->call);
-}
-
-/* The connection goes to these very addresses, so a name cannot change between the check and the call. */
-static void call_addresses(struct webhook *hook, struct sockaddr_storage *addresses, unsigned count)
-{
-	unsigned allowed = 0;
-
-	for (unsigned i = 0; i < count; i++)
-		if (!hook->guarded || webhook_may_reach(&hook->snapshot->settings->webhooks_allow, &addresses[i]))
-			addresses[allowed++] = addresses[i];
-	if (allowed || !hook->guarded) {
-		http_origin_set_addresses(hook->origin, addresses, allowed);
-		start_call(hook);
-	} else if (count) {
-		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
-		give_back(hook, false);
-	} else {
-		failed(hook); /* the origin's earlier addresses may not be allowed any more */
-	}
-}
-
-static void resolved(struct resolve_query *query)
-{
-	struct webhook *hook = container_of(query, struct webhook, query);
-
-	hook->asking = false;
-	if (hook->given_up) {
-		give_back(hook, false);
-		return;
-	}
-	call_addresses(hook, query->addresses, query->result == 0 ? query->count : 0);
-}
-
-/* The name is looked up for each attempt: webhooks are rare. */
 static void attempt(struct webhook *hook)
 {
-	struct resolver *resolver = hook->courier->options.resolver;
-	struct sockaddr_storage address;
-
-	if (resolve_literal(slice_of(hook->host, hook->host_bytes), hook->port, &address)) {
-		call_addresses(hook, &address, 1);
+	if (post_start(&hook->post))
 		return;
-	}
-	if (!resolver) {
-		failed(hook);
-		return;
-	}
-	hook->query = (struct resolve_query){.shard = &hook->courier->shard, .done = resolved, .port = hook->port};
-	memcpy(hook->query.name, hook->host, hook->host_bytes + 1);
-	hook->asking = true;
-	resolve_start(resolver, &hook->query);
+	say(hook, LOG_WARN, "a webhook could not be called");
+	give_back(hook, false);
 }
 
 static void again(struct timer *timer)
@@ -311,11 +197,10 @@ static void again(struct timer *timer)
 }
 
 /* The snapshot has the system's issuers only when the file needs them. NULL: they cannot be read. */
-static struct tls_client *find_issuers(struct webhook *hook)
+static struct tls_client *find_issuers(struct courier *courier, const struct snapshot *snapshot)
 {
 	static const struct tls_client_options options = {.ca = NULL};
-	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(hook->snapshot->tls) : NULL;
-	struct courier *courier = hook->courier;
+	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(snapshot->tls) : NULL;
 	char why[256];
 
 	if (client)
@@ -327,22 +212,10 @@ static struct tls_client *find_issuers(struct webhook *hook)
 	return courier->issuers;
 }
 
-/* Guarded webhooks have origins of their own: they must not use the addresses or connections of the others. */
-static bool find_origin(struct webhook *hook)
+void webhook_trust(struct post *post, const struct snapshot *snapshot)
 {
-	struct slice host = slice_of(hook->host, hook->host_bytes);
-	char memory[sizeof("guarded ") + RESOLVE_NAME_MAX];
-	struct text name = text_over(memory, sizeof(memory));
-	struct tls_client *client;
-
-	text_string(&name, hook->guarded ? "guarded " : "");
-	text_add(&name, host);
-	hook->origin = http_client_origin(
-		hook->courier->client, text_slice(&name), hook->port, hook->tls ? SLICE("system") : SLICE_NONE);
-	if (!hook->origin || !hook->tls)
-		return hook->origin;
-	client = find_issuers(hook);
-	return client && http_origin_set_tls(hook->origin, hook->courier->tls, client, host) == 0;
+	post->issuers = post->url.https ? find_issuers(post->courier, snapshot) : NULL;
+	post->trust = SLICE("system");
 }
 
 /* In the courier's thread. */
@@ -350,13 +223,9 @@ static void on_sent(struct letter *message)
 {
 	struct webhook *hook = container_of(message, struct webhook, message);
 
-	list_append(&hook->courier->webhooks, &hook->link);
-	if (find_origin(hook)) {
-		attempt(hook);
-		return;
-	}
-	say(hook, LOG_WARN, "a webhook could not be called");
-	give_back(hook, false);
+	list_append(&hook->post.courier->webhooks, &hook->link);
+	webhook_trust(&hook->post, hook->snapshot);
+	attempt(hook);
 }
 
 bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
@@ -370,25 +239,25 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	if (!courier || own->closed || own->count == PENDING_MAX || body.size > WEBHOOK_BODY_BYTES ||
 		!url_split(slice_of_string(target.url), &url) || url.host.size > RESOLVE_NAME_MAX)
 		return false;
-	hook = calloc(1, sizeof(*hook));
+	hook = calloc(1, sizeof(*hook) + strlen(target.url) + 1);
 	if (!hook)
 		return false;
 	*hook = (struct webhook){.message.open = on_sent,
-		.courier = courier,
 		.snapshot = snapshot_borrow(own->snapshot),
 		.own = own,
 		.done = done,
 		.context = context,
-		.host_bytes = url.host.size,
-		.body_bytes = body.size,
-		.port = url.port,
-		.guarded = target.source == WEBHOOK_GUARDED,
-		.tls = url.https};
+		.post = {.courier = courier,
+			.body = slice_of(hook->body, body.size),
+			.timeout_ns = TIMEOUT_S * NS_PER_S,
+			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->webhooks_allow : NULL,
+			.done = on_posted}};
 	list_init(&hook->link);
 	timer_init(&hook->timer, again);
-	memcpy(hook->host, url.host.data, url.host.size);
+	memcpy(hook->url, target.url, strlen(target.url) + 1);
+	url_split(slice_of_string(hook->url), &hook->post.url);
 	memcpy(hook->body, body.data, body.size);
-	if (!write_head(hook, workspace, url.path)) {
+	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, hook->head)) {
 		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;
@@ -418,9 +287,10 @@ static void on_give_up(struct letter *message)
 		if (hook->own != own)
 			continue;
 		hook->given_up = true;
-		say(hook, LOG_WARN, "a webhook was not delivered");
-		if (!hook->asking)
-			give_back(hook, false);
+		if (timer_armed(&hook->timer))
+			failed(hook);
+		else
+			post_cancel(&hook->post);
 	}
 	message->open = on_given_up;
 	shard_post(own->shard, message, &courier->shard);

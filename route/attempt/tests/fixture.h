@@ -91,5 +91,6 @@ void provider_answers(unsigned upstream, unsigned status, const char *json); /* 
 void provider_streams(unsigned upstream, const char *events);                /* head and a first read */
 void storage_replies(int error); /* to the operation on a row; 0: it is carried out */
 void storage_syncs(int error);
+bool hook_replies(const char *json); /* false: none was asked */
 
 #endif

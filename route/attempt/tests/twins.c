@@ -1,5 +1,6 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/attempt/tests/fixture.h"
+#include "route/notify/question.h"
 
 struct client_twin client;
 struct upstream_twin upstreams[UPSTREAMS_MAX];
@@ -363,4 +364,27 @@ uint64_t store_free_tokens(
 struct reservation *store_reservation(const struct store *store, uint64_t name, uint32_t day)
 {
 	abort();
+}
+
+/* ---- the courier ---- */
+
+static struct question *open_question;
+
+void question_ask(struct question *question)
+{
+	assert_null(open_question);
+	open_question = question;
+}
+
+bool hook_replies(const char *json)
+{
+	struct question *question = open_question;
+
+	if (!question)
+		return false;
+	open_question = NULL;
+	question->post.status = 200;
+	question->post.answer = (struct text){.data = (char *)json, .size = strlen(json)};
+	question->done(question);
+	return true;
 }

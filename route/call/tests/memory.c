@@ -12,6 +12,7 @@ static void play(const char *openai, const char *anthropic)
 		const char *answer;
 
 		owner_replies();
+		hook_replies("{\"action\":\"replace\",\"texts\":[\"<WORD_1>\"]}");
 		if (storage.sealed)
 			storage_replies(0);
 		if (next == upstream_count)
@@ -79,12 +80,27 @@ SPEC(memory_runs_out_in_a_continuation)
 		CLAUDE_OPENING CLAUDE_WORDS("Hello") CLAUDE_CLOSING);
 }
 
+#ifdef CONFIG_HYPERSCAN
+SPEC(memory_runs_out_in_guardrails)
+{
+	sweep("/v1/responses", "free", "", "{\"model\":\"claude\",\"input\":\"Hello\",\"stream\":true}", "",
+		CLAUDE_OPENING CLAUDE_WORDS("ann@example.org") CLAUDE_CLOSING);
+	sweep("/api/p/talk", "free", "", "{\"input\":\"Hello\"}", ANSWER("ann@example.org"), "");
+}
+#endif
+
 int memory_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(memory_runs_out_in_a_whole_answer),
 		TEST(memory_runs_out_in_a_stream),
 		TEST(memory_runs_out_in_a_session),
+#ifdef CONFIG_HYPERSCAN
+		TEST_WITH(memory_runs_out_in_guardrails,
+			"guardrails: { pii_detection_enabled: true, pii_responses: true, pii_action: mask, "
+			"pii_custom: [{ name: word, pattern: Hello }], "
+			"hooks: [{ url: \"http://hook.invalid/\", when: response }] }"),
+#endif
 		TEST(memory_runs_out_in_a_translated_answer),
 		TEST(memory_runs_out_in_a_translated_stream),
 		TEST_WITH(memory_runs_out_in_a_continuation,

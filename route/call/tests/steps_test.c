@@ -63,6 +63,7 @@ void leave_at(enum call_step step)
 	assert_waits(step);
 	left_at[step] = true;
 	client_close();
+	hook_replies("{\"action\":\"allow\"}");
 	if (step >= CALL_SETTLE) {
 		assert_int_equal(trace[CALL_ABANDON], 0);
 		return;
@@ -100,7 +101,7 @@ int main(void)
 {
 	const struct CMUnitTest last[] = {cmocka_unit_test(every_way_in_the_table_was_tested)};
 	int (*const topics[])(void) = {driver_tests, intake_tests, admission_tests, attempts_tests, bodies_tests,
-		cache_tests, ending_tests, memory_tests, semantic_tests, users_tests};
+		cache_tests, ending_tests, guardrails_tests, memory_tests, semantic_tests, users_tests};
 	int failed = 0;
 
 	for (size_t i = 0; i < COUNT(topics); i++)

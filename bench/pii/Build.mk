@@ -1,0 +1,1 @@
+pii-$(CONFIG_HYPERSCAN) += main.o ../../proto/pii/tests/samples.o

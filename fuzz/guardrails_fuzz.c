@@ -1,0 +1,132 @@
+/*
+ * Guardrails. The first byte chooses, the second cuts. A text has the same matches whole and in pieces, so Hyperscan
+ * proposes all that C accepts, and it comes back from masking unchanged. Edited requests and events stay JSON.
+ */
+#include "fuzz/input.h"
+#include "proto/pii/stream.h"
+#include "route/guardrails/events.h"
+#include "route/guardrails/hook_texts.h"
+#include "route/guardrails/personal.h"
+
+enum { INPUT_BYTES_MAX = 4096 };
+
+static struct text find_all(struct guard *guard, struct slice text, struct cuts cuts)
+{
+	const struct pii_rules rules = {.kinds = PII_BUILT_IN | 1 << PII_KIND_PLACEHOLDER};
+	struct text record = arena_text(guard->arena, 8 * text.size + 1);
+	struct pii_stream stream = {0};
+	struct pii_release release;
+
+	for (size_t at = 0, size; at < text.size; at += size) {
+		size = cuts_next(&cuts, text.size - at);
+		if (pii_stream_add(&stream, guard->arena, &guard->tools->scanner, &rules,
+			    slice_of(text.data + at, size), at + size == text.size, &release))
+			abort();
+		for (size_t i = 0; i < release.found.count; i++) {
+			const struct pii_match *match = &release.found.matches[i];
+
+			note_number(&record, at + size - stream.window.size + match->begin);
+			note(&record, slice_of(release.bytes + match->begin, match->end - match->begin));
+		}
+	}
+	return record;
+}
+
+static void parse(struct guard *guard, struct slice document)
+{
+	if (!guard_parse(guard, guard->tools->json, document))
+		abort();
+}
+
+static void fuzz_text(struct guard *guard, struct slice text, struct cuts cuts)
+{
+	struct text whole = find_all(guard, text, cuts_none()), pieces = find_all(guard, text, cuts);
+	struct text request = {0}, restored = {0};
+	struct pii_editor restorer;
+
+	expect_same(&whole, &pieces);
+	guard_add(guard, &request, SLICE("{\"input\":"));
+	guard_add_quoted(guard, &request, text);
+	guard_add(guard, &request, SLICE("}"));
+	parse(guard, text_slice(&request));
+	guard_check_language(guard, guard->tools->json);
+	parse(guard, personal_hide(guard, guard->tools->json));
+	personal_restore_init(&restorer, guard);
+	guard_add(guard, &restored, edit_document(&restorer.editor, guard->tools->json));
+	expect_same(&request, &restored);
+}
+
+static void fuzz_request(struct guard *guard, struct slice text, struct cuts cuts)
+{
+	(void)cuts;
+	if (!guard_parse(guard, guard->tools->json, text) || json_type(guard->tools->json, 0) != JSON_OBJECT)
+		return;
+	guard_check_offered_tools(guard, guard->tools->json);
+	guard_check_language(guard, guard->tools->json);
+	parse(guard, personal_hide(guard, guard->tools->json));
+}
+
+/* The first line is a hook's reply. */
+static void fuzz_events(struct guard *guard, struct slice text, struct cuts cuts)
+{
+	struct slice reply = slice_cut(&text, '\n');
+	struct json_parser *of_reply = json_parser_open(INPUT_BYTES_MAX);
+	struct pii_editor screen;
+	struct event_filter filter = {.editor = &screen.editor};
+	struct text screened = {0};
+	struct hook_texts texts;
+
+	personal_screen_init(&screen, guard);
+	for (size_t size; text.size; text = slice_after(text, size)) {
+		size = cuts_next(&cuts, text.size);
+		guard_add(guard, &screened, event_filter_add(&filter, slice_of(text.data, size)));
+	}
+	guard->refusal.status = 0;
+	hook_texts_init(&texts, guard, HOOK_RESPONSE);
+	event_filter_add(&(struct event_filter){.editor = &texts.editor}, text_slice(&screened));
+	assert(!guard_refuses(guard));
+	if (hook_texts_judge(&texts, of_reply, reply) == HOOK_REPLACES)
+		event_filter_add(&(struct event_filter){.editor = &texts.editor}, text_slice(&screened));
+	json_parser_close(of_reply);
+}
+
+static void prepare(struct guard_tools *tools, struct custom_pattern *custom)
+{
+	static struct config_memory memory;
+	struct pattern_problem problem;
+
+	config_memory_init(&memory, SIZE_MAX);
+	custom->compiled = patterns_compile((const char *[]){custom->pattern}, 1, PATTERNS_SPANS, &memory, &problem);
+	tools->json = json_parser_open(1 << 20);
+	if (!pii_prepare())
+		abort();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static void (*const ways[])(struct guard *, struct slice, struct cuts) = {fuzz_text, fuzz_request, fuzz_events};
+	static struct guard_tools tools;
+	static struct custom_pattern custom = {.name = "code", .pattern = "Z.{1,6}9"};
+	static const struct guardrails level = {.pii_detection = 1,
+		.pii_responses = 1,
+		.pii_action = GUARD_MASK,
+		.pii_types = PII_BUILT_IN,
+		.custom_count = 1,
+		.custom = &custom};
+	struct input input = {data, data + size};
+	unsigned way = input_byte(&input) % 3;
+	struct cuts cuts = cuts_drawn(input_byte(&input));
+	struct arena_pool pool;
+	struct arena arena;
+	struct guard guard = {.arena = &arena, .tools = &tools};
+
+	if (!tools.json)
+		prepare(&tools, &custom);
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, 64 << 20);
+	guard_init(&guard, (const struct guardrails *[PII_CUSTOM_SETS_MAX]){&level}, 1);
+	ways[way](&guard, arena_copy_padded(&arena, input_take(&input, INPUT_BYTES_MAX)), cuts);
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+	return 0;
+}

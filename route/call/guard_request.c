@@ -1,0 +1,210 @@
+/* The step of guardrails on the way in. Behind it the payload has only what may leave. */
+#include "route/call/guard.h"
+
+#include "route/attempt/form.h"
+#include "route/call/internal.h"
+#include "route/kept/conversation.h"
+#include "route/kept/session.h"
+
+#include <errno.h>
+
+/* ---- a form is checked as an object with one string for each part ---- */
+
+static struct slice *text_of_part(struct multipart_part *part)
+{
+	return form_part_is_recording(part) ? &part->filename : &part->content;
+}
+
+static struct slice write_form_texts(struct guard *guard, struct form *form)
+{
+	struct text json = {0};
+
+	for (unsigned i = 0; i < form->count; i++) {
+		guard_add(guard, &json, i ? SLICE(",") : SLICE("{"));
+		guard_add_quoted(guard, &json, form->parts[i].name);
+		guard_add(guard, &json, SLICE(":"));
+		guard_add_quoted(guard, &json, *text_of_part(&form->parts[i]));
+	}
+	guard_add(guard, &json, SLICE("}"));
+	return text_slice(&json);
+}
+
+static void read_form_texts(struct call *call)
+{
+	struct guard *guard = &call->guard->guard;
+	struct json_parser *json = call->payload.json;
+	struct multipart_part *part = call->payload.form->parts;
+
+	if (!guard_parse(guard, json, call->guard->content))
+		return;
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value), part++) {
+		*text_of_part(part) = arena_copy(guard->arena, json_string(json, value));
+		if (!text_of_part(part)->data)
+			guard_refuse(guard, api_error_no_memory());
+	}
+	if (!guard_refuses(guard))
+		form_write_document(call->payload.form, call->request, &guard->refusal);
+}
+
+/* ---- the checks ---- */
+
+/* `turn` is JSON values with commas between them. */
+static void redact_turn(struct guard *guard, struct slice *turn)
+{
+	struct text list = {0};
+	struct slice hidden;
+
+	guard_add(guard, &list, SLICE("["));
+	guard_add(guard, &list, *turn);
+	guard_add(guard, &list, SLICE("]"));
+	if (!guard_parse(guard, guard->tools->json, text_slice(&list)))
+		return;
+	hidden = personal_hide_copy(guard, guard->tools->json);
+	if (!guard_refuses(guard))
+		*turn = slice_of(hidden.data + 1, hidden.size - 2);
+}
+
+/* With `mask` a conversation keeps the client's own words, sealed, and they are masked anew in each turn. */
+static void redact_kept_turn(struct call *call)
+{
+	struct conversation *conversation = call->payload.conversation;
+
+	if (call->session)
+		redact_turn(&call->guard->guard, &call->session->said);
+	else if (conversation && conversation->store && conversation->input.size)
+		redact_turn(&call->guard->guard, &conversation->input);
+}
+
+/* Size and language are those of what the client sent, without templates and earlier turns. */
+static void check_request(struct call *call)
+{
+	struct guard *guard = &call->guard->guard;
+	struct payload *payload = &call->payload;
+	struct slice sent = call->request->http->body;
+
+	guard_check_size(guard, sent.size);
+	if (guard->policy.limits_languages && !payload->form && guard_parse(guard, guard->tools->json, sent))
+		guard_check_language(guard, guard->tools->json);
+	if (payload->form)
+		guard_parse(guard, payload->json, write_form_texts(guard, payload->form));
+	else if (payload_view(payload) < 0)
+		guard_refuse(guard, api_error_no_memory());
+	if (guard_refuses(guard))
+		return;
+	if (guard->policy.limits_tools)
+		guard_check_offered_tools(guard, payload->json);
+	call->guard->content = personal_hide(guard, payload->json);
+	if (guard->policy.action == GUARD_REDACT && guard->placeholders.count)
+		redact_kept_turn(call);
+}
+
+static void replace_payload(struct call *call)
+{
+	struct guard *guard = &call->guard->guard;
+
+	if (call->payload.form)
+		read_form_texts(call);
+	else
+		call->payload.body = call->guard->content;
+	if (!guard_refuses(guard))
+		payload_read(&call->payload, &guard->refusal);
+}
+
+static enum call_step let_pass(struct call *call)
+{
+	call->guard->request_passed = true;
+	guard_watch_answer(call);
+	return guard_result(call);
+}
+
+/* The steps that follow expect the payload in the view, which a hook's reply has taken. */
+static enum call_step take_content(struct call *call)
+{
+	struct slice content = call->guard->content;
+
+	if (content.data == call->payload.body.data && !call->guard->guard.policy.hook_moments)
+		return let_pass(call);
+	return guard_run(call, content.size, replace_payload, let_pass);
+}
+
+static enum call_step ask_hooks(struct call *call)
+{
+	return guard_ask_hooks(call, take_content);
+}
+
+static enum call_step check(struct call *call)
+{
+	size_t sent_bytes = call->payload.form ? 0 : call->request->http->body.size;
+	size_t bytes = payload_document(&call->payload).size;
+
+	return guard_run(call, bytes > sent_bytes ? bytes : sent_bytes, check_request, ask_hooks);
+}
+
+/* ---- a session's placeholders, which outlive the messages that it drops ---- */
+
+static void wake_guard(struct kept *kept)
+{
+	call_wake(call_of_kept(kept), CALL_GUARD);
+}
+
+static enum call_step ask_for_session_map(struct call *call)
+{
+	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
+	struct text id = text_over(memory, sizeof(memory));
+	struct kept *kept = request_new_kept(call->request);
+
+	text_literal(&id, "placeholders ");
+	text_add(&id, slice_of(call->session->id, SESSION_ID_BYTES));
+	if (!kept || !kept_name(kept, SEALED_SESSION, text_slice(&id)))
+		return call_refuse_memory(call);
+	call->guard->session_map = kept;
+	if (!call->session->history.data)
+		return check(call);
+	kept_get(kept, wake_guard);
+	return CALL_WAIT;
+}
+
+static enum call_step take_session_map(struct call *call)
+{
+	const struct kept *kept = call->guard->session_map;
+	int err = kept->result < 0 ? kept->result : placeholders_read(&call->guard->guard.placeholders, kept->found);
+
+	if (!err || err == -ENOENT)
+		return check(call);
+	return call_refuse(call, api_error_overloaded(SLICE("store_failed"),
+					 SLICE("The session could not be read. Try again in a moment.")));
+}
+
+/* Not inlined, so that a call without guardrails does not pay for its frame. */
+__attribute__((noinline)) static enum call_step begin(struct call *call)
+{
+	struct request *request = call->request;
+	const struct guardrails *const levels[] = {&request->settings->guardrails,
+		request->workspace ? &request->workspace->guardrails : NULL, &request->key->guardrails,
+		call->endpoint ? &call->endpoint->settings->guardrails : NULL};
+	struct guard *guard;
+
+	if (!call->shard->guard_tools)
+		call->shard->guard_tools = guard_tools_open(request->worker->json);
+	call->guard = arena_zalloc(&request->arena, sizeof(*call->guard));
+	if (!call->guard || !call->shard->guard_tools)
+		return call_refuse_memory(call);
+	guard = &call->guard->guard;
+	guard->arena = &request->arena;
+	guard->tools = call->shard->guard_tools;
+	guard_init(guard, levels, rand_u64(&request->worker->shard->rand));
+	if (call->session && guard->policy.searches_requests && guard->policy.action == GUARD_MASK)
+		return ask_for_session_map(call);
+	return check(call);
+}
+
+/* The gateway makes its own calls from a payload that has passed. */
+enum call_step step_guard(struct call *call)
+{
+	return call_has_guardrails(call) && !call->request->internal ? begin(call) : CALL_NEXT;
+}
+
+enum call_step step_guard_woken(struct call *call)
+{
+	return call->guard->hook ? guard_hook_replied(call) : take_session_map(call);
+}

@@ -1,0 +1,90 @@
+/* The steps of guardrails. The test plays the courier. */
+#include "route/call/tests/steps_test.h"
+
+#define HOOK(when) "guardrails: { hooks: [{ url: \"http://hook.invalid/\", timeout_ms: 50, when: " when " }] }"
+#define ALLOW "{\"action\":\"allow\"}"
+#define DENY "{\"action\":\"deny\"}"
+
+SPEC(a_request_waits_for_its_hook)
+{
+	chat("free", CHAT("solo"));
+	assert_waits(CALL_GUARD);
+	hook_replies(ALLOW);
+	serve(0);
+	chat("free", CHAT("solo"));
+	hook_replies(DENY);
+	assert_refused(CALL_GUARD, 422, "guardrail_blocked");
+}
+
+SPEC(a_reply_after_the_deadline_is_ignored)
+{
+	chat("free", CHAT("solo"));
+	advance_ms(51);
+	assert_true(hook_replies(ALLOW));
+	assert_refused(CALL_GUARD, 503, "guardrail_unavailable");
+}
+
+SPEC(the_client_leaves_while_its_request_is_checked)
+{
+	chat("free", CHAT("solo"));
+	leave_at(CALL_GUARD);
+	assert_int_equal(upstream_count, 0);
+}
+
+SPEC(a_denied_answer_is_paid_for)
+{
+	chat("free", CHAT("solo"));
+	provider_answers(0, 200, ANSWER("Hello"));
+	hook_replies(DENY);
+	assert_answer(422, "guardrail_blocked");
+	assert_true(storage.receipt.completion_tokens > 0);
+}
+
+SPEC(the_client_leaves_while_its_stream_is_checked)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello") CLOSING);
+	provider_ends(0);
+	assert_lacks(client.body, "Hello");
+	leave_at(CALL_GUARD_ANSWER);
+	assert_int_equal(storage.receipt_count, 1);
+}
+
+SPEC(text_streams_past_a_hook_for_tool_calls)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello"));
+	assert_contains(client.body, "Hello");
+	provider_sends(0, CLOSING);
+	provider_ends(0);
+	assert_answer(200, "[DONE]");
+}
+
+#ifdef CONFIG_HYPERSCAN
+SPEC(a_broken_stream_drops_the_beginning_of_a_value)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello ann@exam"));
+	assert_contains(client.body, "\"Hello \"");
+	provider_sends(0, ERROR_EVENT);
+	assert_answer(200, "\"error\"");
+	assert_lacks(client.body, "ann@");
+}
+#endif
+
+int guardrails_tests(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST_WITH(a_request_waits_for_its_hook, HOOK("request")),
+		TEST_WITH(a_reply_after_the_deadline_is_ignored, HOOK("request")),
+		TEST_WITH(the_client_leaves_while_its_request_is_checked, HOOK("request")),
+		TEST_WITH(a_denied_answer_is_paid_for, HOOK("response")),
+		TEST_WITH(the_client_leaves_while_its_stream_is_checked, HOOK("response")),
+		TEST_WITH(text_streams_past_a_hook_for_tool_calls, HOOK("tool_call")),
+#ifdef CONFIG_HYPERSCAN
+		TEST_WITH(a_broken_stream_drops_the_beginning_of_a_value, "guardrails: { pii_responses: true }"),
+#endif
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,21 @@
+/* A signed POST whose answer a shard waits for. The courier tries it once. */
+#ifndef ROUTE_NOTIFY_QUESTION_H
+#define ROUTE_NOTIFY_QUESTION_H
+
+#include "route/notify/post.h"
+#include "route/notify/webhook.h"
+
+/* Its owner fills in the members up to `done`, and post's courier, url, body, timeout_ns and allow. */
+struct question {
+	struct shard *shard;
+	const struct snapshot *snapshot; /* the owner keeps it until done() */
+	const char *workspace;
+	void (*done)(struct question *question); /* on the shard; post.answer is freed afterwards */
+	struct post post;
+	struct letter message;
+	char head[WEBHOOK_HEAD_BYTES];
+};
+
+void question_ask(struct question *question);
+
+#endif
