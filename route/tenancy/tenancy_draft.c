@@ -217,6 +217,16 @@ static bool check_preferences(struct draft *d, const struct routing_preferences 
 	return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, complaint.message);
 }
 
+static bool check_embedder(struct draft *d, const struct cache_overrides *cache)
+{
+	static const char param[] = "cache.semantic.embedding_model";
+	struct endpoint_complaint complaint;
+
+	if (settings_check_embedder(draft_settings(d), cache->embedding_model, &complaint))
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, complaint.message);
+}
+
 static bool check_hooks(struct draft *d, const struct guardrails *guardrails)
 {
 	struct endpoint_complaint complaint;
@@ -334,12 +344,13 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	switch (tenant->kind) {
 	case TENANT_KEY:
 		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing) &&
-		       check_hooks(d, &tenant->item.key.guardrails);
+		       check_embedder(d, &tenant->item.key.cache) && check_hooks(d, &tenant->item.key.guardrails);
 	case TENANT_TEAM:
 		return check_workspace(d, tenant->item.team.workspace);
 	case TENANT_WORKSPACE:
 		return check_workspace_fields(d, &tenant->item.workspace) &&
 		       check_preferences(d, &tenant->item.workspace.routing) &&
+		       check_embedder(d, &tenant->item.workspace.cache) &&
 		       check_hooks(d, &tenant->item.workspace.guardrails);
 	case TENANT_TOKEN:
 		return check_expiry(d, token->expires_at_ns,
