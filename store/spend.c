@@ -324,33 +324,20 @@ static size_t json_bytes(const struct rows *rows, size_t from, size_t to)
 	return bytes;
 }
 
-static int sum_dimension(
-	struct kv *kv, const struct store_query *query, enum counter_dimension dimension, struct counter *sum)
-{
-	const struct store_query same_days = {
-		.dimension = dimension, .from_day = query->from_day, .to_day = query->to_day};
-	struct rows rows = {0};
-	int rc = gather(kv, &same_days, &rows);
-
-	*sum = sum_of(&rows);
-	rows_fini(&rows);
-	return rc;
-}
-
-/* A call is in the row of each of its tags. Release 0.1.0 did not count that overlap, so all calls bound the total. */
+/* A call is in the row of each of its tags. */
 static int count_calls_once(struct kv *kv, const struct store_query *query, struct counter *total)
 {
-	struct counter overlap, all;
-	int rc = sum_dimension(kv, query, COUNTER_TAG_OVERLAP, &overlap);
+	const struct store_query same_days = {
+		.dimension = COUNTER_TAG_OVERLAP, .from_day = query->from_day, .to_day = query->to_day};
+	struct rows rows = {0};
+	int rc = gather(kv, &same_days, &rows);
+	struct counter overlap = sum_of(&rows);
 
-	if (rc == 0)
-		rc = sum_dimension(kv, query, COUNTER_DAY, &all);
-	if (rc < 0)
-		return rc;
-#define ONCE(figure) .figure = MIN(total->figure - MIN(total->figure, overlap.figure), all.figure)
+	rows_fini(&rows);
+#define ONCE(figure) .figure = total->figure - MIN(total->figure, overlap.figure)
 	*total = (struct counter){ONCE(receipts), ONCE(prompt_tokens), ONCE(completion_tokens), ONCE(spend_nusd),
 		ONCE(cache_savings_nusd)};
-	return 0;
+	return rc;
 }
 
 static int print(struct store_query *query, const struct rows *rows, const struct counter *total)

@@ -37,6 +37,7 @@ static uint64_t count_fds(DIR *fds)
 	if (fstat(dirfd(fds), &status) == 0 && status.st_size > 0)
 		return (uint64_t)status.st_size;
 	rewinddir(fds);
+	/* cppcheck-suppress readdirCalled ; the stream belongs to one thread */
 	for (const struct dirent *entry; (entry = readdir(fds));)
 		count += entry->d_name[0] != '.';
 	return count;

@@ -88,7 +88,7 @@ const log = watchedSuite("monitoring, log", {
     world.gateway.child.kill("SIGUSR1");
     await eventually(() => fs.existsSync(file), "a new file");
     await callInto(file);
-    assert.equal((read(`${file}.1`) + read(file)).match(/"message":"request"/g).length, 2);
+    await eventually(() => (read(`${file}.1`) + read(file)).match(/"message":"request"/g).length === 2, "both records");
     assert.match(read(`${file}.1`), /; ready/);
 
     fs.renameSync(folder, `${folder}-moved`);

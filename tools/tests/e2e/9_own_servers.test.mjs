@@ -57,7 +57,8 @@ const hosted = watchedSuite("own servers, a hosted model", {
     await world.start(world.settings("", HOSTED));
     for (let i = 0; i < 45; i++) await world.call("ok");
     const call = world.call("ok", { messages: [{ role: "user", content: "hold" }], "x-fallback-chain": ["able"] });
-    await eventually(() => world.metric("tollgate_hedges_total"), "a hedge");
+    await eventually(() => world.held.length && world.metric("tollgate_hedges_total"), "a hedge");
+    world.held[0]();
     assert.equal((await call).status, 200);
   },
 });

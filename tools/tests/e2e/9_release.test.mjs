@@ -37,6 +37,11 @@ const storeSuite = (name) => ({
         // The questions before it try ended keys and read stored content, which the release did not audit.
         if (question.target === "/admin/audit" && now.body?.data)
           now.body.data = now.body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
+        // The release listed receipts in the order of their commits, so a cursor may name another one now.
+        if (/^\/admin\/receipts(\?|$)/.test(question.target)) {
+          answer.body.data.sort((a, b) => b.timestamp.localeCompare(a.timestamp));
+          for (const { body } of [now, answer]) body.next_cursor &&= typeof body.next_cursor;
+        }
         assertKept(now, answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
       }
     },
