@@ -22,7 +22,7 @@ async function open(build, semantic = "") {
     else send();
   };
   return Object.assign(world, await openWithProvider(build, provide, `shards: 2
-cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0, ${semantic} } }
+${semantic === null ? "" : `cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0, ${semantic} } }`}
 models:
   - { id: m, provider: openai, capabilities: [chat, streaming, tools], price: { input: 1, output: 1 } }
   - { id: vectors, provider: openai, price: { input: 1, output: 0 } }
@@ -42,15 +42,16 @@ function client(world, defaults = {}) {
   return async (content, expected, { body, path = "/v1/chat/completions", ...options } = {}) => {
     const turns = { [path === "/v1/responses" ? "input" : "messages"]: [system, { role: "user", content }] };
     const answer = await post(world, path, { model: "m", ...turns, ...body }, { ...defaults, ...options });
-    const text = await answer.text();
-    assert.deepEqual([answer.status, answer.headers.get("x-gateway-cache")], [200, expected], `${content}: ${text}`);
-    return { text, id: answer.headers.get("x-request-id") };
+    const text = await answer.text(), status = answer.headers.get("x-gateway-cache");
+    assert.deepEqual([answer.status, status], [200, expected ?? status], `${content}: ${text}`);
+    return { text, status, id: answer.headers.get("x-request-id") };
   };
 }
 
 const figures = (world, workspace = "default") => world.admin("GET", `/admin/cache/semantic?workspace=${workspace}`);
 const receipts = async (world) => (await world.admin("GET", "/admin/receipts?limit=20")).data;
-const receipt = (world, { id }) => world.admin("GET", `/admin/receipts/${id}`);
+const receipt = (world, { id }) =>
+  eventually(() => world.admin("GET", `/admin/receipts/${id}`).then((found) => found.key_id && found), "the receipt");
 const shadowOf = (world, { id }) =>
   eventually(async () => (await receipts(world)).find(({ routing }) => routing.reason?.endsWith(id)), "the shadow's receipt");
 
@@ -124,7 +125,6 @@ const builtIn = {
     await verified(1);
     assert.equal(JSON.parse(world.seen.at(-1)).messages[1].content, REWORDED);
     assert.deepEqual((await shadowOf(world, hit)).tags, { cache_verification: "true" });
-    const { entries } = await world.admin("GET", "/admin/cache");
     world.reply = chatAnswer("Hold the button for 30 seconds.");
     await ask(REWORDED, "semantic", { path: "/v1/responses" });
     await verified(2);
@@ -132,8 +132,7 @@ const builtIn = {
     assert.equal((await figures(world, "checked")).false_hit_rate, 0.5);
     assert.equal((await figures(world)).false_hit_rate, null);
     assert.match(await (await fetch(`${world.base}/metrics`)).text(), /^tollgate_cache_semantic_false_hits_total\{workspace="checked"\} 1$/m);
-    await eventually(async () => (await world.admin("GET", "/admin/cache")).entries < entries, "the entry is dropped");
-    await ask(ASKED, "miss");
+    await eventually(async () => (await ask(ASKED)).status === "miss", "the entry is dropped");
     assert.equal((await matches(world, hit, { text: REWORDED })).data[0].refused_by, "learned");
     await ask(REWORDED, "miss");
   },
@@ -176,6 +175,15 @@ const provided = {
     assert.equal(world.seen.length, calls);
   },
 
+  async "many calls at once each get their own answer"(world) {
+    await Promise.all(Array.from({ length: 40 }, async (_, i) => {
+      const ask = client(world, { key: i % 2 ? OTHER_KEY : CHECKED_KEY });
+      const [first, second] = i % 3 ? ["physician", "doctor"] : ["doctor", "physician"];
+      await ask(`Name a ${first}`, "miss");
+      assert.ok((await ask(`Name a ${second}`, "semantic")).text.includes(first));
+    }));
+  },
+
   async "a malformed vector is a miss"(world) {
     const call = await client(world)(ASKED, "miss");
     assert.equal((await figures(world)).embedding_failures, 1);
@@ -213,9 +221,30 @@ const small = {
   },
 };
 
+const unconfigured = {
+  async "an unknown embedding_model is refused"(world) {
+    const cache = { semantic: { embedding_model: "vektors" } }, file = `${world.gateway.file}.unknown`;
+    for (const change of [["PATCH", "/admin/cache", cache], ["POST", "/admin/keys", { name: "new", cache }],
+      ["POST", "/admin/workspaces", { id: "new", cache }]])
+      assert.match((await world.admin(...change)).error.message, /vektors/);
+    fs.writeFileSync(file, fs.readFileSync(world.gateway.file, "utf8").replace("verify_percent: 100", "embedding_model: vektors"));
+    const { code, stdout, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
+    assert.equal(code, 1);
+    assert.match(stdout + stderr, /vektors/);
+  },
+
+  async "the admin API turns it on"(world) {
+    const ask = client(world);
+    await world.admin("PATCH", "/admin/cache", { cache_enabled: true, semantic: { enabled: true } });
+    await ask(ASKED, "miss");
+    await ask(REWORDED, "semantic");
+  },
+};
+
 export const suites = [
   { name: "semantic", open: (build) => open(build), tests: builtIn },
   { name: "semantic, provided", open: (build) => open(build, "embedding_model: vectors, embedding_timeout_ms: 60000"), tests: provided },
   { name: "semantic, late", open: (build) => open(build, "embedding_model: vectors, embedding_timeout_ms: 20"), tests: late },
   { name: "semantic, small", open: (build) => open(build, "max_entries: 1"), tests: small },
+  { name: "semantic, unconfigured", open: (build) => open(build, null), tests: unconfigured },
 ];
