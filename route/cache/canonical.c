@@ -3,6 +3,8 @@
 
 #include "core/text.h"
 
+#include <math.h>
+
 enum { SORTED_MAX = 32 }; /* further unknown members count in the order in which they stand */
 
 void canonical_begin(struct canonical *form, const struct json_parser *json, enum api api)
@@ -78,7 +80,7 @@ static void write_number(struct canonical *form, json_ref value)
 	struct text bits = text_over(memory, sizeof(memory));
 	double number;
 
-	if (!json_number(form->json, value, &number) || number >= 0x1p53 || number <= -0x1p53) {
+	if (!json_number(form->json, value, &number) || fabs(number) >= 0x1p53) {
 		canonical_token(form, TAG_LITERAL, json_raw(form->json, value));
 		return;
 	}
