@@ -67,6 +67,8 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_options_set_recycle_log_file_num(options, LOG_FILES_RECYCLED);
 	rocksdb_options_set_max_background_jobs(options, BACKGROUND_JOBS);
 	rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
+	/* The default starts 15 threads for each family at each opening, while calls wait for a hand-over. */
+	rocksdb_options_set_max_file_opening_threads(options, 1);
 	rocksdb_options_set_compression(options, rocksdb_lz4_compression);
 	/*
 	 * No log of its own: Debian builds RocksDB with assertions, and its log fails one at the line after it met a
