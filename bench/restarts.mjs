@@ -51,6 +51,7 @@ const scenarios = {
     let mostAlive = 0;
     for (let i = 1; i <= count; i++) {
       await sleep(Math.max(0, began + i * UPGRADE_EVERY_MS - performance.now()));
+      if (i === 1) calls.slowestMs = 0; // without the burst in which all streams began
       await world.upgrade();
       pids.push(world.pid);
       mostAlive = Math.max(mostAlive, pids.filter(isRunning).length);

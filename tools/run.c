@@ -56,7 +56,8 @@ struct run {
 	unsigned shard_count;
 	sem_t started; /* posted once by each shard */
 	char name[NODE_NAME_MAX + 1];
-	int signals; /* a signalfd */
+	int signals;           /* a signalfd */
+	unsigned stop_signals; /* SIGTERM and SIGINT so far */
 	struct control control;
 };
 
@@ -175,6 +176,7 @@ static int next_signal(struct run *run, unsigned wait_ms, unsigned *flushed)
 	struct log *log = node_gateway(run->node)->log;
 
 	*flushed = log ? log_flush(log) : 0;
+	run->stop_signals += signal_number == SIGTERM || signal_number == SIGINT;
 	if (signal_number == SIGUSR1 && log)
 		run_reopen_log(&run->config, run->node);
 	return signal_number;
@@ -227,14 +229,14 @@ static uint64_t serve(struct run *run)
 	}
 }
 
-/* Waits a moment. True: a signal asks to end at once. */
+/* Waits a moment. True: a second signal has come. A drain may have begun without a first one. */
 static bool stop_tick(struct run *run)
 {
 	unsigned flushed;
-	int signal_number = next_signal(run, LOG_FLUSH_MS, &flushed);
 
+	next_signal(run, LOG_FLUSH_MS, &flushed);
 	refuse_reloads(run);
-	return signal_number == SIGTERM || signal_number == SIGINT;
+	return run->stop_signals > 1;
 }
 
 /* False: a signal cut it short. */
@@ -410,7 +412,7 @@ const struct command command_run = {
 	.summary = "serve in the foreground",
 	.description = "Serves in the foreground. Without -c it reads ./" CONFIGURATION_HERE
 		       ", then " CONFIGURATION_OF_HOST ". Without either it serves the providers whose keys are in the "
-						       "environment, or else a demo model, and prints how to call it.\n"
+		       "environment, or else a demo model, and prints how to call it.\n"
 		       "SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, and calls in flight get "
 		       "drain_timeout_ms to finish. After SIGTERM, calls are first served for drain_announce_ms more. "
 		       "A second signal ends them at once.\n"

@@ -89,7 +89,8 @@ static bool lane_queue(struct lane *lane, struct slice data)
 	if (!grown)
 		return false;
 	memcpy(grown + lane->queued.iov_len, data.data, data.size);
-	lane->queued = (struct iovec){grown, lane->queued.iov_len + data.size};
+	lane->queued.iov_base = grown;
+	lane->queued.iov_len += data.size;
 	if (lane->queued.iov_len >= OUTPUT_HIGH_BYTES)
 		stream_pause(lane->from);
 	return true;

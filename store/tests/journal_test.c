@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "store/disk.h"
 #include "store/journal.h"
 
 enum { SIZE_MAX_TESTED = 2000 };
@@ -239,12 +240,47 @@ static void refuses_what_is_no_journal(void **state)
 	assert_int_equal(journal_load(&journal, path), -ENOENT);
 }
 
+/* Each follower leaves some records to the next, as processes of a hand-over do. */
+static void is_followed_over_laps(void **state)
+{
+	uint64_t appended = 0, taken = 0, position = 0;
+	struct journal *journal, *follower;
+	struct slice record;
+
+	(void)state;
+	assert_int_equal(journal_open(&journal, path, JOURNAL_BYTES_MIN, 7), 0);
+	journal_share(journal, 99);
+	for (unsigned lap = 0; lap < 20; lap++) {
+		assert_int_equal(journal_load(&follower, path), 0);
+		assert_int_equal(journal_recover(follower, position), 0);
+		assert_int_equal(journal_started_wall_ns(follower), 99);
+		assert_true(append(journal, appended++));
+		while (append(journal, appended))
+			appended++;
+		journal_follow(follower);
+		while (taken + lap % 3 < appended) {
+			assert_true(journal_next(follower, &position, &record));
+			expect_record(record, taken++);
+		}
+		journal_release_followed(journal);
+		assert_false(append(journal, appended)); /* read is not committed */
+		journal_release(follower, position);
+		journal_follow(follower);
+		journal_close(follower);
+		journal_release_followed(journal);
+	}
+	assert_true(disk_is_held(path));
+	journal_close(journal);
+	assert_false(disk_is_held(path));
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, make_path, remove_path)
 	const struct CMUnitTest tests[] = {
 		CASE(carries_records_over_laps),
 		CASE(refuses_when_full_and_goes_on),
+		CASE(is_followed_over_laps),
 		CASE(finds_what_a_run_left),
 		CASE(drops_a_torn_last_record),
 		CASE(forgets_an_earlier_generation),

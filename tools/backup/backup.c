@@ -138,8 +138,9 @@ static int add_if_needed(void *context, const char *name)
 	struct backup *backup = context;
 	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 || strcmp(name, "reservations") == 0;
 
-	return strcmp(name, "kek") == 0 || (backup->lock && left_behind) ? add_file(backup, backup->data, name)
-									 : CLI_DONE;
+	return words_contain("kek master.key app.key", name) || (backup->lock && left_behind)
+		       ? add_file(backup, backup->data, name)
+		       : CLI_DONE;
 }
 
 static int copy(struct backup *backup)

@@ -176,6 +176,7 @@ int files_each(int folder, int (*each)(void *context, const char *name), void *c
 		const struct dirent *entry;
 
 		errno = 0;
+		// cppcheck-suppress readdirCalled ; the stream is this thread's own
 		entry = readdir(names);
 		if (!entry) {
 			rc = -errno;

@@ -145,7 +145,9 @@ int channel_open_folder(const char *data_dir)
 	if (snprintf(path, sizeof(path), "%s/run", data_dir) >= (int)sizeof(path))
 		return -ENAMETOOLONG;
 	folder = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	return folder < 0 ? -errno : folder;
+	if (folder < 0)
+		return -errno;
+	return folder;
 }
 
 struct sockaddr_un channel_address(int folder, const char *name)

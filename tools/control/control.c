@@ -1,8 +1,8 @@
 /* The sockets in data_dir/run, and who is served there: see control.h. */
 #include "tools/control/control.h"
 
-#include "core/clock.h"
 #include "proto/http/http_server_relay.h"
+#include "route/gateway/handover.h"
 #include "route/limits/limit_accounts.h"
 #include "tools/control/listeners.h"
 
@@ -91,6 +91,8 @@ int control_inherit(
 {
 	int rc = 0;
 
+	/* Calls wait at inherited sockets already, and would be refused while other shards still start. */
+	control->sockets.paused = control->takes_over || control->activated_count;
 	control->shard_count = shard_count;
 	control->data_dir = strdup(settings->data_dir);
 	snprintf(why, why_bytes, "out of memory");
@@ -172,6 +174,8 @@ void control_ready(struct control *control, struct gateway *gateway)
 	control->gateway = gateway;
 	if (control->takes_over)
 		successor_serve(control);
+	else if (control->sockets.paused)
+		handover_accept(gateway);
 	systemd_notify(&control->systemd, "READY=1\nSTATUS=Serving");
 }
 
@@ -222,9 +226,10 @@ static bool is_trusted(struct control_request *request)
 
 static void serve_request(struct control *control)
 {
-	struct control_request request = {
-		.channel = accept4(control->listener, NULL, NULL, SOCK_CLOEXEC), .message.fd = -1};
+	struct control_request request = {.message.fd = -1};
 
+	// cppcheck-suppress nullPointer ; accept4() takes NULL for an address that is not wanted
+	request.channel = accept4(control->listener, NULL, NULL, SOCK_CLOEXEC);
 	if (request.channel < 0) { /* descriptors are out: trying at once would only spin */
 		poll(NULL, 0, ACCEPT_AGAIN_MS);
 		return;

@@ -54,7 +54,6 @@ int successor_prepare(struct control *control, const struct settings *settings, 
 			rc = keep_descriptor(control, &message, settings, why, why_bytes);
 		message_fini(&message);
 	}
-	control->sockets.paused = true;
 	if (rc == 0)
 		rc = listeners_try(&control->sockets, settings, why, why_bytes);
 	if (rc == 0)

@@ -62,7 +62,9 @@ export const suites = [generationsSuite("backups", {
     await world.start({ shards: 1, env: { TOLLGATE_KEK: "a-key-for-tests-0123456789-0123456789" } });
     const { id } = await world.call(CHAT, chat("m"));
     await world.stop("SIGKILL");
+    fs.writeFileSync(`${world.data}/master.key`, "generated");
     const { folder, stdout } = await backUp(world);
+    for (const name of ["journal-0", "master.key"]) assert.ok(fs.existsSync(`${folder}/${name}`), name);
     assert.match(stdout, /needs the gateway's TOLLGATE_KEK/);
     await withRestored(world, folder, (copy) => expectReceiptsOnce(copy.base, [id]));
   },

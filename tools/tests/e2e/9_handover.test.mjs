@@ -209,6 +209,24 @@ const failures = {
     assert.equal(await expectReceiptsOnce(world.base, streams.map(({ id }) => id)), 2);
   },
 
+  async "a relayed call ends with its client, and a killed old process frees no money"(world) {
+    const old = await world.start({ shards: 1 }), agent = new http.Agent({ keepAlive: true });
+    const { secret: key } = await newKey(world, { budget: { monthly_usd: 1 } });
+    await world.hold({ max_tokens: 600 }, { key });
+    await world.call("/readyz", undefined, { agent });
+    await world.upgrade();
+    const relayed = await world.hold({}, { agent });
+    assert.ok(relayed.reused);
+    agent.destroy();
+    await until(async () => (await world.admin(`/admin/receipts/${relayed.id}`)).json.status === 499, "the receipt");
+    old.kill("SIGKILL");
+    await until(() => journals(world).length === 1, "the old journal's removal");
+    assert.equal((await world.call(CHAT, chat("m", { max_tokens: 401 }), { key })).status, 402);
+    await world.stop();
+    await world.start({ shards: 1 });
+    assert.match((await world.call("/metrics")).text, /^tollgate_budget_unaccounted_usd\{scope="key"\} 0.6$/m);
+  },
+
   async "either side is killed at any moment: every answered call has one receipt"(world) {
     const rounds = Number(process.env.HANDOVER_KILLS ?? 4), takeOver = { args: ["--take-over"] };
     await world.start();

@@ -45,6 +45,8 @@ export const suites = [generationsSuite("service", {
     assert.deepEqual((await world.admin("/admin/drain", {})).json, { status: "draining", audited: true });
     assert.equal((await world.call("/readyz")).status, 503);
     await until(async () => (await world.call(CHAT, chat("m"))).status === 503, "the drain");
+    gateway.kill("SIGTERM"); // the first signal, as after a container's preStop hook
+    assert.match((await world.command("upgrade", "-d", world.data)).stderr, /draining/);
     assert.match((await world.admin("/admin/audit")).text, /gateway\.drain/);
     assert.match(await stream.end(), DONE);
     assert.equal(await gateway.ended, 0);
@@ -80,7 +82,8 @@ export const suites = [generationsSuite("service", {
     world.configure();
     assert.equal(await world.spawn(activated(await freePort())).ready(), false);
     assert.match(world.said, /the inherited socket on 127.0.0.1:\d+ is neither/);
-    await world.start(activated(world.port));
+    world.spawn(activated(world.port));
+    assert.equal((await until(() => world.call("/readyz").catch(() => null), "the socket")).status, 200);
     const load = world.load();
     await load.more();
     await world.upgrade();

@@ -211,6 +211,9 @@ export async function withGenerations(build, use) {
   try {
     await use(world);
     signal = "SIGINT";
+  } catch (error) {
+    error.stack += `\n${world.said.slice(-3000)}`;
+    throw error;
   } finally {
     await world.close(signal);
   }
