@@ -17,6 +17,9 @@ lib/libwolfssl.a: $(protocol:%=src/%.o) $(algorithms:%=wolfcrypt/src/%.o) $(asse
 	mkdir -p lib
 	ar rcs $@ $^
 
+# Hyperscan has a global of the same name, and the static program links both.
+wolfcrypt/src/sha3.o: flags += -Dcpuid_flags=sha3_cpuid_flags
+
 %.o: %.c
 	gcc $(flags) -c $< -o $@
 

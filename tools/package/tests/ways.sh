@@ -122,6 +122,7 @@ way_scratch() {
 	# The gateway's refusal shows that the static program resolved the name.
 	contains 401 "$(in_image status --url http://gateway:8080 --admin-key wrong 2>&1 || true)"
 	cat >"$image/data/needs.yaml" <<-'END'
+		admin: { master_key: only-checked-and-never-served }
 		providers: [{ name: openai, kind: openai, credentials: [{ name: one, api_key: none }] }]
 		models: [{ id: openai/gpt-4o-mini, provider: openai, upstream_model: gpt-4o-mini }]
 		routing: { rules: [{ when: { time_of_day: "22:00-06:00 Europe/Berlin" }, use: { priority: cost } }] }
