@@ -109,7 +109,7 @@ static void load(struct slice yaml, struct text *record)
 
 	assert((settings != NULL) == (told.count == 0));
 	if (settings) {
-		assert(settings->admin_master_key && settings->listener_count > 0 && settings->workspace_count > 0);
+		assert(settings->admin.master_key && settings->listener_count > 0 && settings->workspace_count > 0);
 		for (unsigned i = 0; i < settings->model_count; i++)
 			assert(settings->models[i].slug && settings->models[i].deployment_count > 0);
 		for (unsigned i = 0; i < settings->provider_count; i++)

@@ -127,7 +127,7 @@ void run_config_review(struct run_config *config, const struct node *node)
 
 static bool same_listeners(const struct settings *a, const struct settings *b)
 {
-	if (a->listener_count != b->listener_count || a->admin_has_address != b->admin_has_address)
+	if (a->listener_count != b->listener_count || a->admin.has_address != b->admin.has_address)
 		return false;
 	for (unsigned i = 0; i < settings_listener_total(a); i++) {
 		const struct listener_settings *one = settings_listener(a, i), *other = settings_listener(b, i);

@@ -255,7 +255,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	if (err)
 		return say_why(why, why_bytes, "cannot open the HTTP server", err);
 	options.peers = gs->gateway->services.admin_peers;
-	if (settings->admin_has_address)
+	if (settings->admin.has_address)
 		err = http_server_open(&gs->admin_server, gs->shard, &options, &gateway_admin_service, gs);
 	if (err)
 		return say_why(why, why_bytes, "cannot open the admin API's HTTP server", err);
@@ -369,8 +369,8 @@ static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapsh
 		}
 	}
 	if (gs->admin_server)
-		err = listen_on(gs, gs->admin_server, &settings->admin_listener.address,
-			settings->admin_listener.has_tls ? &gs->listeners[settings->listener_count].tls : NULL);
+		err = listen_on(gs, gs->admin_server, &settings->admin.listener.address,
+			settings->admin.listener.has_tls ? &gs->listeners[settings->listener_count].tls : NULL);
 	return err < 0 ? say_why(why, why_bytes, "cannot listen on admin.address", err) : 0;
 }
 

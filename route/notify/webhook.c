@@ -110,7 +110,7 @@ bool webhook_write_head(struct post *post, const struct snapshot *snapshot, cons
 	struct text head = text_over(memory, WEBHOOK_HEAD_BYTES);
 	char signature[WEBHOOK_SIGNATURE_BYTES];
 
-	if (!webhook_sign(slice_of_string(snapshot->settings->admin_master_key), slice_of_string(workspace), post->body,
+	if (!webhook_sign(slice_of_string(snapshot->settings->admin.master_key), slice_of_string(workspace), post->body,
 		    signature))
 		return false;
 	text_literal(&head, "POST ");

@@ -191,7 +191,7 @@ static bool check_admin(
 	if (token && token->expires_at_ns && token->expires_at_ns <= request->received_wall_ns)
 		return refuse(refusal, 401, SLICE("expired_api_key"),
 			SLICE("This admin token has expired. Ask an owner for a new one."));
-	if (!address_allowed(&request->settings->admin_allow_ips, request->client) ||
+	if (!address_allowed(&request->settings->admin.allow_ips, request->client) ||
 		(token && !address_allowed(&token->allow_ips, request->client)))
 		return refuse(refusal, 403, SLICE("ip_not_allowed"),
 			SLICE("The admin API may not be used from this address."));
@@ -207,7 +207,7 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"), wanted);
 	token = admin_token_find(settings, secret);
-	if (!token && !same_secret(secret, slice_of_string(settings->admin_master_key)))
+	if (!token && !same_secret(secret, slice_of_string(settings->admin.master_key)))
 		return refuse_unknown(request, secret, wanted, refusal);
 	if (!check_admin(request, token, refusal)) {
 		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
@@ -237,10 +237,10 @@ bool request_admin_stands(const struct request *request, const struct settings *
 	struct slice secret = key_presented(&request->http->head);
 	const struct admin_token_settings *token = admin_token_find(current, secret);
 
-	if (!address_allowed(&current->admin_allow_ips, request->client))
+	if (!address_allowed(&current->admin.allow_ips, request->client))
 		return false;
 	if (!token)
-		return same_secret(secret, slice_of_string(current->admin_master_key));
+		return same_secret(secret, slice_of_string(current->admin.master_key));
 	return !token->expires_at_ns || token->expires_at_ns > shard_wall_ns(request->worker->shard);
 }
 

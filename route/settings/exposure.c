@@ -49,7 +49,7 @@ static void survey_secrets(const struct survey *survey)
 	const struct settings *settings = survey->settings;
 	uint8_t demo[32];
 
-	if (is_guessable(settings->admin_master_key))
+	if (is_guessable(settings->admin.master_key))
 		found(survey, "admin.master_key can be guessed (make one with: openssl rand -hex 32)");
 	if (settings->telemetry.metrics_token && is_guessable(settings->telemetry.metrics_token))
 		found(survey, "telemetry.metrics_token can be guessed (make one with: openssl rand -hex 32)");
@@ -65,7 +65,7 @@ static void survey_listener(const struct survey *survey, const struct listener_s
 {
 	const struct settings *settings = survey->settings;
 	const struct telemetry_settings *telemetry = &settings->telemetry;
-	bool is_admin = listener == &settings->admin_listener;
+	bool is_admin = listener == &settings->admin.listener;
 	char address[ADDRESS_TEXT_BYTES];
 
 	if (address_is_loopback(&listener->address) || listener->tls_client_ca)
@@ -75,7 +75,7 @@ static void survey_listener(const struct survey *survey, const struct listener_s
 		found(survey, "%s has no TLS: the master key travels in clear text (set admin.tls)", address);
 	else if (!listener->has_tls)
 		found(survey, "%s has no TLS: keys and prompts travel in clear text (set its tls)", address);
-	if (!settings->admin_has_address && !settings->admin_allow_ips.count)
+	if (!settings->admin.has_address && !settings->admin.allow_ips.count)
 		found(survey, "%s lets every client try the admin API (set admin.address or admin.allow_ips)", address);
 	if (telemetry->metrics && !telemetry->metrics_token && (is_admin || telemetry->metrics_on == METRICS_ON_ALL))
 		found(survey, "%s shows spend and credential names at /metrics (set telemetry.metrics_token%s)",

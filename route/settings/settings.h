@@ -69,10 +69,12 @@ enum section { SECTION_ROUTING, SECTION_CACHE, SECTION_GUARDRAILS, SECTION_COUNT
 struct settings {
 	unsigned listener_count;
 	struct listener_settings *listeners;
-	char *admin_master_key;
-	bool admin_has_address;
-	struct listener_settings admin_listener;
-	struct strings admin_allow_ips;
+	struct {
+		char *master_key;
+		bool has_address;
+		struct listener_settings listener;
+		struct strings allow_ips;
+	} admin;
 	char *data_dir;
 	uint64_t disk_reserve_bytes;
 	enum durability durability;
@@ -115,12 +117,12 @@ struct settings {
 /* All listeners: those of `listen`, then the admin API's own if it has one. */
 static inline unsigned settings_listener_total(const struct settings *settings)
 {
-	return settings->listener_count + settings->admin_has_address;
+	return settings->listener_count + settings->admin.has_address;
 }
 
 static inline const struct listener_settings *settings_listener(const struct settings *settings, unsigned index)
 {
-	return index < settings->listener_count ? &settings->listeners[index] : &settings->admin_listener;
+	return index < settings->listener_count ? &settings->listeners[index] : &settings->admin.listener;
 }
 
 /* Where load errors go, one call each, in order of position; `line` and `column` count from 1 (0: the whole file). */

@@ -9,15 +9,15 @@ static void check_admin_address(struct settings_load *load)
 	unsigned i;
 
 	for (i = 0; i < settings->listener_count; i++)
-		if (memcmp(&settings->admin_listener.address, &settings->listeners[i].address,
-			    sizeof(settings->admin_listener.address)) == 0)
+		if (memcmp(&settings->admin.listener.address, &settings->listeners[i].address,
+			    sizeof(settings->admin.listener.address)) == 0)
 			settings_error(load, config_member(load->root, "admin"), "address",
 				"address is one of 'listen' as well (expected one of its own; null: every listener)");
 }
 
 static void check_without_admin_address(struct settings_load *load)
 {
-	if (load->settings->admin_listener.has_tls)
+	if (load->settings->admin.listener.has_tls)
 		settings_error(load, config_member(load->root, "admin"), "tls",
 			"tls has no listener (expected admin.address beside it)");
 	if (load->settings->telemetry.metrics_on == METRICS_ON_ADMIN)
@@ -76,7 +76,7 @@ void settings_check_addresses(struct settings_load *load)
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "providers");
 
-	if (settings->admin_has_address)
+	if (settings->admin.has_address)
 		check_admin_address(load);
 	else
 		check_without_admin_address(load);

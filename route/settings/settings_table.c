@@ -82,7 +82,7 @@ static const struct schema listener_schema = SCHEMA(listener_fields);
 static const struct schema_field admin_fields[] = {
 	{.name = "master_key",
 		.type = SCHEMA_STRING,
-		MEMBER(struct settings, admin_master_key),
+		MEMBER(struct settings, admin.master_key),
 		.min = 16,
 		.max = 256,
 		.required = true,
@@ -91,21 +91,21 @@ static const struct schema_field admin_fields[] = {
 		.meaning = "The key that may do everything in the admin API. Webhook keys are derived from it."},
 	{.name = "address",
 		.type = SCHEMA_PARSED,
-		MEMBER(struct settings, admin_listener.address),
+		MEMBER(struct settings, admin.listener.address),
 		.parse = parse_address,
-		PRESENT(struct settings, admin_has_address),
+		PRESENT(struct settings, admin.has_address),
 		.expected = EXPECTED_ADDRESS,
 		.meaning = "A separate listener for the admin API. Unset: every listener serves it. A change needs a "
 			   "restart."},
 	{.name = "tls",
 		.type = SCHEMA_OBJECT,
-		.offset = offsetof(struct settings, admin_listener),
+		.offset = offsetof(struct settings, admin.listener),
 		.object = &tls_schema,
-		PRESENT(struct settings, admin_listener.has_tls),
+		PRESENT(struct settings, admin.listener.has_tls),
 		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
 		.meaning = "If set, `address` speaks TLS. Turning that on or off needs a restart."},
 	ROW_NETWORKS(
-		"allow_ips", struct settings, admin_allow_ips, "The addresses that may use the admin API. Empty: all."),
+		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),
 };
 static const struct schema admin_schema = SCHEMA(admin_fields);
 

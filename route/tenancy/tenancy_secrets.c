@@ -68,7 +68,7 @@ bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *b
 		if (!tenancy_remember_secret(tenancy, base->keys[i].secret_sha256) ||
 			!complete_override(tenancy, &base->keys[i]))
 			return false;
-	return secret_hash(slice_of_string(base->admin_master_key), master) &&
+	return secret_hash(slice_of_string(base->admin.master_key), master) &&
 	       trie_put(&tenancy->secrets.known, secret_hash_slice(master), NULL, NULL);
 }
 

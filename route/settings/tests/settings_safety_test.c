@@ -91,7 +91,7 @@ static void test_line_ends(void **state)
 
 	(void)state;
 	assert_non_null(settings);
-	assert_string_equal(settings->admin_master_key, "9f3c71e0b85d2a64");
+	assert_string_equal(settings->admin.master_key, "9f3c71e0b85d2a64");
 	assert_string_equal(settings->providers[0].api_version, "1");
 	assert_string_equal(settings->providers[0].credentials[0].api_key, "k");
 	settings_free(settings);

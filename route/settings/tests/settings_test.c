@@ -30,7 +30,7 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->listeners[0].address.ss_family, AF_INET);
 	assert_int_equal(port_of(&settings->listeners[0].address), 8080);
 	assert_false(settings->listeners[0].has_tls);
-	assert_false(settings->admin_has_address);
+	assert_false(settings->admin.has_address);
 	assert_string_equal(settings->data_dir, "./data");
 	assert_int_equal(settings->durability, DURABILITY_PROCESS);
 	assert_int_equal(settings->shards, 0);
@@ -237,7 +237,7 @@ static void test_example(void **state)
 	assert_int_equal(settings->listener_count, 2);
 	assert_int_equal(settings->listeners[1].address.ss_family, AF_INET6);
 	assert_int_equal(port_of(&settings->listeners[1].address), 8443);
-	assert_string_equal(settings->admin_master_key, "0123456789abcdef");
+	assert_string_equal(settings->admin.master_key, "0123456789abcdef");
 	assert_int_equal(settings->provider_count, 2);
 	provider = &settings->providers[0];
 	assert_string_equal(provider->kind->name, "openai");
@@ -300,9 +300,9 @@ static void test_values(void **state)
 	(void)state;
 	if (!settings)
 		fail_msg("%s", errors.text);
-	assert_true(settings->admin_has_address);
-	assert_int_equal(settings->admin_listener.address.ss_family, AF_INET6);
-	assert_int_equal(settings->admin_allow_ips.count, 3);
+	assert_true(settings->admin.has_address);
+	assert_int_equal(settings->admin.listener.address.ss_family, AF_INET6);
+	assert_int_equal(settings->admin.allow_ips.count, 3);
 	assert_int_equal(settings->shards, 3);
 	assert_string_equal(settings->data_dir, "${literal}");
 	assert_string_equal(settings->region, "eu-west");
