@@ -7,6 +7,7 @@
 #include "core/kconfig.h"
 
 #include <errno.h>
+#include <llhttp.h>
 #include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -16,7 +17,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-enum { PATIENCE_S = 30 };
+enum { PATIENCE_S = 30, PIECE_BYTES = 65536 };
 
 struct target {
 	bool https;
@@ -193,6 +194,59 @@ static int read_all(const struct connection *c, unsigned timeout_s, char **bytes
 	return -ENOMEM;
 }
 
+struct passage {
+	const struct http_question *question;
+	struct http_answer *answer;
+	int result; /* -EINPROGRESS until the end */
+};
+
+static int pass_piece(llhttp_t *parser, const char *bytes, size_t size)
+{
+	struct passage *passage = parser->data;
+	struct http_answer *answer = passage->answer;
+
+	if (parser->status_code == 200) {
+		if (!passage->question->sink(passage->question->sink_context, bytes, size))
+			passage->result = -ECANCELED;
+	} else if (size <= PIECE_BYTES - answer->body_bytes) {
+		memcpy(answer->body + answer->body_bytes, bytes, size);
+		answer->body_bytes += size;
+	}
+	return passage->result == -EINPROGRESS ? 0 : -1;
+}
+
+static int end_passage(llhttp_t *parser)
+{
+	((struct passage *)parser->data)->result = 0;
+	return HPE_PAUSED;
+}
+
+/* The answer holds the body of a refusal. */
+static int pass_body(const struct connection *c, const struct http_question *question, struct http_answer *answer)
+{
+	static const llhttp_settings_t settings = {.on_body = pass_piece, .on_message_complete = end_passage};
+	struct passage passage = {question, answer, -EINPROGRESS};
+	char piece[PIECE_BYTES];
+	llhttp_t parser;
+	ssize_t n;
+
+	*answer = (struct http_answer){.body = calloc(1, PIECE_BYTES + HTTP_GET_PADDING)};
+	if (!answer->body)
+		return -ENOMEM;
+	llhttp_init(&parser, HTTP_RESPONSE, &settings);
+	parser.data = &passage;
+	while ((n = receive(c, piece, sizeof(piece))) > 0 && llhttp_execute(&parser, piece, (size_t)n) == HPE_OK)
+		continue;
+	if (n == 0)
+		llhttp_finish(&parser);
+	answer->status = parser.status_code;
+	if (passage.result == -EINPROGRESS)
+		passage.result = n < 0 ? (int)n : n == 0 ? -ECONNRESET : -EPROTO;
+	if (passage.result < 0)
+		http_answer_fini(answer);
+	return passage.result;
+}
+
 /* A key with a line break in it would be two headers. */
 static bool is_header_value(const char *text)
 {
@@ -251,12 +305,14 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 	if (rc < 0)
 		return rc;
 	rc = send_request(&connection, &target, question);
-	if (rc == 0)
+	if (rc == 0 && question->sink)
+		rc = pass_body(&connection, question, answer);
+	else if (rc == 0)
 		rc = read_all(&connection, question->timeout_s, &bytes, &size);
 	if (rc < 0)
 		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, strerror(-rc));
 	close_connection(&connection);
-	if (rc < 0)
+	if (rc < 0 || question->sink)
 		return rc;
 	rc = http_answer_parse(bytes, size, answer, &reason);
 	if (rc < 0) {

@@ -12,6 +12,9 @@ struct http_answer {
 
 enum { HTTP_GET_PADDING = 64, HTTP_GET_BYTES_MAX = 64 << 20, HTTP_GET_WHY_BYTES = 256 };
 
+/* Takes the next piece of a body. False ends the request with -ECANCELED. */
+typedef bool http_sink(void *context, const char *bytes, size_t size);
+
 struct http_question {
 	const char *method, *path; /* the path begins with "/" */
 	const char *bearer;        /* may be NULL */
@@ -19,6 +22,8 @@ struct http_question {
 	const char *headers;       /* more lines, each with its CRLF; may be NULL */
 	const char *server_name;   /* that the certificate must have; NULL: the host */
 	unsigned timeout_s;        /* replaces the 30 s, and also bounds the whole answer; 0: neither */
+	http_sink *sink;           /* gets the body of a 200 as it comes, of any size and duration; may be NULL */
+	void *sink_context;
 };
 
 /* `base` is http[s]://HOST[:PORT][/PREFIX]. 0, or -errno with `why` for people. Gives up after 30 s without progress.

@@ -85,9 +85,11 @@ static void on_line(void *context, bool is_error, const char *line)
 
 void run_config_read_options(struct run_config *config, const struct arguments *arguments)
 {
-	config->path = configuration_find(arguments);
-	config->source = (struct configuration){
-		.listen = argument(arguments, "listen"), .data_dir = argument(arguments, "data-dir"), .serves = true};
+	config->source = (struct configuration){.path = configuration_find(arguments),
+		.lister = &config->lists.lister,
+		.listen = argument(arguments, "listen"),
+		.data_dir = argument(arguments, "data-dir"),
+		.serves = true};
 }
 
 void run_config_fini(struct run_config *config)
@@ -99,11 +101,8 @@ void run_config_fini(struct run_config *config)
 struct settings *run_config_load(struct run_config *config)
 {
 	struct reading reading = {.config = config};
-	struct settings *settings;
+	struct settings *settings = configuration_load(&config->source, on_line, &reading);
 
-	config->source.path = config->path;
-	config->source.lister = &config->lists.lister;
-	settings = configuration_load(&config->source, on_line, &reading);
 	if (settings)
 		config->format = settings->log.format;
 	for (unsigned i = 0; i < reading.warning_count; i++) {
@@ -166,7 +165,7 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 
 	if (!settings) {
 		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s has errors",
-			config->path ? config->path : "it");
+			config->source.path ? config->source.path : "it");
 		return RELOAD_REFUSED;
 	}
 	warn_of_restart(config, node_settings(node), settings);

@@ -8,7 +8,6 @@
 #include "tools/start/configuration.h"
 
 struct run_config {
-	const char *path; /* NULL: there is no file */
 	struct configuration source;
 	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
 	struct log *log;        /* whose file also gets these lines; NULL: none is open */

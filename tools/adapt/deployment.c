@@ -53,6 +53,7 @@ static const struct mapping anywhere[] = {
 static const struct mapping shared[] = {
 	{"timeout request_timeout", SECONDS_TO_MS, .to = "providers.timeouts.total_ms"},
 	{"stream_timeout", SECONDS_TO_MS, .to = "providers.timeouts.first_token_ms"},
+	{"api_base", AS_TEXT, .to = "providers.base_url"},
 	{"default_max_parallel_requests", AS_NUMBER, .to = "providers.max_concurrency"},
 	{0},
 };

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <math.h>
 #include <stdlib.h>
+#include <zlib.h>
 
 enum { WEIGHT_MAX = 1000 };
 
@@ -173,16 +174,24 @@ static void add_deployment(struct adapter *a, struct item *model, struct item *d
 		adapt_format(a, "%.200s at provider %s", item_text(draft, "deployments.upstream_model"), provider));
 }
 
-/* Returns `name` itself if it can be an id. */
+/* Returns `name` itself if it can be an id. A checksum tells names in other scripts apart. */
 static const char *valid_id(struct adapter *a, const char *name)
 {
-	char *id = config_copy(a->memory, slice_of_string(name));
+	char *letters = config_alloc(a->memory, strlen(name) + 1, 1), *end = letters;
+	const char *id = letters;
+	bool is_ascii = true;
 
-	if (!id)
+	if (!letters)
 		return name;
-	for (char *c = id; *c; c++)
-		if (!isalnum((unsigned char)*c) && !strchr("._-/:@+*", *c))
-			*c = '-';
+	for (const char *c = name; *c; c++) {
+		is_ascii &= isascii(*c);
+		if (isalnum((unsigned char)*c) || strchr("._-/:@+*", *c))
+			*end++ = *c;
+		else if (end > letters && end[-1] != '-' && c[1] && isascii(*c))
+			*end++ = '-';
+	}
+	if (!is_ascii)
+		id = adapt_format(a, "%s-%08lx", *id ? id : "model", crc32_z(0, (const Bytef *)name, strlen(name)));
 	if (globs_match("auto pr/* -* .* _* /*", id))
 		return adapt_format(a, "model-%s", id);
 	return strcmp(id, name) == 0 ? name : id;

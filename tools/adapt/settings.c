@@ -181,9 +181,8 @@ void settings_adapt_finish(struct adapter *a)
 void settings_adapt_access(struct adapter *a)
 {
 	struct item *setting = item_find(a->in, "general_settings.master_key"), *key = item_new(a, CONFIG_MAP, setting);
-	const char *secret = rules_convert(a, setting, AS_TEXT)
-				     ? setting->text
-				     : input_first_set(a, (const char *[]){"LITELLM_MASTER_KEY", NULL});
+	const struct item *given = rules_convert(a, setting, AS_TEXT);
+	const char *secret = given ? given->text : input_first_set(a, (const char *[]){"LITELLM_MASTER_KEY", NULL});
 	const char *value = secret ? input_value(a, secret) : NULL, *change = NULL;
 
 	if (!secret)

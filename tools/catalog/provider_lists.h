@@ -10,7 +10,7 @@
 struct provider_list;
 
 struct provider_lists {
-	struct model_lister lister; /* first: for settings_load_listing() */
+	struct model_lister lister; /* first: for settings_parse_source() */
 	void (*warn)(void *context, const char *line);
 	void *context;
 	struct provider_list *last_lists;

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX };
+enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may match nothing for long */ };
 
 bool client_fail(struct client *client, const char *format, ...)
 {
@@ -73,6 +73,13 @@ void client_close(struct client *client)
 	client->parser = NULL;
 }
 
+static bool parse_answer(struct client *client)
+{
+	struct json_error error;
+
+	return json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
+}
+
 /* The gateway's own words, when its answer has some. */
 static bool fail_with_refusal(struct client *client, bool parsed)
 {
@@ -90,13 +97,12 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 	const struct http_question question = {
 		.method = method, .path = path, .bearer = client->bearer, .json = json, .timeout_s = client->timeout_s};
 	char why[HTTP_GET_WHY_BYTES] = "out of memory";
-	struct json_error error;
 	bool parsed;
 
 	http_answer_fini(&client->answer);
 	if (http_ask(client->url, &client->trust, &question, &client->answer, why) < 0)
 		return client_fail(client, "%s", why);
-	parsed = json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
+	parsed = parse_answer(client);
 	if (client->answer.status != 200 && client->answer.status != 201)
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
@@ -109,22 +115,60 @@ bool client_get(struct client *client, const char *path)
 	return client_ask(client, "GET", path, NULL);
 }
 
+static bool write_target(struct client *client, const char *path, const struct client_filter *filters,
+	const char *cursor, char target[static CLIENT_PATH_BYTES])
+{
+	bool fits = true;
+
+	snprintf(target, CLIENT_PATH_BYTES, "%s", path);
+	for (; filters && filters->name; filters++)
+		if (filters->value)
+			fits &= client_add_query(target, CLIENT_PATH_BYTES, filters->name, filters->value);
+	if (*cursor)
+		fits &= client_add_query(target, CLIENT_PATH_BYTES, "cursor", cursor);
+	return fits ? true : client_fail(client, "the filters are too long");
+}
+
+bool client_stream(
+	struct client *client, const char *path, const struct client_filter *filters, http_sink *sink, void *context)
+{
+	char target[CLIENT_PATH_BYTES], why[HTTP_GET_WHY_BYTES];
+	const struct http_question question = {.method = "GET",
+		.path = target,
+		.bearer = client->bearer,
+		.timeout_s = STREAM_SILENCE_S,
+		.sink = sink,
+		.sink_context = context};
+	int rc;
+
+	if (!write_target(client, path, filters, "", target))
+		return false;
+	http_answer_fini(&client->answer);
+	rc = http_ask(client->url, &client->trust, &question, &client->answer, why);
+	if (rc < 0 && rc != -ECANCELED)
+		return client_fail(client, "%s", why);
+	return client->answer.status == 200 ? true : fail_with_refusal(client, parse_answer(client));
+}
+
+static bool write_piece(void *file, const char *bytes, size_t size)
+{
+	return fwrite(bytes, 1, size, file) == size;
+}
+
+bool client_export(struct client *client, const char *path, const struct client_filter *filters)
+{
+	return client_stream(client, path, filters, write_piece, stdout);
+}
+
 bool client_get_page(struct client *client, const char *path, const struct client_filter *filters,
 	char cursor[static CLIENT_CURSOR_BYTES])
 {
 	char target[CLIENT_PATH_BYTES];
-	bool fits = true;
 	struct slice next;
 	json_ref data;
 
-	snprintf(target, sizeof(target), "%s", path);
-	for (; filters && filters->name; filters++)
-		if (filters->value)
-			fits &= client_add_query(target, sizeof(target), filters->name, filters->value);
-	if (*cursor)
-		fits &= client_add_query(target, sizeof(target), "cursor", cursor);
-	if (!fits)
-		return client_fail(client, "the filters are too long");
+	if (!write_target(client, path, filters, cursor, target))
+		return false;
 	if (!client_get(client, target))
 		return false;
 	data = client_find(client, 0, "data");

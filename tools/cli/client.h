@@ -43,7 +43,14 @@ struct client_filter {
 bool client_get_page(struct client *client, const char *path, const struct client_filter *filters,
 	char cursor[static CLIENT_CURSOR_BYTES]);
 
-/* The first row of that page, for json_next(). */
+/* GETs a body of any size. True at its end, or when the sink has had enough. */
+bool client_stream(
+	struct client *client, const char *path, const struct client_filter *filters, http_sink *sink, void *context);
+
+/* The same to standard output. */
+bool client_export(struct client *client, const char *path, const struct client_filter *filters);
+
+/* The first row of the last page, for json_next(). */
 json_ref client_first_row(const struct client *client);
 
 /* The value at "cost.total_usd" below `object`; JSON_NONE for null, too. */

@@ -58,9 +58,17 @@ static bool show(struct spend *s)
 	return table_print(&s->table, stdout);
 }
 
+static bool export_rows(struct spend *s, const char *format, bool daily)
+{
+	const struct client_filter filters[] = {
+		{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until}, {0}};
+
+	return client_export(&s->client, daily ? "/admin/usage" : "/admin/spend", filters);
+}
+
 static int show_spend(const struct arguments *arguments)
 {
-	const char *by = argument(arguments, "by");
+	const char *by = argument(arguments, "by"), *format = argument(arguments, "format");
 	struct spend s = {.by = by ? by : "workspace", .names.arguments = arguments};
 	const struct column columns[] = {
 		{s.by, NULL, COLUMN_NAME, 40, 0},
@@ -79,8 +87,10 @@ static int show_spend(const struct arguments *arguments)
 		return CLI_USAGE;
 	if (!client_open(&s.client, arguments))
 		return CLI_USAGE;
+	if (!format && argument(arguments, "daily"))
+		format = s.client.json ? "jsonl" : "csv";
 	table_init(&s.table, columns, terminal_of(stdout));
-	good = show(&s);
+	good = format ? export_rows(&s, format, argument(arguments, "daily") != NULL) : show(&s);
 	table_fini(&s.table);
 	key_names_fini(&s.names);
 	client_close(&s.client);
@@ -92,6 +102,8 @@ static const struct command_option options[] = {
 		.choices = "workspace team key project endpoint model provider tag user day"},
 	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
 	{"until", "TIME", .help = "up to that day, which is included"},
+	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
+	{"daily", .help = "export a row for each day and name, by default as CSV"},
 	{0},
 };
 

@@ -1,6 +1,7 @@
 /* See frame.h. */
 #include "tools/top/frame.h"
 
+#include "core/clock.h"
 #include "route/settings/settings_text.h"
 
 #include <math.h>
@@ -74,7 +75,7 @@ double frame_time_s(const struct client *client, json_ref object, const char *pa
 	return read_time(client_text(client, object, path), &wall_ns) ? (double)wall_ns / 1e9 : NAN;
 }
 
-static bool read_status(struct frame *frame, struct client *client, unsigned window_s)
+static bool read_status(struct frame *frame, const struct frame *previous, struct client *client)
 {
 	if (!client_get(client, "/admin/status"))
 		return false;
@@ -83,7 +84,11 @@ static bool read_status(struct frame *frame, struct client *client, unsigned win
 	frame->uptime_s = frame_number(client, 0, "uptime_s");
 	frame->in_flight = frame_number(client, 0, "in_flight") - 1; /* without this request */
 	frame->now_s = frame_time_s(client, 0, "started_at") + frame->uptime_s;
-	frame->window_s = window_s;
+	frame->receipts = frame_number(client, 0, "store.receipts");
+	frame->read_ns = clock_monotonic_ns();
+	if (previous->read_ns)
+		frame->receipts_per_s =
+			(frame->receipts - previous->receipts) * 1e9 / (double)(frame->read_ns - previous->read_ns);
 	return true;
 }
 
@@ -108,14 +113,15 @@ static bool read_list(struct frame *frame, struct client *client, enum view_inde
 	return true;
 }
 
-bool frame_read(struct frame *frame, struct client *client, struct key_names *names, unsigned window_s)
+bool frame_read(struct frame *frame, const struct frame *previous, struct client *client, struct key_names *names,
+	unsigned window_s)
 {
 	const struct rows *deployments = &frame->rows[VIEW_DEPLOYMENTS];
 	bool good;
 
-	*frame = (struct frame){0};
+	*frame = (struct frame){.window_s = window_s};
 	config_memory_init(&frame->memory, MEMORY_BYTES_MAX);
-	good = read_status(frame, client, window_s) && read_list(frame, client, VIEW_DEPLOYMENTS) &&
+	good = read_status(frame, previous, client) && read_list(frame, client, VIEW_DEPLOYMENTS) &&
 	       read_list(frame, client, VIEW_CALLS) && traffic_read(frame, client, names);
 	for (unsigned i = 0; i < deployments->count; i++)
 		frame->breakers_open += words_contain("open half_open", deployments->list[i].cells[DEPLOYMENT_BREAKER]);

@@ -46,13 +46,17 @@ struct frame {
 	const char *node, *status;
 	double now_s; /* by the gateway's clock */
 	double uptime_s, in_flight, window_s;
+	uint64_t read_ns;
+	double receipts, receipts_per_s; /* as the store counts them; the rate since the previous frame, else 0 */
+	bool sampled;                    /* the window holds more receipts than were read */
 	unsigned breakers_open;
 	struct row total;
 	struct rows rows[VIEW_COUNT];
 };
 
 /* False: client->error says why. frame_fini() follows either way. */
-bool frame_read(struct frame *frame, struct client *client, struct key_names *names, unsigned window_s);
+bool frame_read(struct frame *frame, const struct frame *previous, struct client *client, struct key_names *names,
+	unsigned window_s);
 void frame_fini(struct frame *frame);
 
 /* Sorts the view's rows that contain `filter` to the front, and returns them. Numbers descend, texts ascend. */

@@ -11,15 +11,19 @@ enum { TIMEOUT_S = 10, DAY_S = 86400 };
 
 bool top_refresh(struct top *top)
 {
+	bool is_first = !top->frame.read_ns;
 	struct frame frame;
 
-	if (!frame_read(&frame, &top->client, &top->names, top->window_s)) {
+	if (!frame_read(&frame, &top->frame, &top->client, &top->names, top->window_s)) {
 		frame_fini(&frame);
 		return false;
 	}
 	frame_fini(&top->frame);
 	top->frame = frame;
-	return true;
+	if (!is_first || !frame.sampled)
+		return true;
+	sleep(1); /* its rates need two counts */
+	return top_refresh(top);
 }
 
 static const char *cell(const struct row *row, unsigned column)

@@ -47,6 +47,18 @@ static void add_sample(struct samples *samples, struct frame *frame, const struc
 	};
 }
 
+/* Calls that still run are missing from the samples' span, so under load the store's own count gives the rate. */
+static void shrink_window(struct frame *frame, const struct samples *samples)
+{
+	double span_s = fmax(samples->last_start_s - samples->first_start_s, WINDOW_S_MIN);
+
+	frame->sampled = span_s < frame->window_s;
+	if (frame->sampled && frame->receipts_per_s * frame->window_s > samples->count)
+		frame->window_s = samples->count / frame->receipts_per_s;
+	else if (frame->sampled)
+		frame->window_s = span_s;
+}
+
 static bool read_samples(struct samples *samples, struct frame *frame, struct client *client)
 {
 	char cursor[CLIENT_CURSOR_BYTES] = "", since[CLIENT_TIME_BYTES];
@@ -63,8 +75,7 @@ static bool read_samples(struct samples *samples, struct frame *frame, struct cl
 			add_sample(samples, frame, client, one);
 	} while (*cursor && samples->seen < SAMPLES_MAX);
 	if (*cursor)
-		frame->window_s =
-			fmin(frame->window_s, fmax(samples->last_start_s - samples->first_start_s, WINDOW_S_MIN));
+		shrink_window(frame, samples);
 	return !frame->memory.failed;
 }
 
@@ -86,8 +97,10 @@ static int compare_numbers(const void *left, const void *right)
 /* By nearest rank. */
 static double percentile(double *numbers, unsigned count, unsigned percent)
 {
+	if (!count)
+		return NAN;
 	qsort(numbers, count, sizeof(*numbers), compare_numbers);
-	return count ? numbers[(count * percent + 99) / 100 - 1] : NAN;
+	return numbers[(count * percent + 99) / 100 - 1];
 }
 
 static struct row summarize(struct frame *frame, struct slice name, const struct sample *samples, unsigned count)

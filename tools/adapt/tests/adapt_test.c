@@ -71,6 +71,8 @@ static const struct example {
 	{"model_list: {model_name: m}", NULL, "1 error: model_list is a map (expected a list)*"},
 	{"include: [missing.yaml]", NULL, "1 error: missing.yaml cannot be read*"},
 	{"include: loop.yaml", NULL, "*error: too many includes*"},
+	{"model_list:\n" ENTRY("甲", "o3") ENTRY("乙", "o3") ENTRY("Big (new)", "o3"),
+		"*'id':'Big-new'*'when':{'model':'乙'},'use':{'model':'model-????????*", "2 changed: model_name*"},
 	{"models: []", NULL, "0 error: this is no LiteLLM*"},
 };
 
