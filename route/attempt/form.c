@@ -3,6 +3,7 @@
 
 #include "core/buffer.h"
 #include "proto/json/json_arena.h"
+#include "route/request/offload.h"
 
 #include <errno.h>
 
@@ -102,7 +103,8 @@ static bool write_value(
 	struct request *request, const struct multipart_part *part, struct text *json, struct api_error *refusal)
 {
 	bool ours = form_part_is_ours(part);
-	int err = ours ? json_parse_copy(request->worker->json, &request->arena, part->content) : 0;
+	struct json_parser *parser = request->offloaded ? request_open_parser(request) : request->worker->json;
+	int err = ours ? json_parse_copy(parser, &request->arena, part->content) : 0;
 
 	if (err == -ENOMEM)
 		return form_refuse_memory(refusal);

@@ -43,6 +43,21 @@ SPEC(the_shard_never_parses_a_large_body)
 	assert_int_equal(json_generation(calls.worker.json), generation);
 }
 
+SPEC(a_large_form_leaves_the_shards_parser_alone)
+{
+	static char body[OFFLOAD_BYTES + 256];
+	uint64_t generation = json_generation(calls.worker.json);
+
+	snprintf(body, sizeof(body),
+		"--b\r\nContent-Disposition: form-data; name=\"x-routing-hints\"\r\n\r\n{\r\n"
+		"--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n%*s\r\n--b--\r\n",
+		OFFLOAD_BYTES, "");
+	post("/v1/audio/transcriptions", "free", "content-type: multipart/form-data; boundary=b\n", body);
+	finish_offloads();
+	assert_answer(400, "invalid_json");
+	assert_int_equal(json_generation(calls.worker.json), generation);
+}
+
 SPEC(a_client_leaves_during_each_work_on_its_body)
 {
 	static const enum call_step steps[] = {CALL_CLAIM, CALL_READ, CALL_PLAN, CALL_PRICE, CALL_AWAIT};
@@ -226,6 +241,7 @@ int bodies_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(the_shard_never_parses_a_large_body),
+		TEST(a_large_form_leaves_the_shards_parser_alone),
 		TEST(a_client_leaves_during_each_work_on_its_body),
 		TEST(a_keep_alive_waits_for_an_offloaded_call),
 		TEST(a_request_that_cannot_be_written_goes_to_the_next_candidate),
