@@ -20,9 +20,10 @@ static const char *const lowering[] = {"order", "invoice", "tracking", "ticket",
 	"release", "section", NULL};
 static const char *const fillers[] = {"number", "no", "nr", "id", "code", "is", "was", NULL};
 
-/* Names that a secret is assigned to, without their separators. */
-static const char *const secret_names[] = {"apikey", "accesskey", "secretkey", "privatekey", "accountkey",
-	"subscriptionkey", "apitoken", "authtoken", "accesstoken", "refreshtoken", "sessiontoken", "secret", "bearer"};
+/* Names that a secret is assigned to. A space stands for one separator or none. */
+static const char *const secret_names[] = {"api key", "access key", "secret key", "private key", "account key",
+	"subscription key", "api token", "auth token", "access token", "refresh token", "session token", "secret",
+	"bearer"};
 
 static int lower(int c)
 {
@@ -107,10 +108,14 @@ static bool is_raised_after(struct probe *probe, enum pii_kind kind, size_t at)
 
 static bool ends_with_name(const struct probe *probe, size_t at, const char *name)
 {
-	for (size_t left = strlen(name); left; left--, at--) {
-		if (name[left] && is_any(peek_back(probe, at, 1), "_- "))
+	for (size_t left = strlen(name); left--;) {
+		int c = lower(peek_back(probe, at, 1));
+
+		if (name[left] == ' ')
+			at -= is_any(c, "_- ");
+		else if (c == name[left])
 			at--;
-		if (lower(peek_back(probe, at, 1)) != name[left - 1])
+		else
 			return false;
 	}
 	return true;

@@ -5,26 +5,42 @@ enum { BACKSLASHES_MAX = 4 };
 
 struct escape {
 	size_t bytes, plain_bytes;
-	char plain[3];
+	char plain[4];
 	bool unfinished;
 };
 
-/* Surrogates stay as they are written: no built-in kind has characters beyond U+FFFF. */
-static void read_code_point(struct probe *probe, size_t at, struct escape *escape)
+/* -1: there are no four hexadecimal digits. */
+static int read_hex(struct probe *probe, size_t at)
 {
-	unsigned code = 0;
+	int code = 0;
 
 	if (skip(probe, at, is_hex, 4) != at + 4)
-		return;
+		return -1;
 	for (size_t i = at; i < at + 4; i++)
-		code = code << 4 | ((probe->bytes[i] & 15u) + (is_digit(probe->bytes[i]) ? 0 : 9));
-	if (code >= 0xd800 && code <= 0xdfff)
+		code = code << 4 | ((probe->bytes[i] & 15) + (is_digit(probe->bytes[i]) ? 0 : 9));
+	return code;
+}
+
+/* A surrogate without its partner reads as U+FFFD. Only behind an odd number of backslashes can it have one. */
+static void read_code_point(struct probe *probe, size_t at, struct escape *escape)
+{
+	int code = read_hex(probe, at), low = 0;
+
+	if (code < 0)
 		return;
 	escape->bytes = at + 4;
-	escape->plain_bytes = 1 + (code >= 0x80) + (code >= 0x800);
+	if (at % 2 == 0 && code >= 0xd800 && code < 0xdc00 && peek_word(probe, at + 4, "\\u"))
+		low = read_hex(probe, at + 6);
+	if (low >= 0xdc00 && low <= 0xdfff) {
+		code = 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff));
+		escape->bytes += 6;
+	} else if (code >= 0xd800 && code <= 0xdfff) {
+		code = 0xfffd;
+	}
+	escape->plain_bytes = 1 + (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
 	for (size_t i = escape->plain_bytes - 1; i > 0; i--, code >>= 6)
 		escape->plain[i] = (char)(0x80 | (code & 0x3f));
-	escape->plain[0] = (char)(code | (unsigned char)"\x00\xc0\xe0"[escape->plain_bytes - 1]);
+	escape->plain[0] = (char)(code | (unsigned char)"\x00\xc0\xe0\xf0"[escape->plain_bytes - 1]);
 }
 
 static bool is_backslash(int c)

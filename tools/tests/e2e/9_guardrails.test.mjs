@@ -45,6 +45,7 @@ const DIALECTS = {
 };
 const NAMES = Object.keys(DIALECTS);
 const WAYS = NAMES.flatMap((dialect) => [false, true].map((stream) => ({ dialect, stream, model: `echo/${dialect}` })));
+WAYS.push(...["messages", "responses"].map((dialect) => ({ dialect, stream: true, model: "echo/chat" })));
 const eventsOf = (raw) => [...raw.matchAll(/^data: (\{.*)$/gm)].map((match) => JSON.parse(match[1]));
 
 async function ask(world, key, text, { dialect = "chat", headers, ...more } = {}) {
@@ -282,7 +283,7 @@ const checks = {
       world.echo.reset().hook = () => ({ action: "deny", reason: "Off topic." });
       for (const way of WAYS) {
         const answer = await ask(world, key, "Hi", way);
-        assert.ok(answer.raw.includes("Off topic.") && !answer.written && (when === "tool_call" || !answer.text), answer.raw);
+        assert.ok(answer.raw.includes("Off topic.") && !answer.written && (when === "tool_call" || !/"Hi?"/.test(answer.raw)), answer.raw);
       }
       assert.equal(world.echo.got.length, when === "request" ? 0 : WAYS.length);
     }
