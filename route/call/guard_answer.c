@@ -48,7 +48,12 @@ static struct slice restore_events(struct call_guard *own, struct slice bytes)
 {
 	if (own->answer->recording.bytes_max)
 		recording_add(&own->answer->recording, own->guard.arena, bytes);
-	return guard_restores(&own->guard) ? event_filter_add(&own->answer->restored_events, bytes) : bytes;
+	if (!guard_restores(&own->guard))
+		return bytes;
+	if (event_filter_may_skip(&own->answer->restored_events, bytes) &&
+		!personal_concerns_restorer(&own->answer->restorer, bytes))
+		return bytes;
+	return event_filter_add(&own->answer->restored_events, bytes);
 }
 
 /* After a refusal nothing passes. The provider's stream runs to its end, since other calls may share it. */
@@ -148,9 +153,10 @@ static void restore(struct call *call)
 
 	if (call->payload.stream)
 		answer->restored = restore_events(own, own->content);
+	else if (guard_restores(&own->guard) && personal_concerns_restorer(&answer->restorer, own->content))
+		answer->restored = whole_of_json(call, edit_content(call, &answer->restorer));
 	else
-		answer->restored = whole_of_json(
-			call, guard_restores(&own->guard) ? edit_content(call, &answer->restorer) : own->content);
+		answer->restored = whole_of_json(call, own->content);
 }
 
 static void wake_answer(struct kept *kept)

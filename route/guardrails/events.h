@@ -22,4 +22,10 @@ struct event_filter { /* zeroed but for the first */
 /* Takes bytes as the gateway writes them, cut anywhere. Returns whole events, valid until the next call. */
 struct slice event_filter_add(struct event_filter *filter, struct slice bytes);
 
+/* Whether these bytes may go past the filter, if its editor has no interest in them. */
+static inline bool event_filter_may_skip(const struct event_filter *filter, struct slice bytes)
+{
+	return !filter->unfinished.size && !filter->added_events && slice_ends_with(bytes, SLICE("\n\n"));
+}
+
 #endif

@@ -139,6 +139,7 @@ static struct slice edit_piece(struct edit *edit, const struct piece *piece)
 		guard_refuse(guard, api_error_no_memory());
 		return piece->bytes;
 	}
+	edit->editor->held_bytes += piece->bytes.size - (release.found.decided - release.from);
 	edit->position = &state->position;
 	return write_release(edit, &release, state->stream.window.size);
 }
@@ -417,4 +418,16 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 		.rules.kinds = 1 << PII_KIND_PLACEHOLDER,
 		.substitute = restore_value,
 		.of_answer = true};
+}
+
+/* A placeholder begins with < or an escape. Texts of JSON are followed from their first byte. */
+bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json)
+{
+	static const struct slice signs[] = {
+		SLICE_INIT("<"), SLICE_INIT("\\"), SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+		if (memmem(json.data, json.size, signs[i].data, signs[i].size))
+			return true;
+	return restorer->held_bytes || restorer->editor.guard->answer_is_json;
 }

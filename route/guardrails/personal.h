@@ -11,6 +11,7 @@ struct pii_editor {
 	struct slice (*substitute)(
 		struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits);
 	bool of_answer, counts;
+	size_t held_bytes; /* of all its texts that come in pieces */
 	struct text scratch;
 };
 
@@ -22,6 +23,9 @@ struct slice personal_hide_copy(struct guard *guard, const struct json_parser *c
 
 void personal_screen_init(struct pii_editor *editor, struct guard *guard); /* checks the called tools too */
 void personal_restore_init(struct pii_editor *editor, struct guard *guard);
+
+/* False: the restorer would neither change these bytes nor learn from them, so they need not be parsed. */
+bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json);
 
 static inline bool guard_restores(const struct guard *guard)
 {

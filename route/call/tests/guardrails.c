@@ -61,6 +61,21 @@ SPEC(text_streams_past_a_hook_for_tool_calls)
 }
 
 #ifdef CONFIG_HYPERSCAN
+SPEC(a_placeholder_is_restored_across_reads)
+{
+	chat("free", CHAT_WITH("solo", ",\"stream\":true,\"user\":\"ann@example.org\""));
+	assert_lacks(upstreams[0].request, "ann@");
+	provider_streams(0, OPENING WORDS("Hello "));
+	provider_sends(0, WORDS("<EM"));
+	provider_sends(0, WORDS("AIL"));
+	provider_sends(0, WORDS("_1> <B"));
+	assert_contains(client.body, "\"ann@example.org \"");
+	provider_sends(0, CLOSING);
+	provider_ends(0);
+	assert_answer(200, "\"<B\"");
+	assert_lacks(strstr(client.body, "\"stop\""), "<B");
+}
+
 SPEC(a_broken_stream_drops_the_beginning_of_a_value)
 {
 	chat("free", STREAM("solo"));
@@ -82,6 +97,8 @@ int guardrails_tests(void)
 		TEST_WITH(the_client_leaves_while_its_stream_is_checked, HOOK("response")),
 		TEST_WITH(text_streams_past_a_hook_for_tool_calls, HOOK("tool_call")),
 #ifdef CONFIG_HYPERSCAN
+		TEST_WITH(a_placeholder_is_restored_across_reads,
+			"guardrails: { pii_detection_enabled: true, pii_action: mask }"),
 		TEST_WITH(a_broken_stream_drops_the_beginning_of_a_value, "guardrails: { pii_responses: true }"),
 #endif
 	};
