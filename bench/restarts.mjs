@@ -58,6 +58,8 @@ const scenarios = {
     }
     console.log(`${count} upgrades in ${Math.round((performance.now() - began) / 1000)} s with ${clients} live streams; up to ${mostAlive} processes at once`);
     const ids = await report(calls, streams);
+    const pauses = [...world.said.matchAll(/ in (\d+) ms, and finishes/g)].map(([, ms]) => Number(ms)).sort((a, b) => a - b);
+    console.log(`new calls waited ${pauses[pauses.length >> 1]} ms at the median hand-over, and ${pauses.at(-1)} ms at the longest`);
     await until(() => pids.filter(isRunning).length === 1, "the old processes' end");
     assert.equal(await expectReceiptsOnce(world.base, ids), ids.length);
     await world.stop();

@@ -118,6 +118,7 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 		return -ENOSPC;
 	}
 	store_flush(gateway->services.store);
+	handover->paused_ns = clock_monotonic_ns();
 	gateway_each_shard(gateway, pause_shard, NULL);
 	wait_for_pages(gateway);
 	shard_pause(tenancy_thread(gateway->services.tenancy), &handover->tenancy);

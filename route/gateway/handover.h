@@ -13,6 +13,7 @@
 struct handover {
 	struct gateway *gateway;
 	struct shard_pause tenancy;
+	uint64_t paused_ns; /* since when new calls wait */
 };
 
 /* As their namesakes in store/succession.h. In between, calls in flight go on, and new ones wait. */

@@ -162,6 +162,9 @@ static int hand_over(struct control *control, const struct control_request *requ
 	control->systemd.address_bytes = 0; /* the successor speaks for the service */
 	channel_send(request->channel, MESSAGE_OK, SLICE_NONE, -1);
 	retire(control, &handover);
+	run_say(control->config, LOG_INFO,
+		"tollgate: process %d has handed over to process %d in %llu ms, and finishes its calls", (int)getpid(),
+		(int)request->peer.pid, (clock_monotonic_ns() - handover.paused_ns) / NS_PER_MS);
 	return 0;
 }
 
@@ -178,8 +181,5 @@ void predecessor_hand_over(struct control *control, struct control_request *requ
 		channel_refuse(request->channel, refusal);
 		run_say(control->config, LOG_ERROR, "tollgate: not handed over to process %d: %s",
 			(int)request->peer.pid, refusal);
-		return;
 	}
-	run_say(control->config, LOG_INFO, "tollgate: process %d has handed over to process %d, and finishes its calls",
-		(int)getpid(), (int)request->peer.pid);
 }
