@@ -109,13 +109,14 @@ way_tarball() {
 	check_files "$home/tollgate-$version/usr"
 }
 
-# What a container runtime makes of the tarball's Dockerfile: these files, /proc and /etc/hosts, and nothing of Debian.
+# What a container runtime makes of the tarball's Dockerfile: these files, /proc, /dev and /etc/hosts, and nothing of Debian.
 way_scratch() {
 	local image=$work/way/tollgate-$version
 	start_clock
 	tar xf "$build/$tarball" -C "$work/way"
 	chown 65534:65534 "$image/data"
 	mount --mkdir -t proc proc "$image/proc"
+	mount --mkdir --bind "$root/dev" "$image/dev"
 	echo '127.0.0.1 gateway' >"$image/etc/hosts"
 	in_image() { "${network[@]}" env -i unshare --root="$image" --wd=/data --setuid=65534 --setgid=65534 /usr/bin/tollgate "$@"; }
 	first_answer in_image run
