@@ -6,8 +6,8 @@ unit-tests: $(tests)
 unit: $(tests)
 	$(Q)tools/tests/unit $(tests)
 
-# Set-up comes first; the build is a make of its own, whose graph is read when everything is there.
-remake = $(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
+# Set-up comes first; the build is a make of its own, whose graph is read when everything is there. The + shares -j with it.
+remake = +$(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
 
 # Only the semantic cache needs the table, so a machine that cannot fetch it goes on.
 try_embedder = tools/embedder/fetch $B || echo 'going on without embedder.table, which only the semantic cache needs' >&2
@@ -129,8 +129,8 @@ fuzz_gcc := CC=gcc CXX=g++
 fuzz_clang := CC=clang CXX=clang++ FUZZER=y
 
 fuzz-builds:
-	$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc))
-	$(Q)! tools/setup/packages check fuzz >/dev/null 2>&1 || { $(call fuzz_build,$B/fuzz-clang,$(fuzz_clang)); }
+	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc))
+	+$(Q)! tools/setup/packages check fuzz >/dev/null 2>&1 || { $(call fuzz_build,$B/fuzz-clang,$(fuzz_clang)); }
 
 fuzz-smoke: fuzz-builds
 	$(Q)fuzz/smoke $B
@@ -138,7 +138,7 @@ fuzz-smoke: fuzz-builds
 fuzz:
 	$(Q)tools/setup/packages install fuzz
 	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(call fuzz_build,$B/fuzz-clang,$(fuzz_clang))
+	+$(Q)$(call fuzz_build,$B/fuzz-clang,$(fuzz_clang))
 	$(Q)JOBS=$(JOBS) fuzz/run $B '$(TARGET)' '$(SECONDS)'
 
 strace-check:

@@ -45,11 +45,11 @@ install: $B/tollgate
 
 deb:
 	$(Q)tools/setup/packages install deb
-	+$(Q)$(remake) pack-deb
+	$(Q)$(remake) pack-deb
 
 tarball:
 	$(Q)tools/setup/packages install tarball
-	+$(Q)$(remake) pack-tarball
+	$(Q)$(remake) pack-tarball
 
 npm:
 	$(Q)tools/setup/packages install npm
@@ -57,7 +57,7 @@ npm:
 
 # `npm pack` in tools/npm calls this.
 npm-files:
-	+$(Q)$(remake) pack-npm
+	$(Q)$(remake) pack-npm
 
 pack-deb: $B/embedder.table $B/tollgate
 	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$B/tollgate,$(stage)/deb/files/usr,/usr)
@@ -75,7 +75,7 @@ pack-npm: $B/embedder.table $B/tollgate-static
 test-packages:
 	$(Q)tools/setup/packages install test-packages
 	$(Q)$(MAKE) deb && $(MAKE) tarball && $(MAKE) npm
-	+$(Q)$(remake) $B/mockllm
+	$(Q)$(remake) $B/mockllm
 	$(Q)tools/package/tests/run $B $(version) $(WAYS)
 
 .PHONY: install deb tarball npm npm-files pack-deb pack-tarball pack-npm test-packages
