@@ -1,4 +1,4 @@
-// tools/setup/dependencies renews wolfSSL. The archive and the libraries' own builds are stand-ins.
+// tools/setup/dependencies renews wolfSSL. The archive and liburing's build are stand-ins.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -13,23 +13,25 @@ const WOLFSSL = versionOf("WOLFSSL");
 const standIns = (folder) => ({
   "apt-cache": 'echo "Version: $OFFERED"',
   "apt-get": `case "$*" in *"source wolfssl") to=wolfssl-${WOLFSSL} ;; *"source liburing") to=liburing-${versionOf("LIBURING")} ;; *) exit ;; esac
-    mkdir $to && cp ${folder}/configure $to`,
-  configure: `mkdir wolfssl "\${1#--prefix=}" && echo '#define WOLFSSL_AESNI' >wolfssl/options.h`,
-  autoreconf: "",
-  make: 'case "$OFFERED" in *broken) exit 1 ;; esac',
+    case "$OFFERED" in *broken) exit 1 ;; esac
+    mkdir $to && cd $to && mkdir -p debian wolfssl wolfcrypt/src src && touch debian/copyright && cp ${folder}/configure .`,
+  configure: `mkdir "\${1#--prefix=}"`,
+  make: "",
   "dpkg-parsechangelog": 'echo "$OFFERED"',
 });
 
 export const suites = [operatorSuite("renewal", {
-  async "only a newer revision is built, and one that fails to build leaves the old one"({ folder }) {
+  async "only a newer revision replaces the old one, and what was compiled from that"({ folder }) {
     for (const [name, text] of Object.entries(standIns(folder))) fs.writeFileSync(path.join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-    for (const [action, offered, builds, recorded] of [
+    const compiled = path.join(folder, `wolfssl-${WOLFSSL}/compiled`);
+    for (const [action, offered, replaces, recorded] of [
       ["build", "1+u9", true, "1+u9"], ["renew", "1+u9", false, "1+u9"], ["renew", "1", false, "1+u9"], ["compare", "1+u10", false, "1+u9"],
-      ["renew", "1+u10", true, "1+u10"], ["renew", "2broken", true, "1+u10"],
+      ["renew", "1+u10", true, "1+u10"], ["renew", "2broken", false, "1+u10"],
     ]) {
       const { code, stderr } = await run(path.join(setup, "dependencies"), [folder, action], { PATH: `${folder}:${process.env.PATH}`, OFFERED: `${WOLFSSL}-${offered}` });
-      assert.deepEqual([code, /BUILD +wolfssl/.test(stderr)], [Number(offered.endsWith("broken")), builds], stderr);
+      assert.deepEqual([code, !fs.existsSync(compiled)], [Number(offered.endsWith("broken")), replaces], stderr);
       assert.equal(fs.readFileSync(path.join(folder, `wolfssl-${WOLFSSL}/revision`), "utf8"), `${WOLFSSL}-${recorded}\n`);
+      fs.writeFileSync(compiled, "");
     }
   },
 })];
