@@ -194,11 +194,13 @@ static void reload(struct run *run, struct reload_job *job)
 	const struct systemd *systemd = &run->control.systemd;
 	uintptr_t before = (uintptr_t)node_settings(run->node);
 
+	systemd_set_busy(systemd, true); /* providers are asked for their models */
 	systemd_notify(
 		systemd, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64 "\nSTATUS=Reloading", clock_monotonic_ns() / 1000);
 	run_config_reload(&run->config, run->node, job);
 	systemd_notify(systemd, "READY=1\nSTATUS=Serving%s",
 		(uintptr_t)node_settings(run->node) == before ? "; the last reload failed" : "");
+	systemd_set_busy(systemd, false);
 }
 
 /* Returns for how long the drain is to be announced. */

@@ -32,11 +32,13 @@ void checkpoint_begin(struct control *control, struct control_request *request)
 		return;
 	}
 	snprintf(path, sizeof(path), "%s/run/checkpoint", control->data_dir);
+	systemd_set_busy(&control->systemd, true);
 	rc = mkdir(path, 0700);
 	if (rc < 0)
 		snprintf(why, sizeof(why), "the gateway cannot make run/checkpoint: %s", strerror(errno));
 	else
 		rc = store_checkpoint(control->gateway->services.store, path, why, sizeof(why));
+	systemd_set_busy(&control->systemd, false);
 	if (rc < 0) {
 		checkpoint_end(control);
 		channel_refuse(request->channel, why);

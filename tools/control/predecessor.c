@@ -148,8 +148,11 @@ static int hand_over(struct control *control, const struct control_request *requ
 
 	if (rc == 0)
 		rc = await(control, request, MESSAGE_PREPARED, why);
-	if (rc == 0)
-		rc = handover_release(&handover, why, WHY_BYTES);
+	if (rc < 0)
+		return rc;
+	systemd_set_busy(&control->systemd, true);
+	rc = handover_release(&handover, why, WHY_BYTES);
+	systemd_set_busy(&control->systemd, false);
 	if (rc < 0)
 		return rc;
 	channel_send(request->channel, MESSAGE_OK, SLICE_NONE, -1); /* a failure shows in await() */

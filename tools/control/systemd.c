@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { PROBES_A_PERIOD = 4, SOCKETS_MAX = 4096 };
+enum { PROBES_A_PERIOD = 4, SOCKETS_MAX = 4096, BUSY_S = 600 };
 
 /* 0: not set, or no number. */
 static uint64_t variable(const char *name)
@@ -74,6 +74,13 @@ void systemd_notify(const struct systemd *systemd, const char *format, ...)
 	va_end(arguments);
 	sendto(systemd->fd, text, strlen(text), MSG_NOSIGNAL, (const struct sockaddr *)&systemd->address,
 		systemd->address_bytes);
+}
+
+void systemd_set_busy(const struct systemd *systemd, bool busy)
+{
+	if (systemd->watchdog_ns)
+		systemd_notify(
+			systemd, "WATCHDOG_USEC=%llu", (systemd->watchdog_ns + (busy ? BUSY_S * NS_PER_S : 0)) / 1000);
 }
 
 static void on_probe(struct letter *message)

@@ -23,6 +23,9 @@ void systemd_notify(const struct systemd *systemd, const char *format, ...) __at
 /* Feeds the watchdog while every shard turns. To be called several times a second. */
 void systemd_tick(struct systemd *systemd, struct gateway *gateway);
 
+/* Around work that keeps the control thread from that: the watchdog is patient in between. */
+void systemd_set_busy(const struct systemd *systemd, bool busy);
+
 /* The sockets of socket activation are so many descriptors from SYSTEMD_FIRST_SOCKET on. Only the first call tells. */
 enum { SYSTEMD_FIRST_SOCKET = 3 };
 unsigned systemd_take_sockets(void);

@@ -41,8 +41,9 @@ export const suites = [generationsSuite("service", {
     const gateway = await world.start({ more: "drain_announce_ms: 50" }), stream = await world.hold();
     const viewer = (await world.admin("/admin/tokens", { name: "viewer", role: "viewer" })).json;
     assert.equal((await world.call("/admin/drain", {}, { key: viewer.secret })).status, 403);
+    assert.equal((await world.admin("/admin/drain", { enabled: false })).status, 400);
     assert.equal((await world.call("/readyz")).status, 200);
-    assert.deepEqual((await world.admin("/admin/drain", {})).json, { status: "draining", audited: true });
+    assert.deepEqual((await world.admin("/admin/drain", undefined, { method: "POST" })).json, { status: "draining", audited: true });
     assert.equal((await world.call("/readyz")).status, 503);
     await until(async () => (await world.call(CHAT, chat("m"))).status === 503, "the drain");
     gateway.kill("SIGTERM"); // the first signal, as after a container's preStop hook
@@ -61,6 +62,7 @@ export const suites = [generationsSuite("service", {
       world.configure({ more: "nonsense: 1" });
       old.kill("SIGHUP");
       await hears(`${old.pid} RELOADING=1 MONOTONIC_USEC=\\d+ STATUS=Reloading\n${old.pid} READY=1 STATUS=Serving; the last reload failed`);
+      await hears(`${old.pid} WATCHDOG_USEC=600100000\n.*RELOADING.*\n.*\n${old.pid} WATCHDOG_USEC=100000`);
       world.configure();
       await world.upgrade();
       await hears(`${old.pid} MAINPID=${world.pid}\n${world.pid} READY=1 STATUS=Serving(\n${world.pid} WATCHDOG=1){2}`);
