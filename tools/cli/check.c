@@ -163,7 +163,7 @@ const struct command command_check = {
 		       "warns of what the configuration leaves open, and of certificates that expire within 30 days.\n"
 		       "With --receipts or --ledger it verifies a data directory instead. The exit status is 1 if "
 		       "anything is wrong.",
-	.examples = "tollgate check --strict -c tollgate.yaml\ntollgate check --receipts -d /var/lib/tollgate",
+	.examples = "tollgate check --strict -c tollgate.yaml\ntollgate check --receipts -d /var/lib/tollgate/data",
 	.options = options,
 	.run = check,
 };

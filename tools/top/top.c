@@ -40,9 +40,10 @@ void top_print_summary(const struct frame *frame, struct terminal terminal, FILE
 	snprintf(lines[0], TOP_LINE_BYTES, "%s, up %ud %02u:%02u, %.0f in flight, %u breakers open, node %s",
 		frame->status, minutes / 1440, minutes / 60 % 24, minutes % 60, frame->in_flight, frame->breakers_open,
 		frame->node);
-	snprintf(lines[1], TOP_LINE_BYTES, "last %.5g s: %s calls, %s/s, %s errors, %s tokens/s, %s USD/h",
-		frame->window_s, cell(total, TRAFFIC_REQUESTS), cell(total, TRAFFIC_RATE), cell(total, TRAFFIC_ERRORS),
-		cell(total, TRAFFIC_TOKENS), cell(total, TRAFFIC_SPEND));
+	snprintf(lines[1], TOP_LINE_BYTES, "%s %.5g s: %s calls, %s/s, %s errors, %s tokens/s, %s USD/h",
+		frame->sampled ? "sample of" : "last", frame->window_s, cell(total, TRAFFIC_REQUESTS),
+		cell(total, TRAFFIC_RATE), cell(total, TRAFFIC_ERRORS), cell(total, TRAFFIC_TOKENS),
+		cell(total, TRAFFIC_SPEND));
 	snprintf(lines[2], TOP_LINE_BYTES, "latency in ms: p50 %s, p95 %s, p99 %s; first token p50 %s",
 		cell(total, TRAFFIC_P50), cell(total, TRAFFIC_P95), cell(total, TRAFFIC_P99),
 		cell(total, TRAFFIC_TTFT));
@@ -97,8 +98,9 @@ static bool print_json(struct top *top)
 
 	print_member("{", "node", frame->node, COLUMN_NAME);
 	print_member(",", "status", frame->status, COLUMN_NAME);
-	printf(",\"uptime_s\":%.0f,\"in_flight\":%.0f,\"breakers_open\":%u,\"window_s\":%g,\"total\":", frame->uptime_s,
+	printf(",\"uptime_s\":%.0f,\"in_flight\":%.0f,\"breakers_open\":%u,\"window_s\":%g", frame->uptime_s,
 		frame->in_flight, frame->breakers_open, frame->window_s);
+	printf(",\"sampled\":%s,\"total\":", frame->sampled ? "true" : "false");
 	print_object(&frame->total, views[VIEW_MODELS].columns);
 	for (enum view_index view = 0; view < VIEW_COUNT; view++) {
 		struct rows rows = frame_select(frame, view, top->filter, top->sort[view]);

@@ -177,8 +177,9 @@ const running = {
     await Promise.all(Array.from({ length: 20 }, async () => {
       for (let i = 0; i < 100; i++) await world.call("quick");
     }));
-    const { total, window_s: seconds } = await frame(user);
+    const { total, window_s: seconds, sampled } = await frame(user);
     assert.deepEqual([total.requests, seconds < 3600, Math.round(total.usd_per_hour / total.requests_per_s)], [2000, true, 7]);
+    assert.equal(sampled, true);
   },
 
   async "a key is found by its name, unless two have it"(user) {
