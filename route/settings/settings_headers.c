@@ -15,8 +15,7 @@ static const struct {
 	{"user-agent", false}, {"traceparent", false}, {"tracestate", false}, {"anthropic-version", false},
 	{"authorization", true}, {"api-key", true}, {"x-api-key", true}, {"x-goog-api-key", true}, {"x-amz-*", true}};
 
-/* `name` has passed check_name(). */
-static bool is_reserved(const struct provider_settings *provider, const char *name)
+bool settings_header_is_reserved(const char *name, bool has_credentials)
 {
 	char lower[64];
 	size_t size = strnlen(name, sizeof(lower));
@@ -25,7 +24,7 @@ static bool is_reserved(const struct provider_settings *provider, const char *na
 		lower[i] = (char)tolower((unsigned char)name[i]);
 	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
 		if (glob_match(reserved[i].pattern, slice_of(lower, size)))
-			return !reserved[i].of_credentials || provider->credential_count;
+			return !reserved[i].of_credentials || has_credentials;
 	return false;
 }
 
@@ -53,7 +52,7 @@ void settings_check_headers(
 		bytes += strlen(name) + strlen(": \r\n") + strlen(provider->headers[i].value);
 		if (!check_name(slice_of_string(name)))
 			settings_error(load, map, name, "this header's name will not do (expected " EXPECTED_NAME ")");
-		else if (is_reserved(provider, name))
+		else if (settings_header_is_reserved(name, provider->credential_count > 0))
 			settings_error(load, map, name, "the gateway decides the header %s (expected another)", name);
 		else if (!trim_value(provider->headers[i].value))
 			settings_error(load, map, name, "header %s has a control character (expected one line)", name);

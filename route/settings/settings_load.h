@@ -43,6 +43,7 @@ void settings_check(struct settings_load *load);
 /* Its parts in other files. */
 void settings_check_addresses(struct settings_load *load);
 void settings_check_projects(struct settings_load *load);
+bool settings_header_is_reserved(const char *name, bool has_credentials);
 void settings_check_headers(
 	struct settings_load *load, const struct provider_settings *provider, const struct config_node *map);
 void settings_read_defaults(struct settings_load *load, struct model_defaults *defaults, const struct config_node *map);

@@ -2,6 +2,8 @@
 #include "tools/adapt/internal.h"
 #include "tools/adapt/services.h"
 
+#include "route/settings/settings_load.h"
+
 static const struct mapping parameters[] = {
 	{"api_base base_url aws_bedrock_runtime_endpoint", AS_TEXT, .to = "providers.base_url"},
 	{"api_version", AS_TEXT, .to = "providers."},
@@ -67,13 +69,22 @@ static const struct {
 	{"anthropic.* *.anthropic.* amazon.* *.amazon.*", "bedrock"},
 };
 
-#define OWN_HEADERS "?ost ?ontent-* ?ccept ?ccept-?ncoding ?onnection ?ser-?gent anthropic-version"
+/* What LiteLLM puts before a model's name. The first row that matches counts. */
+static const struct {
+	const char *models, *prefix;
+} fireworks[] = {
+	{"accounts/* FW-* *#*", ""},
+	{"models/* routers/*", "accounts/fireworks/"},
+	{"*-fast auto auto-instant firerouter firerouter/*", "accounts/fireworks/routers/"},
+	{"*", "accounts/fireworks/models/"},
+};
+
 #define CLIENT_FIELDS                                                                                                  \
 	"model messages input prompt system instructions stream* n best_of tool* function* service_tier speed "        \
 	"modalities prediction web_search_options store max_output_tokens"
 
 /* A name may hold dots, so it cannot be part of a path. */
-static void read_map(struct adapter *a, struct item *map, struct item *draft, const char *path, const char *refused)
+static void read_map(struct adapter *a, struct item *map, struct item *draft, const char *path)
 {
 	if (!adapt_expect(a, map, CONFIG_MAP))
 		return;
@@ -82,7 +93,7 @@ static void read_map(struct adapter *a, struct item *map, struct item *draft, co
 		struct item *target = item_find(draft, path);
 		bool is_body = strcmp(map->name, "extra_body") == 0;
 
-		if (globs_match(refused, setting->name)) {
+		if (is_body && globs_match(CLIENT_FIELDS, setting->name)) {
 			adapt_note(setting, ADAPT_LEFT_OUT, "the gateway or the request decides it");
 			continue;
 		}
@@ -116,9 +127,9 @@ static void read_parameters(struct adapter *a, struct item *section, struct item
 		return;
 	rules_apply(a, parameters, section, draft);
 	rules_apply(a, anywhere, section, draft);
-	read_map(a, item_member(section, "headers"), draft, "providers.headers", OWN_HEADERS);
-	read_map(a, item_member(section, "extra_headers"), draft, "providers.headers", OWN_HEADERS);
-	read_map(a, item_member(section, "extra_body"), draft, "models.defaults", CLIENT_FIELDS);
+	read_map(a, item_member(section, "headers"), draft, "providers.headers");
+	read_map(a, item_member(section, "extra_headers"), draft, "providers.headers");
+	read_map(a, item_member(section, "extra_body"), draft, "models.defaults");
 	read_ssl_verify(a, item_member(section, "ssl_verify"), draft);
 	if (item_first(organization)) /* the others of a list are reported as left out */
 		organization = organization->first;
@@ -215,23 +226,24 @@ static const char *choose_azure_api(struct adapter *a, const struct service *ser
 	return item_find(draft, "providers.api_version") ? NULL : service->path;
 }
 
-/* People paste whole URLs from their provider's console. */
-static const char *without_operation(struct adapter *a, const char *url)
+/* A whole URL of Azure names the deployment, whatever `model` says, and may name the API's version. */
+static void read_azure_url(struct adapter *a, const char *url, struct item *draft)
 {
-	static const char *const operations[] = {"/openai/deployments/", "/chat/completions", "/v1/messages"};
+	static const struct {
+		const char *before, *path;
+	} parts[] = {{AZURE_DEPLOYMENTS, "deployments.upstream_model"}, {"api-version=", "providers.api_version"}};
 
-	for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
-		const char *at = strstr(url, operations[i]);
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+		const char *at = strstr(url, parts[i].before), *part = at ? at + strlen(parts[i].before) : "";
 
-		if (at)
-			return adapt_format(a, "%.*s", (int)(at - url), url);
+		if (*part)
+			set_default(a, draft, parts[i].path, adapt_format(a, "%.*s", (int)strcspn(part, "/?&"), part));
 	}
-	return url;
 }
 
 static void complete_address(struct adapter *a, const struct service *service, struct item *draft)
 {
-	const char *path = is_kind(service, "azure") ? choose_azure_api(a, service, draft) : service->path;
+	const char *path = service->path;
 	const char *variable = input_first_set(a, service->bases), *value = variable ? input_value(a, variable) : NULL;
 	struct item *base;
 
@@ -243,8 +255,13 @@ static void complete_address(struct adapter *a, const struct service *service, s
 	base = item_find(draft, "providers.base_url");
 	if (!base)
 		return;
-	base->text = without_operation(a, base->text);
 	value = input_value(a, base->text);
+	if (is_kind(service, "azure")) {
+		read_azure_url(a, value ? value : "", draft);
+		path = choose_azure_api(a, service, draft);
+	}
+	if (value && value[service_base_length(value)])
+		base->text = value = adapt_format(a, "%.*s", service_base_length(value), value);
 	base->text = adapt_format(a, "%s%s", base->text, service_missing_path(value ? value : "", path));
 }
 
@@ -273,6 +290,18 @@ static void complete_key(struct adapter *a, const struct service *service, struc
 		set_default(a, draft, "credentials.api_key", "none");
 }
 
+static void remove_reserved_headers(struct item *draft)
+{
+	struct item *headers = item_find(draft, "providers.headers");
+
+	EACH(header, headers)
+	{
+		if (settings_header_is_reserved(header->name, item_member(draft, "credentials") != NULL))
+			adapt_note(item_remove(headers, header->name)->origin, ADAPT_LEFT_OUT,
+				"the gateway decides this header; a key belongs in api_key");
+	}
+}
+
 static void complete_provider(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *base = item_text(draft, "providers.base_url"), *value = input_value(a, base);
@@ -286,6 +315,16 @@ static void complete_provider(struct adapter *a, const struct service *service, 
 		complete_aws(a, service, draft);
 	else
 		complete_key(a, service, draft, named->keyless);
+	remove_reserved_headers(draft);
+}
+
+static const char *fireworks_name(struct adapter *a, const char *model)
+{
+	size_t row = 0;
+
+	while (!globs_match(fireworks[row].models, model))
+		row++;
+	return adapt_format(a, "%s%s", fireworks[row].prefix, model);
 }
 
 static void complete_model(struct adapter *a, const struct service *service, const char *model, struct item *draft)
@@ -296,6 +335,8 @@ static void complete_model(struct adapter *a, const struct service *service, con
 	if (is_kind(service, "openai azure bedrock") &&
 		globs_match("converse/?* invoke/?* responses/?* o_series/?* gpt5_series/?*", model))
 		model = strchr(model, '/') + 1;
+	if (service == service_find("fireworks") && strcmp(model, "*") != 0)
+		model = fireworks_name(a, model);
 	set_default(a, draft, "deployments.upstream_model", model);
 	if (base_model && globs_match("azure/?* openai/?* bedrock/?*", base_model->text))
 		base_model->text = strrchr(base_model->text, '/') + 1;
@@ -328,6 +369,8 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	if (item_member(params, "mock_response"))
 		return leave_out(a, entry, "it is a mock, and would call the provider here");
 	service = find_service(a, params, &model);
+	if (!service && strcmp(model, "*") == 0)
+		return leave_out(a, entry, "it names no provider (write an entry for each provider, such as openai/*)");
 	if (!service)
 		return leave_out(a, entry,
 			adapt_format(a,

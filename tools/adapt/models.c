@@ -197,11 +197,46 @@ static const char *valid_id(struct adapter *a, const char *name)
 	return strcmp(id, name) == 0 ? name : id;
 }
 
-/* A rule takes any name, so clients need no change. */
-static void add_rule(struct adapter *a, const char *name, const char *id, struct item *origin)
+static const char *unset_variable(struct adapter *a, const struct item *item)
 {
+	const char *variable = *item->text && !input_value(a, item->text) ? item->text : NULL;
+
+	for (const struct item *child = item->first; child && !variable; child = child->next)
+		variable = unset_variable(a, child);
+	return variable;
+}
+
+/* A variable for lack of which the model is off. NULL: one of its providers is on. */
+static const char *awaited_variable(struct adapter *a, const struct item *model)
+{
+	const char *variable = NULL;
+
+	EACH(deployment, item_member(model, "deployments"))
+	{
+		variable = awaited_variable(a, deployment);
+		if (!variable)
+			return NULL;
+	}
+	EACH(provider, item_member(a->out, "providers"))
+	{
+		if (strcmp(item_text(provider, "name"), item_text(model, "provider")) == 0)
+			return unset_variable(a, provider);
+	}
+	return variable;
+}
+
+/* A rule takes any name, so clients need no change. One that led to a model that is off would stop the start. */
+static void add_rule(struct adapter *a, const char *name, const struct item *model, struct item *origin)
+{
+	const char *id = item_text(model, "id"), *variable = awaited_variable(a, model);
 	struct item *rule = item_new(a, CONFIG_MAP, origin);
 
+	if (variable) {
+		adapt_note(origin, ADAPT_LEFT_OUT,
+			adapt_format(a, "it cannot be an id, and no rule can lead it to %.200s until %.*s is set", id,
+				(int)strcspn(variable + 2, "}"), variable + 2));
+		return;
+	}
 	item_set(a, rule, "when.model", item_string(a, name, NULL));
 	item_set(a, rule, "use.model", item_string(a, id, NULL));
 	item_push(a, a->out, "routing.rules", rule);
@@ -224,7 +259,7 @@ static void add_model(struct adapter *a, struct item *providers, struct item *gr
 	}
 	item_push(a, a->out, "models", model);
 	if (id != group->name)
-		add_rule(a, group->name, id, item_member(group->origin, "model_name"));
+		add_rule(a, group->name, model, item_member(group->origin, "model_name"));
 }
 
 void models_adapt(struct adapter *a)
@@ -330,8 +365,8 @@ static void add_aliases(struct adapter *a, struct item *map)
 		if (!model || strcmp(item_text(model, "id"), alias->name) == 0)
 			continue;
 		if (valid_id(a, alias->name) != alias->name || is_id(a, alias->name))
-			add_rule(a, alias->name, item_text(model, "id"), alias);
-		else
+			add_rule(a, alias->name, model, alias);
+		else if (!list_has(item_member(model, "aliases"), alias->name))
 			item_push(a, model, "aliases", item_string(a, alias->name, alias));
 	}
 }

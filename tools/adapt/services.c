@@ -18,17 +18,19 @@ const struct service known_services[] = {
 		.example = "amazon.nova-lite-v1:0"},
 	{{"mistral"}, "mistral", {"MISTRAL_API_KEY"}, {"MISTRAL_API_BASE"}, .path = "/v1",
 		.example = "mistral-small-latest"},
-	{{"cohere", "cohere_chat"}, "cohere", {"COHERE_API_KEY", "CO_API_KEY"}, {"COHERE_API_BASE"},
+	{{"cohere", "cohere_chat"}, "cohere", {"COHERE_API_KEY", "CO_API_KEY"}, {"COHERE_API_BASE"}, .path = "/v2",
 		.example = "command-r7b-12-2024"},
 	{{"groq"}, "groq", {"GROQ_API_KEY"}, {"GROQ_API_BASE"}, .example = "llama-3.1-8b-instant"},
-	{{"together", "together_ai"}, "together", {"TOGETHER_API_KEY", "TOGETHERAI_API_KEY"}, {"TOGETHER_AI_API_BASE"},
-		.example = "openai/gpt-oss-20b"},
+	{{"together", "together_ai"}, "together",
+		{"TOGETHER_API_KEY", "TOGETHER_AI_API_KEY", "TOGETHERAI_API_KEY", "TOGETHER_AI_TOKEN"},
+		{"TOGETHER_AI_API_BASE"}, .example = "openai/gpt-oss-20b"},
 	{{"openrouter"}, COMPATIBLE, {"OPENROUTER_API_KEY"}, {"OPENROUTER_API_BASE"},
 		.url = "https://openrouter.ai/api/v1", .example = "openai/gpt-4o-mini"},
 	{{"deepseek"}, COMPATIBLE, {"DEEPSEEK_API_KEY"}, {"DEEPSEEK_API_BASE"}, .url = "https://api.deepseek.com/v1"},
 	{{"xai"}, COMPATIBLE, {"XAI_API_KEY"}, {"XAI_API_BASE"}, .url = "https://api.x.ai/v1"},
 	{{"cerebras"}, COMPATIBLE, {"CEREBRAS_API_KEY"}, {"CEREBRAS_API_BASE"}, .url = "https://api.cerebras.ai/v1"},
-	{{"fireworks", "fireworks_ai"}, COMPATIBLE, {"FIREWORKS_API_KEY", "FIREWORKS_AI_API_KEY"},
+	{{"fireworks", "fireworks_ai"}, COMPATIBLE,
+		{"FIREWORKS_API_KEY", "FIREWORKS_AI_API_KEY", "FIREWORKSAI_API_KEY", "FIREWORKS_AI_TOKEN"},
 		{"FIREWORKS_API_BASE"}, .url = "https://api.fireworks.ai/inference/v1"},
 	{{"perplexity"}, COMPATIBLE, {"PERPLEXITYAI_API_KEY", "PERPLEXITY_API_KEY"}, {"PERPLEXITY_API_BASE"},
 		.url = "https://api.perplexity.ai"},
@@ -57,6 +59,20 @@ const struct service *service_find(const char *name)
 			if (strcmp(*each, name) == 0)
 				return service;
 	return NULL;
+}
+
+int service_base_length(const char *url)
+{
+	static const char *const operations[] = {"/chat/completions", "/v1/messages", "/v1/chat", "/v2/chat"};
+	const char *end = strstr(url, AZURE_DEPLOYMENTS);
+
+	for (size_t i = 0; !end && i < sizeof(operations) / sizeof(operations[0]); i++) {
+		const char *at = strstr(url, operations[i]);
+
+		if (at && strcspn(at + strlen(operations[i]), "/?") == 0)
+			end = at;
+	}
+	return end ? (int)(end - url) : (int)strlen(url);
 }
 
 const char *service_missing_path(const char *base, const char *path)

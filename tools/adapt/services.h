@@ -4,7 +4,9 @@
 
 #include <stdbool.h>
 
-enum { SERVICE_NAMES_MAX = 4 };
+#define AZURE_DEPLOYMENTS "/openai/deployments/"
+
+enum { SERVICE_NAMES_MAX = 5 };
 
 /* Each list ends with NULL. */
 struct service {
@@ -20,6 +22,9 @@ struct service {
 extern const struct service known_services[]; /* ends with a row of zeros */
 
 const struct service *service_find(const char *name);
+
+/* The length of `url` without the operation, which people paste along from their provider's console. */
+int service_base_length(const char *url);
 
 /* What `base` lacks of `path`, which may be NULL. */
 const char *service_missing_path(const char *base, const char *path);

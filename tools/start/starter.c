@@ -82,7 +82,8 @@ static void add_provider(const struct service *service, const char *listen, stru
 
 	add(yaml, "  - name: %\n    kind: %\n", service->names[0], service->kind);
 	if (base) {
-		snprintf(url, sizeof(url), "%s%s", base, service_missing_path(base, service->path));
+		snprintf(url, sizeof(url), "%.*s", service_base_length(base), base);
+		strncat(url, service_missing_path(url, service->path), sizeof(url) - strlen(url) - 1);
 		add(yaml, "    base_url: @\n", url);
 	}
 	if (key)

@@ -71,13 +71,32 @@ static const struct example {
 	{"model_list: {model_name: m}", NULL, "1 error: model_list is a map (expected a list)*"},
 	{"include: [missing.yaml]", NULL, "1 error: missing.yaml cannot be read*"},
 	{"include: loop.yaml", NULL, "*error: too many includes*"},
-	{"model_list:\n" ENTRY("甲", "o3") ENTRY("乙", "o3") ENTRY("Big (new)", "o3"),
+	{"model_list:\n" ENTRY("甲", "o3, api_key: k") ENTRY("乙", "gemini/g") ENTRY("Big (new)", "o3"),
 		"*'id':'Big-new'*'when':{'model':'乙'},'use':{'model':'model-????????*", "2 changed: model_name*"},
+	{"model_list:\n" ENTRY("A b", "o3"), "*'routing':{'retries'*", "2 left out: model_name: *OPENAI_API_KEY*"},
+	{"model_list:\n" ENTRY("A b", "o3") ENTRY("A b", "gemini/g"), "*'when':{'model':'A b'}*", "*"},
+	{ONE("o3") "router_settings: {model_group_alias: {A b: m}}", "*'routing':{'retries'*", "*3 left out: A b*"},
+	{ONE("o3") "router_settings: {model_group_alias: {a: m}, model_alias_map: {a: m}}", "*'aliases':['a']*", "*"},
+	{ONE("azure/d, api_base: 'https://h/openai/deployments/other/chat/completions?api-version=2024-10-21&x=1'"),
+		"*'https://h','api_version':'2024-10-21'*'upstream_model':'other'*", "*"},
+	{ONE("azure/d, api_base: os.environ/WHOLE, api_version: '1'"),
+		"*'https://h','api_version':'1'*'upstream_model':'prod'*", "*"},
+	{ONE("command-r, api_base: 'https://h/cohere/v2/chat'"), "*'https://h/cohere/v2'*", "*"},
+	{ONE("openai/x, api_base: 'https://h/v1/chatbot'"), "*'https://h/v1/chatbot'*", "*"},
+	{ONE("fireworks_ai/x"), "*'upstream_model':'accounts/fireworks/models/x'*", "*"},
+	{ONE("fireworks_ai/x-fast"), "*'upstream_model':'accounts/fireworks/routers/x-fast'*", "*"},
+	{ONE("fireworks_ai/accounts/me/models/x"), "*'upstream_model':'accounts/me/models/x'*", "*"},
+	{ONE("o3, extra_headers: {USER-AGENT: a, Api-Key: b, Cost: c}"), "*'headers':{'Cost':'c'}*",
+		"*left out: USER-AGENT*left out: Api-Key*"},
+	{ONE("ollama/x, extra_headers: {Authorization: Basic a}"), "*'Authorization':'Basic a'*", "*"},
+	{"model_list:\n" ENTRY("'*'", "'*'"), "*", "2 left out: *an entry for each provider*"},
 	{"models: []", NULL, "0 error: this is no LiteLLM*"},
 };
 
 static char *variable(const char *name)
 {
+	if (strcmp(name, "WHOLE") == 0)
+		return "https://h/openai/deployments/prod";
 	return strcmp(name, "SLASHED") == 0 || strcmp(name, "GOOGLE_API_KEY") == 0 ? "http://h/" : NULL;
 }
 

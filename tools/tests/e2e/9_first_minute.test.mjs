@@ -69,7 +69,7 @@ const tests = {
   async "providers come from the environment, and so may the gateway's keys"(user, { mock }) {
     const own = { TOLLGATE_MASTER_KEY: MASTER_KEY, TOLLGATE_APP_KEY: KEY };
     user.write("tollgate.yaml", "not: read");
-    const gateway = await start(user, { ...own, OPENAI_API_KEY: "one", OPENAI_BASE_URL: `${mock.base}/v1`, ANTHROPIC_API_KEY: "two", ANTHROPIC_BASE_URL: mock.base,
+    const gateway = await start(user, { ...own, OPENAI_API_KEY: "one", OPENAI_BASE_URL: `${mock.base}/v1`, ANTHROPIC_API_KEY: "two", ANTHROPIC_API_BASE: `${mock.base}/v1/messages`,
       GEMINI_API_KEY: "three", GEMINI_API_BASE: mock.base, AZURE_OPENAI_API_KEY: "four", AZURE_OPENAI_ENDPOINT: `${mock.base}/` }, ["--no-config", "--data-dir", "elsewhere"]);
     assert.match(gateway.stdout, /models of openai, anthropic, gemini, azure on/);
     assert.match(await user.shell(`${gateway.hints}\ntollgate status`, own), /"model":"openai\/gpt-4o-mini".*status: serving/s);
@@ -96,6 +96,22 @@ const tests = {
     await user.shell("chmod 644 tollgate.yaml; tollgate init --force");
     assert.deepEqual([mode(user, "tollgate.yaml"), fs.readdirSync(user.folder)], [0o600, ["tollgate.yaml"]]);
     assert.equal(new Set((first + user.read("tollgate.yaml")).match(/[0-9a-f]{64}/g)).size, 4);
+  },
+
+  async "-c comes before ./tollgate.yaml, and that before /etc/tollgate"(user) {
+    // The user's folder is /etc in a mount namespace of the command's own.
+    const inside = (command) => user.spawn(["unshare", "--map-root-user", "--mount", "sh", "-c", `mount -n --bind . /etc && ${command}`]).ended;
+    const probe = await inside("true");
+    if (probe.code !== 0) return console.log(`  SKIP    the order of the files: ${probe.stderr.trim()}`);
+    assert.match((await inside("tollgate check")).stderr, /there is no tollgate.yaml/);
+    fs.mkdirSync(user.at("tollgate"));
+    for (const [file, option] of [["/etc/tollgate/tollgate.yaml", ""], ["tollgate.yaml", ""], ["other.yaml", "-c other.yaml"]]) {
+      user.write(file.replace("/etc/", ""), "wrong: 1");
+      for (const command of ["check", `run --listen ${user.address}`]) {
+        const { code, stdout } = await inside(`exec tollgate ${command} ${option} 2>&1`);
+        assert.deepEqual([code, stdout.split(":")[0]], [1, file], stdout);
+      }
+    }
   },
 
   async "a folder that cannot hold the keys is named in one line"(user) {

@@ -21,10 +21,10 @@ model_list:
       output_cost_per_token: 6.0E-5
   - { model_name: flaky, litellm_params: { <<: *house, model: openai/broken } }
   - { model_name: auto, litellm_params: { <<: *house, model: openai/chooser } }
-  - { model_name: off-today, litellm_params: { <<: *house, api_key: os.environ/UNSET } }
+  - { model_name: Off Today, litellm_params: { <<: *house, api_key: os.environ/UNSET } }
 router_settings:
   num_retries: 0
-  fallbacks: [{ flaky: [off-today, office] }]
+  fallbacks: [{ flaky: [Off Today, office] }]
   model_group_alias: { old-name: office }
 general_settings:
   master_key: os.environ/LITELLM_MASTER_KEY
@@ -66,7 +66,7 @@ const tests = {
     const { code, stderr } = await user.tollgate(`adapt proxy/config.yaml -o tollgate.yaml --listen ${user.address}`);
     assert.equal(code, 0, stderr);
     FILE.trimEnd().split("\n").forEach((line, i) => assert.ok(/:( &house)?$/.test(line) || stderr.includes(`config.yaml:${i + 1}: `), line));
-    assert.match(stderr, /more.yaml:3: understood: api_key.*config.yaml:22: left out: database_url.* 1 left out\n$/s);
+    assert.match(stderr, /more.yaml:3: understood: api_key.*config.yaml:22: left out: database_url.* 2 left out\n$/s);
     assert.doesNotMatch(stderr, /hidden/);
     assert.doesNotMatch(user.read("tollgate.yaml"), /hidden-too/);
     assert.equal(fs.statSync(user.at("tollgate.yaml")).mode & 0o777, 0o600);
