@@ -89,6 +89,7 @@ export function assertOutput(output, shown) {
 export function checkMake(words) {
   const makefile = ["Makefile", "tools/tasks.mk", "tools/package/package.mk"].map((file) => read(file)).join("\n");
   const targets = [...captures(makefile, /^([\w. -]+):(?!=)/gm).flatMap((names) => names.split(" ")), ...fs.readdirSync(path.join(ROOT, "tools/kconfig")).filter((name) => name.endsWith("_defconfig"))];
+  targets.push(...makefile.match(/^programs := (.*)/m)[1].split(" ").map((name) => `build/${name}`));
   for (const word of words.filter((each) => !each.startsWith("-"))) {
     const variable = word.match(/^(\w+)=/)?.[1];
     if (variable) assert.ok(new RegExp(`\\$\\(?${variable}\\b`).test(makefile), `the Makefile has no variable ${variable}`);
