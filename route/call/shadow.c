@@ -38,13 +38,14 @@ static json_ref content_of(const struct json_parser *json, enum api api)
 								     : JSON_NONE;
 }
 
-/* Takes the view. NULL data: it has no text, or memory is out. */
+/* As the model said it, before guardrails. Takes the view. NULL data: it has no text, or memory is out. */
 static struct slice text_of_answer(struct call *call)
 {
 	struct json_parser *json = call->payload.json;
+	const struct attempt *attempt = call->attempts.latest;
 	json_ref content;
 
-	if (json_parse_pieces(json, &call->request->arena, call->response.body, call->response.body_count))
+	if (json_parse_pieces(json, &call->request->arena, attempt->pieces, attempt->answer.piece_count))
 		return SLICE_NONE;
 	content = content_of(json, call->payload.api);
 	if (content == JSON_NONE)
