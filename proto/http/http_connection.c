@@ -333,6 +333,7 @@ static void take_bytes(struct http_connection *c, struct slice bytes, struct buf
 
 	for (;;) {
 		if (http_connection_held_back(c)) {
+			stream_pause(&c->stream); /* a call that paused before its head was read on until here */
 			c->held_buffer = buffer_keep(buffer, &bytes);
 			c->held = bytes;
 			return;

@@ -206,6 +206,26 @@ static void test_pause_holds_the_rest_back(void **state)
 	bench_close(&b);
 }
 
+static void test_pause_before_the_head_holds_the_body_back(void **state)
+{
+	struct reach r = {0};
+	struct bench b;
+
+	(void)state;
+	bench_open(&b);
+	bench_connect_and_send(&b, &r);
+	http_call_pause(&r.call);
+	fake_received(0, SLICE("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na"));
+	assert_int_equal(r.heads, 1);
+	assert_true(fake_stream_paused(0));
+	http_call_resume(&r.call);
+	fake_turn(&b.shard, 0);
+	fake_received(0, SLICE("b"));
+	assert_int_equal(r.outcome, ENDED);
+	assert_memory_equal(r.body, "ab", 2);
+	bench_close(&b);
+}
+
 static void test_cancel(void **state)
 {
 	enum { IN_CONNECT, UNSENT, IN_HEAD, ON_HEAD, ON_DATA, IN_PAUSE, STAGES };
@@ -391,6 +411,7 @@ int main(void)
 		cmocka_unit_test(test_reads_keep_a_body_alive),
 		cmocka_unit_test(test_a_silent_address_leaves_time_for_the_next),
 		cmocka_unit_test(test_pause_holds_the_rest_back),
+		cmocka_unit_test(test_pause_before_the_head_holds_the_body_back),
 		cmocka_unit_test(test_cancel),
 		cmocka_unit_test(test_failed_send_waits_for_the_answer),
 		cmocka_unit_test(test_upload),
