@@ -68,29 +68,30 @@ static bool is_owned_number(const unsigned char *word, size_t size, size_t bytes
 	       is_listed(owners, word, size);
 }
 
+/* A word for the kind cancels a label in its own clause: "the card for this order is 4111…". */
 static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at)
 {
 	size_t first = at > BEFORE_BYTES ? at - BEFORE_BYTES : 0, word_end = at, value = at;
-	bool in_label = true;
+	bool in_label = true, lowered = false;
 
 	while (at-- > first) {
 		const unsigned char *word = probe->bytes + at;
 
 		if (!is_in_word(*word)) {
+			if (lowered && (is_any(*word, ".,;\n") || is_digit(*word)))
+				break;
 			in_label = in_label && !is_any(*word, ",;\n") && !is_digit(*word);
 			word_end = at;
 		} else if (begins_word(probe, at)) {
-			if (is_listed(raising[kind], word, word_end - at))
-				return 1;
-			if (kind == PII_KIND_PHONE && is_owned_number(word, word_end - at, value - word_end))
-				return 1;
-			if (in_label && is_listed(lowering, word, word_end - at))
-				return -1;
+			if (is_listed(raising[kind], word, word_end - at) ||
+				(kind == PII_KIND_PHONE && is_owned_number(word, word_end - at, value - word_end)))
+				return lowered ? 0 : 1;
+			lowered |= in_label && is_listed(lowering, word, word_end - at);
 			in_label = in_label && is_listed(fillers, word, word_end - at);
 			word_end = at;
 		}
 	}
-	return 0;
+	return lowered ? -1 : 0;
 }
 
 /* To the end of the sentence: "… is my mobile", "… (fax)". */

@@ -93,6 +93,20 @@ size_t pii_unescape(struct slice text, char *plain)
 	return out.size;
 }
 
+size_t pii_unescape_once(struct slice text, char *plain)
+{
+	size_t size = 0;
+
+	for (const char *pair; text.size && (pair = memmem(text.data, text.size, "\\\\", 2));) {
+		size_t before = (size_t)(pair - text.data);
+
+		size += pii_unescape(slice_of(text.data, before), plain + size);
+		plain[size++] = '\\';
+		text = slice_after(text, before + 2);
+	}
+	return size + pii_unescape(text, plain + size);
+}
+
 size_t pii_escaped_offset(struct escape_walk *walk, size_t plain_at)
 {
 	while (walk->plain_at < plain_at) {

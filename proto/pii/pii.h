@@ -77,5 +77,6 @@ int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, s
 
 /* `plain` has room for the text. Returns its size. */
 size_t pii_unescape(struct slice text, char *plain);
+size_t pii_unescape_once(struct slice text, char *plain); /* JSON inside the text keeps its own escapes */
 
 #endif

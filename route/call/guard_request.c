@@ -3,30 +3,51 @@
 
 #include "route/attempt/form.h"
 #include "route/call/internal.h"
+#include "route/call/shadow.h"
 #include "route/kept/conversation.h"
 #include "route/kept/session.h"
 
 #include <errno.h>
 
-/* ---- a form is checked as an object with one string for each part ---- */
-
-static struct slice *text_of_part(struct multipart_part *part)
+static struct slice copy_or_refuse(struct guard *guard, struct slice bytes)
 {
-	return form_part_is_recording(part) ? &part->filename : &part->content;
+	struct slice copy = arena_copy(guard->arena, bytes);
+
+	if (!copy.data)
+		guard_refuse(guard, api_error_no_memory());
+	return copy;
+}
+
+/* ---- a form is checked as an object with one string for each field and each file name ---- */
+
+static void add_form_text(struct guard *guard, struct text *json, struct slice name, struct slice text)
+{
+	guard_add(guard, json, json->size ? SLICE(",") : SLICE("{"));
+	guard_add_quoted(guard, json, name);
+	guard_add(guard, json, SLICE(":"));
+	guard_add_quoted(guard, json, text);
 }
 
 static struct slice write_form_texts(struct guard *guard, struct form *form)
 {
 	struct text json = {0};
 
-	for (unsigned i = 0; i < form->count; i++) {
-		guard_add(guard, &json, i ? SLICE(",") : SLICE("{"));
-		guard_add_quoted(guard, &json, form->parts[i].name);
-		guard_add(guard, &json, SLICE(":"));
-		guard_add_quoted(guard, &json, *text_of_part(&form->parts[i]));
+	for (const struct multipart_part *part = form->parts; part < form->parts + form->count; part++) {
+		if (part->filename.data)
+			add_form_text(guard, &json, SLICE("filename"), part->filename);
+		if (!form_part_is_recording(part))
+			add_form_text(guard, &json, part->name, part->content);
 	}
 	guard_add(guard, &json, SLICE("}"));
 	return text_slice(&json);
+}
+
+static struct slice take_form_text(struct guard *guard, const struct json_parser *json, json_ref *value)
+{
+	struct slice text = copy_or_refuse(guard, json_string(json, *value));
+
+	*value = json_next(json, *value);
+	return text;
 }
 
 static void read_form_texts(struct call *call)
@@ -37,10 +58,11 @@ static void read_form_texts(struct call *call)
 
 	if (!guard_parse(guard, json, call->guard->content))
 		return;
-	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value), part++) {
-		*text_of_part(part) = arena_copy(guard->arena, json_string(json, value));
-		if (!text_of_part(part)->data)
-			guard_refuse(guard, api_error_no_memory());
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; part++) {
+		if (part->filename.data)
+			part->filename = take_form_text(guard, json, &value);
+		if (!form_part_is_recording(part))
+			part->content = take_form_text(guard, json, &value);
 	}
 	if (!guard_refuses(guard))
 		form_write_document(call->payload.form, call->request, &guard->refusal);
@@ -75,6 +97,15 @@ static void redact_kept_turn(struct call *call)
 		redact_turn(&call->guard->guard, &conversation->input);
 }
 
+/* A client that leaves while a hook checks its answer takes its body along, and the turn is kept after that. */
+static void detach_kept_turn(struct call *call)
+{
+	struct conversation *conversation = call->payload.conversation;
+
+	if (conversation && conversation->store && conversation->input.size)
+		conversation->input = copy_or_refuse(&call->guard->guard, conversation->input);
+}
+
 /* Size and language are those of what the client sent, without templates and earlier turns. */
 static void check_request(struct call *call)
 {
@@ -96,6 +127,8 @@ static void check_request(struct call *call)
 	call->guard->content = personal_hide(guard, payload->json);
 	if (guard->policy.action == GUARD_REDACT && guard->placeholders.count)
 		redact_kept_turn(call);
+	else if (guard->policy.hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL))
+		detach_kept_turn(call);
 }
 
 static void replace_payload(struct call *call)
@@ -198,10 +231,15 @@ __attribute__((noinline)) static enum call_step begin(struct call *call)
 	return check(call);
 }
 
-/* The gateway makes its own calls from a payload that has passed. */
+/* A call's shadow is made from a payload that has passed, and one of the admin API is not. */
+static bool has_passed(const struct call *call)
+{
+	return call->shadow && call->shadow->original->route->access == ACCESS_KEY;
+}
+
 enum call_step step_guard(struct call *call)
 {
-	return call_has_guardrails(call) && !call->request->internal ? begin(call) : CALL_NEXT;
+	return call_has_guardrails(call) && !has_passed(call) ? begin(call) : CALL_NEXT;
 }
 
 enum call_step step_guard_woken(struct call *call)

@@ -206,7 +206,8 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 	struct channel *channel = event->filter->channels;
 	char memory[PATH_BYTES_MAX];
 	struct text path = text_over(memory, sizeof(memory));
-	bool may_be_delta = piece->traits && json_type(walk->json, place->value) == JSON_STRING;
+	bool is_summary = slice_equal(place->key, SLICE("summary")); /* of reasoning; in a request it is no prose */
+	bool may_be_delta = (piece->traits || is_summary) && json_type(walk->json, place->value) == JSON_STRING;
 	json_ref owner = may_be_delta ? trace_delta(event, place, &path) : JSON_NONE;
 	int64_t group;
 

@@ -193,7 +193,7 @@ static struct slice as_read(struct pii_editor *editor, struct slice value, unsig
 	editor->scratch.size = 0;
 	if (!(traits & TEXT_JSON) || !guard_reserve(editor->editor.guard, &editor->scratch, value.size))
 		return value;
-	return slice_of(editor->scratch.data, pii_unescape(value, editor->scratch.data));
+	return slice_of(editor->scratch.data, pii_unescape_once(value, editor->scratch.data));
 }
 
 static const struct placeholder *add_numbered(struct guard *guard, const struct pii_match *match, struct slice value)
@@ -323,6 +323,16 @@ static bool asks_for_json(const struct json_parser *json)
 	return false;
 }
 
+/* The gateway does not see its earlier turns, so <EMAIL_1> would stand for another value in each. */
+static void block_provider_conversation(struct guard *guard, const struct json_parser *request)
+{
+	if (chat_given(request, json_member(request, 0, SLICE("conversation"))))
+		guard_block(guard, "conversation",
+			"Personal data cannot be masked in a 'conversation' that the provider keeps. "
+			"Use 'previous_response_id'.",
+			SLICE_NONE, "");
+}
+
 /* A value that was found by the words around it is hidden wherever else it stands, as in an earlier answer. */
 struct slice personal_hide(struct guard *guard, const struct json_parser *request)
 {
@@ -338,6 +348,8 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 		guard->answer_is_json = asks_for_json(request);
 	if (!guard->placeholders.count)
 		return json_document(request);
+	if (guard->policy.action == GUARD_MASK)
+		block_provider_conversation(guard, request);
 	hider->editor.edit = edit_text;
 	hider->substitute = hide_value;
 	hider->counts = true;

@@ -10,7 +10,7 @@ enum member_trait {
 	MEMBER_FREE_FORM = 64, /* as an object: names and numbers are the user's too, so it is one text of JSON */
 	MEMBER_ECHO = 128,
 	MEMBER_LOGPROBS = 256,
-	MEMBER_BY_TYPE = 512, /* text where its object's type is "text", and else encoded bytes */
+	MEMBER_MOSTLY_CODE = 512, /* an id or encoded bytes in the protocols, but a usual name in documents too */
 };
 
 #define MEMBER(name, traits)                                                                                           \
@@ -29,7 +29,7 @@ static const struct {
 	MEMBER("messages", 0),
 	MEMBER("type", MEMBER_NO_TEXT),
 	MEMBER("text", TEXT_PROSE),
-	MEMBER("id", MEMBER_NO_TEXT),
+	MEMBER("id", MEMBER_MOSTLY_CODE),
 	MEMBER("object", MEMBER_NO_TEXT),
 	MEMBER("choices", 0),
 	MEMBER("delta", TEXT_PROSE),
@@ -62,7 +62,7 @@ static const struct {
 	MEMBER("tool_use_id", MEMBER_NO_TEXT),
 	MEMBER("item_id", MEMBER_NO_TEXT),
 	MEMBER("file_id", MEMBER_NO_TEXT),
-	MEMBER("signature", MEMBER_NO_TEXT),
+	MEMBER("signature", MEMBER_MOSTLY_CODE),
 	MEMBER("thought_signature", MEMBER_NO_TEXT),
 	MEMBER("encrypted_content", MEMBER_NO_TEXT),
 	MEMBER("url", MEMBER_NO_TEXT),
@@ -72,8 +72,8 @@ static const struct {
 	MEMBER("file_data", MEMBER_NO_TEXT),
 	MEMBER("b64_json", MEMBER_NO_TEXT),
 	MEMBER("partial_image_b64", MEMBER_NO_TEXT),
-	MEMBER("data", TEXT_PROSE | MEMBER_BY_TYPE),
-	MEMBER("result", MEMBER_NO_TEXT),
+	MEMBER("data", TEXT_PROSE | MEMBER_MOSTLY_CODE),
+	MEMBER("result", MEMBER_MOSTLY_CODE),
 	/* Credentials that a provider needs for an MCP server. */
 	MEMBER("authorization", MEMBER_NO_TEXT),
 	MEMBER("authorization_token", MEMBER_NO_TEXT),
@@ -123,12 +123,19 @@ static void replace(struct walk *walk, json_ref value, struct slice with)
 	walk->copied_bytes = begin + old.size;
 }
 
+static bool is_code(const struct walk *walk, const struct place *place, struct slice string)
+{
+	if (string.size && (memchr(string.data, ' ', string.size) || memchr(string.data, '@', string.size)))
+		return false;
+	return !slice_equal(place->key, SLICE("data")) || !slice_equal(type_of(walk, place->up), SLICE("text"));
+}
+
 static void visit_text(struct walk *walk, const struct place *place, struct slice bytes, unsigned traits)
 {
 	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
 	struct slice edited;
 
-	if ((traits & MEMBER_BY_TYPE) && !slice_equal(type_of(walk, place->up), SLICE("text")))
+	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
 		return;
 	if (slice_equal(place->key, SLICE("input")) && is_tool_call(walk, place->up))
 		piece.traits = (traits & TEXT_JSON) | TEXT_OF_TOOL;

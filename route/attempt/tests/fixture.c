@@ -301,6 +301,6 @@ void client_close(void)
 		return;
 	client.request = NULL;
 	request_done(request);
-	explicit_bzero(received, sizeof(*received));
+	explicit_bzero(received, sizeof(*received) + strlen(received->body));
 	free(received);
 }

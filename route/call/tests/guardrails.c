@@ -50,6 +50,15 @@ SPEC(the_client_leaves_while_its_stream_is_checked)
 	assert_int_equal(storage.receipt_count, 1);
 }
 
+SPEC(a_turn_is_kept_after_its_client_left_during_the_check)
+{
+	post("/v1/responses", "free", "", RESPONSE_WITH(""));
+	provider_answers(0, 200, CLAUDE_ANSWER("Hello"));
+	leave_at(CALL_GUARD_ANSWER);
+	storage_replies(0);
+	assert_contains(storage.row, "\"Hi\"");
+}
+
 SPEC(text_streams_past_a_hook_for_tool_calls)
 {
 	chat("free", STREAM("solo"));
@@ -76,6 +85,18 @@ SPEC(a_placeholder_is_restored_across_reads)
 	assert_lacks(strstr(client.body, "\"stop\""), "<B");
 }
 
+SPEC(a_shadow_is_compared_with_the_masked_answer)
+{
+	chat("free", CHAT_WITH("auto", ",\"user\":\"ann@example.org\""));
+	provider_answers(0, 200, ANSWER("<EMAIL_1>"));
+	assert_answer(200, "ann@example.org");
+	client_close();
+	advance_ms(2);
+	assert_lacks(upstreams[1].request, "ann@");
+	provider_answers(1, 200, ANSWER("<EMAIL_1>"));
+	assert_int_equal(calls.metrics.shadows_agreed, 1);
+}
+
 SPEC(a_broken_stream_drops_the_beginning_of_a_value)
 {
 	chat("free", STREAM("solo"));
@@ -95,10 +116,14 @@ int guardrails_tests(void)
 		TEST_WITH(the_client_leaves_while_its_request_is_checked, HOOK("request")),
 		TEST_WITH(a_denied_answer_is_paid_for, HOOK("response")),
 		TEST_WITH(the_client_leaves_while_its_stream_is_checked, HOOK("response")),
+		TEST_WITH(a_turn_is_kept_after_its_client_left_during_the_check, HOOK("response")),
 		TEST_WITH(text_streams_past_a_hook_for_tool_calls, HOOK("tool_call")),
 #ifdef CONFIG_HYPERSCAN
 		TEST_WITH(a_placeholder_is_restored_across_reads,
 			"guardrails: { pii_detection_enabled: true, pii_action: mask }"),
+		TEST_WITH(a_shadow_is_compared_with_the_masked_answer,
+			"guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
+			"routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
 		TEST_WITH(a_broken_stream_drops_the_beginning_of_a_value, "guardrails: { pii_responses: true }"),
 #endif
 	};

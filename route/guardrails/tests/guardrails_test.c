@@ -10,6 +10,7 @@
 #define SPEC(test) static void test(void **state __attribute__((unused)))
 #define TEST(test) cmocka_unit_test_setup_teardown(test, open_guard, close_guard)
 #define CHOICE(members) "data: {'choices':[{" members "}]}\n\n"
+#define SUMMARY(text) CHOICE("'delta':{'reasoning_details':[{'summary':'" text "'}]}")
 #define CALL(index, text) CHOICE("'delta':{'tool_calls':[{'index':" #index ",'function':{'arguments':'" text "'}}]}")
 
 static struct guard guard;
@@ -91,6 +92,43 @@ SPEC(what_is_no_text_stays)
 	expect_hidden(request, request);
 }
 
+SPEC(text_under_a_name_of_the_protocol_is_searched)
+{
+	expect_hidden("{'documents':[{'id':'a@b.example','data':'SSN 219-09-9999','result':'a@b.example'}]}",
+		"{'documents':[{'id':'<EMAIL_1>','data':'SSN <SSN_1>','result':'<EMAIL_1>'}]}");
+}
+
+SPEC(a_label_does_not_hide_what_its_clause_names)
+{
+	expect_hidden("{'input':['The card for this order is 4111 1111 1111 1111','SSN for the case: 219-09-9999']}",
+		"{'input':['The card for this order is <CREDIT_CARD_1>','SSN for the case: <SSN_1>']}");
+	expect_hidden("{'input':['Paid by card, order 4012888888881881','Call about order 415-555-0132']}",
+		"{'input':['Paid by card, order 4012888888881881','Call about order 415-555-0132']}");
+}
+
+/* As a private key does in a file of JSON that a tool writes. */
+SPEC(a_value_in_json_within_json_keeps_its_own_escapes)
+{
+	expect_hidden("{'metadata':{'a':'pin:\\\\n42'},'input':'pin:\\\\n42'}",
+		"{'metadata':{'a':'<PIN_1>'},'input':'<PIN_1>'}");
+	expect_events(personal_restore_init, CHOICE("'text':'<PIN_1>'"), CHOICE("'text':'pin:\\\\n42'"));
+}
+
+SPEC(a_summary_of_reasoning_comes_in_deltas)
+{
+	expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
+	expect_events(personal_restore_init, SUMMARY("<EM") SUMMARY("AIL_1>"), SUMMARY("") SUMMARY("a@b.example"));
+}
+
+SPEC(no_placeholder_enters_a_conversation_that_the_provider_keeps)
+{
+	expect_hidden("{'conversation':'c','input':'Hi'}", "{'conversation':'c','input':'Hi'}");
+	expect_hidden("{'conversation':null,'input':'a@b.example'}", "{'conversation':null,'input':'<EMAIL_1>'}");
+	assert_true(guard_parse(&guard, tools.json, json_of("{'conversation':'c','input':'a@b.example'}")));
+	personal_hide(&guard, tools.json);
+	assert_int_equal(guard.refusal.status, 422);
+}
+
 SPEC(a_match_across_json_leaves_json)
 {
 	expect_hidden(
@@ -154,6 +192,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(the_turns_are_numbered_last),
 		TEST(a_value_is_hidden_before_the_words_that_reveal_it), TEST(what_is_no_text_stays),
+		TEST(text_under_a_name_of_the_protocol_is_searched), TEST(a_label_does_not_hide_what_its_clause_names),
+		TEST(a_value_in_json_within_json_keeps_its_own_escapes), TEST(a_summary_of_reasoning_comes_in_deltas),
+		TEST(no_placeholder_enters_a_conversation_that_the_provider_keeps),
 		TEST(a_match_across_json_leaves_json), TEST(a_value_is_escaped_for_an_answer_of_json),
 		TEST(choices_and_tool_calls_may_take_turns),
 		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),

@@ -135,6 +135,7 @@ const personal = {
     const body = new FormData(), headers = { authorization: `Bearer ${await keyWith(world, MASK)}` };
     const parts = { model: "echo/chat", response_format: "text", file: new File(["a".repeat(3 << 20)], `${MAIL}.mp3`), prompt: `"${CARD}"` };
     for (const part of Object.entries(parts)) body.append(...part);
+    body.append("language", new File(["en"], `${MAIL}.txt`));
     assert.equal(await (await fetch(`${world.base}/v1/audio/transcriptions`, { method: "POST", headers, body })).text(), parts.prompt);
     assert.ok(world.echo.got[0].includes('filename="<EMAIL_1>.mp3"') && !PERSONAL.test(world.echo.got[0]));
   },
@@ -209,6 +210,20 @@ const personal = {
     }
     world.echo.says = CARD;
     for (let i = 0; i < 3; i++) assert.notEqual((await ask(world, key, "Invent a card")).headers.get("x-gateway-cache"), "hit");
+  },
+
+  async "a question that the admin API has embedded for a key is masked"(world) {
+    const made = await admin(world, "POST", "/admin/keys", { name: "asks", guardrails: MASK, cache: { semantic: { embedding_model: "echo/chat" } } });
+    await admin(world, "POST", "/admin/cache/semantic/matches", { key: made.body.id, text: `Greet ${MAIL}` });
+    await eventually(() => world.echo.got.length, "the provider is asked");
+    assert.equal(sent(world).input, "Greet <EMAIL_1>");
+  },
+
+  async "a key keeps its guardrails when it is changed and rotated"(world) {
+    const { id } = (await admin(world, "POST", "/admin/keys", { name: "old", guardrails: SEARCH })).body;
+    assert.equal((await admin(world, "PATCH", `/admin/keys/${id}`, { name: "new", guardrails: { pii_action: "block" } })).status, 200);
+    const { secret } = (await admin(world, "POST", `/admin/keys/${id}/rotate`, {})).body;
+    assert.deepEqual(refusal(await ask(world, secret, MAIL)), blocked("email"));
   },
 
   async "the gateway's guardrails are patched, audited and stored; a key's values replace them, its lists add"(world) {
