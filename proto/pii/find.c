@@ -119,6 +119,9 @@ static void decide_up_to(struct search *search, size_t end)
 {
 	struct probe *probe = &search->probe;
 
+	search->scanner->decided_bytes += end > search->next ? end - search->next : 0;
+	if (pii_scanner_is_exhausted(search->scanner))
+		return;
 	while (search->next < end) {
 		bool found = decide(probe, search->next);
 
@@ -141,7 +144,7 @@ static int on_proposal(unsigned index, unsigned long long begin, unsigned long l
 	if (at > search->next)
 		search->next = at;
 	decide_up_to(search, end);
-	return 0;
+	return pii_scanner_is_exhausted(search->scanner);
 }
 
 /* Hyperscan cannot tell that a match has begun, so an open text is decided at every place. */
@@ -308,6 +311,8 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 	search.next = search.text.from;
 	scanner->match_count = 0;
 	find_built_in(&search);
+	if (pii_scanner_is_exhausted(scanner))
+		return -EDQUOT;
 	if (rules->custom_count)
 		find_custom(&search);
 	*found = (struct pii_found){.matches = scanner->matches,

@@ -62,14 +62,20 @@ struct pii_scanner {
 	size_t match_count, match_capacity;
 	char *plain; /* a text without its escapes */
 	size_t plain_capacity;
+	size_t decided_bytes, decided_bytes_max; /* where C was asked, over all searches; 0: no bound */
 };
+
+static inline bool pii_scanner_is_exhausted(const struct pii_scanner *scanner)
+{
+	return scanner->decided_bytes_max && scanner->decided_bytes > scanner->decided_bytes_max;
+}
 
 void pii_scanner_fini(struct pii_scanner *scanner);
 
 /* Compiles the proposals, once in a process. It comes before any search for a built-in kind. False: it failed. */
 bool pii_prepare(void);
 
-/* 0; -ENOMEM. */
+/* 0; -ENOMEM; -EDQUOT: the scanner is exhausted. */
 int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found);
 
 /* 1: a pattern occurs in the text, as written or without its escapes. 0; -ENOMEM. */

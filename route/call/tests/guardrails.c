@@ -1,7 +1,10 @@
 /* The steps of guardrails. The test plays the courier. */
 #include "route/call/tests/steps_test.h"
 
+#include <stdio.h>
+
 #define HOOK(when) "guardrails: { hooks: [{ url: \"http://hook.invalid/\", timeout_ms: 50, when: " when " }] }"
+#define MASK "guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
 #define ALLOW "{\"action\":\"allow\"}"
 #define DENY "{\"action\":\"deny\"}"
 
@@ -97,6 +100,25 @@ SPEC(a_shadow_is_compared_with_the_masked_answer)
 	assert_int_equal(calls.metrics.shadows_agreed, 1);
 }
 
+/* The shard gives up in the second walk at the second size, and in the first walk at the third. */
+SPEC(a_request_that_is_slow_to_search_leaves_the_shard)
+{
+	for (int digits = 1000; digits <= 5000; digits += 2000) {
+		char body[5200];
+
+		snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"a\":\"a@example.org\",\"b\":\"%0*d b@example.org\""),
+			digits, 0);
+		chat("free", body);
+		assert_int_equal(client.request->offloaded, digits > 1000);
+		while (client.request->offloaded)
+			owner_replies();
+		assert_contains(upstreams[0].request, "\"<EMAIL_1>\"");
+		assert_contains(upstreams[0].request, "0 <EMAIL_2>");
+		serve(0);
+		assert_contains(storage.receipt_json, "{\"email\":2}");
+	}
+}
+
 SPEC(a_broken_stream_drops_the_beginning_of_a_value)
 {
 	chat("free", STREAM("solo"));
@@ -119,11 +141,10 @@ int guardrails_tests(void)
 		TEST_WITH(a_turn_is_kept_after_its_client_left_during_the_check, HOOK("response")),
 		TEST_WITH(text_streams_past_a_hook_for_tool_calls, HOOK("tool_call")),
 #ifdef CONFIG_HYPERSCAN
-		TEST_WITH(a_placeholder_is_restored_across_reads,
-			"guardrails: { pii_detection_enabled: true, pii_action: mask }"),
+		TEST_WITH(a_placeholder_is_restored_across_reads, MASK),
 		TEST_WITH(a_shadow_is_compared_with_the_masked_answer,
-			"guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
-			"routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
+			MASK "routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
+		TEST_WITH(a_request_that_is_slow_to_search_leaves_the_shard, MASK),
 		TEST_WITH(a_broken_stream_drops_the_beginning_of_a_value, "guardrails: { pii_responses: true }"),
 #endif
 	};
