@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+enum { ADMIN_LEVELS = 2 }; /* the gateway's and the workspace's */
 enum { COUNTS_BYTES_MAX = 255 /* a receipt keeps no more */, NAME_BYTES_MAX = 200, FIRST_SPARE_BYTES = 192 };
 
 struct guard_tools *guard_tools_open(const struct json_parser *like)
@@ -29,7 +30,7 @@ void guard_tools_close(struct guard_tools *tools)
 	free(tools);
 }
 
-static void add_level(struct guard_policy *policy, const struct guardrails *level)
+static void replace_search(struct guard_policy *policy, const struct guardrails *level)
 {
 	if (level->pii_detection >= 0)
 		policy->searches_requests = level->pii_detection;
@@ -39,6 +40,24 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 		policy->action = level->pii_action;
 	if (level->pii_types)
 		policy->rules.kinds = level->pii_types;
+}
+
+static void tighten_search(struct guard_policy *policy, const struct guardrails *level)
+{
+	policy->searches_requests |= level->pii_detection > 0;
+	policy->searches_answers |= level->pii_responses > 0;
+	if (level->pii_action >= 0 && level->pii_action != GUARD_FLAG)
+		policy->action = level->pii_action;
+	policy->rules.kinds |= level->pii_types;
+}
+
+/* A developer may change keys and endpoints, so those cannot loosen a search that is on. */
+static void add_level(struct guard_policy *policy, const struct guardrails *level, bool may_loosen)
+{
+	if (may_loosen || (!policy->searches_requests && !policy->searches_answers))
+		replace_search(policy, level);
+	else
+		tighten_search(policy, level);
 	if (level->custom_count) {
 		policy->custom[policy->rules.custom_count] = level->custom;
 		policy->rules.custom[policy->rules.custom_count++] = level->custom->compiled;
@@ -61,7 +80,7 @@ void guard_init(struct guard *guard, const struct guardrails *const levels[stati
 	guard->placeholders.seed = seed;
 	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++)
 		if (levels[i])
-			add_level(policy, levels[i]);
+			add_level(policy, levels[i], i < ADMIN_LEVELS);
 	/* Only the file's own list loads without compiling: see guardrails_finish(). */
 	if (policy->rules.custom_count && !policy->rules.custom[0] &&
 		(policy->searches_requests || policy->searches_answers))

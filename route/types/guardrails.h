@@ -1,6 +1,6 @@
 /*
  * The guardrails of one level: the gateway, a workspace, a key or an endpoint. A value that is set replaces the one of
- * the level before. Patterns, hooks and limits of all levels hold together.
+ * the level before, but the last two only tighten a search. Patterns, hooks and limits of all levels hold together.
  */
 #ifndef ROUTE_TYPES_GUARDRAILS_H
 #define ROUTE_TYPES_GUARDRAILS_H
