@@ -140,12 +140,13 @@ static bool was_bought(struct scenario *s, const struct call *call, const struct
 
 	if (scenario_is_held_up(s) || receipt->attempt_count > 1)
 		return false;
-	/* After a reset the one that served may have been sent twice, and its first time looks like the other. */
-	if (s->terms.resets && served->provider == provider_named(outrun->provider))
-		return false;
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
 
+		/* A request is sent again if its reused connection is reset, so this may be the served one's first. */
+		if (s->terms.resets && n < call->served_by && attempt->provider == served->provider &&
+			attempt->model == served->model)
+			continue;
 		if (n != call->served_by && attempt->model == model_named(outrun->model) &&
 			attempt->provider == provider_named(outrun->provider) &&
 			attempt->asked_ns + late_ns < served->begun_ns)

@@ -10,6 +10,7 @@
 #include "fuzz/sim/plan.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/seal.h"
+#include "fuzz/sim/repeats.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/wire.h"
 
@@ -230,11 +231,13 @@ static struct slice target_of(const struct upstream *u)
 static bool text_is_whole(uint32_t call, struct slice text)
 {
 	struct bytes wanted = {0}, came = {0};
+	struct slice asked;
 	bool same;
 
 	look_text(text, &came);
-	scenario_text(&wanted, call, came.size);
-	same = slice_equal(bytes_slice(&wanted), bytes_slice(&came));
+	asked = repeats_first_wording(bytes_slice(&came));
+	scenario_text(&wanted, call, asked.size);
+	same = slice_equal(bytes_slice(&wanted), asked);
 	bytes_free(&wanted);
 	bytes_free(&came);
 	return same;

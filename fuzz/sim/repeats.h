@@ -1,7 +1,8 @@
 /*
  * Seeds from REPEATS_FROM on have the response cache on. Clients of two workspaces and of all dialects repeat recent
  * questions. A call may then get another's answer, but only that of the same question in the same workspace, and for
- * nothing. The text names the question, so the call's own number reaches the provider in `tracestate`.
+ * nothing. The text names the question, so the call's own number reaches the provider in `tracestate`. Half of the
+ * seeds reword questions for the semantic cache, which needs embedder.table beside the program.
  */
 #ifndef FUZZ_SIM_REPEATS_H
 #define FUZZ_SIM_REPEATS_H
@@ -16,6 +17,8 @@ void repeats_print_cache(const struct scenario *s, struct bytes *yaml);
 
 /* Sets the call's question, model and workspace, and writes its body. */
 void repeats_write_body(struct scenario *s, struct call *call, struct bytes *json);
+
+struct slice repeats_first_wording(struct slice text);
 
 /* The call got an answer that a provider gave to `source`. False: an invariant is broken. */
 bool repeats_note_source(struct scenario *s, struct call *call, uint32_t source);
