@@ -165,7 +165,10 @@ static void admin_cache_remove(struct request *request)
 
 	if (removal)
 		*removal = (struct removal){request, admin_ask_make(request), arena_text(&request->arena, ANSWER_BYTES),
-			{.versions = services->cache_versions, .store = services->store, .done = on_purged}};
+			{.versions = services->cache_versions,
+				.store = services->store,
+				.semantic = services->semantic,
+				.done = on_purged}};
 	if (!removal || !removal->audit || removal->answer.full) {
 		request_refuse_memory(request);
 		return;

@@ -64,11 +64,30 @@ static void print_matches(const struct request *request, struct text *json)
 	for (unsigned i = 0; i < preview->job.found; i++) {
 		if (!cache_entry_decode(preview->items[i].value, &entry))
 			continue;
+		if (entry.stored_ns < cache_workspace_created_ns(request))
+			continue;
 		if (printed++)
 			text_char(json, ',');
 		print_match(&preview->matches[i], &entry, json);
 	}
 	text_literal(json, "]}\n");
+}
+
+/* A similarity tells what others asked, so nothing is shown before the search is in the audit log. */
+static void answer_matches(struct request *request)
+{
+	enum { MATCH_BYTES = 2048 };
+	struct text json = arena_text(&request->arena, (size_t)SEMANTIC_NEAREST_MAX * MATCH_BYTES);
+	const struct tenancy_note note = {.kind = "cache",
+		.verb = "search",
+		.object = slice_of_string(request->key->id),
+		.workspace = request->key->workspace};
+
+	print_matches(request, &json);
+	if (json.full)
+		request_refuse_memory(request);
+	else
+		admin_note(request, &note, text_slice(&json));
 }
 
 static void on_read(void *user)
@@ -79,7 +98,7 @@ static void on_read(void *user)
 	cache_read_take(&preview->read);
 	cache_read_end(&preview->read);
 	if (!request->gone)
-		request_answer_printed(request, MEDIA_JSON, print_matches);
+		answer_matches(request);
 }
 
 static void read_entries(struct preview *preview)
@@ -171,11 +190,11 @@ static void admin_matches(struct request *request)
 	}
 	preview->request = request;
 	request->handler = preview;
+	semantic_restore_once(request);
 	if (!embedding_start(request, &preview->policy.settings, &preview->job.question, search))
 		search(request);
 }
 
-/* A similarity tells what others asked, so it needs the right to see content. */
 const struct route admin_semantic_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/cache/semantic", ACTION_VIEW, admin_semantic)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/cache/semantic/matches", ACTION_VIEW_CONTENT, admin_matches)},

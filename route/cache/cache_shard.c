@@ -17,8 +17,10 @@ struct cache_shard *cache_shard_open(void)
 
 void cache_shard_close(struct cache_shard *shard)
 {
-	if (shard)
-		cache_memory_fini(&shard->storage.memory);
+	if (!shard)
+		return;
+	cache_reindex_fini(&shard->reindex);
+	cache_memory_fini(&shard->storage.memory);
 	free(shard);
 }
 

@@ -4,6 +4,7 @@
 
 #include "core/metrics_print.h"
 #include "route/cache/flight.h"
+#include "route/cache/reindex.h"
 #include "route/cache/storage.h"
 
 enum cache_status { CACHE_MISS, CACHE_HIT, CACHE_SEMANTIC, CACHE_SHARED, CACHE_STATUSES };
@@ -13,6 +14,7 @@ struct cache_shard {
 	metric savings_nusd, followers;
 	struct cache_storage storage;
 	struct flight_table flights;
+	struct cache_reindex reindex; /* one shard uses its own */
 };
 
 struct cache_shard *cache_shard_open(void); /* NULL: memory is out */

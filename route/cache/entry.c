@@ -3,13 +3,15 @@
 
 #include "store/pack.h"
 
-enum { ENTRY_VERSION = 1, FIXED_BYTES_MAX = 160 };
+enum { ENTRY_VERSION = 1, FIXED_BYTES_MAX = 192 };
 
 #define AT(member) offsetof(struct cache_entry, member)
 
 static const size_t numbers[] = {AT(stored_ns), AT(expires_ns), AT(cost_nusd), AT(usage.prompt_tokens),
-	AT(usage.completion_tokens), AT(usage.cached_tokens), AT(usage.cache_write_tokens), AT(usage.reasoning_tokens)};
-static const size_t texts[] = {AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question)};
+	AT(usage.completion_tokens), AT(usage.cached_tokens), AT(usage.cache_write_tokens), AT(usage.reasoning_tokens),
+	AT(survey.bytes), AT(survey.marks)};
+static const size_t texts[] = {
+	AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question), AT(indexing)};
 
 enum { NUMBERS = sizeof(numbers) / sizeof(numbers[0]), TEXTS = sizeof(texts) / sizeof(texts[0]) };
 

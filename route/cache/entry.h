@@ -10,6 +10,11 @@ enum {
 	CACHE_PREFIX_BYTES = 256, /* of a question, which an exact entry keeps for a purge */
 };
 
+/* What playback_survey() has found in the beginning of an answer. */
+struct cache_survey {
+	uint64_t bytes, marks;
+};
+
 struct cache_entry {
 	enum api api;
 	bool streamed;
@@ -17,10 +22,12 @@ struct cache_entry {
 	uint64_t stored_ns, expires_ns; /* wall */
 	int64_t cost_nusd;
 	struct usage usage;
+	struct cache_survey survey;
 	struct slice workspace, key_id, model, provider;
 	struct slice dropped; /* as X-Gateway-Dropped told it */
 	struct slice question;
-	struct slice answer; /* as its first client's dialect has it: a body, events, or the JSON of one vector */
+	struct slice indexing; /* of cache_indexing_encode(); empty: the question is in no semantic index */
+	struct slice answer;   /* as its first client's dialect has it: a body, events, or the JSON of one vector */
 };
 
 struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena); /* NULL data: memory is out */

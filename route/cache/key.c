@@ -266,6 +266,15 @@ static void write_other(struct canonical *form)
 	write_form_of_answer(form, stream);
 }
 
+static void write_time(struct canonical *form, uint64_t wall_ns)
+{
+	char memory[2 * sizeof(wall_ns)];
+	struct text digits = text_over(memory, sizeof(memory));
+
+	text_hex(&digits, &wall_ns, sizeof(wall_ns));
+	canonical_token(form, TAG_NUMBER, text_slice(&digits));
+}
+
 bool cache_request_read(
 	const struct json_parser *json, enum api api, const struct cache_caller *caller, struct cache_request *request)
 {
@@ -278,6 +287,8 @@ bool cache_request_read(
 	canonical_token(&form, TAG_STRING, caller->endpoint);
 	canonical_token(&form, TAG_STRING, caller->model);
 	canonical_token(&form, TAG_STRING, caller->options);
+	if (caller->workspace_created_ns)
+		write_time(&form, caller->workspace_created_ns);
 	if ((IN_CHAT | IN_MESSAGES | IN_RESPONSES) >> api & 1)
 		write_chat(&form);
 	else

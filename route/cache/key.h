@@ -15,8 +15,9 @@ struct cache_key {
 /* What the answer depends on besides the body. */
 struct cache_caller {
 	struct slice workspace, endpoint;
-	struct slice model;   /* its id; for `auto`, what the ranking is asked for */
-	struct slice options; /* headers that reach the provider */
+	struct slice model;            /* its id; for `auto`, what the ranking is asked for */
+	struct slice options;          /* headers that reach the provider */
+	uint64_t workspace_created_ns; /* tells it from a deleted one of the same id */
 };
 
 struct cache_request {

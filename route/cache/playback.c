@@ -15,27 +15,52 @@ static bool is_edited(const struct cache_entry *entry, enum api api, bool stream
 	return entry->api == api && entry->streamed == stream && api != API_RESPONSES;
 }
 
+/* What an answer may hold that the neutral form loses. */
+enum mark { MARK_UNREAD = 1, MARK_REASONING = 2, MARK_STOP_SEQUENCE = 4 };
+
 /* A text cannot be taken for a name, since its quotes are escaped. */
-static bool holds(const struct cache_entry *entry, const char *name)
+static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
 {
-	return memmem(entry->answer.data, entry->answer.size, name, strlen(name)) != NULL;
+	static const struct {
+		struct slice text;
+		enum mark mark;
+	} signs[] = {
+		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD},
+		{SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
+		{SLICE_INIT("\"url_citation\""), MARK_UNREAD},
+		{SLICE_INIT("\"search_results\""), MARK_UNREAD},
+		{SLICE_INIT("\"reasoning_content\""), MARK_REASONING},
+		{SLICE_INIT("\"stop_reason\":\"stop_sequence\""), MARK_STOP_SEQUENCE},
+	};
+	uint64_t marks = survey->marks;
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+		struct slice sign = signs[i].text;
+		struct slice rest = slice_after(answer, survey->bytes > sign.size ? survey->bytes - sign.size : 0);
+
+		if (memmem(rest.data, rest.size, sign.data, sign.size))
+			marks |= signs[i].mark;
+	}
+	return marks;
+}
+
+void playback_survey(struct cache_survey *survey, struct slice events)
+{
+	if (events.size >= survey->bytes + PLAYBACK_SURVEY_BYTES)
+		*survey = (struct cache_survey){events.size, find_marks(survey, events)};
 }
 
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream)
 {
-	static const char *const unread[] = {
-		"\"thinking_blocks\"", "\"reasoning_details\"", "\"url_citation\"", "\"search_results\""};
+	uint64_t lost = 0;
 
 	if (is_edited(entry, api, stream))
 		return true;
 	if (entry->api == API_MESSAGES && api == API_MESSAGES)
-		return !holds(entry, "\"stop_reason\":\"stop_sequence\"");
-	if (entry->api != API_CHAT_COMPLETIONS)
-		return true;
-	for (size_t i = 0; i < sizeof(unread) / sizeof(unread[0]); i++)
-		if (holds(entry, unread[i]))
-			return false;
-	return complete || !holds(entry, "\"reasoning_content\""); /* its signature may follow */
+		lost = MARK_STOP_SEQUENCE;
+	else if (entry->api == API_CHAT_COMPLETIONS)
+		lost = complete ? MARK_UNREAD : MARK_UNREAD | MARK_REASONING; /* its signature may follow */
+	return !lost || !(find_marks(&entry->survey, entry->answer) & lost);
 }
 
 static void make_room(struct playback *playback, size_t bytes)

@@ -28,6 +28,10 @@ struct playback {
 	struct collector *collector;
 };
 
+/* Called as a stream grows, it leaves less than PLAYBACK_SURVEY_BYTES for playback_is_faithful() to search. */
+enum { PLAYBACK_SURVEY_BYTES = 32 * 1024 };
+void playback_survey(struct cache_survey *survey, struct slice events);
+
 /* False: this client would lose something of the answer, or of what may follow in one that is not `complete`. */
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream);
 

@@ -3,6 +3,7 @@
 #define ROUTE_CACHE_PURGE_H
 
 #include "route/cache/storage.h"
+#include "route/semantic/semantic.h"
 
 struct cache_filter { /* NULL data: any */
 	struct slice workspace, key_id;
@@ -10,13 +11,15 @@ struct cache_filter { /* NULL data: any */
 	struct slice prefix; /* of the question */
 };
 
-struct cache_purge { /* zeroed but for the first four; it lives until done() */
+struct cache_purge { /* zeroed but for the first five; it lives until done() */
 	struct cache_filter filter;
 	struct cache_versions *versions;
 	struct store *store;
+	struct semantic *semantic;
 	void (*done)(struct cache_purge *purge, int result);
 	struct vault_sweep sweep; /* `removed` counts them */
 	struct store_sealed sealed;
+	struct semantic_purge questions; /* follows the sweep */
 };
 
 void cache_purge_start(struct cache_purge *purge, struct shard *shard);

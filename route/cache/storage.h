@@ -20,6 +20,7 @@ enum { CACHE_VERSIONS = 65536 };
 
 /* Of all shards; zeroed at first. */
 struct cache_versions {
+	atomic_bool reindex_begun;
 	atomic_uint purges;
 	atomic_uint of_keys[CACHE_VERSIONS];
 };

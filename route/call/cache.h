@@ -39,6 +39,7 @@ struct call_cache {
 	bool follows;
 	bool lingers;               /* its client has left, and it goes on for its followers */
 	struct recording recording; /* of its own provider's stream */
+	struct cache_survey survey; /* of that */
 };
 
 static inline bool call_is_cached(const struct call *call)
@@ -65,6 +66,7 @@ enum cache_found cache_judge(struct call *call, struct slice value);     /* like
 bool cache_accepts(struct call *call, bool complete);                    /* `entry`; sets `model` and `provider` */
 enum call_step cache_serve(struct call *call, enum cache_status status); /* what was found usable */
 struct cache_access cache_access_of(struct request *request);
+uint64_t cache_workspace_created_ns(const struct request *request);
 
 /* cache_share.c */
 struct cache_entry cache_entry_of(const struct call *call); /* the latest attempt's, without its answer */

@@ -3,15 +3,27 @@
 
 #include "core/clock.h"
 #include "route/call/internal.h"
+#include "route/call/shadow.h"
 #include "route/kept/conversation.h"
-
-enum { QUESTION_BYTES_MAX = 65536 };
+#include "route/semantic/terms.h"
 
 struct cache_access cache_access_of(struct request *request)
 {
 	return (struct cache_access){.scope = request_kept_scope(request),
 		.storage = &container_of(request->worker, struct call_shard, worker)->cache->storage,
 		.versions = request->worker->services->cache_versions};
+}
+
+/* `default` gets a date when it is first changed, and is the same workspace before and after. */
+uint64_t cache_workspace_created_ns(const struct request *request)
+{
+	const char *id = request->workspace->id;
+	const struct tenant *tenant;
+
+	if (request->workspace->built_in || strcmp(id, "default") == 0)
+		return 0;
+	tenant = trie_get(&request->snapshot->keys->by_id[TENANT_WORKSPACE], slice_of_string(id));
+	return tenant->meta.created_ns;
 }
 
 /* ---- the key ---- */
@@ -62,7 +74,8 @@ static bool read_request(struct call *call, struct call_cache *cache)
 	char memory[256];
 	struct text model = text_over(memory, sizeof(memory));
 	struct request *request = call->request;
-	struct cache_caller caller = {.workspace = slice_of_string(request->key->workspace)};
+	struct cache_caller caller = {.workspace = slice_of_string(request->key->workspace),
+		.workspace_created_ns = cache_workspace_created_ns(request)};
 	struct cache_request read;
 
 	if (cache->asked)
@@ -78,7 +91,7 @@ static bool read_request(struct call *call, struct call_cache *cache)
 		return false;
 	cache->key = read.key;
 	cache->context = read.context;
-	cache->policy.settings.semantic &= read.question.size <= QUESTION_BYTES_MAX;
+	cache->policy.settings.semantic &= read.question.size <= TERMS_TEXT_BYTES_MAX;
 	if (read.question.data)
 		cache->question = arena_copy(
 			&request->arena, cache->policy.settings.semantic ? read.question : cache_prefix(read.question));
@@ -123,6 +136,13 @@ static bool is_cacheable(const struct call *call)
 	return call->payload.api == API_EMBEDDINGS || (payload_wants_text(&call->payload) && !call->shadow);
 }
 
+static bool may_be_stored(const struct call *call)
+{
+	if (call->shadow)
+		return call->shadow->may_be_stored;
+	return !call->payload.conversation || call->payload.conversation->store;
+}
+
 /* Not inlined, so that a call without a cache saves no registers for it. */
 static __attribute__((noinline)) enum call_step open_cache(struct call *call)
 {
@@ -140,7 +160,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct call *call)
 	*cache = (struct call_cache){.policy = policy,
 		.access = cache_access_of(request),
 		.reads = policy.max_age_s > 0,
-		.writes = policy.share_bytes && (!payload->conversation || payload->conversation->store)};
+		.writes = policy.share_bytes && may_be_stored(call)};
 	/* Half, since the vault counts an overhead: a copy is not to outlive an entry that a small quota pushed out. */
 	cache->access.memory_bytes = policy.share_bytes / 2 / request->worker->services->shard_count;
 	call->cache = cache;

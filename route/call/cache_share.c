@@ -68,6 +68,7 @@ struct cache_entry cache_entry_of(const struct call *call)
 		.expires_ns = wall_ns + call->cache->policy.settings.ttl_s * NS_PER_S,
 		.cost_nusd = call->bill.total.cost.total_nusd - call->bill.earlier.cost.total_nusd,
 		.usage = attempt->usage,
+		.survey = call->cache->survey,
 		.workspace = slice_of_string(call->request->key->workspace),
 		.key_id = slice_of_string(call->request->key->id),
 		.model = slice_of_string(attempt->candidate->model->id),
@@ -138,6 +139,7 @@ bool cache_record(struct call *call, struct slice bytes)
 
 	cache->recording.bytes_max = is_followed(cache) ? FOLLOWED_BYTES_MAX : CACHE_STREAM_BYTES_MAX;
 	recording_add(&cache->recording, &call->request->arena, bytes);
+	playback_survey(&cache->survey, text_slice(&cache->recording.events));
 	if (!flight)
 		return false;
 	if (cache->recording.cut) {
@@ -148,6 +150,7 @@ bool cache_record(struct call *call, struct slice bytes)
 	if (!flight->news.entry.streamed || call->attempts.broken)
 		flight->news.entry = cache_entry_of(call);
 	flight->news.entry.answer = text_slice(&cache->recording.events);
+	flight->news.entry.survey = cache->survey;
 	flight_publish(flight);
 	return is_followed(cache);
 }

@@ -85,6 +85,8 @@ static enum call_step encode_answer(struct call *call)
 {
 	struct call_cache *cache = call->cache;
 
+	if (call->semantic)
+		cache->entry.indexing = call_semantic_indexing(call);
 	cache->item = (struct cache_item){
 		.key = cache->key, .value = cache_entry_encode(&cache->entry, &call->request->arena)};
 	return CALL_NEXT;
@@ -93,7 +95,7 @@ static enum call_step encode_answer(struct call *call)
 static enum call_step put_answer(struct call *call)
 {
 	cache_put(call, &call->cache->item, 1);
-	if (call->semantic && call->cache->item.value.data)
+	if (call->cache->entry.indexing.data && call->cache->item.value.data)
 		call_semantic_stored(call, &call->cache->entry);
 	return land(call, FLIGHT_DONE);
 }

@@ -23,6 +23,21 @@ struct cache_key semantic_cache_key(const struct semantic_match *match)
 	return key;
 }
 
+void semantic_restore_once(struct request *request)
+{
+	const struct services *services = request->worker->services;
+	struct cache_reindex *reindex = &container_of(request->worker, struct call_shard, worker)->cache->reindex;
+	atomic_bool *begun = &services->cache_versions->reindex_begun;
+
+	if (atomic_load(begun) || atomic_exchange(begun, true))
+		return;
+	*reindex = (struct cache_reindex){.semantic = services->semantic,
+		.store = services->store,
+		.entries_max = request->settings->cache.semantic_entries_max,
+		.bytes_max = request->settings->cache.max_bytes};
+	cache_reindex_start(reindex, request->worker->shard);
+}
+
 void call_semantic_send(struct call *call, enum semantic_verb verb, void (*done)(struct offload_job *job))
 {
 	request_hold(call->request);
@@ -95,7 +110,7 @@ static bool is_eligible(const struct call *call)
 	const struct call_cache *cache = call->cache;
 
 	return cache->policy.settings.semantic && payload_is_chat(&call->payload) && (cache->reads || cache->writes) &&
-	       cache->question.size && cache->question.size <= TERMS_TEXT_BYTES_MAX;
+	       cache->question.size;
 }
 
 enum call_step step_semantic(struct call *call)
@@ -111,10 +126,12 @@ enum call_step step_semantic(struct call *call)
 	*semantic = (struct call_semantic){.call = call, .resume = search_first};
 	embedding_prepare_job(&semantic->job, request, &cache->policy.settings, cache->question);
 	memcpy(semantic->job.question.context, cache->context.bytes, SEMANTIC_KEY_BYTES);
+	semantic_restore_once(request);
 	shadow = embedding_start(request, &cache->policy.settings, &semantic->job.question, wake);
 	if (!shadow)
 		return search_first(call);
 	shadow_attribute(shadow, call);
+	shadow->shadow->may_be_stored = cache->writes;
 	return CALL_WAIT;
 }
 
@@ -124,13 +141,22 @@ enum call_step step_semantic_resume(struct call *call)
 }
 
 /* A tool call acts on the words of its question, so it is never given to another one. */
+struct slice call_semantic_indexing(struct call *call)
+{
+	const struct question *question = &call->semantic->job.question;
+
+	if (!question->vector.values || call->cache->entry.finish != CHAT_FINISH_STOP)
+		return SLICE_NONE;
+	return cache_indexing_encode(question, &call->request->id, &call->request->arena);
+}
+
 void call_semantic_stored(struct call *call, const struct cache_entry *entry)
 {
 	struct semantic_job *job = &call->semantic->job;
 	struct semantic_answer *answer = &job->match.answer;
 
-	if (!job->question.vector.values || entry->finish != CHAT_FINISH_STOP)
-		return;
+	job->question.key_id = entry->key_id;
+	job->question.model = entry->model;
 	memcpy(answer->key, call->cache->key.bytes, SEMANTIC_KEY_BYTES);
 	answer->request_id = call->request->id;
 	answer->expires_ns = request_now_ns(call->request) + call->cache->policy.settings.ttl_s * NS_PER_S;

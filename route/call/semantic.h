@@ -17,6 +17,10 @@ struct call_semantic {
 void call_semantic_send(struct call *call, enum semantic_verb verb, void (*done)(struct offload_job *job));
 struct cache_key semantic_cache_key(const struct semantic_match *match);
 
+/* The first use of the semantic cache refills its index, so that a gateway without one never reads all entries. */
+void semantic_restore_once(struct request *request);
+
+struct slice call_semantic_indexing(struct call *call); /* for its entry. NULL data: it is not to be indexed */
 void call_semantic_stored(struct call *call, const struct cache_entry *entry);
 
 /* semantic_verify.c: before a hit is served, and after. The first takes the view. */

@@ -19,6 +19,7 @@ struct shadow_kind {
 struct shadow {
 	const struct shadow_kind *kind;
 	void *user;
+	bool may_be_stored; /* in the cache, whose entry has the beginning of the text */
 	struct request *original;
 	struct call *call;
 	struct timer timer; /* to its start, then to its end: neither may run inside a step */

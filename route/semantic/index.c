@@ -14,7 +14,7 @@ struct semantic_entry {
 	struct question question;
 	struct semantic_answer answer;
 	float threshold; /* of a lesson */
-	int8_t bytes[];  /* the vector, then the text */
+	int8_t bytes[];  /* the vector, then the texts */
 };
 
 /* Highest score first; of equal ones the newest. */
@@ -60,19 +60,31 @@ static bool next_near(const struct semantic_index *index, const struct signs_que
 
 static size_t entry_bytes(const struct question *question)
 {
-	return sizeof(struct semantic_entry) + question->vector.dimensions + question->text.size;
+	return sizeof(struct semantic_entry) + question->vector.dimensions + question->text.size +
+	       question->key_id.size + question->model.size;
+}
+
+static int8_t *move_text(struct slice *text, int8_t *to)
+{
+	if (text->size)
+		memcpy(to, text->data, text->size);
+	text->data = (const char *)to;
+	return to + text->size;
 }
 
 static struct semantic_entry *make_entry(const struct question *question)
 {
 	struct semantic_entry *entry = malloc(entry_bytes(question));
 	size_t dimensions = question->vector.dimensions;
+	int8_t *at;
 
 	if (!entry)
 		return NULL;
 	*entry = (struct semantic_entry){.question = *question};
 	entry->question.vector.values = memcpy(entry->bytes, question->vector.values, dimensions);
-	entry->question.text.data = memcpy(entry->bytes + dimensions, question->text.data, question->text.size);
+	at = move_text(&entry->question.text, entry->bytes + dimensions);
+	at = move_text(&entry->question.key_id, at);
+	move_text(&entry->question.model, at);
 	return entry;
 }
 
@@ -260,6 +272,13 @@ void semantic_index_forget(
 
 	for (size_t at = index->first; next_near(index, &query, &at); at++)
 		if (index->entries[at] && memcmp(index->entries[at]->answer.key, answer->key, SEMANTIC_KEY_BYTES) == 0)
+			drop(index, at);
+}
+
+void semantic_index_purge(struct semantic_index *index, const struct semantic_filter *filter)
+{
+	for (size_t at = index->first; at < index->end; at++)
+		if (index->entries[at] && filter->matches(filter, &index->entries[at]->question))
 			drop(index, at);
 }
 

@@ -15,6 +15,7 @@ struct question {
 	uint64_t embedder_id;                /* vectors of different embedders are not comparable */
 	struct slice text;
 	struct vector vector;
+	struct slice key_id, model; /* who asked and what answered, for a purge */
 };
 
 struct semantic_answer {
@@ -64,6 +65,11 @@ bool semantic_index_find(
 /* Of the entries that this search can find, drops those that lead to `answer`. */
 void semantic_index_forget(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
+
+struct semantic_filter {
+	bool (*matches)(const struct semantic_filter *filter, const struct question *question);
+};
+void semantic_index_purge(struct semantic_index *index, const struct semantic_filter *filter);
 
 /* A hit at this similarity was false, so questions near this one need more from now on. False: memory is out. */
 bool semantic_index_learn(struct semantic_index *index, const struct question *question, float similarity);

@@ -85,13 +85,12 @@ const char *const lexicon_words[LANGUAGES][TERM_KINDS] = {
 		"seit links rechts oben unten ja richtig falsch gut schlecht beste=besten schlechteste größte "
 		"kleinste höchste niedrigste heiß kalt alt neu früh spät nächste=nächsten letzte=letzten "
 		"öffnen=öffne schließen=schließe starten=starte stoppen=stoppe kaufen verkaufen erhöhen=erhöhe "
-		"senken=senke erlaubt verboten heute morgen gestern",
+		"senken=senke erlaubt verboten heute morgen gestern der=einer die=eine das",
 	[LANGUAGE_GERMAN][TERM_DIRECTION] = "von=vom nach zu=zum=zur bis als durch gegen für mit in=im den dem",
 	[LANGUAGE_GERMAN][TERM_WORD] =
 		"ändern=wechseln löschen=entfernen beginnt=startet bekomme=erhalte brauche=benötige "
 		"erkläre=erklär=erläutere",
-	[LANGUAGE_GERMAN][TERM_FILLER] =
-		"der die das des eine einen einem einer ist sind bitte denn eigentlich genau doch",
+	[LANGUAGE_GERMAN][TERM_FILLER] = "des einen einem ist sind bitte denn eigentlich genau doch",
 
 	[LANGUAGE_FRENCH][TERM_QUOTE] =
 		"traduis traduisez traduire traduction corrige corrigez grammaire orthographe épelle lettres "
@@ -114,11 +113,12 @@ const char *const lexicon_words[LANGUAGES][TERM_KINDS] = {
 		"gauche droite haut bas oui vrai faux bon mauvais meilleur=meilleure pire grand=grande petit=petite "
 		"chaud froid tôt tard prochain=prochaine dernier=dernière allume=allumer éteins=éteindre "
 		"ouvre=ouvrir ferme=fermer démarrer arrêter acheter vendre augmenter=augmente diminuer=diminue "
-		"ajouter supprimer=effacer autorisé interdit aujourd_hui demain hier",
+		"ajouter supprimer=effacer autorisé interdit aujourd_hui demain hier "
+		"le=un la=une les",
 	[LANGUAGE_FRENCH][TERM_DIRECTION] = "de=d=du=des à=au=aux vers depuis par contre pour avec en dans",
 	[LANGUAGE_FRENCH][TERM_WORD] = "changer=modifier commence=débute explique=expliquez",
 	[LANGUAGE_FRENCH][TERM_FILLER] =
-		"le la les l un une est sont est_ce_que est_ce_qu s_il_vous_plaît s_il_te_plaît svp donc exactement "
+		"l est sont est_ce_que est_ce_qu s_il_vous_plaît s_il_te_plaît svp donc exactement "
 		"vraiment",
 
 	[LANGUAGE_SPANISH][TERM_QUOTE] =
@@ -144,9 +144,8 @@ const char *const lexicon_words[LANGUAGES][TERM_KINDS] = {
 		"verdadero falso bueno malo mejor peor mayor menor grande pequeño caliente frío temprano tarde "
 		"próximo=próxima último=última enciende=encender apaga=apagar abre=abrir cierra=cerrar iniciar "
 		"detener comprar vender sube=subir baja=bajar aumentar reducir añadir=agregar eliminar=borrar "
-		"permitido prohibido hoy mañana ayer",
+		"permitido prohibido hoy mañana ayer el=un la=una los=unos las=unas está=están",
 	[LANGUAGE_SPANISH][TERM_DIRECTION] = "de=del a=al desde hacia hasta por contra para con en",
 	[LANGUAGE_SPANISH][TERM_WORD] = "cambiar=modificar empieza=comienza explica=explícame",
-	[LANGUAGE_SPANISH][TERM_FILLER] =
-		"el la los las un una unos unas es son está están por_favor exactamente realmente",
+	[LANGUAGE_SPANISH][TERM_FILLER] = "es son por_favor exactamente realmente",
 };

@@ -152,13 +152,45 @@ static void run(struct offload_job *offload)
 	sweep(thread, job);
 }
 
+static void start_on(const struct semantic *semantic, unsigned thread, struct shard *shard, struct offload_job *job)
+{
+	offload_start(&(struct offload){.threads = &semantic->offload->threads[thread], .count = 1}, shard, job);
+}
+
 void semantic_start(
 	struct semantic_job *job, enum semantic_verb verb, struct shard *shard, void (*done)(struct offload_job *job))
 {
-	struct offload owner = {.threads = &job->semantic->offload->threads[thread_of(job)], .count = 1};
-
 	job->verb = verb;
 	job->now_ns = shard_now_ns(shard);
 	job->offload = (struct offload_job){.run = run, .done = done};
-	offload_start(&owner, shard, &job->offload);
+	start_on(job->semantic, thread_of(job), shard, &job->offload);
+}
+
+static void purge_thread(struct offload_job *job)
+{
+	struct semantic_purge *purge = container_of(job, struct semantic_purge, offload);
+	struct semantic_thread *thread = &purge->semantic->threads[purge->thread];
+
+	for (struct semantic_workspace *at = thread->workspaces; at; at = at->next) {
+		if (purge->workspace.data && !slice_equal(purge->workspace, slice_of_string(at->id)))
+			continue;
+		semantic_index_purge(&at->index, &purge->filter);
+		trim(thread, at, SIZE_MAX, 0);
+	}
+}
+
+static void on_thread_purged(struct offload_job *job)
+{
+	struct semantic_purge *purge = container_of(job, struct semantic_purge, offload);
+
+	if (++purge->thread < purge->semantic->thread_count)
+		semantic_purge_start(purge, job->shard);
+	else
+		purge->done(purge);
+}
+
+void semantic_purge_start(struct semantic_purge *purge, struct shard *shard)
+{
+	purge->offload = (struct offload_job){.run = purge_thread, .done = on_thread_purged};
+	start_on(purge->semantic, purge->thread, shard, &purge->offload);
 }

@@ -57,6 +57,17 @@ bool semantic_has_embedder(const struct semantic *semantic);
 void semantic_start(
 	struct semantic_job *job, enum semantic_verb verb, struct shard *shard, void (*done)(struct offload_job *job));
 
+/* Visits each thread in turn. Zeroed but for the first four; it lives until done() runs on the sender's shard. */
+struct semantic_purge {
+	struct semantic *semantic;
+	struct slice workspace; /* NULL data: any */
+	struct semantic_filter filter;
+	void (*done)(struct semantic_purge *purge);
+	unsigned thread;
+	struct offload_job offload;
+};
+void semantic_purge_start(struct semantic_purge *purge, struct shard *shard);
+
 /* From any thread. NULL data for `workspace` sums all of them. */
 void semantic_print_json(const struct semantic *semantic, struct slice workspace, struct text *text);
 void semantic_print_metrics(const struct semantic *semantic, struct text *text);

@@ -92,14 +92,14 @@ static enum term_kind kind_of_chunk(struct slice chunk)
 	return has_one_of(chunk, "0123456789") ? TERM_NUMBER : TERM_CODE;
 }
 
-/* A factorial's mark and the dots of "cd .." are no punctuation. */
+/* The mark counts in a factorial, in "cd ..", and behind "no": "No, quiero" is the opposite of "No quiero". */
 static bool ends_in_punctuation(struct slice chunk)
 {
 	const char *last = chunk.data + chunk.size - 1;
 
 	if (chunk.size > 1 && ((*last == '!' && is_digit(last[-1])) || (*last == '.' && last[-1] == '.')))
 		return false;
-	return is_one_of(*last, ".,;:!?");
+	return is_one_of(*last, ".,;:!?") && !slice_equal_nocase(slice_of(chunk.data, chunk.size - 1), SLICE("no"));
 }
 
 /* Each take_ function returns the bytes that it took; 0: something else begins here. */
@@ -141,13 +141,35 @@ static size_t take_quotation(struct splitter *splitter, struct slice rest)
 	return 0;
 }
 
+/* As guardrails write them: <EMAIL_1>, [REDACTED_EMAIL]. 0: none begins here. */
+static size_t placeholder_bytes(struct slice rest)
+{
+	size_t end = 1;
+
+	if (!is_one_of(rest.data[0], "<["))
+		return 0;
+	while (end < rest.size && is_one_of(rest.data[end], "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"))
+		end++;
+	return end < rest.size && is_one_of(rest.data[end], ">]") && memchr(rest.data, '_', end) ? end + 1 : 0;
+}
+
+static bool has_code_symbol(struct slice line)
+{
+	for (size_t at = 0, taken; at < line.size; at += taken ? taken : 1) {
+		taken = placeholder_bytes(slice_after(line, at));
+		if (!taken && is_one_of(line.data[at], "[]<>"))
+			return true;
+	}
+	return has_one_of(line, "={}|\\*^");
+}
+
 /* In a formula or a line of a program every byte counts. */
 static size_t take_code_line(struct splitter *splitter, struct slice rest)
 {
 	struct slice line = slice_cut(&rest, '\n');
 	bool indented = slice_starts_with(line, SLICE("  ")) || slice_starts_with(line, SLICE("\t"));
 
-	if (has_one_of(line, "`") || (!indented && !has_one_of(line, "={}[]<>|\\*^")))
+	if (has_one_of(line, "`") || (!indented && !has_code_symbol(line)))
 		return 0;
 	add(splitter, literal(TERM_CODE, line));
 	return line.size;
@@ -241,7 +263,7 @@ static bool spells(const struct term *term, struct slice word)
 	return slice_equal_nocase(term->text, word);
 }
 
-/* Instructions are the same for "my router" as for "a router". "What is my IP" is not "What is an IP". */
+/* Instructions are the same for "my router" as for "a router". "What is my PIN" is not "What is a PIN". */
 static bool is_filler(const struct terms *terms, const struct term *term)
 {
 	return term->kind == TERM_FILLER ||

@@ -81,6 +81,11 @@ static float dot(const int8_t *a, const int8_t *b, uint32_t count)
 	return (float)sum;
 }
 
+struct vector vector_over(const int8_t *values, uint32_t count)
+{
+	return (struct vector){values, count, sqrtf(dot(values, values, count))};
+}
+
 bool vector_make(struct vector *vector, int8_t *memory, const float *numbers, uint32_t count)
 {
 	float largest = 0;
@@ -94,7 +99,7 @@ bool vector_make(struct vector *vector, int8_t *memory, const float *numbers, ui
 		return false;
 	for (uint32_t i = 0; i < count; i++)
 		memory[i] = (int8_t)(numbers[i] / largest * INT8_MAX + copysignf(0.5f, numbers[i]));
-	*vector = (struct vector){memory, count, sqrtf(dot(memory, memory, count))};
+	*vector = vector_over(memory, count);
 	return true;
 }
 

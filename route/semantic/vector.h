@@ -16,6 +16,8 @@ struct signs {
 	uint64_t words[SIGN_WORDS];
 };
 
+struct vector vector_over(const int8_t *values, uint32_t count); /* that vector_make() has made */
+
 /* `memory` has a byte for each number. False: they are all zero, or one is not finite. */
 bool vector_make(struct vector *vector, int8_t *memory, const float *numbers, uint32_t count);
 

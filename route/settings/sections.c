@@ -6,6 +6,7 @@
 #include "route/settings/preferences.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 static bool check_guardrails(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
 {
@@ -17,9 +18,12 @@ static bool check_cache(const struct settings *settings, uint32_t fields, struct
 {
 	bool known = settings_check_embedder(settings, settings->cache.embedding_model, complaint);
 
-	(void)fields;
 	complaint->member = "semantic";
-	return known;
+	if (!settings->cache.table_file || !(fields >> section_field(SECTION_CACHE, SLICE("semantic")) & 1))
+		return known;
+	snprintf(complaint->message, sizeof(complaint->message),
+		"table_file is read at the start: set it in the configuration file and restart.");
+	return false;
 }
 
 static const struct {

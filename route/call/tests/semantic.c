@@ -24,7 +24,7 @@ static void ask(const char *body)
 
 static void open_with_entry(void)
 {
-	static struct cache_versions versions;
+	static struct cache_versions versions = {.reindex_begun = true};
 	struct services *services = calls.worker.services;
 	void *mapped = mmap(NULL, SMALL_TABLE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	struct embedder *table = small_table();
