@@ -138,7 +138,7 @@ static void search(struct request *request)
 	semantic_start(job, SEMANTIC_NEAREST, request->worker->shard, on_searched);
 }
 
-static bool refuse_value(struct request *request, const char *param, struct slice message)
+static bool reject_param(struct request *request, const char *param, struct slice message)
 {
 	request_refuse_invalid(request, SLICE("invalid_value"), message, slice_of_string(param));
 	return false;
@@ -157,11 +157,11 @@ static bool read_body(struct request *request, struct preview *preview)
 	if (key)
 		request_set_key(request, key);
 	if (!key || !request->workspace)
-		return refuse_value(request, "key", SLICE("'key' must be the id of the key that would ask."));
+		return reject_param(request, "key", SLICE("'key' must be the id of the key that would ask."));
 	if (!text.size || text.size > TERMS_TEXT_BYTES_MAX)
-		return refuse_value(request, "text", SLICE("'text' must be a string of 1 to 2048 bytes."));
+		return reject_param(request, "text", SLICE("'text' must be a string of 1 to 2048 bytes."));
 	if (threshold != JSON_NONE && !(json_number(json, threshold, &number) && number >= 0 && number <= 1))
-		return refuse_value(request, "threshold", SLICE("'threshold' must be a number from 0 to 1."));
+		return reject_param(request, "threshold", SLICE("'threshold' must be a number from 0 to 1."));
 	preview->policy.settings = request->settings->cache;
 	preview->policy.overrides[CACHE_OF_WORKSPACE] = &request->workspace->cache;
 	preview->policy.overrides[CACHE_OF_KEY] = &key->cache;
