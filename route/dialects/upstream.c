@@ -93,8 +93,13 @@ static void add_configured(const struct upstream_request *request, struct text *
 	const struct named_value *headers = request->provider->headers;
 
 	add_line(head, SLICE("OpenAI-Organization"), organization_of(request));
-	for (unsigned i = 0; i < request->provider->header_count; i++)
-		add_line(head, slice_of_string(headers[i].name), slice_of_string(headers[i].value));
+	for (unsigned i = 0; i < request->provider->header_count; i++) {
+		struct slice name = slice_of_string(headers[i].name);
+
+		/* A provider without credentials may have this header, and a workspace's connection replaces it. */
+		if (!request->credential || !slice_equal_nocase(name, SLICE("authorization")))
+			add_line(head, name, slice_of_string(headers[i].value));
+	}
 }
 
 void upstream_head(const struct upstream_request *request, struct text *head)

@@ -86,9 +86,30 @@ static void a_head_that_does_not_fit_says_so(void **state)
 	assert_true(head.full);
 }
 
+static void a_credential_replaces_a_configured_authorization(void **state)
+{
+	struct named_value header = {"authorization", "Basic operator"};
+	struct provider_settings provider = {.host = host, .header_count = 1, .headers = &header};
+	struct credential_settings connection = {.api_key = key};
+
+	(void)state;
+	for (int connected = 0; connected < 2; connected++) {
+		struct upstream_request request = {.provider = &provider,
+			.credential = connected ? &connection : NULL,
+			.dialect = &dialect_openai};
+		char memory[UPSTREAM_HEAD_BYTES] = {0};
+		struct text head = text_over(memory, sizeof(memory) - 1);
+
+		upstream_head(&request, &head);
+		assert_int_equal(strstr(memory, "Basic operator") == NULL, connected);
+		assert_int_equal(strstr(memory, "Bearer sk-1") != NULL, connected);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(heads), cmocka_unit_test(a_head_that_does_not_fit_says_so)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(heads), cmocka_unit_test(a_head_that_does_not_fit_says_so),
+		cmocka_unit_test(a_credential_replaces_a_configured_authorization)};
 
 	return cmocka_run_group_tests_name("upstream", tests, NULL, NULL);
 }
