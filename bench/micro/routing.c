@@ -106,7 +106,7 @@ static void decide(struct routing *r)
 	draw_states(r);
 	planner_rewind(&r->planner);
 	began_ns = clock_monotonic_ns();
-	micro_expect(plan_candidates(call) == CALL_NEXT && call->choice.automatic &&
+	micro_expect(plan_survey(call) == CALL_NEXT && plan_candidates(call) == CALL_NEXT && call->choice.automatic &&
 			     call->plan.candidate_count + call->plan.verdict_count > 0, /* all may have broken */
 		"routing");
 	r->took_ns[r->count++ % SAMPLES] = (uint32_t)(clock_monotonic_ns() - began_ns);
