@@ -30,13 +30,16 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 static struct cost cost_of(const struct call *call, struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
+	const struct limit_request *key = &call->limits.key;
+	struct cost cost;
 
 	if (!hourly_applies(candidate->provider, candidate->model))
 		return price_charge(
 			&candidate->model->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
 	if (!attempt->whole.ended_ns) /* the cost that the answer tells is final */
 		attempt->whole.ended_ns = request_now_ns(call->request);
-	return hourly_cost(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(call));
+	cost = hourly_cost(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(call));
+	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
 }
 
 void bill_charge(struct call *call, struct attempt *attempt)

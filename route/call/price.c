@@ -143,6 +143,13 @@ bool price_is_hosted(const struct call *call, const struct candidate *candidate)
 	return candidate->model->hosted && call->limits.key.subject->has_balance;
 }
 
+static int64_t most_by_the_hour_nusd(const struct call *call, const struct candidate *candidate)
+{
+	struct cost most = hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(call));
+
+	return hourly_cap(most, call->limits.key.subject->per_request_nusd).total_nusd;
+}
+
 /* Of the candidates that are skipped. */
 struct pricing {
 	bool unbounded, fast;
@@ -172,7 +179,7 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}
-	candidate->most_nusd = hourly ? hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(call)).total_nusd
+	candidate->most_nusd = hourly ? most_by_the_hour_nusd(call, candidate)
 				      : price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
 	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
 		if (candidate->most_nusd < pricing->least_nusd)

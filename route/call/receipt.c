@@ -4,6 +4,7 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/money/hourly.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
@@ -87,10 +88,13 @@ static void fill_outcome(const struct call *call, struct receipt *receipt)
 static int64_t savings_nusd(const struct call *call, const struct attempt *attempt)
 {
 	const char *name = call->request->settings->routing.baseline_model;
+	const struct candidate *candidate = attempt->candidate;
 	const struct model_settings *baseline;
 	struct cost cost;
 
-	if (!name || payload_is_media(&call->payload) || !attempt->candidate->model->price.known)
+	if (!name || payload_is_media(&call->payload))
+		return 0;
+	if (!candidate->model->price.known && !hourly_applies(candidate->provider, candidate->model))
 		return 0;
 	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
 	if (!baseline || !baseline->price.known)

@@ -6,16 +6,6 @@
 
 #include <sys/param.h>
 
-/* What the operator charges for a model stands. A catalog's price is that of somebody else's service. */
-bool hourly_replaces_price(const struct model_settings *model)
-{
-	const struct price_settings *price = &model->price;
-	bool charges = price->input_pusd || price->output_pusd || price->image_nusd || price->per_minute_nusd ||
-		       price->per_million_chars_nusd || price->has_above || price->variant_count;
-
-	return !model->hosted && (price->from_catalog || !charges);
-}
-
 static int64_t divide_up(unsigned __int128 amount, unsigned __int128 divisor)
 {
 	return (int64_t)MIN((amount + divisor - 1) / divisor, BUDGET_REQUEST_MAX_NUSD);
@@ -31,5 +21,16 @@ struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_
 		.total_nusd = divide_up(amount * (WHOLE_PPM + fee_ppm), divisor * WHOLE_PPM)};
 
 	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
+	return cost;
+}
+
+struct cost hourly_cap(struct cost cost, int64_t per_request_nusd)
+{
+	if (per_request_nusd <= 0 || cost.total_nusd <= per_request_nusd)
+		return cost;
+	cost.provider_nusd = (int64_t)((__int128)cost.provider_nusd * per_request_nusd / cost.total_nusd);
+	cost.total_nusd = per_request_nusd;
+	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
+	cost.incomplete = true;
 	return cost;
 }

@@ -4,14 +4,17 @@
 
 #include "route/money/price.h"
 
-bool hourly_replaces_price(const struct model_settings *model);
-
+/* The operator's price of a model stands, also one of 0. A catalog's price is that of somebody else's service. */
 static inline bool hourly_applies(const struct provider_settings *provider, const struct model_settings *model)
 {
-	return provider->gpu_price_per_hour_nusd && hourly_replaces_price(model);
+	return provider->gpu_price_per_hour_nusd && !model->hosted &&
+	       (!model->price.known || model->price.from_catalog);
 }
 
 /* No more than the provider's total_ms is charged, so UINT64_MAX gives the most that a call can cost. */
 struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_ns, uint32_t fee_ppm);
+
+/* A client cannot ask for less time, so a limit per request that is above 0 bounds the charge and refuses nothing. */
+struct cost hourly_cap(struct cost cost, int64_t per_request_nusd);
 
 #endif

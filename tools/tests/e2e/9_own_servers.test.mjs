@@ -13,12 +13,14 @@ const FREE = ", price: { input: 0, output: 0 }";
 
 const hourly = watchedSuite("own servers, hourly price", {
   async "a call costs its time on one place, unless the model has a price"(world) {
-    const models = own("unpriced", "g") + own("free", "g", FREE) + own("priced", "g", `, ${PRICE}`);
-    await world.start(world.settings("workspaces: [{ id: default, platform_fee_percent: 100 }]", { providers: gpu("g", 14400), models })); // 1 USD a second
-    for (const [model, stream] of [["unpriced", false], ["free", true]]) {
-      const call = await world.call(model, { stream }), { cost } = await world.receipt(call);
+    const models = own("unpriced", "g") + own("priced", "g", `, ${PRICE}`);
+    await world.start(world.settings("workspaces: [{ id: default, platform_fee_percent: 100 }]",
+      { providers: gpu("g", 14400), models, routing: ", baseline_model: ok" })); // 1 USD a second
+    for (const stream of [false, true]) {
+      const call = await world.call("unpriced", { stream }), { cost } = await world.receipt(call);
       assert.equal(Math.floor(Math.round(cost.provider_cost_usd * 1e9) / 1000), (await world.logged(call.id)).provider_us);
       assert.deepEqual([cost.platform_fee_usd, cost.incomplete], [cost.provider_cost_usd, false]);
+      assert.equal(Math.round((cost.savings_vs_default_usd + cost.total_usd) * 1e9), 40000);
       assert.equal(Number(call.text.match(/"cost_usd":([\d.]+)/)[1]), cost.total_usd);
     }
     assert.equal((await world.receipt(await world.call("priced"))).cost.provider_cost_usd, 0.00002);
@@ -33,9 +35,26 @@ const hourly = watchedSuite("own servers, hourly price", {
     assert.match((await world.call("unpriced", { stream: true }, {}, OTHER_KEY)).text, /"finish_reason":"stop"[^]*\[DONE\]/);
   },
 
+  async "a price of 0 stands, so a key without money is served as by release 0.1.0"(world) {
+    await world.start(world.settings(`  - { name: b, secret: ${OTHER_KEY}, budget: { daily_usd: 0, per_request_usd: 0.01 } }`,
+      { providers: gpu("g", 3.5), models: own("free", "g", FREE) }));
+    const { status, cost } = await world.receipt(await world.call("free", {}, {}, OTHER_KEY));
+    assert.deepEqual([status, cost.total_usd], [200, 0]);
+  },
+
+  async "per_request_usd bounds the reservation and the charge, and refuses nothing"(world) {
+    await world.start(world.settings(`  - { name: b, secret: ${OTHER_KEY}, budget: { monthly_usd: 0.000002, per_request_usd: 0.000001 } }
+workspaces: [{ id: default, platform_fee_percent: 100 }]`, { providers: gpu("g", 14400), models: own("unpriced", "g") }));
+    for (const stream of [false, true]) {
+      const { status, finish_reason, cost } = await world.receipt(await world.call("unpriced", { stream }, {}, OTHER_KEY));
+      assert.deepEqual([status, finish_reason, cost.total_usd, cost.platform_fee_usd, cost.incomplete], [200, "stop", 0.000001, 0.0000005, true]);
+    }
+    assert.equal((await world.call("unpriced", {}, {}, OTHER_KEY)).status, 402);
+  },
+
   async "auto weighs it against prices by the token"(world) {
-    for (const [usd, price, winner] of [[1000, FREE, "bought"], [0.001, "", "own"]]) {
-      await world.start(world.settings("", { providers: gpu("g", usd), models: own("own", "g", price) + own("bought", "p", `, ${PRICE}`),
+    for (const [usd, winner] of [[1000, "bought"], [0.001, "own"]]) {
+      await world.start(world.settings("", { providers: gpu("g", usd), models: own("own", "g") + own("bought", "p", `, ${PRICE}`),
         routing: ", allowed_models: [own, bought]" }));
       assert.equal((await world.receipt(await world.call("auto"))).routing.winner, winner);
     }
