@@ -2,7 +2,8 @@
  * Queries over blocks of receipts. A receipt's place is block << 16 | index in the block. Blocks are in the order in
  * which calls ended, so a list finds them through the index of times, one second after the other.
  *
- * A list's cursor is 1 + the place of its next receipt, or CURSOR_SECOND | the second at which a long search paused.
+ * A list's cursor is CURSOR_PLACE | the place of its next receipt, or CURSOR_SECOND | the second at which a long search
+ * paused. One without either bit is of release 0.1.0, which listed by place: the receipts before it are still due.
  */
 #include "store/reader.h"
 
@@ -19,13 +20,14 @@
 enum reader_bounds {
 	BLOCKS_A_SLICE = 32, /* some 0.1 ms each; other queries have their turn between slices */
 	ROWS_A_SLICE = 2048, /* of an index walked for them, some 1 us each */
-	SLICES_MAX = 64,     /* a filter that matches nothing ends its page after 0.2 s */
+	SLICES_MAX = 128,    /* a filter that matches nothing ends its page after 0.4 s */
 	JSON_BYTES_FIRST = 4096,
 	INDEX_BITS = 16,
 	LIMIT_MAX = 1000,
 };
 
 #define CURSOR_SECOND (UINT64_C(1) << 62)
+#define CURSOR_PLACE (UINT64_C(1) << 61)
 #define INDEX_OF(place) ((uint32_t)(place) & ((1u << INDEX_BITS) - 1))
 
 static_assert(BLOCK_RECEIPTS_MAX <= 1 << INDEX_BITS, "a place names any receipt");
@@ -215,6 +217,7 @@ struct position {
 struct listing {
 	struct page *page;
 	struct position first; /* nothing newer is listed */
+	uint64_t end_place;    /* nor anything from this place on */
 	unsigned blocks, rows; /* read in this slice */
 	/* The block that was read last. */
 	bool holds_block;
@@ -279,7 +282,8 @@ static int find_first(struct listing *list, uint32_t *second)
 	uint64_t cursor = page->query->cursor, until_ns = page->query->until_ns;
 	int rc = 0;
 
-	list->first = (struct position){UINT64_MAX, cursor - 1};
+	list->first = (struct position){UINT64_MAX, cursor & ~CURSOR_PLACE};
+	list->end_place = cursor && cursor < CURSOR_PLACE ? cursor : UINT64_MAX;
 	if (cursor & CURSOR_SECOND) {
 		*second = (uint32_t)cursor;
 		return 0;
@@ -287,7 +291,7 @@ static int find_first(struct listing *list, uint32_t *second)
 	if (cursor)
 		rc = hold_block(list, list->first.place >> INDEX_BITS);
 	if (cursor && rc == 0) {
-		if (read_receipt(page, &list->view, INDEX_OF(list->first.place)))
+		if (cursor & CURSOR_PLACE && read_receipt(page, &list->view, INDEX_OF(list->first.place)))
 			list->first.wall_ns = page->receipt.wall_ns;
 		else
 			rc = committed_at(page->kv, list->block, &list->first.wall_ns);
@@ -335,7 +339,7 @@ static int search_block(struct listing *list, uint64_t block, uint32_t second)
 			continue;
 		position.wall_ns = page->receipt.wall_ns;
 		if (ulid_wall_ns(&page->receipt.request_id) / NS_PER_S != second ||
-			newest_first(&position, &list->first) < 0)
+			newest_first(&position, &list->first) < 0 || position.place >= list->end_place)
 			continue;
 		if (list->count == sizeof(list->found) / sizeof(list->found[0]))
 			sort_found(list);
@@ -354,7 +358,7 @@ static int print_found(struct listing *list)
 		uint64_t place = list->found[i].place;
 
 		if (query->count == query->limit) {
-			query->next_cursor = place + 1;
+			query->next_cursor = CURSOR_PLACE | place;
 			break;
 		}
 		rc = hold_block(list, place >> INDEX_BITS);
@@ -375,32 +379,115 @@ static int list_second(struct listing *list, struct kv_walk *walk, uint32_t seco
 	int rc = 0;
 
 	for (uint32_t at; rc == 0 && second_at(walk, &at) && at == second; kv_walk_previous(walk)) {
+		uint64_t block = block_of_row(kv_walk_key(walk)), last_block = list->page->query->last_block;
+
 		list->rows++;
-		rc = search_block(list, block_of_row(kv_walk_key(walk)), second);
+		if (!last_block || block <= last_block)
+			rc = search_block(list, block, second);
 	}
 	return rc < 0 ? rc : print_found(list);
+}
+
+static bool slice_is_over(const struct listing *list)
+{
+	return list->rows >= ROWS_A_SLICE || list->blocks >= BLOCKS_A_SLICE;
+}
+
+/* Whether the block has a match of that second or an earlier one, or lies before `since`: 1, 0 or -errno. */
+static int ends_skipping(struct listing *list, uint64_t block, uint32_t second)
+{
+	struct page *page = list->page;
+	int rc = hold_block(list, block);
+
+	if (rc == 0 && list->holds_block && list->view.committed_ns < page->query->since_ns)
+		return 1;
+	for (uint32_t i = 0; rc == 0 && i < list->view.count; i++)
+		rc = read_receipt(page, &list->view, i) && matches(page->query, &page->receipt) &&
+		     ulid_wall_ns(&page->receipt.request_id) / NS_PER_S <= second;
+	return rc;
+}
+
+/*
+ * Moves last_block back over the blocks that have nothing more to list. This reads each block once, or only a key's
+ * index rows, where the walk by time reads it once for each of its seconds. -ENOENT: no block is left.
+ */
+static int skip_blocks(struct listing *list, uint32_t second)
+{
+	struct store_query *query = list->page->query;
+	bool by_key = query->key_id.data;
+	uint64_t hash = index_key_hash(query->key_id);
+	struct kv_walk *walk = kv_walk_open(list->page->kv, by_key ? KV_INDEX : KV_RECEIPTS);
+	char key[INDEX_KEY_KEY_BYTES];
+	struct slice prefix = slice_of(key, by_key ? sizeof(key) - sizeof(uint64_t) : 0);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	if (by_key)
+		index_key_key(key, hash, query->last_block);
+	else
+		block_key(key, query->last_block);
+	kv_walk_seek_back(walk, slice_of(key, prefix.size + sizeof(uint64_t)));
+	for (; rc == 0 && !slice_is_over(list); kv_walk_previous(walk)) {
+		if (!kv_walk_valid(walk) || !slice_starts_with(kv_walk_key(walk), prefix)) {
+			rc = kv_walk_error(walk) < 0 ? -EIO : -ENOENT;
+			break;
+		}
+		list->rows++;
+		query->last_block = block_of_row(kv_walk_key(walk));
+		if (!by_key || index_key_may_hold(kv_walk_value(walk), hash))
+			rc = ends_skipping(list, query->last_block, second);
+	}
+	kv_walk_close(walk);
+	return MIN(rc, 0);
+}
+
+static void seek_second(struct kv_walk *walk, uint32_t second)
+{
+	char key[INDEX_TIME_KEY_BYTES];
+
+	index_second_key(key, second, UINT64_MAX);
+	kv_walk_seek_back(walk, slice_of(key, sizeof(key)));
+}
+
+/* No receipt is newer than the commit of its block, or of any later one. -ENOENT: the list is complete. */
+static int skip_seconds(struct listing *list, struct kv_walk *walk, uint32_t second)
+{
+	uint64_t committed_ns;
+	int rc = skip_blocks(list, second);
+
+	if (rc == 0)
+		rc = committed_at(list->page->kv, list->page->query->last_block, &committed_ns);
+	if (rc == 0 && committed_ns / NS_PER_S < second)
+		seek_second(walk, (uint32_t)(committed_ns / NS_PER_S));
+	return rc;
 }
 
 static int list_from(struct listing *list, uint32_t second)
 {
 	struct store_query *query = list->page->query;
 	struct kv_walk *walk = kv_walk_open(list->page->kv, KV_INDEX);
-	char key[INDEX_TIME_KEY_BYTES];
+	bool may_skip = true; /* at a slice's start, and after a second without a match */
 	int rc = 0;
 
 	if (!walk)
 		return -EIO;
-	index_second_key(key, second, UINT64_MAX);
-	kv_walk_seek_back(walk, slice_of(key, sizeof(key)));
+	seek_second(walk, second);
 	while (rc == 0 && !query->next_cursor && second_at(walk, &second) && second >= query->since_ns / NS_PER_S) {
-		if (list->rows < ROWS_A_SLICE && list->blocks < BLOCKS_A_SLICE) {
-			rc = list_second(list, walk, second);
-		} else {
+		uint32_t count = query->count;
+
+		if (slice_is_over(list)) {
 			query->next_cursor = CURSOR_SECOND | second;
 			list->page->goes_on = ++query->slice_count < SLICES_MAX;
+		} else if (may_skip && query->last_block) {
+			rc = skip_seconds(list, walk, second);
+			may_skip = false;
+		} else {
+			rc = list_second(list, walk, second);
+			may_skip = query->count == count;
 		}
 	}
-	if (rc == 0)
+	if (rc == 0 || rc == -ENOENT)
 		rc = kv_walk_error(walk);
 	kv_walk_close(walk);
 	return rc;
@@ -491,6 +578,8 @@ bool reader_answer(struct kv *kv, struct store_query *query)
 		query->json = NULL;
 		query->json_size = 0;
 		query->count = 0;
+		/* Other lists begin in the past, and would have to skip all newer blocks first. */
+		query->last_block = query->cursor || query->until_ns ? 0 : UINT64_MAX;
 	}
 	query->next_cursor = 0;
 	if (query->kind == STORE_QUERY_BY_ID)

@@ -110,7 +110,9 @@ struct store_query {
 	size_t json_size;
 	uint64_t next_cursor; /* 0: no more */
 	uint32_t count;
-	unsigned slice_count; /* the reader's own */
+	/* The reader's own. */
+	unsigned slice_count;
+	uint64_t last_block; /* no later one holds a match that is still to be listed; 0: not tracked */
 	struct store *store;
 };
 

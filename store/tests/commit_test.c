@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "core/clock.h"
 #include "store/commit.h"
 #include "store/reader.h"
 #include "store/schema.h"
@@ -246,6 +247,66 @@ static void finds_by_key_among_many(void **state)
 	end(&world);
 }
 
+enum { LONG_CALLS = 16000, LONGEST_S = 40, RARE_EVERY = 4999, RARE_STATUS = 418 };
+
+/* A block each second, of calls that took from 0 to 39 s. So every second's receipts lie in 40 blocks. */
+static void write_long_calls(struct commit *commit)
+{
+	struct journal *journal;
+	struct rand rand;
+
+	rand_seed(&rand, 1);
+	assert_int_equal(journal_open(&journal, NULL, JOURNAL_BYTES, 1), 0);
+	for (uint64_t n = 0; n < LONG_CALLS; n++) {
+		char *room = journal_reserve(journal, RECEIPT_BYTES_MAX);
+		struct receipt receipt;
+
+		test_receipt(&receipt, n);
+		receipt.wall_ns = (TEST_FIRST_S + n / LONGEST_S - n % LONGEST_S) * NS_PER_S;
+		receipt.request_id = ulid_make(&rand, receipt.wall_ns);
+		if (n % RARE_EVERY == 0) {
+			receipt.key_id = SLICE("vk_rare");
+			receipt.status = RARE_STATUS;
+		}
+		journal_append(journal, (size_t)receipt_encode(&receipt, room, RECEIPT_BYTES_MAX));
+		if (n % LONGEST_S == LONGEST_S - 1)
+			assert_int_equal(commit_group(commit, &journal, 1, 0, false), LONGEST_S);
+	}
+	journal_close(journal);
+}
+
+/* Returns how many slices it took. */
+static unsigned expect_one_page(struct world *world, struct store_query query, unsigned count)
+{
+	unsigned slices = 1;
+
+	query.kind = STORE_QUERY_LIST;
+	query.limit = 100;
+	while (!reader_answer(world->kv, &query))
+		slices++;
+	store_query_fini(&query);
+	assert_int_equal(query.result, 0);
+	assert_int_equal(query.count, count);
+	assert_int_equal(query.next_cursor, 0);
+	return slices;
+}
+
+static void a_first_page_reaches_rare_receipts(void **state)
+{
+	enum { RARE = LONG_CALLS / RARE_EVERY + 1 };
+	struct world world = make_world();
+	struct commit *commit = open_commit(&world);
+
+	(void)state;
+	write_long_calls(commit);
+	commit_close(commit);
+	expect_one_page(&world, (struct store_query){.status = RARE_STATUS}, RARE);
+	assert_in_range(expect_one_page(&world, (struct store_query){.key_id = SLICE("vk_rare")}, RARE), 1, RARE);
+	assert_int_equal(expect_one_page(&world, (struct store_query){.key_id = SLICE("vk_none")}, 0), 1);
+	assert_int_equal(list_key(&world, SLICE("vk_rare"), 1), RARE);
+	end(&world);
+}
+
 /* Of the names and contents of the database's files. */
 static void take_checksum(const struct world *world, char checksum[static 64])
 {
@@ -349,6 +410,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(counts_survive_a_kill),
 		cmocka_unit_test(finds_by_key_among_many),
+		cmocka_unit_test(a_first_page_reaches_rare_receipts),
 		cmocka_unit_test(refuses_other_schemas_untouched),
 		cmocka_unit_test(late_calls_find_their_day),
 	};

@@ -23,6 +23,18 @@ async function assertSound(world) {
   await world.check("--ledger");
 }
 
+// This cursor of every-row names a place that the archive does not have yet. It depends on which journal is replayed first, and the
+// release left that to the directory's order.
+const IN_A_JOURNAL = "262145";
+
+// Today's cursor and the release's both lead to exactly the rest of the list.
+async function assertCursorsKept(world, target, now, then) {
+  const list = async (more) => (await ask(world, { target: `${target}&limit=1000${more}` })).body.data.map(({ request_id }) => request_id);
+  const rest = (await list("")).slice(now.data.length);
+  assert.deepEqual(await list(`&cursor=${now.next_cursor}`), rest, target);
+  if (then.next_cursor !== IN_A_JOURNAL) assert.deepEqual(await list(`&cursor=${then.next_cursor}`), rest, target);
+}
+
 const storeSuite = (name) => ({
   name: `release, store ${name}`,
   open: (build) => openStore(build, recorded(`${name}.tar.gz`)),
@@ -40,6 +52,7 @@ const storeSuite = (name) => ({
         // The release listed receipts in the order of their commits, so a cursor may name another one now.
         if (/^\/admin\/receipts(\?|$)/.test(question.target)) {
           answer.body.data.sort((a, b) => b.timestamp.localeCompare(a.timestamp));
+          if (answer.body.next_cursor) await assertCursorsKept(world, question.target, now.body, answer.body);
           for (const { body } of [now, answer]) body.next_cursor &&= typeof body.next_cursor;
         }
         assertKept(now, answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
