@@ -25,9 +25,14 @@ static void extend(struct limit_extension *extension)
 		budget_fits(balance, balances, extension->day, extension->balance_nusd, &refusal);
 	if (!extension->granted)
 		return;
-	budget_reserve(subject->budgets, subject->budget_count, extension->day, extension->nusd);
-	budget_reserve(balance, balances, extension->day, extension->balance_nusd);
-	if (extension->allowance)
+	extension->granted =
+		budget_claim(subject->budgets, subject->budget_count, extension->day, extension->nusd, &refusal);
+	if (!extension->granted)
+		return;
+	extension->granted = budget_claim(balance, balances, extension->day, extension->balance_nusd, &refusal);
+	if (!extension->granted)
+		budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
+	else if (extension->allowance)
 		allowance_reserve(extension->allowance, extension->day, extension->allowance_tokens);
 }
 

@@ -103,6 +103,16 @@ static bool choose_price(struct limit_request *request, struct budget_refusal *r
 	return ask->price_count == 0;
 }
 
+static void refuse_over_budget(struct limit_request *request, struct limit_shard *owner)
+{
+	struct limit_answer *answer = &request->answer;
+
+	answer->admitted = false;
+	answer->over_budget = true;
+	owner->hooks->budgets_changed(owner, request->subject, request->ask.day, &answer->budget);
+	answer->lease_requests = 0;
+}
+
 /* By budgets and limits at once: refused by one of them, a request leaves no trace in any. */
 static void decide(struct limit_request *request, struct limit_shard *owner)
 {
@@ -112,13 +122,11 @@ static void decide(struct limit_request *request, struct limit_shard *owner)
 	struct limit_scope own;
 	struct limit_ask ask;
 	unsigned count, chosen = 0;
+	int64_t claimed_nusd, kept_nusd;
 
 	find_meter(request, owner);
 	if (!choose_price(request, &answer->budget, &chosen)) {
-		answer->admitted = false;
-		answer->over_budget = true;
-		owner->hooks->budgets_changed(owner, subject, request->ask.day, &answer->budget);
-		answer->lease_requests = 0;
+		refuse_over_budget(request, owner);
 		return;
 	}
 	ask = request->ask;
@@ -127,15 +135,22 @@ static void decide(struct limit_request *request, struct limit_shard *owner)
 		ask.lease = 0; /* a balance is never lent */
 	if (ask.lease && subject->budget_count)
 		bound_lease(subject, owner->shard_count, &ask);
+	claimed_nusd = count ? ask.nusd * (1 + (int64_t)ask.lease) : 0;
+	if (count && !budget_claim(subject->budgets, count, ask.day, claimed_nusd, &answer->budget)) {
+		refuse_over_budget(request, owner);
+		return;
+	}
 	limit_decide(scopes_of(subject, request->meter, &own), subject->scope_count, owner->shard_count, &time, &ask,
 		answer);
 	answer->chosen = chosen;
 	if (answer->admitted && ask.allowance)
 		allowance_reserve(ask.allowance, ask.day, ask.allowance_tokens);
-	if (!answer->admitted || !count)
+	if (!count)
 		return;
-	answer->lease_nusd = subject->budget_count ? ask.nusd * (int64_t)answer->lease_requests : 0;
-	budget_reserve(subject->budgets, count, ask.day, ask.nusd + answer->lease_nusd);
+	answer->lease_nusd = answer->admitted ? ask.nusd * (int64_t)answer->lease_requests : 0;
+	kept_nusd = answer->admitted ? ask.nusd + answer->lease_nusd : 0;
+	if (kept_nusd < claimed_nusd)
+		budget_settle(subject->budgets, count, ask.day, claimed_nusd - kept_nusd, 0);
 }
 
 static void note(struct limit_request *request)

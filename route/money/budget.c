@@ -108,10 +108,16 @@ static struct budget_account *account_of(struct budget_meter *meter, enum budget
 	return account;
 }
 
-static int64_t left_in(const struct budget_account *account, int64_t limit_nusd)
+static int64_t taken_in(const struct budget_account *account)
 {
 	int64_t reserved_nusd = account->reserved_nusd; /* first: see book() */
-	int64_t taken = add_nusd(add_nusd(account->used_nusd, account->lost_nusd), reserved_nusd);
+
+	return add_nusd(add_nusd(account->used_nusd, account->lost_nusd), reserved_nusd);
+}
+
+static int64_t left_in(const struct budget_account *account, int64_t limit_nusd)
+{
+	int64_t taken = taken_in(account);
 
 	return taken < limit_nusd ? limit_nusd - taken : 0;
 }
@@ -128,10 +134,16 @@ static void publish_month(struct budget_meter *meter)
 
 /* ---- a balance, which is an account of its own ---- */
 
-static int64_t left_of(const struct balance_meter *balance)
+static int64_t taken_of(const struct balance_meter *balance)
 {
 	int64_t reserved_nusd = balance->reserved_nusd; /* first: see book() */
-	int64_t taken = add_nusd(balance->used_nusd, reserved_nusd);
+
+	return add_nusd(balance->used_nusd, reserved_nusd);
+}
+
+static int64_t left_of(const struct balance_meter *balance)
+{
+	int64_t taken = taken_of(balance);
 
 	return taken < balance->credit_nusd ? balance->credit_nusd - taken : 0;
 }
@@ -250,19 +262,41 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 	return meter->accounts->of[BUDGET_MONTHLY][budget_period(BUDGET_MONTHLY, day) & 1].lost_nusd;
 }
 
-void budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd)
+bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd)
 {
+	bool within = true;
+
 	for (unsigned i = 0; i < count; i++) {
-		if (scopes[i].balance)
-			add_to(&scopes[i].balance->reserved_nusd, nusd);
-		for (enum budget_window window = 0; !scopes[i].balance && window < BUDGET_WINDOWS; window++) {
+		struct balance_meter *balance = scopes[i].balance;
+
+		if (balance) {
+			add_to(&balance->reserved_nusd, nusd);
+			within &= taken_of(balance) <= balance->credit_nusd;
+		}
+		for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++) {
 			struct budget_account *account = account_of(scopes[i].meter, window, day);
+			int64_t limit = scopes[i].limits_nusd[window];
 
 			add_to(&account->reserved_nusd, nusd);
+			within &= limit < 0 || taken_in(account) <= limit;
 		}
-		if (!scopes[i].balance)
+		if (!balance)
 			keep(scopes[i].meter, day);
 	}
+	return within;
+}
+
+/* Each process adds before it looks, so of two that race at least one sees both amounts. */
+bool budget_claim(
+	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal)
+{
+	if (budget_reserve(scopes, count, day, nusd) || nusd == 0)
+		return true;
+	if (budget_fits(scopes, count, day, 1, refusal)) /* the other has withdrawn meanwhile */
+		return true;
+	budget_settle(scopes, count, day, nusd, 0);
+	refusal->reserved_nusd -= nusd;
+	return false;
 }
 
 /* Another process never sees the amount in neither sum. Never below nothing: what a clock that was set back took. */

@@ -93,7 +93,12 @@ bool budget_fits(
 /* The least that is left in any of them; INT64_MAX: nothing is limited. */
 int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t day);
 
-void budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd);
+/* Reserves in any case. False: an account is now over its limit. */
+bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd);
+
+/* Reserves what budget_fits() allowed. False, with nothing reserved: another process has taken the room since. */
+bool budget_claim(
+	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal);
 
 /* Takes a reservation back, or a part of it, and books what was spent. */
 void budget_settle(

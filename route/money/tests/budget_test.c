@@ -260,6 +260,30 @@ static void test_never_over(void **state)
 	}
 }
 
+/* Two processes of a hand-over both find room, and then both reserve. */
+static void test_only_one_gets_the_last(void **state)
+{
+	struct budget_meter meter = EMPTY_METER, open = EMPTY_METER;
+	struct balance_meter balance = {.credit_nusd = 100};
+	const struct budget_scope tight[] = {{.meter = &meter, .limits_nusd = {-1, 100, -1}, .place = BUDGET_TEAM},
+		{.place = BUDGET_BALANCE, .balance = &balance}};
+
+	(void)state;
+	for (unsigned i = 0; i < 2; i++) {
+		const struct budget_scope scopes[] = {{.meter = &open, .limits_nusd = {-1, -1, -1}}, tight[i]};
+		struct budget_refusal refusal;
+
+		assert_true(budget_fits(scopes, 2, DAY, 60, &refusal) && budget_fits(scopes, 2, DAY, 41, &refusal));
+		assert_true(budget_claim(scopes, 2, DAY, 60, &refusal));
+		assert_false(budget_claim(scopes, 2, DAY, 41, &refusal));
+		assert_int_equal(refusal.place, tight[i].place);
+		assert_int_equal(refusal.reserved_nusd, 60);
+		assert_true(budget_claim(scopes, 2, DAY, 40, &refusal));
+		budget_settle(scopes, 2, DAY, 100, 0);
+		assert_int_equal(budget_meter_reserved(&open), 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -272,6 +296,7 @@ int main(void)
 		cmocka_unit_test(test_lost),
 		cmocka_unit_test(test_balance),
 		cmocka_unit_test(test_never_over),
+		cmocka_unit_test(test_only_one_gets_the_last),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
