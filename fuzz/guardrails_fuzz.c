@@ -25,8 +25,9 @@ static struct text find_all(struct guard *guard, struct slice text, struct cuts 
 		for (size_t i = 0; i < release.found.count; i++) {
 			const struct pii_match *match = &release.found.matches[i];
 
-			note_number(&record, at + size - stream.window.size + match->begin);
-			note(&record, slice_of(release.bytes + match->begin, match->end - match->begin));
+			if (!match->continues)
+				note_number(&record, at + size - stream.window.size + match->begin);
+			text_add(&record, slice_of(release.bytes + match->begin, match->end - match->begin));
 		}
 	}
 	return record;

@@ -155,6 +155,7 @@ bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t en
 		.end = (uint32_t)end,
 		.kind = (uint8_t)kind,
 		.by_words = score != SCORE_CERTAIN};
+	probe->tail = PII_TAIL_NONE;
 	if (score == SCORE_CERTAIN || words_agree(probe, kind, begin, end, score))
 		return true;
 	return rules->is_known && rules->is_known(rules->context, slice_of(probe->bytes + begin, end - begin));

@@ -64,9 +64,10 @@ struct search {
 	struct pii_scanner *scanner;
 	struct pii_text text; /* without escapes */
 	struct probe probe;
-	size_t next; /* every place before it is decided */
-	uint8_t set; /* of custom patterns that is being matched */
-	bool failed; /* memory is out */
+	size_t next;        /* every place before it is decided */
+	enum pii_tail tail; /* of a key that may go on at `next` */
+	uint8_t set;        /* of custom patterns that is being matched */
+	bool failed;        /* memory is out */
 };
 
 static void add_match(struct search *search, struct pii_match match)
@@ -93,8 +94,8 @@ static bool decide(struct probe *probe, size_t at)
 		uint32_t kinds;
 		decider *decide;
 	} deciders[] = {
+		{1 << PII_KIND_API_KEY, pii_decide_key}, /* first, or it would wait for an @ */
 		{1 << PII_KIND_EMAIL, pii_decide_email},
-		{1 << PII_KIND_API_KEY, pii_decide_key},
 		{1 << PII_KIND_IBAN, pii_decide_iban},
 		{1 << PII_KIND_MAC, pii_decide_mac},
 		{1 << PII_KIND_IP, pii_decide_ip},
@@ -114,6 +115,32 @@ static bool decide(struct probe *probe, size_t at)
 	return false;
 }
 
+static bool needs_more(const struct search *search)
+{
+	return search->probe.hit_end && search->text.open;
+}
+
+/* A custom match may merge with a key, so with custom patterns an unfinished key stays undecided. */
+static void take_match(struct search *search, struct pii_match match, enum pii_tail tail)
+{
+	if (tail)
+		match.end = (uint32_t)pii_follow_tail(&search->probe, match.end, &tail);
+	if (needs_more(search) && search->probe.rules->custom_count)
+		return;
+	if (match.end > match.begin)
+		add_match(search, match);
+	search->next = match.end;
+	search->tail = needs_more(search) ? tail : PII_TAIL_NONE;
+}
+
+static void continue_key(struct search *search)
+{
+	uint32_t at = (uint32_t)search->next;
+	const struct pii_match match = {.begin = at, .end = at, .kind = PII_KIND_API_KEY, .continues = true};
+
+	take_match(search, match, search->text.tail);
+}
+
 /* In an open text it stops at the first place whose decision needs more bytes. */
 static void decide_up_to(struct search *search, size_t end)
 {
@@ -125,11 +152,12 @@ static void decide_up_to(struct search *search, size_t end)
 	while (search->next < end) {
 		bool found = decide(probe, search->next);
 
-		if (probe->hit_end && search->text.open)
+		if (needs_more(search))
 			return;
 		if (found)
-			add_match(search, probe->match);
-		search->next = found ? probe->match.end : search->next + 1;
+			take_match(search, probe->match, probe->tail);
+		else
+			search->next++;
 	}
 }
 
@@ -310,6 +338,8 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 	search.probe.size = search.text.bytes.size;
 	search.next = search.text.from;
 	scanner->match_count = 0;
+	if (text.tail)
+		continue_key(&search);
 	find_built_in(&search);
 	if (pii_scanner_is_exhausted(scanner))
 		return -EDQUOT;
@@ -318,6 +348,7 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 	*found = (struct pii_found){.matches = scanner->matches,
 		.count = scanner->match_count,
 		.decided = search.next,
+		.tail = search.tail,
 		.context = text.open ? step_back(search.text.bytes, search.next, CONTEXT_BYTES) : 0};
 	if (escaped)
 		point_into_escaped(scanner, text.bytes, found);

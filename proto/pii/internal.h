@@ -19,6 +19,7 @@ struct probe {
 	const struct pii_rules *rules;
 	bool hit_end;
 	struct pii_match match; /* of the decider that said yes */
+	enum pii_tail tail;     /* of that match */
 };
 
 static inline int peek(struct probe *probe, size_t at)
@@ -101,6 +102,9 @@ decider pii_decide_number, pii_decide_iban;                                     
 decider pii_decide_key, pii_decide_private_key;                                  /* secrets.c */
 
 void pii_print_key_prefixes(struct text *expression); /* secrets.c: as alternatives */
+
+/* secrets.c: how far a key that reaches to `end` is sure to go. It can be called again from there with more text. */
+size_t pii_follow_tail(struct probe *probe, size_t end, enum pii_tail *tail);
 
 /* escapes.c: a walk over a text and its unescaped copy. */
 struct escape_walk {

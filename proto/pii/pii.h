@@ -35,10 +35,14 @@ struct pii_rules {
 	const void *context;
 };
 
+/* A long key is decided on its first bytes. Its tail is the rest, which may go on in the next search. */
+enum pii_tail { PII_TAIL_NONE, PII_TAIL_TOKEN, PII_TAIL_DOTTED, PII_TAIL_SECRET, PII_TAIL_PADDING, PII_TAIL_PEM };
+
 struct pii_text {
 	struct slice bytes;
 	size_t from; /* what lies before was searched earlier, and is context */
 	bool open;
+	enum pii_tail tail; /* as the search before found it */
 };
 
 struct pii_match {
@@ -46,13 +50,15 @@ struct pii_match {
 	uint8_t kind;
 	uint8_t set, pattern; /* of PII_KIND_CUSTOM */
 	bool by_words;        /* it would not be found among other words */
+	bool continues;       /* more of the key that an earlier search matched */
 };
 
 struct pii_found {
 	const struct pii_match *matches; /* in order, without overlaps; valid until the scanner's next use */
 	size_t count;
-	size_t decided; /* the search goes on from here; the size of a text that is not open */
-	size_t context; /* the next search needs the bytes from here on */
+	size_t decided;     /* the search goes on from here; the size of a text that is not open */
+	size_t context;     /* the next search needs the bytes from here on */
+	enum pii_tail tail; /* of a key that reaches to `decided` */
 };
 
 /* The working memory of one thread, which grows as needed. It begins zeroed. */

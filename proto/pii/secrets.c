@@ -1,9 +1,13 @@
 /* The deciders for API keys, by their prefix or the name that they are assigned to, and for private keys. */
 #include "proto/pii/internal.h"
 
+#include <assert.h>
 #include <math.h>
 
 enum { KEY_BYTES_MIN = 20, SAMPLE_BYTES = 96, PEM_LINE_BYTES_MIN = 16, PEM_SHORT_WORDS_MAX = 16 };
+
+/* A key's head decides for it, so that a stream need not hold it. Only a head that leaves doubt waits for more. */
+enum { HEAD_BYTES = 56 };
 
 static const struct maker {
 	const char *prefix;
@@ -12,7 +16,7 @@ static const struct maker {
 		TOKEN,    /* letters, digits, - and _ */
 		CAPITALS, /* exactly so many capitals and digits */
 		DOTTED,   /* tokens with points between them */
-		JWT       /* three of those at least */
+		JWT       /* the same, if is_jwt() agrees */
 	} form;
 } makers[] = {
 	{"sk-", 20, TOKEN}, /* OpenAI, Anthropic, OpenRouter, DeepSeek */
@@ -46,10 +50,10 @@ static const struct maker {
 	{"npm_", 36, TOKEN},
 	{"pypi-", 50, TOKEN},
 	{"dckr_pat_", 24, TOKEN}, /* npm, PyPI, Docker */
-	{"SG.", 60, DOTTED},
+	{"SG.", 50, DOTTED},
 	{"shpat_", 32, TOKEN},
 	{"sq0atp-", 22, TOKEN}, /* SendGrid, Shopify, Square */
-	{"dop_v1_", 60, TOKEN},
+	{"dop_v1_", 48, TOKEN},
 	{"dapi", 32, TOKEN},
 	{"hvs.", 24, TOKEN}, /* DigitalOcean, Databricks, Vault */
 	{"lin_api_", 32, TOKEN},
@@ -85,6 +89,11 @@ static bool is_in_secret(int c)
 	return is_in_dotted(c) || c == '+' || c == '/' || c == '~';
 }
 
+static bool is_point(int c)
+{
+	return c == '.';
+}
+
 static bool is_padding(int c)
 {
 	return c == '=';
@@ -112,52 +121,91 @@ static bool looks_random(const struct probe *probe, size_t begin, size_t end, un
 {
 	const unsigned char *sample = probe->bytes + begin;
 	size_t size = end - begin < SAMPLE_BYTES ? end - begin : SAMPLE_BYTES;
-	uint8_t counts[128] = {0};
-	unsigned changes = 0;
+	uint8_t counts[128] = {0}, distinct[SAMPLE_BYTES];
+	unsigned changes = 0, distinct_count = 0;
 	float bits = 0;
 
-	for (size_t i = 1; i < size; i++)
+	for (size_t i = 1; i < size && changes < least_changes; i++)
 		changes += is_alnum(sample[i - 1]) && is_alnum(sample[i]) && sample[i - 1] >> 5 != sample[i] >> 5;
 	if (changes < least_changes || memmem(sample, size, "EXAMPLE", strlen("EXAMPLE")))
 		return false;
 	for (size_t i = 0; i < size; i++)
-		counts[sample[i]]++;
-	for (size_t i = 0; i < size; i++)
-		bits += log2f((float)size / counts[sample[i]]);
+		if (counts[sample[i]]++ == 0)
+			distinct[distinct_count++] = sample[i];
+	for (size_t i = 0; i < distinct_count; i++)
+		bits += counts[distinct[i]] * log2f((float)size / counts[distinct[i]]);
 	return bits >= 2.5f * (float)size;
 }
 
-static bool has_three_parts(const struct probe *probe, size_t begin, size_t end)
+/* Other JSON in base64 begins with eyJ too. A JWT has a header's member first, JSON as its second part, or a third. */
+static bool is_jwt(struct probe *probe, size_t begin)
 {
-	return memchr(probe->bytes + begin, '.', end - begin) != memrchr(probe->bytes + begin, '.', end - begin);
+	static const char *const headers[] = {"eyJhbGci", "eyJ0eXAi", "eyJraWQi"}; /* {"alg", {"typ", {"kid" */
+	size_t end;
+
+	for (size_t i = 0; i < COUNT_OF(headers); i++)
+		if (peek_word(probe, begin, headers[i]))
+			return true;
+	end = skip(probe, begin, is_in_token, PII_VALUE_BYTES_MAX);
+	if (peek(probe, end) != '.')
+		return false;
+	if (peek_word(probe, end, ".eyJ"))
+		return true;
+	end = skip(probe, end + 1, is_in_token, PII_VALUE_BYTES_MAX);
+	return peek(probe, end) == '.' && is_in_token(peek(probe, skip(probe, end, is_point, KEY_BYTES_MIN)));
+}
+
+static bool accept_head(struct probe *probe, size_t begin, size_t end, enum score score, enum pii_tail tail)
+{
+	bool accepted = pii_accept(probe, PII_KIND_API_KEY, begin, without_last_points(probe, begin, end), score);
+
+	probe->tail = tail;
+	return accepted;
 }
 
 static bool decide_prefixed(struct probe *probe, size_t begin, const struct maker *maker)
 {
 	static bool (*const alphabets[])(int c) = {
 		[TOKEN] = is_in_token, [CAPITALS] = is_capital_or_digit, [DOTTED] = is_in_dotted, [JWT] = is_in_dotted};
-	size_t tail = begin + strlen(maker->prefix), end = skip(probe, tail, alphabets[maker->form], SAMPLE_BYTES);
+	size_t body = begin + strlen(maker->prefix);
+	size_t end = skip(probe, body, alphabets[maker->form], begin + HEAD_BYTES - body);
 
-	if (end - tail < maker->least_bytes || !looks_random(probe, tail, end, maker->form == CAPITALS ? 0 : 4))
+	assert(body + maker->least_bytes <= begin + HEAD_BYTES);
+	if (end - body < maker->least_bytes)
 		return false;
-	end = without_last_points(probe, tail, skip(probe, end, alphabets[maker->form], PII_VALUE_BYTES_MAX));
-	if (maker->form == CAPITALS && (end - tail != maker->least_bytes || is_alnum(peek(probe, end))))
+	if (maker->form == CAPITALS)
+		return end - body == maker->least_bytes && !is_alnum(peek(probe, end)) &&
+		       looks_random(probe, body, end, 0) &&
+		       pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_CERTAIN);
+	if (!looks_random(probe, body, end, 4) &&
+		!looks_random(probe, body, skip(probe, body, alphabets[maker->form], SAMPLE_BYTES), 4))
 		return false;
-	if (maker->form == JWT && !has_three_parts(probe, tail, end))
+	if (maker->form == JWT && !is_jwt(probe, begin))
 		return false;
-	return pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_CERTAIN);
+	return accept_head(probe, begin, end, SCORE_CERTAIN, maker->form == TOKEN ? PII_TAIL_TOKEN : PII_TAIL_DOTTED);
 }
 
 /* The digits tell it from a name such as getTokenFromTheCache. */
-static bool decide_unprefixed(struct probe *probe, size_t begin)
+static bool looks_secret(struct probe *probe, size_t begin, size_t most_bytes)
 {
-	size_t end = without_last_points(probe, begin, skip(probe, begin, is_in_secret, PII_VALUE_BYTES_MAX));
+	size_t end = without_last_points(probe, begin, skip(probe, begin, is_in_secret, most_bytes));
 	unsigned digits = 0;
 
 	for (size_t i = begin; i < end; i++)
 		digits += is_digit(probe->bytes[i]);
-	return end - begin >= KEY_BYTES_MIN && digits && looks_random(probe, begin, end, digits > 2 ? 6 : 12) &&
-	       pii_accept(probe, PII_KIND_API_KEY, begin, skip(probe, end, is_padding, 2), SCORE_POSSIBLE);
+	return end - begin >= KEY_BYTES_MIN && digits && looks_random(probe, begin, end, digits > 2 ? 6 : 12);
+}
+
+/* A known value is looked up whole. */
+static bool decide_unprefixed(struct probe *probe, size_t begin)
+{
+	enum pii_tail tail = PII_TAIL_SECRET;
+
+	if (!looks_secret(probe, begin, HEAD_BYTES) && !looks_secret(probe, begin, PII_VALUE_BYTES_MAX))
+		return false;
+	if (probe->rules->is_known)
+		return pii_accept(probe, PII_KIND_API_KEY, begin, pii_follow_tail(probe, begin, &tail), SCORE_POSSIBLE);
+	return accept_head(probe, begin, begin + KEY_BYTES_MIN, SCORE_POSSIBLE, tail);
 }
 
 /* No key begins inside a token, so a long token is read once. */
@@ -195,24 +243,68 @@ static size_t boundary_end(struct probe *probe, size_t at, const char *lead)
 	return memmem(probe->bytes + at, end - at, "PRIVATE KEY", strlen("PRIVATE KEY")) ? end + strlen("-----") : 0;
 }
 
-/* A key without its last line ends with its last long run of base64. */
-bool pii_decide_private_key(struct probe *probe, size_t begin)
+/* Moves `at` into the next long run of base64. False: there is none, and `at` is where the key's last line may be. */
+static bool enter_pem_line(struct probe *probe, size_t *at)
 {
-	size_t at = boundary_end(probe, begin, "-----BEGIN "), last = begin + PII_VALUE_BYTES_MAX, end = 0, closed;
+	size_t last = *at + PII_VALUE_BYTES_MAX;
 	unsigned short_words = 0;
 
-	if (!at)
-		return false;
-	while (at < last && short_words < PEM_SHORT_WORDS_MAX && peek(probe, at) && !peek_word(probe, at, "-----")) {
-		size_t word_end = skip(probe, at, is_base64, last - at);
+	while (*at < last && short_words < PEM_SHORT_WORDS_MAX && peek(probe, *at) && !peek_word(probe, *at, "-----")) {
+		size_t word_bytes = skip(probe, *at, is_base64, PEM_LINE_BYTES_MIN) - *at;
 
-		short_words += word_end > at;
-		if (word_end - at >= PEM_LINE_BYTES_MIN) {
-			end = word_end;
-			short_words = 0;
-		}
-		at = word_end > at ? word_end : at + 1;
+		*at += word_bytes ? word_bytes : 1;
+		if (word_bytes == PEM_LINE_BYTES_MIN)
+			return true;
+		short_words += word_bytes > 0;
 	}
+	return false;
+}
+
+bool pii_decide_private_key(struct probe *probe, size_t begin)
+{
+	size_t at = boundary_end(probe, begin, "-----BEGIN ");
+
+	return at && enter_pem_line(probe, &at) && accept_head(probe, begin, at, SCORE_CERTAIN, PII_TAIL_PEM);
+}
+
+/* ---- tails: each byte that they pass is part of the match, so they need no bound ---- */
+
+/* A key without its last line ends with its last long run of base64. */
+static size_t follow_pem(struct probe *probe, size_t at)
+{
+	size_t end, closed;
+
+	do {
+		at = end = skip(probe, at, is_base64, SIZE_MAX);
+	} while (enter_pem_line(probe, &at));
 	closed = boundary_end(probe, at, "-----END ");
-	return end && pii_accept(probe, PII_KIND_API_KEY, begin, closed ? closed : end, SCORE_CERTAIN);
+	return closed ? closed : end;
+}
+
+/* Points belong to a key only if more of it follows. */
+static size_t follow_dotted(struct probe *probe, size_t end, bool (*belongs)(int c))
+{
+	for (;;) {
+		size_t at = skip(probe, end, is_point, PII_VALUE_BYTES_MAX);
+		int c = peek(probe, at);
+
+		if (is_point(c) || !belongs(c))
+			return end;
+		end = at + 1;
+	}
+}
+
+size_t pii_follow_tail(struct probe *probe, size_t end, enum pii_tail *tail)
+{
+	if (*tail == PII_TAIL_TOKEN)
+		return skip(probe, end, is_in_token, SIZE_MAX);
+	if (*tail == PII_TAIL_DOTTED)
+		return follow_dotted(probe, end, is_in_dotted);
+	if (*tail == PII_TAIL_PEM)
+		return follow_pem(probe, end);
+	if (*tail == PII_TAIL_SECRET)
+		end = follow_dotted(probe, end, is_in_secret);
+	if (is_padding(peek(probe, end)))
+		*tail = PII_TAIL_PADDING;
+	return skip(probe, end, is_padding, SIZE_MAX);
 }

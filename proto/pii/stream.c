@@ -38,10 +38,12 @@ int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_sc
 		(struct pii_release){.bytes = window->data, .from = stream->decided, .found.decided = stream->decided};
 	if (!last && !is_search_due(stream))
 		return 0;
-	err = pii_find(scanner, rules, (struct pii_text){text_slice(window), stream->decided, !last}, &release->found);
+	err = pii_find(scanner, rules, (struct pii_text){text_slice(window), stream->decided, !last, stream->tail},
+		&release->found);
 	if (err)
 		return err;
 	stream->decided = release->found.decided;
+	stream->tail = release->found.tail;
 	stream->context = last ? window->size : release->found.context;
 	stream->held_bytes = window->size - stream->decided;
 	return 0;

@@ -9,6 +9,7 @@ struct pii_stream {         /* begins zeroed */
 	struct text window; /* context, then the bytes that are held back */
 	size_t context, decided;
 	size_t held_bytes; /* after the last search */
+	enum pii_tail tail;
 };
 
 /* The bytes from `from` to found.decided may go on, but for the matches. Valid until the next piece. */

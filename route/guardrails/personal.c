@@ -59,7 +59,7 @@ static void replace_value(struct edit *edit, const struct pii_match *match, stru
 		add_escaped(guard, with);
 	else if (position->depth <= 0 || match->kind == PII_KIND_PLACEHOLDER)
 		guard_add(guard, &guard->edited, with);
-	else if (is_in_number(position->previous) || is_in_number(next))
+	else if (match->kind != PII_KIND_API_KEY && (is_in_number(position->previous) || is_in_number(next)))
 		keep(edit, SLICE("1"));
 	else
 		guard_add_quoted(guard, &guard->edited, with);
@@ -81,9 +81,12 @@ static bool is_in_literal(struct slice word)
 	return memmem("true false null", strlen("true false null"), word.data, word.size);
 }
 
-/* A custom pattern may match across the structure of JSON, which has to stay. */
+/* A match may reach across the structure of JSON, which has to stay. The token that it continues is replaced already.
+ */
 static void replace_match(struct edit *edit, const struct pii_match *match, struct slice value, char next)
 {
+	if (match->continues)
+		value = slice_after(value, edit->position->depth > 0 ? token_bytes(edit->position, value) : value.size);
 	while (value.size) {
 		bool in_json = edit->position->depth > 0;
 		struct slice token = slice_of(value.data, in_json ? token_bytes(edit->position, value) : value.size);

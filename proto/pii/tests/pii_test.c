@@ -7,6 +7,9 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#define RANDOM "a1B2c3D4e5F6g7H8i9J0kLmNoPqRsTuV"
+#define LONG RANDOM RANDOM RANDOM
+
 enum { SEED = 1, TEXT_BYTES = 8192, TOKEN_BYTES = 4, ESCAPE_BYTES = 16 };
 
 static struct sample samples[SAMPLES_MAX];
@@ -24,8 +27,10 @@ static void print_release(const struct pii_release *release, struct text *out)
 		const struct pii_match *match = &release->found.matches[i];
 
 		text_add(out, slice_of(release->bytes + at, match->begin - at));
-		text_char(out, '#');
-		text_u64(out, match->kind);
+		if (!match->continues) {
+			text_char(out, '#');
+			text_u64(out, match->kind);
+		}
 		at = match->end;
 	}
 	text_add(out, slice_of(release->bytes + at, release->found.decided - at));
@@ -166,6 +171,7 @@ static void test_custom_patterns(void **state)
 	rules = (struct pii_rules){.kinds = DEFAULT_KINDS, .custom_count = 1};
 	rules.custom[0] = patterns_compile(expressions, 2, PATTERNS_SPANS, &memory, &problem);
 	expect_in_every_form(text, "#9 E12345 #0, ");
+	expect_in_every_form("sk-" LONG "org now, sk-" LONG " E1234", "#4, #4 #9");
 	rules.custom[rules.custom_count++] = patterns_compile(expressions + 2, 1, PATTERNS_SPANS, &memory, &problem);
 	memset(text + strlen(text), 'x', 600);
 	expect_in_every_form(text, "#9 E12345 #0, #9");
@@ -197,14 +203,49 @@ static void test_little_is_held_back(void **state)
 	(void)state;
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
 	assert_in_range(held_bytes_p99(63), 1, 63);
-	assert_in_range(held_bytes_p99(TEXT_BYTES), 64, 192); /* a long key is held until it ends */
+	assert_in_range(held_bytes_p99(TEXT_BYTES), 1, 63);
+}
+
+static void test_a_long_key_is_not_held(void **state)
+{
+	static const char *const cases[][2] = {
+		{"sk-" LONG ".a sk-" LONG, "#4.a #4"},
+		{"ya29." LONG "..a... So", "#4... So"},
+		{"eyJhbGci" LONG ".a.b.", "#4."},
+		{"eyJ" RANDOM ".eyJ" LONG ".a ann@example.org", "#4 #0"},
+		{"secret=" LONG "/.a==b", "secret=#4b"},
+		{"-----BEGIN X PRIVATE KEY-----\n" LONG "\n" LONG "\na==\n-----END X PRIVATE KEY-----a", "#4a"},
+		{"-----BEGIN X PRIVATE KEY-----\n" LONG "\nAsk ann@example.org", "#4\nAsk #0"},
+	};
+
+	(void)state;
+	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		expect_in_every_form(cases[i][0], cases[i][1]);
+		memset(pieces_holding, 0, sizeof(pieces_holding));
+		expect_in_pieces(cases[i][0], 1, 1, cases[i][1]);
+		assert_int_equal(pieces_holding[64], 0);
+	}
+}
+
+static void test_a_key_with_a_doubtful_head_is_found(void **state)
+{
+	(void)state;
+	rules = (struct pii_rules){.kinds = PII_BUILT_IN};
+	expect_in_every_form("xoxp-"
+			     "1234567890123456-1234567890123456-1234567890123456-" LONG "!",
+		"#4!");
+	expect_in_every_form("eyJ" LONG "..a!", "#4!");
+	expect_in_every_form("eyJ" LONG ".a.", "eyJ" LONG ".a.");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_precision_and_recall),
 		cmocka_unit_test(test_no_cut_and_no_escape_leaks), cmocka_unit_test(test_edges_and_rare_kinds),
-		cmocka_unit_test(test_custom_patterns), cmocka_unit_test(test_little_is_held_back)};
+		cmocka_unit_test(test_custom_patterns), cmocka_unit_test(test_little_is_held_back),
+		cmocka_unit_test(test_a_long_key_is_not_held),
+		cmocka_unit_test(test_a_key_with_a_doubtful_head_is_found)};
 	int failed;
 
 	printf("seed %d\n", SEED);

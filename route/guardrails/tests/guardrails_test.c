@@ -71,6 +71,15 @@ static void expect_events(
 	assert_string_equal(out.data, json_of(expected).data);
 }
 
+SPEC(the_rest_of_a_key_is_dropped_and_its_json_stays)
+{
+	guard.policy.rules.custom_count = 0;
+	expect_events(personal_screen_init,
+		CALL(0, "[\\'-----BEGIN X PRIVATE KEY----- AAAAAAAAAAAAAAAA") CALL(0, "AA")
+			CALL(0, "A\\',\\'-----END X PRIVATE KEY-----\\']"),
+		CALL(0, "[\\'[REDACTED_API_KEY]") CALL(0, "") CALL(0, "\\',\\'[REDACTED_API_KEY]\\']"));
+}
+
 SPEC(the_turns_are_numbered_last)
 {
 	expect_hidden("{'messages':['a@b.example'],'system':'c@d.example'}",
@@ -198,7 +207,8 @@ int main(void)
 		TEST(a_match_across_json_leaves_json), TEST(a_value_is_escaped_for_an_answer_of_json),
 		TEST(choices_and_tool_calls_may_take_turns),
 		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),
-		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders)};
+		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders),
+		TEST(the_rest_of_a_key_is_dropped_and_its_json_stays)};
 	struct pattern_problem problem;
 	struct config_memory memory;
 	int failed;
