@@ -77,11 +77,18 @@ static enum call_step count_refusal(struct call *call)
 	return CALL_LIMIT_ADDRESS;
 }
 
+static bool refusal_counts(const struct call *call)
+{
+	if (call->limits.asked || call->shadow)
+		return false;
+	return guard_counts_refusal(call) ||
+	       (call->payload.body.size > BODY_UNCOUNTED_BYTES && call->error.status < 500);
+}
+
 enum call_step step_refuse(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN && !call->request->head_sent);
-	if (call->payload.body.size > BODY_UNCOUNTED_BYTES && !call->limits.asked && !call->shadow &&
-		call->error.status < 500)
+	if (refusal_counts(call))
 		return count_refusal(call);
 	call->outcome = OUTCOME_REFUSED;
 	attempts_cancel(call); /* of a form that was passing */

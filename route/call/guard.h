@@ -22,7 +22,7 @@ struct call_guard {
 	struct guard guard;
 	/* What is being checked, padded: the request's JSON, then the answer's JSON or its remaining events. */
 	struct slice content;
-	bool request_passed;
+	bool request_passed, hook_asked;
 	struct answer_guard *answer; /* NULL: it passes untouched */
 	struct kept *session_map;    /* NULL: no session has placeholders */
 	unsigned next_level, next_hook;
@@ -50,9 +50,18 @@ static inline bool guard_altered_answer(const struct call *call)
 	return call->guard && call->guard->guard.answer_altered;
 }
 
+/* The call counts in its rate limits even if it is refused: it was blocked, or it made work for a hook. */
+static inline bool guard_counts_refusal(const struct call *call)
+{
+	return call->guard && (call->guard->guard.refusal.status == 422 || call->guard->hook_asked);
+}
+
 /* guard_work.c: as call_offload(), with the thread's tools. The guard's refusal ends the call. */
 enum call_step guard_run(struct call *call, size_t bytes, void (*work)(struct call *call), call_step_function *then);
 enum call_step guard_result(struct call *call); /* CALL_NEXT, or the way out for the refusal */
+
+/* Within such work. A search that would hold the shard too long gives up, and leaves no `content` and no counts. */
+void guard_try_search(struct call *call, void (*search)(struct call *call));
 
 /* guard_hooks.c: asks the current step's hooks in turn about `content`. Then `then` decides. */
 enum call_step guard_ask_hooks(struct call *call, call_step_function *then);

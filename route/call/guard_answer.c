@@ -132,18 +132,26 @@ static struct slice edit_content(struct call *call, struct pii_editor *editor)
 
 /* ---- the step ---- */
 
-static void screen(struct call *call)
+static void screen_stream_end(struct call *call)
 {
 	struct call_guard *own = call->guard;
 
-	if (call->payload.stream) {
-		guard_add(&own->guard, &own->answer->held, screen_events(own, call->last_bytes));
-		own->content = text_slice(&own->answer->held);
-		return;
-	}
+	guard_add(&own->guard, &own->answer->held, screen_events(own, call->last_bytes));
+	own->content = text_slice(&own->answer->held);
+}
+
+static void screen_whole(struct call *call)
+{
+	struct call_guard *own = call->guard;
+
 	own->content = whole_as_json(call);
 	if (screens(&own->guard))
 		own->content = edit_content(call, &own->answer->screen);
+}
+
+static void try_screen_whole(struct call *call)
+{
+	guard_try_search(call, screen_whole);
 }
 
 static void restore(struct call *call)
@@ -203,12 +211,21 @@ static enum call_step ask_hooks(struct call *call)
 	return guard_ask_hooks(call, restore_and_release);
 }
 
+static enum call_step finish_screen(struct call *call)
+{
+	return call->guard->content.data ? ask_hooks(call) : guard_run(call, OFFLOAD_BYTES, screen_whole, ask_hooks);
+}
+
 enum call_step step_guard_answer(struct call *call)
 {
+	size_t bytes;
+
 	if (!guard_watches_answer(call))
 		return CALL_NEXT;
-	return guard_run(call, call->last_bytes.size + iovec_bytes(call->response.body, call->response.body_count),
-		screen, ask_hooks);
+	bytes = call->last_bytes.size + iovec_bytes(call->response.body, call->response.body_count);
+	if (call->payload.stream)
+		return guard_run(call, bytes, screen_stream_end, ask_hooks);
+	return guard_run(call, bytes, try_screen_whole, finish_screen);
 }
 
 enum call_step step_guard_answer_woken(struct call *call)

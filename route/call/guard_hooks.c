@@ -100,6 +100,7 @@ static enum call_step send_question(struct call *call)
 	url_split(slice_of_string(turn->settings->url), &question->post.url);
 	timer_init(&turn->deadline, on_deadline);
 	timer_arm(request_timers(request), &turn->deadline, request_now_ns(request) + turn->settings->timeout_ns);
+	call->guard->hook_asked = true;
 	request_hold(request);
 	question_ask(question);
 	return CALL_WAIT;

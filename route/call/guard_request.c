@@ -9,8 +9,6 @@
 
 #include <errno.h>
 
-enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns a byte */
-
 static struct slice copy_or_refuse(struct guard *guard, struct slice bytes)
 {
 	struct slice copy = arena_copy(guard->arena, bytes);
@@ -167,22 +165,10 @@ static enum call_step ask_hooks(struct call *call)
 	return guard_ask_hooks(call, take_content);
 }
 
-/* It leaves no content if it gives up. Its placeholders stay, since the next try finds the same ones first. */
+/* Its placeholders stay if it gives up, since the next try finds the same ones first. */
 static void try_check_request(struct call *call)
 {
-	struct guard *guard = &call->guard->guard;
-	struct pii_scanner *scanner = &guard->tools->scanner;
-
-	scanner->decided_bytes = 0;
-	scanner->decided_bytes_max = call->request->offloaded ? 0 : SHARD_DECIDED_BYTES_MAX;
-	check_request(call);
-	if (pii_scanner_is_exhausted(scanner)) {
-		call->guard->content = SLICE_NONE;
-		guard->refusal = (struct api_error){0};
-		for (struct found_kind *kind = guard->kinds; kind; kind = kind->next)
-			kind->count = 0;
-	}
-	scanner->decided_bytes_max = 0;
+	guard_try_search(call, check_request);
 }
 
 static enum call_step finish_check(struct call *call)

@@ -1,7 +1,8 @@
 /* Runs a guard's work on the shard, or on the offload thread: see guard.h. */
 #include "route/call/guard.h"
 
-enum { COST_FACTOR = 8 }; /* text that is full of numbers costs far more to search than to parse */
+enum { COST_FACTOR = 8 };                /* text that is full of numbers costs far more to search than to parse */
+enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns a byte */
 
 enum call_step guard_result(struct call *call)
 {
@@ -27,6 +28,25 @@ static enum call_step work_with_tools(struct call *call)
 		guard_tools_close(guard->tools);
 	guard->tools = of_shard;
 	return guard_result(call);
+}
+
+void guard_try_search(struct call *call, void (*search)(struct call *call))
+{
+	struct guard *guard = &call->guard->guard;
+	struct pii_scanner *scanner = &guard->tools->scanner;
+
+	for (struct found_kind *kind = guard->kinds; kind; kind = kind->next)
+		kind->count_before = kind->count;
+	scanner->decided_bytes = 0;
+	scanner->decided_bytes_max = call->request->offloaded ? 0 : SHARD_DECIDED_BYTES_MAX;
+	search(call);
+	if (pii_scanner_is_exhausted(scanner)) {
+		call->guard->content = SLICE_NONE;
+		guard->refusal = (struct api_error){0};
+		for (struct found_kind *kind = guard->kinds; kind; kind = kind->next)
+			kind->count = kind->count_before;
+	}
+	scanner->decided_bytes_max = 0;
 }
 
 enum call_step guard_run(struct call *call, size_t bytes, void (*work)(struct call *call), call_step_function *then)

@@ -47,7 +47,7 @@ static void report_overrun(const struct call *call)
 			sizeof(fields) / sizeof(fields[0]));
 }
 
-/* A call that reached no provider leaves no trace in its limits, unless it was cached, or large and at fault. */
+/* A call that reached no provider leaves no trace in its limits, unless it was cached, or its refusal counts. */
 void limits_settle(struct call *call)
 {
 	const struct attempt *latest = call->attempts.latest;

@@ -34,6 +34,7 @@ struct found_kind {
 	struct found_kind *next;
 	const char *name;
 	uint32_t count, last_number;
+	uint32_t count_before; /* a search that may have to begin again */
 };
 
 struct guard { /* zeroed but for the first two */

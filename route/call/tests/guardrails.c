@@ -5,6 +5,7 @@
 
 #define HOOK(when) "guardrails: { hooks: [{ url: \"http://hook.invalid/\", timeout_ms: 50, when: " when " }] }"
 #define MASK "guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
+#define RANDOM "a1B2c3D4e5F6g7H8i9J0kLmNoPqRsTuV"
 #define ALLOW "{\"action\":\"allow\"}"
 #define DENY "{\"action\":\"deny\"}"
 
@@ -32,6 +33,28 @@ SPEC(the_client_leaves_while_its_request_is_checked)
 	chat("free", CHAT("solo"));
 	leave_at(CALL_GUARD);
 	assert_int_equal(upstream_count, 0);
+}
+
+SPEC(a_blocked_request_counts_in_rate_limits)
+{
+	chat("once", CHAT("solo"));
+	owner_replies();
+	assert_refused(CALL_GUARD, 422, "guardrail_blocked");
+	chat("once", CHAT("solo"));
+	owner_replies();
+	assert_int_equal(client.status, 429);
+}
+
+SPEC(a_refusal_after_a_hook_counts_in_rate_limits)
+{
+	chat("once", CHAT("solo"));
+	hook_replies("{}");
+	owner_replies();
+	assert_refused(CALL_GUARD, 503, "guardrail_unavailable");
+	chat("once", CHAT("solo"));
+	hook_replies(ALLOW);
+	owner_replies();
+	assert_int_equal(client.status, 429);
 }
 
 SPEC(a_denied_answer_is_paid_for)
@@ -119,6 +142,46 @@ SPEC(a_request_that_is_slow_to_search_leaves_the_shard)
 	}
 }
 
+/* One value each is in the request, before the place where the shard gives up, and behind it. */
+SPEC(an_answer_that_is_slow_to_search_leaves_the_shard)
+{
+	for (int digits = 1000; digits <= 5000; digits += 4000) {
+		char body[5600];
+
+		snprintf(body, sizeof(body), ANSWER("b@example.org\",\"refusal\":\"%0*d c@example.org"), digits, 0);
+		chat("free", CHAT_WITH("solo", ",\"user\":\"a@example.org\""));
+		provider_answers(0, 200, body);
+		assert_int_equal(client.ended, digits == 1000);
+		while (!client.ended)
+			owner_replies();
+		assert_answer(200, "0 [REDACTED_EMAIL]");
+		assert_lacks(client.body, "@");
+		assert_contains(storage.receipt_json, "{\"email\":3}");
+	}
+}
+
+static void stream_long_key(const char *beginning, const char *end)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("sk-" RANDOM RANDOM));
+	assert_contains(client.body, beginning);
+	provider_sends(0, WORDS(RANDOM) WORDS("xyz! ") CLOSING);
+	provider_ends(0);
+	assert_answer(200, end);
+	assert_contains(storage.receipt_json, "{\"api_key\":1}");
+}
+
+SPEC(a_long_key_is_redacted_before_it_ends)
+{
+	stream_long_key("[REDACTED_API_KEY]", "\"! \"");
+	assert_lacks(client.body, RANDOM);
+}
+
+SPEC(a_flagged_key_passes_and_counts_once)
+{
+	stream_long_key("sk-" RANDOM RANDOM, "xyz! ");
+}
+
 SPEC(a_broken_stream_drops_the_beginning_of_a_value)
 {
 	chat("free", STREAM("solo"));
@@ -136,6 +199,8 @@ int guardrails_tests(void)
 		TEST_WITH(a_request_waits_for_its_hook, HOOK("request")),
 		TEST_WITH(a_reply_after_the_deadline_is_ignored, HOOK("request")),
 		TEST_WITH(the_client_leaves_while_its_request_is_checked, HOOK("request")),
+		TEST_WITH(a_blocked_request_counts_in_rate_limits, "guardrails: { max_input_bytes: 10 }"),
+		TEST_WITH(a_refusal_after_a_hook_counts_in_rate_limits, HOOK("request")),
 		TEST_WITH(a_denied_answer_is_paid_for, HOOK("response")),
 		TEST_WITH(the_client_leaves_while_its_stream_is_checked, HOOK("response")),
 		TEST_WITH(a_turn_is_kept_after_its_client_left_during_the_check, HOOK("response")),
@@ -145,6 +210,11 @@ int guardrails_tests(void)
 		TEST_WITH(a_shadow_is_compared_with_the_masked_answer,
 			MASK "routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
 		TEST_WITH(a_request_that_is_slow_to_search_leaves_the_shard, MASK),
+		TEST_WITH(an_answer_that_is_slow_to_search_leaves_the_shard,
+			"guardrails: { pii_detection_enabled: true, pii_responses: true }"),
+		TEST_WITH(a_long_key_is_redacted_before_it_ends, "guardrails: { pii_responses: true }"),
+		TEST_WITH(
+			a_flagged_key_passes_and_counts_once, "guardrails: { pii_responses: true, pii_action: flag }"),
 		TEST_WITH(a_broken_stream_drops_the_beginning_of_a_value, "guardrails: { pii_responses: true }"),
 #endif
 	};
