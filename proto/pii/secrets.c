@@ -121,7 +121,7 @@ static bool looks_random(const struct probe *probe, size_t begin, size_t end, un
 {
 	const unsigned char *sample = probe->bytes + begin;
 	size_t size = end - begin < SAMPLE_BYTES ? end - begin : SAMPLE_BYTES;
-	uint8_t counts[128] = {0}, distinct[SAMPLE_BYTES];
+	uint8_t counts[128] = {0}, distinct[SAMPLE_BYTES] = {0};
 	unsigned changes = 0, distinct_count = 0;
 	float bits = 0;
 
