@@ -4,10 +4,19 @@
 
 #include "proto/json/json_arena.h"
 #include "route/kept/content.h"
+#include "route/request/offload.h"
 
 #include <errno.h>
 
 enum { FRAME_BYTES = 512, JSON_BYTES_A_BYTE = 6 };
+
+struct page {
+	struct request *request;
+	const struct sealed_name *name;
+	struct content content;
+	struct json_parser *parser;
+	struct slice body; /* NULL data: memory is out */
+};
 
 static void refuse_not_kept(struct request *request)
 {
@@ -21,42 +30,75 @@ static void refuse_not_kept(struct request *request)
 }
 
 /* JSON that is whole stays as it is; anything else becomes a string. */
-static void print_text(struct request *request, struct slice text, bool whole, struct text *json)
+static void print_text(const struct page *page, struct slice text, bool whole, struct text *json)
 {
-	if (text.size && whole && json_parse_copy(request->worker->json, &request->arena, text) == 0)
+	if (text.size && whole && json_parse_copy(page->parser, &page->request->arena, text) == 0)
 		text_add(json, text);
 	else
 		text_json_or_null(json, text);
 }
 
-/* Nothing is shown before the reading is in the audit log. */
-static void answer_content(struct request *request, const struct sealed_name *name, const struct content *content)
+/* On either thread. */
+static void write_page(void *user)
 {
+	struct page *page = user;
+	const struct sealed_name *name = page->name;
+	const struct content *content = &page->content;
 	size_t bytes = name->owner.size + content->request.size + content->answer.size;
-	struct text json = arena_text(&request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
-	struct text workspace = arena_text(&request->arena, name->owner.size + 1);
-	const struct tenancy_note note = {
-		.kind = "content", .verb = "read", .object = name->id, .workspace = workspace.data};
+	struct text json = arena_text(&page->request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
 
-	text_add(&workspace, name->owner);
-	text_char(&workspace, '\0');
 	text_literal(&json, "{\"request_id\":");
 	text_json(&json, name->id);
 	text_literal(&json, ",\"workspace\":");
 	text_json(&json, name->owner);
 	text_literal(&json, ",\"request\":");
-	print_text(request, content->request, !content->request_cut, &json);
+	print_text(page, content->request, !content->request_cut, &json);
 	text_literal(&json, ",\"request_truncated\":");
 	text_string(&json, content->request_cut ? "true" : "false");
 	text_literal(&json, ",\"response\":");
-	print_text(request, content->answer, !content->answer_cut && !content->streamed, &json);
+	print_text(page, content->answer, !content->answer_cut && !content->streamed, &json);
 	text_literal(&json, ",\"response_truncated\":");
 	text_string(&json, content->answer_cut ? "true" : "false");
 	text_literal(&json, "}\n");
-	if (json.full || workspace.full)
+	page->body = text_or(&json, SLICE_NONE);
+}
+
+/* Nothing is shown before the reading is in the audit log. */
+static void send_page(void *user)
+{
+	const struct page *page = user;
+	struct request *request = page->request;
+	struct text workspace = arena_text(&request->arena, page->name->owner.size + 1);
+	const struct tenancy_note note = {
+		.kind = "content", .verb = "read", .object = page->name->id, .workspace = workspace.data};
+
+	if (request->gone)
+		return;
+	text_add(&workspace, page->name->owner);
+	text_char(&workspace, '\0');
+	if (!page->body.data || workspace.full)
 		request_refuse_memory(request);
 	else
-		admin_note(request, &note, text_slice(&json));
+		admin_note(request, &note, page->body);
+}
+
+static void answer_content(struct request *request, const struct sealed_name *name, const struct content *content)
+{
+	struct page *page = arena_alloc(&request->arena, sizeof(*page));
+	bool large = content->request.size + content->answer.size >= OFFLOAD_BYTES;
+	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
+
+	if (!page || !parser) {
+		request_refuse_memory(request);
+		return;
+	}
+	*page = (struct page){.request = request, .name = name, .content = *content, .parser = parser};
+	if (large) {
+		request_offload(request, write_page, send_page, page);
+	} else {
+		write_page(page);
+		send_page(page);
+	}
 }
 
 static void content_found(struct kept *kept)

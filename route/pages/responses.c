@@ -1,10 +1,20 @@
 /* What clients ask of responses that were kept: one whole, the input that it answered, or that it goes. */
 #include "route/pages/pages.h"
 
+#include "route/request/offload.h"
+
 #include <errno.h>
 
 enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128 };
 enum verb { SHOW, LIST_INPUT, REMOVE };
+
+struct page {
+	struct request *request;
+	const struct kept *kept;
+	struct json_parser *parser;
+	bool readable;
+	struct slice body; /* NULL data: memory is out */
+};
 
 static void refuse_not_found(struct request *request)
 {
@@ -15,7 +25,7 @@ static void refuse_not_found(struct request *request)
 	request_refuse(request, &error);
 }
 
-static void answer_items(struct request *request, struct slice inherited, struct slice input)
+static struct slice write_items(struct request *request, struct slice inherited, struct slice input)
 {
 	struct text json = arena_text(&request->arena, inherited.size + input.size + FRAME_BYTES);
 
@@ -23,25 +33,62 @@ static void answer_items(struct request *request, struct slice inherited, struct
 	text_add(&json, inherited);
 	text_add(&json, slice_after(input, 1));
 	text_literal(&json, ",\"first_id\":null,\"last_id\":null,\"has_more\":false}");
-	request_answer_json(request, &json);
+	return text_or(&json, SLICE_NONE);
+}
+
+/* On either thread. */
+static void write_page(void *user)
+{
+	struct page *page = user;
+	bool items = page->request->route->verb == LIST_INPUT;
+	json_ref member = JSON_NONE;
+	struct json_error error;
+
+	if (json_parse(page->parser, page->kept->found, &error) == 0)
+		member = json_member(page->parser, 0, items ? SLICE("input") : SLICE("response"));
+	if (member == JSON_NONE)
+		return;
+	page->readable = true;
+	page->body = json_raw(page->parser, member);
+	if (items)
+		page->body = write_items(page->request, page->kept->inherited, page->body);
+}
+
+static void send_page(void *user)
+{
+	const struct page *page = user;
+	struct request *request = page->request;
+
+	if (page->parser != request->worker->json) /* the client may read slowly */
+		request_close_parser(request);
+	if (request->gone)
+		return;
+	if (!page->readable)
+		request_refuse_overloaded(request, SLICE("store_failed"),
+			SLICE("The response could not be read. Try again in a moment."));
+	else if (!page->body.data)
+		request_refuse_memory(request);
+	else
+		request_answer(request, 200, MEDIA_JSON, page->body);
 }
 
 static void answer_found(struct request *request, const struct kept *kept)
 {
-	struct json_parser *json = request->worker->json;
-	bool items = request->route->verb == LIST_INPUT;
-	json_ref member = JSON_NONE;
-	struct json_error error;
+	struct page *page = arena_alloc(&request->arena, sizeof(*page));
+	bool large = kept->inherited.size + kept->found.size >= OFFLOAD_BYTES;
+	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
 
-	if (json_parse(json, kept->found, &error) == 0)
-		member = json_member(json, 0, items ? SLICE("input") : SLICE("response"));
-	if (member == JSON_NONE)
-		request_refuse_overloaded(request, SLICE("store_failed"),
-			SLICE("The response could not be read. Try again in a moment."));
-	else if (items)
-		answer_items(request, kept->inherited, json_raw(json, member));
-	else
-		request_answer(request, 200, MEDIA_JSON, json_raw(json, member));
+	if (!page || !parser) {
+		request_refuse_memory(request);
+		return;
+	}
+	*page = (struct page){.request = request, .kept = kept, .parser = parser};
+	if (large) {
+		request_offload(request, write_page, send_page, page);
+	} else {
+		write_page(page);
+		send_page(page);
+	}
 }
 
 static void answer_removed(struct request *request)
