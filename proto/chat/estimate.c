@@ -225,13 +225,25 @@ static void count_string(struct walk *w, struct slice string)
 	end_run(&w->runs);
 }
 
+/* The string's opening quote ends the search. */
+static bool is_escaped(const char *quote)
+{
+	const char *at = quote;
+
+	while (at[-1] == '\\')
+		at--;
+	return (quote - at) % 2;
+}
+
 static struct slice take_string(struct walk *w)
 {
-	const char *begin = ++w->at;
+	const char *begin = ++w->at, *quote;
 
-	while (w->at < w->end && *w->at != '"')
-		w->at += *w->at == '\\' && w->at + 1 < w->end ? 2 : 1;
-	return slice_of(begin, (size_t)((w->at < w->end ? w->at++ : w->end) - begin));
+	do {
+		quote = memchr(w->at, '"', (size_t)(w->end - w->at));
+		w->at = quote ? quote + 1 : w->end;
+	} while (quote && is_escaped(quote));
+	return slice_of(begin, (size_t)((quote ? quote : w->end) - begin));
 }
 
 static bool is_key(const struct walk *w)

@@ -35,6 +35,11 @@ struct gzip *gzip_open(struct arena *arena)
 	return inflateInit2(&gzip->zlib, GZIP_WINDOW_BITS) == Z_OK ? gzip : NULL;
 }
 
+void gzip_reset(struct gzip *gzip)
+{
+	inflateReset(&gzip->zlib);
+}
+
 int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output)
 {
 	z_stream *zlib = &gzip->zlib;

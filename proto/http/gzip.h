@@ -9,6 +9,7 @@ struct gzip;
 
 /* NULL: memory is out. */
 struct gzip *gzip_open(struct arena *arena);
+void gzip_reset(struct gzip *gzip); /* for input from its beginning */
 
 /*
  * Takes from the front of *input and appends to *output, until the one is empty or the other at its capacity. In the

@@ -219,12 +219,11 @@ static bool send_written(struct attempt *attempt, int err)
 	return true;
 }
 
-/* A stream that breaks off and an attempt that is outrun are charged by an estimate, which cannot wait then. */
+/* An attempt that breaks off, is outrun or loses its client is charged by an estimate, which cannot wait then. */
 static void write_large_request(struct attempt *attempt, struct reading *reading)
 {
 	reading->result = send_write_request(attempt);
-	if (attempt->payload->stream || attempt->request->settings->routing.more.hedge)
-		attempt_estimate_prompt(attempt);
+	attempt_estimate_prompt(attempt);
 }
 
 static void send_large_request(struct job *job)
@@ -406,7 +405,8 @@ static void take_large_reading(struct job *job)
 /* The request's size counts too, since its tokens may have to be estimated. */
 static void take_whole_answer(struct attempt *attempt)
 {
-	bool large = collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
+	bool compressed = attempt->gzip && !inflate_small_answer(attempt);
+	bool large = compressed || collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
 	struct reading reading;
 
 	if (large && collect_detach(attempt) && offload(new_job(attempt), collect_read, take_large_reading))

@@ -26,23 +26,18 @@ bool body_begin(struct attempt *attempt)
 	return attempt->gzip != NULL;
 }
 
-static void read_plain(struct attempt *attempt, struct slice data, struct buffer *buffer)
+static void read_stream(struct attempt *attempt, struct slice data)
 {
-	if (attempt->state == ATTEMPT_COLLECTING)
-		collect_data(attempt, data, buffer);
-	else if (payload_wants_binary(attempt->payload))
+	if (payload_wants_binary(attempt->payload))
 		binary_data(attempt, data);
 	else
 		events_data(attempt, data);
 }
 
-/* An error's status says enough without its body. */
 static void fail_gzip(struct attempt *attempt, int err)
 {
 	if (err == -ENOMEM)
 		attempt_fail_memory(attempt);
-	else if (attempt->head.status / 100 != 2)
-		provider_error_in_body(attempt);
 	else if (err == -E2BIG)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is too large."));
 	else
@@ -61,31 +56,34 @@ static __attribute__((noinline)) void read_gzip(struct attempt *attempt, struct 
 		err = gzip_inflate(attempt->gzip, &data, &piece);
 		memset(memory + piece.size, 0, BUFFER_PADDING_BYTES);
 		if (piece.size)
-			read_plain(attempt, text_slice(&piece), NULL);
+			read_stream(attempt, text_slice(&piece));
 		if (!attempt_is_receiving(attempt))
 			return;
 		inflated_bytes += piece.size;
-		if (attempt->state == ATTEMPT_STREAMING && inflated_bytes > STREAMED_PER_READ_BYTES_MAX)
+		if (inflated_bytes > STREAMED_PER_READ_BYTES_MAX)
 			err = -E2BIG;
 	} while (!err && piece.size == PIECE_BYTES);
 	if (err)
 		fail_gzip(attempt, err);
 }
 
+/* A compressed whole answer borrows no buffer, since inflate.c replaces it on either thread. */
 void body_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
 {
-	if (attempt->gzip)
+	if (attempt->state == ATTEMPT_COLLECTING)
+		collect_data(attempt, data, attempt->gzip ? NULL : buffer);
+	else if (attempt->gzip)
 		read_gzip(attempt, data);
 	else
-		read_plain(attempt, data, buffer);
+		read_stream(attempt, data);
 }
 
 void body_ended(struct attempt *attempt)
 {
+	if (attempt->state == ATTEMPT_COLLECTING)
+		return;
 	if (attempt->gzip && !gzip_is_complete(attempt->gzip))
 		fail_gzip(attempt, -EPROTO);
-	else if (attempt->state == ATTEMPT_COLLECTING)
-		return;
 	else if (payload_wants_binary(attempt->payload))
 		binary_ended(attempt);
 	else

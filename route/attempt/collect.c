@@ -245,6 +245,8 @@ static int read_answer(struct attempt *attempt, struct reading *reading)
 void collect_read(struct attempt *attempt, struct reading *reading)
 {
 	reading->result = attempt->collected.before ? join_parts(attempt) : 0;
+	if (attempt->gzip && !reading->result)
+		reading->result = inflate_answer(attempt);
 	if (reading->result)
 		return;
 	if (attempt->head.status / 100 != 2) {
@@ -334,6 +336,10 @@ static void fail(struct attempt *attempt, int err)
 {
 	if (err == -ENODATA)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+	else if (err == -EFBIG)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large."));
+	else if (err == -EILSEQ)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
 	else
 		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
 }

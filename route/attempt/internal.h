@@ -52,7 +52,6 @@ struct error_reading {
 };
 void provider_error_read(struct attempt *attempt, struct error_reading *reading);
 void provider_error_take(struct attempt *attempt, const struct error_reading *reading);
-void provider_error_in_body(struct attempt *attempt);                   /* both of these */
 void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */
 
 /* continuation.c */
@@ -72,9 +71,13 @@ int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame
 int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */
 void send_fail(struct attempt *attempt, int err);
 
+/* inflate.c: the collected body becomes plain, and attempt->gzip NULL. */
+bool inflate_small_answer(struct attempt *attempt); /* false: it is left as it was, for the next function */
+int inflate_answer(struct attempt *attempt);        /* either thread, with the parts joined; -EILSEQ, -EFBIG, -ENOMEM */
+
 /* collect.c: whole answers. At its end one is read, committed, written and served. */
 struct reading {
-	int result; /* 0; 1: another batch is to be sent; -EPROTO; -ENODATA: the answer is empty; -ENOMEM */
+	int result; /* 0; 1: another batch is due; -EPROTO; -ENODATA: the answer is empty; as inflate_answer() */
 	struct api_answer figures;
 	struct chat_answer chat;    /* where a chat is translated */
 	struct error_reading error; /* instead, where the status is no success */
@@ -131,7 +134,7 @@ void events_begin(struct attempt *attempt);
 void events_data(struct attempt *attempt, struct slice data);
 void events_body_ended(struct attempt *attempt);
 
-/* body.c: inflates the answer's body where need be, and hands it to one of the parts above. */
+/* body.c: hands the answer's body to one of the parts above, and inflates a stream where need be. */
 bool body_begin(struct attempt *attempt); /* false: the attempt has failed */
 void body_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
 void body_ended(struct attempt *attempt); /* if the attempt runs on, its whole answer is to be read */

@@ -150,14 +150,6 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 		name_address(attempt);
 }
 
-void provider_error_in_body(struct attempt *attempt)
-{
-	struct error_reading reading;
-
-	provider_error_read(attempt, &reading);
-	provider_error_take(attempt, &reading);
-}
-
 /* What an error in a stream means, where its kind is told by name: Anthropic's and Bedrock's as its type,
  * Google's as its status, OpenAI's as its code. */
 static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref error)

@@ -75,6 +75,7 @@ static void requests(void **state)
 		/* What is no JSON is not read beyond its end. */
 		{"{\"messages\":\"one", 3 + 1},
 		{"{\"messages\":\"one\\", 3 + 2},
+		{"{\"messages\":\"one\\\\\"    \n\n", 3 + 2},
 		{"\"", 3},
 	};
 

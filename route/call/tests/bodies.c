@@ -1,6 +1,8 @@
 /* Large bodies, which wait for another thread, and calls whose key ends under them. */
 #include "route/call/tests/steps_test.h"
 
+#include <zlib.h>
+
 /* The padding is in the routing hints, which no provider gets. */
 static const char *large_chat(const char *model, const char *more)
 {
@@ -176,6 +178,73 @@ SPEC(a_client_leaves_while_its_answer_is_elsewhere)
 	assert_contains(storage.receipt_json, "\"completion\":5");
 }
 
+SPEC(a_large_prompt_is_estimated_before_its_client_can_leave)
+{
+	uint64_t tokens;
+	char charged[32];
+
+	chat("free", large_chat("solo", ""));
+	finish_offloads();
+	tokens = current_call()->first_attempt.prompt_estimate;
+	assert_true(tokens > 0);
+	provider_head(0, 200, "application/json");
+	client_close();
+	snprintf(charged, sizeof(charged), "\"prompt\":%u,", (unsigned)tokens);
+	assert_contains(storage.receipt_json, charged);
+}
+
+static void get_gzip_answer(int padding, int level)
+{
+	enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS, READ_BYTES = 1000 };
+	static char plain[3 * OFFLOAD_BYTES];
+	z_stream zlib = {.next_in = (Bytef *)plain};
+	Bytef read[READ_BYTES];
+	struct http_call *http;
+	int result;
+
+	chat("free", CHAT("claude"));
+	http = upstreams[0].http;
+	*http->head = (struct http_head){
+		.status = 200, .header_count = 1, .headers = {{SLICE("content-encoding"), SLICE("gzip")}}};
+	http->handler->on_head(http);
+	zlib.avail_in = (unsigned)snprintf(plain, sizeof(plain), "%*s%s", padding, "", CLAUDE_ANSWER("Hello"));
+	assert_int_equal(
+		deflateInit2(&zlib, level, Z_DEFLATED, GZIP_WINDOW_BITS, MAX_MEM_LEVEL, Z_DEFAULT_STRATEGY), Z_OK);
+	do {
+		zlib.next_out = read;
+		zlib.avail_out = sizeof(read);
+		result = deflate(&zlib, Z_FINISH);
+		provider_bytes(0, slice_of(read, sizeof(read) - zlib.avail_out));
+	} while (result == Z_OK);
+	deflateEnd(&zlib);
+	provider_ends(0);
+}
+
+SPEC(only_a_small_answer_is_inflated_on_the_shard)
+{
+	get_gzip_answer(0, Z_BEST_SPEED);
+	assert_answer(200, "Hello");
+	get_gzip_answer(2 * OFFLOAD_BYTES, Z_BEST_SPEED);
+	assert_true(client.request->arena.used_bytes < OFFLOAD_BYTES);
+	leave_offloaded();
+	for (int level = Z_NO_COMPRESSION; level <= Z_BEST_SPEED; level++) {
+		get_gzip_answer(2 * OFFLOAD_BYTES, level);
+		finish_offloads();
+		assert_answer(200, "Hello");
+	}
+}
+
+SPEC(an_event_large_enough_to_be_offloaded_is_refused)
+{
+	static char event[OFFLOAD_BYTES + 256];
+
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello"));
+	snprintf(event, sizeof(event), "data: %*s", OFFLOAD_BYTES + 1, "{");
+	provider_sends(0, event);
+	assert_answer(200, "event that is too large");
+}
+
 SPEC(a_refused_body_counts_as_a_request_if_it_is_large)
 {
 	chat("once", CHAT_WITH("solo", ",]"));
@@ -250,6 +319,9 @@ int bodies_tests(void)
 		TEST_WITH(a_failure_waits_while_a_hedge_is_written, "routing: { hedge: { enabled: true } }"),
 		TEST(a_large_answer_is_parsed_and_translated_elsewhere),
 		TEST(a_client_leaves_while_its_answer_is_elsewhere),
+		TEST(a_large_prompt_is_estimated_before_its_client_can_leave),
+		TEST(only_a_small_answer_is_inflated_on_the_shard),
+		TEST(an_event_large_enough_to_be_offloaded_is_refused),
 		TEST(a_refused_body_counts_as_a_request_if_it_is_large),
 		TEST(a_stream_is_cut_and_charged_when_its_key_expires),
 		TEST(a_call_that_reached_no_provider_is_refused_within_a_second),
