@@ -7,6 +7,7 @@ A stretch is what the shard's thread uses between two calls of io_uring_enter, i
 stopped with ptrace at each system call to read its clock. The cost is that of all threads, in calls that are not traced.
 """
 import ctypes
+import gzip
 import http.client
 import http.server
 import json
@@ -19,7 +20,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
+from contextlib import closing, suppress
 from pathlib import Path
 
 from programs import Programs, free_port, processor_ns, rss_kib, wait_ready
@@ -29,18 +30,33 @@ PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_GET_SYSCAL
 TRACESYSGOOD, ALL_THREADS, SYSCALL_ENTRY, IO_URING_ENTER = 1, 0x40000000, 1, 426
 CHAT, MESSAGES, EMBEDDINGS = "/v1/chat/completions", "/v1/messages", "/v1/embeddings"
 LINE = "The quick brown fox jumps over the lazy dog, and the dog, being lazy, lets it pass without a word.\n"
+MASTER_KEY = os.urandom(16).hex()
 libc = ctypes.CDLL(None, use_errno=True)
 
 
 class Provider(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     answer = b""
-    chunked = False
+    case = ""
+    progress = threading.Semaphore(0)
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["content-length"]))
-        framing = b"transfer-encoding: chunked\r\n\r\n%x\r\n%b\r\n0\r\n\r\n" if self.chunked else b"content-length: %d\r\n\r\n%b"
-        self.wfile.write(b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n" + framing % (len(self.answer), self.answer))
+        head = b"HTTP/1.1 200 OK\r\ncontent-type: %b\r\n" % (b"text/event-stream" if "event" in self.case else b"application/json")
+        if "gzip" in self.case:
+            head += b"content-encoding: gzip\r\n"
+        if "client leaves" in self.case:
+            # More than the sockets hold: when this is written, the gateway has read the head.
+            self.wfile.write(head + b"content-length: %d\r\n\r\n%b" % (len(self.answer) + 1, self.answer))
+            self.progress.release()
+            self.close_connection = True
+            with suppress(ConnectionResetError):
+                self.rfile.read()
+            self.progress.release()
+        elif "chunked" in self.case:
+            self.wfile.write(head + b"transfer-encoding: chunked\r\n\r\n%x\r\n%b\r\n0\r\n\r\n" % (len(self.answer), self.answer))
+        else:
+            self.wfile.write(head + b"content-length: %d\r\n\r\n%b" % (len(self.answer), self.answer))
 
 
 def text(size: int) -> str:
@@ -54,6 +70,16 @@ def asking(content: object, count: int = 1) -> dict[str, object]:
 def answering(content: str) -> dict[str, object]:
     return {"id": "c", "model": "m", "usage": {"prompt_tokens": 1, "completion_tokens": 1},
             "choices": [{"index": 0, "message": {"role": "assistant", "content": content}, "finish_reason": "stop"}]}
+
+
+def encoded(value: object) -> bytes:
+    return value if isinstance(value, bytes) else json.dumps(value, separators=(",", ":")).encode()
+
+
+def streaming(content: str, count: int = 1, more: object = None) -> bytes:
+    event = {"id": "c", "model": "m", "choices": [{"index": 0, "delta": {"content": content}}], "more": more}
+    last = {"id": "c", "model": "m", "choices": [{"index": 0, "delta": {}, "finish_reason": "stop"}]}
+    return b"data: %b\n\n" % encoded(event) * count + b"data: %b\n\ndata: [DONE]\n\n" % encoded(last)
 
 
 def cases() -> Iterator[tuple[str, str, object, object]]:
@@ -78,16 +104,48 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     yield "answer of 30 MB, chunked", CHAT, asking("Hi"), answering(large)
     yield "answer of 30 MB, repaired", CHAT, asking("Hi"), answering(large + "\ud83d")
     yield "10 million values", CHAT, {"model": "m", "messages": [[]] * (10 * MB)}, answering("Hi")
+    yield "answer of 30 MB, gzip", CHAT, asking("Hi"), answering(large)
+    yield "body of 30 MB, client leaves", CHAT, asking(large), answering(large)
+    stream = asking("Hi") | {"stream": True}
+    yield "event of 0.25 MB, translated", MESSAGES, stream, streaming(text(MB // 4))
+    yield "event of 87,000 values", CHAT, stream, streaming("Hi", more=[[]] * 87_000)
+    yield "events of 4 MB in one read, gzip", CHAT, stream, streaming("Hi", 44_000)
+    turn = {"model": "m", "input": text(8 * MB)}
+    yield "page of a response of 8 MB", "/v1/responses/{id}", turn, answering("Hi")
+    yield "page of input items of 8 MB", "/v1/responses/{id}/input_items", turn, answering("Hi")
+    yield "page of content of 2 MB", "/admin/receipts/{receipt}/content", turn | {"input": text(MB)}, answering(text(MB))
 
 
-def post(port: int, path: str, body: bytes, idempotent: bool) -> int:
+def send(port: int, path: str, body: bytes | None, key: str = "bench-key", idempotent: bool = False) -> http.client.HTTPConnection:
     more = {"idempotency-key": os.urandom(8).hex()} if idempotent else {}
     connection = http.client.HTTPConnection("127.0.0.1", port)
-    connection.request("POST", path, body, {"authorization": "Bearer bench-key", "content-type": "application/json"} | more)
-    answer = connection.getresponse()
-    answer.read()
-    connection.close()
+    connection.request("POST" if body else "GET", path, body, {"authorization": f"Bearer {key}", "content-type": "application/json"} | more)
+    return connection
+
+
+def read_answer(connection: http.client.HTTPConnection) -> int:
+    with closing(connection):
+        answer = connection.getresponse()
+        answer.read()
     return answer.status
+
+
+def leave(connection: http.client.HTTPConnection) -> int:
+    """Returns when the gateway has left its provider too. There is no status."""
+    Provider.progress.acquire()
+    connection.close()
+    Provider.progress.acquire()
+    return 0
+
+
+def prepare(port: int, name: str, path: str, body: bytes) -> Callable[[], int]:
+    if "page" not in name:
+        finish = leave if "client leaves" in name else read_answer
+        return lambda: finish(send(port, path, body, idempotent="idempotent" in name))
+    with closing(send(port, "/v1/responses", body, "keeping-key")) as connection:
+        answer = connection.getresponse()
+        page = path.format(id=json.load(answer)["id"], receipt=answer.headers["x-request-id"])
+    return lambda: read_answer(send(port, page, None, MASTER_KEY if "admin" in page else "keeping-key"))
 
 
 def ptrace(request: int, thread: int, address: int = 0, data: int = 0) -> None:
@@ -124,14 +182,14 @@ def measure(pid: int, port: int, part: str) -> None:
     for name, path, request, answer in cases():
         if part not in name:
             continue
-        body, Provider.answer = (json.dumps(one, separators=(",", ":")).encode() for one in (request, answer))
-        Provider.chunked = "chunked" in name
-        call = partial(post, port, path, body, "idempotent" in name)
+        body, plain = encoded(request), encoded(answer)
+        Provider.case, Provider.answer = name, gzip.compress(plain) if "gzip" in name else plain
+        call = prepare(port, name, path, body)
         status = call()
         before_ns = processor_ns(pid)
         for _ in range(ROUNDS):
             call()
-        byte_ns = (processor_ns(pid) - before_ns) / ROUNDS / (len(body) + len(Provider.answer))
+        byte_ns = (processor_ns(pid) - before_ns) / ROUNDS / (len(body) + len(plain))
         stretch_ns = statistics.median(longest_stretch_ns(shard, call) for _ in range(ROUNDS))
         print(f"{name:32} {status:6} {stretch_ns / 1e6:20.1f} {byte_ns:10.2f} {rss_kib(pid) // 1024:20}", flush=True)
 
@@ -141,10 +199,12 @@ def main(tollgate: str, part: str = "") -> None:
     port, programs = free_port(), Programs()
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "tollgate.yaml").write_text(json.dumps({
-            "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": os.urandom(16).hex()}, "data_dir": "data", "shards": 1,
+            "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": MASTER_KEY}, "data_dir": "data", "shards": 1,
             "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"http://127.0.0.1:{provider.server_port}/v1"}],
             "routing": {"default_model": "m"}, "projects": [{"id": "p", "endpoints": [{"slug": "talk", "model": "m"}]}],
-            "models": [{"id": "m", "provider": "p"}], "keys": [{"name": "bench", "secret": "bench-key"}]}))
+            "models": [{"id": "m", "provider": "p"}],
+            "workspaces": [{"id": "default"}, {"id": "keeping", "retention": {"store_prompts": True, "store_responses": True}}],
+            "keys": [{"name": "bench", "secret": "bench-key"}, {"name": "keeping", "secret": "keeping-key", "workspace": "keeping"}]}))
         try:
             gateway = programs.start("tollgate", [os.path.abspath(tollgate), "run", "-c", "tollgate.yaml"], os.sched_getaffinity(0), folder)
             threading.Thread(target=provider.serve_forever, daemon=True).start()
