@@ -1,6 +1,8 @@
 /* Estimating tokens: see estimate.h. */
 #include "proto/chat/estimate.h"
 
+#include <sys/param.h>
+
 enum {
 	MILLI = 1000,
 	MEDIA_TOKENS = 765,        /* an image of high detail; of other media as good as any figure */
@@ -9,6 +11,9 @@ enum {
 	TEXT_BYTES_MOST = 1 << 20, /* of a request; what is beyond is taken for four bytes a token */
 	BYTES_PER_TOKEN = 4
 };
+
+/* Every large request is estimated in advance, so after its first texts only a sample is read. */
+enum { SAMPLED_REQUEST_BYTES = 256 * 1024, UNSAMPLED_BYTES = 32 * 1024, SAMPLE_BYTES = 512, SAMPLE_EVERY = 16 };
 
 /* ---- runs of characters ------------------------------------------------------------------------------------- */
 
@@ -128,6 +133,7 @@ struct walk {
 	unsigned depth;
 	bool counts;  /* what stands here is said to the model */
 	bool schemas; /* and its names as well */
+	bool samples;
 	struct runs runs;
 	uint64_t tokens, bytes; /* of texts */
 };
@@ -209,6 +215,31 @@ static uint32_t take_escape(struct slice *string)
 	}
 }
 
+static void add_string(struct runs *runs, struct slice string)
+{
+	while (string.size) {
+		uint32_t c = take_character(&string);
+
+		add(runs, c == '\\' && string.size ? take_escape(&string) : c);
+	}
+	end_run(runs);
+}
+
+/* Samples lie evenly over all texts, of which `string` is the last. */
+static void add_samples(struct walk *w, struct slice string)
+{
+	struct runs sampled = {0};
+
+	while (string.size) {
+		size_t at = w->bytes - string.size, size = MIN(string.size, SAMPLE_BYTES - at % SAMPLE_BYTES);
+
+		if (at / SAMPLE_BYTES % SAMPLE_EVERY == 0)
+			add_string(&sampled, slice_of(string.data, size));
+		string = slice_after(string, size);
+	}
+	w->runs.milli += sampled.milli * SAMPLE_EVERY;
+}
+
 /* `string`: without its quotes, as it stands in the document. */
 static void count_string(struct walk *w, struct slice string)
 {
@@ -217,12 +248,10 @@ static void count_string(struct walk *w, struct slice string)
 		w->tokens += (string.size + BYTES_PER_TOKEN - 1) / BYTES_PER_TOKEN;
 		return;
 	}
-	while (string.size) {
-		uint32_t c = take_character(&string);
-
-		add(&w->runs, c == '\\' && string.size ? take_escape(&string) : c);
-	}
-	end_run(&w->runs);
+	if (w->samples && w->bytes > UNSAMPLED_BYTES)
+		add_samples(w, string);
+	else
+		add_string(&w->runs, string);
 }
 
 /* The string's opening quote ends the search. */
@@ -278,7 +307,7 @@ static void take_value(struct walk *w, struct slice value, bool frame)
 
 uint64_t estimate_request(struct slice json)
 {
-	struct walk w = {.at = json.data, .end = json.data + json.size};
+	struct walk w = {.at = json.data, .end = json.data + json.size, .samples = json.size >= SAMPLED_REQUEST_BYTES};
 	bool frame = false;
 
 	while (w.at < w.end) {

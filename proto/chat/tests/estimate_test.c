@@ -107,6 +107,31 @@ static void large_texts(void **state)
 	free(json);
 }
 
+static uint64_t estimate_repeated(const char *text, unsigned count)
+{
+	static char json[1 << 20];
+	char *end = stpcpy(json, "{\"messages\":[\"");
+
+	while (count--)
+		end = stpcpy(end, text);
+	end = stpcpy(end, "\"]}");
+	return estimate_request(slice_of(json, (size_t)(end - json)));
+}
+
+static void a_sample_comes_within_five_percent(void **state)
+{
+	static const char *const repeated[] = {"The quick brown fox jumps over it. ",
+		"if (a[i] != 10) return -1;\\n\\t", "今日は良い天気ですね。", "\\u4eca\\u65e5\\u306f\\u826f\\u3044 ",
+		"One of many short messages.\",\""};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
+		uint64_t read_whole = 20 * estimate_repeated(repeated[i], 1000);
+
+		assert_in_range(estimate_repeated(repeated[i], 20000), read_whole * 95 / 100, read_whole * 105 / 100);
+	}
+}
+
 /* A megabyte of base64 is one medium, whatever its member is called. */
 static void large_media(void **state)
 {
@@ -126,7 +151,8 @@ static void large_media(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(texts), cmocka_unit_test(requests),
-		cmocka_unit_test(large_media), cmocka_unit_test(large_texts)};
+		cmocka_unit_test(large_media), cmocka_unit_test(large_texts),
+		cmocka_unit_test(a_sample_comes_within_five_percent)};
 
 	return cmocka_run_group_tests_name("estimate", tests, NULL, NULL);
 }
