@@ -8,6 +8,7 @@
 #include "route/settings/settings_changes.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/telemetry/telemetry.h"
+#include "route/tenancy/tenancy.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -158,6 +159,19 @@ static void on_change(void *job, const char *path, const char *change)
 	reload_job_change(job, path, change);
 }
 
+/* Whoever reads "reloaded" may rely on it. The bound keeps signals answered while the tenancy waits for a disk. */
+static void wait_until_current(struct node *node)
+{
+	enum { WAIT_MS_MAX = 10000 };
+	const struct gateway *gateway = node_gateway(node);
+
+	for (unsigned ms = 0; ms < WAIT_MS_MAX && !tenancy_settled(gateway->services.tenancy); ms++) {
+		if (gateway->log)
+			log_flush(gateway->log);
+		poll(NULL, 0, 1);
+	}
+}
+
 static enum reload_result reload(struct run_config *config, struct node *node)
 {
 	struct settings *settings = run_config_load(config);
@@ -180,6 +194,7 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 		return RELOAD_REFUSED;
 	}
 	run_config_review(config, node);
+	wait_until_current(node);
 	run_say(config, LOG_INFO, "tollgate: configuration reloaded");
 	return RELOAD_DONE;
 }

@@ -336,23 +336,12 @@ const restarting = {
 
     async "a reload changes a limit, and not what was used"(world) {
       const gateway = await world.start();
-      const reload = (limit) => {
-        fs.writeFileSync(gateway.file, `${world.config}  - { name: changing, secret: changing-key, limits: { rpm: ${limit} } }\n`);
-        gateway.child.kill("SIGHUP");
-      };
-      reload(3);
-      // Each shard takes the new configuration in its own time.
-      const known = () => eventually(async () => {
-        const answer = await call(world, "changing-key");
-        return answer.status !== 401 && answer;
-      }, "the key is known");
-      for (let i = 0; i < 3; i++) assert.equal((await known()).status, 200);
-      expectRefused(await known(), "rpm", 50, 62);
-      reload(6);
-      const more = await eventually(async () => {
-        const answer = await call(world, "changing-key");
-        return answer.status === 200 && answer;
-      }, "the new limit is in force");
+      const reload = (limit) => gateway.reload(`${world.config}  - { name: changing, secret: changing-key, limits: { rpm: ${limit} } }\n`);
+      await reload(3);
+      for (let i = 0; i < 3; i++) assert.equal((await call(world, "changing-key")).status, 200);
+      expectRefused(await call(world, "changing-key"), "rpm", 50, 62);
+      await reload(6);
+      const more = await call(world, "changing-key");
       assert.equal(more.header("x-ratelimit-limit"), "6");
       assert.equal(more.number("x-ratelimit-remaining"), 2);
       await gateway.stop();

@@ -1,8 +1,7 @@
 // Routing that changes while the gateway runs: each change is in force on every shard before its answer, outlives a kill and a reload,
 // and leaves alone what the configuration file says.
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import { PATIENT, chat, eventually, post, startGateway } from "./harness.mjs";
+import { PATIENT, chat, post, startGateway } from "./harness.mjs";
 import { admin, openToRestart } from "./9_tenancy.test.mjs";
 
 const ROUTING = `routing: { ${PATIENT}, baseline_model: test/mock }\n`;
@@ -110,9 +109,8 @@ const tests = {
     assert.deepEqual(await shown(world), before);
     assert.deepEqual(await ask(world, unnamed), ["test/mock"]);
     const reload = async (config, is) => {
-      fs.writeFileSync(world.gateway.file, config, { mode: 0o600 });
-      world.gateway.child.kill("SIGHUP");
-      await eventually(async () => is(await shown(world)), "the reload");
+      await world.gateway.reload(config);
+      assert.ok(is(await shown(world)));
     };
     await reload(world.config.replace("baseline_model: test/mock", "quality_threshold: 0.6"), ({ quality_threshold: is }) => is === 0.6);
     assert.deepEqual(await shown(world), { ...before, quality_threshold: 0.6, baseline_model: "openai/gpt-4o" });

@@ -531,12 +531,8 @@ const restarting = {
       for (let i = 0; i < 5; i++) spent += nusd((await call(world, KEY, { max_tokens: 50 })).cost);
       const settled = () => eventually(async () => (await receiptsOf(world, (one) => one.status === 200 && !one.tags.of)).length >= 5, "stored");
       await settled();
-      fs.writeFileSync(gateway.file, world.config.replace(`{ name: demo, secret: ${KEY} }`, `{ name: demo, secret: ${KEY}, budget: { daily_usd: 0.0003 } }`));
-      gateway.child.kill("SIGHUP");
-      const refused = await eventually(async () => {
-        const answer = await call(world, KEY, { max_tokens: 450 });
-        return answer.status === 402 && answer;
-      }, "the budget is in force");
+      await gateway.reload(world.config.replace(`{ name: demo, secret: ${KEY} }`, `{ name: demo, secret: ${KEY}, budget: { daily_usd: 0.0003 } }`));
+      const refused = await call(world, KEY, { max_tokens: 450 });
       expectOver(refused, "daily", /of this API key/);
       assert.ok(nusd(Number(refused.error.message.match(/USD, (0\.\d+) USD are spent/)[1])) >= spent, refused.error.message);
       await gateway.stop();

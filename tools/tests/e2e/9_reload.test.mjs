@@ -32,6 +32,12 @@ export const suites = [operatorSuite("reload by the API", {
     await eventually(() => world.said().includes("configuration reloaded"), "the last line");
   },
 
+  async "the log tells of a reload only when it is current, however long that takes"(world) {
+    await world.start();
+    await world.gateway.reload(world.config(Array.from({ length: 20000 }, (_, i) => `  - { name: k${i}, secret: s${i}, limits: { rpm: 1 } }\n`).join("")));
+    assert.equal(await statusOf(world, "s0"), 200);
+  },
+
   async "a long list is cut and counted"(world) {
     await world.start();
     const { json } = await world.reload(world.config(Array.from({ length: 2000 }, (_, i) => `  - { name: k${i}, secret: s${i} }\n`).join("")));

@@ -161,6 +161,13 @@ export async function startGateway(build, { dataDir, args = [], config, env = {}
   const { child } = await start(`${build}/tollgate`, ["run", "-c", file, ...args], { ready: /; ready("\})?\n/, env });
   return {
     child, file,
+    // Resolves when every shard has the new configuration.
+    reload: (text) => {
+      const before = child.output().length;
+      fs.writeFileSync(file, text);
+      child.kill("SIGHUP");
+      return eventually(() => child.output().includes("configuration reloaded", before), "the reload", 60000);
+    },
     stop: async () => {
       child.kill("SIGTERM");
       return child.ended;
