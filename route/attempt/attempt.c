@@ -29,6 +29,8 @@ static void stop(struct attempt *attempt, enum fleet_outcome outcome)
 {
 	disconnect(attempt);
 	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	if (attempt->inflation)
+		body_stop_inflation(attempt);
 	deployment_leave(attempt, outcome);
 	attempt_forget_answer(attempt);
 }
@@ -47,6 +49,8 @@ static void report_failed(struct attempt *attempt)
 /* What follows a stream's end marker is read and dropped, so that the connection gets back to its pool. */
 static void report_served(struct attempt *attempt)
 {
+	if (attempt->inflation)
+		body_stop_inflation(attempt);
 	if (attempt->cut)
 		disconnect(attempt);
 	if (attempt->connected && attempt->pauses)
@@ -63,6 +67,11 @@ static void report(struct attempt *attempt)
 		report_served(attempt);
 	else if (attempt->state == ATTEMPT_FAILED)
 		report_failed(attempt);
+}
+
+void attempt_report(struct attempt *attempt)
+{
+	report(attempt);
 }
 
 void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome)
@@ -405,7 +414,7 @@ static void take_large_reading(struct job *job)
 /* The request's size counts too, since its tokens may have to be estimated. */
 static void take_whole_answer(struct attempt *attempt)
 {
-	bool compressed = attempt->gzip && !inflate_small_answer(attempt);
+	bool compressed = attempt->inflation && !inflate_small_answer(attempt);
 	bool large = compressed || collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
 	struct reading reading;
 

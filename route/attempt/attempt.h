@@ -57,7 +57,7 @@ enum attempt_state {
 };
 
 /* Why nothing is read from the provider. */
-enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8 };
+enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8, PAUSE_INFLATION = 16 };
 
 struct attempt_answer {
 	struct slice media_type; /* of a whole answer or sound, from commit() on */
@@ -122,8 +122,8 @@ struct attempt {
 	uint64_t started_ns, committed_ns;
 	struct {
 		uint64_t begun_ns, ended_ns;
-	} whole;           /* over all batches of embeddings */
-	struct gzip *gzip; /* NULL: the answer is not compressed */
+	} whole;                     /* over all batches of embeddings */
+	struct inflation *inflation; /* NULL: the answer is not compressed */
 	struct collected collected;
 	struct vectors *vectors; /* of embeddings */
 	struct recovery recovery;

@@ -245,7 +245,7 @@ static int read_answer(struct attempt *attempt, struct reading *reading)
 void collect_read(struct attempt *attempt, struct reading *reading)
 {
 	reading->result = attempt->collected.before ? join_parts(attempt) : 0;
-	if (attempt->gzip && !reading->result)
+	if (attempt->inflation && !reading->result)
 		reading->result = inflate_answer(attempt);
 	if (reading->result)
 		return;

@@ -1,7 +1,7 @@
 /* A whole answer that was collected as gzip. It is inflated twice: the first time tells how much memory it needs. */
 #include "route/attempt/internal.h"
 
-#include "proto/http/gzip.h"
+#include "route/attempt/inflation.h"
 
 #include <errno.h>
 
@@ -16,17 +16,17 @@ static int measure(struct attempt *attempt, size_t max_bytes, size_t *bytes)
 	int err;
 
 	*bytes = 0;
-	gzip_reset(attempt->gzip);
+	gzip_reset(attempt->inflation->gzip);
 	do {
 		piece = text_over(memory, sizeof(memory));
-		err = gzip_inflate(attempt->gzip, &input, &piece);
+		err = gzip_inflate(attempt->inflation->gzip, &input, &piece);
 		*bytes += piece.size;
 		if (*bytes > max_bytes || *bytes > attempt->request->settings->http.max_body_bytes)
 			return -EFBIG;
 	} while (!err && piece.size == sizeof(memory));
 	if (err == -ENOMEM)
 		return err;
-	return !err && gzip_is_complete(attempt->gzip) ? 0 : -EILSEQ;
+	return !err && gzip_is_complete(attempt->inflation->gzip) ? 0 : -EILSEQ;
 }
 
 static int replace_body(struct attempt *attempt, size_t bytes)
@@ -35,12 +35,13 @@ static int replace_body(struct attempt *attempt, size_t bytes)
 	struct slice input = attempt->collected.body;
 	struct text plain = text_over(memory, bytes);
 
-	gzip_reset(attempt->gzip);
-	if (!memory || gzip_inflate(attempt->gzip, &input, &plain) == -ENOMEM) /* measure() has told of damage */
+	gzip_reset(attempt->inflation->gzip);
+	if (!memory ||
+		gzip_inflate(attempt->inflation->gzip, &input, &plain) == -ENOMEM) /* measure() has told of damage */
 		return -ENOMEM;
 	memset(memory + plain.size, 0, BUFFER_PADDING_BYTES);
 	attempt->collected = (struct collected){.body = text_slice(&plain), .capacity = bytes};
-	attempt->gzip = NULL;
+	attempt->inflation = NULL;
 	return 0;
 }
 

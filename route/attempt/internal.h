@@ -71,7 +71,10 @@ int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame
 int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */
 void send_fail(struct attempt *attempt, int err);
 
-/* inflate.c: the collected body becomes plain, and attempt->gzip NULL. */
+void attempt_report(struct attempt *attempt); /* attempt.c, for the end of a timer's function */
+void body_stop_inflation(struct attempt *attempt);
+
+/* inflate.c: the collected body becomes plain, and attempt->inflation NULL. */
 bool inflate_small_answer(struct attempt *attempt); /* false: it is left as it was, for the next function */
 int inflate_answer(struct attempt *attempt);        /* either thread, with the parts joined; -EILSEQ, -EFBIG, -ENOMEM */
 

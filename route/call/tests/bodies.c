@@ -3,6 +3,8 @@
 
 #include <zlib.h>
 
+enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS };
+
 /* The padding is in the routing hints, which no provider gets. */
 static const char *large_chat(const char *model, const char *more)
 {
@@ -195,7 +197,7 @@ SPEC(a_large_prompt_is_estimated_before_its_client_can_leave)
 
 static void get_gzip_answer(int padding, int level)
 {
-	enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS, READ_BYTES = 1000 };
+	enum { READ_BYTES = 1000 };
 	static char plain[3 * OFFLOAD_BYTES];
 	z_stream zlib = {.next_in = (Bytef *)plain};
 	Bytef read[READ_BYTES];
@@ -232,6 +234,48 @@ SPEC(only_a_small_answer_is_inflated_on_the_shard)
 		finish_offloads();
 		assert_answer(200, "Hello");
 	}
+}
+
+/* Half a megabyte of comments stands between its words and its end, and all comes in one read. */
+static void get_gzip_stream(void)
+{
+	static char plain[3 * OFFLOAD_BYTES];
+	Bytef read[8192];
+	z_stream zlib = {.next_in = (Bytef *)plain, .next_out = read, .avail_out = sizeof(read)};
+	char *end = stpcpy(plain, OPENING WORDS("Hello"));
+	struct http_call *http;
+
+	while (end < plain + 2 * OFFLOAD_BYTES)
+		end = stpcpy(end, ": still thinking\n\n");
+	zlib.avail_in = (unsigned)(stpcpy(end, CLOSING) - plain);
+	assert_int_equal(
+		deflateInit2(&zlib, Z_BEST_SPEED, Z_DEFLATED, GZIP_WINDOW_BITS, MAX_MEM_LEVEL, Z_DEFAULT_STRATEGY),
+		Z_OK);
+	assert_int_equal(deflate(&zlib, Z_FINISH), Z_STREAM_END);
+	deflateEnd(&zlib);
+	chat("free", STREAM("solo"));
+	http = upstreams[0].http;
+	*http->head = (struct http_head){.status = 200,
+		.header_count = 2,
+		.headers = {{SLICE("content-encoding"), SLICE("gzip")},
+			{SLICE("content-type"), SLICE("text/event-stream")}}};
+	http->handler->on_head(http);
+	provider_bytes(0, slice_of(read, sizeof(read) - zlib.avail_out));
+}
+
+SPEC(a_gzip_stream_is_inflated_over_several_turns)
+{
+	get_gzip_stream();
+	assert_contains(client.body, "Hello");
+	for (unsigned turn = 0; turn < 4; turn++) {
+		assert_true(upstreams[0].paused && !client.ended);
+		advance_ms(2);
+	}
+	assert_answer(200, DONE);
+	assert_false(upstreams[0].paused);
+	provider_ends(0);
+	get_gzip_stream();
+	leave_at(CALL_AWAIT);
 }
 
 SPEC(an_event_large_enough_to_be_offloaded_is_refused)
@@ -321,6 +365,7 @@ int bodies_tests(void)
 		TEST(a_client_leaves_while_its_answer_is_elsewhere),
 		TEST(a_large_prompt_is_estimated_before_its_client_can_leave),
 		TEST(only_a_small_answer_is_inflated_on_the_shard),
+		TEST(a_gzip_stream_is_inflated_over_several_turns),
 		TEST(an_event_large_enough_to_be_offloaded_is_refused),
 		TEST(a_refused_body_counts_as_a_request_if_it_is_large),
 		TEST(a_stream_is_cut_and_charged_when_its_key_expires),

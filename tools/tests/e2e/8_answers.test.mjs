@@ -209,6 +209,9 @@ const forms = {
       await expect(world, LIKE, gzipped(script, (bytes) => [...bytes].map((byte) => Buffer.of(byte))), { text });
     }
     await expect(world, LIKE, gzipped(stream, () => stream.pieces.map((member) => zlib.gzipSync(member))), { text });
+    const long = events(...Array(10).fill(chunk({ content: text })), STOP, DONE); // takes a shard several turns
+    for (const cut of [undefined, (bytes) => [bytes.subarray(0, 900), bytes.subarray(900)]])
+      await expect(world, LIKE, gzipped(long, cut), { text: text.repeat(10) });
     const refusal = { ...whole(ERROR), status: 400 };
     assert.equal((await ask(world, "chat", `${LIKE}/m`, gzipped(refusal))).error.message, "gone");
     for (const pieces of [[], ["no gzip"]]) await expect(world, LIKE, gzipped(refusal, () => pieces), { status: 400, failed: true });
