@@ -60,8 +60,12 @@ void disk_warm(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
 int disk_sync_map(char *map, size_t bytes);
 
-/* As disk_map(); and disk_is_held() is true of the file, in any process, for as long as this mapping lasts. */
-int disk_map_held(char **map, const char *path, size_t bytes);
+/*
+ * As disk_map(); and disk_is_held() is true of the file, in any process, until disk_release(*hold) or this one's end.
+ * The hold is a descriptor, because on overlayfs a mapping alone keeps no lock.
+ */
+int disk_map_held(char **map, const char *path, size_t bytes, int *hold);
+void disk_release(int hold);         /* -1 is nothing */
 bool disk_is_held(const char *path); /* also when that cannot be found out */
 
 #endif

@@ -226,7 +226,7 @@ int disk_remove(const char *path)
 	return unlink(path) < 0 ? -errno : 0;
 }
 
-static int map_file(char **map, const char *path, size_t bytes, bool hold)
+static int map_file(char **map, const char *path, size_t bytes, int *hold)
 {
 	int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
 	void *mapped = MAP_FAILED;
@@ -241,19 +241,27 @@ static int map_file(char **map, const char *path, size_t bytes, bool hold)
 	rc = mapped == MAP_FAILED ? -errno : 0;
 	if (rc == 0)
 		*map = mapped;
-	if (fd >= 0)
-		close(fd); /* the mapping keeps the file and its lock */
+	if (rc == 0 && hold)
+		*hold = fd;
+	else if (fd >= 0)
+		close(fd); /* the mapping keeps the file */
 	return rc;
 }
 
 int disk_map(char **map, const char *path, size_t bytes)
 {
-	return map_file(map, path, bytes, false);
+	return map_file(map, path, bytes, NULL);
 }
 
-int disk_map_held(char **map, const char *path, size_t bytes)
+int disk_map_held(char **map, const char *path, size_t bytes, int *hold)
 {
-	return map_file(map, path, bytes, true);
+	return map_file(map, path, bytes, hold);
+}
+
+void disk_release(int hold)
+{
+	if (hold >= 0)
+		close(hold);
 }
 
 bool disk_is_held(const char *path)

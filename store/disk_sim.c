@@ -414,9 +414,15 @@ int disk_map(char **map, const char *path, size_t bytes)
 }
 
 /* A simulated disk has one process, and a file one mapping. */
-int disk_map_held(char **map, const char *path, size_t bytes)
+int disk_map_held(char **map, const char *path, size_t bytes, int *hold)
 {
+	*hold = -1;
 	return disk_map(map, path, bytes);
+}
+
+void disk_release(int hold)
+{
+	(void)hold;
 }
 
 bool disk_is_held(const char *path)

@@ -50,6 +50,7 @@ struct journal {
 	char *map, *ring;
 	size_t map_bytes, capacity, hot_bytes;
 	uint64_t generation;
+	int hold;
 	/* The shard's: its own line, since it writes it for each record. */
 	_Alignas(64) _Atomic uint64_t head;
 	size_t head_offset; /* head % capacity */
@@ -110,7 +111,9 @@ static int map_journal(struct journal **journal, const char *path, size_t capaci
 		return -ENOMEM;
 	memset(made, 0, sizeof(*made));
 	made->map_bytes = HEADER_BYTES + capacity;
-	rc = (hold ? disk_map_held : disk_map)(&made->map, path, made->map_bytes);
+	made->hold = -1;
+	rc = hold ? disk_map_held(&made->map, path, made->map_bytes, &made->hold)
+		  : disk_map(&made->map, path, made->map_bytes);
 	if (rc < 0) {
 		free(made);
 		return rc;
@@ -244,6 +247,7 @@ uint64_t journal_started_wall_ns(const struct journal *journal)
 void journal_close(struct journal *journal)
 {
 	disk_unmap(journal->map, journal->map_bytes);
+	disk_release(journal->hold);
 	free(journal);
 }
 
