@@ -19,6 +19,20 @@ struct ulid ulid_make(struct rand *rand, uint64_t wall_ns)
 	return ulid;
 }
 
+struct ulid ulid_make_after(struct ulid *last, struct rand *rand, uint64_t wall_ns)
+{
+	struct ulid drawn = ulid_make(rand, wall_ns);
+	size_t at = sizeof(last->bytes);
+
+	if (memcmp(drawn.bytes, last->bytes, TIME_BYTES) != 0) {
+		*last = drawn;
+		return drawn;
+	}
+	while (at && ++last->bytes[--at] == 0)
+		;
+	return *last;
+}
+
 void ulid_print(const struct ulid *ulid, char text[static ULID_TEXT_BYTES])
 {
 	unsigned __int128 value = 0;

@@ -13,6 +13,8 @@ struct ulid {
 };
 
 struct ulid ulid_make(struct rand *rand, uint64_t wall_ns);
+/* The same, but greater than *last where both are of one millisecond. It becomes *last. */
+struct ulid ulid_make_after(struct ulid *last, struct rand *rand, uint64_t wall_ns);
 void ulid_print(const struct ulid *ulid, char text[static ULID_TEXT_BYTES]); /* no NUL */
 bool ulid_parse(struct slice text, struct ulid *ulid);
 uint64_t ulid_wall_ns(const struct ulid *ulid); /* when it was made, to the millisecond */

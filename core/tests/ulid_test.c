@@ -83,9 +83,25 @@ static void test_parse(void **state)
 	}
 }
 
+static void ids_of_one_millisecond_ascend(void **state)
+{
+	struct ulid last = {0};
+	struct rand rand;
+
+	(void)state;
+	rand_seed(&rand, 1);
+	for (uint64_t wall_ns = 1000000; wall_ns < 4000000; wall_ns += 1000) {
+		struct ulid before = last, made = ulid_make_after(&last, &rand, wall_ns);
+
+		assert_true(memcmp(&made, &before, sizeof(made)) > 0);
+		assert_int_equal(ulid_wall_ns(&made), wall_ns - wall_ns % 1000000);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(ids_of_one_millisecond_ascend),
 		cmocka_unit_test(test_known),
 		cmocka_unit_test(test_sorts_by_time),
 		cmocka_unit_test(test_parse),

@@ -51,7 +51,7 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 {
 	struct text json = text_over(malloc(AUDIT_BYTES_MAX), AUDIT_BYTES_MAX);
 	uint64_t now_ns = tenancy_wall_ns(tenancy);
-	struct ulid ulid = ulid_make(&tenancy->shard.rand, now_ns);
+	struct ulid ulid = ulid_make_after(&tenancy->last_id, &tenancy->shard.rand, now_ns);
 	char audit_id[ULID_TEXT_BYTES];
 
 	if (!json.data)

@@ -78,6 +78,7 @@ struct tenancy {
 	atomic_uint unsettled;                 /* reloads that were begun; the control thread counts up */
 	atomic_uint shards_started;
 	bool running;
+	struct ulid last_id; /* of a tenant or an audit record, which are listed by their ids */
 };
 
 /* The current settings of that id. NULL: none. */

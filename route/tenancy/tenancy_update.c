@@ -157,7 +157,7 @@ static bool make_secret(struct draft *d, struct tenant *tenant)
 
 static void make_id(struct draft *d, struct tenant *tenant)
 {
-	struct ulid ulid = ulid_make(&d->tenancy->shard.rand, tenancy_wall_ns(d->tenancy));
+	struct ulid ulid = ulid_make_after(&d->tenancy->last_id, &d->tenancy->shard.rand, tenancy_wall_ns(d->tenancy));
 	struct text id = text_over(tenant->id, TENANT_ID_BYTES_MAX);
 	char ulid_text[ULID_TEXT_BYTES];
 
