@@ -96,8 +96,8 @@ void json_replace(struct json_edits *edits, const struct json_parser *p, json_re
 void json_remove(struct json_edits *edits, const struct json_parser *p, json_ref object, json_ref member_value);
 /* Gives a member another key, quoted. */
 void json_rename(struct json_edits *edits, const struct json_parser *p, json_ref member_value, struct slice key);
-/* Inserts `"key": value` text (complete, without comma) as the object's last member. At most once per object: the
- * caller joins several with commas. */
+/* Inserts `"key": value` text (complete, without comma) as the object's last member. At most once for an object
+ * that keeps no member of its own. */
 void json_insert(struct json_edits *edits, const struct json_parser *p, json_ref object, struct slice members);
 
 /* Fills iov (capacity 2 * JSON_EDITS_MAX + 1) and returns its count; *size is the edited document's size. */
