@@ -18,6 +18,8 @@ struct services {
 	struct courier *courier;     /* NULL: no webhook is called */
 	struct telemetry *telemetry; /* NULL: nothing is counted by model, or traced */
 	struct semantic *semantic;
+	struct cluster *cluster;
+	struct sinks *sinks;
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
 	struct cache_versions *cache_versions;

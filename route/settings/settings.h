@@ -62,6 +62,8 @@ struct telemetry_settings {
 	char *otlp_header, *otlp_ca, *service_name;
 	uint64_t otlp_interval_ns;
 	uint32_t trace_ppm;
+	unsigned sink_count;
+	struct sink_settings *sinks;
 };
 
 enum section { SECTION_ROUTING, SECTION_CACHE, SECTION_GUARDRAILS, SECTION_COUNT }; /* see sections.h */
@@ -107,9 +109,7 @@ struct settings {
 	struct telemetry_settings telemetry;
 	struct strings webhooks_allow;
 	struct lockout_settings lockout;
-	struct {
-		struct cluster_settings cluster;
-	} planned; /* checked, but without effect */
+	struct cluster_settings cluster;
 	unsigned project_count;
 	struct project_settings *projects;
 };

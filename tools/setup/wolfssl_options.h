@@ -32,7 +32,6 @@
 /* TLS 1.2 and 1.3. */
 #define WOLFSSL_TLS13
 #define NO_OLD_TLS
-#define NO_PSK
 #define HAVE_TLS_EXTENSIONS
 #define HAVE_SNI
 #define HAVE_ALPN

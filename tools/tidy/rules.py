@@ -17,9 +17,9 @@ FLOORS = {
 }
 # The rooms of route/. Each may include those before it.
 ROOMS = [
-    "types", "dialects", "providers", "catalog", "settings", "money", "limits", "fleet", "tenancy", "auto",
-    "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
-    "telemetry", "request", "attempt", "call", "pages", "admin", "gateway",
+    "types", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "quota", "limits", "fleet",
+    "tenancy", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify", "telemetry",
+    "sinks", "request", "attempt", "call", "what_if", "recommendations", "pages", "admin", "openapi", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
