@@ -1,0 +1,113 @@
+/*
+ * Replicated records. A record is named by its class, its id and its origin, and only the origin writes it: a later
+ * write replaces the earlier one everywhere. The records of several origins under one id stand side by side, and their
+ * reader combines them: as a sum, as a maximum, or by gossip_latest(). Values mean nothing here, and records of unknown
+ * classes are stored and forwarded like the others.
+ */
+#ifndef PROTO_GOSSIP_RECORDS_H
+#define PROTO_GOSSIP_RECORDS_H
+
+#include "proto/gossip/gossip.h"
+
+enum {
+	GOSSIP_ID_BYTES_MAX = 255,
+	GOSSIP_VALUE_BYTES_MAX = 4 << 20,
+	GOSSIP_MERGED_BYTES_MAX = 4096,
+	GOSSIP_TOMBSTONE_S = 30 * 86400,
+	GOSSIP_SOFT_LIFETIME_MS_MAX = 3600 * 1000,
+};
+
+enum gossip_kind {
+	GOSSIP_DURABLE, /* leaves this node only once it is synced, and reaches all members */
+	GOSSIP_BULK,    /* stored, but leaves before it is synced; stays in its region where there are bridges */
+	GOSSIP_SOFT,    /* never stored or repaired, has a lifetime, and fits a datagram */
+};
+
+/* A record that the module hands out is valid until the next write, run, receive or sync. */
+struct gossip_record {
+	uint8_t class;
+	bool urgent; /* durable: goes out at once, until acknowledged. Soft: goes out at once, and three times. */
+	/* Durable only. It expires after 30 days, together with all records of its id that have a lower hlc. */
+	bool tombstone;
+	uint32_t expires_s;   /* durable and bulk: dropped within an hour after this Unix time; 0 means never */
+	uint32_t lifetime_ms; /* soft: from its arrival */
+	struct slice id, value;
+
+	/* gossip_write() ignores these. */
+	uint64_t origin, seq;
+	uint64_t hlc; /* durable only */
+};
+
+struct gossip_class {
+	uint8_t class;
+	enum gossip_kind kind;
+	bool regional; /* soft: only for the members of our region */
+	void *context;
+	/*
+	 * A record was loaded, came from a peer, or is one of our own that a peer gave back. `before` is the same
+	 * origin's previous one, or NULL. gossip_write() does not call it. It may write, except while loading.
+	 */
+	void (*changed)(void *context, const struct gossip_record *record, const struct gossip_record *before);
+	/* A record has expired. May be NULL. It must not write. */
+	void (*expired)(void *context, const struct gossip_record *record);
+	/*
+	 * Merges our own value with one that we lost and a peer still had, into GOSSIP_MERGED_BYTES_MAX at most, and
+	 * returns the size. With NULL, or a size of 0, the later write wins.
+	 */
+	size_t (*merge)(struct slice ours, struct slice found, uint8_t *merged);
+};
+
+/* The merge rule for a value that is a row of varints: the maximum of each. */
+size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merged);
+
+void gossip_register(struct gossip *gossip, const struct gossip_class *class); /* copies it */
+
+/* Writes this node's record of a registered class. Returns 0, -EMSGSIZE or -ENOMEM. `seq` may be NULL. */
+int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq);
+
+/* Whether the durable write with this seq, and every earlier one, is synced. */
+bool gossip_durable(const struct gossip *gossip, uint64_t seq);
+/* Whether the member has applied and synced the urgent write with this seq, and every earlier durable one. */
+bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq);
+/* Whether the peers have given back what this node lost, or had 3 s to do so. Lend and flush only afterwards. */
+bool gossip_recovered(const struct gossip *gossip);
+
+/*
+ * A `changed` whose effect takes time holds back the acknowledgement of its record and of later ones. The hold lies in
+ * the caller's memory until it is released, or until gossip_close().
+ */
+struct gossip_hold {
+	struct gossip_hold *next, *previous;
+	uint64_t number;
+};
+void gossip_hold(struct gossip *gossip, struct gossip_hold *hold);
+void gossip_release(struct gossip *gossip, struct gossip_hold *hold);
+
+/* Readers see tombstones, and this node's writes even before they are durable. All return NULL for none. */
+const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t class, struct slice id, uint64_t origin);
+/* Each origin's record of one id, in no order. */
+const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t class, struct slice id);
+const struct gossip_record *gossip_next(const struct gossip_record *record);
+/* The last writer's, by hlc and then origin. */
+const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t class, struct slice id);
+
+/*
+ * Visits a class in slices of about `steps` records of any class. The cursor starts as 0, and 0 is returned at the end.
+ * A record may come twice if others are added between slices. `visit` must not write.
+ */
+size_t gossip_walk(const struct gossip *gossip, uint8_t class, size_t cursor, size_t steps,
+	void (*visit)(void *context, const struct gossip_record *record), void *context);
+
+/* How much this node holds of one origin's durable or bulk log. */
+struct gossip_head {
+	uint64_t origin;
+	enum gossip_kind kind;
+	uint64_t have;  /* all records up to this seq are here */
+	uint64_t known; /* the highest seq that was heard of; the lag is known - have */
+	uint64_t hash;
+};
+
+size_t gossip_head_count(const struct gossip *gossip);
+struct gossip_head gossip_head_at(const struct gossip *gossip, size_t index);
+
+#endif
