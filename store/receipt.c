@@ -249,6 +249,16 @@ static void read_long_text(struct decoder *d, struct slice *text)
 	read_text(d, text);
 }
 
+static void write_facts(struct encoder *e, const struct slice *facts)
+{
+	write_cut(e, *facts, RECEIPT_FACTS_BYTES_MAX);
+}
+
+static void read_facts(struct decoder *d, struct slice *facts)
+{
+	read_text(d, facts);
+}
+
 #define WRITE(since, coding, member, ...)                                                                              \
 	static_assert((since) <= RECEIPT_VERSION, "a new field raises RECEIPT_VERSION");                               \
 	write_##coding(e, &(member));
@@ -385,6 +395,7 @@ enum {
 	BYTES_i64 = 10,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
+	BYTES_facts = 2 + RECEIPT_FACTS_BYTES_MAX,
 	BYTES_candidates = 1 + RECEIPT_CANDIDATES_MAX * BYTES_OF(RECEIPT_CANDIDATE_FIELDS),
 	BYTES_attempts = 1 + RECEIPT_ATTEMPTS_MAX * BYTES_OF(RECEIPT_ATTEMPT_FIELDS),
 	BYTES_tags = 1 + RECEIPT_TAGS_MAX * BYTES_OF(RECEIPT_TAG_FIELDS),

@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* Of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 4 };
+enum { RECEIPT_VERSION = 5 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -37,7 +37,8 @@ enum receipt_verdict {
 	VERDICT_COUNT
 };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 16384 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 18432 };
+enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
 
 struct receipt_candidate {
 	struct slice model;
@@ -105,6 +106,7 @@ struct receipt {
 	bool client_gone;        /* the client left before the end */
 	struct slice
 		client_certificate; /* who the client proved to be (tls/identity.h); NULL data: none was asked for */
+	struct slice facts; /* what its decisions read, as route/facts/facts.h codes it; NULL data: not kept */
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
 	/* The large lists come last, this one first: callers clear a receipt only up to it. */
@@ -198,7 +200,8 @@ struct receipt {
 	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
 		"What a cached or shared answer cost when it was bought.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
-	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.")
+	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
+	STORED(5, facts, r->facts)
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \

@@ -33,7 +33,7 @@ static void fill_longest(struct receipt *r)
 	test_receipt(r, UINT32_MAX);
 	r->node = r->region = r->workspace = r->team = r->key_id = r->endpoint = r->finish_reason = text;
 	r->strategy = r->requested_model = r->winner = r->reason = r->bucket = text;
-	r->provider = r->model = r->credential = r->cache_status = r->client_certificate = text;
+	r->provider = r->model = r->credential = r->cache_status = r->client_certificate = r->facts = text;
 	r->stream = r->has_score = r->tokens_estimated = r->cost_incomplete = r->client_gone = true;
 	r->score_milli = UINT32_MAX;
 	r->status = UINT16_MAX;
