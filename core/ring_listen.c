@@ -1,7 +1,7 @@
 /*
  * Listening sockets, made at set-up with plain system calls.
  */
-#include "core/ring.h"
+#include "core/ring_datagram.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -43,6 +43,24 @@ int ring_listen(struct ring *ring, const struct sockaddr_storage *address, int b
 		return rc;
 	}
 	return listener;
+}
+
+int ring_bind_datagrams(struct ring *ring, const struct sockaddr_storage *address)
+{
+	static const int buffer_bytes = 2 << 20; /* for bursts; the kernel lowers it to net.core.rmem_max */
+	int bound = socket(address->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, IPPROTO_UDP);
+	int rc;
+
+	(void)ring;
+	if (bound < 0)
+		return -errno;
+	if (setsockopt(bound, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes)) < 0 ||
+		bind(bound, (const struct sockaddr *)address, sizeof(*address)) < 0) {
+		rc = -errno;
+		close(bound);
+		return rc;
+	}
+	return bound;
 }
 
 int ring_try_address(const struct sockaddr_storage *address)

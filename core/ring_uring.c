@@ -17,6 +17,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "core/ring_datagram.h"
 
 enum connect_stage { CONNECT_SOCKET, CONNECT_OPTION, CONNECT_CONNECT };
 
@@ -118,6 +119,32 @@ void ring_send(struct ring *ring, struct op *op, int socket, const struct iovec 
 		io_uring_prep_sendmsg(entry, socket, &op->message, MSG_NOSIGNAL | MSG_WAITALL);
 	}
 	io_uring_sqe_set_data(entry, op);
+}
+
+static struct msghdr *start_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	op_start(ring, &datagram->op, OP_DATAGRAM, socket);
+	datagram->op.message = (struct msghdr){.msg_name = &datagram->peer,
+		.msg_namelen = sizeof(datagram->peer),
+		.msg_iov = &datagram->bytes,
+		.msg_iovlen = 1};
+	return &datagram->op.message;
+}
+
+void ring_receive_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	struct io_uring_sqe *entry = next_entry(ring);
+
+	io_uring_prep_recvmsg(entry, socket, start_datagram(ring, datagram, socket), 0);
+	io_uring_sqe_set_data(entry, &datagram->op);
+}
+
+void ring_send_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	struct io_uring_sqe *entry = next_entry(ring);
+
+	io_uring_prep_sendmsg(entry, socket, start_datagram(ring, datagram, socket), MSG_DONTWAIT);
+	io_uring_sqe_set_data(entry, &datagram->op);
 }
 
 void ring_cancel(struct ring *ring, struct op *op)
@@ -242,6 +269,7 @@ static void on_completed(struct ring *ring, uint64_t user_data, int result, uint
 	case OP_ACCEPT_SLOT:
 	case OP_SEND:
 	case OP_SHUTDOWN:
+	case OP_DATAGRAM:
 		op_end(ring, op, result, NULL);
 		break;
 	case OP_ACCEPT: /* its slots complete, never itself */

@@ -24,7 +24,7 @@ enum {
 
 enum user_data { USER_DATA_IGNORED = 1, USER_DATA_WOKEN = 2, USER_DATA_EVENT = 3, USER_DATA_LIMIT = 16 };
 
-enum op_kind { OP_ACCEPT = 1, OP_ACCEPT_SLOT, OP_CONNECT, OP_RECEIVE, OP_SEND, OP_SHUTDOWN };
+enum op_kind { OP_ACCEPT = 1, OP_ACCEPT_SLOT, OP_CONNECT, OP_RECEIVE, OP_SEND, OP_SHUTDOWN, OP_DATAGRAM };
 
 /* A shutdown under way: see ring_close.c. */
 struct ring_shutdown {

@@ -4,6 +4,8 @@
  */
 #include "core/sim/ring_sim.h"
 
+#include "core/ring_datagram.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -129,6 +131,18 @@ void ring_send(struct ring *ring, struct op *op, int socket, const struct iovec 
 	start(ring, op, OP_SEND, socket);
 	ring->counts.sends++;
 	queue(ring, (struct submission){.kind = SUBMIT_OP, .op = op, .socket = socket, .iov = iov, .iov_count = count});
+}
+
+void ring_receive_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	start(ring, &datagram->op, OP_RECEIVE_DATAGRAM, socket);
+	queue(ring, (struct submission){.kind = SUBMIT_OP, .op = &datagram->op, .socket = socket});
+}
+
+void ring_send_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	start(ring, &datagram->op, OP_SEND_DATAGRAM, socket);
+	queue(ring, (struct submission){.kind = SUBMIT_OP, .op = &datagram->op, .socket = socket});
 }
 
 void ring_shutdown(struct ring *ring, int socket, int how)
@@ -317,7 +331,9 @@ static void on_completed(struct ring *ring, const struct completion *c)
 	static const char *const names[] = {[OP_ACCEPT] = "done: accept",
 		[OP_CONNECT] = "done: connect",
 		[OP_RECEIVE] = "done: receive",
-		[OP_SEND] = "done: send"};
+		[OP_SEND] = "done: send",
+		[OP_RECEIVE_DATAGRAM] = "done: receive datagram",
+		[OP_SEND_DATAGRAM] = "done: send datagram"};
 
 	assert(c->op->magic == OP_MAGIC);
 	sim_note(ring->sim, ring->process->host, names[c->op->kind], (uint64_t)c->op->socket, (uint64_t)c->result);
@@ -332,6 +348,8 @@ static void on_completed(struct ring *ring, const struct completion *c)
 		on_received(ring, c);
 		break;
 	case OP_SEND:
+	case OP_RECEIVE_DATAGRAM:
+	case OP_SEND_DATAGRAM:
 		end(ring, c->op, c->result, NULL);
 		break;
 	}

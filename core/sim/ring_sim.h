@@ -13,7 +13,7 @@
 
 enum { OP_MAGIC = 0x52494e47 };
 
-enum op_kind { OP_ACCEPT = 1, OP_CONNECT, OP_RECEIVE, OP_SEND };
+enum op_kind { OP_ACCEPT = 1, OP_CONNECT, OP_RECEIVE, OP_SEND, OP_RECEIVE_DATAGRAM, OP_SEND_DATAGRAM };
 
 enum submission_kind { SUBMIT_OP, SUBMIT_CANCEL, SUBMIT_SHUTDOWN, SUBMIT_CLOSE, SUBMIT_WAKE };
 
@@ -92,6 +92,12 @@ struct sim_socket {
 	struct list ready_link;
 	struct sim_event shut; /* a shutdown on its way: the kernel hands it to a worker */
 	int shut_how;
+	struct {
+		uint16_t port;                 /* 0: the socket is one of TCP */
+		struct list link;              /* in its host */
+		struct list packets, receives; /* one of the two is empty */
+		unsigned packet_count;
+	} udp;
 };
 
 /* ring_sim.c */
@@ -108,6 +114,12 @@ void sim_socket_shutdown(struct sim_socket *socket, int how);
 void sim_socket_ready(struct sim_socket *socket);
 void sim_socket_progress(struct sim_socket *socket);
 void sim_socket_kill(struct sim_socket *socket);
+
+/* sim_datagram.c */
+void sim_udp_send(struct sim_socket *socket, struct op *op);
+void sim_udp_receive(struct sim_socket *socket, struct op *op);
+void sim_udp_cancel(struct sim_socket *socket, const struct op *op);
+void sim_udp_close(struct sim_socket *socket);
 
 /* ring_sim_buffers.c */
 int ring_sim_make_buffers(struct ring *ring);

@@ -75,6 +75,8 @@ void sim_socket_close(struct sim_socket *socket, bool reset)
 {
 	if (socket->listens)
 		sim_listening_close(&socket->listening);
+	else if (socket->udp.port)
+		sim_udp_close(socket);
 	else if (socket->end)
 		sim_end_close(socket->end, reset);
 	forget(socket);
@@ -370,6 +372,12 @@ void sim_socket_start(struct sim_socket *socket, const struct submission *submis
 	case OP_SEND:
 		start_send(socket, submission);
 		break;
+	case OP_RECEIVE_DATAGRAM:
+		sim_udp_receive(socket, op);
+		break;
+	case OP_SEND_DATAGRAM:
+		sim_udp_send(socket, op);
+		break;
 	}
 }
 
@@ -399,6 +407,10 @@ static void cancel_connect(struct sim_socket *socket)
 /* Nothing to be found: the operation's result is on its way already, and the cancel comes too late. */
 void sim_socket_cancel(struct sim_socket *socket, const struct op *op)
 {
+	if (socket->udp.port) {
+		sim_udp_cancel(socket, op);
+		return;
+	}
 	if (draw(socket, world(socket)->options.ring.cancel_late) && !socket->connect) {
 		if (socket->listens)
 			progress_accept(socket);

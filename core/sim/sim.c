@@ -83,6 +83,7 @@ struct sim *sim_open(uint64_t seed, const struct sim_options *options)
 	list_init(&sim->hosts);
 	list_init(&sim->connections);
 	list_init(&sim->paths);
+	list_init(&sim->packets);
 	list_init(&sim->ended);
 	list_init(&sim->kept);
 	list_init(&sim->names);
@@ -102,6 +103,7 @@ static void free_hosts(struct sim *sim)
 			ring_sim_free(process);
 			free(process);
 		}
+		free(host->links);
 		free(host);
 	}
 }
@@ -127,6 +129,7 @@ void sim_close(struct sim *sim)
 		free(kept);
 	}
 	sim_paths_heal(sim);
+	sim_datagrams_free(sim);
 	free_hosts(sim);
 	sim_free_ended(sim);
 	while (!list_empty(&sim->connections))

@@ -256,7 +256,7 @@ static void on_step(struct sim_event *event)
 	}
 }
 
-static struct sim_host *find_host(struct sim_host *from, struct in_addr address)
+struct sim_host *sim_host_find(struct sim_host *from, struct in_addr address)
 {
 	if (ntohl(address.s_addr) >> 24 == IN_LOOPBACKNET)
 		return from;
@@ -303,7 +303,7 @@ struct sim_end *sim_connection_start(struct sim_host *host, const struct sockadd
 	c->step.run = on_step;
 	if (address->sa_family == AF_INET) {
 		memcpy(&c->addresses[1], address, sizeof(c->addresses[1]));
-		c->hosts[1] = find_host(host, c->addresses[1].sin_addr);
+		c->hosts[1] = sim_host_find(host, c->addresses[1].sin_addr);
 	}
 	c->addresses[0] = (struct sockaddr_in){.sin_family = AF_INET,
 		.sin_addr = c->hosts[1] == host ? c->addresses[1].sin_addr : host->address,

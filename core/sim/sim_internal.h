@@ -13,10 +13,12 @@
 
 #include "core/clock.h"
 #include "core/shard.h"
-#include "core/sim/sim.h"
+#include "core/sim/sim_datagram.h"
 
 struct sim_connection;
 struct sim_socket;
+
+enum { SIM_LINKED_HOSTS_MAX = 512 };
 
 struct sim_trace_record {
 	uint64_t at_ns, a, b;
@@ -35,6 +37,9 @@ struct sim {
 	bool stepping;
 	struct list hosts, connections, kept, names;
 	struct list paths;   /* that were cut: sim_path.c */
+	struct list packets; /* datagrams under way */
+	sim_datagram_tap *tap;
+	void *tap_context;
 	struct list ended;   /* connections to be freed when the step is over */
 	struct ring **rings; /* by id; NULL: closed */
 	size_t ring_count, ring_capacity;
@@ -57,7 +62,9 @@ struct sim_host {
 	uint64_t wedged_until_ns;
 	struct list listeners; /* of actors */
 	struct list listening; /* sockets of processes */
+	struct list bound;     /* their UDP sockets */
 	struct list processes;
+	struct sim_link *links; /* to each host, by its index; NULL: none was asked for */
 };
 
 struct sim_process {
@@ -216,7 +223,11 @@ void sim_flows_plan_again(struct sim *sim, const struct sim_host *from, const st
 
 /* How long what is sent now waits for the path: 0 when nothing is wrong with it. Drawn. */
 uint64_t sim_path_wait_ns(struct sim *sim, const struct sim_host *from, const struct sim_host *to);
+bool sim_path_is_cut(const struct sim_host *from, const struct sim_host *to);
 void sim_paths_heal(struct sim *sim);
+
+struct sim_host *sim_host_find(struct sim_host *from, struct in_addr address); /* NULL: there is none */
+void sim_datagrams_free(struct sim *sim);
 
 void sim_free_ended(struct sim *sim);
 void sim_connection_free(struct sim_connection *connection);

@@ -24,14 +24,30 @@ static struct sim_path *find(const struct sim *sim, const struct sim_host *from,
 	return NULL;
 }
 
+struct sim_link *sim_link(struct sim_host *from, struct sim_host *to)
+{
+	assert(from->sim->host_count <= SIM_LINKED_HOSTS_MAX);
+	if (!from->links)
+		from->links = sim_allocate(SIM_LINKED_HOSTS_MAX * sizeof(*from->links));
+	return &from->links[to->index];
+}
+
+bool sim_path_is_cut(const struct sim_host *from, const struct sim_host *to)
+{
+	const struct sim_path *path = find(from->sim, from, to);
+
+	return path && path->until_ns > from->sim->now_ns;
+}
+
 uint64_t sim_path_wait_ns(struct sim *sim, const struct sim_host *from, const struct sim_host *to)
 {
 	const struct sim_path *path = find(sim, from, to);
+	uint64_t delay_ns = from && to && from->links ? from->links[to->index].delay_ns : 0;
 
 	if (!path || path->until_ns <= sim->now_ns)
-		return 0;
+		return delay_ns;
 	/* The pauses between two tries double, so the one that meets the end is about half of the outage at most. */
-	return path->until_ns - sim->now_ns + sim_draw_between(sim, 0, (path->until_ns - path->cut_ns) / 2);
+	return delay_ns + path->until_ns - sim->now_ns + sim_draw_between(sim, 0, (path->until_ns - path->cut_ns) / 2);
 }
 
 void sim_path_cut(struct sim_host *from, struct sim_host *to, uint64_t duration_ns)
@@ -53,6 +69,12 @@ void sim_path_cut(struct sim_host *from, struct sim_host *to, uint64_t duration_
 
 void sim_paths_heal(struct sim *sim)
 {
+	for (struct list *link = sim->hosts.next; link != &sim->hosts; link = link->next) {
+		struct sim_link *links = container_of(link, struct sim_host, link)->links;
+
+		for (uint32_t i = 0; links && i < sim->host_count; i++)
+			links[i] = (struct sim_link){.delay_ns = links[i].delay_ns};
+	}
 	for (struct list *link; (link = list_take_first(&sim->paths));) {
 		struct sim_path *path = container_of(link, struct sim_path, link);
 

@@ -27,6 +27,7 @@ struct sim_host *sim_host_add(struct sim *sim, const char *name, const char *ipv
 	host->last_port = PORT_FIRST;
 	list_init(&host->listeners);
 	list_init(&host->listening);
+	list_init(&host->bound);
 	list_init(&host->processes);
 	list_append(&sim->hosts, &host->link);
 	return host;
