@@ -20,6 +20,7 @@ struct tls_client {
 	_Atomic uint32_t references;
 	WOLFSSL_CTX *ctx;
 	bool insecure, skips_issuer;
+	bool by_psk; /* the peer has no name, and no session is resumed */
 };
 
 /* Where distributions keep the store in one file: Debian and its kin, Fedora and its kin, Alpine and SUSE. */
@@ -82,6 +83,21 @@ int tls_client_make(struct tls_client **out, const struct tls_client_options *op
 	else
 		*out = client;
 	return rc;
+}
+
+struct tls_client *tls_client_adopt(WOLFSSL_CTX *ctx)
+{
+	struct tls_client *client = calloc(1, sizeof(*client));
+
+	if (!client) {
+		wolfSSL_CTX_free(ctx);
+		return NULL;
+	}
+	client->references = 1;
+	client->ctx = ctx;
+	client->by_psk = true;
+	tls_session_set_up_client(ctx);
+	return client;
 }
 
 struct tls_client *tls_client_borrow(struct tls_client *client)
@@ -149,8 +165,8 @@ struct WOLFSSL *tls_target_open(const struct tls_target *target)
 {
 	WOLFSSL *ssl = wolfSSL_new(target->client->ctx);
 
-	if (!ssl)
-		return NULL;
+	if (!ssl || target->client->by_psk)
+		return ssl;
 	if (expect_host(ssl, target) != WOLFSSL_SUCCESS) {
 		wolfSSL_free(ssl);
 		return NULL;
@@ -173,7 +189,7 @@ bool tls_target_is_met(const struct tls_target *target, struct WOLFSSL *ssl)
 
 void tls_target_learn(struct tls_target *target, struct WOLFSSL *ssl)
 {
-	WOLFSSL_SESSION *session = wolfSSL_get1_session(ssl);
+	WOLFSSL_SESSION *session = target->client->by_psk ? NULL : wolfSSL_get1_session(ssl);
 
 	if (!session)
 		return;

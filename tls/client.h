@@ -20,6 +20,7 @@ struct tls_client_options {
 
 /* -errno and `why`, which names the file. The caller has the first reference. */
 int tls_client_make(struct tls_client **client, const struct tls_client_options *options, char *why, size_t why_bytes);
+struct tls_client *tls_client_adopt(struct WOLFSSL_CTX *ctx); /* for psk.c; takes it over, also on failure */
 struct tls_client *tls_client_borrow(struct tls_client *client);
 void tls_client_give(struct tls_client **client);
 bool tls_client_skips_issuer(const struct tls_client *client); /* `ca` has one outside its dates */

@@ -89,6 +89,21 @@ int tls_server_make(struct tls_server **out, const struct tls_server_options *op
 	return rc;
 }
 
+struct tls_server *tls_server_adopt(WOLFSSL_CTX *ctx)
+{
+	struct tls_server *server = calloc(1, sizeof(*server) + sizeof(server->certificates[0]));
+
+	if (!server || set_up(ctx, &(struct tls_server_options){0}, NULL, 0) < 0) {
+		wolfSSL_CTX_free(ctx);
+		free(server);
+		return NULL;
+	}
+	server->references = 1;
+	server->count = 1;
+	server->certificates[0] = (struct tls_certificate){.ctx = ctx, .not_after_s = INT64_MAX};
+	return server;
+}
+
 struct tls_server *tls_server_borrow(struct tls_server *server)
 {
 	atomic_fetch_add_explicit(&server->references, 1, memory_order_relaxed);

@@ -26,6 +26,7 @@ struct tls_server_options {
 
 /* -errno and `why`, which names the file. The caller has the first reference. */
 int tls_server_make(struct tls_server **server, const struct tls_server_options *options, char *why, size_t why_bytes);
+struct tls_server *tls_server_adopt(struct WOLFSSL_CTX *ctx); /* for psk.c; takes it over, also on failure */
 struct tls_server *tls_server_borrow(struct tls_server *server);
 void tls_server_give(struct tls_server **server);
 
