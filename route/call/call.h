@@ -56,6 +56,7 @@ struct call_limits {
 	bool credential_busy;                  /* a message about `credential` is under way */
 	struct limit_request key, address, credential;
 	struct limit_extension extension;
+	struct quota_claim *key_claim, *credential_claim; /* NULL: the cluster was not asked */
 };
 
 /* attempts.c. */

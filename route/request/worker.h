@@ -18,7 +18,10 @@ struct services {
 	struct courier *courier;     /* NULL: no webhook is called */
 	struct telemetry *telemetry; /* NULL: nothing is counted by model, or traced */
 	struct semantic *semantic;
-	struct cluster *cluster;
+	struct cluster *cluster; /* NULL, like the next three: this node is alone */
+	struct quota *quota;
+	struct hints *hints;
+	struct residency *residency;
 	struct sinks *sinks;
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */

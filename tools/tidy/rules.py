@@ -17,9 +17,10 @@ FLOORS = {
 }
 # The rooms of route/. Each may include those before it.
 ROOMS = [
-    "types", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "quota", "limits", "fleet",
-    "tenancy", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify", "telemetry",
-    "sinks", "request", "attempt", "call", "what_if", "recommendations", "pages", "admin", "openapi", "gateway",
+    "types", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "limits", "quota", "fleet",
+    "tenancy", "hints", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
+    "telemetry", "sinks", "request", "residency", "attempt", "call", "what_if", "recommendations", "pages", "admin",
+    "openapi", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
