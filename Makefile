@@ -34,7 +34,7 @@ include tools/setup/versions.mk
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
-	deb tarball npm npm-files test-packages
+	deb tarball npm npm-files test-packages test-engines
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -130,7 +130,7 @@ cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(includes) -include $(a
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lyaml -lcares -lz -lseccomp -lcld2 $(if $(CONFIG_HYPERSCAN),-lhs) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lyaml -lcares -lz -lseccomp -lcld2 $(if $(CONFIG_HYPERSCAN),-lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))

@@ -1,4 +1,5 @@
 /* `tollgate features`: how this program was built, and with which libraries. */
+#include "core/kconfig.h"
 #include "tools/cli/commands.h"
 #include "tools/library_versions.h"
 #include "tools/package/sbom.h"
@@ -25,7 +26,7 @@ enum { VERSION_BYTES = 48, LIBRARIES_MAX = 11 };
 #define SPELL(x) #x
 #define SPELL_VALUE(x) SPELL(x)
 
-/* In the order of Kconfig. A choice that is off has no macro at all. */
+/* In the order of Kconfig. */
 static const struct choice {
 	const char *name, *value;
 } choices[] = {
@@ -33,26 +34,15 @@ static const struct choice {
 	{"RECEIVE_BUFFER_BYTES", SPELL_VALUE(CONFIG_RECEIVE_BUFFER_BYTES)},
 	{"ARENA_BLOCKS_KEPT", SPELL_VALUE(CONFIG_ARENA_BLOCKS_KEPT)},
 	{"LARGE_BLOCKS_KEPT_BYTES", SPELL_VALUE(CONFIG_LARGE_BLOCKS_KEPT_BYTES)},
-#ifdef CONFIG_ANTHROPIC
-	{"ANTHROPIC", "y"},
-#else
-	{"ANTHROPIC", "n"},
-#endif
-#ifdef CONFIG_HYPERSCAN
-	{"HYPERSCAN", "y"},
-#else
-	{"HYPERSCAN", "n"},
-#endif
-#ifdef CONFIG_SANITIZE
-	{"SANITIZE", "y"},
-#else
-	{"SANITIZE", "n"},
-#endif
-#ifdef CONFIG_LTO
-	{"LTO", "y"},
-#else
-	{"LTO", "n"},
-#endif
+	{"ANTHROPIC", CONFIG(ANTHROPIC) ? "y" : "n"},
+	{"HYPERSCAN", CONFIG(HYPERSCAN) ? "y" : "n"},
+	{"CLUSTER", CONFIG(CLUSTER) ? "y" : "n"},
+	{"CLUSTER_MAX_NODES", SPELL_VALUE(CONFIG_CLUSTER_MAX_NODES)},
+	{"CLUSTER_AES_GCM", CONFIG(CLUSTER_AES_GCM) ? "y" : "n"},
+	{"KAFKA", CONFIG(KAFKA) ? "y" : "n"},
+	{"DASHBOARD", CONFIG(DASHBOARD) ? "y" : "n"},
+	{"SANITIZE", CONFIG(SANITIZE) ? "y" : "n"},
+	{"LTO", CONFIG(LTO) ? "y" : "n"},
 };
 
 struct library {

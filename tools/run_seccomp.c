@@ -111,6 +111,9 @@ static const int allowed[] = {
 	SCMP_SYS(getpeername),
 	SCMP_SYS(getsockopt),
 	SCMP_SYS(setsockopt),
+	/* librdkafka's threads wake each other. */
+	SCMP_SYS(pipe),
+	SCMP_SYS(pipe2),
 	/* The control socket, and the launcher's end. */
 	SCMP_SYS(accept4),
 	SCMP_SYS(geteuid),
@@ -119,7 +122,7 @@ static const int allowed[] = {
 
 /* The leak checker stops the threads from a process of its own. */
 static const int allowed_with_sanitizers[] = {SCMP_SYS(clone), SCMP_SYS(ptrace), SCMP_SYS(prctl), SCMP_SYS(getppid),
-	SCMP_SYS(sigaltstack), SCMP_SYS(open), SCMP_SYS(stat), SCMP_SYS(getdents), SCMP_SYS(pipe), SCMP_SYS(pipe2)};
+	SCMP_SYS(sigaltstack), SCMP_SYS(open), SCMP_SYS(stat), SCMP_SYS(getdents)};
 
 static const struct {
 	int call;

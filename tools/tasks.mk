@@ -49,6 +49,14 @@ faults:
 	$(Q)$(remake) all
 	$(Q)tools/tests/node tools/tests/faults/main.mjs $B full '$(PART)'
 
+# The receipt sinks against the real Kafka and ClickHouse.
+test-engines:
+	$(Q)tools/setup/packages install test-engines
+	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/tollgate
+	$(Q)tools/tests/engines/fetch $B
+	$(Q)tools/tests/node tools/tests/engines/main.mjs $B
+
 soak:
 	$(Q)tools/setup/packages install faults
 	$(Q)tools/setup/dependencies $(DEPS)
@@ -170,4 +178,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check valgrind tidy docs lint
+	fuzz-programs fuzz-smoke strace-check test-engines valgrind tidy docs lint

@@ -4,6 +4,7 @@
 #include "route/notify/courier.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/notify/watch.h"
+#include "route/sinks/sinks.h"
 #include "route/tenancy/tenancy.h"
 
 #include <assert.h>
@@ -61,6 +62,7 @@ int gateway_drain(struct gateway *gateway)
 	atomic_store(&gateway->services.draining, true);
 	if (gateway->services.courier)
 		courier_drain(gateway->services.courier);
+	sinks_drain(gateway->services.sinks);
 	return tell_all(gateway, grant_drain);
 }
 
@@ -97,7 +99,7 @@ bool gateway_drained(const struct gateway *gateway)
 		return false;
 	if (gateway->watch && !watch_settled(gateway->watch))
 		return false;
-	if (!gateway_shards_drained(gateway))
+	if (!gateway_shards_drained(gateway) || !sinks_drained(gateway->services.sinks))
 		return false;
 	return !gateway->services.courier || courier_drained(gateway->services.courier);
 }

@@ -7,6 +7,7 @@
 #include "route/semantic/semantic.h"
 #include "route/request/authenticate.h"
 #include "route/request/respond.h"
+#include "route/sinks/sinks.h"
 #include "route/telemetry/telemetry.h"
 
 #include <stddef.h>
@@ -162,6 +163,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);
+	sinks_print_metrics(gateway->services.sinks, request->settings, text);
 	telemetry_print(gateway->services.telemetry, text);
 	if (CONFIG(TLS))
 		print_tls(gateway, text);

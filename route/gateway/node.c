@@ -10,6 +10,7 @@
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
 #include "route/semantic/semantic.h"
+#include "route/sinks/sinks.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/telemetry/exporter.h"
 #include "route/tenancy/lockout.h"
@@ -91,22 +92,34 @@ static bool senders_drained(void *context)
 	return gateway_shards_drained(gateway) && (!gateway->exporter || exporter_flush(gateway->exporter));
 }
 
-/* The log's file and the OTLP receiver change together or not at all. */
+static bool shards_drained(void *gateway)
+{
+	return gateway_shards_drained(gateway);
+}
+
+static bool use_log_file(struct log *log, const char *file, char *why, size_t why_bytes)
+{
+	int rc = log ? log_use_file(log, file) : 0;
+
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot open log.file %s: %s", file, strerror(-rc));
+	return rc >= 0;
+}
+
+/* The log's file, the OTLP receiver and the sinks change together or not at all. */
 static int configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes)
 {
 	struct export_target *target = export_target_make(&settings->telemetry, why, why_bytes);
-	int rc;
+	struct sink_set *sinks = target ? sink_set_make(gateway->services.sinks, settings, why, why_bytes) : NULL;
 
-	if (!target)
-		return -EINVAL;
-	rc = gateway->log ? log_use_file(gateway->log, settings->log.file) : 0;
-	if (rc < 0) {
-		snprintf(why, why_bytes, "cannot open log.file %s: %s", settings->log.file, strerror(-rc));
-		export_target_free(target);
-		return -EINVAL;
+	if (sinks && use_log_file(gateway->log, settings->log.file, why, why_bytes)) {
+		exporter_configure(gateway->exporter, target);
+		sinks_configure(sinks);
+		return 0;
 	}
-	exporter_configure(gateway->exporter, target);
-	return 0;
+	sink_set_free(sinks);
+	export_target_free(target);
+	return -EINVAL;
 }
 
 static int open_telemetry(struct node *node, char *why, size_t why_bytes)
@@ -171,7 +184,8 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		.hooks = &tenancy_hooks,
 		.context = gateway,
 		.ring_without = node->options.ring.without};
-	struct courier_options courier = {.log = gateway->log,
+	struct courier_options courier = {.name = "courier",
+		.log = gateway->log,
 		.ring_without = node->options.ring.without,
 		.senders_drained = senders_drained,
 		.context = gateway};
@@ -196,6 +210,11 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	courier.resolver = gateway->resolver;
 	rc = courier_open(&gateway->services.courier, &courier, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	courier.name = "sinks";
+	courier.senders_drained = shards_drained;
+	rc = sinks_open(&gateway->services.sinks, gateway->services.store, &courier, why, why_bytes);
 	return rc < 0 ? rc : open_telemetry(node, why, why_bytes);
 }
 
@@ -393,6 +412,7 @@ void node_stop(struct node *node)
 			shard_join(&own->shard);
 		}
 	}
+	sinks_stop(node->gateway.services.sinks);
 	offload_stop(&node->gateway.services.offload);
 	if (node->gateway.services.courier)
 		courier_stop(node->gateway.services.courier);
@@ -421,6 +441,7 @@ void node_close(struct node *node)
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);
+	sinks_close(node->gateway.services.sinks);
 	exporter_close(node->gateway.exporter);
 	telemetry_close(node->gateway.services.telemetry);
 	watch_close(node->gateway.watch);

@@ -72,7 +72,7 @@ static int open_parts(struct courier *courier)
 int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes)
 {
 	struct courier *made = calloc(1, sizeof(*made));
-	struct shard_options shard = {.name = "courier",
+	struct shard_options shard = {.name = options->name,
 		.cpu = -1,
 		.ring = {.entry_count = RING_ENTRIES,
 			.buffer_count = RING_BUFFERS,

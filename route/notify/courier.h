@@ -19,6 +19,7 @@ struct log_writer;
 struct resolver;
 
 struct courier_options {
+	const char *name;          /* of the thread; static */
 	struct log *log;           /* NULL: no log */
 	struct resolver *resolver; /* NULL: only literal addresses work */
 	uint32_t ring_without;

@@ -4,6 +4,6 @@ obj-y += settings_catalog.o settings_models.o settings_table_prices.o settings_w
 obj-y += settings_table_cache.o settings_table_routing.o rule_conditions.o template_syntax.o webhook_rule.o
 obj-y += exposure.o networks.o settings_changes.o settings_check_addresses.o
 obj-y += settings_defaults.o settings_headers.o settings_optional.o
-obj-y += guardrails.o sections.o
+obj-y += guardrails.o sections.o settings_sinks.o
 test-y += settings_catalog_test settings_test settings_wrong_test
 test-y += settings_safety_test webhook_rule_test

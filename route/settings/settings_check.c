@@ -5,6 +5,7 @@
 #include "core/text.h"
 #include "route/settings/rule_conditions.h"
 #include "route/settings/settings_load.h"
+#include "route/settings/settings_sinks.h"
 
 #include <stdlib.h>
 
@@ -545,4 +546,5 @@ void settings_check(struct settings_load *load)
 	check_rest(load, &models, &workspaces);
 	settings_check_addresses(load);
 	settings_check_projects(load);
+	settings_check_sinks(load);
 }

@@ -2,6 +2,7 @@
 #include "core/kconfig.h"
 #include "proto/http/http.h"
 #include "route/settings/guardrails.h"
+#include "route/settings/settings_sinks.h"
 #include "route/settings/settings_tables.h"
 
 static const char *const tls_versions[] = {"1.2", "1.3", NULL};
@@ -258,6 +259,8 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("lockout", lockout_schema, "The lockout of clients that present keys that do not exist."),
 	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
+	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
+		"Where [every receipt is sent](sinks.md): at most 8 Kafka topics or HTTP receivers."),
 	ROW_PART(
 		"cluster", cluster_schema, "Clustering is not implemented. Its fields are checked and have no effect."),
 	ROW_ITEMS("projects", SCHEMA_LIST, struct settings, projects, project_count, project_schema,

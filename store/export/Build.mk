@@ -1,1 +1,2 @@
 obj-y += csv.o receipt_csv.o spend_row.o
+obj-y += feed.o

@@ -25,6 +25,7 @@ LINKED = {
     "-lseccomp": ("libseccomp", "LGPL-2.1-only", "libseccomp-dev"),
     "-lcld2": ("cld2", "Apache-2.0", "libcld2-dev"),
     "-lhs": ("hyperscan", "BSD-3-Clause AND BSD-2-Clause AND BSL-1.0", "libhyperscan-dev"),
+    "-lrdkafka": ("librdkafka", "BSD-2-Clause", "librdkafka-dev"),
     "-lstdc++": ("gcc-runtime", "GPL-3.0-or-later WITH GCC-exception-3.1", "libstdc++6"),
     "-lm": ("glibc", "LGPL-2.1-or-later", "libc6-dev"),
     "-lsnappy": ("snappy", "BSD-3-Clause", "libsnappy-dev"),

@@ -11,7 +11,7 @@ packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/
 
 libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
-libs_static = $(libs) -lsnappy -llz4 -lzstd -lbz2
+libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
 components = tools/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))'
 
 $B/tools/package/sbom_%.o: tools/package/components.py core/version.h $(catalog_data) tools/embedder/fetch $B/flags $B/packages $(fetched)
@@ -25,7 +25,7 @@ $(static_libraries) &: tools/setup/dependencies $B/packages
 	$(Q)tools/setup/dependencies $(DEPS) static
 	$(Q)touch $(static_libraries)
 
-static_objs := $(filter-out %/sbom_shared.o,$(tollgate_objs)) $(static_only:%=$B/tools/package/%)
+static_objs := $(filter-out %/sbom_shared.o %/transport_kafka.o,$(tollgate_objs)) $(static_only:%=$B/tools/package/%)
 
 # The linker warns of getaddrinfo() and its kin: see static_hosts.c. No service is looked up by name.
 $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)

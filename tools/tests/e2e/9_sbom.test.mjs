@@ -5,7 +5,7 @@ import { run } from "./harness.mjs";
 import { operatorSuite } from "./operator.mjs";
 
 const features = async ({ build }, option) => JSON.parse((await run(`${build}/tollgate`, ["features", option])).stdout);
-const BY_SONAME = { c: "glibc", m: "glibc", "stdc++": "gcc-runtime", gcc_s: "gcc-runtime", asan: "gcc-runtime", ubsan: "gcc-runtime", hs: "hyperscan", z: "zlib", cares: "c-ares", "yaml-0": "libyaml", seccomp: "libseccomp" };
+const BY_SONAME = { c: "glibc", m: "glibc", "stdc++": "gcc-runtime", gcc_s: "gcc-runtime", asan: "gcc-runtime", ubsan: "gcc-runtime", hs: "hyperscan", z: "zlib", cares: "c-ares", "yaml-0": "libyaml", seccomp: "libseccomp", rdkafka: "librdkafka" };
 
 const tests = {
   async "it has each library in the version that the library reports"(world) {
