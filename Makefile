@@ -149,7 +149,7 @@ endif
 # Whatever folder has a Build.mk, down to the second level.
 rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk))
 
-programs := tollgate mockllm loadgen lookup micro train reference pairs pii
+programs := tollgate mockllm loadgen lookup micro train reference pairs pii backfill
 objs :=
 tests :=
 tollgate_objs :=
@@ -161,6 +161,7 @@ train_objs :=
 reference_objs :=
 pairs_objs :=
 pii_objs :=
+backfill_objs :=
 fuzz_objs :=
 sim_objs :=
 instructions_objs :=
