@@ -30,6 +30,7 @@ static const unsigned char allowed[ACTION_COUNT] = {
 	[ACTION_CHANGE_ALERTS] = BILLING,
 	[ACTION_CHANGE_BALANCE] = BILLING,
 	[ACTION_OPERATE] = ADMIN,
+	[ACTION_CONFIGURE] = OWNER,
 };
 
 static_assert(ROLE_COUNT <= 8, "a role is a bit of a byte");

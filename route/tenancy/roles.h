@@ -23,6 +23,7 @@ enum admin_action {
 	ACTION_CHANGE_ALERTS,
 	ACTION_CHANGE_BALANCE, /* deposits, refunds */
 	ACTION_OPERATE,        /* deployments, drain, reload */
+	ACTION_CONFIGURE,      /* the file: it names the master key, and reaches the host's files and environment */
 	ACTION_COUNT
 };
 
