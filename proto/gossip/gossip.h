@@ -84,7 +84,7 @@ struct gossip_host {
 	/* These may be NULL. They may read, write and send. */
 	void (*message)(void *context, const struct gossip_member *from, uint8_t type, struct slice body);
 	void (*member_changed)(void *context, const struct gossip_member *member);
-	/* gossip_durable(), gossip_confirmed() or gossip_recovered() may have turned true. */
+	/* gossip_durable(), gossip_confirmed(), gossip_recovered() or gossip_caught_up() may have turned true. */
 	void (*progress)(void *context);
 	void (*alarm)(void *context, enum gossip_alarm alarm, uint64_t id); /* each kind at most once a minute */
 };

@@ -1,0 +1,270 @@
+/* Repair. Two members compare the heads of their logs, and each asks for what it lacks. A start catches up the same
+ * way. */
+#include "proto/gossip/state.h"
+
+enum {
+	HEADS_ANSWER = 1, /* the receiver sends its own */
+	HEADS_LAST = 2,
+	HEADS_CAUGHT_UP = 4,
+	HEAD_BYTES_MAX = 13 + 2 * GOSSIP_VARINT_BYTES_MAX,
+	WANT_TRIES = 6,
+	REPAIRS_BEFORE_ALARM = 4,
+	REPAIR_DOUBLINGS_MAX = 10,
+};
+
+#define START_PATIENCE_NS (3 * NS_PER_S)
+
+static uint32_t folded_hash(const struct log *log)
+{
+	return (uint32_t)(log->head.hash ^ log->head.hash >> 32);
+}
+
+static uint32_t horizon_s(const struct gossip *gossip)
+{
+	return gossip->sweep.running ? 0 : gossip->sweep.horizon_s;
+}
+
+static bool is_far(const struct gossip *gossip, const struct log *log)
+{
+	const struct gossip_member *origin = gossip_member(gossip, log->head.origin);
+
+	return origin && origin->wan;
+}
+
+static bool shares(const struct gossip *gossip, const struct peer *peer, const struct log *log)
+{
+	return log->head.kind == GOSSIP_DURABLE || !gossip->bridged || (!peer->member.wan && !is_far(gossip, log));
+}
+
+static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
+{
+	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	size_t header_bytes;
+
+	gossip_put_fixed(&writer, 0, 1);
+	gossip_put_fixed(&writer, gossip_members_hash(gossip), 4);
+	gossip_put_fixed(&writer, horizon_s(gossip), 4);
+	header_bytes = writer.size;
+	for (size_t i = 0; i < gossip->log_count; i++) {
+		const struct log *log = gossip->logs[i];
+		bool matters = log->count || (log->head.have && gossip_member(gossip, log->head.origin));
+
+		if (!matters || !shares(gossip, to, log))
+			continue;
+		if (writer.size + HEAD_BYTES_MAX > gossip_message_bytes_max(gossip)) {
+			gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
+			writer.size = header_bytes;
+		}
+		gossip_put_log(&writer, log);
+		gossip_put_varint(&writer, log->head.have);
+		gossip_put_varint(&writer, gossip_log_top(log) - log->head.have);
+		gossip_put_fixed(&writer, folded_hash(log), 4);
+	}
+	bytes[0] = flags | HEADS_LAST | (gossip->caught_up ? HEADS_CAUGHT_UP : 0);
+	gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
+}
+
+void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq)
+{
+	uint8_t bytes[9 + GOSSIP_VARINT_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	gossip_put_log(&writer, log);
+	gossip_put_varint(&writer, from_seq);
+	gossip_post(gossip, peer, MESSAGE_WANT, gossip_written(&writer));
+}
+
+/* Where one member lacked something, others may too. */
+static void hurry(struct gossip *gossip)
+{
+	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+		group->heads_ns = MIN(group->heads_ns, group->heads_sent_ns + group->timers->probe_ns);
+}
+
+void gossip_heads_soon(struct gossip *gossip, const struct peer *with)
+{
+	gossip->groups[with->member.wan].heads_with = with->member.is.id;
+	hurry(gossip);
+}
+
+static bool is_wanted(const struct log *log)
+{
+	return log->want.seq > log->head.have && log->want.tries < WANT_TRIES;
+}
+
+static void ask_if_due(struct gossip *gossip, struct log *log)
+{
+	uint64_t tick_ns = gossip->groups[LAN].timers->tick_ns;
+	struct peer *source;
+
+	if (!is_wanted(log) || gossip->now_ns < log->want.due_ns ||
+		!gossip_allow(gossip, &log->want.rate_ns, tick_ns, 1))
+		return;
+	source = gossip_peer(gossip, log->want.source);
+	log->want.tries++;
+	if (!source)
+		return;
+	log->want.due_ns = gossip->now_ns + log->want.tries * timers_of(gossip, source)->tick_ns;
+	gossip_ask(gossip, source, log, log->head.have + 1);
+	hurry(gossip);
+}
+
+void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns)
+{
+	uint64_t due_ns = gossip->now_ns + patience_ns;
+
+	if (seq <= log->head.have)
+		return;
+	if (is_wanted(log)) {
+		due_ns = MIN(due_ns, log->want.due_ns);
+		seq = patience_ns ? MIN(seq, log->want.seq) : seq;
+	}
+	log->want.seq = seq;
+	log->want.due_ns = due_ns;
+	log->want.source = source->member.is.id;
+	log->want.tries = 0;
+	ask_if_due(gossip, log);
+}
+
+/* Hashes differ at equal heads when an origin has lost records that only some peers got, or through a fault of ours. */
+static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
+{
+	if (!gossip_allow(gossip, &log->repair_ns, NS_PER_S << MIN(log->repairs, REPAIR_DOUBLINGS_MAX), 1))
+		return;
+	gossip->counters.repairs++;
+	if (++log->repairs > REPAIRS_BEFORE_ALARM)
+		gossip_raise(gossip, GOSSIP_ALARM_DIVERGED, log->head.origin);
+	gossip_ask(gossip, peer, log, 1);
+	hurry(gossip);
+}
+
+/* What is about to be pushed anyway is not asked for. */
+static uint64_t patience_ns(const struct gossip *gossip, const struct log *log)
+{
+	const struct timers *timers = gossip->groups[is_far(gossip, log)].timers;
+
+	if (!gossip->caught_up && !is_wanted(log))
+		return 0;
+	return 2 * timers->tick_ns + (log->head.kind == GOSSIP_BULK ? timers->bulk_ns : 0);
+}
+
+static void compare_head(struct gossip *gossip, struct peer *peer, struct gossip_reader *body, bool same_horizon)
+{
+	struct log *log = gossip_take_log(gossip, body);
+	uint64_t have = gossip_take_seq(body, 0);
+	uint64_t top = gossip_take_seq(body, have);
+	uint64_t hash = gossip_take_fixed(body, 4);
+
+	if (!log || body->failed || !shares(gossip, peer, log))
+		return;
+	log->head.known = MAX(log->head.known, have);
+	if (!gossip->heads_seen && log->head.kind == GOSSIP_DURABLE)
+		log->first_known = have;
+	if (have > log->head.have && !log->own) {
+		gossip_want(gossip, peer, log, have, patience_ns(gossip, log));
+	} else if (top > gossip_log_top(log)) {
+		gossip_ask(gossip, peer, log, log->head.have + 1);
+		hurry(gossip);
+	} else if (same_horizon && have == log->head.have && top == gossip_log_top(log)) {
+		if (hash == folded_hash(log))
+			log->repairs = 0;
+		else
+			repair(gossip, peer, log);
+	}
+}
+
+void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint64_t flags = gossip_take_fixed(body, 1);
+	uint64_t members_hash = gossip_take_fixed(body, 4);
+	uint64_t their_horizon_s = gossip_take_fixed(body, 4);
+
+	while (body->rest.size && !body->failed)
+		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
+	if (body->failed || !(flags & HEADS_LAST))
+		return;
+	/* A peer that is starting too may have nothing yet. It will do if no other is found. */
+	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3)
+		gossip->heads_seen = true;
+	if (members_hash != gossip_members_hash(gossip))
+		gossip_tell_members(gossip, from->peer);
+	if (flags & HEADS_ANSWER)
+		send_heads(gossip, from->peer, 0);
+}
+
+static bool owes_records(const struct gossip *gossip, const struct peer *peer, int kind)
+{
+	return is_live(peer) && !peer->returned[kind] && shares(gossip, peer, gossip->own[kind].log);
+}
+
+static void ask_for_own(struct gossip *gossip, const struct group *group)
+{
+	FOR_OTHERS (peer, gossip)
+		for (int kind = 0; kind < LOG_KINDS; kind++)
+			if (peer->member.wan == group->wan && owes_records(gossip, peer, kind))
+				gossip_ask(gossip, peer, gossip->own[kind].log, gossip->own[kind].lost_from);
+}
+
+void gossip_heads_tick(struct gossip *gossip, struct group *group)
+{
+	struct peer *with;
+
+	if (!gossip->recovered)
+		ask_for_own(gossip, group);
+	for (size_t i = 0; i < gossip->log_count; i++)
+		ask_if_due(gossip, gossip->logs[i]);
+	if (gossip->now_ns < group->heads_ns && (gossip->heads_seen || gossip->caught_up))
+		return;
+	with = gossip_peer(gossip, group->heads_with);
+	if (!with && !gossip_draw(gossip, group->wan, true, &with, 1))
+		return;
+	group->heads_with = 0;
+	group->heads_sent_ns = gossip->now_ns;
+	group->heads_ns = gossip->now_ns + group->timers->heads_ns;
+	send_heads(gossip, with, HEADS_ANSWER);
+}
+
+static bool all_returned(struct gossip *gossip)
+{
+	FOR_OTHERS (peer, gossip)
+		if (owes_records(gossip, peer, GOSSIP_DURABLE) || owes_records(gossip, peer, GOSSIP_BULK))
+			return false;
+	return true;
+}
+
+static bool expects_peers(const struct gossip *gossip)
+{
+	for (size_t i = 0; i < gossip->seed_count; i++)
+		if (!gossip_seed_is_live(gossip, &gossip->seeds[i]))
+			return true;
+	return gossip->live_count > 1;
+}
+
+static bool holds_first_heads(const struct gossip *gossip)
+{
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (gossip->logs[i]->head.have < gossip->logs[i]->first_known && is_wanted(gossip->logs[i]))
+			return false;
+	return true;
+}
+
+void gossip_check_start(struct gossip *gossip)
+{
+	bool waited = gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS;
+
+	if (!gossip->recovered && (waited || all_returned(gossip)))
+		gossip->recovered = gossip->progressed = true;
+	if (!gossip->caught_up && (gossip->heads_seen || waited || !expects_peers(gossip)) && holds_first_heads(gossip))
+		gossip->caught_up = gossip->progressed = true;
+}
+
+bool gossip_recovered(const struct gossip *gossip)
+{
+	return gossip->recovered;
+}
+
+bool gossip_caught_up(const struct gossip *gossip)
+{
+	return gossip->caught_up;
+}

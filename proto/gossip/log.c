@@ -1,0 +1,188 @@
+/* Logs, which order an origin's live records by seq, and the coding of records. */
+#include <stdlib.h>
+
+#include "proto/gossip/state.h"
+
+enum { LOGS_MAX = 16384 };
+enum { RECORD_URGENT = 1, RECORD_TOMBSTONE = 2, RECORD_NEW_EXPIRY = 4, RECORD_HLC = 8 };
+
+struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind)
+{
+	struct log **logs = gossip->logs, *log;
+
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (logs[i]->head.origin == origin && logs[i]->head.kind == kind)
+			return logs[i];
+	logs = gossip->log_count < LOGS_MAX ? reallocarray(logs, gossip->log_count + 1, sizeof(struct log *)) : NULL;
+	if (!logs)
+		return NULL;
+	gossip->logs = logs;
+	log = malloc(sizeof(*log));
+	if (!log)
+		return NULL;
+	*log = (struct log){.head = {.origin = origin, .kind = kind}, .own = origin == own_id(gossip)};
+	logs[gossip->log_count++] = log;
+	return log;
+}
+
+struct log *gossip_take_log(struct gossip *gossip, struct gossip_reader *reader)
+{
+	uint64_t origin = gossip_take_fixed(reader, 8);
+	uint64_t kind = gossip_take_fixed(reader, 1);
+
+	return !reader->failed && kind < LOG_KINDS ? gossip_log(gossip, origin, (enum gossip_kind)kind) : NULL;
+}
+
+void gossip_put_log(struct gossip_writer *writer, const struct log *log)
+{
+	gossip_put_fixed(writer, log->head.origin, 8);
+	gossip_put_fixed(writer, log->head.kind, 1);
+}
+
+uint64_t gossip_take_seq(struct gossip_reader *reader, uint64_t base)
+{
+	uint64_t step = gossip_take_varint(reader);
+
+	reader->failed |= step > INT64_MAX - base;
+	return reader->failed ? 0 : base + step;
+}
+
+size_t gossip_head_count(const struct gossip *gossip)
+{
+	return gossip->log_count;
+}
+
+struct gossip_head gossip_head_at(const struct gossip *gossip, size_t index)
+{
+	struct gossip_head head = gossip->logs[index]->head;
+
+	head.known = MAX(head.known, head.have);
+	return head;
+}
+
+size_t gossip_log_seek(const struct log *log, uint64_t seq)
+{
+	size_t low = 0, high = log->count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (log->entries[middle].seq < seq)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+uint64_t gossip_log_top(const struct log *log)
+{
+	return log->own || !log->count ? log->head.have : MAX(log->head.have, log->entries[log->count - 1].seq);
+}
+
+static bool make_room(struct log *log)
+{
+	size_t kept = 0, capacity = MAX(16, 2 * log->capacity);
+	struct entry *entries = log->entries;
+
+	if (log->holes > log->count / 4) {
+		for (size_t at = 0; at < log->count; at++)
+			if (entries[at].row)
+				entries[kept++] = entries[at];
+		log->count = kept;
+		log->holes = 0;
+		return true;
+	}
+	entries = reallocarray(entries, capacity, sizeof(*entries));
+	if (!entries)
+		return false;
+	log->entries = entries;
+	log->capacity = capacity;
+	return true;
+}
+
+bool gossip_log_add(struct log *log, struct row *row)
+{
+	size_t at;
+
+	if (log->count == log->capacity && !make_room(log))
+		return false;
+	at = gossip_log_seek(log, row->record.seq + 1);
+	memmove(log->entries + at + 1, log->entries + at, (log->count++ - at) * sizeof(*log->entries));
+	log->entries[at] = (struct entry){row->record.seq, row};
+	row->log = log;
+	return true;
+}
+
+void gossip_log_remove(struct row *row)
+{
+	struct log *log = row->log;
+	size_t at = gossip_log_seek(log, row->record.seq);
+
+	/* An origin that was restored from a backup may have used a seq twice. */
+	while (log->entries[at].row != row)
+		at++;
+	log->entries[at].row = NULL;
+	log->head.hash ^= row->hash;
+	for (log->holes++; log->count && !log->entries[log->count - 1].row; log->holes--)
+		log->count--;
+}
+
+void gossip_put_record(
+	struct gossip_writer *writer, const struct gossip_record *record, const struct gossip_record *previous)
+{
+	unsigned flags = (record->urgent ? RECORD_URGENT : 0) | (record->tombstone ? RECORD_TOMBSTONE : 0) |
+			 (record->expires_s != previous->expires_s ? RECORD_NEW_EXPIRY : 0) |
+			 (record->hlc ? RECORD_HLC : 0);
+
+	gossip_put_varint(writer, record->seq - previous->seq);
+	gossip_put_fixed(writer, record->class, 1);
+	gossip_put_fixed(writer, flags, 1);
+	if (flags & RECORD_NEW_EXPIRY)
+		gossip_put_fixed(writer, record->expires_s, 4);
+	if (flags & RECORD_HLC)
+		gossip_put_fixed(writer, record->hlc, 8);
+	gossip_put_string(writer, record->id);
+	gossip_put_string(writer, record->value);
+}
+
+void gossip_take_record(struct gossip_reader *reader, struct gossip_record *record)
+{
+	uint64_t flags;
+
+	record->seq = gossip_take_seq(reader, record->seq);
+	record->class = (uint8_t)gossip_take_fixed(reader, 1);
+	flags = gossip_take_fixed(reader, 1);
+	record->urgent = flags & RECORD_URGENT;
+	record->tombstone = flags & RECORD_TOMBSTONE;
+	if (flags & RECORD_NEW_EXPIRY)
+		record->expires_s = (uint32_t)gossip_take_fixed(reader, 4);
+	record->hlc = flags & RECORD_HLC ? gossip_take_fixed(reader, 8) : 0;
+	record->id = gossip_take_string(reader);
+	record->value = gossip_take_string(reader);
+	reader->failed |=
+		!record->seq || record->id.size > GOSSIP_ID_BYTES_MAX || record->value.size > GOSSIP_VALUE_BYTES_MAX;
+}
+
+static uint64_t mix(uint64_t hash, uint64_t word)
+{
+	hash = (hash ^ word) * 0x9e3779b97f4a7c15ull;
+	return hash ^ hash >> 32;
+}
+
+static uint64_t mix_bytes(uint64_t hash, struct slice bytes)
+{
+	struct gossip_reader reader = {.rest = bytes};
+
+	while (reader.rest.size)
+		hash = mix(hash, gossip_take_fixed(&reader, MIN(reader.rest.size, 8)));
+	return mix(hash, bytes.size);
+}
+
+/* Part of the protocol: all versions must agree on it. */
+uint64_t gossip_record_hash(const struct gossip_record *record)
+{
+	uint64_t hash = mix(mix(mix(0, record->seq), record->hlc), record->class);
+
+	return mix_bytes(mix_bytes(hash, record->id), record->value);
+}

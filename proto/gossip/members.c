@@ -1,0 +1,498 @@
+/*
+ * The table of members, and the rumours about them. News of a member is ordered by its boot and then its incarnation,
+ * which only the member itself raises. At the same incarnation the worse state wins.
+ */
+#include <errno.h>
+
+#include "proto/gossip/state.h"
+
+enum { FLAG_DRAINING = 1, BRIDGES = 2, FORGET_S = 86400, RUMOURS_PER_TICK = 8 };
+
+const struct gossip_member *gossip_member(const struct gossip *gossip, uint64_t id)
+{
+	for (size_t i = 0; i < gossip->peer_count; i++)
+		if (gossip->peers[i].member.is.id == id)
+			return &gossip->peers[i].member;
+	return NULL;
+}
+
+struct peer *gossip_peer(struct gossip *gossip, uint64_t id)
+{
+	FOR_OTHERS (peer, gossip)
+		if (peer->member.is.id == id)
+			return peer;
+	return NULL;
+}
+
+size_t gossip_member_count(const struct gossip *gossip)
+{
+	return gossip->peer_count;
+}
+
+const struct gossip_member *gossip_member_at(const struct gossip *gossip, size_t index)
+{
+	return &gossip->peers[index].member;
+}
+
+uint16_t gossip_schema(const struct gossip *gossip)
+{
+	uint16_t schema = gossip->peers->member.is.schema;
+
+	for (size_t i = 1; i < gossip->peer_count; i++)
+		if (is_live(&gossip->peers[i]))
+			schema = MIN(schema, gossip->peers[i].member.is.schema);
+	return schema;
+}
+
+bool gossip_bridged(const struct gossip *gossip)
+{
+	return gossip->bridged;
+}
+
+bool gossip_cloned(const struct gossip *gossip)
+{
+	return gossip->cloned;
+}
+
+size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct peer **drawn, size_t count)
+{
+	size_t seen = 0;
+
+	FOR_OTHERS (peer, gossip) {
+		size_t place;
+
+		if (peer->member.wan != wan || is_live(peer) != live || peer->member.state == GOSSIP_LEFT)
+			continue;
+		place = seen < count ? seen : rand_below(&gossip->rand, seen + 1);
+		if (place < count)
+			drawn[place] = peer;
+		seen++;
+	}
+	return MIN(seen, count);
+}
+
+int gossip_compare_process(uint32_t boot, uint64_t instance, uint32_t other_boot, uint64_t other_instance)
+{
+	if (boot != other_boot)
+		return boot > other_boot ? 1 : -1;
+	return (instance > other_instance) - (instance < other_instance);
+}
+
+/* 4 * ceil(log10(n + 1)) */
+unsigned gossip_transmissions(const struct gossip *gossip)
+{
+	return gossip->live_count < 10 ? 4 : gossip->live_count < 100 ? 8 : 12;
+}
+
+uint32_t gossip_members_hash(const struct gossip *gossip)
+{
+	uint64_t hash = 0;
+
+	for (size_t i = 0; i < gossip->peer_count; i++) {
+		const struct gossip_member *member = &gossip->peers[i].member;
+
+		if (gossip_is_live(member))
+			hash ^= (member->is.instance + member->incarnation) * 0x9e3779b97f4a7c15ull;
+	}
+	return (uint32_t)(hash >> 32);
+}
+
+void gossip_put_member(const struct gossip *gossip, struct gossip_writer *writer, const struct peer *peer)
+{
+	const struct gossip_member *member = &peer->member;
+
+	gossip_put_fixed(writer, member->is.id, 8);
+	gossip_put_fixed(writer, member->is.instance, 8);
+	gossip_put_fixed(writer, member->is.boot, 4);
+	gossip_put_fixed(writer, member->incarnation, 4);
+	gossip_put_fixed(writer, is_live(peer) ? GOSSIP_ALIVE : member->state, 1);
+	gossip_put_varint(writer, is_live(peer) ? 0 : (gossip->now_ns - member->since_ns) / NS_PER_S);
+	gossip_put_fixed(writer, member->draining ? FLAG_DRAINING : 0, 1);
+	gossip_put_fixed(writer, member->is.schema, 2);
+	gossip_put_bytes(writer, slice_of(member->is.address.ip, sizeof(member->is.address.ip)));
+	gossip_put_fixed(writer, member->is.address.port, 2);
+	for (size_t i = 0; i < GOSSIP_KEYS_MAX; i++)
+		gossip_put_fixed(writer, member->fingerprints[i], 4);
+	gossip_put_string(writer, slice_of_string(member->is.region));
+	gossip_put_string(writer, slice_of_string(member->is.name));
+	gossip_put_string(writer, slice_of_string(member->is.version));
+}
+
+static void take_name(struct gossip_reader *reader, char zeroed[GOSSIP_NAME_BYTES])
+{
+	struct slice name = gossip_take_string(reader);
+
+	if (name.size < GOSSIP_NAME_BYTES)
+		memcpy(zeroed, name.data, name.size);
+	else
+		reader->failed = true;
+}
+
+/* Returns the seconds for which the member has been gone. */
+static uint64_t take_member(struct gossip_reader *reader, struct gossip_member *member)
+{
+	uint64_t gone_s;
+	struct slice ip;
+
+	*member = (struct gossip_member){.is.id = gossip_take_fixed(reader, 8)};
+	member->is.instance = gossip_take_fixed(reader, 8);
+	member->is.boot = (uint32_t)gossip_take_fixed(reader, 4);
+	member->incarnation = (uint32_t)gossip_take_fixed(reader, 4);
+	member->state = (enum gossip_state)gossip_take_fixed(reader, 1);
+	gone_s = gossip_take_varint(reader);
+	member->draining = gossip_take_fixed(reader, 1) & FLAG_DRAINING;
+	member->is.schema = (uint16_t)gossip_take_fixed(reader, 2);
+	ip = gossip_take_bytes(reader, sizeof(member->is.address.ip));
+	memcpy(member->is.address.ip, ip.data, ip.size);
+	member->is.address.port = (uint16_t)gossip_take_fixed(reader, 2);
+	for (size_t i = 0; i < GOSSIP_KEYS_MAX; i++)
+		member->fingerprints[i] = (uint32_t)gossip_take_fixed(reader, 4);
+	take_name(reader, member->is.region);
+	take_name(reader, member->is.name);
+	take_name(reader, member->is.version);
+	reader->failed |= !member->is.id || member->state == GOSSIP_SUSPECT || member->state > GOSSIP_LEFT;
+	return gone_s;
+}
+
+static void save_member(struct gossip *gossip, const struct peer *peer, bool keep)
+{
+	uint8_t key_bytes[9], value_bytes[MEMBER_BYTES_MAX];
+	struct gossip_writer key = GOSSIP_WRITER(key_bytes), value = GOSSIP_WRITER(value_bytes);
+
+	gossip_put_fixed(&key, SAVED_MEMBER, 1);
+	gossip_put_fixed(&key, peer->member.is.id, 8);
+	gossip_put_member(gossip, &value, peer);
+	gossip->host.save(gossip->host.context, gossip_written(&key), keep ? gossip_written(&value) : SLICE_NONE);
+}
+
+static void tell_member(struct gossip *gossip, struct peer *to, const struct peer *about)
+{
+	uint8_t bytes[MEMBER_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	gossip_put_member(gossip, &writer, about);
+	gossip_post(gossip, to, MESSAGE_MEMBER, gossip_written(&writer));
+}
+
+void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about)
+{
+	bool suspect = about->member.state == GOSSIP_SUSPECT;
+	uint8_t bytes[24];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	if (!suspect && about->member.state != GOSSIP_DEAD) {
+		tell_member(gossip, to, about);
+		return;
+	}
+	gossip_put_fixed(&writer, about->member.is.id, 8);
+	gossip_put_fixed(&writer, about->member.is.boot, 4);
+	gossip_put_fixed(&writer, about->member.incarnation, 4);
+	gossip_put_fixed(&writer, suspect ? about->accusers[about->accuser_count - 1] : own_id(gossip), 8);
+	gossip_post(gossip, to, suspect ? MESSAGE_SUSPECT : MESSAGE_DEAD, gossip_written(&writer));
+}
+
+void gossip_tell_members(struct gossip *gossip, struct peer *to)
+{
+	if (!gossip_allow(gossip, &to->table_rate_ns, NS_PER_S, 1))
+		return;
+	for (size_t i = 0; i < gossip->peer_count; i++)
+		tell_member(gossip, to, &gossip->peers[i]);
+}
+
+static void start_rumour(const struct gossip *gossip, struct peer *about)
+{
+	about->rumours[LAN] = about->rumours[WAN] = gossip_transmissions(gossip);
+}
+
+static void choose_bridges(struct gossip *gossip)
+{
+	struct peer *end = gossip->peers + gossip->peer_count;
+
+	gossip->live_count = 1;
+	FOR_OTHERS (peer, gossip)
+		gossip->live_count += is_live(peer);
+	gossip->bridged = gossip->live_count > GOSSIP_FLAT_MEMBERS_MAX;
+	for (struct peer *peer = gossip->peers; peer < end; peer++) {
+		const struct gossip_identity *is = &peer->member.is;
+
+		peer->rank = gossip->bridged && is_live(peer) ? 0 : BRIDGES;
+		for (const struct peer *other = gossip->peers; other < end && peer->rank < BRIDGES; other++)
+			peer->rank += other->member.is.id < is->id && is_live(other) &&
+				      strcmp(other->member.is.region, is->region) == 0;
+		peer->member.bridge = peer->rank < BRIDGES;
+	}
+}
+
+void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_state state)
+{
+	if (peer->member.state != state)
+		peer->member.since_ns = gossip->now_ns;
+	peer->member.state = state;
+	peer->verdict_ns = 0;
+	choose_bridges(gossip);
+	if (!gossip->started)
+		return;
+	start_rumour(gossip, peer);
+	if (state != GOSSIP_SUSPECT && !peer->member.self)
+		save_member(gossip, peer, true);
+	if (gossip->host.member_changed)
+		gossip->host.member_changed(gossip->host.context, &peer->member);
+}
+
+void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser)
+{
+	if (peer->member.state == GOSSIP_ALIVE) {
+		peer->accusers[0] = accuser;
+		peer->accuser_count = 1;
+		gossip_set_state(gossip, peer, GOSSIP_SUSPECT);
+	}
+	if (peer->member.state != GOSSIP_SUSPECT || peer->accuser_count > CONFIRMATIONS_MAX)
+		return;
+	for (size_t i = 0; i < peer->accuser_count; i++)
+		if (peer->accusers[i] == accuser)
+			return;
+	peer->accusers[peer->accuser_count++] = accuser;
+	start_rumour(gossip, peer);
+}
+
+/* Tells every live member what this node now says about itself. */
+void gossip_announce(struct gossip *gossip)
+{
+	if (!gossip->started)
+		return;
+	gossip->peers->member.incarnation++;
+	start_rumour(gossip, gossip->peers);
+	FOR_OTHERS (peer, gossip)
+		if (is_live(peer))
+			tell_member(gossip, peer, gossip->peers);
+}
+
+void gossip_set_draining(struct gossip *gossip, bool draining)
+{
+	if (gossip->peers->member.draining == draining)
+		return;
+	gossip->peers->member.draining = draining;
+	gossip_announce(gossip);
+}
+
+void gossip_leave(struct gossip *gossip)
+{
+	gossip_read_clock(gossip);
+	gossip_set_state(gossip, gossip->peers, GOSSIP_LEFT);
+	gossip_announce(gossip);
+}
+
+static void refute(struct gossip *gossip, struct peer *teller, uint64_t boot, uint64_t incarnation)
+{
+	const struct gossip_member *self = &gossip->peers->member;
+
+	if (boot == self->is.boot && incarnation == self->incarnation && self->state == GOSSIP_ALIVE) {
+		gossip->counters.refutations++;
+		gossip_announce(gossip);
+	}
+	if (teller)
+		tell_member(gossip, teller, gossip->peers);
+}
+
+static void found_clone(struct gossip *gossip)
+{
+	gossip->cloned = true;
+	gossip_raise(gossip, GOSSIP_ALARM_CLONE, own_id(gossip));
+}
+
+/* Only a process that ran at the same time can name our instance, so no replay of a predecessor does. */
+void gossip_on_clone(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	if (gossip_take_fixed(body, 8) == gossip->peers->member.is.instance && from->sender == own_id(gossip))
+		found_clone(gossip);
+}
+
+static void hear_of_self(struct gossip *gossip, const struct arrival *from, const struct gossip_member *news)
+{
+	struct peer *self = gossip->peers;
+	uint8_t bytes[8];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	if (news->is.instance == self->member.is.instance || news->is.boot < self->member.is.boot) {
+		if (news->state != GOSSIP_ALIVE && is_live(self))
+			refute(gossip, from->peer, news->is.boot, news->incarnation);
+		return;
+	}
+	found_clone(gossip);
+	gossip_put_fixed(&writer, news->is.instance, 8);
+	if (gossip_allow(gossip, &self->clone_rate_ns, NS_PER_S, 1))
+		gossip_post_to_address(gossip, &news->is.address, news->is.id, MESSAGE_CLONE, gossip_written(&writer));
+}
+
+/* In a full table, a live member takes the place of the one that has been gone longest. */
+static struct peer *add_peer(struct gossip *gossip, const struct gossip_member *news, const struct peer *in_use)
+{
+	struct peer *place = NULL;
+
+	if (gossip_is_live(news) && gossip->live_count >= gossip->max_members)
+		return NULL;
+	if (gossip->peer_count < GOSSIP_MEMBERS_MAX) {
+		place = &gossip->peers[gossip->peer_count++];
+	} else {
+		FOR_OTHERS (peer, gossip)
+			if (!is_live(peer) && peer != in_use &&
+				(!place || peer->member.since_ns < place->member.since_ns))
+				place = peer;
+		if (!place || !gossip_is_live(news))
+			return NULL;
+		save_member(gossip, place, false);
+	}
+	*place = (struct peer){.member = {.state = GOSSIP_LEFT, .since_ns = gossip->now_ns}};
+	return place;
+}
+
+static void update_peer(struct gossip *gossip, struct peer *peer, const struct gossip_member *news)
+{
+	struct gossip_member *member = &peer->member;
+	bool restarted = member->is.instance != news->is.instance;
+	bool returns = gossip_is_live(news) && (restarted || !is_live(peer));
+
+	gossip->counters.flaps += returns && !restarted;
+	if (gossip_compare_process(news->is.boot, news->is.instance, peer->session.boot, peer->session.instance) > 0)
+		peer->session = (struct session){.boot = news->is.boot, .instance = news->is.instance};
+	member->is = news->is;
+	member->incarnation = news->incarnation;
+	member->draining = news->draining;
+	member->wan = strcmp(news->is.region, gossip->peers->member.is.region) != 0;
+	memcpy(member->fingerprints, news->fingerprints, sizeof(member->fingerprints));
+	gossip_set_state(gossip, peer, news->state);
+	if (returns && gossip->started) {
+		gossip_ping(gossip, peer);
+		gossip_heads_soon(gossip, peer);
+	}
+}
+
+static void hear_of_peer(struct gossip *gossip, struct peer *peer, const struct gossip_member *news)
+{
+	const struct gossip_member *known = &peer->member;
+	int order = gossip_compare_process(news->is.boot, news->is.instance, known->is.boot, known->is.instance);
+
+	if (order > 0 || (order == 0 && news->incarnation > known->incarnation))
+		update_peer(gossip, peer, news);
+	else if (known->state == GOSSIP_DEAD && gossip_is_live(news))
+		gossip_ping(gossip, peer); /* The teller may be from the other side of a healed partition. */
+}
+
+static bool is_unspecified(const struct gossip_address *address)
+{
+	static const uint8_t ipv6[16], ipv4[16] = {[10] = 0xff, [11] = 0xff};
+
+	return memcmp(address->ip, ipv6, sizeof(ipv6)) == 0 || memcmp(address->ip, ipv4, sizeof(ipv4)) == 0;
+}
+
+void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	struct gossip_member news;
+	uint64_t gone_s = take_member(body, &news);
+	struct peer *peer = gossip_peer(gossip, news.is.id);
+
+	if (body->failed)
+		return;
+	if (news.is.id == from->sender && is_unspecified(&news.is.address))
+		memcpy(news.is.address.ip, from->address->ip, sizeof(news.is.address.ip));
+	if (news.is.id == own_id(gossip)) {
+		hear_of_self(gossip, from, &news);
+	} else if (peer) {
+		hear_of_peer(gossip, peer, &news);
+	} else if (gone_s < FORGET_S / 2) { /* Otherwise members would remind each other for ever. */
+		peer = add_peer(gossip, &news, from->peer);
+		if (peer) {
+			update_peer(gossip, peer, &news);
+			peer->member.since_ns -= MIN(gone_s * NS_PER_S, peer->member.since_ns);
+		} else if (gossip_is_live(&news)) {
+			gossip_raise(gossip, GOSSIP_ALARM_FULL, news.is.id);
+		}
+	}
+}
+
+int gossip_load_member(struct gossip *gossip, struct slice value)
+{
+	struct gossip_reader reader = {.rest = value};
+	struct gossip_member saved;
+	struct peer *peer;
+
+	take_member(&reader, &saved);
+	if (reader.failed)
+		return -EBADMSG;
+	peer = gossip_member(gossip, saved.is.id) ? NULL : add_peer(gossip, &saved, NULL);
+	if (peer)
+		update_peer(gossip, peer, &saved);
+	return 0;
+}
+
+/* Returns the live peer whom the accusation fits, or NULL. */
+static struct peer *take_accusation(
+	struct gossip *gossip, struct peer *teller, struct gossip_reader *body, uint64_t *accuser)
+{
+	uint64_t id = gossip_take_fixed(body, 8);
+	uint64_t boot = gossip_take_fixed(body, 4);
+	uint64_t incarnation = gossip_take_fixed(body, 4);
+	struct peer *peer = gossip_peer(gossip, id);
+
+	*accuser = gossip_take_fixed(body, 8);
+	if (body->failed)
+		return NULL;
+	if (id == own_id(gossip))
+		refute(gossip, teller, boot, incarnation);
+	if (!peer || !is_live(peer))
+		return NULL;
+	return boot == peer->member.is.boot && incarnation >= peer->member.incarnation ? peer : NULL;
+}
+
+void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint64_t accuser;
+	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);
+
+	if (peer)
+		gossip_suspect(gossip, peer, accuser);
+}
+
+void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint64_t accuser;
+	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);
+
+	if (!peer)
+		return;
+	/* The verdict may come from behind a partition that has just healed, so the member gets a last ping from here.
+	 */
+	gossip_suspect(gossip, peer, accuser);
+	gossip_last_ping(gossip, peer);
+}
+
+static void spread_rumours(struct gossip *gossip, const struct group *group)
+{
+	struct peer *listeners[FAN_OUT_MAX];
+	size_t count = 0, told = 0, first = rand_below(&gossip->rand, gossip->peer_count);
+
+	for (size_t i = 0; i < gossip->peer_count && told < RUMOURS_PER_TICK; i++) {
+		struct peer *about = &gossip->peers[(first + i) % gossip->peer_count];
+		unsigned *left = &about->rumours[group->wan];
+
+		if (!*left)
+			continue;
+		if (!told++)
+			count = gossip_draw(gossip, group->wan, true, listeners, group->timers->fan_out);
+		if (!count)
+			*left = 0;
+		for (size_t at = 0; at < count && *left; at++, --*left)
+			gossip_tell_state(gossip, listeners[at], about);
+	}
+}
+
+void gossip_members_tick(struct gossip *gossip, const struct group *group)
+{
+	spread_rumours(gossip, group);
+	FOR_OTHERS (peer, gossip) {
+		if (is_live(peer) || gossip->now_ns - peer->member.since_ns < FORGET_S * NS_PER_S)
+			continue;
+		save_member(gossip, peer, false);
+		memmove(peer, &gossip->peers[--gossip->peer_count], sizeof(*peer));
+	}
+}

@@ -1,0 +1,329 @@
+/* Datagrams and frames: how messages are gathered and sent, and which packets are accepted. */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/gossip/state.h"
+
+enum {
+	MAGIC = 0x74,
+	PREAMBLE_BYTES = 14, /* sealed: the receiver and the sender's clock */
+	OVERHEAD_BYTES = SEAL_HEADER_BYTES + PREAMBLE_BYTES + SEAL_TAG_BYTES,
+	MESSAGE_HEADER_BYTES = 3,
+	FRAME_HEADER_BYTES_MAX = 32,
+	AGE_MS_MAX = 300000,
+	RECEIVED_PER_S = 5000,
+	SENT_PER_S = 4000, /* of datagrams that are not full */
+	DERIVED_PER_S = 50,
+};
+
+#define ACCEPTED GOSSIP_REJECTS
+
+struct packet {
+	struct slice sealed, messages;
+	struct arrival from;
+	size_t ring_index;
+	uint32_t boot;
+	uint64_t instance, receiver;
+	uint8_t text[GOSSIP_DATAGRAM_BYTES_MAX];
+};
+
+static uint64_t wall_ms(const struct gossip *gossip)
+{
+	return gossip->host.wall_ns(gossip->host.context) / NS_PER_MS;
+}
+
+static void put_message(struct gossip_writer *writer, uint8_t type, struct slice body)
+{
+	gossip_put_fixed(writer, type, 1);
+	gossip_put_string(writer, body);
+}
+
+/* An introduction is our own MEMBER, without which a stranger reads nothing. It is skipped if it does not fit. */
+static size_t send_packet(
+	struct gossip *gossip, const struct gossip_address *to, uint64_t id, bool introduce, struct slice messages)
+{
+	struct peer *self = gossip->peers;
+	uint8_t packet[GOSSIP_DATAGRAM_BYTES_MAX], plain[GOSSIP_DATAGRAM_BYTES_MAX], own[MEMBER_BYTES_MAX];
+	struct gossip_writer header = GOSSIP_WRITER(packet), text = GOSSIP_WRITER(plain), member = GOSSIP_WRITER(own);
+	size_t size;
+
+	gossip_put_fixed(&header, MAGIC, 1);
+	gossip_put_fixed(&header, PROTOCOL_VERSION, 1);
+	gossip_put_fixed(&header, ++gossip->packet_seq, 6);
+	gossip_put_fixed(&header, self->member.fingerprints[0], 4);
+	gossip_put_fixed(&header, self->member.is.boot, 4);
+	gossip_put_fixed(&header, self->member.is.id, 8);
+	gossip_put_fixed(&header, self->member.is.instance, 8);
+	gossip_put_fixed(&text, id, 8);
+	gossip_put_fixed(&text, wall_ms(gossip), 6);
+	if (introduce) {
+		gossip_put_member(gossip, &member, self);
+		if (member.size + messages.size <= gossip_message_bytes_max(gossip))
+			put_message(&text, MESSAGE_MEMBER, gossip_written(&member));
+	}
+	gossip_put_bytes(&text, messages);
+	size = SEAL_HEADER_BYTES + text.size + SEAL_TAG_BYTES;
+	assert(!text.failed && size <= gossip->datagram_bytes);
+	if (!gossip_derive(gossip, &self->session, own_id(gossip), 0))
+		return 0;
+	if (!gossip_seal(self->session.keys, gossip->packet_seq, gossip_written(&text), packet))
+		return 0;
+	gossip->counters.datagrams_sent++;
+	gossip->counters.sent_bytes += size;
+	gossip->host.send(gossip->host.context, to, slice_of(packet, size));
+	return size;
+}
+
+static void send_outbox(struct gossip *gossip, struct peer *to)
+{
+	bool introduce = !to->session.knows_us || to->member.state != GOSSIP_ALIVE;
+	size_t size = send_packet(
+		gossip, &to->member.is.address, to->member.is.id, introduce, slice_of(to->outbox, to->outbox_bytes));
+
+	if (to->member.wan)
+		gossip->counters.wan_sent_bytes += size;
+	to->outbox_bytes = 0;
+}
+
+size_t gossip_message_bytes_max(const struct gossip *gossip)
+{
+	return gossip->datagram_bytes - OVERHEAD_BYTES - MESSAGE_HEADER_BYTES;
+}
+
+void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
+{
+	struct gossip_writer writer = GOSSIP_WRITER(to->outbox);
+
+	assert(body.size <= gossip_message_bytes_max(gossip));
+	if (to->outbox_bytes + body.size > gossip_message_bytes_max(gossip))
+		send_outbox(gossip, to);
+	writer.size = to->outbox_bytes;
+	put_message(&writer, type, body);
+	to->outbox_bytes = writer.size;
+}
+
+void gossip_post_to_address(
+	struct gossip *gossip, const struct gossip_address *to, uint64_t id, uint8_t type, struct slice body)
+{
+	uint8_t bytes[MESSAGE_HEADER_BYTES + MEMBER_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	put_message(&writer, type, body);
+	send_packet(gossip, to, id, true, gossip_written(&writer));
+}
+
+/* Without memory the frame is lost, as any frame may be. */
+void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
+{
+	size_t capacity = FRAME_HEADER_BYTES_MAX + body.size;
+	struct gossip_writer frame = {.data = malloc(capacity), .capacity = capacity};
+
+	if (!frame.data)
+		return;
+	gossip_put_fixed(&frame, PROTOCOL_VERSION, 1);
+	gossip_put_fixed(&frame, own_id(gossip), 8);
+	gossip_put_fixed(&frame, gossip->peers->member.is.instance, 8);
+	put_message(&frame, type, body);
+	gossip->counters.frames_sent++;
+	gossip->counters.sent_bytes += frame.size;
+	if (to->member.wan)
+		gossip->counters.wan_sent_bytes += frame.size;
+	gossip->host.send_frame(gossip->host.context, &to->member, gossip_written(&frame));
+	free(frame.data);
+}
+
+int gossip_send(struct gossip *gossip, uint64_t to, uint8_t type, struct slice body)
+{
+	struct peer *peer = gossip_peer(gossip, to);
+
+	assert(type >= GOSSIP_HOST_MESSAGE_MIN);
+	if (!peer)
+		return -ENOENT;
+	if (body.size > gossip_message_bytes_max(gossip))
+		return -EMSGSIZE;
+	gossip_post(gossip, peer, type, body);
+	return 0;
+}
+
+uint64_t gossip_flush(struct gossip *gossip)
+{
+	uint64_t next_ns = UINT64_MAX;
+
+	FOR_OTHERS (peer, gossip) {
+		if (!peer->outbox_bytes)
+			continue;
+		if (gossip_allow(gossip, &peer->send_rate_ns, NS_PER_S / SENT_PER_S, SENT_PER_S / 2))
+			send_outbox(gossip, peer);
+		else
+			next_ns = gossip->now_ns + NS_PER_S / SENT_PER_S;
+	}
+	return next_ns;
+}
+
+static bool is_replay(const struct session *session, uint64_t seq)
+{
+	if (seq > session->newest_seq)
+		return false;
+	return session->newest_seq - seq >= REPLAY_WINDOW || (session->seen[seq % REPLAY_WINDOW / 64] >> seq % 64 & 1);
+}
+
+static void mark_seen(struct session *session, uint64_t seq)
+{
+	for (uint64_t fresh = seq; fresh > session->newest_seq && seq - fresh < REPLAY_WINDOW; fresh--)
+		session->seen[fresh % REPLAY_WINDOW / 64] &= ~(1ull << fresh % 64);
+	session->seen[seq % REPLAY_WINDOW / 64] |= 1ull << seq % 64;
+	session->newest_seq = MAX(session->newest_seq, seq);
+}
+
+static enum gossip_reject read_header(const struct gossip *gossip, struct packet *packet)
+{
+	struct gossip_reader reader = {.rest = packet->sealed};
+	uint64_t fingerprint;
+
+	if (packet->sealed.size < OVERHEAD_BYTES || packet->sealed.size > GOSSIP_DATAGRAM_BYTES_MAX)
+		return GOSSIP_REJECT_MALFORMED;
+	if (gossip_take_fixed(&reader, 2) != (MAGIC | PROTOCOL_VERSION << 8))
+		return GOSSIP_REJECT_MALFORMED;
+	packet->from.seq = gossip_take_fixed(&reader, 6);
+	fingerprint = gossip_take_fixed(&reader, 4);
+	packet->boot = (uint32_t)gossip_take_fixed(&reader, 4);
+	packet->from.sender = gossip_take_fixed(&reader, 8);
+	packet->instance = gossip_take_fixed(&reader, 8);
+	for (packet->ring_index = 0; fingerprint && packet->ring_index < GOSSIP_KEYS_MAX; packet->ring_index++)
+		if (gossip->peers->member.fingerprints[packet->ring_index] == fingerprint)
+			return ACCEPTED;
+	return GOSSIP_REJECT_KEY;
+}
+
+static enum gossip_reject open_packet(struct gossip *gossip, struct session *session, struct packet *packet)
+{
+	struct gossip_reader text = {
+		.rest = slice_of(packet->text, packet->sealed.size - SEAL_HEADER_BYTES - SEAL_TAG_BYTES)};
+	int64_t sent_ms;
+
+	if (!gossip_derive(gossip, session, packet->from.sender, packet->ring_index))
+		return GOSSIP_REJECT_KEY;
+	if (!gossip_unseal(&session->keys[packet->ring_index], packet->from.seq, packet->sealed, packet->text))
+		return GOSSIP_REJECT_SEAL;
+	packet->receiver = gossip_take_fixed(&text, 8);
+	sent_ms = (int64_t)gossip_take_fixed(&text, 6);
+	packet->messages = text.rest;
+	packet->from.clock_ms = sent_ms - (int64_t)(gossip->now_ns / NS_PER_MS);
+	/* Our window has not seen what was sent to another member, and a loan to that one must not count here too. */
+	if (packet->receiver && packet->receiver != own_id(gossip))
+		return GOSSIP_REJECT_STRANGER;
+	return llabs(sent_ms - (int64_t)wall_ms(gossip)) > AGE_MS_MAX ? GOSSIP_REJECT_CLOCK : ACCEPTED;
+}
+
+/* If the replaced process still runs, it learns from this that it has a clone. */
+static void name_successor(struct gossip *gossip, struct peer *peer, const struct gossip_address *to)
+{
+	uint8_t bytes[MEMBER_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	if (!gossip_allow(gossip, &peer->clone_rate_ns, NS_PER_S, 1))
+		return;
+	gossip_put_member(gossip, &writer, peer);
+	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, gossip_written(&writer));
+}
+
+/* Opens the packet of a process that has no session here, and begins one. */
+static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet *packet)
+{
+	struct session session = {.boot = packet->boot, .instance = packet->instance};
+	struct peer *peer = packet->from.peer;
+	enum gossip_reject reject;
+
+	if (!gossip_allow(gossip, &gossip->derive_rate_ns, NS_PER_S / DERIVED_PER_S, DERIVED_PER_S))
+		return GOSSIP_REJECT_RATE;
+	reject = open_packet(gossip, &session, packet);
+	explicit_bzero(session.keys, sizeof(session.keys));
+	if (reject != ACCEPTED)
+		return reject;
+	if (!peer) {
+		gossip_dispatch(gossip, &packet->from, packet->messages);
+		peer = packet->from.peer = gossip_peer(gossip, packet->from.sender);
+	}
+	if (!peer)
+		return GOSSIP_REJECT_STRANGER;
+	if (gossip_compare_process(packet->boot, packet->instance, peer->session.boot, peer->session.instance) < 0) {
+		name_successor(gossip, peer, packet->from.address);
+		return GOSSIP_REJECT_REPLAY;
+	}
+	peer->session = (struct session){.boot = packet->boot, .instance = packet->instance};
+	return ACCEPTED;
+}
+
+static void note_sender(struct gossip *gossip, struct peer *peer, const struct packet *packet)
+{
+	bool first = !peer->session.newest_seq;
+
+	mark_seen(&peer->session, packet->from.seq);
+	peer->session.knows_us |= packet->receiver != 0;
+	peer->member.heard_ns = gossip->now_ns;
+	/* Delay makes a clock seem slow, so only a timely ACK may set it back. */
+	if (first || packet->from.clock_ms > peer->clock_ms)
+		peer->clock_ms = packet->from.clock_ms;
+	if (first)
+		gossip_find_median(gossip);
+}
+
+static enum gossip_reject receive(struct gossip *gossip, struct packet *packet)
+{
+	enum gossip_reject reject = read_header(gossip, packet);
+	struct peer *peer;
+
+	if (reject != ACCEPTED)
+		return reject;
+	/* A node may be among its own seeds. */
+	if (packet->from.sender == own_id(gossip) && packet->instance == gossip->peers->member.is.instance)
+		return ACCEPTED;
+	peer = packet->from.peer = gossip_peer(gossip, packet->from.sender);
+	if (!peer || peer->session.boot != packet->boot || peer->session.instance != packet->instance)
+		reject = open_first_packet(gossip, packet);
+	else if (is_replay(&peer->session, packet->from.seq))
+		reject = GOSSIP_REJECT_REPLAY;
+	else
+		reject = open_packet(gossip, &peer->session, packet);
+	if (reject != ACCEPTED)
+		return reject;
+	peer = packet->from.peer;
+	note_sender(gossip, peer, packet);
+	if (!gossip_allow(gossip, &peer->session.rate_ns, NS_PER_S / RECEIVED_PER_S, RECEIVED_PER_S))
+		return GOSSIP_REJECT_RATE;
+	gossip->counters.datagrams_received++;
+	gossip->counters.received_bytes += packet->sealed.size;
+	gossip_dispatch(gossip, &packet->from, packet->messages);
+	return ACCEPTED;
+}
+
+void gossip_receive(struct gossip *gossip, const struct gossip_address *from, struct slice datagram)
+{
+	struct packet packet = {.sealed = datagram, .from.address = from};
+	enum gossip_reject reject;
+
+	gossip_read_clock(gossip);
+	reject = receive(gossip, &packet);
+	if (reject != ACCEPTED)
+		gossip->counters.rejected[reject]++;
+}
+
+void gossip_receive_frame(struct gossip *gossip, struct slice frame)
+{
+	struct gossip_reader reader = {.rest = frame};
+	uint64_t version = gossip_take_fixed(&reader, 1);
+	struct arrival from = {.peer = gossip_peer(gossip, gossip_take_fixed(&reader, 8))};
+	uint64_t instance = gossip_take_fixed(&reader, 8);
+
+	gossip_read_clock(gossip);
+	if (reader.failed || version != PROTOCOL_VERSION) {
+		gossip->counters.rejected[GOSSIP_REJECT_MALFORMED]++;
+	} else if (!from.peer || from.peer->session.instance != instance) {
+		gossip->counters.rejected[GOSSIP_REJECT_STRANGER]++;
+	} else {
+		gossip->counters.frames_received++;
+		gossip->counters.received_bytes += frame.size;
+		gossip_dispatch(gossip, &from, reader.rest);
+	}
+}

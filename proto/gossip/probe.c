@@ -1,0 +1,249 @@
+/* The failure detector: SWIM (Das, Gupta and Motivala, 2002) with Lifeguard (Dadgar, Phillips and Currey, 2018). */
+#include <math.h>
+
+#include "proto/gossip/state.h"
+
+enum { INDIRECT_PROBES = 3, HEALTH_WORST = 7, SUSPICION_MAX_FACTOR = 6 };
+
+static void post_number(struct gossip *gossip, struct peer *to, uint8_t type, uint32_t number)
+{
+	uint8_t bytes[4];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	/* An accused member hears of it with every probe and answer, so that it can refute. */
+	if (to->member.state != GOSSIP_ALIVE)
+		gossip_tell_state(gossip, to, to);
+	gossip_put_fixed(&writer, number, 4);
+	gossip_post(gossip, to, type, gossip_written(&writer));
+}
+
+/* A ping outside the probes: nothing follows from its loss. */
+void gossip_ping(struct gossip *gossip, struct peer *peer)
+{
+	if (gossip_allow(gossip, &peer->ping_rate_ns, NS_PER_S, 1))
+		post_number(gossip, peer, MESSAGE_PING, 0);
+}
+
+void gossip_last_ping(struct gossip *gossip, struct peer *suspect)
+{
+	if (suspect->verdict_ns)
+		return;
+	suspect->verdict_ns = gossip->now_ns + timers_of(gossip, suspect)->timeout_ns;
+	post_number(gossip, suspect, MESSAGE_PING, 0);
+}
+
+void gossip_on_ping(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint32_t number = (uint32_t)gossip_take_fixed(body, 4);
+
+	if (!body->failed)
+		post_number(gossip, from->peer, MESSAGE_ACK, number);
+}
+
+static void probe_answered(struct gossip *gossip, struct group *group, const struct arrival *from)
+{
+	struct probe *probe = &group->probe;
+	struct gossip_member *member = &from->peer->member;
+	uint64_t rtt_ns = gossip->now_ns - probe->sent_ns;
+
+	if (from->sender == probe->target && rtt_ns <= group->timers->timeout_ns) {
+		member->rtt_ns = member->rtt_ns ? (3 * member->rtt_ns + rtt_ns) / 4 : rtt_ns;
+		from->peer->clock_ms = from->clock_ms + (int64_t)(rtt_ns / 2 / NS_PER_MS);
+	}
+	gossip->health -= gossip->health > 0;
+	probe->target = 0;
+	probe->due_ns = probe->sent_ns + group->timers->probe_ns * (gossip->health + 1);
+}
+
+static void answer_asker(struct gossip *gossip, struct relay *relay, uint8_t type)
+{
+	struct peer *asker = gossip_peer(gossip, relay->asker);
+
+	if (asker)
+		post_number(gossip, asker, type, relay->askers_number);
+	relay->nack_ns = 0;
+}
+
+void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint32_t number = (uint32_t)gossip_take_fixed(body, 4);
+	struct relay *relay = &gossip->relays[number % RELAYS_MAX];
+
+	if (!number)
+		return;
+	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+		if (group->probe.target && group->probe.number == number)
+			probe_answered(gossip, group, from);
+	if (relay->number == number)
+		answer_asker(gossip, relay, MESSAGE_ACK);
+}
+
+void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	struct relay relay = {.asker = from->peer->member.is.id, .askers_number = (uint32_t)gossip_take_fixed(body, 4)};
+	struct peer *target = gossip_peer(gossip, gossip_take_fixed(body, 8));
+
+	if (!target)
+		return;
+	relay.number = ++gossip->probe_number;
+	relay.nack_ns = gossip->now_ns + timers_of(gossip, target)->timeout_ns / 3;
+	gossip->relays[relay.number % RELAYS_MAX] = relay;
+	post_number(gossip, target, MESSAGE_PING, relay.number);
+}
+
+void gossip_on_nack(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+{
+	uint64_t number = gossip_take_fixed(body, 4);
+
+	(void)from;
+	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+		if (group->probe.number == number && group->probe.nacks_missing)
+			group->probe.nacks_missing--;
+}
+
+/* A round visits each live member of the group once, in random order. */
+static struct peer *next_target(struct gossip *gossip, const struct group *group)
+{
+	struct peer *target = NULL;
+	size_t seen = 0;
+
+	FOR_OTHERS (peer, gossip)
+		if (peer->member.wan == group->wan && is_live(peer) && !peer->probed &&
+			!rand_below(&gossip->rand, ++seen))
+			target = peer;
+	if (target)
+		return target;
+	FOR_OTHERS (peer, gossip)
+		if (peer->member.wan == group->wan)
+			peer->probed = false;
+	return gossip_draw(gossip, group->wan, true, &target, 1) ? target : NULL;
+}
+
+static void begin_probe(struct gossip *gossip, struct group *group)
+{
+	struct peer *target = is_live(gossip->peers) ? next_target(gossip, group) : NULL;
+	struct probe *probe = &group->probe;
+
+	*probe = (struct probe){.sent_ns = gossip->now_ns, .due_ns = gossip->now_ns + NS_PER_S};
+	if (!target)
+		return;
+	target->probed = true;
+	probe->target = target->member.is.id;
+	probe->instance = target->member.is.instance;
+	probe->number = ++gossip->probe_number;
+	probe->due_ns = gossip->now_ns + group->timers->timeout_ns * (gossip->health + 1);
+	post_number(gossip, target, MESSAGE_PING, probe->number);
+}
+
+static void probe_indirectly(struct gossip *gossip, struct group *group, struct peer *target)
+{
+	struct probe *probe = &group->probe;
+	struct peer *helpers[INDIRECT_PROBES + 1];
+	size_t count = gossip_draw(gossip, group->wan, true, helpers, INDIRECT_PROBES + 1);
+	uint8_t bytes[12];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	count += gossip_draw(gossip, !group->wan, true, helpers + count, INDIRECT_PROBES + 1 - count);
+	gossip_put_fixed(&writer, probe->number, 4);
+	gossip_put_fixed(&writer, probe->target, 8);
+	for (size_t i = 0, asked = 0; i < count && asked < INDIRECT_PROBES; i++) {
+		if (helpers[i] == target)
+			continue;
+		gossip_post(gossip, helpers[i], MESSAGE_PINGREQ, gossip_written(&writer));
+		probe->nacks_missing +=
+			!helpers[i]->member.wan; /* A silent far region says nothing about our health. */
+		asked++;
+	}
+	post_number(gossip, target, MESSAGE_PING, probe->number);
+	probe->indirect = true;
+	probe->due_ns = gossip->now_ns + (group->timers->probe_ns - group->timers->timeout_ns) * (gossip->health + 1);
+}
+
+void gossip_probe(struct gossip *gossip, struct group *group)
+{
+	struct peer *target = gossip_peer(gossip, group->probe.target);
+
+	if (target && target->member.is.instance == group->probe.instance) {
+		if (!group->probe.indirect) {
+			probe_indirectly(gossip, group, target);
+			return;
+		}
+		gossip->health += group->probe.nacks_missing && gossip->health < HEALTH_WORST;
+		gossip_suspect(gossip, target, own_id(gossip));
+		gossip_ping(gossip, target);
+	}
+	begin_probe(gossip, group);
+}
+
+static uint64_t suspicion_ns(const struct gossip *gossip, const struct peer *suspect)
+{
+	const struct timers *timers = timers_of(gossip, suspect);
+	double least_ns = (double)timers->suspicion_ns * fmax(1, log10((double)gossip->live_count));
+	size_t expected = MIN(timers->confirmations, gossip->live_count - 2);
+	double confirmed = expected ? fmin(1, log(suspect->accuser_count) / log((double)expected + 1)) : 1;
+
+	return (uint64_t)(least_ns * (SUSPICION_MAX_FACTOR - (SUSPICION_MAX_FACTOR - 1) * confirmed));
+}
+
+static void judge(struct gossip *gossip, struct peer *suspect)
+{
+	if (suspect->verdict_ns && gossip->now_ns >= suspect->verdict_ns)
+		gossip_set_state(gossip, suspect, GOSSIP_DEAD);
+	else if (gossip->now_ns - suspect->member.since_ns >= suspicion_ns(gossip, suspect))
+		gossip_last_ping(gossip, suspect);
+}
+
+/* Without this the two sides of a healed partition would never speak again. */
+static void probe_dead(struct gossip *gossip, struct group *group)
+{
+	struct peer *dead[FAN_OUT_MAX];
+
+	if (!gossip_allow(gossip, &group->dead_probe_ns, group->timers->probe_ns, 1))
+		return;
+	for (size_t count = gossip_draw(gossip, group->wan, false, dead, group->timers->fan_out); count--;)
+		gossip_ping(gossip, dead[count]);
+}
+
+void gossip_set_seeds(struct gossip *gossip, const struct gossip_address *seeds, size_t count)
+{
+	gossip->seed_count = MIN(count, GOSSIP_SEEDS_MAX);
+	for (size_t i = 0; i < gossip->seed_count; i++)
+		gossip->seeds[i] = seeds[i];
+	gossip->seeds_ns = 0;
+}
+
+bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_address *seed)
+{
+	for (const struct peer *peer = gossip->peers; peer < gossip->peers + gossip->peer_count; peer++)
+		if (is_live(peer) && memcmp(&peer->member.is.address, seed, sizeof(*seed)) == 0)
+			return true;
+	return false;
+}
+
+/* A node that has company goes on too, because two groups may have formed around different seeds. */
+static void probe_seeds(struct gossip *gossip)
+{
+	static const uint8_t no_number[4];
+
+	if (!gossip_allow(gossip, &gossip->seeds_ns, gossip->live_count > 1 ? 10 * NS_PER_S : NS_PER_S / 2, 1))
+		return;
+	for (size_t i = 0; i < gossip->seed_count; i++)
+		if (!gossip_seed_is_live(gossip, &gossip->seeds[i]))
+			gossip_post_to_address(
+				gossip, &gossip->seeds[i], 0, MESSAGE_PING, slice_of(no_number, sizeof(no_number)));
+}
+
+void gossip_probe_tick(struct gossip *gossip)
+{
+	for (struct relay *relay = gossip->relays; relay < gossip->relays + RELAYS_MAX; relay++)
+		if (relay->nack_ns && gossip->now_ns >= relay->nack_ns)
+			answer_asker(gossip, relay, MESSAGE_NACK);
+	if (!is_live(gossip->peers))
+		return;
+	FOR_OTHERS (peer, gossip)
+		if (peer->member.state == GOSSIP_SUSPECT)
+			judge(gossip, peer);
+	for (int i = 0; i < GROUPS; i++)
+		probe_dead(gossip, &gossip->groups[i]);
+	probe_seeds(gossip);
+}

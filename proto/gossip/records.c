@@ -1,0 +1,385 @@
+/* The life of durable and bulk records on one node: written, synced, published, applied, loaded and expired. */
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "proto/gossip/state.h"
+
+enum {
+	SEQ_BLOCK = 4096,
+	HORIZON_STEP_S = 1800,
+	SWEPT_BUCKETS_PER_TICK = 8192,
+	KEY_BYTES_MAX = 19 + GOSSIP_ID_BYTES_MAX
+};
+
+void gossip_register(struct gossip *gossip, const struct gossip_class *class)
+{
+	gossip->classes[class->class] = *class;
+}
+
+void gossip_tell_changed(struct gossip *gossip, const struct row *row, const struct row *before)
+{
+	const struct gossip_class *class = &gossip->classes[row->record.class];
+
+	if (class->changed)
+		class->changed(class->context, &row->record, before ? &before->record : NULL);
+}
+
+void gossip_tell_expired(struct gossip *gossip, const struct row *row)
+{
+	const struct gossip_class *class = &gossip->classes[row->record.class];
+
+	if (class->expired)
+		class->expired(class->context, &row->record);
+}
+
+void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq)
+{
+	uint8_t key_bytes[10], value_bytes[GOSSIP_VARINT_BYTES_MAX];
+	struct gossip_writer key = GOSSIP_WRITER(key_bytes), value = GOSSIP_WRITER(value_bytes);
+
+	gossip_put_fixed(&key, log == gossip->own[GOSSIP_BULK].log ? SAVED_BLOCK : SAVED_HEAD, 1);
+	gossip_put_log(&key, log);
+	gossip_put_varint(&value, seq);
+	gossip->host.save(gossip->host.context, gossip_written(&key), gossip_written(&value));
+}
+
+/* Keys sort by seq, so that loading appends to the logs. */
+static void save_row(struct gossip *gossip, const struct row *row, struct slice value)
+{
+	uint8_t bytes[KEY_BYTES_MAX];
+	struct gossip_writer key = GOSSIP_WRITER(bytes);
+	uint64_t seq = htobe64(row->record.seq);
+
+	gossip_put_fixed(&key, SAVED_RECORD, 1);
+	gossip_put_log(&key, row->log);
+	gossip_put_bytes(&key, slice_of(&seq, sizeof(seq)));
+	gossip_put_fixed(&key, row->record.class, 1);
+	gossip_put_bytes(&key, row->record.id);
+	gossip->host.save(gossip->host.context, gossip_written(&key), value);
+}
+
+/* Puts the record in the place of `before` in the table and the storage. Both are then in the log. */
+static struct row *insert(
+	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
+{
+	size_t capacity = RECORD_OVERHEAD_BYTES_MAX + record->id.size + record->value.size;
+	struct gossip_writer value = {.data = malloc(capacity), .capacity = capacity};
+	struct row *row = value.data ? gossip_row_new(gossip, record) : NULL;
+
+	if (!row || !gossip_log_add(log, row)) {
+		free(row);
+		free(value.data);
+		return NULL;
+	}
+	row->hash = gossip_record_hash(record);
+	if (gossip->started) {
+		gossip_put_record(&value, record, &(struct gossip_record){0});
+		save_row(gossip, row, gossip_written(&value));
+	}
+	free(value.data);
+	if (before) {
+		save_row(gossip, before, SLICE_NONE);
+		gossip_table_remove(gossip, before);
+	}
+	gossip_table_add(gossip, row);
+	return row;
+}
+
+static struct row *replace(
+	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
+{
+	struct row *row = insert(gossip, log, record, before);
+
+	if (!row)
+		return NULL;
+	log->head.hash ^= row->hash;
+	if (before)
+		gossip_log_remove(before);
+	gossip_tell_changed(gossip, row, before);
+	free(before);
+	return row;
+}
+
+/* A durable write reserves just its own seq, and so waits for a sync. Bulk writes find theirs reserved ahead. */
+void gossip_use_seq(struct gossip *gossip, struct own_log *own, uint64_t seq)
+{
+	uint64_t ahead = own->log->head.kind == GOSSIP_BULK ? SEQ_BLOCK : 0;
+
+	own->written = MAX(own->written, seq);
+	if (own->written + ahead / 2 <= own->reserved)
+		return;
+	own->reserved = own->written + ahead;
+	gossip_save_head(gossip, own->log, own->reserved);
+	gossip->syncs.wanted = gossip->syncs.begun + 1;
+}
+
+static struct row *write_own(struct gossip *gossip, struct own_log *own, struct gossip_record record)
+{
+	struct row *before, *row;
+
+	record.origin = own_id(gossip);
+	record.seq = own->written + 1;
+	before = gossip_row_find(gossip, &record);
+	gossip_use_seq(gossip, own, record.seq);
+	row = insert(gossip, own->log, &record, before);
+	if (!row)
+		return NULL;
+	row->replaced = before;
+	if (record.urgent && own->log->head.kind == GOSSIP_DURABLE)
+		gossip->urgent.written = record.seq;
+	return row;
+}
+
+int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq)
+{
+	enum gossip_kind kind = gossip->classes[record->class].kind;
+	struct gossip_record stamped = *record;
+	const struct row *row;
+
+	assert(gossip->started);
+	if (record->id.size > GOSSIP_ID_BYTES_MAX || record->value.size > GOSSIP_VALUE_BYTES_MAX)
+		return -EMSGSIZE;
+	if (kind == GOSSIP_SOFT)
+		return gossip_write_soft(gossip, record);
+	stamped.hlc = kind == GOSSIP_DURABLE ? gossip_hlc(gossip) : 0;
+	if (record->tombstone)
+		stamped.expires_s = (uint32_t)(gossip_time_ms(gossip) / 1000 + GOSSIP_TOMBSTONE_S);
+	row = write_own(gossip, &gossip->own[kind], stamped);
+	if (!row)
+		return -ENOMEM;
+	if (seq)
+		*seq = row->record.seq;
+	return 0;
+}
+
+void gossip_begin_sync(struct gossip *gossip)
+{
+	if (gossip->syncs.begun > gossip->syncs.done || gossip->syncs.wanted <= gossip->syncs.begun)
+		return;
+	gossip->syncs.begun++;
+	for (int kind = 0; kind < LOG_KINDS; kind++)
+		gossip->own[kind].syncing = gossip->own[kind].reserved;
+	gossip->host.sync(gossip->host.context);
+}
+
+void gossip_synced(struct gossip *gossip)
+{
+	gossip->syncs.done = gossip->syncs.begun;
+	for (int kind = 0; kind < LOG_KINDS; kind++)
+		gossip->own[kind].synced = gossip->own[kind].syncing;
+	gossip->progressed = true;
+}
+
+bool gossip_durable(const struct gossip *gossip, uint64_t seq)
+{
+	return seq <= gossip->own[GOSSIP_DURABLE].synced;
+}
+
+static bool has_expired(const struct gossip *gossip, const struct gossip_record *record)
+{
+	return record->expires_s && record->expires_s <= gossip->sweep.horizon_s;
+}
+
+static bool is_published(const struct row *row)
+{
+	return row->log && (!row->log->own || row->record.seq <= row->log->head.have);
+}
+
+static void start_sweep(struct gossip *gossip)
+{
+	gossip->sweep.running = true;
+	gossip->sweep.bucket = 0;
+}
+
+void gossip_publish(struct gossip *gossip)
+{
+	for (struct own_log *own = gossip->own; own < gossip->own + LOG_KINDS; own++) {
+		struct log *log = own->log;
+		uint64_t visible = MIN(own->written, own->synced);
+
+		if (visible <= log->head.have)
+			continue;
+		for (size_t at = gossip_log_seek(log, log->head.have + 1);
+			at < log->count && log->entries[at].seq <= visible; at++) {
+			struct row *row = log->entries[at].row;
+
+			log->head.hash ^= row->hash;
+			if (row->replaced)
+				gossip_log_remove(row->replaced);
+			free(row->replaced);
+			row->replaced = NULL;
+			if (has_expired(gossip, &row->record))
+				start_sweep(gossip);
+		}
+		log->head.have = visible;
+	}
+}
+
+static void drop(struct gossip *gossip, struct row *row)
+{
+	save_row(gossip, row, SLICE_NONE);
+	gossip_table_remove(gossip, row);
+	gossip_log_remove(row);
+	gossip_tell_expired(gossip, row);
+	free(row);
+}
+
+/* A tombstone takes along what it hid, which would otherwise be the latest again. */
+static void expire(struct gossip *gossip, struct row *row)
+{
+	const struct gossip_record *record = &row->record;
+	const struct gossip_record *other = record->tombstone ? gossip_first(gossip, record->class, record->id) : NULL;
+
+	while (other) {
+		struct row *hidden = container_of(other, struct row, record);
+
+		other = gossip_next(other);
+		if (gossip_is_later(record, &hidden->record) && is_published(hidden))
+			drop(gossip, hidden);
+	}
+	drop(gossip, row);
+}
+
+/* All nodes drop the same records at the same horizon, and compare hashes only at equal horizons. */
+void gossip_sweep(struct gossip *gossip)
+{
+	uint32_t horizon_s = (uint32_t)(gossip_time_ms(gossip) / 1000 / HORIZON_STEP_S * HORIZON_STEP_S);
+
+	/* The median wavers, so the horizon follows it back only after a real step of the clocks. */
+	if (horizon_s > gossip->sweep.horizon_s || horizon_s + HORIZON_STEP_S < gossip->sweep.horizon_s) {
+		gossip->sweep.horizon_s = horizon_s;
+		start_sweep(gossip);
+	}
+	for (size_t steps = 0; gossip->sweep.running && steps < SWEPT_BUCKETS_PER_TICK; steps++) {
+		struct row *row = gossip->table.buckets[gossip->sweep.bucket];
+
+		while (row && !(is_published(row) && has_expired(gossip, &row->record)))
+			row = row->next;
+		if (row)
+			expire(gossip, row);
+		else
+			gossip->sweep.running = ++gossip->sweep.bucket < gossip->table.count;
+	}
+}
+
+size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merged)
+{
+	struct gossip_reader left = {.rest = ours}, right = {.rest = found};
+	struct gossip_writer writer = {.data = merged, .capacity = GOSSIP_MERGED_BYTES_MAX};
+
+	while (left.rest.size || right.rest.size) {
+		uint64_t a = left.rest.size ? gossip_take_varint(&left) : 0;
+		uint64_t b = right.rest.size ? gossip_take_varint(&right) : 0;
+
+		gossip_put_varint(&writer, MAX(a, b));
+		if (left.failed || right.failed || writer.failed)
+			return 0;
+	}
+	return writer.size;
+}
+
+/* A peer has a record of ours. If we had lost it, it is merged and written again under a seq that replaces both. */
+static enum applied recover(
+	struct gossip *gossip, struct own_log *own, const struct gossip_record *found, const struct row *ours)
+{
+	const struct gossip_class *class = &gossip->classes[found->class];
+	struct gossip_record record = *found;
+	uint8_t merged[GOSSIP_MERGED_BYTES_MAX];
+	const struct row *row;
+
+	if (ours) {
+		size_t size = class->merge ? class->merge(ours->record.value, found->value, merged) : 0;
+		bool above = ours->record.seq > found->seq;
+		bool later = ours->record.hlc == found->hlc ? above : ours->record.hlc > found->hlc;
+
+		if (ours->hash == gossip_record_hash(found))
+			return APPLIED_KNOWN;
+		if (later)
+			record = ours->record;
+		if (size)
+			record.value = slice_of(merged, size);
+		if (above && later && slice_equal(record.value, ours->record.value))
+			return APPLIED_KNOWN;
+	}
+	gossip_use_seq(gossip, own, found->seq);
+	row = write_own(gossip, own, record);
+	if (!row)
+		return APPLIED_REFUSED;
+	gossip_tell_changed(gossip, row, ours);
+	return APPLIED_NEW;
+}
+
+enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record)
+{
+	const struct gossip_class *class = &gossip->classes[record->class];
+	struct row *before = gossip_row_find(gossip, record), *row;
+
+	/* A class never changes its kind. */
+	if ((class->class && class->kind != log->head.kind) || (before && before->log != log))
+		return APPLIED_KNOWN;
+	if (before && !log->own && before->record.seq >= record->seq)
+		return APPLIED_KNOWN;
+	if (!before && !record->tombstone && has_expired(gossip, record))
+		return APPLIED_KNOWN;
+	if (!gossip_accept_hlc(gossip, record))
+		return APPLIED_REFUSED;
+	if (log->own)
+		return recover(gossip, &gossip->own[log->head.kind], record, before);
+	row = replace(gossip, log, record, before);
+	if (!row)
+		return APPLIED_REFUSED;
+	if (has_expired(gossip, record))
+		expire(gossip, row);
+	return APPLIED_NEW;
+}
+
+static int load_record(struct gossip *gossip, struct log *log, struct gossip_reader *value)
+{
+	struct gossip_record record = {.origin = log->head.origin};
+	struct row *before;
+
+	gossip_take_record(value, &record);
+	if (value->failed)
+		return -EBADMSG;
+	before = gossip_row_find(gossip, &record);
+	if (before && before->record.seq >= record.seq)
+		return -EBADMSG;
+	gossip->hlc = MAX(gossip->hlc, record.hlc);
+	return replace(gossip, log, &record, before) ? 0 : -ENOMEM;
+}
+
+int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
+{
+	struct gossip_reader name = {.rest = key}, content = {.rest = value};
+	uint64_t what = gossip_take_fixed(&name, 1);
+	struct log *log;
+
+	assert(!gossip->started);
+	if (what == SAVED_MEMBER)
+		return gossip_load_member(gossip, value);
+	if (what != SAVED_BLOCK && what != SAVED_HEAD && what != SAVED_RECORD)
+		return 0; /* A later version saved it. */
+	log = gossip_take_log(gossip, &name);
+	if (!log)
+		return name.failed ? -EBADMSG : -ENOMEM;
+	if (what == SAVED_RECORD)
+		return load_record(gossip, log, &content);
+	if (what == SAVED_BLOCK && !log->own)
+		return 0; /* This is a backup under a new id. The old id may have used its block since. */
+	log->head.have = log->pushed[LAN] = log->pushed[WAN] = gossip_take_seq(&content, 0);
+	return content.failed ? -EBADMSG : 0;
+}
+
+void gossip_records_start(struct gossip *gossip)
+{
+	for (struct own_log *own = gossip->own; own < gossip->own + LOG_KINDS; own++) {
+		struct log *log = own->log;
+		uint64_t last = log->count ? log->entries[log->count - 1].seq : 0;
+
+		own->lost_from = last + 1;
+		log->head.have = MAX(log->head.have, last);
+		own->written = own->reserved = own->synced = log->head.have;
+	}
+}

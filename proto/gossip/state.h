@@ -1,0 +1,345 @@
+/* The state that the files of this folder share, and what they offer each other. */
+#ifndef PROTO_GOSSIP_STATE_H
+#define PROTO_GOSSIP_STATE_H
+
+#include <sys/param.h>
+
+#include "core/clock.h"
+#include "core/list.h"
+#include "core/rand.h"
+#include "proto/gossip/records.h"
+#include "proto/gossip/wire.h"
+
+enum {
+	PROTOCOL_VERSION = 1,
+	REPLAY_WINDOW = 1024,
+	CONFIRMATIONS_MAX = 4,
+	RELAYS_MAX = 16,
+	FAN_OUT_MAX = 4,
+	CLOCK_BOUND_MS = 60000,
+	RECORD_OVERHEAD_BYTES_MAX = 32,
+	LOG_KINDS = GOSSIP_BULK + 1,
+};
+
+enum message_type {
+	MESSAGE_PING = 0x01,
+	MESSAGE_ACK,
+	MESSAGE_PINGREQ,
+	MESSAGE_NACK,
+	MESSAGE_MEMBER,
+	MESSAGE_SUSPECT,
+	MESSAGE_DEAD,
+	MESSAGE_CLONE,
+	MESSAGE_DELTA = 0x10,
+	MESSAGE_HEADS,
+	MESSAGE_SOFT,
+	MESSAGE_ACKED,
+	MESSAGE_WANT,
+};
+
+/* The first byte of a saved key. */
+enum { SAVED_BLOCK = 'b', SAVED_HEAD = 'h', SAVED_MEMBER = 'm', SAVED_RECORD = 'r' };
+
+/* A member's `wan` is the index of its group. */
+enum { LAN, WAN, GROUPS };
+
+struct timers {
+	uint64_t probe_ns, timeout_ns, suspicion_ns, tick_ns, heads_ns, bulk_ns;
+	unsigned confirmations, fan_out;
+};
+
+/* What we know of the packets of one process. */
+struct session {
+	uint32_t boot;
+	uint64_t instance;
+	struct gossip_key keys[GOSSIP_KEYS_MAX];
+	uint32_t derived_from[GOSSIP_KEYS_MAX]; /* fingerprints */
+	uint64_t newest_seq, seen[REPLAY_WINDOW / 64];
+	uint64_t rate_ns;
+	bool knows_us;
+};
+
+struct peer {
+	struct gossip_member member;
+	struct session session;
+	uint64_t accusers[CONFIRMATIONS_MAX + 1];
+	unsigned accuser_count;
+	uint64_t verdict_ns;      /* when a suspect that got its last ping is dead; 0 before that ping */
+	unsigned rumours[GROUPS]; /* how often its state is still to be told */
+	unsigned rank;            /* by id, among the live members of its region */
+	bool probed;              /* in this round */
+	uint64_t ping_rate_ns, table_rate_ns, clone_rate_ns, send_rate_ns;
+	int64_t clock_ms;         /* its wall clock less our monotonic one, once it was heard */
+	uint64_t confirmed;       /* seq of our durable log */
+	bool returned[LOG_KINDS]; /* it has given back what we had lost */
+	struct {
+		const struct log *log;
+		uint64_t from_seq, until_ns;
+	} frame; /* the last one that it was sent */
+	size_t outbox_bytes;
+	uint8_t outbox[GOSSIP_DATAGRAM_BYTES_MAX];
+};
+
+struct probe {
+	uint64_t target; /* 0 once it has answered */
+	uint64_t instance;
+	uint32_t number;
+	bool indirect;
+	unsigned nacks_missing;
+	uint64_t sent_ns, due_ns;
+};
+
+/* A probe on behalf of another member. */
+struct relay {
+	uint64_t asker, nack_ns;
+	uint32_t number, askers_number;
+};
+
+struct group {
+	bool wan;
+	const struct timers *timers;
+	struct probe probe;
+	uint64_t tick_ns, heads_ns, bulk_ns, dead_probe_ns; /* when each is due */
+	uint64_t heads_sent_ns, heads_with;
+};
+
+struct row {
+	struct gossip_record record;
+	struct row *next; /* in its bucket */
+	uint64_t name_hash;
+	struct log *log; /* NULL if soft */
+	union {
+		struct {
+			uint64_t hash;
+			struct row *replaced; /* own rows: what peers still get until this one is published */
+		};
+		struct {
+			struct list link;
+			uint64_t until_ns;
+			uint32_t boot, sends_left;
+		} soft;
+	};
+	char bytes[];
+};
+
+struct entry {
+	uint64_t seq;
+	struct row *row; /* NULL once replaced */
+};
+
+/* One origin's live records of one kind, by seq. */
+struct log {
+	struct gossip_head head;
+	bool own;
+	struct entry *entries;
+	size_t count, holes, capacity;
+	uint64_t pushed[GROUPS];
+	uint64_t first_known; /* what catching up means */
+	struct {
+		uint64_t seq, source, due_ns, rate_ns;
+		unsigned tries;
+	} want;
+	struct {
+		uint64_t from_seq;
+		unsigned left;
+	} rumour;
+	struct {
+		uint64_t asked, sent;
+		uint64_t seq, sync, hold; /* `seq` waits for this sync, and for the holds up to this one */
+	} ack;
+	unsigned repairs; /* since the hashes last agreed */
+	uint64_t repair_ns;
+};
+
+/* Seqs of an own log. Peers see only those up to `synced`, so no restart uses one of them again. */
+struct own_log {
+	struct log *log;
+	uint64_t written, reserved, syncing, synced;
+	uint64_t lost_from; /* where the saved records ended at the start */
+};
+
+struct gossip {
+	struct gossip_host host;
+	unsigned max_members, datagram_bytes;
+	struct rand rand;
+	struct gossip_counters counters;
+	uint64_t now_ns, started_ns, alarm_rate_ns[GOSSIP_ALARMS];
+	bool started, cloned, bridged, recovered, caught_up, heads_seen, progressed;
+
+	struct gossip_key keys[GOSSIP_KEYS_MAX];
+	uint64_t packet_seq, derive_rate_ns;
+	struct gossip_address seeds[GOSSIP_SEEDS_MAX];
+	size_t seed_count;
+	uint64_t seeds_ns;
+
+	struct group groups[GROUPS];
+	struct relay relays[RELAYS_MAX];
+	uint32_t probe_number;
+	unsigned health;  /* 0 is best */
+	int64_t clock_ms; /* the cluster's time less our monotonic one */
+	uint64_t hlc;
+
+	struct gossip_class classes[UINT8_MAX + 1];
+	struct {
+		struct row **buckets;
+		size_t count, capacity;
+		uint64_t seed;
+	} table;
+	struct log **logs;
+	size_t log_count;
+	struct own_log own[LOG_KINDS];
+	struct {
+		uint64_t wanted, begun, done;
+	} syncs;
+	struct {
+		uint64_t written, pushed, from_seq;
+		unsigned ticks;
+	} urgent;
+	struct gossip_hold holds; /* the ring's head; its number is the newest hold's */
+	bool acks_waiting;
+	struct list soft_unsent, soft_sent;
+	struct {
+		uint32_t horizon_s; /* what expires up to here is gone, unless `running` */
+		bool running;
+		size_t bucket;
+	} sweep;
+
+	size_t peer_count, live_count;
+	struct peer peers[GOSSIP_MEMBERS_MAX]; /* the first is this node */
+};
+
+/* Where a message came from. A frame has only `peer`. */
+struct arrival {
+	struct peer *peer; /* NULL for a stranger */
+	uint64_t sender, seq;
+	const struct gossip_address *address;
+	int64_t clock_ms;
+};
+
+/* Handlers set body->failed for a malformed message, and ignore bytes behind the fields that they know. */
+typedef void message_handler(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body);
+message_handler gossip_on_ping, gossip_on_ack, gossip_on_pingreq, gossip_on_nack, gossip_on_member, gossip_on_suspect,
+	gossip_on_dead, gossip_on_clone, gossip_on_delta, gossip_on_heads, gossip_on_soft, gossip_on_acked,
+	gossip_on_want;
+
+#define FOR_OTHERS(peer, gossip)                                                                                       \
+	for (struct peer *peer = (gossip)->peers + 1; peer < (gossip)->peers + (gossip)->peer_count; peer++)
+
+static inline uint64_t own_id(const struct gossip *gossip)
+{
+	return gossip->peers->member.is.id;
+}
+
+static inline bool is_live(const struct peer *peer)
+{
+	return gossip_is_live(&peer->member);
+}
+
+static inline const struct timers *timers_of(const struct gossip *gossip, const struct peer *peer)
+{
+	return gossip->groups[peer->member.wan].timers;
+}
+
+/* gossip.c */
+/* A rate limit (GCRA): one event each `interval_ns`, and `burst` at once. */
+bool gossip_allow(const struct gossip *gossip, uint64_t *rate_ns, uint64_t interval_ns, unsigned burst);
+void gossip_raise(struct gossip *gossip, enum gossip_alarm alarm, uint64_t id);
+void gossip_dispatch(struct gossip *gossip, const struct arrival *from, struct slice messages);
+
+/* seal.c */
+enum { SEAL_HEADER_BYTES = 32, SEAL_TAG_BYTES = 16 };
+bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, size_t ring_index);
+/* `packet` has its header. The sealed text and the tag follow it. */
+bool gossip_seal(const struct gossip_key *key, uint64_t seq, struct slice text, uint8_t *packet);
+bool gossip_unseal(const struct gossip_key *key, uint64_t seq, struct slice packet, uint8_t *text);
+
+/* packet.c */
+void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
+void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
+/* Sends our own MEMBER and one message at once. `id` is 0 for whoever listens there. */
+void gossip_post_to_address(
+	struct gossip *gossip, const struct gossip_address *to, uint64_t id, uint8_t type, struct slice body);
+uint64_t gossip_flush(struct gossip *gossip); /* returns when the rest may go */
+
+/* members.c */
+enum { MEMBER_BYTES_MAX = 80 + 3 * GOSSIP_NAME_BYTES };
+struct peer *gossip_peer(struct gossip *gossip, uint64_t id); /* never this node */
+/* Draws up to `count` different members of a group: live ones, or dead ones. */
+size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct peer **drawn, size_t count);
+int gossip_compare_process(uint32_t boot, uint64_t instance, uint32_t other_boot, uint64_t other_instance);
+unsigned gossip_transmissions(const struct gossip *gossip);
+void gossip_put_member(const struct gossip *gossip, struct gossip_writer *writer, const struct peer *peer);
+void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about);
+void gossip_tell_members(struct gossip *gossip, struct peer *to);
+uint32_t gossip_members_hash(const struct gossip *gossip);
+void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_state state);
+void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser);
+void gossip_announce(struct gossip *gossip);
+int gossip_load_member(struct gossip *gossip, struct slice value);
+void gossip_members_tick(struct gossip *gossip, const struct group *group);
+
+/* probe.c */
+void gossip_ping(struct gossip *gossip, struct peer *peer);
+void gossip_last_ping(struct gossip *gossip, struct peer *suspect);
+void gossip_probe(struct gossip *gossip, struct group *group);
+void gossip_probe_tick(struct gossip *gossip);
+bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_address *seed);
+
+/* clock.c */
+void gossip_read_clock(struct gossip *gossip);
+void gossip_find_median(struct gossip *gossip);
+bool gossip_accept_hlc(struct gossip *gossip, const struct gossip_record *record);
+
+/* table.c */
+bool gossip_table_open(struct gossip *gossip);
+bool gossip_is_later(const struct gossip_record *record, const struct gossip_record *other);
+struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record);
+struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name);
+void gossip_table_add(struct gossip *gossip, struct row *row);
+void gossip_table_remove(struct gossip *gossip, struct row *row);
+
+/* log.c */
+struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind); /* made if new; may be NULL */
+struct log *gossip_take_log(struct gossip *gossip, struct gossip_reader *reader);
+void gossip_put_log(struct gossip_writer *writer, const struct log *log);
+uint64_t gossip_take_seq(struct gossip_reader *reader, uint64_t base); /* a varint above `base`, below 2^63 */
+size_t gossip_log_seek(const struct log *log, uint64_t seq);           /* the first entry at or above */
+uint64_t gossip_log_top(const struct log *log);                        /* the highest seq that peers may get */
+bool gossip_log_add(struct log *log, struct row *row);
+void gossip_log_remove(struct row *row);
+/* Records are coded against their predecessor, which is zeroed for the first. Taking overwrites it. */
+void gossip_put_record(
+	struct gossip_writer *writer, const struct gossip_record *record, const struct gossip_record *previous);
+void gossip_take_record(struct gossip_reader *reader, struct gossip_record *record);
+uint64_t gossip_record_hash(const struct gossip_record *record);
+
+/* records.c */
+enum applied { APPLIED_NEW, APPLIED_KNOWN, APPLIED_REFUSED };
+enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct gossip_record *record);
+void gossip_tell_changed(struct gossip *gossip, const struct row *row, const struct row *before);
+void gossip_tell_expired(struct gossip *gossip, const struct row *row);
+void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq);
+void gossip_use_seq(struct gossip *gossip, struct own_log *own, uint64_t seq);
+void gossip_records_start(struct gossip *gossip);
+void gossip_publish(struct gossip *gossip);
+void gossip_begin_sync(struct gossip *gossip);
+void gossip_sweep(struct gossip *gossip);
+
+/* delta.c */
+void gossip_push_urgent(struct gossip *gossip);
+void gossip_push_tick(struct gossip *gossip, struct group *group);
+void gossip_send_acks(struct gossip *gossip);
+
+/* heads.c */
+void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq);
+/* Notes that a peer holds a log up to `seq`. It is asked if that has not come after `patience_ns`. */
+void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
+void gossip_heads_soon(struct gossip *gossip, const struct peer *with);
+void gossip_heads_tick(struct gossip *gossip, struct group *group);
+void gossip_check_start(struct gossip *gossip);
+
+/* soft.c */
+int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record);
+void gossip_soft_tick(struct gossip *gossip);
+
+#endif

@@ -1,0 +1,156 @@
+/* Finds records by class and id. The table grows by one bucket at a time (linear hashing), so it never stalls. */
+#include <stdlib.h>
+
+#include "core/seeded_hash.h"
+#include "proto/gossip/state.h"
+
+enum { FIRST_BUCKETS = 64 };
+
+bool gossip_table_open(struct gossip *gossip)
+{
+	gossip->table.seed = rand_u64(&gossip->rand);
+	gossip->table.count = gossip->table.capacity = FIRST_BUCKETS;
+	gossip->table.buckets = calloc(FIRST_BUCKETS, sizeof(struct row *));
+	return gossip->table.buckets;
+}
+
+static uint64_t hash_name(const struct gossip *gossip, uint8_t class, struct slice id)
+{
+	return seeded_hash(gossip->table.seed ^ (uint64_t) class << 8, id);
+}
+
+static struct row **bucket_of(const struct gossip *gossip, uint64_t hash)
+{
+	size_t index = hash & (gossip->table.capacity - 1);
+
+	return &gossip->table.buckets[index < gossip->table.count ? index : index - gossip->table.capacity / 2];
+}
+
+static void link_row(struct gossip *gossip, struct row *row)
+{
+	struct row **bucket = bucket_of(gossip, row->name_hash);
+
+	row->next = *bucket;
+	*bucket = row;
+}
+
+/* Without memory the chains get longer. */
+static void split_bucket(struct gossip *gossip)
+{
+	struct row **buckets = gossip->table.buckets, *row;
+	size_t added = gossip->table.count;
+
+	if (added == gossip->table.capacity) {
+		buckets = reallocarray(buckets, 2 * added, sizeof(struct row *));
+		if (!buckets)
+			return;
+		gossip->table.buckets = buckets;
+		gossip->table.capacity *= 2;
+	}
+	row = buckets[added - gossip->table.capacity / 2];
+	buckets[added - gossip->table.capacity / 2] = buckets[added] = NULL;
+	gossip->table.count++;
+	for (struct row *next; row; row = next) {
+		next = row->next;
+		link_row(gossip, row);
+	}
+}
+
+void gossip_table_add(struct gossip *gossip, struct row *row)
+{
+	link_row(gossip, row);
+	if (++gossip->counters.records > gossip->table.count)
+		split_bucket(gossip);
+}
+
+void gossip_table_remove(struct gossip *gossip, struct row *row)
+{
+	struct row **link = bucket_of(gossip, row->name_hash);
+
+	while (*link != row)
+		link = &(*link)->next;
+	*link = row->next;
+	gossip->counters.records--;
+}
+
+struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record)
+{
+	struct gossip_writer bytes = {.capacity = record->id.size + record->value.size};
+	struct row *row = malloc(sizeof(*row) + bytes.capacity);
+
+	if (!row)
+		return NULL;
+	memset(row, 0, sizeof(*row));
+	row->record = *record;
+	row->name_hash = hash_name(gossip, record->class, record->id);
+	row->record.id.data = row->bytes;
+	row->record.value.data = row->bytes + record->id.size;
+	bytes.data = (uint8_t *)row->bytes;
+	gossip_put_bytes(&bytes, record->id);
+	gossip_put_bytes(&bytes, record->value);
+	return row;
+}
+
+static bool is_named(const struct row *row, uint8_t class, struct slice id)
+{
+	return row->record.class == class && slice_equal(row->record.id, id);
+}
+
+struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name)
+{
+	struct row *row = *bucket_of(gossip, hash_name(gossip, name->class, name->id));
+
+	while (row && !(row->record.origin == name->origin && is_named(row, name->class, name->id)))
+		row = row->next;
+	return row;
+}
+
+const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t class, struct slice id, uint64_t origin)
+{
+	const struct row *row =
+		gossip_row_find(gossip, &(struct gossip_record){.class = class, .id = id, .origin = origin});
+
+	return row ? &row->record : NULL;
+}
+
+static const struct gossip_record *first_named(const struct row *row, uint8_t class, struct slice id)
+{
+	while (row && !is_named(row, class, id))
+		row = row->next;
+	return row ? &row->record : NULL;
+}
+
+const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t class, struct slice id)
+{
+	return first_named(*bucket_of(gossip, hash_name(gossip, class, id)), class, id);
+}
+
+const struct gossip_record *gossip_next(const struct gossip_record *record)
+{
+	return first_named(container_of(record, struct row, record)->next, record->class, record->id);
+}
+
+bool gossip_is_later(const struct gossip_record *record, const struct gossip_record *other)
+{
+	return record->hlc == other->hlc ? record->origin > other->origin : record->hlc > other->hlc;
+}
+
+const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t class, struct slice id)
+{
+	const struct gossip_record *latest = gossip_first(gossip, class, id);
+
+	for (const struct gossip_record *record = latest; record; record = gossip_next(record))
+		if (gossip_is_later(record, latest))
+			latest = record;
+	return latest;
+}
+
+size_t gossip_walk(const struct gossip *gossip, uint8_t class, size_t cursor, size_t steps,
+	void (*visit)(void *context, const struct gossip_record *record), void *context)
+{
+	for (; steps && cursor < gossip->table.count; steps--, cursor++)
+		for (const struct row *row = gossip->table.buckets[cursor]; row; row = row->next)
+			if (row->record.class == class)
+				visit(context, &row->record);
+	return cursor < gossip->table.count ? cursor : 0;
+}

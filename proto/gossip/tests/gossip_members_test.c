@@ -1,0 +1,207 @@
+/* Packets, ring keys, membership and clocks. */
+#include "proto/gossip/tests/fixture.h"
+
+struct capture {
+	char bytes[GOSSIP_DATAGRAM_BYTES_MAX];
+	size_t size;
+};
+
+static const struct gossip_member *view(const struct core *viewer, const struct core *of)
+{
+	return gossip_member(viewer->gossip, of->identity.id);
+}
+
+static void keep_datagram(struct core *from, struct core *to, struct slice datagram)
+{
+	struct capture *capture = from->network->context;
+
+	if (from->index == 0 && to->index == 1 && !capture->size)
+		memcpy(capture->bytes, datagram.data, capture->size = datagram.size);
+}
+
+static struct slice capture_message(struct core *cores, struct capture *capture)
+{
+	cores->network->context = capture;
+	cores->network->delivered = keep_datagram;
+	assert_int_equal(gossip_send(cores->gossip, cores[1].identity.id, 0x20, SLICE("a loan")), 0);
+	core_wake(cores);
+	network_run(cores->network, NS_PER_MS);
+	assert_int_equal(cores[1].messages, 1);
+	return slice_of(capture->bytes, capture->size);
+}
+
+static void a_packet_counts_once_and_only_where_it_was_sent(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	struct capture capture = {0};
+	struct slice packet = capture_message(cores, &capture);
+
+	assert_null(memmem(packet.data, packet.size, "loan", 4));
+	for (int i = 0; i < 3; i++)
+		gossip_receive(cores[i].gossip, &cores->identity.address, packet);
+	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_REPLAY], 1);
+	assert_int_equal(counters(&cores[2])->rejected[GOSSIP_REJECT_STRANGER], 1);
+	run_ms(state, 301000);
+	core_crash(&cores[1], 1000);
+	core_start(&cores[1]);
+	gossip_receive(cores[1].gossip, &cores->identity.address, packet);
+	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_CLOCK], 1);
+	assert_int_equal(cores[0].messages + cores[1].messages + cores[2].messages, 1);
+}
+
+static void every_bit_of_a_packet_is_sealed(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	struct capture capture = {0};
+	struct slice packet = capture_message(cores, &capture);
+
+	/* The restart empties the replay window, so only the seal stands in the way. */
+	core_crash(&cores[1], 1000);
+	core_start(&cores[1]);
+	for (size_t bit = 0; bit < 8 * packet.size; bit++) {
+		gossip_receive(cores[1].gossip, &cores->identity.address, slice_of(packet.data, bit / 8));
+		capture.bytes[bit / 8] ^= (char)(1 << bit % 8);
+		gossip_receive(cores[1].gossip, &cores->identity.address, packet);
+		capture.bytes[bit / 8] ^= (char)(1 << bit % 8);
+	}
+	assert_int_equal(counters(&cores[1])->datagrams_received + counters(&cores[1])->datagrams_sent, 0);
+	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_RATE], 20 * 8 - 50); /* boot, id and instance */
+	gossip_receive(cores[1].gossip, &cores->identity.address, packet);
+	assert_int_equal(cores[1].messages, 2);
+}
+
+static void a_flood_is_cut_and_small_messages_share_datagrams(void **state)
+{
+	static const char body[GOSSIP_DATAGRAM_BYTES_MAX];
+	struct core *cores = joined(state, 2, 1);
+	size_t most = gossip_message_bytes_max(cores->gossip);
+	uint64_t to = cores[1].identity.id;
+
+	assert_int_equal(gossip_send(cores->gossip, to, 0x20, slice_of(body, most + 1)), -EMSGSIZE);
+	assert_int_equal(gossip_send(cores->gossip, to + 1, 0x20, SLICE("")), -ENOENT);
+	for (int full = 0; full < 2; full++) {
+		for (int i = 0; i < 12000; i++) {
+			gossip_send(cores->gossip, to, 0x20, slice_of(body, full ? most : 8));
+			core_wake(cores);
+			network_run(*state, 10 * NS_PER_US);
+		}
+		run_ms(state, 2000);
+		assert_in_range(cores[1].messages, full ? 17000 : 12000, full ? 18000 : 12000);
+	}
+}
+
+static void the_ring_rotates_without_a_lost_packet(void **state)
+{
+	const struct gossip_key old = {{0}}, new = {{1}}, steps[3][2] = {{old, new}, {new, old}, {new}};
+	struct core *cores = joined(state, 3, 1);
+
+	for (int i = 0; i < 9; i++) {
+		assert_int_equal(gossip_set_keys(cores[i % 3].gossip, steps[i / 3], i < 6 ? 2 : 1), 0);
+		run_ms(state, 3000);
+	}
+	assert_int_equal(view(cores, &cores[2])->fingerprints[0], gossip_key_fingerprint(&new));
+	assert_int_equal(view(cores, &cores[2])->fingerprints[1], 0);
+	assert_int_equal(
+		counters(cores)->rejected[GOSSIP_REJECT_KEY] + counters(cores)->rejected[GOSSIP_REJECT_SEAL], 0);
+	gossip_set_keys(cores[2].gossip, &old, 1);
+	run_ms(state, 15000);
+	assert_int_equal(view(cores, &cores[2])->state, GOSSIP_DEAD);
+}
+
+static void a_member_drains_leaves_returns_dies_and_is_forgotten(void **state)
+{
+	struct core *cores = joined(state, 3, 1), *third = &cores[2];
+
+	gossip_set_draining(third->gossip, true);
+	run_ms(state, 300);
+	assert_true(view(cores, third)->draining);
+	gossip_leave(third->gossip);
+	run_ms(state, 20000);
+	assert_int_equal(view(cores, third)->state, GOSSIP_LEFT);
+	core_crash(third, 0);
+	core_start(third);
+	run_ms(state, 1000);
+	assert_int_equal(view(cores, third)->state, GOSSIP_ALIVE);
+	core_crash(third, 0);
+	run_ms(state, 10000);
+	assert_int_equal(view(cores, third)->state, GOSSIP_DEAD);
+	cores[0].paused_until_ns = cores[1].paused_until_ns = sim_now_ns(cores->network->sim) + NS_PER_DAY;
+	network_run(*state, NS_PER_DAY + 30 * NS_PER_S);
+	assert_null(view(cores, third));
+}
+
+static void one_broken_path_kills_nobody(void **state)
+{
+	struct core *cores = joined(state, 4, 1);
+
+	cores[0].cut_until_ns[1] = UINT64_MAX;
+	run_ms(state, 60000);
+	assert_int_equal(counters(&cores[0])->refutations + counters(&cores[1])->refutations + cores->deaths, 0);
+}
+
+static void both_clones_find_out_but_a_restart_is_none(void **state)
+{
+	struct core *cores = joined(state, 4, 1);
+
+	cores->network->jitter_ns = 400 * NS_PER_MS;
+	for (int i = 0; i < 20; i++) {
+		core_crash(&cores[2], 1000);
+		core_start(&cores[2]);
+		run_ms(state, 500);
+		assert_false(gossip_cloned(cores[2].gossip));
+	}
+	core_crash(&cores[3], 0);
+	cores[3].identity.id = cores[2].identity.id;
+	cores[3].identity.boot = cores[2].identity.boot;
+	core_start(&cores[3]);
+	run_ms(state, 5000);
+	assert_true(gossip_cloned(cores[2].gossip) && gossip_cloned(cores[3].gossip));
+	assert_false(gossip_cloned(cores->gossip));
+}
+
+static void a_wrong_clock_is_outvoted(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	cores[2].clock_offset_ns = 200 * NS_PER_S;
+	run_ms(state, 3000);
+	assert_in_range(
+		gossip_time_ms(cores[2].gossip), gossip_time_ms(cores->gossip) - 5, gossip_time_ms(cores->gossip) + 5);
+	assert_int_equal(counters(&cores[2])->alarms[GOSSIP_ALARM_CLOCK], 1);
+	assert_int_equal(counters(cores)->alarms[GOSSIP_ALARM_CLOCK], 0);
+	core_write(&cores[2], (struct gossip_record){.class = CLASS_DURABLE});
+	run_ms(state, 300);
+	assert_int_equal(cores->changes, 1);
+}
+
+static void the_oldest_live_member_sets_the_schema(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(gossip_schema(cores->gossip), 0);
+		core_crash(&cores[i], 0);
+		cores[i].identity.schema = 7;
+		core_start(&cores[i]);
+		run_ms(state, 1000);
+	}
+	assert_int_equal(gossip_schema(cores->gossip), 7);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_packet_counts_once_and_only_where_it_was_sent),
+		TEST(every_bit_of_a_packet_is_sealed),
+		TEST(a_flood_is_cut_and_small_messages_share_datagrams),
+		TEST(the_ring_rotates_without_a_lost_packet),
+		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),
+		TEST(one_broken_path_kills_nobody),
+		TEST(both_clones_find_out_but_a_restart_is_none),
+		TEST(a_wrong_clock_is_outvoted),
+		TEST(the_oldest_live_member_sets_the_schema),
+	};
+
+	printf("seed %d\n", SEED);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,248 @@
+/* Replication, one case at a time. fuzz/cluster mixes the faults. */
+#include "proto/gossip/tests/fixture.h"
+
+#define RECORD(kind, name, text, ...)                                                                                  \
+	((struct gossip_record){.class = (kind), .id = SLICE(name), .value = SLICE(text), __VA_ARGS__})
+
+static bool holds(const struct core *core, struct gossip_record expected)
+{
+	const struct gossip_record *record = gossip_latest(core->gossip, expected.class, expected.id);
+
+	return record && slice_equal(record->value, expected.value);
+}
+
+static void a_durable_write_leaves_only_after_its_sync(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	uint64_t seq;
+
+	core_isolate(&cores[1], NS_PER_S);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "old"));
+	run_ms(state, 500);
+	cores->sync_ns = 30 * NS_PER_S;
+	seq = core_write(cores, RECORD(CLASS_DURABLE, "a", "new", .urgent = true));
+	run_ms(state, 29000);
+	assert_false(gossip_durable(cores->gossip, seq));
+	assert_true(holds(cores, RECORD(CLASS_DURABLE, "a", "new")));
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "a", "old")));
+	assert_agreed(*state);
+	run_ms(state, 1010);
+	assert_true(gossip_confirmed(cores->gossip, cores[1].identity.id, seq));
+	core_crash(&cores[1], 0);
+	core_start(&cores[1]);
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "a", "new")));
+}
+
+static void a_hold_delays_only_what_came_after_it(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	struct gossip_hold first, second;
+	uint64_t seq = core_write(cores, RECORD(CLASS_DURABLE, "a", "revoked", .urgent = true));
+
+	gossip_hold(cores[1].gossip, &first);
+	run_ms(state, 1000);
+	assert_false(gossip_confirmed(cores->gossip, cores[1].identity.id, seq));
+	gossip_hold(cores[1].gossip, &second);
+	gossip_release(cores[1].gossip, &first);
+	run_ms(state, 300);
+	assert_true(gossip_confirmed(cores->gossip, cores[1].identity.id, seq));
+}
+
+static void an_urgent_write_goes_around_a_broken_path(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	cores->cut_until_ns[2] = UINT64_MAX;
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "revoked", .urgent = true));
+	run_ms(state, 250);
+	assert_true(holds(&cores[2], RECORD(CLASS_DURABLE, "a", "revoked")));
+}
+
+static void count_record(void *context, const struct gossip_record *record)
+{
+	*(size_t *)context += record->value.size;
+}
+
+static void a_newcomer_catches_up_on_a_dead_origin_of_a_newer_version(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	char *large = calloc(1, GOSSIP_VALUE_BYTES_MAX + 1);
+	struct gossip_record record = {.class = CLASS_NEWER, .value = slice_of(large, GOSSIP_VALUE_BYTES_MAX + 1)};
+	size_t cursor = 0, bytes = 0;
+
+	core_crash(&cores[2], 0);
+	gossip_register(cores->gossip, &(struct gossip_class){.class = CLASS_NEWER});
+	assert_int_equal(gossip_write(cores->gossip, &record, NULL), -EMSGSIZE);
+	for (uint32_t i = 0; i <= 10000; i++) {
+		record.id = slice_of(&i, sizeof(i));
+		record.value.size = i == 5000 ? GOSSIP_VALUE_BYTES_MAX : 100;
+		core_write(cores, record);
+	}
+	free(large);
+	run_ms(state, 1000);
+	core_crash(cores, 0);
+	core_start(&cores[2]);
+	while (!gossip_caught_up(cores[2].gossip))
+		sim_step(cores->network->sim);
+	do
+		cursor = gossip_walk(cores[2].gossip, CLASS_NEWER, cursor, 100, count_record, &bytes);
+	while (cursor);
+	assert_int_equal(bytes, 10000 * 100 + GOSSIP_VALUE_BYTES_MAX);
+	assert_in_range(counters(&cores[2])->received_bytes, bytes, bytes * 11 / 10);
+}
+
+static void lost_bulk_comes_back_merged(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	core_write(cores, RECORD(CLASS_BULK, "a", "\1\1"));
+	run_ms(state, 500);
+	core_write(cores, RECORD(CLASS_BULK, "a", "\7\1\3"));
+	run_ms(state, 500);
+	core_crash(cores, 0);
+	core_start(cores);
+	assert_true(holds(cores, RECORD(CLASS_BULK, "a", "\1\1")));
+	assert_false(gossip_recovered(cores->gossip));
+	cores->sync_ns = NS_PER_S;
+	core_write(cores, RECORD(CLASS_BULK, "a", "\2\5"));
+	run_ms(state, 10);
+	assert_true(gossip_recovered(cores->gossip));
+	run_ms(state, 2000);
+	assert_true(holds(&cores[1], RECORD(CLASS_BULK, "a", "\7\5\3")));
+	assert_agreed(*state);
+}
+
+static void a_disk_that_went_back_in_time_converges(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	size_t backup = cores->saved_count;
+
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "before"));
+	core_write(cores, RECORD(CLASS_DURABLE, "b", "before"));
+	run_ms(state, 500);
+	core_crash(cores, 0);
+	core_truncate_disk(cores, backup);
+	core_isolate(cores, 5 * NS_PER_S);
+	core_start(cores);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "after"));
+	core_write(cores, RECORD(CLASS_DURABLE, "c", "after"));
+	run_ms(state, 35000);
+	assert_agreed(*state);
+	assert_true(holds(cores, RECORD(CLASS_DURABLE, "b", "before")));
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "a", "after")));
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "c", "after")));
+}
+
+static void a_backup_under_a_new_id_claims_no_more_than_it_holds(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+
+	core_write(cores, RECORD(CLASS_BULK, "a", "\1"));
+	run_ms(state, 500);
+	core_write(cores, RECORD(CLASS_BULK, "a", "\2"));
+	run_ms(state, 500);
+	core_crash(cores, 0);
+	cores->identity.id++;
+	core_start(cores);
+	run_ms(state, 5000);
+	assert_true(holds(cores, RECORD(CLASS_BULK, "a", "\2")));
+	assert_int_equal(counters(cores)->repairs, 0);
+}
+
+static void a_tombstone_expires_with_what_it_hid(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "deleted"));
+	core_write(cores, RECORD(CLASS_DURABLE, "b", "stays"));
+	core_write(cores,
+		RECORD(CLASS_BULK, "c", "\1", .expires_s = (uint32_t)(gossip_time_ms(cores->gossip) / 1000 + 60)));
+	run_ms(state, 500);
+	core_write(&cores[1], RECORD(CLASS_DURABLE, "a", "", .tombstone = true));
+	run_ms(state, 1900000);
+	assert_int_equal(cores[2].expiries, 1);
+	assert_true(gossip_latest(cores[2].gossip, CLASS_DURABLE, SLICE("a"))->tombstone);
+	for (int i = 0; i < 3; i++)
+		cores[i].clock_offset_ns = 31 * NS_PER_DAY;
+	run_ms(state, 30000);
+	assert_agreed(*state);
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(counters(&cores[i])->repairs, 0);
+		core_crash(&cores[i], 1000);
+		core_start(&cores[i]);
+		assert_int_equal(counters(&cores[i])->records, 1);
+	}
+}
+
+static void a_record_from_the_future_waits_for_its_time(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	core_crash(cores, 0);
+	cores->clock_offset_ns = 120 * NS_PER_S;
+	core_start(cores);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "early"));
+	run_ms(state, 59000);
+	assert_int_equal(cores[1].changes, 0);
+	assert_int_equal(counters(&cores[1])->alarms[GOSSIP_ALARM_FUTURE], 1);
+	run_ms(state, 15000);
+	assert_agreed(*state);
+}
+
+static void soft_records_keep_their_order_region_and_lifetime(void **state)
+{
+	struct core *cores = joined(state, 3, 2);
+
+	cores->network->jitter_ns = 2 * NS_PER_S;
+	for (int i = 0; i < 20; i++) {
+		core_write(cores, RECORD(CLASS_SOFT, "a", "old", .lifetime_ms = 5000, .urgent = true));
+		run_ms(state, 1);
+	}
+	cores->network->jitter_ns = 0;
+	core_write(cores, RECORD(CLASS_SOFT, "a", "new", .lifetime_ms = 5000));
+	run_ms(state, 4000);
+	assert_true(holds(&cores[2], RECORD(CLASS_SOFT, "a", "new")));
+	assert_int_equal(cores[1].changes, 0);
+	run_ms(state, 1500);
+	assert_int_equal(counters(cores)->records + counters(&cores[2])->records, 0);
+}
+
+static void bridges_carry_durable_records_and_no_bulk(void **state)
+{
+	struct core *cores = joined(state, GOSSIP_MEMBERS_MAX < 18 ? GOSSIP_MEMBERS_MAX : 18, 3);
+	unsigned bridges = 0;
+
+	if (GOSSIP_MEMBERS_MAX < 18)
+		skip();
+	for (int i = 0; i < 18; i++) {
+		bridges += gossip_member_at(cores[i].gossip, 0)->bridge;
+		core_write(&cores[i], RECORD(CLASS_DURABLE, "a", "everywhere"));
+		core_write(&cores[i], RECORD(CLASS_BULK, "a", "\1"));
+	}
+	assert_int_equal(bridges, 6);
+	for (int round = 0; round < 2; round++) {
+		run_ms(state, round ? 60000 : 1200);
+		for (int i = 0; i < 18; i++)
+			assert_int_equal(counters(&cores[i])->records, 18 + 6);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_durable_write_leaves_only_after_its_sync),
+		TEST(a_hold_delays_only_what_came_after_it),
+		TEST(an_urgent_write_goes_around_a_broken_path),
+		TEST(a_newcomer_catches_up_on_a_dead_origin_of_a_newer_version),
+		TEST(lost_bulk_comes_back_merged),
+		TEST(a_disk_that_went_back_in_time_converges),
+		TEST(a_backup_under_a_new_id_claims_no_more_than_it_holds),
+		TEST(a_tombstone_expires_with_what_it_hid),
+		TEST(a_record_from_the_future_waits_for_its_time),
+		TEST(soft_records_keep_their_order_region_and_lifetime),
+		TEST(bridges_carry_durable_records_and_no_bulk),
+	};
+
+	printf("seed %d\n", SEED);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
