@@ -54,6 +54,9 @@ struct limit_entry *limit_entry_find(
 /* Found or made, with what `store` counted before the start (NULL: nothing); NULL: memory is out. */
 struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
 	const char *workspace, const char *id);
+/* Any thread: puts into an unused meter what the store counted of this hour and day before the start. */
+void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id);
 unsigned limit_owner_of_workspace(const struct limit_book *book, const char *workspace);
 bool limit_book_open_addresses(struct limit_book *book); /* false: memory is out */
 

@@ -167,6 +167,12 @@ static const struct recent *recent_of(
 	return NULL;
 }
 
+void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id)
+{
+	bring_back(meter, recent_of(store, place, workspace, id));
+}
+
 /* Workspace and id, under the place's letter. */
 struct slice limit_name(
 	char memory[static NAME_BYTES_MAX], enum limit_place place, struct slice workspace, const char *id)
@@ -218,7 +224,7 @@ struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *
 	name = limit_name(memory, place, slice_of_string(workspace), id);
 	entry = hash_name(place, name, &hash) ? make_entry(book, place, name, hash) : NULL;
 	if (entry && store)
-		bring_back(&entry->meter, recent_of(store, place, workspace, id));
+		limit_meter_restore(&entry->meter, store, place, workspace, id);
 	return entry;
 }
 
