@@ -26,6 +26,7 @@ enum sealed_purpose {
 	SEALED_RESPONSE = 'r',
 	SEALED_IDEMPOTENCY = 'i',
 	SEALED_CONNECTION = 'c',
+	SEALED_CLUSTER = 'g',
 	SEALED_CACHE = 'a',
 	SEALED_CONTENT = 'p',
 	SEALED_SESSION = 's'

@@ -1,11 +1,9 @@
 /* See psk.h. */
 #include "tls/psk.h"
 
+#include "tls/client.h"
 #include "tls/entropy.h"
 #include "tls/server.h"
-#include "tls/session.h"
-
-#include <stdlib.h>
 
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
@@ -27,17 +25,6 @@ static unsigned offer_key(WOLFSSL *ssl, const char *hint, char *identity, unsign
 	return TLS_PSK_BYTES;
 }
 
-static bool note_identity(struct tls_session *session, const char *identity)
-{
-	char *copy = strdup(identity);
-
-	if (!copy)
-		return false;
-	free((void *)session->identity.data);
-	session->identity = slice_of_string(copy);
-	return true;
-}
-
 static unsigned find_key(
 	WOLFSSL *ssl, const char *identity, unsigned char *key, unsigned key_bytes, const char **chosen_suite)
 {
@@ -46,8 +33,6 @@ static unsigned find_key(
 	for (unsigned i = 0; i < keys->count && key_bytes >= TLS_PSK_BYTES; i++) {
 		if (strcmp(identity, keys->keys[i].identity) != 0)
 			continue;
-		if (!note_identity(wolfSSL_GetIOReadCtx(ssl), identity))
-			return 0;
 		memcpy(key, keys->keys[i].key, TLS_PSK_BYTES);
 		*chosen_suite = suite;
 		return TLS_PSK_BYTES;

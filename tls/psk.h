@@ -1,6 +1,6 @@
 /*
  * TLS 1.3 between peers that share a key and have no certificates: an external PSK with an ephemeral key exchange
- * (psk_dhe_ke, RFC 8446 section 4.2.9). On the server, stream_tls_identity() names the key that the client used.
+ * (psk_dhe_ke, RFC 8446 section 4.2.9).
  */
 #ifndef TLS_PSK_H
 #define TLS_PSK_H

@@ -102,9 +102,11 @@ static unsigned usable_cpus(int *list, unsigned capacity)
 	return count;
 }
 
-static void find_name(struct run *run)
+static void find_name(struct run *run, const struct cluster_settings *cluster)
 {
-	if (gethostname(run->name, NODE_NAME_MAX) < 0 || !run->name[0])
+	if (cluster->enabled && cluster->node)
+		snprintf(run->name, sizeof(run->name), "%s", cluster->node);
+	else if (gethostname(run->name, NODE_NAME_MAX) < 0 || !run->name[0])
 		memcpy(run->name, "local", sizeof("local"));
 	run->name[NODE_NAME_MAX] = '\0';
 }
@@ -129,6 +131,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.previous_secret = getenv("TOLLGATE_KEK_PREVIOUS"),
 		.settings = settings,
 		.sockets = &run->control.sockets,
+		.cluster_sockets = &run->control.cluster_sockets,
 		.shard_count = run->shard_count,
 		.journal_bytes = CONFIG_JOURNAL_BYTES,
 		.ring = {.entry_count = RING_ENTRIES,
@@ -365,7 +368,7 @@ static int run_gateway(const struct arguments *arguments)
 	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
 	run.shard_count = run.shard_count ? run.shard_count : 1;
 	heap_set_up(run.shard_count + SERVICE_THREADS_MAX);
-	find_name(&run);
+	find_name(&run, &settings->cluster);
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
 		run_say(&run.config, LOG_ERROR, "tollgate: cannot start: %s", why);

@@ -6,6 +6,7 @@
 #include "core/log_format.h"
 #include "route/settings/exposure.h"
 #include "route/settings/settings_changes.h"
+#include "route/settings/settings_cluster.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/telemetry/telemetry.h"
 #include "route/tenancy/tenancy.h"
@@ -140,6 +141,13 @@ static bool same_listeners(const struct settings *a, const struct settings *b)
 
 static void warn_of_restart(struct run_config *config, const struct settings *before, const struct settings *after)
 {
+	const char *of_cluster = settings_cluster_needs_restart(before, after);
+	char line[128];
+
+	if (of_cluster) {
+		snprintf(line, sizeof(line), "%s changed, which needs a restart", of_cluster);
+		run_warn(config, line);
+	}
 	if (!same_listeners(before, after))
 		run_warn(config, "listen and admin.address changed, which needs a restart");
 	if (strcmp(before->data_dir, after->data_dir) != 0)

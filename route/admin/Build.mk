@@ -4,6 +4,7 @@ obj-y += admin_audit.o
 obj-y += admin_balance.o
 obj-y += admin_cache.o
 obj-y += admin_calls.o
+obj-y += admin_cluster.o
 obj-y += admin_connections.o
 obj-y += admin_content.o
 obj-y += admin_deployments.o

@@ -6,6 +6,7 @@ const struct route *const admin_routes[] = {
 	admin_balance_routes,
 	admin_cache_routes,
 	admin_calls_routes,
+	admin_cluster_routes,
 	admin_connections_routes,
 	admin_content_routes,
 	admin_deployments_routes,

@@ -18,6 +18,7 @@ extern const struct route admin_alerts_routes[];
 extern const struct route admin_balance_routes[];
 extern const struct route admin_cache_routes[];
 extern const struct route admin_calls_routes[];
+extern const struct route admin_cluster_routes[];
 extern const struct route admin_connections_routes[];
 extern const struct route admin_content_routes[];
 extern const struct route admin_deployments_routes[];

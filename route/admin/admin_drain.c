@@ -1,6 +1,12 @@
-/* POST /admin/drain: what SIGTERM does. The control thread sees services->drain_announced, and does the rest. */
+/*
+ * POST /admin/drain: what SIGTERM does. The control thread sees services->drain_announced, and does the rest.
+ * POST /admin/cluster/leave: the same, and the node tells the others that it will not return.
+ */
 #include "route/admin/admin.h"
+#include "route/cluster/lifecycle.h"
 #include "route/request/authenticate.h"
+
+enum { VERB_DRAIN, VERB_LEAVE };
 
 struct drain {
 	struct request *request; /* held */
@@ -12,6 +18,8 @@ static void on_audited(struct tenancy_ask *audit)
 {
 	struct request *request = container_of(audit, struct drain, audit)->request;
 
+	if (request->route->verb == VERB_LEAVE)
+		cluster_leave(request->worker->services->cluster);
 	atomic_store(&request->worker->services->drain_announced, true);
 	if (!request->gone)
 		request_answer(request, 200, MEDIA_JSON,
@@ -47,13 +55,25 @@ static void admin_drain(struct request *request)
 		.audit = {.shard = request->worker->shard,
 			.done = on_audited,
 			.verb = TENANCY_NOTE,
-			.note = {.kind = "gateway", .verb = "drain", .object = services->node}}};
+			.note = {.kind = "gateway",
+				.verb = request->route->verb == VERB_LEAVE ? "leave" : "drain",
+				.object = services->node}}};
 	request_actor(request, &drain->audit.actor);
 	request_hold(request);
 	tenancy_ask_start(services->tenancy, &drain->audit);
 }
 
+static void admin_leave(struct request *request)
+{
+	if (request->worker->services->cluster)
+		admin_drain(request);
+	else
+		request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("This gateway is in no cluster (cluster.enabled)."), SLICE_NONE);
+}
+
 const struct route admin_drain_routes[] = {
 	{ADMIN_ROUTE(HTTP_POST, "/admin/drain", ACTION_OPERATE, admin_drain)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/cluster/leave", ACTION_OPERATE, admin_leave), .verb = VERB_LEAVE},
 	{0},
 };

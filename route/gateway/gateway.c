@@ -1,6 +1,7 @@
 /* Draining and aborting, by messages to every shard. */
 #include "route/gateway/gateway.h"
 
+#include "route/cluster/lifecycle.h"
 #include "route/notify/courier.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/notify/watch.h"
@@ -63,6 +64,8 @@ int gateway_drain(struct gateway *gateway)
 	if (gateway->services.courier)
 		courier_drain(gateway->services.courier);
 	sinks_drain(gateway->services.sinks);
+	if (gateway->services.cluster)
+		cluster_drain(gateway->services.cluster);
 	return tell_all(gateway, grant_drain);
 }
 
@@ -95,6 +98,8 @@ bool gateway_shards_drained(const struct gateway *gateway)
 
 bool gateway_drained(const struct gateway *gateway)
 {
+	if (gateway->services.cluster && !cluster_drained(gateway->services.cluster))
+		return false;
 	if (gateway->services.tenancy && !tenancy_settled(gateway->services.tenancy))
 		return false;
 	if (gateway->watch && !watch_settled(gateway->watch))

@@ -3,6 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/fleet/deployment_metrics.h"
+#include "route/cluster/status.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/semantic/semantic.h"
 #include "route/request/authenticate.h"
@@ -163,6 +164,8 @@ static void print_metrics(const struct request *request, struct text *text)
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);
+	if (gateway->services.cluster)
+		cluster_metrics_print(gateway->services.cluster, text);
 	sinks_print_metrics(gateway->services.sinks, request->settings, text);
 	telemetry_print(gateway->services.telemetry, text);
 	if (CONFIG(TLS))

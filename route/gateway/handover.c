@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "proto/http/http_server_relay.h"
+#include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/limits/limit_accounts.h"
 #include "route/tenancy/tenancy.h"
@@ -13,6 +14,7 @@
 #include <time.h>
 
 #define PAGES_WAIT_NS (2 * NS_PER_S)
+#define CLUSTER_WAIT_NS (2 * NS_PER_S)
 
 struct visit {
 	struct gateway_shard *gs;
@@ -59,9 +61,28 @@ void gateway_announce_drain(struct gateway *gateway)
 	atomic_store(&gateway->services.drain_announced, true);
 }
 
+/* Calls had better wait in the sockets' queues than meet a node that cannot borrow yet. */
+static void resume_cluster(struct cluster *cluster)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + CLUSTER_WAIT_NS;
+
+	cluster_speak(cluster);
+	while (!cluster_speaks(cluster) && clock_monotonic_ns() < deadline_ns)
+		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+}
+
+static void pause_cluster(struct cluster *cluster)
+{
+	cluster_pause(cluster);
+	while (!cluster_paused(cluster))
+		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+}
+
 void handover_accept(struct gateway *gateway)
 {
 	limit_book_accounts(gateway->limits)->inheriting = false;
+	if (gateway->services.cluster)
+		resume_cluster(gateway->services.cluster);
 	each_server(gateway, http_server_resume);
 }
 
@@ -121,6 +142,8 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 	handover->paused_ns = clock_monotonic_ns();
 	gateway_each_shard(gateway, pause_shard, NULL);
 	wait_for_pages(gateway);
+	if (gateway->services.cluster)
+		pause_cluster(gateway->services.cluster);
 	shard_pause(tenancy_thread(gateway->services.tenancy), &handover->tenancy);
 	limit_accounts_hand_over(accounts);
 	rc = store_release(gateway->services.store, why, why_bytes);
@@ -151,6 +174,8 @@ void handover_retire(
 
 	atomic_store(&gateway->retired, true);
 	limit_book_accounts(gateway->limits)->retired = true;
+	if (gateway->services.cluster)
+		cluster_retire(gateway->services.cluster);
 	store_retire(gateway->services.store, forward, context);
 	shard_resume(&handover->tenancy);
 	each_server(gateway, http_server_retire);

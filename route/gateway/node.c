@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "proto/http/http_server_peers.h"
 #include "route/cache/storage.h"
+#include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/limits/limit_accounts.h"
 #include "route/notify/courier.h"
@@ -232,6 +233,24 @@ static bool share_accounts(struct node *node)
 						  node->options.accounts, node->options.inherits_accounts);
 }
 
+static int open_cluster(struct node *node, char *why, size_t why_bytes)
+{
+	const struct settings *settings = node->config->settings;
+	struct cluster_options options = {.settings = &settings->cluster,
+		.name = node->options.name,
+		.region = settings->region,
+		.inherited = node->options.cluster_sockets,
+		.store = node->gateway.services.store,
+		.log = node->gateway.log,
+		.ring_without = node->options.ring.without,
+		.shards_drained = shards_drained,
+		.context = &node->gateway};
+
+	if (!CONFIG(CLUSTER) || !settings->cluster.enabled)
+		return 0;
+	return cluster_open(&node->gateway.services.cluster, &options, why, why_bytes);
+}
+
 static int open_services(struct node *node, char *why, size_t why_bytes)
 {
 	const struct settings *settings = node->config->settings;
@@ -262,6 +281,9 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "the store cannot be read: %s", strerror(-rc));
 		return rc;
 	}
+	rc = open_cluster(node, why, why_bytes);
+	if (rc < 0)
+		return rc;
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.cache_versions = calloc(1, sizeof(struct cache_versions));
@@ -270,7 +292,10 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	return open_threads(node, why, why_bytes);
+	rc = open_threads(node, why, why_bytes);
+	if (rc == 0 && node->gateway.services.cluster)
+		rc = cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
+	return rc;
 }
 
 static void learn_expiry(struct node *node)
@@ -313,6 +338,13 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	return open_services(made, why, why_bytes);
 }
 
+/* Requests of other nodes need the shards. In a hand-over, the node speaks from handover_accept() on. */
+static void on_all_started(struct gateway *gateway)
+{
+	if (gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
+		cluster_speak(gateway->services.cluster);
+}
+
 static void on_start(struct shard *shard)
 {
 	struct node_shard *own = container_of(shard, struct node_shard, shard);
@@ -321,8 +353,8 @@ static void on_start(struct shard *shard)
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
 		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
 	tenancy_shard_started(node->gateway.services.tenancy);
-	if (own->result == 0)
-		atomic_fetch_sub(&node->gateway.services.shards_starting, 1);
+	if (own->result == 0 && atomic_fetch_sub(&node->gateway.services.shards_starting, 1) == 1)
+		on_all_started(&node->gateway);
 	node->options.shard_started(node->options.context);
 }
 
@@ -386,6 +418,11 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 		snapshot_give(&config);
 		return -EINVAL;
 	}
+	if (node->gateway.services.cluster && cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) {
+		snprintf(why, why_bytes, "out of memory");
+		snapshot_give(&config);
+		return -ENOMEM;
+	}
 	if (tenancy_reload(node->gateway.services.tenancy, settings_ref_borrow(&config->ref)) < 0) {
 		struct snapshot *borrowed = config;
 
@@ -418,6 +455,8 @@ void node_stop(struct node *node)
 		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)
 		tenancy_stop(node->gateway.services.tenancy);
+	if (node->gateway.services.cluster)
+		cluster_stop(node->gateway.services.cluster);
 	if (node->gateway.resolver)
 		resolver_close(node->gateway.resolver);
 	if (node->gateway.services.store)
@@ -451,6 +490,7 @@ void node_close(struct node *node)
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
+	cluster_close(node->gateway.services.cluster);
 	lockout_close(node->gateway.services.lockout);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);

@@ -22,6 +22,7 @@ struct node_options {
 	const struct gateway_sockets *sockets; /* filled in before the first shard starts; NULL: see gateway.h */
 	void *accounts;                        /* the region of route/limits/limit_accounts.h; NULL: none */
 	bool inherits_accounts;
+	const struct cluster_sockets *cluster_sockets; /* of the process before; NULL: none */
 	unsigned shard_count;
 	size_t journal_bytes; /* of each shard */
 	struct ring_options ring;

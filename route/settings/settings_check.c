@@ -545,6 +545,7 @@ void settings_check(struct settings_load *load)
 	check_routing(load, &providers, &models);
 	check_rest(load, &models, &workspaces);
 	settings_check_addresses(load);
+	settings_check_cluster(load);
 	settings_check_projects(load);
 	settings_check_sinks(load);
 }

@@ -1,10 +1,7 @@
-/* Tables: lockout, telemetry, cluster, projects with their endpoints. */
+/* Tables: lockout, telemetry, projects with their endpoints. */
 #include "route/settings/guardrails.h"
 #include "route/settings/template_syntax.h"
 #include "route/settings/settings_tables.h"
-
-static const char *const budget_modes[] = {"strict", "bounded", "observe", NULL}; /* enum cluster_budget */
-static const char *const cut_off_modes[] = {"share", "deny", "open", NULL};       /* enum cluster_cut_off */
 
 #define ROW_SECONDS(n, m, d, says)                                                                                     \
 	{                                                                                                              \
@@ -93,81 +90,6 @@ static const struct schema_field telemetry_fields[] = {
 		.meaning = "If set, `/metrics` requires it as a bearer token on every listener."},
 };
 const struct schema telemetry_schema = SCHEMA(telemetry_fields);
-
-static const struct schema_field cluster_fields[] = {
-	{.name = "enabled",
-		.type = SCHEMA_BOOL,
-		MEMBER(struct settings, cluster.enabled),
-		.fallback = "false",
-		.build = SCHEMA_LACKS,
-		.meaning = "Not implemented: `true` is refused."},
-	{.name = "node",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, cluster.node),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "No effect: this node's name."},
-	{.name = "bind",
-		.type = SCHEMA_PARSED,
-		MEMBER(struct settings, cluster.bind),
-		.parse = parse_address,
-		.fallback = "0.0.0.0:7946",
-		.expected = EXPECTED_ADDRESS,
-		.meaning = "No effect: the address for gossip."},
-	{.name = "advertise",
-		.type = SCHEMA_PARSED,
-		MEMBER(struct settings, cluster.advertise),
-		.parse = parse_address,
-		PRESENT(struct settings, cluster.has_advertise),
-		.expected = EXPECTED_ADDRESS,
-		.meaning = "No effect: the address that other nodes use."},
-	{.name = "join",
-		.type = SCHEMA_STRINGS,
-		MEMBER(struct settings, cluster.join),
-		.check = check_peer,
-		.expected = EXPECTED_PEER,
-		.meaning = "No effect: the nodes to contact first."},
-	{.name = "keys",
-		.type = SCHEMA_STRINGS,
-		MEMBER(struct settings, cluster.keys),
-		.min = 1,
-		.max = 256,
-		.secret = true,
-		.meaning = "No effect: the cluster's shared secrets."},
-	{.name = "home",
-		.type = SCHEMA_STRING,
-		MEMBER(struct settings, cluster.home),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
-		.meaning = "No effect: the name of the home node."},
-	ROW_INT("max_nodes", struct settings, cluster.max_nodes, 1, 1024, "16", "No effect: the most nodes."),
-	{.name = "budget_mode",
-		.type = SCHEMA_ENUM,
-		MEMBER(struct settings, cluster.budget_mode),
-		.names = budget_modes,
-		.fallback = "strict",
-		.meaning = "No effect: how strictly nodes share budgets."},
-	ROW_INT("epsilon_percent", struct settings, cluster.epsilon_percent, 0, 100, "2",
-		"No effect: the overspend that `bounded` allows."),
-	{.name = "limits_cut_off",
-		.type = SCHEMA_ENUM,
-		MEMBER(struct settings, cluster.limits_cut_off),
-		.names = cut_off_modes,
-		.fallback = "share",
-		.meaning = "No effect: how an isolated node applies limits."},
-	{.name = "max_stale_s",
-		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, cluster.max_stale_ns),
-		.max = 31536000,
-		.unit = 1000000000,
-		.fallback = "0",
-		.meaning = "No effect: how old shared state may be."},
-	ROW_INT("lease_wait_ms", struct settings, cluster.lease_wait_ms, 0, 60000, "300",
-		"No effect: how long a call waits for a lease."),
-	ROW_INT("datagram_bytes", struct settings, cluster.datagram_bytes, 512, 65507, "1200",
-		"No effect: the largest gossip datagram."),
-};
-const struct schema cluster_schema = SCHEMA(cluster_fields);
 
 static const struct schema_field session_fields[] = {
 	ROW_BOOL("enabled", struct endpoint_settings, sessions, "false", "Whether the endpoint keeps sessions."),

@@ -25,6 +25,7 @@ void control_init(struct control *control, struct run_config *config, const stru
 		.takes_over = argument(arguments, "take-over") != NULL,
 		.activated_count = systemd_take_sockets(),
 		.report = launcher_take_report(),
+		.cluster_sockets = {-1, -1},
 		.accounts_fd = -1,
 		.folder = -1,
 		.listener = -1,

@@ -8,6 +8,7 @@
 #ifndef TOOLS_CONTROL_CONTROL_H
 #define TOOLS_CONTROL_CONTROL_H
 
+#include "route/cluster/lifecycle.h"
 #include "tools/control/channel.h"
 #include "tools/control/launcher.h"
 #include "tools/control/systemd.h"
@@ -22,6 +23,7 @@ struct control {
 	bool must_drain; /* of a retired process: the whole gateway stops */
 	bool failed;     /* it gave the store away, and nobody has it */
 	struct gateway_sockets sockets;
+	struct cluster_sockets cluster_sockets; /* that came from the predecessor, for the cluster to take over */
 	struct systemd systemd;
 	struct launcher launcher;
 	void *accounts; /* mapped from accounts_fd; NULL: none */
@@ -63,6 +65,8 @@ enum descriptor_kind {
 	DESCRIPTOR_CLIENT_RELAY = 'r',
 	DESCRIPTOR_ADMIN_RELAY = 'a',
 	DESCRIPTOR_ACCOUNTS = 'm',
+	DESCRIPTOR_CLUSTER_DATAGRAMS = 'u',
+	DESCRIPTOR_CLUSTER_LISTENER = 't',
 	DESCRIPTOR_CONTROL = 'c',
 };
 

@@ -76,12 +76,22 @@ static enum descriptor_kind kind_of(const struct gateway_socket *socket)
 	return socket->listener == SOCKET_CLIENT_RELAY ? DESCRIPTOR_CLIENT_RELAY : DESCRIPTOR_ADMIN_RELAY;
 }
 
+/* What other nodes send during the hand-over waits in these sockets. */
+static int send_cluster_sockets(int channel, struct cluster_sockets sockets)
+{
+	int rc = send_descriptor(channel, DESCRIPTOR_CLUSTER_DATAGRAMS, sockets.datagrams);
+
+	return rc < 0 ? rc : send_descriptor(channel, DESCRIPTOR_CLUSTER_LISTENER, sockets.listener);
+}
+
 static int send_descriptors(const struct control *control, int channel, char why[static WHY_BYTES])
 {
 	int rc = send_descriptor(channel, DESCRIPTOR_ACCOUNTS, control->accounts_fd);
 
 	for (unsigned i = 0; rc == 0 && i < control->sockets.count; i++)
 		rc = send_descriptor(channel, kind_of(&control->sockets.all[i]), control->sockets.all[i].fd);
+	if (rc == 0 && control->gateway->services.cluster)
+		rc = send_cluster_sockets(channel, cluster_sockets(control->gateway->services.cluster));
 	if (rc == 0)
 		rc = send_descriptor(channel, DESCRIPTOR_CONTROL, control->listener);
 	if (rc < 0)

@@ -12,6 +12,18 @@
 #include <stdio.h>
 #include <unistd.h>
 
+static void keep_cluster_socket(int *kept, int fd, const struct cluster_settings *cluster)
+{
+	struct sockaddr_storage bound = {0};
+	socklen_t bytes = sizeof(bound);
+
+	if (cluster->enabled && getsockname(fd, (struct sockaddr *)&bound, &bytes) == 0 &&
+		memcmp(&bound, &cluster->bind, bytes) == 0)
+		*kept = fd;
+	else
+		close(fd);
+}
+
 static int keep_descriptor(
 	struct control *control, struct message *message, const struct settings *settings, char *why, size_t why_bytes)
 {
@@ -25,6 +37,12 @@ static int keep_descriptor(
 		return 0;
 	case DESCRIPTOR_CONTROL:
 		control->listener = fd;
+		return 0;
+	case DESCRIPTOR_CLUSTER_DATAGRAMS:
+		keep_cluster_socket(&control->cluster_sockets.datagrams, fd, &settings->cluster);
+		return 0;
+	case DESCRIPTOR_CLUSTER_LISTENER:
+		keep_cluster_socket(&control->cluster_sockets.listener, fd, &settings->cluster);
 		return 0;
 	case DESCRIPTOR_CLIENT_RELAY:
 		return listeners_add(&control->sockets, fd, SOCKET_CLIENT_RELAY);

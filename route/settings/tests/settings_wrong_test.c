@@ -155,7 +155,9 @@ static const struct wrong wrong_parts[] = {
 	{"cache: { semantic: { embedding_model: n } }", "1:39: there is no model \"n\""},
 	{"guardrails: { deny_patterns: [\"(\"] }", "1:31: deny_patterns: pattern 1 cannot be used"},
 	{"guardrails: { pii_types: [emails] }", "1:27: pii_types: \"emails\" will not do (did you mean \"email\"?"},
+#ifndef CONFIG_CLUSTER
 	{"cluster: { enabled: true }", "1:21: enabled is not in this build"},
+#endif
 	{"cluster: { join: [nowhere] }", "1:19: join: \"nowhere\" will not do (expected HOST:PORT)"},
 	{"telemetry: { otlp_header: token }", "1:27: "},
 	{"projects: [{ id: x, endpoints: [{ slug: a/b }] }]", "1:41: slug: \"a/b\" will not do"},

@@ -1,0 +1,63 @@
+/*
+ * Frames on a TLS connection between two nodes. A frame is its head and then `size` bytes; numbers are little-endian.
+ *
+ *   kind u8, result i32, size u32, number u64
+ *
+ * The client begins with HELLO and numbers its requests from 1. Frames of unknown kinds are skipped.
+ */
+#ifndef ROUTE_CLUSTER_CONNECTION_H
+#define ROUTE_CLUSTER_CONNECTION_H
+
+#include "tls/stream.h"
+
+enum frame_kind {
+	FRAME_HELLO = 1, /* the client's id u64, the server's id u64 or 0, the service u8 */
+	FRAME_REQUEST,
+	FRAME_REPLY,  /* with its request's number */
+	FRAME_GOAWAY, /* requests above its number are not served here, and may be sent again on a new connection */
+};
+
+enum { FRAME_HEAD_BYTES = 17, FRAME_HELLO_BYTES = 17, FRAMES_A_SEND = 16 };
+
+struct cluster_frame {
+	uint8_t kind;
+	int result;
+	uint64_t number;
+	char *body; /* from malloc(); it goes over to whoever is given the frame. One that came is padded. */
+	size_t body_bytes;
+};
+
+struct cluster_connection;
+
+struct cluster_connection_handler {
+	void (*connected)(struct cluster_connection *connection); /* of a client */
+	void (*received)(struct cluster_connection *connection, struct cluster_frame *frame);
+	void (*closed)(struct cluster_connection *connection); /* the last call, never from inside another */
+};
+
+struct cluster_connection {
+	struct stream stream;
+	const struct cluster_connection_handler *handler;
+	/* The frame that is coming. */
+	char head[FRAME_HEAD_BYTES];
+	struct cluster_frame frame;
+	size_t filled_bytes; /* of the head; once there is a body, of that */
+	/* Those that are to go. */
+	struct list queue;
+	size_t queued_bytes;
+	unsigned sending_count;
+	struct iovec vectors[2 * FRAMES_A_SEND];
+};
+
+/* The connection is zeroed. Returns the handler with which the caller then starts `stream`. */
+const struct stream_handler *cluster_connection_init(
+	struct cluster_connection *connection, const struct cluster_connection_handler *handler);
+
+/* Closes the connection if memory is out, or if the peer has left too much unread. */
+void cluster_connection_send(struct cluster_connection *connection, const struct cluster_frame *frame);
+void cluster_connection_close(struct cluster_connection *connection); /* drops what is queued; twice is once */
+
+/* Both pieces in memory from malloc(), with BUFFER_PADDING_BYTES of zeros behind them; NULL when memory is out. */
+char *cluster_join_padded(struct slice first, struct slice second);
+
+#endif

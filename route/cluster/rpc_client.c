@@ -1,0 +1,371 @@
+/* The calling side of rpc.h. A request is copied when it is sent, so a call can end at any moment. */
+#include "proto/gossip/wire.h"
+#include "route/cluster/connection.h"
+#include "route/cluster/internal.h"
+#include "tls/secure.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#define CONNECT_TIMEOUT_NS (10 * NS_PER_S)
+/* After an outage TCP waits ever longer between its tries, so a connection that is this silent gets no new calls. */
+#define STALLED_NS (3 * NS_PER_S)
+
+struct outbound {
+	struct cluster_connection connection;
+	struct list link;
+	struct cluster *cluster;
+	uint64_t node;
+	struct gossip_address address;
+	enum cluster_service service;
+	struct list calls;
+	struct timer connect_timer;
+	uint64_t last_number;
+	uint64_t waiting_since_ns; /* for any frame; 0: it does not */
+	bool connected, retiring;  /* retiring: it closes with its last call */
+};
+
+struct pending {
+	struct list link;
+	struct cluster_call *call; /* NULL: a call to this node has timed out, and its handler still runs */
+	struct outbound *outbound; /* NULL: it goes to this node */
+	struct timer timer;
+	uint64_t number; /* 0: not sent */
+};
+
+static void route(struct pending *pending, const struct gossip_address *address);
+
+/* ---- the end of a call ---- */
+
+static void on_done(struct letter *message)
+{
+	struct cluster_call *call = container_of(message, struct cluster_call, message);
+
+	call->done(call);
+}
+
+static void hand_back(struct cluster_call *call, int result)
+{
+	call->result = result;
+	call->message.open = on_done;
+	shard_post(call->shard, &call->message, &call->cluster->shard);
+}
+
+static void count_failure(const struct cluster_call *call)
+{
+	metric_add(&call->cluster->metrics.failed_calls[call->service], 1);
+}
+
+static void close_if_done(struct outbound *outbound)
+{
+	if (outbound && outbound->retiring && list_empty(&outbound->calls))
+		cluster_connection_close(&outbound->connection);
+}
+
+static void finish(struct pending *pending, int result)
+{
+	timer_disarm(&pending->call->cluster->shard.timers, &pending->timer);
+	list_remove(&pending->link);
+	close_if_done(pending->outbound);
+	hand_back(pending->call, result);
+	free(pending);
+}
+
+static void fail(struct pending *pending, int error)
+{
+	count_failure(pending->call);
+	finish(pending, error);
+}
+
+static void on_timeout(struct timer *timer)
+{
+	struct pending *pending = container_of(timer, struct pending, timer);
+
+	if (pending->outbound) {
+		fail(pending, pending->number ? -ETIMEDOUT : -EHOSTUNREACH);
+		return;
+	}
+	count_failure(pending->call);
+	hand_back(pending->call, -ETIMEDOUT);
+	pending->call = NULL;
+}
+
+/* ---- connections ---- */
+
+static void send_request(struct pending *pending)
+{
+	struct outbound *outbound = pending->outbound;
+	const struct cluster_call *call = pending->call;
+	struct cluster_frame frame = {.kind = FRAME_REQUEST,
+		.body = cluster_join_padded(call->head, call->body),
+		.body_bytes = call->head.size + call->body.size};
+
+	if (!frame.body) {
+		fail(pending, -ENOMEM);
+		return;
+	}
+	frame.number = pending->number = ++outbound->last_number;
+	if (!outbound->waiting_since_ns)
+		outbound->waiting_since_ns = cluster_now_ns(outbound->cluster);
+	cluster_connection_send(&outbound->connection, &frame);
+}
+
+static void send_hello(struct outbound *outbound)
+{
+	struct gossip_writer hello = {.data = malloc(FRAME_HELLO_BYTES), .capacity = FRAME_HELLO_BYTES};
+
+	if (!hello.data) {
+		cluster_connection_close(&outbound->connection);
+		return;
+	}
+	gossip_put_fixed(&hello, cluster_self(outbound->cluster)->id, 8);
+	gossip_put_fixed(&hello, outbound->node, 8);
+	gossip_put_fixed(&hello, outbound->service, 1);
+	cluster_connection_send(&outbound->connection,
+		&(struct cluster_frame){.kind = FRAME_HELLO, .body = (char *)hello.data, .body_bytes = hello.size});
+}
+
+static void on_connected(struct cluster_connection *connection)
+{
+	struct outbound *outbound = container_of(connection, struct outbound, connection);
+
+	timer_disarm(&outbound->cluster->shard.timers, &outbound->connect_timer);
+	outbound->connected = true;
+	outbound->waiting_since_ns = 0;
+	send_hello(outbound);
+	for (struct list *link = outbound->calls.next, *next; link != &outbound->calls; link = next) {
+		next = link->next;
+		send_request(container_of(link, struct pending, link));
+	}
+}
+
+/* Calls that the server will not see on this connection move to a new one. */
+static void retire(struct outbound *outbound, uint64_t last_served)
+{
+	outbound->retiring = true;
+	for (struct list *link = outbound->calls.next, *next; link != &outbound->calls; link = next) {
+		struct pending *pending = container_of(link, struct pending, link);
+
+		next = link->next;
+		if (pending->number <= last_served)
+			continue;
+		list_remove(link);
+		route(pending, &outbound->address);
+	}
+	close_if_done(outbound);
+}
+
+static struct pending *find_call(struct outbound *outbound, uint64_t number)
+{
+	for (struct list *link = outbound->calls.next; link != &outbound->calls; link = link->next)
+		if (container_of(link, struct pending, link)->number == number)
+			return container_of(link, struct pending, link);
+	return NULL;
+}
+
+static void on_received(struct cluster_connection *connection, struct cluster_frame *frame)
+{
+	struct outbound *outbound = container_of(connection, struct outbound, connection);
+	struct pending *pending = frame->kind == FRAME_REPLY ? find_call(outbound, frame->number) : NULL;
+
+	outbound->waiting_since_ns = 0;
+	if (pending) {
+		pending->call->reply = frame->body;
+		pending->call->reply_bytes = frame->body_bytes;
+		finish(pending, frame->result);
+		return;
+	}
+	free(frame->body);
+	if (frame->kind == FRAME_GOAWAY)
+		retire(outbound, frame->number);
+}
+
+static void on_closed(struct cluster_connection *connection)
+{
+	struct outbound *outbound = container_of(connection, struct outbound, connection);
+
+	for (struct list *link; (link = list_take_first(&outbound->calls));)
+		fail(container_of(link, struct pending, link), outbound->connected ? -ECONNRESET : -EHOSTUNREACH);
+	timer_disarm(&outbound->cluster->shard.timers, &outbound->connect_timer);
+	list_remove(&outbound->link);
+	free(outbound);
+}
+
+static void on_connect_timeout(struct timer *timer)
+{
+	cluster_connection_close(&container_of(timer, struct outbound, connect_timer)->connection);
+}
+
+static int start_stream(struct outbound *outbound)
+{
+	static const struct cluster_connection_handler handler = {on_connected, on_received, on_closed};
+	struct cluster *cluster = outbound->cluster;
+	struct sockaddr_storage to = cluster_sockaddr_of(&outbound->address);
+
+	if (!CONFIG(TLS))
+		return -ENOTSUP;
+	return stream_connect_secure(&outbound->connection.stream, &cluster->shard, (const struct sockaddr *)&to,
+		to.ss_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6),
+		cluster_connection_init(&outbound->connection, &handler), cluster->server.tls.worker, &cluster->target);
+}
+
+static struct outbound *open_outbound(const struct cluster_call *call, const struct gossip_address *address)
+{
+	struct cluster *cluster = call->cluster;
+	struct outbound *outbound = malloc(sizeof(*outbound));
+
+	if (!outbound)
+		return NULL;
+	*outbound = (struct outbound){.cluster = cluster,
+		.node = call->node,
+		.address = *address,
+		.service = call->service,
+		.waiting_since_ns = cluster_now_ns(cluster),
+		.retiring = !call->node};
+	if (start_stream(outbound) < 0) {
+		free(outbound);
+		return NULL;
+	}
+	list_init(&outbound->calls);
+	list_append(&cluster->outbound, &outbound->link);
+	timer_init(&outbound->connect_timer, on_connect_timeout);
+	timer_arm(&cluster->shard.timers, &outbound->connect_timer, cluster_now_ns(cluster) + CONNECT_TIMEOUT_NS);
+	return outbound;
+}
+
+static bool still_leads_to(const struct outbound *outbound, const struct gossip_address *address)
+{
+	if (outbound->waiting_since_ns && cluster_now_ns(outbound->cluster) - outbound->waiting_since_ns > STALLED_NS)
+		return false;
+	return !outbound->connection.stream.closing && memcmp(&outbound->address, address, sizeof(*address)) == 0;
+}
+
+static struct outbound *find_outbound(const struct cluster_call *call, const struct gossip_address *address)
+{
+	struct list *all = &call->cluster->outbound;
+
+	for (struct list *link = all->next; link != all; link = link->next) {
+		struct outbound *outbound = container_of(link, struct outbound, link);
+
+		if (outbound->node != call->node || outbound->service != call->service || outbound->retiring)
+			continue;
+		if (still_leads_to(outbound, address))
+			return outbound;
+		retire(outbound, UINT64_MAX);
+	}
+	return open_outbound(call, address);
+}
+
+static void route(struct pending *pending, const struct gossip_address *address)
+{
+	pending->number = 0;
+	pending->outbound = find_outbound(pending->call, address);
+	if (!pending->outbound) {
+		fail(pending, -ENOMEM);
+		return;
+	}
+	list_append(&pending->outbound->calls, &pending->link);
+	if (pending->outbound->connected)
+		send_request(pending);
+}
+
+void cluster_calls_abort(struct cluster *cluster, uint64_t node)
+{
+	for (struct list *link = cluster->outbound.next; link != &cluster->outbound; link = link->next) {
+		struct outbound *outbound = container_of(link, struct outbound, link);
+
+		if (!node || outbound->node == node)
+			cluster_connection_close(&outbound->connection);
+	}
+}
+
+/* ---- calls to this node ---- */
+
+static void on_own_reply(void *context, uint64_t number, int result, char *reply, size_t reply_bytes)
+{
+	struct pending *pending = context;
+	struct cluster_call *call = pending->call;
+
+	(void)number;
+	if (call) {
+		call->reply = cluster_join_padded(slice_of(reply, reply_bytes), SLICE_NONE);
+		call->reply_bytes = call->reply ? reply_bytes : 0;
+		finish(pending, call->reply ? result : -ENOMEM);
+	} else {
+		free(pending);
+	}
+	free(reply);
+}
+
+static void call_self(struct pending *pending)
+{
+	const struct cluster_call *call = pending->call;
+	struct cluster_dispatch dispatch = {
+		.from = call->node, .service = call->service, .replied = on_own_reply, .context = pending};
+	char *body = cluster_join_padded(call->head, call->body);
+	int rc = body ? cluster_dispatch(call->cluster, &dispatch, body, call->head.size + call->body.size) : -ENOMEM;
+
+	if (rc < 0)
+		fail(pending, rc);
+}
+
+/* ---- the start of a call ---- */
+
+/* NULL: the call has ended. */
+static struct pending *begin(struct cluster *cluster, struct cluster_call *call)
+{
+	struct pending *pending = calloc(1, sizeof(*pending));
+
+	assert(call->service < CLUSTER_SERVICES);
+	call->cluster = cluster;
+	call->reply = NULL;
+	call->reply_bytes = 0;
+	metric_add(&cluster->metrics.calls[call->service], 1);
+	if (!pending) {
+		hand_back(call, -ENOMEM);
+		return NULL;
+	}
+	pending->call = call;
+	list_init(&pending->link);
+	timer_init(&pending->timer, on_timeout);
+	timer_arm(&cluster->shard.timers, &pending->timer, cluster_now_ns(cluster) + call->timeout_ns);
+	if (call->head.size + call->body.size > CLUSTER_BODY_MAX_BYTES)
+		fail(pending, -E2BIG);
+	else if (cluster->life.phase >= PHASE_CLOSING)
+		fail(pending, -EHOSTUNREACH);
+	else
+		return pending;
+	return NULL;
+}
+
+void cluster_call_address(struct cluster *cluster, struct cluster_call *call, const struct gossip_address *address)
+{
+	struct pending *pending = begin(cluster, call);
+
+	if (pending)
+		route(pending, address);
+}
+
+static void on_call(struct letter *message)
+{
+	struct cluster_call *call = container_of(message, struct cluster_call, message);
+	const struct gossip_member *member = gossip_member(call->cluster->gossip, call->node);
+	struct pending *pending = begin(call->cluster, call);
+
+	if (!pending)
+		return;
+	if (member && member->self)
+		call_self(pending);
+	else if (member && gossip_is_live(member))
+		route(pending, &member->is.address);
+	else
+		fail(pending, -EHOSTUNREACH);
+}
+
+void cluster_call_start(struct cluster *cluster, struct cluster_call *call)
+{
+	call->cluster = cluster;
+	call->message.open = on_call;
+	shard_post(&cluster->shard, &call->message, call->shard);
+}

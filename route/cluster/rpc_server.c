@@ -1,0 +1,256 @@
+/* The serving side of rpc.h. It ends a connection with GOAWAY and lets the client close, so no request is lost. */
+#include "proto/gossip/wire.h"
+#include "route/cluster/connection.h"
+#include "route/cluster/internal.h"
+#include "tls/secure.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+/* Connections that have not shown a ring key yet. One more closes the oldest. */
+enum { STRANGERS_MAX = 256 };
+
+#define HELLO_TIMEOUT_NS (10 * NS_PER_S)
+#define IDLE_NS (120 * NS_PER_S)
+
+struct inbound {
+	struct cluster_connection connection;
+	struct list link;
+	struct cluster *cluster;
+	struct timer timer;
+	uint64_t from, to; /* `from` is 0 until HELLO */
+	unsigned service, unanswered;
+	uint64_t last_number;
+	bool dismissed, closed; /* it is freed once it is closed and all is answered */
+};
+
+struct served {
+	struct cluster_request request;
+	struct cluster_dispatch dispatch;
+	struct cluster *cluster;
+	struct letter reply_message;
+	char *body, *reply;
+	size_t reply_bytes;
+	int result;
+};
+
+/* ---- requests ---- */
+
+void cluster_serve(struct cluster *cluster, enum cluster_service service, cluster_handler *handler, void *context)
+{
+	assert(!cluster->server.services[service].handler);
+	cluster->server.services[service].handler = handler;
+	cluster->server.services[service].context = context;
+}
+
+int cluster_dispatch(struct cluster *cluster, const struct cluster_dispatch *dispatch, char *body, size_t body_bytes)
+{
+	struct cluster_server *server = &cluster->server;
+	cluster_handler *handler =
+		dispatch->service < CLUSTER_SERVICES ? server->services[dispatch->service].handler : NULL;
+	struct served *served = handler ? malloc(sizeof(*served)) : NULL;
+
+	if (!served) {
+		free(body);
+		return handler ? -ENOMEM : -ENOSYS;
+	}
+	*served = (struct served){.request = {.from = dispatch->from, .body = slice_of(body, body_bytes)},
+		.dispatch = *dispatch,
+		.cluster = cluster,
+		.body = body};
+	server->unanswered++;
+	handler(server->services[dispatch->service].context, &served->request);
+	return 0;
+}
+
+static void on_reply(struct letter *message)
+{
+	struct served *served = container_of(message, struct served, reply_message);
+	const struct cluster_dispatch *dispatch = &served->dispatch;
+
+	served->cluster->server.unanswered--;
+	dispatch->replied(dispatch->context, dispatch->number, served->result, served->reply, served->reply_bytes);
+	free(served->body);
+	free(served);
+}
+
+void cluster_reply(struct cluster_request *request, struct shard *from, int result, char *body, size_t body_bytes)
+{
+	struct served *served = container_of(request, struct served, request);
+	bool fits = body_bytes <= CLUSTER_BODY_MAX_BYTES;
+
+	served->result = fits ? result : -E2BIG;
+	served->reply = body;
+	served->reply_bytes = body && fits ? body_bytes : 0;
+	served->reply_message.open = on_reply;
+	shard_post(&served->cluster->shard, &served->reply_message, from);
+}
+
+/* ---- connections ---- */
+
+static void arm(struct inbound *inbound, uint64_t after_ns)
+{
+	timer_arm(&inbound->cluster->shard.timers, &inbound->timer, cluster_now_ns(inbound->cluster) + after_ns);
+}
+
+static void free_if_done(struct inbound *inbound)
+{
+	if (inbound->closed && !inbound->unanswered)
+		free(inbound);
+}
+
+static void send_reply(void *context, uint64_t number, int result, char *reply, size_t reply_bytes)
+{
+	struct inbound *inbound = context;
+
+	inbound->unanswered--;
+	if (inbound->closed) {
+		free(reply);
+		free_if_done(inbound);
+		return;
+	}
+	arm(inbound, IDLE_NS);
+	cluster_connection_send(
+		&inbound->connection, &(struct cluster_frame){FRAME_REPLY, result, number, reply, reply_bytes});
+}
+
+static void serve(struct inbound *inbound, struct cluster_frame *frame)
+{
+	struct cluster_dispatch dispatch = {inbound->from, frame->number, inbound->service, send_reply, inbound};
+	int rc = -EHOSTUNREACH;
+
+	inbound->last_number = frame->number;
+	inbound->unanswered++;
+	/* Another node may have had this address before. */
+	if (!inbound->to || inbound->to == cluster_self(inbound->cluster)->id)
+		rc = cluster_dispatch(inbound->cluster, &dispatch, frame->body, frame->body_bytes);
+	else
+		free(frame->body);
+	if (rc < 0)
+		send_reply(inbound, frame->number, rc, NULL, 0);
+}
+
+static void read_hello(struct inbound *inbound, const struct cluster_frame *frame)
+{
+	struct gossip_reader hello = {.rest = slice_of(frame->body, frame->body_bytes)};
+
+	inbound->from = gossip_take_fixed(&hello, 8);
+	inbound->to = gossip_take_fixed(&hello, 8);
+	inbound->service = (unsigned)gossip_take_fixed(&hello, 1);
+	if (frame->kind != FRAME_HELLO || hello.failed || !inbound->from)
+		cluster_connection_close(&inbound->connection);
+	else
+		arm(inbound, IDLE_NS);
+}
+
+static void on_received(struct cluster_connection *connection, struct cluster_frame *frame)
+{
+	struct inbound *inbound = container_of(connection, struct inbound, connection);
+
+	if (inbound->from && frame->kind == FRAME_REQUEST && !inbound->dismissed) {
+		serve(inbound, frame);
+		return;
+	}
+	if (!inbound->from)
+		read_hello(inbound, frame);
+	free(frame->body);
+}
+
+static void on_closed(struct cluster_connection *connection)
+{
+	struct inbound *inbound = container_of(connection, struct inbound, connection);
+
+	timer_disarm(&inbound->cluster->shard.timers, &inbound->timer);
+	list_remove(&inbound->link);
+	inbound->closed = true;
+	free_if_done(inbound);
+}
+
+static void dismiss(struct inbound *inbound)
+{
+	if (inbound->dismissed)
+		return;
+	inbound->dismissed = true;
+	cluster_connection_send(
+		&inbound->connection, &(struct cluster_frame){.kind = FRAME_GOAWAY, .number = inbound->last_number});
+}
+
+static void on_timeout(struct timer *timer)
+{
+	struct inbound *inbound = container_of(timer, struct inbound, timer);
+
+	arm(inbound, IDLE_NS);
+	if (inbound->from && !inbound->dismissed)
+		dismiss(inbound);
+	else if (!inbound->unanswered)
+		cluster_connection_close(&inbound->connection);
+}
+
+static void limit_strangers(struct cluster_server *server)
+{
+	unsigned count = 0;
+
+	for (struct list *link = server->connections.prev; link != &server->connections; link = link->prev) {
+		struct inbound *inbound = container_of(link, struct inbound, link);
+
+		if (!inbound->from && ++count > STRANGERS_MAX)
+			cluster_connection_close(&inbound->connection);
+	}
+}
+
+static void open_inbound(struct cluster *cluster, int socket)
+{
+	static const struct cluster_connection_handler handler = {.received = on_received, .closed = on_closed};
+	struct inbound *inbound = calloc(1, sizeof(*inbound));
+	int rc = -ENOMEM;
+
+	if (CONFIG(TLS) && inbound)
+		rc = stream_accepted_secure(&inbound->connection.stream, &cluster->shard, socket,
+			cluster_connection_init(&inbound->connection, &handler), &cluster->server.tls);
+	if (rc < 0) {
+		ring_close_socket(cluster->shard.ring, socket, true);
+		free(inbound);
+		return;
+	}
+	inbound->cluster = cluster;
+	timer_init(&inbound->timer, on_timeout);
+	arm(inbound, HELLO_TIMEOUT_NS);
+	list_append(&cluster->server.connections, &inbound->link);
+	limit_strangers(&cluster->server);
+	if (!cluster_listens(cluster))
+		dismiss(inbound);
+}
+
+static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)
+{
+	(void)flags, (void)buffer;
+	if (result >= 0)
+		open_inbound(container_of(op, struct cluster, server.accepting.op), result);
+}
+
+void cluster_server_accept(struct cluster *cluster)
+{
+	struct accepting *accepting = &cluster->server.accepting;
+
+	if (accepting->op.in_flight)
+		return;
+	accepting->op.done = on_accepted;
+	ring_accept(cluster->shard.ring, accepting, cluster->sockets.listener);
+}
+
+void cluster_server_dismiss(struct cluster *cluster)
+{
+	struct list *all = &cluster->server.connections;
+
+	for (struct list *link = all->next; link != all; link = link->next)
+		dismiss(container_of(link, struct inbound, link));
+}
+
+void cluster_server_abort(struct cluster *cluster)
+{
+	struct list *all = &cluster->server.connections;
+
+	for (struct list *link = all->next; link != all; link = link->next)
+		cluster_connection_close(&container_of(link, struct inbound, link)->connection);
+}

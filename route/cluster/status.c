@@ -1,0 +1,248 @@
+/* See status.h. */
+#include "route/cluster/status.h"
+
+#include "core/metrics_print.h"
+#include "route/cluster/internal.h"
+#include "route/settings/settings_text.h"
+
+#include <endian.h>
+#include <stdlib.h>
+
+enum { STATUS_FIRST_BYTES = 16384, STATUS_MAX_BYTES = 64 << 20 };
+
+/* ---- GET /admin/cluster ---- */
+
+/* Each takes what stands before the value, such as `,"name":`. */
+static void print_string(struct text *json, const char *before, const char *value)
+{
+	text_string(json, before);
+	text_json_or_null(json, value[0] ? slice_of_string(value) : SLICE_NONE);
+}
+
+static void print_number(struct text *json, const char *before, uint64_t value)
+{
+	text_string(json, before);
+	text_u64(json, value);
+}
+
+static void print_flag(struct text *json, const char *before, bool value)
+{
+	text_string(json, before);
+	text_string(json, value ? "true" : "false");
+}
+
+static void print_hex(struct text *json, const char *before, uint64_t value, size_t bytes)
+{
+	uint64_t big_endian = htobe64(value);
+
+	text_string(json, before);
+	text_char(json, '"');
+	text_hex(json, (const char *)&big_endian + sizeof(value) - bytes, bytes);
+	text_char(json, '"');
+}
+
+static void print_member(struct text *json, const struct gossip *gossip, const struct gossip_member *member)
+{
+	struct sockaddr_storage address = cluster_sockaddr_of(&member->is.address);
+	char address_text[ADDRESS_TEXT_BYTES];
+
+	format_address(&address, address_text);
+	print_string(json, "{\"node\":", member->is.name);
+	print_hex(json, ",\"id\":", member->is.id, 8);
+	print_string(json, ",\"region\":", member->is.region);
+	print_string(json, ",\"address\":", address_text);
+	print_string(json, ",\"state\":", gossip_state_names[member->state]);
+	print_flag(json, ",\"draining\":", member->draining);
+	print_flag(json, ",\"bridge\":", member->bridge);
+	print_string(json, ",\"version\":", member->is.version);
+	print_number(json, ",\"lag\":", cluster_lag(gossip, member->is.id));
+	text_literal(json, ",\"rtt_ms\":");
+	if (member->rtt_ns)
+		text_milli(json, member->rtt_ns / NS_PER_US);
+	else
+		text_literal(json, "null");
+	text_literal(json, ",\"clock_offset_ms\":");
+	text_i64(json, member->clock_offset_ms);
+	text_literal(json, ",\"keys\":[");
+	for (unsigned i = 0; i < GOSSIP_KEYS_MAX && member->fingerprints[i]; i++)
+		print_hex(json, i ? "," : "", member->fingerprints[i], 4);
+	text_literal(json, "]}");
+}
+
+static void print_head(struct text *json, struct gossip_head head)
+{
+	print_hex(json, "{\"origin\":", head.origin, 8);
+	print_string(json, ",\"log\":", head.kind == GOSSIP_DURABLE ? "durable" : "bulk");
+	print_number(json, ",\"have\":", head.have);
+	print_number(json, ",\"known\":", head.known);
+	print_hex(json, ",\"hash\":", head.hash, 8);
+	text_char(json, '}');
+}
+
+static void print_status(struct text *json, const struct cluster *cluster)
+{
+	const struct gossip *gossip = cluster->gossip;
+	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
+
+	print_string(json, "{\"enabled\":true,\"node\":", self->name);
+	print_hex(json, ",\"id\":", self->id, 8);
+	print_string(json, ",\"region\":", self->region);
+	text_literal(json, ",\"members\":[");
+	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
+		text_string(json, i ? "," : "");
+		print_member(json, gossip, gossip_member_at(gossip, i));
+	}
+	text_literal(json, "],\"heads\":[");
+	for (size_t i = 0; i < gossip_head_count(gossip); i++) {
+		text_string(json, i ? "," : "");
+		print_head(json, gossip_head_at(gossip, i));
+	}
+	text_literal(json, "],\"alarms\":[");
+	for (unsigned i = 0, count = 0; i < GOSSIP_ALARMS; i++)
+		if (gossip_counters(gossip)->alarms[i])
+			print_string(json, count++ ? "," : "", gossip_alarm_names[i]);
+	text_char(json, ']');
+	for (const struct cluster_user *user = cluster->users; user < cluster->users_end; user++)
+		if (user->status)
+			user->status(user->context, json);
+	text_literal(json, "}\n");
+}
+
+static struct text make_status(const struct cluster *cluster)
+{
+	for (size_t bytes = STATUS_FIRST_BYTES; bytes <= STATUS_MAX_BYTES; bytes *= 8) {
+		struct text json = text_over(malloc(bytes), bytes);
+
+		if (!json.data)
+			break;
+		print_status(&json, cluster);
+		if (!json.full)
+			return json;
+		free(json.data);
+	}
+	return text_over(NULL, 0);
+}
+
+static void on_status_made(struct letter *message)
+{
+	struct cluster_status *status = container_of(message, struct cluster_status, message);
+
+	status->done(status);
+}
+
+static void on_status_asked(struct letter *message)
+{
+	struct cluster_status *status = container_of(message, struct cluster_status, message);
+
+	status->json = make_status(status->cluster);
+	message->open = on_status_made;
+	shard_post(status->shard, message, &status->cluster->shard);
+}
+
+void cluster_status_start(struct cluster *cluster, struct cluster_status *status)
+{
+	status->cluster = cluster;
+	status->message.open = on_status_asked;
+	shard_post(&cluster->shard, &status->message, status->shard);
+}
+
+/* ---- metrics ---- */
+
+void cluster_metrics_publish(struct cluster *cluster)
+{
+	const struct gossip_counters *counters = gossip_counters(cluster->gossip);
+	struct cluster_metrics *metrics = &cluster->metrics;
+
+	metric_set(&metrics->datagrams_sent, counters->datagrams_sent);
+	metric_set(&metrics->datagrams_received, counters->datagrams_received);
+	metric_set(&metrics->sent_bytes, counters->sent_bytes);
+	metric_set(&metrics->wan_sent_bytes, counters->wan_sent_bytes);
+	metric_set(&metrics->received_bytes, counters->received_bytes);
+	metric_set(&metrics->refutations, counters->refutations);
+	metric_set(&metrics->flaps, counters->flaps);
+	metric_set(&metrics->repairs, counters->repairs);
+	metric_set(&metrics->records, counters->records);
+	for (unsigned i = 0; i < GOSSIP_REJECTS; i++)
+		metric_set(&metrics->rejected[i], counters->rejected[i]);
+	for (unsigned i = 0; i < GOSSIP_ALARMS; i++)
+		metric_set(&metrics->alarms[i], counters->alarms[i]);
+}
+
+static const char *reject_name(unsigned index)
+{
+	return gossip_reject_names[index];
+}
+
+static const char *alarm_name(unsigned index)
+{
+	return gossip_alarm_names[index];
+}
+
+static const char *service_name(unsigned index)
+{
+	static const char *const names[] = {
+		"gossip", "identity", "escrow", "cache", "kept", "objects", "query", "forward"};
+
+	_Static_assert(sizeof(names) / sizeof(names[0]) == CLUSTER_SERVICES, "a name for each service");
+	return names[index];
+}
+
+#define AT(member) .offset = offsetof(struct cluster_metrics, member)
+
+static const struct metrics_row rows[] = {
+	{"tollgate_cluster_datagrams_sent_total", METRICS_COUNTER, "Gossip datagrams sent.", AT(datagrams_sent)},
+	{"tollgate_cluster_datagrams_received_total", METRICS_COUNTER, "Gossip datagrams received.",
+		AT(datagrams_received)},
+	{"tollgate_cluster_datagrams_unsent_total", METRICS_COUNTER, "Gossip datagrams that this host could not send.",
+		AT(send_failures)},
+	{"tollgate_cluster_datagrams_rejected_total", METRICS_COUNTER, "Gossip datagrams dropped on arrival.",
+		AT(rejected), "reason", reject_name, GOSSIP_REJECTS},
+	{"tollgate_cluster_sent_bytes_total", METRICS_COUNTER, "Bytes of gossip sent, without the transport's headers.",
+		AT(sent_bytes)},
+	{"tollgate_cluster_wan_sent_bytes_total", METRICS_COUNTER, "Bytes of gossip sent to other regions.",
+		AT(wan_sent_bytes)},
+	{"tollgate_cluster_received_bytes_total", METRICS_COUNTER, "Bytes of gossip received.", AT(received_bytes)},
+	{"tollgate_cluster_alarms_total", METRICS_COUNTER, "Conditions that need an operator.", AT(alarms), "alarm",
+		alarm_name, GOSSIP_ALARMS},
+	{"tollgate_cluster_refutations_total", METRICS_COUNTER, "Times that this node was wrongly suspected.",
+		AT(refutations)},
+	{"tollgate_cluster_flaps_total", METRICS_COUNTER,
+		"Members that were declared dead and returned without a restart.", AT(flaps)},
+	{"tollgate_cluster_repairs_total", METRICS_COUNTER, "Logs of records that were sent again whole.", AT(repairs)},
+	{"tollgate_cluster_records", METRICS_GAUGE, "Replicated records that this node holds.", AT(records)},
+	{"tollgate_cluster_requests_total", METRICS_COUNTER, "Requests to members.", AT(calls), "service", service_name,
+		CLUSTER_SERVICES},
+	{"tollgate_cluster_requests_failed_total", METRICS_COUNTER, "Requests to members that got no reply.",
+		AT(failed_calls), "service", service_name, CLUSTER_SERVICES},
+};
+
+static void print_member_metrics(const struct cluster *cluster, struct text *text)
+{
+	const struct cluster_member *members[GOSSIP_MEMBERS_MAX];
+	unsigned count = cluster_members(cluster, members), by_state[CLUSTER_STATES] = {0};
+
+	metrics_print_head(text, "tollgate_cluster_lag", METRICS_GAUGE,
+		"How far this node is behind a member's records, in sequence numbers.");
+	for (unsigned i = 0; i < count; i++) {
+		const struct cluster_view *view = container_of(members[i], struct cluster_view, member);
+
+		by_state[members[i]->state]++;
+		if (cluster_member_by_name(cluster, members[i]->name) == members[i]) /* one series for a name */
+			metrics_print_labelled(
+				text, "tollgate_cluster_lag", "origin", view->name, metric_get(&view->lag));
+	}
+	metrics_print_head(text, "tollgate_cluster_members", METRICS_GAUGE, "Members as this node sees them.");
+	for (unsigned i = 0; i < CLUSTER_STATES; i++)
+		metrics_print_labelled(text, "tollgate_cluster_members", "state", gossip_state_names[i], by_state[i]);
+}
+
+void cluster_metrics_print(const struct cluster *cluster, struct text *text)
+{
+	const void *base = &cluster->metrics;
+
+	print_member_metrics(cluster, text);
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+	for (const struct cluster_user *user = cluster->users; user < cluster->users_end; user++)
+		if (user->metrics)
+			user->metrics(user->context, text);
+}

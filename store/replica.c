@@ -1,0 +1,330 @@
+/* See replica.h. Rows of KV_META: "gossip/" key -> nonce (12), text, tag (16). The tag covers the row's key too. */
+#include "store/replica.h"
+
+#include "core/clock.h"
+#include "store/disk.h"
+#include "store/pack.h"
+#include "store/store_internal.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/aes.h>
+
+#define PREFIX SLICE("gossip/")
+
+enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, IDENTITY_BYTES = KEY_BYTES + 3 * 8 };
+
+static const struct sealed_name identity_name = {SEALED_CLUSTER, SLICE_INIT("node"), SLICE_INIT("identity")};
+
+struct row {
+	struct list link;
+	size_t key_bytes, value_bytes; /* without a value it is a deletion */
+	char bytes[];
+};
+
+struct replica {
+	struct store *store;
+	struct shard *shard;
+	struct replica_identity identity;
+	Aes aes;
+	uint8_t nonce[NONCE_BYTES];  /* counts up from a random start */
+	struct list queued, writing; /* `writing` is the store writer's during a commit */
+	size_t unsynced_bytes;
+	int error, result;
+	struct letter message;
+	void (*done)(void *context, int result);
+	void *context;
+};
+
+static struct row *queue_row(struct replica *replica, size_t key_bytes, size_t value_bytes)
+{
+	struct row *row = malloc(sizeof(*row) + key_bytes + value_bytes);
+
+	replica->unsynced_bytes += key_bytes + value_bytes;
+	if (!row) {
+		replica->error = -ENOMEM;
+		return NULL;
+	}
+	row->key_bytes = key_bytes;
+	row->value_bytes = value_bytes;
+	list_append(&replica->queued, &row->link);
+	return row;
+}
+
+static void free_rows(struct replica *replica, struct list *rows)
+{
+	for (struct list *link; (link = list_take_first(rows));) {
+		struct row *row = container_of(link, struct row, link);
+
+		replica->unsynced_bytes -= row->key_bytes + row->value_bytes;
+		free(row);
+	}
+}
+
+/* ---- identity ---- */
+
+static int read_identity(struct replica *replica, uint8_t key[static KEY_BYTES])
+{
+	char *value;
+	size_t size;
+	int rc = sealed_get(replica->store->sealed, &identity_name, 1, &value, &size);
+
+	if (rc == -ENOENT) {
+		rand_system(key, KEY_BYTES);
+		return 0;
+	}
+	if (rc < 0)
+		return rc;
+	if (size >= IDENTITY_BYTES) {
+		struct unpacker u = {value + KEY_BYTES, value + size, false};
+
+		memcpy(key, value, KEY_BYTES);
+		replica->identity.id = unpack_u64(&u);
+		replica->identity.restored_from = unpack_u64(&u);
+		replica->identity.boot = (uint32_t)unpack_u64(&u);
+	}
+	sealed_free(value, size);
+	return size >= IDENTITY_BYTES ? 0 : -EBADMSG;
+}
+
+static int choose_id(struct replica_identity *identity, const char *data_dir)
+{
+	char path[PATH_MAX];
+	uint64_t filed = 0, file_bytes;
+	int rc;
+
+	if (snprintf(path, sizeof(path), "%s/" REPLICA_ID_FILE, data_dir) >= (int)sizeof(path))
+		return -ENAMETOOLONG;
+	rc = disk_read_head(path, &filed, sizeof(filed), &file_bytes);
+	if (rc < 0 && rc != -ENOENT)
+		return rc;
+	if (identity->id && identity->id == filed)
+		return 0;
+	identity->restored_from = identity->id;
+	do
+		rand_system(&identity->id, sizeof(identity->id));
+	while (!identity->id);
+	rc = disk_make(path, sizeof(identity->id), &identity->id, sizeof(identity->id));
+	return rc < 0 ? rc : disk_sync_names(data_dir);
+}
+
+static int queue_identity(struct replica *replica, const uint8_t key[static KEY_BYTES])
+{
+	struct row *row = queue_row(replica, SEALED_KEY_BYTES, IDENTITY_BYTES + SEALED_OVERHEAD_BYTES);
+	char plain[IDENTITY_BYTES], *sealed;
+	struct packer p = {plain, plain + sizeof(plain), false};
+	int rc;
+
+	if (!row)
+		return -ENOMEM;
+	pack_bytes(&p, key, KEY_BYTES);
+	pack_u64(&p, replica->identity.id);
+	pack_u64(&p, replica->identity.restored_from);
+	pack_u64(&p, replica->identity.boot);
+	sealed_key(&identity_name, row->bytes);
+	rc = sealed_seal(replica->store->sealed, row->bytes, slice_of(plain, sizeof(plain)), 0, &sealed);
+	explicit_bzero(plain, sizeof(plain));
+	if (rc < 0)
+		return rc;
+	memcpy(row->bytes + row->key_bytes, sealed, row->value_bytes);
+	free(sealed);
+	return 0;
+}
+
+static int identify(struct replica *replica, uint8_t key[static KEY_BYTES], char *why, size_t why_bytes)
+{
+	struct replica_identity *identity = &replica->identity;
+	uint32_t now_s = (uint32_t)(clock_wall_ns() / NS_PER_S);
+	int rc = read_identity(replica, key);
+
+	if (rc < 0) {
+		snprintf(why, why_bytes, "the cluster's records cannot be opened: %s",
+			rc == -EBADMSG ? "they are sealed under another key (name it in TOLLGATE_KEK_PREVIOUS)"
+				       : strerror(-rc));
+		return rc;
+	}
+	rc = choose_id(identity, replica->store->data_dir);
+	if (rc < 0) {
+		snprintf(why, why_bytes, "%s/" REPLICA_ID_FILE " cannot be used: %s", replica->store->data_dir,
+			strerror(-rc));
+		return rc;
+	}
+	/* The clock keeps it rising when a disk was rolled back to a snapshot. */
+	identity->boot = now_s > identity->boot ? now_s : identity->boot + 1;
+	if (wc_AesGcmSetKey(&replica->aes, key, KEY_BYTES) != 0)
+		return -ENOMEM;
+	return queue_identity(replica, key);
+}
+
+int replica_open(struct replica **replica, struct store *store, struct shard *shard, char *why, size_t why_bytes)
+{
+	struct replica *made = calloc(1, sizeof(*made));
+	uint8_t key[KEY_BYTES];
+	int rc;
+
+	snprintf(why, why_bytes, "out of memory");
+	if (!made)
+		return -ENOMEM;
+	made->store = store;
+	made->shard = shard;
+	list_init(&made->queued);
+	list_init(&made->writing);
+	rand_system(made->nonce, sizeof(made->nonce));
+	rc = wc_AesInit(&made->aes, NULL, INVALID_DEVID) == 0 ? identify(made, key, why, why_bytes) : -ENOMEM;
+	explicit_bzero(key, sizeof(key));
+	if (rc < 0)
+		replica_close(made);
+	else
+		*replica = made;
+	return rc;
+}
+
+void replica_close(struct replica *replica)
+{
+	if (!replica)
+		return;
+	free_rows(replica, &replica->queued);
+	free_rows(replica, &replica->writing);
+	wc_AesFree(&replica->aes);
+	explicit_bzero(replica, sizeof(*replica));
+	free(replica);
+}
+
+const struct replica_identity *replica_identity(const struct replica *replica)
+{
+	return &replica->identity;
+}
+
+/* ---- rows ---- */
+
+static int unseal(struct replica *replica, struct slice key, struct slice value, char **text, size_t *size)
+{
+	const byte *nonce = (const byte *)value.data;
+
+	if (value.size < NONCE_BYTES + TAG_BYTES)
+		return -EBADMSG;
+	*size = value.size - NONCE_BYTES - TAG_BYTES;
+	*text = malloc(*size + 1);
+	if (!*text)
+		return -ENOMEM;
+	if (wc_AesGcmDecrypt(&replica->aes, (byte *)*text, nonce + NONCE_BYTES, (word32)*size, nonce, NONCE_BYTES,
+		    nonce + NONCE_BYTES + *size, TAG_BYTES, (const byte *)key.data, (word32)key.size) != 0)
+		return -EBADMSG;
+	return 0;
+}
+
+int replica_load(
+	struct replica *replica, int (*load)(void *context, struct slice key, struct slice value), void *context)
+{
+	struct kv_walk *walk = kv_walk_open(replica->store->kv, KV_META);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, PREFIX); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
+		struct slice key = kv_walk_key(walk);
+		char *text = NULL;
+		size_t size = 0;
+
+		if (!slice_starts_with(key, PREFIX))
+			break;
+		rc = unseal(replica, key, kv_walk_value(walk), &text, &size);
+		if (rc == 0)
+			rc = load(context, slice_after(key, PREFIX.size), slice_of(text, size));
+		sealed_free(text, size);
+	}
+	if (rc == 0)
+		rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return rc;
+}
+
+static void seal(struct replica *replica, struct row *row, struct slice text)
+{
+	byte *nonce = (byte *)row->bytes + row->key_bytes;
+
+	for (unsigned i = 0; i < NONCE_BYTES; i++)
+		if (++replica->nonce[i])
+			break;
+	memcpy(nonce, replica->nonce, NONCE_BYTES);
+	if (wc_AesGcmEncrypt(&replica->aes, nonce + NONCE_BYTES, (const byte *)text.data, (word32)text.size, nonce,
+		    NONCE_BYTES, nonce + NONCE_BYTES + text.size, TAG_BYTES, (const byte *)row->bytes,
+		    (word32)row->key_bytes) != 0)
+		replica->error = -EIO;
+}
+
+void replica_save(struct replica *replica, struct slice key, struct slice value)
+{
+	struct row *row =
+		queue_row(replica, PREFIX.size + key.size, value.data ? NONCE_BYTES + value.size + TAG_BYTES : 0);
+
+	if (!row)
+		return;
+	memcpy(row->bytes, PREFIX.data, PREFIX.size);
+	memcpy(row->bytes + PREFIX.size, key.data, key.size);
+	if (value.data)
+		seal(replica, row, value);
+}
+
+size_t replica_unsynced_bytes(const struct replica *replica)
+{
+	return replica->unsynced_bytes;
+}
+
+static int write_rows(struct store *store, const struct list *rows)
+{
+	struct kv_batch *batch = writer_writable(&store->writer) ? kv_batch_open() : NULL;
+	int rc;
+
+	if (!batch)
+		return -EIO;
+	for (struct list *link = rows->next; link != rows; link = link->next) {
+		const struct row *row = container_of(link, struct row, link);
+		struct slice key = slice_of(row->bytes, row->key_bytes);
+
+		if (row->value_bytes)
+			kv_batch_put(store->kv, batch, KV_META, key, slice_of(row->bytes + key.size, row->value_bytes));
+		else
+			kv_batch_delete(store->kv, batch, KV_META, key);
+	}
+	rc = writer_write(&store->writer, batch);
+	kv_batch_close(batch);
+	return rc;
+}
+
+static void on_committed(struct letter *message)
+{
+	struct replica *replica = container_of(message, struct replica, message);
+
+	message->open = NULL;
+	if (replica->result == 0)
+		free_rows(replica, &replica->writing);
+	replica->done(replica->context, replica->result);
+}
+
+static void on_commit(struct letter *message)
+{
+	struct replica *replica = container_of(message, struct replica, message);
+
+	if (replica->result == 0 && !list_empty(&replica->writing))
+		replica->result = write_rows(replica->store, &replica->writing);
+	message->open = on_committed;
+	shard_post(replica->shard, message, &replica->store->writer.shard);
+}
+
+void replica_commit(struct replica *replica, void (*done)(void *context, int result), void *context)
+{
+	assert(!replica->message.open);
+	for (struct list *link; (link = list_take_first(&replica->queued));)
+		list_append(&replica->writing, link);
+	replica->result = replica->error;
+	replica->done = done;
+	replica->context = context;
+	replica->message.open = on_commit;
+	shard_post(&replica->store->writer.shard, &replica->message, replica->shard);
+}

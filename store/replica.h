@@ -1,0 +1,42 @@
+/*
+ * What a member of a cluster stores: who it is, and its copy of the replicated rows. Each value is sealed with
+ * AES-256-GCM under a key of this store. That key lies in a sealed row (sealed.h), which each start writes anew, so one
+ * start is enough to move it to a new TOLLGATE_KEK.
+ *
+ * The node's id is in that row and in the file REPLICA_ID_FILE, which no backup holds. Unless both agree, the store
+ * becomes a new node: its rows may show rights that the old node has spent since.
+ */
+#ifndef STORE_REPLICA_H
+#define STORE_REPLICA_H
+
+#include "core/shard.h"
+#include "core/slice.h"
+
+#define REPLICA_ID_FILE "node-id"
+
+struct replica;
+struct store;
+
+struct replica_identity {
+	uint64_t id, restored_from;
+	uint32_t boot; /* above all earlier ones; durable with the first commit */
+};
+
+/* It belongs to the caller until `shard` starts, and then to that. Nothing is written to the database yet. */
+int replica_open(struct replica **replica, struct store *store, struct shard *shard, char *why, size_t why_bytes);
+void replica_close(struct replica *replica); /* after store_close(); NULL is nothing */
+
+const struct replica_identity *replica_identity(const struct replica *replica);
+
+/* Gives each row to `load`, in the order of the keys. Returns its first error, -EBADMSG, -EIO, -ENOMEM or 0. */
+int replica_load(
+	struct replica *replica, int (*load)(void *context, struct slice key, struct slice value), void *context);
+
+/* Queues a copy; NULL data deletes. If memory is out, no commit succeeds any more, since it would leave a gap. */
+void replica_save(struct replica *replica, struct slice key, struct slice value);
+size_t replica_unsynced_bytes(const struct replica *replica);
+
+/* Writes and syncs all that is queued, one commit at a time. After an error it all stays queued. */
+void replica_commit(struct replica *replica, void (*done)(void *context, int result), void *context);
+
+#endif

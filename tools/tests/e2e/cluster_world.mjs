@@ -1,0 +1,144 @@
+// A cluster of real gateways on the loopback address, with one provider simulator. Each node is a `world` of harness.mjs.
+import assert from "node:assert/strict";
+import crypto from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { MASTER_KEY, configuration, eventually, freePort, startGateway, startMock, temporaryFolder } from "./harness.mjs";
+
+export const ringKey = () => crypto.randomBytes(32).toString("base64");
+export const PATIENCE_MS = 120000;
+
+export class Node {
+  // `options` are those of configuration(), and: `cluster` (fields of that section), `region`, `env`, `args`, and
+  // `config(node)`, which gives all of the file but `cluster` and `region` in place of configuration().
+  constructor(cluster, name, ports, options) {
+    Object.assign(this, { cluster, name, options, ...ports, build: cluster.build, mock: cluster.mock, gateway: null });
+    this.dataDir = path.join(cluster.folder, name);
+    this.store = path.join(this.dataDir, "data");
+    this.base = `http://127.0.0.1:${this.port}`;
+    this.address = `127.0.0.1:${this.gossipPort}`;
+    fs.mkdirSync(this.dataDir);
+  }
+
+  text() {
+    const { options, cluster } = this, [first] = cluster.nodes;
+    const section = { enabled: true, node: this.name, bind: this.address, join: this === first ? [] : [first.address],
+      home: first.name, keys: [cluster.key], lease_wait_ms: 30000, ...options.cluster };
+    const rest = options.config?.(this) ??
+      configuration({ port: this.port, mockPort: this.mock.port, dataDir: this.store, keepaliveMs: 60000, ...options });
+    return `cluster: ${JSON.stringify(section)}\n${options.region ? `region: ${options.region}\n` : ""}${rest}`;
+  }
+
+  async start() {
+    const { args, env } = this.options;
+    this.gateway = await startGateway(this.build, { dataDir: this.dataDir, config: this.text(), args, env });
+    this.running = true;
+    this.gateway.child.ended.then(() => (this.running = false));
+    return this;
+  }
+
+  async stop() {
+    const { code, signal } = await this.gateway.stop();
+    assert.equal(code, 0, `${this.name} ended with ${code ?? signal}:\n${this.gateway.child.output().slice(-4000)}`);
+  }
+
+  kill() {
+    this.gateway.killed = true;
+    return this.gateway.kill();
+  }
+
+  // Changes fields of the section `cluster`. With `keys` that the others lack, the node is cut off from them.
+  reload(fields) {
+    this.options = { ...this.options, cluster: { ...this.options.cluster, ...fields } };
+    return this.gateway.reload(this.text());
+  }
+
+  async admin(method, target, body) {
+    const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
+    const response = await fetch(`${this.base}${target}`, { method, headers, body: body && JSON.stringify(body) });
+    const text = await response.text();
+    return { status: response.status, headers: response.headers, body: text ? JSON.parse(text) : null };
+  }
+
+  async status() {
+    return (await this.admin("GET", "/admin/cluster")).body;
+  }
+
+  async ready() {
+    const response = await fetch(`${this.base}/readyz`);
+    await response.arrayBuffer();
+    return response.ok;
+  }
+}
+
+export const headsOf = ({ heads }) =>
+  heads.filter(({ have }) => have).map(({ origin, log, have, hash }) => `${origin} ${log} ${have} ${hash}`).sort().join("\n");
+
+class Cluster {
+  nodes = [];
+  key = ringKey();
+  folder = temporaryFolder();
+
+  constructor(build, mock, options) {
+    Object.assign(this, { build, mock, options });
+  }
+
+  // A node that is not started yet. They are called n1, n2 and so on; n1 is the seed and the home.
+  async add(own = {}) {
+    const ports = { port: await freePort(), gossipPort: await freePort() };
+    const options = { ...this.options, ...own, cluster: { ...this.options.cluster, ...own.cluster } };
+    this.nodes.push(new Node(this, `n${this.nodes.length + 1}`, ports, options));
+    return this.nodes.at(-1);
+  }
+
+  running() {
+    return this.nodes.filter((node) => node.running);
+  }
+
+  // Resolves when each node is ready and sees the others alive.
+  joined(nodes = this.running()) {
+    return eventually(async () => {
+      const all = await Promise.all(nodes.map((node) => node.status()));
+      const sees = ({ members }, { id }) => members.some((member) => member.id === id && member.state === "alive" && !member.draining);
+      return all.every((one) => all.every((other) => sees(one, other))) && (await Promise.all(nodes.map((node) => node.ready()))).every(Boolean);
+    }, "all nodes see each other", PATIENCE_MS);
+  }
+
+  // Resolves when the nodes hold the same records.
+  converged(nodes = this.running()) {
+    return eventually(async () => new Set((await Promise.all(nodes.map((node) => node.status()))).map(headsOf)).size === 1,
+      "all nodes have equal heads", PATIENCE_MS);
+  }
+
+  // Fails if a node ended badly, unless the test killed it.
+  async close() {
+    const failures = [];
+    for (const node of this.nodes.toReversed())
+      if (node.gateway && !node.gateway.killed) await node.stop().catch((error) => failures.push(error));
+    await this.mock.stop();
+    fs.rmSync(this.folder, { recursive: true, force: true });
+    if (failures.length) throw failures[0];
+  }
+}
+
+// `nodes` is their number, or a list of each one's options; the other options are for all.
+export async function openCluster(build, { nodes = 2, ...options } = {}) {
+  const cluster = new Cluster(build, await startMock(build), options);
+  try {
+    for (const own of Array.isArray(nodes) ? nodes : Array(nodes).fill({})) await (await cluster.add(own)).start();
+    await cluster.joined();
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+  return cluster;
+}
+
+export async function withCluster(build, options, body) {
+  const cluster = await openCluster(build, options);
+  try {
+    return await body(cluster);
+  } finally {
+    await cluster.close();
+  }
+}
