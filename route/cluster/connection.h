@@ -13,8 +13,10 @@
 enum frame_kind {
 	FRAME_HELLO = 1, /* the client's id u64, the server's id u64 or 0, the service u8 */
 	FRAME_REQUEST,
-	FRAME_REPLY,  /* with its request's number */
-	FRAME_GOAWAY, /* requests above its number are not served here, and may be sent again on a new connection */
+	FRAME_REPLY,     /* with its request's number */
+	FRAME_GOAWAY,    /* requests above its number are not served here, and may be sent again on a new connection */
+	FRAME_FOLLOW_UP, /* a request that belongs to an earlier one */
+	FRAME_RETIRED,   /* as GOAWAY, but follow-ups are still served, and the server closes */
 };
 
 enum { FRAME_HEAD_BYTES = 17, FRAME_HELLO_BYTES = 17, FRAMES_A_SEND = 16 };

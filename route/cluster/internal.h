@@ -107,7 +107,8 @@ struct cluster {
 	struct tls_psk_keys psk;
 	struct tls_target target;
 	struct cluster_server server;
-	struct list outbound; /* connections of rpc_client.c */
+	struct list outbound;    /* connections of rpc_client.c */
+	uint64_t outbound_count; /* ever opened */
 	struct cluster_metrics metrics;
 };
 
@@ -164,7 +165,8 @@ struct cluster_dispatch {
 };
 int cluster_dispatch(struct cluster *cluster, const struct cluster_dispatch *dispatch, char *body, size_t body_bytes);
 void cluster_server_accept(struct cluster *cluster);
-void cluster_server_dismiss(struct cluster *cluster); /* clients finish their requests and connect again */
+void cluster_server_dismiss(struct cluster *cluster);   /* clients finish their requests and connect again */
+void cluster_server_hand_over(struct cluster *cluster); /* the same, but follow-ups stay with this process */
 void cluster_server_abort(struct cluster *cluster);
 
 /* seeds.c */

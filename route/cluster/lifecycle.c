@@ -114,7 +114,10 @@ static void begin_flushing(struct cluster *cluster)
 	cluster_datagrams_cancel(cluster);
 	if (cluster->server.accepting.op.in_flight)
 		ring_cancel(cluster->shard.ring, &cluster->server.accepting.op);
-	cluster_server_dismiss(cluster);
+	if (stop_reason(cluster) == CLUSTER_STOP_HANDOVER)
+		cluster_server_hand_over(cluster);
+	else
+		cluster_server_dismiss(cluster);
 }
 
 /* A commit that fails is not waited for. That is as safe as a crash, since its records never left this node. */
@@ -159,7 +162,7 @@ static const struct {
 	[PHASE_STOPPING] = {.next = while_stopping},
 	[PHASE_FLUSHING] = {.begin = begin_flushing, .next = while_flushing},
 	[PHASE_RETIRED] = {.next = while_retired, .lasts = true},
-	[PHASE_CLOSING] = {.next = while_closing},
+	[PHASE_CLOSING] = {.begin = cluster_server_dismiss, .next = while_closing},
 	[PHASE_CLOSED] = {.lasts = true},
 };
 

@@ -34,6 +34,11 @@ struct cluster_call {
 	struct slice head, body; /* they arrive as one body; either may be empty */
 	uint64_t timeout_ns;
 	/*
+	 * For CLUSTER_SERVICE_FORWARD. Out: the connection that was used. In: 0, or that of the call which this one
+	 * follows up. A follow-up reaches the same process as long as that runs, even after it has handed over.
+	 */
+	uint64_t connection;
+	/*
 	 * Out: the handler's result. Or -EHOSTUNREACH: it was not sent; -ENOSYS: the member lacks the service;
 	 * -ETIMEDOUT, -ECONNRESET: it may have been served; -E2BIG; -ENOMEM.
 	 */

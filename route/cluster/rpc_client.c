@@ -16,7 +16,7 @@ struct outbound {
 	struct cluster_connection connection;
 	struct list link;
 	struct cluster *cluster;
-	uint64_t node;
+	uint64_t id, node;
 	struct gossip_address address;
 	enum cluster_service service;
 	struct list calls;
@@ -24,6 +24,7 @@ struct outbound {
 	uint64_t last_number;
 	uint64_t waiting_since_ns; /* for any frame; 0: it does not */
 	bool connected, retiring;  /* retiring: it closes with its last call */
+	bool takes_follow_ups;     /* although it is retiring, so it stays open */
 };
 
 struct pending {
@@ -59,7 +60,7 @@ static void count_failure(const struct cluster_call *call)
 
 static void close_if_done(struct outbound *outbound)
 {
-	if (outbound && outbound->retiring && list_empty(&outbound->calls))
+	if (outbound && outbound->retiring && !outbound->takes_follow_ups && list_empty(&outbound->calls))
 		cluster_connection_close(&outbound->connection);
 }
 
@@ -97,7 +98,7 @@ static void send_request(struct pending *pending)
 {
 	struct outbound *outbound = pending->outbound;
 	const struct cluster_call *call = pending->call;
-	struct cluster_frame frame = {.kind = FRAME_REQUEST,
+	struct cluster_frame frame = {.kind = call->connection ? FRAME_FOLLOW_UP : FRAME_REQUEST,
 		.body = cluster_join_padded(call->head, call->body),
 		.body_bytes = call->head.size + call->body.size};
 
@@ -148,7 +149,7 @@ static void retire(struct outbound *outbound, uint64_t last_served)
 		struct pending *pending = container_of(link, struct pending, link);
 
 		next = link->next;
-		if (pending->number <= last_served)
+		if (pending->number <= last_served || (pending->call->connection && outbound->takes_follow_ups))
 			continue;
 		list_remove(link);
 		route(pending, &outbound->address);
@@ -173,12 +174,15 @@ static void on_received(struct cluster_connection *connection, struct cluster_fr
 	if (pending) {
 		pending->call->reply = frame->body;
 		pending->call->reply_bytes = frame->body_bytes;
+		pending->call->connection = outbound->id;
 		finish(pending, frame->result);
 		return;
 	}
 	free(frame->body);
-	if (frame->kind == FRAME_GOAWAY)
+	if (frame->kind == FRAME_GOAWAY || frame->kind == FRAME_RETIRED) {
+		outbound->takes_follow_ups = frame->kind == FRAME_RETIRED;
 		retire(outbound, frame->number);
+	}
 }
 
 static void on_closed(struct cluster_connection *connection)
@@ -218,6 +222,7 @@ static struct outbound *open_outbound(const struct cluster_call *call, const str
 	if (!outbound)
 		return NULL;
 	*outbound = (struct outbound){.cluster = cluster,
+		.id = ++cluster->outbound_count,
 		.node = call->node,
 		.address = *address,
 		.service = call->service,
@@ -248,7 +253,11 @@ static struct outbound *find_outbound(const struct cluster_call *call, const str
 	for (struct list *link = all->next; link != all; link = link->next) {
 		struct outbound *outbound = container_of(link, struct outbound, link);
 
-		if (outbound->node != call->node || outbound->service != call->service || outbound->retiring)
+		if (outbound->node != call->node || outbound->service != call->service)
+			continue;
+		if (outbound->id == call->connection && outbound->takes_follow_ups)
+			return outbound;
+		if (outbound->retiring)
 			continue;
 		if (still_leads_to(outbound, address))
 			return outbound;

@@ -22,7 +22,8 @@ struct inbound {
 	uint64_t from, to; /* `from` is 0 until HELLO */
 	unsigned service, unanswered;
 	uint64_t last_number;
-	bool dismissed, closed; /* it is freed once it is closed and all is answered */
+	bool dismissed, takes_follow_ups;
+	bool closed; /* it is freed once it is closed and all is answered */
 };
 
 struct served {
@@ -144,11 +145,18 @@ static void read_hello(struct inbound *inbound, const struct cluster_frame *fram
 		arm(inbound, IDLE_NS);
 }
 
+static bool is_served(const struct inbound *inbound, enum frame_kind kind)
+{
+	if (inbound->dismissed)
+		return kind == FRAME_FOLLOW_UP && inbound->takes_follow_ups;
+	return kind == FRAME_REQUEST || kind == FRAME_FOLLOW_UP;
+}
+
 static void on_received(struct cluster_connection *connection, struct cluster_frame *frame)
 {
 	struct inbound *inbound = container_of(connection, struct inbound, connection);
 
-	if (inbound->from && frame->kind == FRAME_REQUEST && !inbound->dismissed) {
+	if (inbound->from && is_served(inbound, frame->kind)) {
 		serve(inbound, frame);
 		return;
 	}
@@ -167,13 +175,14 @@ static void on_closed(struct cluster_connection *connection)
 	free_if_done(inbound);
 }
 
-static void dismiss(struct inbound *inbound)
+static void dismiss(struct inbound *inbound, enum frame_kind kind)
 {
-	if (inbound->dismissed)
+	if (inbound->dismissed && !inbound->takes_follow_ups)
 		return;
 	inbound->dismissed = true;
+	inbound->takes_follow_ups = kind == FRAME_RETIRED;
 	cluster_connection_send(
-		&inbound->connection, &(struct cluster_frame){.kind = FRAME_GOAWAY, .number = inbound->last_number});
+		&inbound->connection, &(struct cluster_frame){.kind = kind, .number = inbound->last_number});
 }
 
 static void on_timeout(struct timer *timer)
@@ -182,7 +191,7 @@ static void on_timeout(struct timer *timer)
 
 	arm(inbound, IDLE_NS);
 	if (inbound->from && !inbound->dismissed)
-		dismiss(inbound);
+		dismiss(inbound, FRAME_GOAWAY);
 	else if (!inbound->unanswered)
 		cluster_connection_close(&inbound->connection);
 }
@@ -219,7 +228,7 @@ static void open_inbound(struct cluster *cluster, int socket)
 	list_append(&cluster->server.connections, &inbound->link);
 	limit_strangers(&cluster->server);
 	if (!cluster_listens(cluster))
-		dismiss(inbound);
+		dismiss(inbound, FRAME_GOAWAY);
 }
 
 static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)
@@ -244,7 +253,18 @@ void cluster_server_dismiss(struct cluster *cluster)
 	struct list *all = &cluster->server.connections;
 
 	for (struct list *link = all->next; link != all; link = link->next)
-		dismiss(container_of(link, struct inbound, link));
+		dismiss(container_of(link, struct inbound, link), FRAME_GOAWAY);
+}
+
+void cluster_server_hand_over(struct cluster *cluster)
+{
+	struct list *all = &cluster->server.connections;
+
+	for (struct list *link = all->next; link != all; link = link->next) {
+		struct inbound *inbound = container_of(link, struct inbound, link);
+
+		dismiss(inbound, inbound->service == CLUSTER_SERVICE_FORWARD ? FRAME_RETIRED : FRAME_GOAWAY);
+	}
 }
 
 void cluster_server_abort(struct cluster *cluster)
