@@ -76,6 +76,14 @@ struct sim_disk *sim_disk_open(struct rand *rand)
 	return disk;
 }
 
+struct sim_disk *sim_disk_clone(struct sim_disk *disk)
+{
+	struct sim_disk *clone = sim_disk_open(&disk->rand);
+
+	clone->names = sim_names_survive(&disk->names, true, &clone->rand);
+	return clone;
+}
+
 void sim_disk_close(struct sim_disk *disk)
 {
 	struct sim_handle *handle;

@@ -4,7 +4,7 @@
 uint64_t clock_monotonic_ns(void)
 {
 	assert(sim_process_current());
-	return sim_process_current()->host->sim->now_ns;
+	return sim_monotonic_ns(sim_process_current()->host);
 }
 
 uint64_t clock_wall_ns(void)

@@ -433,7 +433,7 @@ int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 	ring->counts.starved += !list_empty(&ring->starved) && ring->buffers_held == ring->buffer_count;
 	if (!ring->runner && !ring->sim->stepping)
 		wait_by_hand(ring, until_ns);
-	*now_ns = ring->sim->now_ns;
+	*now_ns = sim_monotonic_ns(ring->process->host);
 	ring->woken = false;
 	move_sockets(ring);
 	count = run_local(ring);

@@ -32,18 +32,19 @@ static void call_in(struct sim_shard *s, uint64_t delay_ns)
 static void go_to_sleep(struct sim_shard *s)
 {
 	struct sim *sim = world(s);
+	uint64_t now_ns = sim_monotonic_ns(s->process->host);
 
 	sim_process_enter(s->process);
 	s->until_ns = shard_sleep(s->shard);
 	s->state = SIM_SHARD_ASLEEP;
 	ring_sim_submit(s->shard->ring);
 	sim_process_leave();
-	if (s->until_ns <= sim->now_ns || ring_sim_ready(s->shard->ring))
+	if (s->until_ns <= now_ns || ring_sim_ready(s->shard->ring))
 		call_in(s, pause_ns(s));
 	else if (sim_draw(sim, sim->options.ring.wake_spurious))
 		call_in(s, sim_draw_between(sim, 0, NS_PER_MS));
 	else if (s->until_ns != UINT64_MAX)
-		sim_after(sim, &s->event, s->until_ns - sim->now_ns);
+		sim_after(sim, &s->event, s->until_ns - now_ns);
 }
 
 static void work(struct sim_shard *s)

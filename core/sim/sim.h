@@ -86,9 +86,10 @@ struct sim *sim_open(uint64_t seed, const struct sim_options *options);
  */
 void sim_close(struct sim *sim);
 
-uint64_t sim_now_ns(const struct sim *sim); /* monotonic, the same on all hosts; never 0 */
+uint64_t sim_now_ns(const struct sim *sim); /* monotonic, the same on all hosts without drift; never 0 */
 uint64_t sim_wall_ns(const struct sim_host *host);
 void sim_step_wall(struct sim_host *host, int64_t by_ns);
+void sim_host_drift(struct sim_host *host, int64_t ppm); /* of both its clocks; before its first process */
 
 /* For the scenario's own choices. Drawing from it is part of the history. */
 struct rand *sim_rand(struct sim *sim);

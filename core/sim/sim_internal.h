@@ -58,7 +58,7 @@ struct sim_host {
 	struct in_addr address;
 	uint32_t index;
 	uint16_t last_port; /* given to a connection from here */
-	int64_t wall_offset_ns;
+	int64_t wall_offset_ns, drift_ppm;
 	uint64_t wedged_until_ns;
 	struct list listeners; /* of actors */
 	struct list listening; /* sockets of processes */
@@ -80,6 +80,8 @@ struct sim_process {
 /* For the world's own memory; without any there is no world, and nothing to tell. */
 void *sim_allocate(size_t size);
 void *sim_grow(void *memory, size_t size);
+
+uint64_t sim_monotonic_ns(const struct sim_host *host);
 
 /* Grows an array of pointers to hold one more. */
 void *sim_array_room(void *array, size_t count, size_t *capacity);

@@ -48,9 +48,24 @@ const char *sim_host_name(const struct sim_host *host)
 	return host->name;
 }
 
+void sim_host_drift(struct sim_host *host, int64_t ppm)
+{
+	host->drift_ppm = ppm;
+}
+
+uint64_t sim_monotonic_ns(const struct sim_host *host)
+{
+	const struct sim *sim = host->sim;
+
+	if (!host->drift_ppm)
+		return sim->now_ns;
+	return sim->now_ns + (uint64_t)((int64_t)(sim->now_ns - sim->start_ns) * host->drift_ppm / 1000000);
+}
+
 uint64_t sim_wall_ns(const struct sim_host *host)
 {
-	return host->sim->options.wall_ns + host->sim->now_ns - host->sim->start_ns + (uint64_t)host->wall_offset_ns;
+	return host->sim->options.wall_ns + sim_monotonic_ns(host) - host->sim->start_ns +
+	       (uint64_t)host->wall_offset_ns;
 }
 
 void sim_step_wall(struct sim_host *host, int64_t by_ns)

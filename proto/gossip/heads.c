@@ -174,6 +174,14 @@ static void compare_head(struct gossip *gossip, struct peer *peer, struct gossip
 	}
 }
 
+static bool holds_first_heads(const struct gossip *gossip)
+{
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (gossip->logs[i]->head.have < gossip->logs[i]->first_known && is_wanted(gossip->logs[i]))
+			return false;
+	return true;
+}
+
 void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
 {
 	uint64_t flags = gossip_take_fixed(body, 1);
@@ -185,8 +193,10 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct g
 	if (body->failed || !(flags & HEADS_LAST))
 		return;
 	/* A peer that is starting too may have nothing yet. It will do if no other is found. */
-	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3)
+	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3) {
+		gossip->caught_up &= gossip->heads_seen || holds_first_heads(gossip);
 		gossip->heads_seen = true;
+	}
 	if (members_hash != gossip_members_hash(gossip))
 		gossip_tell_members(gossip, from->peer);
 	if (flags & HEADS_ANSWER)
@@ -239,14 +249,6 @@ static bool expects_peers(const struct gossip *gossip)
 		if (!gossip_seed_is_live(gossip, &gossip->seeds[i]))
 			return true;
 	return gossip->live_count > 1;
-}
-
-static bool holds_first_heads(const struct gossip *gossip)
-{
-	for (size_t i = 0; i < gossip->log_count; i++)
-		if (gossip->logs[i]->head.have < gossip->logs[i]->first_known && is_wanted(gossip->logs[i]))
-			return false;
-	return true;
 }
 
 void gossip_check_start(struct gossip *gossip)

@@ -71,7 +71,7 @@ bool gossip_durable(const struct gossip *gossip, uint64_t seq);
 bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq);
 /* Whether the peers have given back what this node lost, or had 3 s to do so. Lend and flush only afterwards. */
 bool gossip_recovered(const struct gossip *gossip);
-/* Whether this node holds the durable records that its first peer had, or found no peer in 3 s. It stays true. */
+/* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
 
 /*

@@ -1,0 +1,194 @@
+/* The properties that are figures, on bare cores: the detector (P6), the delay of urgent records (P3) and bytes (P9).
+ */
+#include <math.h>
+#include <stdlib.h>
+
+#include "fuzz/cluster/workload.h"
+#include "proto/gossip/tests/network.h"
+#include "proto/gossip/wire.h"
+
+enum { URGENT_WRITES = 300, DEPLOYMENTS = 50, UDP_BYTES = 28, MEASURED_S = 30 };
+
+static const struct shape {
+	unsigned nodes, regions;
+	unsigned planned_bytes_per_s[3]; /* for 100, 1,000 and 10,000 active keys; 0: too large to simulate */
+} shapes[] = {{3, 1, {2600, 15000, 137000}}, {10, 2, {6700, 46000, 443000}}, {100, 5, {23000}}};
+
+static struct network *joined(uint64_t seed, unsigned nodes, unsigned regions)
+{
+	struct network *network = network_open(seed, nodes, regions);
+
+	network->diskless = true;
+	network_start(network);
+	network_run(network, 40 * NS_PER_S);
+	if (network_disagreement(network))
+		broken(network->sim, "P3 convergence", "%u nodes have not joined", nodes);
+	return network;
+}
+
+static uint64_t finish(struct network *network)
+{
+	uint64_t hash = sim_trace_hash(network->sim);
+
+	network_close(network);
+	return hash;
+}
+
+/* At 5 % loss, and with one node that pauses for 5 s in each minute. */
+static void check_no_false_death(struct network *network, unsigned minutes)
+{
+	network->loss = SIM_ALWAYS / 20;
+	for (unsigned minute = 0; minute < minutes; minute++) {
+		network->cores[minute % network->count].paused_until_ns = sim_now_ns(network->sim) + 5 * NS_PER_S;
+		network_run(network, 60 * NS_PER_S);
+	}
+	for (unsigned i = 0; i < network->count; i++)
+		if (network->cores[i].deaths)
+			broken(network->sim, "P6 detector", "node %u of %u declared a running one dead", i,
+				network->count);
+}
+
+/* Returns the seconds until all know of a crash. The bound is the longest suspicion and three intervals. */
+static double detect_crash(struct network *network, bool wan)
+{
+	double most_s = 6 * (wan ? 30 : 4) * fmax(1, log10(network->count)) + 3 * (wan ? 5 : 1), waited_s = 0;
+
+	core_crash(network->cores, 0);
+	for (unsigned i = 1; i < network->count; i++) {
+		while (gossip_is_live(gossip_member(network->cores[i].gossip, network->cores->identity.id))) {
+			network_run(network, NS_PER_S / 10);
+			waited_s += 0.1;
+			if (waited_s > most_s)
+				broken(network->sim, "P6 detector", "node %u missed a crash for %.0f s", i, most_s);
+		}
+	}
+	return waited_s;
+}
+
+/* 300 seeds make more than 10,000 node-minutes. */
+static uint64_t detector(uint64_t seed)
+{
+	unsigned nodes = 3 + (unsigned)(seed % 8), regions = seed % 3 ? 1 : 3;
+	struct network *network = joined(seed, nodes, regions);
+
+	check_no_false_death(network, 6);
+	detect_crash(network, regions > 1);
+	return finish(network);
+}
+WORKLOAD(detector);
+
+static int compare_delays(const void *a, const void *b)
+{
+	return *(const int *)a - *(const int *)b;
+}
+
+/* From the write until the last member has it, at 10 % loss. */
+static int urgent_p99_ms(struct network *network, int most_ms)
+{
+	int delays_ms[URGENT_WRITES] = {0}, p99_ms;
+
+	network->loss = SIM_ALWAYS / 10;
+	for (unsigned i = 0; i < URGENT_WRITES; i++) {
+		struct gossip_record record = {.class = CLASS_DURABLE, .urgent = true, .id = slice_of(&i, sizeof(i))};
+
+		core_write(&network->cores[i % network->count], record);
+		for (const struct core *core = network->cores; core < network->cores + network->count; core++)
+			for (; !gossip_first(core->gossip, record.class, record.id) && delays_ms[i] < 60000;
+				delays_ms[i]++)
+				network_run(network, NS_PER_MS);
+		network_run(network, sim_between(network->sim, 0, 200 * NS_PER_MS));
+	}
+	qsort(delays_ms, URGENT_WRITES, sizeof(*delays_ms), compare_delays);
+	p99_ms = delays_ms[URGENT_WRITES * 99 / 100];
+	if (p99_ms > most_ms)
+		broken(network->sim, "P3 urgent records", "p99 is %d ms among %u nodes", p99_ms, network->count);
+	return p99_ms;
+}
+
+/* Usage is 32 bytes a key every 5 s, and health 14 bytes a deployment every 2 s. */
+static void flush(struct core *core, unsigned second, unsigned keys)
+{
+	static const char value[18];
+
+	for (uint32_t id[3] = {0}; (second + core->index) % 5 == 0 && id[0] < keys; id[0]++)
+		core_write(core, (struct gossip_record){.class = CLASS_BULK,
+					 .expires_s = INT32_MAX,
+					 .id = slice_of(id, sizeof(id)),
+					 .value = slice_of(value, sizeof(value))});
+	for (uint32_t id = 0; second % 2 == 0 && id < DEPLOYMENTS; id++)
+		core_write(core, (struct gossip_record){.class = CLASS_SOFT,
+					 .lifetime_ms = 10000,
+					 .id = slice_of(&id, sizeof(id)),
+					 .value = slice_of(value, 8)});
+}
+
+static uint64_t sent_bytes(const struct network *network)
+{
+	uint64_t bytes = 0;
+
+	for (unsigned i = 0; i < network->count; i++) {
+		const struct gossip_counters *counters = gossip_counters(network->cores[i].gossip);
+
+		bytes += counters->sent_bytes + counters->datagrams_sent * UDP_BYTES;
+	}
+	return bytes;
+}
+
+static void check_bytes(struct network *network, unsigned keys, unsigned planned)
+{
+	uint64_t before = 0, per_s;
+
+	for (unsigned second = 0; second < 10 + MEASURED_S; second++) {
+		if (second == 10)
+			before = sent_bytes(network);
+		for (unsigned i = 0; i < network->count; i++)
+			flush(&network->cores[i], second, keys);
+		network_run(network, NS_PER_S);
+	}
+	per_s = (sent_bytes(network) - before) / MEASURED_S / network->count;
+	printf("  %u keys: %" PRIu64 " bytes/s a node, planned %u\n", keys, per_s, planned);
+	if (per_s * 10 > planned * 12ull)
+		broken(network->sim, "P9 bytes", "more than 1.2 times the plan");
+}
+
+/* An idle node's timers send 72 probes and 8 HEADS a minute, and it answers as many. More would be an echo. */
+static void check_idle_datagrams(struct network *network)
+{
+	enum { TIMERS_PER_MINUTE = 80 + 4 }; /* each timer may fire at both ends */
+	struct gossip_counters before[CORES_MAX];
+	unsigned count = network->count;
+	uint64_t all = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		before[i] = *gossip_counters(network->cores[i].gossip);
+	network_run(network, 60 * NS_PER_S);
+	for (unsigned i = 0; i < count; i++) {
+		const struct gossip_counters *after = gossip_counters(network->cores[i].gossip);
+		uint64_t sent = after->datagrams_sent - before[i].datagrams_sent;
+
+		all += sent;
+		if (sent > after->datagrams_received - before[i].datagrams_received + TIMERS_PER_MINUTE)
+			broken(network->sim, "P9 datagrams", "idle node %u sent %" PRIu64 " in a minute", i, sent);
+	}
+	if (all > 2ull * TIMERS_PER_MINUTE * count)
+		broken(network->sim, "P9 datagrams", "%u idle nodes sent %" PRIu64 " in a minute", count, all);
+}
+
+/* The seed also chooses the shape, so seeds 1 to 3 cover all. */
+static uint64_t figures(uint64_t seed)
+{
+	const struct shape *shape = &shapes[(seed - 1) % (GOSSIP_MEMBERS_MAX < 100 ? 2 : 3)];
+	struct network *network = joined(seed, shape->nodes, shape->regions);
+	bool wan = shape->regions > 1;
+
+	printf("%u nodes, %u regions\n", shape->nodes, shape->regions);
+	check_idle_datagrams(network);
+	printf("  urgent records: p99 %d ms\n", urgent_p99_ms(network, wan ? 1500 : 600));
+	check_no_false_death(network, 2);
+	network->loss = 0;
+	for (unsigned i = 0, keys = 100; i < 3 && shape->planned_bytes_per_s[i]; i++, keys *= 10)
+		check_bytes(network, keys, shape->planned_bytes_per_s[i]);
+	printf("  a crash is known to all after %.1f s\n", detect_crash(network, wan));
+	return finish(network);
+}
+WORKLOAD(figures, .on_request = true);

@@ -1,0 +1,70 @@
+/* Whole gateways under every fault: calls that need no other node are served, nodes converge, and clones are found. */
+#include "fuzz/cluster/world.h"
+#include "store/disk_sim.h"
+
+#define KEY "sk-fleet-0123456789abcdef0123456789"
+
+static void configure(struct machine *machine, struct bytes *yaml)
+{
+	(void)machine;
+	bytes_add(yaml, SLICE("keys: [{ name: fleet, secret: " KEY " }]\n"));
+}
+
+static void on_answer(struct ask *call)
+{
+	if (call->status && call->status != 200 && call->machine->state == MACHINE_UP)
+		broken(call->machine->world->sim, "a call without limits is served", "%s answered %u %.*s",
+			call->machine->name, call->status, (int)call->body.size, call->body.data);
+}
+
+static bool both_know(struct world *world)
+{
+	const struct machine *clone = &world->machines[world->machine_count - 1];
+
+	return clone->node && gossip_cloned(machine_gossip(clone)) &&
+	       gossip_cloned(machine_gossip(&world->machines[2]));
+}
+
+static void start_clone(struct world *world)
+{
+	struct machine *clone = &world->machines[world->machine_count];
+
+	sim_event_cancel(world->sim, &world->rotation);
+	machine_open(world, world->machine_count++);
+	sim_disk_close(clone->disk);
+	clone->disk = sim_disk_clone(world->machines[2].disk);
+	clone->ring_step = world->machines[2].ring_step;
+	machine_start_after(clone, 0);
+	if (!world_run_until(world, 20 * NS_PER_S, both_know))
+		broken(world->sim, "a clone is found", "not by both after 20 s");
+}
+
+static uint64_t fleet(uint64_t seed)
+{
+	struct world *world = world_open(seed, FAULTS_ALL);
+
+	world->configure = configure;
+	world_start(world);
+	for (int i = 0; i < 40; i++) {
+		struct machine *machine = world_pick(world);
+
+		if (machine && i % 4 == 0)
+			ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/keys", "{\"name\":\"made\"}");
+		else if (machine)
+			ask_call(machine, KEY, 16, i % 2)->done = on_answer;
+		world_storm(world, NS_PER_S / 2);
+	}
+	world_heal(world);
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
+		if (machine->gone)
+			continue;
+		if (gossip_cloned(machine_gossip(machine)))
+			broken(world->sim, "a restart is no clone", "%s thinks that it has one", machine->name);
+		if (ask_wait(ask_call(machine, KEY, 16, false))->status != 200)
+			broken(world->sim, "a healed node serves", "%s does not", machine->name);
+	}
+	if (seed % 4 == 1)
+		start_clone(world);
+	return world_close(world);
+}
+WORKLOAD(fleet);

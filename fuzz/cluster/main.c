@@ -1,0 +1,159 @@
+/* build/cluster-sim: runs the workloads over a range of seeds. */
+#include <assert.h>
+#include <getopt.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "fuzz/cluster/workload.h"
+
+enum { JOBS_MAX = 64, EXIT_BROKEN = 3 };
+
+struct job {
+	pid_t pid; /* 0: free */
+	const struct workload *workload;
+	uint64_t seed, hash;
+};
+
+struct run {
+	const char *program, *only;
+	uint64_t from, to, job_count;
+	bool until_broken;
+	struct job *jobs; /* shared with the children */
+	uint64_t running, histories, broken, crashed, hash;
+};
+
+extern const struct workload *const first_workload[] __asm__("__start_workloads");
+extern const struct workload *const workloads_end[] __asm__("__stop_workloads");
+
+static _Thread_local bool tracing;
+
+static const char help[] =
+	"usage: cluster-sim --seeds FROM[-TO] [--only WORKLOAD] [--jobs N] [--trace] [--until-broken]\n"
+	"\n"
+	"Runs one history of each workload for each seed.\n"
+	"\n"
+	"  --trace          prints the last events of a history that breaks a property\n"
+	"  --until-broken   ends with the first broken property, as a success: for planted faults\n"
+	"\n"
+	"Workloads:";
+
+void broken(const struct sim *sim, const char *property, const char *format, ...)
+{
+	va_list arguments;
+
+	if (tracing)
+		sim_trace_print(sim, stdout);
+	printf("%s, at %.3f s: ", property, (double)sim_now_ns(sim) / NS_PER_S);
+	va_start(arguments, format);
+	vprintf(format, arguments);
+	va_end(arguments);
+	putchar('\n');
+	fflush(stdout);
+	_exit(EXIT_BROKEN);
+}
+
+static bool read_options(struct run *run, int argc, char **argv)
+{
+	static const struct option names[] = {{"seeds", required_argument, NULL, 's'},
+		{"only", required_argument, NULL, 'o'}, {"jobs", required_argument, NULL, 'j'},
+		{"trace", no_argument, NULL, 't'}, {"until-broken", no_argument, NULL, 'u'}, {0}};
+
+	for (int option; (option = getopt_long(argc, argv, "j:", names, NULL)) != -1;) {
+		char *end = NULL;
+
+		if (option == 's') {
+			run->from = run->to = strtoull(optarg, &end, 10);
+			if (*end == '-')
+				run->to = strtoull(end + 1, &end, 10);
+		} else if (option == 'j') {
+			run->job_count = strtoull(optarg, &end, 10);
+		} else if (option == 'o') {
+			run->only = optarg;
+		}
+		tracing |= option == 't';
+		run->until_broken |= option == 'u';
+		if (option == '?' || (end && *end))
+			return false;
+	}
+	return optind == argc && run->from && run->job_count;
+}
+
+static struct job *job_of(const struct run *run, pid_t pid)
+{
+	struct job *job = run->jobs;
+
+	while (job->pid != pid)
+		job++;
+	return job;
+}
+
+static void reap(struct run *run)
+{
+	int status = 0;
+	struct job *job = job_of(run, wait(&status));
+	bool is_broken = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_BROKEN;
+
+	run->running--;
+	run->histories++;
+	run->hash += job->hash;
+	run->broken += is_broken;
+	run->crashed += status && !is_broken;
+	if (status)
+		printf("  %s: %s --only %s --seeds %" PRIu64 "\n", is_broken ? "replay" : "crashed", run->program,
+			job->workload->name, job->seed);
+	job->pid = 0;
+}
+
+/* The child skips the leak check of exit(), because a killed gateway frees nothing. */
+static void start(struct run *run, const struct workload *workload, uint64_t seed)
+{
+	struct job *job = job_of(run, 0);
+	pid_t pid;
+
+	*job = (struct job){.workload = workload, .seed = seed};
+	fflush(stdout);
+	pid = fork();
+	assert(pid >= 0);
+	if (pid == 0) {
+		job->hash = workload->run(seed);
+		fflush(stdout);
+		_exit(0);
+	}
+	job->pid = pid;
+	if (++run->running == run->job_count || run->running == JOBS_MAX)
+		reap(run);
+}
+
+static int usage(void)
+{
+	fputs(help, stderr);
+	for (const struct workload *const *row = first_workload; row != workloads_end; row++)
+		fprintf(stderr, " %s", (*row)->name);
+	fputc('\n', stderr);
+	return 2;
+}
+
+int main(int argc, char **argv)
+{
+	struct run run = {.program = argv[0], .job_count = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN)};
+
+	if (!read_options(&run, argc, argv))
+		return usage();
+	run.jobs = mmap(NULL, JOBS_MAX * sizeof(*run.jobs), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert(run.jobs != MAP_FAILED);
+	for (uint64_t seed = run.from; seed <= run.to && !(run.until_broken && run.broken); seed++)
+		for (const struct workload *const *row = first_workload; row != workloads_end; row++)
+			if (run.only ? strcmp(run.only, (*row)->name) == 0 : !(*row)->on_request)
+				start(&run, *row, seed);
+	while (run.running)
+		reap(&run);
+	if (!run.histories)
+		return usage();
+	printf("%" PRIu64 " histories, %" PRIu64 " broken, %" PRIu64 " crashed, hash %016" PRIx64 "\n", run.histories,
+		run.broken, run.crashed, run.hash);
+	return run.until_broken ? !run.broken : run.broken || run.crashed;
+}

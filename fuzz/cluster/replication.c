@@ -1,0 +1,213 @@
+/* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of all writes is the judge. */
+#include "fuzz/cluster/workload.h"
+#include "proto/gossip/tests/network.h"
+#include "proto/gossip/wire.h"
+
+enum { IDS = 12, ROUNDS = 150, WRITES_MAX = ROUNDS * 4, HALF = SIM_ALWAYS / 2 };
+
+struct write {
+	uint64_t origin, seq;
+	uint8_t class, id;
+	bool seen; /* by another node */
+};
+
+/* A record's value begins with the number of its write. */
+struct book {
+	struct write writes[WRITES_MAX];
+	size_t count;
+};
+
+static uint64_t number_of(const struct gossip_record *record)
+{
+	return gossip_take_varint(&(struct gossip_reader){.rest = record->value});
+}
+
+static void on_changed(struct core *core, const struct gossip_record *record)
+{
+	struct book *book = core->network->context;
+	struct write *write = &book->writes[number_of(record)];
+
+	if (record->hlc >> 16 > gossip_time_ms(core->gossip) + 60000)
+		broken(core->network->sim, "P3 bounded clock", "node %u took a record from the future", core->index);
+	if (write->seen || write->seq != record->seq)
+		return;
+	for (const struct write *other = book->writes; other < book->writes + book->count; other++)
+		if (other->seen && other->origin == write->origin && other->class == write->class &&
+			other->seq == write->seq)
+			broken(core->network->sim, "P3 one write for each seq", "%" PRIu64 " was used twice",
+				write->seq);
+	write->seen = true;
+}
+
+static void write_some(struct core *core)
+{
+	struct sim *sim = core->network->sim;
+	struct book *book = core->network->context;
+
+	for (uint64_t left = sim_between(sim, 1, WRITES_MAX / ROUNDS); left; left--) {
+		uint8_t bytes[2000] = {0};
+		struct gossip_writer value = GOSSIP_WRITER(bytes);
+		struct write *write = &book->writes[book->count];
+		struct gossip_record record = {.id = slice_of(&write->id, 1), .urgent = sim_chance(sim, HALF / 4)};
+
+		gossip_put_varint(&value, book->count++);
+		if (sim_chance(sim, HALF / 8))
+			value.size = sim_between(sim, value.size, sizeof(bytes));
+		record.value = gossip_written(&value);
+		record.class = write->class = sim_chance(sim, HALF) ? CLASS_DURABLE : CLASS_BULK;
+		write->id = (uint8_t)sim_between(sim, 0, IDS - 1);
+		write->origin = core->identity.id;
+		write->seq = core_write(core, record);
+	}
+}
+
+/* A node whose head has passed a durable record that is still current must hold it. */
+static void check_heads(const struct network *network, const struct core *origin)
+{
+	for (const struct core *core = network->cores; core < network->cores + network->count; core++) {
+		uint64_t have = core->gossip ? head_of(core->gossip, origin->identity.id, GOSSIP_DURABLE).have : 0;
+
+		if (!gossip_durable(origin->gossip, have))
+			broken(network->sim, "P3 durable before visible", "node %u is ahead of the origin",
+				core->index);
+		for (uint8_t id = 0; have && id < IDS; id++) {
+			const struct gossip_record *own =
+				gossip_get(origin->gossip, CLASS_DURABLE, slice_of(&id, 1), origin->identity.id);
+			const struct gossip_record *held =
+				gossip_get(core->gossip, CLASS_DURABLE, slice_of(&id, 1), origin->identity.id);
+
+			if (own && own->seq <= have && !(held && slice_equal(held->value, own->value)))
+				broken(network->sim, "P3 a head has no gap",
+					"node %u is at %" PRIu64 " of node %u and lacks %" PRIu64, core->index, have,
+					origin->index, own->seq);
+		}
+	}
+}
+
+/* Every node ends with each durable write that another node saw, or with a later one, unless the disk was lost. */
+static void check_nothing_lost(const struct network *network)
+{
+	const struct book *book = network->context;
+	const struct core *end = network->cores + network->count;
+
+	for (size_t i = 0; i < book->count; i++) {
+		const struct write *write = &book->writes[i];
+		bool kept = false;
+
+		for (const struct core *core = network->cores; core < end; core++)
+			kept |= core->identity.id == write->origin && write->seen && write->class == CLASS_DURABLE;
+		for (const struct core *core = network->cores; kept && core < end; core++) {
+			const struct gossip_record *held =
+				gossip_get(core->gossip, write->class, slice_of(&write->id, 1), write->origin);
+
+			if (!held || number_of(held) < i)
+				broken(network->sim, "P3 nothing is lost", "node %u lacks write %zu", core->index, i);
+		}
+	}
+}
+
+static void partition(struct core *core)
+{
+	struct network *network = core->network;
+	uint64_t until_ns = sim_now_ns(network->sim) + sim_between(network->sim, NS_PER_S, 60 * NS_PER_S);
+	uint64_t side = rand_u64(sim_rand(network->sim));
+	uint32_t share = sim_chance(network->sim, HALF) ? HALF : SIM_ALWAYS;
+
+	for (unsigned a = 0; a < network->count; a++)
+		for (unsigned b = 0; b < network->count; b++)
+			if (((side >> a ^ side >> b) & 1) && sim_chance(network->sim, share))
+				network->cores[a].cut_until_ns[b] = until_ns;
+}
+
+static void crash(struct core *core)
+{
+	core_crash(core, sim_between(core->network->sim, 0, core->saved_count - core->synced_count));
+}
+
+static void lose_disk(struct core *core)
+{
+	if (core->index < 2)
+		return;
+	core_crash(core, 0);
+	core_truncate_disk(core, 0);
+	core->identity.id++;
+}
+
+static void freeze(struct core *core)
+{
+	core->paused_until_ns = sim_now_ns(core->network->sim) + 5 * NS_PER_S;
+}
+
+static void leave(struct core *core)
+{
+	gossip_leave(core->gossip);
+	gossip_run(core->gossip);
+	crash(core);
+}
+
+static void storm(struct network *network, uint64_t faults)
+{
+	static void (*const menu[])(struct core *) = {
+		partition, partition, crash, crash, crash, lose_disk, freeze, leave};
+
+	for (int round = 0; round < ROUNDS; round++) {
+		struct core *core = &network->cores[sim_between(network->sim, 0, network->count - 1)];
+		uint64_t drawn = sim_between(network->sim, 0, 50);
+
+		if (!core->gossip)
+			core_start(core);
+		check_heads(network, core);
+		write_some(core);
+		network_run(network, sim_between(network->sim, 0, 800 * NS_PER_MS));
+		if (drawn < sizeof(menu) / sizeof(*menu) && (faults >> drawn & 1))
+			menu[drawn](core);
+	}
+}
+
+static void converge(struct network *network, unsigned most_s)
+{
+	network_start(network);
+	for (unsigned waited_s = 1;; waited_s++) {
+		const char *found;
+
+		network_run(network, NS_PER_S);
+		found = network_disagreement(network);
+		if (!found)
+			return;
+		if (waited_s == most_s)
+			broken(network->sim, "P3 convergence", "%s after %u s, among %u nodes", found, most_s,
+				network->count);
+	}
+}
+
+static uint64_t replication(uint64_t seed)
+{
+	unsigned count = seed % 25 == 0 && GOSSIP_MEMBERS_MAX >= 32 ? 20 : 3 + (unsigned)(seed % 7);
+	unsigned regions = seed % 3 ? 1 : 3, most_s = regions > 1 ? 90 : 30;
+	struct network *network = network_open(seed, count, regions);
+	struct sim *sim = network->sim;
+	bool wrong_clocks = seed % 4 == 1;
+	struct book book = {0};
+
+	network->context = &book;
+	network->changed = on_changed;
+	for (struct core *core = network->cores; core < network->cores + count; core++) {
+		core->sync_ns = sim_between(sim, NS_PER_MS, 300 * NS_PER_MS);
+		core->drift_ppm = (int64_t)sim_between(sim, 0, 400) - 200;
+		if (wrong_clocks)
+			core->clock_offset_ns = (int64_t)(sim_between(sim, 0, 240 * NS_PER_S) - 120 * NS_PER_S);
+	}
+	converge(network, most_s);
+	/* The seeds of a cluster may be long gone, so a partition has to heal without them. */
+	for (unsigned i = 0; i < count; i++)
+		gossip_set_seeds(network->cores[i].gossip, NULL, 0);
+	network->loss = (uint32_t)sim_between(sim, 0, SIM_ALWAYS * 60 / 100);
+	network->duplication = (uint32_t)sim_between(sim, 0, SIM_ALWAYS * 40 / 100);
+	network->jitter_ns = sim_between(sim, 0, 400 * NS_PER_MS);
+	storm(network, rand_u64(sim_rand(sim)));
+	network_heal(network);
+	converge(network, most_s + (wrong_clocks ? 180 : 0));
+	check_nothing_lost(network);
+	return sim_trace_hash(sim);
+}
+WORKLOAD(replication);

@@ -1,0 +1,135 @@
+/*
+ * A cluster of whole gateways in the simulated world, with HTTP clients and a provider. A workload goes:
+ *
+ *   world_open() -> set its fields -> world_start() -> world_storm() -> world_heal() -> world_close()
+ *
+ * Its own events (sim_after) and the callbacks of its requests run meanwhile. It runs the world only through the
+ * functions here. For the same history with every compiler, an expression draws at most one random number.
+ */
+#ifndef FUZZ_CLUSTER_WORLD_H
+#define FUZZ_CLUSTER_WORLD_H
+
+#include "fuzz/cluster/workload.h"
+#include "fuzz/sim/look.h"
+#include "fuzz/sim/wire.h"
+#include "proto/gossip/records.h"
+#include "route/gateway/node.h"
+
+#define WORLD_MASTER_KEY "sim-master-key-0123456789abcdef0123456789"
+#define WORLD_MODEL "sim/one"
+
+enum { MACHINES_MAX = 8, HTTP_PORT = 8080, GOSSIP_PORT = 7946 };
+enum { INPUT_TOKEN_NUSD = 1000, OUTPUT_TOKEN_NUSD = 10000 }; /* the model's prices */
+
+enum fault {
+	FAULT_LOSS = 1 << 0,      /* up to 60 % of the datagrams, and up to 40 % twice */
+	FAULT_DELAY = 1 << 1,     /* up to 400 ms, which reorders */
+	FAULT_PARTITION = 1 << 2, /* whole, partial and one-way */
+	FAULT_CRASH = 1 << 3,     /* SIGKILL or a power cut: at any time, inside a write, or just after a datagram */
+	FAULT_RESTART = 1 << 4,   /* with a drain */
+	FAULT_DISK_LOSS = 1 << 5, /* the machine returns as a new node; never the first one */
+	FAULT_CLOCK = 1 << 6,     /* offsets up to 120 s and drift up to 200 ppm */
+	FAULT_PAUSE = 1 << 7,     /* up to 5 s */
+	FAULT_FORGERY = 1 << 8,   /* datagrams are replayed, redirected, cut and changed */
+	FAULT_ROTATION = 1 << 9,  /* of the ring key, by reloads */
+	FAULT_JOIN = 1 << 10,     /* the last machine starts late */
+	FAULT_LEAVE = 1 << 11,    /* one machine, for good; never the first one */
+	FAULT_MIDNIGHT = 1 << 12, /* a day and a month end 10 to 30 s after the start */
+	FAULTS_ALL = (1 << 13) - 1,
+};
+
+enum machine_state { MACHINE_DOWN, MACHINE_STARTING, MACHINE_UP, MACHINE_DRAINING };
+
+struct machine {
+	struct world *world;
+	unsigned index, region;
+	char name[16]; /* n0, n1 and so on; n0 is the seed and the first home */
+	enum machine_state state;
+	struct sim_host *host;
+	struct sim_disk *disk;
+	struct sim_process *process; /* NULL while it is down */
+	struct node *node;
+	unsigned starts, crashes, disks_lost;
+	bool gone; /* it stays down */
+	bool dies_after_send;
+	unsigned shards_started, ring_step;
+	uint64_t drain_ends_ns;
+	struct sim_event look, crash;
+};
+
+/* One HTTP request on a connection of its own. It stays valid until the world closes. */
+struct ask {
+	struct machine *machine;
+	void (*done)(struct ask *ask); /* may be NULL */
+	void *context;
+	uint64_t sent_ns;
+	bool ended;
+	unsigned status; /* 0: no whole answer came */
+	struct bytes body;
+	struct wire wire; /* for wire_header() */
+	/* Of a call: what the provider counts, and what it has billed. The workload may change the first three. */
+	unsigned input_tokens, output_tokens; /* the output is cut to the cap that the provider is sent */
+	uint64_t provider_ns;
+	int64_t billed_nusd;
+	struct sim_peer peer;
+	struct bytes request;
+};
+
+struct world {
+	struct sim *sim;
+	/* Drawn by world_open(). The workload may change them before world_start(). */
+	unsigned faults, machine_count, region_count, shard_count;
+	const char *durability;
+	/* The workload's. Each may be NULL. */
+	void *context;
+	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */
+	void (*configure)(struct machine *machine, struct bytes *yaml); /* appends workspaces, keys and the like */
+	void (*stepped)(struct world *world);                           /* after every event */
+	void (*billed)(struct ask *call, int64_t nusd);                 /* a call has reached the provider */
+	void (*ending)(struct machine *machine, bool crash);            /* its node is about to go */
+
+	bool storming;
+	uint64_t cut_until_ns; /* the end of the last partition so far */
+	struct machine machines[MACHINES_MAX];
+	struct sim_host *clients;
+	struct sim_listener provider;
+	struct ask **asks;
+	size_t ask_count, open_asks;
+	struct sim_event next_fault, rotation;
+	unsigned reloads;
+};
+
+/* The seed draws about half of the `allowed` faults, and every eighth seed none. */
+struct world *world_open(uint64_t seed, unsigned allowed);
+void world_start(struct world *world); /* returns when the machines have joined */
+void world_storm(struct world *world, uint64_t duration_ns);
+/* Ends all faults, starts what is down, waits for the open requests and then calls world_converge(). */
+void world_heal(struct world *world);
+void world_converge(struct world *world);  /* P3: returns as soon as heads and hashes are equal */
+uint64_t world_close(struct world *world); /* drains all machines, and returns the history's hash */
+
+void world_run(struct world *world, uint64_t duration_ns);
+bool world_run_until(struct world *world, uint64_t most_ns, bool (*done)(struct world *world));
+struct machine *world_pick(struct world *world); /* one that is up, or NULL */
+
+/* traffic.c. `key` and `body` may be NULL. Set `done` and `context` in what is returned. */
+struct ask *ask_http(
+	struct machine *machine, const char *key, const char *method, const char *target, const char *body);
+struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream); /* 0: no cap */
+struct ask *ask_wait(struct ask *ask); /* runs the world until it has ended; not from an event */
+void provider_open(struct world *world);
+
+/* machine.c. Enter machine->process before a call into its node that reads a clock or the disk. */
+void machine_open(struct world *world, unsigned index);
+void machine_start_after(struct machine *machine, uint64_t delay_ns);
+void machine_crash(struct machine *machine, bool power); /* it starts again by itself, unless it is `gone` */
+void machine_drain(struct machine *machine);             /* likewise */
+void machine_leave(struct machine *machine);
+void machine_reload(struct machine *machine);
+const struct gossip *machine_gossip(const struct machine *machine);
+
+/* faults.c */
+void faults_begin(struct world *world);
+void world_isolate(struct machine *machine, uint64_t duration_ns);
+
+#endif
