@@ -14,9 +14,10 @@ enum record_table {
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/sinks/sender.c */
 	RECORDS_KEYS = 'k',
-	RECORDS_LEDGER = 'l',  /* and 'r': rows of the ledger's own (ledger.h) */
-	RECORDS_SECRETS = 's', /* the SHA-256 of secrets that exist or existed, as ids without a value */
-	RECORDS_NOTICES = 'n', /* what was told of keys and workspaces: route/tenancy/tenancy_watch.c */
+	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
+	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, as ids without a value */
+	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/tenancy/tenancy_watch.c */
+	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
 	RECORDS_TOKENS = 'o',
 	RECORDS_PROJECTS = 'p',
 	RECORDS_TEAMS = 't',

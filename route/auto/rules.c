@@ -59,3 +59,11 @@ bool rules_need_score(const struct rule_settings *rules, unsigned count)
 			return true;
 	return false;
 }
+
+bool rules_need_spend(const struct rule_settings *rules, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (comparison_is_set(&rules[i].monthly_spend_percent))
+			return true;
+	return false;
+}

@@ -6,6 +6,8 @@ obj-y += keep.o limit_refusal.o limits.o plan.o plan_refusal.o price.o read.o re
 obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_hooks.o guard_request.o guard_work.o
 obj-y += embedding.o semantic.o semantic_verify.o
+# What a call notes for a replay.
+obj-y += levels.o recall.o
 test-$(CONFIG_ANTHROPIC) += steps_test
 steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/cache.o tests/driver.o tests/ending.o tests/intake.o tests/memory.o
 steps_test-y += tests/guardrails.o tests/semantic.o tests/users.o

@@ -6,6 +6,9 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/levels.h"
+#include "route/call/recall.h"
+#include "route/call/replayed.h"
 
 #include <assert.h>
 
@@ -144,6 +147,8 @@ static bool take_retry_budget(struct call *call)
 		return true;
 	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
 		return true;
+	if (failure) /* else a hedge was refused */
+		FACTS_NOTE(&call->facts, FACT_NO_RETRY, &(uint64_t){call->attempts.count});
 	metric_add(&call->shard->metrics.retries_refused, 1);
 	return false;
 }
@@ -169,6 +174,13 @@ static struct attempt_options options_of(struct call *call)
 		.usage_before = &call->bill.earlier.usage};
 }
 
+static void note_skip(struct call *call, const struct candidate *candidate, enum receipt_verdict verdict)
+{
+	const struct fact_skip skip = {plan_fact_name(candidate->option), verdict};
+
+	FACTS_NOTE(&call->facts, FACT_SKIP, &skip);
+}
+
 /* The attempt runs, or has failed already. NULL: the deployment has no place for it. */
 static struct attempt *launch(struct call *call, const struct candidate *candidate)
 {
@@ -179,6 +191,7 @@ static struct attempt *launch(struct call *call, const struct candidate *candida
 	attempt_init(attempt, &call->shard->attempts, &call->payload, candidate, &options);
 	verdict = attempt_admit(attempt);
 	if (verdict != VERDICT_CHOSEN) {
+		note_skip(call, candidate, verdict);
 		call_skip(call, candidate, verdict);
 		return NULL;
 	}
@@ -201,6 +214,8 @@ static void launch_hedge(struct timer *timer)
 		return;
 	candidate = hedge_candidate(call, first);
 	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
+	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
+		FACTS_NOTE(&call->facts, FACT_HEDGED, &(uint64_t){plan_fact_name(first->candidate->option)});
 	if (!candidate || !may_make_another(call))
 		return;
 	call->attempts.next_candidate++;
@@ -240,12 +255,23 @@ static bool try_candidate(struct call *call, const struct candidate *candidate)
 
 static enum admission admit(struct call *call, const struct candidate *candidate)
 {
+	struct limit_price *refused = &call->budget.refused;
 	enum admission admission;
 
-	if (attempt_time_left_ns(&call->payload, candidate->provider) == 0)
+	if (attempt_time_left_ns(&call->payload, candidate->provider) == 0) {
+		note_skip(call, candidate, VERDICT_CHOSEN);
 		return ADMISSION_REFUSED;
+	}
 	admission = budget_admit(call, candidate);
-	return admission == ADMITTED ? credential_admit(call, candidate) : admission;
+	if (admission == ADMISSION_REFUSED && (!refused->nusd || candidate->most_nusd < refused->nusd))
+		*refused =
+			(struct limit_price){.nusd = candidate->most_nusd, .hosted = price_is_hosted(call, candidate)};
+	if (admission != ADMITTED)
+		return admission;
+	admission = credential_admit(call, candidate);
+	if (call->limits.credential.asked && admission != ADMISSION_PENDING && credential_subject(call, candidate))
+		levels_note_rates(call, &call->limits.credential, plan_fact_name(candidate->option));
+	return admission;
 }
 
 static enum call_step give_up(struct call *call)
@@ -254,7 +280,7 @@ static enum call_step give_up(struct call *call)
 		return call_fail(call, failure_error(call->attempts.failure));
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
-	return plan_refuse_for_now(call);
+	return call_note_refusal(call, plan_refuse_for_now(call));
 }
 
 enum call_step step_attempt(struct call *call)
@@ -294,24 +320,29 @@ static bool is_told(const struct call *call, const struct attempt *attempt)
 	       !attempt->recovery.possible; /* else the client hears why its stream broke */
 }
 
-static void note_failure(struct call *call, const struct attempt *attempt)
+void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure)
 {
-	const struct failure *failure = &attempt->failure;
-	unsigned index = (unsigned)(attempt->candidate - call->plan.candidates);
+	unsigned index = (unsigned)(failed - call->plan.candidates);
 
-	if (failure->skipped != VERDICT_CHOSEN)
-		call_skip(call, attempt->candidate, failure->skipped);
-	receipt_add_attempt(call, attempt);
-	if (is_told(call, attempt))
-		call->attempts.failure = failure;
 	if (failure->try_same_again)
 		call->attempts.next_candidate = index;
 	else if (failure->provider_fault && !call_has_failover(call))
 		plan_other_provider_first(&call->plan, index, call->attempts.next_candidate);
 }
 
-/* Leaves the candidates that take the beginning of an answer. False: there is none. */
-static bool keep_candidates_with_prefill(struct call *call)
+static void note_failure(struct call *call, const struct attempt *attempt)
+{
+	const struct failure *failure = &attempt->failure;
+
+	if (failure->skipped != VERDICT_CHOSEN)
+		call_skip(call, attempt->candidate, failure->skipped);
+	receipt_add_attempt(call, attempt);
+	if (is_told(call, attempt))
+		call->attempts.failure = failure;
+	attempts_reorder(call, attempt->candidate, failure);
+}
+
+bool attempts_keep_prefill(struct call *call)
 {
 	struct plan *plan = &call->plan;
 	unsigned kept = call->attempts.next_candidate;
@@ -331,7 +362,7 @@ static enum call_step continue_stream(struct call *call, struct attempt *broken)
 		attempt_count_partial_usage(broken);
 		bill_charge_earlier(call, broken);
 	}
-	if (!keep_candidates_with_prefill(call))
+	if (!attempts_keep_prefill(call))
 		return give_up(call);
 	call->attempts.broken = broken;
 	metric_add(&call->shard->metrics.streams_continued, 1);

@@ -60,12 +60,27 @@ uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *opt
 	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;
 }
 
-static uint64_t fastest_in_ns(const struct call *call, struct fleet_span span)
+static uint64_t ranked_latency_ns(struct call *call, const struct fleet_option *option)
+{
+	bool recalled = call->facts.replayed && facts_have(&call->facts, FACT_RANKED);
+	struct fact_latency fact = {.latency_ns = recalled ? 0 : auto_latency_ns(call, option)};
+
+	if (!recalled && !fact.latency_ns)
+		return 0;
+	fact.deployment = plan_fact_name(option);
+	if (recalled)
+		FACTS_FIND(&call->facts, FACT_LATENCY, &fact);
+	else
+		FACTS_NOTE(&call->facts, FACT_LATENCY, &fact);
+	return fact.latency_ns;
+}
+
+static uint64_t fastest_in_ns(struct call *call, struct fleet_span span)
 {
 	uint64_t fastest = 0;
 
 	for (const struct fleet_option *option = span.first; option < span.end; option++) {
-		uint64_t latency_ns = auto_latency_ns(call, option);
+		uint64_t latency_ns = ranked_latency_ns(call, option);
 
 		if (latency_ns && (!fastest || latency_ns < fastest))
 			fastest = latency_ns;
@@ -74,7 +89,7 @@ static uint64_t fastest_in_ns(const struct call *call, struct fleet_span span)
 }
 
 /* The workspace's own connections are called first, so their time counts where it is known. */
-static uint64_t fastest_ns(const struct call *call, const struct plan_request *wanted, unsigned model)
+static uint64_t fastest_ns(struct call *call, const struct plan_request *wanted, unsigned model)
 {
 	uint64_t own_ns = fastest_in_ns(call, fleet_connections(wanted->view, model, wanted->workspace));
 
@@ -94,7 +109,7 @@ static uint8_t preference_of(const struct model_settings *model, const uint8_t *
 	return best;
 }
 
-static struct rank_model describe(const struct call *call, const struct plan_request *wanted, unsigned index)
+static struct rank_model describe(struct call *call, const struct plan_request *wanted, unsigned index)
 {
 	const struct model_settings *model = &call->request->settings->models[index];
 	const struct provider_settings *provider = paid_provider(call->request->settings, model);
@@ -200,6 +215,7 @@ enum call_step auto_plan(struct call *call, const struct plan_request *wanted)
 	unsigned count = 0, fit;
 	struct rank_model *models = arena_alloc(&call->request->arena, settings->model_count * sizeof(*models));
 
+	facts_mark(&call->facts, FACT_RANKED);
 	choice->tokens = rules.tokens;
 	choice->ranked = arena_alloc(&call->request->arena, RANKED_MAX * sizeof(*choice->ranked));
 	if (!models || !choice->ranked)

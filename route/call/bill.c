@@ -3,6 +3,8 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/recall.h"
+#include "route/call/replayed.h"
 #include "route/money/hourly.h"
 
 const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model)
@@ -42,14 +44,12 @@ static struct cost cost_of(const struct call *call, struct attempt *attempt)
 	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
 }
 
-void bill_charge(struct call *call, struct attempt *attempt)
+void bill_add(struct call *call, struct attempt *attempt)
 {
 	const struct model_settings *model = attempt->candidate->model;
 	struct charge *total = &call->bill.total;
-	struct cost cost;
+	struct cost cost = cost_of(call, attempt);
 
-	attempt_count_usage(attempt);
-	cost = cost_of(call, attempt);
 	*total = call->bill.earlier;
 	if (bill_allowance(call, model))
 		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);
@@ -60,9 +60,18 @@ void bill_charge(struct call *call, struct attempt *attempt)
 	total->cost.incomplete |= cost.incomplete;
 }
 
+void bill_charge(struct call *call, struct attempt *attempt)
+{
+	attempt_count_usage(attempt);
+	bill_add(call, attempt);
+	call->bill.charged = attempt;
+}
+
 void bill_charge_earlier(struct call *call, struct attempt *attempt)
 {
 	bill_charge(call, attempt);
+	recall_note_charge(call, FACT_EARLIER_CHARGE, attempt);
+	call->bill.charged = NULL;
 	call->bill.earlier = call->bill.total;
 }
 

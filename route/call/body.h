@@ -19,6 +19,7 @@ struct survey {
 	const uint8_t *provider_ranks;
 	uint64_t conversation; /* as route/fleet/sticky.h has it; 0: a small payload, which is searched on demand */
 	bool sticky;
+	bool excludes; /* its hints exclude a provider */
 };
 
 struct call_body {

@@ -80,6 +80,7 @@ struct call *call_make(struct request *request, enum api api)
 	limit_request_clear(&call->limits.key);
 	limit_request_clear(&call->limits.address);
 	limit_request_clear(&call->limits.credential);
+	facts_begin(&call->facts);
 	list_init(&call->link);
 	call->request = request;
 	call->shard = shard;

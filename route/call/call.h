@@ -44,6 +44,7 @@ struct call_budget {
 	uint32_t price_extras;             /* enum price_extra */
 	bool extending;                    /* the owner shard's reply is awaited */
 	const struct candidate *asked_for; /* last; if it still needs more, that was refused */
+	struct limit_price refused;        /* the cheapest candidate for which it was */
 };
 
 /* limits.c, credential.c. */
@@ -89,8 +90,9 @@ struct charge {
 
 struct call_bill {
 	struct charge total;
-	struct charge earlier; /* the part of attempts that were outrun or continued */
-	struct slice summary;  /* as a whole answer tells it */
+	struct charge earlier;         /* the part of attempts that were outrun or continued */
+	struct slice summary;          /* as a whole answer tells it */
+	const struct attempt *charged; /* beyond the earlier ones; NULL: none */
 };
 
 enum call_outcome {
@@ -140,6 +142,7 @@ struct call {
 	struct call_limits limits;
 	struct plan plan;
 	struct attempt first_attempt;
+	struct facts facts;
 };
 
 /* Becomes request->handler. NULL: memory is out. */

@@ -1,5 +1,7 @@
 /* What a call is routed by: its score, the rule that applies, and its own hints, each overriding the one before. */
 #include "route/call/internal.h"
+#include "route/call/levels.h"
+#include "route/call/recall.h"
 #include "route/call/shadow.h"
 
 #include "core/clock.h"
@@ -79,10 +81,16 @@ static struct analysis_shape shape_of(const struct call *call, const struct chat
 /* What cannot be read as a chat is for a provider to refuse; until then it is neither easy nor hard. */
 static void score_request(struct call *call)
 {
-	const struct chat *chat = payload_chat(&call->payload);
+	const struct chat *chat = recall_chat(call);
+	uint64_t bucket = BUCKET_STANDARD;
 	struct analysis_shape shape;
 	struct analysis *analysis;
 
+	if (chat && call->facts.replayed) {
+		call->facts.assumed |= !FACTS_FIRST(&call->facts, FACT_BUCKET, &bucket);
+		call->choice.score.bucket = (enum route_bucket)(bucket % ROUTE_BUCKETS);
+		return;
+	}
 	analysis = chat ? arena_alloc(&call->request->arena, sizeof(*analysis)) : NULL;
 	if (!analysis)
 		return;
@@ -90,6 +98,8 @@ static void score_request(struct call *call)
 	analyse(analysis, call->shard->terms, text_of(call, last_said(chat)), &shape);
 	score_analysis(analysis, &call->choice.score);
 	call->choice.scored = true;
+	bucket = call->choice.score.bucket;
+	FACTS_NOTE(&call->facts, FACT_BUCKET, &bucket);
 }
 
 /* ---- rules ---- */
@@ -117,29 +127,27 @@ static bool has_rules(const struct call *call)
 	       (call->endpoint && call->endpoint->settings->rule_count);
 }
 
-static bool rules_score(const struct call *call)
+static bool rules_need(const struct call *call, bool (*need)(const struct rule_settings *rules, unsigned count))
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
 
-	return rules_need_score(routing->rules, routing->rule_count) ||
-	       (call->endpoint &&
-		       rules_need_score(call->endpoint->settings->rules, call->endpoint->settings->rule_count));
+	return need(routing->rules, routing->rule_count) ||
+	       (call->endpoint && need(call->endpoint->settings->rules, call->endpoint->settings->rule_count));
 }
 
 static void apply_rules(struct call *call)
 {
-	const struct chat *chat = payload_chat(&call->payload);
-	const struct limit_subject *subject = call_key_subject(call);
+	uint64_t shape = recall_shape(call);
 	const struct rule_facts facts = {.model = call->model_name,
 		.region = slice_of_string(call->request->settings->region),
 		.input_tokens = payload_tokens_by_size(&call->payload),
 		.bucket = call->choice.score.bucket,
 		.wall_ns = call->request->received_wall_ns,
 		.key = call->request->key,
-		.monthly_spend_percent = budget_month_percent(subject->budgets, subject->budget_count, call_day(call)),
-		.has_tools = chat && chat->tools,
-		.has_images = chat && shape_of(call, chat).image_count,
-		.has_schema = chat && chat->format == CHAT_FORMAT_JSON_SCHEMA};
+		.monthly_spend_percent = rules_need(call, rules_need_spend) ? levels_month_percent(call) : -1,
+		.has_tools = shape & SHAPE_TOOLS,
+		.has_images = shape & SHAPE_IMAGES,
+		.has_schema = shape & SHAPE_SCHEMA};
 	const struct rule_settings *rule = match(call, &facts);
 
 	if (rule && rule->use_priority >= 0)
@@ -161,7 +169,7 @@ json_ref choice_hint(const struct call *call, struct slice name)
 	return value != JSON_NONE && json_type(json, value) == JSON_NULL ? JSON_NONE : value;
 }
 
-static bool read_priority(struct call *call)
+static bool read_priority(const struct call *call, struct fact_hints *hints)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref value = choice_hint(call, SLICE("priority"));
@@ -171,7 +179,8 @@ static bool read_priority(struct call *call)
 	for (unsigned i = 0; i < sizeof(priorities) / sizeof(priorities[0]); i++) {
 		if (json_type(json, value) == JSON_STRING &&
 			slice_equal(json_string(json, value), priorities[i].name)) {
-			call->choice.priority = i;
+			hints->given |= HINT_PRIORITY;
+			hints->priority = i;
 			return true;
 		}
 	}
@@ -194,11 +203,24 @@ static enum call_step refuse_hint(struct call *call, struct slice param, struct 
 	return call_refuse(call, api_error_of(400, SLICE("invalid_value"), message, param));
 }
 
+static void apply_hints(struct call_choice *choice, const struct fact_hints *hints)
+{
+	if (hints->given & HINT_PRIORITY && hints->priority <= PRIORITY_QUALITY)
+		choice->priority = (enum route_priority)hints->priority;
+	if (hints->given & HINT_LATENCY)
+		choice->latency_ns = hints->latency_ns;
+	if (hints->given & HINT_QUALITY) {
+		choice->quality_milli = (uint32_t)hints->quality_milli;
+		choice->quality_asked = true;
+	}
+}
+
 static enum call_step read_hints(struct call *call)
 {
 	double latency_ms = NAN, quality = NAN;
+	struct fact_hints hints = {0};
 
-	if (!read_priority(call))
+	if (!read_priority(call, &hints))
 		return refuse_hint(call, SLICE("x-routing-hints.priority"),
 			SLICE("This routing hint has to be \"cost\", \"latency\" or \"quality\"."));
 	if (!read_number(call, SLICE("max_latency_ms"), 3600000, &latency_ms))
@@ -207,12 +229,16 @@ static enum call_step read_hints(struct call *call)
 	if (!read_number(call, SLICE("min_quality_score"), 1, &quality))
 		return refuse_hint(call, SLICE("x-routing-hints.min_quality_score"),
 			SLICE("This routing hint has to be a number from 0 to 1."));
-	if (!isnan(latency_ms))
-		call->choice.latency_ns = (uint64_t)(latency_ms * NS_PER_MS);
-	if (!isnan(quality)) {
-		call->choice.quality_milli = (uint32_t)(quality * 1000);
-		call->choice.quality_asked = true;
+	if (!isnan(latency_ms)) {
+		hints.given |= HINT_LATENCY;
+		hints.latency_ns = (uint64_t)(latency_ms * NS_PER_MS);
 	}
+	if (!isnan(quality)) {
+		hints.given |= HINT_QUALITY;
+		hints.quality_milli = (uint32_t)(quality * 1000);
+	}
+	FACTS_NOTE(&call->facts, FACT_HINTS, &hints);
+	apply_hints(&call->choice, &hints);
 	return CALL_NEXT;
 }
 
@@ -222,6 +248,7 @@ enum call_step choice_make(struct call *call)
 	const struct routing_defaults defaults =
 		routing_defaults(settings, call->request->workspace, call->request->key);
 	struct call_choice *choice = &call->choice;
+	struct fact_hints hints;
 
 	choice->model = call->model_name;
 	choice->priority = defaults.priority;
@@ -229,12 +256,15 @@ enum call_step choice_make(struct call *call)
 	choice->score.bucket = BUCKET_STANDARD;
 	if (!payload_is_chat(&call->payload) || call->shadow)
 		return CALL_NEXT;
-	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always || rules_score(call))
+	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always ||
+		(has_rules(call) && rules_need(call, rules_need_score)))
 		score_request(call);
 	if (has_rules(call))
 		apply_rules(call);
 	choice->automatic = slice_equal(choice->model, SLICE("auto"));
 	choice->quality_milli = rank_quality_milli(choice->score.bucket, defaults.quality_threshold_milli);
+	if (call->facts.replayed && FACTS_FIRST(&call->facts, FACT_HINTS, &hints))
+		apply_hints(choice, &hints);
 	return call->payload.asked.hints == JSON_NONE ? CALL_NEXT : read_hints(call);
 }
 

@@ -1,6 +1,7 @@
 /* The step that plans a call: from its model, fallbacks and hints to candidates and verdicts (route/fleet/plan.h). */
 #include "route/call/internal.h"
 
+#include "route/call/recall.h"
 #include "route/fleet/affinity.h"
 #include "route/fleet/failover.h"
 #include "route/fleet/references.h"
@@ -8,6 +9,7 @@
 #include "route/tenancy/tenant_index.h"
 
 #include <limits.h>
+#include <sys/param.h>
 
 /* ---- providers ---- */
 
@@ -42,6 +44,21 @@ static unsigned place_in(const struct json_parser *json, json_ref list, const ch
 	return UINT_MAX;
 }
 
+static uint8_t hinted_rank(struct call *call, json_ref exclude, json_ref prefer, const char *name)
+{
+	const struct json_parser *json = call->payload.json;
+	struct fact_provider_hint hint = {facts_name(slice_of_string(name)), place_in(json, prefer, name)};
+
+	hint.rank = place_in(json, exclude, name) == UINT_MAX ? MIN(hint.rank, PLAN_PROVIDER_UNRANKED)
+							      : PLAN_PROVIDER_EXCLUDED;
+	if (call->facts.replayed)
+		FACTS_FIND(&call->facts, FACT_PROVIDER_HINT, &hint);
+	else if (hint.rank != PLAN_PROVIDER_UNRANKED)
+		FACTS_NOTE(&call->facts, FACT_PROVIDER_HINT, &hint);
+	call->body.survey.excludes |= hint.rank == PLAN_PROVIDER_EXCLUDED;
+	return (uint8_t)hint.rank;
+}
+
 /* The preferred ones in their order, then all others; those that hints or settings exclude not at all. */
 static enum call_step rank_providers(struct call *call)
 {
@@ -51,7 +68,8 @@ static enum call_step rank_providers(struct call *call)
 	json_ref prefer = choice_hint(call, SLICE("prefer_providers"));
 	uint8_t *ranks;
 
-	if (exclude == JSON_NONE && prefer == JSON_NONE && settings->routing.more.allowed_providers.count == 0 &&
+	if (exclude == JSON_NONE && prefer == JSON_NONE && !facts_have(&call->facts, FACT_PROVIDER_HINT) &&
+		settings->routing.more.allowed_providers.count == 0 &&
 		settings->routing.more.blocked_providers.count == 0 &&
 		!key_has_preferences(call->request->workspace, call->request->key))
 		return CALL_NEXT;
@@ -64,10 +82,9 @@ static enum call_step rank_providers(struct call *call)
 		return call_refuse_memory(call);
 	for (unsigned i = 0; i < settings->provider_count; i++) {
 		const char *name = settings->providers[i].name;
-		unsigned place = place_in(json, prefer, name);
 
-		ranks[i] = place < PLAN_PROVIDER_UNRANKED ? (uint8_t)place : PLAN_PROVIDER_UNRANKED;
-		if (place_in(json, exclude, name) != UINT_MAX || !routing_allows_provider(settings, name) ||
+		ranks[i] = hinted_rank(call, exclude, prefer, name);
+		if (!routing_allows_provider(settings, name) ||
 			!key_allows_provider(call->request->workspace, call->request->key, name))
 			ranks[i] = PLAN_PROVIDER_EXCLUDED;
 	}
@@ -100,9 +117,29 @@ static enum call_step add_chain(struct call *call, const struct plan_request *wa
 {
 	const struct json_parser *json = call->payload.json;
 
-	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m))
+	facts_mark(&call->facts, FACT_CHAINED);
+	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m)) {
+		const struct model_settings *model =
+			catalog_find(call->request->snapshot->catalog, json_string(json, m));
+		uint64_t name = model ? facts_name(slice_of_string(model->id)) : 0;
+
+		FACTS_NOTE(&call->facts, FACT_CHAIN, &name);
 		if (!add_named(call, wanted, json_string(json, m), SLICE("x-fallback-chain")))
 			return CALL_REFUSE;
+	}
+	return CALL_NEXT;
+}
+
+static enum call_step add_recalled_chain(struct call *call, const struct plan_request *wanted)
+{
+	uint64_t name;
+
+	for (size_t at = 0; FACTS_NEXT(&call->facts, FACT_CHAIN, &name, &at);) {
+		const struct model_settings *model = recall_model(call->request->settings, name);
+
+		if (!add_named(call, wanted, slice_of_string(model ? model->id : ""), SLICE("x-fallback-chain")))
+			return CALL_REFUSE;
+	}
 	return CALL_NEXT;
 }
 
@@ -135,6 +172,8 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
+	if (facts_have(&call->facts, FACT_CHAINED))
+		return add_recalled_chain(call, wanted);
 	if (defaults.fallback_enabled) {
 		add_declared(call, wanted, &model->fallback);
 		add_declared(call, wanted, defaults.fallback_chain);
@@ -143,23 +182,26 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 }
 
 /* Some of OpenAI's models take certain chats through the Responses API alone. */
-static void choose_dialect(struct payload *payload, struct candidate *candidate)
+static void choose_dialect(struct call *call, struct candidate *candidate)
 {
+	const struct payload *payload = &call->payload;
+
 	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) && payload->api != API_RESPONSES &&
-		payload_chat(payload))
+		recall_chat(call))
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
 }
 
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
-static bool can_serve(struct payload *payload, const struct candidate *candidate)
+static bool can_serve(struct call *call, const struct candidate *candidate)
 {
+	struct payload *payload = &call->payload;
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
 
 	if (!payload_is_chat(payload) ||
 		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
 		return true;
-	if (!payload_chat(payload))
+	if (!recall_chat(call))
 		return !translated; /* the provider will say what is wrong with it */
 	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, translated),
 		       &payload->problem) == 0;
@@ -198,8 +240,8 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	struct call *call = context;
 	struct slice reference = call->body.survey.reference;
 
-	choose_dialect(&call->payload, candidate);
-	if (!can_serve(&call->payload, candidate))
+	choose_dialect(call, candidate);
+	if (!can_serve(call, candidate))
 		return VERDICT_NO_CAPABILITY;
 	if (!reference.data || !is_shared(call->request, candidate))
 		return VERDICT_CHOSEN;
@@ -217,6 +259,17 @@ static bool is_sticky(const struct payload *payload)
 	return sticky_is_needed(payload->json, payload_messages(payload));
 }
 
+static void stay_as_recalled(struct call *call, const struct plan_request *wanted)
+{
+	uint64_t name;
+
+	if (!FACTS_FIRST(&call->facts, FACT_STAYED, &name))
+		return;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (plan_fact_name(call->plan.candidates[i].option) == name)
+			plan_stay(&call->plan, wanted, call->plan.candidates[i].option->of->credential->number);
+}
+
 /* Self-hosted replicas have an affinity of their own, which also bounds their load. */
 static void stay_with_credential(struct call *call, const struct plan_request *wanted)
 {
@@ -231,6 +284,10 @@ static void stay_with_credential(struct call *call, const struct plan_request *w
 	if ((common.end - common.first) + (own.end - own.first) < 2 || !payload_is_chat(payload) ||
 		plan->candidates[0].option->filled_first || call->shadow)
 		return;
+	if (call->facts.replayed) {
+		stay_as_recalled(call, wanted);
+		return;
+	}
 	plan->conversation = survey->conversation ? survey->conversation : conversation_of(call);
 	credential = sticky_recall(view->sticky, plan->conversation);
 	if (credential && (survey->conversation ? survey->sticky : is_sticky(payload)))
@@ -273,32 +330,51 @@ static struct slice prompt_beginning(const struct payload *payload)
 }
 
 /* Of a large chat, everything that a candidate might ask for is worked out beforehand. */
-enum call_step plan_survey(struct call *call)
+static void survey_payload(struct call *call)
 {
 	struct payload *payload = &call->payload;
 	struct survey *survey = &call->body.survey;
 
-	plan_begin(&call->plan);
-	if (payload_view(payload) < 0)
-		return call_refuse_memory(call);
+	facts_begin(&call->facts); /* anew after the cache's choice, or the plan of a form that is gathered now */
+	if (payload->body.size >= PREFIX_BYTES)
+		recall_note_prefix(call);
 	*survey = (struct survey){.reference = find_reference(call), .beginning = prompt_beginning(payload)};
 	if (call->request->offloaded && payload_is_chat(payload)) {
-		(void)payload_chat(payload);
+		(void)recall_chat(call);
 		survey->conversation = conversation_of(call);
 		survey->sticky = is_sticky(payload);
 	}
+}
+
+enum call_step plan_survey(struct call *call)
+{
+	plan_begin(&call->plan);
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(call);
+	if (!call->facts.replayed)
+		survey_payload(call);
 	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;
+}
+
+/* The id is random and on the receipt, so a replay draws the same. */
+static uint64_t seed_of(const struct ulid *id)
+{
+	uint64_t seed;
+
+	memcpy(&seed, id->bytes + sizeof(id->bytes) - sizeof(seed), sizeof(seed));
+	return seed;
 }
 
 enum call_step plan_candidates(struct call *call)
 {
 	const struct request *request = call->request;
-	struct shard *shard = request->worker->shard;
+	const struct shard *shard = request->worker->shard;
 	struct plan_request wanted = {
 		.view = request->snapshot->fleet,
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
-		.rand = &shard->rand,
+		.seed = seed_of(&request->id),
+		.facts = &call->facts,
 		.api = call->payload.api,
 		.stream = call->payload.stream,
 		.tokens = payload_tokens_by_size(&call->payload),
@@ -366,8 +442,9 @@ static enum call_step make_plan(struct call *call)
 {
 	const struct plan *plan = &call->plan;
 
+	recall_note_request(call);
 	if (plan_candidates(call) == CALL_REFUSE)
-		return CALL_REFUSE;
+		return call_note_refusal(call, CALL_REFUSE);
 	for (unsigned i = 0; i < plan->verdict_count; i++)
 		call->receipt.candidates[i] = plan->verdicts[i];
 	call->receipt.candidate_count = plan->verdict_count;
@@ -375,11 +452,13 @@ static enum call_step make_plan(struct call *call)
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
 	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
-		return call_offload(call, call->payload.body.size, write_estimate, send_estimate);
-	return plan_refuse_empty(call);
+		return call->facts.replayed
+			       ? send_estimate(call)
+			       : call_offload(call, call->payload.body.size, write_estimate, send_estimate);
+	return call_note_refusal(call, plan_refuse_empty(call));
 }
 
 enum call_step step_plan(struct call *call)
 {
-	return call_offload(call, call->payload.body.size, plan_survey, make_plan);
+	return call_offload(call, call_work_bytes(call), plan_survey, make_plan);
 }

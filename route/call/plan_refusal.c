@@ -86,14 +86,6 @@ enum call_step plan_refuse_for_now(struct call *call)
 	return call_refuse(call, error);
 }
 
-/* The hints may be what excludes all; else the configuration does. */
-static bool hints_exclude(const struct call *call)
-{
-	json_ref exclude = choice_hint(call, SLICE("exclude_providers"));
-
-	return exclude != JSON_NONE && json_first(call->payload.json, exclude) != JSON_NONE;
-}
-
 static bool preferences_exclude(const struct call *call)
 {
 	const struct settings *settings = call->request->settings;
@@ -157,7 +149,7 @@ enum call_step plan_refuse_empty(struct call *call)
 	if (plan->verdict_count == 0)
 		return call_refuse(call, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
 	verdict = plan->verdicts[0].verdict;
-	if (verdict == VERDICT_EXCLUDED && hints_exclude(call))
+	if (verdict == VERDICT_EXCLUDED && call->body.survey.excludes)
 		return call_refuse(call, api_error_of(400, SLICE("providers_excluded"),
 						 SLICE("The hints exclude every provider of this model. Exclude fewer, "
 						       "or use another model."),

@@ -4,8 +4,9 @@
  */
 #include "route/call/internal.h"
 
-#include "route/attempt/media.h"
 #include "route/call/cache.h"
+#include "route/call/recall.h"
+#include "route/call/replayed.h"
 #include "route/call/user.h"
 #include "route/money/budget_bound.h"
 #include "route/money/hourly.h"
@@ -96,15 +97,20 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 {
 	const struct payload *payload = &call->payload;
 
-	prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+	if (call->facts.replayed) {
+		recall_bound(call);
+	} else {
+		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+		call->budget.price_extras = find_extras(call);
+		recall_note_bound(call);
+	}
 	prompt->prompts = payload->counts.prompts;
 	call->budget.predicted_tokens = prompt->prediction_bytes;
-	call->budget.price_extras = find_extras(call);
 	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
 	if (payload_wants_text(payload)) {
 		bound_output(call);
 	} else if (payload_is_media(payload)) {
-		struct usage most = media_usage_most(payload);
+		struct usage most = recall_media_most(call);
 
 		prompt->bytes += most.prompt_tokens;
 		call->budget.output_tokens = most.completion_tokens;
@@ -113,7 +119,7 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 
 static int64_t pieces_nusd(const struct call *call, const struct model_settings *model)
 {
-	struct usage pieces = media_usage_most(&call->payload);
+	struct usage pieces = recall_media_most(call);
 
 	pieces.prompt_tokens = pieces.completion_tokens = 0;
 	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(call))
@@ -248,7 +254,7 @@ static enum call_step price_candidates(struct call *call)
 			call_skip(call, &plan->candidates[i], verdict);
 	}
 	plan->candidate_count = kept;
-	return kept ? list_prices(call) : refuse_all(call, &pricing);
+	return kept ? list_prices(call) : call_note_refusal(call, refuse_all(call, &pricing));
 }
 
 /* ---- tokens ---- */
@@ -272,7 +278,7 @@ static void count_tokens(struct call *call)
 {
 	struct call_limits *limits = &call->limits;
 
-	limits->prompt_tokens = payload_prompt_tokens(&call->payload);
+	limits->prompt_tokens = recall_prompt_tokens(call);
 	if (!payload_wants_text(&call->payload))
 		return;
 	limits->output_tokens = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
@@ -297,20 +303,29 @@ static enum call_step measure_payload(struct call *call)
 	return CALL_NEXT;
 }
 
-enum call_step step_price(struct call *call)
+const struct limit_subject *price_subject(struct call *call)
 {
 	const struct limit_subject *subject = with_endpoint(call, call_key_subject(call));
 
 	if (subject)
 		subject = with_tags(call, subject);
-	if (subject && call->user)
-		subject = call_with_user(call, subject);
+	return subject && call->user ? call_with_user(call, subject) : subject;
+}
+
+enum call_step step_price(struct call *call)
+{
+	const struct limit_subject *subject = price_subject(call);
+
 	if (!subject)
 		return call_refuse_memory(call);
 	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
 	call->limits.key.ask = (struct limit_ask){0};
-	if ((!any_limit_counts_tokens(call) && !counts_money(call)) || call_is_cached(call))
+	if (call_is_cached(call)) {
+		recall_note_request(call);
+		facts_mark(&call->facts, FACT_CACHED);
 		return CALL_NEXT;
-	return call_offload(
-		call, call->payload.body.size, measure_payload, counts_money(call) ? price_candidates : NULL);
+	}
+	if (!any_limit_counts_tokens(call) && !counts_money(call))
+		return CALL_NEXT;
+	return call_offload(call, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);
 }

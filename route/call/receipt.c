@@ -4,6 +4,9 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/levels.h"
+#include "route/call/recall.h"
+#include "route/call/shadow.h"
 #include "route/money/hourly.h"
 
 #include <assert.h>
@@ -22,12 +25,39 @@ static struct slice credential_name(const struct candidate *candidate)
 	return candidate->credential ? optional(candidate->credential->name) : SLICE_NONE;
 }
 
+static uint64_t failure_flags(const struct call *call, const struct attempt *attempt)
+{
+	const struct failure *failure = &attempt->failure;
+	uint64_t flags =
+		(failure->provider_fault ? FAILED_BY_PROVIDER : 0) | (failure->try_same_again ? FAILED_TRY_SAME : 0);
+
+	if (attempt != call->attempts.ended) /* it did not start */
+		return FAILED_UNWRITTEN;
+	if (call->relay.first_content_ns)
+		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
+	if (attempt->unwritten)
+		return flags | FAILED_UNWRITTEN;
+	return flags | (failure->kind == FAILURE_REFUSED_REQUEST ? FAILED_FOR_GOOD : 0);
+}
+
+static void note_failure(struct call *call, const struct attempt *attempt)
+{
+	bool failed = attempt->state == ATTEMPT_FAILED;
+	const struct fact_failure fact = {.deployment = plan_fact_name(attempt->candidate->option),
+		.flags = failed ? failure_flags(call, attempt) : FAILED_OUTRUN,
+		.took_ns = request_now_ns(call->request) - attempt->started_ns,
+		.status = failed ? failure_error(&attempt->failure).status : 0};
+
+	FACTS_NOTE(&call->facts, FACT_FAILURE, &fact);
+}
+
 void receipt_add_attempt(struct call *call, const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	struct receipt *receipt = &call->receipt;
 	bool failed = attempt->state == ATTEMPT_FAILED;
 
+	note_failure(call, attempt);
 	if (receipt->attempt_count == RECEIPT_ATTEMPTS_MAX)
 		return;
 	receipt->attempts[receipt->attempt_count++] = (struct receipt_attempt){
@@ -153,6 +183,53 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	call_add_verdict(call, candidate->model, VERDICT_CHOSEN);
 }
 
+/* ---- its facts ---- */
+
+/* False: it ended for a reason that no plan, price or limit of its key has a part in. */
+static bool is_replayable(const struct call *call)
+{
+	const struct limit_request *key = &call->limits.key;
+	unsigned status = call->request->status;
+
+	if (call->attempts.latest || call->outcome == OUTCOME_SERVED || call->outcome == OUTCOME_ESTIMATED)
+		return true;
+	if (call->outcome != OUTCOME_REFUSED)
+		return false;
+	if (facts_have(&call->facts, FACT_REFUSED))
+		return !call->limits.only_counted || (status != 429 && status != 401);
+	/* By the status first: the owner shard may still be writing its answer to a call that was cut. */
+	return (status == 402 || status == 422 || status == 429) && key->asked && !key->answer.admitted;
+}
+
+static bool tokens_tell_charge(const struct call *call, const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	return call->outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
+	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
+		       usage->characters | usage->audio_ms | usage->web_searches | usage->tier |
+		       usage->audio.prompt_tokens | usage->audio.completion_tokens | usage->image.prompt_tokens |
+		       usage->image.completion_tokens);
+}
+
+static struct slice finish_facts(struct call *call)
+{
+	const struct limit_request *key = &call->limits.key;
+
+	if (!is_replayable(call))
+		return SLICE("");
+	if (call->bill.charged && !tokens_tell_charge(call, call->bill.charged))
+		recall_note_charge(call, FACT_CHARGE, call->bill.charged);
+	if (key->asked && !call->limits.only_counted) {
+		levels_note_rates(call, key, 0);
+		if (key->ask.price_count)
+			levels_note_money(call);
+	}
+	if (call->shadow && call->shadow->kind->note)
+		call->shadow->kind->note(call);
+	return slice_of(call->facts.bytes, call->facts.size);
+}
+
 /* ---- storing it ---- */
 
 /* The ration of one key and status is shared evenly by the shards; slots that collide share their count. */
@@ -207,6 +284,7 @@ static bool append(struct call *call)
 	if (call->guard)
 		call->receipt.redactions = guard_counts(&call->guard->guard);
 	keep_content(call);
+	call->receipt.facts = finish_facts(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
 	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
 	call->receipt_lost = result < 0;

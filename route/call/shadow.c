@@ -157,23 +157,34 @@ static const struct model_settings *better_model(const struct call *call)
 
 static void compare(struct call *call)
 {
-	struct call_metrics *metrics = &call->shard->metrics;
-	unsigned permille;
+	const struct call *original = call->shadow->original->handler;
+	struct fact_agreement agreement = {.model = facts_name(original->receipt.winner)};
 
-	if (call->outcome != OUTCOME_SERVED) {
+	if (call->outcome != OUTCOME_SERVED)
+		return;
+	agreement.permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
+	FACTS_NOTE(&call->facts, FACT_AGREEMENT, &agreement);
+}
+
+static void count(struct call *call)
+{
+	struct call_metrics *metrics = &call->shard->metrics;
+	struct fact_agreement agreement;
+
+	if (!FACTS_FIRST(&call->facts, FACT_AGREEMENT, &agreement)) {
 		metric_add(&metrics->shadows_failed, 1);
 		return;
 	}
-	permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
 	metric_add(&metrics->shadows_compared, 1);
-	metric_add(&metrics->shadow_agreement_permille, permille);
-	metric_add(&metrics->shadows_agreed, permille >= AGREEMENT_MUCH_PERMILLE);
+	metric_add(&metrics->shadow_agreement_permille, agreement.permille);
+	metric_add(&metrics->shadows_agreed, agreement.permille >= AGREEMENT_MUCH_PERMILLE);
 }
 
 static void cast(struct call *call)
 {
 	static const struct shadow_kind kind = {SLICE_INIT("shadow"),
-		SLICE_INIT("the better model, for comparison with "), .background = true, .finished = compare};
+		SLICE_INIT("the better model, for comparison with "), .background = true, .note = compare,
+		.finished = count};
 	const struct model_settings *model = better_model(call);
 	struct slice text = model ? text_of_answer(call) : SLICE_NONE, *answer;
 	struct call *shadow = NULL;

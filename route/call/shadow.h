@@ -13,6 +13,7 @@ struct shadow_kind {
 	struct slice name;                     /* the receipt's strategy, and a tag with the value "true" */
 	struct slice reason;                   /* the receipt's; the original request's id follows */
 	bool background;                       /* it counts for shadow_has_room() */
+	void (*note)(struct call *shadow);     /* adds to the facts of its receipt; may be NULL */
 	void (*finished)(struct call *shadow); /* behind its receipt, whatever the outcome */
 };
 

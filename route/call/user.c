@@ -58,18 +58,40 @@ static bool is_repeated(const struct http_head *head, struct slice name)
 	return count > 1;
 }
 
+static struct call_user *make_user(struct call *call, struct slice name)
+{
+	struct request *request = call->request;
+	struct call_user *user = arena_alloc(&request->arena, sizeof(*user) + name.size + 1);
+
+	if (!user)
+		return NULL;
+	*user = (struct call_user){.message.open = bind_user, .call = call};
+	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
+	call->user = user;
+	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
+	return user;
+}
+
+int call_bind_user(struct call *call, struct slice name)
+{
+	const struct request *request = call->request;
+	struct call_user *user = make_user(call, name);
+
+	if (!user)
+		return -ENOMEM;
+	return user->entry ? 0
+			   : limit_user_bind(
+				     request->worker->limits->book, NULL, request->workspace, user->name, &user->entry);
+}
+
 static enum call_step find_user(struct call *call, struct slice name)
 {
 	struct request *request = call->request;
 	const struct worker *worker = request->worker;
-	struct call_user *user = arena_alloc(&request->arena, sizeof(*user) + name.size + 1);
+	struct call_user *user = make_user(call, name);
 
 	if (!user)
 		return call_refuse_memory(call);
-	*user = (struct call_user){.message.open = bind_user, .call = call};
-	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
-	call->user = user;
-	user->entry = limit_user_find(worker->limits->book, request->workspace->id, user->name);
 	if (user->entry)
 		return step_user_found(call);
 	request_hold(request);

@@ -13,4 +13,7 @@ static inline bool call_names_users(const struct call *call)
 /* `subject` with the limits and the budget of the call's user. NULL: memory is out. */
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject);
 
+/* For a replay, which has its limits to itself. As limit_user_bind(). */
+int call_bind_user(struct call *call, struct slice name);
+
 #endif

@@ -119,16 +119,51 @@ static void offer_last_resort(struct plan *plan, const struct candidate *candida
 	plan->last_resort.last_resort = true;
 }
 
-static void leave_aside(struct plan *plan, const struct plan_request *r, const struct candidate *candidate,
-	enum receipt_verdict verdict, uint64_t until_ns)
+static struct fact_health read_health(
+	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
 {
-	const struct breaker *breaker = &candidate->option->of->states[r->shard].breaker;
+	const struct breaker *breaker = &option->of->states[r->shard].breaker;
+	struct fact_health health = {.verdict = judge_state(r, option, until_ns)};
 
-	plan_verdict(plan, candidate->model, verdict);
-	if (until_ns > r->now_ns && (plan->again_ns == 0 || until_ns < plan->again_ns))
+	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
+		health = (struct fact_health){.verdict = VERDICT_COOLING, .last_resort = true};
+		*until_ns = guessed_until_ns(r, option->of);
+	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
+		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
+	} else if (health.verdict == VERDICT_CHOSEN) {
+		health.probe_due = breaker->state != BREAKER_CLOSED;
+	}
+	if (health.verdict == VERDICT_CHOSEN && !health.probe_due)
+		return health;
+	health.ends = *until_ns > r->now_ns;
+	health.deployment = plan_fact_name(option);
+	FACTS_NOTE(r->facts, FACT_HEALTH, &health);
+	return health;
+}
+
+static struct fact_health recall_health(
+	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+{
+	struct fact_health health = {.deployment = plan_fact_name(option)};
+
+	FACTS_FIND(r->facts, FACT_HEALTH, &health);
+	health.verdict %= VERDICT_COUNT;
+	*until_ns = r->now_ns + health.ends;
+	return health;
+}
+
+static enum receipt_verdict judge_health(struct plan *plan, const struct plan_request *r, struct candidate *candidate)
+{
+	uint64_t until_ns;
+	const struct fact_health health = r->facts->replayed ? recall_health(r, candidate->option, &until_ns)
+							     : read_health(r, candidate->option, &until_ns);
+
+	candidate->probe_due = health.probe_due;
+	if (health.ends && (plan->again_ns == 0 || until_ns < plan->again_ns))
 		plan->again_ns = until_ns;
-	if (verdict == VERDICT_BREAKER_OPEN && breaker->by_rate && breaker->state == BREAKER_OPEN)
+	if (health.last_resort)
 		offer_last_resort(plan, candidate);
+	return (enum receipt_verdict)health.verdict;
 }
 
 static void judge_option(
@@ -141,19 +176,13 @@ static void judge_option(
 		.dialect = dialect_of_call(option->provider, choice->model, r->api),
 		.option = option};
 	enum receipt_verdict verdict = judge_settings(r, option, candidate.dialect);
-	uint64_t until_ns = 0;
 
 	if (verdict == VERDICT_CHOSEN && r->judge)
 		verdict = r->judge(r->context, &candidate);
 	if (verdict == VERDICT_CHOSEN)
-		verdict = judge_state(r, option, &until_ns);
-	if (verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
-		verdict = VERDICT_COOLING;
-		until_ns = guessed_until_ns(r, option->of);
-		offer_last_resort(plan, &candidate);
-	}
+		verdict = judge_health(plan, r, &candidate);
 	if (verdict != VERDICT_CHOSEN)
-		leave_aside(plan, r, &candidate, verdict, until_ns);
+		plan_verdict(plan, candidate.model, verdict);
 	else if (choice->count < PLAN_CANDIDATES_MAX)
 		choice->candidates[choice->count++] = candidate;
 }
@@ -169,27 +198,41 @@ static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 	candidates[to] = moved;
 }
 
+/* A replay reads its own states of a deployment that the call did not weigh. */
 static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
 	const struct deployment_state *s = &candidate->option->of->states[r->shard];
-
-	return (struct balance_option){.weight = candidate->option->weight,
-		.ewma = *balance_ewma(s->ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens)),
+	const struct peak_ewma *ewma =
+		balance_ewma(s->ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
+	struct fact_load load = {.deployment = plan_fact_name(candidate->option),
+		.latency_ns = ewma->value_ns,
+		.age_ns = ewma->value_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
 		.in_flight = s->in_flight,
-		.warm_percent = balance_warm_percent(s->breaker.closed_ns, r->now_ns)};
+		.cold_percent = 100 - balance_warm_percent(s->breaker.closed_ns, r->now_ns)};
+
+	if (r->facts->replayed)
+		FACTS_FIND(r->facts, FACT_LOAD, &load);
+	else
+		FACTS_NOTE(r->facts, FACT_LOAD, &load);
+	return (struct balance_option){.weight = candidate->option->weight,
+		.ewma = {load.latency_ns, r->now_ns - load.age_ns},
+		.in_flight = (uint32_t)load.in_flight,
+		.warm_percent = 100 - (uint32_t)MIN(load.cold_percent, 100)};
 }
 
 /* Of the first `count`: the balance's choice before the others, which stay as declared. */
 static void balance(const struct plan_request *r, struct choice *choice, unsigned count)
 {
 	struct balance_option options[PLAN_CANDIDATES_MAX];
+	struct rand rand;
 
 	_Static_assert((int)PLAN_CANDIDATES_MAX <= (int)BALANCE_OPTIONS_MAX, "room for all");
 	if (count < 2)
 		return;
 	for (unsigned i = 0; i < count; i++)
 		options[i] = balance_option_of(r, &choice->candidates[i]);
-	move_up(choice->candidates, balance_choose(options, count, r->rand, r->now_ns), 0);
+	rand_seed(&rand, r->seed ^ facts_name(slice_of_string(choice->model->id)));
+	move_up(choice->candidates, balance_choose(options, count, &rand, r->now_ns), 0);
 }
 
 /* Own hardware first, as far as it has room. Returns how many there are. */
@@ -203,6 +246,16 @@ static unsigned fill_first(struct choice *choice)
 	return count;
 }
 
+/* Few bits, so that a receipt cannot confirm a guess at its prompt. */
+static uint64_t affinity_of(const struct plan_request *r)
+{
+	uint64_t hash = XXH3_64bits(r->conversation.data, r->conversation.size) & UINT16_MAX;
+
+	if (!FACTS_FIRST(r->facts, FACT_AFFINITY, &hash))
+		FACTS_NOTE(r->facts, FACT_AFFINITY, &hash);
+	return XXH3_64bits(&hash, sizeof(hash));
+}
+
 /* Of one's own replicas, the first `count`, the one that may still have the conversation's beginning. */
 static void keep_together(const struct plan_request *r, struct choice *choice, unsigned count)
 {
@@ -213,18 +266,16 @@ static void keep_together(const struct plan_request *r, struct choice *choice, u
 		const struct fleet_deployment *d = choice->candidates[i].option->of;
 
 		replicas[i] = XXH3_64bits(d->name, strlen(d->name));
-		in_flight[i] = d->states[r->shard].in_flight;
+		in_flight[i] = balance_option_of(r, &choice->candidates[i]).in_flight;
 	}
-	move_up(choice->candidates,
-		affinity_choose(replicas, in_flight, count, XXH3_64bits(r->conversation.data, r->conversation.size)),
-		0);
+	move_up(choice->candidates, affinity_choose(replicas, in_flight, count, affinity_of(r)), 0);
 }
 
 /* Who is due for a probe gets it: what is not tried is never known to be well again. One that fails costs a retry. */
-static void probe_first(const struct plan_request *r, struct choice *choice)
+static void probe_first(struct choice *choice)
 {
 	for (unsigned i = 0; i < choice->count; i++)
-		if (choice->candidates[i].option->of->states[r->shard].breaker.state != BREAKER_CLOSED) {
+		if (choice->candidates[i].probe_due) {
 			move_up(choice->candidates, i, 0);
 			return;
 		}
@@ -291,11 +342,11 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 	judge_span(plan, r, &choice, fleet_connections(r->view, index, r->workspace));
 	judge_span(plan, r, &choice, fleet_common(r->view, index));
 	own = fill_first(&choice);
-	if (own > 1 && r->conversation.size)
+	if (own > 1 && (r->conversation.size || facts_have(r->facts, FACT_AFFINITY)))
 		keep_together(r, &choice, own);
 	else
 		balance(r, &choice, own ? own : choice.count);
-	probe_first(r, &choice);
+	probe_first(&choice);
 	prefer(r, &choice);
 	put_own_first(&choice);
 	for (unsigned i = 0; i < choice.count && plan->candidate_count < PLAN_CANDIDATES_MAX; i++)
@@ -326,6 +377,9 @@ void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credent
 
 	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++)
 		if (candidates[i].option->of->credential->number == credential) {
+			uint64_t name = plan_fact_name(candidates[i].option);
+
+			FACTS_NOTE(r->facts, FACT_STAYED, &name);
 			move_up(candidates, i, 0);
 			return;
 		}

@@ -1,11 +1,12 @@
 /*
  * The plan of a request: which deployments may serve the models that it names, in the order in which they are tried,
  * and why the others may not. Pure: it reads a configuration's deployments and one shard's states of them as they are
- * now, and changes nothing, so that each receipt explains itself.
+ * now, and notes those states in the call's facts. A replay takes them from there.
  */
 #ifndef ROUTE_PLAN_H
 #define ROUTE_PLAN_H
 
+#include "route/facts/facts.h"
 #include "route/fleet/fleet.h"
 #include "store/receipt.h"
 
@@ -19,6 +20,7 @@ struct candidate {
 	const struct dialect *dialect;
 	const struct fleet_option *option;
 	bool last_resort;  /* it would be skipped, but nothing else is left */
+	bool probe_due;    /* its breaker is not closed */
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 };
 
@@ -26,7 +28,8 @@ struct plan_request {
 	const struct fleet_view *view;
 	unsigned shard; /* whose states */
 	uint64_t now_ns;
-	struct rand *rand;
+	uint64_t seed; /* of all that is drawn */
+	struct facts *facts;
 	enum api api;
 	bool stream;
 	uint64_t tokens;       /* about what it takes */
@@ -52,6 +55,11 @@ struct plan { /* plan_begin() empties it */
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
 };
+
+static inline uint64_t plan_fact_name(const struct fleet_option *option)
+{
+	return facts_name(slice_of_string(option->of->name));
+}
 
 void plan_begin(struct plan *plan);
 

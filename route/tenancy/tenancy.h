@@ -70,6 +70,14 @@ bool tenancy_settled(const struct tenancy *tenancy);
 /* For messages whose work has to be done by the thread that makes snapshots. */
 struct shard *tenancy_thread(struct tenancy *tenancy);
 
+/* On that thread: what is stored, for any thread to read and to end with tenant_tables_fini(). */
+struct tenant_tables;
+void tenancy_share_tables(const struct tenancy *tenancy, struct tenant_tables *tables);
+
+/* Any thread: what a reload of `base` would give. False: memory is out. */
+bool tenancy_version_make(
+	struct tenancy_version *version, struct settings_ref *base, const struct tenant_tables *tables);
+
 void tenancy_stop(struct tenancy *tenancy);  /* after the shards' threads, before the store closes */
 void tenancy_close(struct tenancy *tenancy); /* after it closed; NULL is nothing */
 

@@ -143,3 +143,26 @@ struct settings_ref *tenancy_make_config(struct tenancy *tenancy)
 	merged_free(version.settings);
 	return NULL;
 }
+
+void tenancy_share_tables(const struct tenancy *tenancy, struct tenant_tables *tables)
+{
+	*tables = tenant_tables_share(&tenancy->tables);
+}
+
+bool tenancy_version_make(
+	struct tenancy_version *version, struct settings_ref *base, const struct tenant_tables *tables)
+{
+	struct merged *merged = calloc(1, sizeof(*merged));
+
+	if (!merged)
+		return false;
+	*version = (struct tenancy_version){.base = base,
+		.settings = &merged->settings,
+		.free_settings = merged_free,
+		.tenants = tenant_index_make(base->settings, tables)};
+	if (version->tenants && merge(merged, version, tables))
+		return true;
+	tenant_index_free(version->tenants);
+	merged_free(version->settings);
+	return false;
+}

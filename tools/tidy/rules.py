@@ -17,8 +17,8 @@ FLOORS = {
 }
 # The rooms of route/. Each may include those before it.
 ROOMS = [
-    "types", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "limits", "quota", "fleet",
-    "tenancy", "hints", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
+    "types", "facts", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "limits", "quota",
+    "fleet", "tenancy", "hints", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
     "telemetry", "sinks", "request", "residency", "attempt", "call", "what_if", "recommendations", "pages", "admin",
     "openapi", "gateway",
 ]  # fmt: skip

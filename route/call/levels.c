@@ -1,0 +1,229 @@
+/* See levels.h. */
+#include "route/call/levels.h"
+
+#include "route/call/internal.h"
+
+#include <sys/param.h>
+
+enum { AMPLE_CALLS = 65536 };
+
+static bool is_ample(uint64_t limit, uint64_t left, uint64_t amount)
+{
+	return left > limit / 2 && left / AMPLE_CALLS > amount;
+}
+
+static void note(struct call *call, uint64_t line, uint64_t least, uint64_t below)
+{
+	const struct fact_level level = {.line = line, .least = least, .below = below};
+
+	if (least || below)
+		FACTS_NOTE(&call->facts, FACT_LEVEL, &level);
+}
+
+/* The lowest level at which the amount does not fit. */
+static uint64_t full_level(uint64_t limit, uint64_t amount)
+{
+	return amount > limit ? 0 : limit - amount + 1;
+}
+
+/* ---- rates ---- */
+
+static uint64_t full_pace_ns(uint64_t window_ns, uint64_t limit, uint64_t amount)
+{
+	const struct limit_pace busy = {2 * window_ns};
+
+	return full_level(busy.busy_until_ns, limit_pace_fits_ns(&busy, 0, window_ns, limit, amount));
+}
+
+static void note_rate(struct call *call, const struct limit_request *limit, const struct limit_scope *scope,
+	enum limit_kind kind, uint64_t deployment)
+{
+	const struct limit_kind_row *row = &limit_kinds[kind];
+	const struct limit_answer *answer = &limit->answer;
+	const struct limit_view *view = row->counts == LIMIT_TOKENS ? &answer->tokens : &answer->requests;
+	uint64_t amount = row->counts == LIMIT_TOKENS ? limit->ask.tokens : 1;
+	uint64_t most = limit_setting(&scope->limits, kind), full;
+
+	if (answer->admitted && row->span != LIMIT_AT_ONCE && is_ample(most, view->remaining, amount))
+		return;
+	full = level_is_paced(scope, kind) ? full_pace_ns(row->window_ns, most, amount) : full_level(most, amount);
+	if (answer->admitted)
+		note(call, level_rate_line(scope, kind, deployment), 0, full);
+	else if (answer->kind == kind && answer->place == scope->place)
+		note(call, level_rate_line(scope, kind, deployment), full, 0);
+}
+
+void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t deployment)
+{
+	const struct limit_subject *subject = limit->subject;
+	const struct fact_guess guess = {deployment, limit->ask.tokens - call->limits.prompt_tokens};
+
+	if (subject->counts_tokens && call->limits.output_guessed)
+		FACTS_NOTE(&call->facts, FACT_GUESS, &guess);
+	for (unsigned i = 0; !limit->answer.over_budget && i < subject->scope_count; i++)
+		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
+			if (limit_setting(&subject->scopes[i].limits, kind))
+				note_rate(call, limit, &subject->scopes[i], kind, deployment);
+}
+
+/* ---- money ---- */
+
+/* What a call learnt of the room in an account. */
+struct room {
+	int64_t granted_nusd; /* -1: nothing was */
+	int64_t refused_nusd; /* the least; INT64_MAX: nothing was */
+};
+
+/* The account to which refusals are put down: the owner shard names it only if it refuses all candidates. */
+struct tightest {
+	const struct budget_scope *scope;
+	enum budget_window window;
+	int64_t left_nusd;
+};
+
+/* budget_left() is for the owner shard, since it may begin a period. */
+static int64_t left_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+{
+	const struct budget_account *account = &scope->meter->accounts->of[window][budget_period(window, day) & 1];
+	int64_t taken_nusd = add_nusd(account->used_nusd, account->reserved_nusd);
+
+	return taken_nusd < scope->limits_nusd[window] ? scope->limits_nusd[window] - taken_nusd : 0;
+}
+
+static struct tightest find_tightest(const struct limit_request *key)
+{
+	const struct budget_refusal *refusal = key->answer.over_budget ? &key->answer.budget : NULL;
+	struct tightest tightest = {.left_nusd = INT64_MAX};
+
+	for (unsigned i = 0; i < key->subject->budget_count; i++) {
+		const struct budget_scope *scope = &key->subject->budgets[i];
+
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+			int64_t left =
+				scope->limits_nusd[window] < 0 ? INT64_MAX : left_nusd(scope, window, key->ask.day);
+
+			if (refusal && refusal->meter == scope->meter && refusal->window == window)
+				return (struct tightest){scope, window, 0};
+			if (left < tightest.left_nusd)
+				tightest = (struct tightest){scope, window, left};
+		}
+	}
+	return tightest;
+}
+
+/* A stream may later get more than a candidate was refused. The refusal decided where the call went. */
+static void note_room(struct call *call, uint64_t line, int64_t limit_nusd, struct room room)
+{
+	uint64_t least = full_level(limit_nusd, room.refused_nusd);
+
+	note(call, line, least, room.granted_nusd < 0 ? 0 : MAX(full_level(limit_nusd, room.granted_nusd), least + 1));
+}
+
+static void note_free_tokens(struct call *call, const struct allowance *allowance, uint64_t tokens, bool were_all)
+{
+	uint64_t level = allowance->tokens_a_month - MIN(tokens, allowance->tokens_a_month);
+
+	note(call, level_allowance_line(allowance), were_all ? level : 0, level + 1);
+}
+
+/* Less its free part, which was not all of it. */
+static int64_t refused_price_nusd(struct call *call, const struct limit_price *price)
+{
+	const struct allowance *allowance = price->allowance;
+	unsigned month = budget_period(BUDGET_MONTHLY, call_day(call)) & 1;
+	uint64_t taken, free_tokens;
+
+	if (!allowance || !price->tokens)
+		return price->nusd;
+	taken = allowance->meter->accounts[month].used_tokens + allowance->meter->accounts[month].reserved_tokens;
+	free_tokens = MIN(allowance->tokens_a_month - MIN(taken, allowance->tokens_a_month), price->tokens - 1);
+	note_free_tokens(call, allowance, free_tokens, true);
+	return allowance_rest_nusd(price->nusd, price->tokens, free_tokens);
+}
+
+static bool balance_refused(const struct limit_request *key, const struct tightest *tightest, int64_t nusd)
+{
+	const struct balance_meter *balance = key->subject->balance->meter;
+
+	if (key->answer.over_budget)
+		return key->answer.budget.place == BUDGET_BALANCE;
+	if (!key->ask.hosted && nusd <= key->ask.nusd)
+		return true;
+	return balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd) < tightest->left_nusd;
+}
+
+static void note_budgets(struct call *call, const struct tightest *tightest, struct room room)
+{
+	const struct limit_subject *subject = call->limits.key.subject;
+
+	for (const struct budget_scope *scope = subject->budgets; scope < subject->budgets + subject->budget_count;
+		scope++)
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+			bool is_tightest = scope == tightest->scope && window == tightest->window;
+
+			if (scope->limits_nusd[window] >= 0)
+				note_room(call, level_budget_line(LEVEL_BUDGET + window, scope),
+					scope->limits_nusd[window],
+					(struct room){room.granted_nusd, is_tightest ? room.refused_nusd : INT64_MAX});
+		}
+}
+
+static void note_balance(struct call *call, struct room room)
+{
+	int64_t credit_nusd = call->limits.key.subject->balance->meter->credit_nusd;
+	uint64_t credit = MAX(credit_nusd, MAX(room.granted_nusd, 0));
+
+	FACTS_NOTE(&call->facts, FACT_CREDIT, &credit);
+	note_room(call, level_line(LEVEL_BALANCE, 0, 0), credit, room);
+}
+
+void levels_note_money(struct call *call)
+{
+	const struct limit_request *key = &call->limits.key;
+	const struct limit_ask *ask = &key->ask;
+	const struct usage *used = &call->bill.total.usage;
+	const struct tightest tightest = find_tightest(key);
+	bool granted = !key->answer.over_budget;
+	unsigned refused_count = granted ? key->answer.chosen : ask->price_count;
+	struct room budgets = {granted ? ask->nusd : -1, INT64_MAX};
+	struct room balance = {granted && ask->hosted ? ask->nusd : -1, INT64_MAX};
+
+	if (granted && ask->allowance)
+		note_free_tokens(call, ask->allowance, ask->allowance_tokens,
+			ask->allowance_tokens < MAX(ask->prices[key->answer.chosen].tokens,
+							used->prompt_tokens + used->completion_tokens));
+	for (unsigned i = 0; i < refused_count + (call->budget.refused.nusd > 0); i++) {
+		const struct limit_price *price = i < refused_count ? &ask->prices[i] : &call->budget.refused;
+		int64_t nusd = refused_price_nusd(call, price);
+		struct room *room = price->hosted && balance_refused(key, &tightest, nusd) ? &balance : &budgets;
+
+		room->refused_nusd = MIN(room->refused_nusd, nusd);
+	}
+	if (budgets.refused_nusd != INT64_MAX || tightest.left_nusd / AMPLE_CALLS <= ask->nusd)
+		note_budgets(call, &tightest, budgets);
+	if (balance.granted_nusd >= 0 || balance.refused_nusd != INT64_MAX)
+		note_balance(call, balance);
+}
+
+static uint64_t percent_of(int64_t nusd, int64_t percent)
+{
+	return (uint64_t)howmany((__int128)nusd * percent, 100);
+}
+
+int64_t levels_month_percent(struct call *call)
+{
+	const struct limit_subject *subject = call_key_subject(call);
+	int64_t most = -1;
+
+	for (unsigned i = 0; i < subject->budget_count; i++) {
+		const struct budget_scope *scope = &subject->budgets[i];
+		int64_t percent = budget_month_percent(scope, 1, call_day(call)),
+			limit = scope->limits_nusd[BUDGET_MONTHLY];
+
+		if (percent >= 0)
+			note(call, level_budget_line(LEVEL_MONTH_SPENT, scope), percent_of(limit, percent),
+				percent_of(limit, percent + 1));
+		most = MAX(most, percent);
+	}
+	return most;
+}

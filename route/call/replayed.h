@@ -1,0 +1,17 @@
+/* Parts of steps that a replay (route/what_if/) runs by themselves, since it calls no provider. */
+#ifndef ROUTE_CALL_REPLAYED_H
+#define ROUTE_CALL_REPLAYED_H
+
+#include "route/call/internal.h"
+
+/* All whose limits hold the call. NULL: memory is out. */
+const struct limit_subject *price_subject(struct call *call);
+
+/* As bill_charge(), of an attempt whose usage is complete. */
+void bill_add(struct call *call, struct attempt *attempt);
+
+/* These arrange the candidates that are left after a failure. False: none of them can continue a stream. */
+void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure);
+bool attempts_keep_prefill(struct call *call);
+
+#endif

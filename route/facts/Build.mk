@@ -1,0 +1,2 @@
+obj-y += facts.o
+test-y += facts_test
