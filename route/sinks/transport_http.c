@@ -56,7 +56,8 @@ static void free_transport(struct transport *transport)
 
 	if (CONFIG(TLS))
 		tls_client_give(&http->post.issuers);
-	explicit_bzero(http, sizeof(*http));
+	explicit_bzero(http->url, sizeof(http->url));
+	explicit_bzero(http->head, sizeof(http->head));
 	free(http);
 }
 
