@@ -7,6 +7,7 @@ const struct route *const page_routes[] = {
 	page_receipts_routes,
 	page_responses_routes,
 	page_balance_routes,
+	page_dashboard_routes,
 	NULL,
 };
 

@@ -86,6 +86,17 @@ def data() -> Iterator[Component]:
     )
 
 
+def dashboard() -> Iterator[Component]:
+    """The packages that are bundled. Those that only build it are marked `dev`."""
+    folder = ROOT / "tools/dashboard"
+    for path, package in json.loads((folder / "package-lock.json").read_text())["packages"].items():
+        if path and not package.get("dev"):
+            name, version = path.rpartition("node_modules/")[2], package["version"]
+            purl = f"pkg:npm/{quote(name)}@{version}"
+            file_name = name.lstrip("@").replace("/", "-")
+            yield Component(file_name, version, package["license"], "static", folder / path / "LICENSE", purl)
+
+
 def components(deps: Path, linkage: str, libraries: list[str]) -> list[Component]:
     if unknown := [flag for flag in libraries if flag not in LINKED]:
         sys.exit(f"components: {' '.join(unknown)} is linked, but has no row in LINKED of {__file__}")
@@ -141,9 +152,12 @@ def main() -> None:
     parser.add_argument("--linkage", choices=["shared", "static"], required=True)
     parser.add_argument("--libraries", required=True, help="the -l flags of the link")
     parser.add_argument("--licenses", type=Path, metavar="FOLDER", help="collect the texts there instead")
+    parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
     arguments = parser.parse_args()
     try:
         parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
+        if arguments.dashboard:
+            parts += dashboard()
         if arguments.licenses:
             collect_licences(parts, arguments.linkage, arguments.licenses)
         else:

@@ -12,9 +12,11 @@ packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/
 libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
-components = tools/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))'
+components = tools/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
+	$(if $(CONFIG_DASHBOARD),--dashboard)
 
-$B/tools/package/sbom_%.o: tools/package/components.py core/version.h $(catalog_data) tools/embedder/fetch $B/flags $B/packages $(fetched)
+$B/tools/package/sbom_%.o: tools/package/components.py core/version.h $(catalog_data) tools/embedder/fetch $B/flags $B/packages $(fetched) \
+		tools/dashboard/package-lock.json $(auto_conf)
 	$(call say,SBOM,$@) mkdir -p $(@D)
 	$(Q)$(call components,$*) >$(@:.o=.c)
 	$(Q)$(CC) $(c_flags) -c $(@:.o=.c) -o $@

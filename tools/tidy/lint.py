@@ -12,11 +12,14 @@ import tree
 
 UNLINTED = "tools/tidy/unlinted.txt"
 SUFFIXES = {".py": "python", ".sh": "shell", ".js": "js", ".mjs": "js", ".c": "c", ".cc": "c", ".h": "header"}
+SUFFIXES |= {".ts": "ts", ".tsx": "ts", ".css": "css"}
+NODE_TOOLS = "tools/tests/node tools/tests/node_modules/.bin"
 INTERPRETERS = {b"python3": "python", b"sh": "shell", b"node": "js"}
 LINTERS = [
     ({"shell"}, "shellcheck"),
     ({"python"}, "ruff check --quiet --no-cache"),
-    ({"js"}, "tools/tests/node tools/tests/node_modules/.bin/eslint --config tools/tests/eslint.config.mjs"),
+    ({"js", "ts"}, f"{NODE_TOOLS}/eslint --config tools/tests/eslint.config.mjs"),
+    ({"ts", "css"}, f"{NODE_TOOLS}/prettier --check --log-level warn"),
     ({"c", "header"}, "clang-format-14 --dry-run --Werror"),
     (
         {"c"},
@@ -39,6 +42,9 @@ def language(file: Path) -> str | None:
 
 def commands(root: Path, unlinted: list[str]) -> Iterator[list[str]]:
     new = {name: language(root / name) for name in tree.files(root) if name not in unlinted}
+    if "ts" in new.values():
+        yield ["tools/setup/node_modules", "dashboard"]  # for the types of its libraries
+        yield f"{NODE_TOOLS}/tsc --project tools/dashboard".split()
     for languages, linter in LINTERS:
         command = linter.split()
         if command[0] == "cppcheck":  # it also reports on the headers that a file includes

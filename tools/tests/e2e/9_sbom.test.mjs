@@ -22,6 +22,11 @@ const tests = {
     assert.deepEqual(needed.filter((name) => !shared.includes(BY_SONAME[name] ?? name)), []);
   },
 
+  async "it has the dashboard's libraries, and not what only builds it"(world) {
+    const names = (await features(world, "--sbom")).components.filter((part) => part.type === "library" && part.purl.startsWith("pkg:npm/")).map((part) => part.name);
+    assert.deepEqual(names.sort(), ["preact", "preact-signals", "preact-signals-core", "uplot"]);
+  },
+
   async "a library without a known licence stops the build"({ folder }) {
     const { code, stderr } = await run(path.join(import.meta.dirname, "../../package/components.py"), ["--deps", folder, "--linkage", "static", "--libraries=-lz -lnew"]);
     assert.equal(code, 1);

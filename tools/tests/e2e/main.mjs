@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { run } from "./harness.mjs";
 
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
-const ALONE = /_(durability|log|race|tls_scan)\.test/;
+const ALONE = /_(dashboard|durability|log|race|tls_scan)\.test/;
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 

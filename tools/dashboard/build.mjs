@@ -1,0 +1,56 @@
+// Bundles the dashboard, checks it, and writes its files as the table that route/pages/dashboard.h declares.
+//
+// usage: node build.mjs OUTPUT.c
+import { createHash } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { brotliCompressSync, gzipSync } from "node:zlib";
+import { build } from "vite";
+import { problems } from "./checks.mjs";
+
+const MEDIA_TYPES = {
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".css": "text/css; charset=utf-8",
+  ".svg": "image/svg+xml",
+};
+
+async function bundle() {
+  const { output } = await build({
+    configFile: false,
+    root: path.join(import.meta.dirname, "src"),
+    base: "/ui/",
+    logLevel: "warn",
+    // These browsers have light-dark(), and a JSON.parse that shows the digits of a number.
+    build: {
+      write: false,
+      assetsInlineLimit: 0,
+      modulePreload: false,
+      target: ["chrome123", "firefox135", "safari18.4"],
+    },
+  });
+  return output.map(({ fileName, code, source }) => {
+    const plain = Buffer.from(code ?? source);
+    return { name: fileName, plain, gzip: gzipSync(plain, { level: 9 }), brotli: brotliCompressSync(plain) };
+  });
+}
+
+const slice = (content) => `SLICE_INIT("${Buffer.from(content).toString("hex").replace(/../g, "\\x$&")}")`;
+
+function row({ name, plain, gzip, brotli }) {
+  const type = MEDIA_TYPES[path.extname(name)];
+  if (!type) throw new Error(`${name} has no row in MEDIA_TYPES`);
+  const etag = `"${createHash("sha256").update(plain).digest("hex").slice(0, 24)}"`;
+  return `{${[name, type, etag, plain, gzip, brotli].map(slice).join(",\n")}},\n`;
+}
+
+const files = await bundle();
+const found = problems(files);
+if (found.length) {
+  for (const problem of found) console.error(`dashboard: ${problem}`);
+  process.exit(1);
+}
+fs.writeFileSync(
+  process.argv[2],
+  `#include "route/pages/dashboard.h"\nconst struct dashboard_file dashboard_files[] = {\n${files.map(row).join("")}{.name = {0}}};\n`,
+);

@@ -1,0 +1,70 @@
+// Calling a model from the dashboard: the key that pays, and what came back.
+import { change } from "../lib/api";
+import type { Answer } from "../lib/chat";
+import { HOUR_MS, count, duration, iso } from "../lib/format";
+import { clientKey, clientOrigin, may, me } from "../lib/session";
+import { Action } from "./actions";
+import { Input } from "./form";
+import { Facts, Failure, Notice } from "./layout";
+import { Code, Money, ReceiptLink } from "./values";
+
+export const canCall = () => me.value?.client_listener.same_origin ?? false;
+
+export function requireClientKey() {
+  if (!clientKey.value) throw new Error("Give a client key first.");
+}
+
+export function ClientKey({ workspace = "default" }: { workspace?: string }) {
+  if (!canCall())
+    return (
+      <Notice>
+        Models are served at {clientOrigin()}, which a page on admin.address may not call. You get a curl command
+        instead.
+      </Notice>
+    );
+
+  async function create() {
+    const key = { name: "playground", workspace, expires_at: iso(Date.now() + HOUR_MS) };
+    clientKey.value = (
+      await change<{ secret: string }>("Created a key for one hour", "POST", "/admin/keys", key)
+    ).secret;
+  }
+
+  return (
+    <div class="inline-form">
+      <Input
+        field={{ label: "Client key", kind: "secret", placeholder: "The key that pays for these calls" }}
+        text={clientKey.value}
+        onText={(text) => (clientKey.value = text.trim())}
+      />
+      {may("POST /admin/keys") && <Action label="Create one for an hour" run={create} />}
+    </div>
+  );
+}
+
+export function AnswerView({ answer }: { answer: Answer }) {
+  const { summary } = answer;
+  return (
+    <div class="stack" aria-busy={!answer.done}>
+      {(answer.text || !answer.done) && <p class="answer">{answer.text || "…"}</p>}
+      {answer.toolCalls.map((call) => (
+        <Code text={`${call.function.name}(${call.function.arguments})`} />
+      ))}
+      <Failure error={answer.error} />
+      {summary && (
+        <Facts
+          of={{
+            "Served by": answer.model,
+            Cost: <Money of={summary.cost_usd} />,
+            Tokens:
+              summary.usage &&
+              `${count(summary.usage.prompt_tokens)} in, ${count(summary.usage.completion_tokens)} out`,
+            "First token in the browser": answer.firstTokenMs && duration(answer.firstTokenMs),
+            "Time in the gateway": duration(summary.latency_ms),
+            Receipt: <ReceiptLink id={summary.request_id}>Open</ReceiptLink>,
+          }}
+        />
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,104 @@
+// A chart over time, with the table behind it.
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import uPlot from "uplot";
+import { DAY_MS, dateTime, day } from "../lib/format";
+import { type Nusd, approximateUsd } from "../lib/money";
+import { theme } from "../lib/theme";
+import { Card } from "./layout";
+import { PLOT_HEIGHT, type Plotted, plotData, plotOptions } from "./plot";
+import { type Column, Table, textColumn } from "./table";
+import { Money } from "./values";
+
+function Canvas({
+  label,
+  plotted,
+  onCursor,
+}: {
+  label: string;
+  plotted: Plotted;
+  onCursor: (index: number | null) => void;
+}) {
+  const holder = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot | null>(null);
+  const current = useRef(plotted);
+  current.current = plotted;
+
+  useLayoutEffect(() => {
+    const element = holder.current;
+    if (!element) return;
+    const made = (plot.current = new uPlot(
+      plotOptions(() => current.current, element.clientWidth, onCursor),
+      plotData(plotted),
+      element,
+    ));
+    const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: PLOT_HEIGHT }));
+    observer.observe(element);
+    return () => {
+      observer.disconnect();
+      made.destroy();
+    };
+  }, [theme.value, plotted.barMs, plotted.series.map(({ color }) => color).join()]);
+  useLayoutEffect(() => plot.current?.setData(plotData(plotted)), [plotted.timesMs]);
+
+  return <div ref={holder} class="plot" role="img" aria-label={`Chart: ${label}`} />;
+}
+
+type Value = number | Nusd | null;
+
+export interface ChartProps extends Omit<Plotted, "series"> {
+  title: string;
+  about?: string;
+  /** Amounts stay exact in the legend and the table. */
+  series: { label: string; color?: string; values: Value[] }[];
+}
+
+export function Chart({ title, about, series, ...rest }: ChartProps) {
+  const [asTable, setAsTable] = useState(false);
+  const [cursor, setCursor] = useState<number | null>(null);
+  const time = (at: number) => ((rest.barMs ?? 0) >= DAY_MS ? day : dateTime)(rest.timesMs[at] ?? 0);
+  const show = (value?: Value) => (typeof value === "bigint" ? <Money of={value} /> : rest.format(value));
+  const columns = series.map(({ label, values }): Column<number> => ({
+    title: label,
+    right: true,
+    cell: (at) => show(values[at]),
+  }));
+  const drawn = series.map(({ label, color, values }, index) => ({
+    label,
+    color: color ?? `series-${index}`,
+    values: values.map((value) => (typeof value === "bigint" ? approximateUsd(value) : value)),
+  }));
+  return (
+    <Card
+      title={title}
+      about={about}
+      actions={
+        <button type="button" class="quiet" aria-pressed={asTable} onClick={() => setAsTable(!asTable)}>
+          Table
+        </button>
+      }
+    >
+      {asTable ? (
+        <div class="short">
+          <Table
+            label={title}
+            rows={[...rest.timesMs.keys()].reverse()}
+            columns={[textColumn("Time (UTC)", time), ...columns]}
+          />
+        </div>
+      ) : (
+        <>
+          <Canvas label={title} plotted={{ ...rest, series: drawn }} onCursor={setCursor} />
+          <ul class="legend">
+            {drawn.map(({ label, color }, index) => (
+              <li>
+                <i class={color} />
+                {label} {cursor !== null && <b>{show(series[index]?.values[cursor])}</b>}
+              </li>
+            ))}
+            {cursor !== null && <li>{time(cursor)}</li>}
+          </ul>
+        </>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,66 @@
+// The configuration as text: its editor, and differences between two versions.
+import { useGet } from "../lib/hooks";
+import { configDraft, may } from "../lib/session";
+
+interface ConfigFile {
+  path: string | null;
+  text: string | null;
+  version: string | null;
+  writable: boolean;
+  reason: string | null;
+}
+
+/** A draft keeps the version that it began from, so that applying it cannot undo somebody else's change. */
+export function useConfigText() {
+  const file = useGet<ConfigFile>(may("GET /admin/config") ? "/admin/config" : null);
+  const { text, version = null } = configDraft.value ?? file.data ?? {};
+  return { file, text: text ?? "", version, edit: (text: string) => void (configDraft.value = { text, version }) };
+}
+
+export function Editor({
+  text,
+  wrongLines = [],
+  onText,
+}: {
+  text: string;
+  wrongLines?: number[];
+  onText: (text: string) => void;
+}) {
+  const lines = text.split("\n");
+  return (
+    <div class="editor">
+      <div aria-hidden="true">
+        {lines.map((_, index) => (
+          <div class={wrongLines.includes(index + 1) ? "bad" : undefined}>{index + 1}</div>
+        ))}
+      </div>
+      <textarea
+        aria-label="Configuration in YAML"
+        wrap="off"
+        rows={Math.max(lines.length + 1, 8)}
+        spellcheck={false}
+        value={text}
+        onInput={(event) => onText(event.currentTarget.value)}
+      />
+    </div>
+  );
+}
+
+const LINE_CLASSES: Record<string, string> = { "+": "good", "-": "bad", "@": "muted" };
+
+export function Diff({ text }: { text: string }) {
+  if (!text) return <p class="empty">The texts are equal.</p>;
+  return (
+    <pre class="diff" tabIndex={0}>
+      {text
+        .trimEnd()
+        .split("\n")
+        .map((line) => (
+          <span class={LINE_CLASSES[line.charAt(0)]}>
+            {line}
+            {"\n"}
+          </span>
+        ))}
+    </pre>
+  );
+}

@@ -1,0 +1,110 @@
+// The frames that pages are made of.
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import type { Resource } from "../lib/hooks";
+import { getPath } from "../lib/json";
+
+interface FrameProps {
+  title: string;
+  about?: ComponentChildren;
+  actions?: ComponentChildren;
+  children?: ComponentChildren;
+}
+
+export function Page({ title, about, actions, children }: FrameProps) {
+  useLayoutEffect(() => void (document.title = `${title} · tollgate`), [title]);
+  return (
+    <>
+      <div class="heading">
+        <div>
+          <h1>{title}</h1>
+          <p class="muted">{about}</p>
+        </div>
+        <div class="row">{actions}</div>
+      </div>
+      {children}
+    </>
+  );
+}
+
+export function Card({ title, about, actions, children }: FrameProps) {
+  return (
+    <section class="card" role="group" aria-label={title}>
+      <div class="heading">
+        <div>
+          <h2>{title}</h2>
+          {about && <p class="muted">{about}</p>}
+        </div>
+        {actions && <div class="row">{actions}</div>}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** It is open while it is mounted. The browser keeps the focus inside, and gives it back afterwards. */
+export function Dialog({ title, sheet, onClose, children }: FrameProps & { sheet?: boolean; onClose: () => void }) {
+  const ref = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const dialog = ref.current;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>("input, select, textarea")?.focus();
+    return () => dialog?.close();
+  }, []);
+  return (
+    <dialog ref={ref} class={sheet ? "sheet" : undefined} aria-labelledby={id} onCancel={onClose}>
+      <div class="heading">
+        <h2 id={id}>{title}</h2>
+        <button type="button" class="quiet" aria-label="Close" onClick={onClose}>
+          ✕
+        </button>
+      </div>
+      <div class="stack">{children}</div>
+    </dialog>
+  );
+}
+
+export type Tone = "good" | "warn" | "bad" | "plain";
+
+export function Notice({ tone = "plain", children }: { tone?: Tone; children: ComponentChildren }) {
+  return (
+    <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>
+      {children}
+    </div>
+  );
+}
+
+export const Failure = ({ error }: { error?: Error }) => (error ? <Notice tone="bad">{error.message}</Notice> : null);
+
+export function Unanswered({ of }: { of: unknown }) {
+  const nodes = getPath(of, "unanswered") as string[] | undefined;
+  return nodes?.length ? (
+    <Notice tone="warn">This is incomplete. These nodes did not answer: {nodes.join(", ")}.</Notice>
+  ) : null;
+}
+
+export function Loaded<T>({ from, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
+  return (
+    <div class="stack" aria-busy={from.loading}>
+      <Failure error={from.error} />
+      <Unanswered of={from.data} />
+      {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+    </div>
+  );
+}
+
+/** Labelled values, as large tiles or as a list. Those that are null or false are left out. */
+export function Facts({ tiles, of }: { tiles?: boolean; of: Record<string, ComponentChildren> }) {
+  const shown = Object.entries(of).filter(([, value]) => value || value === 0);
+  return (
+    <dl class={tiles ? "tiles" : "facts"}>
+      {shown.map(([label, value]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

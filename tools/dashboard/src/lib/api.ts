@@ -1,0 +1,88 @@
+// Calls to the gateway.
+import { batch, signal } from "@preact/signals";
+import { getPath, parseJson, printJson } from "./json";
+import { type Me, me, secret, signOut } from "./session";
+
+export class ApiError extends Error {
+  constructor(
+    message: string,
+    readonly status = 0,
+    readonly param: string | null = null,
+  ) {
+    super(message);
+  }
+}
+
+/** Rises with each change, and makes all that is on the screen load again. */
+export const revision = signal(0);
+export const toast = signal<{ text: string }>();
+/** What did not reach every node of a cluster. It stays until it is dismissed. */
+export const warnings = signal<string[]>([]);
+
+export const refresh = () => void revision.value++;
+const warn = (text: string) => (warnings.value = [...warnings.value, text]);
+
+interface Options {
+  body?: unknown;
+  key?: string; // in place of the session's secret
+  headers?: Record<string, string>;
+  signal?: AbortSignal;
+}
+
+async function refusal(response: Response): Promise<ApiError> {
+  // A proxy's error page is no JSON.
+  const body: unknown = await response.json().catch(() => null);
+  const error = getPath(body, "error") as { message?: string; param?: string } | undefined;
+  return new ApiError(error?.message ?? `The answer has the status ${response.status}.`, response.status, error?.param);
+}
+
+export async function send(method: string, path: string, { body, key, headers, signal }: Options = {}) {
+  const bearer = key ?? secret.peek();
+  if (/[^ -~]/.test(bearer)) throw new ApiError("A key has only printable ASCII characters.");
+  const response = await fetch(path, {
+    method,
+    signal,
+    cache: "no-store",
+    body: body === undefined ? null : printJson(body),
+    headers: { authorization: `Bearer ${bearer}`, "content-type": "application/json", ...headers },
+  }).catch(() => {
+    throw new ApiError("The gateway does not answer.");
+  });
+  if (response.ok) return response;
+  const error = await refusal(response);
+  if (error.status === 401 && key === undefined && bearer === secret.peek()) signOut(error.message);
+  throw error;
+}
+
+export async function ask<T>(method: string, path: string, options?: Options): Promise<T> {
+  const response = await send(method, path, options);
+  return parseJson((await response.text()) || "{}") as T;
+}
+
+/** Changes something, and says `done`. */
+export async function change<T>(done: string, method: string, path: string, body?: unknown): Promise<T> {
+  const answer = await ask<T & { unconfirmed?: string[] }>(method, path, { body });
+  if (answer.unconfirmed?.length)
+    warn(`${done}, but these nodes have not confirmed it: ${answer.unconfirmed.join(", ")}.`);
+  else toast.value = { text: done };
+  refresh();
+  return answer;
+}
+
+/** Saves an export. The gateway writes its CSV, and guards it against formulas. */
+export async function download(path: string, name: string) {
+  const response = await send("GET", path);
+  const missing = response.headers.get("x-gateway-unanswered");
+  const href = URL.createObjectURL(await response.blob());
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+  if (missing) warn(`${name} lacks the rows of these nodes, which did not answer: ${missing}.`);
+}
+
+export async function signIn(key: string) {
+  const answer = await ask<Me>("GET", "/admin/me", { key });
+  batch(() => {
+    secret.value = key;
+    me.value = answer;
+  });
+}

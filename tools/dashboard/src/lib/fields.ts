@@ -1,0 +1,92 @@
+// A form is a table of fields. Each names a member of an API object, and its kind converts between that and a text.
+import { ApiError } from "./api";
+import { iso } from "./format";
+import { type JsonObject, getPath, parseJson, printJson, withPath } from "./json";
+import { type Nusd, decimalUsd, parseUsd } from "./money";
+
+/** A value, or a value and its label. */
+export type Choice = string | [string, string];
+
+export interface Field {
+  path: string;
+  label: string;
+  kind?: keyof typeof KINDS;
+  choices?: Choice[]; // suggestions, unless the kind is select or set
+  hint?: string;
+  placeholder?: string;
+  required?: boolean;
+  wide?: boolean;
+}
+
+/** The texts that were edited, by path. */
+export type Edits = Record<string, string>;
+
+function expected(what: string): never {
+  throw new Error(`expected ${what}`);
+}
+
+const kind = <T>(show: (value: T) => string, read: (text: string) => T) => ({
+  show: show as (value: unknown) => string,
+  read,
+});
+const trimmed = kind<string>(String, (text) => text.trim());
+const flag = kind<boolean>(String, (text) => text === "true");
+const list = kind<string[]>(
+  (items) => items.join(", "),
+  (text) =>
+    text
+      .split(",")
+      .map((item) => item.trim())
+      .filter(Boolean),
+);
+
+const KINDS = {
+  text: trimmed,
+  secret: trimmed,
+  select: trimmed,
+  list,
+  set: list,
+  prose: kind<string>(String, String),
+  lines: kind<string[]>(
+    (items) => items.join("\n"),
+    (text) => text.split("\n").filter(Boolean),
+  ),
+  flag,
+  either: flag, // yes, no or unset
+  number: kind<number>(String, (text) => (Number.isFinite(Number(text)) ? Number(text) : expected("a number"))),
+  usd: kind<Nusd>(
+    decimalUsd,
+    (text) => parseUsd(text.trim()) ?? expected("an amount such as 12.50, with at most 9 decimals"),
+  ),
+  time: kind<string>(
+    (time) => iso(time).slice(0, 16),
+    (text) => iso(`${text}Z`),
+  ),
+  json: kind<unknown>((value) => printJson(value, 2), parseJson),
+};
+
+export function fieldText(field: Field, object: unknown, edits: Edits): string {
+  const value = getPath(object, field.path);
+  return edits[field.path] ?? (value == null ? "" : KINDS[field.kind ?? "text"].show(value));
+}
+
+/** An emptied field is null, which restores the default. An emptied set is an empty list. */
+function readField(field: Field, text: string): unknown {
+  try {
+    return text.trim() || field.kind === "set" ? KINDS[field.kind ?? "text"].read(text) : null;
+  } catch (error) {
+    throw new ApiError(`${field.label}: ${(error as Error).message}`, 0, field.path);
+  }
+}
+
+/** Lays the edits over `base`. Over an empty base, the result is a merge patch. */
+export function applyEdits(fields: Field[], edits: Edits, base: object = {}): JsonObject {
+  return fields.reduce((object, field) => {
+    const text = edits[field.path];
+    return text === undefined ? object : withPath(object, field.path, readField(field, text));
+  }, base as JsonObject);
+}
+
+/** Whether the error's `param` is that member, or lies inside it. */
+export const blames = (error: Error | undefined, path: string) =>
+  error instanceof ApiError && `.${error.param ?? ""}.`.replaceAll("[", ".").includes(`.${path}.`);

@@ -1,0 +1,103 @@
+// Loading and acting, with the states that a page has to show.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ask, revision } from "./api";
+import { withQuery } from "./router";
+
+export interface Resource<T> {
+  data?: T;
+  error?: Error;
+  loading: boolean;
+}
+
+export interface List<T> {
+  data: T[];
+  next_cursor?: string | null;
+  unanswered?: string[];
+}
+
+/** Old data stays during a refresh, but never stands under another path. */
+function useLoad<T>(
+  path: string | null,
+  load: (path: string, signal: AbortSignal) => Promise<T>,
+  round: number,
+): Resource<T> {
+  const [state, setState] = useState<{ path: string; stamp: string; data?: T; error?: Error }>();
+  const stamp = `${revision.value} ${round}`;
+  useEffect(() => {
+    if (!path) return;
+    const abort = new AbortController();
+    const finish = (result: { data?: T; error?: Error }) =>
+      abort.signal.aborted || setState({ path, stamp, ...result });
+    load(path, abort.signal).then(
+      (data) => finish({ data }),
+      (error: Error) => finish({ error }),
+    );
+    return () => abort.abort();
+  }, [path, stamp]);
+  return state?.path === path ? { ...state, loading: state.stamp !== stamp } : { loading: path !== null };
+}
+
+/** A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then. */
+export function useGet<T>(path: string | null, pauseMs = 0): Resource<T> {
+  const [round, setRound] = useState(0);
+  const resource = useLoad(path, (target, signal) => ask<T>("GET", target, { signal }), round);
+  useEffect(() => {
+    if (!pauseMs || resource.loading) return;
+    const timer = setInterval(() => document.hidden || setRound(round + 1), pauseMs);
+    return () => clearInterval(timer);
+  }, [pauseMs, resource.loading, round]);
+  return { ...resource, loading: resource.loading && !round };
+}
+
+export interface ListResource<T> extends Resource<List<T>> {
+  rows: T[];
+  more?: () => void;
+}
+
+/** Follows a list's cursor until it has `step` rows, and as many again with each more(). A page may be short or empty. */
+export function useList<T>(path: string | null, step = 100): ListResource<T> {
+  const [wanted, setWanted] = useState({ path, rows: step });
+  const loaded = useRef<{ stamp: string; list: List<T> } | null>(null);
+  const rows = wanted.path === path ? wanted.rows : step;
+
+  async function load(target: string, signal: AbortSignal) {
+    const stamp = `${revision.peek()} ${target}`;
+    let list = loaded.current?.stamp === stamp ? loaded.current.list : await ask<List<T>>("GET", target, { signal });
+    while (list.next_cursor && list.data.length < rows) {
+      const page = await ask<List<T>>("GET", withQuery(target, { cursor: list.next_cursor }), { signal });
+      const unanswered = [...new Set([list, page].flatMap((each) => each.unanswered ?? []))];
+      list = { data: [...list.data, ...page.data], next_cursor: page.next_cursor, unanswered };
+    }
+    loaded.current = { stamp, list };
+    return list;
+  }
+
+  const resource = useLoad(path, load, rows);
+  const list = resource.data;
+  return {
+    ...resource,
+    rows: list?.data ?? [],
+    more: list?.next_cursor ? () => setWanted({ path, rows: list.data.length + step }) : undefined,
+  };
+}
+
+/** Runs one task at a time, so a double click does it once. */
+export function useTask() {
+  const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });
+  const running = useRef(false);
+
+  async function run(task: () => unknown) {
+    if (running.current) return;
+    running.current = true;
+    setState({ busy: true });
+    try {
+      await task();
+      setState({ busy: false });
+    } catch (error) {
+      setState({ busy: false, error: error as Error });
+    }
+    running.current = false;
+  }
+
+  return { ...state, run: (task: () => unknown) => void run(task) };
+}

@@ -1,0 +1,48 @@
+// JSON that loses no digits: members named *_usd become nano-USD, and long integers stay as they were written.
+import { decimalUsd, parseUsd } from "./money";
+
+declare global {
+  interface JSON {
+    rawJSON(text: string): unknown;
+  }
+}
+
+export type JsonObject = Record<string, unknown>;
+
+export const browserKeepsDigits = "rawJSON" in JSON;
+
+function revive(this: JsonObject, name: string, value: unknown, context?: { source?: string }) {
+  if (typeof value !== "number" || !context?.source) return value;
+  // A recommendation's figures are { metric, value }.
+  const unit = name === "value" && typeof this.metric === "string" ? this.metric : name;
+  if (unit.endsWith("_usd")) return parseUsd(context.source) ?? value;
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER ? JSON.rawJSON(context.source) : value;
+}
+
+export const parseJson = (text: string): unknown => JSON.parse(text, revive);
+
+export const printJson = (value: unknown, indent = 0): string =>
+  JSON.stringify(
+    value,
+    (_, each: unknown) => (typeof each === "bigint" ? JSON.rawJSON(decimalUsd(each)) : each),
+    indent,
+  );
+
+export const isObject = (value: unknown): value is JsonObject =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+export const getPath = (object: unknown, path: string): unknown =>
+  path.split(".").reduce((at, name) => (isObject(at) ? at[name] : undefined), object);
+
+/** A copy of the object with that member set. */
+export function withPath(object: unknown, path: string, value: unknown): JsonObject {
+  const [name = "", ...rest] = path.split(".");
+  const members = isObject(object) ? object : {};
+  return { ...members, [name]: rest.length ? withPath(members[name], rest.join("."), value) : value };
+}
+
+/** The members that are set, at any depth, by their dotted paths. */
+export function leaves(value: unknown, path = ""): [string, unknown][] {
+  if (!isObject(value)) return value == null ? [] : [[path, value]];
+  return Object.entries(value).flatMap(([name, member]) => leaves(member, path ? `${path}.${name}` : name));
+}

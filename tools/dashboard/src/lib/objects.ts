@@ -1,0 +1,139 @@
+// Objects of the admin API that several pages show or offer as choices.
+import type { Choice, Field } from "./fields";
+import { useList } from "./hooks";
+import type { Nusd } from "./money";
+
+export interface Stored {
+  id: string;
+  name?: string;
+  declared: boolean;
+}
+
+export interface Bounded {
+  budget: Record<"daily_usd" | "weekly_usd" | "monthly_usd" | "per_request_usd", Nusd | null>;
+  limits: Partial<Record<"rpm" | "rph" | "rpd" | "tpm" | "concurrency", number>>;
+}
+
+export interface Key extends Stored, Bounded {
+  name: string;
+  status: string;
+  workspace: string;
+  team: string | null;
+  secret_prefix: string | null;
+  expires_at: string | null;
+  disabled: boolean;
+}
+
+export interface Model {
+  id: string;
+  aliases: string[];
+  providers: string[];
+  price: { input: number; cached_input: number | null; output: number } | null;
+  context_window: number | null;
+  max_output_tokens: number | null;
+  quality: number;
+  capabilities: string[];
+}
+
+export interface Deployment {
+  deployment: string;
+  models: string[];
+  state: string;
+  breaker: string;
+  disabled: boolean;
+  in_flight: number;
+  attempts: number;
+  failures: number;
+  breaker_openings: number;
+  ewma_ms: { unary: number | null; first_token: number | null };
+}
+
+export interface Spend {
+  requests: number;
+  prompt_tokens: number;
+  completion_tokens: number;
+  spend_usd: Nusd;
+}
+
+export interface Receipt {
+  request_id: string;
+  timestamp: string;
+  node: string | null;
+  workspace: string | null;
+  team: string | null;
+  key_id: string | null;
+  endpoint: string | null;
+  user?: string;
+  tags: Record<string, string>;
+  api: string;
+  stream: boolean;
+  status: number;
+  finish_reason: string | null;
+  routing: { strategy: string | null; requested_model: string | null; winner: string | null; reason: string | null };
+  execution: {
+    provider: string | null;
+    model: string | null;
+    credential: string | null;
+    latency_ms: number;
+    ttft_ms: number | null;
+    routing_overhead_ms: number;
+    tokens: {
+      prompt: number;
+      completion: number;
+      total: number;
+      cached: number;
+      reasoning: number;
+      estimated: boolean;
+    };
+  };
+  cost: { provider_cost_usd: Nusd; platform_fee_usd: Nusd; total_usd: Nusd; incomplete: boolean };
+  cache: { status: string | null; savings_usd: Nusd };
+  guardrails: { redactions: Record<string, number> };
+  fallback: {
+    used: boolean;
+    attempts: {
+      provider: string | null;
+      model: string | null;
+      status: number | null;
+      error: string | null;
+      latency_ms: number;
+    }[];
+  };
+}
+
+export const BUDGET_FIELDS: Field[] = [
+  { path: "budget.daily_usd", label: "USD a day", kind: "usd", placeholder: "No budget" },
+  { path: "budget.weekly_usd", label: "USD a week", kind: "usd", placeholder: "No budget" },
+  { path: "budget.monthly_usd", label: "USD a month", kind: "usd", placeholder: "No budget" },
+  { path: "budget.per_request_usd", label: "USD a request", kind: "usd", placeholder: "No budget" },
+];
+
+export const REQUEST_LIMIT_FIELDS: Field[] = [
+  { path: "limits.rpm", label: "Requests a minute", kind: "number", placeholder: "No limit" },
+  { path: "limits.rph", label: "Requests an hour", kind: "number", placeholder: "No limit" },
+];
+
+export const LIMIT_FIELDS: Field[] = [
+  ...REQUEST_LIMIT_FIELDS,
+  { path: "limits.rpd", label: "Requests a day", kind: "number", placeholder: "No limit" },
+  { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
+  { path: "limits.concurrency", label: "Requests at once", kind: "number", placeholder: "No limit" },
+];
+
+/** Knows the first thousand keys by name. Others go by their id. */
+export function useKeys() {
+  const { rows } = useList<Key>("/admin/keys?limit=1000");
+  const names = new Map(rows.map((key) => [key.id, key.name]));
+  return {
+    name: (id: string | null) => id && (names.get(id) ?? id),
+    all: [...names] as Choice[],
+    active: rows.filter((key) => key.status === "active").map((key): Choice => [key.id, key.name]),
+  };
+}
+
+export const useIds = (path: string) => useList<{ id: string }>(path).rows.map(({ id }) => id);
+export const useModelNames = () => ["auto", ...useIds("/admin/models")];
+
+export function useWorkspaceField(): Field {
+  return { path: "workspace", label: "Workspace", placeholder: "default", choices: useIds("/admin/workspaces") };
+}

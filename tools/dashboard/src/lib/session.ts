@@ -1,0 +1,42 @@
+// Who is signed in. The admin secret lasts as long as the tab, and a client key only until the page is loaded again.
+import { batch, effect, signal } from "@preact/signals";
+
+export interface Me {
+  name: string | null;
+  role: string;
+  version: string;
+  node: string;
+  first_run: boolean;
+  client_listener: { port: number; tls: boolean; same_origin: boolean };
+  may: string[];
+}
+
+const STORED_SECRET = "tollgate.secret";
+
+export const secret = signal(sessionStorage.getItem(STORED_SECRET) ?? "");
+export const me = signal<Me>();
+export const clientKey = signal("");
+export const signOutReason = signal("");
+/** An edited configuration, which the pages Configuration and What if share. */
+export const configDraft = signal<{ text: string; version: string | null }>();
+
+effect(() =>
+  secret.value ? sessionStorage.setItem(STORED_SECRET, secret.value) : sessionStorage.removeItem(STORED_SECRET),
+);
+
+/** Takes a route as docs/api.md writes it: "PATCH /admin/keys/{id}". */
+export const may = (route: string) => me.value?.may.includes(route) ?? false;
+
+export function signOut(reason = "") {
+  batch(() => {
+    secret.value = clientKey.value = "";
+    me.value = configDraft.value = undefined;
+    signOutReason.value = reason;
+  });
+}
+
+export function clientOrigin(): string {
+  const listener = me.value?.client_listener;
+  if (!listener || listener.same_origin) return location.origin;
+  return `${listener.tls ? "https" : "http"}://${location.hostname}:${listener.port}`;
+}

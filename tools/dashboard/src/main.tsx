@@ -1,0 +1,22 @@
+import "uplot/dist/uPlot.min.css";
+import "./styles/base.css";
+import "./styles/layout.css";
+import "./styles/controls.css";
+import "./styles/data.css";
+import "./styles/charts.css";
+import { render } from "preact";
+import { App } from "./app";
+import { signIn } from "./lib/api";
+import { browserKeepsDigits } from "./lib/json";
+import { followLink } from "./lib/router";
+import { secret, signOut } from "./lib/session";
+
+const root = document.getElementById("app") as HTMLElement;
+
+if (browserKeepsDigits) {
+  if (secret.value) await signIn(secret.value).catch((error: Error) => signOut(error.message));
+  addEventListener("click", followLink);
+  render(<App />, root);
+} else {
+  root.textContent = "The dashboard needs Chrome 123, Firefox 135, Safari 18.4 or a later browser.";
+}

@@ -1,0 +1,81 @@
+import { ExportCsv, Opener } from "../components/actions";
+import { Filters } from "../components/filters";
+import { Card, Facts, Page } from "../components/layout";
+import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
+import { Named, Time } from "../components/values";
+import { sentence, words } from "../lib/format";
+import { useList } from "../lib/hooks";
+import { leaves, printJson } from "../lib/json";
+import { params, withQuery } from "../lib/router";
+
+interface Entry {
+  id: string;
+  timestamp: string;
+  actor: { kind: string; name: string | null; role: string | null };
+  address: string | null;
+  node?: string;
+  action: string;
+  object: string | null;
+  workspace: string | null;
+  before: object | null;
+  after: object | null;
+}
+
+const FILTERS = ["action", "object", "workspace"];
+
+function Details({ entry }: { entry: Entry }) {
+  const printed = (state: unknown) => new Map(leaves(state).map(([path, value]) => [path, printJson(value)]));
+  const before = printed(entry.before);
+  const after = printed(entry.after);
+  const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
+    (path) => before.get(path) !== after.get(path),
+  );
+  return (
+    <>
+      <Facts of={{ Object: entry.object, Role: entry.actor.role, Address: entry.address, Node: entry.node }} />
+      <Table<string>
+        label="Changes"
+        rows={changed}
+        empty="This action changed nothing."
+        columns={[
+          textColumn("Field", (path) => path),
+          textColumn("Before", (path) => before.get(path)),
+          textColumn("After", (path) => after.get(path)),
+        ]}
+      />
+    </>
+  );
+}
+
+export function Audit() {
+  const path = withQuery("/admin/audit", params(FILTERS));
+  const list = useList<Entry>(path);
+  return (
+    <Page title="Audit" about="Who changed what, when and from where.">
+      <Filters fields={FILTERS.map((name) => ({ path: name, label: sentence(name), placeholder: "Any" }))} />
+      <Card title="Records" actions={<ExportCsv path={path} name="audit" />}>
+        <ListTable<Entry>
+          label="Audit"
+          list={list}
+          rowKey={({ id }) => id}
+          empty="No record matches."
+          columns={[
+            { title: "Time (UTC)", cell: (entry) => <Time of={entry.timestamp} /> },
+            {
+              title: "Who",
+              cell: ({ actor, address }) => <Named name={actor.name ?? words(actor.kind)} detail={address} />,
+            },
+            textColumn("What", (entry) => entry.action),
+            textColumn("Object", (entry) => entry.object),
+            textColumn("Workspace", (entry) => entry.workspace),
+            actionsColumn((entry) => (
+              <Opener label="Details" title={entry.action} sheet>
+                {() => <Details entry={entry} />}
+              </Opener>
+            )),
+          ]}
+        />
+      </Card>
+    </Page>
+  );
+}

@@ -1,0 +1,100 @@
+import { FormOpener } from "../components/actions";
+import { Filters } from "../components/filters";
+import { Card, Facts, Loaded, Page } from "../components/layout";
+import { ListTable, moneyColumn, textColumn } from "../components/table";
+import { Figures, Money, Time } from "../components/values";
+import { change, toast } from "../lib/api";
+import type { Field } from "../lib/fields";
+import { useGet, useList } from "../lib/hooks";
+import type { Nusd } from "../lib/money";
+import { useWorkspaceField } from "../lib/objects";
+import { param } from "../lib/router";
+import { may } from "../lib/session";
+
+interface Balance {
+  balance_usd: Nusd;
+  credited_usd: Nusd;
+  used_usd: Nusd;
+  free_allowances: object[];
+}
+
+interface Transaction {
+  type: string;
+  amount_usd: Nusd;
+  created_at: string;
+  note?: string | null;
+  reference?: string | null;
+}
+
+const FIELDS: Field[] = [
+  { path: "amount_usd", label: "Amount (USD)", kind: "usd", required: true },
+  { path: "reference", label: "Reference", required: true, hint: "Each is booked only once." },
+  { path: "note", label: "Note" },
+];
+
+async function book(path: string, values: object) {
+  const { repeated } = await change<{ repeated: boolean }>("Booked", "POST", path, values);
+  if (repeated) toast.value = { text: "This reference was booked before, so nothing was added" };
+}
+
+export function Balances() {
+  const workspace = param("workspace") || "default";
+  const path = `/admin/workspaces/${encodeURIComponent(workspace)}`;
+  const balance = useGet<Balance>(`${path}/balance`);
+  const ledger = useList<Transaction>(`${path}/transactions`);
+  const credit = (label: string, route: string) =>
+    may(`POST /admin/workspaces/{id}/${route}`) && (
+      <FormOpener
+        label={label}
+        title={`${label} to ${workspace}`}
+        primary={route === "deposits"}
+        fields={FIELDS}
+        submit="Book"
+        onSubmit={(values) => book(`${path}/${route}`, values)}
+      />
+    );
+  return (
+    <Page
+      title="Balances"
+      about="Prepaid credit, from which a workspace pays for hosted models."
+      actions={[credit("Refund", "refunds"), credit("Deposit", "deposits")]}
+    >
+      <Filters fields={[useWorkspaceField()]} />
+      <Loaded from={balance}>
+        {({ balance_usd, credited_usd, used_usd, free_allowances }) => (
+          <>
+            <Facts
+              tiles
+              of={{
+                Balance: <Money of={balance_usd} />,
+                Credited: <Money of={credited_usd} />,
+                Used: <Money of={used_usd} />,
+              }}
+            />
+            {free_allowances.length > 0 && (
+              <Card title="Free tokens">
+                {free_allowances.map((allowance) => (
+                  <Figures of={allowance} />
+                ))}
+              </Card>
+            )}
+            <Card title="Ledger">
+              <ListTable<Transaction>
+                label="Ledger"
+                list={ledger}
+                empty="Nothing has been booked."
+                columns={[
+                  { title: "Time (UTC)", cell: (each) => <Time of={each.created_at} /> },
+                  textColumn("Type", (each) => each.type),
+                  textColumn("Reference", (each) => each.reference),
+                  textColumn("Note", (each) => each.note),
+                  moneyColumn("Amount", (each) => each.amount_usd),
+                ]}
+              />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}

@@ -1,0 +1,117 @@
+import { FormOpener } from "../components/actions";
+import { Search, searchFinds } from "../components/filters";
+import { Card, Page } from "../components/layout";
+import { ListTable, actionsColumn, moneyColumn, textColumn } from "../components/table";
+import { Badge, Bar, Named } from "../components/values";
+import { change } from "../lib/api";
+import type { Field } from "../lib/fields";
+import { runsOutMs } from "../lib/forecast";
+import { dateTime, day, percent } from "../lib/format";
+import { useList } from "../lib/hooks";
+import type { Nusd } from "../lib/money";
+import { may } from "../lib/session";
+
+interface Budget {
+  scope: string;
+  id: string;
+  name: string | null;
+  workspace: string;
+  window: string;
+  limit_usd: Nusd;
+  spent_usd: Nusd;
+  starts_at: string;
+  resets_at: string;
+}
+
+interface Alert {
+  workspace: string;
+  threshold_percent: number;
+  webhook_url: string | null;
+}
+
+const ALERT_FIELDS: Field[] = [
+  { path: "threshold_percent", label: "Threshold (%)", kind: "number" },
+  { path: "webhook_url", label: "Webhook", wide: true },
+];
+
+const share = (budget: Budget) => (budget.limit_usd ? Number(budget.spent_usd) / Number(budget.limit_usd) : 1);
+
+function outlook(budget: Budget) {
+  if (budget.spent_usd >= budget.limit_usd) return { tone: "bad", text: "spent" } as const;
+  const endMs = runsOutMs(share(budget), Date.parse(budget.starts_at), Date.now());
+  if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
+  if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
+  return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)}` } as const;
+}
+
+function editAlert(alert: Alert) {
+  const { workspace } = alert;
+  return (
+    <FormOpener
+      label="Edit"
+      title={`Alerts of ${workspace}`}
+      fields={ALERT_FIELDS}
+      object={alert}
+      submit="Save"
+      onSubmit={(_, patch) => change("Saved", "PATCH", "/admin/alerts", { workspace, ...patch })}
+    />
+  );
+}
+
+export function Budgets() {
+  const budgets = useList<Budget>("/admin/budgets");
+  const alerts = useList<Alert>("/admin/alerts");
+  return (
+    <Page title="Budgets" about="Set a budget on its key, team, workspace or endpoint. Windows are UTC.">
+      <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>
+        <ListTable<Budget>
+          label="Budgets"
+          list={budgets}
+          filter={(each) => searchFinds(each.name, each.id, each.scope, each.workspace)}
+          empty="No budget here."
+          columns={[
+            {
+              title: "Budget",
+              cell: (each) => (
+                <Named
+                  name={each.name ?? each.id}
+                  detail={each.scope === "workspace" ? each.scope : `${each.scope} in ${each.workspace}`}
+                />
+              ),
+            },
+            {
+              title: "Window",
+              cell: (each) => <Named name={each.window} detail={<time>until {day(each.resets_at)}</time>} />,
+            },
+            {
+              title: "Used",
+              sortBy: share,
+              cell: (each) => (
+                <div class="share">
+                  <Bar share={share(each)} tone={outlook(each).tone} />
+                  {percent(share(each))}
+                </div>
+              ),
+            },
+            moneyColumn("Spent", (each) => each.spent_usd),
+            moneyColumn("Limit", (each) => each.limit_usd),
+            { title: "Outlook", cell: (each) => <Badge tone={outlook(each).tone}>{outlook(each).text}</Badge> },
+          ]}
+        />
+      </Card>
+      <Card title="Alerts" about="The webhook hears of budgets at the threshold, expiring keys and unusual spend.">
+        <ListTable<Alert>
+          label="Alerts"
+          list={alerts}
+          rowKey={(alert) => alert.workspace}
+          columns={[
+            textColumn("Workspace", (alert) => alert.workspace),
+            { title: "Threshold", cell: (alert) => percent(alert.threshold_percent / 100) },
+            textColumn("Webhook", (alert) => alert.webhook_url),
+            may("PATCH /admin/alerts") && actionsColumn(editAlert),
+          ]}
+        />
+      </Card>
+    </Page>
+  );
+}

@@ -1,0 +1,137 @@
+import { useState } from "preact/hooks";
+import { FormOpener, Settings } from "../components/actions";
+import { Form } from "../components/form";
+import { Card, Facts, Loaded, Page } from "../components/layout";
+import { Table, numberColumn, textColumn } from "../components/table";
+import { Figures, Money, ReceiptLink } from "../components/values";
+import { ask, change, toast } from "../lib/api";
+import type { Choice, Field } from "../lib/fields";
+import { bytes, count, percent } from "../lib/format";
+import { type List, useGet } from "../lib/hooks";
+import type { Nusd } from "../lib/money";
+import { useKeys } from "../lib/objects";
+import { type Query, withQuery } from "../lib/router";
+import { may } from "../lib/session";
+
+interface CacheState {
+  entries: number | null;
+  bytes: number | null;
+  hits: number;
+  semantic_hits: number;
+  shared: number;
+  misses: number;
+  savings_usd: Nusd;
+  semantic_index: object;
+}
+
+interface Match {
+  request_id: string;
+  model: string;
+  similarity: number;
+  refused_by: string | null;
+}
+
+const FIELDS: Field[] = [
+  { path: "cache_enabled", label: "Equal requests share an answer", kind: "flag" },
+  { path: "ttl_seconds", label: "Lifetime (seconds)", kind: "number" },
+  { path: "max_bytes", label: "Size on disk (bytes)", kind: "number" },
+  { path: "exclude_models", label: "Models never cached", kind: "list" },
+  { path: "semantic.enabled", label: "Similar requests do too", kind: "flag" },
+  { path: "semantic.similarity_threshold", label: "Least similarity", kind: "number" },
+  { path: "semantic.verify_percent", label: "Hits asked again (%)", kind: "number" },
+];
+
+function Purge({ keys }: { keys: Choice[] }) {
+  const fields: Field[] = [
+    { path: "workspace", label: "Workspace", placeholder: "Any" },
+    { path: "key", label: "Key", kind: "select", choices: keys, placeholder: "Any" },
+    { path: "model", label: "Model", placeholder: "Any" },
+    { path: "prefix", label: "The text begins with", wide: true },
+  ];
+
+  async function purge(filters: object) {
+    const { deleted } = await change<{ deleted: number }>(
+      "Removed",
+      "DELETE",
+      withQuery("/admin/cache", filters as Query),
+    );
+    toast.value = { text: `Entries removed: ${count(deleted)}` };
+  }
+
+  return (
+    <FormOpener label="Remove entries" fields={fields} submit="Remove" danger onSubmit={purge}>
+      Without a filter, the whole cache is emptied.
+    </FormOpener>
+  );
+}
+
+function Matches({ keys }: { keys: Choice[] }) {
+  const [matches, setMatches] = useState<Match[]>();
+  const fields: Field[] = [
+    { path: "key", label: "As the key", kind: "select", choices: keys, placeholder: "Choose", required: true },
+    { path: "threshold", label: "Threshold", kind: "number", placeholder: "As set" },
+    { path: "text", label: "Question", required: true, wide: true },
+  ];
+  const search = async (body: object) =>
+    setMatches((await ask<List<Match>>("POST", "/admin/cache/semantic/matches", { body })).data);
+  return (
+    <Card title="What would have matched" about="The nearest questions in the key's workspace. A search is audited.">
+      <Form fields={fields} submit="Search" onSubmit={search} />
+      {matches && (
+        <Table<Match>
+          label="Matches"
+          rows={matches}
+          empty="The index has no question of this workspace."
+          columns={[
+            { title: "Stored by", cell: (match) => <ReceiptLink id={match.request_id} /> },
+            textColumn("Model", (match) => match.model),
+            numberColumn("Similarity", (match) => match.similarity),
+            textColumn("Result", (match) => (match.refused_by ? `refused by ${match.refused_by}` : "hit")),
+          ]}
+        />
+      )}
+    </Card>
+  );
+}
+
+function Totals(state: CacheState) {
+  const served = state.hits + state.semantic_hits + state.shared;
+  return (
+    <Facts
+      tiles
+      of={{
+        "Hit rate": percent(served / (served + state.misses)),
+        Saved: <Money of={state.savings_usd} />,
+        "Exact hits": count(state.hits + state.shared),
+        "Semantic hits": count(state.semantic_hits),
+        Entries: count(state.entries),
+        "On disk": bytes(state.bytes),
+      }}
+    />
+  );
+}
+
+export function Cache() {
+  const cache = useGet<CacheState>("/admin/cache");
+  const keys = useKeys();
+  return (
+    <Page
+      title="Cache"
+      about="Answers that need no provider. Counts are since this node's start."
+      actions={may("DELETE /admin/cache") && <Purge keys={keys.all} />}
+    >
+      <Loaded from={cache}>
+        {(state) => (
+          <>
+            <Totals {...state} />
+            <Settings path="/admin/cache" fields={FIELDS} object={state} />
+            <Card title="Semantic index">
+              <Figures of={state.semantic_index} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+      {may("POST /admin/cache/semantic/matches") && <Matches keys={keys.active} />}
+    </Page>
+  );
+}

@@ -1,0 +1,98 @@
+import { FormOpener } from "../components/actions";
+import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { type Column, Table, numberColumn, textColumn } from "../components/table";
+import { Badge, Code, Named, State } from "../components/values";
+import { change } from "../lib/api";
+import { count, duration, words } from "../lib/format";
+import { useGet } from "../lib/hooks";
+import { printJson } from "../lib/json";
+import { may } from "../lib/session";
+
+interface Member {
+  node: string;
+  region: string | null;
+  state: string;
+  version: string;
+  lag: number;
+  address?: string;
+  draining?: boolean;
+  bridge?: boolean;
+  rtt_ms?: number | null;
+  clock_offset_ms?: number;
+}
+
+interface Status {
+  enabled: boolean;
+  node: string;
+  members: Member[];
+  alarms?: string[];
+}
+
+const COLUMNS: Column<Member>[] = [
+  { title: "Node", cell: ({ node, address }) => <Named name={node} detail={address} />, sortBy: ({ node }) => node },
+  {
+    title: "State",
+    cell: ({ state, draining, bridge }) => (
+      <div class="badges">
+        <State of={state} />
+        {draining && <Badge tone="warn">draining</Badge>}
+        {bridge && <Badge>bridge</Badge>}
+      </div>
+    ),
+  },
+  textColumn("Region", (member) => member.region),
+  textColumn("Version", (member) => member.version),
+  numberColumn("Lag (records)", (member) => member.lag),
+  numberColumn("Round trip", (member) => member.rtt_ms, duration),
+  numberColumn("Clock offset", (member) => member.clock_offset_ms, duration),
+];
+
+function overview(status: Status) {
+  const { enabled, node, members, alarms } = status;
+  const present = members.filter(({ state }) => state !== "left");
+  const leave = (
+    <FormOpener
+      label="Leave"
+      title={`Take ${node} out of the cluster?`}
+      submit="Leave and exit"
+      danger
+      onSubmit={() => change(`${node} is leaving`, "POST", "/admin/cluster/leave")}
+    >
+      It finishes its calls and exits, and this dashboard goes with it.
+    </FormOpener>
+  );
+  return (
+    <>
+      {!enabled && <Notice>This gateway runs alone. The configuration's section "cluster" joins it to others.</Notice>}
+      {alarms?.map((alarm) => (
+        <Notice tone="bad">Alarm: {words(alarm)}</Notice>
+      ))}
+      <Facts
+        tiles
+        of={{
+          "This node": node,
+          Alive: `${present.filter(({ state }) => state === "alive").length} of ${present.length}`,
+          Regions: count(new Set(present.map(({ region }) => region)).size),
+        }}
+      />
+      <Card title="Members" actions={enabled && may("POST /admin/cluster/leave") && leave}>
+        <Table label="Members" rows={members} columns={COLUMNS} />
+      </Card>
+      {enabled && (
+        <details>
+          <summary>Replication and spending rights as JSON</summary>
+          <Code text={printJson(status, 2)} />
+        </details>
+      )}
+    </>
+  );
+}
+
+export function Cluster() {
+  const status = useGet<Status>("/admin/cluster", 3000);
+  return (
+    <Page title="Cluster" about="The members, as this node sees them.">
+      <Loaded from={status}>{overview}</Loaded>
+    </Page>
+  );
+}

@@ -1,0 +1,160 @@
+import { useState } from "preact/hooks";
+import { Action, Opener } from "../components/actions";
+import { Diff, Editor, useConfigText } from "../components/editor";
+import { Form } from "../components/form";
+import { Card, Dialog, Loaded, Notice, Page } from "../components/layout";
+import { ListTable, actionsColumn, textColumn } from "../components/table";
+import { Badge, Time } from "../components/values";
+import { ask, change, refresh } from "../lib/api";
+import { useGet, useList } from "../lib/hooks";
+import { configDraft } from "../lib/session";
+
+interface Finding {
+  line: number;
+  column: number;
+  message: string;
+}
+
+interface Check {
+  ok: boolean;
+  errors: Finding[];
+  warnings: Finding[];
+  changes: { path: string; change: string }[];
+  diff: string;
+}
+
+interface Version {
+  id: number;
+  time: string;
+  actor: string | null;
+  current: boolean;
+}
+
+const located = ({ line, column, message }: Finding) => (line ? `Line ${line}, column ${column}: ${message}` : message);
+
+function Restore({
+  id,
+  current,
+  writable,
+  onDone,
+}: {
+  id: number;
+  current: string | null;
+  writable: boolean;
+  onDone: () => void;
+}) {
+  const path = `/admin/config/history/${id}`;
+  const old = useGet<{ diff: string }>(path);
+  const restore = () =>
+    change(`Went back to version ${id}`, "POST", `${path}/restore`, { version: current }).then(onDone);
+  return (
+    <Loaded from={old}>
+      {({ diff }) => (
+        <>
+          <Diff text={diff} />
+          <Form submit="Go back to this version" readOnly={!writable} onSubmit={restore} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function History(file: { current: string | null; writable: boolean }) {
+  const list = useList<Version>("/admin/config/history");
+  return (
+    <Card title="History">
+      <ListTable<Version>
+        label="History"
+        list={list}
+        rowKey={({ id }) => String(id)}
+        empty="Versions appear here once the file has changed."
+        columns={[
+          { title: "Version", cell: ({ id }) => id },
+          { title: "Time (UTC)", cell: ({ time }) => <Time of={time} /> },
+          textColumn("By", ({ actor }) => actor ?? "edited outside"),
+          actionsColumn(({ id, current }) =>
+            current ? (
+              <Badge tone="good">current</Badge>
+            ) : (
+              <Opener label="Compare" title={`From the current version to version ${id}`} sheet>
+                {(close) => <Restore id={id} {...file} onDone={close} />}
+              </Opener>
+            ),
+          ),
+        ]}
+      />
+    </Card>
+  );
+}
+
+export function Configuration() {
+  const { file, text, version, edit } = useConfigText();
+  const [check, setCheck] = useState<Check & { text: string }>();
+  const review = async () =>
+    setCheck({ ...(await ask<Check>("POST", "/admin/config/check", { body: { text } })), text });
+
+  function discard() {
+    configDraft.value = undefined;
+    setCheck(undefined);
+    refresh();
+  }
+
+  const apply = () =>
+    change("Applied the configuration", "PUT", "/admin/config", { text: check?.text, version }).then(discard);
+  const actions = (
+    <>
+      {configDraft.value && (
+        <>
+          <a href="/ui/what-if">What would it have cost?</a>
+          <button onClick={discard}>Discard</button>
+        </>
+      )}
+      <Action label="Check and review" primary run={review} />
+    </>
+  );
+  return (
+    <Page title="Configuration" about="A change is checked first, and applied without cutting a call.">
+      <Loaded from={file}>
+        {(current) => (
+          <>
+            {current.reason && <Notice>{current.reason}</Notice>}
+            {current.text !== null && (
+              <Card
+                title={current.path ?? "File"}
+                about="Secrets appear as placeholders, and are put back."
+                actions={actions}
+              >
+                {check?.errors.map((error) => (
+                  <Notice tone="bad">{located(error)}</Notice>
+                ))}
+                <Editor
+                  text={text}
+                  wrongLines={check?.text === text ? check.errors.map(({ line }) => line) : []}
+                  onText={edit}
+                />
+              </Card>
+            )}
+            <History current={current.version} writable={current.writable} />
+          </>
+        )}
+      </Loaded>
+      {check?.ok && (
+        <Dialog title="Review" sheet onClose={() => setCheck(undefined)}>
+          <Notice tone="good">The configuration is valid.</Notice>
+          {check.warnings.map((warning) => (
+            <Notice tone="warn">{located(warning)}</Notice>
+          ))}
+          <div class="badges">
+            {check.changes.map(({ path, change }) => (
+              <Badge>
+                {path}: {change}
+              </Badge>
+            ))}
+          </div>
+          <Diff text={check.diff} />
+          <Form submit="Apply" readOnly={!file.data?.writable} onSubmit={apply} />
+        </Dialog>
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,243 @@
+import { useState } from "preact/hooks";
+import { Fields, submitting } from "../components/form";
+import { Card, Failure } from "../components/layout";
+import { ApiError, change } from "../lib/api";
+import { type Edits, type Field, applyEdits, blames } from "../lib/fields";
+import { useTask } from "../lib/hooks";
+import { leaves, printJson } from "../lib/json";
+import { BUDGET_FIELDS, type Bounded, REQUEST_LIMIT_FIELDS, type Stored, useModelNames } from "../lib/objects";
+
+export interface Endpoint extends Bounded {
+  slug: string;
+  model: string;
+  system_prompt: string | null;
+  user_template: string | null;
+  output_schema: unknown;
+  streaming_enabled: boolean;
+  rules: object[];
+}
+
+export interface Project extends Stored {
+  workspace: string;
+  endpoints: Endpoint[];
+}
+
+interface Step {
+  title: string;
+  about: string;
+  fields: Field[];
+}
+
+const SLUG: Field = { path: "slug", label: "Name in the path", required: true, placeholder: "summarize" };
+
+const steps = (models: string[], isNew: boolean): Step[] => [
+  {
+    title: "Model",
+    about: "With auto, the gateway chooses a model for each call.",
+    fields: [
+      ...(isNew ? [SLUG] : []),
+      { path: "model", label: "Model", choices: models, placeholder: "auto" },
+      { path: "streaming_enabled", label: "Callers may ask for a stream", kind: "flag" },
+    ],
+  },
+  {
+    title: "Prompts",
+    about: "A call's input fills {{input}} and {{input.field}}.",
+    fields: [
+      { path: "system_prompt", label: "System prompt", kind: "prose" },
+      { path: "user_template", label: "User template", kind: "prose", placeholder: "{{input}}" },
+    ],
+  },
+  {
+    title: "Schemas",
+    about: "An input or an answer that misses its JSON Schema gets 422.",
+    fields: [
+      {
+        path: "input_schema",
+        label: "Input schema",
+        kind: "json",
+        placeholder: '{"type": "object", "required": ["text"]}',
+      },
+      { path: "output_schema", label: "Output schema", kind: "json", hint: "It rules out streaming." },
+    ],
+  },
+  {
+    title: "Sessions",
+    about: "The gateway can keep the conversation, which callers name in X-Session-ID.",
+    fields: [
+      { path: "sessions.enabled", label: "Keep sessions", kind: "flag" },
+      { path: "sessions.ttl_seconds", label: "Lifetime (seconds)", kind: "number", placeholder: "3600" },
+      { path: "sessions.max_messages", label: "Most messages", kind: "number", placeholder: "50" },
+      { path: "sessions.max_tokens", label: "Most tokens", kind: "number", placeholder: "8000" },
+    ],
+  },
+  {
+    title: "Failover",
+    about: "Where a call goes, in order, when the model's deployments fail.",
+    fields: [
+      {
+        path: "failover",
+        label: "Credentials",
+        kind: "lines",
+        hint: "One a line: provider/credential, or provider/credential:model",
+      },
+    ],
+  },
+  {
+    title: "Limits and budget",
+    about: "All callers share these, besides those of their keys.",
+    fields: [
+      ...REQUEST_LIMIT_FIELDS,
+      { path: "budget.max_tokens_per_request", label: "Tokens a request", kind: "number", placeholder: "No limit" },
+      ...BUDGET_FIELDS,
+    ],
+  },
+  { title: "Rules", about: "The first rule whose conditions all hold chooses the model.", fields: [] },
+];
+
+const ruleFields = (models: string[]): Field[] => [
+  { path: "when.input_tokens.gte", label: "From input tokens", kind: "number" },
+  { path: "when.input_tokens.lt", label: "Below input tokens", kind: "number" },
+  { path: "when.monthly_spend_pct.gte", label: "From % of monthly budget", kind: "number" },
+  { path: "when.time_of_day", label: "Time of day (UTC)", placeholder: "22:00-06:00" },
+  {
+    path: "when.bucket",
+    label: "Difficulty",
+    kind: "select",
+    choices: ["simple", "standard", "complex"],
+    placeholder: "Any",
+  },
+  { path: "when.has_schema", label: "Has a schema", kind: "either" },
+  { path: "when.has_tools", label: "Has tools", kind: "either" },
+  { path: "when.has_images", label: "Has images", kind: "either" },
+  { path: "use.model", label: "Then use the model", choices: models, wide: true },
+];
+
+interface Rule {
+  stored: object;
+  edits: Edits;
+}
+
+function Rules({
+  rules,
+  fields,
+  readOnly,
+  onRules,
+}: {
+  rules: Rule[];
+  fields: Field[];
+  readOnly?: boolean;
+  onRules: (rules: Rule[]) => void;
+}) {
+  // A stored rule may have members without a field here. They are kept.
+  const others = ({ stored }: Rule) =>
+    leaves(stored)
+      .filter(([path]) => !fields.some((field) => field.path === path))
+      .map(([path, value]) => `${path}: ${printJson(value)}`)
+      .join(", ");
+  return (
+    <>
+      {rules.map((rule, index) => (
+        <Card
+          title={`Rule ${index + 1}`}
+          about={others(rule)}
+          actions={
+            !readOnly && (
+              <button type="button" onClick={() => onRules(rules.toSpliced(index, 1))}>
+                Remove
+              </button>
+            )
+          }
+        >
+          <Fields
+            fields={fields}
+            object={rule.stored}
+            edits={rule.edits}
+            disabled={readOnly}
+            onEdits={(edits) => onRules(rules.with(index, { ...rule, edits }))}
+          />
+        </Card>
+      ))}
+      {!readOnly && (
+        <button type="button" onClick={() => onRules([...rules, { stored: {}, edits: {} }])}>
+          Add a rule
+        </button>
+      )}
+    </>
+  );
+}
+
+export function Wizard({
+  project,
+  endpoint,
+  readOnly,
+  onDone,
+}: {
+  project: Project;
+  endpoint?: Endpoint;
+  readOnly?: boolean;
+  onDone: () => void;
+}) {
+  const [at, setAt] = useState(0);
+  const [edits, setEdits] = useState<Edits>({});
+  const [rules, setRules] = useState<Rule[]>(endpoint?.rules.map((stored) => ({ stored, edits: {} })) ?? []);
+  const task = useTask();
+  const models = useModelNames();
+  const all = steps(models, !endpoint);
+  const { about, fields = [] } = all[at] ?? {};
+  const isLast = at === all.length - 1;
+  const base = endpoint ?? { streaming_enabled: true };
+
+  async function put() {
+    const { slug, ...body } = applyEdits(
+      all.flatMap((step) => step.fields),
+      edits,
+      base,
+    );
+    if (typeof slug !== "string" || /^\.+$/.test(slug)) throw new ApiError("The endpoint needs a name.", 0, "slug");
+    // PUT would replace it without a word.
+    if (!endpoint && project.endpoints.some((other) => other.slug === slug))
+      throw new ApiError(`${project.id} already has an endpoint ${slug}.`, 0, "slug");
+    body.rules = rules.map((rule) => applyEdits(ruleFields(models), rule.edits, rule.stored));
+    await change(`Saved ${slug}`, "PUT", `/admin/projects/${project.id}/endpoints/${encodeURIComponent(slug)}`, body);
+  }
+
+  function showBlamedStep(error: Error): never {
+    const blamed = all.findIndex((step) => step.fields.some(({ path }) => blames(error, path)));
+    if (blamed >= 0 && !blames(error, "rules")) setAt(blamed);
+    throw error;
+  }
+
+  function advance() {
+    if (isLast) return put().then(onDone, showBlamedStep);
+    applyEdits(fields, edits); // throws on a text that cannot be read
+    setAt(at + 1);
+  }
+
+  return (
+    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(advance))}>
+      <ol class="steps">
+        {all.map(({ title }, index) => (
+          <li>
+            <button type="button" aria-current={index === at && "step"} onClick={() => setAt(index)}>
+              <i aria-hidden="true">{index + 1}</i>
+              {title}
+            </button>
+          </li>
+        ))}
+      </ol>
+      <p class="muted" aria-live="polite">
+        {about}
+      </p>
+      <Fields fields={fields} object={base} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />
+      {isLast && <Rules rules={rules} fields={ruleFields(models)} readOnly={readOnly} onRules={setRules} />}
+      <Failure error={task.error} />
+      <div class="row">
+        <button type="button" disabled={!at} onClick={() => setAt(at - 1)}>
+          Back
+        </button>
+        {!(isLast && readOnly) && <button class="primary">{isLast ? "Save endpoint" : "Next"}</button>}
+      </div>
+    </form>
+  );
+}

@@ -1,0 +1,122 @@
+import { useState } from "preact/hooks";
+import { Action, FormOpener } from "../components/actions";
+import { Filters, Search, searchFinds } from "../components/filters";
+import { Card, Page } from "../components/layout";
+import { Create, Declared, Edit, SecretDialog, boundsColumn, useMonthSpend } from "../components/objects";
+import { ListTable, actionsColumn } from "../components/table";
+import { Named, State } from "../components/values";
+import { change } from "../lib/api";
+import type { Field } from "../lib/fields";
+import { day } from "../lib/format";
+import { useList } from "../lib/hooks";
+import { BUDGET_FIELDS, type Key, LIMIT_FIELDS, useIds, useWorkspaceField } from "../lib/objects";
+import { pageUrl, params, withQuery } from "../lib/router";
+import { may } from "../lib/session";
+
+const SCOPES = ["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"];
+const NAME: Field = { path: "name", label: "Name", required: true };
+const STATUS: Field = {
+  path: "status",
+  label: "Status",
+  kind: "select",
+  choices: ["active", "disabled", "expired", "revoked"],
+};
+const ACCESS_FIELDS: Field[] = [
+  { path: "models", label: "Models", kind: "list", placeholder: "*", hint: "Globs, with commas between" },
+  { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
+  { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
+  { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
+  ...BUDGET_FIELDS,
+  ...LIMIT_FIELDS,
+  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+];
+
+function keyActions(key: Key, fields: Field[], setSecret: (secret: string) => void) {
+  const path = `/admin/keys/${key.id}`;
+  const toggle = key.disabled ? "Enable" : "Disable";
+  const rotate = async (body: object) =>
+    setSecret((await change<{ secret: string }>(`Rotated ${key.name}`, "POST", `${path}/rotate`, body)).secret);
+  return (
+    <>
+      {key.declared ? (
+        <Declared />
+      ) : (
+        <>
+          <Edit kind="key" object={key} fields={fields} />
+          <FormOpener
+            label="Rotate"
+            title={`Rotate ${key.name}`}
+            submit="Rotate"
+            onSubmit={rotate}
+            object={{ overlap_seconds: 86400 }}
+            fields={[
+              { path: "overlap_seconds", label: "Seconds that the old secret still works", kind: "number", wide: true },
+            ]}
+          />
+        </>
+      )}
+      <Action label={toggle} run={() => change(`${toggle}d ${key.name}`, "PATCH", path, { disabled: !key.disabled })} />
+      <FormOpener
+        label="Revoke"
+        title={`Revoke ${key.name}?`}
+        submit="Revoke"
+        danger
+        onSubmit={() => change(`Revoked ${key.name}`, "DELETE", path)}
+      >
+        Its calls are refused and its streams end. This cannot be undone.
+      </FormOpener>
+    </>
+  );
+}
+
+export function Keys() {
+  const list = useList<Key>(withQuery("/admin/keys?limit=500", params(["workspace", "team", "status"])), 500);
+  const [secret, setSecret] = useState<string>();
+  const spend = useMonthSpend("key");
+  const workspace = useWorkspaceField();
+  const team: Field = { path: "team", label: "Team", choices: useIds("/admin/teams") };
+  return (
+    <Page
+      title="Keys"
+      about="What applications call the gateway with."
+      actions={<Create kind="key" fields={[NAME, workspace, team, ...ACCESS_FIELDS]} defaults={{ scopes: SCOPES }} />}
+    >
+      <Filters fields={[workspace, team, STATUS].map((field) => ({ ...field, placeholder: "Any" }))} />
+      <Card title="Client keys" actions={<Search />}>
+        {spend.notice}
+        <ListTable<Key>
+          label="Keys"
+          list={list}
+          rowKey={({ id }) => id}
+          filter={(key) => searchFinds(key.name, key.id, key.secret_prefix)}
+          empty="No key matches."
+          columns={[
+            {
+              title: "Key",
+              sortBy: (key) => key.name,
+              cell: (key) => (
+                <Named
+                  name={<a href={pageUrl("receipts", { key: key.id })}>{key.name}</a>}
+                  detail={[key.workspace, key.team, key.secret_prefix].filter(Boolean).join(" · ")}
+                />
+              ),
+            },
+            { title: "Status", cell: (key) => <State of={key.status} />, sortBy: (key) => key.status },
+            boundsColumn,
+            {
+              title: "Expires",
+              cell: (key) => key.expires_at && <time>{day(key.expires_at)}</time>,
+              sortBy: (key) => key.expires_at ?? "never",
+            },
+            spend.column,
+            may("PATCH /admin/keys/{id}") &&
+              actionsColumn(
+                (key) => key.status !== "revoked" && keyActions(key, [NAME, team, ...ACCESS_FIELDS], setSecret),
+              ),
+          ]}
+        />
+      </Card>
+      {secret && <SecretDialog secret={secret} onClose={() => setSecret(undefined)} />}
+    </Page>
+  );
+}

@@ -1,0 +1,231 @@
+import { useEffect, useState } from "preact/hooks";
+import { Chart } from "../components/chart";
+import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { Table, numberColumn, textColumn } from "../components/table";
+import { Badge, Money, Time } from "../components/values";
+import { type ServerEvent, follow } from "../lib/events";
+import { HOUR_MS, compact, count, duration, percent, roundedUsd, sum } from "../lib/format";
+import { type List, useGet } from "../lib/hooks";
+import { parseJson } from "../lib/json";
+import { type Nusd, approximateUsd, sumUsd } from "../lib/money";
+import { me } from "../lib/session";
+
+const WINDOW_MS = 15 * 60_000;
+const CHANGES_KEPT = 100;
+const PERCENTILES = ["p50", "p95", "p99"] as const;
+
+type Percentiles = Record<(typeof PERCENTILES)[number], number> | null;
+
+interface Sample {
+  time: string;
+  interval_ms: number;
+  requests: number;
+  errors: number;
+  in_flight: number;
+  latency_ms: Percentiles;
+  ttft_ms: Percentiles;
+  prompt_tokens: number;
+  completion_tokens: number;
+  spend_usd: Nusd;
+  cache_hits: number;
+  cache_misses: number;
+  breakers_open: number;
+}
+
+interface Change {
+  time: string;
+  action: string;
+  object: string | null;
+}
+
+interface Feed {
+  samples: Sample[];
+  changes: Change[];
+  broken?: string;
+}
+
+interface Call {
+  key_name: string;
+  model: string | null;
+  phase: string;
+  age_ms: number;
+}
+
+const timeMs = ({ time }: { time: string }) => Date.parse(time);
+
+function extend(feed: Feed, events: ServerEvent[]): Feed {
+  const named = <T,>(name: string) =>
+    events.flatMap(({ event, data }) => (event === name && data ? [parseJson(data) as T] : []));
+  const samples = [...feed.samples, ...named<Sample>("sample")];
+  const oldestMs = Math.max(...samples.map(timeMs)) - WINDOW_MS;
+  return {
+    samples: samples.filter((sample) => timeMs(sample) > oldestMs),
+    changes: [...feed.changes, ...named<Change>("change")].slice(-CHANGES_KEPT),
+  };
+}
+
+function useFeed(): Feed {
+  const [feed, setFeed] = useState<Feed>({ samples: [], changes: [] });
+  useEffect(() => {
+    const stop = new AbortController();
+    void follow(
+      "/admin/live",
+      stop.signal,
+      (events) => setFeed((old) => extend(old, events)),
+      (broken) => setFeed((old) => ({ ...old, broken })),
+    );
+    return () => stop.abort();
+  }, []);
+  return feed;
+}
+
+function Totals({ samples }: Feed) {
+  const requests = sum(samples, (each) => each.requests);
+  return (
+    <Facts
+      tiles
+      of={{
+        Requests: count(requests),
+        Errors: percent(sum(samples, (each) => each.errors) / requests),
+        Spend: <Money of={sumUsd(samples.map((each) => each.spend_usd))} />,
+        "Cache hits": percent(
+          sum(samples, (each) => each.cache_hits) / sum(samples, (each) => each.cache_hits + each.cache_misses),
+        ),
+        "In flight": count(samples.at(-1)?.in_flight),
+        "Open breakers": <a href="/ui/providers">{count(samples.at(-1)?.breakers_open)}</a>,
+      }}
+    />
+  );
+}
+
+function Charts({ samples, changes }: Feed) {
+  const axis = { timesMs: samples.map(timeMs), marksMs: changes.map(timeMs) };
+  const rate = (label: string, of: (sample: Sample) => number, perMs = 1000) => ({
+    label,
+    values: samples.map((sample) => (of(sample) * perMs) / sample.interval_ms),
+  });
+  const percentiles = (member: "latency_ms" | "ttft_ms") =>
+    PERCENTILES.map((label) => ({ label, values: samples.map((sample) => sample[member]?.[label] ?? null) }));
+  return (
+    <div class="columns">
+      <Chart
+        {...axis}
+        title="Requests a second"
+        format={compact}
+        series={[
+          rate("All", (each) => each.requests),
+          { ...rate("Errors", (each) => each.errors), color: "series-bad" },
+        ]}
+      />
+      <Chart
+        {...axis}
+        title="Spend an hour"
+        format={roundedUsd}
+        series={[rate("At this second's rate", (each) => approximateUsd(each.spend_usd), HOUR_MS)]}
+      />
+      <Chart {...axis} title="Latency" format={duration} series={percentiles("latency_ms")} />
+      <Chart {...axis} title="Time to first token" format={duration} series={percentiles("ttft_ms")} />
+      <Chart
+        {...axis}
+        title="Tokens a second"
+        format={compact}
+        series={[rate("Prompt", (each) => each.prompt_tokens), rate("Completion", (each) => each.completion_tokens)]}
+      />
+      <Chart
+        {...axis}
+        title="Cache lookups a second"
+        format={compact}
+        series={[rate("Hits", (each) => each.cache_hits), rate("Misses", (each) => each.cache_misses)]}
+      />
+    </div>
+  );
+}
+
+function Changes({ changes }: Feed) {
+  return (
+    <Card title="Changes" about="The charts mark each with a dashed line.">
+      <div class="short">
+        <Table<Change>
+          label="Changes"
+          rows={changes.toReversed()}
+          empty="Nothing has changed."
+          columns={[
+            { title: "Time (UTC)", cell: ({ time }) => <Time of={time} /> },
+            textColumn("Action", (change) => change.action),
+            textColumn("Object", (change) => change.object),
+          ]}
+        />
+      </div>
+    </Card>
+  );
+}
+
+/** Listing calls is work for the shards, so it happens only on request. */
+function CallsInFlight() {
+  const [watching, setWatching] = useState(false);
+  const calls = useGet<List<Call>>(watching ? "/admin/calls" : null, 2000);
+  return (
+    <Card
+      title="Calls in flight"
+      about="The oldest come first."
+      actions={
+        <button aria-pressed={watching} onClick={() => setWatching(!watching)}>
+          Watch
+        </button>
+      }
+    >
+      {!watching && <p class="empty">Watch them to find a call that hangs.</p>}
+      <Loaded from={calls}>
+        {({ data }) => (
+          <div class="short">
+            <Table<Call>
+              label="Calls in flight"
+              rows={data}
+              empty="No call is under way."
+              columns={[
+                textColumn("Key", (call) => call.key_name),
+                textColumn("Model", (call) => call.model),
+                textColumn("Phase", (call) => call.phase),
+                numberColumn("Age", (call) => call.age_ms, duration),
+              ]}
+            />
+          </div>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+export function Live() {
+  const feed = useFeed();
+  const [paused, setPaused] = useState<Feed>();
+  const shown = paused ?? feed;
+  return (
+    <Page
+      title="Live"
+      about={`The last ${duration(sum(shown.samples, (each) => each.interval_ms))} of the node ${me.value?.node}.`}
+      actions={
+        <>
+          {feed.broken || !feed.samples.length ? (
+            <Badge tone="warn">connecting</Badge>
+          ) : (
+            <Badge tone="good">connected</Badge>
+          )}
+          <button aria-pressed={Boolean(paused)} onClick={() => setPaused(paused ? undefined : feed)}>
+            Pause
+          </button>
+        </>
+      }
+    >
+      {feed.broken && <Notice tone="warn">The stream broke and will be tried again: {feed.broken}</Notice>}
+      <div class="stack" aria-busy={!feed.samples.length}>
+        <Totals {...shown} />
+        {shown.samples.length > 0 && <Charts {...shown} />}
+        <div class="columns">
+          <Changes {...shown} />
+          <CallsInFlight />
+        </div>
+      </div>
+    </Page>
+  );
+}

@@ -1,0 +1,147 @@
+import { useState } from "preact/hooks";
+import { Opener } from "../components/actions";
+import { Search, searchFinds } from "../components/filters";
+import { Form } from "../components/form";
+import { Card, Facts, Page } from "../components/layout";
+import { ListTable, Table, actionsColumn, moneyColumn, numberColumn, textColumn } from "../components/table";
+import { Named, State } from "../components/values";
+import { ask } from "../lib/api";
+import type { Field } from "../lib/fields";
+import { compact, price, words } from "../lib/format";
+import { useList } from "../lib/hooks";
+import type { JsonObject } from "../lib/json";
+import type { Nusd } from "../lib/money";
+import { type Key, type Model, useKeys, useModelNames } from "../lib/objects";
+import { withQuery } from "../lib/router";
+
+type KeyName = Pick<Key, "name" | "workspace" | "team">;
+
+interface Candidate {
+  model: string;
+  deployment?: string;
+  quality?: number;
+  cost_usd?: Nusd | null;
+  verdict?: string;
+}
+
+interface Plan {
+  strategy: string;
+  bucket: string | null;
+  score: number | null;
+  reasons?: { name: string; harder: boolean }[];
+  candidates: Candidate[];
+  left_aside: Candidate[];
+}
+
+function PlanView({ plan }: { plan: Plan }) {
+  const planned = plan.candidates.map((each, index) => ({ ...each, verdict: index ? "fallback" : "chosen" }));
+  return (
+    <>
+      <Facts
+        of={{
+          "Goes to": plan.candidates[0]?.model ?? "Nowhere",
+          Strategy: words(plan.strategy),
+          Difficulty: plan.score !== null && `${plan.bucket} (${plan.score})`,
+          "Harder by": plan.reasons?.flatMap(({ name, harder }) => (harder ? name : [])).join(", "),
+          "Easier by": plan.reasons?.flatMap(({ name, harder }) => (harder ? [] : name)).join(", "),
+        }}
+      />
+      <Table<Candidate>
+        label="Plan"
+        rows={[...planned, ...plan.left_aside]}
+        columns={[
+          { title: "Model", cell: (each) => <Named name={each.model} detail={each.deployment} /> },
+          { title: "Verdict", cell: (each) => each.verdict && <State of={each.verdict} /> },
+          numberColumn("Quality", (each) => each.quality),
+          moneyColumn("Expected cost", (each) => each.cost_usd),
+        ]}
+      />
+    </>
+  );
+}
+
+function DryRun() {
+  const [plan, setPlan] = useState<Plan>();
+  const fields: Field[] = [
+    { path: "key", label: "Key", kind: "select", choices: useKeys().active, placeholder: "Choose", required: true },
+    { path: "model", label: "Model", choices: useModelNames(), required: true },
+    { path: "content", label: "Prompt", kind: "prose", required: true },
+  ];
+
+  async function explain({ key, model, content }: JsonObject) {
+    setPlan(undefined);
+    setPlan(
+      await ask<Plan>("POST", withQuery("/admin/routing/explain", { key: String(key) }), {
+        body: { model, messages: [{ role: "user", content }] },
+      }),
+    );
+  }
+
+  return (
+    <>
+      <p class="muted">The router makes its plan. No provider is called, and nothing is spent.</p>
+      <Form fields={fields} object={{ model: "auto" }} submit="Show the route" onSubmit={explain} />
+      {plan && <PlanView plan={plan} />}
+    </>
+  );
+}
+
+function Access({ model }: { model: Model }) {
+  const list = useList<KeyName>(withQuery("/admin/models/keys", { model: model.id }));
+  return (
+    <ListTable<KeyName>
+      label="Keys"
+      list={list}
+      empty="No key may use this model."
+      columns={[
+        textColumn("Key", (key) => key.name),
+        textColumn("Workspace", (key) => key.workspace),
+        textColumn("Team", (key) => key.team),
+      ]}
+    />
+  );
+}
+
+export function Models() {
+  const list = useList<Model>("/admin/models");
+  return (
+    <Page
+      title="Models"
+      about="What clients can ask for."
+      actions={
+        <Opener label="Where would this prompt go?" primary sheet>
+          {() => <DryRun />}
+        </Opener>
+      }
+    >
+      <Card title="Catalog" about="Prices are for a million tokens." actions={<Search />}>
+        <ListTable<Model>
+          label="Models"
+          list={list}
+          rowKey={({ id }) => id}
+          filter={(model) => searchFinds(model.id, model.aliases, model.providers, model.capabilities)}
+          empty="No model matches."
+          columns={[
+            {
+              title: "Model",
+              cell: (model) => <Named name={model.id} detail={words(model.capabilities.join(", "))} />,
+              sortBy: ({ id }) => id,
+            },
+            textColumn("Providers", (model) => model.providers.join(", ")),
+            numberColumn("Input", (model) => model.price?.input, price),
+            numberColumn("Cached", (model) => model.price?.cached_input, price),
+            numberColumn("Output", (model) => model.price?.output, price),
+            numberColumn("Context", (model) => model.context_window, compact),
+            numberColumn("Answer", (model) => model.max_output_tokens, compact),
+            numberColumn("Quality", (model) => model.quality),
+            actionsColumn((model) => (
+              <Opener label="Who may use it" title={`Who may use ${model.id}`}>
+                {() => <Access model={model} />}
+              </Opener>
+            )),
+          ]}
+        />
+      </Card>
+    </Page>
+  );
+}

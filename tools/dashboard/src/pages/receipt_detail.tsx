@@ -1,0 +1,230 @@
+import { useState } from "preact/hooks";
+import { Action } from "../components/actions";
+import { Card, Dialog, Facts, Loaded, Notice } from "../components/layout";
+import { Table, moneyColumn, numberColumn } from "../components/table";
+import { Bar, Code, Money, Named, State, Time } from "../components/values";
+import { ask } from "../lib/api";
+import { asCurl } from "../lib/curl";
+import { count, duration, sentence, sum, words } from "../lib/format";
+import { useGet } from "../lib/hooks";
+import { isObject, printJson } from "../lib/json";
+import type { Nusd } from "../lib/money";
+import type { Receipt } from "../lib/objects";
+import { setParams } from "../lib/router";
+import { may } from "../lib/session";
+
+type Span = Receipt["fallback"]["attempts"][number] & { startMs: number; served: boolean };
+
+interface Candidate {
+  model: string;
+  verdict: string;
+  why: string;
+  quality: number | null;
+  cost_usd: Nusd | null;
+}
+
+interface Content {
+  request: unknown;
+  response: unknown;
+  request_truncated: boolean;
+  response_truncated: boolean;
+}
+
+const pairs = (object: object) =>
+  Object.entries(object)
+    .map((pair) => pair.join("="))
+    .join(", ");
+
+function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | null }) {
+  const { execution, cost, cache } = receipt;
+  const { tokens } = execution;
+  return (
+    <>
+      <Facts
+        tiles
+        of={{
+          Cost: <Money of={cost.total_usd} />,
+          Latency: duration(execution.latency_ms),
+          "First token": duration(execution.ttft_ms),
+          "In the gateway": duration(execution.routing_overhead_ms),
+        }}
+      />
+      {cost.incomplete && <Notice tone="warn">Something that this call used has no price.</Notice>}
+      <Facts
+        of={{
+          Status: (
+            <>
+              <State of={receipt.status} /> {receipt.finish_reason}
+            </>
+          ),
+          "Time (UTC)": <Time of={receipt.timestamp} />,
+          API: receipt.endpoint ?? receipt.api,
+          "Asked for": receipt.routing.requested_model,
+          "Served by": receipt.routing.winner,
+          Credential: execution.credential,
+          Key: keyName,
+          Workspace: receipt.workspace,
+          Team: receipt.team,
+          User: receipt.user,
+          Node: receipt.node,
+          Tags: pairs(receipt.tags),
+          Tokens: `${count(tokens.prompt)} in, ${count(tokens.completion)} out${tokens.estimated ? " (estimated)" : ""}`,
+          "Cached tokens": tokens.cached > 0 && count(tokens.cached),
+          "Reasoning tokens": tokens.reasoning > 0 && count(tokens.reasoning),
+          "Platform fee": cost.platform_fee_usd > 0n && <Money of={cost.platform_fee_usd} />,
+          Cache: cache.status,
+          "Saved by the cache": cache.savings_usd > 0n && <Money of={cache.savings_usd} />,
+          "Guardrails found": pairs(receipt.guardrails.redactions),
+        }}
+      />
+    </>
+  );
+}
+
+function Candidates({ receipt: { request_id, routing } }: { receipt: Receipt }) {
+  const explanation = useGet<{ candidates: Candidate[] }>(`/admin/receipts/${request_id}/explain`);
+  return (
+    <Card title="Candidates" about={[sentence(routing.strategy ?? ""), routing.reason].filter(Boolean).join(": ")}>
+      <Loaded from={explanation}>
+        {({ candidates }) => (
+          <Table<Candidate>
+            label="Candidates"
+            rows={candidates}
+            empty="No model was considered."
+            columns={[
+              { title: "Model", cell: ({ model, why }) => <Named name={model} detail={why} /> },
+              { title: "Verdict", cell: ({ verdict }) => <State of={verdict} /> },
+              numberColumn("Quality", (candidate) => candidate.quality),
+              moneyColumn("Expected cost", (candidate) => candidate.cost_usd),
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+/** Lays the attempts end to end. One that was outrun ran beside the next, and the one that served gets the rest. */
+function spans({ fallback, execution, routing, cache, status }: Receipt): Span[] {
+  const startMs = (index: number) =>
+    sum(fallback.attempts.slice(0, index), (each) => (each.error === "outrun" ? 0 : each.latency_ms));
+  const rows = fallback.attempts.map((attempt, index) => ({ ...attempt, startMs: startMs(index), served: false }));
+  if (routing.winner && ["miss", "bypass"].includes(cache.status ?? "bypass")) {
+    const lastMs = Math.min(startMs(rows.length), execution.latency_ms);
+    rows.push({
+      ...execution,
+      status,
+      error: null,
+      startMs: lastMs,
+      latency_ms: execution.latency_ms - lastMs,
+      served: true,
+    });
+  }
+  return rows;
+}
+
+function Waterfall({ receipt }: { receipt: Receipt }) {
+  const totalMs = receipt.execution.latency_ms || 1;
+  return (
+    <Card title="Attempts" about="A receipt keeps durations, not starts: pauses count towards the attempt that served.">
+      <Table<Span>
+        label="Attempts"
+        rows={spans(receipt)}
+        empty="No provider was called."
+        columns={[
+          { title: "Provider", cell: (span) => <Named name={span.provider} detail={span.model} /> },
+          {
+            title: "Result",
+            cell: (span) => (
+              <>
+                {span.status && <State of={span.status} />} {words(span.error ?? "")}
+              </>
+            ),
+          },
+          {
+            title: "Timeline",
+            cell: (span) => (
+              <Bar
+                from={span.startMs / totalMs}
+                share={Math.max(span.latency_ms / totalMs, 0.02)}
+                tone={span.served ? "good" : "bad"}
+              />
+            ),
+          },
+          numberColumn("Took", (span) => span.latency_ms, duration),
+        ]}
+      />
+    </Card>
+  );
+}
+
+const MESSAGES = { messages: [{ role: "user", content: "…" }] };
+const PLACEHOLDERS: Record<string, object> = {
+  "chat.completions": MESSAGES,
+  messages: { max_tokens: 1024, ...MESSAGES },
+  "messages.count_tokens": MESSAGES,
+  completions: { prompt: "…" },
+  "images.generations": { prompt: "…" },
+  "audio.speech": { input: "…", voice: "alloy" },
+  "audio.transcriptions": {},
+};
+
+function command({ api, endpoint, routing, stream, tags }: Receipt, stored: unknown) {
+  const outline = {
+    ...(!endpoint && { model: routing.requested_model }),
+    ...(stream && { stream }),
+    ...(PLACEHOLDERS[api] ?? { input: "…" }),
+  };
+  return asCurl(endpoint ? `/api/${endpoint}` : `/v1/${api.replace(".", "/")}`, isObject(stored) ? stored : outline, {
+    headers: pairs(tags) ? [`X-Gateway-Tags: ${pairs(tags)}`] : [],
+    upload: api === "audio.transcriptions",
+  });
+}
+
+function AsCurl({ receipt }: { receipt: Receipt }) {
+  const [content, setContent] = useState<Content>();
+  const load = async () => setContent(await ask<Content>("GET", `/admin/receipts/${receipt.request_id}/content`));
+  return (
+    <Card
+      title="As curl"
+      about={!isObject(content?.request) && "A receipt holds no prompt. Reading a stored one is audited."}
+      actions={!content && may("GET /admin/receipts/{id}/content") && <Action label="Load stored content" run={load} />}
+    >
+      <Code text={command(receipt, content?.request)} />
+      {(content?.request_truncated || content?.response_truncated) && (
+        <Notice tone="warn">The content was too long to be stored whole.</Notice>
+      )}
+      {content && (
+        <details>
+          <summary>Stored prompt and answer</summary>
+          <Code text={printJson(content, 2)} />
+        </details>
+      )}
+    </Card>
+  );
+}
+
+export function ReceiptDetail({ id, keyName }: { id: string; keyName: (id: string | null) => string | null }) {
+  // The id comes from the address, and must not name another route.
+  const wellFormed = /^req_\w+$/.test(id);
+  const found = useGet<Receipt>(wellFormed ? `/admin/receipts/${id}` : null);
+  return (
+    <Dialog title={id} sheet onClose={() => setParams({ id: null })}>
+      {!wellFormed && <Notice tone="bad">Expected an id such as req_01M…, from the header x-request-id.</Notice>}
+      <Loaded from={found}>
+        {(receipt) => (
+          <>
+            <Summary receipt={receipt} keyName={keyName(receipt.key_id)} />
+            <Waterfall receipt={receipt} />
+            <Candidates receipt={receipt} />
+            <AsCurl receipt={receipt} />
+            <details>
+              <summary>The receipt as JSON</summary>
+              <Code text={printJson(receipt, 2)} />
+            </details>
+          </>
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}

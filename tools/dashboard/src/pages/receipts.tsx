@@ -1,0 +1,110 @@
+import { ExportCsv, FormOpener } from "../components/actions";
+import { Chart } from "../components/chart";
+import { Filters, RangePicker, useRange } from "../components/filters";
+import { Card, Loaded, Page } from "../components/layout";
+import { ListTable, moneyColumn, numberColumn, textColumn } from "../components/table";
+import { Badge, State, Time } from "../components/values";
+import { refresh } from "../lib/api";
+import { count, duration, iso, sum } from "../lib/format";
+import { useGet, useList } from "../lib/hooks";
+import { type Receipt, useKeys } from "../lib/objects";
+import { useReceiptFilters } from "../lib/receipt_filters";
+import { type Query, param, setParams, urlWith, withQuery } from "../lib/router";
+import { ReceiptDetail } from "./receipt_detail";
+
+const PAGE_ROWS = 50;
+
+function Histogram({ query }: { query: Query }) {
+  const histogram = useGet<{ step_seconds: number; data: { time: string; requests: number; errors: number }[] }>(
+    withQuery("/admin/receipts/histogram", query),
+  );
+  return (
+    <Loaded from={histogram}>
+      {({ step_seconds, data }) => (
+        <Chart
+          title="Requests"
+          about={`${count(sum(data, (bar) => bar.requests))} in all. A bar is ${duration(step_seconds * 1000)}; drag to zoom in.`}
+          timesMs={data.map((bar) => Date.parse(bar.time))}
+          barMs={step_seconds * 1000}
+          format={count}
+          series={[
+            { label: "Served", values: data.map((bar) => bar.requests - bar.errors) },
+            { label: "Errors", color: "series-bad", values: data.map((bar) => bar.errors) },
+          ]}
+          onSelect={(fromMs, toMs) => setParams({ since: iso(fromMs), until: iso(toMs) })}
+        />
+      )}
+    </Loaded>
+  );
+}
+
+function outcome({ status, cache, fallback }: Receipt) {
+  return (
+    <div class="badges">
+      <State of={status} />
+      {["hit", "semantic", "shared"].includes(cache.status ?? "") && <Badge>cached</Badge>}
+      {fallback.used && <Badge tone="warn">fallback</Badge>}
+    </div>
+  );
+}
+
+export function Receipts() {
+  const keys = useKeys();
+  const filters = useReceiptFilters(keys.all);
+  const query = { ...filters.query, ...useRange() };
+  const path = withQuery("/admin/receipts", query);
+  const list = useList<Receipt>(withQuery(path, { limit: PAGE_ROWS }), PAGE_ROWS);
+  return (
+    <Page
+      title="Receipts"
+      about="Every call: who made it, where it went, and what it cost."
+      actions={
+        <>
+          <RangePicker />
+          <button onClick={refresh}>Refresh</button>
+        </>
+      }
+    >
+      <Filters fields={filters.fields.slice(0, 5)} more={filters.fields.slice(5)} />
+      <Histogram query={query} />
+      <Card
+        title="Calls"
+        actions={
+          <>
+            <FormOpener
+              label="Find by id"
+              fields={[{ path: "id", label: "Request id", placeholder: "req_…", required: true, wide: true }]}
+              submit="Open"
+              onSubmit={({ id }) => setParams({ id: String(id) })}
+            />
+            <ExportCsv path={path} name="receipts" />
+          </>
+        }
+      >
+        <ListTable<Receipt>
+          label="Receipts"
+          list={list}
+          empty="No call matches. Try a longer range or fewer filters."
+          columns={[
+            {
+              title: "Time (UTC)",
+              cell: (each) => (
+                <a href={urlWith({ id: each.request_id })}>
+                  <Time of={each.timestamp} />
+                </a>
+              ),
+              sortBy: (each) => each.timestamp,
+            },
+            { title: "Status", cell: outcome },
+            textColumn("Model", (each) => each.execution.model ?? each.routing.requested_model),
+            textColumn("Key", (each) => keys.name(each.key_id)),
+            numberColumn("Tokens", (each) => each.execution.tokens.total),
+            numberColumn("Latency", (each) => each.execution.latency_ms, duration),
+            moneyColumn("Cost", (each) => each.cost.total_usd),
+          ]}
+        />
+      </Card>
+      {param("id") && <ReceiptDetail key={param("id")} id={param("id")} keyName={keys.name} />}
+    </Page>
+  );
+}

@@ -1,0 +1,145 @@
+import { useState } from "preact/hooks";
+import { Fields, Form, submitting } from "../components/form";
+import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
+import { Code } from "../components/values";
+import { ask, change, signIn } from "../lib/api";
+import { asCurl } from "../lib/curl";
+import { type Edits, type Field, applyEdits } from "../lib/fields";
+import { count } from "../lib/format";
+import { useGet, useTask } from "../lib/hooks";
+import { clientKey, secret } from "../lib/session";
+
+interface Service {
+  name: string;
+  needs_key: boolean;
+  needs_base_url: boolean;
+}
+
+interface Trial {
+  ok: boolean;
+  error: string | null;
+  verified: boolean;
+  model: string | null;
+  model_count: number;
+  body: object; // what was tested
+}
+
+function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?: Trial) => void }) {
+  const [edits, setEdits] = useState<Edits>({ service: services[0]?.name ?? "" });
+  const task = useTask();
+  const service = services.find(({ name }) => name === edits.service);
+  const fields: Field[] = [
+    { path: "service", label: "Provider", kind: "select", choices: services.map(({ name }) => name) },
+    { path: "api_key", label: "Provider's key", kind: "secret", required: service?.needs_key, wide: true },
+    {
+      path: "base_url",
+      label: "Base URL",
+      required: service?.needs_base_url,
+      placeholder: service?.needs_base_url ? "" : "The provider's own",
+      wide: true,
+    },
+  ];
+
+  function edit(next: Edits) {
+    setEdits(next);
+    onTrial();
+  }
+
+  async function test() {
+    const body = applyEdits(
+      fields.filter(({ path }) => edits[path]),
+      edits,
+    );
+    const trial = await ask<Trial>("POST", "/admin/setup/test", { body });
+    if (!trial.ok) throw new Error(trial.error ?? "The test failed.");
+    onTrial({ ...trial, body });
+  }
+
+  return (
+    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(test))}>
+      <Fields fields={fields} edits={edits} error={task.error} disabled={task.busy} onEdits={edit} />
+      <Failure error={task.error} />
+      <div>
+        <button class="primary" aria-disabled={task.busy}>
+          Test
+        </button>
+      </div>
+    </form>
+  );
+}
+
+function FirstCall({ model }: { model: string }) {
+  return (
+    <Card title="3. Make the first call" about="This command has a new client key, which cannot be shown again.">
+      <Code
+        text={asCurl(
+          "/v1/chat/completions",
+          { model, messages: [{ role: "user", content: "Say hello." }] },
+          { key: clientKey.value },
+        )}
+      />
+      <div class="row">
+        <a href="/ui/live">Watch it arrive</a> or <a href="/ui/playground">try the playground</a>
+      </div>
+    </Card>
+  );
+}
+
+export function Setup() {
+  const setup = useGet<{ first_run: boolean; writable: boolean; reason: string | null; services: Service[] }>(
+    "/admin/setup",
+  );
+  const [trial, setTrial] = useState<Trial>();
+  const [saved, setSaved] = useState(false);
+  const [done, setDone] = useState(false);
+
+  async function save() {
+    if (!saved) await ask("POST", "/admin/setup", { body: trial?.body });
+    setSaved(true);
+    clientKey.value = (
+      await change<{ secret: string }>("The provider is set up", "POST", "/admin/keys", { name: "first" })
+    ).secret;
+    setDone(true);
+    await signIn(secret.value);
+  }
+
+  return (
+    <Page title="Setup" about="Three steps from a provider's key to the first answer.">
+      {done ? (
+        <FirstCall model={trial?.model ?? "auto"} />
+      ) : (
+        <Loaded from={setup}>
+          {({ first_run, writable, reason, services }) =>
+            !first_run ? (
+              <Notice>
+                This gateway has a provider. Add more in its <a href="/ui/configuration">configuration</a>.
+              </Notice>
+            ) : (
+              <>
+                {reason && <Notice tone="warn">{reason}</Notice>}
+                <Card
+                  title="1. Test a provider's key"
+                  about="The test lists the provider's models, which costs nothing."
+                >
+                  <Provider services={services} onTrial={setTrial} />
+                </Card>
+                {trial && (
+                  <Card title="2. Save it">
+                    {trial.verified ? (
+                      <Notice tone="good">The key works. Models found: {count(trial.model_count)}.</Notice>
+                    ) : (
+                      <Notice tone="warn">
+                        This provider lists no models, so only a call will show whether the key works.
+                      </Notice>
+                    )}
+                    <Form submit="Save and create a client key" readOnly={!writable} onSubmit={save} />
+                  </Card>
+                )}
+              </>
+            )
+          }
+        </Loaded>
+      )}
+    </Page>
+  );
+}
