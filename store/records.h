@@ -13,6 +13,7 @@ enum record_table {
 	RECORDS_CONNECTIONS = 'c',
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/sinks/sender.c */
+	RECORDS_OBJECTS = 'j',  /* route/tenancy/objects/stored_object.h */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
 	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, as ids without a value */

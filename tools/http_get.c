@@ -3,6 +3,8 @@
  */
 #include "tools/http_get.h"
 
+#include "core/text.h"
+
 #include "core/clock.h"
 #include "core/kconfig.h"
 
@@ -197,8 +199,24 @@ static int read_all(const struct connection *c, unsigned timeout_s, char **bytes
 struct passage {
 	const struct http_question *question;
 	struct http_answer *answer;
-	int result; /* -EINPROGRESS until the end */
+	int result;         /* -EINPROGRESS until the end */
+	struct text header; /* the name that is being read */
 };
+
+static int add_to_header(llhttp_t *parser, const char *bytes, size_t size)
+{
+	text_add(&((struct passage *)parser->data)->header, slice_of(bytes, size));
+	return 0;
+}
+
+static int end_header(llhttp_t *parser)
+{
+	struct passage *passage = parser->data;
+
+	passage->answer->incomplete |= slice_equal_nocase(text_slice(&passage->header), SLICE("x-gateway-unanswered"));
+	passage->header = text_over(passage->header.data, passage->header.capacity);
+	return 0;
+}
 
 static int pass_piece(llhttp_t *parser, const char *bytes, size_t size)
 {
@@ -224,9 +242,12 @@ static int end_passage(llhttp_t *parser)
 /* The answer holds the body of a refusal. */
 static int pass_body(const struct connection *c, const struct http_question *question, struct http_answer *answer)
 {
-	static const llhttp_settings_t settings = {.on_body = pass_piece, .on_message_complete = end_passage};
-	struct passage passage = {question, answer, -EINPROGRESS};
-	char piece[PIECE_BYTES];
+	static const llhttp_settings_t settings = {.on_header_field = add_to_header,
+		.on_header_field_complete = end_header,
+		.on_body = pass_piece,
+		.on_message_complete = end_passage};
+	char piece[PIECE_BYTES], header[32];
+	struct passage passage = {question, answer, -EINPROGRESS, text_over(header, sizeof(header))};
 	llhttp_t parser;
 	ssize_t n;
 

@@ -1,6 +1,9 @@
 /* The audit log, piece by piece from the tenancy's thread, no faster than the client reads. */
 #include "route/admin/admin.h"
 
+#include "route/request/capture.h"
+#include "route/request/page_events.h"
+
 #include <stdlib.h>
 
 struct reading {
@@ -37,7 +40,7 @@ static void send_piece(struct reading *reading)
 		}
 		request_send_head(request, &response);
 	}
-	has_room = request_write(request, piece);
+	has_room = page_write(request, piece);
 	if (!ask->audit.more)
 		request_end(request);
 	else if (has_room)
@@ -72,27 +75,10 @@ static void on_drained(struct request *request)
 		ask_piece(reading);
 }
 
-static void on_broken(struct request *request, unsigned status)
-{
-	if (!request->head_sent)
-		request->status = status;
-}
-
-static void on_done(struct request *request)
-{
-	metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
-	request_log(request, NULL, 0);
-}
-
-static void on_freed(struct request *request)
-{
-	(void)request; /* the reading lies in its arena */
-}
-
 void admin_audit(struct request *request)
 {
 	static const struct request_events events = {
-		.drained = on_drained, .broken = on_broken, .done = on_done, .freed = on_freed};
+		.drained = on_drained, .broken = page_broken, .done = page_done, .freed = page_freed};
 	struct reading *reading = arena_alloc(&request->arena, sizeof(*reading));
 	struct slice query = arena_copy(&request->arena, request->http->head.query);
 

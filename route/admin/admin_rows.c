@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/call/call_shard.h"
 #include "route/request/authenticate.h"
+#include "route/request/capture.h"
 #include "store/export/receipt_csv.h"
 #include "store/export/spend_row.h"
 
@@ -60,7 +61,7 @@ static void write_csv_head(struct request *request, const struct store_query *qu
 	else
 		receipt_csv_head(&head);
 	text_literal(&head, "\r\n");
-	request_write(request, text_slice(&head));
+	page_write(request, text_slice(&head));
 }
 
 static bool send_head(struct request *request, const struct store_query *query)
@@ -90,7 +91,7 @@ static bool write_position(struct sending *sending)
 	text_literal(&event, "id: ");
 	text_u64(&event, sending->query.next_cursor);
 	text_literal(&event, "\n\n");
-	return request_write(sending->request, text_slice(&event));
+	return page_write(sending->request, text_slice(&event));
 }
 
 static bool is_complete(const struct sending *sending)
@@ -107,7 +108,7 @@ static void send_piece(struct sending *sending)
 	struct request *request = sending->request;
 	struct store_query *query = &sending->query;
 	bool follows = query->kind == STORE_QUERY_FOLLOW;
-	bool has_room = request_write(request, slice_of(query->json, query->json_size));
+	bool has_room = page_write(request, slice_of(query->json, query->json_size));
 
 	if (follows && has_room)
 		has_room = write_position(sending);

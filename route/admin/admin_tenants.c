@@ -25,15 +25,35 @@ void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
 	request_refuse(request, &error);
 }
 
+/* A copy of a JSON object, with `unconfirmed` as its last member. NULL data: memory is out. */
+static struct slice with_unconfirmed(struct request *request, struct slice json, const char *names)
+{
+	static const char member[] = ",\"unconfirmed\":[";
+	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
+	struct text text = arena_text(&request->arena, json.size + sizeof(member) + strlen(names));
+
+	if (!end)
+		return SLICE_NONE;
+	text_add(&text, slice_of(json.data, (size_t)(end - json.data)));
+	text_string(&text, member);
+	text_string(&text, names);
+	text_literal(&text, "]}");
+	return text_or(&text, SLICE_NONE);
+}
+
 static void answer(struct request *request, const struct tenancy_ask *ask, struct slice noted)
 {
-	if (noted.data && ask->status == 200)
-		request_answer(request, 200, MEDIA_JSON, noted);
-	else if (ask->answer)
-		request_answer(request, ask->status, MEDIA_JSON,
-			arena_copy(&request->arena, slice_of(ask->answer, ask->answer_bytes)));
-	else
+	struct slice json = noted.data && ask->status == 200 ? noted : slice_of(ask->answer, ask->answer_bytes);
+
+	if (!json.data) {
 		admin_refuse_ask(request, ask);
+		return;
+	}
+	if (ask->replication.unconfirmed)
+		json = with_unconfirmed(request, json, ask->replication.unconfirmed);
+	else if (ask->answer)
+		json = arena_copy(&request->arena, json);
+	request_answer(request, ask->status, MEDIA_JSON, json);
 }
 
 static void answered(struct tenancy_ask *ask)
@@ -48,6 +68,7 @@ static void answered(struct tenancy_ask *ask)
 	if (ask->answer)
 		explicit_bzero(ask->answer, ask->answer_bytes);
 	free(ask->answer);
+	free(ask->replication.unconfirmed);
 	request_release(request);
 }
 

@@ -169,13 +169,16 @@ struct fleet_deployment *fleet_register(
 	return d->provider && d->credential ? d : NULL;
 }
 
-int fleet_disable(struct fleet *fleet, struct slice name)
+int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled)
 {
-	struct fleet_deployment *d = deployment_named(fleet, name);
+	struct fleet_deployment *d;
 
+	pthread_mutex_lock(&fleet->making);
+	d = deployment_named(fleet, name);
+	pthread_mutex_unlock(&fleet->making);
 	if (!d)
 		return -ENOMEM;
-	atomic_store(&d->disabled, true);
+	atomic_store(&d->disabled, disabled);
 	return 0;
 }
 

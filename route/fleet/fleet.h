@@ -145,8 +145,8 @@ struct fleet_view {
 int fleet_open(struct fleet **fleet, unsigned shard_count);
 void fleet_close(struct fleet *fleet);
 
-/* Takes a deployment out of use that may come with any configuration, before the first shard starts. 0 or -ENOMEM. */
-int fleet_disable(struct fleet *fleet, struct slice name);
+/* Takes a deployment out of use or puts it back, even if no configuration has it yet. 0 or -ENOMEM. */
+int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled);
 
 /* A deployment's name, of any length, as the id of a record: hexadecimal. */
 enum { FLEET_ID_BYTES = 32 };

@@ -7,6 +7,8 @@
 #include "route/cache/storage.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/gateway/service.h"
+#include "route/gather/gather.h"
 #include "route/limits/limit_accounts.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
@@ -37,6 +39,7 @@ struct node {
 	struct node_options options; /* but for the settings, which are the configuration's */
 	struct snapshot *config;     /* of the configuration alone: the current one is the tenancy's */
 	struct node_shard *shards;
+	struct part_server *parts; /* NULL: no cluster */
 };
 
 static struct settings_ref *make_snapshot(void *context, const struct tenancy_version *version)
@@ -144,7 +147,8 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 	rand_system(&seed, sizeof(seed));
 	services->peers = peers_open(seed);
 	services->admin_peers = peers_open(seed);
-	if (!services->peers || !services->admin_peers) {
+	node->parts = services->cluster ? part_server_open(services, service_snapshot) : NULL;
+	if (!services->peers || !services->admin_peers || (services->cluster && !node->parts)) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -181,6 +185,8 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		.context = gateway};
 	struct tenancy_options tenancy = {.store = gateway->services.store,
 		.shard_count = gateway->services.shard_count,
+		.cluster = gateway->services.cluster,
+		.fleet = gateway->fleet,
 		.base = &node->config->ref,
 		.hooks = &tenancy_hooks,
 		.context = gateway,
@@ -224,7 +230,7 @@ static bool disable(void *context, struct slice id, struct slice name)
 	struct node *node = context;
 
 	(void)id;
-	return fleet_disable(node->gateway.fleet, name) == 0;
+	return fleet_set_disabled(node->gateway.fleet, name, true) == 0;
 }
 
 static bool share_accounts(struct node *node)
@@ -496,6 +502,7 @@ void node_close(struct node *node)
 		tls_tickets_free(node->gateway.tickets);
 	if (node->gateway.log)
 		log_close(node->gateway.log);
+	free(node->parts);
 	free(node->shards);
 	free(node);
 }

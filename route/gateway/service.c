@@ -3,6 +3,8 @@
 
 #include "route/admin/admin.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/gateway/key_lookup.h"
+#include "route/gather/gather.h"
 #include "route/request/authenticate.h"
 
 struct route_match service_find_route(enum http_method method, struct slice path)
@@ -89,6 +91,26 @@ static void begin_page(struct request *request)
 		request_refuse(request, &refusal);
 }
 
+void service_begin(struct request *request)
+{
+	if (request->route->begin)
+		request->route->begin(request);
+	else
+		begin_page(request);
+}
+
+void service_handle(struct request *request)
+{
+	if (!request->route->begin && request->worker->services->cluster && gather_takes(request))
+		return;
+	request->route->handle(request);
+}
+
+struct shard_snapshot *service_snapshot(struct worker *worker)
+{
+	return container_of(worker, struct gateway_shard, calls.worker)->snapshot;
+}
+
 static void enter(struct gateway_shard *gs, enum service_door door, struct http_request *http)
 {
 	struct request *request = request_open(&gs->calls.worker, gs->snapshot, http);
@@ -106,10 +128,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->argument = match.argument;
 	if (!match.route)
 		refuse_path(request, match.allowed);
-	else if (match.route->begin)
-		match.route->begin(request);
-	else
-		begin_page(request);
+	else if (!request->worker->services->cluster || !key_lookup_defers(request))
+		service_begin(request);
 }
 
 static void on_head(void *context, struct http_request *http)
@@ -134,10 +154,8 @@ static void on_body(void *context, struct http_request *http, struct slice piece
 
 static void on_request(void *context, struct http_request *http)
 {
-	struct request *request = http->user;
-
 	(void)context;
-	request->route->handle(request);
+	service_handle(http->user);
 }
 
 static void on_drained(void *context, struct http_request *http)

@@ -1,6 +1,8 @@
 /* For load balancers: whether the process lives, and whether it takes calls. */
 #include "route/pages/pages.h"
 
+#include "route/tenancy/objects/replicator.h"
+
 static void page_healthz(struct request *request)
 {
 	request_answer(request, 200, MEDIA_JSON, SLICE("{\"status\":\"ok\"}\n"));
@@ -16,6 +18,10 @@ static void page_readyz(struct request *request)
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"starting\"}\n"));
 	else if (!store_writable(services->store))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"store_not_writable\"}\n"));
+	else if (replicator_is_joining(services->tenancy))
+		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"joining\"}\n"));
+	else if (replicator_is_stale(services->tenancy, request->settings, request_now_ns(request)))
+		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"cluster_stale\"}\n"));
 	else
 		request_answer(request, 200, MEDIA_JSON, SLICE("{\"status\":\"ready\"}\n"));
 }

@@ -5,7 +5,7 @@
 #include "route/request/route.h"
 #include "route/tenancy/client_address.h"
 #include "route/tenancy/lockout.h"
-#include "route/tenancy/tenancy.h"
+#include "route/tenancy/objects/replicator.h"
 #include "route/tenancy/tenancy_shard.h"
 
 static bool refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
@@ -86,7 +86,20 @@ static void report_lockout(struct request *request, struct slice locked)
 	audit(request, AUTH_LOCKOUT, locked, NULL);
 }
 
-/* Returns how long the guess is still locked out. 0: it is not, and was counted. */
+/* In a cluster, a secret in the gateway's own form is a guess only when every member has denied it. */
+static bool may_be_new(const struct request *request, struct slice secret)
+{
+	uint8_t sha256[SECRET_HASH_BYTES];
+	const struct lookup_slot *slot;
+
+	if (!request->worker->services->cluster || !tenant_secret_is_well_formed(secret) ||
+		!secret_hash(secret, sha256))
+		return false;
+	slot = tenancy_shard_lookup(request->worker->tenancy, sha256, request_now_ns(request));
+	return !slot || !slot->denied;
+}
+
+/* Returns how long the guess is still locked out. 0: it is not. */
 static uint64_t count_guess(struct request *request, struct slice secret)
 {
 	struct lockout *lockout = request->worker->services->lockout;
@@ -98,7 +111,7 @@ static uint64_t count_guess(struct request *request, struct slice secret)
 
 	if (!left_ns)
 		left_ns = lockout_left_ns(lockout, guess, now_ns);
-	if (left_ns)
+	if (left_ns || may_be_new(request, secret))
 		return left_ns;
 	locks_guess = lockout_fail(lockout, rules, guess, now_ns);
 	locks_address = lockout_fail(lockout, rules, address, now_ns);
@@ -150,6 +163,16 @@ static bool check_key(const struct request *request, const struct key_settings *
 	return true;
 }
 
+static bool check_fresh(const struct request *request, struct api_error *refusal)
+{
+	if (!replicator_is_stale(request->worker->services->tenancy, request->settings, request_now_ns(request)))
+		return true;
+	*refusal = api_error_overloaded(
+		SLICE("cluster_stale"), SLICE("This node has not heard its cluster for too long to vouch for a key. "
+					      "Try again; another may answer."));
+	return false;
+}
+
 static bool authenticate_key(struct request *request, struct slice secret, struct api_error *refusal)
 {
 	struct caller caller;
@@ -172,7 +195,7 @@ static bool authenticate_key(struct request *request, struct slice secret, struc
 	if (!(caller.key->scopes & request->route->permission))
 		return refuse(
 			refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
-	return true;
+	return request->settings->cluster.max_stale_ns ? check_fresh(request, refusal) : true;
 }
 
 bool same_secret(struct slice a, struct slice b)
@@ -237,6 +260,8 @@ bool request_admin_stands(const struct request *request, const struct settings *
 	struct slice secret = key_presented(&request->http->head);
 	const struct admin_token_settings *token = admin_token_find(current, secret);
 
+	if (request->internal) /* the node that asks looks after that */
+		return true;
 	if (!address_allowed(&current->admin.allow_ips, request->client))
 		return false;
 	if (!token)

@@ -1,6 +1,8 @@
 /* Answers and refusals: see respond.h. */
 #include "route/request/respond.h"
 
+#include "route/request/capture.h"
+
 #include <assert.h>
 
 enum { HEADERS_BYTES = 2560, PAGE_FIRST_BYTES = 16384, PAGE_BYTES_MAX = 16 * 1024 * 1024 };
@@ -63,6 +65,20 @@ void respond_no_memory(struct http_request *http, const struct dialect *dialect)
 	http_respond(http, 503, SLICE("Content-Type: application/json\r\nRetry-After: 1\r\n"), text_slice(&body));
 }
 
+static void capture_begin(struct request *request, const struct response *response)
+{
+	struct capture *capture = request->http->user;
+
+	capture->begin(capture, response);
+}
+
+static void capture_end(struct request *request, bool whole)
+{
+	struct capture *capture = request->http->user;
+
+	capture->end(capture, whole);
+}
+
 void request_send(struct request *request, const struct response *response)
 {
 	assert(!request->head_sent);
@@ -71,6 +87,11 @@ void request_send(struct request *request, const struct response *response)
 		request->status = 503;
 	if (request->gone)
 		return;
+	if (request->internal) {
+		capture_begin(request, response);
+		capture_end(request, !response->headers.full);
+		return;
+	}
 	if (response->headers.full)
 		respond_no_memory(request->http, request->dialect);
 	else
@@ -82,19 +103,31 @@ void request_send_head(struct request *request, const struct response *response)
 {
 	assert(!request->head_sent && !response->headers.full);
 	request->head_sent = true;
-	if (!request->gone)
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_begin(request, response);
+	else
 		http_begin(request->http, request->status, text_slice(&response->headers));
 }
 
 void request_end(struct request *request)
 {
-	if (!request->gone)
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_end(request, true);
+	else
 		http_end(request->http);
 }
 
 void request_break(struct request *request)
 {
-	if (!request->gone)
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_end(request, false);
+	else
 		http_break(request->http);
 }
 

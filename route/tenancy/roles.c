@@ -46,3 +46,11 @@ const char *role_name(enum admin_role role)
 	assert(role < ROLE_COUNT);
 	return admin_role_names[role];
 }
+
+bool role_named(struct slice name, enum admin_role *role)
+{
+	for (*role = 0; *role < ROLE_COUNT; ++*role)
+		if (slice_equal(name, slice_of_string(admin_role_names[*role])))
+			return true;
+	return false;
+}

@@ -29,5 +29,6 @@ enum admin_action {
 
 bool role_may(enum admin_role role, enum admin_action action);
 const char *role_name(enum admin_role role);
+bool role_named(struct slice name, enum admin_role *role);
 
 #endif

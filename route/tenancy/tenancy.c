@@ -2,6 +2,9 @@
 #include "route/tenancy/tenancy_internal.h"
 
 #include "core/clock.h"
+#include "route/fleet/fleet.h"
+#include "route/tenancy/objects/replicator.h"
+#include "route/tenancy/objects/stored_object.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -29,7 +32,10 @@ static void work_off(struct tenancy *tenancy);
 
 void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	shard_post(ask->shard, &ask->letter, &tenancy->shard);
+	if (tenancy->replicator && ask->replication.name[0])
+		replicator_confirm(tenancy->replicator, ask);
+	else
+		shard_post(ask->shard, &ask->letter, &tenancy->shard);
 }
 
 /* ---- a change: on its way ---- */
@@ -47,7 +53,6 @@ static bool remember_secrets(struct tenancy *tenancy)
 
 static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 {
-	change->tables_before = tenant_tables_share(tables);
 	if (change->after)
 		return tenant_tables_put(tables, change->after);
 	if (change->before)
@@ -55,8 +60,8 @@ static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
 	if (change->overridden)
 		return tenant_tables_set_override(tables, &change->override);
 	if (change->section_after) {
-		stored_section_give(&tables->sections[change->ask->section]);
-		tables->sections[change->ask->section] = stored_section_borrow(change->section_after);
+		stored_section_give(&tables->sections[change->section]);
+		tables->sections[change->section] = stored_section_borrow(change->section_after);
 	}
 	return true;
 }
@@ -96,16 +101,19 @@ static void finish(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
 	struct tenancy_ask *ask = change->ask;
+	struct tenancy_job *job = change->job;
 	bool reload = change->base != NULL;
 
+	if (job)
+		job->result = change->result;
 	if (change->result < 0 && ask)
-		tenancy_refuse(ask, 503, SLICE("not_everywhere"), NULL,
-			"The change is stored, but the gateway ran out of memory while it was put in force. Try it "
-			"again.");
+		tenancy_refuse_not_everywhere(ask);
 	forget(tenancy);
 	tenancy_store_secrets(tenancy);
 	if (reload)
 		atomic_fetch_sub(&tenancy->unsettled, 1);
+	if (job)
+		tenancy_job_reply(job);
 	if (ask)
 		tenancy_answer(tenancy, ask);
 	work_off(tenancy);
@@ -159,36 +167,80 @@ static void spread(struct tenancy *tenancy)
 	}
 }
 
-static void on_written(struct records_write *write)
+void tenancy_disable_deployment(struct tenancy *tenancy, struct slice name, bool disabled)
 {
-	struct tenancy *tenancy = container_of(write, struct tenancy, write);
-	struct tenancy_ask *ask = tenancy->change.ask;
+	if (fleet_set_disabled(tenancy->fleet, name, disabled) < 0)
+		tenancy->change.result = -ENOMEM;
+}
 
-	if (write->result == 0 && !tenancy->change.note) {
-		spread(tenancy);
-		return;
-	}
-	if (write->result == 0) {
-		finish(tenancy);
-		return;
-	}
+static void abandon(struct tenancy *tenancy)
+{
+	struct tenancy_ask *ask = tenancy->change.ask;
+	struct tenancy_job *job = tenancy->change.job;
+
 	if (!tenancy->change.note)
 		undo(tenancy);
 	forget(tenancy);
-	tenancy_refuse(ask, 503, SLICE("store_not_writable"), NULL,
-		"The gateway cannot store the change at the moment; nothing was changed. Try again in a moment.");
-	tenancy_answer(tenancy, ask);
+	if (job) {
+		job->result = -EIO;
+		tenancy_job_reply(job);
+	} else {
+		ask->replication.name[0] = '\0';
+		tenancy_refuse(ask, 503, SLICE("store_not_writable"), NULL,
+			"The gateway cannot store the change at the moment; nothing was changed. Try again in a "
+			"moment.");
+		tenancy_answer(tenancy, ask);
+	}
 	work_off(tenancy);
+}
+
+static void on_written(struct records_write *write)
+{
+	struct tenancy *tenancy = container_of(write, struct tenancy, write);
+	const struct tenancy_change *change = &tenancy->change;
+
+	if (write->result < 0) {
+		abandon(tenancy);
+		return;
+	}
+	if (change->job)
+		change->job->written(change->job);
+	else if (tenancy->replicator &&
+		 change->ask->note.record.table == RECORDS_DISABLED) /* a job may have come between */
+		tenancy_disable_deployment(
+			tenancy, change->ask->note.object, change->ask->note.record.value.data != NULL);
+	if (change->config)
+		spread(tenancy);
+	else
+		finish(tenancy);
+}
+
+static void on_write_skipped(struct letter *message)
+{
+	on_written(container_of(message, struct records_write, letter));
+}
+
+/* After a `result` below 0, or without records, the change ends in a later turn all the same. */
+static void start_write(struct tenancy *tenancy, const struct record *records, unsigned count, int result)
+{
+	tenancy->busy = true;
+	tenancy->write = (struct records_write){.letter.open = on_write_skipped,
+		.shard = &tenancy->shard,
+		.done = on_written,
+		.records = records,
+		.count = count,
+		.result = result};
+	if (result == 0 && count)
+		records_write_start(tenancy->store, &tenancy->write);
+	else
+		shard_post(&tenancy->shard, &tenancy->write.letter, &tenancy->shard);
 }
 
 void tenancy_write(struct tenancy *tenancy)
 {
-	tenancy->busy = true;
-	tenancy->write = (struct records_write){.shard = &tenancy->shard,
-		.done = on_written,
-		.records = tenancy->change.records,
-		.count = tenancy->change.record_count};
-	records_write_start(tenancy->store, &tenancy->write);
+	int rc = tenancy->objects ? stored_object_add_to_change(tenancy) : 0;
+
+	start_write(tenancy, tenancy->change.records, tenancy->change.record_count, rc);
 }
 
 static bool take_spares(struct tenancy *tenancy)
@@ -203,19 +255,26 @@ static bool take_spares(struct tenancy *tenancy)
 	return good;
 }
 
+bool tenancy_step(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	struct settings_ref *next = NULL;
+
+	if (remember_secrets(tenancy) && apply(change, &tenancy->tables))
+		next = tenancy_make_config(tenancy);
+	settings_ref_give(&change->config);
+	change->config = next;
+	return next && take_spares(tenancy);
+}
+
 bool tenancy_begin(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
 
 	assert(!tenancy->busy);
 	tenancy->busy = true;
-	if (!remember_secrets(tenancy)) {
-		forget(tenancy);
-		return false;
-	}
-	if (apply(change, &tenancy->tables))
-		change->config = tenancy_make_config(tenancy);
-	if (!change->config || !take_spares(tenancy)) {
+	change->tables_before = tenant_tables_share(&tenancy->tables);
+	if (!tenancy_step(tenancy)) {
 		undo(tenancy);
 		forget(tenancy);
 		return false;
@@ -256,6 +315,55 @@ bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct
 	return true;
 }
 
+/* ---- jobs ---- */
+
+void tenancy_job_begin(struct tenancy_job *job)
+{
+	job->tenancy->change =
+		(struct tenancy_change){.job = job, .tables_before = tenant_tables_share(&job->tenancy->tables)};
+}
+
+void tenancy_job_commit(struct tenancy_job *job, const struct record *records, unsigned count)
+{
+	start_write(job->tenancy, records, count, job->result);
+}
+
+static void on_job_reply(struct letter *message)
+{
+	struct tenancy_job *job = container_of(message, struct tenancy_job, message);
+
+	atomic_fetch_sub(&job->tenancy->unsettled, 1);
+	job->done(job);
+}
+
+void tenancy_job_reply(struct tenancy_job *job)
+{
+	job->message.open = on_job_reply;
+	shard_post(job->shard, &job->message, &job->tenancy->shard);
+}
+
+static void on_job(struct letter *message)
+{
+	struct tenancy_job *job = container_of(message, struct tenancy_job, message);
+	struct tenancy *tenancy = job->tenancy;
+
+	if (atomic_load(&tenancy->shards_started) < tenancy->shard_count) {
+		job->result = -EAGAIN;
+		tenancy_job_reply(job);
+		return;
+	}
+	list_append(&tenancy->jobs, &job->link);
+	work_off(tenancy);
+}
+
+void tenancy_job_start(struct tenancy *tenancy, struct tenancy_job *job)
+{
+	job->tenancy = tenancy;
+	job->message.open = on_job;
+	atomic_fetch_add(&tenancy->unsettled, 1);
+	shard_post(&tenancy->shard, &job->message, job->shard);
+}
+
 /* ---- questions and reloads, one after the other ---- */
 
 static void begin_reload(struct tenancy *tenancy, struct reload_message *reload)
@@ -273,6 +381,11 @@ static void work_off(struct tenancy *tenancy)
 
 		list_remove(first);
 		begin_reload(tenancy, container_of(first, struct reload_message, link));
+	}
+	while (!tenancy->busy && !list_empty(&tenancy->jobs)) {
+		struct tenancy_job *job = container_of(list_take_first(&tenancy->jobs), struct tenancy_job, link);
+
+		job->run(job);
 	}
 	while (!tenancy->busy && !list_empty(&tenancy->asks)) {
 		struct list *first = tenancy->asks.next;
@@ -317,6 +430,7 @@ void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 	ask->answer = NULL;
 	ask->answer_bytes = 0;
 	ask->param[0] = '\0';
+	ask->replication = (struct tenancy_replication){0};
 	ask->letter.open = on_ask;
 	shard_post(&tenancy->shard, &ask->letter, ask->shard);
 }
@@ -421,7 +535,9 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	made->shard_count = options->shard_count;
 	made->hooks = options->hooks;
 	made->context = options->context;
+	made->fleet = options->fleet;
 	list_init(&made->asks);
+	list_init(&made->jobs);
 	list_init(&made->reloads);
 	timer_init(&made->prune_timer, on_prune_timer);
 	timer_init(&made->watch_timer, on_watch_timer);
@@ -430,12 +546,15 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	if (rc < 0)
 		return rc;
 	rc = tenancy_load_secrets(made);
+	if (rc == 0)
+		rc = stored_objects_open(made, options->cluster != NULL);
 	snprintf(why, why_bytes, "%s",
 		rc == -EIO ? "the stored keys cannot be read: is the disk sound?" : "out of memory");
 	if (rc < 0)
 		return rc;
 	made->config = tenancy_make_config(made);
-	if (!made->config)
+	made->replicator = options->cluster ? replicator_open(made, options->cluster) : NULL;
+	if (!made->config || (options->cluster && !made->replicator))
 		return -ENOMEM;
 	rand_system(&shard.seed, sizeof(shard.seed));
 	rc = shard_open(&made->shard, &shard, why, why_bytes);
@@ -466,6 +585,8 @@ void tenancy_close(struct tenancy *tenancy)
 	for (unsigned i = 0; tenancy->spreads && i < tenancy->shard_count; i++)
 		free(tenancy->spreads[i].spare);
 	free(tenancy->spreads);
+	replicator_close(tenancy->replicator);
+	free(tenancy->objects);
 	free(tenancy->secrets.write);
 	trie_fini(&tenancy->secrets.known);
 	trie_fini(&tenancy->secrets.unwritten);

@@ -4,7 +4,7 @@
  * the other. A change is made in this order:
  *
  *   checked -> a configuration with it is made -> row and audit record are durable -> it is current on every shard
- *   -> answered
+ *   -> in a cluster, the other members confirm it (objects/replicator.h) -> answered
  *
  * so whoever got the answer finds it everywhere and after any crash, and one that was refused has changed nothing. A
  * reload takes the same way, so the two never overtake each other.
@@ -13,6 +13,7 @@
 #define ROUTE_TENANCY_H
 
 #include "core/shard.h"
+#include "route/tenancy/objects/object.h"
 #include "route/tenancy/roles.h"
 #include "route/tenancy/settings_ref.h"
 #include "route/tenancy/tenant.h"
@@ -46,6 +47,8 @@ struct tenancy_hooks {
 
 struct tenancy_options {
 	struct store *store;
+	struct cluster *cluster; /* NULL: none */
+	struct fleet *fleet;     /* needed with a cluster */
 	unsigned shard_count;
 	struct settings_ref *base; /* of the configuration file; borrowed */
 	const struct tenancy_hooks *hooks;
@@ -125,6 +128,15 @@ struct audit_progress {
 	char last[ULID_TEXT_BYTES]; /* the id of the last record looked at */
 };
 
+/* A change on its way to the other members of a cluster. */
+struct tenancy_replication {
+	struct letter message;
+	char name[TENANT_ID_BYTES_MAX + 2]; /* of its object; empty: it has none */
+	struct object object;
+	uint64_t seq, deadline_ns;
+	char *unconfirmed; /* out: names as JSON with commas between, the asker's to free; NULL: no cluster */
+};
+
 /* The tenancy's until done() runs on `shard`; all that it points to is the asker's and stays until then. */
 struct tenancy_ask {
 	struct letter letter;
@@ -146,6 +158,7 @@ struct tenancy_ask {
 	size_t answer_bytes;
 	struct slice code; /* static */
 	char message[TENANCY_MESSAGE_BYTES], param[TENANCY_PARAM_BYTES];
+	struct tenancy_replication replication;
 	struct tenancy *tenancy; /* its own, from here on */
 	struct list link;
 };

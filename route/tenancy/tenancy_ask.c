@@ -30,6 +30,13 @@ void tenancy_refuse_memory(struct tenancy_ask *ask)
 		"The gateway is out of memory. Nothing was changed; try again in a moment.");
 }
 
+void tenancy_refuse_not_everywhere(struct tenancy_ask *ask)
+{
+	tenancy_refuse(ask, 503, SLICE("not_everywhere"), NULL,
+		"The change is stored, but the gateway ran out of memory while it was put in force. Try it "
+		"again.");
+}
+
 void tenancy_refuse_unknown(struct tenancy_ask *ask)
 {
 	static const struct slice codes[TENANT_KINDS] = {[TENANT_KEY] = {"key_not_found", 13},

@@ -19,19 +19,36 @@ struct tenancy_spread {
 	int result;
 };
 
-enum { CHANGE_RECORDS = 3, SCRATCH_BYTES_MAX = 8 << 20 };
+enum { CHANGE_RECORDS = 4, SCRATCH_BYTES_MAX = 8 << 20 };
+
+/* Work for another thread, which takes turns with the questions. It is the tenancy's until done() runs on `shard`. */
+struct tenancy_job;
+typedef void tenancy_job_run(struct tenancy_job *job);
+
+struct tenancy_job {
+	struct letter message;
+	struct list link;
+	struct tenancy *tenancy;
+	struct shard *shard;
+	tenancy_job_run *run;     /* ends with tenancy_job_reply() or tenancy_job_commit() */
+	tenancy_job_run *written; /* its records are durable */
+	tenancy_job_run *done;
+	int result;
+};
 
 /* One change at a time, from its check to its answer. Memory of its records is from malloc(). */
 struct tenancy_change {
-	struct tenancy_ask *ask; /* NULL: a reload */
+	struct tenancy_ask *ask; /* NULL: a reload or a job */
+	struct tenancy_job *job;
 	enum tenant_kind kind;
 	/* Stored; before NULL: new, after NULL: it goes. Both NULL: an override, a section, or a reload. */
 	struct tenant *before, *after;
 	struct tenant_override override;       /* with `overridden` */
 	const struct key_settings *overridden; /* in the version that is changed */
-	struct stored_section *section_after;  /* NULL: no section changes */
-	struct settings_ref *config;           /* with the change; until it is current */
-	struct settings_ref *base;             /* of a reload */
+	enum section section;
+	struct stored_section *section_after; /* NULL: no section changes */
+	struct settings_ref *config;          /* with the change; until it is current */
+	struct settings_ref *base;            /* of a reload */
 	struct record records[CHANGE_RECORDS];
 	char *memory[CHANGE_RECORDS];
 	char record_ids[CHANGE_RECORDS][RECORD_ID_BYTES_MAX];
@@ -55,7 +72,10 @@ struct tenancy {
 		struct secrets_write *write; /* NULL: none is under way */
 	} secrets;
 	struct json_parser *json;
-	struct list asks;
+	struct fleet *fleet;
+	struct stored_objects *objects; /* NULL: the store was never in a cluster */
+	struct replicator *replicator;  /* NULL: no cluster */
+	struct list asks, jobs;
 	struct list reloads; /* of struct reload_message; they go first */
 	bool busy;
 	struct tenancy_change change; /* while busy */
@@ -75,7 +95,7 @@ struct tenancy {
 		struct retention_rules all;
 	} retention_rules;
 	struct settings_ref *retention_config; /* whose workspaces they are; NULL: nothing goes on */
-	atomic_uint unsettled;                 /* reloads that were begun; the control thread counts up */
+	atomic_uint unsettled;                 /* reloads and jobs that were begun; their senders count up */
 	atomic_uint shards_started;
 	bool running;
 	struct ulid last_id; /* of a tenant or an audit record, which are listed by their ids */
@@ -112,11 +132,22 @@ static inline uint64_t tenancy_wall_ns(const struct tenancy *tenancy)
 	return shard_wall_ns(&tenancy->shard);
 }
 
+/* A job that changes something begins, takes a step for each change, and commits; with a result below 0 that undoes it.
+ */
+void tenancy_job_start(struct tenancy *tenancy, struct tenancy_job *job); /* on job->shard */
+void tenancy_job_begin(struct tenancy_job *job);
+bool tenancy_step(
+	struct tenancy *tenancy); /* puts tenancy->change into tables and configuration; false: memory is out */
+void tenancy_job_commit(struct tenancy_job *job, const struct record *records, unsigned count);
+void tenancy_job_reply(struct tenancy_job *job);
+void tenancy_disable_deployment(struct tenancy *tenancy, struct slice name, bool disabled);
+
 /* tenancy_ask.c: answers, or begins a change. */
 void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_refuse(struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format,
 	...) __attribute__((format(printf, 5, 6)));
 void tenancy_refuse_memory(struct tenancy_ask *ask);
+void tenancy_refuse_not_everywhere(struct tenancy_ask *ask);
 void tenancy_refuse_unknown(struct tenancy_ask *ask);
 /* The next one of a query string, whose values are taken as they are; false at its end. */
 bool tenancy_next_parameter(struct slice *query, struct slice *name, struct slice *value);

@@ -92,7 +92,7 @@ static bool commit(struct draft *d, struct stored_section *after, const struct s
 	struct stored_section *before = d->tenancy->tables.sections[d->ask->section];
 	bool stored;
 
-	*change = (struct tenancy_change){.ask = d->ask, .section_after = after};
+	*change = (struct tenancy_change){.ask = d->ask, .section = d->ask->section, .section_after = after};
 	stored = add_records(d, before, after);
 	if (!stored || !tenancy_print_answer(d->tenancy, d->ask, 200, print_shown, shown)) {
 		tenancy_drop_records(change);

@@ -13,3 +13,11 @@ void tenancy_metrics_print(struct metrics_shards shards, struct text *text)
 {
 	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
 }
+
+struct lookup_slot *tenancy_shard_lookup(struct tenancy_shard *shard, const uint8_t *sha256, uint64_t now_ns)
+{
+	for (struct lookup_slot *slot = shard->lookups; slot < shard->lookups + LOOKUP_SLOTS; slot++)
+		if (slot->until_ns > now_ns && memcmp(slot->sha256, sha256, SECRET_HASH_BYTES) == 0)
+			return slot;
+	return NULL;
+}

@@ -94,16 +94,16 @@ static const struct schema_field override_fields[] = {
 		.expected = EXPECTED_SHA256,
 		.secret = true},
 };
-static const struct schema override_schema = SCHEMA(override_fields);
+const struct schema tenant_override_schema = SCHEMA(override_fields);
 
 void tenant_override_print(const struct tenant_override *override, struct text *json)
 {
 	text_char(json, '{');
-	schema_print_members(&override_schema, override, json);
+	schema_print_members(&tenant_override_schema, override, json);
 	text_char(json, '}');
 }
 
-static bool read_override(struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row)
+bool tenant_override_read(struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row)
 {
 	struct json_config *document = calloc(1, sizeof(*document));
 	struct config_memory memory;
@@ -124,7 +124,7 @@ static bool read_override(struct tenant_override *override, struct slice id, str
 		tree = json_config_read(document, json, 0);
 	if (tree) {
 		memcpy(override->id, id.data, id.size);
-		schema_read(&walk, &override_schema, tree, tree, override);
+		schema_read(&walk, &tenant_override_schema, tree, tree, override);
 	}
 	good = tree && !report.count && !memory.failed;
 	config_memory_fini(&memory);
@@ -180,7 +180,7 @@ static bool load_override(void *context, struct slice id, struct slice row)
 	struct loading *loading = context;
 	struct tenant_override override;
 	char *copy = json_config_pad(row);
-	bool good = copy && read_override(&override, id, loading->json, slice_of(copy, row.size));
+	bool good = copy && tenant_override_read(&override, id, loading->json, slice_of(copy, row.size));
 
 	free(copy);
 	if (!good)

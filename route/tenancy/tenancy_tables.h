@@ -35,5 +35,8 @@ const struct tenant_override *tenant_tables_override(
 bool tenant_tables_revokes_name_only(const struct tenant_tables *tables, const struct key_settings *key);
 void tenant_override_identify(struct tenant_override *override, const struct key_settings *key); /* id and secret */
 void tenant_override_print(const struct tenant_override *override, struct text *json);
+bool tenant_override_read(
+	struct tenant_override *override, struct slice id, struct json_parser *json, struct slice row);
+extern const struct schema tenant_override_schema;
 
 #endif

@@ -5,12 +5,13 @@
 #include "core/clock.h"
 #include "route/settings/settings_tables.h"
 #include "route/tenancy/connection.h"
+#include "route/tenancy/objects/object_row.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 enum {
-	OBJECT_BYTES_MAX = TENANT_ROW_BYTES_MAX,
+	SHOWN_BYTES_MAX = TENANT_ROW_BYTES_MAX,
 	KEYS_MAX = 2000000,   /* all of them are in memory */
 	TENANTS_MAX = 100000, /* of each other kind */
 	OVERLAP_DEFAULT_S = 86400,
@@ -56,7 +57,7 @@ static bool add_row(struct draft *d, enum record_table table, const struct tenan
 /* NULL data when memory is out, or it is too large. */
 static struct text print_object(const struct draft *d, const void *item, const struct tenant *stored)
 {
-	struct text json = text_over(item ? malloc(OBJECT_BYTES_MAX) : NULL, item ? OBJECT_BYTES_MAX : 0);
+	struct text json = text_over(item ? malloc(SHOWN_BYTES_MAX) : NULL, item ? SHOWN_BYTES_MAX : 0);
 
 	if (!json.data)
 		return json;
@@ -233,7 +234,7 @@ static bool commit_override(
 {
 	struct tenancy_change *change = &d->tenancy->change;
 	const struct tenant_override *was = tenant_tables_override(&d->tenancy->tables, before);
-	struct text row = text_over(malloc(OBJECT_BYTES_MAX), OBJECT_BYTES_MAX);
+	struct text row = text_over(malloc(SHOWN_BYTES_MAX), SHOWN_BYTES_MAX);
 	bool good;
 
 	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .overridden = before};
@@ -371,6 +372,20 @@ static bool update(struct draft *d, const void *item, struct tenant *before)
 	return before || is_built_in(d, item) ? update_stored(d, item, before, patch) : update_declared(d, item, patch);
 }
 
+/* A revocation that is repeated asks the other members again. */
+static void name_revoking_object(struct draft *d, const struct key_settings *key)
+{
+	const struct tenant_override *override = tenant_tables_override(&d->tenancy->tables, key);
+	const struct tenant *holder =
+		trie_get(&d->tenancy->config->tenants->keys_by_secret, secret_hash_slice(key->secret_sha256));
+
+	if (override && override->revoked_ns)
+		object_name_of_row(d->ask->replication.name, RECORDS_OVERRIDES, slice_of_string(override->id));
+	else
+		object_name_of_row(
+			d->ask->replication.name, RECORDS_KEYS, slice_of_string(holder ? holder->id : key->id));
+}
+
 static bool revoke(struct draft *d, const struct key_settings *key, struct tenant *before)
 {
 	struct key_settings declared = *key;
@@ -379,6 +394,7 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	if (!before && tenant_tables_revokes_name_only(&d->tenancy->tables, key))
 		return commit_override(d, "revoke", key, &declared);
 	if (key->revoked_at_ns) { /* it is so already */
+		name_revoking_object(d, key);
 		d->item = key;
 		d->stored = before;
 		return tenancy_print_answer(d->tenancy, d->ask, 200, print_changed, d) && false;

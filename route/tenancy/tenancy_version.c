@@ -101,9 +101,10 @@ static struct tenancy_version describe_change(const struct tenancy *tenancy)
 {
 	const struct tenancy_change *change = &tenancy->change;
 	const struct tenant *tenant = change->after ? change->after : change->before;
+	struct settings_ref *latest = change->config ? change->config : tenancy->config;
 	struct tenancy_version version = {.base = change->base ? change->base : tenancy->base,
 		.free_settings = merged_free,
-		.previous = change->base ? NULL : tenancy->config,
+		.previous = change->base ? NULL : latest,
 		.kind = change->kind};
 
 	if (tenant)

@@ -15,6 +15,7 @@
 
 enum {
 	MEMORY_BYTES_MAX = 16 << 20, /* twice that of a draft: what was stored can be read again */
+	SECRET_RANDOM_BYTES = 43,    /* as text */
 	SECRET_SHOWN_BYTES = 4
 };
 
@@ -266,12 +267,12 @@ static const struct schema_field meta_fields[] = {
 	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
 	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
 };
-static const struct schema meta_schema = SCHEMA(meta_fields);
+const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	text_literal(json, "{\"meta\":{");
-	schema_print_members(&meta_schema, &tenant->meta, json);
+	schema_print_members(&tenant_meta_schema, &tenant->meta, json);
 	text_literal(json, "},\"settings\":{");
 	schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	text_literal(json, "}}");
@@ -298,7 +299,7 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 	if (!tenant)
 		return NULL;
 	walk.memory = &tenant->memory;
-	schema_read(&walk, &meta_schema, meta, tree, &tenant->meta);
+	schema_read(&walk, &tenant_meta_schema, meta, tree, &tenant->meta);
 	if (document->report->count || document->memory->failed || tenant->memory.failed)
 		tenant_give(&tenant);
 	return tenant;
@@ -433,18 +434,20 @@ void tenant_print(
 
 /* ---- secrets ---- */
 
-/* Contract, section 3: what a key is for. */
+enum { PREFIX_TOKEN, PREFIX_ENDPOINTS, PREFIX_PLAIN, PREFIX_PROD, PREFIX_DEV, PREFIXES };
+static const char *const prefixes[PREFIXES] = {"gw_admin_", "pg_live_", "gw_virt_", "llm_gw_prod_", "llm_gw_dev_"};
+
 static const char *prefix_of(const struct tenant *tenant)
 {
 	const struct key_settings *key = &tenant->item.key;
 
 	if (tenant->kind == TENANT_TOKEN)
-		return "gw_admin_";
+		return prefixes[PREFIX_TOKEN];
 	if (key->scopes == SCOPE_ENDPOINTS)
-		return "pg_live_";
+		return prefixes[PREFIX_ENDPOINTS];
 	if (!key->environment)
-		return "gw_virt_";
-	return strcmp(key->environment, "prod") == 0 ? "llm_gw_prod_" : "llm_gw_dev_";
+		return prefixes[PREFIX_PLAIN];
+	return prefixes[strcmp(key->environment, "prod") == 0 ? PREFIX_PROD : PREFIX_DEV];
 }
 
 /* RFC 4648, base64url: 32 bytes are 43 characters, and the last two bits of the last are 0. */
@@ -465,6 +468,15 @@ size_t tenant_make_secret(const struct tenant *tenant, char secret[static TENANT
 	explicit_bzero(bytes, sizeof(bytes));
 	assert(!text.full);
 	return text.size;
+}
+
+bool tenant_secret_is_well_formed(struct slice secret)
+{
+	for (unsigned i = 0; i < PREFIXES; i++)
+		if (secret.size == strlen(prefixes[i]) + SECRET_RANDOM_BYTES &&
+			slice_starts_with(secret, slice_of_string(prefixes[i])))
+			return true;
+	return false;
 }
 
 int tenant_set_secret(struct tenant *tenant, struct slice secret)

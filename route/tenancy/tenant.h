@@ -70,6 +70,7 @@ struct tenant_shape {
 };
 
 extern const struct tenant_shape tenant_shapes[TENANT_KINDS];
+extern const struct schema tenant_meta_schema;
 
 static inline const void *tenant_item_of(const struct settings *settings, enum tenant_kind kind, unsigned i)
 {
@@ -122,6 +123,7 @@ static inline struct slice secret_hash_slice(const uint8_t *sha256)
 
 /* A new secret of 256 random bits behind the prefix that tells what it is for. Returns its size. */
 size_t tenant_make_secret(const struct tenant *tenant, char secret[static TENANT_SECRET_BYTES_MAX]);
+bool tenant_secret_is_well_formed(struct slice secret);            /* it could be one of those */
 int tenant_set_secret(struct tenant *tenant, struct slice secret); /* 0, -ENOMEM */
 
 #endif

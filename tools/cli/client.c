@@ -92,6 +92,24 @@ static bool fail_with_refusal(struct client *client, bool parsed)
 		client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
 }
 
+static void warn_once(struct client *client, const char *message, struct slice nodes)
+{
+	if (client->quiet || client->warned)
+		return;
+	client->warned = true;
+	fprintf(stderr, "tollgate: warning: %s: ", message);
+	terminal_print(nodes, stderr);
+	fputc('\n', stderr);
+}
+
+static void warn_of_nodes(struct client *client, const char *member, const char *message)
+{
+	struct slice list = client_text(client, 0, member);
+
+	if (list.size > strlen("[]"))
+		warn_once(client, message, slice_of(list.data + 1, list.size - 2));
+}
+
 bool client_ask(struct client *client, const char *method, const char *path, const char *json)
 {
 	const struct http_question question = {
@@ -107,6 +125,8 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
 		return client_fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
+	warn_of_nodes(client, "unanswered", "this lacks the nodes that did not answer");
+	warn_of_nodes(client, "unconfirmed", "the change is stored, but not confirmed by");
 	return true;
 }
 
@@ -147,6 +167,8 @@ bool client_stream(
 	rc = http_ask(client->url, &client->trust, &question, &client->answer, why);
 	if (rc < 0 && rc != -ECANCELED)
 		return client_fail(client, "%s", why);
+	if (client->answer.incomplete)
+		warn_once(client, "this lacks the nodes that did not answer", SLICE("see `tollgate cluster`"));
 	return client->answer.status == 200 ? true : fail_with_refusal(client, parse_answer(client));
 }
 

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { CLIENT_PATH_BYTES = 2048, CLIENT_CURSOR_BYTES = 256, CLIENT_TIME_BYTES = 32 };
+enum { CLIENT_PATH_BYTES = 8192, CLIENT_CURSOR_BYTES = 6144 /* a stream's names each node */, CLIENT_TIME_BYTES = 32 };
 
 struct client {
 	const char *url;
@@ -17,6 +17,7 @@ struct client {
 	bool json;
 	unsigned timeout_s;         /* as in http_question */
 	bool quiet;                 /* failures are not printed */
+	bool warned;                /* of nodes that are missing */
 	char error[1024];           /* the last failure */
 	struct json_parser *parser; /* holds the last answer's view */
 	struct http_answer answer;  /* the last one */

@@ -262,6 +262,7 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 		{"until", until},
 		{"fallback", argument(r->arguments, "fallback")},
 		{"cache", argument(r->arguments, "cache")},
+		{"node", argument(r->arguments, "node")},
 		{"format", format},
 		{0},
 	};
@@ -302,7 +303,7 @@ static int show_receipts(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"id", "ID", "one receipt, whole, by its request id (req_...)",
-		.excludes = "key model user since until fallback cache follow format"},
+		.excludes = "key model user since until fallback cache node follow format"},
 	{"content", NULL, "with --id: what was asked and answered, where the workspace keeps it", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
@@ -312,6 +313,7 @@ static const struct command_option options[] = {
 	{"fallback", "BOOL", "whether another deployment had to serve", .choices = "true false"},
 	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
 	{"follow", NULL, "print oldest first, and go on with new ones as they come", .letter = 'f'},
+	{"node", "NAME", .help = "of one node of a cluster"},
 	{"format", "FORMAT", "export all that match, not only 50", .choices = "csv jsonl", .excludes = "follow json"},
 	{0},
 };

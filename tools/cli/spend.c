@@ -10,7 +10,7 @@ struct spend {
 	struct client client;
 	struct key_names names;
 	struct table table;
-	const char *by, *since, *until;
+	const char *by, *since, *until, *node;
 };
 
 /* "name", of teams and tags "workspace/name", of tags with "=value". */
@@ -40,7 +40,8 @@ static void add_row(struct spend *s, struct slice name, json_ref figures)
 
 static bool show(struct spend *s)
 {
-	const struct client_filter filters[] = {{"by", s->by}, {"from", s->since}, {"to", s->until}, {0}};
+	const struct client_filter filters[] = {
+		{"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
 	char cursor[CLIENT_CURSOR_BYTES] = "", memory[NAME_BYTES];
 	struct client *client = &s->client;
 
@@ -61,7 +62,7 @@ static bool show(struct spend *s)
 static bool export_rows(struct spend *s, const char *format, bool daily)
 {
 	const struct client_filter filters[] = {
-		{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until}, {0}};
+		{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
 
 	return client_export(&s->client, daily ? "/admin/usage" : "/admin/spend", filters);
 }
@@ -69,7 +70,8 @@ static bool export_rows(struct spend *s, const char *format, bool daily)
 static int show_spend(const struct arguments *arguments)
 {
 	const char *by = argument(arguments, "by"), *format = argument(arguments, "format");
-	struct spend s = {.by = by ? by : "workspace", .names.arguments = arguments};
+	struct spend s = {
+		.by = by ? by : "workspace", .node = argument(arguments, "node"), .names.arguments = arguments};
 	const struct column columns[] = {
 		{s.by, NULL, COLUMN_NAME, 40, 0},
 		{"requests", "requests", COLUMN_NUMBER, 11, 1},
@@ -102,6 +104,7 @@ static const struct command_option options[] = {
 		.choices = "workspace team key project endpoint model provider tag user day"},
 	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
 	{"until", "TIME", .help = "up to that day, which is included"},
+	{"node", "NAME", .help = "of one node of a cluster"},
 	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
 	{"daily", .help = "export a row for each day and name, by default as CSV"},
 	{0},

@@ -1,0 +1,39 @@
+/* Bytes that were added and not taken yet, in one piece with BUFFER_PADDING_BYTES behind it. */
+#ifndef ROUTE_GATHER_BYTE_QUEUE_H
+#define ROUTE_GATHER_BYTE_QUEUE_H
+
+#include "core/buffer.h"
+
+#include <stdlib.h>
+
+struct byte_queue {         /* zeroed: empty */
+	struct slice bytes; /* the reader takes from its front */
+	char *memory;       /* to be freed */
+	size_t capacity;
+};
+
+/* The bytes move. False: memory is out, and the queue is empty. */
+static inline bool byte_queue_add(struct byte_queue *queue, struct slice more)
+{
+	size_t kept = queue->bytes.size, size = kept + more.size;
+
+	if (!more.size)
+		return true;
+	if (kept && queue->bytes.data != queue->memory)
+		memmove(queue->memory, queue->bytes.data, kept);
+	queue->bytes = SLICE_NONE;
+	if (size > queue->capacity) {
+		char *grown = realloc(queue->memory, size + kept + BUFFER_PADDING_BYTES);
+
+		if (!grown)
+			return false;
+		queue->memory = grown;
+		queue->capacity = size + kept;
+	}
+	memcpy(queue->memory + kept, more.data, more.size);
+	memset(queue->memory + size, 0, BUFFER_PADDING_BYTES);
+	queue->bytes = slice_of(queue->memory, size);
+	return true;
+}
+
+#endif
