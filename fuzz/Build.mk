@@ -16,6 +16,7 @@
 fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o
 fuzz-y += multipart_fuzz.o
 fuzz-y += event_stream_fuzz.o
+fuzz-y += cluster_frames_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
@@ -29,6 +30,7 @@ fuzz-y += replay_main.o json_reference.o
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
 fuzzed_rooms := types dialects providers catalog settings money limits fleet tenancy auto semantic guardrails endpoints cache
 
+$B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o
 $B/fuzz/tls_session_fuzz: $B/tls/tests/authority.o

@@ -121,7 +121,7 @@ static void begin_frame(struct cluster_connection *connection)
 	frame->result = (int32_t)gossip_take_fixed(&head, 4);
 	frame->body_bytes = gossip_take_fixed(&head, 4);
 	frame->number = gossip_take_fixed(&head, 8);
-	if (frame->body_bytes <= CLUSTER_BODY_MAX_BYTES)
+	if (frame->body_bytes <= connection->handler->body_max_bytes)
 		frame->body = calloc(1, frame->body_bytes + BUFFER_PADDING_BYTES);
 	if (!frame->body)
 		cluster_connection_close(connection);

@@ -35,6 +35,7 @@ struct cluster_connection_handler {
 	void (*connected)(struct cluster_connection *connection); /* of a client */
 	void (*received)(struct cluster_connection *connection, struct cluster_frame *frame);
 	void (*closed)(struct cluster_connection *connection); /* the last call, never from inside another */
+	size_t body_max_bytes;                                 /* a larger frame closes the connection */
 };
 
 struct cluster_connection {

@@ -203,7 +203,8 @@ static void on_connect_timeout(struct timer *timer)
 
 static int start_stream(struct outbound *outbound)
 {
-	static const struct cluster_connection_handler handler = {on_connected, on_received, on_closed};
+	static const struct cluster_connection_handler handler = {
+		on_connected, on_received, on_closed, CLUSTER_BODY_MAX_BYTES};
 	struct cluster *cluster = outbound->cluster;
 	struct sockaddr_storage to = cluster_sockaddr_of(&outbound->address);
 

@@ -182,7 +182,7 @@ static void dismiss(struct inbound *inbound, enum frame_kind kind)
 	inbound->dismissed = true;
 	inbound->takes_follow_ups = kind == FRAME_RETIRED;
 	cluster_connection_send(
-		&inbound->connection, &(struct cluster_frame){.kind = kind, .number = inbound->last_number});
+		&inbound->connection, &(struct cluster_frame){.kind = (uint8_t)kind, .number = inbound->last_number});
 }
 
 static void on_timeout(struct timer *timer)
@@ -210,7 +210,8 @@ static void limit_strangers(struct cluster_server *server)
 
 static void open_inbound(struct cluster *cluster, int socket)
 {
-	static const struct cluster_connection_handler handler = {.received = on_received, .closed = on_closed};
+	static const struct cluster_connection_handler handler = {
+		.received = on_received, .closed = on_closed, .body_max_bytes = CLUSTER_BODY_MAX_BYTES};
 	struct inbound *inbound = calloc(1, sizeof(*inbound));
 	int rc = -ENOMEM;
 

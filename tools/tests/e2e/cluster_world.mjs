@@ -12,7 +12,7 @@ export class Node {
   // `options` are those of configuration(), and: `cluster` (fields of that section), `region`, `env`, `args`, and
   // `config(node)`, which gives all of the file but `cluster` and `region` in place of configuration().
   constructor(cluster, name, ports, options) {
-    Object.assign(this, { cluster, name, options, ...ports, build: cluster.build, mock: cluster.mock, gateway: null });
+    Object.assign(this, { cluster, name, options, ...ports, build: cluster.build, mock: cluster.mock, gateway: null, retired: [] });
     this.dataDir = path.join(cluster.folder, name);
     this.store = path.join(this.dataDir, "data");
     this.base = `http://127.0.0.1:${this.port}`;
@@ -29,17 +29,27 @@ export class Node {
     return `cluster: ${JSON.stringify(section)}\n${options.region ? `region: ${options.region}\n` : ""}${rest}`;
   }
 
-  async start() {
-    const { args, env } = this.options;
-    this.gateway = await startGateway(this.build, { dataDir: this.dataDir, config: this.text(), args, env });
-    this.running = true;
-    this.gateway.child.ended.then(() => (this.running = false));
+  get running() {
+    return this.gateway?.child.exitCode === null && this.gateway.child.signalCode === null;
+  }
+
+  async start(args = this.options.args) {
+    this.gateway = await startGateway(this.build, { dataDir: this.dataDir, config: this.text(), args, env: this.options.env });
     return this;
   }
 
+  // A new process takes over. The old one finishes its calls, and ends with the node at the latest.
+  async handOver() {
+    const old = this.gateway;
+    await this.start(["--take-over"]);
+    this.retired.push(old);
+  }
+
   async stop() {
-    const { code, signal } = await this.gateway.stop();
-    assert.equal(code, 0, `${this.name} ended with ${code ?? signal}:\n${this.gateway.child.output().slice(-4000)}`);
+    await Promise.all([...this.retired.splice(0), this.gateway].map(async (gateway) => {
+      const { code, signal } = await gateway.stop();
+      assert.equal(code, 0, `${this.name} ended with ${code ?? signal}:\n${gateway.child.output().slice(-4000)}`);
+    }));
   }
 
   kill() {
@@ -142,3 +152,6 @@ export async function withCluster(build, options, body) {
     await cluster.close();
   }
 }
+
+// A suite whose tests share one cluster.
+export const clusterSuite = (name, options, tests) => ({ name, open: (build) => openCluster(build, options), tests });
