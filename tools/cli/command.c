@@ -213,7 +213,7 @@ static int read_operands(struct arguments *arguments, char **words)
 	const char *operand = command->operand;
 
 	if (command->verbs) {
-		const struct command_verb *verb = read_verb(arguments, *words++);
+		const struct command_verb *verb = read_verb(arguments, *words ? *words++ : command->default_verb);
 
 		if (!verb)
 			return CLI_USAGE;

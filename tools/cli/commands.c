@@ -16,6 +16,7 @@ const struct command *const commands[] = {
 	&command_receipts,
 	&command_explain,
 	&command_spend,
+	&command_cluster,
 	&command_upgrade,
 	&command_backup,
 	&command_restore,

@@ -8,6 +8,7 @@ extern const struct command command_adapt;
 extern const struct command command_backup;
 extern const struct command command_catalog;
 extern const struct command command_check;
+extern const struct command command_cluster;
 extern const struct command command_completion;
 extern const struct command command_explain;
 extern const struct command command_features;

@@ -110,9 +110,10 @@ static const char *colour_of(enum column_kind kind, const char *cell)
 		return *cell == '2' ? TERMINAL_GREEN : *cell == '5' ? TERMINAL_RED : TERMINAL_YELLOW;
 	if (kind != COLUMN_STATE)
 		return NULL;
-	if (words_contain("active chosen in_use closed", cell))
+	if (words_contain("active alive chosen in_use closed ready", cell))
 		return TERMINAL_GREEN;
-	return words_contain("revoked failed breaker_open open no_credential", cell) ? TERMINAL_RED : TERMINAL_YELLOW;
+	return words_contain("revoked dead failed breaker_open open no_credential", cell) ? TERMINAL_RED
+											  : TERMINAL_YELLOW;
 }
 
 /* `style` is the whole row's, or NULL. */

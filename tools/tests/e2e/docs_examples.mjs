@@ -40,6 +40,7 @@ export async function withDemo({ build, mock }, use) {
   const env = {
     PATH: `${at("build")}:${process.env.PATH}`, HOME: folder, TOLLGATE_PORT: String(port), TOLLGATE_DATA: at(DEMO_DATA),
     TOLLGATE_SHARDS: "1", TOLLGATE_MASTER_KEY: DEMO_MASTER_KEY, DEMO_KEY, OPENAI_BASE_URL: `${mock.base}/v1`, OPENAI_API_KEY: "sk-simulated",
+    TOLLGATE_RING_KEY: Buffer.alloc(32, "example").toString("base64"),
   };
   fs.mkdirSync(at("build"));
   fs.writeFileSync(at("build/tollgate"), wrapper(`${build}/tollgate`, base), { mode: 0o700 });
