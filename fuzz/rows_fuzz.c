@@ -10,6 +10,7 @@
 #include "store/pack.h"
 #include "store/receipt_block.h"
 #include "store/receipt_index.h"
+#include "store/search/segment.h"
 
 #include <errno.h>
 
@@ -100,6 +101,17 @@ static void build_block(struct input *input)
 	free(builder);
 }
 
+static void read_column(struct slice value)
+{
+	struct column *column = malloc(sizeof(*column));
+
+	assert(column);
+	if (value.size && column_decode(slice_after(value, 1), (uint8_t)value.data[0], column) == 0)
+		for (uint32_t i = 1; i <= column->name_count; i++)
+			assert(column->names[i].data + column->names[i].size <= value.data + value.size);
+	free(column);
+}
+
 static void read_index(struct slice value)
 {
 	struct ulid id = {{0}};
@@ -107,7 +119,8 @@ static void read_index(struct slice value)
 	if (value.size >= sizeof(id.bytes))
 		memcpy(id.bytes, value.data + value.size - sizeof(id.bytes), sizeof(id.bytes));
 	(void)index_time_may_hold(value, &id);
-	(void)index_key_may_hold(value, index_key_hash(value));
+	(void)segment_may_hold(value, 0, value);
+	read_column(value);
 }
 
 /* Written again, what was read is as it was, or shorter where a row names a minute twice or an empty one. */

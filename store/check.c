@@ -20,6 +20,7 @@
 #include "store/receipt_index.h"
 #include "store/recovery.h"
 #include "store/retention.h"
+#include "store/search/indexer.h"
 
 enum { FINDINGS_MAX = 50, LINE_BYTES = 400 };
 
@@ -101,7 +102,7 @@ static int check_record(struct check *check, const struct block_view *view, uint
 	if (altered)
 		find(check, "block %" PRIu64 " receipt %" PRIu32 " (req_%.*s): was altered", block, index,
 			ULID_TEXT_BYTES, id);
-	index_builder_add(&check->index, &check->receipt.request_id, check->receipt.key_id);
+	index_builder_add(&check->index, &check->receipt.request_id);
 	check->spend_nusd += check->receipt.provider_cost_nusd + check->receipt.platform_fee_nusd;
 	if (block <= check->counted)
 		counters_add(check->counters, &check->receipt);
@@ -210,6 +211,16 @@ static int check_end(struct check *check)
 	else if (memcmp(&end.chain, &check->end.chain, sizeof(end.chain)) != 0)
 		find(check, "the last block is not the one that was written last: its chain was altered");
 	return 0;
+}
+
+static int check_segments(struct check *check)
+{
+	uint64_t block;
+	int rc = indexer_check(check->kv, &block);
+
+	if (block)
+		find(check, "block %" PRIu64 ": the search index that begins here differs from its receipts", block);
+	return rc;
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -346,6 +357,8 @@ static int run(struct check *check, const char *data_dir)
 		rc = check_blocks(check);
 	if (rc == 0)
 		rc = check_end(check);
+	if (rc == 0)
+		rc = check_segments(check);
 	if (rc < 0)
 		return rc;
 	check_ids(check);

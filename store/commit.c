@@ -38,13 +38,6 @@ struct commit {
 	struct block_builder block;
 };
 
-void block_key(char key[static 8], uint64_t block)
-{
-	struct packer p = {key, key + 8, false};
-
-	pack_be64(&p, block);
-}
-
 static struct slice journal_key(char key[static META_JOURNAL_KEY_BYTES], uint64_t generation)
 {
 	struct packer p = {key, key + META_JOURNAL_KEY_BYTES, false};
@@ -279,7 +272,7 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 		if (receipt_decode(record, &commit->receipt) < 0)
 			return -EBADMSG;
 		block_builder_add(&commit->block, record);
-		index_builder_add(&commit->index, &commit->receipt.request_id, commit->receipt.key_id);
+		index_builder_add(&commit->index, &commit->receipt.request_id);
 		counters_add(commit->counters, &commit->receipt);
 		if (commit->receipt.wall_ns > commit->committed_ns)
 			commit->committed_ns = commit->receipt.wall_ns;

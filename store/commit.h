@@ -13,8 +13,7 @@
 
 #include "store/counters.h"
 #include "store/journal.h"
-#include "store/kv.h"
-#include "store/receipt_block.h"
+#include "store/search/blocks.h"
 
 enum {
 	COMMIT_JOURNALS_MAX = 1024,
@@ -72,6 +71,5 @@ int commit_read_chain(struct kv *kv, struct chain_end *end); /* 0, -EIO, -EBADMS
 int commit_read_counted(struct kv *kv, uint64_t *block); /* up to which the counters' rows add up; 0, -EIO, -EBADMSG */
 int commit_check_schema(
 	struct kv *kv, char *why, size_t why_bytes); /* 0, -ENOENT: empty, -ESTALE: older, -ENOTSUP, -EIO */
-void block_key(char key[static 8], uint64_t block);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The reader: answers queries about receipts from the database, in a thread of its own. One query is one step; a long
- * list looks at a bounded number of blocks and then hands out a cursor to go on from.
+ * The reader: answers queries about receipts from the database, in a thread of its own. A long query runs in
+ * slices, between which others have their turn.
  *
  * A list goes back by `timestamp`. STORE_QUERY_FOLLOW goes forward in the order of commits, so it misses no call that
  * ends late. It always gives a next cursor; cursor 0 asks for the present one.

@@ -11,6 +11,7 @@
 #include "store/commit.h"
 #include "store/pack.h"
 #include "store/receipt_index.h"
+#include "store/search/segment.h"
 
 enum {
 	BLOCKS_A_STEP = 4, /* some 1 ms each of the writer's time, while groups wait */
@@ -246,9 +247,9 @@ static struct choice choose(struct pass *pass, const struct block_view *view)
 			continue;
 		if (receipt->wall_ns > choice.newest_ns)
 			choice.newest_ns = receipt->wall_ns;
-		index_builder_add(&retention->before, &receipt->request_id, receipt->key_id);
+		index_builder_add(&retention->before, &receipt->request_id);
 		if (retention->keep[i]) {
-			index_builder_add(&retention->after, &receipt->request_id, receipt->key_id);
+			index_builder_add(&retention->after, &receipt->request_id);
 			continue;
 		}
 		choice.gone++;
@@ -402,7 +403,7 @@ static int write_pass(struct pass *pass)
 static int step_class(struct retention *retention, const struct retention_rules *rules, uint32_t days, uint64_t now_ns)
 {
 	struct pass pass = {.retention = retention, .rules = rules, .now_ns = now_ns};
-	uint64_t before;
+	uint64_t before, first_block;
 	int rc = read_class(retention, rules, days, &pass.class);
 
 	if (rc == 0)
@@ -411,7 +412,10 @@ static int step_class(struct retention *retention, const struct retention_rules 
 		return -EIO;
 	before = retention->sum.receipts;
 	kv_batch_clear(retention->batch);
+	first_block = pass.class.block + 1;
 	rc = walk_blocks(&pass);
+	if (rc == 0 && retention->sum.receipts != before)
+		rc = segments_remove(retention->kv, retention->batch, first_block, pass.class.block);
 	if (rc == 0 && pass.blocks)
 		rc = write_pass(&pass);
 	if (rc == 0 && pass.uncounted)

@@ -20,6 +20,7 @@ static void on_step(struct letter *letter)
 	struct store_retention *asked = retention_of(letter);
 	struct store *store = asked->store;
 	struct shard *shard = &store->writer.shard;
+	uint64_t blanked = retention_blanked(store->retention);
 
 	if (!writer_writable(&store->writer) || commit_pending(store->commit))
 		asked->result = -EAGAIN;
@@ -27,6 +28,8 @@ static void on_step(struct letter *letter)
 		asked->result = retention_step(store->retention, asked->rules, shard_wall_ns(shard));
 	if (asked->result == -EIO)
 		writer_failed(&store->writer);
+	if (blanked != retention_blanked(store->retention))
+		writer_index_anew(&store->writer);
 	atomic_store_explicit(&store->expired, retention_blanked(store->retention), memory_order_relaxed);
 	letter->open = on_back;
 	shard_post(asked->shard, letter, shard);

@@ -14,6 +14,7 @@
 
 #include "core/shard.h"
 #include "store/counters.h"
+#include "store/search/filter.h"
 #include "store/vault/vault.h"
 
 struct store;
@@ -65,11 +66,13 @@ enum store_query_kind {
 	STORE_QUERY_BY_ID,
 	STORE_QUERY_LIST,
 	STORE_QUERY_FOLLOW, /* reader.h */
+	STORE_QUERY_HISTOGRAM,
+	STORE_QUERY_BREAKDOWN,
 	STORE_QUERY_SPEND,
 	STORE_QUERY_BALANCE,
 	STORE_QUERY_TRANSACTIONS
 };
-enum store_query_fallback { STORE_FALLBACK_ANY, STORE_FALLBACK_USED, STORE_FALLBACK_UNUSED };
+enum { STORE_LIST_MAX = 1000, STORE_BUCKETS_MAX = 2000, STORE_GROUPS_MAX = 65536 };
 
 /* Any but JSON gives bare rows, each with its line end. */
 enum store_format { STORE_FORMAT_JSON, STORE_FORMAT_JSONL, STORE_FORMAT_CSV, STORE_FORMAT_EVENTS };
@@ -86,14 +89,12 @@ struct store_query {
 	enum store_query_kind kind;
 	/* In. Slices stay valid until done. */
 	struct ulid request_id;
-	struct slice workspace;           /* NULL data: any */
-	struct slice key_id, model, user; /* filters; NULL data: any */
-	struct slice cache;               /* its status; NULL data: any */
-	enum store_query_fallback fallback;
-	uint16_t status;             /* 0: any */
-	uint64_t since_ns, until_ns; /* wall; 0: open */
-	uint64_t cursor;             /* 0: from the newest, or from the first row of spend */
-	uint32_t limit;              /* 1..1000 */
+	struct slice workspace; /* of that receipt, a follower or a balance; NULL data: any */
+	struct receipt_filter filter;
+	uint64_t cursor;         /* 0: from the newest, or from the first row of spend */
+	uint32_t limit;          /* at least 1 */
+	uint64_t step_ns;        /* of a histogram, whose filter has an end behind its beginning */
+	enum dimension by, then; /* of a breakdown */
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;
@@ -103,7 +104,7 @@ struct store_query {
 	unsigned allowance_count;
 	enum store_format format;
 	receipt_printer *print; /* how a receipt is told; NULL: receipt_print() */
-	/* Out: `result` 0, -ENOENT, -EIO, of spend -E2BIG: too many rows; `json` is malloc'ed by the reader and freed
+	/* Out: `result` 0, -ENOENT, -EIO, -E2BIG: too many rows; `json` is malloc'ed by the reader and freed
 	 * by store_query_fini(): a receipt, an array, or the whole answer about spend. */
 	int result;
 	char *json;
@@ -112,9 +113,16 @@ struct store_query {
 	uint32_t count;
 	/* The reader's own. */
 	unsigned slice_count;
-	uint64_t last_block; /* no later one holds a match that is still to be listed; 0: not tracked */
+	size_t json_capacity;
+	struct search *search;
+	uint64_t last_block; /* no later one holds a match for the next page; 0: not known */
 	struct store *store;
 };
+
+static inline uint64_t store_bucket_count(const struct store_query *query)
+{
+	return (query->filter.until_ns - 1) / query->step_ns - query->filter.since_ns / query->step_ns + 1;
+}
 
 void store_query_start(struct store *store, struct store_query *query);
 void store_query_fini(struct store_query *query);

@@ -20,6 +20,8 @@ enum writer_sizes {
 #define IDLE_NS (200 * NS_PER_MS)
 #define REAP_NS (250 * NS_PER_MS)
 #define RETRY_NS NS_PER_S
+#define INDEX_PAUSE_NS NS_PER_S
+#define NEXT_TURN_NS 1
 
 static void wake_later(struct writer *writer, uint64_t delay_ns)
 {
@@ -110,8 +112,34 @@ static void note_group(struct writer *writer)
 	atomic_fetch_add_explicit(&writer->bytes, commit_bytes(writer->commit), memory_order_relaxed);
 }
 
+static void index_if_due(struct writer *writer, uint64_t delay_ns)
+{
+	if (!timer_armed(&writer->index_timer) && indexer_is_due(&writer->indexer, writer->receipts))
+		timer_arm(&writer->shard.timers, &writer->index_timer, shard_now_ns(&writer->shard) + delay_ns);
+}
+
+static void on_index_timer(struct timer *timer)
+{
+	struct writer *writer = container_of(timer, struct writer, index_timer);
+
+	if (!writer_writable(writer))
+		return; /* the next group that is written arms it again */
+	if (indexer_step(&writer->indexer, writer->kv, writer->receipts) < 0)
+		writer_failed(writer);
+	else
+		index_if_due(writer, NEXT_TURN_NS);
+}
+
+void writer_index_anew(struct writer *writer)
+{
+	indexer_reset(&writer->indexer);
+	timer_disarm(&writer->shard.timers, &writer->index_timer);
+	index_if_due(writer, INDEX_PAUSE_NS);
+}
+
 void writer_failed(struct writer *writer)
 {
+	indexer_reset(&writer->indexer);
 	atomic_fetch_add_explicit(&writer->failed_commits, 1, memory_order_relaxed);
 	atomic_store(&writer->failing, true);
 	writer->retry_ns = shard_now_ns(&writer->shard) + RETRY_NS;
@@ -197,6 +225,7 @@ void writer_restart(struct writer *writer)
 {
 	note_totals(writer);
 	note_room(writer);
+	writer_index_anew(writer);
 	wake_later(writer, DRAIN_NS);
 }
 
@@ -233,6 +262,7 @@ void writer_run(struct writer *writer)
 		return;
 	}
 	atomic_store(&writer->failing, false);
+	index_if_due(writer, NEXT_TURN_NS);
 	if (rc == GROUPS_A_TURN)
 		shard_at_turn_end(&writer->shard, &writer->at_turn_end);
 	else if (follows(writer)) /* another process cannot nudge */
@@ -401,11 +431,13 @@ int writer_open(struct writer *writer, const struct writer_options *options, cha
 	for (unsigned i = 0; i < options->journals->own_count; i++)
 		init_port(&writer->ports[i], writer, options->journals->all[i]);
 	timer_init(&writer->timer, on_timer);
+	timer_init(&writer->index_timer, on_index_timer);
 	writer->at_turn_end.run = on_turn_end;
 	list_init(&writer->at_turn_end.link);
 	atomic_init(&writer->asleep, options->durability != DURABILITY_POWER);
 	atomic_init(&writer->failing, false);
 	note_totals(writer);
+	index_if_due(writer, NEXT_TURN_NS);
 	if (follows(writer))
 		wake_later(writer, DRAIN_NS);
 	return 0;
@@ -450,5 +482,6 @@ void writer_close(struct writer *writer)
 	shard_close(&writer->shard);
 	if (writer->spool)
 		journal_close(writer->spool);
+	indexer_reset(&writer->indexer);
 	free(writer->ports);
 }

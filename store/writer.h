@@ -11,6 +11,7 @@
 #define STORE_WRITER_H
 
 #include "store/recovery.h"
+#include "store/search/indexer.h"
 #include "store/store.h"
 
 struct writer;
@@ -39,7 +40,8 @@ struct writer {
 	uint64_t reap_ns;          /* followed journals are not looked over before */
 	bool retired;              /* another process commits the journals (store/succession.h) */
 	struct journal *spool;     /* then it takes what journals in memory hold; NULL: they are files */
-	struct timer timer;
+	struct indexer indexer;
+	struct timer timer, index_timer;
 	struct turn_hook at_turn_end;
 	uint64_t worked_ns; /* when it last found something */
 	uint64_t retry_ns;  /* while failing: not before */
@@ -85,6 +87,9 @@ void writer_run(struct writer *writer);
 
 /* Likewise, and then writes the counters' rows, for who reads them. */
 void writer_run_counters(struct writer *writer);
+
+/* In the writer's thread: blocks or segments were changed, and more changes may follow at once. */
+void writer_index_anew(struct writer *writer);
 
 /* In the writer's thread: what another wrote there failed with -EIO; from here on it is as when a commit does. */
 void writer_failed(struct writer *writer);

@@ -18,5 +18,6 @@ obj-y += admin_semantic.o
 obj-y += admin_spend.o
 obj-y += admin_status.o
 obj-y += admin_tenants.o
+obj-y += receipt_query.o
 test-$(CONFIG_ANTHROPIC) += kept_pages_test
 $B/route/admin/tests/kept_pages_test: $B/route/attempt/tests/fixture.o $B/route/attempt/tests/twins.o

@@ -103,7 +103,7 @@ static void admin_spend(struct request *request)
 		export_rows(request, &query, false);
 		return;
 	}
-	query.limit = query.limit ? MIN(query.limit, ROWS_MAX) : ROWS_DEFAULT;
+	query.limit = query.limit ? MIN(query.limit, request->internal ? UINT32_MAX : ROWS_MAX) : ROWS_DEFAULT;
 	page_ask_store(request, &query, page_answer_found);
 }
 

@@ -69,6 +69,10 @@ static void take_result(const struct page_query *page)
 
 	if (result == -ENOENT)
 		refuse_receipt(request);
+	else if (result == -E2BIG && page->query.kind == STORE_QUERY_BREAKDOWN)
+		request_refuse_overloaded(request, SLICE("range_too_large"),
+			SLICE("These receipts fall into more than 65,536 groups. Ask for fewer days, or add a "
+			      "filter."));
 	else if (result == -E2BIG)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These days hold too many rows. Ask for fewer days at a time, or for format=csv or "

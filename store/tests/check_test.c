@@ -213,11 +213,12 @@ static void remove_model_counter(void)
 	remove_row(KV_COUNTERS, slice_of("\7\0mock-small", 12));
 }
 
-static void remove_key_row(void)
+static void remove_time_row(void)
 {
-	char key[INDEX_KEY_KEY_BYTES];
+	struct ulid id = test_id(2 * RECEIPTS_A_BLOCK);
+	char key[INDEX_TIME_KEY_BYTES];
 
-	index_key_key(key, index_key_hash(SLICE("vk_two")), 3);
+	index_time_key(key, &id, 3);
 	remove_row(KV_INDEX, slice_of(key, sizeof(key)));
 }
 
@@ -264,7 +265,7 @@ static const struct {
 	{remove_last_block, {"the chain ends at block 4, the receipts at block 3", "counter total"}, 1},
 	{alter_total, {"counter total: says 20 receipts", "add up to 20"}, 1},
 	{remove_model_counter, {"counters: 1 are missing", "not sound"}, 1},
-	{remove_key_row, {"block 3: an index row of kind k is missing", "not sound"}, 1},
+	{remove_time_row, {"block 3: an index row of kind t is missing", "not sound"}, 1},
 	{alter_time_row, {"block 3: an index row of kind t is wrong", "not sound"}, 1},
 	{alter_end, {"the last block is not the one", "not sound"}, 1},
 	{append_again, {"is there twice", "not sound"}, 1},

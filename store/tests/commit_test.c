@@ -18,6 +18,7 @@
 #include "store/commit.h"
 #include "store/reader.h"
 #include "store/schema.h"
+#include "store/search/indexer.h"
 #include "store/tests/receipts.h"
 
 enum { KEYS = 40, KEY_BYTES = 8, JOURNAL_BYTES = 1 << 20, DAY = TEST_FIRST_S / 86400 };
@@ -215,7 +216,7 @@ static void counts_survive_a_kill(void **state)
 /* Pages through a key's receipts; returns how many there were. */
 static unsigned list_key(struct world *world, struct slice key, uint32_t limit)
 {
-	struct store_query query = {.kind = STORE_QUERY_LIST, .key_id = key, .limit = limit};
+	struct store_query query = {.kind = STORE_QUERY_LIST, .filter.equals[DIMENSION_KEY] = key, .limit = limit};
 	unsigned count = 0;
 
 	do {
@@ -247,7 +248,7 @@ static void finds_by_key_among_many(void **state)
 	end(&world);
 }
 
-enum { LONG_CALLS = 16000, LONGEST_S = 40, RARE_EVERY = 4999, RARE_STATUS = 418 };
+enum { LONG_CALLS = 17000, LONGEST_S = 40, RARE_EVERY = 4999, RARE_STATUS = 418 };
 
 /* A block each second, of calls that took from 0 to 39 s. So every second's receipts lie in 40 blocks. */
 static void write_long_calls(struct commit *commit)
@@ -296,13 +297,20 @@ static void a_first_page_reaches_rare_receipts(void **state)
 	enum { RARE = LONG_CALLS / RARE_EVERY + 1 };
 	struct world world = make_world();
 	struct commit *commit = open_commit(&world);
+	struct indexer indexer = {0};
 
 	(void)state;
 	write_long_calls(commit);
+	while (indexer_is_due(&indexer, LONG_CALLS))
+		assert_int_equal(indexer_step(&indexer, world.kv, LONG_CALLS), 0);
+	indexer_reset(&indexer);
 	commit_close(commit);
-	expect_one_page(&world, (struct store_query){.status = RARE_STATUS}, RARE);
-	assert_in_range(expect_one_page(&world, (struct store_query){.key_id = SLICE("vk_rare")}, RARE), 1, RARE);
-	assert_int_equal(expect_one_page(&world, (struct store_query){.key_id = SLICE("vk_none")}, 0), 1);
+	expect_one_page(&world, (struct store_query){.filter.equals[DIMENSION_STATUS] = SLICE("418")}, RARE);
+	assert_in_range(
+		expect_one_page(&world, (struct store_query){.filter.equals[DIMENSION_KEY] = SLICE("vk_rare")}, RARE),
+		1, RARE);
+	assert_int_equal(
+		expect_one_page(&world, (struct store_query){.filter.equals[DIMENSION_KEY] = SLICE("vk_none")}, 0), 1);
 	assert_int_equal(list_key(&world, SLICE("vk_rare"), 1), RARE);
 	end(&world);
 }

@@ -131,7 +131,7 @@ static void expect_from(struct world *world, bool main, uint64_t from)
 
 static uint32_t count_listed(struct world *world, struct slice key_id)
 {
-	struct store_query query = {.kind = STORE_QUERY_LIST, .key_id = key_id, .limit = 1000};
+	struct store_query query = {.kind = STORE_QUERY_LIST, .filter.equals[DIMENSION_KEY] = key_id, .limit = 1000};
 
 	while (!reader_answer(world->kv, &query))
 		continue;

@@ -201,12 +201,12 @@ static void finds_what_was_appended(void **state)
 
 struct list_row {
 	const char *key, *workspace, *model;
-	uint16_t status;
+	const char *status;
 	uint64_t since, until; /* receipts' numbers; 0: open */
 	uint32_t limit;
 	unsigned expected; /* over all pages, of receipts 0..999 */
 	const char *cache;
-	enum store_query_fallback fallback;
+	const char *fallback;
 };
 
 static const struct list_row list_rows[] = {
@@ -218,16 +218,16 @@ static const struct list_row list_rows[] = {
 	{.key = "vk_two", .workspace = "main", .limit = 1, .expected = 167},
 	{.model = "mock-small", .limit = 999, .expected = 1000},
 	{.model = "mock-large", .limit = 10, .expected = 0},
-	{.status = 502, .limit = 13, .expected = 200},
+	{.status = "502", .limit = 13, .expected = 200},
 	{.since = 900, .limit = 30, .expected = 100},
 	{.until = 100, .limit = 30, .expected = 100},
-	{.key = "vk_one", .status = 200, .since = 300, .until = 600, .limit = 30, .expected = 80},
+	{.key = "vk_one", .status = "200", .since = 300, .until = 600, .limit = 30, .expected = 80},
 	{.limit = 60, .expected = 250, .cache = "miss"},
 	{.limit = 60, .expected = 0, .cache = "hit"},
-	{.limit = 60, .expected = 100, .fallback = STORE_FALLBACK_USED}, /* 25 of the 125 failed as a whole */
-	{.limit = 60, .expected = 900, .fallback = STORE_FALLBACK_UNUSED},
-	{.status = 502, .limit = 60, .expected = 0, .fallback = STORE_FALLBACK_USED},
-	{.limit = 60, .expected = 250, .cache = "miss", .fallback = STORE_FALLBACK_UNUSED},
+	{.limit = 60, .expected = 100, .fallback = "true"}, /* 25 of the 125 failed as a whole */
+	{.limit = 60, .expected = 900, .fallback = "false"},
+	{.status = "502", .limit = 60, .expected = 0, .fallback = "true"},
+	{.limit = 60, .expected = 250, .cache = "miss", .fallback = "false"},
 };
 
 static uint64_t time_of(uint64_t n)
@@ -251,14 +251,14 @@ static void list_all(struct world *world, const struct list_row *row)
 
 	do {
 		struct store_query query = {.kind = STORE_QUERY_LIST,
-			.key_id = slice_of_string(row->key),
-			.workspace = slice_of_string(row->workspace),
-			.model = slice_of_string(row->model),
-			.status = row->status,
-			.cache = slice_of_string(row->cache),
-			.fallback = row->fallback,
-			.since_ns = time_of(row->since),
-			.until_ns = time_of(row->until),
+			.filter.equals[DIMENSION_KEY] = slice_of_string(row->key),
+			.filter.equals[DIMENSION_WORKSPACE] = slice_of_string(row->workspace),
+			.filter.equals[DIMENSION_MODEL] = slice_of_string(row->model),
+			.filter.equals[DIMENSION_STATUS] = slice_of_string(row->status),
+			.filter.equals[DIMENSION_CACHE] = slice_of_string(row->cache),
+			.filter.equals[DIMENSION_FALLBACK] = slice_of_string(row->fallback),
+			.filter.since_ns = time_of(row->since),
+			.filter.until_ns = time_of(row->until),
 			.cursor = cursor,
 			.limit = row->limit};
 
@@ -494,7 +494,7 @@ static void says_when_the_journal_is_full(void **state)
 	while (append(&world, 0, appended, &ticket) == 1)
 		appended++;
 	assert_true(appended > 100);
-	assert_false(store_writable(world.store));
+	wait_until_writable(&world, false);
 	limit_files(RLIM_INFINITY);
 	wait_until_writable(&world, true);
 	assert_int_equal(append(&world, 0, appended, &ticket), 1);

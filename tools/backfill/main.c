@@ -1,6 +1,6 @@
 /*
  * backfill: makes a store with a past. It copies random receipts of a stopped gateway into a new data_dir, spread over
- * the last days with a rhythm of day and night. Only ids, times and latencies are invented.
+ * the last days with a rhythm of day and night. Only ids, times, latencies and further end users are invented.
  */
 #include "core/clock.h"
 #include "store/commit.h"
@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-enum { SAMPLES_MAX = 65536, GROUP_RECEIPTS = 8, JOURNAL_BYTES = 1 << 20, BUSIEST_HOUR = 14 };
+enum { SAMPLES_MAX = 65536, GROUP_RECEIPTS = 8, JOURNAL_BYTES = 1 << 20, BUSIEST_HOUR = 14, RECEIPTS_A_USER = 10000 };
 
 struct backfill {
 	struct rand rand;
@@ -101,9 +101,22 @@ static void invent_latencies(struct rand *rand, struct receipt *receipt)
 	receipt->latency_ns = waited_ns + receipt->completion_tokens * 12 * NS_PER_MS;
 }
 
+/* A long past has many users, of whom some are rare: USER becomes USER.1, USER.2 and so on, ever less often. */
+static void invent_user(struct backfill *fill, struct receipt *receipt, struct text name)
+{
+	uint64_t count = fill->count / RECEIPTS_A_USER;
+
+	if (!count || !receipt->user.size)
+		return;
+	text_add(&name, receipt->user);
+	text_char(&name, '.');
+	text_u64(&name, 1 + rand_below(&fill->rand, 1 + rand_below(&fill->rand, count)));
+	receipt->user = text_slice(&name);
+}
+
 static void append_copy(struct backfill *fill, struct journal *journal, uint64_t wall_ns)
 {
-	char *room = journal_reserve(journal, RECEIPT_BYTES_MAX);
+	char *room = journal_reserve(journal, RECEIPT_BYTES_MAX), user[256];
 	struct receipt receipt;
 
 	if (!room || receipt_decode(fill->samples[rand_below(&fill->rand, fill->sample_count)], &receipt) < 0)
@@ -111,6 +124,7 @@ static void append_copy(struct backfill *fill, struct journal *journal, uint64_t
 	receipt.wall_ns = wall_ns;
 	receipt.request_id = ulid_make(&fill->rand, wall_ns);
 	invent_latencies(&fill->rand, &receipt);
+	invent_user(fill, &receipt, text_over(user, sizeof(user)));
 	journal_append(journal, (size_t)receipt_encode(&receipt, room, RECEIPT_BYTES_MAX));
 }
 

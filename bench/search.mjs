@@ -1,0 +1,85 @@
+// Times the searches of a real gateway over a week of receipts, and what watchers of the live stream cost its shard.
+// Exits with 1 if a page or a histogram takes 300 ms or more.
+//
+// usage: tools/tests/node bench/search.mjs BUILD [RECEIPTS]
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { MASTER_KEY } from "../tools/tests/e2e/harness.mjs";
+import { openWeek } from "../tools/tests/e2e/week.mjs";
+
+const LIMIT_MS = 300, RUNS = 3, WATCH_S = 10;
+const [build, receipts = "10000000"] = process.argv.slice(2);
+const world = await openWeek(path.resolve(build), { receipts: Number(receipts) });
+
+async function ask(target) {
+  const response = await fetch(`${world.base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
+  assert.equal(response.status, 200, target);
+  return response;
+}
+
+function processorMs(thread) {
+  const tasks = `/proc/${world.gateway.child.pid}/task`, read = (id, file) => fs.readFileSync(`${tasks}/${id}/${file}`, "utf8");
+  return parseInt(read(fs.readdirSync(tasks).find((id) => read(id, "comm").startsWith(thread)), "schedstat")) / 1e6;
+}
+
+async function waitForIndex() {
+  let before;
+  do {
+    before = processorMs("store-writer");
+    await sleep(3000);
+  } while (processorMs("store-writer") - before > 1);
+  console.log(`indexing: ${((1000 * before) / receipts).toFixed(2)} us of processor time a receipt`);
+}
+
+// The slowest run counts, and the first has no warm-up.
+async function time(target) {
+  let wallMs = 0, readerMs = 0, answer;
+  for (let run = 0; run < RUNS; run++) {
+    const used = processorMs("store-reader"), began = performance.now();
+    answer = await (await ask(target)).json();
+    wallMs = Math.max(wallMs, performance.now() - began);
+    readerMs = Math.max(readerMs, processorMs("store-reader") - used);
+  }
+  return { answer, wallMs, text: `${wallMs.toFixed(0)} (${readerMs.toFixed(0)})` };
+}
+
+async function timeSearches() {
+  const names = async (by) => (await (await ask(`spend/breakdown?by=${by}&limit=65536`)).json()).data
+    .filter(({ name }) => name).sort((a, b) => b.requests - a.requests).map(({ name }) => `${by}=${encodeURIComponent(name)}`);
+  const filters = ["", "status=5xx", "status=418", "cache=semantic", "min_latency_ms=2000", "min_latency_ms=99999", "min_cost_usd=0.01",
+    "min_cost_usd=99", `until=${Math.floor(Date.now() / 1000) - 6 * 86400}`, "workspace=research&team=search", "model=north/small&status=502&tag=job=nightly"];
+  for (const by of ["key", "workspace", "team", "user", "project", "endpoint", "model", "provider", "api", "tag", "cache", "fallback", "status"]) {
+    const found = await names(by);
+    filters.push(...new Set([found[0], found.at(-1)]), ...(/cache|fallback|status/.test(by) ? [] : [`${by}=absent`]));
+  }
+  console.log("\nms on the clock (ms of the reader's processor time)\n\n| filter | matches | first page | histogram |\n|---|---:|---:|---:|");
+  for (const filter of filters) {
+    const page = await time(`receipts?${filter}`), histogram = await time(`receipts/histogram?${filter}`);
+    console.log(`| ${filter} | ${histogram.answer.data.reduce((sum, row) => sum + row.requests, 0)} | ${page.text} | ${histogram.text} |`);
+    if (Math.max(page.wallMs, histogram.wallMs) >= LIMIT_MS) process.exitCode = 1;
+  }
+  for (const query of ["by=model&then=day", "by=key&then=tag", "by=user&then=model"])
+    console.log(`breakdown ${query}: ${(await time(`spend/breakdown?${query}`)).text}`);
+}
+
+async function timeWatchers(count) {
+  const streams = await Promise.all(Array.from({ length: count }, async () => (await ask("live")).body.getReader()));
+  const reading = streams.map(async (stream) => {
+    while (!(await stream.read()).done);
+  });
+  await sleep(5000);
+  const before = processorMs("shard");
+  await sleep(1000 * WATCH_S);
+  console.log(`${count} watchers: the shard works ${((processorMs("shard") - before) / WATCH_S).toFixed(2)} ms a second`);
+  await Promise.all([...streams.map((stream) => stream.cancel()), ...reading]);
+}
+
+try {
+  await waitForIndex();
+  await timeSearches();
+  for (const count of [0, 1, 100]) await timeWatchers(count);
+} finally {
+  await world.close();
+}

@@ -1,0 +1,92 @@
+/* See filter.h. */
+#include "store/search/filter.h"
+
+#include "core/clock.h"
+
+const char *const dimension_names[DIMENSION_NONE + 1] = {
+	[DIMENSION_KEY] = "key",
+	[DIMENSION_WORKSPACE] = "workspace",
+	[DIMENSION_TEAM] = "team",
+	[DIMENSION_USER] = "user",
+	[DIMENSION_PROJECT] = "project",
+	[DIMENSION_ENDPOINT] = "endpoint",
+	[DIMENSION_MODEL] = "model",
+	[DIMENSION_PROVIDER] = "provider",
+	[DIMENSION_API] = "api",
+	[DIMENSION_CACHE] = "cache",
+	[DIMENSION_FALLBACK] = "fallback",
+	[DIMENSION_STATUS] = "status",
+	[DIMENSION_STATUS_CLASS] = "status_class",
+	[DIMENSION_TAG] = "tag",
+	[DIMENSION_DAY] = "day",
+	[DIMENSION_HOUR] = "hour",
+};
+
+static const size_t member_offsets[DIMENSION_TAG] = {
+	[DIMENSION_KEY] = offsetof(struct receipt, key_id),
+	[DIMENSION_WORKSPACE] = offsetof(struct receipt, workspace),
+	[DIMENSION_TEAM] = offsetof(struct receipt, team),
+	[DIMENSION_USER] = offsetof(struct receipt, user),
+	[DIMENSION_ENDPOINT] = offsetof(struct receipt, endpoint),
+	[DIMENSION_MODEL] = offsetof(struct receipt, model),
+	[DIMENSION_PROVIDER] = offsetof(struct receipt, provider),
+	[DIMENSION_CACHE] = offsetof(struct receipt, cache_status),
+};
+
+static struct slice derived_value(const struct receipt *receipt, unsigned dimension, struct text text)
+{
+	struct slice endpoint = receipt->endpoint;
+
+	switch (dimension) {
+	case DIMENSION_PROJECT:
+		return slice_cut(&endpoint, '/');
+	case DIMENSION_API:
+		return receipt_api_name(receipt->api);
+	case DIMENSION_FALLBACK:
+		return receipt_fallback_used(receipt) ? SLICE("true") : SLICE("false");
+	case DIMENSION_STATUS:
+		text_u64(&text, receipt->status);
+		break;
+	case DIMENSION_STATUS_CLASS:
+		text_u64(&text, receipt->status / 100u);
+		text_literal(&text, "xx");
+		break;
+	default:
+		if (dimension - DIMENSION_TAG >= receipt->tag_count)
+			break;
+		text_add(&text, receipt->tags[dimension - DIMENSION_TAG].name);
+		text_literal(&text, "=");
+		text_add(&text, receipt->tags[dimension - DIMENSION_TAG].value);
+	}
+	return text_slice(&text);
+}
+
+struct slice dimension_value(
+	const struct receipt *receipt, unsigned dimension, char memory[static DIMENSION_VALUE_BYTES])
+{
+	if (dimension < DIMENSION_TAG && member_offsets[dimension])
+		return *(const struct slice *)((const char *)receipt + member_offsets[dimension]);
+	return derived_value(receipt, dimension, text_over(memory, DIMENSION_VALUE_BYTES));
+}
+
+static bool has_value(const struct receipt *receipt, enum dimension dimension, struct slice wanted)
+{
+	unsigned count = dimension == DIMENSION_TAG && wanted.size ? receipt->tag_count : 1;
+	char memory[DIMENSION_VALUE_BYTES];
+
+	for (unsigned i = 0; i < count; i++)
+		if (slice_equal(wanted, dimension_value(receipt, dimension + i, memory)))
+			return true;
+	return false;
+}
+
+bool filter_matches(const struct receipt_filter *filter, const struct receipt *receipt)
+{
+	if (receipt->wall_ns < filter->since_ns || (filter->until_ns && receipt->wall_ns >= filter->until_ns))
+		return false;
+	for (enum dimension d = 0; d < FILTER_DIMENSIONS; d++)
+		if (filter->equals[d].data && !has_value(receipt, d, filter->equals[d]))
+			return false;
+	return receipt->latency_ns / NS_PER_MS >= filter->min_latency_ms &&
+	       (uint64_t)receipt_total_nusd(receipt) >= filter->min_cost_nusd;
+}

@@ -1,0 +1,45 @@
+/* What receipts are selected and grouped by. Every dimension is a text, so one index and one comparison serve all. */
+#ifndef STORE_SEARCH_FILTER_H
+#define STORE_SEARCH_FILTER_H
+
+#include "store/receipt.h"
+
+/* Stored segments depend on these numbers: see SEGMENT_VERSION. */
+enum dimension {
+	DIMENSION_KEY,
+	DIMENSION_WORKSPACE,
+	DIMENSION_TEAM,
+	DIMENSION_USER,
+	DIMENSION_PROJECT,
+	DIMENSION_ENDPOINT,
+	DIMENSION_MODEL,
+	DIMENSION_PROVIDER,
+	DIMENSION_API,
+	DIMENSION_CACHE,
+	DIMENSION_FALLBACK,     /* "true" or "false" */
+	DIMENSION_STATUS,       /* "404" */
+	DIMENSION_STATUS_CLASS, /* "4xx" */
+	DIMENSION_TAG,          /* "name=value"; a receipt has several */
+	FILTER_DIMENSIONS,
+	DIMENSION_DAY = FILTER_DIMENSIONS,
+	DIMENSION_HOUR,
+	DIMENSION_NONE
+};
+
+extern const char *const dimension_names[DIMENSION_NONE + 1]; /* the last is NULL */
+
+struct receipt_filter {                         /* zeroed: every receipt */
+	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any; empty: receipts without a value */
+	uint64_t since_ns, until_ns;            /* wall; the end is excluded, and 0 is none */
+	uint64_t min_latency_ms, min_cost_nusd;
+};
+
+bool filter_matches(const struct receipt_filter *filter, const struct receipt *receipt);
+
+enum { DIMENSION_VALUE_BYTES = 512 };
+
+/* DIMENSION_TAG + i is the receipt's i-th tag. The value lies in the receipt or in `memory`. */
+struct slice dimension_value(
+	const struct receipt *receipt, unsigned dimension, char memory[static DIMENSION_VALUE_BYTES]);
+
+#endif

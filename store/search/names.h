@@ -1,0 +1,27 @@
+/* Numbers texts from 1 on, in the order in which they first come. The empty text is 0. A zeroed table is empty. */
+#ifndef STORE_SEARCH_NAMES_H
+#define STORE_SEARCH_NAMES_H
+
+#include "core/slice.h"
+
+struct names {
+	char *bytes;
+	uint32_t *ends;  /* in `bytes`, by number */
+	uint32_t *slots; /* numbers by hash, at most half full */
+	size_t size, capacity;
+	uint32_t count, slot_count;
+	uint32_t latest; /* neighbours often have the same name */
+};
+
+int names_add(struct names *names, struct slice name); /* its number, or -ENOMEM */
+void names_clear(struct names *names);                 /* frees its memory */
+
+/* It lives until the next change. */
+static inline struct slice names_at(const struct names *names, uint32_t number)
+{
+	if (!number)
+		return SLICE_NONE;
+	return slice_of(names->bytes + names->ends[number - 1], names->ends[number] - names->ends[number - 1]);
+}
+
+#endif

@@ -1,0 +1,77 @@
+/* See page.h. */
+#include "store/search/page.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "store/export/receipt_csv.h"
+
+enum { BYTES_FIRST = 4096, RECEIPT_BYTES_GUESS = 2048 };
+
+static int make_room(struct store_query *query, size_t bytes)
+{
+	size_t wanted = query->json_capacity ? query->json_capacity : BYTES_FIRST;
+	char *grown;
+
+	while (wanted - query->json_size < bytes)
+		wanted *= 2;
+	if (wanted == query->json_capacity)
+		return 0;
+	grown = realloc(query->json, wanted);
+	if (!grown)
+		return -ENOMEM;
+	query->json = grown;
+	query->json_capacity = wanted;
+	return 0;
+}
+
+int page_add(struct store_query *query, struct slice bytes)
+{
+	int rc = make_room(query, bytes.size);
+
+	if (rc < 0)
+		return rc;
+	memcpy(query->json + query->json_size, bytes.data, bytes.size);
+	query->json_size += bytes.size;
+	return 0;
+}
+
+static void print_receipt(
+	const struct store_query *query, const struct receipt *receipt, uint64_t place, struct text *text)
+{
+	static const char *const ends[] = {[STORE_FORMAT_JSON] = "",
+		[STORE_FORMAT_JSONL] = "\n",
+		[STORE_FORMAT_CSV] = "\r\n",
+		[STORE_FORMAT_EVENTS] = "\n\n"};
+
+	if (query->format == STORE_FORMAT_JSON && query->count)
+		text_char(text, ',');
+	if (query->format == STORE_FORMAT_EVENTS) {
+		text_literal(text, "id: ");
+		text_u64(text, place + 1);
+		text_literal(text, "\ndata: ");
+	}
+	if (query->format == STORE_FORMAT_CSV)
+		receipt_csv_row(receipt, text);
+	else
+		(query->print ? query->print : receipt_print)(receipt, text);
+	text_string(text, ends[query->format]);
+}
+
+int page_add_receipt(struct store_query *query, const struct receipt *receipt, uint64_t place)
+{
+	for (size_t guess = RECEIPT_BYTES_GUESS;; guess *= 2) {
+		struct text json;
+		int rc = make_room(query, guess);
+
+		if (rc < 0)
+			return rc;
+		json = text_over(query->json + query->json_size, query->json_capacity - query->json_size);
+		print_receipt(query, receipt, place, &json);
+		if (json.full)
+			continue;
+		query->json_size += json.size;
+		query->count++;
+		return 0;
+	}
+}

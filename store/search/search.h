@@ -1,0 +1,47 @@
+/*
+ * A search goes from the newest block to the oldest, and hands each segment that has matches to a collector. Where no
+ * segment is stored, it makes small ones in memory from the blocks. It runs on the reader's thread, in slices.
+ */
+#ifndef STORE_SEARCH_SEARCH_H
+#define STORE_SEARCH_SEARCH_H
+
+#include "store/search/page.h"
+#include "store/search/segment.h"
+
+struct search {
+	struct kv *kv;
+	struct store_query *query;
+	void *state;                  /* the collector's, zeroed at first */
+	struct receipt_filter filter; /* the collector may narrow it */
+	uint64_t block;               /* the newest that is still to be searched; 0: none */
+	struct segment segment;
+	uint8_t matches[SEGMENT_ROWS_MAX]; /* 0 or 1 for each of its rows */
+	/* The search's own. */
+	struct segment_builder *builder;
+	bool stored;
+	uint64_t loaded; /* a bit for each column */
+	struct kv_row rows[COLUMN_BLOOM + 1];
+	struct column *columns[COLUMN_BLOOM];
+	int error;
+};
+
+/*
+ * A column of the current segment. NULL: return search->error. Retention may have removed the segment, whose receipts
+ * then come again, so a collector asks for all its columns before it counts anything.
+ */
+const struct column *search_column(struct search *search, unsigned number);
+
+struct collector {
+	size_t state_bytes;
+	int (*begin)(struct search *search);
+	int (*take)(struct search *search);
+	int (*print)(struct search *search);
+	void (*end)(struct search *search); /* may be NULL */
+};
+
+extern const struct collector list_collector, histogram_collector, breakdown_collector;
+
+/* 0, -errno, or -EAGAIN: call again for the next slice. */
+int search_run(struct kv *kv, struct store_query *query, const struct collector *collector);
+
+#endif
