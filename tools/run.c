@@ -34,6 +34,7 @@
 #include "tools/cli/commands.h"
 #include "tools/control/control.h"
 #include "tools/data_dir.h"
+#include "tools/editor/editor.h"
 #include "tools/run_config.h"
 #include "tools/run_seccomp.h"
 #include "tools/run_watch.h"
@@ -49,6 +50,7 @@ enum {
 struct run {
 	struct run_config config;
 	struct run_watch watch;
+	struct editor editor;
 	struct reload_queue reloads;
 	bool no_seccomp;
 	uint32_t ring_without;
@@ -206,6 +208,23 @@ static void reload(struct run *run, struct reload_job *job)
 	systemd_set_busy(systemd, false);
 }
 
+/* False: none waits. */
+static bool serve_job(struct run *run)
+{
+	struct reload_job *job = reload_queue_take(&run->reloads);
+
+	if (!job)
+		return false;
+	if (reload_job_order(job)->task == TASK_RELOAD) {
+		reload(run, job);
+		return true;
+	}
+	systemd_set_busy(&run->control.systemd, true);
+	editor_serve(&run->editor, job);
+	systemd_set_busy(&run->control.systemd, false);
+	return true;
+}
+
 /* Returns for how long the drain is to be announced. */
 static uint64_t serve(struct run *run)
 {
@@ -215,22 +234,22 @@ static uint64_t serve(struct run *run)
 	run->config.serving = true;
 	for (;;) {
 		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
-		struct reload_job *job;
 
 		if (signal_number == SIGINT || run->control.must_drain)
 			return 0;
 		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
 			return node_settings(run->node)->drain_announce_ns;
 		if (atomic_load(&gateway->retired)) {
+			run_watch_retire(&run->watch);
 			refuse_reloads(run);
 			if (handover_finished(gateway))
 				return 0;
 			continue;
 		}
 		run_watch_tick(&run->watch);
-		job = reload_queue_take(&run->reloads);
-		if (job || signal_number == SIGHUP)
-			reload(run, job);
+		if (signal_number == SIGHUP)
+			reload(run, NULL);
+		flushed += serve_job(run); /* more may follow soon */
 	}
 }
 
@@ -378,6 +397,7 @@ static int run_gateway(const struct arguments *arguments)
 	} else {
 		heap_settle();
 		run_watch_open(&run.watch, &run.config, run.node);
+		editor_init(&run.editor, &run.config, run.node);
 		run_config_review(&run.config, run.node);
 		restrict_system_calls(&run);
 		control_ready(&run.control, node_gateway(run.node));

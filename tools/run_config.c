@@ -139,27 +139,28 @@ static bool same_listeners(const struct settings *a, const struct settings *b)
 	return true;
 }
 
-static void warn_of_restart(struct run_config *config, const struct settings *before, const struct settings *after)
+void run_list_restarts(const struct settings *before, const struct settings *after,
+	void (*tell)(void *context, const char *line), void *context)
 {
 	const char *of_cluster = settings_cluster_needs_restart(before, after);
 	char line[128];
 
 	if (of_cluster) {
 		snprintf(line, sizeof(line), "%s changed, which needs a restart", of_cluster);
-		run_warn(config, line);
+		tell(context, line);
 	}
 	if (!same_listeners(before, after))
-		run_warn(config, "listen and admin.address changed, which needs a restart");
+		tell(context, "listen and admin.address changed, which needs a restart");
 	if (strcmp(before->data_dir, after->data_dir) != 0)
-		run_warn(config, "data_dir changed, which needs a restart");
+		tell(context, "data_dir changed, which needs a restart");
 	if (!slice_equal(slice_of_string(before->cache.table_file), slice_of_string(after->cache.table_file)))
-		run_warn(config, "cache.semantic.table_file changed, which needs a restart");
+		tell(context, "cache.semantic.table_file changed, which needs a restart");
 	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
-		run_warn(config, "disk_reserve_bytes changed, which needs a restart");
+		tell(context, "disk_reserve_bytes changed, which needs a restart");
 	if (before->durability != after->durability)
-		run_warn(config, "durability changed, which needs a restart");
+		tell(context, "durability changed, which needs a restart");
 	if (before->shards != after->shards)
-		run_warn(config, "shards changed, which needs a restart");
+		tell(context, "shards changed, which needs a restart");
 }
 
 static void on_change(void *job, const char *path, const char *change)
@@ -190,7 +191,7 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 			config->source.path ? config->source.path : "it");
 		return RELOAD_REFUSED;
 	}
-	warn_of_restart(config, node_settings(node), settings);
+	run_list_restarts(node_settings(node), settings, run_warn, config);
 	if (config->job)
 		settings_changes(
 			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
@@ -205,6 +206,20 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 	wait_until_current(node);
 	run_say(config, LOG_INFO, "tollgate: configuration reloaded");
 	return RELOAD_DONE;
+}
+
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct slice draft)
+{
+	bool done;
+
+	config->job = job;
+	config->source.draft = draft;
+	done = reload(config, node) == RELOAD_DONE;
+	config->source.draft = SLICE_NONE;
+	config->job = NULL;
+	if (done) /* a refused draft leaves no broken file to alert of */
+		telemetry_count_reload(node_gateway(node)->services.telemetry, true);
+	return done;
 }
 
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job)

@@ -32,6 +32,13 @@ struct settings *run_config_load(struct run_config *config);
 /* Warns of what the node's configuration leaves open, and of certificates that expire. */
 void run_config_review(struct run_config *config, const struct node *node);
 
+/* Tells each change that a reload does not bring about. */
+void run_list_restarts(const struct settings *before, const struct settings *after,
+	void (*tell)(void *context, const char *line), void *context);
+
+/* Reloads as if `draft` were the file. It reports into `job`, and does not finish it. */
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct slice draft);
+
 /* Finishes `job`, which is NULL for a signal. */
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);
 

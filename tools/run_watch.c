@@ -2,6 +2,7 @@
 #include "tools/run_watch.h"
 
 #include "core/clock.h"
+#include "route/telemetry/live_feed.h"
 #include "route/telemetry/telemetry.h"
 
 #include <errno.h>
@@ -82,6 +83,7 @@ void run_watch_tick(struct run_watch *watch)
 		return;
 	watch->next_ns = now_ns + NS_PER_S;
 	process_sample(&watch->sampler, process);
+	live_sample(&watch->live, &node_gateway(watch->node)->services, node_fleet(watch->node));
 	watch_disk(watch, process);
 	watch_store(watch, process);
 	watch_descriptors(watch, process);
@@ -95,8 +97,14 @@ void run_watch_open(struct run_watch *watch, struct run_config *config, struct n
 	run_watch_tick(watch);
 }
 
+void run_watch_retire(struct run_watch *watch)
+{
+	atomic_store(&node_gateway(watch->node)->services.telemetry->live->ended, true);
+}
+
 void run_watch_close(struct run_watch *watch)
 {
 	watch->config->log = NULL;
+	live_sampler_fini(&watch->live);
 	process_sampler_close(&watch->sampler);
 }

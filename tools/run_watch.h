@@ -2,6 +2,7 @@
 #ifndef TOOLS_RUN_WATCH_H
 #define TOOLS_RUN_WATCH_H
 
+#include "route/admin/live_sampler.h"
 #include "route/telemetry/process.h"
 #include "tools/run_config.h"
 
@@ -9,6 +10,7 @@ struct run_watch {
 	struct run_config *config;
 	struct node *node;
 	struct process_sampler sampler;
+	struct live_sampler live;
 	uint64_t next_ns, failed_commits;
 	bool disk_low, store_failing, descriptors_out; /* as last logged */
 };
@@ -17,7 +19,8 @@ struct run_watch {
 void run_say_data_dir(const struct run_config *config, const char *data_dir);
 
 void run_watch_open(struct run_watch *watch, struct run_config *config, struct node *node);
-void run_watch_tick(struct run_watch *watch); /* while serving; it works once a second */
+void run_watch_tick(struct run_watch *watch);   /* while serving; it works once a second */
+void run_watch_retire(struct run_watch *watch); /* sends the live page to the next process */
 void run_watch_close(struct run_watch *watch);
 
 void run_reopen_log(const struct run_config *config, struct node *node);

@@ -4,6 +4,7 @@
 const struct route *const admin_routes[] = {
 	admin_alerts_routes,
 	admin_balance_routes,
+	admin_budgets_routes,
 	admin_cache_routes,
 	admin_calls_routes,
 	admin_cluster_routes,
@@ -11,6 +12,9 @@ const struct route *const admin_routes[] = {
 	admin_content_routes,
 	admin_deployments_routes,
 	admin_drain_routes,
+	admin_live_routes,
+	admin_me_routes,
+	admin_models_routes,
 	admin_receipts_routes,
 	admin_reload_routes,
 	admin_routing_routes,

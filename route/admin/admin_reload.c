@@ -1,7 +1,10 @@
-/* POST /admin/reload: see reload.h. */
+/* The shard's side of reloading and editing the configuration: see reload.h. */
 #include "route/admin/admin.h"
 #include "route/admin/reload.h"
 #include "route/request/authenticate.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	ERRORS_BYTES = 1 << 20, /* holds CONFIG_COMPLAINTS_MAX lines */
@@ -19,7 +22,11 @@ struct reload_job {
 	struct letter message;
 	struct reload_job *older;
 	struct request *request; /* held */
+	struct reload_order order;
 	enum reload_result result;
+	struct api_error refusal; /* status 0: the configuration has errors */
+	char *json;               /* of RELOAD_ANSWERED, from the heap */
+	size_t json_bytes;
 	struct text errors, answer;
 	struct json_items changes, warnings;
 	struct tenancy_ask audit;
@@ -33,6 +40,11 @@ struct reload_job *reload_queue_take(struct reload_queue *queue)
 	while (job && !atomic_compare_exchange_weak(&queue->newest, &job, job->older))
 		continue;
 	return job;
+}
+
+const struct reload_order *reload_job_order(const struct reload_job *job)
+{
+	return &job->order;
 }
 
 void reload_job_error(struct reload_job *job, const char *line)
@@ -84,6 +96,34 @@ void reload_job_finish(struct reload_job *job, enum reload_result result)
 	shard_post(job->audit.shard, &job->message, NULL);
 }
 
+void reload_job_answer(struct reload_job *job, struct slice json)
+{
+	job->json = json.data ? strndup(json.data, json.size) : NULL;
+	job->json_bytes = json.size;
+	reload_job_finish(job, RELOAD_ANSWERED);
+}
+
+void reload_job_refuse(
+	struct reload_job *job, unsigned status, struct slice code, const char *message, struct slice param)
+{
+	job->errors.size = 0;
+	text_string(&job->errors, message);
+	text_add(&job->answer, slice_of(param.data, MIN(param.size, LIST_BYTES)));
+	job->refusal =
+		api_error_of(status, code, text_slice(&job->errors), param.data ? text_slice(&job->answer) : param);
+	reload_job_finish(job, RELOAD_REFUSED);
+}
+
+bool is_first_run(const struct settings *settings)
+{
+	const struct provider_settings *provider = settings->providers;
+
+	if (settings->provider_count != 1)
+		return settings->provider_count == 0;
+	return strcmp(provider->name, "demo") == 0 && strcmp(provider->host, "127.0.0.1") == 0 &&
+	       settings->model_count == 1 && strcmp(settings->models->id, "demo") == 0;
+}
+
 /* The reload stands even when the store cannot take its audit record. */
 static void on_audited(struct tenancy_ask *audit)
 {
@@ -104,13 +144,18 @@ static void on_audited(struct tenancy_ask *audit)
 /* The tenancy works in order, so every shard has the new configuration when it replies to this note. */
 static void start_audit(struct reload_job *job)
 {
+	static const char *const verbs[RELOAD_TASKS] = {
+		[TASK_RELOAD] = "reload", [TASK_APPLY] = "apply", [TASK_RESTORE] = "restore", [TASK_SET_UP] = "setup"};
+
 	text_literal(&job->answer, "{\"change_count\":");
 	text_u64(&job->answer, job->changes.count);
 	text_literal(&job->answer, ",\"changes\":[");
 	text_add(&job->answer, text_slice(&job->changes.text));
 	text_literal(&job->answer, "]}");
-	job->audit.note = (struct tenancy_note){
-		.kind = "configuration", .verb = "reload", .object = SLICE("file"), .after = text_slice(&job->answer)};
+	job->audit.note = (struct tenancy_note){.kind = "configuration",
+		.verb = verbs[job->order.task],
+		.object = SLICE("file"),
+		.after = text_slice(&job->answer)};
 	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
 }
 
@@ -121,7 +166,18 @@ static void refuse_mistakes(const struct reload_job *job)
 		.message = text_slice(&job->errors),
 		.whole = true};
 
-	request_refuse(job->request, &error);
+	request_refuse(job->request, job->refusal.status ? &job->refusal : &error);
+}
+
+static void send_answer(const struct reload_job *job)
+{
+	struct request *request = job->request;
+
+	if (job->json)
+		request_answer(
+			request, 200, MEDIA_JSON, arena_copy(&request->arena, slice_of(job->json, job->json_bytes)));
+	else
+		request_refuse_memory(request);
 }
 
 static void on_finished(struct letter *message)
@@ -129,14 +185,18 @@ static void on_finished(struct letter *message)
 	struct reload_job *job = container_of(message, struct reload_job, message);
 	struct request *request = job->request;
 
+	explicit_bzero((void *)(uintptr_t)job->order.body.data, job->order.body.size); /* it may hold keys */
 	if (job->result == RELOAD_DONE) {
 		start_audit(job);
 		return;
 	}
 	if (!request->gone && job->result == RELOAD_DRAINING)
 		request_refuse_overloaded(request, SLICE("draining"), SLICE("The gateway is shutting down."));
+	else if (!request->gone && job->result == RELOAD_ANSWERED)
+		send_answer(job);
 	else if (!request->gone)
 		refuse_mistakes(job);
+	free(job->json);
 	request_release(request);
 }
 
@@ -155,6 +215,12 @@ static struct reload_job *make_job(struct request *request)
 		.audit = {.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE}};
 	text_literal(&job->errors, "The configuration was not changed:");
 	request_actor(request, &job->audit.actor);
+	job->order = (struct reload_order){.task = request->route->verb,
+		.argument = arena_copy(&request->arena, request->argument),
+		.actor = request->admin_token ? job->audit.actor.name : SLICE("master key"),
+		.body = arena_copy_padded(&request->arena, request->http->body)};
+	if (!job->order.body.data)
+		return NULL;
 	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
 }
 
@@ -178,7 +244,20 @@ static void admin_reload(struct request *request)
 		continue;
 }
 
+#define EDITOR_ROUTE(method, path, task)                                                                               \
+	HTTP_##method, SLICE_INIT(path), ACCESS_ADMIN, ACTION_CONFIGURE,                                               \
+		HTTP_##method == HTTP_GET ? 0 : RELOAD_BODY_BYTES, .verb = TASK_##task, .handle = admin_reload
+
 const struct route admin_reload_routes[] = {
-	{ADMIN_ROUTE(HTTP_POST, "/admin/reload", ACTION_OPERATE, admin_reload)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/reload", ACTION_OPERATE, admin_reload), .verb = TASK_RELOAD},
+	{EDITOR_ROUTE(GET, "/admin/config", SHOW)},
+	{EDITOR_ROUTE(PUT, "/admin/config", APPLY)},
+	{EDITOR_ROUTE(POST, "/admin/config/check", CHECK)},
+	{EDITOR_ROUTE(GET, "/admin/config/history", LIST_VERSIONS)},
+	{EDITOR_ROUTE(GET, "/admin/config/history/*", SHOW_VERSION)},
+	{EDITOR_ROUTE(POST, "/admin/config/history/*/restore", RESTORE)},
+	{EDITOR_ROUTE(GET, "/admin/setup", SHOW_SETUP)},
+	{EDITOR_ROUTE(POST, "/admin/setup", SET_UP)},
+	{EDITOR_ROUTE(POST, "/admin/setup/test", TEST_SETUP)},
 	{0},
 };

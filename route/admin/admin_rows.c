@@ -64,15 +64,22 @@ static void write_csv_head(struct request *request, const struct store_query *qu
 	page_write(request, text_slice(&head));
 }
 
-static bool send_head(struct request *request, const struct store_query *query)
+bool admin_stream_begin(struct request *request, struct slice media_type)
 {
 	struct response response;
 
-	response_init(&response, request, 200, formats[query->format].media_type);
+	response_init(&response, request, 200, media_type);
 	text_literal(&response.headers, "Cache-Control: no-store\r\nX-Accel-Buffering: no\r\n");
 	if (response.headers.full)
 		return false;
 	request_send_head(request, &response);
+	return true;
+}
+
+static bool send_head(struct request *request, const struct store_query *query)
+{
+	if (!admin_stream_begin(request, formats[query->format].media_type))
+		return false;
 	if (query->format == STORE_FORMAT_CSV)
 		write_csv_head(request, query);
 	return true;
@@ -124,7 +131,7 @@ static void send_piece(struct sending *sending)
 		ask_piece(sending);
 }
 
-static bool caller_stands(const struct request *request)
+bool admin_caller_stands(const struct request *request)
 {
 	const struct snapshot *current = container_of(request->worker, struct call_shard, worker)->revocation.current;
 
@@ -138,7 +145,7 @@ static void take_piece(struct sending *sending)
 
 	if (request->head_sent && failed && sending->query.kind == STORE_QUERY_FOLLOW) {
 		request_end(request); /* as after a hand-over: the client resumes from its last id */
-	} else if (request->head_sent && (failed || !caller_stands(request))) {
+	} else if (request->head_sent && (failed || !admin_caller_stands(request))) {
 		request->cause = failed ? SLICE("store_failed") : SLICE("invalid_api_key");
 		request_break(request);
 	} else if (failed) {
@@ -169,13 +176,13 @@ static void on_drained(struct request *request)
 		ask_piece(sending);
 }
 
-static void on_broken(struct request *request, unsigned status)
+void admin_stream_broken(struct request *request, unsigned status)
 {
 	if (!request->head_sent)
 		request->status = status;
 }
 
-static void on_done(struct request *request)
+void admin_stream_done(struct request *request)
 {
 	metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
 	request_log(request, NULL, 0);
@@ -191,7 +198,7 @@ static void on_freed(struct request *request)
 void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count)
 {
 	static const struct request_events events = {
-		.drained = on_drained, .broken = on_broken, .done = on_done, .freed = on_freed};
+		.drained = on_drained, .broken = admin_stream_broken, .done = admin_stream_done, .freed = on_freed};
 	struct sending *sending = arena_alloc(&request->arena, sizeof(*sending));
 
 	if (!sending) {

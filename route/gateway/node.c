@@ -409,6 +409,11 @@ bool node_lacks_embedder(const struct node *node)
 	return cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
 }
 
+const struct fleet_view *node_fleet(const struct node *node)
+{
+	return node->config->fleet;
+}
+
 const struct snapshot_tls *node_tls(const struct node *node)
 {
 	return node->config->tls;

@@ -39,6 +39,22 @@ bool route_find(
 	return false;
 }
 
+void route_print(const struct route *route, struct text *text)
+{
+	static const char *const methods[] = {[HTTP_GET] = "GET ",
+		[HTTP_POST] = "POST ",
+		[HTTP_PUT] = "PUT ",
+		[HTTP_PATCH] = "PATCH ",
+		[HTTP_DELETE] = "DELETE "};
+	struct slice rest = route->path;
+
+	text_string(text, methods[route->method]);
+	text_add(text, slice_cut(&rest, '*'));
+	text_string(text, rest.data ? "{id}" : "");
+	if (!slice_equal(rest, SLICE("*")))
+		text_add(text, rest);
+}
+
 /* "application/json", "application/vnd.x+json", with or without parameters; an absent type is taken for JSON. */
 static bool is_json_type(struct slice type)
 {

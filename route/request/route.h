@@ -31,6 +31,9 @@ struct route_match {
 bool route_find(
 	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match);
 
+/* As "GET /admin/keys/{id}". */
+void route_print(const struct route *route, struct text *text);
+
 /* Whether the body is announced as plain JSON, or as a form where one is wanted. */
 bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal);
 

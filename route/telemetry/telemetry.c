@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/metrics_print.h"
 #include "core/version.h"
+#include "route/telemetry/live_feed.h"
 
 #include <stdlib.h>
 
@@ -17,10 +18,11 @@ struct telemetry *telemetry_open(struct slice node, unsigned shard_count)
 		.shard_count = shard_count,
 		.series = model_series_open(shard_count),
 		.spans = malloc(shard_count * sizeof(struct span_queue)),
+		.live = live_feed_open(clock_wall_ns()),
 		.started_wall_ns = clock_wall_ns(),
 		.reload_succeeded = true,
 		.loaded_wall_ns = clock_wall_ns()};
-	if (!telemetry->series || !telemetry->spans) {
+	if (!telemetry->series || !telemetry->spans || !telemetry->live) {
 		telemetry_close(telemetry);
 		return NULL;
 	}
@@ -35,6 +37,7 @@ void telemetry_close(struct telemetry *telemetry)
 		return;
 	model_series_close(telemetry->series);
 	free(telemetry->spans);
+	free(telemetry->live);
 	free(telemetry);
 }
 

@@ -12,6 +12,7 @@ struct telemetry {
 	struct model_series *series;
 	struct span_queue *spans; /* one for each shard */
 	/* The control thread writes these. */
+	struct live_feed *live;
 	struct process_metrics process;
 	metric started_wall_ns, reloads, reloads_failed, reload_succeeded, loaded_wall_ns;
 	/* The exporter writes these. */

@@ -77,6 +77,11 @@ int names_add(struct names *names, struct slice name)
 	return (int)*slot;
 }
 
+bool names_have(const struct names *names, struct slice name)
+{
+	return names->count && *find_slot(names, name);
+}
+
 void names_clear(struct names *names)
 {
 	free(names->bytes);

@@ -14,7 +14,8 @@ struct names {
 };
 
 int names_add(struct names *names, struct slice name); /* its number, or -ENOMEM */
-void names_clear(struct names *names);                 /* frees its memory */
+bool names_have(const struct names *names, struct slice name);
+void names_clear(struct names *names); /* frees its memory */
 
 /* It lives until the next change. */
 static inline struct slice names_at(const struct names *names, uint32_t number)

@@ -3,7 +3,6 @@
 
 #include "core/clock.h"
 #include "route/dialects/upstream.h"
-#include "tools/http_get.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -232,15 +231,17 @@ static void list_models(struct model_lister *lister, const struct provider_setti
 	if (!can_ask(provider, credential))
 		return;
 	list = find_or_add(lists, &fetch);
-	names = list ? fetch_names(&fetch) : NULL;
+	names = list && !lists->offline ? fetch_names(&fetch) : NULL;
 	if (names) {
 		free(list->names);
 		list->names = names;
-	} else {
+	} else if (!lists->offline) {
+		memcpy(lists->failure, fetch.why, sizeof(fetch.why));
 		snprintf(line, sizeof(line),
 			"provider %s did not list its models (%s): its wildcards serve %s until SIGHUP", provider->name,
 			fetch.why, list && list->names ? "its last list" : "only the catalog's models");
-		lists->warn(lists->context, line);
+		if (lists->warn)
+			lists->warn(lists->context, line);
 	}
 	for (struct slice rest = slice_of_string(list ? list->names : NULL); rest.size;)
 		visit(context, slice_cut(&rest, '\n'));

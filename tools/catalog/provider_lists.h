@@ -6,13 +6,16 @@
 #define TOOLS_CATALOG_PROVIDER_LISTS_H
 
 #include "route/settings/settings_models.h"
+#include "tools/http_get.h"
 
 struct provider_list;
 
 struct provider_lists {
-	struct model_lister lister; /* first: for settings_parse_source() */
-	void (*warn)(void *context, const char *line);
+	struct model_lister lister;                    /* first: for settings_parse_source() */
+	void (*warn)(void *context, const char *line); /* may be NULL */
 	void *context;
+	bool offline;                     /* nobody is asked, and the last lists stand */
+	char failure[HTTP_GET_WHY_BYTES]; /* the latest */
 	struct provider_list *last_lists;
 };
 

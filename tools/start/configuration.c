@@ -51,7 +51,7 @@ static void report(const struct reading *reading, struct adapt_place place, bool
 		snprintf(position, sizeof(position), ":%u:%u", place.line, place.column);
 	snprintf(line, sizeof(line), "%s%s: %s%s", place.file ? place.file : "tollgate", position,
 		is_error ? "" : "warning: ", message);
-	if (!reading->failed)
+	if (reading->tell && !reading->failed)
 		reading->tell(reading->context, is_error, line);
 }
 
@@ -142,8 +142,9 @@ static struct settings *parse(struct reading *reading, struct slice yaml)
 
 static struct settings *load_environment(struct reading *reading)
 {
-	const struct starter starter = {
-		.listen = reading->configuration->listen, .data_dir = reading->configuration->data_dir};
+	const struct starter starter = {.listen = reading->configuration->listen,
+		.data_dir = reading->configuration->data_dir,
+		.setup = reading->configuration->draft};
 	char memory[STARTER_BYTES];
 	struct text yaml = text_over(memory, sizeof(memory));
 
@@ -207,10 +208,23 @@ static struct settings *load_file(struct reading *reading)
 struct settings *configuration_load(struct configuration *configuration, configuration_tell *tell, void *context)
 {
 	struct reading reading = {.configuration = configuration, .tell = tell, .context = context};
-	struct settings *settings = configuration->path ? load_file(&reading) : load_environment(&reading);
+	struct settings *settings;
 
+	if (!configuration->path)
+		settings = load_environment(&reading);
+	else
+		settings = configuration->draft.data ? load_own(&reading, configuration->draft) : load_file(&reading);
 	configuration->loaded = true;
 	return settings;
+}
+
+struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
+	settings_complain *complain, settings_complain *warn, void *context)
+{
+	struct reading reading = {.configuration = configuration};
+	const struct config_source source = {.yaml = yaml, .lookup = look_up, .lookup_context = &reading};
+
+	return settings_parse_source(&source, configuration->lister, complain, warn, context);
 }
 
 void configuration_welcome(const struct configuration *configuration, const struct settings *settings)

@@ -17,6 +17,7 @@ struct configuration {
 	const char *listen, *data_dir; /* for the sources that do not say them; NULL: the defaults */
 	struct model_lister *lister;   /* may be NULL */
 	bool serves;                   /* keys that are made are stored, and the demo model is started */
+	struct slice draft;            /* stands for the file, or else for STARTER_SETUP_FILE; NULL data: none */
 
 	bool loaded;
 	struct demo *demo;
@@ -28,6 +29,10 @@ const char *configuration_find(const struct arguments *arguments);
 
 /* NULL: there were errors, which were told. */
 struct settings *configuration_load(struct configuration *configuration, configuration_tell *tell, void *context);
+
+/* A text of ours that is only looked at. `warn` may be NULL. */
+struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
+	settings_complain *complain, settings_complain *warn, void *context);
 
 /* Prints how to use the keys that no file shows. */
 void configuration_welcome(const struct configuration *configuration, const struct settings *settings);

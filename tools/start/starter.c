@@ -3,6 +3,7 @@
 
 #include "core/rand.h"
 #include "route/providers/provider_kind.h"
+#include "route/settings/settings_load.h"
 #include "route/settings/settings_text.h"
 #include "tools/adapt/adapt.h"
 #include "tools/adapt/services.h"
@@ -23,7 +24,8 @@ const struct starter_key_kind starter_keys[STARTER_KEYS] = {
 	[STARTER_APP_KEY] = {APP_KEY_VARIABLE, "${" APP_KEY_VARIABLE "}", "app.key", APP_KEY_PREFIX},
 };
 
-static const char demo[] = "  # The built-in demo. Replace it with a real provider:\n"
+static const char demo[] = "providers:\n"
+			   "  # The built-in demo. Replace it with a real provider:\n"
 			   "  # - { name: openai, kind: openai, credentials: [{ api_key: \"${OPENAI_API_KEY}\" }] }\n"
 			   "  - { name: demo, kind: openai_compatible, base_url: \"${" DEMO_URL_VARIABLE "}\" }\n"
 			   "\nmodels:\n"
@@ -74,33 +76,64 @@ static bool is_offered(const struct service *service, const char *listen)
 	return kind->dialect && first_set(service->keys, listen) && (has_base || service->url || kind->url);
 }
 
-static void add_provider(const struct service *service, const char *listen, struct text *yaml)
+static void add_provider(
+	const struct service *service, const char *base, const char *variable, const char *key, struct text *yaml)
 {
-	const char *key = first_set(service->keys, listen), *variable = first_set(service->bases, listen);
-	const char *base = variable ? getenv(variable) : service->url;
 	char url[PATH_MAX];
 
 	add(yaml, "  - name: %\n    kind: %\n", service->names[0], service->kind);
+	base = base ? base : service->url;
 	if (base) {
 		snprintf(url, sizeof(url), "%.*s", service_base_length(base), base);
 		strncat(url, service_missing_path(url, service->path), sizeof(url) - strlen(url) - 1);
 		add(yaml, "    base_url: @\n", url);
 	}
-	if (key)
-		add(yaml, "    credentials:\n      - api_key: ${%}\n", key);
+	if (variable)
+		add(yaml, "    credentials:\n      - api_key: ${%}\n", variable);
+	else if (key)
+		add(yaml, "    credentials:\n      - api_key: @\n", key);
 	if (provider_kind_find(service->kind)->default_region)
 		add(yaml, "        region: ${AWS_REGION:-%}\n", provider_kind_find(service->kind)->default_region);
 }
 
-static void add_providers(const char *listen, struct text *yaml)
+void starter_write_provider(const struct service *service, const char *base, const char *key, struct text *yaml)
 {
-	size_t size_before = yaml->size;
+	add(yaml, "providers:\n");
+	add_provider(service, base, NULL, key, yaml);
+	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+}
 
-	for (const struct service *service = known_services; service->kind; service++)
-		if (is_offered(service, listen))
-			add_provider(service, listen, yaml);
-	if (yaml->size == size_before) {
+static void add_setup_or_demo(const struct starter *starter, struct text *yaml)
+{
+	char path[PATH_MAX + NAME_MAX], *data = NULL;
+	size_t size = 0;
+
+	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
+	if (starter->setup.data)
+		text_add(yaml, starter->setup);
+	else if (settings_read_file(path, &data, &size) == 0)
+		text_add(yaml, slice_of(data, size));
+	else
 		text_string(yaml, demo);
+	if (data)
+		explicit_bzero(data, size);
+	free(data);
+}
+
+static void add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+{
+	unsigned count = 0;
+
+	for (const struct service *service = known_services; service->kind; service++) {
+		const char *base = first_set(service->bases, listen);
+
+		if (!is_offered(service, listen))
+			continue;
+		add(yaml, count++ ? "" : "providers:\n");
+		add_provider(service, base ? getenv(base) : NULL, first_set(service->keys, listen), NULL, yaml);
+	}
+	if (!count) {
+		add_setup_or_demo(starter, yaml);
 		return;
 	}
 	add(yaml, "\n# Every model of each provider, as PROVIDER/NAME or just NAME. Prices come from the "
@@ -133,8 +166,8 @@ void starter_write(const struct starter *starter, struct text *yaml)
 		"\n# What applications send. `tollgate keys create` makes more.\nkeys:\n  - name: app\n    secret: @\n"
 		"    # budget: { monthly_usd: 50 }\n    # limits: { rpm: 600 }\n",
 		key_of(starter, STARTER_APP_KEY));
-	add(yaml, "\n# ${NAME} comes from the environment.\nproviders:\n");
-	add_providers(listen, yaml);
+	add(yaml, "\n# ${NAME} comes from the environment.\n");
+	add_providers(starter, listen, yaml);
 	add(yaml, "\n# To serve /metrics, replace this field with a metrics_token.\ntelemetry:\n  metrics: false\n");
 	add(yaml, "\nlog:\n  format: human  # or json\n");
 	if (starter->is_file)
@@ -179,7 +212,7 @@ int starter_key_get(enum starter_key which, const char *data_dir, bool keep, cha
 	return private_file_create(path, slice_of_string(secret));
 }
 
-static const char *example_model(const struct settings *settings)
+const char *starter_example_model(const struct settings *settings)
 {
 	for (unsigned i = 0; i < settings->model_count; i++) {
 		const struct deployment_settings *deployment = settings->models[i].deployments;
@@ -204,7 +237,7 @@ void starter_print_welcome(const struct settings *settings, const char *app_key)
 	       "  export OPENAI_API_KEY=%s\n"
 	       "  curl $OPENAI_BASE_URL/chat/completions -H \"Authorization: Bearer $OPENAI_API_KEY\" \\\n"
 	       "    --json '{\"model\":\"%s\",\"messages\":[{\"role\":\"user\",\"content\":\"Hello\"}]}'\n",
-		address, address, app_key, example_model(settings));
+		address, address, app_key, starter_example_model(settings));
 }
 
 void starter_print_admin(const struct settings *settings, bool made_key)

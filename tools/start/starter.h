@@ -6,6 +6,7 @@
 #include "route/settings/settings.h"
 
 #define STARTER_LISTEN "127.0.0.1:8080"
+#define STARTER_SETUP_FILE "setup.yaml" /* in data_dir: the provider that POST /admin/setup was given */
 
 enum { STARTER_BYTES = 32768, STARTER_KEY_BYTES = 258 };
 enum starter_key { STARTER_MASTER_KEY, STARTER_APP_KEY, STARTER_KEYS };
@@ -19,11 +20,18 @@ extern const struct starter_key_kind {
 struct starter {
 	const char *listen, *data_dir;  /* NULL: the defaults */
 	const char *keys[STARTER_KEYS]; /* NULL: its variable */
+	struct slice setup;             /* stands for STARTER_SETUP_FILE; NULL data: that is read */
 	bool is_file;
 };
 
-/* With a provider for each key in the environment, or else the demo model. */
+/* With a provider for each key in the environment, or else that of the setup, or else the demo model. */
 void starter_write(const struct starter *starter, struct text *yaml);
+
+/* The sections `providers` and `models` for one service. `base` and `key` may be NULL. */
+struct service;
+void starter_write_provider(const struct service *service, const char *base, const char *key, struct text *yaml);
+
+const char *starter_example_model(const struct settings *settings);
 
 /* Reads the key from data_dir, which may be NULL. Otherwise makes one, and stores it if `keep`. 0 or -errno. */
 int starter_key_get(enum starter_key which, const char *data_dir, bool keep, char secret[static STARTER_KEY_BYTES]);

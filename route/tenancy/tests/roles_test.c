@@ -28,6 +28,7 @@ static const struct {
 	{ACTION_CHANGE_ALERTS, "yy.y."},
 	{ACTION_CHANGE_BALANCE, "yy.y."},
 	{ACTION_OPERATE, "yy..."},
+	{ACTION_CONFIGURE, "y...."},
 };
 
 static void each_cell(void **state)

@@ -41,7 +41,7 @@ async function errorCodeOf(demo, { method, target }, key) {
   const response = await fetch(demo.base + target.replace(/\{\w+\}/g, "none"), {
     method, headers: { authorization: `Bearer ${key}`, "content-type": "application/json" }, body: method.startsWith("P") ? "[]" : undefined,
   });
-  const body = await (target.endsWith("/stream") && response.ok ? response.body.cancel() : response.text());
+  const body = await (/\/(stream|live)$/.test(target) && response.ok ? response.body.cancel() : response.text());
   const code = response.ok ? null : JSON.parse(body).error.code;
   assert.ok(code !== "unknown_path" && code !== "method_not_allowed" && response.status !== 401, `${method} ${target}: ${code}`);
   return code;

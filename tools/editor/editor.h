@@ -1,0 +1,20 @@
+/* Serves /admin/config and /admin/setup on the control thread, which alone reads and writes files. */
+#ifndef TOOLS_EDITOR_EDITOR_H
+#define TOOLS_EDITOR_EDITOR_H
+
+#include "tools/editor/secrets.h"
+#include "tools/run_config.h"
+
+#include <limits.h>
+
+struct editor {
+	struct run_config *config;
+	struct node *node;
+	char data_dir[PATH_MAX]; /* of the start: a reload does not move it */
+	uint8_t salt[SECRETS_SALT_BYTES];
+};
+
+void editor_init(struct editor *editor, struct run_config *config, struct node *node);
+void editor_serve(const struct editor *editor, struct reload_job *job); /* and finishes it */
+
+#endif
