@@ -1,6 +1,7 @@
 /* build/cluster-sim: runs the workloads over a range of seeds. */
 #include <assert.h>
 #include <getopt.h>
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -143,6 +144,9 @@ int main(int argc, char **argv)
 
 	if (!read_options(&run, argc, argv))
 		return usage();
+	/* Page faults are half the cost of a history, so freed memory is kept. */
+	mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	run.jobs = mmap(NULL, JOBS_MAX * sizeof(*run.jobs), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert(run.jobs != MAP_FAILED);
 	for (uint64_t seed = run.from; seed <= run.to && !(run.until_broken && run.broken); seed++)

@@ -12,7 +12,6 @@ enum {
 	DELTA_MORE = 4,        /* the receiver asks for what follows */
 	DELTA_LAST = 8,        /* nothing follows */
 	DELTA_HEADER_BYTES_MAX = 10 + 3 * GOSSIP_VARINT_BYTES_MAX,
-	TRAIN_DATAGRAMS_MAX = 8,
 	FRAME_BYTES = 256 << 10,
 	EAGER_TICKS = 10, /* afterwards only each tenth tick repeats an urgent write */
 };
@@ -160,14 +159,33 @@ static bool apply_records(
 	return true;
 }
 
+static bool take_adjoining_range(struct log *log)
+{
+	for (size_t i = 0; i < TRAIN_DATAGRAMS_MAX; i++) {
+		if (log->ranges[i].lo <= log->head.have + 1 && log->ranges[i].hi > log->head.have) {
+			log->head.have = log->ranges[i].hi;
+			return true;
+		}
+	}
+	return false;
+}
+
 static void advance(struct gossip *gossip, struct log *log, uint64_t lo, uint64_t hi)
 {
-	if (lo > log->head.have + 1 || hi <= log->head.have)
+	size_t oldest = 0;
+
+	for (size_t i = 1; i < TRAIN_DATAGRAMS_MAX; i++)
+		if (log->ranges[i].hi < log->ranges[oldest].hi)
+			oldest = i;
+	log->ranges[oldest].lo = lo;
+	log->ranges[oldest].hi = hi;
+	if (!take_adjoining_range(log))
 		return;
-	log->head.have = hi;
+	while (take_adjoining_range(log))
+		;
 	log->want.tries = 0;
 	log->want.due_ns = MAX(log->want.due_ns, gossip->now_ns + gossip->groups[WAN].timers->tick_ns);
-	gossip_save_head(gossip, log, hi);
+	gossip_save_head(gossip, log, log->head.have);
 }
 
 void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)

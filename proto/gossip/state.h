@@ -15,6 +15,7 @@ enum {
 	REPLAY_WINDOW = 1024,
 	CONFIRMATIONS_MAX = 4,
 	RELAYS_MAX = 16,
+	TRAIN_DATAGRAMS_MAX = 8,
 	FAN_OUT_MAX = 4,
 	CLOCK_BOUND_MS = 60000,
 	RECORD_OVERHEAD_BYTES_MAX = 32,
@@ -133,6 +134,9 @@ struct log {
 	bool own;
 	struct entry *entries;
 	size_t count, holes, capacity;
+	struct {
+		uint64_t lo, hi;
+	} ranges[TRAIN_DATAGRAMS_MAX]; /* that have arrived: a DELTA may overtake the one before it */
 	uint64_t pushed[GROUPS];
 	uint64_t first_known; /* what catching up means */
 	struct {

@@ -1,4 +1,5 @@
 /* Packets, ring keys, membership and clocks. */
+#include "proto/gossip/state.h"
 #include "proto/gossip/tests/fixture.h"
 
 struct capture {
@@ -188,6 +189,38 @@ static void the_oldest_live_member_sets_the_schema(void **state)
 	assert_int_equal(gossip_schema(cores->gossip), 7);
 }
 
+static void messages_and_fields_of_a_newer_version_are_skipped(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	struct peer *to = gossip_peer(cores->gossip, cores[1].identity.id);
+
+	gossip_post(cores->gossip, to, GOSSIP_HOST_MESSAGE_MIN - 1, SLICE("a new message"));
+	gossip_post(cores->gossip, to, MESSAGE_PING, SLICE("1234 and a new field"));
+	gossip_post(cores->gossip, to, GOSSIP_HOST_MESSAGE_MIN, SLICE("read"));
+	gossip_post(cores->gossip, to, MESSAGE_PING, SLICE("123"));
+	gossip_post(cores->gossip, to, GOSSIP_HOST_MESSAGE_MIN, SLICE("behind a malformed one"));
+	run_ms(state, 300);
+	assert_int_equal(cores[1].messages, 1);
+	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_MALFORMED], 1);
+}
+
+static void new_ids_take_the_places_of_those_that_are_gone(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	for (int i = 0; i < GOSSIP_MEMBERS_MAX + 5; i++) {
+		gossip_leave(cores[2].gossip);
+		run_ms(state, 300);
+		core_crash(&cores[2], 0);
+		core_truncate_disk(&cores[2], 0);
+		cores[2].identity.id++;
+		core_start(&cores[2]);
+		run_ms(state, 300);
+	}
+	assert_int_equal(gossip_member_count(cores->gossip), GOSSIP_MEMBERS_MAX);
+	assert_agreed(*state);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -200,6 +233,8 @@ int main(void)
 		TEST(both_clones_find_out_but_a_restart_is_none),
 		TEST(a_wrong_clock_is_outvoted),
 		TEST(the_oldest_live_member_sets_the_schema),
+		TEST(messages_and_fields_of_a_newer_version_are_skipped),
+		TEST(new_ids_take_the_places_of_those_that_are_gone),
 	};
 
 	printf("seed %d\n", SEED);
