@@ -32,7 +32,7 @@ include tools/setup/versions.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
-	test faults sim sim-check run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
+	test faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
 	deb tarball npm npm-files test-packages test-engines
 goals := $(or $(MAKECMDGOALS),all)
@@ -283,7 +283,7 @@ compile_commands.json: $(auto_conf)
 	done; printf '\n]\n'; } >$@
 
 clean:
-	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim instructions plants)
+	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim cluster-sim clang instructions plants)
 	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean

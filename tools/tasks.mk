@@ -68,13 +68,22 @@ SEEDS ?= 1000
 sim:
 	$(Q)tools/setup/packages install build
 	$(Q)tools/setup/dependencies $(DEPS)
-	$(Q)$(remake) all
+	$(Q)$(remake) all $B/cluster-sim
 	$(Q)$B/sim --seeds 1-$(SEEDS)
+	$(Q)$B/cluster-sim --seeds 1-$(SEEDS)
+
+sim-compilers:
+	$(Q)tools/setup/packages install fuzz
+	$(Q)$(remake) $B/cluster-sim
+	$(Q)$(remake) B=$B/clang CC=clang CXX=clang++ $B/clang/cluster-sim
+	$(Q)$B/cluster-sim --seeds 1-50 >$B/clang/histories
+	$(Q)$B/clang/cluster-sim --seeds 1-50 | diff -s $B/clang/histories -
 
 sim-check:
 	$(Q)$(remake) all
 	-$(Q)$(remake) -k plants
 	$(Q)fuzz/sim/check $B
+	$(Q)fuzz/cluster/check $B
 
 run:
 	$(Q)tools/setup/packages install run
@@ -176,6 +185,6 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check test-engines valgrind tidy docs lint
