@@ -1,5 +1,5 @@
 // The frame around every page: the menu, messages, and who may see what.
-import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "./components/icon";
 import { Notice, Page } from "./components/layout";
 import { toast, warnings } from "./lib/api";
@@ -10,8 +10,6 @@ import logo from "./logo.svg";
 import { SignIn } from "./pages/sign_in";
 import { MENU, ROUTES, type Route, SETUP, allowed } from "./routes";
 import { Shortcuts } from "./shortcuts";
-
-const TOAST_MS = 5000;
 
 const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
 const Brand = () => (
@@ -64,10 +62,6 @@ function Sidebar({ user }: { user: Me }) {
 }
 
 function Messages() {
-  useEffect(() => {
-    const timer = setTimeout(() => (toast.value = undefined), TOAST_MS);
-    return () => clearTimeout(timer);
-  }, [toast.value]);
   return (
     <div class="messages" aria-live="polite">
       {warnings.value.map((text, index) => (
@@ -75,7 +69,7 @@ function Messages() {
           {text} <button onClick={() => (warnings.value = warnings.value.toSpliced(index, 1))}>Dismiss</button>
         </Notice>
       ))}
-      {toast.value && <p class="toast">{toast.value.text}</p>}
+      {toast.value && <p class="toast">{toast.value}</p>}
     </div>
   );
 }

@@ -6,7 +6,7 @@ import "./styles/data.css";
 import "./styles/charts.css";
 import { render } from "preact";
 import { App } from "./app";
-import { signIn } from "./lib/api";
+import { signIn, toast } from "./lib/api";
 import { browserKeepsDigits } from "./lib/json";
 import { followLink } from "./lib/router";
 import { secret, signOut } from "./lib/session";
@@ -16,6 +16,7 @@ const root = document.getElementById("app") as HTMLElement;
 if (browserKeepsDigits) {
   if (secret.value) await signIn(secret.value).catch((error: Error) => signOut(error.message));
   addEventListener("click", followLink);
+  for (const input of ["pointerdown", "keydown"]) addEventListener(input, () => (toast.value = ""));
   render(<App />, root);
 } else {
   root.textContent = "The dashboard needs Chrome 123, Firefox 135, Safari 18.4 or a later browser.";

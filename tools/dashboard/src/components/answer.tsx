@@ -60,7 +60,7 @@ export function AnswerView({ answer }: { answer: Answer }) {
               summary.usage &&
               `${count(summary.usage.prompt_tokens)} in, ${count(summary.usage.completion_tokens)} out`,
             "First token in the browser": answer.firstTokenMs && duration(answer.firstTokenMs),
-            "Time in the gateway": duration(summary.latency_ms),
+            Latency: duration(summary.latency_ms),
             Receipt: <ReceiptLink id={summary.request_id}>Open</ReceiptLink>,
           }}
         />

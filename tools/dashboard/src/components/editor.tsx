@@ -1,4 +1,5 @@
 // The configuration as text: its editor, and differences between two versions.
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { useGet } from "../lib/hooks";
 import { configDraft, may } from "../lib/session";
 
@@ -26,10 +27,15 @@ export function Editor({
   wrongLines?: number[];
   onText: (text: string) => void;
 }) {
+  const numbers = useRef<HTMLDivElement>(null);
+  useLayoutEffect(
+    () => void numbers.current?.querySelector(".bad")?.scrollIntoView({ block: "nearest" }),
+    [wrongLines.join()],
+  );
   const lines = text.split("\n");
   return (
     <div class="editor">
-      <div aria-hidden="true">
+      <div ref={numbers} aria-hidden="true">
         {lines.map((_, index) => (
           <div class={wrongLines.includes(index + 1) ? "bad" : undefined}>{index + 1}</div>
         ))}

@@ -15,7 +15,7 @@ export function Filters({ fields, more = [], defaults = {} }: { fields: Field[];
   const apply = () => Object.entries(edits).some(([name, text]) => text !== param(name)) && setParams(edits);
   const clear = () => setParams(Object.fromEntries(Object.keys(applied).map((name) => [name, null])));
   return (
-    <form class="filters" role="search" onSubmit={submitting(apply)} onChange={apply}>
+    <form class="filters" role="search" aria-label="Filters" onSubmit={submitting(apply)} onChange={apply}>
       {[...fields, ...more.filter(({ path }) => expanded || applied[path])].map(({ path, ...field }) => (
         <Input
           key={path}

@@ -72,7 +72,7 @@ export function plotOptions(
 ): uPlot.Options {
   const { series, barMs = 0, onSelect } = current();
   const muted = colorOf("muted");
-  const axis = { stroke: muted, font: "11px system-ui", ticks: { show: false } };
+  const axis = { stroke: muted, font: `11px ${getComputedStyle(document.body).fontFamily}`, ticks: { show: false } };
 
   function drawn({ color }: Series): uPlot.Series {
     const stroke = colorOf(color);
@@ -83,7 +83,12 @@ export function plotOptions(
       [...(plot.data[index] ?? [])].flatMap((value, at, all) =>
         value != null && all[at - 1] == null && all[at + 1] == null ? [at] : [],
       );
-    return { stroke, width: 1.75, points: { show: false, filter: lone, fill: stroke } };
+    return {
+      stroke,
+      fill: stroke.replace(")", ", 0.08)"),
+      width: 1.75,
+      points: { show: false, filter: lone, fill: stroke },
+    };
   }
 
   function select(plot: uPlot) {

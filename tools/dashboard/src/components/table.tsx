@@ -75,8 +75,10 @@ export function Table<T>({ label, columns, rows, rowKey, empty = "Nothing yet." 
         <tbody>
           {sorted(rows, shown.find(({ title }) => title === order?.title)?.sortBy, order?.sign).map((row) => (
             <tr key={rowKey?.(row)}>
-              {shown.map(({ cell, right }) => (
-                <td class={right ? "right" : undefined}>{cell(row) ?? NONE}</td>
+              {shown.map(({ title, cell, right }) => (
+                <td data-title={title} class={right ? "right" : undefined}>
+                  {cell(row) ?? NONE}
+                </td>
               ))}
             </tr>
           ))}

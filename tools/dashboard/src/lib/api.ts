@@ -15,7 +15,8 @@ export class ApiError extends Error {
 
 /** Rises with each change, and makes all that is on the screen load again. */
 export const revision = signal(0);
-export const toast = signal<{ text: string }>();
+/** What was just done. It stays until the next click or key. */
+export const toast = signal("");
 /** What did not reach every node of a cluster. It stays until it is dismissed. */
 export const warnings = signal<string[]>([]);
 
@@ -32,7 +33,9 @@ interface Options {
 async function refusal(response: Response): Promise<ApiError> {
   // A proxy's error page is no JSON.
   const body: unknown = await response.json().catch(() => null);
-  const error = getPath(body, "error") as { message?: string; param?: string } | undefined;
+  const error = getPath(body, "error") as { code?: string; message?: string; param?: string } | undefined;
+  // The gateway's own message is about an HTTP header.
+  if (error?.code === "invalid_api_key") return new ApiError("The gateway does not accept this key here.", 401);
   return new ApiError(error?.message ?? `The answer has the status ${response.status}.`, response.status, error?.param);
 }
 
@@ -61,10 +64,10 @@ export async function ask<T>(method: string, path: string, options?: Options): P
 
 /** Changes something, and says `done`. */
 export async function change<T>(done: string, method: string, path: string, body?: unknown): Promise<T> {
-  const answer = await ask<T & { unconfirmed?: string[] }>(method, path, { body });
-  if (answer.unconfirmed?.length)
-    warn(`${done}, but these nodes have not confirmed it: ${answer.unconfirmed.join(", ")}.`);
-  else toast.value = { text: done };
+  const answer = await ask<T & { unconfirmed?: string[]; unanswered?: string[] }>(method, path, { body });
+  const missing = answer.unconfirmed ?? answer.unanswered;
+  if (missing?.length) warn(`${done}, but these nodes have not confirmed it: ${missing.join(", ")}.`);
+  else toast.value = done;
   refresh();
   return answer;
 }

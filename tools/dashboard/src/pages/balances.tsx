@@ -34,7 +34,7 @@ const FIELDS: Field[] = [
 
 async function book(path: string, values: object) {
   const { repeated } = await change<{ repeated: boolean }>("Booked", "POST", path, values);
-  if (repeated) toast.value = { text: "This reference was booked before, so nothing was added" };
+  if (repeated) toast.value = "This reference was booked before, so nothing was added";
 }
 
 export function Balances() {

@@ -55,7 +55,7 @@ function Purge({ keys }: { keys: Choice[] }) {
       "DELETE",
       withQuery("/admin/cache", filters as Query),
     );
-    toast.value = { text: `Entries removed: ${count(deleted)}` };
+    toast.value = `Entries removed: ${count(deleted)}`;
   }
 
   return (

@@ -69,14 +69,15 @@ function stack(rows: Row[], stepMs: number, label: (name: string | null) => stri
     (_, at) => firstMs + at * stepMs,
   );
   const totals = new Map<string | null, Nusd>();
-  for (const row of rows) totals.set(row.then, (totals.get(row.then) ?? 0n) + row.spend_usd);
+  const paid = rows.filter((row) => row.spend_usd);
+  for (const row of paid) totals.set(row.then, (totals.get(row.then) ?? 0n) + row.spend_usd);
   const names = [...totals]
     .sort((a, b) => Number(b[1] - a[1]))
     .slice(0, NAMED_SERIES)
     .map(([name]) => name);
   const labels = names.map(label).concat(totals.size > names.length ? ["All others"] : []);
   const series = labels.map((label) => ({ label, values: timesMs.map(() => 0n) }));
-  for (const row of rows) {
+  for (const row of paid) {
     const values = (series[names.indexOf(row.then)] ?? series.at(-1))?.values ?? [];
     const at = (startMs(row.name) - firstMs) / stepMs;
     values[at] = (values[at] ?? 0n) + row.spend_usd;
@@ -92,7 +93,7 @@ function Timeline({ by, then, query, label }: View) {
   return (
     <Loaded from={timeline}>
       {({ data, has_more }) =>
-        data.length > 0 && (
+        data.some((row) => row.spend_usd) && (
           <Chart
             title={`Spend by ${step}`}
             about={has_more ? `Only the dearest ${count(ROWS_MAX)} parts are drawn.` : undefined}

@@ -56,7 +56,7 @@ function TryOut({ project, endpoint }: { project: Project; endpoint: Endpoint })
 }
 
 function ProjectCard({ project }: { project: Project }) {
-  const editable = !project.declared && may("PUT /admin/projects/{id}/endpoints/{slug}");
+  const editable = !project.declared && may("PUT /admin/projects/{id}");
   const path = `/admin/projects/${project.id}`;
   const name = ({ slug }: Endpoint) => `${project.id}/${slug}`;
   const actions = (endpoint: Endpoint) => (

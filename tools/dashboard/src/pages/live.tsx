@@ -11,6 +11,7 @@ import { type Nusd, approximateUsd, sumUsd } from "../lib/money";
 import { me } from "../lib/session";
 
 const WINDOW_MS = 15 * 60_000;
+const RATE_SAMPLES = 10;
 const CHANGES_KEPT = 100;
 const PERCENTILES = ["p50", "p95", "p99"] as const;
 
@@ -100,9 +101,10 @@ function Totals({ samples }: Feed) {
 
 function Charts({ samples, changes }: Feed) {
   const axis = { timesMs: samples.map(timeMs), marksMs: changes.map(timeMs) };
+  const recent = samples.map((_, at) => samples.slice(Math.max(at + 1 - RATE_SAMPLES, 0), at + 1));
   const rate = (label: string, of: (sample: Sample) => number, perMs = 1000) => ({
     label,
-    values: samples.map((sample) => (of(sample) * perMs) / sample.interval_ms),
+    values: recent.map((group) => (sum(group, of) * perMs) / sum(group, (sample) => sample.interval_ms)),
   });
   const percentiles = (member: "latency_ms" | "ttft_ms") =>
     PERCENTILES.map((label) => ({ label, values: samples.map((sample) => sample[member]?.[label] ?? null) }));
@@ -121,7 +123,7 @@ function Charts({ samples, changes }: Feed) {
         {...axis}
         title="Spend an hour"
         format={roundedUsd}
-        series={[rate("At this second's rate", (each) => approximateUsd(each.spend_usd), HOUR_MS)]}
+        series={[rate("At the current rate", (each) => approximateUsd(each.spend_usd), HOUR_MS)]}
       />
       <Chart {...axis} title="Latency" format={duration} series={percentiles("latency_ms")} />
       <Chart {...axis} title="Time to first token" format={duration} series={percentiles("ttft_ms")} />
@@ -203,7 +205,7 @@ export function Live() {
   return (
     <Page
       title="Live"
-      about={`The last ${duration(sum(shown.samples, (each) => each.interval_ms))} of the node ${me.value?.node}.`}
+      about={`The last ${duration(sum(shown.samples, (each) => each.interval_ms))} of the node ${me.value?.node}. Rates are means of ten seconds.`}
       actions={
         <>
           {feed.broken || !feed.samples.length ? (

@@ -64,7 +64,7 @@ function DryRun() {
   const [plan, setPlan] = useState<Plan>();
   const fields: Field[] = [
     { path: "key", label: "Key", kind: "select", choices: useKeys().active, placeholder: "Choose", required: true },
-    { path: "model", label: "Model", choices: useModelNames(), required: true },
+    { path: "model", label: "Model", choices: useModelNames(), placeholder: "auto" },
     { path: "content", label: "Prompt", kind: "prose", required: true },
   ];
 
@@ -72,7 +72,7 @@ function DryRun() {
     setPlan(undefined);
     setPlan(
       await ask<Plan>("POST", withQuery("/admin/routing/explain", { key: String(key) }), {
-        body: { model, messages: [{ role: "user", content }] },
+        body: { model: model ?? "auto", messages: [{ role: "user", content }] },
       }),
     );
   }
@@ -80,7 +80,7 @@ function DryRun() {
   return (
     <>
       <p class="muted">The router makes its plan. No provider is called, and nothing is spent.</p>
-      <Form fields={fields} object={{ model: "auto" }} submit="Show the route" onSubmit={explain} />
+      <Form fields={fields} submit="Show the route" onSubmit={explain} />
       {plan && <PlanView plan={plan} />}
     </>
   );
@@ -132,7 +132,7 @@ export function Models() {
             numberColumn("Cached", (model) => model.price?.cached_input, price),
             numberColumn("Output", (model) => model.price?.output, price),
             numberColumn("Context", (model) => model.context_window, compact),
-            numberColumn("Answer", (model) => model.max_output_tokens, compact),
+            numberColumn("Most output", (model) => model.max_output_tokens, compact),
             numberColumn("Quality", (model) => model.quality),
             actionsColumn((model) => (
               <Opener label="Who may use it" title={`Who may use ${model.id}`}>

@@ -79,7 +79,11 @@ function Side({
 }: ReturnType<typeof useSide> & { models: string[] }) {
   return (
     <Card title={title} actions={answer?.done === false && <button onClick={stop}>Stop</button>}>
-      <Input field={{ label: "Model", choices: models, placeholder: "None" }} text={model} onText={setModel} />
+      <Input
+        field={{ label: "Model", kind: "select", choices: models, placeholder: "None" }}
+        text={model}
+        onText={setModel}
+      />
       {!sent && <p class="empty">The answer and its cost will appear here.</p>}
       {answer && <AnswerView answer={answer} />}
       {sent && answer?.done && answer.toolCalls.length > 0 && (

@@ -62,7 +62,7 @@ async function test({ id, provider }: Connection) {
     `/admin/connections/${id}/test`,
   );
   if (!result.ok) throw new Error(result.error ?? `${provider} answered ${result.status}.`);
-  toast.value = { text: `${provider} answered in ${duration(result.latency_ms)}` };
+  toast.value = `${provider} answered in ${duration(result.latency_ms)}`;
 }
 
 function Connections({ providers }: { providers: string[] }) {

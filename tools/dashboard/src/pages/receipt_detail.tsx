@@ -137,7 +137,7 @@ function Waterfall({ receipt }: { receipt: Receipt }) {
             title: "Result",
             cell: (span) => (
               <>
-                {span.status && <State of={span.status} />} {words(span.error ?? "")}
+                {span.status && <State of={span.status} />} {span.error !== "status" && words(span.error ?? "")}
               </>
             ),
           },

@@ -126,7 +126,7 @@ export function Setup() {
                 {trial && (
                   <Card title="2. Save it">
                     {trial.verified ? (
-                      <Notice tone="good">The key works. Models found: {count(trial.model_count)}.</Notice>
+                      <Notice tone="good">The key works. Models to serve: {count(trial.model_count)}.</Notice>
                     ) : (
                       <Notice tone="warn">
                         This provider lists no models, so only a call will show whether the key works.
