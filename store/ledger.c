@@ -75,6 +75,39 @@ int ledger_state(const struct store *store, struct slice workspace, struct ledge
 	return read_last(store->kv, prefix_of(key, 'l', workspace), state);
 }
 
+int ledger_each_row(const struct store *store, struct slice workspace, uint64_t after,
+	int (*visit)(void *context, uint64_t number, const struct ledger_row *row), void *context)
+{
+	char key[KEY_BYTES_MAX + 8];
+	size_t prefix_bytes = prefix_of(key, 'l', workspace).size;
+
+	for (uint64_t number = after + 1;; number++) {
+		struct packer p = {key + prefix_bytes, key + sizeof(key), false};
+		struct ledger_row row;
+		struct kv_row found;
+		int rc;
+
+		pack_be64(&p, number);
+		rc = kv_get(store->kv, KV_RECORDS, slice_of(key, (size_t)(p.at - key)), &found);
+		if (rc < 0)
+			return rc == -ENOENT ? 0 : rc;
+		rc = ledger_row_read(found.value, &row) ? visit(context, number, &row) : -EIO;
+		kv_row_fini(&found);
+		if (rc < 0)
+			return rc;
+	}
+}
+
+struct ledger_day ledger_day(const struct store *store, struct slice workspace, uint32_t day)
+{
+	struct counter hosted = commit_sum_of_days(store->commit, COUNTER_HOSTED, workspace, day, day);
+
+	return (struct ledger_day){.day = day,
+		.spend_nusd = store_spend_nusd(store, COUNTER_WORKSPACE, workspace, SLICE(""), day, day),
+		.hosted_nusd = hosted.spend_nusd,
+		.hosted_calls = (int64_t)hosted.receipts};
+}
+
 /* ---- a new row, on the writer's thread ---- */
 
 static struct slice reference_key(char key[static KEY_BYTES_MAX], const struct ledger_post *post)

@@ -60,6 +60,28 @@ struct ledger_row {
 };
 bool ledger_row_read(struct slice value, struct ledger_row *row);
 
+/* What a workspace's receipts of one day come to. */
+struct ledger_day {
+	uint32_t day;
+	int64_t spend_nusd, hosted_nusd, hosted_calls;
+};
+
+/* Any thread but a shard's. The rows are those after number `after`. A visit that fails ends the walk with its result.
+ */
+struct ledger_day ledger_day(const struct store *store, struct slice workspace, uint32_t day);
+int ledger_each_row(const struct store *store, struct slice workspace, uint64_t after,
+	int (*visit)(void *context, uint64_t number, const struct ledger_row *row), void *context);
+
+/* What the other nodes of a cluster add to an answer. each_day() runs in the reader's thread. */
+typedef int ledger_visit_day(void *visitor, const struct ledger_day *day);
+typedef int ledger_each_day(void *context, struct slice workspace, ledger_visit_day *visit, void *visitor);
+struct ledger_elsewhere {
+	ledger_each_day *each_day;
+	void *context;
+	int64_t lost_nusd;
+	int64_t free_tokens[]; /* of each of the query's allowances */
+};
+
 /* Offline: that each workspace's rows are numbered and add up, and what its balance is by the receipts. 0: sound, 1:
  * not, -errno. */
 int ledger_check(const char *data_dir, void (*say)(void *context, const char *line), void *context);

@@ -139,6 +139,28 @@ static int read_usage(struct kv *kv, struct slice workspace, struct lines *lines
 	return rc;
 }
 
+/* The lines of usage are the last ones. */
+static int add_usage_elsewhere(void *visitor, const struct ledger_day *day)
+{
+	struct lines *lines = visitor;
+	struct line *line = NULL;
+
+	if (!day->hosted_calls && !day->hosted_nusd)
+		return 0;
+	for (size_t i = lines->count; !line && i > 0 && !lines->list[i - 1].number; i--)
+		if (lines->list[i - 1].wall_ns == day->day * DAY_NS)
+			line = &lines->list[i - 1];
+	if (!line)
+		line = add_line(lines);
+	if (!line)
+		return -ENOMEM;
+	line->wall_ns = day->day * DAY_NS;
+	line->amount_nusd = add_nusd(line->amount_nusd, -day->hosted_nusd);
+	line->requests += (uint64_t)day->hosted_calls;
+	lines->used_nusd = add_nusd(lines->used_nusd, day->hosted_nusd);
+	return 0;
+}
+
 static int newest_first(const void *a, const void *b)
 {
 	const struct line *x = a, *y = b;
@@ -235,6 +257,9 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 		uint64_t used;
 
 		rc = read_free(kv, query, allowance->model, &used);
+		used += query->elsewhere && query->elsewhere->free_tokens[i] > 0
+				? (uint64_t)query->elsewhere->free_tokens[i]
+				: 0;
 		text_string(json, i ? ",{\"model\":" : "{\"model\":");
 		text_json(json, allowance->model);
 		text_literal(json, ",\"tokens_per_month\":");
@@ -251,16 +276,21 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 
 static int print_balance(struct text *json, struct kv *kv, const struct store_query *query, const struct lines *lines)
 {
+	int64_t lost_nusd = query->elsewhere ? query->elsewhere->lost_nusd : 0;
 	int rc;
 
 	text_literal(json, "{\"workspace\":");
 	text_json(json, query->workspace);
 	text_literal(json, ",\"balance_usd\":");
-	text_usd(json, lines->credit_nusd - lines->used_nusd);
+	text_usd(json, lines->credit_nusd - add_nusd(lines->used_nusd, lost_nusd));
 	text_literal(json, ",\"credited_usd\":");
 	text_usd(json, lines->credit_nusd);
 	text_literal(json, ",\"used_usd\":");
 	text_usd(json, lines->used_nusd);
+	if (query->elsewhere) {
+		text_literal(json, ",\"unaccounted_usd\":");
+		text_usd(json, lost_nusd);
+	}
 	rc = print_allowances(json, kv, query);
 	text_literal(json, "}\n");
 	return rc;
@@ -301,6 +331,9 @@ void ledger_answer(struct kv *kv, struct store_query *query)
 
 	if (rc == 0)
 		rc = read_usage(kv, query->workspace, &lines);
+	if (rc == 0 && query->elsewhere)
+		rc = query->elsewhere->each_day(
+			query->elsewhere->context, query->workspace, add_usage_elsewhere, &lines);
 	if (rc == 0 && lines.count)
 		qsort(lines.list, lines.count, sizeof(*lines.list), newest_first);
 	if (rc == 0)

@@ -102,6 +102,7 @@ struct store_query {
 	/* Of a balance: the workspace's free allowances, and of which month, by its first day and last. */
 	const struct store_allowance *allowances;
 	unsigned allowance_count;
+	const struct ledger_elsewhere *elsewhere; /* ledger.h; NULL: there is no cluster */
 	enum store_format format;
 	receipt_printer *print; /* how a receipt is told; NULL: receipt_print() */
 	/* Out: `result` 0, -ENOENT, -EIO, -E2BIG: too many rows; `json` is malloc'ed by the reader and freed

@@ -80,6 +80,7 @@ struct world {
 	/* Drawn by world_open(). The workload may change them before world_start(). */
 	unsigned faults, machine_count, region_count, shard_count;
 	const char *durability;
+	bool hosted; /* the balance pays for the model */
 	/* The workload's. Each may be NULL. */
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */

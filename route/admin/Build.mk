@@ -14,6 +14,7 @@ obj-y += admin_live.o
 obj-y += admin_me.o
 obj-y += admin_models.o
 obj-y += admin_receipts.o
+obj-y += admin_rehome.o
 obj-y += admin_reload.o
 obj-y += admin_routing.o
 obj-y += admin_rows.o

@@ -16,6 +16,7 @@ const struct route *const admin_routes[] = {
 	admin_me_routes,
 	admin_models_routes,
 	admin_receipts_routes,
+	admin_rehome_routes,
 	admin_reload_routes,
 	admin_routing_routes,
 	admin_sections_routes,

@@ -28,6 +28,7 @@ extern const struct route admin_live_routes[];
 extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
 extern const struct route admin_receipts_routes[];
+extern const struct route admin_rehome_routes[];
 extern const struct route admin_reload_routes[];
 extern const struct route admin_routing_routes[];
 extern const struct route admin_sections_routes[];

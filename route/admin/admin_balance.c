@@ -5,7 +5,7 @@
 #include "route/admin/admin.h"
 
 #include "core/schema_value.h"
-#include "route/limits/limits.h"
+#include "route/limits/limit_cluster.h"
 #include "store/ledger.h"
 
 #include <errno.h>
@@ -15,6 +15,7 @@ enum { USD_DIGITS = 9, ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACT
 struct admin_post {
 	struct request *request;
 	struct ledger_post post;
+	struct escrow_payment payment;
 	struct limit_credit credit;
 	struct admin_ask *audit;
 	char answer[ANSWER_BYTES];
@@ -75,7 +76,7 @@ static void admin_transactions(struct request *request)
 			request, SLICE("invalid_query"), SLICE("Parameters are limit (1 to 1000) and cursor."), name);
 		return;
 	}
-	page_ask_store(request, &query, page_answer_found);
+	page_ask_ledger(request, &query);
 }
 
 /* ---- paying in ---- */
@@ -182,6 +183,10 @@ static void refuse_post(struct request *request, int result)
 	else if (result == -ERANGE)
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A workspace can be credited one billion USD in all."), SLICE("amount_usd"));
+	else if (result == -EHOSTUNREACH)
+		request_refuse_overloaded(request, SLICE("home_unreachable"),
+			SLICE("This workspace's home in the cluster has not answered; with a 'reference' it is safe to "
+			      "try again."));
 	else
 		request_refuse_overloaded(request, SLICE("store_not_writable"),
 			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "
@@ -227,7 +232,10 @@ static void begin_post(struct request *request, enum ledger_kind kind)
 	post->post.shard = request->worker->shard;
 	post->post.done = posted;
 	request_hold(request);
-	ledger_post_start(request->worker->services->store, &post->post);
+	if (request->worker->services->cluster)
+		escrow_pay(limit_book_escrow(request->worker->limits->book), &post->payment, &post->post);
+	else
+		ledger_post_start(request->worker->services->store, &post->post);
 }
 
 static void admin_deposit(struct request *request)

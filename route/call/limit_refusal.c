@@ -83,7 +83,9 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 		limit->ask.nusd);
 	print_usd(&message, ": of ", refusal->limit_nusd);
 	print_usd(&message, " paid in, ", refusal->used_nusd);
-	print_usd(&message, " are used and ", refusal->reserved_nusd);
+	if (refusal->lost_nusd)
+		print_usd(&message, " are used, ", refusal->lost_nusd);
+	print_usd(&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
 	text_literal(&message, " are reserved for calls under way. Allow fewer output tokens, or make a deposit.");
 	call->error = (struct api_error){.status = 402,
 		.type = SLICE("insufficient_balance"),
@@ -131,11 +133,29 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	return over_budget(call, refusal->place, budget_window_name(refusal->window), &message);
 }
 
+/* Money may be left, so the same call may pass in a moment, or at another node. */
+static void explain_cluster(struct call *call, enum budget_cause cause)
+{
+	call->error.message =
+		cause == BUDGET_HOMELESS
+			? SLICE("This workspace has no home in the cluster yet, so none of its money can be spent. A "
+				"first home needs every node of cluster.join, and that of cluster.home, to be up.")
+			: SLICE("This node has spent its part of the money, and cannot reach the nodes that hold the "
+				"rest. Try again.");
+	call->error.final = false;
+	call->error.retry_after_s = 1;
+}
+
 enum call_step limit_refuse(struct call *call, const struct limit_request *limit)
 {
+	enum call_step step;
+
 	if (!limit->answer.over_budget)
 		return refuse_rate(call, limit);
-	return limit->answer.budget.place == BUDGET_BALANCE ? refuse_balance(call, limit) : refuse_budget(call, limit);
+	step = limit->answer.budget.place == BUDGET_BALANCE ? refuse_balance(call, limit) : refuse_budget(call, limit);
+	if (limit->answer.budget.cause != BUDGET_SPENT)
+		explain_cluster(call, limit->answer.budget.cause);
+	return step;
 }
 
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)

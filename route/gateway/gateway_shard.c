@@ -273,6 +273,11 @@ static void budgets_changed(struct limit_shard *owner, const struct limit_subjec
 	alert_budgets(&container_of(owner, struct gateway_shard, limits)->webhooks, subject, day, refusal);
 }
 
+static void cluster_alert(struct limit_shard *owner, const char *workspace, const struct escrow_alert *alert)
+{
+	alert_cluster(&container_of(owner, struct gateway_shard, limits)->webhooks, owner, workspace, alert);
+}
+
 static void *hold_table(struct limit_shard *limits)
 {
 	return shard_snapshot_borrow(container_of(limits, struct gateway_shard, limits)->snapshot);
@@ -285,7 +290,7 @@ static void release_table(void *hold)
 
 static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 {
-	static const struct limit_hooks hooks = {budgets_changed, hold_table, release_table};
+	static const struct limit_hooks hooks = {budgets_changed, hold_table, release_table, cluster_alert};
 	const struct gateway *gateway = gs->gateway;
 	struct shard_snapshot *first;
 

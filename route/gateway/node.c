@@ -10,6 +10,7 @@
 #include "route/gateway/service.h"
 #include "route/gather/gather.h"
 #include "route/limits/limit_accounts.h"
+#include "route/limits/limit_cluster.h"
 #include "route/notify/courier.h"
 #include "route/notify/watch.h"
 #include "route/semantic/semantic.h"
@@ -181,6 +182,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	struct gateway *gateway = &node->gateway;
 	struct watch_options watch = {.store = gateway->services.store,
 		.node = gateway->services.node,
+		.escrow = limit_book_escrow(gateway->limits),
 		.sender = watch_sender,
 		.context = gateway};
 	struct tenancy_options tenancy = {.store = gateway->services.store,
@@ -235,6 +237,10 @@ static bool disable(void *context, struct slice id, struct slice name)
 
 static bool share_accounts(struct node *node)
 {
+	const struct services *services = &node->gateway.services;
+
+	if (services->cluster && !limit_book_join(node->gateway.limits, services->cluster, services->store))
+		return false;
 	return !node->options.accounts || limit_accounts_share(limit_book_accounts(node->gateway.limits),
 						  node->options.accounts, node->options.inherits_accounts);
 }

@@ -2,3 +2,4 @@ obj-y += limit_accounts.o limit_address.o limit_allowance.o limit_bind.o limit_b
 obj-y += limit_meter.o limit_metrics.o limit_money.o limit_owed.o limit_shard.o limit_table.o limit_window.o limits.o
 test-y += limit_address_test limit_endpoint_test limit_metrics_test limit_owed_test limit_window_test limit_lease_test
 test-y += limit_accounts_test
+obj-y += limit_cluster.o limit_rights.o

@@ -21,6 +21,8 @@ struct limit_entry {
 
 struct limit_book {
 	struct limit_accounts accounts;
+	struct cluster *cluster; /* NULL: none */
+	struct escrow_service *escrow;
 	unsigned shard_count;
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */

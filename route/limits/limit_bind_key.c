@@ -2,6 +2,7 @@
 #include "route/limits/limit_bind.h"
 
 #include "core/text.h"
+#include "route/limits/limit_terms.h"
 #include "store/store.h"
 
 #include <assert.h>
@@ -90,6 +91,7 @@ static int64_t bring_back_lost(
 	return kept->lost[BUDGET_MONTHLY].period == month ? kept->lost[BUDGET_MONTHLY].nusd : 0;
 }
 
+/* `id` lives as long as the meter. */
 static struct budget_meter *make_budget(
 	const struct limit_binding *b, enum budget_place place, const char *id, uint64_t name)
 {
@@ -102,6 +104,8 @@ static struct budget_meter *make_budget(
 	if (!meter)
 		return NULL;
 	meter->accounts = accounts;
+	meter->id = id;
+	meter->shares = b->book->cluster ? limit_accounts_shares(&b->book->accounts, accounts) : NULL;
 	if (!b->store)
 		return meter;
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
@@ -161,15 +165,17 @@ bool limit_bind_budget(
 		return !limits;
 	is_new = limits && !entry->budget;
 	if (is_new)
-		entry->budget = make_budget(b, place, id, entry->hash);
+		entry->budget = make_budget(b, place, entry->name + 1 + strlen(b->key->workspace) + 1, entry->hash);
 	if (!entry->budget)
 		return !limits;
 	subject->budgets[subject->budget_count] = (struct budget_scope){.meter = entry->budget,
 		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
 		.place = place,
-		.name = place == BUDGET_TAG ? entry->name + 1 + strlen(b->key->workspace) + 1 : NULL};
+		.name = place == BUDGET_TAG ? entry->budget->id : NULL};
 	if (is_new)
 		take_for_told(b, &subject->budgets[subject->budget_count]);
+	if (b->book->cluster && !limit_notify_budget(b, &subject->budgets[subject->budget_count], is_new))
+		return false;
 	subject->budget_count++;
 	return true;
 }

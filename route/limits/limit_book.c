@@ -2,6 +2,7 @@
 #include "route/limits/limit_bind.h"
 
 #include "core/text.h"
+#include "route/escrow/service.h"
 #include "store/recent.h"
 #include "store/store.h"
 
@@ -31,6 +32,8 @@ static void free_addresses(struct limit_book *book)
 
 void limit_book_close(struct limit_book *book)
 {
+	if (book->escrow)
+		escrow_service_close(book->escrow);
 	free_addresses(book);
 	trie_fini(&book->entries);
 	limit_accounts_fini(&book->accounts);

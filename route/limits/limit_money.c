@@ -8,16 +8,13 @@ static struct limit_shard *extension_owner(const struct limit_extension *extensi
 	return limit_owner(extension->shard, extension->subject->owner);
 }
 
-static void extend(struct limit_extension *extension)
+static void reserve(struct limit_extension *extension)
 {
 	const struct limit_subject *subject = extension->subject;
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 	unsigned balances = extension->balance_nusd > 0 && subject->has_balance;
 	struct budget_refusal refusal;
 
-	if (extension->allowance)
-		limit_allowance_draw(
-			extension->allowance, extension->day, &extension->allowance_tokens, &extension->nusd);
 	if (extension->allowance && balances)
 		extension->balance_nusd = extension->nusd;
 	extension->granted =
@@ -54,13 +51,66 @@ static void on_extension_reply(struct letter *message)
 	extension->decided(extension);
 }
 
+static void reply_extension(struct limit_extension *extension)
+{
+	extension->message.open = on_extension_reply;
+	shard_post(extension->shard->shard, &extension->message, extension_owner(extension)->shard);
+}
+
+static void use_rights(struct limit_extension *extension)
+{
+	extension->granted = extension->rights.granted;
+	if (!extension->granted)
+		return;
+	extension->nusd = extension->rights.nusd;
+	extension->allowance_tokens = extension->rights.tokens;
+	reserve(extension);
+	limit_rights_end(&extension->rights);
+}
+
+static void on_rights(struct limit_rights *rights)
+{
+	struct limit_extension *extension = container_of(rights, struct limit_extension, rights);
+
+	use_rights(extension);
+	reply_extension(extension);
+}
+
+static bool extend_in_cluster(struct limit_extension *extension)
+{
+	struct limit_rights *rights = &extension->rights;
+
+	limit_rights_init(rights, extension_owner(extension), extension->subject, extension->day, on_rights);
+	rights->nusd = extension->nusd;
+	rights->balance_nusd = extension->subject->has_balance ? extension->balance_nusd : 0;
+	rights->allowance = extension->allowance;
+	rights->tokens = extension->allowance ? extension->allowance_tokens : 0;
+	rights->lease = 0;
+	rights->refusal = NULL;
+	if (limit_rights_take(rights) == 0)
+		return false;
+	use_rights(extension);
+	return true;
+}
+
+/* False: it waits for another node, and is then answered by a message. */
+static bool extend(struct limit_extension *extension)
+{
+	if (extension_owner(extension)->clustered)
+		return extend_in_cluster(extension);
+	if (extension->allowance)
+		limit_allowance_draw(
+			extension->allowance, extension->day, &extension->allowance_tokens, &extension->nusd);
+	reserve(extension);
+	return true;
+}
+
 static void extend_at_owner(struct letter *message)
 {
 	struct limit_extension *extension = container_of(message, struct limit_extension, message);
 
-	extend(extension);
-	message->open = on_extension_reply;
-	shard_post(extension->shard->shard, message, extension_owner(extension)->shard);
+	if (extend(extension))
+		reply_extension(extension);
 }
 
 static void on_extension_back_reply(struct letter *message)
@@ -96,8 +146,7 @@ int limit_extension_start(struct limit_extension *extension)
 {
 	if (run_at_owner(extension, extend_at_owner) == 0)
 		return 0;
-	extend(extension);
-	return 1;
+	return extend(extension);
 }
 
 int limit_extension_give_back(struct limit_extension *extension)

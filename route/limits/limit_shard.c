@@ -148,6 +148,7 @@ void limit_shard_open(
 {
 	*own = (struct limit_shard){
 		.shard = shard, .book = book, .peers = book->shards, .shard_count = book->shard_count, .hooks = hooks};
+	own->clustered = book->cluster != NULL;
 	list_init(&own->leases);
 	list_init(&own->owing);
 	timer_init(&own->timer, leases_expired);

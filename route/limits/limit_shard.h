@@ -9,6 +9,7 @@
 #include "core/shard.h"
 #include "route/limits/limit_meter.h"
 
+struct escrow_alert;
 struct limit_book;
 struct limit_shard;
 struct limit_subject;
@@ -33,6 +34,9 @@ struct limit_hooks {
 	/* Keeps the current table alive until the result is passed to release_table(). */
 	void *(*hold_table)(struct limit_shard *own);
 	void (*release_table)(void *hold);
+	/* In a cluster it takes the place of budgets_changed(), at the workspace's home. The scope's id ends in a NUL.
+	 */
+	void (*cluster_alert)(struct limit_shard *owner, const char *workspace, const struct escrow_alert *alert);
 };
 
 struct limit_shard {
@@ -40,6 +44,7 @@ struct limit_shard {
 	struct limit_book *book;
 	_Atomic(struct limit_shard *) *peers; /* all shards by index; the book owns the array */
 	unsigned shard_count;
+	bool clustered;
 	const struct limit_hooks *hooks;
 	const struct limit_table *table; /* the current one, set by whoever configures the shard */
 	struct list leases;              /* the oldest first */

@@ -1,5 +1,5 @@
 /* See limit_table.h. */
-#include "route/limits/limit_bind.h"
+#include "route/limits/limit_terms.h"
 
 #include <stdlib.h>
 
@@ -73,7 +73,8 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 	b.subject = &group->subject;
 	b.key = &group->anybody;
 	b.workspace = workspace;
-	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags))
+	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) &&
+		(!b.book->cluster || limit_notify_workspace(&b)))
 		return bind_subject(binder->table, &b, LIMIT_WORKSPACE, "");
 	free(group);
 	return false;

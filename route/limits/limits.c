@@ -73,7 +73,7 @@ static void bound_lease(const struct limit_subject *subject, unsigned shards, st
 	int64_t requests = ask->nusd ? (left - ask->nusd) / (4 * (int64_t)shards) / ask->nusd : INT64_MAX;
 
 	if (requests < (int64_t)ask->lease)
-		ask->lease = (uint32_t)requests;
+		ask->lease = requests > 0 ? (uint32_t)requests : 0;
 }
 
 /* The first candidate that every account has room for; the refusal of the first of all, when none has. */
@@ -109,30 +109,28 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 
 	answer->admitted = false;
 	answer->over_budget = true;
-	owner->hooks->budgets_changed(owner, request->subject, request->ask.day, &answer->budget);
+	if (owner->clustered)
+		limit_rights_refused(owner, request->subject, request->ask.day, &answer->budget);
+	else
+		owner->hooks->budgets_changed(owner, request->subject, request->ask.day, &answer->budget);
 	answer->lease_requests = 0;
 }
 
 /* By budgets and limits at once: refused by one of them, a request leaves no trace in any. */
-static void decide(struct limit_request *request, struct limit_shard *owner)
+static void admit(struct limit_request *request, struct limit_shard *owner, unsigned chosen, uint32_t lease)
 {
 	const struct limit_subject *subject = request->subject;
 	struct limit_answer *answer = &request->answer;
 	struct limit_time time = limit_time_of(owner);
 	struct limit_scope own;
 	struct limit_ask ask;
-	unsigned count, chosen = 0;
+	unsigned count;
 	int64_t claimed_nusd, kept_nusd;
 
 	find_meter(request, owner);
-	if (!choose_price(request, &answer->budget, &chosen)) {
-		refuse_over_budget(request, owner);
-		return;
-	}
 	ask = request->ask;
 	count = limit_budget_count(subject, ask.hosted);
-	if (ask.hosted)
-		ask.lease = 0; /* a balance is never lent */
+	ask.lease = ask.hosted ? 0 : lease; /* a balance is never lent */
 	if (ask.lease && subject->budget_count)
 		bound_lease(subject, owner->shard_count, &ask);
 	claimed_nusd = count ? ask.nusd * (1 + (int64_t)ask.lease) : 0;
@@ -152,6 +150,80 @@ static void decide(struct limit_request *request, struct limit_shard *owner)
 	if (kept_nusd < claimed_nusd)
 		budget_settle(subject->budgets, count, ask.day, claimed_nusd - kept_nusd, 0);
 }
+
+static void on_decision_reply(struct letter *message);
+
+static void reply_decision(struct limit_request *request, struct limit_shard *owner)
+{
+	request->message.open = on_decision_reply;
+	shard_post(request->shard->shard, &request->message, owner->shard);
+}
+
+/* ---- the decision in a cluster: as choose_price(), but a candidate may have to wait for rights ---- */
+
+static int take_rights(struct limit_request *request)
+{
+	const struct limit_price *price = &request->ask.prices[request->answer.chosen];
+	struct limit_rights *rights = &request->rights;
+
+	rights->nusd = price->nusd;
+	rights->balance_nusd = price->hosted ? price->nusd : 0;
+	rights->allowance = price->allowance;
+	rights->tokens = price->tokens;
+	rights->lease = price->hosted ? 0 : request->ask.lease;
+	rights->refusal = request->answer.chosen ? NULL : &request->answer.budget;
+	return limit_rights_take(rights);
+}
+
+/* Goes on from a candidate's verdict. False: another one waits. */
+static bool use_rights(struct limit_request *request)
+{
+	struct limit_rights *rights = &request->rights;
+	struct limit_ask *ask = &request->ask;
+
+	while (!rights->granted) {
+		if (++request->answer.chosen == ask->price_count) {
+			request->answer.chosen = 0;
+			refuse_over_budget(request, rights->owner);
+			return true;
+		}
+		if (take_rights(request) == 0)
+			return false;
+	}
+	ask->nusd = rights->nusd;
+	ask->allowance = rights->allowance;
+	ask->allowance_tokens = rights->tokens;
+	ask->hosted = ask->prices[request->answer.chosen].hosted;
+	admit(request, rights->owner, request->answer.chosen, rights->lease);
+	limit_rights_end(rights);
+	return true;
+}
+
+static void on_rights(struct limit_rights *rights)
+{
+	struct limit_request *request = container_of(rights, struct limit_request, rights);
+
+	if (use_rights(request))
+		reply_decision(request, rights->owner);
+}
+
+/* False: it waits for another node, and is then answered by a message, also on the owner's own shard. */
+static bool decide(struct limit_request *request, struct limit_shard *owner)
+{
+	unsigned chosen = 0;
+
+	if (owner->clustered && request->ask.price_count) {
+		limit_rights_init(&request->rights, owner, request->subject, request->ask.day, on_rights);
+		return take_rights(request) && use_rights(request);
+	}
+	if (choose_price(request, &request->answer.budget, &chosen))
+		admit(request, owner, chosen, request->ask.lease);
+	else
+		refuse_over_budget(request, owner);
+	return true;
+}
+
+/* ---- asking ---- */
 
 static void note(struct limit_request *request)
 {
@@ -186,9 +258,8 @@ static void ask_at_owner(struct letter *message)
 	struct limit_request *request = container_of(message, struct limit_request, message);
 	struct limit_shard *owner = owner_of(request);
 
-	decide(request, owner);
-	message->open = on_decision_reply;
-	shard_post(request->shard->shard, message, owner->shard);
+	if (decide(request, owner))
+		reply_decision(request, owner);
 }
 
 /* A balance is never lent, nor what more than the key has a part in. */
@@ -279,7 +350,8 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
 		return -EAGAIN;
 	request->asked = true;
 	if (owner == own) {
-		decide(request, owner);
+		if (!decide(request, owner))
+			return 0;
 		note(request);
 		return 1;
 	}
@@ -306,7 +378,7 @@ static void settle_money(
 		budget_settle(balance, 1, back->budget_day, back->reserved_nusd, back->balance_used_nusd);
 	if (back->allowance)
 		allowance_settle(back->allowance, back->budget_day, back->free_reserved_tokens, back->free_used_tokens);
-	if (back->used_nusd || back->balance_used_nusd)
+	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
 		owner->hooks->budgets_changed(owner, subject, back->budget_day, NULL);
 }
 

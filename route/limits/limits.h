@@ -14,6 +14,7 @@
 
 #include "core/shard.h"
 #include "route/limits/limit_lease.h"
+#include "route/limits/limit_rights.h"
 #include "route/limits/limit_shard.h"
 #include "route/limits/limit_table.h"
 #include "store/ledger.h"
@@ -100,6 +101,7 @@ struct limit_request {
 	bool asked;                                     /* an answer came, or will: until then it is empty */
 	bool admitted;                                  /* and has not been settled */
 	bool leased;                                    /* from a lease */
+	struct limit_rights rights;
 };
 
 static inline void limit_request_clear(struct limit_request *request)
@@ -140,6 +142,7 @@ struct limit_extension {
 	uint64_t allowance_tokens;         /* of which so many were granted */
 	void (*decided)(struct limit_extension *extension);  /* when start() returned 0 */
 	void (*returned)(struct limit_extension *extension); /* when give_back() returned 0 */
+	struct limit_rights rights;
 };
 
 /* What a subject's workspace has free of a model in a month; NULL: nothing. */

@@ -10,8 +10,8 @@ static unsigned account_of(struct allowance_meter *meter, uint32_t day)
 	unsigned i = month & 1;
 
 	if (meter->accounts[i].month < month) {
-		meter->accounts[i].month = month;
 		meter->accounts[i].used_tokens = meter->accounts[i].reserved_tokens = 0;
+		meter->accounts[i].month = month;
 	}
 	return i;
 }
@@ -36,8 +36,8 @@ void allowance_settle(const struct allowance *allowance, uint32_t day, uint64_t 
 	unsigned i = account_of(meter, day);
 	uint64_t reserved = meter->accounts[i].reserved_tokens;
 
+	meter->accounts[i].used_tokens += used_tokens; /* first, so that another thread never misses them */
 	meter->accounts[i].reserved_tokens -= reserved_tokens < reserved ? reserved_tokens : reserved;
-	meter->accounts[i].used_tokens += used_tokens;
 }
 
 void allowance_bring_back(struct allowance_meter *meter, uint32_t day, uint64_t used_tokens)

@@ -12,7 +12,7 @@
 /* Two months: around midnight calls of both are under way. */
 struct allowance_meter { /* zeroed: nothing was used */
 	struct {
-		uint32_t month;
+		_Atomic uint32_t month;
 		_Atomic uint64_t used_tokens, reserved_tokens; /* retired processes share them */
 	} accounts[2];
 };

@@ -150,10 +150,15 @@ static int64_t left_of(const struct balance_meter *balance)
 
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd)
 {
-	if (number <= balance->number)
-		return;
-	balance->number = number;
-	balance->credit_nusd = credit_nusd;
+	int64_t known_nusd = balance->credit_nusd;
+	uint64_t known = balance->number;
+
+	/* Both only grow. The sum comes first, so nobody takes a balance that was just paid for to be low. */
+	while (known < number && known_nusd < credit_nusd &&
+		!atomic_compare_exchange_weak(&balance->credit_nusd, &known_nusd, credit_nusd))
+		;
+	while (known < number && !atomic_compare_exchange_weak(&balance->number, &known, number))
+		;
 }
 
 static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct budget_refusal *refusal)
@@ -188,7 +193,8 @@ bool budget_fits(
 				(nusd > 0 || add_nusd(account->used_nusd, account->lost_nusd) <= limit))
 				continue;
 			*refusal = (struct budget_refusal){scopes[i].place, window, limit, account->used_nusd,
-				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name};
+				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name,
+				BUDGET_SPENT};
 			return false;
 		}
 	}
@@ -370,13 +376,23 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
 	publish_month(meter);
 }
 
+int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
+{
+	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+
+	return share && budget_period(window, share->first_day) == period ? share->used_elsewhere : 0;
+}
+
 static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 {
-	int64_t limit = scope->limits_nusd[BUDGET_MONTHLY], used;
+	const struct budget_meter *meter = scope->meter;
+	int64_t limit = scope->limits_nusd[BUDGET_MONTHLY],
+		used = budget_used_elsewhere_nusd(meter, BUDGET_MONTHLY, month);
 
-	if (atomic_load_explicit(&scope->meter->accounts->month, memory_order_acquire) != month)
+	if (atomic_load_explicit(&meter->accounts->month, memory_order_acquire) == month)
+		used = add_nusd(used, atomic_load_explicit(&meter->accounts->month_used_nusd, memory_order_relaxed));
+	else if (!used)
 		return 0; /* nothing was spent in it so far */
-	used = atomic_load_explicit(&scope->meter->accounts->month_used_nusd, memory_order_relaxed);
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;
 }
 

@@ -10,6 +10,7 @@
 #ifndef ROUTE_BUDGET_H
 #define ROUTE_BUDGET_H
 
+#include "route/money/share.h"
 #include "route/settings/settings.h"
 #include "store/reservations.h"
 
@@ -49,12 +50,15 @@ struct budget_accounts { /* zeroed: nothing was spent */
 
 struct budget_meter {
 	struct budget_accounts *accounts;
-	struct reservation *kept; /* what is reserved, where a death does not lose it; NULL: nowhere */
+	struct reservation *kept;              /* what is reserved, where a death does not lose it; NULL: nowhere */
+	const char *id;                        /* of its scope; empty for a workspace */
+	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
+	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */
 struct balance_meter {
-	uint64_t number; /* of the ledger's transaction up to which credit_nusd is the sum */
+	_Atomic uint64_t number; /* of the ledger's transaction up to which credit_nusd is the sum */
 	_Atomic int64_t credit_nusd, used_nusd, reserved_nusd;
 	bool reloading; /* more was asked for; and after that was refused, not before: */
 	uint64_t reload_after_ns;
@@ -77,6 +81,8 @@ const char *budget_place_name(enum budget_place place); /* as a message names it
 uint32_t budget_period(enum budget_window window, uint32_t day);
 uint32_t budget_first_day(enum budget_window window, uint32_t day);
 
+enum budget_cause { BUDGET_SPENT, BUDGET_OUT_OF_REACH, BUDGET_HOMELESS }; /* the last two in a cluster only */
+
 /* Which account has no room, and what is in it. */
 struct budget_refusal {
 	enum budget_place place;
@@ -84,6 +90,7 @@ struct budget_refusal {
 	int64_t limit_nusd, used_nusd, reserved_nusd, lost_nusd;
 	const struct budget_meter *meter; /* NULL: of a balance */
 	const char *name;                 /* its scope's */
+	enum budget_cause cause;
 };
 
 /* Whether so much more fits into every account; else *refusal. Changes nothing. */
@@ -117,6 +124,9 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
  */
 int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t day);
 
+/* What the receipts of a cluster's other nodes add to an account, some seconds late. Any thread. */
+int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period);
+
 /* At least so much was spent before the start, in the window of `day`. */
 void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd);
 
@@ -129,7 +139,7 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 /* Over both periods of the daily accounts; 0 when nothing is under way. */
 int64_t budget_meter_reserved(const struct budget_meter *meter);
 
-/* A later sum takes the place of an earlier one, in whatever order they come. */
+/* A later sum takes the place of an earlier one, in whatever order and from whatever thread they come. */
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd);
 
 /* Whether a budget of these settings limits a window. */

@@ -3,10 +3,12 @@
 
 #include "core/clock.h"
 #include "core/ulid.h"
+#include "route/limits/limit_cluster.h"
 #include "route/notify/auto_reload.h"
 
 struct report {
-	const struct limit_subject *subject;
+	const struct workspace_settings *workspace;
+	const char *id;
 	const struct budget_scope *scope;
 	enum budget_window window;
 	uint32_t day;
@@ -16,11 +18,7 @@ struct report {
 
 static const char *scope_id(const struct report *r)
 {
-	return r->scope->place == BUDGET_KEY                                     ? r->subject->key->id
-	       : r->scope->place == BUDGET_TEAM                                  ? r->subject->key->team
-	       : r->scope->place == BUDGET_ENDPOINT                              ? r->subject->endpoint
-	       : r->scope->place == BUDGET_TAG || r->scope->place == BUDGET_USER ? r->scope->name
-										 : r->subject->workspace->id;
+	return r->scope->place == BUDGET_WORKSPACE ? r->workspace->id : r->id;
 }
 
 static void print_day(struct text *json, uint32_t day)
@@ -47,7 +45,7 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	text_literal(json, "\",\"node\":");
 	text_json(json, own->node);
 	text_literal(json, ",\"workspace\":");
-	text_json(json, slice_of_string(r->subject->workspace->id));
+	text_json(json, slice_of_string(r->workspace->id));
 	text_literal(json, ",\"scope\":\"");
 	text_string(json, budget_scope_name(r->scope->place));
 	text_literal(json, "\",\"scope_id\":");
@@ -57,7 +55,7 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	text_literal(json, "\",\"window_begins\":");
 	print_day(json, budget_first_day(r->window, r->day));
 	text_literal(json, ",\"threshold_percent\":");
-	text_u64(json, r->full ? 100 : r->subject->workspace->alert_threshold_percent);
+	text_u64(json, r->full ? 100 : r->workspace->alert_threshold_percent);
 	text_literal(json, ",\"budget_usd\":");
 	text_usd(json, limit_nusd);
 	text_literal(json, ",\"spent_usd\":");
@@ -71,7 +69,7 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 
 static void deliver(struct webhook_shard *own, const struct report *report)
 {
-	const struct workspace_settings *workspace = report->subject->workspace;
+	const struct workspace_settings *workspace = report->workspace;
 	char memory[WEBHOOK_BODY_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
 
@@ -86,7 +84,7 @@ static void deliver(struct webhook_shard *own, const struct report *report)
 
 static void tell(struct webhook_shard *own, const struct report *report)
 {
-	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->subject->workspace->id)),
+	struct log_field fields[] = {LOG_TEXT("workspace", slice_of_string(report->workspace->id)),
 		LOG_TEXT("scope", slice_of_string(budget_scope_name(report->scope->place))),
 		LOG_TEXT("id", slice_of_string(scope_id(report))),
 		LOG_TEXT("window", slice_of_string(budget_window_name(report->window))),
@@ -108,7 +106,7 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 		const struct budget_account *account;
 		unsigned reached = budget_reached(
 			scope, window, day, subject->workspace->alert_threshold_percent, refused, &account);
-		struct report report = {subject, scope, window, day, account, false};
+		struct report report = {subject->workspace, scope->meter->id, scope, window, day, account, false};
 
 		if (reached & BUDGET_NEAR)
 			tell(own, &report);
@@ -126,5 +124,28 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 	for (unsigned i = 0; i < subject->budget_count; i++)
 		alert_budget(own, subject, &subject->budgets[i], day, refusal);
 	if (subject->has_balance && !own->retired)
-		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance);
+		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance, 0);
+}
+
+void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
+	const struct escrow_alert *alert)
+{
+	const struct limit_subject *subject =
+		limit_subject_of(limits->table, &(struct key_settings){.workspace = (char *)workspace});
+	const struct budget_account account = {
+		.used_nusd = alert->used_nusd, .reserved_nusd = alert->reserved_nusd, .lost_nusd = alert->lost_nusd};
+	struct budget_scope scope = {.place = alert->place};
+	enum budget_window window = (enum budget_window)alert->id.kind;
+	int64_t lost_nusd;
+
+	if (!subject->workspace)
+		return;
+	if (window < BUDGET_WINDOWS) {
+		scope.limits_nusd[window] = alert->limit_nusd;
+		tell(own, &(struct report){subject->workspace, alert->scope_id.data, &scope, window,
+				  alert->id.first_day, &account, alert->mark == BUDGET_FULL});
+	} else if (subject->balance && !own->retired) {
+		auto_reload_look(own, subject->workspace, subject->balance->meter,
+			limit_balance_elsewhere_nusd(limits->book, subject->balance->meter, &lost_nusd));
+	}
 }

@@ -12,4 +12,8 @@
 void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t day,
 	const struct budget_refusal *refusal);
 
+/* The same in a cluster, at the workspace's home. */
+void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
+	const struct escrow_alert *alert);
+
 #endif

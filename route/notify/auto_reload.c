@@ -91,7 +91,8 @@ static struct reload *make(
 	return reload;
 }
 
-static void print_body(const struct reload *reload, const struct workspace_settings *workspace, struct text *json)
+static void print_body(
+	const struct reload *reload, const struct workspace_settings *workspace, int64_t left_nusd, struct text *json)
 {
 	const struct webhook_shard *own = reload->own;
 
@@ -104,33 +105,34 @@ static void print_body(const struct reload *reload, const struct workspace_setti
 	text_literal(json, ",\"amount_usd\":");
 	text_usd(json, workspace->auto_reload_amount_nusd);
 	text_literal(json, ",\"balance_usd\":");
-	text_usd(json, reload->balance->credit_nusd - reload->balance->used_nusd);
+	text_usd(json, left_nusd);
 	text_literal(json, ",\"threshold_usd\":");
 	text_usd(json, workspace->auto_reload_threshold_nusd);
 	text_literal(json, "}");
 }
 
-static bool is_low(const struct workspace_settings *workspace, const struct balance_meter *balance)
+static bool is_low(const struct workspace_settings *workspace, int64_t left_nusd)
 {
 	return workspace->auto_reload_webhook_url && workspace->auto_reload_threshold_nusd >= 0 &&
 	       workspace->auto_reload_amount_nusd > 0 && strlen(workspace->id) <= WORKSPACE_BYTES &&
-	       balance->credit_nusd - balance->used_nusd < workspace->auto_reload_threshold_nusd;
+	       left_nusd < workspace->auto_reload_threshold_nusd;
 }
 
-void auto_reload_look(
-	struct webhook_shard *own, const struct workspace_settings *workspace, struct balance_meter *balance)
+void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
+	struct balance_meter *balance, int64_t spent_elsewhere_nusd)
 {
+	int64_t left_nusd = balance->credit_nusd - add_nusd(balance->used_nusd, spent_elsewhere_nusd);
 	char memory[WEBHOOK_BODY_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
 	struct reload *reload;
 
-	if (balance->reloading || !is_low(workspace, balance) || shard_now_ns(own->shard) < balance->reload_after_ns)
+	if (balance->reloading || !is_low(workspace, left_nusd) || shard_now_ns(own->shard) < balance->reload_after_ns)
 		return;
 	reload = make(own, workspace, balance);
 	if (!reload)
 		return;
 	balance->reloading = true;
-	print_body(reload, workspace, &body);
+	print_body(reload, workspace, left_nusd, &body);
 	if (body.full || !webhook_send(own, workspace, WEBHOOK_AUTO_RELOAD, text_slice(&body), asked, reload))
 		end(reload, REFUSED_PAUSE_NS);
 }

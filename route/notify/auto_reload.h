@@ -11,7 +11,7 @@
 #include "route/notify/webhook.h"
 
 /* On the shard that counts the balance, after it changed or was too small. */
-void auto_reload_look(
-	struct webhook_shard *own, const struct workspace_settings *workspace, struct balance_meter *balance);
+void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
+	struct balance_meter *balance, int64_t spent_elsewhere_nusd);
 
 #endif

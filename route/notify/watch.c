@@ -2,6 +2,7 @@
 #include "route/notify/watch.h"
 
 #include "core/clock.h"
+#include "route/escrow/service.h"
 #include "route/notify/anomaly.h"
 #include "store/pack.h"
 #include "store/records.h"
@@ -220,6 +221,8 @@ static struct report *begin_notice(struct watch *watch, const struct subject *su
 
 	if (watch->told_count == TOLD_AT_ONCE_MAX || 1 + size > sizeof(notice->id))
 		return NULL;
+	if (watch->options.escrow && !escrow_owns(watch->options.escrow, subject->workspace->id))
+		return NULL;
 	*notice = (struct notice){
 		.until_ns = subject->until_ns, .stage = (uint8_t)subject->stage, .id_bytes = (uint8_t)(1 + size)};
 	notice->id[0] = subject->kind;
@@ -359,6 +362,13 @@ static bool follow_snapshot(struct watch *watch, struct snapshot *snapshot)
 	return true;
 }
 
+static int64_t with_other_nodes(const struct watch *watch, const char *workspace, uint32_t day, int64_t nusd)
+{
+	struct escrow_service *escrow = watch->options.escrow;
+
+	return escrow ? add_nusd(nusd, escrow_spent_elsewhere_nusd(escrow, workspace, day)) : nusd;
+}
+
 static void learn_usual(struct watch *watch, const char *workspace, uint32_t day, struct anomaly *anomaly)
 {
 	int64_t days_nusd[ANOMALY_DAYS];
@@ -366,8 +376,9 @@ static void learn_usual(struct watch *watch, const char *workspace, uint32_t day
 	if (anomaly->usual_day == day)
 		return;
 	for (uint32_t i = 0; i < ANOMALY_DAYS; i++)
-		days_nusd[i] = store_spend_nusd(watch->options.store, COUNTER_WORKSPACE, slice_of_string(workspace),
-			SLICE(""), day - 1 - i, day - 1 - i);
+		days_nusd[i] = with_other_nodes(watch, workspace, day - 1 - i,
+			store_spend_nusd(watch->options.store, COUNTER_WORKSPACE, slice_of_string(workspace), SLICE(""),
+				day - 1 - i, day - 1 - i));
 	anomaly->usual_nusd = anomaly_usual_nusd(days_nusd);
 	anomaly->usual_day = day;
 }
@@ -405,6 +416,7 @@ static void look_at_hours(struct watch *watch, uint64_t now_ns)
 		int64_t spent_nusd, total_nusd = store_total_nusd(watch->options.store, COUNTER_WORKSPACE,
 					    slice_of_string(workspace->id), SLICE(""));
 
+		total_nusd = with_other_nodes(watch, workspace->id, 0, total_nusd);
 		learn_usual(watch, workspace->id, (uint32_t)(now_ns / DAY_NS), anomaly);
 		if (anomaly_look(anomaly, (uint32_t)(now_ns / HOUR_NS), total_nusd, &spent_nusd))
 			tell_hour(watch, workspace, anomaly, spent_nusd);

@@ -8,10 +8,12 @@
 
 #include "route/notify/webhook.h"
 
+struct escrow_service;
 struct watch;
 
 struct watch_options {
 	struct store *store;
+	struct escrow_service *escrow; /* in a cluster, where only a workspace's home reports; else NULL */
 	struct slice node;
 	struct webhook_shard *(*sender)(void *context); /* the shard that reports; NULL when none is running */
 	void *context;

@@ -24,5 +24,6 @@ void page_refuse_store(struct request *request);                                
 
 /* balance.c */
 void page_answer_balance(struct request *request, const char *workspace);
+void page_ask_ledger(struct request *request, struct store_query *query); /* with what other nodes have used */
 
 #endif

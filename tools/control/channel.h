@@ -12,7 +12,7 @@
 #include <sys/un.h>
 
 /* Of all that two gateways share: these messages, a relay's preface, journals, reservations and accounts. */
-enum { CHANNEL_VERSION = 1 };
+enum { CHANNEL_VERSION = 2 };
 
 enum message_type {
 	/* Commands of any version understand these. */

@@ -148,7 +148,7 @@ static void give_limits_to_owner(void)
 
 static void open_shard(unsigned index)
 {
-	static const struct limit_hooks hooks = {ignore_budgets, hold_table, release_table};
+	static const struct limit_hooks hooks = {ignore_budgets, hold_table, release_table, NULL};
 	struct shard *shard = &world.shards[index];
 
 	shard->index = index;

@@ -1,0 +1,2 @@
+obj-y += account.o alerts.o block.o borrow.o escrow.o formats.o homes.o lend.o rehome.o requests.o sums.o
+obj-y += payments.o service.o status.o usage.o
