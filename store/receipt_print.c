@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#include "store/receipt_reference.h"
+
 #define NAME(text)                                                                                                     \
 	{                                                                                                              \
 		text, sizeof(text) - 1                                                                                 \
@@ -69,19 +71,6 @@ bool receipt_fallback_used(const struct receipt *r)
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 
-/* What the reference says of a format. */
-struct format {
-	const char *type;
-	const struct slice *names;         /* all of its values, where they are few */
-	const struct reference_row *items; /* the fields of an array's items */
-	size_t name_count, item_count;
-};
-
-struct reference_row {
-	const char *path, *meaning; /* NULL: no field has this position */
-	const struct format *format;
-};
-
 /* Writes one JSON object, and opens and closes the objects inside it as the fields' paths ask. */
 struct printer {
 	struct text *json;
@@ -120,14 +109,14 @@ static struct text *print_key(struct printer *p, struct slice path)
 	return p->json;
 }
 
-static const struct format format_text = {.type = "string or null"};
+static const struct receipt_format format_text = {.type = "string or null"};
 
 static void print_text(struct printer *p, struct slice path, struct slice text)
 {
 	text_json_or_null(print_key(p, path), text);
 }
 
-static const struct format format_text_or_absent = {.type = "string or absent"};
+static const struct receipt_format format_text_or_absent = {.type = "string or absent"};
 
 static void print_text_or_absent(struct printer *p, struct slice path, struct slice text)
 {
@@ -135,7 +124,7 @@ static void print_text_or_absent(struct printer *p, struct slice path, struct sl
 		print_text(p, path, text);
 }
 
-static const struct format format_id = {.type = "string"};
+static const struct receipt_format format_id = {.type = "string"};
 
 static void print_id(struct printer *p, struct slice path, struct ulid id)
 {
@@ -147,7 +136,7 @@ static void print_id(struct printer *p, struct slice path, struct ulid id)
 	text_char(p->json, '"');
 }
 
-static const struct format format_time = {.type = "string"};
+static const struct receipt_format format_time = {.type = "string"};
 
 static void print_time(struct printer *p, struct slice path, uint64_t wall_ns)
 {
@@ -156,35 +145,36 @@ static void print_time(struct printer *p, struct slice path, uint64_t wall_ns)
 	text_char(p->json, '"');
 }
 
-static const struct format format_api = {.type = "string", .names = api_names, .name_count = API_COUNT};
+static const struct receipt_format format_api = {.type = "string", .names = api_names, .name_count = API_COUNT};
 
 static void print_api(struct printer *p, struct slice path, enum api api)
 {
 	print_text(p, path, receipt_api_name(api));
 }
 
-static const struct format format_verdict = {.type = "string", .names = verdict_names, .name_count = VERDICT_COUNT};
+static const struct receipt_format format_verdict = {
+	.type = "string", .names = verdict_names, .name_count = VERDICT_COUNT};
 
 static void print_verdict(struct printer *p, struct slice path, enum receipt_verdict verdict)
 {
 	print_text(p, path, receipt_verdict_name(verdict));
 }
 
-static const struct format format_boolean = {.type = "boolean"};
+static const struct receipt_format format_boolean = {.type = "boolean"};
 
 static void print_boolean(struct printer *p, struct slice path, bool value)
 {
 	text_add(print_key(p, path), value ? SLICE("true") : SLICE("false"));
 }
 
-static const struct format format_integer = {.type = "integer"};
+static const struct receipt_format format_integer = {.type = "integer"};
 
 static void print_integer(struct printer *p, struct slice path, uint64_t value)
 {
 	text_u64(print_key(p, path), value);
 }
 
-static const struct format format_integer_or_null = {.type = "integer or null"};
+static const struct receipt_format format_integer_or_null = {.type = "integer or null"};
 
 static void print_integer_or_null(struct printer *p, struct slice path, uint64_t value)
 {
@@ -194,14 +184,14 @@ static void print_integer_or_null(struct printer *p, struct slice path, uint64_t
 		text_literal(print_key(p, path), "null");
 }
 
-static const struct format format_ms = {.type = "integer"};
+static const struct receipt_format format_ms = {.type = "integer"};
 
 static void print_ms(struct printer *p, struct slice path, uint64_t time_ns)
 {
 	print_integer(p, path, time_ns / 1000000);
 }
 
-static const struct format format_ms_or_null = {.type = "integer or null"};
+static const struct receipt_format format_ms_or_null = {.type = "integer or null"};
 
 static void print_ms_or_null(struct printer *p, struct slice path, uint64_t time_ns)
 {
@@ -211,21 +201,21 @@ static void print_ms_or_null(struct printer *p, struct slice path, uint64_t time
 		text_literal(print_key(p, path), "null");
 }
 
-static const struct format format_fractional_ms = {.type = "number"};
+static const struct receipt_format format_fractional_ms = {.type = "number"};
 
 static void print_fractional_ms(struct printer *p, struct slice path, uint64_t time_ns)
 {
 	text_milli(print_key(p, path), time_ns / 1000);
 }
 
-static const struct format format_usd = {.type = "number"};
+static const struct receipt_format format_usd = {.type = "number"};
 
 static void print_usd(struct printer *p, struct slice path, int64_t nusd)
 {
 	text_usd(print_key(p, path), nusd);
 }
 
-static const struct format format_score = {.type = "number or null"};
+static const struct receipt_format format_score = {.type = "number or null"};
 
 static void print_score(struct printer *p, struct slice path, const struct receipt *r)
 {
@@ -235,7 +225,7 @@ static void print_score(struct printer *p, struct slice path, const struct recei
 		text_literal(print_key(p, path), "null");
 }
 
-static const struct format format_ppm_or_null = {.type = "number or null"};
+static const struct receipt_format format_ppm_or_null = {.type = "number or null"};
 
 static void print_ppm_or_null(struct printer *p, struct slice path, uint32_t ppm)
 {
@@ -245,7 +235,7 @@ static void print_ppm_or_null(struct printer *p, struct slice path, uint32_t ppm
 		text_literal(print_key(p, path), "null");
 }
 
-static const struct format format_counts = {.type = "object of integers"};
+static const struct receipt_format format_counts = {.type = "object of integers"};
 
 static void print_counts(struct printer *p, struct slice path, struct slice pairs)
 {
@@ -264,7 +254,7 @@ static void print_counts(struct printer *p, struct slice path, struct slice pair
 	text_char(p->json, '}');
 }
 
-static const struct format format_tags = {.type = "object of strings"};
+static const struct receipt_format format_tags = {.type = "object of strings"};
 
 static void print_tags(struct printer *p, struct slice path, const struct receipt *r)
 {
@@ -307,7 +297,7 @@ static void print_tags(struct printer *p, struct slice path, const struct receip
 DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
 
-static const struct format format_candidates = {
+static const struct receipt_format format_candidates = {
 	.type = "array", .items = candidate_reference, .item_count = COUNT(candidate_reference)};
 
 static void print_candidates(struct printer *p, struct slice path, const struct receipt *r)
@@ -321,7 +311,7 @@ static void print_candidates(struct printer *p, struct slice path, const struct 
 	text_char(p->json, ']');
 }
 
-static const struct format format_attempts = {
+static const struct receipt_format format_attempts = {
 	.type = "array", .items = attempt_reference, .item_count = COUNT(attempt_reference)};
 
 static void print_attempts(struct printer *p, struct slice path, const struct receipt *r)
@@ -337,6 +327,9 @@ static void print_attempts(struct printer *p, struct slice path, const struct re
 
 DEFINE_OBJECT(receipt, struct receipt, RECEIPT_FIELDS)
 
+const struct receipt_format receipt_fields = {
+	.type = "object", .items = receipt_reference, .item_count = COUNT(receipt_reference)};
+
 void receipt_print(const struct receipt *receipt, struct text *json)
 {
 	print_receipt(receipt, json);
@@ -345,7 +338,7 @@ void receipt_print(const struct receipt *receipt, struct text *json)
 /* `array` is the path of the array whose items have the field, or NULL. */
 static void describe(struct text *markdown, const char *array, const struct reference_row *row)
 {
-	const struct format *format = row->format;
+	const struct receipt_format *format = row->format;
 
 	if (!row->path)
 		return;

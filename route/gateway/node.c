@@ -493,6 +493,7 @@ void node_close(struct node *node)
 			shard_close(&own->shard);
 	}
 	offload_close(&node->gateway.services.offload);
+	free(node->gateway.services.openapi);
 	semantic_close(node->gateway.services.semantic);
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);

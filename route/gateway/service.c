@@ -5,14 +5,28 @@
 #include "route/gateway/gateway_shard.h"
 #include "route/gateway/key_lookup.h"
 #include "route/gather/gather.h"
+#include "route/openapi/openapi.h"
 #include "route/request/authenticate.h"
+
+static void page_openapi(struct request *request);
+
+static const struct route own_routes[] = {
+	{HTTP_GET, SLICE_INIT("/openapi.json"), ACCESS_OPEN, .handle = page_openapi},
+	{0},
+};
+static const struct route *const own_tables[] = {own_routes, NULL};
+static route_rooms rooms = {call_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
+
+static void page_openapi(struct request *request)
+{
+	openapi_answer(request, rooms);
+}
 
 struct route_match service_find_route(enum http_method method, struct slice path)
 {
-	static const struct route *const *const rooms[] = {call_routes, page_routes, metrics_routes, admin_routes};
 	struct route_match match = {.route = NULL};
 
-	for (size_t i = 0; i < sizeof(rooms) / sizeof(rooms[0]); i++)
+	for (size_t i = 0; rooms[i]; i++)
 		if (route_find(rooms[i], method, path, &match))
 			break;
 	return match;

@@ -32,6 +32,7 @@ struct services {
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_uint shards_starting;
+	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
 	atomic_uint report_count;                              /* route/admin/report.h */
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
 };

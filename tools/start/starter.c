@@ -1,6 +1,7 @@
 /* See starter.h. */
 #include "tools/start/starter.h"
 
+#include "core/kconfig.h"
 #include "core/rand.h"
 #include "route/providers/provider_kind.h"
 #include "route/settings/settings_load.h"
@@ -245,6 +246,8 @@ void starter_print_admin(const struct settings *settings, bool made_key)
 	char address[ADDRESS_TEXT_BYTES], folder[PATH_MAX];
 
 	format_address(&settings->listeners[0].address, address);
+	if (CONFIG(DASHBOARD))
+		printf("\nThe dashboard: http://%s/ui/\n", address);
 	printf("\nFor `tollgate top`, `receipts` and `keys`:\n\n  export TOLLGATE_URL=http://%s\n", address);
 	if (made_key) {
 		fputs("  export " MASTER_KEY_VARIABLE "=$(cat '", stdout);

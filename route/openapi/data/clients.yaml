@@ -1,0 +1,267 @@
+# What applications call. Providers may add members, so what they write is open.
+Models:
+  about: The OpenAI and Anthropic APIs. Any chat API reaches any model.
+  operations:
+    POST /v1/chat/completions:
+      id: createChatCompletion
+      summary: Chat in OpenAI's format
+      headers: CallHeaders
+      body: ChatRequest
+      sets: DecisionHeaders
+      answer: ChatCompletion
+      events: ChatChunk | Error
+    POST /v1/completions:
+      id: createCompletion
+      summary: Complete a text
+      headers: CallHeaders
+      body: { $with: Generation, prompt: Texts, max_tokens?: integer | null, stop?: Texts | null, $others: any }
+      sets: DecisionHeaders
+      answer: Completion
+      events: Completion | Error
+    POST /v1/messages:
+      id: createMessage
+      summary: Chat in Anthropic's format
+      headers: [CallHeaders, { anthropic-version?: string, anthropic-beta?: string }]
+      body: { $with: [Generation, Conversation], max_tokens: integer, stop_sequences?: [string], $others: any }
+      sets: DecisionHeaders
+      answer: Message
+      events: MessageEvent | MessagesError
+      error: MessagesError
+    POST /v1/messages/count_tokens:
+      id: countTokens
+      summary: Count a conversation's tokens
+      body: { $with: [Routed, Conversation], $others: any }
+      answer:
+        input_tokens: integer
+        x-llm-gateway?: { $or: [CallSummary, { request_id: string, estimated: boolean }] }
+        $others: any
+      error: MessagesError
+    POST /v1/responses:
+      id: createResponse
+      summary: Create a response
+      headers: CallHeaders
+      body:
+        $with: Generation
+        input?: { $or: [string, [ResponseItem]] }
+        instructions?: string | null
+        previous_response_id?: string | null -- Any provider can continue any response.
+        max_output_tokens?: integer | null
+        store?: boolean | null
+        tools?: [{ type: string, name?: string, description?: string | null, parameters?: object | null, $others: any }]
+        tool_choice?: string | object
+        text?: object
+        reasoning?: object | null
+        $others: any
+      sets: DecisionHeaders
+      answer: ModelResponse
+      events: { type: string, sequence_number: integer, response?: ModelResponse, item?: ResponseItem, delta?: string, $others: any }
+    GET /v1/responses/{id}: { id: getResponse, summary: Read a stored response, answer: ModelResponse }
+    DELETE /v1/responses/{id}:
+      id: deleteResponse
+      summary: Delete a stored response
+      answer: { id: string, object: =response, deleted: boolean }
+    GET /v1/responses/{id}/input_items:
+      id: listInputItems
+      summary: Read a stored response's input
+      answer: { object: =list, data: [ResponseItem], $with: IdPage }
+    POST /v1/embeddings:
+      id: createEmbedding
+      summary: Embed texts
+      headers: CallHeaders
+      body: { $with: Routed, input: Texts, encoding_format?: =float | =base64, dimensions?: integer, $others: any }
+      sets: DecisionHeaders
+      answer:
+        $with: Served
+        object: =list
+        data: [{ object: =embedding, index: integer, embedding: { $or: [[number], string] } }]
+        usage?: { prompt_tokens: integer, total_tokens: integer, $others: any }
+        $others: any
+    POST /v1/moderations:
+      id: createModeration
+      summary: Classify a text
+      headers: CallHeaders
+      body: { $with: Routed, input: { $or: [string, [string | ContentPart]] }, $others: any }
+      sets: DecisionHeaders
+      answer:
+        $with: Served
+        id: string
+        results: [{ flagged?: boolean, categories: { $others: boolean | null }, category_scores: { $others: number }, $others: any }]
+        $others: any
+    POST /v1/images/generations:
+      id: createImage
+      summary: Generate images
+      headers: CallHeaders
+      body: { $with: Routed, prompt: string, n?: integer, size?: string, quality?: string, response_format?: =url | =b64_json, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, created?: integer, data: [{ b64_json?: string, url?: string, $others: any }], $others: any }
+    POST /v1/audio/speech:
+      id: createSpeech
+      summary: Turn text into speech
+      headers: CallHeaders
+      body: { $with: Routed, input: string, voice: string | object, response_format?: string, speed?: number, $others: any }
+      sets: DecisionHeaders
+      media: [audio/*]
+    POST /v1/audio/transcriptions:
+      id: createTranscription
+      summary: Turn speech into text
+      headers: CallHeaders
+      form: { $with: Routed, file: binary, language?: string, prompt?: string, response_format?: string, stream?: boolean, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, text: string, $others: any }
+      events: { type: string, delta?: string, text?: string, $others: any }
+      media: [text/*]
+    POST /api/{project}/{slug}:
+      route: POST /api/{id}
+      id: callEndpoint
+      summary: Call a defined endpoint
+      headers: [CallHeaders, Session]
+      body: { input?: string | object -- Fills the templates., messages?: [ChatMessage], stream?: boolean, $others: any }
+      sets: [DecisionHeaders, Session]
+      answer: ChatCompletion
+      events: ChatChunk | Error
+    GET /v1/models:
+      id: listModels
+      summary: List the models that this key may use
+      headers: ModelFormat
+      query: { limit?: integer -- Only Anthropic's format has pages., after_id?: string, before_id?: string }
+      answer: { $or: [{ object: =list, data: [Model] }, { data: [MessagesModel], $with: IdPage }] }
+      error: Error | MessagesError
+    GET /v1/models/{id}:
+      id: getModel
+      summary: Show a model
+      headers: ModelFormat
+      answer: Model | MessagesModel
+      error: Error | MessagesError
+
+  schemas:
+    CallHeaders:
+      Idempotency-Key?: string -- For 24 hours the same key and body get the first answer.
+      X-Gateway-Tags?: string -- Tags for spend and budgets, as in job=nightly,team=search.
+      X-Workspace-ID?: string -- Must name the key's workspace.
+      Cache-Control?: string -- no-store skips the cache, and no-cache refreshes it.
+      traceparent?: string
+    Session: { X-Session-ID?: string -- The endpoint's session. }
+    ModelFormat: { anthropic-version?: string -- Asks for Anthropic's format. }
+    DecisionHeaders:
+      x-request-id: string -- The receipt's id.
+      x-llm-gateway: string -- A CallSummary as JSON.
+      X-Gateway-Decision: string -- The model that served.
+      X-Gateway-Route-Bucket: Bucket
+      X-Gateway-Route-Score: number
+      X-Gateway-Retries: integer
+      X-Gateway-Cache: =hit | =semantic | =shared | =miss | =bypass
+      X-Gateway-Cost-Usd: number
+      X-Gateway-Overhead-Us: integer
+      X-Gateway-Dropped: string -- What was left out of the request.
+      X-RateLimit-Limit: integer
+      X-RateLimit-Remaining: integer
+      X-RateLimit-Reset: integer -- Unix seconds.
+      Idempotent-Replayed: boolean
+    Routed:
+      model?: string -- An id, an alias or auto.
+      x-routing-hints?: RoutingHints
+      x-fallback-chain?: { $is: [string], description: Models to try in order after a failure. }
+    RoutingHints:
+      priority?: Priority
+      max_latency_ms?: number -- The longest time to first token.
+      min_quality_score?: { $is: number, minimum: 0, maximum: 1 }
+      prefer_providers?: [string]
+      exclude_providers?: [string]
+    Generation: { $with: Routed, stream?: boolean | null, temperature?: number | null, top_p?: number | null }
+    Served: { model: string -- The id of the model that served., x-llm-gateway?: CallSummary }
+    CallSummary:
+      request_id: string
+      routing_decision: string | null -- The receipt's routing.strategy.
+      cost_usd: number | null
+      cost_incomplete?: boolean -- Something had no price.
+      latency_ms: number
+      fallback_used: boolean
+      model?: string
+      usage?: { $with: TokenCounts, cached_tokens: integer, reasoning_tokens: integer, estimated: boolean }
+    Texts: { $or: [string, [string], [integer], [[integer]]] }
+    IdPage: { first_id: string | null, last_id: string | null, has_more: boolean }
+    TokenCounts: { prompt_tokens: integer, completion_tokens: integer, total_tokens: integer }
+    Usage: { $with: TokenCounts, prompt_tokens_details?: object | null, completion_tokens_details?: object | null, $others: any }
+    Content: { $or: [string, [ContentPart]] }
+    ContentPart: { type: string, text?: string, $others: any }
+
+    ChatRequest:
+      $with: Generation
+      messages: [ChatMessage]
+      max_tokens?: integer | null
+      max_completion_tokens?: integer | null
+      n?: integer | null
+      seed?: integer | null
+      stop?: { $or: [string, [string], null] }
+      stream_options?: { include_usage?: boolean, $others: any }
+      tools?: [{ type: string, function?: { name: string, description?: string, parameters?: object, strict?: boolean | null }, $others: any }]
+      tool_choice?: string | object
+      response_format?: { type: =text | =json_object | =json_schema, json_schema?: object }
+      reasoning_effort?: string | null
+      $others: any
+    ChatMessage:
+      role: =system | =developer | =user | =assistant | =tool | =function
+      content?: Content | null
+      tool_calls?: [ToolCall]
+      tool_call_id?: string
+      $others: any
+    ToolCall: { index?: integer, id?: string, type?: string, function?: { name?: string, arguments?: string }, $others: any }
+    Reply: { role?: =assistant, content?: string | null, refusal?: string | null, tool_calls?: { $or: [[ToolCall], null] }, $others: any }
+    Completed: { $with: Served, id: string, created: integer, usage?: Usage | null }
+    Choice: { index: integer, finish_reason?: string | null, logprobs?: object | null }
+    ChatCompletion: { $with: Completed, object: =chat.completion, choices: [{ $with: Choice, message: Reply, $others: any }], $others: any }
+    ChatChunk: { $with: Completed, object: =chat.completion.chunk, choices: [{ $with: Choice, delta: Reply, $others: any }], $others: any }
+    Completion: { $with: Completed, object: =text_completion, choices: [{ $with: Choice, text: string, $others: any }], $others: any }
+
+    Conversation:
+      messages: [{ role: =user | =assistant | =system, content: Content }]
+      system?: Content
+      tools?: [{ name: string, description?: string, input_schema?: object, $others: any }]
+      tool_choice?: object
+      thinking?: object
+    Block: { type: string, text?: string, id?: string, name?: string, input?: object, $others: any }
+    Message:
+      $with: Served
+      id: string
+      type: =message
+      role: =assistant
+      content: [Block]
+      stop_reason: string | null
+      stop_sequence: string | null
+      usage: { input_tokens: integer, output_tokens: integer, $others: any }
+      $others: any
+    MessageEvent: { type: string, index?: integer, message?: Message, content_block?: Block, delta?: object, usage?: object, $others: any }
+
+    ResponseItem: { type?: string, id?: string, role?: string, content?: Content | null, call_id?: string, name?: string, arguments?: string, $others: any }
+    ModelResponse:
+      $with: Served
+      id: string
+      object: =response
+      created_at: integer
+      status: string
+      output: [ResponseItem]
+      error?: object | null
+      usage?: { $or: [{ input_tokens: integer, output_tokens: integer, total_tokens: integer, $others: any }, null] }
+      $others: any
+
+    Model:
+      id: string
+      object: =model
+      created: integer
+      owned_by: string
+      context_window?: integer
+      max_output_tokens?: integer
+      capabilities?: [string]
+      price?: Price
+      hosted_name?: string
+      free_tokens_per_month?: integer
+    MessagesModel: { type: =model, id: string, display_name: string, created_at: time, max_input_tokens: integer | null, max_tokens: integer | null }
+    Price:
+      input: number -- USD a million tokens, like the next three.
+      cached_input?: number
+      cache_write?: number
+      output: number
+      image?: number
+      per_minute?: number
+      per_million_chars?: number
+      above?: { tokens: integer, input: number, output: number }

@@ -1,0 +1,24 @@
+# What several sections share. notation.h explains the schemas, and document.c the operations.
+Common:
+  schemas:
+    Error: { error: ErrorDetail }
+    MessagesError: { type: =error, error: ErrorDetail, request_id?: string }
+    ErrorDetail:
+      type: string
+      message: string -- What to do next.
+      code: ErrorCode | string | null -- The gateway's code, or the provider's own.
+      param: string | null -- The field at fault.
+      kind?: string -- Which limit, budget, schema or guardrail.
+      retry_after_seconds?: integer
+      request_id?: string
+      upstream?: any -- The last provider's own error.
+    Paging:
+      limit?: { $is: integer, minimum: 1 }
+      cursor?: string -- The next_cursor of the page before.
+    Page: { next_cursor: string | null -- Null on the last page. }
+    OfNode:
+      node?: string -- In a cluster, asks this member alone.
+    Gathered:
+      unanswered?: { $is: [string], description: "In a cluster: the members whose part is missing." }
+    Replicated:
+      unconfirmed?: { $is: [string], description: "After a change in a cluster: the members that may not have it yet." }

@@ -1,0 +1,186 @@
+Operations:
+  about: The state of the gateway.
+  operations:
+    GET /healthz: { id: getHealth, summary: Tell that the process lives, answer: { status: =ok } }
+    GET /readyz: { id: getReadiness, summary: Tell whether calls are served, answer: Readiness, error: Readiness | Error }
+    GET /metrics: { id: getMetrics, summary: "Prometheus metrics; send telemetry.metrics_token as the bearer if it is set", media: [text/plain] }
+    GET /openapi.json: { id: getOpenapi, summary: This description, answer: { openapi: string, paths: object, $others: any } }
+    GET /ui: { id: getDashboard, summary: The dashboard, media: [text/html] }
+    GET /ui/{id}: { id: getDashboardFile, summary: A page or a file of the dashboard, media: [text/*, image/*] }
+    GET /admin/me:
+      id: getMe
+      summary: Show who calls and what they may do
+      answer:
+        name: string | null -- Null for the master key.
+        role: Role
+        version: string
+        node: string
+        first_run: boolean -- There is no real provider yet.
+        client_listener: { port: integer, tls: boolean, same_origin: boolean -- This listener serves model calls too. }
+        may: [string -- A method and a path.]
+    GET /admin/status:
+      id: getStatus
+      summary: Show version, counters and the store
+      answer:
+        status: =serving | =draining
+        version: string
+        node: string
+        region: string | null
+        started_at: time
+        uptime_s: integer
+        shards: integer
+        models: integer
+        providers: integer
+        requests: integer
+        attempts: integer
+        in_flight: integer
+        connections: integer
+        upstream_connections: integer
+        store: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
+        unrestricted_webhooks: [{ workspace: string, field: string, host: string }]
+    GET /admin/live:
+      id: watchLive
+      summary: Follow this node's figures and changes
+      headers: { Last-Event-ID?: string }
+      events: LiveSample | LiveChange
+    GET /admin/calls:
+      id: listCalls
+      summary: List the oldest calls in flight
+      answer:
+        object: =list
+        data:
+          - request_id: string
+            workspace: string
+            key_id: string
+            key_name: string | null
+            model: string | null
+            provider: string | null
+            phase: =receiving | =parsing | =admitting | =waiting | =streaming | =finishing
+            attempts: integer | null
+            age_ms: integer
+        has_more: boolean
+    GET /admin/audit:
+      id: listAudit
+      summary: List the audit log, newest first
+      query: [Paging, OfNode, { action?: string, object?: string, workspace?: string, format?: =json | =csv }]
+      answer: { object: =list, data: [AuditRecord], $with: [Page, Gathered] }
+      media: [text/csv]
+    POST /admin/drain: { id: drain, summary: Drain and exit, answer: Draining }
+
+  schemas:
+    Readiness: { status: =ready | =starting | =draining | =store_not_writable | =joining | =cluster_stale }
+    Draining: { status: =draining, audited: boolean }
+    Percentiles: { p50: number, p95: number, p99: number }
+    LiveSample:
+      time: time
+      interval_ms: integer -- The time that the amounts cover.
+      $with: Sums
+      errors: integer
+      cache_hits: integer
+      cache_misses: integer
+      latency_ms: Percentiles | null
+      ttft_ms: Percentiles | null
+      in_flight: integer
+      breakers_open: integer
+    LiveChange: { time: time, action: string, object: string | null }
+    AuditRecord:
+      id: string
+      timestamp: time
+      node?: string
+      actor: { kind: =master_key | =token | =anonymous, id: string | null, name: string | null, role: Role | null, client_certificate?: string }
+      address: string
+      request_id: string | null
+      action: string
+      object: string
+      workspace: string | null
+      before: object | null
+      after: object | null
+
+Configuration:
+  about: This node's configuration file. Secrets stand as placeholders.
+  operations:
+    POST /admin/reload: { id: reload, summary: Read the file again, answer: Reloaded }
+    GET /admin/config:
+      id: getConfig
+      summary: Show the file
+      answer: { source: =file | =litellm | =environment, path: string | null, text: string | null, version: string | null, $with: Writable }
+    PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, body: { text: string, $with: BasedOn }, answer: Reloaded }
+    POST /admin/config/check:
+      id: checkConfig
+      summary: Check a text and compare it with the file
+      body: { text: string }
+      answer: { ok: boolean, errors: [Complaint], warnings: [Complaint], changes: [Change], diff: string }
+    GET /admin/config/history:
+      id: listConfigVersions
+      summary: List earlier versions
+      answer: { data: [{ id: integer, version: string, time: time, actor: string | null -- Null for an edit on the host., current: boolean }] }
+    GET /admin/config/history/{id}: { id: getConfigVersion, summary: Show a version, answer: { text: string | null, diff: string } }
+    POST /admin/config/history/{id}/restore: { id: restoreConfig, summary: Go back to a version, body: BasedOn, answer: Reloaded }
+    GET /admin/setup:
+      id: getSetup
+      summary: List the choices for a first provider
+      answer: { first_run: boolean, $with: Writable, services: [{ name: string, needs_key: boolean, needs_base_url: boolean }] }
+    POST /admin/setup/test:
+      id: testSetup
+      summary: Ask a provider for its models
+      body: FirstProvider
+      answer: { ok: boolean, error: string | null, verified: boolean -- The provider was asked., model: string | null, model_count: integer }
+    POST /admin/setup: { id: setUp, summary: Save and serve the first provider, body: FirstProvider, answer: Reloaded }
+
+  schemas:
+    Writable: { writable: boolean, reason: string | null -- Why it cannot be edited. }
+    BasedOn: { version: string -- The file's current version. }
+    Complaint: { line: integer -- 0 for the whole file., column: integer, message: string }
+    Change: { path: string, change: =added | =changed | =removed }
+    Reloaded: { change_count: integer, changes: [Change], warning_count: integer, warnings: [string], audited: boolean }
+    FirstProvider: { service: string, api_key?: string | null, base_url?: string | null }
+
+Cluster:
+  about: Members, replication, and the homes of budgets.
+  operations:
+    GET /admin/cluster:
+      id: getCluster
+      summary: Show the cluster as this node sees it
+      answer:
+        enabled: boolean
+        node: string
+        id?: string
+        region: string | null
+        members: [Member]
+        heads?: [{ origin: string, log: =durable | =bulk, have: integer, known: integer, hash: string }]
+        alarms?: [string]
+        objects?: { pending: integer, without_secret: integer, unreadable: integer }
+        rights?: { $or: [Rights, {}] }
+    POST /admin/cluster/leave: { id: leaveCluster, summary: Drain and leave for good, answer: Draining }
+    POST /admin/cluster/rehome:
+      id: rehome
+      summary: Move homes, or take them from a lost node
+      body: { workspace?: string, to?: string, lost?: string, forfeit?: boolean, dry_run?: boolean }
+      answer: { workspace: string | null, home: string | null, generation: integer, lost: string | null, at_risk_usd: number, $with: Replicated }
+
+  schemas:
+    Member:
+      node: string
+      region: string | null
+      state: =alive | =suspect | =dead | =left
+      version: string
+      lag: integer
+      id?: string
+      address?: string
+      draining?: boolean
+      bridge?: boolean
+      rtt_ms?: number | null
+      clock_offset_ms?: number
+      keys?: [string -- A fingerprint.]
+    HeldRights: { held_usd: number, held_elsewhere_usd: number, lent_usd: number, unaccounted_usd: number }
+    Rights:
+      mode: =strict | =bounded | =observe
+      $with: HeldRights
+      workspace_count: integer
+      workspaces:
+        - workspace: string
+          home: string | null
+          deputy: string | null
+          generation: integer
+          state: =unclaimed | =moving | =frozen | =ready
+          $with: HeldRights

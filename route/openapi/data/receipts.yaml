@@ -1,0 +1,199 @@
+Receipts:
+  about: The record of each call.
+  operations:
+    GET /v1/receipts/{id}: { id: getOwnReceipt, summary: Show a receipt of this key's workspace, answer: Receipt }
+    GET /admin/receipts/{id}: { id: getReceipt, summary: Show a receipt, query: OfNode, answer: Receipt }
+    GET /admin/receipts:
+      id: listReceipts
+      summary: List or export receipts, newest first
+      query: [ListQuery, OfNode]
+      answer: { data: [Receipt], $with: [Page, Gathered] }
+      lines: Receipt
+      media: [text/csv]
+    GET /admin/receipts/stream:
+      id: followReceipts
+      summary: Follow new receipts
+      query: [FollowQuery, OfNode]
+      headers: { Last-Event-ID?: string }
+      events: Receipt
+    GET /admin/receipts/histogram:
+      id: getHistogram
+      summary: Count requests and errors over time
+      query: [HistogramQuery, OfNode]
+      answer: { step_seconds: integer, data: [{ time: time, requests: integer, errors: integer }], $with: Gathered }
+    GET /admin/receipts/{id}/content:
+      id: getContent
+      summary: Show a call's stored prompt and answer
+      query: OfNode
+      answer: { request_id: string, workspace: string, request: any, request_truncated: boolean, response: any, response_truncated: boolean }
+    GET /admin/receipts/{id}/explain:
+      id: explainReceipt
+      summary: Explain why a call went where it went
+      query: OfNode
+      answer:
+        $with: Decision
+        request_id: string
+        timestamp: time
+        winner: string | null
+        reason: string | null
+        quality_asked: boolean
+        tokens: integer | null
+        candidates:
+          - model: string
+            verdict: string
+            why: string
+            place?: integer | null -- In the order to be tried.
+            quality?: number
+            cost_usd?: number | null
+            latency_ms?: number | null
+            context_window?: integer | null
+        replay: { $or: [{ order: [string], agrees: boolean }, null] }
+
+Money:
+  about: Spend, budgets, alerts and balances.
+  operations:
+    GET /admin/spend:
+      id: getSpend
+      summary: Sum spend by one dimension
+      query: [SpendQuery, Paging, { format?: =json | =jsonl | =csv }]
+      answer: { by: SpendDimension, data: [SpendRow], total: Sums, $with: [Page, Gathered] }
+      lines: SpendRow
+      media: [text/csv]
+    GET /admin/usage:
+      id: exportUsage
+      summary: Export spend day by day
+      query: [SpendQuery, { limit?: integer, format?: =csv | =jsonl }]
+      lines: SpendRow
+      media: [text/csv]
+    GET /admin/spend/breakdown:
+      id: getBreakdown
+      summary: Sum kept receipts by two dimensions
+      query: [BreakdownQuery, OfNode]
+      answer:
+        by: string
+        then: string | null
+        data: [{ name: string | null, then: string | null, $with: Sums }]
+        total: Sums
+        has_more: boolean
+        $with: Gathered
+      media: [text/csv]
+    GET /admin/budgets:
+      id: listBudgets
+      summary: Show each budget's current window
+      query: { cursor?: string }
+      answer: { data: [BudgetState], $with: Page }
+    GET /admin/alerts:
+      id: listAlerts
+      summary: Show each workspace's alerts
+      answer: { data: [{ workspace: string, threshold_percent: integer, webhook_url: string | null }] }
+    PATCH /admin/alerts:
+      id: updateAlerts
+      summary: Change a workspace's alerts
+      body: { workspace: string, threshold_percent?: integer | null, webhook_url?: string | null }
+      answer: Workspace
+    GET /v1/balance: { id: getOwnBalance, summary: Show the balance of this key's workspace, answer: Balance }
+    GET /admin/workspaces/{id}/balance: { id: getBalance, summary: Show a workspace's balance, answer: Balance }
+    GET /admin/workspaces/{id}/transactions:
+      id: listTransactions
+      summary: List a workspace's ledger
+      query: Paging
+      answer: { data: [{ $with: Transaction, created_at: time, requests?: integer }], $with: Page }
+    POST /admin/workspaces/{id}/deposits: { id: deposit, summary: Credit a deposit, body: Credit, answer: Credited }
+    POST /admin/workspaces/{id}/refunds: { id: refund, summary: Credit a refund, body: Credit, answer: Credited }
+
+  schemas:
+    SpendDimension: =workspace | =team | =key | =user | =project | =endpoint | =model | =provider | =tag | =day
+    SpendQuery:
+      by?: SpendDimension
+      from?: string -- The first day, in UTC.
+      to?: string -- The last day, which is included.
+      $with: OfNode
+    Sums: { requests: integer, prompt_tokens: integer, completion_tokens: integer, spend_usd: number, cache_savings_usd?: number }
+    SpendRow:
+      day?: string | null
+      workspace?: string | null
+      team?: string | null
+      key?: string | null
+      user?: string | null
+      project?: string | null
+      endpoint?: string | null
+      model?: string | null
+      provider?: string | null
+      tag?: string | null
+      value?: string | null -- The tag's value.
+      $with: Sums
+    BudgetState:
+      scope: =workspace | =tag | =team | =endpoint | =key
+      id: string
+      name: string | null -- Of a key.
+      workspace: string
+      window: =daily | =weekly | =monthly
+      limit_usd: number
+      spent_usd: number
+      reserved_usd: number -- For this node's calls under way.
+      starts_at: time
+      resets_at: time
+    Balance:
+      workspace: string
+      balance_usd: number
+      credited_usd: number
+      used_usd: number
+      unaccounted_usd?: number -- In a cluster, what lost nodes held.
+      free_allowances: [{ model: string, tokens_per_month: integer, used_tokens: integer, left_tokens: integer }]
+    Transaction: { id: string, type: =deposit | =refund | =usage | =auto_reload, amount_usd: number, note?: string | null, reference?: string | null }
+    Credit: { amount_usd: number, note?: string, reference?: string -- A repeated one credits nothing. }
+    Credited: { $with: [Transaction, Replicated], workspace: string, credited_usd: number, repeated: boolean }
+
+Advice:
+  about: What past calls would have cost otherwise.
+  operations:
+    POST /admin/what-if:
+      id: whatIf
+      summary: Replay receipts against another configuration
+      body: { config?: string | null -- YAML; by default the current one., since?: time | null, until?: time | null, limit?: integer }
+      answer:
+        object: =what_if
+        coverage: Coverage
+        replayed: ReplayGroup
+        repriced: ReplayGroup -- Older receipts, which keep their decision.
+        assumed: integer -- Replayed calls that lacked a fact.
+        without_history: integer -- Calls that moved to a deployment of unknown latency.
+        models: [{ model: string, past: ModelShare, what_if: ModelShare }]
+        differences:
+          - { request_id: string, timestamp: time, key_id: string, requested_model: string | null, replayed: boolean, past: Outcome, what_if: Outcome }
+        has_more: boolean
+    GET /admin/recommendations:
+      id: listRecommendations
+      summary: List recommendations
+      query: { status?: RecommendationStatus }
+      answer: { object: =list, coverage: Coverage, data: [Recommendation], has_more: boolean }
+    POST /admin/recommendations/{id}/apply: { id: applyRecommendation, summary: Apply a recommendation, answer: Recommendation }
+    POST /admin/recommendations/{id}/dismiss: { id: dismissRecommendation, summary: Dismiss a recommendation, answer: Recommendation }
+
+  schemas:
+    Coverage: { node: string, whole: boolean -- False if other nodes have receipts too., since: time, until: time, receipts: integer }
+    ReplayGroup: { receipts: integer, different: integer, past: ReplaySums, what_if: ReplaySums }
+    ReplaySums:
+      served: integer
+      refused: integer
+      failed: integer
+      spend_usd: number
+      refusals: { budget: integer, rate_limit: integer, other: integer }
+      latency_ms: { $or: [{ mean: number, $with: Percentiles }, null] }
+    ModelShare: { requests: integer, spend_usd: number }
+    Outcome: { status: integer, model: string | null, provider: string | null, credential: string | null, cost_usd: number, latency_ms: number }
+    RecommendationStatus: =open | =applied | =dismissed
+    Recommendation:
+      id: string
+      kind: =cheaper_model | =idle_key | =wide_key | =prompt_cache | =slow_hours | =budget_runs_out | =gpu_break_even
+      category: =cost | =performance | =reliability | =usage
+      subject: string
+      title: string
+      description: string
+      estimate: { metric: string, value: number }
+      evidence: { $others: number | string | null }
+      action: { $or: [{ method: string, path: string, body: object }, null] }
+      status: RecommendationStatus
+      decided_at: time | null
+      outcome: { $or: [{ metric: string, value: number, requests: integer }, null] }
+      $with: Replicated

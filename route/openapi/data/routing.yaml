@@ -1,0 +1,124 @@
+Routing:
+  about: Models, deployments, and the choice between them.
+  operations:
+    GET /admin/routing: { id: getRouting, summary: Show the routing settings, answer: Routing }
+    PATCH /admin/routing: { id: updateRouting, summary: Change the routing settings, body: RoutingPatch, answer: Routing }
+    GET /admin/routing/shadow:
+      id: getShadows
+      summary: Show the results of shadow calls
+      answer: { shadow_percent: integer, compared: integer, agreed: integer, agreement: number | null, failed: integer, left_out: integer }
+    POST /admin/routing/explain:
+      id: explainRequest
+      summary: Show where a request would go, without spending
+      query:
+        key: string -- The id of the key that would ask.
+        api?: =chat.completions | =messages | =responses | =completions | =embeddings | =moderations
+      body: ChatRequest | object -- A request of that API.
+      answer:
+        $with: Decision
+        model: string | null
+        reasons: [{ name: string, harder: boolean }]
+        candidates: [{ model: string, deployment: string, quality: number, cost_usd: number | null, latency_ms: number | null }]
+        left_aside: [{ model: string, verdict: string }]
+      error: Error | MessagesError
+    GET /admin/models:
+      id: listAllModels
+      summary: List models with their prices and limits
+      query: { key?: string -- Only those that this key may use. }
+      answer:
+        data:
+          - id: string
+            aliases: [string]
+            providers: [string]
+            price: Price | null
+            context_window: integer | null
+            max_output_tokens: integer | null
+            quality: number
+            capabilities: [string]
+            hosted: boolean
+    GET /admin/models/keys:
+      id: listModelKeys
+      summary: List the keys that may use a model
+      query: { model: string, cursor?: string }
+      answer: { data: [{ id: string, name: string | null, workspace: string, team: string | null }], $with: Page }
+    GET /admin/deployments: { id: listDeployments, summary: List deployments and their breakers, answer: { object: =list, data: [Deployment] } }
+    POST /admin/deployments/disable: { id: disableDeployment, summary: Take a deployment out of use, body: DeploymentName, answer: Deployment }
+    POST /admin/deployments/enable: { id: enableDeployment, summary: Put a deployment back, body: DeploymentName, answer: Deployment }
+    POST /admin/deployments/reset: { id: resetDeployment, summary: Close a deployment's breaker, body: DeploymentName, answer: Deployment }
+
+  schemas:
+    Routing: { object: =routing, $with: [RoutingSettings, Replicated] }
+    Priority: =cost | =latency | =quality
+    Bucket: =simple | =standard | =complex | =direct
+    Decision:
+      requested_model: string | null
+      strategy: string | null
+      rule: integer | null -- The number of the rule that applied.
+      priority: Priority | null
+      bucket: Bucket | null
+      score: number | null
+      unsure: boolean
+      quality_needed: number | null
+      max_latency_ms: number | null
+    DeploymentName: { deployment: string -- As provider/credential/model. }
+    Deployment:
+      $with: [DeploymentName, Replicated]
+      models: [string]
+      state: =in_use | =disabled | =no_credential | =cooling | =breaker_open
+      breaker: =closed | =open | =half_open
+      disabled: boolean
+      cooling_ms: number | null
+      in_flight: integer
+      provider_calls_max: integer
+      ewma_ms: { unary: number | null, first_token: number | null }
+      attempts: integer
+      failures: integer
+      breaker_openings: integer
+
+Cache and guardrails:
+  about: What happens around a call.
+  operations:
+    GET /admin/cache:
+      id: getCache
+      summary: Show the cache's settings and figures
+      answer:
+        $with: CacheSettings
+        entries: integer | null
+        bytes: integer | null
+        misses: integer
+        hits: integer
+        semantic_hits: integer
+        shared: integer
+        savings_usd: number
+        semantic_index: SemanticIndex
+    PATCH /admin/cache:
+      id: updateCache
+      summary: Change the cache's settings
+      body: CachePatch
+      answer: { object: =cache, $with: [CacheSettings, Replicated] }
+    DELETE /admin/cache:
+      id: purgeCache
+      summary: Remove entries
+      query: [CacheFilter, OfNode, { prefix?: string }]
+      answer: { deleted: integer, $with: [CacheFilter, Gathered] }
+    GET /admin/cache/semantic: { id: getSemanticIndex, summary: Show the semantic index, query: { workspace?: string }, answer: SemanticIndex }
+    POST /admin/cache/semantic/matches:
+      id: findMatches
+      summary: Show what a text would have matched
+      body: { key: string, text: string, threshold?: number }
+      answer: { object: =list, data: [{ request_id: string, model: string, similarity: number, match: boolean, refused_by: string | null }] }
+    GET /admin/guardrails: { id: getGuardrails, summary: Show the guardrails, answer: Guardrails }
+    PATCH /admin/guardrails: { id: updateGuardrails, summary: Change the guardrails, body: GuardrailPatch, answer: Guardrails }
+
+  schemas:
+    CacheFilter: { workspace?: string, key?: string, model?: string }
+    SemanticIndex:
+      builtin_embedder: boolean
+      entries: integer
+      bytes: integer
+      lookups: integer
+      embedding_failures: integer
+      verified: integer
+      false_hits: integer
+      false_hit_rate: number | null
+    Guardrails: { object: =guardrails, $with: [GuardrailSettings, Replicated] }

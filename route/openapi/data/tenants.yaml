@@ -1,0 +1,131 @@
+# NAMESettings, NAMEInput and NAMEPatch come from the configuration's tables.
+Tenants:
+  about: Who may call. A PATCH is a JSON merge patch, in which null restores the default.
+  operations:
+    GET /admin/keys:
+      id: listKeys
+      summary: List keys
+      query: [Paging, { workspace?: string, team?: string, status?: KeyStatus }]
+      answer: { object: =list, data: [Key], $with: Page }
+    POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
+    GET /admin/keys/{id}: { id: getKey, summary: Show a key, answer: Key }
+    PATCH /admin/keys/{id}: { id: updateKey, summary: Change a key, body: KeyPatch, answer: Key }
+    DELETE /admin/keys/{id}: { id: revokeKey, summary: Revoke a key, answer: Key }
+    POST /admin/keys/{id}/rotate:
+      id: rotateKey
+      summary: Give a key a new secret
+      body: { overlap_seconds?: integer -- How long the old secret still works. }
+      optional: true
+      answer: NewKey
+
+    GET /admin/teams:
+      id: listTeams
+      summary: List teams
+      query: [Paging, { workspace?: string }]
+      answer: { object: =list, data: [Team], $with: Page }
+    POST /admin/teams: { id: createTeam, summary: Create a team, body: TeamInput, status: 201, answer: Team }
+    GET /admin/teams/{id}: { id: getTeam, summary: Show a team, answer: Team }
+    PATCH /admin/teams/{id}: { id: updateTeam, summary: Change a team, body: TeamPatch, answer: Team }
+    DELETE /admin/teams/{id}: { id: deleteTeam, summary: Delete a team, answer: Team }
+
+    GET /admin/workspaces:
+      id: listWorkspaces
+      summary: List workspaces
+      query: Paging
+      answer: { object: =list, data: [Workspace], $with: Page }
+    POST /admin/workspaces: { id: createWorkspace, summary: Create a workspace, body: WorkspaceInput, status: 201, answer: Workspace }
+    GET /admin/workspaces/{id}: { id: getWorkspace, summary: Show a workspace, answer: Workspace }
+    PATCH /admin/workspaces/{id}: { id: updateWorkspace, summary: Change a workspace, body: WorkspacePatch, answer: Workspace }
+    DELETE /admin/workspaces/{id}: { id: deleteWorkspace, summary: Delete a workspace, answer: Workspace }
+
+    GET /admin/tokens:
+      id: listTokens
+      summary: List tokens
+      query: Paging
+      answer: { object: =list, data: [Token], $with: Page }
+    POST /admin/tokens: { id: createToken, summary: Create a token, body: TokenInput, status: 201, answer: NewToken }
+    GET /admin/tokens/{id}: { id: getToken, summary: Show a token, answer: Token }
+    DELETE /admin/tokens/{id}: { id: deleteToken, summary: Delete a token, answer: Token }
+
+    GET /admin/connections:
+      id: listConnections
+      summary: List connections
+      query: [Paging, { workspace?: string }]
+      answer: { object: =list, data: [Connection], $with: Page }
+    POST /admin/connections: { id: createConnection, summary: Create a connection, body: ConnectionInput, status: 201, answer: Connection }
+    GET /admin/connections/{id}: { id: getConnection, summary: Show a connection, answer: Connection }
+    PATCH /admin/connections/{id}: { id: updateConnection, summary: Change a connection, body: ConnectionPatch, answer: Connection }
+    DELETE /admin/connections/{id}: { id: deleteConnection, summary: Delete a connection, answer: Connection }
+    POST /admin/connections/{id}/test:
+      id: testConnection
+      summary: Call a connection's provider
+      answer:
+        id: string
+        provider: string
+        ok: boolean
+        status: integer | null
+        latency_ms: number
+        error: { $or: [{ kind: string, message: string | null }, null] }
+
+  schemas:
+    Stored: { declared: boolean -- It comes from the file., created_at: time | null, updated_at: time | null, $with: Replicated }
+    KeyStatus: =active | =disabled | =expired | =revoked
+    Key:
+      id: string
+      object: =key
+      status: KeyStatus
+      secret_prefix: string | null
+      previous_secret_until: time | null
+      revoked_at: time | null
+      $with: [KeySettings, Stored]
+    NewKey: { secret: string -- It is shown only once., $with: Key }
+    Team: { object: =team, $with: [TeamSettings, Stored] }
+    Workspace: { object: =workspace, $with: [WorkspaceSettings, Stored] }
+    Token: { id: string, object: =token, secret_prefix: string | null, $with: [TokenSettings, Stored] }
+    NewToken: { secret: string -- It is shown only once., $with: Token }
+    Connection: { id: string, object: =connection, $with: [ConnectionSettings, Stored] }
+
+Endpoints:
+  about: Projects, and the endpoints that they define.
+  operations:
+    GET /admin/projects:
+      id: listProjects
+      summary: List projects
+      query: [Paging, { workspace?: string }]
+      answer: { object: =list, data: [Project], $with: Page }
+    POST /admin/projects: { id: createProject, summary: Create a project, body: ProjectInput, status: 201, answer: Project }
+    GET /admin/projects/{id}: { id: getProject, summary: Show a project, answer: Project }
+    PATCH /admin/projects/{id}: { id: updateProject, summary: Change a project, body: ProjectPatch, answer: Project }
+    DELETE /admin/projects/{id}: { id: deleteProject, summary: Delete a project, answer: Project }
+    PUT /admin/projects/{id}: { id: putProject, summary: Create or change a project, body: ProjectPatch, status: 200 201, answer: Project }
+    GET /admin/projects/{id}/endpoints:
+      route: GET /admin/projects/{id}
+      id: listEndpoints
+      summary: List a project's endpoints
+      answer: { object: =list, data: [Endpoint], $with: Page }
+    GET /admin/projects/{id}/endpoints/{slug}:
+      route: GET /admin/projects/{id}
+      id: getEndpoint
+      summary: Show an endpoint
+      answer: Endpoint
+    PUT /admin/projects/{id}/endpoints/{slug}:
+      route: PUT /admin/projects/{id}
+      id: putEndpoint
+      summary: Create or replace an endpoint
+      body: EndpointPatch
+      answer: Endpoint
+    PATCH /admin/projects/{id}/endpoints/{slug}:
+      route: PATCH /admin/projects/{id}
+      id: updateEndpoint
+      summary: Change an endpoint
+      body: EndpointPatch
+      answer: Endpoint
+    DELETE /admin/projects/{id}/endpoints/{slug}:
+      route: DELETE /admin/projects/{id}
+      id: deleteEndpoint
+      summary: Delete an endpoint
+      answer: { object: =endpoint, deleted: boolean, $with: Replicated }
+
+  schemas:
+    Project: { object: =project, $with: [ProjectSettings, Stored] }
+    Endpoint: { object: =endpoint, project: string, $with: [EndpointSettings, Replicated] }

@@ -1,0 +1,152 @@
+// Calls every route once or more, with all that it needs. `call(method, target, body, options)` judges each answer, and returns its JSON.
+import { chat, eventually, post } from "./harness.mjs";
+
+const MODEL = "north/small";
+const PARAMETERS = { type: "object", properties: { city: { type: "string" } } };
+
+// What the walk needs beyond the week's configuration.
+export const walkable = (yaml) => yaml
+  .replace("providers:\n", `providers:\n  - { name: openai, kind: openai, base_url: ${yaml.match(/"http:.*?"/)}, credentials: [{ api_key: upstream-secret }] }\n`)
+  .replace("models:\n", `models:
+  - { id: media, provider: openai, upstream_model: mock, quality: 0.1, price: { input: 1, output: 1 } }
+  - { id: tool, provider: north, upstream_model: mock-tool, quality: 0.1, price: { input: 1, output: 1 } }
+  - { id: stalled, provider: north, upstream_model: mock-stall-head, quality: 0.1, price: { input: 1, output: 1 } }
+  - { id: hosted, provider: north, upstream_model: mock, quality: 0.1, hosted: true, free_tokens_per_month: 10, price: { input: 1, output: 1 } }\n`)
+  .replace("  - id: default\n", "$&    retention: { store_prompts: true, store_responses: true }\n")
+  .concat("cache: { semantic: { enabled: true, embedding_model: media } }\n");
+
+async function models(call) {
+  const hints = { "x-routing-hints": { priority: "cost", exclude_providers: ["south"] }, "x-fallback-chain": [MODEL] };
+  for (const stream of [false, true]) {
+    await call("POST", "/v1/chat/completions", chat("auto", { stream, ...hints, ...(stream && { stream_options: { include_usage: true } }) }));
+    await call("POST", "/v1/chat/completions", chat("tool", { stream, tools: [{ type: "function", function: { name: "weather", parameters: PARAMETERS } }] }));
+    await call("POST", "/v1/completions", { model: MODEL, prompt: "Hello", stream });
+    await call("POST", "/v1/messages", chat(MODEL, { max_tokens: 9, stream }));
+    await call("POST", "/v1/messages", chat("tool", { max_tokens: 99, stream, tools: [{ name: "weather", input_schema: PARAMETERS }] }));
+    await call("POST", "/v1/responses", { model: "tool", input: "Hello", stream, tools: [{ type: "function", name: "weather", parameters: PARAMETERS }] });
+  }
+  await call("POST", "/v1/messages/count_tokens", chat(MODEL));
+  await call("POST", "/v1/messages", chat("none", { max_tokens: 9 }), { status: 404 });
+  await call("POST", "/v1/chat/completions", chat("south/down"), { status: 502 });
+  await call("POST", "/api/texts/summarize", { input: "A long text." });
+  await call("POST", "/v1/embeddings", { model: "media", input: ["a", "b"] });
+  await call("POST", "/v1/moderations", { model: "media", input: "a" });
+  const { id } = await call("POST", "/v1/responses", { model: MODEL, input: "Hello" });
+  for (const target of [`responses/${id}`, `responses/${id}/input_items`, "balance"]) await call("GET", `/v1/${target}`);
+  await call("DELETE", `/v1/responses/${id}`);
+  for (const headers of [{}, { "anthropic-version": "2023-06-01" }])
+    for (const target of ["models", "models/north%2Fsmall"]) await call("GET", `/v1/${target}`, undefined, { headers });
+}
+
+async function media(call) {
+  const { secret: key } = await call("POST", "/admin/keys", { name: "media", workspace: "research" }), form = new FormData();
+  form.set("model", "media");
+  form.set("file", new Blob(["sound"]), "a.mp3");
+  await call("POST", "/v1/audio/transcriptions", form, { key });
+  await call("POST", "/v1/audio/speech", { model: "media", input: "Hello", voice: "alloy" }, { key });
+  await call("POST", "/v1/images/generations", { model: "media", prompt: "A gate" }, { key });
+}
+
+async function receipts(call) {
+  for (const model of ["auto", "south/flaky"]) {
+    const id = (await call("POST", "/v1/chat/completions", chat(model)))["x-llm-gateway"].request_id;
+    const { key_id } = await call("GET", `/v1/receipts/${id}`);
+    for (const part of ["", "/explain", "/content"]) await call("GET", `/admin/receipts/${id}${part}`);
+    await call("POST", `/admin/routing/explain?key=${key_id}`, chat(model));
+  }
+  for (const by of ["workspace", "team", "key", "user", "project", "endpoint", "model", "provider", "tag", "day"]) await call("GET", `/admin/spend?by=${by}`);
+  for (const target of ["receipts?limit=300", "receipts?format=csv", "receipts?format=jsonl&limit=5", "receipts/stream?cursor=1&limit=5", "receipts/histogram",
+    "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "models",
+    "models/keys?model=media"]) await call("GET", `/admin/${target}`);
+}
+
+async function tenants(call) {
+  const objects = {
+    workspaces: [{ id: "w", budget: { daily_usd: 5 } }, { tag_budgets: [{ tag: "a=b", budget: { daily_usd: 1 } }] }],
+    teams: [{ id: "t", workspace: "w" }, { limits: { rpm: 5 } }],
+    keys: [{ name: "k", expires_at: "2099-01-01T00:00:00Z", tags: { a: "b" } }, { disabled: true, expires_at: null }],
+    connections: [{ name: "c", workspace: "w", provider: "north", api_key: "upstream-secret" }, { name: "d" }],
+    projects: [{ id: "p", workspace: "w" }, { endpoints: [] }],
+    tokens: [{ name: "o", role: "viewer" }],
+  };
+  const at = {};
+  for (const [kind, [fields, change]] of Object.entries(objects)) {
+    at[kind] = `/admin/${kind}/${(await call("POST", `/admin/${kind}`, fields)).id}`;
+    if (change) await call("PATCH", at[kind], change);
+    for (const target of [at[kind], `/admin/${kind}?limit=50`]) await call("GET", target);
+  }
+  await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
+  await call("POST", `${at.connections}/test`);
+  await call("PUT", at.projects, { workspace: "w" });
+  const endpoint = `${at.projects}/endpoints/e`;
+  await call("PUT", endpoint, { model: MODEL, input_schema: PARAMETERS, rules: [{ when: { input_tokens: { gte: 9 } }, use: { model: MODEL } }] });
+  await call("PATCH", endpoint, { model: "auto" });
+  for (const target of [endpoint, `${at.projects}/endpoints`]) await call("GET", target);
+  await call("PATCH", "/admin/alerts", { workspace: "w", threshold_percent: 50 });
+  for (const target of [endpoint, ...Object.values(at).reverse()]) await call("DELETE", target);
+  for (const kind of ["deposits", "refunds"]) await call("POST", `/admin/workspaces/default/${kind}`, { amount_usd: 1, reference: kind });
+  await call("POST", "/v1/chat/completions", chat("hosted"));
+  for (const part of ["balance", "transactions"]) await call("GET", `/admin/workspaces/default/${part}`);
+}
+
+async function operations(call, world) {
+  const [{ deployment }] = (await call("GET", "/admin/deployments")).data;
+  for (const verb of ["disable", "enable", "reset"]) await call("POST", `/admin/deployments/${verb}`, { deployment });
+  const key = (await call("GET", "/admin/keys")).data.find(({ name }) => name === "helpdesk").id;
+  await call("POST", "/v1/chat/completions", chat(MODEL), { key: world.keys.helpdesk });
+  await eventually(async () => (await call("POST", "/admin/cache/semantic/matches", { key, text: "Say hello." })).data?.length, "a match", 60000);
+  await call("PATCH", "/admin/routing", { default_priority: "latency" });
+  await call("PATCH", "/admin/cache", { ttl_seconds: 60 });
+  await call("PATCH", "/admin/guardrails", { pii_action: "flag" });
+  for (const target of ["me", "status", "alerts", "routing", "routing/shadow", "cache", "cache/semantic", "guardrails", "cluster", "audit", "audit?format=csv", "live"])
+    await call("GET", `/admin/${target}`);
+  await call("DELETE", "/admin/cache?workspace=default");
+  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/ui", "/ui/keys"]) await call("GET", target);
+
+  const leave = new AbortController();
+  const stalled = post(world, "/v1/chat/completions", chat("stalled"), { signal: leave.signal }).catch(() => {});
+  await eventually(async () => (await call("GET", "/admin/calls")).data.length, "a call in flight", 60000);
+  leave.abort();
+  await stalled;
+}
+
+async function advice(call, world) {
+  await call("POST", "/admin/what-if", { config: world.config.replace("output: 75", "output: 70"), limit: 5 });
+  const { id, secret: key } = await call("POST", "/admin/keys", { name: "wide" });
+  for (let n = 0; n < 100; n++) await call("POST", "/v1/chat/completions", chat(MODEL), { key });
+  const { data } = await call("GET", "/admin/recommendations?status=open");
+  await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/apply`);
+  await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject !== id).id}/dismiss`);
+  await call("GET", "/admin/recommendations");
+}
+
+// It takes all providers away, so it comes last.
+async function configuration(call, world) {
+  const { text, version } = await call("GET", "/admin/config"), empty = text.slice(0, text.indexOf("routing:"));
+  for (const draft of [empty, `${empty}colour: red`]) await call("POST", "/admin/config/check", { text: draft });
+  await call("PUT", "/admin/config", { text: empty, version });
+  await call("GET", "/admin/setup");
+  for (const target of ["setup/test", "setup"]) await call("POST", `/admin/${target}`, { service: "openai", api_key: "upstream-secret", base_url: `${world.mock.base}/v1` });
+  const { data: [newest, { id }] } = await call("GET", "/admin/config/history");
+  await call("GET", `/admin/config/history/${id}`);
+  await call("POST", `/admin/config/history/${id}/restore`, { version: newest.version });
+  await call("POST", "/admin/reload");
+}
+
+export const walks = { models, media, receipts, advice, tenants, operations, configuration };
+
+// Both nodes end.
+export async function walkCluster([first, second], nodes) {
+  const { secret: key } = await first("POST", "/admin/keys", { name: "k", budget: { daily_usd: 1 } });
+  await first("POST", "/v1/chat/completions", chat("mock"), { key });
+  await first("POST", "/admin/workspaces/default/deposits", { amount_usd: 1 });
+  await first("PATCH", "/admin/cache", { ttl_seconds: 60 });
+  for (const target of ["cluster", "status", "deployments", "cache", "budgets", "receipts", "receipts?node=n1", "receipts/histogram", "spend", "spend/breakdown",
+    "audit", "workspaces/default/balance", "workspaces/default/transactions"]) await second("GET", `/admin/${target}`);
+  await second("DELETE", "/admin/cache");
+  await first("POST", "/admin/cluster/rehome", { workspace: "default", to: "n2" });
+  await first("POST", "/admin/cluster/leave");
+  await nodes[0].gateway.child.ended;
+  await second("POST", "/admin/drain");
+  await nodes[1].gateway.child.ended;
+}
