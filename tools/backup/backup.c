@@ -138,7 +138,7 @@ static int add_if_needed(void *context, const char *name)
 	struct backup *backup = context;
 	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 || strcmp(name, "reservations") == 0;
 
-	return words_contain("kek master.key app.key", name) || (backup->lock && left_behind)
+	return words_contain("kek master.key app.key setup.yaml", name) || (backup->lock && left_behind)
 		       ? add_file(backup, backup->data, name)
 		       : CLI_DONE;
 }

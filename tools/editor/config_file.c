@@ -131,6 +131,17 @@ static void finish(struct edit *edit, struct slice text)
 	reload_job_finish(edit->job, RELOAD_DONE);
 }
 
+/* Providers may take seconds to list their models. What was written on the host meanwhile goes to the history. */
+static int replace_file(struct edit *edit, const char *draft)
+{
+	struct slice latest = SLICE_NONE;
+	int rc = edit->file.text.data ? edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) : 0;
+
+	if (latest.data)
+		rc = history_add(edit, latest, SLICE_NONE);
+	return rc == 0 && rename(draft, edit->file.path) < 0 ? -errno : rc;
+}
+
 void config_file_apply(struct edit *edit, struct slice text)
 {
 	const char *draft = edit_print(edit, "%s.tollgate-draft", edit->file.path);
@@ -147,8 +158,7 @@ void config_file_apply(struct edit *edit, struct slice text)
 	} else if (!run_config_try(editor->config, editor->node, edit->job, text)) {
 		unlink(draft);
 		reload_job_finish(edit->job, RELOAD_REFUSED);
-	} else if (rename(draft, edit->file.path) < 0) {
-		rc = -errno;
+	} else if ((rc = replace_file(edit, draft)) < 0) {
 		unlink(draft);
 		run_config_reload(editor->config, editor->node, NULL);
 		refuse_write(edit, rc);
