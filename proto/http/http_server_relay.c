@@ -14,7 +14,7 @@ struct preface {
 	char certificate[TLS_IDENTITY_MAX_BYTES];
 };
 
-static_assert(sizeof(struct preface) == 284, "another form needs another CHANNEL_VERSION");
+static_assert(sizeof(struct preface) == HTTP_RELAY_PREFACE_BYTES, "another form needs another CHANNEL_VERSION");
 
 struct http_origin {
 	struct preface preface;
@@ -53,6 +53,21 @@ bool http_server_any_unanswered(const struct http_server *server, bool (*matches
 			return true;
 	}
 	return false;
+}
+
+bool http_relay_preface(struct slice address, struct slice certificate, char bytes[static HTTP_RELAY_PREFACE_BYTES])
+{
+	bool v6 = address.size == sizeof(struct in6_addr);
+	struct preface preface = {
+		.peer.family = v6 ? AF_INET6 : AF_INET, .certificate_bytes = (uint32_t)certificate.size};
+
+	if ((!v6 && address.size != sizeof(struct in_addr)) || certificate.size > sizeof(preface.certificate))
+		return false;
+	memcpy(preface.peer.address, address.data, address.size);
+	if (certificate.size)
+		memcpy(preface.certificate, certificate.data, certificate.size);
+	memcpy(bytes, &preface, sizeof(preface));
+	return true;
 }
 
 /* ---- the new process's end ---- */

@@ -14,6 +14,11 @@
 
 enum { HTTP_RELAY_PATH_BYTES = 26 }; /* with its NUL: what a stream has room for */
 
+enum { HTTP_RELAY_PREFACE_BYTES = 284 };
+
+/* What a relay sends first, for a client's address of 4 or 16 bytes. False: either has a wrong size. */
+bool http_relay_preface(struct slice address, struct slice certificate, char bytes[static HTTP_RELAY_PREFACE_BYTES]);
+
 /* Stops accepting, and relays the requests that begin from now on. `successor` outlives the server. */
 void http_server_pause(struct http_server *server, const struct sockaddr_un *successor);
 void http_server_resume(struct http_server *server);

@@ -2,6 +2,7 @@
 #include "route/cache/storage.h"
 
 #include "core/clock.h"
+#include "route/cache/remote.h"
 
 #include <errno.h>
 
@@ -21,6 +22,11 @@ static size_t version_index(const struct cache_key *key)
 uint32_t cache_version(const struct cache_versions *versions, const struct cache_key *key)
 {
 	return atomic_load(&versions->purges) + atomic_load(&versions->of_keys[version_index(key)]);
+}
+
+uint32_t cache_version_raise(struct cache_versions *versions, const struct cache_key *key)
+{
+	return 1 + atomic_fetch_add(&versions->of_keys[version_index(key)], 1);
 }
 
 static struct sealed_name name_of(const struct cache_access *access, const struct cache_item *item)
@@ -105,7 +111,8 @@ static void on_read(struct store_sealed *sealed)
 				slice_of(item->found.bytes, item->found.size));
 	if (read->done && !read->overdue) {
 		read->replied = true;
-		read->done(scope->user);
+		if (!scope->cluster || !cache_remote_read(read))
+			read->done(scope->user);
 	} else {
 		free_found(read);
 	}
@@ -208,8 +215,10 @@ void cache_write(
 	*write = (struct write){*access, items, count, {.row = *row, .work = write_vault, .done = on_written}};
 	storage->pending_writes++;
 	post(access, &write->sealed);
+	if (access->scope.cluster)
+		cache_remote_outdate(access, items, count);
 	for (const struct cache_item *item = items; item < items + count; item++) {
-		uint32_t version = 1 + atomic_fetch_add(&access->versions->of_keys[version_index(&item->key)], 1);
+		uint32_t version = cache_version_raise(access->versions, &item->key);
 
 		if (item->value.data && count <= COPIED_ITEMS_MAX)
 			cache_memory_put(&storage->memory, &item->key, purges + version, item->value);

@@ -26,6 +26,7 @@ struct cache_versions {
 };
 
 uint32_t cache_version(const struct cache_versions *versions, const struct cache_key *key);
+uint32_t cache_version_raise(struct cache_versions *versions, const struct cache_key *key); /* without the purges */
 
 /* Of one shard; any thread may read the metric. */
 struct cache_storage {
@@ -40,6 +41,7 @@ struct cache_access {
 	struct cache_storage *storage;
 	struct cache_versions *versions;
 	uint64_t memory_bytes; /* how far back the shard's copies count */
+	uint32_t peer_wait_ms; /* for other nodes */
 };
 
 struct cache_item {

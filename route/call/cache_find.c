@@ -11,7 +11,8 @@ struct cache_access cache_access_of(struct request *request)
 {
 	return (struct cache_access){.scope = request_kept_scope(request),
 		.storage = &container_of(request->worker, struct call_shard, worker)->cache->storage,
-		.versions = request->worker->services->cache_versions};
+		.versions = request->worker->services->cache_versions,
+		.peer_wait_ms = request->settings->cluster.lease_wait_ms};
 }
 
 /* `default` gets a date when it is first changed, and is the same workspace before and after. */

@@ -55,9 +55,9 @@ struct call_limits {
 	bool only_counted;                     /* it is refused already, and passes them to count as a request */
 	bool credential_asked;                 /* for the next candidate */
 	bool credential_busy;                  /* a message about `credential` is under way */
+	struct quota_claim *key_claim, *credential_claim; /* NULL: the cluster was not asked */
 	struct limit_request key, address, credential;
 	struct limit_extension extension;
-	struct quota_claim *key_claim, *credential_claim; /* NULL: the cluster was not asked */
 };
 
 /* attempts.c. */

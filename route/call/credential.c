@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 #include "core/clock.h"
+#include "route/quota/quota.h"
 
 const struct limit_subject *credential_subject(const struct call *call, const struct candidate *candidate)
 {
@@ -24,6 +25,8 @@ static void replied(struct limit_request *limit)
 	struct call *call = container_of(limit, struct call, limits.credential);
 
 	call->limits.credential_busy = false;
+	if (call->limits.credential_claim)
+		quota_claim_conclude(call->limits.credential_claim);
 	if (!call_wake(call, CALL_ATTEMPT))
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	request_release(call->request);
@@ -59,7 +62,7 @@ enum admission credential_admit(struct call *call, const struct candidate *candi
 	if (!subject)
 		return ADMITTED;
 	result = limits->credential_asked ? 1 : ask(call, subject);
-	if (result < 0) /* its owner shard has not started yet */
+	if (result < 0) /* its owner shard has not started yet, or memory is out */
 		return skip(call, candidate, request_now_ns(call->request) + NS_PER_S);
 	if (result == 0) {
 		limits->credential_busy = true;

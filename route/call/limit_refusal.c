@@ -28,6 +28,10 @@ static void print_limit(const struct limit_request *request, uint32_t retry_s, s
 		text_literal(message, " tokens, more than all that ");
 		text_string(message, limit_place_name(answer->place));
 		text_literal(message, " may use: ");
+	} else if (answer->cut_off) {
+		text_literal(message, "This node cannot reach the one that counts the limits of ");
+		text_string(message, limit_place_name(answer->place));
+		text_literal(message, ", and meanwhile allows ");
 	} else {
 		text_literal(message, "The limit of ");
 		text_string(message, limit_place_name(answer->place));

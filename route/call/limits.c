@@ -2,7 +2,18 @@
 #include "route/call/internal.h"
 
 #include "route/call/cache.h"
+#include "route/quota/quota.h"
 #include "route/tenancy/lockout.h"
+
+#include <errno.h>
+
+/* Its way past the cluster's limits; NULL: it has none. An address is counted by each node alone. */
+static struct quota_claim *claim_of(const struct call *call, const struct limit_request *limit)
+{
+	if (limit == &call->limits.key)
+		return call->limits.key_claim;
+	return limit == &call->limits.credential ? call->limits.credential_claim : NULL;
+}
 
 /* ---- settling ---- */
 
@@ -14,6 +25,8 @@ static bool settle(struct call *call, struct limit_request *limit, const struct 
 	if (call->outcome == OUTCOME_SERVED && call->limits.output_guessed && limit->subject->counts_tokens &&
 		call->attempts.latest && call->attempts.latest->usage.completion_tokens)
 		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
+	if (claim_of(call, limit))
+		quota_claim_settle(claim_of(call, limit), use);
 	if (limit_request_settle(limit, use) == 1)
 		return true;
 	request_hold(call->request);
@@ -79,13 +92,26 @@ static uint64_t tokens_to_reserve(const struct call *call, const struct limit_re
 	return limits->prompt_tokens + limits->output_tokens;
 }
 
+static int ask_cluster(struct call *call, struct limit_request *limit, const struct limit_ask *ask)
+{
+	struct quota_claim **claim =
+		limit == &call->limits.key ? &call->limits.key_claim : &call->limits.credential_claim;
+
+	if (!*claim)
+		*claim = arena_alloc(&call->request->arena, sizeof(**claim));
+	return *claim ? quota_claim_start(call->request->worker->services->quota, *claim, limit, ask) : -ENOMEM;
+}
+
 int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask ask)
 {
 	int result;
 
 	ask.day = call_day(call);
 	ask.tokens = tokens_to_reserve(call, limit);
-	result = limit_request_start(limit, &ask);
+	if (call->request->worker->services->quota && limit->subject->scope_count && !limit->address)
+		result = ask_cluster(call, limit, &ask);
+	else
+		result = limit_request_start(limit, &ask);
 	if (result == 0)
 		request_hold(call->request);
 	return result;
@@ -93,6 +119,8 @@ int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask 
 
 static enum call_step after_asking(struct call *call, int result, call_step_function *decided)
 {
+	if (result == -ENOMEM)
+		return call_refuse_memory(call);
 	if (result < 0)
 		return call_refuse(call, api_error_overloaded(SLICE("starting"),
 						 SLICE("The gateway is starting. Try again in a moment.")));
@@ -114,7 +142,11 @@ static void address_replied(struct limit_request *limit)
 
 static void key_replied(struct limit_request *limit)
 {
-	take_reply(container_of(limit, struct call, limits.key), CALL_LIMIT_KEY);
+	struct call *call = container_of(limit, struct call, limits.key);
+
+	if (call->limits.key_claim)
+		quota_claim_conclude(call->limits.key_claim);
+	take_reply(call, CALL_LIMIT_KEY);
 }
 
 enum call_step step_limit_address(struct call *call)

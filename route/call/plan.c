@@ -288,6 +288,13 @@ static void stay_with_credential(struct call *call, const struct plan_request *w
 		stay_as_recalled(call, wanted);
 		return;
 	}
+	if (call->request->worker->services->cluster) {
+		if (survey->conversation)
+			plan_stay_by_hash(plan, wanted, survey->conversation);
+		else if (sticky_is_foreseen(payload->json, payload_messages(payload)))
+			plan_stay_by_hash(plan, wanted, conversation_of(call));
+		return;
+	}
 	plan->conversation = survey->conversation ? survey->conversation : conversation_of(call);
 	credential = sticky_recall(view->sticky, plan->conversation);
 	if (credential && (survey->conversation ? survey->sticky : is_sticky(payload)))

@@ -18,4 +18,7 @@ enum { AFFINITY_PROMPT_BYTES = 1024 }; /* so much of a prompt's beginning tells 
  */
 unsigned affinity_choose(const uint64_t *replicas, const uint32_t *in_flight, unsigned count, uint64_t prompt);
 
+/* The option with the highest rank gets the conversation. Over many conversations, each gets its weight's share. */
+double affinity_rank(uint64_t option, uint64_t weight, uint64_t conversation);
+
 #endif

@@ -109,6 +109,7 @@ void fleet_close(struct fleet *fleet)
 void fleet_shard_open(struct fleet_shard *own, struct shard *shard, struct fleet *fleet)
 {
 	*own = (struct fleet_shard){.shard = shard, .peers = fleet->shards, .shard_count = fleet->shard_count};
+	own->listener = fleet->listener.tell ? &fleet->listener : NULL;
 	fleet_reporter_init(own);
 	atomic_store(&own->peers[shard->index], own);
 }
@@ -167,6 +168,23 @@ struct fleet_deployment *fleet_register(
 	if (!d->credential)
 		d->credential = credential_named(fleet, slice_of(d->name, credential_bytes));
 	return d->provider && d->credential ? d : NULL;
+}
+
+struct fleet_deployment *fleet_find(struct fleet *fleet, struct slice name)
+{
+	struct fleet_deployment *d;
+
+	pthread_mutex_lock(&fleet->making);
+	d = fleet->deployments.count ? *slot_of(&fleet->deployments, name) : NULL;
+	if (d && !d->credential) /* it was only disabled */
+		d = NULL;
+	pthread_mutex_unlock(&fleet->making);
+	return d;
+}
+
+void fleet_listen(struct fleet *fleet, struct fleet_listener listener)
+{
+	fleet->listener = listener;
 }
 
 int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled)

@@ -86,7 +86,7 @@ struct deployment_state {
 	uint32_t forbidden, in_flight;
 	bool unsampled; /* it was learnt that the model there takes no sampling */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
-	metric shown_cooling_until_ns, shown_forbidden_until_ns;
+	metric shown_cooling_until_ns, shown_forbidden_until_ns, shown_success_ns;
 };
 
 struct fleet_deployment {
@@ -94,6 +94,7 @@ struct fleet_deployment {
 	struct fleet_credential *credential;
 	struct deployment_state *states; /* by the shard's index */
 	atomic_bool disabled;            /* by an operator */
+	atomic_bool open_at_peers;       /* enough other nodes of the region have opened its breaker */
 	unsigned owner;                  /* the shard that hears of all outcomes */
 	struct fleet_option *last_use;   /* while a view is made; else NULL */
 	char name[];                     /* provider/credential/model */

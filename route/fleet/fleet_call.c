@@ -5,13 +5,16 @@
  */
 #include "route/fleet/fleet_call.h"
 
+#include "route/fleet/registry.h"
+
 #include <stdlib.h>
 
 #define NS_OF_S UINT64_C(1000000000)
 #define COOLING_FIRST_NS NS_OF_S
 #define COOLING_MAX_NS (60 * NS_OF_S)
-#define PROBE_MAX_NS (10 * NS_OF_S)  /* others wait so long for the end of a probe */
-#define PROBE_TURN_NS (NS_OF_S / 20) /* after the shard that opened it, each other one in its turn */
+#define SUCCESS_COUNTS_NS (5 * NS_OF_S) /* against what other nodes report */
+#define PROBE_MAX_NS (10 * NS_OF_S)     /* others wait so long for the end of a probe */
+#define PROBE_TURN_NS (NS_OF_S / 20)    /* after the shard that opened it, each other one in its turn */
 
 enum news_kind {
 	NEWS_OPENED,
@@ -29,7 +32,7 @@ struct news {
 	struct fleet_deployment *deployment;
 	struct shard *to;
 	enum news_kind kind;
-	bool by_rate;
+	bool by_rate, of_other_node;
 	uint32_t number; /* doublings, or probes that succeeded, or how many in a row */
 	uint64_t until_ns;
 	struct cooling cooling;
@@ -76,6 +79,19 @@ static void reset(struct fleet_deployment *d, const struct shard *shard)
 	show(d, shard);
 }
 
+/* What another node was told never shortens a wait. */
+static void hear_cooling(struct cooling *cooling, const struct news *news)
+{
+	if (!news->of_other_node) {
+		*cooling = news->cooling;
+		return;
+	}
+	if (news->until_ns > cooling->stated_until_ns)
+		cooling->stated_until_ns = news->until_ns;
+	if (news->until_ns > cooling->until_ns)
+		cooling->until_ns = news->until_ns;
+}
+
 static void hear(struct news *news)
 {
 	struct deployment_state *s = state_of(news->deployment, news->to);
@@ -93,10 +109,10 @@ static void hear(struct news *news)
 		breaker_heard_closed(&s->breaker, shard_now_ns(news->to));
 		break;
 	case NEWS_COOLING:
-		s->cooling = news->cooling;
+		hear_cooling(&s->cooling, news);
 		break;
 	case NEWS_ALL_COOLING:
-		c->cooling = news->cooling;
+		hear_cooling(&c->cooling, news);
 		break;
 	case NEWS_REJECTED:
 		c->rejected_until_ns = news->until_ns;
@@ -121,25 +137,59 @@ static void news_opened(struct letter *message)
 	free(news);
 }
 
+static void post(const struct news *news, uint64_t later_ns, const struct fleet_shard *to, struct shard *from)
+{
+	struct news *copy = to ? malloc(sizeof(*copy)) : NULL;
+
+	if (!copy)
+		return;
+	*copy = *news;
+	copy->message.open = news_opened;
+	copy->to = to->shard;
+	copy->until_ns += later_ns;
+	shard_post(to->shard, &copy->message, from);
+}
+
+void fleet_hear_cooling(struct fleet *fleet, struct fleet_deployment *deployment, enum fleet_fact fact,
+	uint64_t until_ns, struct shard *from)
+{
+	const struct news news = {.deployment = deployment,
+		.kind = fact == FLEET_FACT_ALL_COOLING ? NEWS_ALL_COOLING : NEWS_COOLING,
+		.of_other_node = true,
+		.until_ns = until_ns};
+
+	for (unsigned i = 0; i < fleet->shard_count; i++)
+		post(&news, 0, atomic_load(&fleet->shards[i]), from);
+}
+
+/* A wait that was only guessed is no fact, and stays here. */
+static void tell_other_nodes(const struct news *news, const struct fleet_shard *own)
+{
+	uint64_t now_ns = shard_now_ns(own->shard), for_ns = 0;
+	enum fleet_fact fact = FLEET_FACT_OPEN;
+
+	if (news->cooling.stated_until_ns > now_ns) {
+		fact = news->kind == NEWS_COOLING ? FLEET_FACT_COOLING : FLEET_FACT_ALL_COOLING;
+		for_ns = news->cooling.stated_until_ns - now_ns;
+	} else if (news->kind == NEWS_OPENED) {
+		for_ns = news->until_ns - now_ns;
+	} else if (news->kind != NEWS_CLOSED && news->kind != NEWS_RESET) {
+		return;
+	}
+	own->listener->tell(own->listener->context, news->deployment->name, fact, for_ns, own->shard);
+}
+
 /* To every other shard. What is open is due there a little later, in turn, so that they do not all probe at once. */
 static void tell(const struct news *news, struct fleet_shard *own)
 {
-	unsigned turn = 0;
-
 	for (unsigned n = 1; n < own->shard_count; n++) {
 		unsigned index = (own->shard->index + n) % own->shard_count;
-		struct fleet_shard *peer = atomic_load(&own->peers[index]);
-		struct news *copy = peer ? malloc(sizeof(*copy)) : NULL;
 
-		if (!copy)
-			continue;
-		*copy = *news;
-		copy->message.open = news_opened;
-		copy->to = peer->shard;
-		if (news->kind == NEWS_OPENED)
-			copy->until_ns += ++turn * PROBE_TURN_NS;
-		shard_post(peer->shard, &copy->message, own->shard);
+		post(news, news->kind == NEWS_OPENED ? n * PROBE_TURN_NS : 0, atomic_load(&own->peers[index]),
+			own->shard);
 	}
+	if (own->listener)
+		tell_other_nodes(news, own);
 }
 
 static void tell_breaker(
@@ -293,6 +343,26 @@ static void forgive(struct fleet_deployment *d, const struct shard *shard)
 	credential_of(d, shard)->rejections = 0;
 }
 
+static bool succeeded_lately(const struct fleet_call *call, uint64_t now_ns)
+{
+	for (unsigned i = 0; i < call->view->shard_count; i++) {
+		uint64_t success_ns = metric_get(&call->deployment->states[i].shown_success_ns);
+
+		if (success_ns && success_ns + SUCCESS_COUNTS_NS > now_ns)
+			return true;
+	}
+	return false;
+}
+
+/* Other nodes never open a breaker here. They make one fault enough. */
+static enum breaker_change judge_fault(
+	struct deployment_state *s, const struct fleet_call *call, struct breaker_rules rules, struct shard *shard)
+{
+	if (atomic_load(&call->deployment->open_at_peers) && !succeeded_lately(call, shard_now_ns(shard)))
+		rules.consecutive_failures = 1;
+	return breaker_failure(&s->breaker, &rules, call->probe, &shard->rand, shard_now_ns(shard));
+}
+
 /* What the outcome means for the breaker. */
 static enum breaker_change judge(
 	struct deployment_state *s, const struct fleet_call *call, const struct fleet_end *end, struct shard *shard)
@@ -304,6 +374,7 @@ static enum breaker_change judge(
 
 	switch (end->outcome) {
 	case FLEET_SERVED:
+		metric_set(&s->shown_success_ns, now_ns);
 		peak_ewma_add(ewma, end->took_ns, now_ns);
 		return breaker_success(&s->breaker, rules, call->probe, now_ns);
 	case FLEET_OUTRUN:
@@ -315,7 +386,7 @@ static enum breaker_change judge(
 	case FLEET_FAULT:
 		peak_ewma_add_failure(ewma, end->took_ns, now_ns);
 		metric_add(&s->failures, 1);
-		return breaker_failure(&s->breaker, rules, call->probe, &shard->rand, now_ns);
+		return judge_fault(s, call, *rules, shard);
 	case FLEET_ABANDONED:
 	case FLEET_THROTTLED:
 	case FLEET_ALL_THROTTLED:

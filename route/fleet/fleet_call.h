@@ -11,7 +11,8 @@ struct fleet_shard {
 	struct shard *shard;
 	_Atomic(struct fleet_shard *) *peers; /* all shards by index; the fleet owns the array */
 	unsigned shard_count;
-	const struct fleet_view *view; /* the current one, set by whoever configures the shard */
+	const struct fleet_listener *listener; /* NULL: there is no cluster */
+	const struct fleet_view *view;         /* the current one, set by whoever configures the shard */
 	struct fleet_reporter {
 		struct timer timer;
 		struct fleet_report *first; /* of the reports that wait for the timer */

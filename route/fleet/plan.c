@@ -385,6 +385,26 @@ void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credent
 		}
 }
 
+void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t conversation)
+{
+	struct candidate *candidates = plan->candidates;
+	unsigned best = 0;
+	double best_rank = 0;
+
+	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++) {
+		const struct fleet_option *option = candidates[i].option;
+		const char *name = option->of->name;
+		double rank = affinity_rank(XXH3_64bits(name, strlen(name)), option->weight, conversation);
+
+		if (rank > best_rank) {
+			best = i;
+			best_rank = rank;
+		}
+	}
+	move_up(candidates, best, 0);
+	plan_stay(plan, r, candidates[0].option->of->credential->number); /* which notes the fact */
+}
+
 void plan_end(struct plan *plan)
 {
 	if (plan->candidate_count == 0 && plan->has_last_resort)

@@ -71,6 +71,8 @@ void plan_option(struct plan *plan, const struct plan_request *request, const st
 
 /* Of the first model's candidates, the one at this credential goes first, unless more than balance put it behind. */
 void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);
+/* The same without a memory, so that all nodes of a cluster choose alike. */
+void plan_stay_by_hash(struct plan *plan, const struct plan_request *request, uint64_t conversation);
 
 /* The capability that an API needs, as the configuration names it. */
 const char *plan_capability(enum api api);

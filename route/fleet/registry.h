@@ -2,7 +2,7 @@
 #ifndef ROUTE_FLEET_REGISTRY_H
 #define ROUTE_FLEET_REGISTRY_H
 
-#include "route/fleet/fleet.h"
+#include "route/fleet/fleet_peers.h"
 
 #include <pthread.h>
 
@@ -19,6 +19,7 @@ struct fleet {
 	struct registry providers, credentials, deployments;
 	_Atomic(struct fleet_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	struct sticky_table sticky;
+	struct fleet_listener listener;
 };
 
 /* Finds or makes one, under the lock. NULL: memory is out. */

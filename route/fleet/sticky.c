@@ -75,6 +75,19 @@ bool sticky_is_needed(const struct json_parser *json, json_ref messages)
 	return has_history || has_mark(tail(body, CACHED_BYTES_MIN));
 }
 
+bool sticky_is_foreseen(const struct json_parser *json, json_ref messages)
+{
+	static const struct slice fields[] = {
+		SLICE_INIT("tools"), SLICE_INIT("thinking"), SLICE_INIT("reasoning"), SLICE_INIT("reasoning_effort")};
+
+	if (json_document(json).size >= CACHED_BYTES_MIN)
+		return true;
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+		if (json_member(json, 0, fields[i]) != JSON_NONE)
+			return true;
+	return sticky_is_needed(json, messages);
+}
+
 void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential)
 {
 	atomic_store_explicit(&table->slots[conversation % STICKY_SLOTS], conversation >> 32 << 32 | credential,

@@ -1,7 +1,7 @@
 /*
  * Which credential served a conversation last. A provider's prompt cache and sealed thoughts belong to one account, so
  * later turns go there again. All shards share one table of fixed size without a lock. A conversation that loses its
- * slot is balanced like a new one.
+ * slot is balanced like a new one. A cluster uses no table, but a hash from the first turn on.
  */
 #ifndef ROUTE_FLEET_STICKY_H
 #define ROUTE_FLEET_STICKY_H
@@ -21,6 +21,9 @@ uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, 
 
 /* Whether that chat has cache marks or sealed thoughts, or a history that providers cache unasked. */
 bool sticky_is_needed(const struct json_parser *json, json_ref messages);
+
+/* Whether it is needed now or may be for the next turn: the chat is long, or has tools or thoughts. */
+bool sticky_is_foreseen(const struct json_parser *json, json_ref messages);
 
 void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential);
 uint32_t sticky_recall(const struct sticky_table *table, uint64_t conversation); /* 0: not known */

@@ -6,6 +6,8 @@
 #include "proto/http/http_server_relay.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/gateway/service.h"
+#include "route/quota/quota.h"
+#include "route/residency/residency.h"
 #include "tls/server.h"
 
 #include <assert.h>
@@ -179,6 +181,8 @@ static void look_at_drain(struct gateway_shard *gs)
 	if (!servers_are_idle(gs) || gateway_shard_requests(gs) > 0 || shard_snapshots_resolving(&gs->snapshots) ||
 		!limit_shard_idle(&gs->limits))
 		return;
+	if (gs->gateway->services.quota && !quota_shard_drain(gs->gateway->services.quota, gs->shard))
+		return;
 	if (!webhook_shard_close(&gs->webhooks))
 		return;
 	if (!gs->client_closed) {
@@ -218,6 +222,8 @@ void gateway_shard_drain(struct gateway_shard *gs)
 
 void gateway_shard_abort(struct gateway_shard *gs)
 {
+	if (gs->gateway->services.residency)
+		residency_abort(gs->gateway->services.residency, gs->shard);
 	if (!http_server_idle(gs->server))
 		http_server_abort(gs->server);
 	if (gs->admin_server && !http_server_idle(gs->admin_server))

@@ -5,6 +5,7 @@
 #include "proto/http/http_server_relay.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/residency/residency.h"
 #include "route/limits/limit_accounts.h"
 #include "route/tenancy/tenancy.h"
 #include "store/succession.h"
@@ -185,6 +186,8 @@ void handover_retire(
 static void find_clients(struct gateway_shard *gs, void *found)
 {
 	if (!http_server_idle(gs->server) || (gs->admin_server && !http_server_idle(gs->admin_server)))
+		*(bool *)found = true;
+	if (gs->gateway->services.residency && residency_relays(gs->gateway->services.residency, gs->shard))
 		*(bool *)found = true;
 }
 

@@ -6,6 +6,7 @@
 #include "proto/http/http_server_peers.h"
 #include "route/cache/storage.h"
 #include "route/cluster/lifecycle.h"
+#include "route/gateway/cluster_calls.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/gateway/service.h"
 #include "route/gather/gather.h"
@@ -37,6 +38,7 @@ struct node_shard {
 
 struct node {
 	struct gateway gateway;
+	struct cluster_calls cluster_calls;
 	struct node_options options; /* but for the settings, which are the configuration's */
 	struct snapshot *config;     /* of the configuration alone: the current one is the tenancy's */
 	struct node_shard *shards;
@@ -306,6 +308,8 @@ static int open_services(struct node *node, char *why, size_t why_bytes)
 	}
 	rc = open_threads(node, why, why_bytes);
 	if (rc == 0 && node->gateway.services.cluster)
+		rc = cluster_calls_open(&node->cluster_calls, &node->gateway, why, why_bytes);
+	if (rc == 0 && node->gateway.services.cluster)
 		rc = cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
 	return rc;
 }
@@ -516,6 +520,7 @@ void node_close(struct node *node)
 		log_close(node->gateway.log);
 	free(node->parts);
 	free(node->shards);
+	cluster_calls_close(&node->gateway);
 	free(node);
 }
 

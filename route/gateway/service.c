@@ -7,6 +7,7 @@
 #include "route/gather/gather.h"
 #include "route/openapi/openapi.h"
 #include "route/request/authenticate.h"
+#include "route/residency/residency.h"
 
 static void page_openapi(struct request *request);
 
@@ -105,8 +106,23 @@ static void begin_page(struct request *request)
 		request_refuse(request, &refusal);
 }
 
+/* True: a node of its workspace's region serves it. */
+static bool forward(struct request *request)
+{
+	const char *region = residency_elsewhere(request);
+
+	if (!region)
+		return false;
+	if (request->route->begin && request->route->subject != API_ENDPOINT)
+		request->dialect = dialect_of_api(request->route->subject);
+	residency_forward(request, region);
+	return true;
+}
+
 void service_begin(struct request *request)
 {
+	if (request->worker->services->residency && forward(request))
+		return;
 	if (request->route->begin)
 		request->route->begin(request);
 	else

@@ -1,1 +1,1 @@
-obj-y += content.o conversation.o idempotency.o kept.o recording.o session.o
+obj-y += content.o conversation.o idempotency.o kept.o peers.o recording.o remote.o session.o wire.o

@@ -98,6 +98,7 @@ static int read_history(struct conversation *conversation, struct text *items)
 		return 0;
 	conversation->link = (struct vault_link){conversation->previous_id, kept->serial,
 		(uint32_t)(input.data - kept->found.data), (uint32_t)input.size};
+	conversation->link_owner = kept->owner;
 	return 0;
 }
 
@@ -280,6 +281,7 @@ void conversation_keep(struct conversation *conversation, kept_done *done)
 {
 	const struct workspace_settings *workspace = conversation->kept.scope.workspace;
 
+	conversation->kept.owner = conversation->link_owner;
 	kept_put_linked(&conversation->kept, conversation->row, workspace ? workspace->responses_ttl_s : TTL_DEFAULT_S,
 		conversation->link, done);
 }

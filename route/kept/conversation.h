@@ -18,6 +18,7 @@ struct conversation { /* zeroed but for kept.scope */
 	struct slice input;                      /* in the request's body */
 	unsigned lookups;                        /* of responses whose items the input refers to */
 	struct slice history;                    /* the items at the beginning of the input that earlier rows hold */
+	uint64_t link_owner;                     /* kept.owner of the row that `link` names */
 	struct vault_link link;                  /* to the last of these */
 	struct slice answer, row;                /* while it is being kept */
 	bool wants_row;                          /* the request refers to the one that `kept` names */

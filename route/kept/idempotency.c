@@ -2,18 +2,21 @@
 #include "route/kept/idempotency.h"
 
 #include "core/arena_text.h"
+#include "core/clock.h"
 #include "proto/http/multipart.h"
+#include "route/cluster/members.h"
 
 #include <errno.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/sha256.h>
 
 enum { KEY_BYTES_MAX = 255, STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
-enum state { CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
+enum { ROUNDS_MAX = 12 }; /* their pauses double from 1 ms on */
+enum state { TENTATIVE = 't', CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
 
 static void free_key_if_due(struct idempotency *idempotency)
 {
-	if (!idempotency->closed || !idempotency->claimed || idempotency->kept.busy)
+	if (!idempotency->closed || !idempotency->claimed || idempotency->kept.busy || timer_armed(&idempotency->pause))
 		return;
 	idempotency->claimed = false;
 	kept_remove(&idempotency->kept, NULL);
@@ -29,20 +32,109 @@ static void replied(struct kept *kept)
 	free_key_if_due(idempotency);
 }
 
+bool idempotency_is_tentative(struct slice row)
+{
+	return row.size && row.data[0] == TENTATIVE;
+}
+
+static bool is_claim(struct slice row)
+{
+	return row.data[0] == CLAIMED || row.data[0] == TENTATIVE;
+}
+
+bool idempotency_is_abandoned(struct slice row, uint64_t own_ns, uint64_t oldest_ns)
+{
+	uint64_t writer_ns;
+
+	if (row.size < IDEMPOTENCY_HEAD_BYTES)
+		return true;
+	memcpy(&writer_ns, row.data + STARTED_AT, sizeof(writer_ns));
+	if (oldest_ns && oldest_ns <= writer_ns && writer_ns < own_ns)
+		return false;
+	return is_claim(row) && writer_ns != own_ns;
+}
+
 /* Runs on the store's thread. */
 static bool may_replace(struct slice found, struct slice claim)
 {
-	uint64_t writer_ns, own_ns, oldest_ns;
+	uint64_t own_ns, oldest_ns;
 
-	if (found.size < IDEMPOTENCY_HEAD_BYTES)
-		return true;
-	memcpy(&writer_ns, found.data + STARTED_AT, sizeof(writer_ns));
 	memcpy(&own_ns, claim.data + STARTED_AT, sizeof(own_ns));
 	memcpy(&oldest_ns, claim.data + IDEMPOTENCY_HEAD_BYTES, sizeof(oldest_ns));
-	if (oldest_ns && oldest_ns <= writer_ns && writer_ns < own_ns)
-		return false;
-	return found.data[0] == CLAIMED && writer_ns != own_ns;
+	return idempotency_is_abandoned(found, own_ns, oldest_ns);
 }
+
+/* ---- a claim in a cluster ---- */
+
+static void on_withdrawn(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	kept->result = -EEXIST;
+	kept->found = idempotency->rival;
+	replied(kept);
+}
+
+static bool outranks_rival(const struct kept *kept)
+{
+	return idempotency_is_tentative(kept->found) && cluster_self(kept->scope.cluster)->id < kept->owner;
+}
+
+static void on_peers_asked(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+	struct shard *shard = kept->scope.shard;
+
+	if (kept->result == 0 && kept->found.size < IDEMPOTENCY_HEAD_BYTES)
+		kept->result = -EBADMSG;
+	if (kept->result == 0)
+		idempotency->rival = kept->found;
+	if (!idempotency->claimed) {
+		on_withdrawn(kept);
+	} else if (kept->result == -ENOENT) {
+		idempotency->head[0] = CLAIMED;
+		kept_put(kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, replied);
+	} else if (kept->result < 0) {
+		replied(kept);
+	} else if (outranks_rival(kept) && idempotency->rounds < ROUNDS_MAX) {
+		kept->scope.hold(kept->scope.user);
+		timer_arm(&shard->timers, &idempotency->pause,
+			shard_now_ns(shard) + (NS_PER_MS << idempotency->rounds++));
+	} else {
+		idempotency->claimed = false;
+		kept_remove(kept, on_withdrawn);
+	}
+}
+
+static void ask_peers(struct kept *kept)
+{
+	if (!kept_get_nearby(kept, on_peers_asked))
+		on_peers_asked(kept);
+}
+
+static void ask_peers_again(struct timer *pause)
+{
+	struct kept *kept = &container_of(pause, struct idempotency, pause)->kept;
+
+	ask_peers(kept);
+	kept->scope.release(kept->scope.user);
+}
+
+/* Behind another request's tentative claim on this node, the answer may lie on another node. */
+static void on_claimed_tentatively(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	idempotency->claimed = kept->result == 0;
+	idempotency->rival = kept->found;
+	timer_init(&idempotency->pause, ask_peers_again);
+	if (idempotency->claimed || (kept->result == -EEXIST && idempotency_is_tentative(kept->found)))
+		ask_peers(kept);
+	else
+		replied(kept);
+}
+
+/* ---- a request ---- */
 
 /* A form's boundary is drawn anew each time that the same form is sent. */
 static void hash_body(wc_Sha256 *sha, const struct http_request *request)
@@ -91,8 +183,10 @@ enum kept_progress idempotency_claim(
 	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
 	idempotency->done = done;
 	memcpy(idempotency->head + IDEMPOTENCY_HEAD_BYTES, &oldest_ns, sizeof(oldest_ns));
+	if (idempotency->kept.scope.cluster)
+		idempotency->head[0] = TENTATIVE;
 	kept_claim(&idempotency->kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
-		replied);
+		idempotency->kept.scope.cluster ? on_claimed_tentatively : replied);
 	return KEPT_WAITING;
 }
 
@@ -105,7 +199,7 @@ static enum kept_progress judge_row(
 		return refuse(refusal, 409, SLICE("idempotency_conflict"),
 			SLICE("This Idempotency-Key came with another request before. Send each request with a key of "
 			      "its own."));
-	if (row.data[0] == CLAIMED) {
+	if (is_claim(row)) {
 		refuse(refusal, 409, SLICE("idempotency_in_progress"),
 			SLICE("The first request with this Idempotency-Key is still under way. Try again in a "
 			      "moment."));

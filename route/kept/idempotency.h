@@ -7,6 +7,9 @@
  *
  * A claim that another process left behind is nobody's, unless that process is retired and may still run. To tell
  * which, a claim has in place of the body when the oldest retired process began (8).
+ *
+ * In a cluster a claim is tentative at first. Its node then asks the others of its region, and confirms it only if none
+ * has a row. Of two claims at least one sees the other: the higher node withdraws, and the lower one asks again.
  */
 #ifndef ROUTE_KEPT_IDEMPOTENCY_H
 #define ROUTE_KEPT_IDEMPOTENCY_H
@@ -23,7 +26,10 @@ struct idempotency { /* zeroed but for kept.scope */
 	struct slice row;      /* with the answer; NULL data: none is to be kept */
 	kept_done *done;
 	char head[IDEMPOTENCY_HEAD_BYTES + 8];
-	bool claimed; /* the row is this request's claim */
+	struct slice rival; /* another request's row */
+	unsigned rounds;    /* of asking the other nodes */
+	struct timer pause; /* between them */
+	bool claimed;       /* the row is this request's claim */
 	bool closed;
 };
 
@@ -48,6 +54,10 @@ void idempotency_write_row(struct idempotency *idempotency, const struct iovec *
 
 /* False: there is no row, and done() does not follow. */
 bool idempotency_keep(struct idempotency *idempotency, kept_done *done);
+
+/* Of a row. The times are when this process and the oldest retired one began. */
+bool idempotency_is_abandoned(struct slice row, uint64_t own_ns, uint64_t oldest_ns);
+bool idempotency_is_tentative(struct slice row);
 
 /* The request is over: a key without an answer is freed, as soon as the store has replied to what is under way. */
 void idempotency_close(struct idempotency *idempotency);

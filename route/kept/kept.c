@@ -2,6 +2,7 @@
 #include "route/kept/kept.h"
 
 #include "core/arena_text.h"
+#include "route/kept/remote.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -47,22 +48,40 @@ static void take_found(struct kept *kept, struct vault_found *found)
 	kept->serial = found->serial;
 }
 
-static void replied(struct store_sealed *sealed)
+void kept_finish(struct kept *kept)
 {
-	struct kept *kept = container_of(sealed, struct kept, sealed);
-
 	kept->busy = false;
-	kept->result = sealed->result;
-	kept->found = kept->inherited = SLICE_NONE;
-	if (sealed->found.bytes)
-		take_found(kept, &sealed->found);
-	store_sealed_fini(sealed);
 	if (kept->done)
 		kept->done(kept);
 	kept->scope.release(kept->scope.user);
 }
 
-static void start(struct kept *kept, struct store_sealed operation, kept_done *done)
+/* Stored content is asked for where its receipt is, and idempotency keys have their own way. */
+static bool is_shared(const struct kept *kept)
+{
+	return kept->scope.cluster && (kept->name.purpose == SEALED_RESPONSE || kept->name.purpose == SEALED_SESSION);
+}
+
+static void replied(struct store_sealed *sealed)
+{
+	struct kept *kept = container_of(sealed, struct kept, sealed);
+
+	kept->result = sealed->result;
+	kept->found = kept->inherited = SLICE_NONE;
+	if (sealed->found.bytes)
+		take_found(kept, &sealed->found);
+	store_sealed_fini(sealed);
+	if (kept->result == -ENOENT && is_shared(kept) && kept_remote_start(kept, PEERS_ALL))
+		return;
+	kept_finish(kept);
+}
+
+static void on_failed(struct letter *message)
+{
+	kept_finish(container_of(message, struct kept, sealed.letter));
+}
+
+static void prepare(struct kept *kept, struct store_sealed operation, kept_done *done)
 {
 	assert(!kept->busy && kept->name.id.data);
 	operation.row.name = kept->name;
@@ -70,9 +89,36 @@ static void start(struct kept *kept, struct store_sealed operation, kept_done *d
 	operation.done = replied;
 	kept->sealed = operation;
 	kept->done = done;
+	if (operation.kind == STORE_SEALED_GET)
+		kept->owner = 0;
+}
+
+/* A session is replaced where it was found, and a turn is linked where its parent is. */
+static bool continues_remote_row(const struct kept *kept)
+{
+	return kept->owner && (kept->name.purpose == SEALED_SESSION || kept->sealed.row.link.parent_serial);
+}
+
+static void start(struct kept *kept, struct store_sealed operation, kept_done *done)
+{
+	prepare(kept, operation, done);
 	kept->busy = true;
 	kept->scope.hold(kept->scope.user);
-	store_sealed_start(kept->scope.store, &kept->sealed);
+	if (!continues_remote_row(kept)) {
+		store_sealed_start(kept->scope.store, &kept->sealed);
+	} else if (!kept_remote_start(kept, PEERS_ONE)) {
+		kept->sealed.letter.open = on_failed;
+		shard_post(kept->scope.shard, &kept->sealed.letter, kept->scope.shard);
+	}
+}
+
+bool kept_get_nearby(struct kept *kept, kept_done *done)
+{
+	prepare(kept, (struct store_sealed){.kind = STORE_SEALED_GET}, done);
+	kept->busy = kept_remote_start(kept, PEERS_REGION);
+	if (kept->busy)
+		kept->scope.hold(kept->scope.user);
+	return kept->busy;
 }
 
 void kept_get(struct kept *kept, kept_done *done)

@@ -15,6 +15,7 @@
 /* The request that an operation works for. */
 struct kept_scope {
 	struct store *store;
+	struct cluster *cluster; /* NULL: there is none; else see remote.h */
 	struct shard *shard;
 	struct arena *arena;
 	struct json_parser *json;
@@ -40,6 +41,7 @@ struct kept {
 	struct slice found;     /* the row, padded, in the arena */
 	struct slice inherited; /* by kept_get_chain(); it lies right before `found` */
 	uint64_t serial;        /* for a link to the row */
+	uint64_t owner;         /* the other node that has the row; 0: this one */
 };
 
 /* What a user of the operation tells its caller. */
@@ -56,6 +58,8 @@ void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_rep
 void kept_get_chain(struct kept *kept, kept_done *done); /* with what it inherits: store/vault/vault.h */
 void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done);
 void kept_remove(struct kept *kept, kept_done *done);
+/* Asks only the other nodes of the region. False: done() does not follow, and `result` is set. */
+bool kept_get_nearby(struct kept *kept, kept_done *done);
 
 static inline bool kept_allows_conversations(const struct workspace_settings *workspace)
 {

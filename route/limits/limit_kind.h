@@ -46,6 +46,11 @@ static inline uint64_t limit_setting(const struct limit_settings *limits, enum l
 	return *(const uint64_t *)(const void *)((const char *)limits + limit_kinds[kind].setting_at);
 }
 
+static inline void limit_set(struct limit_settings *limits, enum limit_kind kind, uint64_t limit)
+{
+	*(uint64_t *)(void *)((char *)limits + limit_kinds[kind].setting_at) = limit;
+}
+
 bool limit_settings_any(const struct limit_settings *limits);        /* false for NULL */
 uint64_t limit_settings_tokens(const struct limit_settings *limits); /* the tightest limit of tokens; 0: none */
 

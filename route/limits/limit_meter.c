@@ -64,6 +64,16 @@ void limit_meter_init(struct limit_meter *meter)
 	}
 }
 
+void limit_meter_set_lease(struct limit_meter *meter, uint64_t lease_ns)
+{
+	FOR_EACH_KIND (kind) {
+		struct limit_sliding *sliding = member_of(meter, kind);
+
+		if (limit_kinds[kind].span == LIMIT_SLIDING)
+			sliding->window.counted_ns = sliding->window.length_ns + lease_ns;
+	}
+}
+
 /* The line of a kind; its limit is 0 when the scope has none. */
 static inline struct line line_of(const struct limit_scope *scope, enum limit_kind kind)
 {
@@ -267,6 +277,29 @@ void limit_decide(const struct limit_scope *scopes, unsigned count, unsigned sha
 	/* The asker sees what it holds as left: only what others hold is missing in its headers. */
 	answer->lease_until_ns = lease_until_ns(time);
 	debit_all(scopes, count, time, answer->lease_requests, answer->lease_tokens, false);
+}
+
+void limit_debit(const struct limit_scope *scopes, unsigned count, const struct limit_time *time, uint64_t requests,
+	uint64_t tokens, uint64_t in_flight)
+{
+	for (unsigned i = 0; i < count; i++) {
+		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+			struct line line = line_of(&scopes[i], kind);
+
+			if (!line.limit)
+				continue;
+			advance(&line, time);
+			debit(&line, time->now_ns,
+				line.span == LIMIT_AT_ONCE ? in_flight : amount_of(&line, requests, tokens));
+		}
+	}
+}
+
+void limit_look(
+	const struct limit_scope *scopes, unsigned count, const struct limit_time *time, struct limit_answer *answer)
+{
+	limit_debit(scopes, count, time, 0, 0, 0); /* which brings the windows up to date */
+	look_at_all(scopes, count, time, answer);
 }
 
 static inline void credit(const struct line *line, const struct limit_return *back)

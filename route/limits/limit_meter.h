@@ -80,6 +80,7 @@ struct limit_view {
 
 struct limit_answer {
 	bool admitted;
+	bool cut_off;           /* decided by cluster.limits_cut_off */
 	enum limit_kind kind;   /* refused: by which limit, */
 	enum limit_place place; /* whose, */
 	uint64_t limit;         /* of how much, */
@@ -97,6 +98,7 @@ struct limit_answer {
 };
 
 void limit_meter_init(struct limit_meter *meter);
+void limit_meter_set_lease(struct limit_meter *meter, uint64_t lease_ns); /* instead of LIMIT_LEASE_NS; up to 2 s */
 
 /*
  * Decides and debits. A lease is a small part of what is left, so that what lies unused elsewhere refuses nobody for
@@ -106,6 +108,12 @@ void limit_meter_init(struct limit_meter *meter);
 enum { LIMIT_LEASE_REQUESTS_MAX = 64 };
 void limit_decide(const struct limit_scope *scopes, unsigned count, unsigned shards, const struct limit_time *time,
 	const struct limit_ask *ask, struct limit_answer *answer);
+
+/* These two decide nothing: one fills in the answer's views, the other debits even beyond a limit. */
+void limit_look(
+	const struct limit_scope *scopes, unsigned count, const struct limit_time *time, struct limit_answer *answer);
+void limit_debit(const struct limit_scope *scopes, unsigned count, const struct limit_time *time, uint64_t requests,
+	uint64_t tokens, uint64_t in_flight);
 
 /* What came of something that was admitted: given back where it was debited, debited on top now, released. */
 struct limit_return {

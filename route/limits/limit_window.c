@@ -17,13 +17,14 @@ static uint64_t *slot_of(struct limit_window *window, uint64_t number)
 /* When a slot counts no more. */
 static uint64_t end_ns(const struct limit_window *window, uint64_t number)
 {
-	return (number + 1) * width_ns(window) + window->length_ns + LIMIT_LEASE_NS;
+	return (number + 1) * width_ns(window) + window->counted_ns;
 }
 
 void limit_window_init(struct limit_window *window, uint64_t length_ns)
 {
 	memset(window, 0, sizeof(*window));
 	window->length_ns = length_ns;
+	window->counted_ns = length_ns + LIMIT_LEASE_NS;
 }
 
 void limit_window_advance(struct limit_window *window, uint64_t now_ns)

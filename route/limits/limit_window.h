@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* 60 whole slots, the one that has begun, the one that a lease's time keeps: 62 at most count. */
+/* 60 whole slots, the one that has begun, the two that a cluster's lease keeps: 63 at most count. */
 enum { LIMIT_SLOTS = 64, LIMIT_WINDOW_SLOTS = 60 };
 
 /* A unit that was lent by its meter's shard is used before so much time is over, or given back. */
@@ -28,6 +28,7 @@ enum { LIMIT_SLOTS = 64, LIMIT_WINDOW_SLOTS = 60 };
 
 struct limit_window {
 	uint64_t length_ns;
+	uint64_t counted_ns;  /* how long a slot counts after its end: the length, and a lease's time */
 	uint64_t first, last; /* numbers of the oldest slot that may hold something, and of the newest */
 	uint64_t used;        /* the sum of the slots */
 	uint64_t slots[LIMIT_SLOTS];

@@ -193,6 +193,7 @@ static bool adopt_for_kept(void *request, char *block, size_t bytes)
 struct kept_scope request_kept_scope(struct request *request)
 {
 	return (struct kept_scope){.store = request->worker->services->store,
+		.cluster = request->worker->services->cluster,
 		.shard = request->worker->shard,
 		.arena = &request->arena,
 		.json = request->worker->json,

@@ -49,27 +49,41 @@ static uint64_t id_of(const struct lockout *lockout, const void *bytes, size_t s
 	return XXH3_64bits_withSeed(bytes, size, lockout->seed) | 1;
 }
 
-uint64_t lockout_id_of_address(const struct lockout *lockout, const struct sockaddr_storage *address)
+struct slice lockout_name_of_address(const struct sockaddr_storage *address)
 {
 	static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
 	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
 
 	if (address->ss_family == AF_INET)
-		return id_of(lockout, &((const struct sockaddr_in *)address)->sin_addr, 4);
+		return slice_of(&((const struct sockaddr_in *)address)->sin_addr, 4);
 	if (address->ss_family != AF_INET6)
-		return id_of(lockout, "", 0);
+		return slice_of("", 0);
 	if (memcmp(v6->sin6_addr.s6_addr, mapped, sizeof(mapped)) == 0)
-		return id_of(lockout, v6->sin6_addr.s6_addr + sizeof(mapped), 4);
-	return id_of(lockout, v6->sin6_addr.s6_addr, 8);
+		return slice_of(v6->sin6_addr.s6_addr + sizeof(mapped), 4);
+	return slice_of(v6->sin6_addr.s6_addr, 8);
+}
+
+struct slice lockout_name_of_secret(struct slice secret, uint8_t memory[static LOCKOUT_NAME_BYTES])
+{
+	memset(memory, 0, LOCKOUT_NAME_BYTES);
+	/* It fails for lack of memory alone; then secrets count as one for once, which locks out no key that exists. */
+	(void)wc_Sha256Hash((const uint8_t *)secret.data, (word32)secret.size, memory);
+	return slice_of(memory, LOCKOUT_NAME_BYTES);
+}
+
+uint64_t lockout_id_of_address(const struct lockout *lockout, const struct sockaddr_storage *address)
+{
+	struct slice name = lockout_name_of_address(address);
+
+	return id_of(lockout, name.data, name.size);
 }
 
 uint64_t lockout_id_of_secret(const struct lockout *lockout, struct slice secret)
 {
-	uint8_t sha256[32] = {0};
+	uint8_t memory[LOCKOUT_NAME_BYTES];
+	struct slice name = lockout_name_of_secret(secret, memory);
 
-	/* It fails for lack of memory alone; then secrets count as one for once, which locks out no key that exists. */
-	(void)wc_Sha256Hash((const uint8_t *)secret.data, (word32)secret.size, sha256);
-	return id_of(lockout, sha256, sizeof(sha256));
+	return id_of(lockout, name.data, name.size);
 }
 
 static struct failures *set_of(const struct lockout *lockout, uint64_t id)
@@ -137,6 +151,17 @@ static void raise_to(_Atomic uint64_t *most, uint64_t value)
 
 	while (now < value && !atomic_compare_exchange_weak(most, &now, value))
 		;
+}
+
+void lockout_impose(struct lockout *lockout, struct slice name, uint64_t until_ns, uint64_t now_ns)
+{
+	uint64_t id = id_of(lockout, name.data, name.size);
+	struct failures *f = find(lockout, id);
+
+	if (!f)
+		f = take(lockout, id, now_ns);
+	raise_to(&f->until_ns, until_ns);
+	raise_to(&lockout->last_ns, until_ns);
 }
 
 bool lockout_fail(struct lockout *lockout, const struct lockout_settings *rules, uint64_t id, uint64_t now_ns)

@@ -25,6 +25,14 @@ void lockout_close(struct lockout *lockout);
 uint64_t lockout_id_of_address(const struct lockout *lockout, const struct sockaddr_storage *address);
 uint64_t lockout_id_of_secret(const struct lockout *lockout, struct slice secret);
 
+/* Ids differ from node to node, and names do not. An address's name points into it. */
+enum { LOCKOUT_NAME_BYTES = 32 };
+struct slice lockout_name_of_address(const struct sockaddr_storage *address);
+struct slice lockout_name_of_secret(struct slice secret, uint8_t memory[static LOCKOUT_NAME_BYTES]);
+
+/* Another node has locked it out. */
+void lockout_impose(struct lockout *lockout, struct slice name, uint64_t until_ns, uint64_t now_ns);
+
 /* Whether anybody is locked out: else the rest need not be asked. */
 bool lockout_is_used(const struct lockout *lockout, uint64_t now_ns);
 

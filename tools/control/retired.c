@@ -8,13 +8,13 @@
 #include "route/call/revocation.h"
 #include "route/gateway/gateway_shard.h"
 #include "route/gateway/handover.h"
-#include "store/pack.h"
+#include "route/kept/wire.h"
 #include "store/succession.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-enum { KEYS_TIMEOUT_S = 2, KEPT_FIELDS_BYTES = 4096 };
+enum { KEYS_TIMEOUT_S = 2 };
 #define CHECK_KEYS_NS (200 * NS_PER_MS)
 
 static bool ask(const struct control *control, enum message_type type, struct slice question, unsigned timeout_s,
@@ -30,21 +30,6 @@ static bool ask(const struct control *control, enum message_type type, struct sl
 	return rc == 0 && answer->type == MESSAGE_OK;
 }
 
-/* Its size plus one, or 0 for NULL data. */
-static void pack_slice(struct packer *p, struct slice bytes)
-{
-	pack_varint(p, bytes.data ? bytes.size + 1 : 0);
-	pack_bytes(p, bytes.data, bytes.size);
-}
-
-static struct slice unpack_slice(struct unpacker *u)
-{
-	uint64_t size = unpack_varint(u);
-	const char *bytes = size ? unpack_bytes(u, size - 1) : NULL;
-
-	return bytes ? slice_of(bytes, size - 1) : SLICE_NONE;
-}
-
 static struct unpacker unpacker_of(const struct message *message)
 {
 	return (struct unpacker){message->body.data, message->body.data + message->body.size, false};
@@ -52,54 +37,11 @@ static struct unpacker unpacker_of(const struct message *message)
 
 /* ---- kept content ---- */
 
-static void pack_kept(struct packer *p, const struct store_sealed *asked)
-{
-	const struct vault_row *row = &asked->row;
-
-	pack_u8(p, (uint8_t)asked->kind);
-	pack_u8(p, asked->with_inherited);
-	pack_u8(p, (uint8_t)row->name.purpose);
-	pack_slice(p, row->name.owner);
-	pack_slice(p, row->name.id);
-	pack_slice(p, row->value);
-	pack_u32(p, row->ttl_s);
-	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		pack_slice(p, row->quotas[i].account);
-		pack_u64(p, row->quotas[i].bytes_max);
-	}
-	pack_slice(p, row->link.parent_id);
-	pack_u64(p, row->link.parent_serial);
-	pack_u32(p, row->link.offset);
-	pack_u32(p, row->link.size);
-}
-
-static bool unpack_kept(struct unpacker u, struct store_sealed *asked)
-{
-	struct vault_row *row = &asked->row;
-
-	asked->kind = unpack_u8(&u);
-	asked->with_inherited = unpack_u8(&u);
-	row->name.purpose = unpack_u8(&u);
-	row->name.owner = unpack_slice(&u);
-	row->name.id = unpack_slice(&u);
-	row->value = unpack_slice(&u);
-	row->ttl_s = unpack_u32(&u);
-	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		row->quotas[i].account = unpack_slice(&u);
-		row->quotas[i].bytes_max = unpack_u64(&u);
-	}
-	row->link.parent_id = unpack_slice(&u);
-	row->link.parent_serial = unpack_u64(&u);
-	row->link.offset = unpack_u32(&u);
-	row->link.size = unpack_u32(&u);
-	return !u.bad && asked->kind <= STORE_SEALED_REMOVE;
-}
-
 static int unpack_found(struct unpacker u, struct vault_found *found)
 {
 	int result = (int)unpack_signed(&u);
 	uint64_t serial = unpack_u64(&u), inherited_size = unpack_u64(&u);
-	struct slice bytes = unpack_slice(&u);
+	struct slice bytes = kept_unpack_slice(&u);
 
 	if (u.bad || inherited_size > bytes.size)
 		return -EIO;
@@ -128,7 +70,7 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 	if (!question)
 		return -ENOMEM;
 	p = (struct packer){question, question + bytes, false};
-	pack_kept(&p, asked);
+	kept_pack(&p, asked);
 	if (!p.full && ask(control, MESSAGE_KEPT, slice_of(question, (size_t)(p.at - question)), 2 * HANDOVER_TIMEOUT_S,
 			       &answer))
 		rc = unpack_found(unpacker_of(&answer), &asked->found);
@@ -148,10 +90,11 @@ static bool replaces_nothing(struct slice found, struct slice value)
 void retired_answer_kept(struct control *control, struct control_request *request)
 {
 	struct store_sealed asked = {.replaces = replaces_nothing};
+	struct unpacker u = unpacker_of(&request->message);
 	size_t bytes;
 	char *answer;
 
-	if (!unpack_kept(unpacker_of(&request->message), &asked)) {
+	if (!kept_unpack(&u, &asked)) {
 		channel_refuse(request->channel, "the message is malformed");
 		return;
 	}
@@ -164,7 +107,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 		pack_signed(&p, asked.result);
 		pack_u64(&p, asked.found.serial);
 		pack_u64(&p, asked.found.inherited_size);
-		pack_slice(&p, slice_of(asked.found.bytes, asked.found.size));
+		kept_pack_slice(&p, slice_of(asked.found.bytes, asked.found.size));
 		channel_send(request->channel, MESSAGE_OK, slice_of(answer, (size_t)(p.at - answer)), -1);
 		sealed_free(answer, bytes);
 	}

@@ -1,0 +1,70 @@
+/* Fuzzes the messages of quotas. An input is a list of: type and sender (1), tenths of a second (1), a string. */
+#include "fuzz/input.h"
+#include "route/quota/messages.h"
+
+enum { TYPES = QUOTA_COUNTED - QUOTA_ASK + 1 };
+
+static struct limit_time host_time(void *now_ns)
+{
+	return (struct limit_time){*(uint64_t *)now_ns, *(uint64_t *)now_ns};
+}
+
+static const struct cluster_settings *host_settings(void *context)
+{
+	static const struct cluster_settings settings = {.max_nodes = 16, .lease_wait_ms = 300};
+
+	(void)context;
+	return &settings;
+}
+
+static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
+{
+	(void)context;
+	*generation = workspace >> 1 & 1;
+	return 1 + (workspace & 1);
+}
+
+static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
+{
+	(void)context;
+	assert(to != 1 && type >= QUOTA_ASK && body.size <= QUOTA_MESSAGE_BYTES);
+}
+
+static void host_restore(void *context, struct slice name, struct limit_meter *meter)
+{
+	(void)context;
+	meter->rpd.used += (uint8_t)name.data[name.size - 1];
+}
+
+static void host_decided(void *context, struct quota_order *order)
+{
+	(void)context;
+	assert(order->answer.kind < LIMIT_KINDS && order->answer.place < LIMIT_PLACES);
+	if (order->loan)
+		quota_node_report(order->loan, &(struct quota_use){.unused.tokens = 1}, true);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	uint64_t now_ns = NS_PER_S;
+	const struct quota_host host = {
+		&now_ns, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
+	struct quota_order order = {
+		.ask = {.workspace = 1, .tokens = 9, .scope_count = 1, .scopes[0].limits.tpm = 999}};
+	struct quota_node *node = quota_node_open(&host, 1, 0);
+	struct gossip_reader in = {.rest = slice_of(data, size)};
+
+	assert(node);
+	quota_node_set_members(node, (const uint64_t[]){1, 2}, 2);
+	quota_node_ask(node, &order);
+	while (in.rest.size && !in.failed) {
+		uint64_t kind = gossip_take_fixed(&in, 1);
+
+		now_ns += gossip_take_fixed(&in, 1) * NS_PER_S / 10;
+		quota_node_receive(
+			node, 2 + kind / TYPES % 2, (uint8_t)(QUOTA_ASK + kind % TYPES), gossip_take_string(&in));
+		quota_node_run(node);
+	}
+	quota_node_close(node);
+	return 0;
+}

@@ -1,0 +1,36 @@
+/* See cluster_calls.h. */
+#include "route/gateway/cluster_calls.h"
+
+#include "route/hints/hints.h"
+#include "route/limits/limit_cluster.h"
+#include "route/quota/quota.h"
+#include "route/residency/residency.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, char *why, size_t why_bytes)
+{
+	struct services *services = &gateway->services;
+	struct cluster *cluster = services->cluster;
+
+	calls->kept = (struct kept_service){cluster, services->store, services->started_wall_ns};
+	calls->cache = (struct cache_service){cluster, services->store, services->cache_versions};
+	kept_service_register(&calls->kept);
+	cache_service_register(&calls->cache);
+	services->quota =
+		quota_open(cluster, limit_book_escrow(gateway->limits), services->store, services->shard_count);
+	services->hints = hints_open(cluster, gateway->fleet, services->lockout);
+	services->residency = residency_open(services, gateway->sockets ? &gateway->sockets->client_relay : NULL);
+	if (services->quota && services->hints && services->residency)
+		return 0;
+	snprintf(why, why_bytes, "out of memory");
+	return -ENOMEM;
+}
+
+void cluster_calls_close(struct gateway *gateway)
+{
+	quota_close(gateway->services.quota);
+	hints_close(gateway->services.hints);
+	residency_close(gateway->services.residency);
+}

@@ -1,0 +1,1 @@
+obj-y += forward.o relay.o
