@@ -50,6 +50,10 @@ struct config_source {
 	config_lookup *lookup;
 	void *lookup_context;
 	bool unset_later; /* the caller tells of unset variables, by config_complain_of_unset() */
+	/* For the caller too: it changes a map before that is read, and a text with any error is then not read. */
+	void (*edit)(
+		void *context, struct config_node *root, struct config_memory *memory, struct config_report *errors);
+	void *edit_context;
 };
 
 /* The root, or NULL when the text is not YAML (told in `errors`) or holds nothing. */

@@ -22,17 +22,18 @@ fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_
 fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
 fuzz-y += config_fuzz.o editor_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
-fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o
+fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o what_if_fuzz.o
 fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o
 fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
-fuzzed_rooms := types dialects providers catalog settings money limits quota fleet tenancy auto semantic guardrails endpoints cache
+fuzzed_rooms := types facts dialects providers catalog settings money limits quota fleet tenancy auto semantic guardrails endpoints cache
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/editor_fuzz: $B/tools/editor/secrets.o $B/tools/editor/diff.o
+$B/fuzz/what_if_fuzz: $B/route/what_if/posted.o
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
 $B/fuzz/http_answer_fuzz: $B/tools/http_answer.o
 $B/fuzz/tls_session_fuzz: $B/tls/tests/authority.o

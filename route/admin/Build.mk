@@ -15,6 +15,7 @@ obj-y += admin_me.o
 obj-y += admin_models.o
 obj-y += admin_receipts.o
 obj-y += admin_rehome.o
+obj-y += admin_recommendations.o
 obj-y += admin_reload.o
 obj-y += admin_routing.o
 obj-y += admin_rows.o
@@ -25,5 +26,7 @@ obj-y += admin_status.o
 obj-y += admin_tenants.o
 obj-y += live_sampler.o
 obj-y += receipt_query.o
+obj-y += admin_what_if.o
+obj-y += report.o
 test-$(CONFIG_ANTHROPIC) += kept_pages_test
 $B/route/admin/tests/kept_pages_test: $B/route/attempt/tests/fixture.o $B/route/attempt/tests/twins.o

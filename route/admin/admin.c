@@ -17,6 +17,7 @@ const struct route *const admin_routes[] = {
 	admin_models_routes,
 	admin_receipts_routes,
 	admin_rehome_routes,
+	admin_recommendations_routes,
 	admin_reload_routes,
 	admin_routing_routes,
 	admin_sections_routes,
@@ -24,5 +25,6 @@ const struct route *const admin_routes[] = {
 	admin_spend_routes,
 	admin_status_routes,
 	admin_tenants_routes,
+	admin_what_if_routes,
 	NULL,
 };

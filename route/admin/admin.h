@@ -29,6 +29,7 @@ extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
 extern const struct route admin_receipts_routes[];
 extern const struct route admin_rehome_routes[];
+extern const struct route admin_recommendations_routes[];
 extern const struct route admin_reload_routes[];
 extern const struct route admin_routing_routes[];
 extern const struct route admin_sections_routes[];
@@ -36,6 +37,7 @@ extern const struct route admin_semantic_routes[];
 extern const struct route admin_spend_routes[];
 extern const struct route admin_status_routes[];
 extern const struct route admin_tenants_routes[];
+extern const struct route admin_what_if_routes[];
 
 /* Hands the request to the tenancy's thread: its route has an enum tenancy_verb, and an enum tenant_kind as subject. */
 void admin_tenancy(struct request *request);

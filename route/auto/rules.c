@@ -67,3 +67,11 @@ bool rules_need_spend(const struct rule_settings *rules, unsigned count)
 			return true;
 	return false;
 }
+
+bool rules_need_shape(const struct rule_settings *rules, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (rules[i].has_schema >= 0 || rules[i].has_tools >= 0 || rules[i].has_images >= 0)
+			return true;
+	return false;
+}

@@ -28,5 +28,6 @@ const struct rule_settings *rules_match(
 /* Whether a rule asks for the bucket, so that a request has to be scored. */
 bool rules_need_score(const struct rule_settings *rules, unsigned count);
 bool rules_need_spend(const struct rule_settings *rules, unsigned count);
+bool rules_need_shape(const struct rule_settings *rules, unsigned count); /* a schema, tools or images */
 
 #endif

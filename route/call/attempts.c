@@ -176,7 +176,7 @@ static struct attempt_options options_of(struct call *call)
 
 static void note_skip(struct call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
-	const struct fact_skip skip = {plan_fact_name(candidate->option), verdict};
+	const struct fact_skip skip = {plan_attempt_name(candidate), verdict};
 
 	FACTS_NOTE(&call->facts, FACT_SKIP, &skip);
 }
@@ -215,7 +215,7 @@ static void launch_hedge(struct timer *timer)
 	candidate = hedge_candidate(call, first);
 	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
-		FACTS_NOTE(&call->facts, FACT_HEDGED, &(uint64_t){plan_fact_name(first->candidate->option)});
+		FACTS_NOTE(&call->facts, FACT_HEDGED, &(uint64_t){plan_attempt_name(first->candidate)});
 	if (!candidate || !may_make_another(call))
 		return;
 	call->attempts.next_candidate++;
@@ -270,7 +270,7 @@ static enum admission admit(struct call *call, const struct candidate *candidate
 		return admission;
 	admission = credential_admit(call, candidate);
 	if (call->limits.credential.asked && admission != ADMISSION_PENDING && credential_subject(call, candidate))
-		levels_note_rates(call, &call->limits.credential, plan_fact_name(candidate->option));
+		levels_note_rates(call, &call->limits.credential, plan_attempt_name(candidate));
 	return admission;
 }
 

@@ -135,9 +135,10 @@ static bool rules_need(const struct call *call, bool (*need)(const struct rule_s
 	       (call->endpoint && need(call->endpoint->settings->rules, call->endpoint->settings->rule_count));
 }
 
+/* A call notes its shape for rules to come. A replay that needs none does not have to assume one. */
 static void apply_rules(struct call *call)
 {
-	uint64_t shape = recall_shape(call);
+	uint64_t shape = call->facts.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
 	const struct rule_facts facts = {.model = call->model_name,
 		.region = slice_of_string(call->request->settings->region),
 		.input_tokens = payload_tokens_by_size(&call->payload),

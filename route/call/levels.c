@@ -152,20 +152,27 @@ static bool balance_refused(const struct limit_request *key, const struct tighte
 	return balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd) < tightest->left_nusd;
 }
 
+/* Where all was refused, the accounts before the one that said so had room for the first price. */
 static void note_budgets(struct call *call, const struct tightest *tightest, struct room room)
 {
-	const struct limit_subject *subject = call->limits.key.subject;
+	const struct limit_request *key = &call->limits.key;
+	struct room other = {
+		key->answer.over_budget && !key->ask.prices[0].allowance ? key->ask.prices[0].nusd : room.granted_nusd,
+		INT64_MAX};
 
-	for (const struct budget_scope *scope = subject->budgets; scope < subject->budgets + subject->budget_count;
-		scope++)
+	for (unsigned i = 0; i < key->subject->budget_count; i++) {
+		const struct budget_scope *scope = &key->subject->budgets[i];
+
 		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 			bool is_tightest = scope == tightest->scope && window == tightest->window;
 
+			if (is_tightest)
+				other.granted_nusd = room.granted_nusd;
 			if (scope->limits_nusd[window] >= 0)
 				note_room(call, level_budget_line(LEVEL_BUDGET + window, scope),
-					scope->limits_nusd[window],
-					(struct room){room.granted_nusd, is_tightest ? room.refused_nusd : INT64_MAX});
+					scope->limits_nusd[window], is_tightest ? room : other);
 		}
+	}
 }
 
 static void note_balance(struct call *call, struct room room)

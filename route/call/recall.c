@@ -223,7 +223,7 @@ void recall_note_prefix(struct call *call)
 void recall_note_charge(struct call *call, enum fact_kind kind, const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
-	const struct fact_charge fact = {.deployment = plan_fact_name(attempt->candidate->option),
+	const struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),
 		.prompt_tokens = usage->prompt_tokens,
 		.completion_tokens = usage->completion_tokens,
 		.took_ns = attempt->whole.ended_ns ? attempt->whole.ended_ns - attempt->whole.begun_ns

@@ -43,7 +43,7 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 static void note_failure(struct call *call, const struct attempt *attempt)
 {
 	bool failed = attempt->state == ATTEMPT_FAILED;
-	const struct fact_failure fact = {.deployment = plan_fact_name(attempt->candidate->option),
+	const struct fact_failure fact = {.deployment = plan_attempt_name(attempt->candidate),
 		.flags = failed ? failure_flags(call, attempt) : FAILED_OUTRUN,
 		.took_ns = request_now_ns(call->request) - attempt->started_ns,
 		.status = failed ? failure_error(&attempt->failure).status : 0};

@@ -56,9 +56,16 @@ struct plan { /* plan_begin() empties it */
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
 };
 
+/* Of the deployment, for its state. */
 static inline uint64_t plan_fact_name(const struct fleet_option *option)
 {
 	return facts_name(slice_of_string(option->of->name));
+}
+
+/* For an attempt: two models of a plan may share a deployment. */
+static inline uint64_t plan_attempt_name(const struct candidate *candidate)
+{
+	return (plan_fact_name(candidate->option) ^ facts_name(slice_of_string(candidate->model->id))) | 1;
 }
 
 void plan_begin(struct plan *plan);

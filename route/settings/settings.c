@@ -98,11 +98,13 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 	config_report_init(&warnings, scratch);
 	source.unset_later = true;
 	load.root = config_parse(&source, scratch, &errors);
+	if (source.edit && load.root && load.root->kind == CONFIG_MAP && !scratch->failed)
+		source.edit(source.edit_context, (struct config_node *)load.root, scratch, &errors);
 	if (load.root && !scratch->failed)
 		settings_remove_optional(&load);
 	if (load.root && load.root->kind == CONFIG_MAP && !scratch->failed) /* first: fill() expands wildcards in it */
 		loaded->outline = settings_outline_make(load.root, &loaded->memory);
-	if (load.root || errors.count == 0)
+	if (!scratch->failed && (errors.count == 0 || (load.root && !source.edit)))
 		fill(&load);
 	config_report_tell(&errors, tell_error, context);
 	if (scratch->failed || loaded->memory.failed) {

@@ -17,6 +17,7 @@ const struct command *const commands[] = {
 	&command_explain,
 	&command_spend,
 	&command_cluster,
+	&command_what_if,
 	&command_upgrade,
 	&command_backup,
 	&command_restore,

@@ -28,7 +28,7 @@ const manners = {
 
   async "every command has help within 80 columns and a clean man page with the same options"(user) {
     assert.match(await user.shell("tollgate --version; tollgate version"), /^(tollgate \d+\.\d+\.\d+.*\n)\1$/);
-    const names = captures(await user.shell("tollgate manpage man; mandoc -T lint -W warning man/*; tollgate -h"), /^ {2}(\w+)/gm);
+    const names = captures(await user.shell("tollgate manpage man; mandoc -T lint -W warning man/*; tollgate -h"), /^ {2}(\w[\w-]*)/gm);
     assert.equal(fs.readdirSync(user.at("man")).length, names.length + 1);
     for (const name of names) {
       const help = await user.shell(`tollgate help ${name} | tee help; tollgate ${name} --help | cmp - help`);

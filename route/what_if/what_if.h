@@ -1,0 +1,27 @@
+/*
+ * What stored calls would have come to under another configuration: docs/what-if.md. Start reading at replay.c.
+ * Both functions block, and belong on a thread of their own.
+ */
+#ifndef ROUTE_WHAT_IF_WHAT_IF_H
+#define ROUTE_WHAT_IF_WHAT_IF_H
+
+#include "route/tenancy/tenancy_tables.h"
+#include "route/what_if/members.h"
+
+/* posted.c: as settings_parse(), of a text that gets at no variable and at no file that `running` has not read. */
+struct settings *what_if_parse(
+	struct slice yaml, const struct settings *running, settings_complain *complain, void *context);
+
+struct what_if {
+	const struct store *store;
+	struct settings *settings; /* of a file */
+	const struct tenant_tables *stored;
+	struct coverage coverage;
+	unsigned differences_max;
+	const atomic_bool *cancelled;
+};
+
+/* 0, -ECANCELED, or as store/scan/scan.h. The caller frees json->data. */
+int what_if_run(const struct what_if *question, struct text *json);
+
+#endif
