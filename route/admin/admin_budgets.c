@@ -206,18 +206,20 @@ static bool read_cursor(struct slice value, struct cursor *cursor)
 static void admin_budgets(struct request *request)
 {
 	struct slice rest = request->http->head.query, name, value;
-	struct cursor cursor = {0};
+	struct cursor *cursor = request->handler = arena_zalloc(&request->arena, sizeof(*cursor));
 
+	if (!cursor) {
+		request_refuse_memory(request);
+		return;
+	}
 	while (request_next_parameter(request, &rest, &name, &value)) {
-		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, &cursor)))
+		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, cursor)))
 			continue;
 		request_refuse_invalid(request, SLICE("invalid_query"),
 			SLICE("The only parameter is cursor, as the last page gave it."), name);
 		return;
 	}
-	request->handler = &cursor;
 	request_answer_printed(request, MEDIA_JSON, print_page);
-	request->handler = NULL;
 }
 
 const struct route admin_budgets_routes[] = {

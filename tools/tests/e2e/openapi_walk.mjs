@@ -13,7 +13,7 @@ export const walkable = (yaml) => yaml
   - { id: stalled, provider: north, upstream_model: mock-stall-head, quality: 0.1, price: { input: 1, output: 1 } }
   - { id: hosted, provider: north, upstream_model: mock, quality: 0.1, hosted: true, free_tokens_per_month: 10, price: { input: 1, output: 1 } }\n`)
   .replace("  - id: default\n", "$&    retention: { store_prompts: true, store_responses: true }\n")
-  .concat("cache: { semantic: { enabled: true, embedding_model: media } }\n");
+  .concat("cache: { semantic: { enabled: true, embedding_model: media, embedding_timeout_ms: 60000 } }\n");
 
 async function models(call) {
   const hints = { "x-routing-hints": { priority: "cost", exclude_providers: ["south"] }, "x-fallback-chain": [MODEL] };
@@ -114,6 +114,7 @@ async function advice(call, world) {
   await call("POST", "/admin/what-if", { config: world.config.replace("output: 75", "output: 70"), limit: 5 });
   const { id, secret: key } = await call("POST", "/admin/keys", { name: "wide" });
   for (let n = 0; n < 100; n++) await call("POST", "/v1/chat/completions", chat(MODEL), { key });
+  await call("GET", "/admin/receipts?limit=1"); // it commits the last of them
   const { data } = await call("GET", "/admin/recommendations?status=open");
   await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/apply`);
   await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject !== id).id}/dismiss`);
