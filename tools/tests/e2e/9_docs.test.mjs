@@ -71,7 +71,7 @@ const tests = {
   },
 
   "api.md and the source have the same error codes": async () => {
-    const text = source("route", "proto");
+    const text = source("route", "proto", "tools/editor");
     const listed = rows("docs/api.md", "Errors").flatMap(([codes]) => codeSpans(codes));
     const found = errorCodes(text);
     assert.deepEqual({ undocumented: missing(found, listed), notInSource: missing(listed, found) }, { undocumented: [], notInSource: [] });
