@@ -26,6 +26,10 @@ enum { SEED = 1, SIZE_SMALL = 10, SIZE_LARGE = 70, WINDOW_BYTES = 1 << 18, DELAY
 #define PERSONAL FIELDS ",\"user\":\"ann@example.org\""
 #define STREAM "{" FIELDS ",\"stream\":true}"
 
+#define CLUSTER                                                                                                        \
+	"cluster: { enabled: true, home: home, join: [\"10.0.0.9:7946\"], "                                            \
+	"keys: [cmluZ3JpbmdyaW5ncmluZ3JpbmdyaW5ncmluZ3Jpbmc=] }\n"
+
 static const char configuration[] =
 	"listen: [{ address: \"10.0.0.1:80\" }]\n"
 	"admin: { master_key: master-key-0123456789 }\n"
@@ -49,12 +53,17 @@ static const char configuration[] =
 	"    limits: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }\n"
 	"    budget: { monthly_usd: 100000 }\n";
 
-struct world {
-	struct sim *sim;
+struct machine {
 	struct sim_disk *disk;
 	struct sim_process *process;
 	struct node *node;
 	bool started;
+};
+
+/* In a cluster, the clients call a node that is not the home. The count includes the work of both. */
+struct world {
+	struct sim *sim;
+	struct machine gateway, home;
 	struct peers peers;
 };
 
@@ -63,6 +72,7 @@ struct scenario {
 	/* Returns how many calls, events or ticks it caused. */
 	unsigned (*run)(struct peers *peers, const struct client_request *request, unsigned size);
 	struct client_request request;
+	bool clustered;
 };
 
 static unsigned run_calls(struct peers *peers, const struct client_request *request, unsigned size)
@@ -87,20 +97,24 @@ static unsigned run_ticks(struct peers *peers, const struct client_request *requ
 }
 
 static const struct scenario scenarios[] = {
-	{"unary-call", run_calls, {CHAT, PLAIN_KEY, UNARY, "total_tokens"}},
-	{"limited-call", run_calls, {CHAT, LIMITED_KEY, UNARY, "total_tokens"}},
-	{"cache-hit", run_calls, {CHAT, CACHED_KEY, UNARY, "total_tokens"}},
-	{"cache-miss", run_calls, {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", "total_tokens"}},
+	{"unary-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}},
+	{"limited-call", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, "total_tokens"}},
+	{"cache-hit", run_calls, .request = {CHAT, CACHED_KEY, UNARY, "total_tokens"}},
+	{"cache-miss", run_calls, .request = {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", "total_tokens"}},
 #ifdef CONFIG_HYPERSCAN
-	{"guarded-call", run_calls, {CHAT, GUARDED_KEY, UNARY, "total_tokens"}},
-	{"masked-call", run_calls, {CHAT, GUARDED_KEY, "{" PERSONAL "}", "total_tokens"}},
-	{"masked-event", run_events, {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", "[DONE]"}},
+	{"guarded-call", run_calls, .request = {CHAT, GUARDED_KEY, UNARY, "total_tokens"}},
+	{"masked-call", run_calls, .request = {CHAT, GUARDED_KEY, "{" PERSONAL "}", "total_tokens"}},
+	{"masked-event", run_events, .request = {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", "[DONE]"}},
 #endif
-	{"stream-event", run_events, {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
+	{"stream-event", run_events, .request = {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
 #ifdef CONFIG_ANTHROPIC
-	{"translated-event", run_events, {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},
+	{"translated-event", run_events, .request = {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},
 #endif
-	{"idle-tick", run_ticks, {0}},
+	{"idle-tick", run_ticks, .request = {0}},
+#ifdef CONFIG_CLUSTER
+	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}, .clustered = true},
+	{"cluster-limited", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, "total_tokens"}, .clustered = true},
+#endif
 };
 
 static void complain(void *context, unsigned line, unsigned column, const char *message)
@@ -111,13 +125,12 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 
 static void on_started(void *context)
 {
-	((struct world *)context)->started = true;
+	((struct machine *)context)->started = true;
 }
 
-static void start_gateway(struct world *world)
+static void start_gateway(struct sim *sim, struct machine *machine, struct slice yaml)
 {
-	struct slice yaml = {configuration, sizeof(configuration) - 1};
-	struct node_options options = {.name = "gateway",
+	struct node_options options = {.name = sim_host_name(sim_process_host(machine->process)),
 		.settings = settings_parse(yaml, complain, complain, NULL),
 		.shard_count = 1,
 		.journal_bytes = 1 << 20,
@@ -125,39 +138,56 @@ static void start_gateway(struct world *world)
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.log_fd = -1,
 		.shard_started = on_started,
-		.context = world};
+		.context = machine};
 	char why[256] = "it took more than a second";
 
 	if (!options.settings)
 		errx(1, "the configuration was refused");
-	if (node_open(&world->node, &options, why, sizeof(why)) < 0)
+	if (node_open(&machine->node, &options, why, sizeof(why)) < 0)
 		errx(1, "the gateway cannot open: %s", why);
-	if (node_start_shard(world->node, 0, -1, why, sizeof(why)) < 0)
+	if (node_start_shard(machine->node, 0, -1, why, sizeof(why)) < 0)
 		errx(1, "the shard cannot open: %s", why);
-	sim_run_until(world->sim, sim_now_ns(world->sim) + NS_PER_S * 3 / 2);
-	if (!world->started || node_start_result(world->node, 0, why, sizeof(why)) < 0)
+	sim_run_until(sim, sim_now_ns(sim) + NS_PER_S * 3 / 2);
+	if (!machine->started || node_start_result(machine->node, 0, why, sizeof(why)) < 0)
 		errx(1, "the shard cannot start: %s", why);
 }
 
-static struct world *world_open(void)
+static void machine_open(struct sim *sim, struct machine *machine, struct sim_host *host, bool clustered)
+{
+	char yaml[sizeof(configuration) + sizeof(CLUSTER)];
+
+	snprintf(yaml, sizeof(yaml), "%s%s", configuration, clustered ? CLUSTER : "");
+	machine->disk = sim_disk_open(sim_rand(sim));
+	machine->process = sim_process_start(host);
+	sim_process_set_user(machine->process, machine->disk);
+	sim_process_enter(machine->process);
+	start_gateway(sim, machine, slice_of_string(yaml));
+	sim_process_leave();
+}
+
+static void use_disk(struct sim_process *process)
+{
+	sim_disk_use(process ? sim_process_user(process) : NULL);
+}
+
+static struct world *world_open(bool clustered)
 {
 	static const struct sim_options steady = {.delay_min_ns = DELAY_NS,
 		.delay_max_ns = DELAY_NS,
 		.turn_min_ns = TURN_NS,
 		.turn_max_ns = TURN_NS,
 		.window_min_bytes = WINDOW_BYTES,
-		.window_max_bytes = WINDOW_BYTES};
+		.window_max_bytes = WINDOW_BYTES,
+		.entered = use_disk};
 	struct world *world = calloc(1, sizeof(*world));
 	struct sim *sim = sim_open(SEED, &steady);
 
 	if (!world || !sim)
 		errx(1, "out of memory");
 	world->sim = sim;
-	world->disk = sim_disk_open(sim_rand(sim));
-	world->process = sim_process_start(sim_host_add(sim, "gateway", "10.0.0.1"));
-	sim_disk_use(world->disk);
-	sim_process_enter(world->process);
-	start_gateway(world);
+	if (clustered)
+		machine_open(sim, &world->home, sim_host_add(sim, "home", "10.0.0.9"), true);
+	machine_open(sim, &world->gateway, sim_host_add(sim, "gateway", "10.0.0.1"), clustered);
 	return world;
 }
 
@@ -166,17 +196,24 @@ static bool drained(void *node)
 	return gateway_drained(node_gateway(node));
 }
 
+static void machine_close(struct sim *sim, struct machine *machine)
+{
+	sim_process_enter(machine->process);
+	gateway_drain(node_gateway(machine->node));
+	if (!sim_run(sim, sim_now_ns(sim) + 60 * NS_PER_S, drained, machine->node))
+		errx(1, "the gateway did not drain within a minute");
+	node_stop(machine->node);
+	node_close(machine->node);
+	sim_process_leave();
+	sim_disk_close(machine->disk);
+}
+
 static void world_close(struct world *world)
 {
-	gateway_drain(node_gateway(world->node));
-	if (!sim_run(world->sim, sim_now_ns(world->sim) + 60 * NS_PER_S, drained, world->node))
-		errx(1, "the gateway did not drain within a minute");
-	node_stop(world->node);
-	node_close(world->node);
-	sim_process_leave();
+	machine_close(world->sim, &world->gateway);
+	if (world->home.node)
+		machine_close(world->sim, &world->home);
 	sim_close(world->sim);
-	sim_disk_use(NULL);
-	sim_disk_close(world->disk);
 	free(world);
 }
 
@@ -193,9 +230,9 @@ int main(void)
 {
 	for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
 		const struct scenario *scenario = &scenarios[i];
-		struct world *world = world_open();
+		struct world *world = world_open(scenario->clustered);
 
-		peers_connect(&world->peers, world->sim, sim_process_host(world->process));
+		peers_connect(&world->peers, world->sim, sim_process_host(world->gateway.process));
 		scenario->run(&world->peers, &scenario->request, SIZE_LARGE);
 		count(&world->peers, scenario, SIZE_SMALL);
 		count(&world->peers, scenario, SIZE_LARGE);
