@@ -20,8 +20,7 @@ ROOMS = [
     "types", "facts", "dialects", "providers", "catalog", "settings", "cluster", "money", "escrow", "limits", "quota",
     "fleet", "tenancy", "hints", "auto", "semantic", "guardrails", "endpoints", "kept", "cache", "snapshot", "notify",
     "telemetry", "sinks", "request", "residency", "attempt", "call", "what_if", "recommendations", "pages", "admin",
-    "gather", "openapi",
-    "gateway",
+    "gather", "openapi", "gateway",
 ]  # fmt: skip
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
