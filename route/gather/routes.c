@@ -52,7 +52,8 @@ static void limit_page(struct gather *gather, uint64_t usual, uint64_t most)
 
 static void plan_receipt(struct gather *gather)
 {
-	gather->merge = merge_found;
+	if (request_id_parse(gather->request->argument, &(struct ulid){0}))
+		gather->merge = merge_found;
 	gather->eager = true;
 }
 
