@@ -6,9 +6,9 @@
 
 #include <stdlib.h>
 
-struct byte_queue {         /* zeroed: empty */
-	struct slice bytes; /* the reader takes from its front */
-	char *memory;       /* to be freed */
+struct byte_queue { /* zeroed: empty */
+	struct slice bytes;
+	char *memory; /* to be freed */
 	size_t capacity;
 };
 
@@ -21,7 +21,7 @@ static inline bool byte_queue_add(struct byte_queue *queue, struct slice more)
 		return true;
 	if (kept && queue->bytes.data != queue->memory)
 		memmove(queue->memory, queue->bytes.data, kept);
-	queue->bytes = SLICE_NONE;
+	queue->bytes = SLICE("");
 	if (size > queue->capacity) {
 		char *grown = realloc(queue->memory, size + kept + BUFFER_PADDING_BYTES);
 
@@ -34,6 +34,12 @@ static inline bool byte_queue_add(struct byte_queue *queue, struct slice more)
 	memset(queue->memory + size, 0, BUFFER_PADDING_BYTES);
 	queue->bytes = slice_of(queue->memory, size);
 	return true;
+}
+
+static inline void byte_queue_drop(struct byte_queue *queue, size_t bytes)
+{
+	if (bytes)
+		queue->bytes = slice_after(queue->bytes, bytes);
 }
 
 #endif

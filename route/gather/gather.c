@@ -149,7 +149,7 @@ bool gather_has_all(struct gather *gather)
 
 void gather_take(struct source *source, size_t bytes)
 {
-	source->queue.bytes = slice_after(source->queue.bytes, bytes);
+	byte_queue_drop(&source->queue, bytes);
 	source->line_bytes = 0;
 	source->lines++;
 	source->gather->step_bytes += bytes;

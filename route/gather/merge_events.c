@@ -54,12 +54,12 @@ static struct slice take_event(struct source *source)
 	struct slice event = source->queue.bytes;
 	const char *end = event.size && !source->failed ? memmem(event.data, event.size, "\n\n", 2) : NULL;
 
-	if (!end) {
+	event.size = end ? (size_t)(end - event.data) + 2 : 0;
+	if (!event.size) {
 		source->starved = true;
-		source->failed |= !source->open || event.size > EVENT_BYTES_MAX;
+		source->failed |= !source->open || source->queue.bytes.size > EVENT_BYTES_MAX;
 		return SLICE_NONE;
 	}
-	event.size = (size_t)(end - event.data) + 2;
 	gather_take(source, event.size);
 	source->failed = !parameter_u64(slice_after(slice_cut(&event, '\n'), strlen("id: ")), &source->position);
 	return source->failed ? SLICE_NONE : event;

@@ -43,7 +43,7 @@ static void wake(struct part *part)
 static void on_begin(struct capture *capture, const struct response *response)
 {
 	struct part *part = container_of(capture, struct part, capture);
-	struct slice headers = slice_after(text_slice(&response->headers), strlen("Content-Type: "));
+	struct slice headers = slice_after(text_or(&response->headers, SLICE("")), strlen("Content-Type: "));
 
 	assert(response->body_count <= 1);
 	part->reply.status = part->request->status;
@@ -88,12 +88,12 @@ static void close_part(struct part *part)
 
 static void send_piece(struct part *part)
 {
-	struct slice *queued = &part->queue.bytes;
+	const struct slice *queued = &part->queue.bytes;
 	size_t size = 0;
 	char *reply;
 
 	part->reply.bytes = slice_of(queued->data, MIN(queued->size, (size_t)PART_PIECE_BYTES));
-	*queued = slice_after(*queued, part->reply.bytes.size);
+	byte_queue_drop(&part->queue, part->reply.bytes.size);
 	part->reply.ended = part->ended && !queued->size;
 	reply = part_reply_encode(&part->reply, &size);
 	cluster_reply(part->pull, part->request->worker->shard, reply ? 0 : -ENOMEM, reply, size);

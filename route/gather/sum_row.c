@@ -21,6 +21,8 @@ static bool read_scaled(struct slice text, size_t scale, int64_t *value)
 	bool negative = slice_starts_with(text, SLICE("-"));
 	struct slice fraction = slice_after(text, negative), whole = slice_cut(&fraction, '.');
 
+	if (!fraction.data)
+		fraction = SLICE("");
 	*value = 0;
 	for (size_t i = 0; i < whole.size + scale; i++) {
 		struct slice rest = i < whole.size ? slice_after(whole, i) : slice_after(fraction, i - whole.size);

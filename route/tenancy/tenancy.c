@@ -430,7 +430,7 @@ void tenancy_ask_start(struct tenancy *tenancy, struct tenancy_ask *ask)
 	ask->answer = NULL;
 	ask->answer_bytes = 0;
 	ask->param[0] = '\0';
-	ask->replication = (struct tenancy_replication){0};
+	ask->replication = (struct tenancy_replication){.unconfirmed = NULL};
 	ask->letter.open = on_ask;
 	shard_post(&tenancy->shard, &ask->letter, ask->shard);
 }
