@@ -388,3 +388,9 @@ bool hook_replies(const char *json)
 	question->done(question);
 	return true;
 }
+
+struct store_counts store_counts(const struct store *store)
+{
+	(void)store;
+	return (struct store_counts){0};
+}
