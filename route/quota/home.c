@@ -185,7 +185,8 @@ static struct home_meter *make_meter(struct quota_node *node, const struct quota
 	}
 	meter->node = node;
 	meter->id = scope->id;
-	meter->name = memcpy(name, scope->name.data, scope->name.size);
+	memcpy(name, scope->name.data, scope->name.size);
+	meter->name = name;
 	meter->name_bytes = scope->name.size;
 	list_init(&meter->waiting);
 	timer_init(&meter->count_timer, count);

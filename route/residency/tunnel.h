@@ -34,7 +34,8 @@ static inline bool tunnel_append(struct tunnel_bytes *bytes, struct slice more)
 	if (!grown)
 		return false;
 	memcpy(grown + bytes->size, more.data, more.size);
-	*bytes = (struct tunnel_bytes){grown, bytes->size + more.size};
+	bytes->data = grown;
+	bytes->size += more.size;
 	return true;
 }
 
