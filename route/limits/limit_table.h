@@ -15,7 +15,8 @@ struct limit_table {
 	const struct limit_subject *endpoints, *addresses; /* NULL: none is limited. Endpoints are by their number. */
 	unsigned *first_credential;                        /* by the provider's index */
 	unsigned credential_count;
-	void *memory; /* of all but `subjects`; NULL: an earlier table's, which outlives this one */
+	bool has_residency; /* a workspace has one, or had one in an earlier table */
+	void *memory;       /* of all but `subjects`; NULL: an earlier table's, which outlives this one */
 };
 
 struct limit_binder {

@@ -42,8 +42,8 @@ struct forward {
 
 const char *residency_elsewhere(const struct request *request)
 {
-	struct slice secret = key_presented(&request->http->head);
 	const struct snapshot *snapshot = request->snapshot;
+	struct slice secret = snapshot->limits->has_residency ? key_presented(&request->http->head) : SLICE_NONE;
 	struct caller caller = {0};
 	const char *region;
 
