@@ -15,6 +15,7 @@ interface Balance {
   balance_usd: Nusd;
   credited_usd: Nusd;
   used_usd: Nusd;
+  unaccounted_usd?: Nusd;
   free_allowances: object[];
 }
 
@@ -61,7 +62,7 @@ export function Balances() {
     >
       <Filters fields={[useWorkspaceField()]} />
       <Loaded from={balance}>
-        {({ balance_usd, credited_usd, used_usd, free_allowances }) => (
+        {({ balance_usd, credited_usd, used_usd, unaccounted_usd, free_allowances }) => (
           <>
             <Facts
               tiles
@@ -69,6 +70,7 @@ export function Balances() {
                 Balance: <Money of={balance_usd} />,
                 Credited: <Money of={credited_usd} />,
                 Used: <Money of={used_usd} />,
+                Unaccounted: Boolean(unaccounted_usd) && <Money of={unaccounted_usd} />,
               }}
             />
             {free_allowances.length > 0 && (

@@ -1,11 +1,12 @@
 import { FormOpener } from "../components/actions";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
-import { type Column, Table, numberColumn, textColumn } from "../components/table";
+import { type Column, Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, Code, Named, State } from "../components/values";
 import { change } from "../lib/api";
 import { count, duration, words } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { printJson } from "../lib/json";
+import type { Nusd } from "../lib/money";
 import { may } from "../lib/session";
 
 interface Member {
@@ -21,11 +22,22 @@ interface Member {
   clock_offset_ms?: number;
 }
 
+interface Rights {
+  workspace: string;
+  home: string | null;
+  deputy: string | null;
+  state: string;
+  held_usd: Nusd;
+  held_elsewhere_usd: Nusd;
+  unaccounted_usd: Nusd;
+}
+
 interface Status {
   enabled: boolean;
   node: string;
   members: Member[];
   alarms?: string[];
+  rights?: { workspaces?: Rights[] };
 }
 
 const COLUMNS: Column<Member>[] = [
@@ -47,8 +59,18 @@ const COLUMNS: Column<Member>[] = [
   numberColumn("Clock offset", (member) => member.clock_offset_ms, duration),
 ];
 
+const RIGHTS_COLUMNS: Column<Rights>[] = [
+  textColumn("Workspace", (rights) => rights.workspace),
+  { title: "State", cell: ({ state }) => <State of={state} /> },
+  textColumn("Home", (rights) => rights.home),
+  textColumn("Deputy", (rights) => rights.deputy),
+  moneyColumn("Held here", (rights) => rights.held_usd),
+  moneyColumn("Held elsewhere", (rights) => rights.held_elsewhere_usd),
+  moneyColumn("Unaccounted", (rights) => rights.unaccounted_usd),
+];
+
 function overview(status: Status) {
-  const { enabled, node, members, alarms } = status;
+  const { enabled, node, members, alarms, rights } = status;
   const present = members.filter(({ state }) => state !== "left");
   const leave = (
     <FormOpener
@@ -78,9 +100,17 @@ function overview(status: Status) {
       <Card title="Members" actions={enabled && may("POST /admin/cluster/leave") && leave}>
         <Table label="Members" rows={members} columns={COLUMNS} />
       </Card>
+      {rights?.workspaces && (
+        <Card
+          title="Spending rights"
+          about="A workspace's home lends its budgets and its balance to the nodes. Up to 100 are listed."
+        >
+          <Table label="Spending rights" rows={rights.workspaces} columns={RIGHTS_COLUMNS} />
+        </Card>
+      )}
       {enabled && (
         <details>
-          <summary>Replication and spending rights as JSON</summary>
+          <summary>The whole status as JSON</summary>
           <Code text={printJson(status, 2)} />
         </details>
       )}

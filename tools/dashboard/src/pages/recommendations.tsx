@@ -35,25 +35,23 @@ const impact = ({ metric, value }: Impact) =>
 
 function Decide({ id, title, action }: Recommendation) {
   const decide = (verb: string, done: string) => () => change(done, "POST", `/admin/recommendations/${id}/${verb}`);
-  const route = action && `${action.method} ${action.path.replace(/^(\/admin\/\w+)\/[^/]+/, "$1/{id}")}`;
   return (
     <>
       <Action label="Dismiss" run={decide("dismiss", "Dismissed")} />
-      {(!route || may(route)) && (
-        <FormOpener
-          label={action ? "Apply" : "Mark as done"}
-          title={title}
-          primary
-          submit="Confirm"
-          onSubmit={decide("apply", "Applied")}
-        >
-          {action ? (
-            <Code text={`${action.method} ${action.path}\n${printJson(action.body, 2)}`} />
-          ) : (
-            "This change is yours to make. The gateway measures from now on what it brings."
-          )}
-        </FormOpener>
-      )}
+
+      <FormOpener
+        label={action ? "Apply" : "Mark as done"}
+        title={title}
+        primary
+        submit="Confirm"
+        onSubmit={decide("apply", "Applied")}
+      >
+        {action ? (
+          <Code text={`${action.method} ${action.path}\n${printJson(action.body, 2)}`} />
+        ) : (
+          "This change is yours to make. The gateway measures from now on what it brings."
+        )}
+      </FormOpener>
     </>
   );
 }
@@ -74,7 +72,11 @@ function Item(item: Recommendation) {
       <p>{item.description}</p>
       <Facts
         of={{
-          [`${figureLabel(estimate.metric)}, estimated`]: <strong>{impact(estimate)}</strong>,
+          Estimate: (
+            <>
+              <strong>{impact(estimate)}</strong> {figureLabel(estimate.metric).toLowerCase()}
+            </>
+          ),
           "What it brought": outcome && (
             <>
               <strong>{impact(outcome)}</strong> from {count(outcome.requests)} calls

@@ -78,7 +78,7 @@ function members(api: Api, reference: Schema): Parameter[] {
 function Prose({ text }: { text?: string }) {
   const pieces = text?.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`");
   return pieces ? (
-    <p class="muted prose">{pieces.map((piece, index) => (index % 2 ? <code>{piece}</code> : piece))}</p>
+    <span class="muted description">{pieces.map((piece, index) => (index % 2 ? <code>{piece}</code> : piece))}</span>
   ) : null;
 }
 
@@ -106,12 +106,13 @@ function Member({ api, of }: { api: Api; of: Parameter }) {
   const head = (
     <>
       <code>{name}</code> <small>{notes.filter(Boolean).join(", ")}</small>
+      <Prose text={description ?? resolved.description} />
     </>
   );
   return (
     <div>
       {inner.length ? <Fold summary={head}>{() => inner.map((each) => <Member api={api} of={each} />)}</Fold> : head}
-      <Prose text={description ?? resolved.description} />
+
       {resolved.enum && <small>One of {resolved.enum.map(String).join(", ")}</small>}
     </div>
   );
