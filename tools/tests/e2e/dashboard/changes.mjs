@@ -1,0 +1,250 @@
+// What the pages change, each checked by what the gateway does afterwards.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { KEY, chat, eventually, post, run } from "../harness.mjs";
+import { admin, nusd } from "./browser.mjs";
+
+const ODD_TEXT = `=1+1 <b>bold</b> it's "$(echo run)" \`echo run\` \\ é`;
+
+async function call(world, key, body = chat("north/small"), headers) {
+  const response = await post(world, "/v1/chat/completions", body, { key, headers });
+  await response.text();
+  return response;
+}
+
+const statusOf = async (...args) => (await call(...args)).status;
+const saying = (content) => chat("north/small", { temperature: 0, messages: [{ role: "user", content }] });
+
+async function takeSecret(tab) {
+  const secret = await tab.code();
+  await tab.click("Close");
+  return secret;
+}
+
+export const changes = {
+  async "a key is created, edited, disabled, rotated and revoked, and the audit log tells"(tab, world) {
+    await tab.open("keys");
+    await tab.click("New key");
+    tab.expectFailure("400.*/admin/keys");
+    await tab.submit({ Name: "checkout", Models: "north/*", "USD a day": "2.5", "Requests a minute": "-1" }, "Create");
+    assert.equal(await tab.field("Requests a minute").getAttribute("aria-invalid"), "true");
+    await tab.inspect("key-form");
+    await tab.submit({ "Requests a minute": "600" }, "Create");
+    const first = await takeSecret(tab);
+    assert.deepEqual([await statusOf(world, first), await statusOf(world, first, chat("south/medium"))], [200, 403]);
+    await tab.inspect("keys");
+
+    await tab.click("Edit", tab.row("checkout"));
+    await tab.submit({ "USD a day": "", "Expires (UTC)": "2099-01-02T03:04" }, "Save");
+    const key = (await admin(world, "GET", "keys")).data.find(({ name }) => name === "checkout");
+    assert.deepEqual([key.budget.daily_usd, key.limits.rpm, key.expires_at.slice(0, 16)], [null, 600, "2099-01-02T03:04"]);
+    await tab.click("Disable", tab.row("checkout"));
+    assert.equal(await statusOf(world, first), 401);
+    await tab.click("Enable", tab.row("checkout"));
+    await tab.click("Rotate", tab.row("checkout"));
+    await tab.click("Rotate");
+    const second = await takeSecret(tab);
+    assert.notEqual(second, first);
+    assert.equal(await statusOf(world, second), 200);
+    await tab.click("Revoke", tab.row("checkout"));
+    await tab.click("Revoke");
+    assert.equal(await statusOf(world, second), 401);
+
+    await tab.go("Audit");
+    await tab.inspect("audit");
+    await tab.fill({ Object: key.id });
+    await tab.press("Enter");
+    await tab.click("Details", tab.row("key.update").last());
+    assert.deepEqual((await tab.table("Changes")).find(({ Field }) => Field === "budget.daily_usd"), { Field: "budget.daily_usd", Before: "2.5", After: "–" });
+  },
+
+  async "teams and workspaces show their spend, and are created, edited and deleted"(tab, world) {
+    await tab.open("models");
+    for (const [kind, title, spender] of [["team", "Teams", "search"], ["workspace", "Workspaces", "research"]]) {
+      const [request] = await Promise.all([tab.page.waitForRequest(/admin\/spend/), tab.go(title)]);
+      const { data } = await admin(world, "GET", `spend${new URL(request.url()).search}`);
+      assert.equal(nusd(await tab.row(spender).locator("td > .money").textContent()), data.find((row) => row[kind] === spender)?.spend_usd ?? 0n);
+      await tab.click(`New ${kind}`);
+      await tab.submit({ Name: "growth" }, "Create");
+      await tab.click("Edit", tab.row("growth"));
+      await tab.submit({ "USD a month": "75" }, "Save");
+      assert.equal((await admin(world, "GET", `${kind}s/growth`)).budget.monthly_usd, nusd("75"));
+      await tab.inspect(`${kind}s`);
+      await tab.click("Delete", tab.row("growth"));
+      await tab.click("Delete");
+      assert.equal(await tab.row("growth").count(), 0);
+    }
+  },
+
+  async "a deployment is disabled and enabled, and a connection is tested"(tab, world) {
+    await tab.open("providers");
+    await tab.click("Disable", tab.row("north/large"));
+    await tab.click("Disable");
+    assert.equal(await statusOf(world, KEY, chat("north/large")), 503);
+    await tab.click("New connection");
+    await tab.submit({ Name: "own-key", Workspace: "research", Provider: "south", "Provider's key": "sk-own" }, "Create");
+    await tab.click("Test");
+    await tab.sees("south answered in");
+    await tab.inspect("providers");
+    await tab.click("Enable");
+    assert.equal(await statusOf(world, KEY, chat("north/large")), 200);
+  },
+
+  async "models: prices, who may use one, and a route that calls no provider"(tab, world) {
+    await tab.open("models");
+    await tab.inspect("models");
+    await tab.click("Output");
+    const [dearest] = await tab.table("Models");
+    assert.deepEqual([dearest.Input, dearest.Output, dearest.Context], ["$15.00", "$75.00", "400K"]);
+    await tab.click("Who may use it", tab.row("south/medium"));
+    const names = (await tab.table("Keys")).map((row) => row.Key);
+    assert.deepEqual([names.includes("web"), names.includes("lab")], [true, false]);
+    await tab.press("Escape");
+    const { attempts } = await admin(world, "GET", "status");
+    await tab.click("Where would this prompt go?");
+    await tab.submit({ Key: ["web"], Prompt: "Say hello." }, "Show the route");
+    assert.equal(await tab.fact("Goes to"), "north/small");
+    assert.equal((await admin(world, "GET", "status")).attempts, attempts);
+    await tab.inspect("dry-run");
+  },
+
+  async "the cache is turned on, searched and emptied"(tab, world) {
+    const ask = async () => (await call(world, KEY, saying("What does the bridge cost?"))).headers.get("x-gateway-cache");
+    await tab.open("cache");
+    await tab.submit({ "Equal requests share an answer": true, "Similar requests do too": true }, "Save");
+    assert.equal(await ask(), "miss");
+    await eventually(() => admin(world, "GET", "cache").then((cache) => cache.entries && cache.semantic_index.entries), "the entry is stored", 60000);
+    assert.equal(await ask(), "hit");
+    await tab.press("r");
+    assert.equal(nusd(await tab.fact("Saved")), (await admin(world, "GET", "cache")).savings_usd);
+    await tab.inspect("cache");
+    await tab.submit({ "As the key": ["web"], Question: "What does the bridge cost?" }, "Search");
+    assert.equal((await tab.table("Matches"))[0].Result, "hit");
+    await tab.click("Remove entries");
+    await tab.submit({ "The text begins with": "What does the" }, "Remove");
+    await tab.sees("Entries removed: 1");
+    await tab.submit({ "Equal requests share an answer": false, "Similar requests do too": false }, "Save");
+    assert.equal(await ask(), "bypass");
+  },
+
+  async "guardrails block what the page names"(tab, world) {
+    await tab.open("guardrails");
+    await tab.submit({ "Denied patterns": "code name \\w{2,9}" }, "Save");
+    assert.equal(await statusOf(world, KEY, saying("The code name falcon")), 422);
+    await tab.inspect("guardrails");
+  },
+
+  async "the wizard's seven steps make an endpoint, which can be tried and edited"(tab, world) {
+    await tab.open("endpoints");
+    await tab.click("New project");
+    await tab.submit({ Name: "shop" }, "Create");
+    await tab.click("New endpoint");
+    await tab.submit({ "Name in the path": "describe", Model: "north/small" }, "Next");
+    await tab.submit({ "System prompt": "Be brief.", "User template": "Describe {{input.item}}" }, "Next");
+    await tab.submit({ "Input schema": "{" }, "Next");
+    await tab.sees("Input schema: ");
+    await tab.submit({ "Input schema": '{"type":"object","required":["item"]}' }, "Next");
+    await tab.submit({ "Keep sessions": true, "Most messages": "0" }, "Next");
+    await tab.submit({ Credentials: "south/primary" }, "Next");
+    await tab.submit({ "Requests a minute": "60", "USD a day": "5" }, "Next");
+    await tab.click("Add a rule");
+    await tab.fill({ "From input tokens": "2000", "Has tools": ["No"], "Then use the model": "north/large" });
+    await tab.inspect("wizard");
+    tab.expectFailure("400.*/describe");
+    await tab.click("Save endpoint");
+    await tab.submit({ "Most messages": "10" }, "Rules");
+    await tab.click("Save endpoint");
+    const made = await admin(world, "GET", "projects/shop/endpoints/describe");
+    const [{ when, use }] = made.rules;
+    assert.deepEqual(
+      [made.input_schema.required, made.sessions.max_messages, made.failover, made.limits.rpm, made.budget.daily_usd, when.input_tokens.gte, when.has_tools, use.model],
+      [["item"], 10, ["south/primary"], 60, nusd("5"), 2000, false, "north/large"],
+    );
+    await tab.inspect("endpoints");
+
+    await tab.click("Try", tab.row("describe"));
+    assert.deepEqual(JSON.parse(await tab.field("Input").inputValue()), { item: "" });
+    await tab.submit({ "Client key": KEY, Input: '{"item":"a lamp"}' }, "Send");
+    await tab.submit({ Input: '{"item":"a chair"}', "Continue this session": true }, "Send");
+    assert.match(await world.mock.last(), /Be brief.*Describe a lamp.*Describe a chair/s);
+    await tab.click("Close");
+    await tab.click("Edit", tab.row("describe"));
+    await tab.submit({ Model: "south/medium" }, "Rules");
+    await tab.click("Save endpoint");
+    assert.deepEqual(await admin(world, "GET", "projects/shop/endpoints/describe"), { ...made, model: "south/medium" });
+  },
+
+  async "the playground streams two models, shows their receipts' cost, and answers a tool call"(tab, world) {
+    await tab.open("playground");
+    await tab.click("Create one for an hour");
+    await tab.fill({ Model: ["south/medium"] }, tab.card("Second"));
+    await tab.submit({ Prompt: "What is the weather in Oslo?" }, "Run");
+    for (const side of [tab.card("First"), tab.card("Second")]) {
+      const receipt = await admin(world, "GET", `receipts/${(await side.getByRole("link").getAttribute("href")).split("=")[1]}`);
+      assert.deepEqual([nusd(await tab.fact("Cost", side)), await tab.fact("Served by", side), true], [receipt.cost.total_usd, receipt.routing.winner, receipt.stream]);
+      assert.equal((await side.locator(".answer").textContent()).trim().split(" ").length, receipt.execution.tokens.completion);
+    }
+    await tab.inspect("playground");
+    await tab.top.getByText("System prompt, tools and options").click();
+    await tab.click("Use an example tool");
+    await tab.fill({ Model: ["None"] }, tab.card("First"));
+    await tab.fill({ Model: ["south/agent"] }, tab.card("Second"));
+    await tab.click("Run");
+    assert.match(await tab.code(tab.card("Second")), /^get_weather\(\{.*\}\)$/);
+    await tab.submit({ "Result of get_weather": "Rain" }, "Send results");
+    assert.match(await world.mock.last(), /"role":"tool","tool_call_id":"\w+","content":"Rain"/);
+  },
+
+  async "users' text stays text: on the page, in CSV, and in a curl command that is run"(tab, world) {
+    await admin(world, "POST", "workspaces", { id: "stored", retention: { store_prompts: true }, users: { header: "X-User" } });
+    const user = ODD_TEXT.slice(0, -2);
+    const { secret } = await admin(world, "POST", "keys", { name: user, workspace: "stored" });
+    await call(world, secret, saying(`${ODD_TEXT}\nA second line`), { "x-user": user, "x-gateway-tags": "note=it's $HOME" });
+    await tab.open("cost?workspace=stored&by=user");
+    assert.match(await tab.exportCsv(), /^"'=1\+1 <b>/m);
+    await tab.top.getByRole("link", { name: user }).click();
+    await tab.row(user).getByRole("link").click();
+    assert.equal(await tab.fact("User"), user);
+    await tab.click("Load stored content");
+    const { stdout } = await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: secret });
+    const again = `receipts/${JSON.parse(stdout)["x-llm-gateway"].request_id}`;
+    assert.deepEqual((await admin(world, "GET", again)).tags, { note: "it's $HOME" });
+    assert.ok((await world.mock.last()).includes(JSON.stringify(`${ODD_TEXT}\nA second line`)));
+  },
+
+  async "a recommendation is applied, and another is dismissed"(tab, world) {
+    const { id, secret } = await admin(world, "POST", "keys", { name: "wide" });
+    for (let n = 0; n < 100; n++) await call(world, secret);
+    await tab.open("recommendations");
+    await tab.inspect("recommendations");
+    const { data } = await admin(world, "GET", "recommendations");
+    const wide = data.find(({ subject, kind }) => subject === id && kind === "wide_key");
+    const other = data.find((each) => each !== wide && each.kind === "wide_key");
+    await tab.click("Apply", tab.card(wide.title));
+    await tab.click("Confirm");
+    assert.equal(await statusOf(world, secret, chat("north/large")), 403);
+    await tab.click("Dismiss", tab.card(other.title));
+    await tab.click("Applied");
+    assert.match(await tab.fact("What it brought"), /^\d/);
+    await tab.click("Dismissed");
+    assert.deepEqual(await tab.top.locator("h2").allTextContents(), [other.title]);
+  },
+
+  async "the configuration is checked, compared, applied and taken back"(tab, world) {
+    await tab.open("configuration");
+    const text = await tab.field("Configuration in YAML").inputValue();
+    assert.ok(!text.includes("upstream-secret"));
+    await tab.submit({ "Configuration in YAML": text.replace("shards:", "shard:") }, "Check and review");
+    await tab.sees(`Line ${text.split("\n").findIndex((line) => line.startsWith("shards:")) + 1}, column 1`);
+    await tab.inspect("configuration");
+    await tab.submit({ "Configuration in YAML": text.replace("id: north/small,", "id: north/small, aliases: [tiny],") }, "Check and review");
+    assert.match(await tab.top.locator(".diff .good").last().textContent(), /aliases: \[tiny\]/);
+    await tab.inspect("configuration-review");
+    await tab.click("Apply");
+    assert.equal(await statusOf(world, KEY, chat("tiny")), 200);
+    await tab.click("Compare");
+    await tab.click("Go back to this version");
+    assert.equal(await statusOf(world, KEY, chat("tiny")), 404);
+    assert.equal(fs.readFileSync(world.gateway.file, "utf8"), world.config);
+  },
+};

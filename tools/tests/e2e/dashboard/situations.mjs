@@ -1,0 +1,102 @@
+// Gateways in a special state. Most tests start their own.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { openCluster } from "../cluster_world.mjs";
+import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, start, startGateway, temporaryFolder } from "../harness.mjs";
+
+const within = (open, test) => async (tab, week) => {
+  tab.world = await open(week);
+  try {
+    await test(tab, tab.world);
+    await tab.page.goto("about:blank");
+  } finally {
+    await tab.world.close();
+  }
+};
+
+// The environment is emptied, so that no provider's key of the machine is taken up.
+async function firstRun({ build, mock }) {
+  const folder = temporaryFolder();
+  const address = `127.0.0.1:${await freePort()}`;
+  const args = ["-i", "-C", folder, `TOLLGATE_MASTER_KEY=${MASTER_KEY}`, `${build}/tollgate`, "run", "--no-config", "--listen", address];
+  const { child } = await start("env", args, { ready: /tollgate init/ });
+  async function close() {
+    child.kill("SIGTERM");
+    assert.equal((await child.ended).code, 0, child.output());
+    fs.rmSync(folder, { recursive: true });
+  }
+  return { build, mock, base: `http://${address}`, close };
+}
+
+async function adminListener({ build }) {
+  const address = `127.0.0.1:${await freePort()}`;
+  const world = await openWorld(build, { admin: `  address: ${address}\n`, keepaliveMs: 60000, extra: "routing: { breaker: { consecutive_failures: 1, open_ms: 600000 } }\n" });
+  return { ...world, clients: world, base: `http://${address}` };
+}
+
+async function twoNodes({ build }) {
+  const cluster = await openCluster(build, { extra: "workspaces: [{ id: default, budget: { daily_usd: 5 } }]\n" });
+  return Object.assign(cluster, { base: cluster.nodes[0].base });
+}
+
+export const situations = {
+  "the first run: a provider's key is tested and saved, and the first curl works": within(firstRun, async (tab, { mock }) => {
+    await tab.open("");
+    assert.equal(await tab.title(), "Setup");
+    await tab.submit({ Provider: ["openai"], "Provider's key": "sk-first", "Base URL": `${mock.base}/nothing/here` }, "Test");
+    await tab.page.getByRole("alert").waitFor();
+    await tab.submit({ "Base URL": `${mock.base}/v1` }, "Test");
+    await tab.sees("The key works");
+    await tab.inspect("setup");
+    await tab.click("Save and create a client key");
+    assert.match(JSON.parse((await run("sh", ["-c", await tab.code()])).stdout).model, /^openai\//);
+    assert.equal(await tab.page.locator("nav").getByText("Setup").count(), 0);
+  }),
+
+  "on admin.address: a breaker is reset, and the playground's curl names the clients' port": within(adminListener, async (tab, { clients }) => {
+    await (await post(clients, "/v1/chat/completions", chat("mock-status-500"))).text();
+    await tab.open("providers?q=mock-status-500");
+    const state = async () => (await tab.table("Deployments"))[0].State;
+    await tab.comesTo(state, "breaker open");
+    await tab.click("Reset");
+    await tab.comesTo(state, "in use");
+    await tab.go("Playground");
+    await tab.fill({ Model: ["test/mock"] }, tab.card("First"));
+    await tab.submit({ Prompt: "Hello" }, "Show as curl");
+    assert.match((await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: KEY })).stdout, /data: \[DONE\]/);
+  }),
+
+  "a cluster: members, a node that did not answer, and a revocation that it did not confirm": within(twoNodes, async (tab, { nodes }) => {
+    await tab.open("cluster");
+    await tab.comesTo(() => tab.fact("Alive"), "2 of 2");
+    await (await post(nodes[0], "/v1/chat/completions", chat("mock"))).text();
+    await tab.comesTo(async () => (await tab.table("Spending rights"))[0].Home, "n1");
+    await tab.inspect("cluster");
+    await nodes[1].kill();
+    await tab.row("dead").waitFor();
+    await tab.go("Keys");
+    await tab.sees("These nodes did not answer: n2.");
+    await tab.click("Revoke", tab.row("narrow"));
+    await tab.click("Revoke");
+    await tab.sees("Revoked narrow, but these nodes have not confirmed it: n2.");
+    await tab.inspect("cluster-incomplete");
+    for (const title of ["Receipts", "Cost", "Audit"]) {
+      await tab.go(title);
+      await tab.sees("These nodes did not answer: n2.");
+    }
+    await tab.exportCsv();
+    await tab.sees("audit.csv lacks the rows of these nodes, which did not answer: n2.");
+  }),
+
+  async "the live page says when its stream breaks, and resumes after a restart"(tab, world) {
+    tab.expectFailure("/admin/live");
+    await tab.open("live");
+    assert.equal((await world.gateway.stop()).code, 0);
+    await tab.sees("The stream broke");
+    const before = Number(await tab.fact("Requests"));
+    world.gateway = await startGateway(world.build, world);
+    await tab.sees(/^connected$/);
+    await (await post(world, "/v1/chat/completions", chat("north/small"))).text();
+    await tab.comesTo(() => tab.fact("Requests"), String(before + 1));
+  },
+};
