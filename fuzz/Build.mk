@@ -14,6 +14,7 @@
 #
 # A new target is a file here, a line below and at least one input in its corpus.
 fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o
+fuzz-y += escrow_fuzz.o
 fuzz-y += multipart_fuzz.o
 fuzz-y += gossip_fuzz.o quota_fuzz.o
 fuzz-y += event_stream_fuzz.o
@@ -29,7 +30,7 @@ fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
-fuzzed_rooms := types facts dialects providers catalog settings money limits quota fleet tenancy auto semantic guardrails endpoints cache
+fuzzed_rooms := types facts dialects providers catalog settings cluster money escrow limits quota fleet tenancy auto semantic guardrails endpoints cache
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/editor_fuzz: $B/tools/editor/secrets.o $B/tools/editor/diff.o

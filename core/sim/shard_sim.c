@@ -3,6 +3,7 @@
  * virtual time, and going to sleep. Other shards run between and after them; one that sleeps runs again only for a
  * completion, for its deadline, or when it is woken, so that a lost wake-up is seen as a letter that stays unopened.
  */
+#include "core/sim/ring_sim.h"
 #include "core/sim/sim_internal.h"
 
 #include <errno.h>
@@ -65,11 +66,20 @@ static void work(struct sim_shard *s)
 	s->state = shard->stopping ? SIM_SHARD_STOPPED : SIM_SHARD_AWAKE;
 }
 
+void sim_shard_wedge(struct shard *shard, uint64_t duration_ns)
+{
+	struct sim_shard *s = shard->ring->runner;
+
+	s->wedged_until_ns = world(s)->now_ns + duration_ns;
+}
+
 static void on_event(struct sim_event *event)
 {
 	struct sim_shard *s = container_of(event, struct sim_shard, event);
 	uint64_t wedged_until_ns = s->process->host->wedged_until_ns;
 
+	if (s->wedged_until_ns > wedged_until_ns)
+		wedged_until_ns = s->wedged_until_ns;
 	if (wedged_until_ns > world(s)->now_ns) {
 		sim_after(world(s), event, wedged_until_ns - world(s)->now_ns);
 		return;

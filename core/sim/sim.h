@@ -111,6 +111,8 @@ void sim_path_cut(struct sim_host *from, struct sim_host *to, uint64_t duration_
 
 /* Its processes do not run for so long; kernel and clocks do: what comes is taken, and waits. */
 void sim_host_wedge(struct sim_host *host, uint64_t duration_ns);
+struct shard;
+void sim_shard_wedge(struct shard *shard, uint64_t duration_ns); /* one running thread, as in a slow system call */
 
 /* No fault at all from now on, and all paths are open; what has begun runs its course. For a scenario's end, when all
  * must come to rest. */

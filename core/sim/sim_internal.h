@@ -247,7 +247,7 @@ struct sim_shard {
 	struct sim_event event;
 	enum { SIM_SHARD_NEW, SIM_SHARD_AWAKE, SIM_SHARD_ASLEEP, SIM_SHARD_CALLED, SIM_SHARD_STOPPED } state;
 	bool turning;
-	uint64_t until_ns;
+	uint64_t until_ns, wedged_until_ns;
 };
 
 void sim_shard_call(struct sim_shard *shard); /* its ring has something for it */

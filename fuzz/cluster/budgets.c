@@ -2,6 +2,7 @@
 #include "fuzz/cluster/world.h"
 #include "route/escrow/formats.h"
 #include "route/limits/limit_terms.h"
+#include "store/store_internal.h"
 
 #define KEY "sk-budgets-0123456789abcdef0123456789"
 #define LIMIT_NUSD INT64_C(1000000000)
@@ -252,6 +253,15 @@ static void start_run(struct run *run)
 	expect_served(ask_wait(deposit(world_pick(run->world))));
 }
 
+/* The disk hangs until the power fails, while the node goes on lending and serving as far as it dares. */
+static void die_in_a_sync(struct machine *machine)
+{
+	if (machine->state != MACHINE_UP)
+		return;
+	sim_shard_wedge(&node_gateway(machine->node)->services.store->writer.shard, NS_PER_S);
+	sim_after(machine->world->sim, &machine->crash, 300 * NS_PER_MS);
+}
+
 static void act(struct run *run, struct machine *machine, unsigned most_percent)
 {
 	struct world *world = run->world;
@@ -266,8 +276,8 @@ static void act(struct run *run, struct machine *machine, unsigned most_percent)
 	} else {
 		call = ask_call(machine, KEY, tokens, false);
 		call->output_tokens = what % 2 ? tokens : tokens / 2 + 1;
-		if (what == 2 && world->faults & FAULT_CRASH)
-			world->machines[0].dies_after_send = true; /* perhaps just after its LEND */
+		if (what < 4 && world->faults & FAULT_CRASH)
+			die_in_a_sync(what == 2 ? machine : &world->machines[0]);
 	}
 }
 

@@ -82,7 +82,7 @@ static void begin_borrow(struct escrow_account *account)
 	account->borrow.number = ++escrow->number;
 	account->borrow.begun_ns = escrow->now_ns;
 	account->borrow.ahead = list_empty(&account->claims);
-	if (!account->borrow.silent_ns)
+	if (!account->borrow.silent_ns && !account->borrow.ahead)
 		account->borrow.silent_ns = escrow->now_ns;
 	for (struct list *at = account->claims.next; at != &account->claims; at = at->next)
 		container_of(at, struct escrow_claim, link)->ask = account->borrow.number;
@@ -108,6 +108,7 @@ void escrow_take_loans(struct escrow_account *account)
 	account->last_loan = own->borrowed - account->last_borrowed;
 	account->last_borrowed = own->borrowed;
 	account->spent_dirty = true;
+	account->borrow.silent_ns = 0;
 	end_borrow(account);
 }
 

@@ -1,0 +1,60 @@
+/* Fuzzes the escrow's messages and records: what is read fits its writer's buffer, and reads the same again. */
+#include "fuzz/input.h"
+#include "route/escrow/formats.h"
+
+static void check_message(uint8_t type, struct slice body)
+{
+	uint8_t bytes[ESCROW_MESSAGE_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct escrow_message message, again;
+	bool read;
+
+	if (!escrow_message_read(type, body, &message))
+		return;
+	assert(escrow_end_day(&message.id) > message.id.first_day);
+	escrow_message_write(&writer, &message);
+	read = escrow_message_read(type, gossip_written(&writer), &again);
+	assert(read && again.lent == message.lent && again.spent == message.spent && again.node == message.node);
+}
+
+static void check_row(struct slice value)
+{
+	uint8_t bytes[ESCROW_ROW_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct gossip_reader entries;
+	struct escrow_entry entry;
+	struct escrow_row row;
+	uint64_t count = 0;
+
+	if (!escrow_row_read(value, &row, &entries))
+		return;
+	for (; escrow_entry_read(&entries, &entry); count++)
+		assert(entry.lent >= 0 && entry.lent <= ESCROW_AMOUNT_MAX);
+	escrow_row_write(&writer, &row);
+	assert(count == row.entry_count && !writer.failed);
+}
+
+static void check_home(struct slice value)
+{
+	uint8_t bytes[ESCROW_HOME_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct escrow_term term, again;
+	uint64_t consent;
+	bool read;
+
+	if (!escrow_home_read(value, &consent, &term))
+		return;
+	escrow_home_write(&writer, consent, &term);
+	read = escrow_home_read(gossip_written(&writer), &consent, &again);
+	assert(read && again.holder == term.holder && again.count == term.count);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	if (size == 0)
+		return 0;
+	check_message(data[0], slice_of(data + 1, size - 1));
+	check_row(slice_of(data + 1, size - 1));
+	check_home(slice_of(data + 1, size - 1));
+	return 0;
+}
