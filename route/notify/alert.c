@@ -104,10 +104,16 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 	for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
 		bool refused = refusal && refusal->meter == scope->meter && refusal->window == window;
 		const struct budget_account *account;
-		unsigned reached = budget_reached(
-			scope, window, day, subject->workspace->alert_threshold_percent, refused, &account);
-		struct report report = {subject->workspace, scope->meter->id, scope, window, day, account, false};
+		struct report report;
+		unsigned reached;
 
+		if (scope->limits_nusd[window] < 0)
+			continue;
+		reached = budget_reached(
+			scope, window, day, subject->workspace->alert_threshold_percent, refused, &account);
+		if (!reached)
+			continue;
+		report = (struct report){subject->workspace, scope->meter->id, scope, window, day, account, false};
 		if (reached & BUDGET_NEAR)
 			tell(own, &report);
 		report.full = true;
