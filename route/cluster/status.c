@@ -87,6 +87,8 @@ static void print_status(struct text *json, const struct cluster *cluster)
 	print_string(json, "{\"enabled\":true,\"node\":", self->name);
 	print_hex(json, ",\"id\":", self->id, 8);
 	print_string(json, ",\"region\":", self->region);
+	if (cluster_restored_from(cluster))
+		print_hex(json, ",\"restored_from\":", cluster_restored_from(cluster), 8);
 	text_literal(json, ",\"members\":[");
 	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
 		text_string(json, i ? "," : "");

@@ -135,24 +135,26 @@ static bool status(struct client *client)
 
 /* ---- changes ---- */
 
+static void add_member(struct text *json, const char *name, const char *value)
+{
+	if (!value)
+		return;
+	text_char(json, ',');
+	text_json(json, slice_of_string(name));
+	text_char(json, ':');
+	text_json(json, slice_of_string(value));
+}
+
 static bool ask_rehome(struct client *client, const struct arguments *arguments, bool dry_run)
 {
 	char memory[BODY_BYTES] = "";
 	struct text json = text_over(memory, sizeof(memory) - 1);
 
-	text_literal(&json, "{\"workspace\":");
-	text_json(&json, slice_of_string(arguments->operand));
-	if (argument(arguments, "to")) {
-		text_literal(&json, ",\"to\":");
-		text_json(&json, slice_of_string(argument(arguments, "to")));
-	}
-	if (argument(arguments, "lost")) {
-		text_literal(&json, ",\"lost\":");
-		text_json(&json, slice_of_string(argument(arguments, "lost")));
-	}
-	if (argument(arguments, "forfeit"))
-		text_literal(&json, ",\"forfeit\":true");
-	text_string(&json, dry_run ? ",\"dry_run\":true}" : "}");
+	text_string(&json, dry_run ? "{\"dry_run\":true" : "{\"dry_run\":false");
+	add_member(&json, "workspace", arguments->operand);
+	add_member(&json, "to", argument(arguments, "to"));
+	add_member(&json, "lost", argument(arguments, "lost"));
+	text_string(&json, argument(arguments, "forfeit") ? ",\"forfeit\":true}" : "}");
 	if (json.full)
 		return client_fail(client, "a name is too long");
 	return client_ask(client, "POST", "/admin/cluster/rehome", memory);
@@ -207,6 +209,8 @@ static int manage_cluster(const struct arguments *arguments)
 	struct client client;
 	bool good;
 
+	if (strcmp(arguments->verb, "rehome") == 0 && !arguments->operand && !argument(arguments, "lost"))
+		return usage_error(arguments, "rehome needs WORKSPACE or --lost");
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;
 	good = strcmp(arguments->verb, "status") == 0 ? status(&client) : change(&client, arguments);
@@ -218,13 +222,14 @@ static const struct command_verb verbs[] = {
 	{"status", NULL, "print members, lag, ring keys and rights (the default)"},
 	{"drain", "NODE", "stop a node that will return"},
 	{"leave", "NODE", "stop a node for good"},
-	{"rehome", "WORKSPACE", "move the home of a workspace's budgets and limits"},
+	{"rehome", "[WORKSPACE]", "move the home of a workspace's budgets and limits"},
 	{0},
 };
 
 static const struct command_option options[] = {
 	{"to", "NODE", "the new home (default: the node that is asked)", .verbs = "rehome"},
-	{"lost", "NODE", "go on without this node, which will never return", .verbs = "rehome"},
+	{"lost", "NODE", "this node, by name or id, will never return; without WORKSPACE, for all of them",
+		.verbs = "rehome"},
 	{"forfeit", .help = "hand out again what the lost node held, which may overspend", .verbs = "rehome",
 		.needs = "lost"},
 	{"dry-run", .help = "print what would happen", .verbs = "rehome"},

@@ -145,6 +145,7 @@ Cluster:
         enabled: boolean
         node: string
         id?: string
+        restored_from?: string
         region: string | null
         members: [Member]
         heads?: [{ origin: string, log: =durable | =bulk, have: integer, known: integer, hash: string }]

@@ -6,7 +6,7 @@ import net from "node:net";
 import path from "node:path";
 import tls from "node:tls";
 import { PATIENCE_MS, clusterSuite, ringKey } from "./cluster_world.mjs";
-import { expectSound } from "./generations.mjs";
+import { CHAT, call, expectSound } from "./generations.mjs";
 import { MASTER_KEY, chat, eventually, post, run } from "./harness.mjs";
 
 const tollgate = (node, ...words) => run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
@@ -21,7 +21,7 @@ async function succeeds(...args) {
 
 async function expectNoAlarm(cluster) {
   await cluster.joined();
-  await cluster.converged();
+  await cluster.converged(cluster.running(), ["durable"]);
   for (const node of cluster.running()) assert.deepEqual((await node.status()).alarms, [], node.name);
 }
 
@@ -125,6 +125,32 @@ const tests = {
     await succeeds(n3, "cluster", "leave", "n3");
     assert.equal((await n3.gateway.child.ended).code, 0);
     await until(async () => (await memberAt(n1, "n3")).state === "left", "news of the leave");
+  },
+
+  async "a restored home spends nothing until the operator gives the old node up"(cluster) {
+    const [n1] = cluster.nodes, backups = path.join(cluster.folder, "backups-of-home"), { id } = await n1.status();
+    const { secret } = (await n1.admin("POST", "/admin/keys", { name: "paid", budget: { monthly_usd: 100 } })).body;
+    const statusAt = async (node) => (await call(node.base, CHAT, chat("mock", { max_tokens: 50 }), { key: secret })).status;
+    assert.equal(await statusAt(n1), 200);
+    const copy = await cluster.add({ region: "eu", cluster: { node: "n1", join: [], keys: [ringKey()], lease_wait_ms: 100 } });
+    await succeeds(n1, "backup", backups, "-d", n1.store);
+    await succeeds(copy, "restore", backups, "-d", copy.store);
+    await copy.start();
+    await until(() => copy.ready(), "readiness");
+    assert.equal((await copy.status()).restored_from, id);
+    assert.equal(await statusAt(copy), 402);
+    const { code, stderr } = await tollgate(copy, "cluster", "rehome", "--lost", id, "--forfeit");
+    assert.equal(code, 0, stderr);
+    assert.match(stderr, /up to [\d.]+ USD may be overspent/);
+    await until(async () => await statusAt(copy) === 200, "a call on the budget");
+    await copy.kill();
+  },
+
+  async "rehome moves a workspace's home"({ nodes: [n1, n2] }) {
+    assert.equal((await tollgate(n1, "cluster", "rehome")).code, 2);
+    assert.match(await succeeds(n1, "cluster"), /^WORKSPACE +HOME .*\ndefault +n1 +- +ready +[\d.]+ /m);
+    await succeeds(n1, "cluster", "rehome", "default", "--to", "n2");
+    await until(async () => /^default +n2 +- +ready /m.test(await succeeds(n2, "cluster")), "the new home");
   },
 
   async "a gateway without a cluster is its only member"(cluster) {

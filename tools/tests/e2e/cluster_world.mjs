@@ -114,10 +114,10 @@ class Cluster {
     }, "all nodes see each other", PATIENCE_MS);
   }
 
-  // Resolves when the nodes hold the same records.
-  converged(nodes = this.running()) {
-    return eventually(async () => new Set((await Promise.all(nodes.map((node) => node.status()))).map(headsOf)).size === 1,
-      "all nodes have equal heads", PATIENCE_MS);
+  // Resolves when the nodes hold the same records. After a restart, the bulk logs take up to a flush interval.
+  converged(nodes = this.running(), logs = ["durable", "bulk"]) {
+    const headsAt = async (node) => headsOf({ heads: (await node.status()).heads.filter(({ log }) => logs.includes(log)) });
+    return eventually(async () => new Set(await Promise.all(nodes.map(headsAt))).size === 1, "all nodes have equal heads", PATIENCE_MS);
   }
 
   // Fails if a node ended badly, unless the test killed it.
