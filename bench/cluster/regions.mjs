@@ -1,0 +1,287 @@
+// Five nodes under load go through partitions, a crash, a rotation, revocations and midnight. Started by `regions`, which
+// makes the network. It prints each figure with its verdict, and fails if one misses. The full run takes five minutes.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ringKey, withCluster } from "../../tools/tests/e2e/cluster_world.mjs";
+import { call, expectSound } from "../../tools/tests/e2e/generations.mjs";
+import { MASTER_KEY } from "../../tools/tests/e2e/harness.mjs";
+import { ownClock } from "../../tools/tests/faults/host.mjs";
+import { CALLS_A_USD, PRICE, Traffic, startProvider } from "./traffic.mjs";
+
+const [build, prefix, regions, mode] = process.argv.slice(2);
+const PLAN = mode === "short"
+  ? { steadyS: 10, cutS: 12, oneWayS: 8, downS: 4, revocations: 20, midnightS: 90 }
+  : { steadyS: 60, cutS: 60, oneWayS: 30, downS: 15, revocations: 200, midnightS: 285 };
+const ACTIVE_KEYS = 100, RATE = 5, DAILY_CALLS = 100; // RATE: calls a second at each node, of a key with a budget
+const AMPLE = { monthly_usd: 1000 };
+
+const ip = (host, words) => execFileSync("ip", ["-n", `${prefix}-${host}`, ...words.split(" ")], { encoding: "utf8" });
+const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
+const seconds = (ms) => `${(ms / 1000).toFixed(2)} s`;
+const statuses = (nodes) => Promise.all(nodes.map((node) => node.status()));
+const rightsAt = async (node, id) => (await node.status()).rights.workspaces.find(({ workspace }) => workspace === id);
+
+function report(name, figure, passes) {
+  console.log(`${{ true: "ok", false: "MISS" }[passes] ?? ""}\t${name}: ${figure}`);
+  if (passes === false) process.exitCode = 1;
+}
+
+// Resolves with the milliseconds until `check` was true.
+async function timeUntil(check, what, everyMs = 100) {
+  const began = performance.now();
+  while (!(await check())) {
+    assert.ok(performance.now() - began < 120000, `did not happen in two minutes: ${what}`);
+    await sleep(everyMs);
+  }
+  return performance.now() - began;
+}
+
+// ---- set-up ----
+
+async function addNode(cluster, region, provider) {
+  const number = cluster.nodes.length + 1, front = `198.51.100.${number}:8080`;
+  const node = await cluster.add({ region, config: ({ store }) => `
+listen: [{ address: "${front}" }]
+admin: { master_key: ${MASTER_KEY} }
+data_dir: ${store}
+shards: 1
+log: { access: false }
+lockout: { failures: 0 }
+providers: [{ name: own, kind: openai_compatible, base_url: "${provider.url}" }]
+models: [{ id: own/m, provider: own, upstream_model: m, price: ${PRICE} }]
+workspaces: [{ id: default }, { id: roomy }, { id: active }]
+` });
+  fs.writeFileSync(path.join(node.dataDir, "tollgate"), `#!/bin/sh\nexec ip netns exec ${prefix}-${node.name} "${build}/tollgate" "$@"\n`, { mode: 0o700 });
+  await Object.assign(node, { region, ip: `192.0.2.${number}`, address: "0.0.0.0:7946", base: `http://${front}`, build: node.dataDir }).start();
+}
+
+async function makeKey(node, name, fields) {
+  const { status, body } = await node.admin("POST", "/admin/keys", { name, ...fields });
+  assert.equal(status, 201, JSON.stringify(body));
+  return { name, id: body.id, secret: body.secret, budgeted: Boolean(fields?.budget), ample: fields?.budget === AMPLE };
+}
+
+const makeKeys = (nodes, name, length, fields) =>
+  Promise.all(Array.from({ length }, (_, i) => makeKey(nodes[i % nodes.length], `${name}-${i}`, fields)));
+const agent = new http.Agent({ keepAlive: true, timeout: 20000 });
+const statusOf = async (node, key) => (await call(node.base, "/v1/models", undefined, { key: key.secret, agent })).status;
+
+// ---- steps ----
+
+// A new budget has been in use everywhere for 2 s when `during` begins, and demand exhausts it halfway through.
+async function withTightBudget({ nodes, traffic, budgets }, name, durationS, during) {
+  const calls = nodes.length * RATE * (2 + Math.floor(durationS / 2));
+  const key = await makeKey(nodes[0], name, { budget: { monthly_usd: calls / CALLS_A_USD } }), stop = traffic.add([key], RATE);
+  budgets.push({ key, calls });
+  await sleep(2000);
+  traffic.step = name;
+  await during();
+  await sleep(2000);
+  stop();
+}
+
+// Heads never rest under load. So all is healed once all are alive, and each holds what any held when the fault ended.
+async function heal({ nodes }, name) {
+  const wanted = (await statuses(nodes)).flatMap(({ heads }) => heads).filter(({ have }) => have);
+  const holds = ({ heads }) => wanted.every(({ origin, log, have }) => heads.some((head) => head.origin === origin && head.log === log && head.have >= have));
+  const whole = (status) => holds(status) && status.members.every(({ state }) => state === "alive");
+  const ms = await timeUntil(async () => (await statuses(nodes)).every(whole), "healing");
+  report(`healed after ${name}`, seconds(ms), ms < 30000);
+}
+
+async function expectServiceWhileRightsLast({ nodes, traffic, roomy }) {
+  const idle = [];
+  for (const node of nodes.filter((one) => one.running)) {
+    if ((await traffic.send(node, roomy)).status === 200) continue;
+    if ((await rightsAt(node, "roomy")).held_usd >= 1 / CALLS_A_USD) idle.push(node.name);
+  }
+  report(`nodes that refuse while they hold rights, in ${traffic.step}`, idle.join() || 0, !idle.length);
+}
+
+async function steady({ nodes, traffic }) {
+  const sent = () => nodes.map((node) => JSON.parse(ip(node.name, "-json -stats link show dev nodes"))[0].stats64.tx.bytes);
+  const before = sent();
+  traffic.step = "steady load";
+  await sleep(PLAN.steadyS * 1000);
+  report(`kB/s that each node sends with ${ACTIVE_KEYS} budgets and a rate limit in use, with all headers`, sent().map((bytes, i) => ((bytes - before[i]) / PLAN.steadyS / 1000).toFixed(1)).join(" "));
+}
+
+// A key that is revoked meanwhile has to name the node that cannot know.
+const cutRegion = (run) => withTightBudget(run, "the cut of region c", PLAN.cutS, async () => {
+  const key = run.doomed.pop();
+  ip("hub", "link set dev wan-c down");
+  const [{ body }] = await Promise.all([run.nodes[0].admin("DELETE", `/admin/keys/${key.id}`), sleep(PLAN.cutS * 1000)]);
+  run.revoked.push(key);
+  report("unconfirmed in a revocation during the cut", body.unconfirmed, body.unconfirmed.includes("n5"));
+  await expectServiceWhileRightsLast(run);
+  ip("hub", "link set dev wan-c up");
+  await heal(run, "the cut of region c");
+});
+
+const cutOneWay = (run) => withTightBudget(run, "the cut from a to b", PLAN.oneWayS, async () => {
+  const inRegion = (name) => run.nodes.filter(({ region }) => region === name);
+  const routes = (verb) => inRegion("a").forEach((from) => inRegion("b").forEach((to) => ip(from.name, `route ${verb} blackhole ${to.ip}`)));
+  routes("add");
+  await sleep(PLAN.oneWayS * 1000);
+  await expectServiceWhileRightsLast(run);
+  routes("delete");
+  await heal(run, "the cut from a to b");
+});
+
+const killHome = (run) => withTightBudget(run, "the crash of the home", PLAN.downS, async () => {
+  const [home] = run.nodes;
+  assert.ok((await home.status()).rights.workspaces.every((workspace) => workspace.home === home.name));
+  run.traffic.out.add(home);
+  await home.kill();
+  await sleep(PLAN.downS * 1000);
+  await expectServiceWhileRightsLast(run);
+  await home.start();
+  const serving = timeUntil(() => home.ready(), "readiness").then(() => run.traffic.out.delete(home));
+  await Promise.all([serving, heal(run, "the crash of the home")]);
+});
+
+async function rotate({ cluster, nodes, traffic }) {
+  const next = ringKey(), rings = async () => new Set((await statuses(nodes)).flatMap(({ members }) => members.map(({ keys }) => keys.join())));
+  let ms = 0;
+  traffic.step = "rotation";
+  for (const keys of [[cluster.key, next], [next, cluster.key], [next]]) {
+    for (const node of nodes) await node.reload({ keys });
+    ms += await timeUntil(async () => (await rings()).size === 1, "equal ring keys");
+    await sleep(1000);
+  }
+  report("waited in three steps of rotation", seconds(ms));
+}
+
+async function revokeOne({ nodes, revoked }, at, key) {
+  for (const node of nodes) assert.equal(await statusOf(node, key), 200, `${node.name} knows ${key.name}`);
+  const seen = Promise.all(nodes.map((node) => timeUntil(async () => await statusOf(node, key) === 401, "a revocation", 20)));
+  const { unconfirmed } = (await at.admin("DELETE", `/admin/keys/${key.id}`)).body;
+  const after = await Promise.all(nodes.filter(({ name }) => !unconfirmed.includes(name)).map((node) => statusOf(node, key)));
+  revoked.push(key);
+  return { ms: Math.max(...await seen), unconfirmed: unconfirmed.length > 0, admitted: after.filter((status) => status !== 401).length };
+}
+
+async function revoke(run) {
+  run.traffic.step = "revocations";
+  const all = await Promise.all(run.doomed.map((key, i) => sleep(100 * i).then(() => revokeOne(run, run.nodes[(2 * i) % run.nodes.length], key))));
+  const times = all.map(({ ms }) => ms).sort((a, b) => a - b), at = (share) => seconds(times[Math.ceil(share * times.length) - 1]);
+  const admitted = sum(all.map((one) => one.admitted));
+  report(`${all.length} revocations, until all nodes refuse`, `median ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`, times.at(-1) < 2000);
+  report("answers that named an unconfirmed node", all.filter((one) => one.unconfirmed).length);
+  report("admitted by a node that had confirmed", admitted, !admitted);
+}
+
+async function passMidnight({ nodes, traffic, provider, midnightMs }) {
+  const key = await makeKey(nodes[0], "daily", { budget: { daily_usd: DAILY_CALLS / CALLS_A_USD } });
+  const sleepUntil = (s) => sleep(Math.max(0, midnightMs + s * 1000 - Date.now()));
+  assert.ok(midnightMs - Date.now() > 8000, "the steps before midnight took too long");
+  traffic.step = "midnight";
+  await sleepUntil(-12);
+  traffic.add([key], RATE);
+  await sleepUntil(-1);
+  const before = provider.served(key.name);
+  await sleepUntil(10);
+  const after = provider.served(key.name) - before;
+  report(`calls on a daily budget for ${DAILY_CALLS}`, `${before} before midnight, ${after} after`, [before, after].every((calls) => calls > 0 && calls <= DAILY_CALLS));
+}
+
+// ---- the books ----
+
+// Under loss, a member may miss a query's deadline.
+async function askAll(node, target) {
+  let body;
+  await timeUntil(async () => ({ body } = await node.admin("GET", target)).status === 200 && !body.unanswered.length, `all answer ${target}`);
+  return body;
+}
+
+async function checkReceipts({ nodes, traffic }) {
+  const receipts = [];
+  for (const node of nodes) {
+    for (let cursor = ""; cursor !== null;) {
+      const { body } = await node.admin("GET", `/admin/receipts?node=${node.name}&limit=1000${cursor && `&cursor=${cursor}`}`);
+      receipts.push(...body.data.map(({ request_id: id, cost }) => ({ id, usd: cost?.total_usd ?? 0 })));
+      cursor = body.next_cursor;
+    }
+  }
+  const ids = new Set(receipts.map(({ id }) => id)), usd = sum(receipts.map((receipt) => receipt.usd)).toFixed(3);
+  const answered = traffic.results.filter(({ status }) => status === 200), lost = answered.filter(({ id }) => !ids.has(id)).length;
+  const totals = await Promise.all(nodes.map(async (node) => (await askAll(node, "/admin/spend")).total.spend_usd.toFixed(3)));
+  report(`receipts of ${answered.length} answered calls`, `${lost} lost, ${receipts.length - ids.size} twice`, !lost && receipts.length === ids.size);
+  report(`USD spent as each node tells, of ${usd} in receipts`, totals.join(" "), totals.every((total) => total === usd));
+}
+
+// What a budget has not paid for must still be spendable, but for what the crash left unaccounted.
+async function checkBudgets({ nodes, traffic, provider, budgets }) {
+  const unaccounted = (await rightsAt(nodes[0], "default")).unaccounted_usd;
+  let missing = 0;
+  for (const { key, calls } of budgets) {
+    const underLoad = provider.served(key.name);
+    for (let refused = 0; refused < 5 && provider.served(key.name) <= calls;)
+      if ((await traffic.send(nodes[0], key)).status !== 200) await sleep(200 * ++refused);
+    missing += calls - provider.served(key.name);
+    report(`calls at the provider on a budget for ${calls}, in ${key.name}`, `${underLoad}, and ${provider.served(key.name)} in the end`, provider.served(key.name) <= calls);
+  }
+  report("USD of these budgets that cannot be spent", `${missing / CALLS_A_USD}, with ${unaccounted} shown as unaccounted`, missing / CALLS_A_USD <= unaccounted);
+}
+
+function checkAnswers({ traffic: { results } }) {
+  const tally = (some) => Object.entries(Object.groupBy(some, ({ step, node, status, code }) => `${status} ${code} at ${node.name} in ${step}`))
+    .map(([what, { length }]) => `\n\t\t${length} times ${what}`).join("");
+  const failed = results.filter(({ status, key, killed }) => status !== 200 && !killed && !(status === 402 && key.budgeted));
+  const refused = results.filter(({ status, key }) => status === 402 && key.ample);
+  report("calls that the crash broke", results.filter(({ killed }) => killed).length);
+  report("other failures", failed.length + tally(failed), !failed.length);
+  report("refusals of a key with budget left elsewhere", refused.length + tally(refused), refused.every(({ step }) => /cut|crash|start/.test(step)));
+}
+
+async function checkAtRest(run) {
+  const { cluster, nodes, revoked } = run;
+  await run.traffic.stop();
+  const ms = await timeUntil(() => cluster.converged(), "equal heads");
+  // A last datagram that is lost waits for the next comparison of heads, which regions make every 30 s.
+  report("equal heads and hashes after the last call", seconds(ms), ms < 90000);
+  await checkBudgets(run);
+  await checkReceipts(run);
+  checkAnswers(run);
+  let back = 0;
+  for (const key of revoked) for (const node of nodes) back += await statusOf(node, key) !== 401;
+  const alarms = (await statuses(nodes)).flatMap((status) => status.alarms);
+  report("revoked keys that work somewhere", back, !back);
+  report("alarms", alarms.join() || 0, !alarms.length);
+  await Promise.all(nodes.map((node) => node.stop().then(() => expectSound(build, node.store))));
+}
+
+async function runSteps(cluster, provider, midnightMs) {
+  for (const region of regions.split(" ")) await addNode(cluster, region, provider);
+  await cluster.joined();
+  const { nodes } = cluster, traffic = new Traffic(nodes), free = await makeKey(nodes[0], "free", { limits: { rpm: 100000 } });
+  const active = await makeKeys(nodes, "active", ACTIVE_KEYS, { workspace: "active", budget: AMPLE });
+  const roomy = await makeKey(nodes[0], "roomy", { workspace: "roomy", budget: AMPLE });
+  const run = { cluster, nodes, provider, traffic, midnightMs, roomy, doomed: await makeKeys(nodes, "doomed", PLAN.revocations + 1), budgets: [], revoked: [] };
+  await cluster.converged();
+  traffic.add(active, ACTIVE_KEYS / 5);
+  traffic.add([roomy], RATE);
+  traffic.add([free], RATE);
+  await sleep(6000);
+  try {
+    for (const step of [steady, cutRegion, cutOneWay, killHome, rotate, revoke, passMidnight, checkAtRest]) await step(run);
+  } finally {
+    await traffic.stop();
+  }
+}
+
+const clock = ownClock();
+assert.ok(clock.env, clock.why);
+const provider = await startProvider("198.51.100.254"), midnightS = Math.ceil(Date.now() / 1000) + PLAN.midnightS;
+clock.set(Date.parse("2026-12-16T00:00:00Z") / 1000 - midnightS);
+try {
+  const section = { join: ["192.0.2.1:7946", "192.0.2.3:7946"], lease_wait_ms: undefined };
+  await withCluster(build, { nodes: 0, env: clock.env, cluster: section }, (cluster) => runSteps(cluster, provider, midnightS * 1000));
+} finally {
+  provider.close();
+  clock.close();
+}

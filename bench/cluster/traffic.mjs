@@ -1,0 +1,70 @@
+// Clients and a provider that keep their own books, so that the gateways' figures can be checked against them.
+import { once } from "node:events";
+import http from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { CHAT, call } from "../../tools/tests/e2e/generations.mjs";
+import { chatAnswer } from "../../tools/tests/e2e/own_provider.mjs";
+
+export const CALLS_A_USD = 1000;
+const TOKENS = 10;
+export const PRICE = `{ input: 0, output: ${1e6 / TOKENS / CALLS_A_USD} }`;
+
+// A call's only message is the name of its key. Each answer uses all the tokens that the call allows.
+export async function startProvider(host) {
+  const calls = new Map(), served = (name) => calls.get(name) ?? 0;
+  const server = http.createServer(async (request, response) => {
+    const pieces = await request.toArray().catch(() => null);
+    if (!pieces) return;
+    const [{ content }] = JSON.parse(Buffer.concat(pieces)).messages;
+    calls.set(content, served(content) + 1);
+    await sleep(50);
+    response.setHeader("content-type", "application/json");
+    response.end(JSON.stringify({ ...chatAnswer("Hello."), usage: { prompt_tokens: 1, completion_tokens: TOKENS } }));
+  });
+  server.keepAliveTimeout = 0;
+  await once(server.listen(0, host), "listening");
+  return { url: `http://${host}:${server.address().port}/v1`, served, close: () => server.close().closeAllConnections() };
+}
+
+// Calls at a steady rate, whatever the answers are. Nodes in `out` get none.
+export class Traffic {
+  results = [];
+  out = new Set();
+  step = "start";
+  #agent = new http.Agent({ keepAlive: true, timeout: 20000 });
+  #timers = [];
+  #open = new Set();
+
+  constructor(nodes) {
+    this.nodes = nodes;
+  }
+
+  send(node, key) {
+    const { step } = this, body = { model: "own/m", max_tokens: TOKENS, messages: [{ role: "user", content: key.name }] };
+    const done = call(node.base, CHAT, body, { key: key.secret, agent: this.#agent }).catch(() => ({})).then(({ status = 0, id, json }) => {
+      const result = { step, node, key, status, id, code: json?.error?.code, killed: !status && this.out.has(node) };
+      this.#open.delete(done);
+      this.results.push(result);
+      return result;
+    });
+    this.#open.add(done);
+    return done;
+  }
+
+  // Each node gets `perSecond` calls, with the keys in turn. Returns a function that ends them.
+  add(keys, perSecond) {
+    let turn = 0;
+    const timer = setInterval(() => {
+      const key = keys[turn++ % keys.length];
+      for (const node of this.nodes) if (!this.out.has(node)) this.send(node, key);
+    }, 1000 / perSecond);
+    this.#timers.push(timer);
+    return () => clearInterval(timer);
+  }
+
+  async stop() {
+    this.#timers.forEach(clearInterval);
+    await Promise.all(this.#open);
+    this.#agent.destroy();
+  }
+}
