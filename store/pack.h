@@ -124,6 +124,8 @@ static inline uint64_t unpack_varint(struct unpacker *u)
 {
 	uint64_t value = 0;
 
+	if (__builtin_expect(u->at < u->end && !(*u->at & 0x80), 1))
+		return (uint8_t)*u->at++;
 	for (unsigned shift = 0; shift < 64; shift += 7) {
 		uint8_t byte = unpack_u8(u);
 

@@ -83,6 +83,16 @@ static void spawn(struct letter *message)
 	reply(report);
 }
 
+/* A query passes the store's writer, so every call that was answered before is committed. The scan meets any error. */
+static void on_committed(struct store_query *barrier)
+{
+	struct report *report = container_of(barrier, struct report, barrier);
+
+	store_query_fini(barrier);
+	report->message.open = spawn;
+	shard_post(report->services->tenancy_thread, &report->message, report->request->worker->shard);
+}
+
 void report_start(struct report *report)
 {
 	struct request *request = report->request;
@@ -101,6 +111,7 @@ void report_start(struct report *report)
 	timer_init(&report->timer, watch);
 	watch(&report->timer);
 	request_hold(request);
-	report->message.open = spawn;
-	shard_post(services->tenancy_thread, &report->message, request->worker->shard);
+	report->barrier = (struct store_query){
+		.shard = request->worker->shard, .done = on_committed, .kind = STORE_QUERY_FOLLOW, .limit = 1};
+	store_query_start(services->store, &report->barrier);
 }

@@ -23,6 +23,7 @@ struct report {
 	struct text json;         /* from malloc() */
 	struct api_error refusal; /* status 0: none */
 	/* Its own. */
+	struct store_query barrier;
 	struct letter message;
 	struct timer timer;
 	pthread_t thread;

@@ -255,7 +255,6 @@ static bool try_candidate(struct call *call, const struct candidate *candidate)
 
 static enum admission admit(struct call *call, const struct candidate *candidate)
 {
-	struct limit_price *refused = &call->budget.refused;
 	enum admission admission;
 
 	if (attempt_time_left_ns(&call->payload, candidate->provider) == 0) {
@@ -263,9 +262,8 @@ static enum admission admit(struct call *call, const struct candidate *candidate
 		return ADMISSION_REFUSED;
 	}
 	admission = budget_admit(call, candidate);
-	if (admission == ADMISSION_REFUSED && (!refused->nusd || candidate->most_nusd < refused->nusd))
-		*refused =
-			(struct limit_price){.nusd = candidate->most_nusd, .hosted = price_is_hosted(call, candidate)};
+	if (admission == ADMISSION_REFUSED)
+		levels_note_extension(call, plan_attempt_name(candidate));
 	if (admission != ADMITTED)
 		return admission;
 	admission = credential_admit(call, candidate);

@@ -7,9 +7,10 @@
 
 enum { AMPLE_CALLS = 65536 };
 
-static bool is_ample(uint64_t limit, uint64_t left, uint64_t amount)
+static bool is_ample(const struct limit_view *tightest, uint64_t amount)
 {
-	return left > limit / 2 && left / AMPLE_CALLS > amount;
+	return !tightest->limit ||
+	       (tightest->remaining > tightest->limit / 2 && tightest->remaining / AMPLE_CALLS > amount);
 }
 
 static void note(struct call *call, uint64_t line, uint64_t least, uint64_t below)
@@ -36,34 +37,46 @@ static uint64_t full_pace_ns(uint64_t window_ns, uint64_t limit, uint64_t amount
 }
 
 static void note_rate(struct call *call, const struct limit_request *limit, const struct limit_scope *scope,
-	enum limit_kind kind, uint64_t deployment)
+	enum limit_kind kind, uint64_t attempt)
 {
 	const struct limit_kind_row *row = &limit_kinds[kind];
 	const struct limit_answer *answer = &limit->answer;
-	const struct limit_view *view = row->counts == LIMIT_TOKENS ? &answer->tokens : &answer->requests;
 	uint64_t amount = row->counts == LIMIT_TOKENS ? limit->ask.tokens : 1;
 	uint64_t most = limit_setting(&scope->limits, kind), full;
 
-	if (answer->admitted && row->span != LIMIT_AT_ONCE && is_ample(most, view->remaining, amount))
-		return;
 	full = level_is_paced(scope, kind) ? full_pace_ns(row->window_ns, most, amount) : full_level(most, amount);
 	if (answer->admitted)
-		note(call, level_rate_line(scope, kind, deployment), 0, full);
+		note(call, level_rate_line(scope, kind, attempt), 0, full);
 	else if (answer->kind == kind && answer->place == scope->place)
-		note(call, level_rate_line(scope, kind, deployment), full, 0);
+		note(call, level_rate_line(scope, kind, attempt), full, 0);
 }
 
-void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t deployment)
+static __attribute__((noinline)) void note_all_rates(
+	struct call *call, const struct limit_request *limit, uint64_t attempt)
 {
 	const struct limit_subject *subject = limit->subject;
-	const struct fact_guess guess = {deployment, limit->ask.tokens - call->limits.prompt_tokens};
 
-	if (subject->counts_tokens && call->limits.output_guessed)
-		FACTS_NOTE(&call->facts, FACT_GUESS, &guess);
 	for (unsigned i = 0; !limit->answer.over_budget && i < subject->scope_count; i++)
 		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
 			if (limit_setting(&subject->scopes[i].limits, kind))
-				note_rate(call, limit, &subject->scopes[i], kind, deployment);
+				note_rate(call, limit, &subject->scopes[i], kind, attempt);
+}
+
+void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t attempt)
+{
+	const struct limit_subject *subject = limit->subject;
+	const struct limit_answer *answer = &limit->answer;
+
+	if (subject->counts_tokens && call->limits.output_guessed)
+		FACTS_NOTE(&call->facts, FACT_GUESS,
+			(&(struct fact_guess){attempt, limit->ask.tokens - call->limits.prompt_tokens}));
+	if (!answer->admitted || !is_ample(&answer->requests, 1) || !is_ample(&answer->tokens, limit->ask.tokens)) {
+		note_all_rates(call, limit, attempt);
+		return;
+	}
+	for (unsigned i = 0; i < subject->scope_count; i++) /* no answer tells how many calls run */
+		note(call, level_rate_line(&subject->scopes[i], LIMIT_CONCURRENCY, attempt), 0,
+			subject->scopes[i].limits.concurrency);
 }
 
 /* ---- money ---- */
@@ -141,15 +154,20 @@ static int64_t refused_price_nusd(struct call *call, const struct limit_price *p
 	return allowance_rest_nusd(price->nusd, price->tokens, free_tokens);
 }
 
-static bool balance_refused(const struct limit_request *key, const struct tightest *tightest, int64_t nusd)
+static int64_t balance_left_nusd(const struct limit_request *key)
 {
 	const struct balance_meter *balance = key->subject->balance->meter;
 
+	return balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd);
+}
+
+static bool balance_refused(const struct limit_request *key, const struct tightest *tightest, int64_t nusd)
+{
 	if (key->answer.over_budget)
 		return key->answer.budget.place == BUDGET_BALANCE;
 	if (!key->ask.hosted && nusd <= key->ask.nusd)
 		return true;
-	return balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd) < tightest->left_nusd;
+	return balance_left_nusd(key) < tightest->left_nusd;
 }
 
 /* Where all was refused, the accounts before the one that said so had room for the first price. */
@@ -175,16 +193,31 @@ static void note_budgets(struct call *call, const struct tightest *tightest, str
 	}
 }
 
-static void note_balance(struct call *call, struct room room)
+static void note_balance(struct call *call, struct room room, uint64_t attempt)
 {
 	int64_t credit_nusd = call->limits.key.subject->balance->meter->credit_nusd;
 	uint64_t credit = MAX(credit_nusd, MAX(room.granted_nusd, 0));
 
-	FACTS_NOTE(&call->facts, FACT_CREDIT, &credit);
-	note_room(call, level_line(LEVEL_BALANCE, 0, 0), credit, room);
+	if (!FACTS_FIRST(&call->facts, FACT_CREDIT, &credit))
+		FACTS_NOTE(&call->facts, FACT_CREDIT, &credit);
+	note_room(call, level_at_attempt(level_line(LEVEL_BALANCE, 0, 0), attempt), credit, room);
 }
 
-void levels_note_money(struct call *call)
+void levels_note_extension(struct call *call, uint64_t attempt)
+{
+	const struct limit_extension *more = &call->limits.extension;
+	const struct limit_request *key = &call->limits.key;
+	const struct tightest tightest = find_tightest(key);
+
+	if (more->balance_nusd && (!more->nusd || !tightest.scope || balance_left_nusd(key) < more->balance_nusd))
+		note_balance(call, (struct room){-1, more->balance_nusd}, attempt);
+	else if (tightest.scope)
+		note_room(call,
+			level_at_attempt(level_budget_line(LEVEL_BUDGET + tightest.window, tightest.scope), attempt),
+			tightest.scope->limits_nusd[tightest.window], (struct room){-1, more->nusd});
+}
+
+static __attribute__((noinline)) void note_all_money(struct call *call)
 {
 	const struct limit_request *key = &call->limits.key;
 	const struct limit_ask *ask = &key->ask;
@@ -199,17 +232,41 @@ void levels_note_money(struct call *call)
 		note_free_tokens(call, ask->allowance, ask->allowance_tokens,
 			ask->allowance_tokens < MAX(ask->prices[key->answer.chosen].tokens,
 							used->prompt_tokens + used->completion_tokens));
-	for (unsigned i = 0; i < refused_count + (call->budget.refused.nusd > 0); i++) {
-		const struct limit_price *price = i < refused_count ? &ask->prices[i] : &call->budget.refused;
+	for (unsigned i = 0; i < refused_count; i++) {
+		const struct limit_price *price = &ask->prices[i];
 		int64_t nusd = refused_price_nusd(call, price);
 		struct room *room = price->hosted && balance_refused(key, &tightest, nusd) ? &balance : &budgets;
 
 		room->refused_nusd = MIN(room->refused_nusd, nusd);
 	}
-	if (budgets.refused_nusd != INT64_MAX || tightest.left_nusd / AMPLE_CALLS <= ask->nusd)
-		note_budgets(call, &tightest, budgets);
+	note_budgets(call, &tightest, budgets);
 	if (balance.granted_nusd >= 0 || balance.refused_nusd != INT64_MAX)
-		note_balance(call, balance);
+		note_balance(call, balance, 0);
+}
+
+/* In this period and the last, which saves working out which is which. */
+static bool are_budgets_ample(const struct limit_subject *subject, int64_t nusd)
+{
+	for (unsigned i = 0; i < subject->budget_count; i++)
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+			const struct budget_account *both = subject->budgets[i].meter->accounts->of[window];
+			int64_t limit = subject->budgets[i].limits_nusd[window];
+
+			if (limit >= 0 && (limit - MAX(both[0].used_nusd, both[1].used_nusd)) / AMPLE_CALLS <= nusd)
+				return false;
+		}
+	return true;
+}
+
+void levels_note_money(struct call *call)
+{
+	const struct limit_request *key = &call->limits.key;
+
+	if (call->limits.key_claim && !key->answer.admitted && !key->answer.over_budget)
+		facts_mark(&call->facts, FACT_RATES_FIRST);
+	else if (key->answer.over_budget || key->answer.chosen || key->ask.hosted ||
+		 !are_budgets_ample(key->subject, key->ask.nusd))
+		note_all_money(call);
 }
 
 static uint64_t percent_of(int64_t nusd, int64_t percent)

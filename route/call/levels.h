@@ -22,6 +22,12 @@ static inline uint64_t level_line(unsigned measure, unsigned place, uint64_t nam
 	return measure | place << 5 | name << 9;
 }
 
+/* A line that is asked again for an attempt, whose plan_attempt_name() this is; 0: at the call's admission. */
+static inline uint64_t level_at_attempt(uint64_t line, uint64_t attempt)
+{
+	return line ^ level_line(0, 0, attempt);
+}
+
 static inline uint64_t level_budget_line(unsigned measure, const struct budget_scope *scope)
 {
 	return level_line(
@@ -38,15 +44,16 @@ static inline bool level_is_paced(const struct limit_scope *scope, enum limit_ki
 	return scope->limits.smooth && limit_kinds[kind].span == LIMIT_SLIDING;
 }
 
-/* `deployment` is 0 for the key's limits. */
-static inline uint64_t level_rate_line(const struct limit_scope *scope, enum limit_kind kind, uint64_t deployment)
+static inline uint64_t level_rate_line(const struct limit_scope *scope, enum limit_kind kind, uint64_t attempt)
 {
-	return level_line(LEVEL_RATE + 2 * kind + level_is_paced(scope, kind), scope->place, deployment);
+	return level_at_attempt(
+		level_line(LEVEL_RATE + 2 * kind + level_is_paced(scope, kind), scope->place, 0), attempt);
 }
 
 /* The limits have answered. */
-void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t deployment);
-void levels_note_money(struct call *call); /* before it is settled */
+void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t attempt);
+void levels_note_extension(struct call *call, uint64_t attempt); /* that was refused */
+void levels_note_money(struct call *call);                       /* before it is settled */
 
 int64_t levels_month_percent(struct call *call); /* as budget_month_percent() of the key's budgets */
 

@@ -34,10 +34,8 @@ static char *put(char *at, uint64_t value)
 	return at + 1;
 }
 
-void facts_note(struct facts *facts, enum fact_kind kind, const void *fact, size_t size)
+void facts_write(struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count)
 {
-	const uint64_t *numbers = fact;
-	size_t count = size / sizeof(*numbers);
 	char *at;
 
 	if (facts->replayed)
@@ -48,8 +46,6 @@ void facts_note(struct facts *facts, enum fact_kind kind, const void *fact, size
 		kind = FACT_OVERFLOW;
 		count = 0;
 	}
-	while (count && !numbers[count - 1])
-		count--;
 	at = put(facts->bytes + facts->size, count * KINDS_MAX + kind);
 	for (size_t i = 0; i < count; i++)
 		at = put(at, numbers[i]);

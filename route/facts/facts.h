@@ -40,13 +40,24 @@ uint64_t facts_name(struct slice name); /* 28 bits, never 0 */
 #define FACTS_FIRST(facts, kind, fact) FACTS_NEXT(facts, kind, fact, &(size_t){0})
 #define FACTS_FIND(facts, kind, fact) facts_find(facts, kind, fact, sizeof(*(fact))) /* by its first member */
 
-void facts_note(struct facts *facts, enum fact_kind kind, const void *fact, size_t size);
+void facts_write(struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count);
 bool facts_next(const struct facts *facts, enum fact_kind kind, void *fact, size_t size, size_t *at /* from 0 */);
 bool facts_find(const struct facts *facts, enum fact_kind kind, void *fact, size_t size);
 
+/* Inline, so that the search for the last number unrolls. */
+static inline void facts_note(struct facts *facts, enum fact_kind kind, const void *fact, size_t size)
+{
+	const uint64_t *numbers = fact;
+	size_t count = size / sizeof(*numbers);
+
+	while (count && !numbers[count - 1])
+		count--;
+	facts_write(facts, kind, numbers, count);
+}
+
 static inline void facts_mark(struct facts *facts, enum fact_kind kind)
 {
-	facts_note(facts, kind, NULL, 0);
+	facts_write(facts, kind, NULL, 0);
 }
 
 #endif

@@ -41,6 +41,7 @@ enum fact_kind {
 	FACT_CHARGE,
 	FACT_EARLIER_CHARGE, /* struct fact_charge */
 	FACT_AGREEMENT,
+	FACT_RATES_FIRST, /* without numbers: a cluster asks limits before budgets, and they refused */
 	FACT_KINDS
 };
 

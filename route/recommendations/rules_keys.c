@@ -147,7 +147,15 @@ static void judge_wide(struct review *review, const struct key_settings *key, co
 	review_offer(review, &draft);
 }
 
-/* Receipts that were not read may name other models. */
+static bool keeps_receipts(const struct review *review, const struct key_settings *key)
+{
+	const struct workspace_settings *workspace =
+		tenant_index_item(review->traffic.snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
+
+	return workspace && workspace->receipts_days >= TRAFFIC_DAYS;
+}
+
+/* Receipts that were not read, or have expired, may name other models. */
 static void find_wide(struct review *review)
 {
 	for (const struct trie_entry *at = NULL; row_next(&review->traffic.keys, &at);) {
@@ -156,7 +164,8 @@ static void find_wide(struct review *review)
 
 		if (review->cut_short || !review_goes_on(review))
 			return;
-		if (used->served >= WIDE_REQUESTS_MIN && !used->roams && review_key_is_active(review, key))
+		if (used->served >= WIDE_REQUESTS_MIN && !used->roams && review_key_is_active(review, key) &&
+			keeps_receipts(review, key))
 			judge_wide(review, key, used);
 	}
 }

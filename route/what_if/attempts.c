@@ -193,25 +193,33 @@ static void serve(struct trial *trial)
 
 /* ---- one after the other ---- */
 
+static bool ask(struct trial *trial, const struct candidate *candidate, const struct limit_subject *subject,
+	enum admission (*decide)(struct call *call, const struct candidate *candidate))
+{
+	const struct lines lines = lines_of(&trial->replay->meters, trial->call, subject, plan_attempt_name(candidate));
+	enum admission admission;
+
+	lines_shift(&lines);
+	admission = decide(trial->call, candidate);
+	lines_shift_back(&lines);
+	return admission == ADMITTED;
+}
+
 static bool admit(struct trial *trial, const struct candidate *candidate)
 {
 	struct call *call = trial->call;
 	const struct limit_subject *subject = credential_subject(call, candidate);
 	struct fact_skip skip = {.deployment = plan_attempt_name(candidate)};
-	const struct lines lines = lines_of(&trial->replay->meters, call, subject, skip.deployment);
-	enum admission admission;
 
 	if (FACTS_FIND(&call->facts, FACT_SKIP, &skip)) {
 		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
 		return false;
 	}
-	if (budget_admit(call, candidate) != ADMITTED)
+	/* The first candidate has its money already. */
+	if (candidate != call->plan.candidates && !ask(trial, candidate, call->limits.key.subject, budget_admit))
 		return false;
 	replay_guess_output(call, subject, skip.deployment);
-	lines_shift(&lines);
-	admission = credential_admit(call, candidate);
-	lines_shift_back(&lines);
-	return admission == ADMITTED;
+	return ask(trial, candidate, subject, credential_admit);
 }
 
 static void launch(struct trial *trial, const struct candidate *candidate)

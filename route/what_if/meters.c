@@ -125,7 +125,9 @@ static int64_t budget_level(const struct line *line, const struct call *call)
 {
 	const struct budget_account *account = account_of(line, call);
 
-	budget_bring_back(line->budget->meter, line->measure, call_day(call), 0); /* begins the period */
+	/* This begins the period and adds nothing, even where a shift has taken the account below 0. */
+	budget_bring_back(
+		line->budget->meter, line->measure, call_day(call), account->used_nusd < 0 ? account->used_nusd : 0);
 	return add_nusd(account->used_nusd, account->reserved_nusd);
 }
 
@@ -295,13 +297,12 @@ static void add_line(struct meters *meters, struct lines *lines, struct line lin
 	lines->list[lines->count++] = line;
 }
 
-static void add_rates(struct meters *meters, struct lines *lines, const struct limit_scope *scope, uint64_t deployment)
+static void add_rates(struct meters *meters, struct lines *lines, const struct limit_scope *scope)
 {
 	for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
 		if (limit_setting(&scope->limits, kind))
 			add_line(meters, lines,
-				(struct line){&rate_types[limit_kinds[kind].span],
-					level_rate_line(scope, kind, deployment),
+				(struct line){&rate_types[limit_kinds[kind].span], level_rate_line(scope, kind, 0),
 					(char *)scope->meter + limit_kinds[kind].meter_at, .rate = scope,
 					.measure = kind});
 }
@@ -332,7 +333,7 @@ static void add_balance(struct meters *meters, struct lines *lines, const struct
 }
 
 struct lines lines_of(
-	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t deployment)
+	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t attempt)
 {
 	struct lines lines = {.call = call};
 	size_t most;
@@ -347,11 +348,13 @@ struct lines lines_of(
 		return lines;
 	}
 	for (unsigned i = 0; i < subject->scope_count; i++)
-		add_rates(meters, &lines, &subject->scopes[i], deployment);
+		add_rates(meters, &lines, &subject->scopes[i]);
 	for (unsigned i = 0; i < subject->budget_count; i++)
 		add_budgets(meters, &lines, &subject->budgets[i]);
 	if (subject->balance)
 		add_balance(meters, &lines, subject->balance);
+	for (unsigned i = 0; i < lines.count; i++)
+		lines.list[i].name = level_at_attempt(lines.list[i].name, attempt);
 	return lines;
 }
 

@@ -38,9 +38,9 @@ struct lines {
 	unsigned count;
 };
 
-/* `subject` may be NULL. `deployment` is as in level_rate_line(). */
+/* `subject` may be NULL. `attempt` is as in level_at_attempt(). */
 struct lines lines_of(
-	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t deployment);
+	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t attempt);
 
 void lines_shift(const struct lines *lines);
 void lines_shift_back(const struct lines *lines);

@@ -204,6 +204,19 @@ static bool serve_from_cache(struct call *call)
 	return call->cache != NULL;
 }
 
+/* Without prices, and leaving no trace. */
+static enum call_step ask_rates(struct call *call)
+{
+	const struct limit_ask priced = call->limits.key.ask;
+	enum call_step next;
+
+	call->limits.key.ask = (struct limit_ask){0};
+	next = step_limit_key(call);
+	limits_settle(call);
+	call->limits.key.ask = priced;
+	return next;
+}
+
 static enum call_step plan_and_reserve(struct call *call)
 {
 	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(call) == CALL_NEXT && serve_from_cache(call);
@@ -214,7 +227,9 @@ static enum call_step plan_and_reserve(struct call *call)
 	if (next != CALL_NEXT)
 		return next;
 	replay_guess_output(call, call->limits.key.subject, 0);
-	return step_limit_key(call);
+	if (facts_have(&call->facts, FACT_RATES_FIRST))
+		next = ask_rates(call);
+	return next == CALL_NEXT ? step_limit_key(call) : next;
 }
 
 static void run_steps(
@@ -226,7 +241,7 @@ static void run_steps(
 
 	if (next == CALL_NEXT && (call->cache || (receipt_is_cached(receipt) && serve_from_cache(call)))) {
 		*outcome = result->past;
-		outcome->status = 200;
+		outcome->status = outcome->admitted ? outcome->status : 200;
 		outcome->admitted = true;
 		return;
 	}

@@ -5,7 +5,7 @@ import { openDated } from "./dated_world.mjs";
 import { KEY, chat, eventually, post } from "./harness.mjs";
 import { EASY, admin } from "./mixed_traffic.mjs";
 
-const configuration = (origin) => `routing: { baseline_model: large, shadow_percent: 100, score_always: true, rules: [] }
+const configuration = (origin) => `routing: { baseline_model: large, shadow_percent: 100, score_always: true, max_latency_ms: 600000, rules: [] }
 providers:
   - { name: api, kind: openai_compatible, base_url: "${origin}/v1", credentials: [{ name: a, api_key: x }] }
   - { name: rack, kind: openai_compatible, base_url: "${origin}/v1", credentials: [{ name: a, api_key: x }], gpu: { price_per_hour_usd: 2, max_concurrency: 4 } }
@@ -119,11 +119,10 @@ const tests = {
 
 const clustered = {
   async "a node says that it has only its own receipts, replays those exactly, and judges no key"({ nodes: [one, other] }) {
-    await call(one, KEY, "test/mock", 100);
     await call(other, KEY, "test/rescued-from-500");
-    await eventually(async () => (await admin(one, "POST", "/what-if", {})).coverage.receipts === 100, "the receipts", 60000);
+    await call(one, KEY, "test/mock", 100);
     const replay = await admin(one, "POST", "/what-if", { config: one.text() }), { coverage, data } = await admin(one, "GET", "/recommendations");
-    assert.deepEqual([replay.coverage.whole, replay.differences, coverage.whole, coverage.receipts, data], [false, [], false, 100, []]);
+    assert.deepEqual([replay.coverage.whole, replay.coverage.receipts, replay.differences, coverage.whole, coverage.receipts, data], [false, 100, [], false, 100, []]);
   },
 };
 

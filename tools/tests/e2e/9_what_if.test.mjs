@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { clusterSuite } from "./cluster_world.mjs";
 import { openDated } from "./dated_world.mjs";
 import { MASTER_KEY, PATIENT, chat, eventually, post, raw, run } from "./harness.mjs";
 import { admin, mixedConfiguration, sendMixedTraffic } from "./mixed_traffic.mjs";
@@ -77,7 +78,7 @@ const mixed = {
   },
 };
 
-const small = (origin) => `routing: { ${PATIENT}, rules: [] }
+const small = (origin) => `routing: { ${PATIENT}, max_latency_ms: 600000, rules: [] }
 providers:
   - { name: quick, kind: openai_compatible, base_url: "${origin}/v1", credentials: [{ name: a, api_key: x }] }
   - { name: slow, kind: openai_compatible, base_url: "${origin}/v1", credentials: [{ name: a, api_key: x }] }
@@ -192,8 +193,18 @@ const older = {
   },
 };
 
+const clustered = {
+  async "a call that both a limit and a budget would refuse is refused as it was"({ nodes: [node] }) {
+    const { secret: key } = await admin(node, "POST", "/keys", { name: "tight", limits: { rph: 1 }, budget: { monthly_usd: 0.01 } });
+    for (const [max_tokens, status] of [[50, 200], [100000, 429]])
+      assert.equal((await post(node, "/v1/chat/completions", chat("test/mock", { max_tokens }), { key })).status, status);
+    await assertSame(node, {});
+  },
+};
+
 export const suites = [
   { name: "what if, mixed traffic", open: (build) => openDated(build, mixedConfiguration), tests: mixed },
   { name: "what if, another configuration", open: (build) => openSmall(build), tests: another },
   { name: "what if, the release's store", open: (build) => openStore(build, path.join(here, "0.1.0", "every-row.tar.gz")), tests: older },
+  clusterSuite("what if, cluster", { nodes: 1 }, clustered),
 ];
