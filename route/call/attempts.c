@@ -125,6 +125,11 @@ static const struct attempt_sink sink = {
 
 /* ---- starting one ---- */
 
+static void note_number(struct call *call, enum fact_kind kind, uint64_t number)
+{
+	FACTS_NOTE(&call->facts, kind, &number);
+}
+
 /*
  * The first attempt is counted, and each further one has to fit the retry budget: what providers get stays in
  * proportion to what clients send. A credential that was rejected or has to wait is out of use, which bounds such
@@ -148,7 +153,7 @@ static bool take_retry_budget(struct call *call)
 	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
 		return true;
 	if (failure) /* else a hedge was refused */
-		FACTS_NOTE(&call->facts, FACT_NO_RETRY, &(uint64_t){call->attempts.count});
+		note_number(call, FACT_NO_RETRY, call->attempts.count);
 	metric_add(&call->shard->metrics.retries_refused, 1);
 	return false;
 }
@@ -215,7 +220,7 @@ static void launch_hedge(struct timer *timer)
 	candidate = hedge_candidate(call, first);
 	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
-		FACTS_NOTE(&call->facts, FACT_HEDGED, &(uint64_t){plan_attempt_name(first->candidate)});
+		note_number(call, FACT_HEDGED, plan_attempt_name(first->candidate));
 	if (!candidate || !may_make_another(call))
 		return;
 	call->attempts.next_candidate++;

@@ -124,23 +124,23 @@ static struct tightest find_tightest(const struct limit_request *key)
 	return tightest;
 }
 
-/* A stream may later get more than a candidate was refused. The refusal decided where the call went. */
+/* A price above the whole limit gets a note too, since a replay finds skipped candidates by their notes. */
 static void note_room(struct call *call, uint64_t line, int64_t limit_nusd, struct room room)
 {
-	uint64_t least = full_level(limit_nusd, room.refused_nusd);
-
-	note(call, line, least, room.granted_nusd < 0 ? 0 : MAX(full_level(limit_nusd, room.granted_nusd), least + 1));
+	note(call, line, room.refused_nusd == INT64_MAX ? 0 : MAX(full_level(limit_nusd, room.refused_nusd), 1),
+		room.granted_nusd < 0 ? 0 : MAX(full_level(limit_nusd, room.granted_nusd), 1));
 }
 
-static void note_free_tokens(struct call *call, const struct allowance *allowance, uint64_t tokens, bool were_all)
+static void note_free_tokens(
+	struct call *call, const struct allowance *allowance, uint64_t tokens, bool were_all, uint64_t attempt)
 {
 	uint64_t level = allowance->tokens_a_month - MIN(tokens, allowance->tokens_a_month);
 
-	note(call, level_allowance_line(allowance), were_all ? level : 0, level + 1);
+	note(call, level_at_attempt(level_allowance_line(allowance), attempt), were_all ? level : 0, level + 1);
 }
 
 /* Less its free part, which was not all of it. */
-static int64_t refused_price_nusd(struct call *call, const struct limit_price *price)
+static int64_t refused_price_nusd(struct call *call, const struct limit_price *price, uint64_t attempt)
 {
 	const struct allowance *allowance = price->allowance;
 	unsigned month = budget_period(BUDGET_MONTHLY, call_day(call)) & 1;
@@ -150,24 +150,8 @@ static int64_t refused_price_nusd(struct call *call, const struct limit_price *p
 		return price->nusd;
 	taken = allowance->meter->accounts[month].used_tokens + allowance->meter->accounts[month].reserved_tokens;
 	free_tokens = MIN(allowance->tokens_a_month - MIN(taken, allowance->tokens_a_month), price->tokens - 1);
-	note_free_tokens(call, allowance, free_tokens, true);
+	note_free_tokens(call, allowance, free_tokens, true, attempt);
 	return allowance_rest_nusd(price->nusd, price->tokens, free_tokens);
-}
-
-static int64_t balance_left_nusd(const struct limit_request *key)
-{
-	const struct balance_meter *balance = key->subject->balance->meter;
-
-	return balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd);
-}
-
-static bool balance_refused(const struct limit_request *key, const struct tightest *tightest, int64_t nusd)
-{
-	if (key->answer.over_budget)
-		return key->answer.budget.place == BUDGET_BALANCE;
-	if (!key->ask.hosted && nusd <= key->ask.nusd)
-		return true;
-	return balance_left_nusd(key) < tightest->left_nusd;
 }
 
 /* Where all was refused, the accounts before the one that said so had room for the first price. */
@@ -203,44 +187,62 @@ static void note_balance(struct call *call, struct room room, uint64_t attempt)
 	note_room(call, level_at_attempt(level_line(LEVEL_BALANCE, 0, 0), attempt), credit, room);
 }
 
-void levels_note_extension(struct call *call, uint64_t attempt)
+/* Of one candidate, behind which the call went on. Others may have settled before it asked again. */
+static void note_skipped(struct call *call, int64_t nusd, int64_t balance_nusd, uint64_t attempt)
 {
-	const struct limit_extension *more = &call->limits.extension;
 	const struct limit_request *key = &call->limits.key;
+	const struct balance_meter *balance = balance_nusd ? key->subject->balance->meter : NULL;
 	const struct tightest tightest = find_tightest(key);
 
-	if (more->balance_nusd && (!more->nusd || !tightest.scope || balance_left_nusd(key) < more->balance_nusd))
-		note_balance(call, (struct room){-1, more->balance_nusd}, attempt);
+	if (balance && (!nusd || balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd) <
+					 tightest.left_nusd))
+		note_balance(call, (struct room){-1, balance_nusd}, attempt);
 	else if (tightest.scope)
 		note_room(call,
 			level_at_attempt(level_budget_line(LEVEL_BUDGET + tightest.window, tightest.scope), attempt),
-			tightest.scope->limits_nusd[tightest.window], (struct room){-1, more->nusd});
+			tightest.scope->limits_nusd[tightest.window], (struct room){-1, nusd});
 }
 
-static __attribute__((noinline)) void note_all_money(struct call *call)
+void levels_note_extension(struct call *call, uint64_t attempt)
+{
+	note_skipped(call, call->limits.extension.nusd, call->limits.extension.balance_nusd, attempt);
+}
+
+static __attribute__((noinline)) void note_granted(struct call *call)
+{
+	const struct limit_ask *ask = &call->limits.key.ask;
+	const struct usage *used = &call->bill.total.usage;
+	const struct room room = {ask->nusd, INT64_MAX};
+	unsigned chosen = call->limits.key.answer.chosen;
+	uint64_t wanted_tokens = MAX(ask->prices[chosen].tokens, used->prompt_tokens + used->completion_tokens);
+
+	note_budgets(call, &(struct tightest){0}, room);
+	if (ask->hosted)
+		note_balance(call, room, 0);
+	if (ask->allowance)
+		note_free_tokens(call, ask->allowance, ask->allowance_tokens, ask->allowance_tokens < wanted_tokens, 0);
+	for (unsigned i = 0; i < chosen; i++) {
+		int64_t nusd = refused_price_nusd(call, &ask->prices[i], level_turn(i));
+
+		note_skipped(call, nusd, ask->prices[i].hosted ? nusd : 0, level_turn(i));
+	}
+}
+
+static __attribute__((noinline)) void note_refused(struct call *call)
 {
 	const struct limit_request *key = &call->limits.key;
-	const struct limit_ask *ask = &key->ask;
-	const struct usage *used = &call->bill.total.usage;
 	const struct tightest tightest = find_tightest(key);
-	bool granted = !key->answer.over_budget;
-	unsigned refused_count = granted ? key->answer.chosen : ask->price_count;
-	struct room budgets = {granted ? ask->nusd : -1, INT64_MAX};
-	struct room balance = {granted && ask->hosted ? ask->nusd : -1, INT64_MAX};
+	struct room budgets = {-1, INT64_MAX}, balance = budgets;
 
-	if (granted && ask->allowance)
-		note_free_tokens(call, ask->allowance, ask->allowance_tokens,
-			ask->allowance_tokens < MAX(ask->prices[key->answer.chosen].tokens,
-							used->prompt_tokens + used->completion_tokens));
-	for (unsigned i = 0; i < refused_count; i++) {
-		const struct limit_price *price = &ask->prices[i];
-		int64_t nusd = refused_price_nusd(call, price);
-		struct room *room = price->hosted && balance_refused(key, &tightest, nusd) ? &balance : &budgets;
+	for (unsigned i = 0; i < key->ask.price_count; i++) {
+		const struct limit_price *price = &key->ask.prices[i];
+		struct room *room = price->hosted && key->answer.budget.place == BUDGET_BALANCE ? &balance : &budgets;
+		int64_t nusd = refused_price_nusd(call, price, 0);
 
 		room->refused_nusd = MIN(room->refused_nusd, nusd);
 	}
 	note_budgets(call, &tightest, budgets);
-	if (balance.granted_nusd >= 0 || balance.refused_nusd != INT64_MAX)
+	if (balance.refused_nusd != INT64_MAX)
 		note_balance(call, balance, 0);
 }
 
@@ -262,11 +264,12 @@ void levels_note_money(struct call *call)
 {
 	const struct limit_request *key = &call->limits.key;
 
-	if (call->limits.key_claim && !key->answer.admitted && !key->answer.over_budget)
+	if (key->answer.over_budget)
+		note_refused(call);
+	else if (call->limits.key_claim && !key->answer.admitted)
 		facts_mark(&call->facts, FACT_RATES_FIRST);
-	else if (key->answer.over_budget || key->answer.chosen || key->ask.hosted ||
-		 !are_budgets_ample(key->subject, key->ask.nusd))
-		note_all_money(call);
+	else if (key->answer.chosen || key->ask.hosted || !are_budgets_ample(key->subject, key->ask.nusd))
+		note_granted(call);
 }
 
 static uint64_t percent_of(int64_t nusd, int64_t percent)

@@ -28,6 +28,12 @@ static inline uint64_t level_at_attempt(uint64_t line, uint64_t attempt)
 	return line ^ level_line(0, 0, attempt);
 }
 
+/* In place of an attempt's name, which is odd: for the candidate at that index, which the admission skipped. */
+static inline uint64_t level_turn(unsigned index)
+{
+	return 2 * (index + 1);
+}
+
 static inline uint64_t level_budget_line(unsigned measure, const struct budget_scope *scope)
 {
 	return level_line(

@@ -380,6 +380,14 @@ static int64_t shift_of(const struct line *line, const struct call *call)
 	return 0;
 }
 
+bool lines_are_noted(const struct lines *lines)
+{
+	for (unsigned i = 0; i < lines->count; i++)
+		if (FACTS_FIND(&lines->call->facts, FACT_LEVEL, &(struct fact_level){.line = lines->list[i].name}))
+			return true;
+	return false;
+}
+
 /* All levels are read before any is shifted, since reading a budget's renews the copy for rules. */
 void lines_shift(const struct lines *lines)
 {

@@ -42,6 +42,7 @@ struct lines {
 struct lines lines_of(
 	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t attempt);
 
+bool lines_are_noted(const struct lines *lines); /* the call noted a level of any */
 void lines_shift(const struct lines *lines);
 void lines_shift_back(const struct lines *lines);
 

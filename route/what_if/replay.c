@@ -2,6 +2,7 @@
 #include "route/what_if/replay.h"
 
 #include "route/call/cache.h"
+#include "route/call/levels.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
 #include "route/call/shadow.h"
@@ -204,20 +205,43 @@ static bool serve_from_cache(struct call *call)
 	return call->cache != NULL;
 }
 
-/* Without prices, and leaving no trace. */
-static enum call_step ask_rates(struct call *call)
+/* Asks for so many of the prices, and leaves no trace. */
+static enum call_step probe(struct call *call, unsigned price_count)
 {
-	const struct limit_ask priced = call->limits.key.ask;
+	const struct limit_ask whole = call->limits.key.ask;
 	enum call_step next;
 
-	call->limits.key.ask = (struct limit_ask){0};
+	call->limits.key.ask = (struct limit_ask){.prices = whole.prices, .price_count = price_count};
 	next = step_limit_key(call);
 	limits_settle(call);
-	call->limits.key.ask = priced;
+	call->limits.key.ask = whole;
 	return next;
 }
 
-static enum call_step plan_and_reserve(struct call *call)
+/* Where the past skipped candidates, each meets the budgets as they were at its turn. */
+static void skip_too_dear(struct replay *replay, struct call *call)
+{
+	struct limit_request *key = &call->limits.key;
+	struct plan *plan = &call->plan;
+
+	for (unsigned turn = 0; key->ask.price_count > 1 && facts_have(&call->facts, FACT_LEVEL); turn++) {
+		const struct lines lines = lines_of(&replay->meters, call, key->subject, level_turn(turn));
+		bool too_dear;
+
+		if (!lines_are_noted(&lines))
+			return;
+		lines_shift(&lines);
+		too_dear = probe(call, 1) == CALL_REFUSE && key->answer.over_budget;
+		lines_shift_back(&lines);
+		if (!too_dear)
+			return;
+		memmove(plan->candidates, plan->candidates + 1, --plan->candidate_count * sizeof(plan->candidates[0]));
+		key->ask.prices++;
+		key->ask.price_count--;
+	}
+}
+
+static enum call_step plan_and_reserve(struct replay *replay, struct call *call)
 {
 	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(call) == CALL_NEXT && serve_from_cache(call);
 	enum call_step next = hit ? CALL_NEXT : step_plan(call);
@@ -227,9 +251,10 @@ static enum call_step plan_and_reserve(struct call *call)
 	if (next != CALL_NEXT)
 		return next;
 	replay_guess_output(call, call->limits.key.subject, 0);
-	if (facts_have(&call->facts, FACT_RATES_FIRST))
-		next = ask_rates(call);
-	return next == CALL_NEXT ? step_limit_key(call) : next;
+	if (facts_have(&call->facts, FACT_RATES_FIRST) && probe(call, 0) == CALL_REFUSE)
+		return CALL_REFUSE;
+	skip_too_dear(replay, call);
+	return step_limit_key(call);
 }
 
 static void run_steps(
@@ -237,7 +262,7 @@ static void run_steps(
 {
 	const struct charge *total = &call->bill.total;
 	struct outcome *outcome = &result->what_if;
-	enum call_step next = plan_and_reserve(call);
+	enum call_step next = plan_and_reserve(replay, call);
 
 	if (next == CALL_NEXT && (call->cache || (receipt_is_cached(receipt) && serve_from_cache(call)))) {
 		*outcome = result->past;
