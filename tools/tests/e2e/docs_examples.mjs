@@ -7,6 +7,7 @@
 //   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
 //             "yaml litellm" becomes config.yaml
 //   json      must parse
+//   sql       only in operations.md, where `make test-engines` finds and runs it
 //   c         must be an excerpt of the source
 //   text      a diagram or a format, never a command
 import assert from "node:assert/strict";
@@ -98,8 +99,8 @@ export function checkMake(words) {
   }
 }
 
-function checkSimulation(words) {
-  const text = source("fuzz/sim");
+function checkSimulation(folder, words) {
+  const text = source(folder);
   for (const option of words.filter((word) => word.startsWith("--"))) assert.ok(text.includes(option), `sim has no option ${option}`);
 }
 
@@ -113,7 +114,8 @@ function checkInstaller(program, words) {
 const NOT_RUN = [
   [/^(apt|tar|npx|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
-  [/^build\/sim$/, (_, words) => checkSimulation(words)],
+  [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
+  [/^build\/cluster-sim$/, (_, words) => checkSimulation("fuzz/cluster", words)],
   [/^build\/.*_test$/, (program) => fs.accessSync(path.join(ROOT, `${program.slice("build/".length)}.c`))],
   [/^(tools|bench|fuzz|\.ci)\//, (program) => fs.accessSync(path.join(ROOT, program), fs.constants.X_OK)],
 ];
@@ -200,6 +202,7 @@ const KINDS = {
   "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
+  sql: (_, text) => assert.ok(read("docs/operations.md").includes(text), "only the SQL of operations.md is tested"),
   c: checkExcerpt,
   text: (_, text) => assert.doesNotMatch(text, /^(\$|curl|make|build\/tollgate) /m, "a command belongs in a console or sh block"),
 };
