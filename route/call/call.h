@@ -44,7 +44,6 @@ struct call_budget {
 	uint32_t price_extras;             /* enum price_extra */
 	bool extending;                    /* the owner shard's reply is awaited */
 	const struct candidate *asked_for; /* last; if it still needs more, that was refused */
-	struct limit_price refused;        /* the cheapest candidate for which it was */
 };
 
 /* limits.c, credential.c. */
