@@ -143,7 +143,7 @@ static void print_parameters(struct notation *notation, const struct operation *
 #define ITEMS(media_type)                                                                                              \
 	WHOLE(media_type)                                                                                              \
 	"{\"type\":\"string\",\"contentMediaType\":\"" media_type "\",\"contentSchema\":{\"type\":\"array\","          \
-								  "\"items\":"
+	"\"items\":"
 
 static void print_content(struct notation *notation, const char *opening, const struct config_node *type)
 {
