@@ -41,7 +41,7 @@ static void split_bucket(struct gossip *gossip)
 	size_t added = gossip->table.count;
 
 	if (added == gossip->table.capacity) {
-		buckets = reallocarray(buckets, 2 * added, sizeof(struct row *));
+		buckets = reallocarray(gossip->table.buckets, 2 * added, sizeof(struct row *));
 		if (!buckets)
 			return;
 		gossip->table.buckets = buckets;
