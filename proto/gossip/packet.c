@@ -14,7 +14,6 @@ enum {
 	AGE_MS_MAX = 300000,
 	RECEIVED_PER_S = 5000,
 	SENT_PER_S = 4000, /* of datagrams that are not full */
-	DERIVED_PER_S = 50,
 };
 
 #define ACCEPTED GOSSIP_REJECTS
@@ -228,16 +227,16 @@ static void name_successor(struct gossip *gossip, struct peer *peer, const struc
 	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, gossip_written(&writer));
 }
 
-/* Opens the packet of a process that has no session here, and begins one. */
+/*
+ * Opens the packet of a process that has no session here, and begins one. Deriving its key has no rate limit, because
+ * anyone who has seen a header could use that up and shut out every node that starts.
+ */
 static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet *packet)
 {
 	struct session session = {.boot = packet->boot, .instance = packet->instance};
 	struct peer *peer = packet->from.peer;
-	enum gossip_reject reject;
+	enum gossip_reject reject = open_packet(gossip, &session, packet);
 
-	if (!gossip_allow(gossip, &gossip->derive_rate_ns, NS_PER_S / DERIVED_PER_S, DERIVED_PER_S))
-		return GOSSIP_REJECT_RATE;
-	reject = open_packet(gossip, &session, packet);
 	explicit_bzero(session.keys, sizeof(session.keys));
 	if (reject != ACCEPTED)
 		return reject;

@@ -171,7 +171,7 @@ struct gossip {
 	bool started, cloned, bridged, recovered, caught_up, heads_seen, progressed;
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
-	uint64_t packet_seq, derive_rate_ns;
+	uint64_t packet_seq;
 	struct gossip_address seeds[GOSSIP_SEEDS_MAX];
 	size_t seed_count;
 	uint64_t seeds_ns;

@@ -66,9 +66,27 @@ static void every_bit_of_a_packet_is_sealed(void **state)
 		capture.bytes[bit / 8] ^= (char)(1 << bit % 8);
 	}
 	assert_int_equal(counters(&cores[1])->datagrams_received + counters(&cores[1])->datagrams_sent, 0);
-	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_RATE], 20 * 8 - 50); /* boot, id and instance */
 	gossip_receive(cores[1].gossip, &cores->identity.address, packet);
 	assert_int_equal(cores[1].messages, 2);
+}
+
+static void bad_packets_do_not_shut_out_a_restarted_member(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	struct capture capture = {0};
+	struct slice packet = capture_message(cores, &capture);
+
+	capture.bytes[SEAL_HEADER_BYTES - 1] ^= 1; /* an unknown instance */
+	for (int i = 0; i < 1000; i++) {
+		if (i == 100) {
+			core_crash(cores, 1000);
+			core_start(cores);
+		}
+		gossip_receive(cores[1].gossip, &cores->identity.address, packet);
+		run_ms(state, 1);
+	}
+	assert_int_equal(view(&cores[1], cores)->is.instance, view(cores, cores)->is.instance);
+	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_SEAL], 1000);
 }
 
 static void a_flood_is_cut_and_small_messages_share_datagrams(void **state)
@@ -226,6 +244,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_packet_counts_once_and_only_where_it_was_sent),
 		TEST(every_bit_of_a_packet_is_sealed),
+		TEST(bad_packets_do_not_shut_out_a_restarted_member),
 		TEST(a_flood_is_cut_and_small_messages_share_datagrams),
 		TEST(the_ring_rotates_without_a_lost_packet),
 		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),
