@@ -12,7 +12,8 @@ struct batch_item {
 	char *secret; /* of a connection, in the version that the object names; NULL: it is not known */
 	enum object_state state;
 	bool adopted;
-	char *deployment; /* its name, if it is to be disabled or enabled */
+	bool store_had_more; /* than what was applied; `object` now holds both */
+	char *deployment;    /* its name, if it is to be disabled or enabled */
 	bool disabled;
 };
 

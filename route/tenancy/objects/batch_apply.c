@@ -248,6 +248,17 @@ static int merge_and_apply(struct applying *a)
 	return value.data ? 0 : -ENOMEM;
 }
 
+/* Takes the stored object over. */
+static void note_outcome(struct batch_item *item, struct stored_object *stored)
+{
+	item->state = stored->state;
+	item->store_had_more =
+		stored->object.data && !slice_equal(object_bytes(&stored->object), object_bytes(&item->object));
+	object_free(item->store_had_more ? &item->object : &stored->object);
+	if (item->store_had_more)
+		item->object = stored->object;
+}
+
 void batch_apply(struct tenancy_job *job)
 {
 	struct tenancy *tenancy = job->tenancy;
@@ -262,8 +273,7 @@ void batch_apply(struct tenancy_job *job)
 		job->result = stored_object_read(tenancy, &tenancy->tables, item->name, &a.stored);
 		if (job->result == 0)
 			job->result = merge_and_apply(&a);
-		item->state = a.stored.state;
-		object_free(&a.stored.object);
+		note_outcome(item, &a.stored);
 	}
 	job->written = switch_deployments;
 	tenancy_job_commit(job, batch->records, batch->record_count);

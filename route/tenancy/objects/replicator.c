@@ -127,6 +127,9 @@ static void take_outcome(struct replicator *replicator, const struct batch_item 
 	struct log_writer *log = cluster_log(replicator->cluster);
 	struct slice name = slice_of_string(item->name);
 
+	/* A node whose disk was set back may have replaced the only record of a revocation. */
+	if (item->store_had_more)
+		replicator_publish(replicator, item->name, object_bytes(&item->object), NULL);
 	trie_remove(&replicator->unreadable, name);
 	trie_remove(&replicator->secrets_due, name);
 	trie_remove(&replicator->secrets_later, name);
