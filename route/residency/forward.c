@@ -50,7 +50,10 @@ const char *residency_elsewhere(const struct request *request)
 	if (secret.data && request->route->access == ACCESS_KEY)
 		caller = key_find(snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret,
 			request->received_wall_ns);
-	region = caller.key && caller.subject->workspace ? caller.subject->workspace->residency : NULL;
+	/* These are refused here, since the region's node may not have heard of their end. */
+	if (!caller.key || caller.key->revoked_at_ns || caller.key->disabled)
+		return NULL;
+	region = caller.subject->workspace ? caller.subject->workspace->residency : NULL;
 	if (!region || region_is_within(cluster_self(request->worker->services->cluster)->region, region))
 		return NULL;
 	return region;
@@ -414,6 +417,11 @@ static void on_freed(struct request *request)
 		http_parser_close(forward->parser);
 	free(forward->queued.data);
 	free(forward->sending.data);
+}
+
+bool residency_forwards(const struct request *request)
+{
+	return request->route->handle == on_body_end;
 }
 
 void residency_forward(struct request *request, const char *region)

@@ -27,5 +27,6 @@ const char *residency_elsewhere(const struct request *request);
 
 /* Takes the request over. request->dialect is that of its route. */
 void residency_forward(struct request *request, const char *region);
+bool residency_forwards(const struct request *request); /* which has a route */
 
 #endif

@@ -87,6 +87,14 @@ const tests = {
     assert.deepEqual([chat.status, chat.json.error.code, messages.json.type, seen.length], [503, "region_unavailable", "error", before]);
   },
 
+  async "the node outside refuses an ended key itself"({ nodes: [us] }) {
+    const { id } = (await us.admin("GET", "/admin/keys")).body.data.find(({ name }) => name === "live");
+    for (const [code, method, body] of [["disabled_api_key", "PATCH", { disabled: true }], ["revoked_api_key", "DELETE"]]) {
+      await us.admin(method, `/admin/keys/${id}`, body);
+      assert.equal((await ask(us, "live")).json.error.code, code);
+    }
+  },
+
   async "the node outside has kept nothing of it, and without a cluster serves it itself"({ nodes: [us], seen }) {
     const { id } = await ask(us, "anywhere");
     await us.stop();
