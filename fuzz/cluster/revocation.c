@@ -282,6 +282,18 @@ static bool second_is_up(struct world *world)
 	return world->machines[1].state == MACHINE_UP;
 }
 
+/* Stores a team without writing its record, as a crash between the two leaves it. */
+static void store_unpublished_team(struct machine *machine)
+{
+	struct tenancy *tenancy = node_gateway(machine->node)->services.tenancy;
+	struct replicator *replicator = tenancy->replicator;
+
+	world_run(machine->world, 2 * NS_PER_S); /* the replicator's jobs end */
+	tenancy->replicator = NULL;
+	expect_status(admin(machine, "POST", "/admin/teams", "{\"id\":\"t\"}"), 201, "a team is made");
+	tenancy->replicator = replicator;
+}
+
 /* A key is used before its record has come, changed by a newer version, and revoked while a node is busy. */
 static uint64_t new_key(uint64_t seed)
 {
@@ -315,6 +327,12 @@ static uint64_t new_key(uint64_t seed)
 	machine_crash(user, true);
 	world_run_until(world, 60 * NS_PER_S, second_is_up);
 	expect_text(present(user, key), "revoked_api_key", "P4 revocation");
+
+	store_unpublished_team(user);
+	machine_crash(user, true);
+	world_run_until(world, 60 * NS_PER_S, second_is_up);
+	world_run(world, 30 * NS_PER_S);
+	expect_status(admin(maker, "GET", "/admin/teams/t", NULL), 200, "a start publishes what only its store has");
 	return world_close(world);
 }
 WORKLOAD(new_key);
