@@ -36,7 +36,7 @@ int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node)
 	return loan ? loan->entry.lent : 0;
 }
 
-bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry)
+static bool merge_loan(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry)
 {
 	struct escrow_holder *borrower = escrow_holder_of(account, entry->node);
 	struct escrow_loan *loan = find_loan(writer, entry->node);
@@ -61,6 +61,15 @@ bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *wr
 	return true;
 }
 
+/* Both sides have an entry for a loan, so it is known as long as either's record is. */
+bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry)
+{
+	const struct escrow_entry reverse = {.node = writer->node, .lent = entry->borrowed};
+	struct escrow_holder *other = escrow_holder_of(account, entry->node);
+
+	return other && merge_loan(account, other, &reverse) && merge_loan(account, writer, entry);
+}
+
 static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 {
 	row->limit = other->limit;
@@ -75,6 +84,12 @@ static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 	row->told |= other->told;
 }
 
+/* A RETURN is left out, since only the home hears it, and forgets it when the account closes. */
+static void note_recorded(struct escrow_holder *holder, const struct escrow_row *row)
+{
+	holder->recorded = escrow_max(holder->recorded, row->burnt + row->charged + row->spent);
+}
+
 static bool merge_record(struct escrow_account *account, const struct gossip_record *record)
 {
 	struct escrow_holder *writer = escrow_holder_of(account, record->origin);
@@ -85,6 +100,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	if (!writer || !escrow_row_read(record->value, &row, &entries))
 		return writer != NULL;
 	merge_row(&writer->row, &row);
+	note_recorded(writer, &row);
 	while (escrow_entry_read(&entries, &entry))
 		if (!escrow_merge_entry(account, writer, &entry))
 			return false;
@@ -95,9 +111,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 /* It rises with every sign of life, so a node that comes back after a forfeit counts again. */
 int64_t escrow_version(const struct escrow_holder *holder)
 {
-	const struct escrow_row *row = &holder->row;
-
-	return escrow_add(1, row->burnt + row->charged + row->spent + escrow_max(row->received, holder->borrowed));
+	return escrow_add(1, holder->recorded + escrow_max(holder->row.received, holder->borrowed));
 }
 
 int64_t escrow_exposure(const struct escrow_holder *holder)
@@ -252,6 +266,18 @@ static bool write_row(struct escrow_account *account, struct slice value)
 	return rc == 0;
 }
 
+static void write_entries(const struct escrow_account *account, struct gossip_writer *writer)
+{
+	FOR_EACH_HOLDER (holder, account) {
+		struct escrow_loan *loan = find_loan(&account->own, holder->node);
+
+		if (!loan)
+			continue;
+		loan->entry.borrowed = escrow_lent(holder, account->own.node);
+		escrow_entry_write(writer, &loan->entry);
+	}
+}
+
 bool escrow_account_save(struct escrow_account *account)
 {
 	struct escrow_row *row = &account->own.row;
@@ -264,14 +290,14 @@ bool escrow_account_save(struct escrow_account *account)
 		row->limit = escrow_add(account->terms.limit, 0);
 		row->received = escrow_max(row->received, account->own.borrowed);
 		escrow_row_write(&writer, row);
-		for (const struct escrow_loan *loan = account->own.loans; loan; loan = loan->next)
-			escrow_entry_write(&writer, &loan->entry);
+		write_entries(account, &writer);
 		account->dirty = !write_row(account, gossip_written(&writer));
 		free(writer.data);
 	}
 	account->escrow->broken |= account->dirty;
 	if (account->dirty)
 		return false;
+	note_recorded(&account->own, row);
 	account->seq = account->escrow->seq;
 	account->saved_ns = account->escrow->now_ns;
 	account->saved_charged = row->charged;

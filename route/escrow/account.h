@@ -33,6 +33,7 @@ struct escrow_holder {
 	struct escrow_row row;
 	struct escrow_loan *loans; /* that it gave */
 	int64_t lent, borrowed;    /* the sums of the known loans from it and to it */
+	int64_t recorded;          /* what its last record adds to its version */
 	int64_t forfeited;
 	struct escrow_ask ask;
 	uint64_t served_ns, recalled_ns;

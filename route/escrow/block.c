@@ -108,14 +108,15 @@ int64_t escrow_allowed(const struct escrow_account *account)
 {
 	const struct escrow_settings *settings = &account->escrow->settings;
 	int64_t limit = escrow_add(account->terms.limit, 0), held = escrow_held(&account->own);
+	int64_t left = limit - (escrow_spent(account) - account->own.row.spent);
 
 	if (escrow_observes(account))
-		return limit - (escrow_spent(account) - account->own.row.spent);
+		return left;
 	if (gossip_cloned(account->escrow->gossip))
 		return 0;
 	if (mode_of(account) == CLUSTER_BUDGET_BOUNDED && escrow_home_is_silent(account))
-		return held + limit / 100 * settings->epsilon_percent / settings->max_nodes;
-	return held;
+		held += limit / 100 * settings->epsilon_percent / settings->max_nodes;
+	return escrow_min(held, left); /* it may hold rights from a higher limit */
 }
 
 void escrow_read_meter(struct escrow_account *account)
@@ -165,10 +166,23 @@ static bool promise(struct escrow_account *account, struct escrow_claim *claim, 
 	return true;
 }
 
+/* A higher limit counts once no call of a lower one waits. */
+static void raise_limit(struct escrow_account *account)
+{
+	int64_t lowest = INT64_MAX;
+
+	for (const struct list *at = account->claims.next; at != &account->claims; at = at->next)
+		lowest = escrow_min(lowest, container_of(at, struct escrow_claim, link)->terms.limit);
+	if (!list_empty(&account->claims))
+		account->terms.limit = escrow_max(account->terms.limit, lowest);
+}
+
 void escrow_serve_claims(struct escrow_account *account)
 {
-	int64_t allowed = escrow_allowed(account);
+	int64_t allowed;
 
+	raise_limit(account);
+	allowed = escrow_allowed(account);
 	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
 		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
 

@@ -84,8 +84,12 @@ static void begin_borrow(struct escrow_account *account)
 	account->borrow.ahead = list_empty(&account->claims);
 	if (!account->borrow.silent_ns && !account->borrow.ahead)
 		account->borrow.silent_ns = escrow->now_ns;
-	for (struct list *at = account->claims.next; at != &account->claims; at = at->next)
-		container_of(at, struct escrow_claim, link)->ask = account->borrow.number;
+	for (struct list *at = account->claims.next; at != &account->claims; at = at->next) {
+		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
+
+		if (claim->terms.limit <= account->terms.limit) /* a denial says nothing about a higher limit */
+			claim->ask = account->borrow.number;
+	}
 	metric_add(&escrow->metrics.borrows, 1);
 	send_borrow(account);
 }

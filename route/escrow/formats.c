@@ -120,6 +120,7 @@ void escrow_entry_write(struct gossip_writer *writer, const struct escrow_entry 
 {
 	gossip_put_fixed(writer, entry->node, 8);
 	gossip_put_varint(writer, (uint64_t)entry->lent);
+	gossip_put_varint(writer, (uint64_t)entry->borrowed);
 	gossip_put_varint(writer, (uint64_t)entry->forfeited);
 }
 
@@ -127,6 +128,7 @@ bool escrow_entry_read(struct gossip_reader *entries, struct escrow_entry *entry
 {
 	entry->node = gossip_take_fixed(entries, 8);
 	entry->lent = escrow_take_amount(entries);
+	entry->borrowed = escrow_take_amount(entries);
 	entry->forfeited = escrow_take_amount(entries);
 	return !entries->failed;
 }

@@ -11,7 +11,7 @@
 enum {
 	ESCROW_ID_BYTES = 13,
 	ESCROW_ROW_BYTES_MAX = 128, /* without its entries */
-	ESCROW_ENTRY_BYTES_MAX = 28,
+	ESCROW_ENTRY_BYTES_MAX = 38,
 	ESCROW_SCOPE_ID_BYTES_MAX = 300,
 	ESCROW_MESSAGE_BYTES_MAX = 440,
 	ESCROW_WINDOWS_MAX = 12, /* that are open or just over, told apart by their last day */
@@ -35,6 +35,7 @@ struct escrow_row {
 struct escrow_entry {
 	uint64_t node;
 	int64_t lent;      /* in all */
+	int64_t borrowed;  /* from the node in all, whose own record of it may be lost */
 	int64_t forfeited; /* the node's rights are void while its row has this version; 0: never */
 };
 

@@ -98,6 +98,16 @@ static const struct gossip_record *record_of(const struct escrow *escrow, uint64
 	return gossip_get(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(id), node);
 }
 
+bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node)
+{
+	const struct gossip_record *record = record_of(escrow, workspace->id, node);
+	struct escrow_term named;
+	uint64_t consent;
+
+	return !workspace->term.accepted && record && escrow_home_read(record->value, &consent, &named) &&
+	       named.generation && named.generation == workspace->term.generation;
+}
+
 /* Two terms of one generation come from clusters that began apart, or from two operators. The older one stays. */
 static bool replaces(const struct escrow_term *term, const struct escrow_term *known)
 {

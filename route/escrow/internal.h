@@ -88,6 +88,8 @@ struct escrow_workspace *escrow_workspace_of(struct escrow *escrow, uint64_t id)
 void escrow_unsettle(struct escrow *escrow, struct escrow_workspace *workspace);
 bool escrow_is_home(const struct escrow *escrow, const struct escrow_workspace *workspace);
 bool escrow_is_frozen(const struct escrow_account *account);
+/* That node has named a successor, which has not accepted yet. */
+bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node);
 void escrow_name_home(struct escrow *escrow, struct escrow_workspace *workspace, struct escrow_term term);
 void escrow_ask_move(struct escrow *escrow, struct escrow_workspace *workspace, uint64_t node, uint8_t flags);
 void escrow_on_move(struct escrow *escrow, const struct escrow_message *message);

@@ -20,7 +20,8 @@ static int64_t risk_in(const struct escrow_account *account, const struct escrow
 
 	FOR_EACH_HOLDER (holder, account)
 		limit = escrow_max(limit, holder->row.limit);
-	if (term->holder == lost->node || (term->lost == lost->node && escrow_is_frozen(account)))
+	if (term->holder == lost->node || escrow_awaits_mints_of(account->escrow, account->workspace, lost->node) ||
+		(term->lost == lost->node && escrow_is_frozen(account)))
 		risk += escrow_max(0, limit - escrow_outstanding(account));
 	return risk;
 }
@@ -57,7 +58,8 @@ static void take_over(struct escrow *escrow, struct escrow_workspace *workspace,
 	struct escrow_term term = workspace->term;
 
 	term.generation += UNSEEN_GENERATIONS;
-	term.holder = rehome->to;
+	if (!term.holder || term.holder == rehome->lost) /* a named successor may have begun to mint, so it stays */
+		term.holder = rehome->to;
 	if (!term.owner || term.owner == rehome->lost)
 		term.owner = rehome->to;
 	if (!rehome->forfeit) {
@@ -72,8 +74,9 @@ static bool move(struct escrow *escrow, struct escrow_workspace *workspace, cons
 {
 	const struct escrow_term *term = &workspace->term;
 	bool gone = rehome->lost && !escrow_is_live(escrow, rehome->lost);
+	bool was_home = (term->generation ? term->holder : workspace->consent) == rehome->lost;
 
-	if (gone && (term->generation ? term->holder : workspace->consent) == rehome->lost)
+	if (gone && (was_home || escrow_awaits_mints_of(escrow, workspace, rehome->lost)))
 		take_over(escrow, workspace, rehome);
 	else if (rehome->lost ? gone && term->owner == rehome->lost : term->owner != rehome->to)
 		escrow_ask_move(escrow, workspace, rehome->to, ESCROW_FOR_GOOD);

@@ -240,7 +240,11 @@ static void alert(void *context, const struct escrow_alert *alert)
 	struct escrow_service *service = context;
 	const struct escrow_tenant *tenant = escrow_tenant_find(service, alert->workspace);
 
-	if (tenant && !service->stopping)
+	if (!tenant || service->stopping)
+		return;
+	/* A balance looks low while payments are still on their way into this node's ledger. */
+	if (alert->id.kind != ESCROW_BALANCE ||
+		(gossip_caught_up(escrow_gossip(service)) && list_empty(&tenant->copies)))
 		service->options.alert(service->options.context, tenant->id, alert);
 }
 

@@ -3,7 +3,6 @@
 
 #include "route/limits/limit_cluster.h"
 
-/* The store tells what was used of this month's allowances. */
 /* NULL: memory is out. */
 static const struct ledger_elsewhere *used_elsewhere(struct request *request, const struct store_query *query)
 {
@@ -34,6 +33,7 @@ void page_ask_ledger(struct request *request, struct store_query *query)
 		page_ask_store(request, query, page_answer_found);
 }
 
+/* The store tells what was used of this month's allowances. */
 void page_answer_balance(struct request *request, const char *workspace)
 {
 	const struct limit_balance *balance = limit_balance_of(request->snapshot->limits, slice_of_string(workspace));

@@ -162,6 +162,8 @@ static void on_message(void *context, const struct gossip_member *from, uint8_t 
 	assert(!from->self);
 	sim_note(core->network->sim, NULL, "message", type, body.size);
 	core->messages++;
+	if (core->network->message)
+		core->network->message(core, from->is.id, type, body);
 }
 
 static void on_member(void *context, const struct gossip_member *member)

@@ -33,6 +33,7 @@ struct network {
 	void *context;
 	void (*delivered)(struct core *from, struct core *to, struct slice datagram);
 	void (*changed)(struct core *core, const struct gossip_record *record);
+	void (*message)(struct core *to, uint64_t from, uint8_t type, struct slice body);
 	struct list in_flight;
 	unsigned count;
 	struct core cores[CORES_MAX];
