@@ -97,7 +97,7 @@ static bool is_page(const struct http_request *http)
 {
 	const struct request *request = http->user;
 
-	return request && request->route && !request->route->begin;
+	return request && request->route && !request->route->begin && !residency_forwards(request);
 }
 
 static void find_pages(struct gateway_shard *gs, void *found)
