@@ -31,7 +31,8 @@ bool planner_open(struct planner *planner, struct settings *settings, size_t req
 	rand_seed(&planner->shard.rand, 1);
 	if (!settings || !open_snapshot(planner, settings) || call_shard_init(&planner->calls) < 0)
 		return false;
-	planner->calls.worker = (struct worker){.shard = &planner->shard, .json = json_parser_open(VIEW_BYTES_MAX)};
+	planner->calls.worker = (struct worker){
+		.services = &planner->services, .shard = &planner->shard, .json = json_parser_open(VIEW_BYTES_MAX)};
 	request->worker = &planner->calls.worker;
 	request->snapshot = planner->snapshot;
 	request->settings = settings;

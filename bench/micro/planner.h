@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 struct planner {
+	struct services services;
 	struct shard shard;
 	struct call_shard calls;
 	struct request request;

@@ -39,6 +39,7 @@ static uint64_t newest_id(struct edit *edit)
 
 	if (!folder)
 		return 0;
+	// cppcheck-suppress readdirCalled ; the stream is this thread's own
 	for (const struct dirent *entry; (entry = readdir(folder));)
 		if (parameter_u64(slice_of(entry->d_name, strcspn(entry->d_name, ".")), &id) && id > newest)
 			newest = id;
