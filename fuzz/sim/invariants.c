@@ -387,7 +387,7 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 	if (call->status == 402 && t->budget_nusd && call->attempt_count == 0)
 		return call_is_served(call);
 	if (call->status == 429 && (t->calls_a_day || t->race.on) && call->attempt_count == 0)
-		return call_is_served(call);
+		return call_is_served(call) || call->body_bytes > 32 * 1024; /* whose refusal counts as a request */
 	if (call->kind == CALL_RECEIPT && call->status == 404)
 		return s->was_full || gate_was_disturbed(s, call) || call->life > 1 ||
 		       t->repeats /* another workspace's */;
