@@ -27,6 +27,10 @@ make_root() {
 	for name in http_proxy https_proxy no_proxy PIP_INDEX_URL CFLAGS; do
 		[ -z "${!name:-}" ] || environment+=("$name=${!name}")
 	done
+	if [ -n "${NODE_EXTRA_CA_CERTS:-}" ]; then
+		install -m 644 "$NODE_EXTRA_CA_CERTS" "$root/etc/node.pem"
+		environment+=(NODE_EXTRA_CA_CERTS=/etc/node.pem)
+	fi
 	if [ -n "${PIP_CERT:-}" ]; then
 		install -m 644 "$PIP_CERT" "$root/etc/pip.pem"
 		environment+=(PIP_CERT=/etc/pip.pem)
