@@ -1,0 +1,36 @@
+/* What the files of a node share. */
+#ifndef ROUTE_NODE_INTERNAL_H
+#define ROUTE_NODE_INTERNAL_H
+
+#include "route/gateway/cluster_calls.h"
+#include "route/gateway/node.h"
+#include "route/tenancy/tenancy.h"
+
+struct node_shard {
+	struct shard shard;
+	struct node *node;
+	struct gateway_shard *gateway_shard;
+	int result;
+	char why[256];
+	bool open;
+};
+
+struct node {
+	struct gateway gateway;
+	struct cluster_calls cluster_calls;
+	struct node_options options; /* but for the settings, which are the configuration's */
+	struct snapshot *config;     /* of the configuration alone: the current one is the tenancy's */
+	struct node_shard *shards;
+	struct part_server *parts; /* NULL: no cluster */
+};
+
+/* node_services.c. What was opened before a failure waits for node_close(). */
+int node_open_services(struct node *node, char *why, size_t why_bytes);
+
+/* node.c. The log's file, the OTLP receiver and the sinks change together or not at all. */
+int node_configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes);
+
+/* node_shards.c. Their context is the gateway. */
+extern const struct tenancy_hooks node_tenancy_hooks;
+
+#endif

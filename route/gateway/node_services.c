@@ -1,0 +1,292 @@
+/* The order in which a node's services open, stop and close. */
+#include "route/gateway/node_internal.h"
+
+#include "core/kconfig.h"
+#include "proto/http/http_server_peers.h"
+#include "route/cache/storage.h"
+#include "route/cluster/lifecycle.h"
+#include "route/gateway/gateway_shard.h"
+#include "route/gateway/service.h"
+#include "route/gather/gather.h"
+#include "route/limits/limit_accounts.h"
+#include "route/limits/limit_cluster.h"
+#include "route/notify/courier.h"
+#include "route/notify/watch.h"
+#include "route/semantic/semantic.h"
+#include "route/sinks/sinks.h"
+#include "route/telemetry/exporter.h"
+#include "route/tenancy/lockout.h"
+#include "tls/ticket.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static struct webhook_shard *watch_sender(void *context)
+{
+	struct gateway *gateway = context;
+	struct gateway_shard *gs = gateway_shard_at(gateway, 0);
+
+	return gs && !atomic_load(&gs->drained) ? &gs->webhooks : NULL;
+}
+
+static bool senders_drained(void *context)
+{
+	struct gateway *gateway = context;
+
+	return gateway_shards_drained(gateway) && (!gateway->exporter || exporter_flush(gateway->exporter));
+}
+
+static bool shards_drained(void *gateway)
+{
+	return gateway_shards_drained(gateway);
+}
+
+static int open_telemetry(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+
+	gateway->services.telemetry = telemetry_open(gateway->services.node, gateway->services.shard_count);
+	gateway->exporter = exporter_open(gateway->services.telemetry, gateway->services.courier);
+	if (!gateway->services.telemetry || !gateway->exporter) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	return node_configure_outputs(gateway, node->config->settings, why, why_bytes);
+}
+
+static int open_shared(struct node *node, char *why, size_t why_bytes)
+{
+	struct services *services = &node->gateway.services;
+	uint64_t seed;
+
+	rand_system(&seed, sizeof(seed));
+	services->peers = peers_open(seed);
+	services->admin_peers = peers_open(seed);
+	node->parts = services->cluster ? part_server_open(services, service_snapshot) : NULL;
+	if (!services->peers || !services->admin_peers || (services->cluster && !node->parts)) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	return offload_open(
+		&services->offload, (services->shard_count + 1) / 2, node->options.ring.without, why, why_bytes);
+}
+
+/* The table is mapped whether or not it is used, since a key may turn the semantic cache on at any time. */
+static int open_semantic(struct node *node, char *why, size_t why_bytes)
+{
+	struct services *services = &node->gateway.services;
+	const char *path = node->config->settings->cache.table_file;
+	const struct embedder *embedder;
+	int rc = embedder_open(&embedder, path);
+
+	if (rc < 0 && path) {
+		snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
+			rc == -EINVAL ? "it is no embedder table of this version" : strerror(-rc));
+		return rc;
+	}
+	services->semantic = semantic_open(&services->offload, embedder);
+	if (services->semantic)
+		return 0;
+	snprintf(why, why_bytes, "out of memory");
+	return -ENOMEM;
+}
+
+static int open_threads(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+	struct watch_options watch = {.store = gateway->services.store,
+		.node = gateway->services.node,
+		.escrow = limit_book_escrow(gateway->limits),
+		.sender = watch_sender,
+		.context = gateway};
+	struct tenancy_options tenancy = {.store = gateway->services.store,
+		.shard_count = gateway->services.shard_count,
+		.cluster = gateway->services.cluster,
+		.fleet = gateway->fleet,
+		.base = &node->config->ref,
+		.hooks = &node_tenancy_hooks,
+		.context = gateway,
+		.ring_without = node->options.ring.without};
+	struct courier_options courier = {.name = "courier",
+		.log = gateway->log,
+		.ring_without = node->options.ring.without,
+		.senders_drained = senders_drained,
+		.context = gateway};
+	int rc;
+
+	if (watch_open(&gateway->watch, &watch) < 0) {
+		snprintf(why, why_bytes, "the store cannot be read");
+		return -EIO;
+	}
+	rc = tenancy_open(&gateway->services.tenancy, &tenancy, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	gateway->services.tenancy_thread = tenancy_thread(gateway->services.tenancy);
+	rc = open_shared(node, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = open_semantic(node, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = resolver_open(&gateway->resolver, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	courier.resolver = gateway->resolver;
+	rc = courier_open(&gateway->services.courier, &courier, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	courier.name = "sinks";
+	courier.senders_drained = shards_drained;
+	rc = sinks_open(&gateway->services.sinks, gateway->services.store, &courier, why, why_bytes);
+	return rc < 0 ? rc : open_telemetry(node, why, why_bytes);
+}
+
+static bool disable(void *context, struct slice id, struct slice name)
+{
+	struct node *node = context;
+
+	(void)id;
+	return fleet_set_disabled(node->gateway.fleet, name, true) == 0;
+}
+
+static bool share_accounts(struct node *node)
+{
+	const struct services *services = &node->gateway.services;
+
+	if (services->cluster && !limit_book_join(node->gateway.limits, services->cluster, services->store))
+		return false;
+	return !node->options.accounts || limit_accounts_share(limit_book_accounts(node->gateway.limits),
+						  node->options.accounts, node->options.inherits_accounts);
+}
+
+static int open_cluster(struct node *node, char *why, size_t why_bytes)
+{
+	const struct settings *settings = node->config->settings;
+	struct cluster_options options = {.settings = &settings->cluster,
+		.name = node->options.name,
+		.region = settings->region,
+		.inherited = node->options.cluster_sockets,
+		.store = node->gateway.services.store,
+		.log = node->gateway.log,
+		.ring_without = node->options.ring.without,
+		.shards_drained = shards_drained,
+		.context = &node->gateway};
+
+	if (!CONFIG(CLUSTER) || !settings->cluster.enabled)
+		return 0;
+	return cluster_open(&node->gateway.services.cluster, &options, why, why_bytes);
+}
+
+int node_open_services(struct node *node, char *why, size_t why_bytes)
+{
+	const struct settings *settings = node->config->settings;
+	struct store_options options = {.data_dir = settings->data_dir,
+		.durability = settings->durability,
+		.shard_count = node->options.shard_count,
+		.journal_bytes = node->options.journal_bytes,
+		.ring_without = node->options.ring.without,
+		.node = node->options.name,
+		.started_wall_ns = node->gateway.services.started_wall_ns,
+		.secret = node->options.secret,
+		.previous_secret = node->options.previous_secret};
+	int rc = 0;
+
+	if (node->options.log_fd >= 0)
+		rc = log_open(&node->gateway.log, settings->log.level, settings->log.format, node->options.log_fd);
+	if (rc < 0) {
+		snprintf(why, why_bytes, "log: %s", strerror(-rc));
+		return rc;
+	}
+	options.disk_reserve_bytes = settings->disk_reserve_bytes;
+	options.log = node->gateway.log;
+	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	rc = records_read(node->gateway.services.store, RECORDS_DISABLED, slice_of(NULL, 0), false, disable, node);
+	if (rc < 0) {
+		snprintf(why, why_bytes, "the store cannot be read: %s", strerror(-rc));
+		return rc;
+	}
+	rc = open_cluster(node, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	node->gateway.limits = limit_book_open(node->options.shard_count);
+	node->gateway.services.lockout = lockout_open();
+	node->gateway.services.cache_versions = calloc(1, sizeof(struct cache_versions));
+	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
+		!node->gateway.services.cache_versions) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	rc = open_threads(node, why, why_bytes);
+	if (rc == 0 && node->gateway.services.cluster)
+		rc = cluster_calls_open(&node->cluster_calls, &node->gateway, why, why_bytes);
+	if (rc == 0 && node->gateway.services.cluster)
+		rc = cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
+	return rc;
+}
+
+void node_stop(struct node *node)
+{
+	for (unsigned i = 0; node->shards && i < node->options.shard_count; i++) {
+		struct node_shard *own = &node->shards[i];
+
+		if (own->shard.running) {
+			shard_stop(&own->shard);
+			shard_join(&own->shard);
+		}
+	}
+	sinks_stop(node->gateway.services.sinks);
+	offload_stop(&node->gateway.services.offload);
+	if (node->gateway.services.courier)
+		courier_stop(node->gateway.services.courier);
+	if (node->gateway.services.tenancy)
+		tenancy_stop(node->gateway.services.tenancy);
+	if (node->gateway.services.cluster)
+		cluster_stop(node->gateway.services.cluster);
+	if (node->gateway.resolver)
+		resolver_close(node->gateway.resolver);
+	if (node->gateway.services.store)
+		store_close(node->gateway.services.store);
+	node->gateway.resolver = NULL;
+	node->gateway.services.store = NULL;
+}
+
+void node_close(struct node *node)
+{
+	for (unsigned i = 0; node->shards && i < node->options.shard_count; i++) {
+		struct node_shard *own = &node->shards[i];
+
+		if (own->gateway_shard)
+			gateway_shard_close(own->gateway_shard);
+		if (own->open)
+			shard_close(&own->shard);
+	}
+	offload_close(&node->gateway.services.offload);
+	free(node->gateway.services.openapi);
+	semantic_close(node->gateway.services.semantic);
+	peers_close(node->gateway.services.peers);
+	peers_close(node->gateway.services.admin_peers);
+	courier_close(node->gateway.services.courier);
+	sinks_close(node->gateway.services.sinks);
+	exporter_close(node->gateway.exporter);
+	telemetry_close(node->gateway.services.telemetry);
+	watch_close(node->gateway.watch);
+	tenancy_close(node->gateway.services.tenancy);
+	snapshot_give(&node->config);
+	fleet_close(node->gateway.fleet);
+	if (node->gateway.limits)
+		limit_book_close(node->gateway.limits);
+	free(node->gateway.services.cache_versions);
+	cluster_close(node->gateway.services.cluster);
+	lockout_close(node->gateway.services.lockout);
+	if (CONFIG(TLS))
+		tls_tickets_free(node->gateway.tickets);
+	if (node->gateway.log)
+		log_close(node->gateway.log);
+	free(node->parts);
+	free(node->shards);
+	cluster_calls_close(&node->gateway);
+	free(node);
+}

@@ -1,0 +1,107 @@
+/* A node's shards: their start, and how the tenancy's thread reaches them. */
+#include "route/gateway/node_internal.h"
+
+#include "route/cluster/lifecycle.h"
+#include "route/gateway/gateway_shard.h"
+#include "route/notify/watch.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+static struct settings_ref *make_snapshot(void *context, const struct tenancy_version *version)
+{
+	struct gateway *gateway = context;
+
+	return snapshot_make_version(version, gateway->fleet, gateway->limits, gateway->services.store);
+}
+
+static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)
+{
+	struct gateway_shard *gs = gateway_shard_at(gateway, index);
+
+	assert(gs); /* all have started, and none closes before the tenancy's thread has ended */
+	return gs;
+}
+
+static struct shard *shard_at(void *context, unsigned index)
+{
+	return started_shard(context, index)->shard;
+}
+
+static int configure_shard(void *context, unsigned index, struct settings_ref *config, void *spare)
+{
+	return gateway_shard_snapshoture(started_shard(context, index), snapshot_of(config), spare);
+}
+
+static void run_watch(void *context, struct shard *shard, struct settings_ref *current)
+{
+	struct gateway *gateway = context;
+
+	if (!atomic_load(&gateway->retired))
+		watch_look(gateway->watch, shard, snapshot_of(current));
+}
+
+const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
+	.shard = shard_at,
+	.configure = configure_shard,
+	.spare_bytes = sizeof(struct shard_snapshot),
+	.watch = run_watch};
+
+/* Requests of other nodes need the shards. In a hand-over, the node speaks from handover_accept() on. */
+static void on_all_started(struct gateway *gateway)
+{
+	if (gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
+		cluster_speak(gateway->services.cluster);
+}
+
+static void on_start(struct shard *shard)
+{
+	struct node_shard *own = container_of(shard, struct node_shard, shard);
+	struct node *node = own->node;
+
+	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
+		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
+	tenancy_shard_started(node->gateway.services.tenancy);
+	if (own->result == 0 && atomic_fetch_sub(&node->gateway.services.shards_starting, 1) == 1)
+		on_all_started(&node->gateway);
+	node->options.shard_started(node->options.context);
+}
+
+int node_start_shard(struct node *node, unsigned index, int cpu, char *why, size_t why_bytes)
+{
+	struct node_shard *own = &node->shards[index];
+	struct shard_options options = {.name = "shard",
+		.index = index,
+		.cpu = cpu,
+		.ring = node->options.ring,
+		.arena_blocks_kept = node->options.arena_blocks_kept,
+		.on_start = on_start};
+	int rc;
+
+	assert(index < node->options.shard_count && !own->open);
+	rand_system(&options.seed, sizeof(options.seed));
+	own->node = node;
+	rc = shard_open(&own->shard, &options, why, why_bytes);
+	if (rc < 0)
+		return rc;
+	own->open = true;
+	rc = shard_start(&own->shard);
+	if (rc < 0)
+		snprintf(why, why_bytes, "thread: %s", strerror(-rc));
+	return rc;
+}
+
+int node_start_result(const struct node *node, unsigned index, char *why, size_t why_bytes)
+{
+	const struct node_shard *own = &node->shards[index];
+
+	if (own->result < 0)
+		snprintf(why, why_bytes, "%s", own->why);
+	return own->result;
+}
+
+struct shard *node_shard(struct node *node, unsigned index)
+{
+	assert(index < node->options.shard_count);
+	return node->shards[index].open ? &node->shards[index].shard : NULL;
+}
