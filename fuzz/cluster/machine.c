@@ -37,8 +37,9 @@ static struct settings *settings_of(struct machine *machine)
 	bytes_print(&yaml,
 		"providers: [{ name: p, kind: openai, base_url: \"http://10.0.2.1:%d/v1\","
 		" credentials: [{ name: c, api_key: up }] }]\n"
-		"models: [{ id: " WORLD_MODEL ", provider: p, price: { input: %d, output: %d }%s }]\n",
-		HTTP_PORT, INPUT_TOKEN_NUSD / 1000, OUTPUT_TOKEN_NUSD / 1000, world->hosted ? ", hosted: true" : "");
+		"models: [{ id: " WORLD_MODEL ", provider: p, price: { input: %d, output: %d }%s%s }]\n",
+		HTTP_PORT, INPUT_TOKEN_NUSD / 1000, OUTPUT_TOKEN_NUSD / 1000, world->hosted ? ", hosted: true" : "",
+		world->model_yaml ? world->model_yaml : "");
 	if (world->configure)
 		world->configure(machine, &yaml);
 	settings = settings_parse(bytes_slice(&yaml), complain, note_warning, world->sim);

@@ -122,10 +122,15 @@ struct ask *ask_wait(struct ask *ask)
 	return ask;
 }
 
-static void write_answer(struct bytes *answer, bool stream, int64_t input, int64_t output)
+static void write_answer(struct bytes *answer, bool stream, const struct ask *call, int64_t output)
 {
+	enum { CHUNK_TOKENS = 50 };
+	int64_t input = call->input_tokens;
 	struct bytes body = {0};
 
+	for (int64_t left = output; stream && call->verbose && left > CHUNK_TOKENS; left -= CHUNK_TOKENS)
+		bytes_print(
+			&body, CHUNK_START "{\"index\":0,\"delta\":{\"content\":\"%0*d\"}}]}\n\n", 4 * CHUNK_TOKENS, 0);
 	if (stream)
 		bytes_add(&body,
 			SLICE(CHUNK_START
@@ -161,8 +166,7 @@ static void serve(struct served *served, struct slice request)
 		output = cap < output ? cap : output;
 	nusd = (int64_t)call->input_tokens * INPUT_TOKEN_NUSD + output * OUTPUT_TOKEN_NUSD;
 	call->billed_nusd += nusd;
-	write_answer(&served->answer, slice_equal(look_member(request, "stream"), SLICE("true")), call->input_tokens,
-		output);
+	write_answer(&served->answer, slice_equal(look_member(request, "stream"), SLICE("true")), call, output);
 	sim_after(world->sim, &served->ready, call->provider_ns);
 	if (world->billed)
 		world->billed(call, nusd);

@@ -67,9 +67,10 @@ struct ask {
 	unsigned status; /* 0: no whole answer came */
 	struct bytes body;
 	struct wire wire; /* for wire_header() */
-	/* Of a call: what the provider counts, and what it has billed. The workload may change the first three. */
+	/* Of a call: what the provider counts, and what it has billed. The workload may change the first four. */
 	unsigned input_tokens, output_tokens; /* the output is cut to the cap that the provider is sent */
 	uint64_t provider_ns;
+	bool verbose; /* its stream has four bytes of text for each token */
 	int64_t billed_nusd;
 	struct sim_peer peer;
 	struct bytes request;
@@ -84,6 +85,7 @@ struct world {
 	/* The workload's. Each may be NULL. */
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */
+	const char *model_yaml;   /* likewise, of the model */
 	void (*configure)(struct machine *machine, struct bytes *yaml); /* appends workspaces, keys and the like */
 	void (*stepped)(struct world *world);                           /* after every event */
 	void (*billed)(struct ask *call, int64_t nusd);                 /* a call has reached the provider */
