@@ -59,8 +59,8 @@ struct escrow_home escrow_home(struct escrow *escrow, uint64_t id)
 	if (!workspace)
 		return (struct escrow_home){0};
 	term = &workspace->term;
-	return (struct escrow_home){
-		term->owner_generation, term->owner, term->holder, term->accepted, term->frozen_day != 0};
+	return (struct escrow_home){term->owner_generation, term->owner, term->holder, term->accepted,
+		term->frozen_day != 0, term->generation};
 }
 
 /* ---- records ---- */

@@ -11,9 +11,10 @@
 struct escrow_home {
 	uint64_t generation; /* since which the owner is the same; 0: there is no home yet */
 	uint64_t owner;
-	uint64_t holder; /* the owner or its deputy */
-	bool accepted;   /* the holder knows all that its predecessors minted */
-	bool frozen;     /* a lost home may have spent the windows that had begun */
+	uint64_t holder;            /* the owner or its deputy */
+	bool accepted;              /* the holder knows all that its predecessors minted */
+	bool frozen;                /* a lost home may have spent the windows that had begun */
+	uint64_t holder_generation; /* rises with every change of the holder */
 };
 
 /* Asking starts the first claim. */
