@@ -47,7 +47,11 @@ int ring_listen(struct ring *ring, const struct sockaddr_storage *address, int b
 
 int ring_bind_datagrams(struct ring *ring, const struct sockaddr_storage *address)
 {
-	static const int buffer_bytes = 2 << 20; /* for bursts; the kernel lowers it to net.core.rmem_max */
+	/*
+	 * For bursts, and because what waits for one dead neighbour's ARP reply fills a send buffer of the default
+	 * size. The kernel lowers it to net.core.rmem_max or wmem_max, and then doubles it.
+	 */
+	static const int buffer_bytes = 2 << 20;
 	int bound = socket(address->ss_family, SOCK_DGRAM | SOCK_CLOEXEC, IPPROTO_UDP);
 	int rc;
 
@@ -55,6 +59,7 @@ int ring_bind_datagrams(struct ring *ring, const struct sockaddr_storage *addres
 	if (bound < 0)
 		return -errno;
 	if (setsockopt(bound, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes)) < 0 ||
+		setsockopt(bound, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes)) < 0 ||
 		bind(bound, (const struct sockaddr *)address, sizeof(*address)) < 0) {
 		rc = -errno;
 		close(bound);
