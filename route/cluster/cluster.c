@@ -10,6 +10,10 @@
 
 enum { RECORD_SCHEMA = 1, COMMIT_BYTES = 1 << 20, BACKLOG_MAX_BYTES = 256 << 20 };
 
+/* Old calls go on writing in a hand-over. This many cover the users' last writes and the syncs that follow from them.
+ */
+enum { LAST_COMMITS_MAX = 4 };
+
 #define COMMIT_EVERY_NS NS_PER_S /* of saves that nobody waits for */
 #define COMMIT_RETRY_NS (200 * NS_PER_MS)
 #define FRAME_TIMEOUT_NS (30 * NS_PER_S)
@@ -126,6 +130,8 @@ static bool commit_is_due(const struct cluster *cluster)
 	uint64_t waited_ns = cluster_now_ns(cluster) - storage->committed_ns;
 	size_t bytes = replica_unsynced_bytes(storage->replica);
 
+	if (cluster->life.phase == PHASE_FLUSHING && storage->last_commits >= LAST_COMMITS_MAX)
+		return false;
 	if (storage->failing)
 		return waited_ns >= COMMIT_RETRY_NS;
 	if (storage->sync_wanted || bytes >= COMMIT_BYTES)
@@ -140,6 +146,7 @@ void cluster_commit(struct cluster *cluster)
 	if (storage->committing || !commit_is_due(cluster))
 		return;
 	storage->committing = true;
+	storage->last_commits++;
 	storage->syncing = storage->sync_wanted;
 	storage->sync_wanted = false;
 	replica_commit(storage->replica, on_committed, cluster);

@@ -84,7 +84,9 @@ static void use_keys(struct cluster *cluster, const struct cluster_config *confi
 		return;
 	}
 	cluster->psk = config->psk;
-	cluster_server_dismiss(cluster); /* a connection must not outlive the key that opened it */
+	/* A connection must not outlive the key that opened it. */
+	cluster_server_dismiss(cluster);
+	cluster_calls_reconnect(cluster);
 }
 
 static void use_config(struct letter *message)
@@ -95,6 +97,8 @@ static void use_config(struct letter *message)
 	if (memcmp(&cluster->psk, &config->psk, sizeof(config->psk)) != 0)
 		use_keys(cluster, config);
 	cluster_seeds_configure(cluster, &config->settings.join);
+	if (cluster->config) /* shares of limits have to fit the table of members, which keeps its size */
+		config->settings.max_nodes = cluster->config->settings.max_nodes;
 	free_config(cluster->config);
 	cluster->config = config;
 }

@@ -8,6 +8,7 @@
 #include "core/ring_datagram.h"
 #include "route/cluster/lifecycle.h"
 #include "route/cluster/rpc.h"
+#include "route/cluster/strangers.h"
 #include "route/settings/settings_cluster.h"
 #include "tls/client.h"
 #include "tls/psk.h"
@@ -42,6 +43,7 @@ struct cluster_storage {
 	bool committing, failing;
 	bool sync_wanted, syncing; /* gossip waits for the next commit; for the running one */
 	bool boot_durable;
+	unsigned last_commits; /* begun since the start of PHASE_FLUSHING */
 	uint64_t committed_ns;
 };
 
@@ -72,6 +74,7 @@ struct cluster_server {
 	} services[CLUSTER_SERVICES];
 	struct accepting accepting;
 	struct tls_listener tls;
+	struct strangers strangers;
 	struct list connections;
 	unsigned unanswered;
 };
@@ -80,7 +83,7 @@ struct cluster_metrics {
 	metric datagrams_sent, datagrams_received, sent_bytes, wan_sent_bytes, received_bytes;
 	metric rejected[GOSSIP_REJECTS], alarms[GOSSIP_ALARMS];
 	metric refutations, flaps, repairs, records;
-	metric send_failures, calls[CLUSTER_SERVICES], failed_calls[CLUSTER_SERVICES];
+	metric send_failures, refused_connections, calls[CLUSTER_SERVICES], failed_calls[CLUSTER_SERVICES];
 };
 
 struct cluster {
@@ -154,6 +157,7 @@ uint64_t cluster_lag(const struct gossip *gossip, uint64_t origin);
 /* rpc_client.c. With call->node 0, cluster_call_address() reaches whichever node is there. */
 void cluster_call_address(struct cluster *cluster, struct cluster_call *call, const struct gossip_address *address);
 void cluster_calls_abort(struct cluster *cluster, uint64_t node); /* 0: to all nodes */
+void cluster_calls_reconnect(struct cluster *cluster);            /* those under way finish where they are */
 
 /* rpc_server.c. It takes `body` over. `replied` runs in a later turn, and takes the reply over. */
 typedef void cluster_replied(void *context, uint64_t number, int result, char *reply, size_t reply_bytes);

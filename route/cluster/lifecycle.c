@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum { RING_ENTRIES = 256, RING_BUFFERS = 32, RING_BUFFER_BYTES = 16384, BACKLOG = 512 };
 
@@ -111,6 +112,7 @@ static enum cluster_phase while_stopping(struct cluster *cluster)
 
 static void begin_flushing(struct cluster *cluster)
 {
+	cluster->storage.last_commits = 0;
 	cluster_datagrams_cancel(cluster);
 	if (cluster->server.accepting.op.in_flight)
 		ring_cancel(cluster->shard.ring, &cluster->server.accepting.op);
@@ -273,6 +275,19 @@ static int open_sockets(struct cluster *cluster, char *why, size_t why_bytes)
 	return rc;
 }
 
+/* The kernel closes a killed process's ring, and the sockets that it waits on, a moment after the process has gone. */
+static int open_sockets_patiently(struct cluster *cluster, char *why, size_t why_bytes)
+{
+	enum { TRIES = 100, TRY_AGAIN_MS = 10 };
+	int rc = open_sockets(cluster, why, why_bytes);
+
+	for (unsigned tries = 1; rc == -EADDRINUSE && tries < TRIES; tries++) {
+		nanosleep(&(struct timespec){.tv_nsec = TRY_AGAIN_MS * NS_PER_MS}, NULL);
+		rc = open_sockets(cluster, why, why_bytes);
+	}
+	return rc;
+}
+
 static int open_tls(struct cluster *cluster)
 {
 	if (!CONFIG(TLS))
@@ -339,6 +354,7 @@ int cluster_open(struct cluster **cluster, const struct cluster_options *options
 	timer_init(&made->life.timer, advance);
 	list_init(&made->outbound);
 	list_init(&made->server.connections);
+	strangers_init(&made->server.strangers, shard.seed);
 	return open_parts(made, why, why_bytes);
 }
 
@@ -357,7 +373,7 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 	}
 	cluster_views_refresh(cluster);
 	cluster_seeds_start(cluster, resolver);
-	rc = open_sockets(cluster, why, why_bytes);
+	rc = open_sockets_patiently(cluster, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = shard_start(&cluster->shard);

@@ -38,7 +38,7 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 /* Copies the settings that a reload can change. 0 or -ENOMEM. */
 int cluster_reload(struct cluster *cluster, const struct cluster_settings *settings);
 
-void cluster_speak(struct cluster *cluster); /* any thread */
+void cluster_speak(struct cluster *cluster); /* any thread; also gives up a pause that has not been reached */
 void cluster_pause(struct cluster *cluster);
 bool cluster_paused(const struct cluster *cluster);
 void cluster_retire(struct cluster *cluster);

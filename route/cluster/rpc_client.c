@@ -290,6 +290,12 @@ void cluster_calls_abort(struct cluster *cluster, uint64_t node)
 	}
 }
 
+void cluster_calls_reconnect(struct cluster *cluster)
+{
+	for (struct list *link = cluster->outbound.next; link != &cluster->outbound; link = link->next)
+		retire(container_of(link, struct outbound, link), UINT64_MAX);
+}
+
 /* ---- calls to this node ---- */
 
 static void on_own_reply(void *context, uint64_t number, int result, char *reply, size_t reply_bytes)

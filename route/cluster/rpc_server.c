@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Connections that have not shown a ring key yet. One more closes the oldest. */
-enum { STRANGERS_MAX = 256 };
+/* After a change of keys, all members may connect again at once. */
+enum { MEMBERS_WAITING_MAX = GOSSIP_MEMBERS_MAX * CLUSTER_SERVICES };
 
 #define HELLO_TIMEOUT_NS (10 * NS_PER_S)
 #define IDLE_NS (120 * NS_PER_S)
@@ -19,6 +19,8 @@ struct inbound {
 	struct list link;
 	struct cluster *cluster;
 	struct timer timer;
+	struct gossip_address address;
+	bool from_stranger;
 	uint64_t from, to; /* `from` is 0 until HELLO */
 	unsigned service, unanswered;
 	uint64_t last_number;
@@ -139,10 +141,13 @@ static void read_hello(struct inbound *inbound, const struct cluster_frame *fram
 	inbound->from = gossip_take_fixed(&hello, 8);
 	inbound->to = gossip_take_fixed(&hello, 8);
 	inbound->service = (unsigned)gossip_take_fixed(&hello, 1);
-	if (frame->kind != FRAME_HELLO || hello.failed || !inbound->from)
+	if (frame->kind != FRAME_HELLO || hello.failed || !inbound->from) {
 		cluster_connection_close(&inbound->connection);
-	else
-		arm(inbound, IDLE_NS);
+		return;
+	}
+	if (inbound->from_stranger)
+		strangers_exempt(&inbound->cluster->server.strangers, &inbound->address);
+	arm(inbound, IDLE_NS);
 }
 
 static bool is_served(const struct inbound *inbound, enum frame_kind kind)
@@ -196,19 +201,24 @@ static void on_timeout(struct timer *timer)
 		cluster_connection_close(&inbound->connection);
 }
 
-static void limit_strangers(struct cluster_server *server)
+/* Closes the oldest of too many that wait for their HELLO. Strangers count apart, so they displace no member. */
+static void limit_waiting(struct cluster *cluster, bool of_strangers)
 {
-	unsigned count = 0;
+	struct list *all = &cluster->server.connections;
+	unsigned count = 0, most = of_strangers ? STRANGERS_WAITING_MAX : MEMBERS_WAITING_MAX;
 
-	for (struct list *link = server->connections.prev; link != &server->connections; link = link->prev) {
+	for (struct list *link = all->prev; link != all; link = link->prev) {
 		struct inbound *inbound = container_of(link, struct inbound, link);
+		bool waits = !inbound->from && !inbound->connection.stream.closing;
 
-		if (!inbound->from && ++count > STRANGERS_MAX)
+		if (waits && inbound->from_stranger == of_strangers && ++count > most) {
+			metric_add(&cluster->metrics.refused_connections, 1);
 			cluster_connection_close(&inbound->connection);
+		}
 	}
 }
 
-static void open_inbound(struct cluster *cluster, int socket)
+static void open_inbound(struct cluster *cluster, int socket, const struct gossip_address *address, bool from_stranger)
 {
 	static const struct cluster_connection_handler handler = {
 		.received = on_received, .closed = on_closed, .body_max_bytes = CLUSTER_BODY_MAX_BYTES};
@@ -224,19 +234,36 @@ static void open_inbound(struct cluster *cluster, int socket)
 		return;
 	}
 	inbound->cluster = cluster;
+	inbound->address = *address;
+	inbound->from_stranger = from_stranger;
 	timer_init(&inbound->timer, on_timeout);
 	arm(inbound, HELLO_TIMEOUT_NS);
 	list_append(&cluster->server.connections, &inbound->link);
-	limit_strangers(&cluster->server);
+	limit_waiting(cluster, from_stranger);
 	if (!cluster_listens(cluster))
 		dismiss(inbound, FRAME_GOAWAY);
 }
 
+static void admit(struct cluster *cluster, int socket, const struct sockaddr_storage *peer)
+{
+	struct gossip_address address = cluster_address_of(peer);
+	bool from_stranger = strangers_include(&cluster->server.strangers, cluster->gossip, &address);
+
+	if (from_stranger && !strangers_admit(&cluster->server.strangers, peer, cluster_now_ns(cluster))) {
+		metric_add(&cluster->metrics.refused_connections, 1);
+		ring_close_socket(cluster->shard.ring, socket, true);
+		return;
+	}
+	open_inbound(cluster, socket, &address, from_stranger);
+}
+
 static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)
 {
+	struct cluster *cluster = container_of(op, struct cluster, server.accepting.op);
+
 	(void)flags, (void)buffer;
 	if (result >= 0)
-		open_inbound(container_of(op, struct cluster, server.accepting.op), result);
+		admit(cluster, result, cluster->server.accepting.peer);
 }
 
 void cluster_server_accept(struct cluster *cluster)

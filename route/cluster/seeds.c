@@ -164,8 +164,12 @@ static void on_probed(struct cluster_call *call)
 	uint64_t id = call->result == 0 ? gossip_take_fixed(&reply, 8) : 0;
 
 	if (seed && id) {
+		if (seed->id == id && !gossip_member(call->cluster->gossip, id))
+			warn_once(probe->entry, "cluster.join names a node that answers by TCP alone: check UDP, "
+						"clocks, advertise and max_nodes");
+		else
+			probe->entry->warned = false;
 		seed->id = id;
-		probe->entry->warned = false;
 		tell_gossip(call->cluster); /* it may have started after gossip last tried it */
 	} else if (seed && !seed->id && cluster_listens(call->cluster)) {
 		seed->probe_at_ns = cluster_now_ns(call->cluster) + PROBE_RETRY_NS;

@@ -212,6 +212,8 @@ static const struct metrics_row rows[] = {
 		"Members that were declared dead and returned without a restart.", AT(flaps)},
 	{"tollgate_cluster_repairs_total", METRICS_COUNTER, "Logs of records that were sent again whole.", AT(repairs)},
 	{"tollgate_cluster_records", METRICS_GAUGE, "Replicated records that this node holds.", AT(records)},
+	{"tollgate_cluster_connections_refused_total", METRICS_COUNTER,
+		"Connections that came too fast, or waited with too many others.", AT(refused_connections)},
 	{"tollgate_cluster_requests_total", METRICS_COUNTER, "Requests to members.", AT(calls), "service", service_name,
 		CLUSTER_SERVICES},
 	{"tollgate_cluster_requests_failed_total", METRICS_COUNTER, "Requests to members that got no reply.",

@@ -17,6 +17,8 @@
 #define PAGES_WAIT_NS (2 * NS_PER_S)
 #define CLUSTER_WAIT_NS (2 * NS_PER_S)
 
+enum { CLUSTER_PAUSE_WAIT_S = 10 }; /* the cluster gives its users half of that, and then needs the disk */
+
 struct visit {
 	struct gateway_shard *gs;
 	void (*function)(struct gateway_shard *gs, void *context);
@@ -72,11 +74,14 @@ static void resume_cluster(struct cluster *cluster)
 		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
 }
 
-static void pause_cluster(struct cluster *cluster)
+static bool pause_cluster(struct cluster *cluster)
 {
+	uint64_t deadline_ns = clock_monotonic_ns() + CLUSTER_PAUSE_WAIT_S * NS_PER_S;
+
 	cluster_pause(cluster);
-	while (!cluster_paused(cluster))
+	while (!cluster_paused(cluster) && clock_monotonic_ns() < deadline_ns)
 		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+	return cluster_paused(cluster);
 }
 
 void handover_accept(struct gateway *gateway)
@@ -143,8 +148,11 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 	handover->paused_ns = clock_monotonic_ns();
 	gateway_each_shard(gateway, pause_shard, NULL);
 	wait_for_pages(gateway);
-	if (gateway->services.cluster)
-		pause_cluster(gateway->services.cluster);
+	if (gateway->services.cluster && !pause_cluster(gateway->services.cluster)) {
+		snprintf(why, why_bytes, "the cluster's records were not stored within %d s", CLUSTER_PAUSE_WAIT_S);
+		handover_accept(gateway);
+		return -ETIMEDOUT;
+	}
 	shard_pause(tenancy_thread(gateway->services.tenancy), &handover->tenancy);
 	limit_accounts_hand_over(accounts);
 	rc = store_release(gateway->services.store, why, why_bytes);

@@ -3,6 +3,7 @@
 #include "store/disk.h"
 #include "store/disk_sim.h"
 #include "store/replica.h"
+#include "store/store_internal.h"
 
 static struct world world;
 static struct test_node *const first = &world.nodes[0], *const second = &world.nodes[1], *const third = &world.nodes[2];
@@ -175,6 +176,52 @@ static void a_paused_node_is_silent_and_loses_nothing(void **state)
 	world_close(&world);
 }
 
+static void a_pause_ends_although_writes_go_on(void **state)
+{
+	(void)state;
+	world_open_joined(&world, 8);
+	cluster_pause(first->cluster);
+	for (unsigned i = 0; i < 20000 && !cluster_paused(first->cluster); i++) {
+		write_record(first, 10 + i % 2);
+		sim_step(world.sim);
+	}
+	assert_true(cluster_paused(first->cluster));
+	world_close(&world);
+}
+
+static void a_pause_that_waits_for_the_disk_can_be_given_up(void **state)
+{
+	(void)state;
+	world_open_joined(&world, 9);
+	sim_shard_wedge(&first->store->writer.shard, 15 * NS_PER_S);
+	write_record(first, 10);
+	cluster_pause(first->cluster);
+	world_run(&world, 10000);
+	assert_false(cluster_paused(first->cluster));
+	cluster_speak(first->cluster);
+	world_run(&world, 40000);
+	assert_int_equal(second->record_bytes, 10);
+	assert_int_equal(cluster_member_by_id(second->cluster, first->id)->state, CLUSTER_ALIVE);
+	world_close(&world);
+}
+
+/* Shares of limits are counted by max_nodes, so it has to stay what bounds the members. */
+static void a_reload_keeps_max_nodes(void **state)
+{
+	struct cluster_settings settings = {.enabled = true,
+		.keys = {.list = (char *[]){(char[]){OLD_KEY}}, .count = 1},
+		.max_nodes = 2,
+		.lease_wait_ms = 7};
+
+	(void)state;
+	world_open_joined(&world, 10);
+	assert_int_equal(cluster_reload(first->cluster, &settings), 0);
+	world_run(&world, 100);
+	assert_int_equal(cluster_settings(first->cluster)->lease_wait_ms, 7);
+	assert_int_equal(cluster_settings(first->cluster)->max_nodes, 16);
+	world_close(&world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -185,6 +232,9 @@ int main(void)
 		cmocka_unit_test(seeds_follow_their_name),
 		cmocka_unit_test(a_drain_moves_only_what_that_node_owned),
 		cmocka_unit_test(a_paused_node_is_silent_and_loses_nothing),
+		cmocka_unit_test(a_pause_ends_although_writes_go_on),
+		cmocka_unit_test(a_pause_that_waits_for_the_disk_can_be_given_up),
+		cmocka_unit_test(a_reload_keeps_max_nodes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -139,13 +139,15 @@ static void each_request_is_served_once_through_rotation_and_pause(void **state)
 static void a_dropped_key_ends_its_connections(void **state)
 {
 	(void)state;
-	world_open_joined(&world, 4);
-	assert_int_equal(result_of((struct cluster_call){0}), ECHO_RESULT);
-	test_node_set_keys(server, NEW_KEY);
-	world_run(&world, 1);
-	assert_int_equal(result_of((struct cluster_call){0}), -EHOSTUNREACH);
-	assert_int_equal(server->served_count, 1);
-	world_close(&world);
+	for (struct test_node *node = client; node <= server; node++) {
+		world_open_joined(&world, 4);
+		assert_int_equal(result_of((struct cluster_call){0}), ECHO_RESULT);
+		test_node_set_keys(node, NEW_KEY);
+		world_run(&world, 1);
+		assert_int_equal(result_of((struct cluster_call){0}), -EHOSTUNREACH);
+		assert_int_equal(server->served_count, 1);
+		world_close(&world);
+	}
 }
 
 static void a_retired_process_serves_follow_ups_and_still_calls(void **state)

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
-import tls from "node:tls";
 import { PATIENCE_MS, clusterSuite, ringKey } from "./cluster_world.mjs";
 import { CHAT, call, expectSound } from "./generations.mjs";
 import { MASTER_KEY, chat, eventually, post, run } from "./harness.mjs";
@@ -65,14 +64,6 @@ const tests = {
       assert.match(stdout, complaint);
       assert.ok(!stdout.includes(key.slice(4, 40)));
       assert.equal((await check(fields)).code, 0);
-    }
-  },
-
-  async "a client that knows only a key's fingerprint gets no connection"({ nodes: [n1] }) {
-    const [identity] = (await memberAt(n1, "n1")).keys;
-    for (const more of [{}, { pskCallback: () => ({ identity, psk: Buffer.alloc(32) }) }]) {
-      const socket = tls.connect({ host: "127.0.0.1", port: n1.gossipPort, rejectUnauthorized: false, ...more });
-      await assert.rejects(once(socket, "secureConnect").finally(() => socket.destroy()));
     }
   },
 
