@@ -1,5 +1,5 @@
 // Five nodes under load go through partitions, a crash, a rotation, revocations and midnight. Started by `regions`, which
-// makes the network. It prints each figure with its verdict, and fails if one misses. The full run takes five minutes.
+// makes the network. It prints each figure with its verdict, and fails if one misses. The full run takes six minutes.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -10,13 +10,15 @@ import { ringKey, withCluster } from "../../tools/tests/e2e/cluster_world.mjs";
 import { call, expectSound } from "../../tools/tests/e2e/generations.mjs";
 import { MASTER_KEY } from "../../tools/tests/e2e/harness.mjs";
 import { ownClock } from "../../tools/tests/faults/host.mjs";
+import { measureSending } from "./bytes.mjs";
 import { CALLS_A_USD, PRICE, Traffic, startProvider } from "./traffic.mjs";
 
 const [build, prefix, regions, mode] = process.argv.slice(2);
 const PLAN = mode === "short"
-  ? { steadyS: 10, cutS: 12, oneWayS: 8, downS: 4, revocations: 20, midnightS: 90 }
-  : { steadyS: 60, cutS: 60, oneWayS: 30, downS: 15, revocations: 200, midnightS: 285 };
+  ? { kindS: 10, steadyS: 10, cutS: 12, oneWayS: 8, downS: 4, revocations: 20, midnightS: 150 }
+  : { kindS: 20, steadyS: 60, cutS: 60, oneWayS: 30, downS: 15, revocations: 200, midnightS: 325 };
 const ACTIVE_KEYS = 100, RATE = 5, DAILY_CALLS = 100; // RATE: calls a second at each node, of a key with a budget
+const RPM = 160, MAX_NODES = 16, FIRST_LOANS_S = 10;
 const AMPLE = { monthly_usd: 1000 };
 
 const ip = (host, words) => execFileSync("ip", ["-n", `${prefix}-${host}`, ...words.split(" ")], { encoding: "utf8" });
@@ -62,7 +64,7 @@ workspaces: [{ id: default }, { id: roomy }, { id: active }]
 async function makeKey(node, name, fields) {
   const { status, body } = await node.admin("POST", "/admin/keys", { name, ...fields });
   assert.equal(status, 201, JSON.stringify(body));
-  return { name, id: body.id, secret: body.secret, budgeted: Boolean(fields?.budget), ample: fields?.budget === AMPLE };
+  return { name, id: body.id, secret: body.secret, budgeted: Boolean(fields?.budget), ample: fields?.budget === AMPLE, limited: fields?.limits?.rpm === RPM };
 }
 
 const makeKeys = (nodes, name, length, fields) =>
@@ -102,12 +104,29 @@ async function expectServiceWhileRightsLast({ nodes, traffic, roomy }) {
   report(`nodes that refuse while they hold rights, in ${traffic.step}`, idle.join() || 0, !idle.length);
 }
 
-async function steady({ nodes, traffic }) {
-  const sent = () => nodes.map((node) => JSON.parse(ip(node.name, "-json -stats link show dev nodes"))[0].stats64.tx.bytes);
-  const before = sent();
+async function reportSending({ nodes }, load, durationS) {
+  const linkBytes = (node) => JSON.parse(ip(node.name, "-json -stats link show dev nodes"))[0].stats64.tx.bytes;
+  report(`sent by each node ${load}`, await measureSending(nodes, durationS, linkBytes));
+}
+
+// The plan's load is the third: each key is used once in 5 s at each node, and its usage is replicated.
+async function addLoadByKind(run) {
+  const { cluster, nodes, traffic } = run, plain = await makeKeys(nodes, "plain", ACTIVE_KEYS);
+  const active = await makeKeys(nodes, "active", ACTIVE_KEYS, { workspace: "active", budget: AMPLE });
+  const free = await makeKey(nodes[0], "free", { limits: { rpm: 100000 } });
+  await cluster.converged();
+  await sleep(3000); // the news of the keys is still repeated
+  await reportSending(run, "without calls", PLAN.kindS / 2);
+  const stopPlain = traffic.add(plain, ACTIVE_KEYS / 5);
+  await reportSending(run, `with ${ACTIVE_KEYS} plain keys in use`, PLAN.kindS / 2);
+  stopPlain();
+  traffic.add(active, ACTIVE_KEYS / 5);
+  traffic.add([run.roomy], RATE);
+  await sleep(FIRST_LOANS_S * 1000);
   traffic.step = "steady load";
-  await sleep(PLAN.steadyS * 1000);
-  report(`kB/s that each node sends with ${ACTIVE_KEYS} budgets and a rate limit in use, with all headers`, sent().map((bytes, i) => ((bytes - before[i]) / PLAN.steadyS / 1000).toFixed(1)).join(" "));
+  await reportSending(run, "with a budget on each key", PLAN.steadyS);
+  traffic.add([free], RATE);
+  await reportSending(run, `with those, and ${RATE} calls a second on a rate limit`, PLAN.kindS);
 }
 
 // A key that is revoked meanwhile has to name the node that cannot know.
@@ -131,6 +150,17 @@ const cutOneWay = (run) => withTightBudget(run, "the cut from a to b", PLAN.oneW
   routes("delete");
   await heal(run, "the cut from a to b");
 });
+
+// A home that forgot its own calls, or the others', would admit one of these limits a second time.
+async function useUpLimits({ nodes, traffic, limited }) {
+  traffic.step = "the use of two limits";
+  for (const [name, at] of [["used up at the home", nodes.slice(0, 1)], ["used up at the others", nodes.slice(1)]]) {
+    const key = await makeKey(nodes[0], name, { limits: { rpm: RPM } });
+    await Promise.all(Array.from({ length: RPM }, (_, i) => sleep(10 * i).then(() => traffic.send(at[i % at.length], key))));
+    traffic.add([key], RATE);
+    limited.push(key);
+  }
+}
 
 const killHome = (run) => withTightBudget(run, "the crash of the home", PLAN.downS, async () => {
   const [home] = run.nodes;
@@ -228,10 +258,20 @@ async function checkBudgets({ nodes, traffic, provider, budgets }) {
   report("USD of these budgets that cannot be spent", `${missing / CALLS_A_USD}, with ${unaccounted} shown as unaccounted`, missing / CALLS_A_USD <= unaccounted);
 }
 
+// Each node but the home was cut off for a while, and had its share then.
+function checkLimits({ nodes, traffic, limited }) {
+  const most = RPM + (nodes.length - 1) * RPM / MAX_NODES;
+  for (const key of limited) {
+    const calls = traffic.mostServedWithin(key, 60000);
+    report(`most calls in a minute around the crash, on a limit of ${RPM} ${key.name}`, `${calls}, of ${most} with the shares`, calls >= RPM && calls <= most);
+  }
+}
+
 function checkAnswers({ traffic: { results } }) {
   const tally = (some) => Object.entries(Object.groupBy(some, ({ step, node, status, code }) => `${status} ${code} at ${node.name} in ${step}`))
     .map(([what, { length }]) => `\n\t\t${length} times ${what}`).join("");
-  const failed = results.filter(({ status, key, killed }) => status !== 200 && !killed && !(status === 402 && key.budgeted));
+  const expected = ({ status, key }) => status === 200 || (status === 402 && key.budgeted) || (status === 429 && key.limited);
+  const failed = results.filter((result) => !expected(result) && !result.killed);
   const refused = results.filter(({ status, key }) => status === 402 && key.ample);
   report("calls that the crash broke", results.filter(({ killed }) => killed).length);
   report("other failures", failed.length + tally(failed), !failed.length);
@@ -246,6 +286,7 @@ async function checkAtRest(run) {
   report("equal heads and hashes after the last call", seconds(ms), ms < 90000);
   await checkBudgets(run);
   await checkReceipts(run);
+  checkLimits(run);
   checkAnswers(run);
   let back = 0;
   for (const key of revoked) for (const node of nodes) back += await statusOf(node, key) !== 401;
@@ -258,17 +299,11 @@ async function checkAtRest(run) {
 async function runSteps(cluster, provider, midnightMs) {
   for (const region of regions.split(" ")) await addNode(cluster, region, provider);
   await cluster.joined();
-  const { nodes } = cluster, traffic = new Traffic(nodes), free = await makeKey(nodes[0], "free", { limits: { rpm: 100000 } });
-  const active = await makeKeys(nodes, "active", ACTIVE_KEYS, { workspace: "active", budget: AMPLE });
+  const { nodes } = cluster, traffic = new Traffic(nodes);
   const roomy = await makeKey(nodes[0], "roomy", { workspace: "roomy", budget: AMPLE });
-  const run = { cluster, nodes, provider, traffic, midnightMs, roomy, doomed: await makeKeys(nodes, "doomed", PLAN.revocations + 1), budgets: [], revoked: [] };
-  await cluster.converged();
-  traffic.add(active, ACTIVE_KEYS / 5);
-  traffic.add([roomy], RATE);
-  traffic.add([free], RATE);
-  await sleep(6000);
+  const run = { cluster, nodes, provider, traffic, midnightMs, roomy, doomed: await makeKeys(nodes, "doomed", PLAN.revocations + 1), budgets: [], limited: [], revoked: [] };
   try {
-    for (const step of [steady, cutRegion, cutOneWay, killHome, rotate, revoke, passMidnight, checkAtRest]) await step(run);
+    for (const step of [addLoadByKind, cutRegion, cutOneWay, useUpLimits, killHome, rotate, revoke, passMidnight, checkAtRest]) await step(run);
   } finally {
     await traffic.stop();
   }
@@ -279,7 +314,7 @@ assert.ok(clock.env, clock.why);
 const provider = await startProvider("198.51.100.254"), midnightS = Math.ceil(Date.now() / 1000) + PLAN.midnightS;
 clock.set(Date.parse("2026-12-16T00:00:00Z") / 1000 - midnightS);
 try {
-  const section = { join: ["192.0.2.1:7946", "192.0.2.3:7946"], lease_wait_ms: undefined };
+  const section = { join: ["192.0.2.1:7946", "192.0.2.3:7946"], lease_wait_ms: undefined, max_nodes: MAX_NODES };
   await withCluster(build, { nodes: 0, env: clock.env, cluster: section }, (cluster) => runSteps(cluster, provider, midnightS * 1000));
 } finally {
   provider.close();

@@ -40,9 +40,10 @@ export class Traffic {
   }
 
   send(node, key) {
-    const { step } = this, body = { model: "own/m", max_tokens: TOKENS, messages: [{ role: "user", content: key.name }] };
+    const { step } = this, beganMs = performance.now();
+    const body = { model: "own/m", max_tokens: TOKENS, messages: [{ role: "user", content: key.name }] };
     const done = call(node.base, CHAT, body, { key: key.secret, agent: this.#agent }).catch(() => ({})).then(({ status = 0, id, json }) => {
-      const result = { step, node, key, status, id, code: json?.error?.code, killed: !status && this.out.has(node) };
+      const result = { step, node, key, status, id, beganMs, endedMs: performance.now(), code: json?.error?.code, killed: !status && this.out.has(node) };
       this.#open.delete(done);
       this.results.push(result);
       return result;
@@ -60,6 +61,13 @@ export class Traffic {
     }, 1000 / perSecond);
     this.#timers.push(timer);
     return () => clearInterval(timer);
+  }
+
+  // Only calls that began and ended within a window were surely admitted in it.
+  mostServedWithin(key, windowMs) {
+    const served = this.results.filter((result) => result.key === key && result.status === 200);
+    const countFrom = (ms) => served.filter(({ beganMs, endedMs }) => beganMs >= ms && endedMs < ms + windowMs).length;
+    return Math.max(0, ...served.map(({ beganMs }) => countFrom(beganMs)));
   }
 
   async stop() {

@@ -13,7 +13,7 @@ import { ASKED_AT, here, tar } from "./release/stores.mjs";
 const until = (check, what) => eventually(check, what, PATIENCE_MS);
 
 // Calls go round the nodes that are in the pool, as behind a load balancer, and none is tried again.
-class Load {
+export class Load {
   pool = [];
   answered = [];
   failed = [];

@@ -1,0 +1,197 @@
+// Nodes of two builds side by side. Each shared thing is tried from each node to each other one, and then the old nodes
+// are renewed under load. The first run has an old home, and the second a new one.
+//
+// usage: node versions.mjs BUILD OLD_BUILD
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import path from "node:path";
+import { ask, count, openCalls, saying, spread } from "../../tools/tests/e2e/cluster_calls.mjs";
+import { Load } from "../../tools/tests/e2e/cluster_renewal.mjs";
+import { CHAT, call, expectReceiptsOnce, expectSound, until } from "../../tools/tests/e2e/generations.mjs";
+import { startMock } from "../../tools/tests/e2e/harness.mjs";
+
+const [build, oldBuild] = process.argv.slice(2).map((folder) => path.resolve(folder));
+assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD");
+const ALLOWED = 12, CALLS_A_STEP = 40;
+
+// A token of an answer costs 0.001 USD.
+const settingsWith = (mock) => ({
+  providers: [{ name: "own" }, { name: "test", base_url: `${mock.base}/v1` }],
+  models: [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m", price: { input: 0, output: 1000 } },
+    { id: "test/mock", provider: "test", upstream_model: "mock" }],
+  lockout: { failures: 0 },
+  projects: [{ id: "app", endpoints: [{ slug: "talk", model: "m", user_template: "{{input.text}}", sessions: { enabled: true } }] }],
+  keys: { app: { scopes: ["chat", "responses", "endpoints"] }, cached: { cache: { cache_enabled: true } } },
+});
+
+async function makeKey(node, name, fields) {
+  const { status, body } = await node.admin("POST", "/admin/keys", { name, ...fields });
+  assert.equal(status, 201, JSON.stringify(body));
+  return body;
+}
+
+const describe = (node) => `${node.name} (${node.build === build ? "new" : "old"})`;
+const use = (node, { secret }) => call(node.base, CHAT, saying("Hello.", { max_tokens: 1 }), { key: secret });
+const talk = (node, text, session) => ask(node, "app", { input: { text } }, session && { "x-session-id": session }, "/api/app/talk");
+const respond = (node, input, previous) => ask(node, "app", { model: "m", input, previous_response_id: previous }, {}, "/v1/responses");
+const lastSaid = ({ seen }) => seen.at(-1).body.messages.filter(({ role }) => role === "user").map(({ content }) => content);
+
+// A race may refuse early, while another node holds the rest.
+async function expectAllowance(nodes, key, refusal) {
+  const answers = await spread(nodes, 2 * ALLOWED, (node) => use(node, key));
+  await until(async () => answers.push(...await spread(nodes, 2, (node) => use(node, key))) && count(answers, 200) >= ALLOWED, "the rest is served");
+  assert.deepEqual([count(answers, 200), count(answers, refusal)], [ALLOWED, answers.length - ALLOWED]);
+}
+
+// Each makes something at `from`, under a new `name`, and returns a check of it at another node.
+const checks = {
+  async "a key"(from, name) {
+    const key = await makeKey(from, name);
+    return async (to) => assert.equal((await use(to, key)).status, 200);
+  },
+  async "a revocation"(from, name) {
+    const key = await makeKey(from, name);
+    await until(async () => !(await from.admin("DELETE", `/admin/keys/${key.id}`)).body.unconfirmed.length, "all confirm");
+    return async (to) => assert.equal((await use(to, key)).status, 401);
+  },
+  async "a budget"(from, name) {
+    const key = await makeKey(from, name, { budget: { monthly_usd: ALLOWED / 1000 } });
+    return (to) => expectAllowance([from, to], key, 402);
+  },
+  async "a rate limit"(from, name) {
+    const key = await makeKey(from, name, { limits: { rpm: ALLOWED } });
+    return (to) => expectAllowance([from, to], key, 429);
+  },
+  async "a budget that is used up"(from, name) {
+    const key = await makeKey(from, name, { budget: { monthly_usd: ALLOWED / 1000 } });
+    await expectAllowance([from], key, 402);
+    return async (to) => assert.equal((await use(to, key)).status, 402);
+  },
+  // Versions may look for an entry at different nodes, so a miss is allowed. A wrong answer is not.
+  async "a cache entry"(from, name) {
+    const cached = async (node) => {
+      const { json, headers } = await ask(node, "cached", saying(name));
+      assert.ok(json.choices[0].message.content.endsWith(name));
+      return headers["x-gateway-cache"] === "hit";
+    };
+    await until(() => cached(from), "a hit");
+    return async (to) => {
+      if (!await cached(to)) console.log(`\ta cache miss from ${describe(from)} to ${describe(to)}`);
+      await until(() => cached(to), "a hit");
+    };
+  },
+  async "an idempotency key"(from, name) {
+    const once = (node) => ask(node, "app", saying(name), { "idempotency-key": name }), { text } = await once(from);
+    return async (to) => assert.equal((await once(to)).text, text);
+  },
+  async "a session"(from, name, world) {
+    const session = (await talk(from, name)).headers["x-session-id"];
+    return async (to) => {
+      for (const node of [to, from]) assert.equal((await talk(node, node.name, session)).status, 200);
+      assert.deepEqual(lastSaid(world), [name, to.name, from.name]);
+    };
+  },
+  async "a stored response"(from, name, world) {
+    const { id } = (await respond(from, name)).json;
+    return async (to) => {
+      assert.equal((await respond(to, "more", id)).status, 200);
+      assert.deepEqual(lastSaid(world), [name, "more"]);
+    };
+  },
+  async "queries"(from, name) {
+    const key = await makeKey(from, name), { id } = await use(from, key);
+    return async (to) => {
+      assert.equal((await to.admin("GET", `/admin/receipts/${id}`)).body.node, from.name);
+      for (const what of ["spend", "usage", "receipts", "audit"]) {
+        const [here, there] = await Promise.all([from, to].map(async (node) => (await node.admin("GET", `/admin/${what}`)).body));
+        assert.deepEqual([here.unanswered, there.unanswered], [[], []], what);
+        assert.deepEqual([there.total?.spend_usd, there.data?.length], [here.total?.spend_usd, here.data?.length], what);
+      }
+    };
+  },
+};
+
+async function attempt(what, action) {
+  try {
+    await action();
+    console.log(`ok\t${what}`);
+  } catch (error) {
+    console.log(`MISS\t${what}: ${error.stack}`);
+    process.exitCode = 1;
+  }
+}
+
+// Resolves with a function that checks all that was made.
+async function makeForEachPair(world, when) {
+  const made = [];
+  for (const [what, make] of Object.entries(checks))
+    for (const from of world.nodes)
+      for (const to of world.nodes.filter((other) => other !== from))
+        made.push({ what, to, way: `from ${describe(from)} to ${describe(to)}`, check: await make(from, randomUUID(), world) });
+  return async () => {
+    for (const [what, some] of Object.entries(Object.groupBy(made, (one) => one.what)))
+      await attempt(`${what}, ${when}`, async () => {
+        for (const { to, way, check } of some) await check(to).catch((error) => assert.fail(`${way}: ${error.stack}`));
+      });
+  };
+}
+
+async function restart(node, load) {
+  await load.remove(node);
+  await node.stop();
+  await load.expectAnswers(CALLS_A_STEP, `while ${node.name} was stopped`);
+  await load.add(await node.start());
+}
+
+// The home is first restarted as it is, so that nodes of the other version stand in for it.
+async function renew({ cluster, nodes }) {
+  const key = await makeKey(nodes[0], "load", { limits: { rpm: 1000000 }, budget: { monthly_usd: 1000 } });
+  const load = new Load(nodes[0], key.secret, 6), [first, ...others] = nodes.filter((node) => node.build === oldBuild);
+  const steps = [[nodes[0], nodes[0].build, restart], [first, build, (node) => node.handOver()], ...others.map((node) => [node, build, restart])];
+  try {
+    for (const node of nodes.slice(1)) await load.add(node);
+    await load.expectAnswers(CALLS_A_STEP, "at the start");
+    for (const [node, next, how] of steps) {
+      node.build = next;
+      await how(node, load);
+      await cluster.joined();
+      await load.expectAnswers(CALLS_A_STEP, `when ${describe(node)} was back`);
+    }
+  } finally {
+    await load.stop();
+  }
+  assert.deepEqual(load.failed, []);
+  await expectReceiptsOnce(nodes.at(-1).base, load.answered);
+  console.log(`\t${load.answered.length} calls answered, each with one receipt`);
+}
+
+async function expectAgreement({ cluster, nodes }) {
+  await cluster.converged();
+  for (const node of nodes) assert.deepEqual((await node.status()).alarms, [], node.name);
+}
+
+async function run(mock, builds) {
+  const world = await openCalls(build, 0, settingsWith(mock)), { cluster, nodes } = world;
+  try {
+    for (const own of builds) await Object.assign(await cluster.add({ cluster: { lease_wait_ms: 2000 } }), { build: own }).start();
+    await cluster.joined();
+    console.log(`\t${nodes.map(describe).join(", ")}`);
+    await (await makeForEachPair(world, "side by side"))();
+    const checkRenewed = await makeForEachPair(world, "from before the renewal");
+    await attempt("equal records and no alarm, side by side", () => expectAgreement(world));
+    await attempt("renewal under load", () => renew(world));
+    await checkRenewed();
+    await attempt("equal records and no alarm, after the renewal", () => expectAgreement(world));
+    for (const node of nodes.toReversed()) await node.stop().then(() => expectSound(build, node.store));
+  } finally {
+    await world.close();
+  }
+}
+
+const mock = await startMock(build);
+try {
+  await run(mock, [oldBuild, build, oldBuild]);
+  await run(mock, [build, oldBuild, oldBuild]);
+} finally {
+  await mock.stop();
+}
