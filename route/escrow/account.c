@@ -58,6 +58,11 @@ static bool merge_loan(struct escrow_account *account, struct escrow_holder *wri
 	writer->lent = escrow_add(writer->lent, more);
 	borrower->borrowed = escrow_add(borrower->borrowed, more);
 	borrower->forfeited = escrow_max(borrower->forfeited, entry->forfeited);
+	if (more && borrower == &account->own) {
+		writer->chosen_ns = 0;
+		if (writer->node == account->workspace->term.holder)
+			account->borrow.silent_ns = 0;
+	}
 	return true;
 }
 

@@ -37,7 +37,9 @@ struct escrow_holder {
 	int64_t forfeited;
 	struct escrow_ask ask;
 	uint64_t served_ns, recalled_ns;
-	bool recalled; /* its RETURN is awaited */
+	uint64_t answer_seq; /* of the row that the last LEND to it waits for */
+	uint64_t chosen_ns;  /* when it was chosen as a peer to ask; 0: it has lent since */
+	bool recalled;       /* its RETURN is awaited */
 };
 
 struct escrow_account {
@@ -65,7 +67,9 @@ struct escrow_account {
 	struct {
 		uint64_t number; /* 0: none is under way */
 		uint64_t begun_ns, sent_ns;
-		uint64_t silent_ns; /* since when the home has not answered; 0: it has */
+		uint64_t silent_ns;            /* since when the home has not answered; 0: it has */
+		uint64_t progress_ns;          /* the last loan or LEND */
+		uint64_t chosen_ns, choose_ns; /* the last and the next choice of peers */
 		bool ahead;
 	} borrow;
 	struct {
@@ -124,7 +128,8 @@ void escrow_rights_review(void *escrow, const struct gossip_record *record);
 bool escrow_share_begin(struct escrow_share *share, uint32_t first_day); /* false: it is a later window's */
 bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* likewise */
 int64_t escrow_own_taken(const struct escrow_account *account);
-int64_t escrow_allowed(const struct escrow_account *account); /* the largest block */
+int64_t escrow_allowed(const struct escrow_account *account);                  /* the largest block */
+int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit); /* of a node without its home */
 bool escrow_observes(const struct escrow_account *account);
 void escrow_read_meter(struct escrow_account *account);
 void escrow_serve_claims(struct escrow_account *account);

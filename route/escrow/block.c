@@ -104,9 +104,17 @@ bool escrow_observes(const struct escrow_account *account)
 	return mode_of(account) == CLUSTER_BUDGET_OBSERVE;
 }
 
-int64_t escrow_allowed(const struct escrow_account *account)
+int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit)
 {
 	const struct escrow_settings *settings = &account->escrow->settings;
+
+	return mode_of(account) == CLUSTER_BUDGET_BOUNDED
+		       ? limit / 100 * settings->epsilon_percent / settings->max_nodes
+		       : 0;
+}
+
+int64_t escrow_allowed(const struct escrow_account *account)
+{
 	int64_t limit = escrow_add(account->terms.limit, 0), held = escrow_held(&account->own);
 	int64_t left = limit - (escrow_spent(account) - account->own.row.spent);
 
@@ -115,7 +123,7 @@ int64_t escrow_allowed(const struct escrow_account *account)
 	if (gossip_cloned(account->escrow->gossip))
 		return 0;
 	if (mode_of(account) == CLUSTER_BUDGET_BOUNDED && escrow_home_is_silent(account))
-		held += limit / 100 * settings->epsilon_percent / settings->max_nodes;
+		held += escrow_overdraft(account, limit);
 	return escrow_min(held, left); /* it may hold rights from a higher limit */
 }
 

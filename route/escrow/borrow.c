@@ -47,19 +47,64 @@ static void ask(struct escrow_account *account, const struct escrow_holder *lend
 	escrow_tell(account, lender->node, &message);
 }
 
+/* Every node has every row, so no peer has to announce what it can spare. */
+static int64_t spare_at(const struct escrow_account *account, const struct escrow_holder *peer)
+{
+	bool mints = peer->node == account->workspace->term.holder && !escrow_is_frozen(account);
+
+	if (peer == &account->own || mints || !escrow_is_live(account->escrow, peer->node))
+		return 0;
+	return escrow_max(0, escrow_held(peer) - peer->row.spent);
+}
+
+/* Peers that did not answer come last. Of the others, the near come first, and then the rich. */
+static bool is_better(
+	const struct escrow_account *account, const struct escrow_holder *a, const struct escrow_holder *b)
+{
+	const struct gossip *gossip = account->escrow->gossip;
+	bool a_is_far = gossip_member(gossip, a->node)->wan, b_is_far = gossip_member(gossip, b->node)->wan;
+
+	if (a->chosen_ns != b->chosen_ns)
+		return a->chosen_ns < b->chosen_ns;
+	return a_is_far != b_is_far ? b_is_far : spare_at(account, a) > spare_at(account, b);
+}
+
+/* The first of them has a round trip to answer, and then others are chosen. */
+static void choose_peers(struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+
+	account->borrow.chosen_ns = escrow->now_ns;
+	for (unsigned i = 0; i < PEERS_ASKED; i++) {
+		struct escrow_holder *best = NULL;
+
+		FOR_EACH_HOLDER (peer, account)
+			if (spare_at(account, peer) && (!best || is_better(account, peer, best)))
+				best = peer;
+		if (!best)
+			return;
+		best->chosen_ns = escrow->now_ns;
+		if (i == 0)
+			account->borrow.choose_ns = escrow->now_ns + gossip_member(escrow->gossip, best->node)->rtt_ns;
+	}
+}
+
+/* Any amount is welcome if all of them together pay for a call. */
 static void ask_peers(struct escrow_account *account, struct escrow_message message)
 {
-	unsigned asked = 0;
+	int64_t missing = message.least - debt_of(account) - (escrow_allowed(account) - escrow_own_taken(account));
 
+	FOR_EACH_HOLDER (peer, account)
+		missing = escrow_add(missing, -spare_at(account, peer));
+	if (missing)
+		return;
+	if (account->escrow->now_ns >= account->borrow.choose_ns)
+		choose_peers(account);
 	message.flags = ESCROW_FROM_PEER;
-	FOR_EACH_HOLDER (peer, account) {
-		if (peer == &account->own || !escrow_is_live(account->escrow, peer->node) ||
-			escrow_held(peer) - peer->row.spent < message.least)
-			continue;
-		ask(account, peer, message);
-		if (++asked == PEERS_ASKED)
-			return;
-	}
+	message.least = 1;
+	FOR_EACH_HOLDER (peer, account)
+		if (peer->chosen_ns == account->borrow.chosen_ns)
+			ask(account, peer, message);
 }
 
 static void send_borrow(struct escrow_account *account)
@@ -112,7 +157,7 @@ void escrow_take_loans(struct escrow_account *account)
 	account->last_loan = own->borrowed - account->last_borrowed;
 	account->last_borrowed = own->borrowed;
 	account->spent_dirty = true;
-	account->borrow.silent_ns = 0;
+	account->borrow.progress_ns = account->borrow.choose_ns = account->escrow->now_ns;
 	end_borrow(account);
 }
 
@@ -154,7 +199,7 @@ void escrow_borrow(struct escrow_account *account)
 	if (!list_empty(&account->claims)) {
 		if (!account->borrow.number || account->borrow.ahead)
 			begin_borrow(account);
-		else if (escrow->now_ns - account->borrow.sent_ns >= escrow_retry_ns(escrow, account->borrow.begun_ns))
+		else if (escrow_should_repeat(escrow, account->borrow.begun_ns, account->borrow.sent_ns))
 			send_borrow(account);
 		return;
 	}
@@ -186,6 +231,7 @@ void escrow_on_lend(struct escrow_account *account, struct escrow_holder *from, 
 {
 	const struct escrow_entry loan = {.node = account->own.node, .lent = message->lent};
 
+	account->borrow.progress_ns = account->escrow->now_ns;
 	if (!escrow_merge_entry(account, from, &loan) || message->flags & ESCROW_FROM_PEER)
 		return;
 	account->borrow.silent_ns = 0;

@@ -5,6 +5,7 @@
 
 enum { SLICE_ITEMS = 2048, FEW_ACCOUNTS = 32 };
 #define LINGER_NS (5 * NS_PER_S)
+#define EAGER_NS (500 * NS_PER_MS)
 #define FLUSH_NS (5 * NS_PER_S)
 
 struct queued_notice {
@@ -131,10 +132,16 @@ static void send_durable(struct escrow *escrow)
 	}
 }
 
-/* A far node is asked again before its answer can be back, since a call has time for few round trips. */
-uint64_t escrow_retry_ns(const struct escrow *escrow, uint64_t begun_ns)
+/*
+ * A far node is asked again before its answer can be back, since a call has time for few round trips. Repeats fall on a
+ * grid of times, so that those of many accounts share a datagram.
+ */
+bool escrow_should_repeat(const struct escrow *escrow, uint64_t begun_ns, uint64_t sent_ns)
 {
-	return escrow->now_ns - begun_ns < ESCROW_TICK_NS ? ESCROW_RETRY_NS : ESCROW_TICK_NS;
+	uint64_t age_ns = escrow->now_ns - begun_ns;
+	uint64_t step_ns = age_ns < EAGER_NS ? ESCROW_RETRY_NS : ESCROW_TICK_NS;
+
+	return age_ns >= ESCROW_RETRY_NS / 2 && escrow->now_ns / step_ns > sent_ns / step_ns;
 }
 
 /* ---- an account's step ---- */
@@ -148,14 +155,24 @@ static bool is_idle(const struct escrow_account *account)
 						escrow->phase >= ESCROW_STOPPING || account->terms.limit < 0);
 }
 
+/* The sum of all loans has a cap, which a balance would reach in years if idle rights went back and forth for ever. */
+static bool is_worn(const struct escrow_account *account)
+{
+	int64_t minted = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		minted = escrow_add(minted, holder->row.minted);
+	return minted > ESCROW_AMOUNT_MAX / 16;
+}
+
 /* While no home can mint them again, burnt rights would be of use to nobody. */
 static void rest(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
-	bool reachable = escrow_is_live(escrow, account->workspace->term.holder);
+	bool returns = escrow_is_live(escrow, account->workspace->term.holder) && !is_worn(account);
 
 	account->used_ns = 0;
-	if (!escrow_is_frozen(account) && (reachable || escrow->phase >= ESCROW_STOPPING))
+	if (!escrow_is_frozen(account) && (returns || escrow->phase >= ESCROW_STOPPING))
 		escrow_give_back(account);
 	else
 		escrow_shrink_block(account);
@@ -317,7 +334,7 @@ uint64_t escrow_run(struct escrow *escrow)
 		return escrow->now_ns + NS_PER_MS;
 	if (works && list_empty(&escrow->waiting) && list_empty(&escrow->requests))
 		return escrow->tick_ns;
-	return escrow->now_ns + ESCROW_RETRY_NS;
+	return (escrow->now_ns / ESCROW_RETRY_NS + 1) * ESCROW_RETRY_NS;
 }
 
 void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase)

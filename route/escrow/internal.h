@@ -71,7 +71,7 @@ static inline bool escrow_is_live(const struct escrow *escrow, uint64_t node)
 bool escrow_may_write(const struct escrow *escrow);
 void escrow_wake(struct escrow *escrow);
 void escrow_send(struct escrow *escrow, uint64_t node, const struct escrow_message *message);
-uint64_t escrow_retry_ns(const struct escrow *escrow, uint64_t begun_ns);
+bool escrow_should_repeat(const struct escrow *escrow, uint64_t begun_ns, uint64_t sent_ns);
 
 /* requests.c */
 void escrow_refuse(struct escrow_claim *claim, enum escrow_verdict verdict, int64_t spare);

@@ -8,11 +8,30 @@ enum { LOANS_A_MEMBER = 4 };
 #define LOAN_MAX INT64_C(100000000000) /* beyond the need; it bounds what a lost node strands */
 #define PATIENCE_NS (2 * NS_PER_S)     /* with a silent borrower or holder */
 
+static bool awaits_disk(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	return !gossip_durable(account->escrow->gossip, borrower->answer_seq);
+}
+
+/* An empty LEND says that the answer is on its way, so the calls wait on. As a peer's, it answers no BORROW. */
+static void ask_for_patience(struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	const struct escrow *escrow = account->escrow;
+	bool recalls = account->recall.number && escrow->now_ns - account->recall.begun_ns < escrow->settings.wait_ns;
+
+	if (recalls || awaits_disk(account, borrower))
+		escrow_tell(account, borrower->node,
+			&(struct escrow_message){.type = ESCROW_LEND, .flags = ESCROW_FROM_PEER});
+}
+
 void escrow_on_borrow(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
 {
 	struct escrow_ask *ask = &from->ask;
 	uint8_t flags = message->flags;
 
+	ask_for_patience(account, from);
+	if (awaits_disk(account, from) && message->lent < escrow_lent(&account->own, from->node))
+		return;
 	if (escrow_is_home(account->escrow, account->workspace) && !escrow_is_frozen(account))
 		flags &= (uint8_t)~ESCROW_FROM_PEER;
 	*ask = (struct escrow_ask){.number = message->number,
@@ -39,7 +58,7 @@ static int64_t pool_for(const struct escrow_account *account, const struct escro
 {
 	int64_t others = escrow_outstanding(account) - escrow_exposure(borrower);
 
-	return borrower->ask.limit - others - escrow_held(borrower);
+	return escrow_min(borrower->ask.limit - others - escrow_held(borrower), ESCROW_AMOUNT_MAX - account->own.lent);
 }
 
 static void answer(struct escrow_account *account, struct escrow_holder *borrower, uint8_t flags)
@@ -54,6 +73,7 @@ static void answer(struct escrow_account *account, struct escrow_holder *borrowe
 		message.spent = escrow_add(message.spent, holder == borrower ? 0 : holder->row.spent);
 	borrower->ask.number = 0;
 	escrow_tell_durably(account, borrower->node, &message);
+	borrower->answer_seq = account->seq;
 }
 
 static bool lend(struct escrow_account *account, const struct escrow_holder *borrower, int64_t amount)
@@ -73,6 +93,9 @@ static void lend_own(struct escrow_account *account, struct escrow_holder *borro
 	struct escrow_ask *ask = &borrower->ask;
 	int64_t spare = escrow_held(&account->own) - escrow_own_taken(account);
 
+	/* Two nodes that both gather rights would pass them back and forth, so the lower id keeps its own. */
+	if (!list_empty(&account->claims) && account->own.node < borrower->node)
+		ask->least = escrow_max(ask->least, ask->need);
 	if (spare >= ask->least && (ask->limit >= account->own.row.limit || pool_for(account, borrower) >= 0)) {
 		escrow_shrink_block(account);
 		spare = escrow_held(&account->own) - escrow_block(&account->own);
@@ -143,8 +166,7 @@ static bool send_recalls(struct escrow_account *account)
 		if (!holder->recalled || !escrow_is_live(escrow, holder->node))
 			continue;
 		awaited = true;
-		if (holder->recalled_ns &&
-			escrow->now_ns - holder->recalled_ns < escrow_retry_ns(escrow, account->recall.begun_ns))
+		if (holder->recalled_ns && !escrow_should_repeat(escrow, account->recall.begun_ns, holder->recalled_ns))
 			continue;
 		holder->recalled_ns = escrow->now_ns;
 		recall.lent = escrow_lent(&account->own, holder->node);

@@ -20,10 +20,12 @@ static int64_t risk_in(const struct escrow_account *account, const struct escrow
 
 	FOR_EACH_HOLDER (holder, account)
 		limit = escrow_max(limit, holder->row.limit);
+	if (escrow_observes(account))
+		return escrow_max(0, limit - lost->row.spent);
 	if (term->holder == lost->node || escrow_awaits_mints_of(account->escrow, account->workspace, lost->node) ||
 		(term->lost == lost->node && escrow_is_frozen(account)))
 		risk += escrow_max(0, limit - escrow_outstanding(account));
-	return risk;
+	return risk + escrow_overdraft(account, limit);
 }
 
 static void forfeit(void *context, const struct gossip_record *record)

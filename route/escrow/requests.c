@@ -1,7 +1,8 @@
 /* Requests for rights, from their start to their verdict. */
 #include "route/escrow/internal.h"
 
-/* Beyond the deadline, for what surely ends soon: this node's start, its disk, and a planned move of the home. */
+/* Beyond the deadline, for what surely ends soon: this node's start, its disk, a planned move of the home, and the work
+ * of a lender that keeps answering. */
 #define GRACE_NS (5 * NS_PER_S)
 
 void escrow_request_start(struct escrow *escrow, struct escrow_request *request)
@@ -64,6 +65,8 @@ static bool has_grace(const struct escrow *escrow, const struct escrow_claim *cl
 
 	if (!workspace || claim->promised || !escrow->lends ||
 		escrow->now_ns - escrow->lends_ns < escrow->settings.wait_ns)
+		return true;
+	if (escrow->now_ns - claim->account->borrow.progress_ns < escrow->settings.wait_ns)
 		return true;
 	return escrow->now_ns - workspace->moved_ns < (workspace->term.accepted ? escrow->settings.wait_ns : GRACE_NS);
 }

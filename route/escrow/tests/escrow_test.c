@@ -1,4 +1,4 @@
-/* One balance on three bare nodes: changed limits and lost nodes, at moments that fuzz/cluster seldom meets. */
+/* One account on bare nodes: moments that fuzz/cluster seldom meets, and clusters that are too large for it. */
 #include "proto/gossip/tests/network.h"
 #include "route/escrow/internal.h"
 
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-enum { NODES = 3, WORKSPACE = 7, LIMIT = 12000 };
+enum { NODES_MAX = 20, WORKSPACE = 7, LIMIT = 12000 };
 
 static struct network *network;
 static struct node {
@@ -16,7 +16,12 @@ static struct node {
 	struct escrow_share share;
 	_Atomic int64_t used, reserved;
 	uint8_t last_message; /* it is cut off as soon as one of this type has arrived */
-} nodes[NODES];
+	unsigned alerts;
+	uint64_t due_ns;
+	size_t synced;
+} nodes[NODES_MAX];
+static struct escrow_id account;
+static const uint64_t wait_ns = 300 * NS_PER_MS; /* the default */
 
 struct call {
 	struct escrow_request request;
@@ -33,7 +38,7 @@ static uint64_t monotonic_ns(void *context)
 
 static void wake(void *node)
 {
-	core_wake(((struct node *)node)->core);
+	((struct node *)node)->due_ns = 0;
 }
 
 static bool find_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
@@ -45,9 +50,14 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 	return true;
 }
 
+static void on_alert(void *node, const struct escrow_alert *alert)
+{
+	((struct node *)node)->alerts += alert->mark == BUDGET_NEAR;
+}
+
 static void on_message(struct core *to, uint64_t from, uint8_t type, struct slice body)
 {
-	for (struct node *node = nodes; node < nodes + NODES; node++)
+	for (struct node *node = nodes; node < nodes + network->count; node++)
 		if (node->core->identity.id == from && node->last_message == type)
 			core_isolate(node->core, 3600 * NS_PER_S);
 	escrow_receive(nodes[to->index].escrow, from, type, body);
@@ -56,27 +66,31 @@ static void on_message(struct core *to, uint64_t from, uint8_t type, struct slic
 static void run_ms(unsigned duration_ms)
 {
 	for (unsigned ms = 0; ms < duration_ms; ms += 2) {
-		for (struct node *node = nodes; node < nodes + NODES; node++) {
-			if (node->escrow) {
-				escrow_run(node->escrow);
-				wake(node);
+		for (struct node *node = nodes; node < nodes + network->count; node++) {
+			if (node->escrow &&
+				(node->due_ns <= monotonic_ns(NULL) || node->synced != node->core->synced_count)) {
+				node->synced = node->core->synced_count;
+				node->due_ns = escrow_run(node->escrow);
+				core_wake(node->core);
 			}
 		}
 		network_run(network, 2 * NS_PER_MS);
 	}
 }
 
-/* The first node is the home. */
-static int open_nodes(void **state)
+/* The first node is the home. Nodes are dealt to the regions in turn, which are 80 ms apart. */
+static void open_cluster(unsigned count, unsigned regions, enum cluster_budget mode)
 {
-	(void)state;
-	network = network_open(1, NODES, 1);
+	network = network_open(1, count, regions);
 	network->message = on_message;
 	network_start(network);
-	for (unsigned i = 0; i < NODES; i++) {
-		const struct escrow_host host = {&nodes[i], monotonic_ns, wake, find_meter, NULL};
-		const struct escrow_settings settings = {.mode = CLUSTER_BUDGET_STRICT,
-			.wait_ns = NS_PER_S,
+	account = (struct escrow_id){.kind = ESCROW_BALANCE};
+	for (unsigned i = 0; i < count; i++) {
+		const struct escrow_host host = {&nodes[i], monotonic_ns, wake, find_meter, on_alert};
+		const struct escrow_settings settings = {.mode = mode,
+			.epsilon_percent = 20,
+			.max_nodes = count,
+			.wait_ns = wait_ns,
 			.seeds = {network->cores[0].identity.id},
 			.seed_count = 1};
 
@@ -87,14 +101,24 @@ static int open_nodes(void **state)
 		escrow_set_phase(nodes[i].escrow, ESCROW_SERVING);
 		escrow_home(nodes[i].escrow, WORKSPACE);
 	}
-	run_ms(5000);
+	do
+		run_ms(5000);
+	while (network_disagreement(network));
+	if (mode != CLUSTER_BUDGET_STRICT) /* a balance is always strict */
+		account = (struct escrow_id){.kind = ESCROW_WEEKLY, .first_day = escrow_today(nodes[0].escrow)};
+}
+
+static int open_nodes(void **state)
+{
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_STRICT);
 	return 0;
 }
 
 static int close_nodes(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < NODES; i++)
+	for (unsigned i = 0; i < network->count; i++)
 		if (nodes[i].escrow)
 			escrow_close(nodes[i].escrow);
 	network_close(network);
@@ -115,10 +139,14 @@ static void on_verdict(struct escrow_request *request)
 static void start(struct call *call, struct node *node, int64_t amount, int64_t limit)
 {
 	*call = (struct call){.node = node,
-		.claim = {.terms = {.id.kind = ESCROW_BALANCE, .workspace = WORKSPACE, .limit = limit},
+		.claim = {.terms = {.id = account,
+				  .workspace = WORKSPACE,
+				  .limit = limit,
+				  .scope_id = account.first_day ? "key" : NULL,
+				  .alert_percent = 80},
 			.amount = amount},
 		.request = {.done = on_verdict, .claims = &call->claim, .count = 1}};
-	call->request.deadline_ns = monotonic_ns(NULL) + NS_PER_S;
+	call->request.deadline_ns = monotonic_ns(NULL) + wait_ns;
 	find_meter(node, NULL, &call->claim.terms.meter);
 	escrow_request_start(node->escrow, &call->request);
 }
@@ -146,7 +174,8 @@ static void lose(struct node *node)
 	run_ms(30000);
 }
 
-static void forfeit(struct node *asked, const struct node *lost)
+/* Returns what was at risk. */
+static int64_t forfeit(struct node *asked, const struct node *lost)
 {
 	struct escrow_rehome rehome = {
 		.to = asked->core->identity.id, .lost = lost->core->identity.id, .forfeit = true};
@@ -157,6 +186,7 @@ static void forfeit(struct node *asked, const struct node *lost)
 		run_ms(100);
 	}
 	run_ms(2000);
+	return rehome.at_risk_nusd;
 }
 
 static void a_deposit_counts_while_older_calls_wait(void **state)
@@ -237,6 +267,180 @@ static void a_home_is_lost_before_its_successor_has_its_mints(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
+static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
+{
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
+	assert_true(spends(&nodes[0], 1, LIMIT));
+	core_isolate(nodes[1].core, 3600 * NS_PER_S);
+	while (spends(&nodes[1], 100, LIMIT))
+		;
+	assert_int_equal(nodes[1].used, LIMIT / 5 / 3);
+	lose(&nodes[1]);
+	assert_int_equal(forfeit(&nodes[0], &nodes[1]), nodes[1].used);
+}
+
+/* ---- a balance never ends, so its sums only grow ---- */
+
+static void lend_and_burn(int64_t amount)
+{
+	struct escrow_account *open = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+
+	open->own.row.minted = open->own.row.burnt = amount;
+	open->dirty =
+		escrow_merge_entry(open, &open->own, &(struct escrow_entry){.node = open->own.node, .lent = amount});
+	run_ms(1000);
+}
+
+static void an_old_balance_is_not_worn_out_by_idle_rights(void **state)
+{
+	(void)state;
+	lend_and_burn(ESCROW_AMOUNT_MAX - LIMIT / 8);
+	for (int i = 0; i < 4; i++) {
+		assert_true(spends(&nodes[1], 1, LIMIT));
+		run_ms(70000);
+	}
+	assert_int_equal(nodes[1].escrow->metrics.borrows, 1);
+}
+
+static void a_worn_out_balance_refuses_at_once(void **state)
+{
+	(void)state;
+	lend_and_burn(ESCROW_AMOUNT_MAX - 10);
+	assert_true(spends(&nodes[1], 10, LIMIT));
+	assert_false(spends(&nodes[1], 1, LIMIT));
+	assert_int_equal(nodes[0].escrow->metrics.recalls, 1);
+}
+
+/* ---- far nodes ---- */
+
+/* Each call finds the node without rights. */
+static unsigned count_cold_refusals(unsigned calls)
+{
+	unsigned refused = 0;
+
+	for (unsigned i = 0; i < calls; i++) {
+		refused += !spends(&nodes[1], 1, LIMIT);
+		run_ms(1000);
+		escrow_give_back(escrow_account_open(nodes[1].escrow, &account, WORKSPACE));
+	}
+	return refused;
+}
+
+static void cold_calls_outlast_loss_and_a_slow_disk_at_the_home(void **state)
+{
+	unsigned refused = 0;
+
+	(void)state;
+	open_cluster(2, 2, CLUSTER_BUDGET_STRICT);
+	network->loss = SIM_ALWAYS / 20;
+	for (uint64_t sync_ms = 2; sync_ms < 250; sync_ms += 60) {
+		nodes[0].core->sync_ns = sync_ms * NS_PER_MS;
+		refused += count_cold_refusals(200);
+	}
+	assert_int_equal(refused, 0);
+}
+
+static void a_call_outlasts_a_recall_between_regions(void **state)
+{
+	(void)state;
+	open_cluster(3, 3, CLUSTER_BUDGET_STRICT);
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	assert_true(spends(&nodes[2], LIMIT - 1, LIMIT));
+}
+
+static void expect_refusal_within(uint64_t most_ns, int64_t amount)
+{
+	uint64_t begun_ns = monotonic_ns(NULL);
+	struct call call;
+
+	start(&call, &nodes[2], amount, LIMIT);
+	assert_false(is_granted(&call));
+	assert_int_equal(call.request.verdict, ESCROW_ELSEWHERE);
+	assert_in_range(monotonic_ns(NULL) - begun_ns, wait_ns, most_ns + 2 * ESCROW_RETRY_NS);
+}
+
+static void a_call_does_not_wait_long_for_silent_nodes(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	core_isolate(nodes[1].core, 3600 * NS_PER_S);
+	expect_refusal_within(2 * wait_ns, LIMIT - 1);
+	core_isolate(nodes[0].core, 3600 * NS_PER_S);
+	expect_refusal_within(wait_ns, 1);
+}
+
+/* ---- more than 16 nodes ---- */
+
+static void spend_everywhere(int64_t amount)
+{
+	for (unsigned i = 0; i < network->count; i++) {
+		assert_true(gossip_bridged(nodes[i].core->gossip));
+		assert_true(spends(&nodes[i], amount, LIMIT));
+	}
+	run_ms(3000);
+}
+
+static void all_regions_count_in_spend_alerts_and_observe(void **state)
+{
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_OBSERVE);
+	spend_everywhere(LIMIT / NODES_MAX);
+	for (unsigned i = 0; i < NODES_MAX; i++) {
+		assert_int_equal(nodes[i].used + nodes[i].share.used_elsewhere, LIMIT);
+		assert_int_equal(nodes[i].alerts, i == 0);
+		assert_false(spends(&nodes[i], 1, LIMIT));
+	}
+}
+
+static int64_t held_by(const struct node *node)
+{
+	return escrow_sums(node->escrow).held_nusd;
+}
+
+static void without_a_home_one_node_can_spend_what_all_hold(void **state)
+{
+	int64_t held = 0;
+
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
+	spend_everywhere(1);
+	lose(&nodes[0]);
+	for (unsigned i = 1; i < NODES_MAX; i++)
+		held += held_by(&nodes[i]);
+	assert_true(held > LIMIT / 10);
+	for (; held >= 100; held -= 100)
+		assert_true(spends(&nodes[1], 100, LIMIT));
+	assert_false(spends(&nodes[1], 100, LIMIT));
+}
+
+static void a_peer_is_found_among_many_that_only_seem_live(void **state)
+{
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
+	spend_everywhere(1);
+	for (unsigned i = 0; i < NODES_MAX; i++)
+		if (i != 1 && i != 17)
+			core_isolate(nodes[i].core, 3600 * NS_PER_S);
+	assert_true(spends(&nodes[1], held_by(&nodes[1]), LIMIT));
+	assert_true(spends(&nodes[1], held_by(&nodes[17]), LIMIT));
+}
+
+static void of_two_peers_that_need_each_others_rights_one_is_served(void **state)
+{
+	struct call calls[2];
+	int64_t amount;
+
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
+	lose(&nodes[0]);
+	amount = held_by(&nodes[1]) + held_by(&nodes[2]);
+	start(&calls[0], &nodes[1], amount, LIMIT);
+	start(&calls[1], &nodes[2], amount, LIMIT);
+	assert_int_equal(is_granted(&calls[0]) + is_granted(&calls[1]), 1);
+}
+
+#define TEST_OWN_CLUSTER(name) cmocka_unit_test_teardown(name, close_nodes)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_nodes, close_nodes)
 
 int main(void)
@@ -248,6 +452,16 @@ int main(void)
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
 		TEST(a_home_is_lost_before_its_successor_has_its_mints),
+		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
+		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
+		TEST(a_worn_out_balance_refuses_at_once),
+		TEST_OWN_CLUSTER(cold_calls_outlast_loss_and_a_slow_disk_at_the_home),
+		TEST_OWN_CLUSTER(a_call_outlasts_a_recall_between_regions),
+		TEST(a_call_does_not_wait_long_for_silent_nodes),
+		TEST_OWN_CLUSTER(all_regions_count_in_spend_alerts_and_observe),
+		TEST_OWN_CLUSTER(without_a_home_one_node_can_spend_what_all_hold),
+		TEST_OWN_CLUSTER(a_peer_is_found_among_many_that_only_seem_live),
+		TEST(of_two_peers_that_need_each_others_rights_one_is_served),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
