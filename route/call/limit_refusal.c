@@ -148,6 +148,7 @@ static void explain_cluster(struct call *call, enum budget_cause cause)
 				"rest. Try again.");
 	call->error.final = false;
 	call->error.retry_after_s = 1;
+	call->error.headers = SLICE("x-should-retry: true\r\n"); /* SDKs repeat no 402 without it */
 }
 
 enum call_step limit_refuse(struct call *call, const struct limit_request *limit)

@@ -45,6 +45,18 @@ static bool is_overrun(const struct limit_request *key, int64_t cost_nusd)
 	return key->admitted && (key->subject->has_budget || key->ask.hosted) && cost_nusd > key->ask.nusd;
 }
 
+/* In a cluster's `bounded` mode, a call may cost more than its estimate, up to its worst case. */
+static bool is_expected(const struct call *call, int64_t cost_nusd)
+{
+	const struct cluster_settings *cluster = &call->request->settings->cluster;
+	const struct attempt *latest = call->attempts.latest;
+
+	return cluster->enabled && cluster->budget_mode == CLUSTER_BUDGET_BOUNDED && latest &&
+	       !latest->candidate->model->hosted &&
+	       cost_nusd <= price_most_nusd(call, latest->candidate->model, call->budget.prompt_tokens,
+				    call->budget.output_tokens);
+}
+
 /* It is booked all the same, and blocks what comes after; the operator has to hear of it. */
 static void report_overrun(const struct call *call)
 {
@@ -71,7 +83,7 @@ void limits_settle(struct call *call)
 		.hosted = latest && latest->candidate->model->hosted,
 		.free_tokens = total->free_tokens};
 
-	if (is_overrun(&call->limits.key, use.nusd))
+	if (is_overrun(&call->limits.key, use.nusd) && !is_expected(call, use.nusd))
 		report_overrun(call);
 	settle(call, &call->limits.key, &use);
 	settle(call, &call->limits.address, &use);

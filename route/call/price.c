@@ -156,6 +156,21 @@ static int64_t most_by_the_hour_nusd(const struct call *call, const struct candi
 	return hourly_cap(most, call->limits.key.subject->per_request_nusd).total_nusd;
 }
 
+/* `bounded` reserves what a prompt's text usually comes to. A balance and a budget for one request stay strict. */
+static __attribute__((noinline)) void reserve_estimate(const struct call *call, struct candidate *candidate)
+{
+	struct prompt_bound prompt = call->body.prompt;
+	const struct model_settings *model = candidate->model;
+	uint64_t tokens;
+
+	if (!call->request->settings->cluster.enabled || call->limits.key.subject->per_request_nusd >= 0 ||
+		model->hosted || hourly_applies(candidate->provider, model) || payload_is_media(&call->payload))
+		return;
+	prompt.bytes /= USAGE_BYTES_PER_TOKEN;
+	if (prompt_bound_tokens(&prompt, candidate->provider->kind, model->context_window, &tokens))
+		candidate->most_nusd = price_most_nusd(call, model, tokens, call->budget.output_tokens);
+}
+
 /* Of the candidates that are skipped. */
 struct pricing {
 	bool unbounded, fast;
@@ -194,6 +209,8 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 	}
 	if (prompt_tokens > call->budget.prompt_tokens)
 		call->budget.prompt_tokens = prompt_tokens;
+	if (call->request->settings->cluster.budget_mode == CLUSTER_BUDGET_BOUNDED)
+		reserve_estimate(call, candidate);
 	return VERDICT_CHOSEN;
 }
 

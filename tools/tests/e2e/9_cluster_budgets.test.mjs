@@ -11,6 +11,7 @@ const APP = "app-key", HOSTED = { model: "till/hosted" };
 const deposit = (node, body) => node.admin("POST", "/admin/workspaces/default/deposits", body);
 const read = async (node, what) => (await node.admin("GET", `/admin/workspaces/default/${what}`)).body;
 const rehome = (node, body) => node.admin("POST", "/admin/cluster/rehome", body);
+const retryHints = ({ headers, text }) => [headers.get("x-should-retry"), headers.get("retry-after"), JSON.parse(text).error.retry_after_seconds];
 const seenDown = (node, id) => until("the node is down", async () =>
   !(await node.status()).members.some((one) => one.id === id && ["alive", "suspect"].includes(one.state)));
 
@@ -187,10 +188,11 @@ workspaces:
       await first.reload({ lease_wait_ms: 50 });
       const refusal = await call(first, APP, 100);
       assert.match(refusal.text, /cannot reach the nodes/);
-      assert.equal(refusal.headers.get("retry-after"), "1");
+      assert.deepEqual(retryHints(refusal), ["true", "1", 1]);
       await first.reload({ lease_wait_ms: 30000 });
       assert.equal((await rehome(first, { lost: id, forfeit: true })).status, 200);
       assert.equal(await useUp(cluster.nodes, APP, 500), 8000);
+      assert.deepEqual(retryHints(await call(first, APP, 100)), ["false", null, undefined]);
     }),
 
   "a node that is cut off spends as its mode allows": ({ build }) =>
@@ -212,6 +214,25 @@ workspaces:
       await until("the home knows of the debt", async () => /0\.1 USD are spent/.test((await call(home, APP, 20000)).text));
       assert.equal(await useUp(cluster.nodes, APP, 100), 0);
     }),
+
+  "bounded reserves an estimate of the prompt, but not of a balance": ({ build }) =>
+    withMoney(build, { nodes: 1, extra: key("app", budget(2000)) + key("capped", "budget: { per_request_usd: 0.02 }") + key("rich", budget(100000)) },
+      async ({ nodes: [node] }, provider) => {
+        const long = { model: "till/reader", messages: [{ role: "user", content: "x".repeat(4000) }] };
+        const overruns = async () => (await (await fetch(`${node.base}/metrics`)).text()).match(/^tollgate_budget_overruns_total (\d+)/m)[1];
+        await deposit(node, { amount_usd: 0.02 });
+        assert.equal((await call(node, APP, 10, long)).ok, false);
+        await node.reload({ budget_mode: "bounded" });
+        provider.promptTokens = 3000;
+        await until("the estimate fits", async () => (await call(node, APP, 10, long)).ok);
+        await until("all of it is booked", async () => /0\.0301 USD are spent/.test((await call(node, APP, 10, long)).text));
+        assert.equal(await overruns(), "0");
+        assert.equal((await call(node, "capped-key", 10, long)).ok, false);
+        assert.equal((await call(node, KEY, 10, { ...long, model: "till/hosted-reader" })).ok, false);
+        provider.promptTokens = 5000;
+        await served(node, "rich-key", 10, long);
+        await until("more than the worst case is an overrun", async () => await overruns() === "1");
+      }),
 };
 
 export const suites = [{ name: "cluster budgets", open: async (build) => ({ build, close: async () => {} }), tests }];

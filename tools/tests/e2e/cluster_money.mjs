@@ -1,4 +1,4 @@
-// For tests of money in a cluster: a provider that bills by itself and can hold its answers. Only output has a price.
+// For tests of money in a cluster: a provider that bills by itself and can hold its answers. Input has a price only at the readers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
@@ -14,6 +14,7 @@ export const until = (what, check) => eventually(check, what, PATIENCE_MS);
 class Provider {
   calls = 0;
   billedTokens = 0;
+  promptTokens = 1;
   part = 1; // of its cap that an answer uses
   holdFrom = Infinity; // the number of the call
   held = [];
@@ -35,7 +36,7 @@ class Provider {
     const cap = body.max_tokens ?? body.max_completion_tokens ?? 3000, tokens = Math.ceil(cap * this.part);
     if (++this.calls > this.holdFrom) await new Promise((resolve) => this.held.push(resolve));
     this.billedTokens += tokens;
-    const usage = { prompt_tokens: 1, completion_tokens: tokens, total_tokens: tokens + 1 };
+    const usage = { prompt_tokens: this.promptTokens, completion_tokens: tokens, total_tokens: tokens + this.promptTokens };
     const answer = (choice, more) => JSON.stringify({ id: "c", model: "m", choices: [{ index: 0, ...choice }], ...more });
     response.setHeader("content-type", body.stream ? "text/event-stream" : "application/json");
     if (!body.stream) return response.end(answer({ message: { role: "assistant", content: "x" }, finish_reason: "stop" }, { usage }));
@@ -57,12 +58,13 @@ export async function withMoney(build, { extra = "", ...options }, body) {
   provider.server.keepAliveTimeout = 0;
   await once(provider.server.listen(0, "127.0.0.1", 1024), "listening");
   const base = `http://127.0.0.1:${provider.server.address().port}`;
-  const model = (id, more) => `  - { id: till/${id}, provider: till, upstream_model: m, price: { input: 0, output: 10 }${more} }\n`;
+  const model = (id, more, input = 0) => `  - { id: till/${id}, provider: till, upstream_model: m, price: { input: ${input}, output: 10 }${more} }\n`;
   try {
     await withCluster(build, { ...options, extra: extra.replaceAll("HOOK", `"${base}/hook"`),
       extraProviders: `  - { name: till, kind: openai_compatible, base_url: "${base}/v1", credentials: [{ name: one, api_key: secret }],
       timeouts: { connect_ms: 60000, head_ms: 300000, first_token_ms: 300000, total_ms: 300000 } }\n`,
-      extraModels: model("own", "") + model("hosted", ", hosted: true") + model("free", `, hosted: true, free_tokens_per_month: ${FREE_TOKENS}`),
+      extraModels: model("own", "") + model("reader", "", 10) + model("hosted-reader", ", hosted: true", 10) +
+        model("hosted", ", hosted: true") + model("free", `, hosted: true, free_tokens_per_month: ${FREE_TOKENS}`),
     }, (cluster) => body(cluster, provider).finally(() => provider.release()));
   } finally {
     provider.server.closeAllConnections();
