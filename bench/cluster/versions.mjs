@@ -7,8 +7,8 @@ import { randomUUID } from "node:crypto";
 import path from "node:path";
 import { ask, count, openCalls, saying, spread } from "../../tools/tests/e2e/cluster_calls.mjs";
 import { Load } from "../../tools/tests/e2e/cluster_renewal.mjs";
-import { CHAT, call, expectReceiptsOnce, expectSound, until } from "../../tools/tests/e2e/generations.mjs";
-import { startMock } from "../../tools/tests/e2e/harness.mjs";
+import { CHAT, DONE, call, expectReceiptsOnce, expectSound, until } from "../../tools/tests/e2e/generations.mjs";
+import { MASTER_KEY, startMock } from "../../tools/tests/e2e/harness.mjs";
 
 const [build, oldBuild] = process.argv.slice(2).map((folder) => path.resolve(folder));
 assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD");
@@ -16,7 +16,7 @@ const ALLOWED = 12, CALLS_A_STEP = 40;
 
 // A token of an answer costs 0.001 USD.
 const settingsWith = (mock) => ({
-  providers: [{ name: "own" }, { name: "test", base_url: `${mock.base}/v1` }],
+  providers: [{ name: "own" }, { name: "test", base_url: `${mock.base}/v1`, credentials: [{ name: "one", api_key: "any" }] }],
   models: [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m", price: { input: 0, output: 1000 } },
     { id: "test/mock", provider: "test", upstream_model: "mock" }],
   lockout: { failures: 0 },
@@ -102,10 +102,10 @@ const checks = {
     const key = await makeKey(from, name), { id } = await use(from, key);
     return async (to) => {
       assert.equal((await to.admin("GET", `/admin/receipts/${id}`)).body.node, from.name);
-      for (const what of ["spend", "usage", "receipts", "audit"]) {
-        const [here, there] = await Promise.all([from, to].map(async (node) => (await node.admin("GET", `/admin/${what}`)).body));
-        assert.deepEqual([here.unanswered, there.unanswered], [[], []], what);
-        assert.deepEqual([there.total?.spend_usd, there.data?.length], [here.total?.spend_usd, here.data?.length], what);
+      for (const what of ["spend", "spend/breakdown?by=key", "usage", "receipts", "audit"]) {
+        const answers = await Promise.all([from, to].map((node) => call(node.base, `/admin/${what}`, undefined, { key: MASTER_KEY })));
+        for (const { status, headers, text } of answers) assert.ok(status === 200 && !headers["x-gateway-unanswered"], `${what}: ${text}`);
+        assert.deepEqual(...answers.map(({ json, text }) => (json ? [json.total?.spend_usd, json.data?.length] : text)), what);
       }
     };
   },
@@ -188,6 +188,26 @@ async function run(mock, builds) {
   }
 }
 
+// Both nodes are renewed in the middle of a stream that one forwards to the other.
+async function forward(outsideBuild, insideBuild) {
+  const world = await openCalls(build, 0, { providers: [{ name: "own", region: "eu" }], workspaces: [{ id: "default", residency: "eu" }], keys: { app: {} } });
+  try {
+    const outside = await Object.assign(await world.cluster.add({ region: "us" }), { build: outsideBuild }).start();
+    const inside = await Object.assign(await world.cluster.add({ region: "eu" }), { build: insideBuild }).start();
+    await world.cluster.joined();
+    await attempt(`residency, from ${describe(outside)} to ${describe(inside)}`, async () => {
+      const { id } = await ask(outside, "app"), stream = await world.hold(outside, "app");
+      assert.equal((await outside.admin("GET", `/admin/receipts/${id}`)).body.node, inside.name);
+      for (const node of world.nodes) await Object.assign(node, { build }).handOver();
+      assert.match(await stream.end(), DONE);
+    });
+  } finally {
+    await world.close();
+  }
+}
+
+await forward(oldBuild, build);
+await forward(build, oldBuild);
 const mock = await startMock(build);
 try {
   await run(mock, [oldBuild, build, oldBuild]);
