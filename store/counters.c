@@ -1,5 +1,5 @@
 /* Running totals in a hash table: see counters.h for rows and bounds. */
-#include "store/counters.h"
+#include "store/counters_internal.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,11 +18,8 @@ enum counters_bounds {
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
 	SLOTS_FIRST = 4096,
-	NAME_BYTES_MAX = COUNTER_KEY_BYTES_MAX,
-	DAY_BYTES = 4,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
 	VALUE_BYTES = 41,
-	SECONDS_PER_DAY = 86400,
 };
 
 struct entry {
@@ -54,14 +51,6 @@ struct counters {
 	counters_fetch *fetch; /* NULL: all that there is lies in memory */
 	void *fetch_context;
 };
-
-const char *counter_dimension_name(enum counter_dimension dimension)
-{
-	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
-		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap"};
-
-	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
-}
 
 static bool is_of_day(struct slice key)
 {
@@ -275,6 +264,14 @@ static uint32_t day_of(const struct entry *entry)
 	return be32toh(day);
 }
 
+void counters_note_day(struct counters *counters, uint32_t day)
+{
+	if (day <= counters->newest_day)
+		return;
+	counters->newest_day = day;
+	counters->has_old_days = true;
+}
+
 /* Days that are over and written leave memory; a late call of theirs fetches its row again. */
 static void let_days_go(struct counters *counters)
 {
@@ -330,7 +327,7 @@ int counters_read_row(struct slice value, struct counter *counter)
 
 static bool is_key(struct slice key)
 {
-	return key.size >= 2 && key.size <= NAME_BYTES_MAX && dimension_of(key) >= 1 &&
+	return key.size >= 2 && key.size <= COUNTER_KEY_BYTES_MAX && dimension_of(key) >= 1 &&
 	       dimension_of(key) < COUNTER_DIMENSIONS &&
 	       (!is_of_day(key) || key.data[1] != 0 || key.size >= 2 + DAY_BYTES);
 }
@@ -389,7 +386,7 @@ static void add_recent(struct entry *entry, const struct receipt *receipt)
 		recent_add(entry->recent, receipt->wall_ns);
 }
 
-static void add_to(struct counters *counters, struct slice key, const struct receipt *receipt)
+void counters_add_to(struct counters *counters, struct slice key, const struct receipt *receipt)
 {
 	struct entry *entry = entry_of(counters, key);
 
@@ -407,116 +404,6 @@ static void add_to(struct counters *counters, struct slice key, const struct rec
 	entry->touched = true;
 	entry->touched_next = counters->touched;
 	counters->touched = entry;
-}
-
-/* A name of up to three parts, with a NUL between them; null parts are as empty ones. Packed behind room for the day.
- */
-static struct slice print_name(
-	char key[static NAME_BYTES_MAX], unsigned dimension, const struct slice *parts, unsigned part_count)
-{
-	struct packer p = {key + DAY_BYTES, key + NAME_BYTES_MAX, false};
-
-	pack_u8(&p, (uint8_t)dimension);
-	pack_u8(&p, 0);
-	for (unsigned i = 0; i < part_count; i++) {
-		if (i)
-			pack_u8(&p, 0);
-		pack_bytes(&p, parts[i].data, parts[i].size);
-	}
-	if (p.full) /* no receipt decodes to texts that long; were one to, it still counts */
-		p.at = key + DAY_BYTES + 2;
-	return slice_of(key + DAY_BYTES, (size_t)(p.at - key) - DAY_BYTES);
-}
-
-static uint32_t receipt_day(const struct receipt *receipt)
-{
-	return (uint32_t)(receipt->wall_ns / 1000000000 / SECONDS_PER_DAY);
-}
-
-static void add_total(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
-	const struct receipt *receipt)
-{
-	char key[NAME_BYTES_MAX];
-
-	add_to(counters, print_name(key, dimension, parts, part_count), receipt);
-}
-
-/* To the total, and to the day's. */
-static void add(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
-	const struct receipt *receipt)
-{
-	uint32_t day = htobe32(receipt_day(receipt));
-	char key[NAME_BYTES_MAX];
-	struct slice name = print_name(key, dimension, parts, part_count);
-
-	add_to(counters, name, receipt);
-	key[0] = (char)(dimension | COUNTER_OF_DAY);
-	key[1] = 0;
-	memcpy(key + 2, &day, sizeof(day));
-	add_to(counters, slice_of(key, DAY_BYTES + name.size), receipt);
-}
-
-/* What stands before the slash of "project/slug". */
-static struct slice project_of(struct slice endpoint)
-{
-	const char *slash = endpoint.size ? memchr(endpoint.data, '/', endpoint.size) : NULL;
-
-	return slash ? slice_of(endpoint.data, (size_t)(slash - endpoint.data)) : slice_of(NULL, 0);
-}
-
-static void add_endpoint(struct counters *counters, const struct receipt *receipt)
-{
-	struct slice project = project_of(receipt->endpoint);
-
-	if (receipt->endpoint.data)
-		add(counters, COUNTER_ENDPOINT, &receipt->endpoint, 1, receipt);
-	if (project.data)
-		add(counters, COUNTER_PROJECT, &project, 1, receipt);
-}
-
-static void add_free(struct counters *counters, const struct receipt *receipt)
-{
-	const struct receipt tokens = {.wall_ns = receipt->wall_ns, .prompt_tokens = receipt->free_tokens};
-	const struct slice name[2] = {receipt->workspace, receipt->model};
-
-	add(counters, COUNTER_FREE, name, 2, &tokens);
-}
-
-void counters_add(struct counters *counters, const struct receipt *receipt)
-{
-	uint32_t day = htobe32(receipt_day(receipt));
-	const struct slice team[2] = {receipt->workspace, receipt->team};
-
-	if (receipt_day(receipt) > counters->newest_day) {
-		counters->newest_day = receipt_day(receipt);
-		counters->has_old_days = true;
-	}
-	add_total(counters, COUNTER_TOTAL, NULL, 0, receipt);
-	add_total(counters, COUNTER_DAY, &(struct slice){(const char *)&day, sizeof(day)}, 1, receipt);
-	if (receipt->workspace.data)
-		add(counters, COUNTER_WORKSPACE, &receipt->workspace, 1, receipt);
-	if (receipt->team.data)
-		add(counters, COUNTER_TEAM, team, 2, receipt);
-	if (receipt->user.data)
-		add(counters, COUNTER_USER, (struct slice[]){receipt->workspace, receipt->user}, 2, receipt);
-	if (receipt->key_id.data)
-		add(counters, COUNTER_KEY, &receipt->key_id, 1, receipt);
-	if (receipt->provider.data)
-		add(counters, COUNTER_PROVIDER, &receipt->provider, 1, receipt);
-	if (receipt->model.data)
-		add(counters, COUNTER_MODEL, &receipt->model, 1, receipt);
-	add_endpoint(counters, receipt);
-	if (receipt->hosted)
-		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, receipt);
-	if (receipt->free_tokens)
-		add_free(counters, receipt);
-	for (unsigned i = 0; i < receipt->tag_count; i++) {
-		const struct slice tag[3] = {receipt->workspace, receipt->tags[i].name, receipt->tags[i].value};
-
-		add(counters, COUNTER_TAG, tag, 3, receipt);
-		if (i > 0 && receipt->version >= 4) /* the stored totals of older records lack it */
-			add(counters, COUNTER_TAG_OVERLAP, tag, 1, receipt);
-	}
 }
 
 struct counter counters_total(const struct counters *counters)
@@ -591,31 +478,4 @@ int counters_copy_recents(const struct counters *counters, struct recents *recen
 		if (entry->recent && entry->key[1] == 0)
 			rc = recents_add(recents, slice_of(entry->key, entry->key_bytes), entry->recent);
 	return rc;
-}
-
-size_t counters_key(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, struct slice first,
-	struct slice second)
-{
-	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
-
-	pack_u8(&p, (uint8_t)dimension);
-	pack_u8(&p, 0);
-	pack_bytes(&p, first.data, first.size);
-	if (second.size) {
-		pack_u8(&p, 0);
-		pack_bytes(&p, second.data, second.size);
-	}
-	return p.full ? 0 : (size_t)(p.at - key);
-}
-
-size_t counters_day_key(
-	char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, uint32_t day, struct slice name)
-{
-	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
-
-	pack_u8(&p, (uint8_t)(dimension | COUNTER_OF_DAY));
-	pack_u8(&p, 0);
-	pack_be32(&p, day);
-	pack_bytes(&p, name.data, name.size);
-	return p.full ? 0 : (size_t)(p.at - key);
 }

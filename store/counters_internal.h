@@ -1,0 +1,12 @@
+/* Between counters.c, which holds the totals, and counters_keys.c, which names them. */
+#ifndef STORE_COUNTERS_INTERNAL_H
+#define STORE_COUNTERS_INTERNAL_H
+
+#include "store/counters.h"
+
+enum { DAY_BYTES = 4 };
+
+void counters_note_day(struct counters *counters, uint32_t day); /* of a receipt */
+void counters_add_to(struct counters *counters, struct slice key, const struct receipt *receipt);
+
+#endif

@@ -1,0 +1,148 @@
+/* The keys of totals, and which of them a receipt adds to. */
+#include "store/counters_internal.h"
+
+#include "store/pack.h"
+
+enum { SECONDS_PER_DAY = 86400 };
+
+const char *counter_dimension_name(enum counter_dimension dimension)
+{
+	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
+		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap"};
+
+	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
+}
+
+size_t counters_key(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, struct slice first,
+	struct slice second)
+{
+	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
+
+	pack_u8(&p, (uint8_t)dimension);
+	pack_u8(&p, 0);
+	pack_bytes(&p, first.data, first.size);
+	if (second.size) {
+		pack_u8(&p, 0);
+		pack_bytes(&p, second.data, second.size);
+	}
+	return p.full ? 0 : (size_t)(p.at - key);
+}
+
+size_t counters_day_key(
+	char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, uint32_t day, struct slice name)
+{
+	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
+
+	pack_u8(&p, (uint8_t)(dimension | COUNTER_OF_DAY));
+	pack_u8(&p, 0);
+	pack_be32(&p, day);
+	pack_bytes(&p, name.data, name.size);
+	return p.full ? 0 : (size_t)(p.at - key);
+}
+
+/* A name of up to three parts, with a NUL between them; null parts are as empty ones. Packed behind room for the day.
+ */
+static struct slice print_name(
+	char key[static COUNTER_KEY_BYTES_MAX], unsigned dimension, const struct slice *parts, unsigned part_count)
+{
+	struct packer p = {key + DAY_BYTES, key + COUNTER_KEY_BYTES_MAX, false};
+
+	pack_u8(&p, (uint8_t)dimension);
+	pack_u8(&p, 0);
+	for (unsigned i = 0; i < part_count; i++) {
+		if (i)
+			pack_u8(&p, 0);
+		pack_bytes(&p, parts[i].data, parts[i].size);
+	}
+	if (p.full) /* no receipt decodes to texts that long; were one to, it still counts */
+		p.at = key + DAY_BYTES + 2;
+	return slice_of(key + DAY_BYTES, (size_t)(p.at - key) - DAY_BYTES);
+}
+
+static uint32_t receipt_day(const struct receipt *receipt)
+{
+	return (uint32_t)(receipt->wall_ns / 1000000000 / SECONDS_PER_DAY);
+}
+
+static void add_total(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
+	const struct receipt *receipt)
+{
+	char key[COUNTER_KEY_BYTES_MAX];
+
+	counters_add_to(counters, print_name(key, dimension, parts, part_count), receipt);
+}
+
+/* To the total, and to the day's. */
+static void add(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
+	const struct receipt *receipt)
+{
+	uint32_t day = htobe32(receipt_day(receipt));
+	char key[COUNTER_KEY_BYTES_MAX];
+	struct slice name = print_name(key, dimension, parts, part_count);
+
+	counters_add_to(counters, name, receipt);
+	key[0] = (char)(dimension | COUNTER_OF_DAY);
+	key[1] = 0;
+	memcpy(key + 2, &day, sizeof(day));
+	counters_add_to(counters, slice_of(key, DAY_BYTES + name.size), receipt);
+}
+
+/* What stands before the slash of "project/slug". */
+static struct slice project_of(struct slice endpoint)
+{
+	const char *slash = endpoint.size ? memchr(endpoint.data, '/', endpoint.size) : NULL;
+
+	return slash ? slice_of(endpoint.data, (size_t)(slash - endpoint.data)) : slice_of(NULL, 0);
+}
+
+static void add_endpoint(struct counters *counters, const struct receipt *receipt)
+{
+	struct slice project = project_of(receipt->endpoint);
+
+	if (receipt->endpoint.data)
+		add(counters, COUNTER_ENDPOINT, &receipt->endpoint, 1, receipt);
+	if (project.data)
+		add(counters, COUNTER_PROJECT, &project, 1, receipt);
+}
+
+static void add_free(struct counters *counters, const struct receipt *receipt)
+{
+	const struct receipt tokens = {.wall_ns = receipt->wall_ns, .prompt_tokens = receipt->free_tokens};
+	const struct slice name[2] = {receipt->workspace, receipt->model};
+
+	add(counters, COUNTER_FREE, name, 2, &tokens);
+}
+
+void counters_add(struct counters *counters, const struct receipt *receipt)
+{
+	uint32_t day = htobe32(receipt_day(receipt));
+	const struct slice team[2] = {receipt->workspace, receipt->team};
+
+	counters_note_day(counters, receipt_day(receipt));
+	add_total(counters, COUNTER_TOTAL, NULL, 0, receipt);
+	add_total(counters, COUNTER_DAY, &(struct slice){(const char *)&day, sizeof(day)}, 1, receipt);
+	if (receipt->workspace.data)
+		add(counters, COUNTER_WORKSPACE, &receipt->workspace, 1, receipt);
+	if (receipt->team.data)
+		add(counters, COUNTER_TEAM, team, 2, receipt);
+	if (receipt->user.data)
+		add(counters, COUNTER_USER, (struct slice[]){receipt->workspace, receipt->user}, 2, receipt);
+	if (receipt->key_id.data)
+		add(counters, COUNTER_KEY, &receipt->key_id, 1, receipt);
+	if (receipt->provider.data)
+		add(counters, COUNTER_PROVIDER, &receipt->provider, 1, receipt);
+	if (receipt->model.data)
+		add(counters, COUNTER_MODEL, &receipt->model, 1, receipt);
+	add_endpoint(counters, receipt);
+	if (receipt->hosted)
+		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, receipt);
+	if (receipt->free_tokens)
+		add_free(counters, receipt);
+	for (unsigned i = 0; i < receipt->tag_count; i++) {
+		const struct slice tag[3] = {receipt->workspace, receipt->tags[i].name, receipt->tags[i].value};
+
+		add(counters, COUNTER_TAG, tag, 3, receipt);
+		if (i > 0 && receipt->version >= 4) /* the stored totals of older records lack it */
+			add(counters, COUNTER_TAG_OVERLAP, tag, 1, receipt);
+	}
+}
