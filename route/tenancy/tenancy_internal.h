@@ -119,11 +119,14 @@ bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *b
 bool tenancy_remember_secret(struct tenancy *tenancy, const uint8_t *sha256);
 void tenancy_store_secrets(struct tenancy *tenancy); /* in the background; what fails is left for the next call */
 
-/* tenancy.c: the rest of a change that was checked. False: refused, for lack of memory. */
-bool tenancy_begin(struct tenancy *tenancy);
-void tenancy_write(struct tenancy *tenancy);                           /* its records, and what follows from them */
+/* tenancy.c */
+void tenancy_work_off(struct tenancy *tenancy); /* takes up what waits, until a change is under way */
 void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask); /* sends it back */
-void tenancy_drop_records(struct tenancy_change *change);              /* wiped; and the change is none */
+
+/* tenancy_commit.c: the rest of a change that was checked. False: refused, for lack of memory. */
+bool tenancy_begin(struct tenancy *tenancy);
+void tenancy_write(struct tenancy *tenancy);              /* its records, and what follows from them */
+void tenancy_drop_records(struct tenancy_change *change); /* wiped; and the change is none */
 bool tenancy_add_record(struct tenancy_change *change, enum record_table table, struct slice id, struct text *value);
 /* The same for what lies sealed; `owner` stays until the change is over. */
 bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct slice id, struct slice value);
