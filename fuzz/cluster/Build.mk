@@ -1,5 +1,5 @@
 # The simulation of clusters, B/cluster-sim. A workload is a file in this list that has a WORKLOAD().
-cluster_sim := main.o world.o machine.o faults.o traffic.o
+cluster_sim := main.o world.o machine.o faults.o traffic.o small_lockout.o small_reservations.o
 cluster_sim += fleet.o replication.o forgery.o figures.o quotas.o
 cluster_sim += budgets.o limits.o revocation.o
 

@@ -1,7 +1,6 @@
 #include "proto/gossip/wire.h"
 
 #include <assert.h>
-#include <endian.h>
 
 void gossip_put_bytes(struct gossip_writer *writer, struct slice bytes)
 {
@@ -15,21 +14,27 @@ void gossip_put_bytes(struct gossip_writer *writer, struct slice bytes)
 
 void gossip_put_fixed(struct gossip_writer *writer, uint64_t number, size_t bytes)
 {
-	uint64_t little = htole64(number);
+	uint8_t *at;
 
-	assert(bytes <= sizeof(little));
-	gossip_put_bytes(writer, slice_of(&little, bytes));
+	assert(bytes <= sizeof(number));
+	writer->failed |= bytes > writer->capacity - writer->size;
+	if (writer->failed)
+		return;
+	at = writer->data + writer->size;
+	writer->size += bytes;
+	for (size_t i = 0; i < bytes; i++)
+		at[i] = (uint8_t)(number >> 8 * i);
 }
 
 void gossip_put_varint(struct gossip_writer *writer, uint64_t number)
 {
-	uint8_t bytes[GOSSIP_VARINT_BYTES_MAX];
-	size_t size = 0;
+	size_t start = writer->size;
 
 	for (; number >= 0x80; number >>= 7)
-		bytes[size++] = (uint8_t)(number | 0x80);
-	bytes[size++] = (uint8_t)number;
-	gossip_put_bytes(writer, slice_of(bytes, size));
+		gossip_put_fixed(writer, number | 0x80, 1);
+	gossip_put_fixed(writer, number, 1);
+	if (writer->failed)
+		writer->size = start;
 }
 
 void gossip_put_string(struct gossip_writer *writer, struct slice string)
@@ -53,11 +58,12 @@ struct slice gossip_take_bytes(struct gossip_reader *reader, size_t bytes)
 uint64_t gossip_take_fixed(struct gossip_reader *reader, size_t bytes)
 {
 	struct slice taken = gossip_take_bytes(reader, bytes);
-	uint64_t little = 0;
+	uint64_t number = 0;
 
-	assert(bytes <= sizeof(little));
-	memcpy(&little, taken.data, taken.size);
-	return le64toh(little);
+	assert(bytes <= sizeof(number));
+	for (size_t i = 0; i < taken.size; i++)
+		number |= (uint64_t)(uint8_t)taken.data[i] << 8 * i;
+	return number;
 }
 
 uint64_t gossip_take_varint(struct gossip_reader *reader)
