@@ -88,6 +88,8 @@ static void on_next_fault(struct sim_event *event)
 	struct machine *machine = world_pick(world);
 	size_t drawn = sim_between(world->sim, 0, sizeof(menu) / sizeof(*menu) - 1);
 
+	if (machine && (world->faults & FAULT_NEWER))
+		machine_act_newer(machine);
 	if (machine && (world->faults & menu[drawn].fault))
 		menu[drawn].strike(machine);
 	sim_after(world->sim, event, sim_between(world->sim, 0, 4 * NS_PER_S));

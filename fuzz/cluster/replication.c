@@ -27,8 +27,6 @@ static void on_changed(struct core *core, const struct gossip_record *record)
 	struct book *book = core->network->context;
 	struct write *write = &book->writes[number_of(record)];
 
-	if (record->hlc >> 16 > gossip_time_ms(core->gossip) + 60000)
-		broken(core->network->sim, "P3 bounded clock", "node %u took a record from the future", core->index);
 	if (write->seen || write->seq != record->seq)
 		return;
 	for (const struct write *other = book->writes; other < book->writes + book->count; other++)
@@ -37,6 +35,24 @@ static void on_changed(struct core *core, const struct gossip_record *record)
 			broken(core->network->sim, "P3 one write for each seq", "%" PRIu64 " was used twice",
 				write->seq);
 	write->seen = true;
+}
+
+static bool is_dated_ahead(const struct core *core, const struct gossip_record *name)
+{
+	const struct gossip_record *own = gossip_get(core->gossip, name->class, name->id, core->identity.id);
+
+	return own && own->hlc >> 16 > gossip_time_ms(core->gossip) + 60000;
+}
+
+/* A wrong date stays with the record that got it. */
+static uint64_t write_dated(struct core *core, struct gossip_record record)
+{
+	bool was_ahead = is_dated_ahead(core, &record);
+	uint64_t seq = core_write(core, record);
+
+	if (!was_ahead && is_dated_ahead(core, &record))
+		broken(core->network->sim, "P3 bounded clock", "node %u follows a clock that was wrong", core->index);
+	return seq;
 }
 
 static void write_some(struct core *core)
@@ -55,9 +71,11 @@ static void write_some(struct core *core)
 			value.size = sim_between(sim, value.size, sizeof(bytes));
 		record.value = gossip_written(&value);
 		record.class = write->class = sim_chance(sim, HALF) ? CLASS_DURABLE : CLASS_BULK;
+		if (core->newer && sim_chance(sim, HALF / 2))
+			record.class = write->class = CLASS_NEWER;
 		write->id = (uint8_t)sim_between(sim, 0, IDS - 1);
 		write->origin = core->identity.id;
-		write->seq = core_write(core, record);
+		write->seq = write_dated(core, record);
 	}
 }
 
@@ -95,7 +113,7 @@ static void check_nothing_lost(const struct network *network)
 		bool kept = false;
 
 		for (const struct core *core = network->cores; core < end; core++)
-			kept |= core->identity.id == write->origin && write->seen && write->class == CLASS_DURABLE;
+			kept |= core->identity.id == write->origin && write->seen && write->class != CLASS_BULK;
 		for (const struct core *core = network->cores; kept && core < end; core++) {
 			const struct gossip_record *held =
 				gossip_get(core->gossip, write->class, slice_of(&write->id, 1), write->origin);
@@ -104,6 +122,22 @@ static void check_nothing_lost(const struct network *network)
 				broken(network->sim, "P3 nothing is lost", "node %u lacks write %zu", core->index, i);
 		}
 	}
+}
+
+/* Whatever the faults, a node sends no more than it received and its timers allow, and reads all of a newer version. */
+static void check_counters(const struct core *core)
+{
+	enum { TIMERS_PER_S = 5 * 3 + 2 * 4 + 6 }; /* the fan-out of LAN and WAN ticks, and probes with their helpers */
+	const struct gossip_counters *counters = gossip_counters(core->gossip);
+	struct sim *sim = core->network->sim;
+	uint64_t up_s = 1 + (sim_now_ns(sim) - core->started_ns) / NS_PER_S;
+	uint64_t recovery = 3 * 5 * core->network->count; /* a start asks each member at each tick, for 3 s */
+
+	if (counters->datagrams_sent > counters->datagrams_received + up_s * TIMERS_PER_S + recovery)
+		broken(sim, "P9 datagrams", "node %u sent %" PRIu64 " for %" PRIu64 " in %" PRIu64 " s", core->index,
+			counters->datagrams_sent, counters->datagrams_received, up_s);
+	if (counters->rejected[GOSSIP_REJECT_MALFORMED] || counters->rejected[GOSSIP_REJECT_SEAL])
+		broken(sim, "two versions", "node %u could not read a member's packet", core->index);
 }
 
 static void partition(struct core *core)
@@ -145,10 +179,29 @@ static void leave(struct core *core)
 	crash(core);
 }
 
+static void change_version(struct core *core)
+{
+	crash(core);
+	core->newer = !core->newer;
+}
+
+/* It starts with a clock up to a year off, writes alone, and then has its clock set. */
+static void misdate(struct core *core)
+{
+	int64_t error_ns = (int64_t)(sim_between(core->network->sim, 0, 730 * NS_PER_DAY) - 365 * NS_PER_DAY);
+
+	crash(core);
+	core->clock_offset_ns += error_ns;
+	core_start(core);
+	write_some(core);
+	network_run(core->network, NS_PER_S);
+	core->clock_offset_ns -= error_ns;
+}
+
 static void storm(struct network *network, uint64_t faults)
 {
 	static void (*const menu[])(struct core *) = {
-		partition, partition, crash, crash, crash, lose_disk, freeze, leave};
+		partition, partition, crash, crash, crash, lose_disk, freeze, leave, change_version, misdate};
 
 	for (int round = 0; round < ROUNDS; round++) {
 		struct core *core = &network->cores[sim_between(network->sim, 0, network->count - 1)];
@@ -157,6 +210,7 @@ static void storm(struct network *network, uint64_t faults)
 		if (!core->gossip)
 			core_start(core);
 		check_heads(network, core);
+		check_counters(core);
 		write_some(core);
 		network_run(network, sim_between(network->sim, 0, 800 * NS_PER_MS));
 		if (drawn < sizeof(menu) / sizeof(*menu) && (faults >> drawn & 1))
@@ -206,7 +260,7 @@ static uint64_t replication(uint64_t seed)
 	network->jitter_ns = sim_between(sim, 0, 400 * NS_PER_MS);
 	storm(network, rand_u64(sim_rand(sim)));
 	network_heal(network);
-	converge(network, most_s + (wrong_clocks ? 180 : 0));
+	converge(network, most_s);
 	check_nothing_lost(network);
 	return sim_trace_hash(sim);
 }

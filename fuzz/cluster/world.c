@@ -104,8 +104,7 @@ static bool agrees(struct world *world)
 
 void world_converge(struct world *world)
 {
-	/* A record that a lone node has dated by its wrong clock is refused until it is less than 60 s ahead. */
-	uint64_t most_s = (world->region_count > 1 ? 90 : 30) + (world->faults & FAULT_CLOCK ? 180 : 0);
+	uint64_t most_s = world->region_count > 1 ? 90 : 30;
 
 	if (!world_run_until(world, most_s * NS_PER_S, agrees))
 		broken(world->sim, "P3 convergence", "%s after %" PRIu64 " s", world_disagreement(world), most_s);

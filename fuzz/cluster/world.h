@@ -35,7 +35,8 @@ enum fault {
 	FAULT_JOIN = 1 << 10,     /* the last machine starts late */
 	FAULT_LEAVE = 1 << 11,    /* one machine, for good; never the first one */
 	FAULT_MIDNIGHT = 1 << 12, /* a day and a month end 10 to 30 s after the start */
-	FAULTS_ALL = (1 << 13) - 1,
+	FAULT_NEWER = 1 << 13,    /* records and messages that this version does not know */
+	FAULTS_ALL = (1 << 14) - 1,
 };
 
 enum machine_state { MACHINE_DOWN, MACHINE_STARTING, MACHINE_UP, MACHINE_DRAINING };
@@ -128,6 +129,7 @@ void machine_start_after(struct machine *machine, uint64_t delay_ns);
 void machine_crash(struct machine *machine, bool power); /* it starts again by itself, unless it is `gone` */
 void machine_drain(struct machine *machine);             /* likewise */
 void machine_leave(struct machine *machine);
+void machine_act_newer(struct machine *machine);
 void machine_reload(struct machine *machine);
 const struct gossip *machine_gossip(const struct machine *machine);
 

@@ -10,20 +10,21 @@ void gossip_read_clock(struct gossip *gossip)
 	gossip->now_ns = gossip->host.monotonic_ns(gossip->host.context);
 }
 
-static int compare_clocks(const void *a, const void *b)
+static void insert_sorted(int64_t *clocks_ms, size_t count, int64_t clock_ms)
 {
-	int64_t left = *(const int64_t *)a, right = *(const int64_t *)b;
-
-	return (left > right) - (left < right);
+	for (; count && clocks_ms[count - 1] > clock_ms; count--)
+		clocks_ms[count] = clocks_ms[count - 1];
+	clocks_ms[count] = clock_ms;
 }
 
 void gossip_find_median(struct gossip *gossip)
 {
 	uint64_t wall_ns = gossip->host.wall_ns(gossip->host.context);
 	int64_t own_ms = (int64_t)(wall_ns - gossip->host.monotonic_ns(gossip->host.context)) / (int64_t)NS_PER_MS;
-	int64_t clocks_ms[GOSSIP_MEMBERS_MAX] = {own_ms};
+	int64_t clocks_ms[GOSSIP_MEMBERS_MAX];
 	size_t count = 1;
 
+	clocks_ms[0] = own_ms;
 	FOR_OTHERS (peer, gossip) {
 		/* A node that is cut off from all keeps their time. */
 		bool counts = is_live(peer) || (gossip->live_count == 1 && peer->member.state == GOSSIP_DEAD);
@@ -31,9 +32,8 @@ void gossip_find_median(struct gossip *gossip)
 		if (!peer->member.heard_ns || !counts)
 			continue;
 		peer->member.clock_offset_ms = peer->clock_ms - own_ms;
-		clocks_ms[count++] = peer->clock_ms;
+		insert_sorted(clocks_ms, count++, peer->clock_ms);
 	}
-	qsort(clocks_ms, count, sizeof(*clocks_ms), compare_clocks);
 	gossip->clock_ms = (clocks_ms[(count - 1) / 2] + clocks_ms[count / 2]) / 2;
 	if (llabs(gossip->clock_ms - own_ms) > CLOCK_BOUND_MS)
 		gossip_raise(gossip, GOSSIP_ALARM_CLOCK, own_id(gossip));
@@ -44,20 +44,34 @@ uint64_t gossip_time_ms(const struct gossip *gossip)
 	return gossip->host.monotonic_ns(gossip->host.context) / NS_PER_MS + (uint64_t)gossip->clock_ms;
 }
 
-uint64_t gossip_hlc(struct gossip *gossip)
+bool gossip_time_is_shared(struct gossip *gossip)
+{
+	bool alone = true;
+
+	FOR_OTHERS (peer, gossip) {
+		if (peer->member.heard_ns && llabs(peer->clock_ms - gossip->clock_ms) <= PACKET_AGE_MS_MAX)
+			return true;
+		alone &= peer->member.state == GOSSIP_LEFT;
+	}
+	return alone;
+}
+
+bool gossip_is_future(const struct gossip *gossip, uint64_t hlc)
+{
+	return hlc && hlc >> HLC_COUNTER_BITS > gossip_time_ms(gossip) + CLOCK_BOUND_MS;
+}
+
+uint64_t gossip_next_hlc(struct gossip *gossip)
 {
 	uint64_t now = gossip_time_ms(gossip) << HLC_COUNTER_BITS;
 
-	gossip->hlc = MAX(gossip->hlc + 1, now);
+	/* It is in the future after our own time was set back. */
+	gossip->hlc = gossip_is_future(gossip, gossip->hlc + 1) ? now : MAX(gossip->hlc + 1, now);
 	return gossip->hlc;
 }
 
-bool gossip_accept_hlc(struct gossip *gossip, const struct gossip_record *record)
+void gossip_follow_hlc(struct gossip *gossip, uint64_t hlc)
 {
-	if (record->hlc && record->hlc >> HLC_COUNTER_BITS > gossip_time_ms(gossip) + CLOCK_BOUND_MS) {
-		gossip_raise(gossip, GOSSIP_ALARM_FUTURE, record->origin);
-		return false;
-	}
-	gossip->hlc = MAX(gossip->hlc, record->hlc);
-	return true;
+	if (hlc > gossip->hlc && !gossip_is_future(gossip, hlc))
+		gossip->hlc = hlc;
 }

@@ -159,7 +159,6 @@ uint16_t gossip_schema(const struct gossip *gossip); /* the lowest among the liv
 bool gossip_bridged(const struct gossip *gossip);
 bool gossip_cloned(const struct gossip *gossip);      /* another process has our id; stays true until the next start */
 uint64_t gossip_time_ms(const struct gossip *gossip); /* the cluster's time: the median of the members' wall clocks */
-uint64_t gossip_hlc(struct gossip *gossip);           /* milliseconds << 16 | counter, above all that it has seen */
 const struct gossip_counters *gossip_counters(const struct gossip *gossip);
 
 uint32_t gossip_key_fingerprint(const struct gossip_key *key); /* 0 only on failure */

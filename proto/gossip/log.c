@@ -4,7 +4,7 @@
 #include "proto/gossip/state.h"
 
 enum { LOGS_MAX = 16384 };
-enum { RECORD_URGENT = 1, RECORD_TOMBSTONE = 2, RECORD_NEW_EXPIRY = 4, RECORD_HLC = 8 };
+enum { RECORD_URGENT = 1, RECORD_NEW_EXPIRY = 4, RECORD_HLC = 8 };
 
 struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind)
 {
@@ -131,7 +131,7 @@ void gossip_log_remove(struct row *row)
 void gossip_put_record(
 	struct gossip_writer *writer, const struct gossip_record *record, const struct gossip_record *previous)
 {
-	unsigned flags = (record->urgent ? RECORD_URGENT : 0) | (record->tombstone ? RECORD_TOMBSTONE : 0) |
+	unsigned flags = (record->urgent ? RECORD_URGENT : 0) |
 			 (record->expires_s != previous->expires_s ? RECORD_NEW_EXPIRY : 0) |
 			 (record->hlc ? RECORD_HLC : 0);
 
@@ -154,7 +154,6 @@ void gossip_take_record(struct gossip_reader *reader, struct gossip_record *reco
 	record->class = (uint8_t)gossip_take_fixed(reader, 1);
 	flags = gossip_take_fixed(reader, 1);
 	record->urgent = flags & RECORD_URGENT;
-	record->tombstone = flags & RECORD_TOMBSTONE;
 	if (flags & RECORD_NEW_EXPIRY)
 		record->expires_s = (uint32_t)gossip_take_fixed(reader, 4);
 	record->hlc = flags & RECORD_HLC ? gossip_take_fixed(reader, 8) : 0;

@@ -3,15 +3,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "core/seeded_hash.h"
 #include "proto/gossip/state.h"
 
 enum {
 	MAGIC = 0x74,
-	PREAMBLE_BYTES = 14, /* sealed: the receiver and the sender's clock */
 	OVERHEAD_BYTES = SEAL_HEADER_BYTES + PREAMBLE_BYTES + SEAL_TAG_BYTES,
 	MESSAGE_HEADER_BYTES = 3,
 	FRAME_HEADER_BYTES_MAX = 32,
-	AGE_MS_MAX = 300000,
+	STRANGER_TRIES_PER_S = 50,
 	RECEIVED_PER_S = 5000,
 	SENT_PER_S = 4000, /* of datagrams that are not full */
 };
@@ -24,7 +24,7 @@ struct packet {
 	size_t ring_index;
 	uint32_t boot;
 	uint64_t instance, receiver;
-	uint8_t text[GOSSIP_DATAGRAM_BYTES_MAX];
+	uint8_t *text; /* room for a datagram */
 };
 
 static uint64_t wall_ms(const struct gossip *gossip)
@@ -212,7 +212,7 @@ static enum gossip_reject open_packet(struct gossip *gossip, struct session *ses
 	/* Our window has not seen what was sent to another member, and a loan to that one must not count here too. */
 	if (packet->receiver && packet->receiver != own_id(gossip))
 		return GOSSIP_REJECT_STRANGER;
-	return llabs(sent_ms - (int64_t)wall_ms(gossip)) > AGE_MS_MAX ? GOSSIP_REJECT_CLOCK : ACCEPTED;
+	return llabs(sent_ms - (int64_t)wall_ms(gossip)) > PACKET_AGE_MS_MAX ? GOSSIP_REJECT_CLOCK : ACCEPTED;
 }
 
 /* If the replaced process still runs, it learns from this that it has a clone. */
@@ -227,10 +227,7 @@ static void name_successor(struct gossip *gossip, struct peer *peer, const struc
 	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, gossip_written(&writer));
 }
 
-/*
- * Opens the packet of a process that has no session here, and begins one. Deriving its key has no rate limit, because
- * anyone who has seen a header could use that up and shut out every node that starts.
- */
+/* Opens the packet of a process that has no session here, and begins one. */
 static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet *packet)
 {
 	struct session session = {.boot = packet->boot, .instance = packet->instance};
@@ -254,12 +251,58 @@ static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet
 	return ACCEPTED;
 }
 
+static enum gossip_reject authenticate(struct gossip *gossip, struct packet *packet)
+{
+	struct peer *peer = packet->from.peer;
+
+	if (!peer || peer->session.boot != packet->boot || peer->session.instance != packet->instance)
+		return open_first_packet(gossip, packet);
+	if (is_replay(&peer->session, packet->from.seq))
+		return GOSSIP_REJECT_REPLAY;
+	return open_packet(gossip, &peer->session, packet);
+}
+
+static bool same_ip(const struct gossip_address *a, const struct gossip_address *b)
+{
+	return memcmp(a->ip, b->ip, sizeof(a->ip)) == 0;
+}
+
+/* Packets from such a source are always tried: a forger could use up any limit on them, and so shut out the member. */
+static bool source_is_known(const struct gossip *gossip, const struct arrival *from)
+{
+	const struct peer *peer = from->peer;
+
+	if (peer && (same_ip(from->address, &peer->source) || same_ip(from->address, &peer->member.is.address)))
+		return true;
+	for (size_t i = 0; i < gossip->seed_count; i++)
+		if (same_ip(from->address, &gossip->seeds[i]))
+			return true;
+	return false;
+}
+
+/* Only the tries that fail count, so any number of nodes can join at once. */
+static enum gossip_reject authenticate_stranger(struct gossip *gossip, struct packet *packet)
+{
+	const struct gossip_address *source = packet->from.address;
+	size_t bucket = seeded_hash(gossip->table.seed, slice_of(source->ip, sizeof(source->ip))) % STRANGER_BUCKETS;
+	uint64_t rate_ns = gossip->stranger_rate_ns[bucket];
+	enum gossip_reject reject;
+
+	if (!gossip_allow(gossip, &rate_ns, NS_PER_S / STRANGER_TRIES_PER_S, STRANGER_TRIES_PER_S))
+		return GOSSIP_REJECT_RATE;
+	reject = authenticate(gossip, packet);
+	if (reject != ACCEPTED)
+		gossip->stranger_rate_ns[bucket] = rate_ns;
+	return reject;
+}
+
 static void note_sender(struct gossip *gossip, struct peer *peer, const struct packet *packet)
 {
 	bool first = !peer->session.newest_seq;
 
 	mark_seen(&peer->session, packet->from.seq);
 	peer->session.knows_us |= packet->receiver != 0;
+	peer->source = *packet->from.address;
 	peer->member.heard_ns = gossip->now_ns;
 	/* Delay makes a clock seem slow, so only a timely ACK may set it back. */
 	if (first || packet->from.clock_ms > peer->clock_ms)
@@ -278,13 +321,11 @@ static enum gossip_reject receive(struct gossip *gossip, struct packet *packet)
 	/* A node may be among its own seeds. */
 	if (packet->from.sender == own_id(gossip) && packet->instance == gossip->peers->member.is.instance)
 		return ACCEPTED;
-	peer = packet->from.peer = gossip_peer(gossip, packet->from.sender);
-	if (!peer || peer->session.boot != packet->boot || peer->session.instance != packet->instance)
-		reject = open_first_packet(gossip, packet);
-	else if (is_replay(&peer->session, packet->from.seq))
-		reject = GOSSIP_REJECT_REPLAY;
+	packet->from.peer = gossip_peer(gossip, packet->from.sender);
+	if (source_is_known(gossip, &packet->from))
+		reject = authenticate(gossip, packet);
 	else
-		reject = open_packet(gossip, &peer->session, packet);
+		reject = authenticate_stranger(gossip, packet);
 	if (reject != ACCEPTED)
 		return reject;
 	peer = packet->from.peer;
@@ -299,7 +340,8 @@ static enum gossip_reject receive(struct gossip *gossip, struct packet *packet)
 
 void gossip_receive(struct gossip *gossip, const struct gossip_address *from, struct slice datagram)
 {
-	struct packet packet = {.sealed = datagram, .from.address = from};
+	uint8_t text[GOSSIP_DATAGRAM_BYTES_MAX];
+	struct packet packet = {.sealed = datagram, .from.address = from, .text = text};
 	enum gossip_reject reject;
 
 	gossip_read_clock(gossip);

@@ -132,6 +132,15 @@ static struct row *write_own(struct gossip *gossip, struct own_log *own, struct 
 	return row;
 }
 
+/* recover() tells the later of two own records by the HLC, so it rises even above one from a wrong clock. */
+static uint64_t hlc_for(struct gossip *gossip, const struct gossip_record *record)
+{
+	const struct gossip_record *before = gossip_get(gossip, record->class, record->id, own_id(gossip));
+	uint64_t hlc = gossip_next_hlc(gossip);
+
+	return before ? MAX(hlc, before->hlc + 1) : hlc;
+}
+
 int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq)
 {
 	enum gossip_kind kind = gossip->classes[record->class].kind;
@@ -143,9 +152,7 @@ int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint
 		return -EMSGSIZE;
 	if (kind == GOSSIP_SOFT)
 		return gossip_write_soft(gossip, record);
-	stamped.hlc = kind == GOSSIP_DURABLE ? gossip_hlc(gossip) : 0;
-	if (record->tombstone)
-		stamped.expires_s = (uint32_t)(gossip_time_ms(gossip) / 1000 + GOSSIP_TOMBSTONE_S);
+	stamped.hlc = kind == GOSSIP_DURABLE ? hlc_for(gossip, record) : 0;
 	row = write_own(gossip, &gossip->own[kind], stamped);
 	if (!row)
 		return -ENOMEM;
@@ -217,7 +224,7 @@ void gossip_publish(struct gossip *gossip)
 	}
 }
 
-static void drop(struct gossip *gossip, struct row *row)
+static void expire(struct gossip *gossip, struct row *row)
 {
 	save_row(gossip, row, SLICE_NONE);
 	gossip_table_remove(gossip, row);
@@ -226,27 +233,14 @@ static void drop(struct gossip *gossip, struct row *row)
 	free(row);
 }
 
-/* A tombstone takes along what it hid, which would otherwise be the latest again. */
-static void expire(struct gossip *gossip, struct row *row)
-{
-	const struct gossip_record *record = &row->record;
-	const struct gossip_record *other = record->tombstone ? gossip_first(gossip, record->class, record->id) : NULL;
-
-	while (other) {
-		struct row *hidden = container_of(other, struct row, record);
-
-		other = gossip_next(other);
-		if (gossip_is_later(record, &hidden->record) && is_published(hidden))
-			drop(gossip, hidden);
-	}
-	drop(gossip, row);
-}
-
 /* All nodes drop the same records at the same horizon, and compare hashes only at equal horizons. */
 void gossip_sweep(struct gossip *gossip)
 {
 	uint32_t horizon_s = (uint32_t)(gossip_time_ms(gossip) / 1000 / HORIZON_STEP_S * HORIZON_STEP_S);
 
+	/* A clock that is days ahead must not drop what this node has lent and spent. */
+	if (!gossip_time_is_shared(gossip))
+		horizon_s = MIN(horizon_s, gossip->sweep.horizon_s);
 	/* The median wavers, so the horizon follows it back only after a real step of the clocks. */
 	if (horizon_s > gossip->sweep.horizon_s || horizon_s + HORIZON_STEP_S < gossip->sweep.horizon_s) {
 		gossip->sweep.horizon_s = horizon_s;
@@ -321,10 +315,12 @@ enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct g
 		return APPLIED_KNOWN;
 	if (before && !log->own && before->record.seq >= record->seq)
 		return APPLIED_KNOWN;
-	if (!before && !record->tombstone && has_expired(gossip, record))
+	if (!before && has_expired(gossip, record))
 		return APPLIED_KNOWN;
-	if (!gossip_accept_hlc(gossip, record))
-		return APPLIED_REFUSED;
+	/* It is taken all the same: it may be a revocation, or have one behind it. */
+	if (gossip_is_future(gossip, record->hlc) && !(before && gossip_is_future(gossip, before->record.hlc)))
+		gossip_raise(gossip, GOSSIP_ALARM_FUTURE, record->origin);
+	gossip_follow_hlc(gossip, record->hlc);
 	if (log->own)
 		return recover(gossip, &gossip->own[log->head.kind], record, before);
 	row = replace(gossip, log, record, before);
@@ -346,7 +342,7 @@ static int load_record(struct gossip *gossip, struct log *log, struct gossip_rea
 	before = gossip_row_find(gossip, &record);
 	if (before && before->record.seq >= record.seq)
 		return -EBADMSG;
-	gossip->hlc = MAX(gossip->hlc, record.hlc);
+	gossip_follow_hlc(gossip, record.hlc);
 	return replace(gossip, log, &record, before) ? 0 : -ENOMEM;
 }
 

@@ -1,7 +1,7 @@
 /*
  * Replicated records. A record is named by its class, its id and its origin, and only the origin writes it: a later
  * write replaces the earlier one everywhere. The records of several origins under one id stand side by side, and their
- * reader combines them: as a sum, as a maximum, or by gossip_latest(). Values mean nothing here, and records of unknown
+ * reader combines them: as a sum, as a maximum, or field by field. Values mean nothing here, and records of unknown
  * classes are stored and forwarded like the others.
  */
 #ifndef PROTO_GOSSIP_RECORDS_H
@@ -13,7 +13,6 @@ enum {
 	GOSSIP_ID_BYTES_MAX = 255,
 	GOSSIP_VALUE_BYTES_MAX = 4 << 20,
 	GOSSIP_MERGED_BYTES_MAX = 4096,
-	GOSSIP_TOMBSTONE_S = 30 * 86400,
 	GOSSIP_SOFT_LIFETIME_MS_MAX = 3600 * 1000,
 };
 
@@ -27,15 +26,13 @@ enum gossip_kind {
 struct gossip_record {
 	uint8_t class;
 	bool urgent; /* durable: goes out at once, until acknowledged. Soft: goes out at once, and three times. */
-	/* Durable only. It expires after 30 days, together with all records of its id that have a lower hlc. */
-	bool tombstone;
 	uint32_t expires_s;   /* durable and bulk: dropped within an hour after this Unix time; 0 means never */
 	uint32_t lifetime_ms; /* soft: from its arrival */
 	struct slice id, value;
 
 	/* gossip_write() ignores these. */
 	uint64_t origin, seq;
-	uint64_t hlc; /* durable only */
+	uint64_t hlc; /* durable only: milliseconds << 16 | counter, above that of the record it replaces */
 };
 
 struct gossip_class {
@@ -85,12 +82,12 @@ struct gossip_hold {
 void gossip_hold(struct gossip *gossip, struct gossip_hold *hold);
 void gossip_release(struct gossip *gossip, struct gossip_hold *hold);
 
-/* Readers see tombstones, and this node's writes even before they are durable. All return NULL for none. */
+/* Readers see this node's writes even before they are durable. All return NULL for none. */
 const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t class, struct slice id, uint64_t origin);
 /* Each origin's record of one id, in no order. */
 const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t class, struct slice id);
 const struct gossip_record *gossip_next(const struct gossip_record *record);
-/* The last writer's, by hlc and then origin. */
+/* The last writer's, by hlc and then origin. A wrong clock can win here, so nothing that must be safe rests on it. */
 const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t class, struct slice id);
 
 /*

@@ -18,6 +18,8 @@ enum {
 	TRAIN_DATAGRAMS_MAX = 8,
 	FAN_OUT_MAX = 4,
 	CLOCK_BOUND_MS = 60000,
+	PACKET_AGE_MS_MAX = 300000,
+	STRANGER_BUCKETS = 64,
 	RECORD_OVERHEAD_BYTES_MAX = 32,
 	LOG_KINDS = GOSSIP_BULK + 1,
 };
@@ -63,6 +65,7 @@ struct session {
 struct peer {
 	struct gossip_member member;
 	struct session session;
+	struct gossip_address source; /* of its last packet; behind NAT that is not its address */
 	uint64_t accusers[CONFIRMATIONS_MAX + 1];
 	unsigned accuser_count;
 	uint64_t verdict_ns;      /* when a suspect that got its last ping is dead; 0 before that ping */
@@ -172,6 +175,7 @@ struct gossip {
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
 	uint64_t packet_seq;
+	uint64_t stranger_rate_ns[STRANGER_BUCKETS]; /* of rejected packets, by a hash of their source's IP */
 	struct gossip_address seeds[GOSSIP_SEEDS_MAX];
 	size_t seed_count;
 	uint64_t seeds_ns;
@@ -258,6 +262,7 @@ bool gossip_seal(const struct gossip_key *key, uint64_t seq, struct slice text, 
 bool gossip_unseal(const struct gossip_key *key, uint64_t seq, struct slice packet, uint8_t *text);
 
 /* packet.c */
+enum { PREAMBLE_BYTES = 14 }; /* sealed, before the messages: the receiver and the sender's clock */
 void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
 void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
 /* Sends our own MEMBER and one message at once. `id` is 0 for whoever listens there. */
@@ -292,11 +297,13 @@ bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_addres
 /* clock.c */
 void gossip_read_clock(struct gossip *gossip);
 void gossip_find_median(struct gossip *gossip);
-bool gossip_accept_hlc(struct gossip *gossip, const struct gossip_record *record);
+bool gossip_time_is_shared(struct gossip *gossip); /* by another member's clock, or there is no other member */
+bool gossip_is_future(const struct gossip *gossip, uint64_t hlc);
+uint64_t gossip_next_hlc(struct gossip *gossip);
+void gossip_follow_hlc(struct gossip *gossip, uint64_t hlc);
 
 /* table.c */
 bool gossip_table_open(struct gossip *gossip);
-bool gossip_is_later(const struct gossip_record *record, const struct gossip_record *other);
 struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record);
 struct row *gossip_row_find(const struct gossip *gossip, const struct gossip_record *name);
 void gossip_table_add(struct gossip *gossip, struct row *row);

@@ -130,7 +130,7 @@ const struct gossip_record *gossip_next(const struct gossip_record *record)
 	return first_named(container_of(record, struct row, record)->next, record->class, record->id);
 }
 
-bool gossip_is_later(const struct gossip_record *record, const struct gossip_record *other)
+static bool is_later(const struct gossip_record *record, const struct gossip_record *other)
 {
 	return record->hlc == other->hlc ? record->origin > other->origin : record->hlc > other->hlc;
 }
@@ -140,7 +140,7 @@ const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t c
 	const struct gossip_record *latest = gossip_first(gossip, class, id);
 
 	for (const struct gossip_record *record = latest; record; record = gossip_next(record))
-		if (gossip_is_later(record, latest))
+		if (is_later(record, latest))
 			latest = record;
 	return latest;
 }

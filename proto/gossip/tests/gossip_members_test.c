@@ -89,6 +89,57 @@ static void bad_packets_do_not_shut_out_a_restarted_member(void **state)
 	assert_int_equal(counters(&cores[1])->rejected[GOSSIP_REJECT_SEAL], 1000);
 }
 
+/* Ten forgeries each millisecond, from so many addresses that are no member's. */
+static void flood(struct core *to, struct slice forgery, uint32_t addresses, uint32_t duration_ms)
+{
+	for (uint32_t i = 0; i < 10 * duration_ms; i++) {
+		struct gossip_address from = {.ip = {0xfc}, .port = (uint16_t)i};
+
+		memcpy(from.ip + 1, &(uint32_t){i % addresses}, sizeof(uint32_t));
+		gossip_receive(to->gossip, &from, forgery);
+		network_run(to->network, 100 * NS_PER_US);
+	}
+}
+
+static void a_stranger_gets_fifty_tries_a_second_while_a_newcomer_joins(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	struct capture capture = {0};
+	struct slice packet = capture_message(cores, &capture);
+
+	capture.bytes[SEAL_HEADER_BYTES - 1] ^= 1;
+	core_crash(cores, 0);
+	core_crash(&cores[2], 0);
+	flood(&cores[1], packet, 1, 1000);
+	cores[2].identity.id++;
+	core_start(&cores[2]);
+	flood(&cores[1], packet, 1, 1000);
+	assert_in_range(counters(&cores[1])->rejected[GOSSIP_REJECT_SEAL], 140, 150);
+	assert_in_range(counters(&cores[1])->rejected[GOSSIP_REJECT_RATE], 19850, 19860);
+	assert_non_null(view(&cores[1], &cores[2]));
+}
+
+static void a_flood_from_many_addresses_is_bounded_and_shuts_out_no_member(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+	struct capture capture = {0};
+	struct slice packet = capture_message(cores, &capture);
+	const uint64_t *rejected = counters(&cores[1])->rejected;
+
+	capture.bytes[SEAL_HEADER_BYTES - 1] ^= 1;
+	flood(&cores[1], packet, UINT32_MAX, 1000);
+	cores->identity.id++; /* a seed that has lost its disk */
+	for (int i = 0; i < 3; i += 2) {
+		core_crash(&cores[i], 1000);
+		core_start(&cores[i]);
+	}
+	flood(&cores[1], packet, UINT32_MAX, 1000);
+	assert_in_range(rejected[GOSSIP_REJECT_SEAL], 64 * 140, 64 * 150);
+	assert_int_equal(rejected[GOSSIP_REJECT_SEAL] + rejected[GOSSIP_REJECT_RATE], 20000);
+	assert_int_equal(view(&cores[1], &cores[2])->is.instance, cores[2].identity.instance);
+	assert_non_null(view(&cores[1], cores));
+}
+
 static void a_flood_is_cut_and_small_messages_share_datagrams(void **state)
 {
 	static const char body[GOSSIP_DATAGRAM_BYTES_MAX];
@@ -245,6 +296,8 @@ int main(void)
 		TEST(a_packet_counts_once_and_only_where_it_was_sent),
 		TEST(every_bit_of_a_packet_is_sealed),
 		TEST(bad_packets_do_not_shut_out_a_restarted_member),
+		TEST(a_stranger_gets_fifty_tries_a_second_while_a_newcomer_joins),
+		TEST(a_flood_from_many_addresses_is_bounded_and_shuts_out_no_member),
 		TEST(a_flood_is_cut_and_small_messages_share_datagrams),
 		TEST(the_ring_rotates_without_a_lost_packet),
 		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),

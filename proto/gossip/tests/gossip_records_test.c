@@ -149,44 +149,82 @@ static void a_backup_under_a_new_id_claims_no_more_than_it_holds(void **state)
 	assert_int_equal(counters(cores)->repairs, 0);
 }
 
-static void a_tombstone_expires_with_what_it_hid(void **state)
+static uint32_t in_a_minute_s(const struct core *core)
+{
+	return (uint32_t)(gossip_time_ms(core->gossip) / 1000 + 60);
+}
+
+static void restart_with_clock(struct core *core, int64_t offset_ns)
+{
+	core_crash(core, 1000);
+	core->clock_offset_ns = offset_ns;
+	core_start(core);
+}
+
+static void records_expire_everywhere_without_a_repair(void **state)
 {
 	struct core *cores = joined(state, 3, 1);
 
-	core_write(cores, RECORD(CLASS_DURABLE, "a", "deleted"));
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "goes", .expires_s = in_a_minute_s(cores)));
 	core_write(cores, RECORD(CLASS_DURABLE, "b", "stays"));
-	core_write(cores,
-		RECORD(CLASS_BULK, "c", "\1", .expires_s = (uint32_t)(gossip_time_ms(cores->gossip) / 1000 + 60)));
-	run_ms(state, 500);
-	core_write(&cores[1], RECORD(CLASS_DURABLE, "a", "", .tombstone = true));
+	core_write(cores, RECORD(CLASS_BULK, "c", "\1", .expires_s = in_a_minute_s(cores)));
 	run_ms(state, 1900000);
-	assert_int_equal(cores[2].expiries, 1);
-	assert_true(gossip_latest(cores[2].gossip, CLASS_DURABLE, SLICE("a"))->tombstone);
-	for (int i = 0; i < 3; i++)
-		cores[i].clock_offset_ns = 31 * NS_PER_DAY;
-	run_ms(state, 30000);
 	assert_agreed(*state);
 	for (int i = 0; i < 3; i++) {
+		assert_int_equal(cores[i].expiries, 2);
 		assert_int_equal(counters(&cores[i])->repairs, 0);
-		core_crash(&cores[i], 1000);
-		core_start(&cores[i]);
+		restart_with_clock(&cores[i], 0);
 		assert_int_equal(counters(&cores[i])->records, 1);
 	}
 }
 
-static void a_record_from_the_future_waits_for_its_time(void **state)
+static void a_clock_that_no_member_shares_expires_nothing(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "lent", .expires_s = in_a_minute_s(cores)));
+	cores->clock_offset_ns = 365 * NS_PER_DAY;
+	run_ms(state, 30000);
+	restart_with_clock(cores, cores->clock_offset_ns);
+	run_ms(state, 30000);
+	assert_int_equal(cores->expiries, 0);
+}
+
+static void a_clock_that_was_far_ahead_delays_no_record(void **state)
 {
 	struct core *cores = joined(state, 3, 1);
+	uint64_t seq;
 
-	core_crash(cores, 0);
-	cores->clock_offset_ns = 120 * NS_PER_S;
-	core_start(cores);
-	core_write(cores, RECORD(CLASS_DURABLE, "a", "early"));
-	run_ms(state, 59000);
-	assert_int_equal(cores[1].changes, 0);
+	restart_with_clock(cores, 365 * NS_PER_DAY);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "revoked alone"));
+	run_ms(state, 1000);
+	restart_with_clock(cores, 0);
+	seq = core_write(cores, RECORD(CLASS_DURABLE, "b", "revoked", .urgent = true));
+	run_ms(state, 500);
+	assert_true(gossip_confirmed(cores->gossip, cores[1].identity.id, seq));
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "a", "revoked alone")));
 	assert_int_equal(counters(&cores[1])->alarms[GOSSIP_ALARM_FUTURE], 1);
-	run_ms(state, 15000);
-	assert_agreed(*state);
+	core_write(&cores[1], RECORD(CLASS_DURABLE, "b", "later"));
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "b", "later")));
+	assert_true(gossip_latest(cores[1].gossip, CLASS_DURABLE, SLICE("b"))->hlc >> 16 <=
+		    gossip_time_ms(cores[1].gossip));
+}
+
+static void a_record_dated_ahead_is_older_than_its_successor(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	uint64_t ahead;
+
+	restart_with_clock(cores, 365 * NS_PER_DAY);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "valid"));
+	ahead = gossip_first(cores->gossip, CLASS_DURABLE, SLICE("a"))->hlc;
+	cores->clock_offset_ns = 0;
+	run_ms(state, 70000);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "revoked"));
+	run_ms(state, 500);
+	assert_true(holds(&cores[1], RECORD(CLASS_DURABLE, "a", "revoked")));
+	assert_true(gossip_first(cores[1].gossip, CLASS_DURABLE, SLICE("a"))->hlc > ahead);
+	assert_int_equal(counters(&cores[1])->alarms[GOSSIP_ALARM_FUTURE], 1);
 }
 
 static void soft_records_keep_their_order_region_and_lifetime(void **state)
@@ -237,8 +275,10 @@ int main(void)
 		TEST(lost_bulk_comes_back_merged),
 		TEST(a_disk_that_went_back_in_time_converges),
 		TEST(a_backup_under_a_new_id_claims_no_more_than_it_holds),
-		TEST(a_tombstone_expires_with_what_it_hid),
-		TEST(a_record_from_the_future_waits_for_its_time),
+		TEST(records_expire_everywhere_without_a_repair),
+		TEST(a_clock_that_no_member_shares_expires_nothing),
+		TEST(a_clock_that_was_far_ahead_delays_no_record),
+		TEST(a_record_dated_ahead_is_older_than_its_successor),
 		TEST(soft_records_keep_their_order_region_and_lifetime),
 		TEST(bridges_carry_durable_records_and_no_bulk),
 	};

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/seeded_hash.h"
+#include "proto/gossip/state.h"
 
 #define EPOCH_NS (1767225600 * NS_PER_S)
 #define LAN_DELAY_NS (200 * NS_PER_US)
@@ -102,11 +103,51 @@ static void carry(struct core *from, const struct gossip_address *address, struc
 	sim_after(network->sim, &flight->arrival, delay_ns + sim_between(network->sim, 0, network->jitter_ns));
 }
 
+/* DELTA, HEADS and SOFT run to the end of their bodies, so no version can append a field to them. */
+static void put_newer_messages(struct gossip_writer *writer, struct gossip_reader *messages)
+{
+	gossip_put_fixed(writer, GOSSIP_HOST_MESSAGE_MIN - 1, 1);
+	gossip_put_string(writer, SLICE("new"));
+	while (messages->rest.size) {
+		uint64_t type = gossip_take_fixed(messages, 1);
+		struct slice body = gossip_take_string(messages);
+		bool grows = type < MESSAGE_DELTA || type == MESSAGE_ACKED || type == MESSAGE_WANT;
+
+		gossip_put_fixed(writer, type, 1);
+		gossip_put_varint(writer, body.size + grows);
+		gossip_put_bytes(writer, body);
+		if (grows)
+			gossip_put_fixed(writer, UINT8_MAX, 1);
+	}
+}
+
+/* Rewrites the datagram that `sender` has just sealed. */
+static struct slice as_newer_version(const struct gossip *sender, struct slice datagram, uint8_t *packet)
+{
+	enum { SEAL_BYTES = SEAL_HEADER_BYTES + SEAL_TAG_BYTES };
+	const struct gossip_key *key = sender->peers->session.keys;
+	uint8_t old_text[GOSSIP_DATAGRAM_BYTES_MAX], new_text[GOSSIP_DATAGRAM_BYTES_MAX - SEAL_BYTES];
+	struct gossip_writer writer = GOSSIP_WRITER(new_text);
+	bool done = gossip_unseal(key, sender->packet_seq, datagram, old_text);
+	struct gossip_reader reader = {.rest = slice_of(old_text, datagram.size - SEAL_BYTES)};
+
+	assert(done);
+	gossip_put_bytes(&writer, gossip_take_bytes(&reader, PREAMBLE_BYTES));
+	put_newer_messages(&writer, &reader);
+	memcpy(packet, datagram.data, SEAL_HEADER_BYTES);
+	done = gossip_seal(key, sender->packet_seq, gossip_written(&writer), packet);
+	assert(done && !writer.failed);
+	return slice_of(packet, writer.size + SEAL_BYTES);
+}
+
 static void on_send(void *context, const struct gossip_address *to, struct slice datagram)
 {
 	struct core *from = context;
 	uint64_t seal = seeded_hash(0, slice_after(datagram, datagram.size - 8));
+	uint8_t newer[GOSSIP_DATAGRAM_BYTES_MAX];
 
+	if (from->newer && from->gossip)
+		datagram = as_newer_version(from->gossip, datagram, newer);
 	sim_note(from->network->sim, NULL, "datagram", from->index * 1000 + to->port, seal);
 	carry(from, to, datagram, false);
 	if (sim_chance(from->network->sim, from->network->duplication))
@@ -260,9 +301,13 @@ void core_start(struct core *core)
 
 		gossip_register(gossip, &class);
 	}
+	if (core->newer)
+		gossip_register(
+			gossip, &(struct gossip_class){.class = CLASS_NEWER, .context = core, .changed = on_changed});
 	load(core, gossip);
 	gossip_start(gossip);
 	core->gossip = gossip;
+	core->started_ns = now_ns(core);
 	sim_note(core->network->sim, NULL, "start", core->index, core->identity.boot);
 	sim_after(core->network->sim, &core->run, sim_between(core->network->sim, 0, 200 * NS_PER_MS));
 }
@@ -320,7 +365,7 @@ struct network *network_open(uint64_t seed, unsigned count, unsigned regions)
 			.run.run = on_run,
 			.sync.run = on_synced};
 		core->identity.id = rand_u64(sim_rand(network->sim));
-		core->identity.address = (struct gossip_address){.ip = {0xfd}, .port = (uint16_t)i};
+		core->identity.address = (struct gossip_address){.ip = {0xfd, (uint8_t)i}, .port = (uint16_t)i};
 		snprintf(core->identity.name, GOSSIP_NAME_BYTES, "node-%u", i);
 		snprintf(core->identity.region, GOSSIP_NAME_BYTES, "region-%u", i % regions);
 	}
