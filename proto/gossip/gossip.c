@@ -155,6 +155,7 @@ static void tick(struct gossip *gossip, struct group *group)
 		gossip_find_median(gossip);
 		gossip_probe_tick(gossip);
 		gossip_soft_tick(gossip);
+		gossip_catch_up_tick(gossip);
 		gossip_sweep(gossip);
 	}
 	gossip_members_tick(gossip, group);
@@ -176,6 +177,7 @@ uint64_t gossip_run(struct gossip *gossip)
 			tick(gossip, group);
 	}
 	gossip_check_start(gossip);
+	gossip_catch_up_check(gossip);
 	if (gossip->progressed && gossip->host.progress) {
 		gossip->progressed = false;
 		gossip->host.progress(gossip->host.context);

@@ -65,6 +65,11 @@ static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
 	gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
 }
 
+void gossip_ask_heads(struct gossip *gossip, struct peer *peer)
+{
+	send_heads(gossip, peer, HEADS_ANSWER);
+}
+
 void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq)
 {
 	uint8_t bytes[9 + GOSSIP_VARINT_BYTES_MAX];
@@ -159,6 +164,7 @@ static void compare_head(struct gossip *gossip, struct peer *peer, struct gossip
 	if (!log || body->failed || !shares(gossip, peer, log))
 		return;
 	log->head.known = MAX(log->head.known, have);
+	gossip_catch_up_note_head(peer, log, have);
 	if (!gossip->heads_seen && log->head.kind == GOSSIP_DURABLE)
 		log->first_known = have;
 	if (have > log->head.have && !log->own) {
@@ -192,6 +198,8 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct g
 		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
 	if (body->failed || !(flags & HEADS_LAST))
 		return;
+	from->peer->catch_up.compared = true;
+	from->peer->catch_up.unanswered = 0;
 	/* A peer that is starting too may have nothing yet. It will do if no other is found. */
 	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3) {
 		gossip->caught_up &= gossip->heads_seen || holds_first_heads(gossip);

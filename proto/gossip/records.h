@@ -70,6 +70,9 @@ bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq
 bool gossip_recovered(const struct gossip *gossip);
 /* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
+/* Fetches the durable records that each member has now, unless it is silent for 3 s. The end counts as progress. */
+void gossip_catch_up(struct gossip *gossip);
+bool gossip_catching_up(const struct gossip *gossip);
 
 /*
  * A `changed` whose effect takes time holds back the acknowledgement of its record and of later ones. The hold lies in

@@ -80,6 +80,10 @@ struct peer {
 		const struct log *log;
 		uint64_t from_seq, until_ns;
 	} frame; /* the last one that it was sent */
+	struct {
+		bool compared;       /* its HEADS have come */
+		unsigned unanswered; /* requests for them */
+	} catch_up;
 	size_t outbox_bytes;
 	uint8_t outbox[GOSSIP_DATAGRAM_BYTES_MAX];
 };
@@ -147,6 +151,9 @@ struct log {
 		unsigned tries;
 	} want;
 	struct {
+		uint64_t seq, source; /* the highest head among the members, and whose it is */
+	} catch_up;
+	struct {
 		uint64_t from_seq;
 		unsigned left;
 	} rumour;
@@ -204,7 +211,7 @@ struct gossip {
 		unsigned ticks;
 	} urgent;
 	struct gossip_hold holds; /* the ring's head; its number is the newest hold's */
-	bool acks_waiting;
+	bool acks_waiting, catching_up;
 	struct list soft_unsent, soft_sent;
 	struct {
 		uint32_t horizon_s; /* what expires up to here is gone, unless `running` */
@@ -345,9 +352,15 @@ void gossip_send_acks(struct gossip *gossip);
 void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq);
 /* Notes that a peer holds a log up to `seq`. It is asked if that has not come after `patience_ns`. */
 void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
+void gossip_ask_heads(struct gossip *gossip, struct peer *peer);
 void gossip_heads_soon(struct gossip *gossip, const struct peer *with);
 void gossip_heads_tick(struct gossip *gossip, struct group *group);
 void gossip_check_start(struct gossip *gossip);
+
+/* catch_up.c */
+void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_t have);
+void gossip_catch_up_tick(struct gossip *gossip);
+void gossip_catch_up_check(struct gossip *gossip);
 
 /* soft.c */
 int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record);

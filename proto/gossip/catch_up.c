@@ -1,0 +1,86 @@
+/*
+ * Catching up with every member that answers. A member's first HEADS say what has to be here, so later writes do not
+ * prolong it. Patience is counted in ticks, so a pause of this node makes no member seem silent.
+ */
+#include "proto/gossip/state.h"
+
+enum { SILENT_TICKS = 15 }; /* 3 s */
+
+static void forget_heads(struct gossip *gossip)
+{
+	FOR_OTHERS (peer, gossip)
+		peer->catch_up.compared = false;
+	for (size_t i = 0; i < gossip->log_count; i++)
+		gossip->logs[i]->catch_up.seq = 0;
+}
+
+static bool may_answer(const struct peer *peer)
+{
+	return peer && peer->member.state != GOSSIP_LEFT && peer->catch_up.unanswered < SILENT_TICKS;
+}
+
+static bool is_behind(const struct log *log)
+{
+	return log->head.have < log->catch_up.seq;
+}
+
+static bool has_more(const struct gossip *gossip, const struct peer *peer)
+{
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (is_behind(gossip->logs[i]) && gossip->logs[i]->catch_up.source == peer->member.is.id)
+			return true;
+	return !peer->catch_up.compared;
+}
+
+void gossip_catch_up_tick(struct gossip *gossip)
+{
+	if (!gossip->catching_up)
+		return;
+	/* The others may have a part of what a source had that fell silent. */
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (is_behind(gossip->logs[i]) && !may_answer(gossip_peer(gossip, gossip->logs[i]->catch_up.source)))
+			forget_heads(gossip);
+	FOR_OTHERS (peer, gossip) {
+		if (!may_answer(peer) || !has_more(gossip, peer))
+			continue;
+		peer->catch_up.unanswered++;
+		gossip_ask_heads(gossip, peer);
+	}
+}
+
+void gossip_catch_up(struct gossip *gossip)
+{
+	gossip->catching_up = true;
+	forget_heads(gossip);
+	FOR_OTHERS (peer, gossip)
+		peer->catch_up.unanswered = 0;
+	gossip_catch_up_tick(gossip);
+}
+
+void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_t have)
+{
+	if (peer->catch_up.compared || log->head.kind != GOSSIP_DURABLE || have <= log->catch_up.seq)
+		return;
+	log->catch_up.seq = have;
+	log->catch_up.source = peer->member.is.id;
+}
+
+void gossip_catch_up_check(struct gossip *gossip)
+{
+	if (!gossip->catching_up || !gossip->caught_up)
+		return;
+	/* A member that was dead when this node stopped may be the only one that has a record now. */
+	FOR_OTHERS (peer, gossip)
+		if (may_answer(peer) && !peer->catch_up.compared)
+			return;
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (is_behind(gossip->logs[i]))
+			return;
+	gossip->catching_up = false;
+	gossip->progressed = true;
+}
+
+bool gossip_catching_up(const struct gossip *gossip)
+{
+	return gossip->catching_up;
+}
