@@ -2,7 +2,9 @@
 #include "fuzz/input.h"
 #include "route/quota/messages.h"
 
-enum { TYPES = QUOTA_COUNTED - QUOTA_ASK + 1 };
+#include <stdlib.h>
+
+enum { TYPES = QUOTA_TRANSFERRED - QUOTA_ASK + 1 };
 
 static struct limit_time host_time(void *now_ns)
 {
@@ -30,10 +32,10 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 	assert(to != 1 && type >= QUOTA_ASK && body.size <= QUOTA_MESSAGE_BYTES);
 }
 
-static void host_restore(void *context, struct slice name, struct limit_meter *meter)
+static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
 {
 	(void)context;
-	meter->rpd.used += (uint8_t)name.data[name.size - 1];
+	meter->rpd.used += name.size ? (uint8_t)name.data[name.size - 1] : (uint8_t)id;
 }
 
 static void host_decided(void *context, struct quota_order *order)
@@ -65,6 +67,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			node, 2 + kind / TYPES % 2, (uint8_t)(QUOTA_ASK + kind % TYPES), gossip_take_string(&in));
 		quota_node_run(node);
 	}
+	quota_node_load(node, slice_of(data, size));
+	free(quota_node_save(node, &size));
+	quota_node_transfer(node);
 	quota_node_close(node);
 	return 0;
 }

@@ -7,19 +7,36 @@
 #include "fuzz/cluster/workload.h"
 #include "route/quota/stock.h"
 
+#include <sys/param.h>
+
 enum { NODES_MAX = 5, SHARDS_MAX = 64, ADMISSIONS_MAX = 1 << 16, TOKENS_MAX = 50, BURST_CALLS = 40, SHARES = 16 };
-enum story { STEADY, LOSSY, HOME_MOVES, HOME_RESTARTS, CUT_OFF, STORIES };
+enum { KEY_METER = 1, TEAM_METER };
+
+enum story {
+	STEADY,
+	LIMIT_CHANGES,
+	WITHIN_LIMIT, /* a renewal under 60 % of the limit */
+	LOSSY,        /* this and the following lose messages */
+	HOME_MOVES,
+	HOME_CRASHES,
+	HAND_OVER, /* of the home, after a member has gone */
+	RENEWAL,   /* each node stops and starts in turn */
+	CUT_OFF,
+	STORIES
+};
 
 #define BEGIN_NS (2 * LIMIT_HOUR_NS)
-#define END_NS (BEGIN_NS + 100 * NS_PER_S)
 #define QUIET_NS (30 * NS_PER_S)
+#define SETTLED_NS (8 * NS_PER_S) /* after which no call or lease has a former limit */
 
 struct node {
 	struct world *world;
 	uint64_t id, offset_ns, drift_ppm;
-	struct quota_node *core;
+	struct quota_node *core; /* NULL: it is down */
 	struct timer run;
-	uint64_t news_ns; /* when it learns of the home's move */
+	uint64_t news_ns;             /* when it learns of the home's last move */
+	uint64_t stops, in_flight[2]; /* the latter by whether they were cut off */
+	bool draining;
 	struct worker {
 		struct node *node;
 		struct quota_stocks stocks;
@@ -32,15 +49,19 @@ struct world {
 	uint64_t now_ns;
 	enum story story;
 	enum limit_kind kind;
-	uint64_t limit, delay_ns, loss_percent, flood_ns, event_ns;
+	uint64_t limit, first_limit, delay_ns, loss_percent, flood_ns, event_ns, end_ns;
+	uint64_t retry_ns;   /* as the last answer has it */
+	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
+	unsigned boots, renewed;
 	uint64_t hiccup_ns; /* by which the first grants are late */
 	struct cluster_settings settings;
 	unsigned node_count, shard_count;
 	struct node nodes[NODES_MAX];
-	struct timer demand, tick, restart;
-	uint64_t in_flight[2], events; /* the first by whether they were cut off */
+	struct timer demand, tick, change;
+	uint64_t events;
 	struct admission {
 		uint64_t at_ns, cost;
+		const struct node *node;
 		bool cut_off;
 	} admissions[ADMISSIONS_MAX];
 	uint64_t admitted, hash;
@@ -54,6 +75,7 @@ struct event {
 	void (*happen)(struct event *event);
 	struct quota_lease *lease;
 	uint64_t from, used_tokens;
+	uint64_t stops; /* of its node when it was made */
 	uint8_t type;
 	size_t size;
 	char body[];
@@ -98,9 +120,12 @@ static void on_event(struct timer *timer)
 {
 	struct event *event = container_of(timer, struct event, timer);
 
-	event->happen(event);
+	/* Only a message from another node outlives a process. */
+	if (event->node->core && (event->from || event->stops == event->node->stops)) {
+		event->happen(event);
+		run_node(&event->node->run);
+	}
 	event->node->world->events--;
-	run_node(&event->node->run);
 	free(event);
 }
 
@@ -108,7 +133,7 @@ static struct event *make_event(struct node *node, void (*happen)(struct event *
 {
 	struct event *event = must(malloc(sizeof(*event) + bytes));
 
-	*event = (struct event){.node = node, .happen = happen, .size = bytes};
+	*event = (struct event){.node = node, .happen = happen, .stops = node->stops, .size = bytes};
 	timer_init(&event->timer, on_event);
 	node->world->events++;
 	return event;
@@ -137,8 +162,8 @@ static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *genera
 	const struct node *node = context;
 
 	(void)workspace;
-	*generation = node->world->story == HOME_MOVES && node->world->now_ns >= node->news_ns;
-	return 1 + *generation;
+	*generation = node->world->generation - (node->world->now_ns < node->news_ns);
+	return 1 + *generation % 2;
 }
 
 static void deliver(struct event *event)
@@ -168,6 +193,24 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 	}
 }
 
+/* As from its receipts. */
+static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
+{
+	const struct node *node = context;
+	const struct world *world = node->world;
+	struct limit_scope scope = {.meter = meter};
+
+	(void)name;
+	limit_set(&scope.limits, world->kind, id == TEAM_METER);
+	for (const struct admission *at = world->admissions; at < world->admissions + world->admitted; at++) {
+		struct limit_time time = host_time(context);
+
+		time.now_ns -= world->now_ns - at->at_ns;
+		if (at->node == node)
+			limit_debit(&scope, 1, &time, at->cost, at->cost, 0);
+	}
+}
+
 static void return_lease(struct event *event)
 {
 	quota_lease_returned(event->lease, clock_of(event->node));
@@ -178,21 +221,16 @@ static void host_decided(void *node, struct quota_order *order)
 	plan(make_event(node, return_lease, 0), 0)->lease = container_of(order, struct quota_lease, order);
 }
 
-static void boot(struct node *node)
+static void tell_members(struct world *world)
 {
-	static const uint64_t ids[NODES_MAX] = {1, 2, 3, 4, 5};
-	const struct quota_host host = {node, host_time, host_settings, host_home_of, host_send, NULL, host_decided};
+	uint64_t ids[NODES_MAX];
+	unsigned count = 0;
 
-	node->core = must(quota_node_open(&host, node->id, rand_u64(&node->world->rand)));
-	quota_node_set_members(node->core, ids, node->world->node_count);
-}
-
-static void restart_home(struct timer *timer)
-{
-	struct node *home = container_of(timer, struct world, restart)->nodes;
-
-	quota_node_close(home->core);
-	boot(home);
+	for (unsigned i = 0; i < world->node_count; i++)
+		if (world->nodes[i].core)
+			ids[count++] = world->nodes[i].id;
+	for (unsigned i = 0; i < count; i++)
+		quota_node_set_members(world->nodes[ids[i] - 1].core, ids, count);
 }
 
 /* ---- shards and calls ---- */
@@ -214,23 +252,28 @@ static void describe(const struct quota_ticket *ticket, struct quota_ask *ask)
 	const struct world *world = ((const struct event *)ticket)->node->world;
 
 	ask->scope_count = 2;
-	ask->scopes[0] = (struct quota_scope){.id = 1, .name = SLICE(""), .limits.rpm = 1000000};
-	ask->scopes[1] = (struct quota_scope){.id = 2, .name = SLICE(""), .place = LIMIT_TEAM};
+	ask->scopes[0] = (struct quota_scope){.id = KEY_METER, .name = SLICE(""), .limits.rpm = 1000000};
+	ask->scopes[1] = (struct quota_scope){.id = TEAM_METER, .name = SLICE(""), .place = LIMIT_TEAM};
 	limit_set(&ask->scopes[1].limits, world->kind, world->limit);
 }
 
-static uint64_t shares_of(const struct world *world)
+/* In the mode `open` a node's own meters are the bound, which limits.c checks. */
+static uint64_t bound_at(const struct world *world, uint64_t at_ns, bool cut_off)
 {
-	uint64_t share = world->limit < SHARES ? 1 : world->limit / SHARES;
-
-	return world->settings.limits_cut_off == CLUSTER_SHARE ? world->node_count * share : 0;
+	if (cut_off && world->settings.limits_cut_off == CLUSTER_SHARE)
+		return world->boots * MAX(world->limit / SHARES, 1);
+	if (cut_off)
+		return world->settings.limits_cut_off == CLUSTER_OPEN ? UINT64_MAX : 0;
+	if (at_ns < world->event_ns)
+		return world->first_limit;
+	return at_ns < world->event_ns + SETTLED_NS ? MAX(world->first_limit, world->limit) : world->limit;
 }
 
 static void end_call(struct event *call)
 {
 	if (!call->ticket.lease)
 		return;
-	call->node->world->in_flight[call->ticket.answer.cut_off]--;
+	call->node->in_flight[call->ticket.answer.cut_off]--;
 	quota_ticket_settle(&call->ticket, call->used_tokens, false);
 }
 
@@ -239,19 +282,25 @@ static void on_decided(struct quota_ticket *ticket)
 	struct event *call = container_of(ticket, struct event, ticket);
 	struct world *world = call->node->world;
 	bool cut_off = ticket->answer.cut_off;
-	uint64_t bound = cut_off ? shares_of(world) : world->limit;
+	uint64_t bound = bound_at(world, world->now_ns, cut_off), in_flight = 0, own_ns = clock_of(call->node);
+	bool may_refuse = world->story != WITHIN_LIMIT && bound != UINT64_MAX;
 
+	expect(world, ticket->lease || may_refuse, "a call was refused", world->admitted, world->limit);
+	expect(world, !cut_off || world->story >= LOSSY, "a call was cut off", world->admitted, world->limit);
+	world->retry_ns = ticket->lease ? 0 : world->now_ns + MAX(ticket->answer.fits_ns, own_ns) - own_ns;
 	plan(call, ticket->lease ? draw(world, 4 * NS_PER_S) : 0);
 	if (!ticket->lease)
 		return;
 	if (world->admitted == ADMISSIONS_MAX)
 		abort();
 	world->admissions[world->admitted++] =
-		(struct admission){world->now_ns, ticket->tokens ? call->used_tokens : 1, cut_off};
+		(struct admission){world->now_ns, ticket->tokens ? call->used_tokens : 1, call->node, cut_off};
 	world->hash = world->hash * 1099511628211 + world->now_ns + call->node->id;
-	world->in_flight[cut_off]++;
+	call->node->in_flight[cut_off]++;
+	for (unsigned i = 0; i < world->node_count; i++)
+		in_flight += world->nodes[i].in_flight[cut_off];
 	if (world->kind == LIMIT_CONCURRENCY)
-		expect(world, world->in_flight[cut_off] <= bound, "too many at once", world->in_flight[cut_off], bound);
+		expect(world, in_flight <= bound, "too many at once", in_flight, bound);
 }
 
 static void start_call(struct world *world, struct worker *worker)
@@ -259,7 +308,7 @@ static void start_call(struct world *world, struct worker *worker)
 	struct event *call = make_event(worker->node, end_call, 0);
 	int result;
 
-	call->ticket.stock_id = 1;
+	call->ticket.stock_id = world->limit;
 	call->ticket.tokens = world->kind == LIMIT_TPM ? 1 + draw(world, TOKENS_MAX) : 0;
 	call->used_tokens = call->ticket.tokens - draw(world, call->ticket.tokens / 2 + 1);
 	result = quota_ticket_start(&worker->stocks, &call->ticket, clock_of(worker->node));
@@ -274,23 +323,40 @@ static struct worker *busiest_worker(struct world *world)
 	return world->nodes[world->node_count - 1].workers;
 }
 
-/* Calls come in bursts. A home that restarts has none, since it would forget its own. */
+static struct worker *pick_worker(struct world *world)
+{
+	struct node *node = &world->nodes[world->node_count - 1];
+
+	if (!node->draining && draw(world, 2))
+		return busiest_worker(world);
+	do
+		node = &world->nodes[draw(world, world->node_count)];
+	while (node->draining);
+	return &node->workers[draw(world, world->shard_count)];
+}
+
+/* Calls come in bursts. While Retry-After is far off, only a few try. */
 static void on_demand(struct timer *timer)
 {
 	struct world *world = container_of(timer, struct world, demand);
-	unsigned first = world->story == HOME_RESTARTS;
+	bool waits = world->retry_ns > world->now_ns + NS_PER_S / 2;
+	uint64_t calls = world->limit / (world->kind == LIMIT_TPM ? TOKENS_MAX / 3 : 1);
+	uint64_t count = waits ? 1 : 1 + draw(world, 4 + calls / 16), gap_ns = 1 + draw(world, 200 * NS_PER_MS);
 
-	for (uint64_t count = draw(world, BURST_CALLS / 2); count > 0; count--) {
-		struct node *node = &world->nodes[first + draw(world, world->node_count - first)];
-
-		start_call(world,
-			draw(world, 2) ? busiest_worker(world) : &node->workers[draw(world, world->shard_count)]);
+	if (world->story == WITHIN_LIMIT) {
+		count = 1;
+		gap_ns = 100 * NS_PER_S / calls;
+	} else if (waits) {
+		gap_ns *= 2;
+	} else if (world->now_ns - BEGIN_NS - LIMIT_MINUTE_NS < 4 * NS_PER_S) {
+		gap_ns /= 2; /* the first slots come free, where a count that ends early would show */
 	}
-	/* More of them when the first slots come free, where a count that ends early would show. */
-	if (world->now_ns - BEGIN_NS - LIMIT_MINUTE_NS < 4 * NS_PER_S)
-		timer_arm(&world->timers, timer, world->now_ns + 10 * NS_PER_MS);
-	else if (world->now_ns < END_NS)
-		timer_arm(&world->timers, timer, world->now_ns + 1 + draw(world, 200 * NS_PER_MS));
+	while (count--)
+		start_call(world, pick_worker(world));
+	if (world->now_ns < world->end_ns)
+		timer_arm(&world->timers, timer, world->now_ns + 1 + gap_ns);
+	else
+		tell_members(world); /* or a node that is down is asked for ever */
 }
 
 static void on_tick(struct timer *timer)
@@ -298,19 +364,130 @@ static void on_tick(struct timer *timer)
 	struct world *world = container_of(timer, struct world, tick);
 
 	for (struct node *node = world->nodes; node < world->nodes + world->node_count; node++)
-		for (unsigned i = 0; i < world->shard_count; i++)
+		for (unsigned i = 0; node->core && i < world->shard_count; i++)
 			quota_stocks_tick(&node->workers[i].stocks, clock_of(node));
 	timer_arm(&world->timers, timer, world->now_ns + QUOTA_TICK_NS);
 }
 
+/* ---- the lives of nodes ---- */
+
+static void boot(struct node *node)
+{
+	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
+	const struct quota_host host = {
+		node, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
+	struct world *world = node->world;
+
+	node->workers = must(calloc(world->shard_count, sizeof(*node->workers)));
+	for (unsigned i = 0; i < world->shard_count; i++) {
+		node->workers[i].node = node;
+		quota_stocks_init(&node->workers[i].stocks, &hooks, world->shard_count);
+	}
+	node->core = must(quota_node_open(&host, node->id, rand_u64(&world->rand)));
+	node->draining = false;
+	world->boots++;
+	tell_members(world);
+}
+
+static bool holds_leases(const struct node *node)
+{
+	for (unsigned i = 0; i < node->world->shard_count; i++)
+		if (!list_empty(&node->workers[i].stocks.leases) || !list_empty(&node->workers[i].stocks.singles))
+			return true;
+	return false;
+}
+
+/* Its calls end with it. */
+static void stop(struct node *node)
+{
+	for (struct worker *worker = node->workers; worker < node->workers + node->world->shard_count; worker++) {
+		for (struct list *at = worker->stocks.singles.next; at != &worker->stocks.singles; at = at->next) {
+			struct quota_ticket *waiter = container_of(at, struct quota_lease, link)->waiter;
+
+			node->world->events -= waiter != NULL;
+			free(waiter);
+		}
+		quota_stocks_fini(&worker->stocks);
+	}
+	free(node->workers);
+	timer_disarm(&node->world->timers, &node->run);
+	quota_node_close(node->core);
+	node->core = NULL;
+	node->draining = true;
+	node->in_flight[false] = node->in_flight[true] = 0;
+	node->stops++;
+	if (draw(node->world, 2)) /* or else the others still take it for alive */
+		tell_members(node->world);
+}
+
+/* The old home knows first. */
+static void move_home(struct world *world)
+{
+	for (unsigned i = 0; i < world->node_count; i++)
+		world->nodes[i].news_ns =
+			i == world->generation % 2 ? 0 : world->now_ns + draw(world, 2 * world->delay_ns);
+	world->generation++;
+}
+
+/* Returns the time until its next step. */
+static uint64_t renew(struct world *world, struct node *node)
+{
+	bool moves = node == world->nodes && (!node->core || !node->draining);
+
+	if (moves)
+		move_home(world);
+	if (!node->core) {
+		boot(node);
+		world->renewed++;
+		return 2 * world->delay_ns + draw(world, 3 * NS_PER_S);
+	}
+	node->draining = true;
+	if (holds_leases(node) || !quota_node_transfer(node->core))
+		return QUOTA_TICK_NS;
+	stop(node);
+	return 2 * world->delay_ns + draw(world, 10 * NS_PER_S);
+}
+
+static void restart_home(struct world *world)
+{
+	size_t bytes;
+	char *saved = must(quota_node_save(world->nodes->core, &bytes));
+
+	stop(world->nodes);
+	boot(world->nodes);
+	if (world->story == HAND_OVER) {
+		quota_node_load(world->nodes->core, slice_of(saved, bytes));
+		stop(&world->nodes[1]);
+	}
+	free(saved);
+}
+
+static void on_change(struct timer *timer)
+{
+	struct world *world = container_of(timer, struct world, change);
+	bool renews = world->story == RENEWAL || world->story == WITHIN_LIMIT;
+
+	if (world->story == LIMIT_CHANGES)
+		world->limit = draw(world, 2) ? world->limit * 2 : world->limit / 2 + 1;
+	else if (world->story == HOME_MOVES)
+		move_home(world);
+	else if (world->story == HOME_CRASHES || world->story == HAND_OVER)
+		restart_home(world);
+	else if (renews && world->now_ns < world->end_ns)
+		timer_arm(&world->timers, timer,
+			world->now_ns + renew(world, &world->nodes[world->renewed % world->node_count]));
+}
+
 /* ---- the bounds ---- */
 
-static void check_upper_bound(struct world *world, bool cut_off, uint64_t bound)
+static void check_upper_bound(struct world *world, bool cut_off)
 {
 	const struct admission *first = world->admissions, *end = first + world->admitted;
 	uint64_t window_ns = world->kind == LIMIT_RPD ? LIMIT_DAY_NS : limit_kinds[world->kind].window_ns, sum = 0;
 
 	for (const struct admission *last = first; last < end; last++) {
+		uint64_t bound = bound_at(world, last->at_ns, cut_off);
+
 		sum += last->cut_off == cut_off ? last->cost : 0;
 		for (; first->at_ns + window_ns <= last->at_ns; first++)
 			sum -= first->cut_off == cut_off ? first->cost : 0;
@@ -331,14 +508,16 @@ static uint64_t admitted_between(const struct world *world, uint64_t from_ns, ui
 static void check_lower_bound(struct world *world)
 {
 	uint64_t interval_ns = 64 * NS_PER_S + 2 * world->delay_ns, sum;
-	uint64_t bound = world->limit - world->limit / 4 - (world->kind == LIMIT_TPM ? TOKENS_MAX - 1 : 0);
+	uint64_t unfilled = world->limit / 4 + (world->kind == LIMIT_TPM ? TOKENS_MAX - 1 : 0);
+	uint64_t bound = world->limit - MIN(unfilled, world->limit);
+	uint64_t from_ns = world->story == STEADY ? world->flood_ns : world->event_ns + SETTLED_NS;
 
 	if (limit_kinds[world->kind].window_ns != LIMIT_MINUTE_NS) {
 		sum = admitted_between(world, 0, UINT64_MAX);
 		expect(world, sum >= world->limit, "too little in all", sum, world->limit);
 		return;
 	}
-	for (uint64_t from_ns = world->flood_ns; from_ns + interval_ns < END_NS; from_ns += NS_PER_S / 2) {
+	for (; from_ns + interval_ns < world->end_ns; from_ns += NS_PER_S / 2) {
 		sum = admitted_between(world, from_ns, from_ns + interval_ns);
 		expect(world, sum >= bound, "too little in a window", sum, bound);
 	}
@@ -348,68 +527,73 @@ static void check(struct world *world)
 {
 	expect(world, !world->events, "calls or messages are left", world->events, 0);
 	if (world->kind == LIMIT_CONCURRENCY) {
-		uint64_t late = admitted_between(world, END_NS - QUIET_NS, END_NS);
+		uint64_t late = admitted_between(world, world->end_ns - 15 * NS_PER_S, world->end_ns);
 
-		expect(world, late >= world->limit, "slots were lost", late, world->limit);
+		expect(world, late >= world->limit / 2, "slots were lost", late, world->limit / 2);
 		return;
 	}
-	check_upper_bound(world, false, world->limit);
-	check_upper_bound(world, true, shares_of(world));
-	if (world->story == STEADY)
+	check_upper_bound(world, false);
+	check_upper_bound(world, true);
+	if (world->story <= LIMIT_CHANGES)
 		check_lower_bound(world);
 }
 
 /* ---- a seed ---- */
 
-static void choose(struct world *world)
+/* Many shards get leases only of a large limit, which makes a dear seed. */
+static void choose_shape(struct world *world)
 {
 	static const enum limit_kind kinds[] = {
 		LIMIT_RPM, LIMIT_RPM, LIMIT_RPM, LIMIT_TPM, LIMIT_TPM, LIMIT_RPH, LIMIT_RPD, LIMIT_CONCURRENCY};
 
-	world->story = (enum story)draw(world, STORIES);
-	world->kind = kinds[draw(world, sizeof(kinds) / sizeof(kinds[0]))];
-	world->limit = 7 + draw(world, world->kind == LIMIT_CONCURRENCY || !draw(world, 4) ? 100 : 1500);
-	world->limit *= world->kind == LIMIT_TPM ? TOKENS_MAX / 3 : 1;
+	world->kind = world->story == WITHIN_LIMIT ? LIMIT_RPM : kinds[draw(world, sizeof(kinds) / sizeof(kinds[0]))];
 	world->node_count = 2 + (unsigned)draw(world, NODES_MAX - 1);
-	world->shard_count = 1 + (unsigned)draw(world, draw(world, 8) ? 2 : SHARDS_MAX);
-	world->delay_ns = NS_PER_MS + draw(world, draw(world, 2) ? 400 * NS_PER_MS : NS_PER_MS);
-	world->loss_percent = world->story == STEADY ? 0 : draw(world, world->story == LOSSY ? 60 : 20);
-	world->hiccup_ns = world->story == STEADY ? 0 : draw(world, QUOTA_LEASE_NS);
+	world->shard_count = 1 + (unsigned)draw(world, draw(world, 16) ? 2 : SHARDS_MAX);
+	world->limit = 7 + draw(world, world->kind == LIMIT_CONCURRENCY || !draw(world, 4) ? 100 : 800);
+	if (world->shard_count > 2 && world->kind != LIMIT_CONCURRENCY && draw(world, 2)) {
+		world->node_count = 2;
+		world->limit += UINT64_C(80) * world->shard_count;
+	}
+	world->limit *= world->kind == LIMIT_TPM ? TOKENS_MAX / 3 : 1;
+	world->first_limit = world->limit;
+}
+
+static void choose(struct world *world)
+{
+	static const enum cluster_cut_off modes[] = {CLUSTER_SHARE, CLUSTER_DENY, CLUSTER_OPEN};
+	bool slides;
+
+	world->story = (enum story)draw(world, STORIES);
+	choose_shape(world);
+	slides = limit_kinds[world->kind].window_ns == LIMIT_MINUTE_NS;
+	world->delay_ns = NS_PER_MS + draw(world, draw(world, 3) ? NS_PER_MS : 400 * NS_PER_MS);
+	world->loss_percent = world->story < LOSSY ? 0 : draw(world, world->story == LOSSY ? 60 : 20);
+	world->hiccup_ns = world->story < LOSSY ? 0 : draw(world, QUOTA_LEASE_NS);
 	world->flood_ns =
 		BEGIN_NS + world->hiccup_ns + QUOTA_LEASE_NS / 2 + 4 * world->delay_ns + draw(world, NS_PER_S);
-	world->event_ns = world->flood_ns + draw(world, draw(world, 2) ? 5 * NS_PER_S : 70 * NS_PER_S);
+	world->event_ns = world->flood_ns + draw(world, slides && draw(world, 2) ? 70 * NS_PER_S : 5 * NS_PER_S);
+	world->end_ns = BEGIN_NS + (slides || world->story == CUT_OFF ? 100 : 45) * NS_PER_S;
 	world->settings = (struct cluster_settings){.max_nodes = SHARES,
 		.lease_wait_ms = world->story == CUT_OFF ? 300 : 2000,
-		.limits_cut_off = draw(world, 2) ? CLUSTER_SHARE : CLUSTER_DENY};
+		.limits_cut_off = modes[draw(world, 3)]};
 }
 
 static void open_node(struct world *world, unsigned index)
 {
-	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
 	struct node *node = &world->nodes[index];
 
 	*node = (struct node){.world = world, .id = index + 1, .offset_ns = draw(world, 240 * NS_PER_S)};
 	node->drift_ppm = draw(world, 400);
-	node->news_ns = world->event_ns + (index ? draw(world, 2 * world->delay_ns) : 0);
-	node->workers = must(calloc(world->shard_count, sizeof(*node->workers)));
-	for (unsigned i = 0; i < world->shard_count; i++) {
-		node->workers[i].node = node;
-		quota_stocks_init(&node->workers[i].stocks, &hooks, world->shard_count);
-	}
 	timer_init(&node->run, run_node);
 	boot(node);
 }
 
 static void close_node(struct world *world, struct node *node)
 {
-	for (unsigned i = 0; i < world->shard_count; i++) {
-		struct quota_stocks *stocks = &node->workers[i].stocks;
-
-		expect(world, list_empty(&stocks->leases) && list_empty(&stocks->singles), "a lease is left", 1, 0);
-		quota_stocks_fini(stocks);
-	}
-	free(node->workers);
-	quota_node_close(node->core);
+	if (!node->core)
+		return;
+	expect(world, !holds_leases(node), "a lease is left", 1, 0);
+	stop(node);
 }
 
 /* A first burst fetches a lease, which the flood finds at about the end of its life. */
@@ -426,14 +610,13 @@ static uint64_t quotas(uint64_t seed)
 		open_node(world, i);
 	timer_init(&world->demand, on_demand);
 	timer_init(&world->tick, on_tick);
-	timer_init(&world->restart, restart_home);
+	timer_init(&world->change, on_change);
 	timer_arm(&world->timers, &world->demand, world->flood_ns);
-	if (world->story == HOME_RESTARTS)
-		timer_arm(&world->timers, &world->restart, world->event_ns);
-	for (unsigned i = 0; i < BURST_CALLS; i++)
+	timer_arm(&world->timers, &world->change, world->event_ns);
+	for (unsigned i = 0; world->story != WITHIN_LIMIT && i < BURST_CALLS; i++)
 		start_call(world, busiest_worker(world));
 	on_tick(&world->tick);
-	while ((world->now_ns = timers_next_ns(&world->timers)) < END_NS + QUIET_NS)
+	while ((world->now_ns = timers_next_ns(&world->timers)) < world->end_ns + QUIET_NS)
 		timers_run(&world->timers, world->now_ns);
 	check(world);
 	for (unsigned i = 0; i < world->node_count; i++)

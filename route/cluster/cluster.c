@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RECORD_SCHEMA = 1, COMMIT_BYTES = 1 << 20, BACKLOG_MAX_BYTES = 256 << 20 };
+enum { RECORD_SCHEMA = 2, COMMIT_BYTES = 1 << 20, BACKLOG_MAX_BYTES = 256 << 20 };
 
 /* Old calls go on writing in a hand-over. This many cover the users' last writes and the syncs that follow from them.
  */

@@ -2,7 +2,6 @@
 #include "route/gateway/cluster_calls.h"
 
 #include "route/hints/hints.h"
-#include "route/limits/limit_cluster.h"
 #include "route/quota/quota.h"
 #include "route/residency/residency.h"
 
@@ -18,8 +17,7 @@ int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, cha
 	calls->cache = (struct cache_service){cluster, services->store, services->cache_versions};
 	kept_service_register(&calls->kept);
 	cache_service_register(&calls->cache);
-	services->quota =
-		quota_open(cluster, limit_book_escrow(gateway->limits), services->store, services->shard_count);
+	services->quota = quota_open(cluster, gateway->limits, services->store, services->shard_count);
 	services->hints = hints_open(cluster, gateway->fleet, services->lockout);
 	services->residency = residency_open(services, gateway->sockets ? &gateway->sockets->client_relay : NULL);
 	if (services->quota && services->hints && services->residency)

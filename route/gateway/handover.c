@@ -5,6 +5,7 @@
 #include "proto/http/http_server_relay.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/gateway/meters.h"
 #include "route/residency/residency.h"
 #include "route/limits/limit_accounts.h"
 #include "route/tenancy/tenancy.h"
@@ -155,6 +156,7 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 	}
 	shard_pause(tenancy_thread(gateway->services.tenancy), &handover->tenancy);
 	limit_accounts_hand_over(accounts);
+	meters_save(gateway);
 	rc = store_release(gateway->services.store, why, why_bytes);
 	if (rc < 0)
 		serve_again(handover);

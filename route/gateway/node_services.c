@@ -6,6 +6,7 @@
 #include "route/cache/storage.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/gateway/meters.h"
 #include "route/gateway/service.h"
 #include "route/gather/gather.h"
 #include "route/limits/limit_accounts.h"
@@ -219,9 +220,12 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
+	meters_restore(&node->gateway, node->options.inherits_accounts);
 	rc = open_threads(node, why, why_bytes);
 	if (rc == 0 && node->gateway.services.cluster)
 		rc = cluster_calls_open(&node->cluster_calls, &node->gateway, why, why_bytes);
+	if (rc == 0 && node->gateway.services.cluster && node->options.inherits_accounts)
+		meters_restore_totals(&node->gateway);
 	if (rc == 0 && node->gateway.services.cluster)
 		rc = cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
 	return rc;

@@ -217,7 +217,7 @@ static bool bind_credential(struct limit_book *book, const struct provider_setti
 	subject->tokens_least = limit_settings_tokens(&credential->limits);
 	subject->counts_tokens = subject->tokens_least > 0;
 	subject->debtors = entry->debtors;
-	subject->owner = (unsigned)(entry->hash % book->shard_count);
+	subject->owner = limit_owner_of_entry(book, entry);
 	return true;
 }
 

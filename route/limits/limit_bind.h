@@ -4,6 +4,7 @@
 
 #include "route/limits/limit_accounts.h"
 #include "route/limits/limit_book.h"
+#include "route/limits/limit_history.h"
 
 enum { NAME_BYTES_MAX = 512, LIMIT_USER_SLOTS = 1 << 17 };
 
@@ -27,6 +28,7 @@ struct limit_book {
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
 	struct trie entries;
+	struct limit_history history;         /* filled before anything is bound */
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
 	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; of two that collide, the later */
@@ -50,15 +52,17 @@ static inline struct limit_binding limit_binding_of(const struct limit_binder *b
 /* limit_book.c */
 struct slice limit_name(
 	char memory[static NAME_BYTES_MAX], enum limit_place place, struct slice workspace, const char *id);
+bool limit_hash_name(enum limit_place place, struct slice name, uint64_t *hash);
 /* NULL: it was never limited. */
 struct limit_entry *limit_entry_find(
 	const struct limit_book *book, enum limit_place place, const char *workspace, const char *id);
 /* Found or made, with what `store` counted before the start (NULL: nothing); NULL: memory is out. */
 struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
 	const char *workspace, const char *id);
-/* Any thread: puts into an unused meter what the store counted of this hour and day before the start. */
+/* Any thread: merges into a meter what the store counted of this hour and day before the start. */
 void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
-	const char *workspace, const char *id);
+	const char *workspace, const char *id, const struct limit_time *time);
+unsigned limit_owner_of_entry(const struct limit_book *book, const struct limit_entry *entry);
 unsigned limit_owner_of_workspace(const struct limit_book *book, const char *workspace);
 bool limit_book_open_addresses(struct limit_book *book); /* false: memory is out */
 

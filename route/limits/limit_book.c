@@ -3,6 +3,7 @@
 
 #include "core/text.h"
 #include "route/escrow/service.h"
+#include "route/limits/limit_merge.h"
 #include "store/recent.h"
 #include "store/store.h"
 
@@ -36,6 +37,7 @@ void limit_book_close(struct limit_book *book)
 		escrow_service_close(book->escrow);
 	free_addresses(book);
 	trie_fini(&book->entries);
+	limit_history_fini(&book->history);
 	limit_accounts_fini(&book->accounts);
 	free(book);
 }
@@ -126,13 +128,11 @@ static struct limit_entry *make_entry(struct limit_book *book, enum limit_place 
 }
 
 /* What was used before the start. A minute's calls are put where they are free again late rather than early. */
-static void bring_back(struct limit_meter *meter, const struct recent *recent)
+static void bring_back(struct limit_meter *meter, const struct recent *recent, uint64_t now_ns, uint64_t wall_ns)
 {
-	uint64_t now_ns = clock_monotonic_ns(), wall_ns = clock_wall_ns();
 	uint64_t minute = wall_ns / LIMIT_MINUTE_NS;
 
-	if (!recent)
-		return;
+	limit_meter_init(meter);
 	limit_day_advance(&meter->rpd, wall_ns);
 	if (recent->day == meter->rpd.day)
 		meter->rpd.used = recent->day_calls;
@@ -171,9 +171,15 @@ static const struct recent *recent_of(
 }
 
 void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
-	const char *workspace, const char *id)
+	const char *workspace, const char *id, const struct limit_time *time)
 {
-	bring_back(meter, recent_of(store, place, workspace, id));
+	const struct recent *recent = recent_of(store, place, workspace, id);
+	struct limit_meter stored;
+
+	if (!recent)
+		return;
+	bring_back(&stored, recent, time->now_ns, time->wall_ns);
+	limit_meter_merge(meter, &stored, time);
 }
 
 /* Workspace and id, under the place's letter. */
@@ -200,7 +206,7 @@ struct limit_entry *limit_entry_find(
 }
 
 /* Accounts are found by this alone. Clients choose the names of users, and could make XXH3 meet another's. */
-static bool hash_name(enum limit_place place, struct slice name, uint64_t *hash)
+bool limit_hash_name(enum limit_place place, struct slice name, uint64_t *hash)
 {
 	uint8_t digest[WC_SHA256_DIGEST_SIZE];
 
@@ -219,21 +225,33 @@ struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *
 {
 	char memory[NAME_BYTES_MAX];
 	struct limit_entry *entry = limit_entry_find(book, place, workspace, id);
+	struct limit_time time;
 	struct slice name;
 	uint64_t hash;
 
 	if (entry)
 		return entry;
 	name = limit_name(memory, place, slice_of_string(workspace), id);
-	entry = hash_name(place, name, &hash) ? make_entry(book, place, name, hash) : NULL;
-	if (entry && store)
-		limit_meter_restore(&entry->meter, store, place, workspace, id);
+	entry = limit_hash_name(place, name, &hash) ? make_entry(book, place, name, hash) : NULL;
+	if (!entry)
+		return NULL;
+	time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
+	limit_history_restore(&book->history, hash, &entry->meter, &time);
+	if (store)
+		limit_meter_restore(&entry->meter, store, place, workspace, id, &time);
 	return entry;
 }
 
 unsigned limit_owner_of_workspace(const struct limit_book *book, const char *workspace)
 {
 	return (unsigned)(XXH3_64bits(workspace, strlen(workspace)) % book->shard_count);
+}
+
+unsigned limit_owner_of_entry(const struct limit_book *book, const struct limit_entry *entry)
+{
+	if (entry->name[0] == '0' + LIMIT_CREDENTIAL)
+		return (unsigned)(entry->hash % book->shard_count);
+	return limit_owner_of_workspace(book, entry->name + 1);
 }
 
 /* ---- addresses ---- */

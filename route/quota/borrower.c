@@ -1,5 +1,5 @@
 /* A node as a borrower: it asks homes, reports what became of its loans, and decides alone when it is cut off. */
-#include "route/quota/node_internal.h"
+#include "route/quota/home_meter.h"
 
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@ struct own_meter {
 	uint64_t id;
 	struct limit_meter used;
 	struct limit_meter *share; /* what it admitted while cut off; NULL: nothing */
-	bool restored;
+	bool named;                /* it was restored with its name */
 	uint64_t term, term_slots; /* the latest home's, and how many of used.concurrency that one granted */
 	uint64_t last_loan;        /* the node's, when that term began here */
 	struct timer idle_timer;
@@ -55,8 +55,9 @@ static void forget_meter(struct timer *timer)
 static struct own_meter *meter_of(struct quota_node *node, uint64_t id, struct slice name)
 {
 	struct own_meter *meter = trie_get(&node->own_meters, QUOTA_KEY(id));
+	bool is_new = !meter;
 
-	if (!meter) {
+	if (is_new) {
 		meter = calloc(1, sizeof(*meter));
 		if (!meter || !trie_put(&node->own_meters, QUOTA_KEY(id), meter, free_meter))
 			return NULL;
@@ -65,9 +66,9 @@ static struct own_meter *meter_of(struct quota_node *node, uint64_t id, struct s
 		quota_meter_init(&meter->used);
 		timer_init(&meter->idle_timer, forget_meter);
 	}
-	if (name.size && !meter->restored) {
-		node->host.restore(node->host.context, name, &meter->used);
-		meter->restored = true;
+	if (is_new || (name.size && !meter->named)) {
+		node->host.restore(node->host.context, id, name, &meter->used);
+		meter->named = name.size > 0;
 	}
 	timer_arm(&node->timers, &meter->idle_timer, node->time.now_ns + QUOTA_IDLE_NS);
 	return meter;
@@ -92,6 +93,7 @@ void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct 
 	uint64_t term = gossip_take_fixed(in, 8);
 	struct slice name = gossip_take_string(in);
 	struct own_meter *meter = in->failed ? NULL : meter_of(node, id, name);
+	struct home_meter *former = trie_get(&node->home_meters, QUOTA_KEY(id));
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
 	struct gossip_writer out = GOSSIP_WRITER(memory);
 
@@ -102,6 +104,8 @@ void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct 
 	gossip_put_fixed(&out, term, 8);
 	gossip_put_fixed(&out, meter->used.concurrency - quota_min(meter->term_slots, meter->used.concurrency), 4);
 	quota_put_meter(&out, &meter->used, &node->time);
+	if (former && from != node->id)
+		quota_put_total(&out, &former->total, &node->time);
 	quota_send(node, from, QUOTA_COUNTED, &out);
 }
 
@@ -325,6 +329,10 @@ static void ask(struct quota_loan *loan)
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
 	struct gossip_writer out = GOSSIP_WRITER(memory);
 
+	if (home && loan->home && loan->home != home) { /* the new home gets its own time to answer */
+		quota_node_ask(node, cancel(loan));
+		return;
+	}
 	if (node->time.now_ns > loan->deadline_ns || !quota_is_live(node, home ? home : node->id)) {
 		decide_alone(loan);
 		return;

@@ -1,30 +1,9 @@
-/* A node as the home of workspaces: it counts what the members have used of a meter, and then grants from it. */
-#include "route/quota/node_internal.h"
+/* A node as the home of workspaces: it grants loans from its meters, and takes back what is unused. */
+#include "route/quota/home_meter.h"
 
 #include <stdlib.h>
 
 enum { LEASE_PART = 4, LEASE_REQUESTS_MIN = 4 };
-
-#define RECOUNT_NS (500 * NS_PER_MS)
-
-struct counted {
-	uint64_t member;
-	uint64_t slots; /* that it still holds from earlier terms */
-	bool answered;
-};
-
-struct home_meter {
-	struct quota_node *node;
-	uint64_t id, workspace, term;
-	struct limit_meter meter;
-	char *name;
-	size_t name_bytes;
-	struct counted *counted;
-	unsigned counted_count;
-	uint64_t patience_ns; /* until then, asks wait for members that have not answered */
-	struct list waiting;  /* grants */
-	struct timer count_timer, idle_timer;
-};
 
 /* It is kept while its borrower speaks of it, so that an ask that comes again gets the same reply. */
 struct home_grant {
@@ -40,178 +19,6 @@ struct home_grant {
 	struct timer timer;
 };
 
-static void decide(struct home_grant *grant);
-
-static uint64_t term_of(const struct quota_node *node, uint64_t workspace)
-{
-	uint32_t generation = 0;
-
-	if (node->host.home_of(node->host.context, workspace, &generation) != node->id)
-		return 0;
-	return (node->instance + generation) | UINT64_C(1) << 63;
-}
-
-/* ---- counting ---- */
-
-static struct counted *find_counted(const struct home_meter *meter, uint64_t member)
-{
-	for (unsigned i = 0; i < meter->counted_count; i++)
-		if (meter->counted[i].member == member)
-			return &meter->counted[i];
-	return NULL;
-}
-
-static bool is_counting(const struct home_meter *meter)
-{
-	for (unsigned i = 0; meter->node->time.now_ns < meter->patience_ns && i < meter->counted_count; i++)
-		if (!meter->counted[i].answered)
-			return true;
-	return false;
-}
-
-static void wake(struct home_meter *meter)
-{
-	while (!list_empty(&meter->waiting) && !is_counting(meter))
-		decide(container_of(list_take_first(&meter->waiting), struct home_grant, link));
-}
-
-static void set_slots(struct home_meter *meter, struct counted *counted, uint64_t slots)
-{
-	meter->meter.concurrency += slots - counted->slots;
-	counted->slots = slots;
-}
-
-/* Asks those that have not answered or still hold slots. One that dies unanswered is counted when it returns. */
-static void count(struct timer *timer)
-{
-	struct home_meter *meter = container_of(timer, struct home_meter, count_timer);
-	struct quota_node *node = meter->node;
-	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
-
-	if (term_of(node, meter->workspace) != meter->term)
-		return;
-	gossip_put_fixed(&out, meter->id, 8);
-	gossip_put_fixed(&out, meter->term, 8);
-	gossip_put_string(&out, slice_of(meter->name, meter->name_bytes));
-	for (unsigned i = meter->counted_count; i-- > 0;) {
-		struct counted *counted = &meter->counted[i];
-
-		if (!quota_is_live(node, counted->member)) {
-			set_slots(meter, counted, 0);
-			if (!counted->answered)
-				*counted = meter->counted[--meter->counted_count];
-		} else if (!counted->answered || counted->slots) {
-			quota_send(node, counted->member, QUOTA_COUNT, &out);
-			timer_arm(&node->timers, timer,
-				node->time.now_ns + (is_counting(meter) ? QUOTA_RESEND_NS : RECOUNT_NS));
-		}
-	}
-	wake(meter);
-}
-
-static bool count_new_members(struct home_meter *meter)
-{
-	struct quota_node *node = meter->node;
-	unsigned before = meter->counted_count;
-	bool complete = true;
-
-	for (unsigned i = 0; complete && i < node->member_count; i++) {
-		struct counted *grown;
-
-		if (find_counted(meter, node->members[i]))
-			continue;
-		grown = realloc(meter->counted, (meter->counted_count + 1) * sizeof(*grown));
-		complete = grown != NULL;
-		if (complete) {
-			meter->counted = grown;
-			grown[meter->counted_count++] = (struct counted){.member = node->members[i]};
-		}
-	}
-	if (meter->counted_count > before) {
-		meter->patience_ns = node->time.now_ns + quota_wait_ns(node);
-		count(&meter->count_timer);
-	}
-	return complete;
-}
-
-void quota_on_counted(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
-{
-	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(id));
-	struct counted *counted = meter ? find_counted(meter, from) : NULL;
-	uint64_t term = gossip_take_fixed(in, 8), slots = gossip_take_fixed(in, 4);
-
-	if (!counted || in->failed || term != meter->term)
-		return;
-	if (!counted->answered)
-		quota_take_meter(in, &meter->meter, &node->time);
-	if (!counted->answered || slots < counted->slots)
-		set_slots(meter, counted, slots);
-	counted->answered = true;
-	wake(meter);
-}
-
-/* ---- meters ---- */
-
-static void free_meter(void *value)
-{
-	struct home_meter *meter = value;
-
-	free(meter->name);
-	free(meter->counted);
-	free(meter);
-}
-
-static void forget_meter(struct timer *timer)
-{
-	struct home_meter *meter = container_of(timer, struct home_meter, idle_timer);
-	uint64_t id = meter->id;
-
-	while (list_take_first(&meter->waiting))
-		continue;
-	timer_disarm(&meter->node->timers, &meter->count_timer);
-	trie_remove(&meter->node->home_meters, QUOTA_KEY(id));
-}
-
-static struct home_meter *make_meter(struct quota_node *node, const struct quota_scope *scope)
-{
-	struct home_meter *meter = calloc(1, sizeof(*meter));
-	char *name = malloc(scope->name.size + 1);
-
-	if (!meter || !name) {
-		free(meter);
-		free(name);
-		return NULL;
-	}
-	meter->node = node;
-	meter->id = scope->id;
-	memcpy(name, scope->name.data, scope->name.size);
-	meter->name = name;
-	meter->name_bytes = scope->name.size;
-	list_init(&meter->waiting);
-	timer_init(&meter->count_timer, count);
-	timer_init(&meter->idle_timer, forget_meter);
-	return trie_put(&node->home_meters, QUOTA_KEY(scope->id), meter, free_meter) ? meter : NULL;
-}
-
-static bool prepare_meter(struct quota_node *node, const struct quota_scope *scope, uint64_t workspace, uint64_t term)
-{
-	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(scope->id));
-
-	if (!meter)
-		meter = make_meter(node, scope);
-	if (!meter)
-		return false;
-	if (meter->term != term) {
-		quota_meter_init(&meter->meter);
-		meter->workspace = workspace;
-		meter->term = term;
-		meter->counted_count = 0;
-	}
-	timer_arm(&node->timers, &meter->idle_timer, node->time.now_ns + QUOTA_IDLE_NS);
-	return count_new_members(meter);
-}
-
 /* NULL: the grant's term is over. */
 static struct home_meter *find_meter(const struct home_grant *grant, unsigned index, struct limit_scope *bound)
 {
@@ -220,11 +27,9 @@ static struct home_meter *find_meter(const struct home_grant *grant, unsigned in
 
 	if (!meter || meter->term != grant->reply.term)
 		return NULL;
-	*bound = (struct limit_scope){&meter->meter, scope->limits, scope->place};
+	*bound = (struct limit_scope){&meter->total, scope->limits, scope->place};
 	return meter;
 }
-
-/* ---- grants ---- */
 
 static void reply(const struct home_grant *grant)
 {
@@ -283,25 +88,43 @@ static void debit(struct home_grant *grant, const struct limit_scope *scopes)
 	grant->reply.verdict = amount->requests ? QUOTA_GRANTED : QUOTA_REFUSED;
 }
 
+static void debit_sums(const struct home_grant *grant, struct limit_scope *scopes)
+{
+	const struct quota_amount *amount = &grant->reply.amount;
+
+	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
+		scopes[i].meter = container_of(scopes[i].meter, struct home_meter, total)->sum;
+		if (scopes[i].meter)
+			limit_debit(&scopes[i], 1, &grant->debited, amount->requests, amount->tokens, 0);
+	}
+}
+
 static void decide(struct home_grant *grant)
 {
 	struct limit_scope scopes[QUOTA_SCOPES_MAX] = {0};
 
-	if (!grant->node->member_count || term_of(grant->node, grant->ask.workspace) != grant->reply.term)
+	if (!grant->node->member_count || quota_term_of(grant->node, grant->ask.workspace) != grant->reply.term)
 		return;
 	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
 		struct home_meter *meter = find_meter(grant, i, &scopes[i]);
 
 		if (!meter)
 			return;
-		if (is_counting(meter)) {
+		if (home_meter_is_counting(meter)) {
 			list_append(&meter->waiting, &grant->link);
 			reply(grant);
 			return;
 		}
 	}
 	debit(grant, scopes);
+	debit_sums(grant, scopes);
 	reply(grant);
+}
+
+void quota_decide_waiting(struct home_meter *meter)
+{
+	while (!list_empty(&meter->waiting) && !home_meter_is_counting(meter))
+		decide(container_of(list_take_first(&meter->waiting), struct home_grant, link));
 }
 
 static void credit(struct home_grant *grant, const struct quota_use *reported)
@@ -310,9 +133,16 @@ static void credit(struct home_grant *grant, const struct quota_use *reported)
 	struct limit_scope scope;
 
 	list_remove(&grant->link); /* if it still waits, its borrower has given up */
-	for (unsigned i = 0; i < grant->ask.scope_count; i++)
-		if (find_meter(grant, i, &scope))
+	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
+		const struct home_meter *meter = find_meter(grant, i, &scope);
+
+		if (!meter)
+			continue;
+		quota_credit(grant->node, &scope, &grant->debited, &change);
+		scope.meter = meter->sum;
+		if (scope.meter)
 			quota_credit(grant->node, &scope, &grant->debited, &change);
+	}
 }
 
 static void forget_grant(struct timer *timer)
@@ -321,6 +151,7 @@ static void forget_grant(struct timer *timer)
 	struct grant_key key = grant->key;
 
 	credit(grant, &(struct quota_use){.unused.slots = UINT64_MAX});
+	timer_disarm(&grant->node->timers, timer);
 	trie_remove(&grant->node->grants, QUOTA_KEY(key));
 }
 
@@ -331,13 +162,13 @@ static void keep(struct home_grant *grant)
 
 static struct home_grant *make_grant(struct quota_node *node, struct grant_key key, struct quota_ask *ask)
 {
-	uint64_t term = term_of(node, ask->workspace);
+	uint64_t term = quota_term_of(node, ask->workspace);
 	struct home_grant *grant;
 
 	if (!term)
 		return NULL;
 	for (unsigned i = 0; i < ask->scope_count; i++) {
-		if (!prepare_meter(node, &ask->scopes[i], ask->workspace, term))
+		if (!home_meter_prepare(node, &ask->scopes[i], ask->workspace, term))
 			return NULL;
 		ask->scopes[i].name = SLICE_NONE;
 	}
@@ -351,6 +182,13 @@ static struct home_grant *make_grant(struct quota_node *node, struct grant_key k
 	return trie_put(&node->grants, QUOTA_KEY(key), grant, free) ? grant : NULL;
 }
 
+/* Its term ended while it waited for the count, so nothing would ever decide it. */
+static bool is_stranded(const struct home_grant *grant)
+{
+	return grant->reply.verdict == QUOTA_COUNTING &&
+	       quota_term_of(grant->node, grant->ask.workspace) != grant->reply.term;
+}
+
 /* A node that is not the home, or has no memory, stays silent. The borrower asks again. */
 void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
 {
@@ -358,7 +196,9 @@ void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct go
 	struct home_grant *grant = trie_get(&node->grants, QUOTA_KEY(key));
 	struct quota_ask ask = {0};
 
-	if (grant) {
+	if (grant && is_stranded(grant)) {
+		forget_grant(&grant->timer);
+	} else if (grant) {
 		keep(grant);
 		reply(grant);
 		return;

@@ -1,6 +1,8 @@
 /* See messages.h. Readers skip what follows the fields that they know, so a later version may append more. */
 #include "route/quota/messages.h"
 
+#include "route/limits/limit_merge.h"
+
 #include <assert.h>
 
 enum { SLOTS_PER_BUCKET = 4, BUCKETS = LIMIT_SLOTS / SLOTS_PER_BUCKET, NAME_LENGTH_BYTES = 2 };
@@ -184,25 +186,93 @@ static void take_window(struct gossip_reader *in, struct limit_window *window, u
 	}
 }
 
+static void put_day(struct gossip_writer *out, const struct limit_day *day)
+{
+	gossip_put_varint(out, day->day);
+	put_count(out, day->used);
+}
+
+static void take_day(struct gossip_reader *in, struct limit_day *day, uint64_t wall_ns)
+{
+	uint64_t number = gossip_take_varint(in), used = take_below(in, AMOUNT_BOUND);
+
+	limit_day_advance(day, wall_ns);
+	if (number == day->day)
+		day->used += used;
+}
+
 void quota_put_meter(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time)
 {
 	put_window(out, &meter->rpm.window, time->now_ns);
 	put_window(out, &meter->rph.window, time->now_ns);
 	put_window(out, &meter->tpm.window, time->now_ns);
-	gossip_put_varint(out, meter->rpd.day);
-	put_count(out, meter->rpd.used);
+	put_day(out, &meter->rpd);
 }
 
 void quota_take_meter(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time)
 {
-	uint64_t day, used;
-
 	take_window(in, &meter->rpm.window, time->now_ns);
 	take_window(in, &meter->rph.window, time->now_ns);
 	take_window(in, &meter->tpm.window, time->now_ns);
-	day = gossip_take_varint(in);
-	used = take_below(in, AMOUNT_BOUND);
-	limit_day_advance(&meter->rpd, time->wall_ns);
-	if (day == meter->rpd.day)
-		meter->rpd.used += used;
+	take_day(in, &meter->rpd, time->wall_ns);
+}
+
+/* The pace, the newest slot's age, and pairs of an amount and how many slots ago. Each pair sums `step` slots. */
+static void put_sliding(struct gossip_writer *out, const struct limit_sliding *sliding, unsigned step, uint64_t now_ns)
+{
+	const struct limit_window *window = &sliding->window;
+
+	put_time(out, sliding->pace.busy_until_ns, now_ns);
+	gossip_put_varint(out, now_ns % (window->length_ns / LIMIT_WINDOW_SLOTS));
+	for (unsigned ago = 0; ago < LIMIT_SLOTS; ago += step) {
+		uint64_t amount = 0;
+
+		for (unsigned i = ago; i < ago + step; i++)
+			amount += window->slots[(window->last - i) % LIMIT_SLOTS];
+		if (!amount)
+			continue;
+		put_count(out, amount);
+		gossip_put_varint(out, ago);
+	}
+	put_count(out, 0);
+}
+
+static void take_sliding(struct gossip_reader *in, struct limit_sliding *sliding, uint64_t now_ns)
+{
+	uint64_t width_ns = sliding->window.length_ns / LIMIT_WINDOW_SLOTS, newest_ns, amount;
+
+	sliding->pace.busy_until_ns = take_time(in, now_ns);
+	newest_ns = take_below(in, width_ns);
+	while ((amount = take_below(in, AMOUNT_BOUND))) {
+		uint64_t ago = take_below(in, LIMIT_SLOTS), age_ns = ago ? newest_ns + (ago - 1) * width_ns + 1 : 0;
+
+		limit_window_debit(&sliding->window, now_ns > age_ns ? now_ns - age_ns : 0, amount);
+	}
+}
+
+void quota_put_total(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time)
+{
+	const struct gossip_writer before = *out;
+
+	limit_meter_advance(meter, time);
+	for (unsigned step = 1; step <= LIMIT_SLOTS; step *= 2) {
+		*out = before;
+		put_sliding(out, &meter->rpm, step, time->now_ns);
+		put_sliding(out, &meter->rph, step, time->now_ns);
+		put_sliding(out, &meter->tpm, step, time->now_ns);
+		put_day(out, &meter->rpd);
+		if (!out->failed)
+			return;
+	}
+}
+
+void quota_take_total(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time)
+{
+	limit_meter_init(meter);
+	limit_meter_set_lease(meter, QUOTA_LEASE_NS);
+	limit_meter_advance(meter, time);
+	take_sliding(in, &meter->rpm, time->now_ns);
+	take_sliding(in, &meter->rph, time->now_ns);
+	take_sliding(in, &meter->tpm, time->now_ns);
+	take_day(in, &meter->rpd, time->wall_ns);
 }

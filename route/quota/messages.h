@@ -28,4 +28,11 @@ void quota_take_use(struct gossip_reader *in, struct quota_use *use);
 void quota_put_meter(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time);
 void quota_take_meter(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time);
 
+/*
+ * A home's total, with its paces. It may pass through many homes, so it grows younger by at most one slot, unless
+ * `out` is too small for that. Taking overwrites `meter`.
+ */
+void quota_put_total(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time);
+void quota_take_total(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time);
+
 #endif

@@ -86,12 +86,12 @@ void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, c
 
 void quota_node_receive(struct quota_node *node, uint64_t from, uint8_t type, struct slice body)
 {
-	static quota_receiver *const receivers[] = {
-		quota_on_ask, quota_on_grant, quota_on_report, quota_on_noted, quota_on_count, quota_on_counted};
+	static quota_receiver *const receivers[] = {quota_on_ask, quota_on_grant, quota_on_report, quota_on_noted,
+		quota_on_count, quota_on_counted, quota_on_transfer, quota_on_transferred};
 	struct gossip_reader in = {.rest = body};
 	uint64_t id = gossip_take_fixed(&in, 8);
 
-	if (in.failed || type < QUOTA_ASK || type > QUOTA_COUNTED || body.size > QUOTA_MESSAGE_BYTES)
+	if (in.failed || type < QUOTA_ASK || type > QUOTA_TRANSFERRED || body.size > QUOTA_MESSAGE_BYTES)
 		return;
 	quota_read_time(node);
 	receivers[type - QUOTA_ASK](node, from, id, &in);

@@ -3,8 +3,9 @@
  * Every node, the home too, borrows from it: a loan is one request, or a lease of many.
  *
  * A loan is good for less than QUOTA_LEASE_NS from its first asking, and the home counts it for that much longer than
- * the window. So no window holds more than its limit, whatever is lost or delayed. Nothing is stored: before a home
- * first decides on a meter, it counts what each live member has used of it.
+ * the window. So no window holds more than its limit, whatever is lost or delayed. Before a home first decides on a
+ * meter, it counts what each live member has used of it. Former homes add their totals, which also cover members that
+ * are gone. The greater count holds.
  *
  * The code is pure. Its host calls it from one thread, and calls quota_node_run() after anything else.
  */
@@ -18,7 +19,16 @@
 enum { QUOTA_SCOPES_MAX = 6 }; /* key, team, workspace, plan, endpoint and user */
 
 /* These numbers travel. Each second one is the reply to the one before it. */
-enum quota_message { QUOTA_ASK = 0x2a, QUOTA_GRANT, QUOTA_REPORT, QUOTA_NOTED, QUOTA_COUNT, QUOTA_COUNTED };
+enum quota_message {
+	QUOTA_ASK = 0x2a,
+	QUOTA_GRANT,
+	QUOTA_REPORT,
+	QUOTA_NOTED,
+	QUOTA_COUNT,
+	QUOTA_COUNTED,
+	QUOTA_TRANSFER,
+	QUOTA_TRANSFERRED
+};
 
 struct quota_scope {
 	uint64_t id;       /* of its meter, the same on all nodes */
@@ -63,8 +73,8 @@ struct quota_host {
 	const struct cluster_settings *(*settings)(void *context);
 	uint64_t (*home_of)(void *context, uint64_t workspace, uint32_t *generation); /* 0: not known yet */
 	void (*send)(void *context, uint64_t to, enum quota_message type, struct slice body);
-	/* Adds what this node used of a meter before its start. */
-	void (*restore)(void *context, struct slice name, struct limit_meter *meter);
+	/* Merges in what this node used of a meter before its start. Without a name it may know less. */
+	void (*restore)(void *context, uint64_t id, struct slice name, struct limit_meter *meter);
 	void (*decided)(void *context, struct quota_order *order);
 };
 
@@ -79,5 +89,12 @@ void quota_node_ask(struct quota_node *node, struct quota_order *order); /* deci
 void quota_node_report(struct quota_loan *loan, const struct quota_use *use, bool last);
 void quota_node_receive(struct quota_node *node, uint64_t from, uint8_t type, struct slice body);
 uint64_t quota_node_run(struct quota_node *node); /* returns when it wants to run again; UINT64_MAX: never */
+
+/* For a node that stops while another stays: sends its totals to their next homes. Call it until it returns true. */
+bool quota_node_transfer(struct quota_node *node);
+
+/* The totals for the next process on this host, in memory for free(). NULL: memory is out. */
+char *quota_node_save(struct quota_node *node, size_t *bytes);
+void quota_node_load(struct quota_node *node, struct slice saved);
 
 #endif

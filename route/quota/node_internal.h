@@ -13,6 +13,17 @@
 
 #define QUOTA_KEY(id) slice_of(&(id), sizeof(id))
 
+enum { QUOTA_TRANSFERS = 256 };
+
+struct quota_transfers {
+	bool begun, walked;
+	uint64_t last_meter; /* of the walk */
+	struct quota_transfer {
+		uint64_t meter, resend_ns;
+		bool open;
+	} slots[QUOTA_TRANSFERS];
+};
+
 struct quota_node {
 	struct quota_host host;
 	uint64_t id, instance, last_loan;
@@ -23,6 +34,7 @@ struct quota_node {
 	unsigned member_count;
 	struct trie loans, own_meters;   /* as a borrower */
 	struct trie grants, home_meters; /* as a home */
+	struct quota_transfers transfers;
 };
 
 static inline uint64_t quota_min(uint64_t a, uint64_t b)
@@ -45,7 +57,9 @@ void quota_credit(struct quota_node *node, const struct limit_scope *scope, cons
 
 /* Each message begins with the id of its loan or meter. */
 typedef void quota_receiver(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in);
-quota_receiver quota_on_grant, quota_on_noted, quota_on_count;  /* borrower.c */
-quota_receiver quota_on_ask, quota_on_report, quota_on_counted; /* home.c */
+quota_receiver quota_on_grant, quota_on_noted, quota_on_count; /* borrower.c */
+quota_receiver quota_on_ask, quota_on_report;                  /* home.c */
+quota_receiver quota_on_counted;                               /* home_meter.c */
+quota_receiver quota_on_transfer, quota_on_transferred;        /* transfer.c */
 
 #endif

@@ -2,6 +2,7 @@
 #include "route/quota/quota.h"
 
 #include "route/cluster/cluster.h"
+#include "route/escrow/homes.h"
 #include "route/escrow/service.h"
 #include "route/limits/limit_bind.h"
 
@@ -9,6 +10,8 @@
 #include <errno.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
+
+enum { DEPUTIES_SCHEMA = 2 }; /* older nodes ask the owner even while it has a deputy, and take no totals */
 
 struct quota_shard {
 	struct quota *quota;
@@ -21,6 +24,7 @@ struct quota {
 	struct cluster *cluster;
 	struct escrow_service *homes;
 	const struct store *store;
+	const struct limit_history *history;
 	uint64_t multiplier; /* of stocks' ids: odd, and secret so that no tenant can choose another's id */
 	/* The cluster thread's. */
 	struct quota_node *node;
@@ -88,13 +92,28 @@ static void on_start(void *context)
 	((struct quota *)context)->stopped = false;
 }
 
+static bool has_heir(const struct gossip *gossip)
+{
+	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (!member->self && member->state == GOSSIP_ALIVE && !member->draining)
+			return gossip_schema(gossip) >= DEPUTIES_SCHEMA;
+	}
+	return false;
+}
+
 static bool on_stop(void *context, enum cluster_stop why)
 {
 	struct quota *quota = context;
 
-	(void)why;
 	quota->stopped = true;
-	return quota->waiting_calls == 0;
+	if (quota->waiting_calls)
+		return false;
+	if (why == CLUSTER_STOP_HANDOVER || !has_heir(cluster_gossip(quota->cluster)))
+		return true;
+	wake(quota);
+	return quota_node_transfer(quota->node);
 }
 
 static void on_lease_back(struct letter *message)
@@ -145,15 +164,28 @@ static const struct cluster_settings *host_settings(void *context)
 	return cluster_settings(((struct quota *)context)->cluster);
 }
 
-/* A home that has just started does not know yet whom to count. */
+static bool deputy_decides(const struct gossip *gossip, uint64_t owner_id)
+{
+	const struct gossip_member *owner = gossip_member(gossip, owner_id);
+
+	return gossip_schema(gossip) >= DEPUTIES_SCHEMA && (!owner || owner->is.schema >= DEPUTIES_SCHEMA);
+}
+
 static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
 {
 	struct quota *quota = context;
-	uint64_t home = cluster_speaks(quota->cluster) ? escrow_home_of(quota->homes, workspace, generation) : 0;
+	struct escrow_home home;
 
-	if (home == cluster_self(quota->cluster)->id && !gossip_recovered(cluster_gossip(quota->cluster)))
+	if (!cluster_speaks(quota->cluster))
 		return 0;
-	return home;
+	home = escrow_home(escrow_of(quota->homes), workspace);
+	*generation = (uint32_t)home.holder_generation;
+	if (home.holder != home.owner && !deputy_decides(cluster_gossip(quota->cluster), home.owner))
+		home.holder = home.owner;
+	/* A home that has just started does not know yet whom to count. */
+	if (home.holder == cluster_self(quota->cluster)->id && !gossip_recovered(cluster_gossip(quota->cluster)))
+		return 0;
+	return home.holder;
 }
 
 static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
@@ -165,16 +197,18 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 }
 
 /* A name is as limit_name() writes it, and may come from another node. */
-static void host_restore(void *context, struct slice name, struct limit_meter *meter)
+static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
 {
 	const struct quota *quota = context;
 	char copy[NAME_BYTES_MAX + 2] = {0};
-	unsigned place = (unsigned)(name.data[0] - '0');
+	const struct limit_time time = host_time(context);
+	unsigned place = name.size ? (unsigned)(name.data[0] - '0') : LIMIT_PLACES;
 
+	limit_history_restore(quota->history, id, meter, &time);
 	if (name.size > NAME_BYTES_MAX || place >= LIMIT_PLACES)
 		return;
 	memcpy(copy, name.data, name.size);
-	limit_meter_restore(meter, quota->store, place, copy + 1, strchr(copy, '\0') + 1);
+	limit_meter_restore(meter, quota->store, place, copy + 1, strchr(copy, '\0') + 1, &time);
 }
 
 /* ---- on a shard ---- */
@@ -347,7 +381,7 @@ static void print_metrics(void *context, struct text *text)
 }
 
 struct quota *quota_open(
-	struct cluster *cluster, struct escrow_service *homes, const struct store *store, unsigned shard_count)
+	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count)
 {
 	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
 	struct quota *quota = calloc(1, sizeof(*quota) + shard_count * sizeof(quota->shards[0]));
@@ -359,7 +393,8 @@ struct quota *quota_open(
 		return NULL;
 	rand_system(random, sizeof(random));
 	*quota = (struct quota){.cluster = cluster,
-		.homes = homes,
+		.homes = book->escrow,
+		.history = &book->history,
 		.store = store,
 		.multiplier = random[0] | 1,
 		.shard_count = shard_count};
@@ -377,12 +412,17 @@ struct quota *quota_open(
 	}
 	cluster_add_user(cluster, &(struct cluster_user){.context = quota,
 					  .first_message = QUOTA_ASK,
-					  .last_message = QUOTA_COUNTED,
+					  .last_message = QUOTA_TRANSFERRED,
 					  .message = on_message,
 					  .start = on_start,
 					  .stop = on_stop,
 					  .metrics = print_metrics});
 	return quota;
+}
+
+struct quota_node *quota_node_of(struct quota *quota)
+{
+	return quota->node;
 }
 
 void quota_close(struct quota *quota)

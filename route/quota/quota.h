@@ -9,12 +9,13 @@
 #include "route/quota/stock.h"
 
 struct cluster;
-struct escrow_service;
 
 /* Before cluster_start(). NULL: memory is out. */
 struct quota *quota_open(
-	struct cluster *cluster, struct escrow_service *homes, const struct store *store, unsigned shard_count);
+	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count);
 void quota_close(struct quota *quota); /* after the shards and the cluster's thread have stopped; NULL is nothing */
+
+struct quota_node *quota_node_of(struct quota *quota); /* for the cluster's thread, or before that starts */
 
 /* For a shard that drains: gives its leases back. True: it holds nothing any more. */
 bool quota_shard_drain(struct quota *quota, struct shard *shard);
