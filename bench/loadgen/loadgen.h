@@ -22,6 +22,9 @@ struct options {
 	struct sockaddr_in address;
 	char *request; /* head and body, sent as it is */
 	size_t request_bytes;
+	char *serial; /* digits within the request, rewritten before each send */
+	size_t serial_bytes;
+	uint64_t first_serial;
 	unsigned connections;
 	double rate;          /* a second; 0: closed loop */
 	uint64_t duration_ns; /* 0: by count */

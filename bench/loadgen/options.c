@@ -12,6 +12,7 @@ enum { HEADERS_MAX = 16, BODY_MAX_BYTES = 64 << 20 };
 
 struct wanted {
 	const char *method, *url, *body_path, *body_text;
+	const char *serial;
 	const char *headers[HEADERS_MAX];
 	unsigned header_count;
 };
@@ -20,6 +21,7 @@ static const char usage[] = "loadgen [options] http[s]://ADDRESS:PORT/PATH\n"
 			    "  --method M            GET, or POST when there is a body\n"
 			    "  --header 'K: V'       up to 16\n"
 			    "  --body FILE, --data TEXT\n"
+			    "  --serial DIGITS       a number in the body that rises with each request\n"
 			    "  --connections N       kept alive (1)\n"
 			    "  --duration S          seconds (5), or\n"
 			    "  --requests N          how many\n"
@@ -110,11 +112,24 @@ static bool render(struct options *options, const struct wanted *wanted, const c
 	return fclose(out) == 0;
 }
 
+static bool find_serial(struct options *options, const char *digits)
+{
+	options->serial = strstr(strstr(options->request, "\r\n\r\n"), digits);
+	options->serial_bytes = strlen(digits);
+	options->first_serial = strtoull(digits, NULL, 10);
+	if (options->serial && digits[0] && strspn(digits, "0123456789") == options->serial_bytes)
+		return true;
+	free(options->request);
+	options->request = NULL;
+	return complain("--serial expects digits that stand in the body", digits);
+}
+
 enum {
 	OPTION_METHOD = 1000,
 	OPTION_HEADER,
 	OPTION_BODY,
 	OPTION_DATA,
+	OPTION_SERIAL,
 	OPTION_CONNECTIONS,
 	OPTION_DURATION,
 	OPTION_REQUESTS,
@@ -176,6 +191,9 @@ static bool take_option(struct options *options, struct wanted *wanted, int opti
 	case OPTION_DATA:
 		wanted->body_text = text;
 		return true;
+	case OPTION_SERIAL:
+		wanted->serial = text;
+		return true;
 	case OPTION_SSE:
 		options->sse = true;
 		return true;
@@ -203,6 +221,7 @@ bool options_read(struct options *options, int argc, char **argv)
 		{"header", 1, NULL, OPTION_HEADER},
 		{"body", 1, NULL, OPTION_BODY},
 		{"data", 1, NULL, OPTION_DATA},
+		{"serial", 1, NULL, OPTION_SERIAL},
 		{"connections", 1, NULL, OPTION_CONNECTIONS},
 		{"duration", 1, NULL, OPTION_DURATION},
 		{"requests", 1, NULL, OPTION_REQUESTS},
@@ -241,5 +260,7 @@ bool options_read(struct options *options, int argc, char **argv)
 	else
 		good = render(options, &wanted, path, slice_of(body, size));
 	free(body);
-	return good || complain("cannot render", argv[optind]);
+	if (!good)
+		return complain("cannot render", argv[optind]);
+	return !wanted.serial || find_serial(options, wanted.serial);
 }

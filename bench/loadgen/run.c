@@ -29,6 +29,7 @@ struct connection {
 	bool writing;         /* waits for room to send */
 	bool under_way;
 	size_t sent_bytes;
+	uint64_t serial;
 	uint64_t started_ns; /* open loop: when it should have started */
 	uint64_t last_event_ns;
 	unsigned events;
@@ -143,11 +144,18 @@ static void send_sealed(struct load *l, struct connection *c)
 	c->sent_bytes = o->request_bytes;
 }
 
+static void write_serial(const struct options *options, uint64_t serial)
+{
+	for (size_t i = options->serial_bytes; i > 0; i--, serial /= 10)
+		options->serial[i - 1] = (char)('0' + serial % 10);
+}
+
 static void send_more(struct load *l, struct connection *c)
 {
 	const struct options *o = l->options;
 	bool waited = c->writing;
 
+	write_serial(o, c->serial);
 	if (CONFIG(TLS) && c->tls) {
 		send_sealed(l, c);
 		return;
@@ -179,7 +187,7 @@ static void start_request(struct load *l, struct connection *c, uint64_t due_ns)
 	c->started_ns = due_ns;
 	c->under_way = true;
 	l->under_way++;
-	l->started++;
+	c->serial = l->options->first_serial + l->started++;
 	response_init(&c->response);
 	if (l->options->sse)
 		sse_init(&c->sse, c->sse_memory, SSE_CAPACITY);
