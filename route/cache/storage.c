@@ -96,6 +96,13 @@ void cache_read_end(struct cache_read *read)
 		free_found(read);
 }
 
+/* After this node's own part. True: done() follows. */
+static bool ask_cluster(struct cache_read *read)
+{
+	read->replied = true;
+	return read->access->scope.cluster && cache_remote_read(read);
+}
+
 static void on_read(struct store_sealed *sealed)
 {
 	struct cache_read *read = container_of(sealed, struct cache_read, sealed);
@@ -110,8 +117,7 @@ static void on_read(struct store_sealed *sealed)
 			cache_memory_put(&storage->memory, &item->key, item->version,
 				slice_of(item->found.bytes, item->found.size));
 	if (read->done && !read->overdue) {
-		read->replied = true;
-		if (!scope->cluster || !cache_remote_read(read))
+		if (!ask_cluster(read))
 			read->done(scope->user);
 	} else {
 		free_found(read);
@@ -148,6 +154,20 @@ static bool read_memory(struct cache_read *read)
 	return complete;
 }
 
+/* In this order, since a write stops being unwritten only after the vault has it. */
+static bool vault_may_have(const struct cache_read *read)
+{
+	const struct cache_access *access = read->access;
+
+	if (read->count > COPIED_ITEMS_MAX)
+		return true;
+	for (const struct cache_item *item = read->items; item < read->items + read->count; item++)
+		if (!item->value.data && (atomic_load(&access->versions->unwritten[version_index(&item->key)]) ||
+						 !store_lacks_cached(access->scope.store, name_of(access, item).id)))
+			return true;
+	return false;
+}
+
 bool cache_read_start(struct cache_read *read)
 {
 	struct shard *shard = read->access->scope.shard;
@@ -155,6 +175,8 @@ bool cache_read_start(struct cache_read *read)
 	read->replied = read->overdue = false;
 	if (read_memory(read) || read->access->storage->overdue_reads)
 		return true;
+	if (!vault_may_have(read))
+		return !ask_cluster(read);
 	timer_init(&read->deadline, on_overdue);
 	timer_arm(&shard->timers, &read->deadline, shard_now_ns(shard) + READ_DEADLINE_NS);
 	read->sealed = (struct store_sealed){.work = read_vault, .done = on_read};
@@ -192,10 +214,18 @@ static int write_vault(struct store_sealed *sealed, struct vault *vault, uint64_
 	return result;
 }
 
+static void count_unwritten(const struct write *write, int writes)
+{
+	for (const struct cache_item *item = write->items; item < write->items + write->count; item++)
+		atomic_fetch_add(&write->access.versions->unwritten[version_index(&item->key)], (unsigned)writes);
+}
+
 static void on_written(struct store_sealed *sealed)
 {
-	const struct cache_access *access = &container_of(sealed, struct write, sealed)->access;
+	const struct write *write = container_of(sealed, struct write, sealed);
+	const struct cache_access *access = &write->access;
 
+	count_unwritten(write, -1);
 	access->storage->pending_writes--;
 	metric_add(&access->storage->failures, sealed->result < 0);
 	access->scope.release(access->scope.user);
@@ -213,6 +243,7 @@ void cache_write(
 		return;
 	}
 	*write = (struct write){*access, items, count, {.row = *row, .work = write_vault, .done = on_written}};
+	count_unwritten(write, 1);
 	storage->pending_writes++;
 	post(access, &write->sealed);
 	if (access->scope.cluster)

@@ -23,6 +23,7 @@ struct cache_versions {
 	atomic_bool reindex_begun;
 	atomic_uint purges;
 	atomic_uint of_keys[CACHE_VERSIONS];
+	atomic_uint unwritten[CACHE_VERSIONS]; /* entries on their way to the vault, which knows nothing of them yet */
 };
 
 uint32_t cache_version(const struct cache_versions *versions, const struct cache_key *key);

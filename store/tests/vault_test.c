@@ -338,6 +338,82 @@ SPEC(drawn_trees_stay_whole_and_within_their_quota)
 	assert_true(vault_counts(vault).evicted > 0 && vault_counts(vault).expired > 0);
 }
 
+enum { CACHED_IDS = 8 * PRESENCE_ROWS_A_STEP };
+
+static struct vault_row cached_row(const unsigned *id)
+{
+	return (struct vault_row){.name = {SEALED_CACHE, *id % 2 ? SLICE("a") : SLICE("b"), slice_of(id, sizeof(*id))},
+		.value = SLICE("hi"),
+		.ttl_s = TTL_S,
+		.quotas = {{slice_of(id, 1), 0}, {SLICE("all"), workspace_quota}}};
+}
+
+/* The database is the judge, past the counts and the copies of accounts. None of these ids share a slot. */
+static void expect_cached_rows_known(void)
+{
+	uint64_t rows[UINT8_MAX + 1] = {0};
+
+	for (unsigned id = 0; id < CACHED_IDS; id++) {
+		struct vault_row row = cached_row(&id);
+		char key[SEALED_KEY_BYTES];
+		struct entry entry;
+		bool there;
+
+		sealed_key(&row.name, key);
+		there = entry_read(vault, slice_of(key, sizeof(key)), &entry) == 0;
+		rows[(uint8_t)id] += there;
+		assert_int_equal(vault_lacks_cached(vault, row.name.id), !there && vault->presence.complete);
+	}
+	for (unsigned id = 0; id <= UINT8_MAX; id++) {
+		struct vault_usage usage;
+
+		assert_int_equal(vault_usage(vault, VAULT_KEY, slice_of(&id, 1), &usage), 0);
+		assert_int_equal(usage.rows, rows[id]);
+	}
+}
+
+static void put_cached_rows(struct rand *rand, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		unsigned id = (unsigned)rand_below(rand, CACHED_IDS);
+		struct vault_row row = cached_row(&id);
+
+		assert_int_equal(vault_put(vault, &row, now_s), 0);
+	}
+}
+
+/* Each removal counts some of the rows that were there, so changes fall on both sides of those counted. */
+SPEC(absent_cache_rows_are_known_through_drawn_changes_and_starts)
+{
+	enum { STARTS = 8, ROUNDS = 8 };
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	workspace_quota = CACHED_IDS / 2 * ROW_BYTES;
+	for (unsigned start = 0; start < STARTS; start++) {
+		const struct vault_row other = {{SEALED_SESSION, SLICE("a"), SLICE("a")}, SLICE("hi"), .ttl_s = TTL_S};
+
+		assert_int_equal(vault_put(vault, &other, now_s), 0);
+		put_cached_rows(&rand, CACHED_IDS);
+		if (start % 2)
+			reopen();
+		else
+			assert_int_equal(vault_recover(vault, now_s), 0);
+		for (unsigned id = 0; id < ROUNDS; id++) {
+			struct vault_row row = cached_row(&id);
+
+			vault_remove(vault, &row.name);
+			assert_true(id > 0 || !vault->presence.complete);
+			put_cached_rows(&rand, CACHED_IDS / 16);
+			now_s += TTL_S / 3;
+			assert_true(vault_expire(vault, now_s, 16) >= 0);
+			expect_cached_rows_known();
+		}
+		assert_true(vault->presence.complete);
+	}
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -355,6 +431,7 @@ int main(void)
 		TEST(a_new_vault_survives_a_power_cut),
 		TEST(a_compaction_never_fills_the_disk),
 		TEST(drawn_trees_stay_whole_and_within_their_quota),
+		TEST(absent_cache_rows_are_known_through_drawn_changes_and_starts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,6 @@
 #include <errno.h>
 
 enum { ENTRY_VERSION = 1, ENTRY_BYTES_MAX = 128, INDEX_KEY_BYTES_MAX = 1 + ACCOUNT_BYTES + 8, NUMBERS_MAX = 3 };
-enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, ACCOUNT_NUMBERS };
 
 #define TOTALS_KEY SLICE("all")
 
@@ -55,10 +54,26 @@ int totals_read(struct vault *vault)
 	return rc;
 }
 
+/* *numbers are valid until another account of its kind is asked for. */
+static int find_account(struct vault *vault, const char name[static ACCOUNT_BYTES], uint64_t **numbers)
+{
+	struct account *copy = &vault->accounts[(uint8_t)name[0] % VAULT_ACCOUNTS][(uint8_t)name[1] % ACCOUNT_SLOTS];
+	int rc;
+
+	*numbers = copy->numbers;
+	if (memcmp(copy->name, name, ACCOUNT_BYTES) == 0)
+		return 0;
+	*copy = (struct account){0};
+	rc = read_numbers(vault, slice_of(name, ACCOUNT_BYTES), copy->numbers, ACCOUNT_NUMBERS);
+	if (rc == 0)
+		memcpy(copy->name, name, ACCOUNT_BYTES);
+	return rc;
+}
+
 int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage)
 {
-	uint64_t numbers[ACCOUNT_NUMBERS];
-	int rc = read_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
+	uint64_t *numbers;
+	int rc = find_account(vault, account, &numbers);
 
 	*usage = (struct vault_usage){numbers[USED_ROWS], numbers[USED_BYTES]};
 	return rc;
@@ -67,12 +82,12 @@ int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], 
 static int count_in_account(struct vault *vault, const char name[static ACCOUNT_BYTES], int rows, int64_t bytes)
 {
 	struct slice account = slice_of(name, ACCOUNT_BYTES);
-	uint64_t numbers[ACCOUNT_NUMBERS];
+	uint64_t *numbers;
 	int rc;
 
 	if (!is_account(name))
 		return 0;
-	rc = read_numbers(vault, account, numbers, ACCOUNT_NUMBERS);
+	rc = find_account(vault, name, &numbers);
 	numbers[USED_BYTES] += (uint64_t)bytes;
 	numbers[USED_ROWS] += (uint64_t)rows;
 	if (numbers[USED_BYTES])
@@ -115,9 +130,14 @@ static int count_and_write(struct vault *vault, const struct entry *added, const
 	rc = count_in_accounts(vault, added, removed);
 	if (rc == 0)
 		rc = kv_write(vault->kv, vault->batch, sync);
-	if (rc == 0)
-		vault->totals = totals;
-	return rc;
+	if (rc < 0) {
+		memset(vault->accounts, 0, sizeof(vault->accounts));
+		return rc;
+	}
+	vault->totals = totals;
+	presence_count(&vault->presence, added->key, 1);
+	presence_count(&vault->presence, removed->key, -1);
+	return 0;
 }
 
 int totals_sync(struct vault *vault)
@@ -364,20 +384,17 @@ static int first_of_account(struct vault *vault, struct slice from, struct entry
 int entry_oldest_beyond(
 	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct entry *oldest)
 {
-	uint64_t numbers[ACCOUNT_NUMBERS];
+	uint64_t *numbers;
 	char key[INDEX_KEY_BYTES_MAX];
-	int rc = read_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
+	int rc = find_account(vault, account, &numbers);
 
 	if (rc == 0 && numbers[USED_BYTES] <= bytes_max)
 		return -ENOENT;
 	if (rc == 0)
 		rc = first_of_account(vault, age_key(key, account, numbers[FLOOR_SERIAL]), oldest);
-	if (rc < 0)
-		return rc;
-	numbers[FLOOR_SERIAL] = oldest->serial;
-	kv_batch_clear(vault->batch);
-	put_numbers(vault, slice_of(account, ACCOUNT_BYTES), numbers, ACCOUNT_NUMBERS);
-	return kv_write(vault->kv, vault->batch, false);
+	if (rc == 0)
+		numbers[FLOOR_SERIAL] = oldest->serial; /* written with the account's next change */
+	return rc;
 }
 
 static bool is_due(struct slice key, uint64_t now_s)

@@ -14,9 +14,10 @@
 #ifndef STORE_VAULT_INTERNAL_H
 #define STORE_VAULT_INTERNAL_H
 
+#include "store/vault/presence.h"
 #include "store/vault/vault.h"
 
-enum { ACCOUNT_BYTES = SEALED_HASH_BYTES, HISTORY_SLOTS = 4096, VAULT_PATH_BYTES = 4096 };
+enum { ACCOUNT_BYTES = SEALED_HASH_BYTES, ACCOUNT_SLOTS = 64, HISTORY_SLOTS = 4096, VAULT_PATH_BYTES = 4096 };
 
 struct entry {
 	char key[SEALED_KEY_BYTES + 8];
@@ -41,6 +42,14 @@ struct vault_totals {
 	uint64_t rows, bytes, last_serial;
 };
 
+enum { USED_BYTES, FLOOR_SERIAL, USED_ROWS, ACCOUNT_NUMBERS };
+
+/* A copy of an account's row, which saves several reads at each write. */
+struct account {
+	char name[ACCOUNT_BYTES]; /* zeros: the slot is empty */
+	uint64_t numbers[ACCOUNT_NUMBERS];
+};
+
 /* What a row inherits, as it was put together last. */
 struct history {
 	uint64_t serial; /* 0: the slot is empty */
@@ -60,6 +69,8 @@ struct vault {
 	struct history histories[HISTORY_SLOTS];
 	size_t history_bytes;
 	unsigned history_hand;
+	struct account accounts[VAULT_ACCOUNTS][ACCOUNT_SLOTS];
+	struct presence presence;
 };
 
 /* A compaction writes what stays once more. Where that reaches the reserve, it may take half of what is free. */

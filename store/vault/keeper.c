@@ -120,6 +120,11 @@ bool store_keeps_content(const struct store *store)
 	return atomic_load_explicit(&store->keeper.takes_rows, memory_order_relaxed);
 }
 
+bool store_lacks_cached(const struct store *store, struct slice id)
+{
+	return vault_lacks_cached(store->keeper.vault, id);
+}
+
 void store_sealed_start(struct store *store, struct store_sealed *sealed)
 {
 	sealed->store = store;

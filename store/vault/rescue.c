@@ -147,6 +147,8 @@ static int remove_if_sound(void *context, const char *name)
 static void close_database(struct vault *vault)
 {
 	history_forget_all(vault);
+	presence_forget(&vault->presence);
+	memset(vault->accounts, 0, sizeof(vault->accounts));
 	if (vault->kv)
 		kv_close(vault->kv);
 	vault->kv = NULL;

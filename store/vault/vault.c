@@ -7,6 +7,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
+static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTES], struct entry *entry)
+{
+	if (presence_lacks_key(&vault->presence, key))
+		return -ENOENT;
+	return entry_read(vault, slice_of(key, SEALED_KEY_BYTES), entry);
+}
+
 /* ---- removing ---- */
 
 static int retire(struct vault *vault, const struct entry *entry, bool sync)
@@ -41,7 +48,9 @@ static int find(struct vault *vault, const struct sealed_name *name, struct entr
 	int rc;
 
 	sealed_key(name, key);
-	rc = entry_read(vault, slice_of(key, sizeof(key)), entry);
+	if (name->purpose == SEALED_CACHE && vault->kv)
+		presence_catch_up(&vault->presence, vault->kv);
+	rc = read_named(vault, key, entry);
 	return rc == 0 && entry->retired ? -ENOENT : rc;
 }
 
@@ -187,7 +196,7 @@ static int link_to_parent(struct vault *vault, const struct vault_link *link, st
 /* A row that replaces another stands alone, so that neither's ancestors change. Serial 0: nothing is to be replaced. */
 static int find_replaced(struct vault *vault, const struct entry *entry, struct entry *replaced)
 {
-	int rc = entry_read(vault, entry_key(entry), replaced);
+	int rc = read_named(vault, entry->key, replaced);
 
 	if (rc == 0 && entry->parent_serial)
 		return -ESTALE;
@@ -296,6 +305,11 @@ int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_
 	if (rc < 0)
 		vault_found_fini(found);
 	return rc;
+}
+
+bool vault_lacks_cached(const struct vault *vault, struct slice id)
+{
+	return presence_lacks_id(&vault->presence, id);
 }
 
 /* A row that cannot be unsealed is nobody's. */

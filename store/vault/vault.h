@@ -81,6 +81,9 @@ int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_
 	struct vault_found *found);
 void vault_found_fini(struct vault_found *found);
 
+/* True: no row of SEALED_CACHE has this id. False: one may. Any thread may ask. */
+bool vault_lacks_cached(const struct vault *vault, struct slice id);
+
 int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT */
 
 struct vault_sweep { /* zeroed but for the first three */

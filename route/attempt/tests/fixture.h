@@ -51,6 +51,7 @@ struct upstream_twin {
 
 struct store_twin {
 	bool unwritable, syncs; /* set by the test; a store that syncs makes receipts wait */
+	bool lacks_cached;      /* set by the test */
 	struct store_ticket *ticket;
 	struct store_sealed *sealed; /* the operation that waits */
 	unsigned receipt_count;

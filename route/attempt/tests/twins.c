@@ -284,6 +284,12 @@ bool store_keeps_content(const struct store *store)
 	return store_writable(store);
 }
 
+bool store_lacks_cached(const struct store *store, struct slice id)
+{
+	(void)store, (void)id;
+	return storage.lacks_cached;
+}
+
 void store_sealed_start(struct store *store, struct store_sealed *sealed)
 {
 	(void)store;

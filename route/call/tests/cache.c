@@ -98,6 +98,37 @@ SPEC(a_stalled_store_is_a_miss)
 	serve(0);
 }
 
+static unsigned unwritten_count(void)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < CACHE_VERSIONS; i++)
+		count += versions.unwritten[i];
+	return count;
+}
+
+SPEC(a_certain_miss_does_not_wait_for_the_store)
+{
+	storage.lacks_cached = true;
+	ask(CHAT_PATH, CHAT("solo"));
+	assert_null(storage.sealed);
+	deliver();
+	provider_answers(0, 200, ANSWER("Hello"));
+	assert_answer(200, "Hello");
+	assert_int_equal(unwritten_count(), 1);
+	storage_replies(-EIO);
+	assert_int_equal(unwritten_count(), 0);
+}
+
+SPEC(a_read_waits_behind_the_write_of_another_shard)
+{
+	storage.lacks_cached = true;
+	memset(versions.unwritten, 1, sizeof(versions.unwritten));
+	ask(CHAT_PATH, CHAT("solo"));
+	memset(versions.unwritten, 0, sizeof(versions.unwritten));
+	leave_at(CALL_CACHE_FIND);
+}
+
 static void reach_second_look(void)
 {
 	ask(CHAT_PATH, CHAT("solo"));
@@ -219,6 +250,8 @@ int cache_tests(void)
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(memory_serves_although_the_store_fails, CACHED),
 		TEST_WITH(a_stalled_store_is_a_miss, CACHED),
+		TEST_WITH(a_certain_miss_does_not_wait_for_the_store, CACHED),
+		TEST_WITH(a_read_waits_behind_the_write_of_another_shard, CACHED),
 		TEST_WITH(a_client_may_leave_at_each_wait, CACHED),
 		TEST_WITH(a_leader_finds_what_was_stored_since_its_miss, CACHED),
 		TEST_WITH(an_entry_that_cannot_be_told_is_dropped, CACHED),
