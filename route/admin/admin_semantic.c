@@ -3,6 +3,7 @@
 
 #include "route/call/embedding.h"
 #include "route/call/semantic.h"
+#include "route/residency/residency.h"
 #include "route/request/authenticate.h"
 
 static void admin_semantic(struct request *request)
@@ -186,6 +187,13 @@ static void admin_matches(struct request *request)
 		return;
 	if (!preview || !preview->job.question.text.data) {
 		request_refuse_memory(request);
+		return;
+	}
+	/* Its index is not here, and the embedding would leave a receipt and a cache entry. */
+	if (residency_foreign(request->worker->services->cluster, request->workspace)) {
+		page_refuse(request, 403, SLICE("residency"),
+			SLICE("This key's workspace is served only by nodes of its region. Ask one of those."),
+			SLICE("key"));
 		return;
 	}
 	preview->request = request;

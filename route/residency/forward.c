@@ -40,12 +40,18 @@ struct forward {
 	struct http_head answer;
 };
 
+const char *residency_foreign(const struct cluster *cluster, const struct workspace_settings *workspace)
+{
+	const char *region = workspace ? workspace->residency : NULL;
+
+	return region && cluster && !region_is_within(cluster_self(cluster)->region, region) ? region : NULL;
+}
+
 const char *residency_elsewhere(const struct request *request)
 {
 	const struct snapshot *snapshot = request->snapshot;
 	struct slice secret = snapshot->limits->has_residency ? key_presented(&request->http->head) : SLICE_NONE;
 	struct caller caller = {0};
-	const char *region;
 
 	if (secret.data && request->route->access == ACCESS_KEY)
 		caller = key_find(snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret,
@@ -53,10 +59,7 @@ const char *residency_elsewhere(const struct request *request)
 	/* These are refused here, since the region's node may not have heard of their end. */
 	if (!caller.key || caller.key->revoked_at_ns || caller.key->disabled)
 		return NULL;
-	region = caller.subject->workspace ? caller.subject->workspace->residency : NULL;
-	if (!region || region_is_within(cluster_self(request->worker->services->cluster)->region, region))
-		return NULL;
-	return region;
+	return residency_foreign(request->worker->services->cluster, caller.subject->workspace);
 }
 
 static void refuse(struct request *request)

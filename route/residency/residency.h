@@ -22,6 +22,9 @@ bool residency_relays(const struct residency *residency, const struct shard *sha
 /* Ends what this shard relays, without waiting for the other nodes to fetch the rest. */
 void residency_abort(struct residency *residency, const struct shard *shard);
 
+/* The workspace's region if this node lies outside it, else NULL. Either argument may be NULL. */
+const char *residency_foreign(const struct cluster *cluster, const struct workspace_settings *workspace);
+
 /* The region that has to serve a request whose head is there; NULL: this node may. */
 const char *residency_elsewhere(const struct request *request);
 
