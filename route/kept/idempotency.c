@@ -4,7 +4,7 @@
 #include "core/arena_text.h"
 #include "core/clock.h"
 #include "proto/http/multipart.h"
-#include "route/cluster/members.h"
+#include "route/kept/remote.h"
 
 #include <errno.h>
 #include <wolfssl/options.h>
@@ -245,12 +245,19 @@ void idempotency_write_row(struct idempotency *idempotency, const struct iovec *
 	idempotency->row = text_slice(&row);
 }
 
+static void on_answer_kept(struct kept *kept)
+{
+	if (kept->result == 0 && kept->scope.cluster)
+		kept_remote_copy(kept);
+	replied(kept);
+}
+
 bool idempotency_keep(struct idempotency *idempotency, kept_done *done)
 {
 	if (!idempotency->row.data)
 		return false;
 	idempotency->done = done;
-	kept_put(&idempotency->kept, idempotency->row, TTL_S, replied);
+	kept_put(&idempotency->kept, idempotency->row, TTL_S, on_answer_kept);
 	return true;
 }
 

@@ -9,7 +9,9 @@
  * which, a claim has in place of the body when the oldest retired process began (8).
  *
  * In a cluster a claim is tentative at first. Its node then asks the others of its region, and confirms it only if none
- * has a row. Of two claims at least one sees the other: the higher node withdraws, and the lower one asks again.
+ * has a row. Of two claims at least one sees the other: the higher node withdraws, and the lower one asks again. One
+ * owner by hash could not decide this: for a day after the members change, any of them may have the key. An answer is
+ * copied to a second node, since a dead one is not asked.
  */
 #ifndef ROUTE_KEPT_IDEMPOTENCY_H
 #define ROUTE_KEPT_IDEMPOTENCY_H

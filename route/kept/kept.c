@@ -71,7 +71,7 @@ static void replied(struct store_sealed *sealed)
 	if (sealed->found.bytes)
 		take_found(kept, &sealed->found);
 	store_sealed_fini(sealed);
-	if (kept->result == -ENOENT && is_shared(kept) && kept_remote_start(kept, PEERS_ALL))
+	if (kept->result == -ENOENT && is_shared(kept) && kept_remote_find(kept))
 		return;
 	kept_finish(kept);
 }

@@ -3,7 +3,6 @@
 
 #include "core/arena_text.h"
 #include "core/clock.h"
-#include "route/cluster/members.h"
 #include "route/cluster/region.h"
 
 #include <errno.h>
@@ -59,15 +58,24 @@ static void send_leg(struct timer *pause)
 	cluster_call_start(call->scope->cluster, &leg->rpc);
 }
 
+static const char *residency_of(const struct kept_scope *scope)
+{
+	return scope->workspace ? scope->workspace->residency : NULL;
+}
+
+/* Requests are forwarded to any node within a residency, so a client cannot tell its regions apart. */
+bool peers_are_near(const struct kept_scope *scope, const struct cluster_member *member)
+{
+	return residency_of(scope) ? region_is_within(member->region, residency_of(scope)) : member->same_region;
+}
+
 static bool reaches(const struct peers_call *call, const struct cluster_member *member)
 {
-	const struct workspace_settings *workspace = call->scope->workspace;
-
-	if (call->reach == PEERS_ONE)
-		return member->id == call->node;
 	if (call->reach == PEERS_REGION)
-		return member->same_region;
-	return region_is_within(member->region, workspace ? workspace->residency : NULL);
+		return peers_are_near(call->scope, member);
+	if (call->reach == PEERS_ONE && member->id != call->node)
+		return false;
+	return region_is_within(member->region, residency_of(call->scope));
 }
 
 int peers_call_start(struct peers_call *call)
@@ -83,7 +91,7 @@ int peers_call_start(struct peers_call *call)
 
 		if (state == CLUSTER_LEFT || !reaches(call, members[i]))
 			continue;
-		if (state > (call->insists ? CLUSTER_SUSPECT : CLUSTER_ALIVE)) {
+		if (state == CLUSTER_DEAD) {
 			call->some_dead = true;
 			continue;
 		}

@@ -2,13 +2,15 @@
 #ifndef ROUTE_KEPT_PEERS_H
 #define ROUTE_KEPT_PEERS_H
 
+#include "route/cluster/members.h"
 #include "route/cluster/rpc.h"
 #include "route/kept/kept.h"
 
+/* None goes beyond the workspace's residency. */
 enum peers_reach {
 	PEERS_ONE,    /* `node` */
-	PEERS_REGION, /* the others of this node's region */
-	PEERS_ALL,    /* all others, within the workspace's residency */
+	PEERS_REGION, /* the others of this node's region, or of the residency if there is one */
+	PEERS_ALL,    /* all others */
 };
 
 /* It and the bytes that it names lie in the scope's arena, and it is used once. */
@@ -19,7 +21,7 @@ struct peers_call {
 	uint64_t node;
 	struct slice head, body;
 	uint64_t timeout_ns;
-	bool insists; /* it also asks suspects, and tries again for a moment where no connection stands */
+	bool insists; /* it tries again for a moment where no connection stands */
 	/* Both may be NULL. replied() may take the reply over, and returns true when no other is needed. */
 	bool (*replied)(struct peers_call *call, struct cluster_call *reply);
 	void (*done)(struct peers_call *call);
@@ -28,6 +30,8 @@ struct peers_call {
 	unsigned pending;
 	bool finished;
 };
+
+bool peers_are_near(const struct kept_scope *scope, const struct cluster_member *member); /* as PEERS_REGION */
 
 /* 1: done() follows, in a later turn. 0: there is nobody to ask. -ENOMEM. */
 int peers_call_start(struct peers_call *call);

@@ -81,16 +81,15 @@ static void on_done(struct peers_call *peers)
 	kept_finish(search->kept);
 }
 
-bool kept_remote_start(struct kept *kept, enum peers_reach reach)
+/* NULL: memory is out. The head has NULL data if the name is longer than any row's. */
+static struct search *make_search(struct kept *kept, enum peers_reach reach, uint64_t node)
 {
 	struct search *search = arena_alloc(kept->scope.arena, sizeof(*search));
 	struct store_sealed operation = kept->sealed;
 	struct packer p;
-	int started;
 
-	kept->result = -ENOMEM;
 	if (!search)
-		return false;
+		return NULL;
 	p = (struct packer){search->head, search->head + sizeof(search->head), false};
 	operation.row.value = SLICE_NONE;
 	kept_pack(&p, &operation);
@@ -98,18 +97,82 @@ bool kept_remote_start(struct kept *kept, enum peers_reach reach)
 	search->peers = (struct peers_call){.scope = &kept->scope,
 		.service = CLUSTER_SERVICE_KEPT,
 		.reach = reach,
-		.node = kept->owner,
-		.head = slice_of(search->head, (size_t)(p.at - search->head)),
+		.node = node,
+		.head = p.full ? SLICE_NONE : slice_of(search->head, (size_t)(p.at - search->head)),
 		.body = kept->sealed.row.value,
 		.timeout_ns = TIMEOUT_NS,
-		.insists = true,
-		.replied = on_reply,
-		.done = on_done};
-	started = p.full ? 0 : peers_call_start(&search->peers); /* no row has so long a name */
+		.insists = true};
+	return search;
+}
+
+bool kept_remote_start(struct kept *kept, enum peers_reach reach)
+{
+	struct search *search = make_search(kept, reach, kept->owner);
+	int started;
+
+	kept->result = -ENOMEM;
+	if (!search)
+		return false;
+	search->peers.replied = on_reply;
+	search->peers.done = on_done;
+	started = search->peers.head.data ? peers_call_start(&search->peers) : 0;
 	kept->result = started < 0 ? started : -ENOENT;
 	if (started <= 0)
 		conclude(search);
 	return started > 0;
+}
+
+void kept_node_tag(const struct cluster_member *member, char tag[static KEPT_TAG_BYTES])
+{
+	for (unsigned i = 0; i < KEPT_TAG_BYTES; i++)
+		tag[KEPT_TAG_BYTES - 1 - i] = "0123456789abcdef"[member->id >> 4 * i & 15];
+}
+
+/* 0: the id is from before the cluster, or its owner is gone, and that store may serve under a new id. */
+static uint64_t session_owner(const struct kept *kept)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(kept->scope.cluster, members);
+	char tag[KEPT_TAG_BYTES];
+
+	for (unsigned i = 0; i < count; i++) {
+		kept_node_tag(members[i], tag);
+		if (slice_ends_with(kept->name.id, slice_of(tag, sizeof(tag))) && cluster_member_is_up(members[i]))
+			return members[i]->id;
+	}
+	return 0;
+}
+
+/* The owner stays set when it lacks the row, so a session's further rows are first written there too. */
+bool kept_remote_find(struct kept *kept)
+{
+	uint64_t owner = kept->name.purpose == SEALED_SESSION ? session_owner(kept) : 0;
+
+	if (owner == cluster_self(kept->scope.cluster)->id)
+		return false;
+	kept->owner = owner;
+	return kept_remote_start(kept, owner ? PEERS_ONE : PEERS_ALL);
+}
+
+/* Any will do, since a lookup asks all. 0: there is none. */
+static uint64_t draw_neighbour(const struct kept_scope *scope)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(scope->cluster, members), fit = 0;
+
+	for (unsigned i = 1; i < count; i++)
+		if (peers_are_near(scope, members[i]) && cluster_member_is_up(members[i]) && !members[i]->draining)
+			members[fit++] = members[i];
+	return fit ? members[rand_below(&scope->shard->rand, fit)]->id : 0;
+}
+
+void kept_remote_copy(struct kept *kept)
+{
+	uint64_t node = draw_neighbour(&kept->scope);
+	struct search *search = node ? make_search(kept, PEERS_ONE, node) : NULL;
+
+	if (search && search->peers.head.data)
+		peers_call_start(&search->peers);
 }
 
 /* ---- serving, on the cluster's thread ---- */

@@ -3,16 +3,17 @@
 
 #include "proto/chat/chat.h"
 #include "proto/json/json_arena.h"
+#include "route/kept/remote.h"
 
 #include <errno.h>
 
 enum { FRAME_BYTES = 64 };
 
 /* RFC 9562, version 4. It need not be hard to guess: only the key that opened the session finds it. */
-static void make_id(struct rand *rand, char id[static SESSION_ID_BYTES])
+static void make_id(const struct kept_scope *scope, char id[static SESSION_ID_BYTES])
 {
 	static const char hex[] = "0123456789abcdef";
-	uint64_t bits[2] = {rand_u64(rand), rand_u64(rand)};
+	uint64_t bits[2] = {rand_u64(&scope->shard->rand), rand_u64(&scope->shard->rand)};
 	unsigned at = 0;
 
 	bits[0] = (bits[0] & ~UINT64_C(0xf000)) | 0x4000;
@@ -22,6 +23,8 @@ static void make_id(struct rand *rand, char id[static SESSION_ID_BYTES])
 			id[at++] = '-';
 		id[at++] = hex[bits[i / 16] >> (60 - 4 * (i % 16)) & 15];
 	}
+	if (scope->cluster)
+		kept_node_tag(cluster_self(scope->cluster), id + SESSION_ID_BYTES - KEPT_TAG_BYTES);
 }
 
 static bool is_id(struct slice text)
@@ -69,7 +72,7 @@ enum kept_progress session_open(struct session *session, struct slice id, kept_d
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else
-		make_id(&session->kept.scope.shard->rand, session->id);
+		make_id(&session->kept.scope, session->id);
 	if (!name_row(session))
 		return kept_refuse(refusal, api_error_no_memory());
 	if (!id.data)
