@@ -18,7 +18,7 @@ fuzz-y += escrow_fuzz.o
 fuzz-y += multipart_fuzz.o
 fuzz-y += gossip_fuzz.o quota_fuzz.o
 fuzz-y += event_stream_fuzz.o
-fuzz-y += cluster_frames_fuzz.o
+fuzz-y += cluster_frames_fuzz.o cache_remote_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
@@ -33,6 +33,7 @@ fuzz-y += replay_main.o json_reference.o
 fuzzed_rooms := types facts dialects providers catalog settings cluster money escrow limits quota fleet tenancy auto semantic guardrails endpoints cache
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
+$B/fuzz/cache_remote_fuzz: $B/route/kept/wire.o
 $B/fuzz/editor_fuzz: $B/tools/editor/secrets.o $B/tools/editor/diff.o
 $B/fuzz/what_if_fuzz: $B/route/what_if/posted.o
 $B/fuzz/object_fuzz: $B/route/gather/part_message.o $B/route/gather/sum_row.o

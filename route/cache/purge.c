@@ -60,6 +60,7 @@ static void on_swept(struct store_sealed *sealed)
 
 void cache_purge_start(struct cache_purge *purge, struct shard *shard)
 {
+	atomic_store(&purge->versions->purged_wall_ns, shard_wall_ns(shard));
 	purge->sweep = (struct vault_sweep){.purpose = SEALED_CACHE, .matches = matches, .context = &purge->filter};
 	purge->sealed =
 		(struct store_sealed){.kind = STORE_SEALED_WORK, .shard = shard, .work = sweep_some, .done = on_swept};

@@ -1,26 +1,23 @@
-/* See remote.h. */
+/* The asking side of remote.h. */
 #include "route/cache/remote.h"
 
 #include "core/clock.h"
 #include "route/cache/entry.h"
+#include "route/cache/remote_message.h"
 #include "route/cluster/cluster.h"
 #include "route/kept/peers.h"
-#include "route/kept/wire.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
-enum wanted { READ, OUTDATE, WANTED_KINDS };
-enum { FIELDS_BYTES = 1 + 8 + 10, LENGTH_BYTES = 10, REPLY_BYTES_MAX = 32 << 20 };
-
-/* ---- asking ---- */
-
-struct asking {
-	struct peers_call peers;
-	struct kept_scope scope;
-	struct cache_storage *storage;
+/* The items of one operation, which sends one request to each of their owners. It lies in the scope's arena. */
+struct batch {
+	struct cache_access access;
+	struct remote_head head;
+	const struct cache_item *items;
+	unsigned count;
 	struct cache_read *read;
-	char bytes[];
+	unsigned pending;  /* requests of a read */
+	uint64_t owners[]; /* of each item; 0: it needs no request */
 };
 
 static bool is_missing(const struct cache_item *item)
@@ -28,192 +25,247 @@ static bool is_missing(const struct cache_item *item)
 	return !item->value.data && !item->found.bytes;
 }
 
-static bool is_complete(const struct cache_read *read)
+/* 0: this node, or none. All nodes must take the same bytes of the key. */
+static uint64_t owner_of(const struct cluster *cluster, const struct cache_key *key)
 {
-	for (unsigned i = 0; i < read->count; i++)
-		if (is_missing(&read->items[i]))
-			return false;
-	return true;
+	const char *end = (const char *)key->bytes + sizeof(key->bytes);
+	struct unpacker tail = {end - sizeof(uint64_t), end, false};
+	const struct cluster_member *self = cluster_self(cluster);
+	const struct cluster_member *owner = cluster_owner(cluster, self->region, unpack_u64(&tail));
+
+	return owner && owner->id != self->id ? owner->id : 0;
+}
+
+static struct batch *make_batch(
+	const struct cache_access *access, const struct cache_item *items, unsigned count, struct remote_head head)
+{
+	struct batch *batch = arena_zalloc(access->scope.arena, sizeof(*batch) + count * sizeof(batch->owners[0]));
+
+	metric_add(&access->storage->failures, !batch);
+	if (!batch)
+		return NULL;
+	batch->access = *access;
+	batch->head = head;
+	batch->head.workspace = slice_of_string(access->scope.key->workspace);
+	batch->items = items;
+	batch->count = count;
+	return batch;
+}
+
+static void for_each_owner(struct batch *batch, void (*start)(struct batch *batch, uint64_t owner))
+{
+	uint64_t started[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < batch->count && count < CONFIG_CLUSTER_MAX_NODES; i++) {
+		bool is_new = batch->owners[i] != 0;
+
+		for (unsigned j = 0; is_new && j < count; j++)
+			is_new = started[j] != batch->owners[i];
+		if (!is_new)
+			continue;
+		started[count++] = batch->owners[i];
+		start(batch, batch->owners[i]);
+	}
+}
+
+static size_t request_bytes(const struct batch *batch, uint64_t owner)
+{
+	size_t bytes = remote_head_bytes(&batch->head);
+
+	for (unsigned i = 0; i < batch->count; i++) {
+		if (batch->owners[i] != owner)
+			continue;
+		bytes += sizeof(struct cache_key);
+		if (batch->head.verb == REMOTE_STORE)
+			bytes += REMOTE_LENGTH_BYTES + batch->items[i].value.size;
+	}
+	return bytes;
+}
+
+static struct slice pack_request(const struct batch *batch, uint64_t owner, char *memory, size_t bytes)
+{
+	struct packer p = {memory, memory + bytes, false};
+
+	remote_pack_head(&p, &batch->head);
+	for (unsigned i = 0; i < batch->count; i++)
+		if (batch->owners[i] == owner)
+			remote_pack_item(&p, batch->head.verb, &batch->items[i].key, batch->items[i].value);
+	return slice_of(memory, (size_t)(p.at - memory));
+}
+
+/* ---- requests that hold only keys ---- */
+
+struct asking {
+	struct peers_call peers;
+	struct batch *batch;
+	char bytes[];
+};
+
+static void take_entries(const struct asking *asking, struct cluster_call *reply)
+{
+	const struct batch *batch = asking->batch;
+	struct slice bytes = peers_take_reply(&asking->peers, reply, reply->reply_bytes);
+	struct unpacker u;
+
+	if (!bytes.data)
+		return;
+	u = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	for (unsigned i = 0; i < batch->count; i++)
+		if (batch->owners[i] == reply->node)
+			batch->read->items[i].value = kept_unpack_slice(&u);
 }
 
 static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 {
-	struct asking *asking = container_of(peers, struct asking, peers);
-	struct cache_read *read = asking->read;
-	struct slice bytes;
-	struct unpacker u;
+	const struct asking *asking = container_of(peers, struct asking, peers);
+	struct batch *batch = asking->batch;
 
-	metric_add(&asking->storage->failures, reply->result < 0);
-	if (!read || !read->done || reply->result < 0 || reply->reply_bytes <= read->count)
+	metric_add(&batch->access.storage->failures, reply->result < 0);
+	if (!batch->read || !batch->read->done)
 		return false;
-	bytes = peers_take_reply(peers, reply, reply->reply_bytes);
-	if (!bytes.data)
-		return false;
-	u = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
-	for (struct cache_item *item = read->items; item < read->items + read->count; item++) {
-		struct slice value = kept_unpack_slice(&u);
-
-		if (is_missing(item))
-			item->value = value;
-	}
-	return is_complete(read);
+	if (reply->result == 0 && reply->reply_bytes)
+		take_entries(asking, reply);
+	if (--batch->pending == 0)
+		batch->read->done(peers->scope->user);
+	return false;
 }
 
-static void on_done(struct peers_call *peers)
+/* With an owner of 0, it asks the whole region. */
+static void ask(struct batch *batch, uint64_t owner)
 {
-	struct cache_read *read = container_of(peers, struct asking, peers)->read;
+	size_t bytes = request_bytes(batch, owner);
+	struct asking *asking = arena_alloc(batch->access.scope.arena, sizeof(*asking) + bytes);
 
-	if (read && read->done)
-		read->done(peers->scope->user);
-}
-
-static bool ask(const struct cache_access *access, const struct cache_item *items, unsigned count,
-	struct cache_read *read, uint64_t wall_ns)
-{
-	struct slice workspace = slice_of_string(access->scope.key->workspace);
-	size_t bytes = FIELDS_BYTES + workspace.size + count * sizeof(items->key);
-	struct asking *asking = arena_alloc(access->scope.arena, sizeof(*asking) + bytes);
-	struct packer p;
-
+	metric_add(&batch->access.storage->failures, !asking);
 	if (!asking)
-		return false;
-	p = (struct packer){asking->bytes, asking->bytes + bytes, false};
-	pack_u8(&p, read ? READ : OUTDATE);
-	pack_u64(&p, wall_ns);
-	kept_pack_slice(&p, workspace);
-	for (unsigned i = 0; i < count; i++)
-		pack_bytes(&p, &items[i].key, sizeof(items[i].key));
-	asking->scope = access->scope;
-	asking->storage = access->storage;
-	asking->read = read;
-	asking->peers = (struct peers_call){.scope = &asking->scope,
+		return;
+	asking->batch = batch;
+	asking->peers = (struct peers_call){.scope = &batch->access.scope,
 		.service = CLUSTER_SERVICE_CACHE,
-		.reach = PEERS_REGION,
-		.head = slice_of(asking->bytes, (size_t)(p.at - asking->bytes)),
-		.timeout_ns = access->peer_wait_ms * NS_PER_MS,
-		.replied = on_reply,
-		.done = on_done};
-	return peers_call_start(&asking->peers) > 0;
+		.reach = owner ? PEERS_ONE : PEERS_REGION,
+		.node = owner,
+		.head = pack_request(batch, owner, asking->bytes, bytes),
+		.timeout_ns = batch->access.peer_wait_ms * NS_PER_MS,
+		.replied = on_reply};
+	batch->pending += peers_call_start(&asking->peers) > 0;
 }
 
 bool cache_remote_read(struct cache_read *read)
 {
-	return !is_complete(read) && ask(read->access, read->items, read->count, read, 0);
+	struct batch *batch =
+		make_batch(read->access, read->items, read->count, (struct remote_head){.verb = REMOTE_READ});
+
+	if (!batch)
+		return false;
+	batch->read = read;
+	for (unsigned i = 0; i < read->count; i++)
+		if (is_missing(&read->items[i]))
+			batch->owners[i] = owner_of(read->access->scope.cluster, &read->items[i].key);
+	for_each_owner(batch, ask);
+	return batch->pending > 0;
 }
 
-/* Entries are compared by their own times, so of two that are bought at once, one stays. */
-void cache_remote_outdate(const struct cache_access *access, const struct cache_item *items, unsigned count)
+static void outdate(const struct cache_access *access, const struct cache_item *items, unsigned count, uint64_t wall_ns)
 {
-	struct cache_entry entry;
-	bool replaced = count && items->value.data && cache_entry_decode(items->value, &entry);
+	struct batch *batch =
+		make_batch(access, items, count, (struct remote_head){.verb = REMOTE_OUTDATE, .wall_ns = wall_ns});
 
-	ask(access, items, count, NULL, replaced ? entry.stored_ns : shard_wall_ns(access->scope.shard));
+	if (batch)
+		ask(batch, 0);
 }
 
-/* ---- serving ---- */
+/* ---- copies: they may have megabytes, so the cluster's thread packs them ---- */
 
-struct served {
-	struct store_sealed sealed;
-	const struct cache_service *service;
-	struct cluster_request *request;
-	uint8_t wanted;
-	uint64_t wall_ns;
-	struct slice workspace, keys;
-	char *reply;
-	size_t reply_bytes;
+struct copy {
+	struct letter message;
+	const struct batch *batch;
+	struct cluster_call rpc;
+	char *memory;
+	bool stored;
 };
 
-static int add_to_reply(struct served *served, struct slice value)
+static void end_copy(struct letter *message)
 {
-	size_t capacity = served->reply_bytes + LENGTH_BYTES + value.size;
-	char *grown = realloc(served->reply, capacity);
-	struct packer p;
+	const struct copy *copy = container_of(message, struct copy, message);
+	const struct cache_access *access = &copy->batch->access;
 
-	if (!grown)
-		return -ENOMEM;
-	p = (struct packer){grown + served->reply_bytes, grown + capacity, false};
-	kept_pack_slice(&p, value);
-	served->reply = grown;
-	served->reply_bytes = (size_t)(p.at - grown);
-	return 0;
+	metric_add(&access->storage->failures, !copy->stored);
+	access->scope.release(access->scope.user);
 }
 
-static int outdate(const struct served *served, struct vault *vault, const struct sealed_name *name, struct slice value)
+static void return_copy(struct copy *copy)
 {
-	struct cache_entry entry;
-	struct cache_key key;
-	int err;
-
-	if (!value.data || (cache_entry_decode(value, &entry) && entry.stored_ns >= served->wall_ns))
-		return 0;
-	err = vault_remove(vault, name);
-	memcpy(&key, name->id.data, sizeof(key));
-	cache_version_raise(served->service->versions, &key);
-	return err;
+	copy->message.open = end_copy;
+	shard_post(copy->batch->access.scope.shard, &copy->message, copy->rpc.shard);
 }
 
-/* On the keeper's thread. */
-static int work(struct store_sealed *sealed, struct vault *vault, uint64_t now_s)
+static void on_copied(struct cluster_call *rpc)
 {
-	struct served *served = container_of(sealed, struct served, sealed);
-	const size_t key_bytes = sizeof(struct cache_key);
-	int err = 0;
+	struct copy *copy = container_of(rpc, struct copy, rpc);
 
-	served->reply_bytes = 0;
-	for (size_t at = 0; !err && at < served->keys.size && served->reply_bytes < REPLY_BYTES_MAX; at += key_bytes) {
-		const struct sealed_name name = {
-			SEALED_CACHE, served->workspace, slice_of(served->keys.data + at, key_bytes)};
-		struct vault_found found = {0};
-		struct slice value;
-
-		err = vault_get(vault, &name, now_s, false, &found);
-		value = slice_of(found.bytes, found.size);
-		if (!err || err == -ENOENT)
-			err = served->wanted == READ ? add_to_reply(served, value)
-						     : outdate(served, vault, &name, value);
-		vault_found_fini(&found);
-	}
-	return err;
+	copy->stored = rpc->result == 0;
+	free(rpc->reply);
+	free(copy->memory);
+	return_copy(copy);
 }
 
-static void on_worked(struct store_sealed *sealed)
+static void send_copy(struct letter *message)
 {
-	struct served *served = container_of(sealed, struct served, sealed);
+	struct copy *copy = container_of(message, struct copy, message);
+	size_t bytes = request_bytes(copy->batch, copy->rpc.node);
 
-	cluster_reply(served->request, sealed->shard, sealed->result, served->reply, served->reply_bytes);
-	free(served);
-}
-
-static bool read_request(struct served *served, struct slice body)
-{
-	struct unpacker u = {body.data, body.data + body.size, false};
-
-	served->wanted = unpack_u8(&u);
-	served->wall_ns = unpack_u64(&u);
-	served->workspace = kept_unpack_slice(&u);
-	served->keys = slice_of(u.at, (size_t)(u.end - u.at));
-	return !u.bad && served->wanted < WANTED_KINDS && served->keys.size % sizeof(struct cache_key) == 0;
-}
-
-static void serve(void *context, struct cluster_request *request)
-{
-	const struct cache_service *service = context;
-	struct shard *thread = cluster_thread(service->cluster);
-	struct served *served = calloc(1, sizeof(*served));
-
-	if (!served || !read_request(served, request->body)) {
-		cluster_reply(request, thread, served ? -EBADMSG : -ENOMEM, NULL, 0);
-		free(served);
+	copy->memory = malloc(bytes);
+	if (!copy->memory) {
+		return_copy(copy);
 		return;
 	}
-	served->service = service;
-	served->request = request;
-	served->sealed =
-		(struct store_sealed){.kind = STORE_SEALED_WORK, .shard = thread, .work = work, .done = on_worked};
-	store_sealed_start(service->store, &served->sealed);
+	copy->rpc.body = pack_request(copy->batch, copy->rpc.node, copy->memory, bytes);
+	cluster_call_start(copy->batch->access.scope.cluster, &copy->rpc);
 }
 
-void cache_service_register(struct cache_service *service)
+static void start_copy(struct batch *batch, uint64_t owner)
 {
-	cluster_serve(service->cluster, CLUSTER_SERVICE_CACHE, serve, service);
+	const struct kept_scope *scope = &batch->access.scope;
+	struct copy *copy = arena_alloc(scope->arena, sizeof(*copy));
+
+	metric_add(&batch->access.storage->failures, !copy);
+	if (!copy)
+		return;
+	*copy = (struct copy){.message.open = send_copy,
+		.batch = batch,
+		.rpc = {.shard = cluster_thread(scope->cluster),
+			.done = on_copied,
+			.node = owner,
+			.service = CLUSTER_SERVICE_CACHE,
+			.timeout_ns = batch->access.peer_wait_ms * NS_PER_MS}};
+	scope->hold(scope->user);
+	shard_post(copy->rpc.shard, &copy->message, scope->shard);
+}
+
+/* Entries are compared by their own times, so of two that are refreshed at once, one stays. */
+void cache_remote_write(
+	const struct cache_access *access, const struct cache_item *items, unsigned count, const struct vault_row *row)
+{
+	struct remote_head head = {.verb = REMOTE_STORE,
+		.ttl_s = row->ttl_s,
+		.quotas = {row->quotas[VAULT_KEY], row->quotas[VAULT_WORKSPACE]}};
+	struct cache_entry entry;
+	struct batch *batch;
+
+	if (!count)
+		return;
+	if (!items->value.data || !cache_entry_decode(items->value, &entry)) {
+		outdate(access, items, count, shard_wall_ns(access->scope.shard));
+		return;
+	}
+	head.wall_ns = entry.stored_ns;
+	if (access->refreshes)
+		outdate(access, items, count, head.wall_ns);
+	batch = make_batch(access, items, count, head);
+	if (!batch)
+		return;
+	for (unsigned i = 0; i < count; i++)
+		batch->owners[i] = owner_of(access->scope.cluster, &items[i].key);
+	for_each_owner(batch, start_copy);
 }

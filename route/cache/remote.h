@@ -1,8 +1,7 @@
 /*
- * The cache in a cluster. An entry stays with the node that bought it. A miss asks the other nodes of the region, and
- * what they send is not copied, so a purge leaves nothing behind. A new entry removes the older ones of its key there.
- *
- *   request: what is wanted (1), a wall time (8), the workspace, the keys      reply to a read: a slice for each key
+ * The cache in a cluster. Each key has an owner, by rendezvous hashing over the region's members. The node that buys an
+ * entry keeps it and sends the owner a copy, which that seals under its own key. A miss asks the owner alone, and does
+ * not keep the reply. Nothing moves when the members change: a key with a new owner is bought once more.
  */
 #ifndef ROUTE_CACHE_REMOTE_H
 #define ROUTE_CACHE_REMOTE_H
@@ -21,6 +20,8 @@ void cache_service_register(struct cache_service *service); /* before cluster_st
 /* Asks for the items that this node lacks. True: read->done() follows, unless the read is ended first. */
 bool cache_remote_read(struct cache_read *read);
 
-void cache_remote_outdate(const struct cache_access *access, const struct cache_item *items, unsigned count);
+/* Nothing waits for it. A removal or a refresh goes to the whole region, since any node may have bought the entry. */
+void cache_remote_write(
+	const struct cache_access *access, const struct cache_item *items, unsigned count, const struct vault_row *row);
 
 #endif

@@ -247,7 +247,7 @@ void cache_write(
 	storage->pending_writes++;
 	post(access, &write->sealed);
 	if (access->scope.cluster)
-		cache_remote_outdate(access, items, count);
+		cache_remote_write(access, items, count, row);
 	for (const struct cache_item *item = items; item < items + count; item++) {
 		uint32_t version = cache_version_raise(access->versions, &item->key);
 

@@ -22,6 +22,7 @@ enum { CACHE_VERSIONS = 65536 };
 struct cache_versions {
 	atomic_bool reindex_begun;
 	atomic_uint purges;
+	_Atomic uint64_t purged_wall_ns; /* when the last one began */
 	atomic_uint of_keys[CACHE_VERSIONS];
 	atomic_uint unwritten[CACHE_VERSIONS]; /* entries on their way to the vault, which knows nothing of them yet */
 };
@@ -43,6 +44,7 @@ struct cache_access {
 	struct cache_versions *versions;
 	uint64_t memory_bytes; /* how far back the shard's copies count */
 	uint32_t peer_wait_ms; /* for other nodes */
+	bool refreshes;        /* the client may have declined an entry that other nodes still have */
 };
 
 struct cache_item {

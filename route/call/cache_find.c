@@ -164,6 +164,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct call *call)
 		.writes = policy.share_bytes && may_be_stored(call)};
 	/* Half, since the vault counts an overhead: a copy is not to outlive an entry that a small quota pushed out. */
 	cache->access.memory_bytes = policy.share_bytes / 2 / request->worker->services->shard_count;
+	cache->access.refreshes = policy.max_age_s < policy.settings.ttl_s;
 	call->cache = cache;
 	return call_offload(call, payload->body.size, make_key, NULL);
 }

@@ -25,7 +25,7 @@ function answer(seen, number, response) {
   const { stream, messages, input } = seen.body, content = messages?.at(-1).content;
   response.setHeader("content-type", stream ? "text/event-stream" : "application/json");
   if (input) {
-    const data = input.map((text, index) => ({ object: "embedding", index, embedding: [text.length] }));
+    const data = [input].flat().map((text, index) => ({ object: "embedding", index, embedding: [text.length] }));
     return response.end(JSON.stringify({ object: "list", model: "e", data, usage: { prompt_tokens: 1, total_tokens: 1 } }));
   }
   if (content === "fail") return response.writeHead(500).end('{"error":{"message":"failed"}}');
@@ -71,3 +71,6 @@ export async function openCalls(build, nodes, { keys, providers = [{ name: "own"
 }
 
 export const untilServed = (...args) => until(async () => (await ask(...args)).status === 200, "a call is served");
+
+// A call is in flight until other nodes have stored its copies. The one request that is left is the one for the metrics.
+export const settled = (nodes) => Promise.all(nodes.map((node) => until(async () => await metric(node, "tollgate_requests_in_flight") <= 1, "no call is in flight")));
