@@ -19,7 +19,10 @@ enum {
 
 struct secret {
 	char placeholder[PLACEHOLDER_BYTES]; /* first: for sorting and searching */
-	struct slice bytes;                  /* in the text */
+	struct slice bytes;                  /* in the text, between the quotes */
+	char quote;                          /* of a scalar; 0: none */
+	bool in_comment;
+	struct hash value; /* of what YAML reads */
 };
 
 struct survey {
@@ -82,14 +85,20 @@ static bool is_placeholder(struct slice text)
 	       text.data[text.size - 1] == '>';
 }
 
-static void add_secret(struct survey *survey, struct slice bytes)
+static struct slice with_quotes(const struct secret *secret)
+{
+	return secret->quote ? slice_of(secret->bytes.data - 1, secret->bytes.size + 2) : secret->bytes;
+}
+
+static void add_secret(struct survey *survey, struct secret found)
 {
 	struct secret *secret = &survey->found[survey->count++];
 	struct text placeholder = text_over(secret->placeholder, PLACEHOLDER_BYTES);
-	struct hash salted[2] = {hash_of(slice_of(survey->secrets->salt, SECRETS_SALT_BYTES)), hash_of(bytes)};
+	struct hash salted[2] = {
+		hash_of(slice_of(survey->secrets->salt, SECRETS_SALT_BYTES)), hash_of(with_quotes(&found))};
 	struct hash hash = hash_of(slice_of(salted, sizeof(salted)));
 
-	secret->bytes = bytes;
+	*secret = found;
 	text_literal(&placeholder, OPENING);
 	text_hex(&placeholder, hash.bytes, HASH_DIGITS / 2);
 	text_char(&placeholder, '>');
@@ -97,7 +106,7 @@ static void add_secret(struct survey *survey, struct slice bytes)
 
 static bool is_label(struct slice word)
 {
-	static const char *const ends[] = {"key:", "keys:", "secret:", "token:", "password:", "bearer"};
+	static const char *const ends[] = {"key", "keys", "secret", "token", "password"};
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
 		if (slice_equal_nocase(slice_after(word, word.size - strlen(ends[i])), slice_of_string(ends[i])))
@@ -114,18 +123,40 @@ static bool looks_random(struct slice word)
 	return run == RANDOM_BYTES_LEAST;
 }
 
+/* What follows "LABEL:" or "LABEL=" in a word. The label may be the word before. NULL data: there is none. */
+static struct slice after_label(struct slice previous, struct slice word)
+{
+	for (size_t i = 0; i < word.size; i++)
+		if (strchr(":=", word.data[i]) && is_label(i ? slice_of(word.data, i) : previous))
+			return slice_after(word, i + 1);
+	return SLICE_NONE;
+}
+
+/* A variable's default may be a secret, and its name is none. */
+static bool may_be_secret(struct slice value)
+{
+	return value.size >= LABELLED_BYTES_LEAST &&
+	       (!slice_starts_with(value, SLICE("${")) || memchr(value.data, ':', value.size));
+}
+
 static void search_comment(struct survey *survey, struct slice rest)
 {
+	struct slice previous = SLICE("");
+
 	for (bool labelled = false; rest.size;) {
-		struct slice word = slice_of(rest.data, 0);
+		struct slice word = slice_of(rest.data, 0), value;
 
 		while (word.size < rest.size && !strchr(" \t\r\"',[]}", rest.data[word.size]))
 			word.size++;
 		rest = slice_after(rest, word.size + 1);
-		if (looks_random(word) || (labelled && word.size >= LABELLED_BYTES_LEAST && word.data[0] != '$'))
-			add_secret(survey, word);
-		if (word.size)
-			labelled = is_label(word);
+		if (!word.size)
+			continue;
+		value = after_label(previous, word);
+		if (looks_random(word) || may_be_secret(labelled ? word : value))
+			add_secret(survey, (struct secret){.bytes = word, .in_comment = true, .value = hash_of(word)});
+		labelled = (value.data && !value.size) ||
+			   slice_equal_nocase(slice_after(word, word.size - strlen("bearer")), SLICE("bearer"));
+		previous = word;
 	}
 }
 
@@ -153,20 +184,32 @@ static int compare_places(const void *left, const void *right)
 	return (a > b) - (a < b);
 }
 
+/* A block scalar ends with line ends. */
+static struct slice trim_end(struct slice text)
+{
+	while (text.size && isspace((unsigned char)text.data[text.size - 1]))
+		text.size--;
+	return text;
+}
+
 static void take_scalar(struct survey *survey, const yaml_token_t *token, uint64_t place)
 {
+	struct secret secret = {0};
 	struct slice bytes;
 
 	search_comments(survey, take_up_to(survey, token->start_mark.index));
-	bytes = take_up_to(survey, token->end_mark.index);
-	if (!bsearch(&place, survey->places, survey->place_count, sizeof(place), compare_places))
+	bytes = trim_end(take_up_to(survey, token->end_mark.index));
+	if (!bsearch(&place, survey->places, survey->place_count, sizeof(place), compare_places)) {
+		if (bytes.size && strchr("|>", bytes.data[0])) /* a block's header may have a comment */
+			search_comments(survey, slice_cut(&bytes, '\n'));
 		return;
-	while (bytes.size && isspace((unsigned char)bytes.data[bytes.size - 1])) /* of a block scalar */
-		bytes.size--;
+	}
 	if (bytes.size >= 2 && strchr("\"'", bytes.data[0]))
-		bytes = slice_of(bytes.data + 1, bytes.size - 2);
-	if (bytes.size)
-		add_secret(survey, bytes);
+		secret.quote = bytes.data[0];
+	secret.bytes = secret.quote ? slice_of(bytes.data + 1, bytes.size - 2) : bytes;
+	secret.value = hash_of(trim_end(slice_of(token->data.scalar.value, token->data.scalar.length)));
+	if (secret.bytes.size)
+		add_secret(survey, secret);
 }
 
 static bool scan(struct survey *survey)
@@ -221,16 +264,28 @@ static int compare_placeholders(const void *a, const void *b)
 	return memcmp(a, b, PLACEHOLDER_BYTES);
 }
 
-static struct slice replacement(const struct secret *secret, const struct survey *original)
+/* NULL: `secret` is no placeholder of the original. */
+static const struct secret *find_known(const struct secret *secret, const struct survey *original)
 {
-	const struct secret *known = NULL;
+	if (!original->count || !is_placeholder(secret->bytes))
+		return NULL;
+	return bsearch(secret->bytes.data, original->found, original->count, sizeof(*secret), compare_placeholders);
+}
+
+struct replacement {
+	struct slice from, to;
+};
+
+/* A secret brings its own quotes back, because its escapes depend on them. */
+static struct replacement replacement(const struct secret *secret, const struct survey *original)
+{
+	const struct secret *known = original ? find_known(secret, original) : NULL;
 
 	if (!original)
-		return slice_of(secret->placeholder, PLACEHOLDER_BYTES);
-	if (original->count && is_placeholder(secret->bytes))
-		known = bsearch(
-			secret->bytes.data, original->found, original->count, sizeof(*known), compare_placeholders);
-	return (known ? known : secret)->bytes;
+		return (struct replacement){secret->bytes, slice_of(secret->placeholder, PLACEHOLDER_BYTES)};
+	if (known && known->quote && !secret->in_comment)
+		return (struct replacement){with_quotes(secret), with_quotes(known)};
+	return (struct replacement){secret->bytes, (known ? known : secret)->bytes};
 }
 
 static struct slice rewrite(const struct survey *survey, const struct survey *original)
@@ -239,16 +294,17 @@ static struct slice rewrite(const struct survey *survey, const struct survey *or
 	struct text text;
 
 	for (size_t i = 0; i < survey->count; i++)
-		capacity += replacement(&survey->found[i], original).size;
+		capacity += replacement(&survey->found[i], original).to.size;
 	text = text_over(config_alloc(survey->secrets->memory, capacity + 1, 1), capacity);
 	if (!text.data)
 		return SLICE_NONE;
 	for (const struct secret *secret = survey->found; secret < survey->found + survey->count; secret++) {
-		size_t offset = (size_t)(secret->bytes.data - survey->yaml.data);
+		struct replacement change = replacement(secret, original);
+		size_t offset = (size_t)(change.from.data - survey->yaml.data);
 
 		text_add(&text, slice_of(survey->yaml.data + done, offset - done));
-		text_add(&text, replacement(secret, original));
-		done = offset + secret->bytes.size;
+		text_add(&text, change.to);
+		done = offset + change.from.size;
 	}
 	text_add(&text, slice_after(survey->yaml, done));
 	return text_slice(&text);
@@ -280,8 +336,43 @@ static void complain_of_placeholders(struct slice rest, struct config_report *er
 		if (looks_random(slice_cut(&digits, '>')))
 			config_complain(errors, number, (unsigned)(at - line.data) + 1,
 				"this placeholder cannot be filled in (expected one that the gateway has shown since "
-				"its "
-				"start, as the whole value of a secret field)");
+				"its start, as the whole value of a secret field)");
+	}
+}
+
+static void complain_at(const struct survey *survey, const struct secret *secret, const char *message)
+{
+	struct slice rest = slice_of(survey->yaml.data, (size_t)(secret->bytes.data - survey->yaml.data)), line = rest;
+	unsigned number = 0;
+
+	for (; rest.data; number++)
+		line = slice_cut(&rest, '\n');
+	config_complain(survey->secrets->errors, number, (unsigned)line.size + 1, "%s", message);
+}
+
+static bool is_intact(const struct secret *now, const struct secret *known)
+{
+	return slice_equal(now->bytes, known->bytes) &&
+	       (now->in_comment || memcmp(&now->value, &known->value, sizeof(now->value)) == 0);
+}
+
+/* Reads the result again: each secret that was put back has to be hidden there, and to have its old value. */
+static void verify(const struct survey *edited, const struct survey *original, struct slice whole)
+{
+	struct survey result = {.secrets = edited->secrets, .yaml = whole};
+
+	if (!find_secrets(&result, edited->secrets->errors))
+		return;
+	for (size_t i = 0; i < edited->count; i++) {
+		const struct secret *secret = &edited->found[i], *known = find_known(secret, original);
+
+		if (!known || (i < result.count && is_intact(&result.found[i], known)))
+			continue;
+		complain_at(edited, secret,
+			secret->in_comment
+				? "this secret would not stay hidden in a comment (expected no placeholder)"
+				: "YAML would read another secret here (expected it in its old form, or typed anew)");
+		return;
 	}
 }
 
@@ -296,5 +387,7 @@ struct slice secrets_restore(const struct secrets *secrets, struct slice edited,
 		qsort(known.found, known.count, sizeof(*known.found), compare_placeholders);
 	whole = rewrite(&survey, &known);
 	complain_of_placeholders(whole, secrets->errors);
-	return secrets->errors->count ? SLICE_NONE : whole;
+	if (whole.data && !secrets->errors->count)
+		verify(&survey, &known, whole);
+	return secrets->errors->count || secrets->memory->failed ? SLICE_NONE : whole;
 }

@@ -19,7 +19,7 @@ struct secrets {
 /* NULL data: the text is not YAML, so nobody knows where its secrets are. */
 struct slice secrets_hide(const struct secrets *secrets, struct slice yaml);
 
-/* Puts the secrets of `original` into `edited`, and only where they stay secrets. NULL data: see the errors. */
+/* Puts the secrets of `original` into `edited`, where they stay hidden and unchanged. NULL data: see the errors. */
 struct slice secrets_restore(const struct secrets *secrets, struct slice edited, struct slice original);
 
 #endif

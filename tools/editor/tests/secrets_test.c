@@ -27,6 +27,11 @@ static const char *const files[] = {
 	"cluster: { keys: [hush, hush2] }\nkeys: [{ name: shown, secret_sha256: hush }]\n",
 	"admin: { master_key: hush, master_key: !!str hush2 }\nregion: shown",
 	"# api_key: \"hush-hush\" shown\nregion: a # was sk-hush0123456789abcdef\n# Bearer hush-hush",
+	"region: a\n# export OPENAI_API_KEY=hush-hush shown\n#api_key:hush-hush\n# {\"api_key\": \"hush-hush\"}",
+	"region: a\n# api_key: ${A:-hush}\n# secret: $hush-hush\n# api_key: ${shown_name}\n# password = hush-hush",
+	"region: shown\n# url: https://a.example/?password=hush-hush&query=a",
+	"region: | # api_key: hush-hush\n  shown\n",
+	"region: shown\ncluster: { keys: [hush, 'hush', \"hush\"] }",
 };
 
 static const uint8_t salt[SECRETS_SALT_BYTES] = {1};
@@ -73,6 +78,48 @@ static void a_placeholder_is_filled_only_where_it_stays_secret(void **state)
 	assert_null(secrets_restore(&secrets, slice_of_string(text), SLICE("admin: { master_key: other }")).data);
 }
 
+/* The file's first secret goes between `before` and `after`. NULL: that was refused. */
+static const char *moved(const char *file, const char *before, const char *after)
+{
+	const char *placeholder = strchr(secrets_hide(&secrets, slice_of_string(file)).data, '<');
+	char text[TEXT_BYTES];
+
+	snprintf(text, sizeof(text), "%s%.*s>%s", before, (int)strcspn(placeholder, ">"), placeholder, after);
+	return secrets_restore(&secrets, slice_of_string(text), slice_of_string(file)).data;
+}
+
+/* A YAML library or a formatter sees no reason to quote a placeholder as its secret was quoted. */
+static void a_secret_keeps_its_value_in_other_quotes(void **state)
+{
+	static const char *const spellings[] = {"a: \"hush #1\"", "a: 'hush''1'", "a: \"hush\\\\1\"", "a: 'hush: \\n'"};
+
+	for (size_t i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++, reset(state)) {
+		assert_string_equal(moved(spellings[i], "a: ", ""), spellings[i]);
+		assert_string_equal(moved(spellings[i], "a: '", "'"), spellings[i]);
+		assert_string_equal(moved(spellings[i], "a: \"", "\""), spellings[i]);
+	}
+}
+
+static void a_secret_that_would_change_or_show_is_refused(void **state)
+{
+	static const char *const cases[][3] = {
+		{"a: hush", "region: a\n# api_key: ", ""},
+		{"a: hush-hush", "region: a\n# - ", ""},
+		{"a: 'Authorization: Basic hush'", "region: a\n# otlp_header: '", "'"},
+		{"a: hush-hush,hush", "region: a\n# api_key: ", ""},
+		{"a: hush,hush", "a: [", "]"},
+		{"a: hush\\t", "a: \"", "\""},
+		{"a: >-\n  hush", "a: \"", "\""},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++, reset(state)) {
+		assert_null(moved(cases[i][0], cases[i][1], cases[i][2]));
+		assert_int_equal(errors.count, 1);
+	}
+	assert_string_equal(moved("a: 'hush-hush'", "{} # api_key: '", "'"), "{} # api_key: 'hush-hush'");
+	assert_string_equal(moved("{} # api_key: 'hush-hush'", "a: '", "'"), "a: 'hush-hush'");
+}
+
 static void a_mutated_file_comes_back_or_is_refused(void **state)
 {
 	static const char marks[] = " \n\r\t#:-,[]{}\"'&*|>?\\$\xc3";
@@ -101,6 +148,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(hides_and_restores, reset),
 		cmocka_unit_test_setup(a_placeholder_is_filled_only_where_it_stays_secret, reset),
+		cmocka_unit_test_setup(a_secret_keeps_its_value_in_other_quotes, reset),
+		cmocka_unit_test_setup(a_secret_that_would_change_or_show_is_refused, reset),
 		cmocka_unit_test_setup(a_mutated_file_comes_back_or_is_refused, reset),
 	};
 
