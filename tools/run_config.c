@@ -181,9 +181,8 @@ static void wait_until_current(struct node *node)
 	}
 }
 
-static enum reload_result reload(struct run_config *config, struct node *node)
+static enum reload_result reload(struct run_config *config, struct node *node, struct settings *settings)
 {
-	struct settings *settings = run_config_load(config);
 	char why[512];
 
 	if (!settings) {
@@ -191,6 +190,7 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 			config->source.path ? config->source.path : "it");
 		return RELOAD_REFUSED;
 	}
+	config->format = settings->log.format;
 	run_list_restarts(node_settings(node), settings, run_warn, config);
 	if (config->job)
 		settings_changes(
@@ -208,14 +208,26 @@ static enum reload_result reload(struct run_config *config, struct node *node)
 	return RELOAD_DONE;
 }
 
-bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct slice draft)
+struct settings *run_config_load_draft(struct run_config *config, struct reload_job *job, struct slice draft)
+{
+	enum log_format format = config->format;
+	struct settings *settings;
+
+	config->job = job;
+	config->source.draft = draft;
+	settings = run_config_load(config);
+	config->source.draft = SLICE_NONE;
+	config->job = NULL;
+	config->format = format;
+	return settings;
+}
+
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings)
 {
 	bool done;
 
 	config->job = job;
-	config->source.draft = draft;
-	done = reload(config, node) == RELOAD_DONE;
-	config->source.draft = SLICE_NONE;
+	done = reload(config, node, settings) == RELOAD_DONE;
 	config->job = NULL;
 	if (done) /* a refused draft leaves no broken file to alert of */
 		telemetry_count_reload(node_gateway(node)->services.telemetry, true);
@@ -227,7 +239,7 @@ void run_config_reload(struct run_config *config, struct node *node, struct relo
 	enum reload_result result;
 
 	config->job = job;
-	result = reload(config, node);
+	result = reload(config, node, run_config_load(config));
 	config->job = NULL;
 	telemetry_count_reload(node_gateway(node)->services.telemetry, result == RELOAD_DONE);
 	if (job)

@@ -36,8 +36,10 @@ void run_config_review(struct run_config *config, const struct node *node);
 void run_list_restarts(const struct settings *before, const struct settings *after,
 	void (*tell)(void *context, const char *line), void *context);
 
-/* Reloads as if `draft` were the file. It reports into `job`, and does not finish it. */
-bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct slice draft);
+/* A reload in two steps, as if `draft` were the file. Both report into `job`. The second takes `settings`, even NULL.
+ */
+struct settings *run_config_load_draft(struct run_config *config, struct reload_job *job, struct slice draft);
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings);
 
 /* Finishes `job`, which is NULL for a signal. */
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);

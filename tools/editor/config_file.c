@@ -103,6 +103,12 @@ bool config_file_is_writable(struct edit *edit)
 	return !edit->file.read_only;
 }
 
+void config_file_refuse_changed(struct edit *edit)
+{
+	reload_job_refuse(edit->job, 409, SLICE("config_changed"),
+		"The file has changed since this version. Read it again, and repeat the change.", SLICE("version"));
+}
+
 static void refuse_write(struct edit *edit, int rc)
 {
 	edit->file.read_only = edit_print(
@@ -131,7 +137,36 @@ static void finish(struct edit *edit, struct slice text)
 	reload_job_finish(edit->job, RELOAD_DONE);
 }
 
-/* Providers may take seconds to list their models. What was written on the host meanwhile goes to the history. */
+static bool has_changed(struct edit *edit)
+{
+	struct slice latest;
+
+	if (!edit->file.text.data)
+		return false;
+	return edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) < 0 ||
+	       !slice_equal(latest, edit->file.text);
+}
+
+/* Providers may take seconds to list their models, so the file is compared again. False: the job was refused. */
+static bool make_current(struct edit *edit, struct slice text, const char *draft)
+{
+	const struct editor *editor = edit->editor;
+	struct settings *settings = run_config_load_draft(editor->config, edit->job, text);
+	bool changed = has_changed(edit);
+
+	if (!changed && run_config_try(editor->config, editor->node, edit->job, settings))
+		return true;
+	unlink(draft);
+	if (changed) {
+		settings_free(settings);
+		config_file_refuse_changed(edit);
+	} else {
+		reload_job_finish(edit->job, RELOAD_REFUSED);
+	}
+	return false;
+}
+
+/* What was written on the host in the last moment goes to the history. */
 static int replace_file(struct edit *edit, const char *draft)
 {
 	struct slice latest = SLICE_NONE;
@@ -155,10 +190,12 @@ void config_file_apply(struct edit *edit, struct slice text)
 		rc = private_file_create(draft, text);
 	if (rc < 0) {
 		refuse_write(edit, rc);
-	} else if (!run_config_try(editor->config, editor->node, edit->job, text)) {
-		unlink(draft);
-		reload_job_finish(edit->job, RELOAD_REFUSED);
-	} else if ((rc = replace_file(edit, draft)) < 0) {
+		return;
+	}
+	if (!make_current(edit, text, draft))
+		return;
+	rc = replace_file(edit, draft);
+	if (rc < 0) {
 		unlink(draft);
 		run_config_reload(editor->config, editor->node, NULL);
 		refuse_write(edit, rc);

@@ -36,6 +36,7 @@ int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct
 void config_file_open(struct edit *edit);
 struct slice config_version(struct edit *edit, struct slice text);
 bool config_file_is_writable(struct edit *edit);
+void config_file_refuse_changed(struct edit *edit);
 
 /* Makes `text` both current and the file's content, or neither. */
 void config_file_apply(struct edit *edit, struct slice text);

@@ -32,8 +32,13 @@ static struct slice hidden(struct edit *edit, struct slice text)
 static struct slice posted_text(struct edit *edit)
 {
 	const struct secrets secrets = secrets_of(edit);
+	struct slice text =
+		secrets_restore(&secrets, edit_field(edit, "text"), edit->file.text.data ? edit->file.text : SLICE(""));
 
-	return secrets_restore(&secrets, edit_field(edit, "text"), edit->file.text.data ? edit->file.text : SLICE(""));
+	if (text.size <= EDIT_FILE_BYTES_MAX)
+		return text;
+	config_complain(&edit->errors, 0, 0, "the text is too large to be edited here (expected at most 1 MiB)");
+	return SLICE_NONE;
 }
 
 static struct slice diff_from_file(struct edit *edit, struct slice shown)
@@ -48,8 +53,8 @@ static void show(struct edit *edit)
 	const char *reason = edit->file.read_only;
 
 	if (edit->file.text.data && !text.data)
-		reason = "The file is not valid YAML, so its secrets cannot be hidden. Repair it on the host, or "
-			 "restore a version.";
+		reason = "The file is not valid YAML in UTF-8, so its secrets cannot be hidden. Repair it on the "
+			 "host, or restore a version.";
 	text_literal(&json, "{\"source\":");
 	text_json(&json, slice_of_string(edit->file.source));
 	text_literal(&json, ",\"path\":");
@@ -188,8 +193,7 @@ static bool begin_change(struct edit *edit, const char *const *fields)
 		valid = edit_requires(edit, *fields);
 	if (!valid || slice_equal(edit_field(edit, "version"), config_version(edit, edit->file.text)))
 		return valid;
-	reload_job_refuse(edit->job, 409, SLICE("config_changed"),
-		"The file has changed since this version. Read it again, and repeat the change.", SLICE("version"));
+	config_file_refuse_changed(edit);
 	return false;
 }
 

@@ -138,31 +138,95 @@ void setup_test(struct edit *edit)
 	provider_lists_fini(&lists);
 }
 
-/* A file in flow style keeps its sections, and is then refused for having them twice. */
-static void copy_other_sections(struct slice rest, struct text *yaml)
-{
-	for (bool skipping = false; rest.size;) {
-		struct slice line = slice_cut(&rest, '\n');
+/* ---- saving: the file is changed by lines, so that its comments stay ---- */
 
-		if (line.size && !strchr(" -#]\r", line.data[0]))
-			skipping = slice_starts_with(line, SLICE("providers:")) ||
-				   slice_starts_with(line, SLICE("models:"));
-		if (skipping && !slice_starts_with(line, SLICE("#")))
+struct layout {
+	struct slice lines;  /* after any byte order mark */
+	struct slice indent; /* of the sections' names */
+	bool crlf, flow;
+};
+
+static struct slice skip(struct slice text, const char *characters)
+{
+	while (text.size && strchr(characters, text.data[0]))
+		text = slice_after(text, 1);
+	return text;
+}
+
+static struct layout layout_of(struct slice file)
+{
+	struct layout layout = {.lines = slice_starts_with(file, SLICE("\xef\xbb\xbf")) ? slice_after(file, 3) : file,
+		.indent = SLICE("")};
+
+	for (struct slice rest = layout.lines; rest.size;) {
+		struct slice line = slice_cut(&rest, '\n'), content = skip(line, " \t\r-");
+
+		if (!content.size || strchr("#%", content.data[0]))
+			continue;
+		layout.indent = slice_of(line.data, line.size - content.size);
+		layout.crlf = slice_ends_with(line, SLICE("\r"));
+		layout.flow = content.data[0] == '{';
+		break;
+	}
+	return layout;
+}
+
+static bool begins_section(struct slice line, struct slice name)
+{
+	line = skip(line, "\"'");
+	return slice_starts_with(line, name) &&
+	       slice_starts_with(skip(slice_after(line, name.size), "\"' \t"), SLICE(":"));
+}
+
+/* Returns what is left from the document's end marker on. */
+static struct slice copy_other_sections(const struct layout *layout, struct text *yaml)
+{
+	struct slice rest = layout->lines;
+
+	for (bool skipping = false; rest.size && !slice_starts_with(rest, SLICE("..."));) {
+		struct slice line = slice_cut(&rest, '\n');
+		struct slice content =
+			slice_starts_with(line, layout->indent) ? slice_after(line, layout->indent.size) : line;
+
+		if (content.size && !strchr(" -#]\r", content.data[0]))
+			skipping =
+				begins_section(content, SLICE("providers")) || begins_section(content, SLICE("models"));
+		if (skipping && !slice_starts_with(content, SLICE("#")))
 			continue;
 		text_add(yaml, line);
-		text_char(yaml, '\n');
+		text_string(yaml, layout->crlf && !rest.data ? "\r\n" : "\n");
 	}
+	return rest;
+}
+
+static void replace_sections(struct edit *edit, const struct layout *layout, struct slice sections)
+{
+	struct text yaml = edit_text(edit, edit->file.text.size + 2 * STARTER_BYTES);
+	struct slice end = copy_other_sections(layout, &yaml);
+
+	while (sections.size) {
+		text_add(&yaml, layout->indent);
+		text_add(&yaml, slice_cut(&sections, '\n'));
+		text_string(&yaml, layout->crlf ? "\r\n" : "\n");
+	}
+	text_add(&yaml, end);
+	if (yaml.full)
+		edit_answer(edit, &yaml);
+	else
+		config_file_apply(edit, text_slice(&yaml));
 }
 
 void setup_save(struct edit *edit)
 {
-	struct text yaml = edit_text(edit, edit->file.text.size + STARTER_BYTES);
+	const struct layout layout = layout_of(edit->file.text);
+	struct text sections = edit_text(edit, STARTER_BYTES);
 
 	choose_file(edit);
-	copy_other_sections(edit->file.text, &yaml);
+	if (layout.flow && !edit->file.read_only)
+		edit->file.read_only = "The file is in JSON or flow style. Add the provider in its configuration.";
 	if (!is_first_run(node_settings(edit->editor->node)))
 		reload_job_refuse(edit->job, 409, SLICE("already_set_up"),
 			"This gateway has a provider. Add others in its configuration.", SLICE_NONE);
-	else if (config_file_is_writable(edit) && write_sections(edit, &yaml))
-		config_file_apply(edit, text_slice(&yaml));
+	else if (config_file_is_writable(edit) && write_sections(edit, &sections))
+		replace_sections(edit, &layout, text_slice(&sections));
 }

@@ -46,6 +46,7 @@ const editing = {
     for (const [wrong, line, message] of [
       [`${text}regoin: a\n`, 7, /unknown field/], [`${text}region: a: b\n`, 7, /expected YAML/], [`${text}region: ${placeholder}\n`, 7, /placeholder/],
       [text.replace(placeholder, `<secret-${"0".repeat(24)}>`), 2, /placeholder/],
+      [`${text}#${" ".repeat(1 << 20)}`, 0, /at most 1 MiB/],
       [text.replace(" }]", `, tls: { cert: ${world.folder}/none.pem, key: ${world.folder}/none.key } }]`), 0, /none\.pem/],
     ]) {
       const { ok, errors } = (await world.ask("POST", "/admin/config/check", { text: wrong })).json;
@@ -69,6 +70,35 @@ const editing = {
       assert.doesNotMatch((await run("patch", ["-F0", copy, patch])).stdout, /Hunk/);
       assert.equal(fs.readFileSync(copy, "utf8"), edited);
     }
+  },
+
+  "an edit on the host is kept when it comes while a text is applied": async (world) => {
+    const byHand = world.config("region: north\n");
+    const provider = await openProvider(() => fs.writeFileSync(world.file, byHand));
+    try {
+      await world.start(world.config("region: south\n"));
+      const { text, version } = await show(world);
+      const more = `providers: [{ name: p, kind: openai, base_url: "${provider.base_url}", credentials: [{ api_key: ${PROVIDER_KEY} }] }]
+models: [{ id: "p/*", provider: p }]`;
+      assert.equal(refusal(await world.ask("PUT", "/admin/config", { text: text + more, version })), "409 config_changed");
+      assert.deepEqual([onDisk(world), await region(world), (await world.ask("GET", "/admin/models")).json.data], [byHand, "south", []]);
+    } finally {
+      provider.close();
+    }
+  },
+
+  "the first provider goes into a file however it was saved": async (world) => {
+    const body = { service: "compatible", api_key: PROVIDER_KEY, base_url: `${world.base}/none` }, plain = world.config();
+    await world.start();
+    for (const file of [`\ufeffproviders: []\n${plain}`, `${plain}"providers": []\nmodels : []`, `---\n${plain}...\n# end\n`,
+      `${plain}models: []\n`.replaceAll("\n", "\r\n"), `${plain}models: []\n`.replace(/^(?=.)/gm, "  ")]) {
+      assert.equal((await world.reload(file)).status, 200);
+      const answer = await world.ask("POST", "/admin/setup", body);
+      assert.equal(answer.status, 200, file + answer.text);
+      assert.equal(new Set(onDisk(world).match(/\r?\n/g)).size, 1);
+    }
+    await world.reload(`{${plain.replace(/keys:.*/s, "").replaceAll("\n", ",\n")}}`);
+    assert.match((await world.ask("POST", "/admin/setup", body)).json.error.message, /JSON or flow style/);
   },
 
   "a file that cannot be edited says why, and only an owner may ask": async (world) => {
@@ -123,8 +153,9 @@ const firstRun = {
   },
 };
 
-async function openProvider() {
+async function openProvider(onRequest = () => {}) {
   const provider = http.createServer((request, response) => {
+    onRequest();
     response.writeHead(request.headers.authorization === `Bearer ${PROVIDER_KEY}` ? 200 : 401, { "content-type": "application/json" });
     request.resume().on("end", () => response.end(JSON.stringify(request.method === "GET" ? { data: [{ id: "gpt-4o-mini" }] } : chatAnswer("Hello."))));
   });
@@ -132,4 +163,4 @@ async function openProvider() {
   return { base_url: `http://127.0.0.1:${provider.address().port}/v1`, env: { TOLLGATE_MASTER_KEY: MASTER_KEY }, close: () => provider.close() };
 }
 
-export const suites = [operatorSuite("editor", editing), userSuite("first provider", firstRun, openProvider)];
+export const suites = [operatorSuite("editor", editing), userSuite("first provider", firstRun, () => openProvider())];
