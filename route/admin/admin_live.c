@@ -2,6 +2,7 @@
 #include "route/admin/admin_rows.h"
 
 #include "core/clock.h"
+#include "route/request/page_events.h"
 #include "route/telemetry/live_feed.h"
 #include "route/telemetry/telemetry.h"
 
@@ -67,7 +68,7 @@ static void on_freed(struct request *request)
 static void admin_live(struct request *request)
 {
 	static const struct request_events events = {
-		.drained = on_drained, .broken = admin_stream_broken, .done = admin_stream_done, .freed = on_freed};
+		.drained = on_drained, .broken = page_broken, .done = page_done, .freed = on_freed};
 	struct watcher *watcher = arena_alloc(&request->arena, sizeof(*watcher));
 
 	if (!watcher || !admin_stream_begin(request, MEDIA_EVENTS)) {

@@ -5,6 +5,7 @@
 #include "route/call/call_shard.h"
 #include "route/request/authenticate.h"
 #include "route/request/capture.h"
+#include "route/request/page_events.h"
 #include "store/export/receipt_csv.h"
 #include "store/export/spend_row.h"
 
@@ -176,18 +177,6 @@ static void on_drained(struct request *request)
 		ask_piece(sending);
 }
 
-void admin_stream_broken(struct request *request, unsigned status)
-{
-	if (!request->head_sent)
-		request->status = status;
-}
-
-void admin_stream_done(struct request *request)
-{
-	metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
-	request_log(request, NULL, 0);
-}
-
 static void on_freed(struct request *request)
 {
 	struct sending *sending = request->handler;
@@ -198,7 +187,7 @@ static void on_freed(struct request *request)
 void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count)
 {
 	static const struct request_events events = {
-		.drained = on_drained, .broken = admin_stream_broken, .done = admin_stream_done, .freed = on_freed};
+		.drained = on_drained, .broken = page_broken, .done = page_done, .freed = on_freed};
 	struct sending *sending = arena_alloc(&request->arena, sizeof(*sending));
 
 	if (!sending) {

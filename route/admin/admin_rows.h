@@ -14,7 +14,5 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 /* For any admin answer that lasts. */
 bool admin_stream_begin(struct request *request, struct slice media_type); /* sends its head; false: memory is out */
 bool admin_caller_stands(const struct request *request);
-void admin_stream_broken(struct request *request, unsigned status); /* these two are struct request_events */
-void admin_stream_done(struct request *request);
 
 #endif

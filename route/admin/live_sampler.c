@@ -12,22 +12,30 @@
 
 #include <sys/param.h>
 
-enum { CHANGES_A_SAMPLE = 16 }; /* a bulk change must not push the samples out of the feed */
+enum {
+	CHANGES_A_SAMPLE = 16,  /* a bulk change must not push the samples out of the feed */
+	RECORDS_A_SAMPLE = 256, /* of the audit log, public or not */
+};
 
 /* ---- changes ---- */
+
+static void print_change(uint64_t wall_ns, struct slice action, struct slice object, struct text *json)
+{
+	text_literal(json, "{\"time\":\"");
+	text_rfc3339(json, wall_ns);
+	text_literal(json, "\",\"action\":");
+	text_json(json, action);
+	text_literal(json, ",\"object\":");
+	text_json_or_null(json, object);
+	text_char(json, '}');
+}
 
 static void add_change(const struct services *services, uint64_t wall_ns, struct slice action, struct slice object)
 {
 	char memory[LIVE_EVENT_BYTES];
 	struct text json = text_over(memory, sizeof(memory));
 
-	text_literal(&json, "{\"time\":\"");
-	text_rfc3339(&json, wall_ns);
-	text_literal(&json, "\",\"action\":");
-	text_json(&json, action);
-	text_literal(&json, ",\"object\":");
-	text_json_or_null(&json, object);
-	text_char(&json, '}');
+	print_change(wall_ns, action, object, &json);
 	if (!json.full)
 		live_feed_add(services->telemetry->live, "change", text_slice(&json));
 }
@@ -59,32 +67,41 @@ static struct slice text_after(struct slice record, struct slice opening)
 struct audit_reading {
 	const struct services *services;
 	struct ulid after, newest;
-	unsigned count;
+	unsigned records, count;
+	struct slice changes[CHANGES_A_SAMPLE]; /* newest first */
+	char memory[CHANGES_A_SAMPLE][LIVE_EVENT_BYTES];
 };
 
 static bool on_audit_record(void *context, struct slice id, struct slice record)
 {
 	struct slice action = text_after(record, SLICE(",\"action\":\""));
 	struct audit_reading *reading = context;
+	struct text json = text_over(reading->memory[reading->count], LIVE_EVENT_BYTES);
 	struct ulid ulid;
 
 	if (!ulid_parse(id, &ulid) || memcmp(&ulid, &reading->after, sizeof(ulid)) <= 0)
 		return false;
-	if (!reading->count)
+	if (!reading->records++)
 		reading->newest = ulid;
-	if (is_public(action) && ulid_wall_ns(&ulid) >= reading->services->started_wall_ns)
-		add_change(reading->services, ulid_wall_ns(&ulid), action, text_after(record, SLICE(",\"object\":\"")));
-	return ++reading->count < CHANGES_A_SAMPLE;
+	if (ulid_wall_ns(&ulid) < reading->services->started_wall_ns)
+		return false;
+	print_change(ulid_wall_ns(&ulid), action, text_after(record, SLICE(",\"object\":\"")), &json);
+	if (is_public(action) && !json.full)
+		reading->changes[reading->count++] = text_slice(&json);
+	return reading->count < CHANGES_A_SAMPLE && reading->records < RECORDS_A_SAMPLE;
 }
 
 /* A reload by signal is in no audit record, so reloads are counted. */
 static void note_changes(struct live_sampler *sampler, const struct services *services)
 {
-	struct audit_reading reading = {services, sampler->audited, sampler->audited, 0};
+	struct audit_reading reading = {.services = services, .after = sampler->audited, .newest = sampler->audited};
 	const struct telemetry *telemetry = services->telemetry;
 
-	if (records_read(services->store, RECORDS_AUDIT, SLICE(""), true, on_audit_record, &reading) == 0)
+	if (records_read(services->store, RECORDS_AUDIT, SLICE(""), true, on_audit_record, &reading) == 0) {
 		sampler->audited = reading.newest;
+		while (reading.count)
+			live_feed_add(telemetry->live, "change", reading.changes[--reading.count]);
+	}
 	if (sampler->reloads != metric_get(&telemetry->reloads))
 		add_change(services, metric_get(&telemetry->loaded_wall_ns), SLICE("configuration.reload"), SLICE_NONE);
 	sampler->reloads = metric_get(&telemetry->reloads);

@@ -56,6 +56,18 @@ models:
     }
   },
 
+  "changes come in their order, also among many that are left out": async (world) => {
+    await world.start();
+    const live = await watch(world), teams = ["a", "b", "c", "last"];
+    await live.until(Boolean);
+    for (const id of teams) {
+      await world.ask("POST", "/admin/teams", { id });
+      if (id === "a") await Promise.all(Array.from({ length: 20 }, (_, n) => world.ask("POST", "/admin/tokens", { name: `t${n}`, role: "viewer" })));
+    }
+    await live.until((event) => event.object === "last");
+    assert.deepEqual(live.events().filter(({ name }) => name === "change").map(({ object }) => object), teams);
+  },
+
   "a stream ends with its token": async (world) => {
     await world.start();
     const token = await tokenOf(world, "viewer"), live = await watch(world, token.secret);
