@@ -8,6 +8,14 @@ static void add_tag(struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, 
 		tags[(*count)++] = (struct receipt_tag){name, value};
 }
 
+static bool has_tag(const struct receipt_tag *tags, unsigned count, struct slice name, struct slice value)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (slice_equal(tags[i].name, name) && slice_equal(tags[i].value, value))
+			return true;
+	return false;
+}
+
 static struct slice trim(struct slice s)
 {
 	while (s.size && (s.data[0] == ' ' || s.data[0] == '\t'))
@@ -28,9 +36,11 @@ unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEI
 	for (unsigned i = 0; i < key->tag_count; i++)
 		add_tag(tags, &count, slice_of_string(key->tags[i].name), slice_of_string(key->tags[i].value));
 	while (rest.size) {
-		struct slice value = slice_cut(&rest, ','), name = slice_cut(&value, '=');
+		struct slice value = slice_cut(&rest, ','), name = trim(slice_cut(&value, '='));
 
-		add_tag(tags, &count, trim(name), value.data ? trim(value) : SLICE(""));
+		value = value.data ? trim(value) : SLICE("");
+		if (!has_tag(tags, count, name, value)) /* spend would count the call for each copy */
+			add_tag(tags, &count, name, value);
 	}
 	return count;
 }

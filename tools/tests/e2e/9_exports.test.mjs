@@ -65,6 +65,15 @@ const lists = watchedSuite("lists", {
     assert.equal(ids((await world.get(`/admin/receipts?cursor=${next_cursor}`)).data).at(-1), older.id);
   },
 
+  async "a tag that a call names twice counts once"(world) {
+    await world.start(world.settings());
+    const { secret } = await (await fetch(`${world.base}/admin/keys`, { method: "POST", body: JSON.stringify({ name: "tagged", tags: { a: "1" } }),
+      headers: { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" } })).json();
+    await world.call("ok", {}, { authorization: `Bearer ${secret}`, "x-gateway-tags": "a=1,b=2, b = 2,c=2" });
+    for (const target of ["spend", "spend/breakdown"])
+      assert.deepEqual((await world.get(`/admin/${target}?by=tag`)).data.map((row) => row.spend_usd), [0.00002, 0.00002, 0.00002]);
+  },
+
   async "the total by tag counts each tagged call once"(world) {
     await world.start(world.settings());
     for (const tags of ["a=1,b=2,c=3", "a=1"]) await world.call("ok", {}, { "x-gateway-tags": tags });
