@@ -24,6 +24,7 @@ static void check_posted(struct slice yaml)
 	if (!settings)
 		return;
 	assert(!settings->catalog_file && !settings->cache.table_file && !settings->log.file);
+	assert(!settings->telemetry.sink_count);
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		assert(!settings->providers[i].tls_ca);
 	for (unsigned i = 0; i < settings->project_count; i++)

@@ -14,7 +14,7 @@ struct job {
 	struct report report;
 	struct slice body, config; /* config NULL data: the running one */
 	struct what_if question;
-	struct text errors;
+	struct text errors, ignored;
 };
 
 static bool read_member(struct job *job, const struct json_parser *json, json_ref value)
@@ -79,12 +79,13 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 static int replay(struct job *job)
 {
 	struct what_if *question = &job->question;
+	const struct settings *running = question->settings;
 	int err;
 
 	if (!job->config.data)
 		return what_if_run(question, &job->report.json);
 	text_literal(&job->errors, "The configuration cannot be replayed:");
-	question->settings = what_if_parse(job->config, question->settings, complain, &job->errors);
+	question->settings = what_if_parse(job->config, running, complain, &job->errors);
 	if (!question->settings) {
 		job->report.refusal = (struct api_error){.status = 400,
 			.code = SLICE("invalid_configuration"),
@@ -92,7 +93,9 @@ static int replay(struct job *job)
 			.whole = true};
 		return 0;
 	}
-	err = what_if_run(question, &job->report.json);
+	what_if_print_ignored(running, question->settings, &job->ignored);
+	question->ignored = text_slice(&job->ignored);
+	err = job->ignored.full ? -ENOMEM : what_if_run(question, &job->report.json);
 	settings_free(question->settings);
 	return err;
 }
@@ -109,6 +112,7 @@ static int work(struct report *report)
 		.settings = report->request->snapshot->base->settings,
 		.stored = &report->stored,
 		.coverage = report->coverage,
+		.ignored = SLICE(""),
 		.differences_max = LIMIT_DEFAULT,
 		.cancelled = &report->cancelled};
 	err = read_body(job, json) ? replay(job) : 0;
@@ -123,8 +127,9 @@ static void admin_what_if(struct request *request)
 	if (job)
 		*job = (struct job){.report = {request, .work = work},
 			.body = arena_copy_padded(&request->arena, request->http->body),
-			.errors = arena_text(&request->arena, ERRORS_BYTES)};
-	if (job && job->body.data && !job->errors.full)
+			.errors = arena_text(&request->arena, ERRORS_BYTES),
+			.ignored = arena_text(&request->arena, WHAT_IF_IGNORED_BYTES)};
+	if (job && job->body.data && !job->errors.full && !job->ignored.full)
 		report_start(&job->report);
 	else
 		request_refuse_memory(request);

@@ -4,6 +4,7 @@
 
 #include "core/config_tree.h"
 #include "route/settings/settings_changes.h"
+#include "route/settings/settings_fields.h"
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_tables.h"
 
@@ -20,7 +21,13 @@ struct loaded {
 	struct settings settings; /* first: settings_free gets its address */
 	struct config_memory memory;
 	struct settings_outline outline;
+	struct field_digest digest;
 };
+
+const struct field_digest *settings_digest(const struct settings *settings)
+{
+	return &((const struct loaded *)settings)->digest;
+}
 
 const struct settings_outline *settings_outline(const struct settings *settings)
 {
@@ -98,6 +105,8 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 	config_report_init(&warnings, scratch);
 	source.unset_later = true;
 	load.root = config_parse(&source, scratch, &errors);
+	if (!scratch->failed)
+		loaded->digest = settings_digest_make(load.root, &loaded->memory);
 	if (source.edit && load.root && load.root->kind == CONFIG_MAP && !scratch->failed)
 		source.edit(source.edit_context, (struct config_node *)load.root, scratch, &errors);
 	if (load.root && !scratch->failed)

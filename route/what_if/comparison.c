@@ -213,9 +213,11 @@ static void print_models(struct text *json, const struct trie *models)
 	text_char(json, ']');
 }
 
-bool comparison_print(const struct comparison *comparison, struct coverage coverage, struct text *json)
+bool comparison_print(
+	const struct comparison *comparison, struct coverage coverage, struct slice ignored, struct text *json)
 {
-	size_t bytes = FRAME_BYTES + comparison->models.count * MODEL_BYTES + comparison->differences.size;
+	size_t bytes =
+		FRAME_BYTES + ignored.size + comparison->models.count * MODEL_BYTES + comparison->differences.size;
 
 	*json = text_over(malloc(bytes), bytes);
 	if (!json->data)
@@ -227,6 +229,9 @@ bool comparison_print(const struct comparison *comparison, struct coverage cover
 	print_group(member(json, "repriced"), &comparison->repriced);
 	text_u64(member(json, "assumed"), comparison->assumed);
 	text_u64(member(json, "without_history"), comparison->without_history);
+	text_char(member(json, "ignored"), '[');
+	text_add(json, ignored);
+	text_char(json, ']');
 	print_models(member(json, "models"), &comparison->models);
 	text_char(member(json, "differences"), '[');
 	text_add(json, text_slice(&comparison->differences));

@@ -8,8 +8,9 @@
 struct comparison *comparison_open(unsigned differences_max); /* NULL: memory is out */
 void comparison_close(struct comparison *comparison);         /* NULL is nothing */
 
-/* Both give false when memory is out. The JSON is from malloc(). */
+/* Both give false when memory is out. The JSON is from malloc(). `ignored` has the items of that list. */
 bool comparison_add(struct comparison *comparison, const struct receipt *receipt, const struct replay_result *result);
-bool comparison_print(const struct comparison *comparison, struct coverage coverage, struct text *json);
+bool comparison_print(
+	const struct comparison *comparison, struct coverage coverage, struct slice ignored, struct text *json);
 
 #endif

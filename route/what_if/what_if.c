@@ -143,7 +143,7 @@ int what_if_run(const struct what_if *question, struct text *json)
 	err = run->replay.world && run->comparison ? survey_all(run) : -ENOMEM;
 	if (!err)
 		err = play_all(run);
-	if (!err && !comparison_print(run->comparison, question->coverage, json))
+	if (!err && !comparison_print(run->comparison, question->coverage, question->ignored, json))
 		err = -ENOMEM;
 	timeline_fini(&run->held, free);
 	comparison_close(run->comparison);

@@ -1,6 +1,6 @@
 /*
  * What stored calls would have come to under another configuration: docs/what-if.md. Start reading at replay.c.
- * Both functions block, and belong on a thread of their own.
+ * These functions block, and belong on a thread of their own.
  */
 #ifndef ROUTE_WHAT_IF_WHAT_IF_H
 #define ROUTE_WHAT_IF_WHAT_IF_H
@@ -12,11 +12,16 @@
 struct settings *what_if_parse(
 	struct slice yaml, const struct settings *running, settings_complain *complain, void *context);
 
+/* ignored.c: prints the items of `ignored`, at most one for each field of the schema. Both settings are of files. */
+enum { WHAT_IF_IGNORED_BYTES = 64 << 10 };
+void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json);
+
 struct what_if {
 	const struct store *store;
 	struct settings *settings; /* of a file */
 	const struct tenant_tables *stored;
 	struct coverage coverage;
+	struct slice ignored;
 	unsigned differences_max;
 	const atomic_bool *cancelled;
 };

@@ -105,6 +105,20 @@ static bool print_list(const struct client *client, const char *name, const stru
 	return finish_table(&table);
 }
 
+static void print_ignored(const struct client *client)
+{
+	json_ref list = client_find(client, 0, "ignored");
+
+	if (list == JSON_NONE || json_first(client->parser, list) == JSON_NONE)
+		return;
+	puts("\nThe replay ignores these fields, wholly or in part:");
+	for (json_ref row = json_first(client->parser, list); row != JSON_NONE; row = json_next(client->parser, row)) {
+		fputs("  ", stdout);
+		say(client, row, "field", ": ");
+		say(client, row, "reason", "\n");
+	}
+}
+
 static bool show(const struct client *client)
 {
 	if (client->json) {
@@ -119,6 +133,7 @@ static bool show(const struct client *client)
 		say(client, 0, "assumed", " lack a fact that this configuration reads, which was estimated.\n");
 	if (!is(client, 0, "without_history", "0"))
 		say(client, 0, "without_history", " would go to a provider whose latency is not known.\n");
+	print_ignored(client);
 	return print_group(client, "replayed", " were replayed, and ") &&
 	       print_group(client, "repriced", " older ones were only priced anew, and ") &&
 	       print_list(client, "models", model_columns) && print_list(client, "differences", difference_columns);

@@ -52,7 +52,8 @@ const mixed = {
     const { requests } = await world.mock.stats();
     assert.ok(requests > 0);
     for (const config of [null, world.config]) {
-      const { replayed, coverage } = await assertSame(world, { config });
+      const { replayed, coverage, ignored } = await assertSame(world, { config });
+      assert.deepEqual(ignored, []);
       assert.deepEqual([coverage.receipts, coverage.whole], [world.receipts.length, true]);
       assert.equal(replayed.what_if.spend_usd, (await admin(world, "GET", "/spend")).total.spend_usd);
     }
@@ -154,6 +155,32 @@ const another = {
 projects: [{ id: p, endpoints: [{ slug: s, model: cheap, input_schema: ${file} }] }]` });
   },
 
+  async "sinks and drains may have variables and placeholders"(world) {
+    await assertSame(world, { config: `${world.config}drain_timeout_ms: \${UNSET}\nreceipt_sinks: [{ url: <secret-0123>, authorization: "\${UNSET}" }]` });
+  },
+
+  async "it names the changes that it ignores, and no others"(world) {
+    const named = async (...changes) => (await whatIf(world, { config: edited(world.config, ...changes) })).ignored.map(({ field }) => field);
+    const top = (text) => ["keys:", `${text}\nkeys:`], beside = (old, text) => [old, `${old}, ${text}`];
+    for (const [field, change] of Object.entries({
+      "log.access": ["log: { access: false }", ""],
+      "cache.cache_enabled": top("cache: { cache_enabled: true }"),
+      "guardrails.deny_patterns": top("guardrails: { deny_patterns: [x] }"),
+      "http.limits_per_ip.rpm": top("http: { limits_per_ip: { rpm: 1 } }"),
+      "projects.endpoints.budget.max_tokens_per_request": top("projects: [{ id: p, endpoints: [{ slug: s, budget: { max_tokens_per_request: 9 } }] }]"),
+      "providers.timeouts.total_ms": beside("name: slow", "timeouts: { total_ms: 900000 }"),
+      "providers.optional": ["providers:", 'providers:\n  - { name: new, optional: true, credentials: [{ name: a, api_key: "${UNSET}" }] }'],
+      "routing.shadow_percent": beside("rules: []", "shadow_percent: 0"),
+      "routing.hedge.enabled": beside("rules: []", "hedge: { enabled: true }"),
+      "models.defaults": beside("id: cheap", "defaults: { max_tokens: 1 }"),
+      "models.price.output": ["output: 100", 'output: "${PRICE:-1}"'],
+      "keys.scopes": beside("secret: free", "scopes: []"),
+      "keys.cache.ttl_seconds": beside("cache_enabled: true", "ttl_seconds: 60"),
+      "keys.cache.cache_enabled": ["name: cached", "name: another"],
+    })) assert.deepEqual(await named(change), [field]);
+    assert.deepEqual(await named(TO_CHEAP, ["rph: 4", "rph: 2"], ["keys:", "keys:\n  - { name: first, secret: first }"], [MASTER_KEY, "<secret-0123>"]), []);
+  },
+
   async "wrong questions and lesser roles are refused"(world) {
     for (const wrong of [{ config: 1 }, { since: "soon" }, { since: "2030-01-01" }, { limit: 1001 }, { other: 1 }]) {
       const { http, error } = await admin(world, "POST", "/what-if", wrong);
@@ -169,9 +196,10 @@ projects: [{ id: p, endpoints: [{ slug: s, model: cheap, input_schema: ${file} }
     const file = path.join(world.dataDir, "new.yaml");
     const command = (...more) => run(`${world.build}/tollgate`, ["what-if", "--url", world.base, "--config", file, "--since", "2027-03-01", ...more], { TOLLGATE_MASTER_KEY: MASTER_KEY });
     assert.match((await command()).stderr, /new.yaml cannot be read/);
-    fs.writeFileSync(file, edited(world.config, TO_CHEAP));
+    fs.writeFileSync(file, edited(world.config, TO_CHEAP, ["shards: 1", "shards: 2"]));
     const { replayed } = JSON.parse((await command("--json")).stdout), { code, stdout } = await command("--limit", "3");
     assert.equal(code, 0);
+    assert.match(stdout, /ignores these fields.*\n {2}shards: A replay does not read it.\n/);
     assert.match(stdout, new RegExp(`spend, USD +${replayed.past.spend_usd} +${replayed.what_if.spend_usd}\n`));
     assert.equal(stdout.match(/^req_\w+ +200 +dear .* 200 +cheap /gm).length, 3);
   },
