@@ -2,6 +2,7 @@
 import { access } from "./dashboard/access.mjs";
 import { browserSuite } from "./dashboard/browser.mjs";
 import { changes } from "./dashboard/changes.mjs";
+import { details } from "./dashboard/details.mjs";
 import { figures } from "./dashboard/figures.mjs";
 import { situations } from "./dashboard/situations.mjs";
 import { openWeek } from "./week.mjs";
@@ -9,4 +10,4 @@ import { openWeek } from "./week.mjs";
 const AGENT = "  - { id: south/agent, provider: south, upstream_model: mock-tool, quality: 0.1, price: { input: 2, output: 8 } }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}$&`) });
 
-export const suites = Object.entries({ figures, changes, access, situations }).map(([name, tests]) => browserSuite(name, open, tests));
+export const suites = Object.entries({ figures, changes, details, access, situations }).map(([name, tests]) => browserSuite(name, open, tests));

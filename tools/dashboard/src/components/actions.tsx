@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { change, download } from "../lib/api";
-import type { Field } from "../lib/fields";
+import { type Field, fieldText } from "../lib/fields";
 import { useTask } from "../lib/hooks";
 import { printJson } from "../lib/json";
 import { withQuery } from "../lib/router";
@@ -107,7 +107,7 @@ export const ExportCsv = ({ path, name }: { path: string; name: string }) => (
   <Action label="Export CSV" run={() => download(withQuery(path, { format: "csv" }), `${name}.csv`)} />
 );
 
-/** A section of the configuration that the admin API can patch. The form starts anew when the section changes. */
+/** A section of the configuration that the admin API can patch. The form starts anew when one of its values changes. */
 export function Settings({ path, fields, object }: { path: string; fields: Field[]; object: object }) {
   const allowed = may(`PATCH ${path}`);
   return (
@@ -118,7 +118,7 @@ export function Settings({ path, fields, object }: { path: string; fields: Field
       }
     >
       <Form
-        key={printJson(object)}
+        key={printJson(fields.map((field) => fieldText(field, object, {})))}
         fields={fields}
         object={object}
         submit="Save"

@@ -4,7 +4,7 @@ import { useId, useState } from "preact/hooks";
 import { type Choice, type Edits, type Field, applyEdits, blames, fieldText } from "../lib/fields";
 import { words } from "../lib/format";
 import { useTask } from "../lib/hooks";
-import type { JsonObject } from "../lib/json";
+import { type JsonObject, getPath } from "../lib/json";
 import { Failure } from "./layout";
 
 interface InputProps {
@@ -123,12 +123,17 @@ interface FieldsProps {
 
 export function Fields({ fields, object, edits, error, disabled, onEdits }: FieldsProps) {
   if (!fields.length) return null;
+  // A stored empty list allows nothing, unlike the default that the placeholder shows.
+  const shown = (field: Field) =>
+    field.placeholder === "*" && !(field.path in edits) && getPath(object, field.path)
+      ? { ...field, placeholder: "None" }
+      : field;
   return (
     <fieldset class="fields" disabled={disabled}>
       {fields.map((field) => (
         <Input
           key={field.path}
-          field={field}
+          field={shown(field)}
           text={fieldText(field, object, edits)}
           invalid={blames(error, field.path)}
           onText={(text) => onEdits({ ...edits, [field.path]: text })}

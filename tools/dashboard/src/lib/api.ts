@@ -1,5 +1,5 @@
 // Calls to the gateway.
-import { batch, signal } from "@preact/signals";
+import { batch, effect, signal } from "@preact/signals";
 import { getPath, parseJson, printJson } from "./json";
 import { type Me, me, secret, signOut } from "./session";
 
@@ -17,8 +17,11 @@ export class ApiError extends Error {
 export const revision = signal(0);
 /** What was just done. It stays until the next click or key. */
 export const toast = signal("");
-/** What did not reach every node of a cluster. It stays until it is dismissed. */
+/** What did not reach every node of a cluster. It stays until it is dismissed or its user signs out. */
 export const warnings = signal<string[]>([]);
+effect(() => {
+  if (!me.value) warnings.value = [];
+});
 
 export const refresh = () => void revision.value++;
 const warn = (text: string) => (warnings.value = [...warnings.value, text]);

@@ -2,7 +2,11 @@
 import { printJson } from "./json";
 import { clientOrigin } from "./session";
 
-const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
+const octal = (text: string) => [...new TextEncoder().encode(text)].map((byte) => `\\${byte.toString(8)}`).join("");
+
+/** A terminal takes pasted control characters as keys, which can erase a quote. So printf makes them, except newlines. */
+const quote = (text: string) =>
+  `'${text.replaceAll("'", "'\\''").replace(/[^\P{Cc}\n]+/gu, (controls) => `'"$(printf '${octal(controls)}')"'`)}'`;
 
 interface Options {
   key?: string; // without it, the command reads $TOLLGATE_KEY

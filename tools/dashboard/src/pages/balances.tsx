@@ -1,4 +1,5 @@
 import { FormOpener } from "../components/actions";
+import { SilentMembers } from "../components/cluster";
 import { Filters } from "../components/filters";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { ListTable, moneyColumn, textColumn } from "../components/table";
@@ -61,6 +62,7 @@ export function Balances() {
       actions={[credit("Refund", "refunds"), credit("Deposit", "deposits")]}
     >
       <Filters fields={[useWorkspaceField()]} />
+      <SilentMembers />
       <Loaded from={balance}>
         {({ balance_usd, credited_usd, used_usd, unaccounted_usd, free_allowances }) => (
           <>

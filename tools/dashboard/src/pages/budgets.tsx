@@ -1,4 +1,5 @@
 import { FormOpener } from "../components/actions";
+import { SilentMembers } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { ListTable, actionsColumn, moneyColumn, textColumn } from "../components/table";
@@ -63,6 +64,7 @@ export function Budgets() {
   const alerts = useList<Alert>("/admin/alerts");
   return (
     <Page title="Budgets" about="Set a budget on its key, team, workspace or endpoint. Windows are UTC.">
+      <SilentMembers />
       <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>
         <ListTable<Budget>
           label="Budgets"

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { FormOpener, Settings } from "../components/actions";
+import { OneNode } from "../components/cluster";
 import { Form } from "../components/form";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Table, numberColumn, textColumn } from "../components/table";
@@ -72,8 +73,10 @@ function Matches({ keys }: { keys: Choice[] }) {
     { path: "threshold", label: "Threshold", kind: "number", placeholder: "As set" },
     { path: "text", label: "Question", required: true, wide: true },
   ];
-  const search = async (body: object) =>
+  const search = async (body: object) => {
+    setMatches(undefined);
     setMatches((await ask<List<Match>>("POST", "/admin/cache/semantic/matches", { body })).data);
+  };
   return (
     <Card title="What would have matched" about="The nearest questions in the key's workspace. A search is audited.">
       <Form fields={fields} submit="Search" onSubmit={search} />
@@ -120,6 +123,7 @@ export function Cache() {
       about="Answers that need no provider. Counts are since this node's start."
       actions={may("DELETE /admin/cache") && <Purge keys={keys.all} />}
     >
+      <OneNode what="The figures and the search cover" />
       <Loaded from={cache}>
         {(state) => (
           <>

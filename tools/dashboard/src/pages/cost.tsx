@@ -107,9 +107,16 @@ function Timeline({ by, then, query, label }: View) {
   );
 }
 
-function selecting(dimension: string, name: string | null): Query {
+/** The first and the last day or hour may reach beyond the range. */
+function narrowed(query: Query, dimension: string, name: string | null): Query {
   const stepMs = STEPS_MS[dimension];
-  return stepMs ? { since: iso(startMs(name)), until: iso(startMs(name) + stepMs) } : { [dimension]: name };
+  if (!stepMs) return { ...query, [dimension]: name };
+  const boundMs = (bound: Query[string]) => Number(bound) * 1000 || Date.parse(String(bound));
+  return {
+    ...query,
+    since: boundMs(query.since) > startMs(name) ? query.since : iso(startMs(name)),
+    until: boundMs(query.until) < startMs(name) + stepMs ? query.until : iso(startMs(name) + stepMs),
+  };
 }
 
 function Rows({ by, then, query, label, data, total, has_more }: View & Breakdown) {
@@ -120,11 +127,7 @@ function Rows({ by, then, query, label, data, total, has_more }: View & Breakdow
     cell(row) {
       const text = label(dimension, row[member]);
       if (row.name === null || row[member] === null) return text;
-      return (
-        <a href={pageUrl("receipts", { ...query, ...selecting(by, row.name), ...selecting(dimension, row[member]) })}>
-          {text}
-        </a>
-      );
+      return <a href={pageUrl("receipts", narrowed(narrowed(query, by, row.name), dimension, row[member]))}>{text}</a>;
     },
   });
   return (

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { Fields, submitting } from "../components/form";
 import { Card, Failure } from "../components/layout";
-import { ApiError, change } from "../lib/api";
+import { ApiError, ask, change } from "../lib/api";
 import { type Edits, type Field, applyEdits, blames } from "../lib/fields";
 import { useTask } from "../lib/hooks";
 import { leaves, printJson } from "../lib/json";
@@ -180,7 +180,8 @@ export function Wizard({
 }) {
   const [at, setAt] = useState(0);
   const [edits, setEdits] = useState<Edits>({});
-  const [rules, setRules] = useState<Rule[]>(endpoint?.rules.map((stored) => ({ stored, edits: {} })) ?? []);
+  const [editedRules, setRules] = useState<Rule[]>();
+  const rules = editedRules ?? endpoint?.rules.map((stored) => ({ stored, edits: {} })) ?? [];
   const task = useTask();
   const models = useModelNames();
   const all = steps(models, !endpoint);
@@ -188,17 +189,20 @@ export function Wizard({
   const isLast = at === all.length - 1;
   const base = endpoint ?? { streaming_enabled: true };
 
+  // PUT replaces the whole endpoint, which somebody may have changed or made since the page was loaded.
   async function put() {
+    const { endpoints } = await ask<Project>("GET", `/admin/projects/${project.id}`);
+    const current = endpoint ? endpoints.find((each) => each.slug === endpoint.slug) : base;
+    if (!current) throw new ApiError("This endpoint has been deleted.");
     const { slug, ...body } = applyEdits(
       all.flatMap((step) => step.fields),
       edits,
-      base,
+      current,
     );
     if (typeof slug !== "string" || /^\.+$/.test(slug)) throw new ApiError("The endpoint needs a name.", 0, "slug");
-    // PUT would replace it without a word.
-    if (!endpoint && project.endpoints.some((other) => other.slug === slug))
+    if (!endpoint && endpoints.some((other) => other.slug === slug))
       throw new ApiError(`${project.id} already has an endpoint ${slug}.`, 0, "slug");
-    body.rules = rules.map((rule) => applyEdits(ruleFields(models), rule.edits, rule.stored));
+    if (editedRules) body.rules = editedRules.map((rule) => applyEdits(ruleFields(models), rule.edits, rule.stored));
     await change(`Saved ${slug}`, "PUT", `/admin/projects/${project.id}/endpoints/${encodeURIComponent(slug)}`, body);
   }
 

@@ -34,10 +34,11 @@ function TryOut({ project, endpoint }: { project: Project; endpoint: Endpoint })
   if (answer?.session) fields.push({ path: "resume", label: "Continue this session", kind: "flag" });
 
   async function send({ resume, ...body }: JsonObject) {
-    setCommand(asCurl(path, body));
+    const session = resume ? answer?.session : null;
+    setCommand(asCurl(path, body, { headers: session ? [`X-Session-ID: ${session}`] : [] }));
     if (!canCall()) return;
     requireClientKey();
-    await call(path, body, resume && answer?.session ? { "x-session-id": answer.session } : {});
+    await call(path, body, session ? { "x-session-id": session } : {});
   }
 
   return (

@@ -1,4 +1,5 @@
 import { Action, FormOpener } from "../components/actions";
+import { OneNode } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Create, editColumn } from "../components/objects";
@@ -109,6 +110,7 @@ export function Providers() {
   const inState = (state: string) => count(rows.filter((each) => each.state === state).length);
   return (
     <Page title="Providers" about="A deployment is a provider, a credential and a model. Each has its own breaker.">
+      <OneNode what="Figures and breakers are those of" />
       <Loaded from={deployments}>
         {() => (
           <>

@@ -1,6 +1,6 @@
 import { Action, FormOpener } from "../components/actions";
 import { type Coverage, CoverageNote } from "../components/coverage";
-import { Card, Facts, Loaded, Page } from "../components/layout";
+import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { Badge, Code, Figure, Figures, Time, figureLabel } from "../components/values";
 import { change } from "../lib/api";
 import { count, roundedUsd, sentence } from "../lib/format";
@@ -94,7 +94,7 @@ function Item(item: Recommendation) {
 }
 
 export function Recommendations() {
-  const list = useGet<{ coverage: Coverage; data: Recommendation[] }>("/admin/recommendations");
+  const list = useGet<{ coverage: Coverage; data: Recommendation[]; has_more: boolean }>("/admin/recommendations");
   const status = param("status") || "open";
   const shown = list.data?.data.filter((item) => item.status === status) ?? [];
   return (
@@ -112,9 +112,13 @@ export function Recommendations() {
       }
     >
       <Loaded from={list}>
-        {({ coverage }) => (
+        {({ coverage, has_more }) => (
           <>
             <CoverageNote of={coverage} />
+            {!coverage.whole && (
+              <Notice>Keys, budgets and servers are not judged in a cluster, since that needs all calls.</Notice>
+            )}
+            {has_more && status === "open" && <Notice>There are more. They appear as these are decided.</Notice>}
             {shown.map((item) => (
               <Item key={item.id} {...item} />
             ))}

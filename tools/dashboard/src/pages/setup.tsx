@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { OneNode } from "../components/cluster";
 import { Fields, Form, submitting } from "../components/form";
 import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Code } from "../components/values";
@@ -105,6 +106,7 @@ export function Setup() {
 
   return (
     <Page title="Setup" about="Three steps from a provider's key to the first answer.">
+      <OneNode what="Each node has its own file. The provider is saved on" />
       {done ? (
         <FirstCall model={trial?.model ?? "auto"} />
       ) : (

@@ -1,11 +1,11 @@
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { type Coverage, CoverageNote } from "../components/coverage";
 import { Editor, useConfigText } from "../components/editor";
 import { RangePicker, useRange } from "../components/filters";
 import { Form } from "../components/form";
 import { Card, Facts, Failure, Notice, Page } from "../components/layout";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Figure, Money, ReceiptLink, State, Time } from "../components/values";
+import { Figure, Money, Named, ReceiptLink, State, Time } from "../components/values";
 import { ask } from "../lib/api";
 import { count, iso } from "../lib/format";
 import { getPath } from "../lib/json";
@@ -19,6 +19,8 @@ type Group = Pair<{ spend_usd: Nusd }> & { receipts: number; different: number }
 interface Outcome {
   status: number;
   model: string | null;
+  provider: string | null;
+  credential: string | null;
   cost_usd: Nusd;
 }
 
@@ -28,6 +30,7 @@ interface Report {
   repriced: Group;
   assumed: number;
   without_history: number;
+  ignored: { field: string; reason: string }[];
   models: ModelSums[];
   differences: Difference[];
   has_more: boolean;
@@ -67,11 +70,30 @@ function Comparison({ title, about, group }: { title: string; about: string; gro
   );
 }
 
-const outcome = ({ status, model }: Outcome) => (
-  <>
-    <State of={status} /> {model}
-  </>
+const outcome = ({ status, model, provider, credential }: Outcome) => (
+  <Named
+    name={
+      <>
+        <State of={status} /> {model}
+      </>
+    }
+    detail={[provider, credential].filter(Boolean).join("/")}
+  />
 );
+
+function Ignored({ ignored }: Report) {
+  if (!ignored.length) return null;
+  return (
+    <Notice tone="warn">
+      The replay ignores these fields, wholly or in part:
+      {ignored.map(({ field, reason }) => (
+        <p>
+          <code>{field}</code>: {reason}
+        </p>
+      ))}
+    </Notice>
+  );
+}
 
 function Result({ coverage, replayed, repriced, assumed, without_history, models, differences, has_more }: Report) {
   const spend = (side: "past" | "what_if") => replayed[side].spend_usd + repriced[side].spend_usd;
@@ -119,7 +141,7 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
           <Table<Difference>
             label="Differences"
             rows={differences}
-            empty="Every call would have gone the same way at the same cost."
+            empty="In the replay, every call went the same way at the same cost."
             columns={[
               {
                 title: "Time (UTC)",
@@ -144,12 +166,17 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
 export function WhatIf() {
   const { file, text, edit } = useConfigText();
   const { since, until } = useRange();
-  const [report, setReport] = useState<Report>();
+  const [report, setReport] = useState<Report & { question: string }>();
+  const question = JSON.stringify([text, since, until]);
+  // A replay holds one of the gateway's few places for reports until its request ends.
+  const running = useRef<AbortController | null>(null);
+  useEffect(() => () => running.current?.abort(), []);
 
   async function replay() {
     setReport(undefined);
     const body = { config: text.trim() ? text : null, since: since && iso(since), until: until ? iso(until) : null };
-    setReport(await ask<Report>("POST", "/admin/what-if", { body }));
+    const { signal } = (running.current = new AbortController());
+    setReport({ ...(await ask<Report>("POST", "/admin/what-if", { body, signal })), question });
   }
 
   return (
@@ -165,6 +192,10 @@ export function WhatIf() {
         </div>
         <Form submit="Replay" onSubmit={replay} />
       </Card>
+      {report && report.question !== question && (
+        <Notice tone="warn">This result is for an earlier text or range. Replay again.</Notice>
+      )}
+      {report && <Ignored {...report} />}
       {report && <Result {...report} />}
     </Page>
   );

@@ -72,8 +72,18 @@ export const situations = {
     await (await post(nodes[0], "/v1/chat/completions", chat("mock"))).text();
     await tab.comesTo(async () => (await tab.table("Spending rights"))[0].Home, "n1");
     await tab.inspect("cluster");
+    for (const title of ["Configuration", "Cache", "Providers", "Recommendations"]) {
+      await tab.go(title);
+      await tab.sees("the node n1 alone.");
+    }
+    await tab.sees("Keys, budgets and servers are not judged");
+    await tab.go("Cluster");
     await nodes[1].kill();
     await tab.row("dead").waitFor();
+    for (const title of ["Budgets", "Balances"]) {
+      await tab.go(title);
+      await tab.sees("their latest spend may be missing: n2.");
+    }
     await tab.go("Keys");
     await tab.sees("These nodes did not answer: n2.");
     await tab.click("Revoke", tab.row("narrow"));
@@ -86,6 +96,9 @@ export const situations = {
     }
     await tab.exportCsv();
     await tab.sees("audit.csv lacks the rows of these nodes, which did not answer: n2.");
+    await tab.click("Sign out", tab.page);
+    await tab.signIn(MASTER_KEY);
+    assert.equal(await tab.page.getByText("Revoked narrow").count(), 0);
   }),
 
   async "the live page says when its stream breaks, and resumes after a restart"(tab, world) {

@@ -1,0 +1,32 @@
+// What a page has to say in a cluster, where its own answer does not tell.
+import { useGet } from "../lib/hooks";
+import { Failure, Notice } from "./layout";
+
+interface Status {
+  enabled: boolean;
+  node: string;
+  members: { node: string; state: string }[];
+}
+
+/** `what` is the subject of a sentence, with its verb. */
+export function OneNode({ what }: { what: string }) {
+  const { data, error } = useGet<Status>("/admin/cluster");
+  if (!data?.enabled) return <Failure error={error} />;
+  return (
+    <Notice>
+      {what} the node {data.node} alone.
+    </Notice>
+  );
+}
+
+/** For sums of what each member reported last. */
+export function SilentMembers() {
+  const { data, error } = useGet<Status>("/admin/cluster");
+  const silent = data?.members.filter(({ state }) => state === "suspect" || state === "dead");
+  if (!silent?.length) return <Failure error={error} />;
+  return (
+    <Notice tone="warn">
+      These nodes do not answer, so their latest spend may be missing: {silent.map(({ node }) => node).join(", ")}.
+    </Notice>
+  );
+}
