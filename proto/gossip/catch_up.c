@@ -8,8 +8,10 @@ enum { SILENT_TICKS = 15 }; /* 3 s */
 
 static void forget_heads(struct gossip *gossip)
 {
-	FOR_OTHERS (peer, gossip)
+	FOR_OTHERS (peer, gossip) {
 		peer->catch_up.compared = false;
+		peer->catch_up.parts = 0;
+	}
 	for (size_t i = 0; i < gossip->log_count; i++)
 		gossip->logs[i]->catch_up.seq = 0;
 }
@@ -17,6 +19,12 @@ static void forget_heads(struct gossip *gossip)
 static bool may_answer(const struct peer *peer)
 {
 	return peer && peer->member.state != GOSSIP_LEFT && peer->catch_up.unanswered < SILENT_TICKS;
+}
+
+/* A crash may take what a member had not synced. */
+static bool still_has(const struct peer *source)
+{
+	return may_answer(source) && source->catch_up.instance == source->session.instance;
 }
 
 static bool is_behind(const struct log *log)
@@ -36,9 +44,9 @@ void gossip_catch_up_tick(struct gossip *gossip)
 {
 	if (!gossip->catching_up)
 		return;
-	/* The others may have a part of what a source had that fell silent. */
+	/* The others may have a part of what a source had that fell silent or restarted. */
 	for (size_t i = 0; i < gossip->log_count; i++)
-		if (is_behind(gossip->logs[i]) && !may_answer(gossip_peer(gossip, gossip->logs[i]->catch_up.source)))
+		if (is_behind(gossip->logs[i]) && !still_has(gossip_peer(gossip, gossip->logs[i]->catch_up.source)))
 			forget_heads(gossip);
 	FOR_OTHERS (peer, gossip) {
 		if (!may_answer(peer) || !has_more(gossip, peer))
@@ -63,6 +71,15 @@ void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_
 		return;
 	log->catch_up.seq = have;
 	log->catch_up.source = peer->member.is.id;
+}
+
+void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last)
+{
+	peer->catch_up.unanswered = 0;
+	if (!peer->catch_up.parts)
+		peer->catch_up.instance = peer->session.instance;
+	peer->catch_up.parts |= 1u << part;
+	peer->catch_up.compared |= last && (~peer->catch_up.parts & ((1u << part) - 1)) == 0;
 }
 
 void gossip_catch_up_check(struct gossip *gossip)

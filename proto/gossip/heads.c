@@ -6,8 +6,10 @@ enum {
 	HEADS_ANSWER = 1, /* the receiver sends its own */
 	HEADS_LAST = 2,
 	HEADS_CAUGHT_UP = 4,
+	HEADS_PART_SHIFT = 3,
 	HEAD_BYTES_MAX = 13 + 2 * GOSSIP_VARINT_BYTES_MAX,
 	WANT_TRIES = 6,
+	HURRIED_HEADS = 4,
 	REPAIRS_BEFORE_ALARM = 4,
 	REPAIR_DOUBLINGS_MAX = 10,
 };
@@ -55,13 +57,14 @@ static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
 		if (writer.size + HEAD_BYTES_MAX > gossip_message_bytes_max(gossip)) {
 			gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
 			writer.size = header_bytes;
+			bytes[0] += 1 << HEADS_PART_SHIFT;
 		}
 		gossip_put_log(&writer, log);
 		gossip_put_varint(&writer, log->head.have);
 		gossip_put_varint(&writer, gossip_log_top(log) - log->head.have);
 		gossip_put_fixed(&writer, folded_hash(log), 4);
 	}
-	bytes[0] = flags | HEADS_LAST | (gossip->caught_up ? HEADS_CAUGHT_UP : 0);
+	bytes[0] |= flags | HEADS_LAST | (gossip->caught_up ? HEADS_CAUGHT_UP : 0);
 	gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
 }
 
@@ -83,8 +86,10 @@ void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log,
 /* Where one member lacked something, others may too. */
 static void hurry(struct gossip *gossip)
 {
-	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
+	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
+		group->heads_hurried = HURRIED_HEADS;
 		group->heads_ns = MIN(group->heads_ns, group->heads_sent_ns + group->timers->probe_ns);
+	}
 }
 
 void gossip_heads_soon(struct gossip *gossip, const struct peer *with)
@@ -196,10 +201,11 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct g
 
 	while (body->rest.size && !body->failed)
 		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
-	if (body->failed || !(flags & HEADS_LAST))
+	if (body->failed)
 		return;
-	from->peer->catch_up.compared = true;
-	from->peer->catch_up.unanswered = 0;
+	gossip_catch_up_note_part(from->peer, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);
+	if (!(flags & HEADS_LAST))
+		return;
 	/* A peer that is starting too may have nothing yet. It will do if no other is found. */
 	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3) {
 		gossip->caught_up &= gossip->heads_seen || holds_first_heads(gossip);
@@ -224,6 +230,23 @@ static void ask_for_own(struct gossip *gossip, const struct group *group)
 				gossip_ask(gossip, peer, gossip->own[kind].log, gossip->own[kind].lost_from);
 }
 
+/* Members take turns. Random partners can miss the only holder of a record for many rounds. */
+static struct peer *next_partner(struct gossip *gossip, struct group *group)
+{
+	size_t last = group->heads_turn ? group->heads_turn : rand_below(&gossip->rand, gossip->peer_count);
+
+	for (size_t step = 1; step <= gossip->peer_count; step++) {
+		size_t index = (last + step) % gossip->peer_count;
+		struct peer *peer = &gossip->peers[index];
+
+		if (index && is_live(peer) && peer->member.wan == group->wan) {
+			group->heads_turn = index;
+			return peer;
+		}
+	}
+	return NULL;
+}
+
 void gossip_heads_tick(struct gossip *gossip, struct group *group)
 {
 	struct peer *with;
@@ -235,11 +258,14 @@ void gossip_heads_tick(struct gossip *gossip, struct group *group)
 	if (gossip->now_ns < group->heads_ns && (gossip->heads_seen || gossip->caught_up))
 		return;
 	with = gossip_peer(gossip, group->heads_with);
-	if (!with && !gossip_draw(gossip, group->wan, true, &with, 1))
+	if (!with)
+		with = next_partner(gossip, group);
+	if (!with)
 		return;
 	group->heads_with = 0;
 	group->heads_sent_ns = gossip->now_ns;
-	group->heads_ns = gossip->now_ns + group->timers->heads_ns;
+	group->heads_hurried -= group->heads_hurried > 0;
+	group->heads_ns = gossip->now_ns + (group->heads_hurried ? group->timers->probe_ns : group->timers->heads_ns);
 	send_heads(gossip, with, HEADS_ANSWER);
 }
 

@@ -81,7 +81,9 @@ struct peer {
 		uint64_t from_seq, until_ns;
 	} frame; /* the last one that it was sent */
 	struct {
-		bool compared;       /* its HEADS have come */
+		uint64_t instance;   /* whose HEADS have come */
+		uint32_t parts;      /* a bit for each of their datagrams, which are numbered modulo 32 */
+		bool compared;       /* all parts have come */
 		unsigned unanswered; /* requests for them */
 	} catch_up;
 	size_t outbox_bytes;
@@ -109,6 +111,8 @@ struct group {
 	struct probe probe;
 	uint64_t tick_ns, heads_ns, bulk_ns, dead_probe_ns; /* when each is due */
 	uint64_t heads_sent_ns, heads_with;
+	size_t heads_turn;      /* index of the last regular partner; 0 before the first */
+	unsigned heads_hurried; /* so many HEADS still follow each other quickly */
 };
 
 struct row {
@@ -359,6 +363,7 @@ void gossip_check_start(struct gossip *gossip);
 
 /* catch_up.c */
 void gossip_catch_up_note_head(const struct peer *peer, struct log *log, uint64_t have);
+void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last);
 void gossip_catch_up_tick(struct gossip *gossip);
 void gossip_catch_up_check(struct gossip *gossip);
 

@@ -227,6 +227,66 @@ static void a_record_dated_ahead_is_older_than_its_successor(void **state)
 	assert_int_equal(counters(&cores[1])->alarms[GOSSIP_ALARM_FUTURE], 1);
 }
 
+static void catching_up_ends_when_the_source_restarts_with_less(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	core_isolate(&cores[2], NS_PER_S);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "never synced at the forwarder"));
+	run_ms(state, 1000);
+	core_crash(cores, 0);
+	gossip_catch_up(cores[2].gossip);
+	while (!head_of(cores[2].gossip, cores->identity.id, GOSSIP_DURABLE).known)
+		sim_step(cores->network->sim);
+	core_crash(&cores[1], 0);
+	core_start(&cores[1]);
+	run_ms(state, 5000);
+	assert_int_equal(cores[2].changes, 0);
+	assert_false(gossip_catching_up(cores[2].gossip));
+}
+
+static void catching_up_needs_every_datagram_of_the_heads(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+
+	for (int i = 0; i < 100; i++) {
+		core_write(cores, RECORD(CLASS_DURABLE, "a", "one more log"));
+		gossip_leave(cores->gossip);
+		run_ms(state, 300);
+		cores->identity.id++;
+		restart_with_clock(cores, 0);
+	}
+	run_ms(state, 30000);
+	cores->network->loss = SIM_ALWAYS / 5;
+	for (uint8_t i = 0; i < 30; i++) {
+		core_isolate(cores, 300 * NS_PER_MS);
+		core_write(cores, (struct gossip_record){.class = CLASS_DURABLE, .id = slice_of(&i, 1)});
+		run_ms(state, 300);
+		gossip_catch_up(cores[1].gossip);
+		while (gossip_catching_up(cores[1].gossip))
+			sim_step(cores->network->sim);
+		assert_non_null(gossip_first(cores[1].gossip, CLASS_DURABLE, slice_of(&i, 1)));
+	}
+}
+
+/* One regular round of HEADS finds it, and hurried ones do the rest. */
+static void a_record_that_one_member_holds_reaches_all_in_twenty_seconds(void **state)
+{
+	struct core *cores = joined(state, 7, 1);
+
+	for (int i = 0; i < 40; i++) {
+		core_isolate(cores, NS_PER_S);
+		cores->cut_until_ns[1] = 0;
+		core_write(cores, RECORD(CLASS_DURABLE, "a", "last words"));
+		run_ms(state, 250);
+		core_crash(cores, 0);
+		run_ms(state, 20000);
+		assert_agreed(*state);
+		core_start(cores);
+		run_ms(state, 15000);
+	}
+}
+
 static void soft_records_keep_their_order_region_and_lifetime(void **state)
 {
 	struct core *cores = joined(state, 3, 2);
@@ -279,6 +339,9 @@ int main(void)
 		TEST(a_clock_that_no_member_shares_expires_nothing),
 		TEST(a_clock_that_was_far_ahead_delays_no_record),
 		TEST(a_record_dated_ahead_is_older_than_its_successor),
+		TEST(catching_up_ends_when_the_source_restarts_with_less),
+		TEST(catching_up_needs_every_datagram_of_the_heads),
+		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
 		TEST(soft_records_keep_their_order_region_and_lifetime),
 		TEST(bridges_carry_durable_records_and_no_bulk),
 	};
