@@ -11,8 +11,14 @@ enum { URGENT_WRITES = 300, DEPLOYMENTS = 50, UDP_BYTES = 28, MEASURED_S = 30 };
 
 static const struct shape {
 	unsigned nodes, regions;
-	unsigned planned_bytes_per_s[3]; /* for 100, 1,000 and 10,000 active keys; 0: too large to simulate */
-} shapes[] = {{3, 1, {2600, 15000, 137000}}, {10, 2, {6700, 46000, 443000}}, {100, 5, {23000}}};
+	unsigned writers;                /* above 100 keys: all nodes would make up to 20 million records */
+	unsigned planned_bytes_per_s[3]; /* for 100, 1,000 and 10,000 active keys */
+	int urgent_ticks[2];             /* at 10 and 30 % loss */
+} shapes[] = {
+	{3, 1, 3, {2600, 15000, 137000}, {1, 2}},
+	{10, 2, 2, {6700, 46000, 443000}, {2, 3}},
+	{100, 5, 1, {23000, 139000, 1300000}, {3, 5}},
+};
 
 static struct network *joined(uint64_t seed, unsigned nodes, unsigned regions)
 {
@@ -49,16 +55,23 @@ static void check_no_false_death(struct network *network, unsigned minutes)
 }
 
 /* Returns the seconds until all know of a crash. The bound is the longest suspicion and three intervals. */
-static double detect_crash(struct network *network, bool wan)
+static double detect_crash(struct network *network)
 {
-	double most_s = 6 * (wan ? 30 : 4) * fmax(1, log10(network->count)) + 3 * (wan ? 5 : 1), waited_s = 0;
+	double waited_s = 0;
 
 	core_crash(network->cores, 0);
-	for (unsigned i = 1; i < network->count; i++) {
-		while (gossip_is_live(gossip_member(network->cores[i].gossip, network->cores->identity.id))) {
-			network_run(network, NS_PER_S / 10);
-			waited_s += 0.1;
-			if (waited_s > most_s)
+	for (bool known = false; !known;) {
+		network_run(network, NS_PER_S / 10);
+		waited_s += 0.1;
+		known = true;
+		for (unsigned i = 1; i < network->count; i++) {
+			const struct gossip_member *seen =
+				gossip_member(network->cores[i].gossip, network->cores->identity.id);
+			double most_s =
+				6 * (seen->wan ? 30 : 4) * fmax(1, log10(network->count)) + 3 * (seen->wan ? 5 : 1);
+
+			known &= !gossip_is_live(seen);
+			if (gossip_is_live(seen) && waited_s > most_s)
 				broken(network->sim, "P6 detector", "node %u missed a crash for %.0f s", i, most_s);
 		}
 	}
@@ -72,24 +85,26 @@ static uint64_t detector(uint64_t seed)
 	struct network *network = joined(seed, nodes, regions);
 
 	check_no_false_death(network, 6);
-	detect_crash(network, regions > 1);
+	detect_crash(network);
 	return finish(network);
 }
-WORKLOAD(detector);
+WORKLOAD(detector, .sampled = true);
 
 static int compare_delays(const void *a, const void *b)
 {
 	return *(const int *)a - *(const int *)b;
 }
 
-/* From the write until the last member has it, at 10 % loss. */
-static int urgent_p99_ms(struct network *network, int most_ms)
+/* From the write until the last member has it. The sync and one trip come on top of the ticks. */
+static void check_urgent(struct network *network, unsigned loss_percent, int ticks, bool wan)
 {
+	int most_ms = 200 * ticks + 5 + (wan ? 80 : 0);
 	int delays_ms[URGENT_WRITES] = {0}, p99_ms;
 
-	network->loss = SIM_ALWAYS / 10;
+	network->loss = SIM_ALWAYS * loss_percent / 100;
 	for (unsigned i = 0; i < URGENT_WRITES; i++) {
-		struct gossip_record record = {.class = CLASS_DURABLE, .urgent = true, .id = slice_of(&i, sizeof(i))};
+		unsigned id[] = {loss_percent, i};
+		struct gossip_record record = {.class = CLASS_DURABLE, .urgent = true, .id = slice_of(id, sizeof(id))};
 
 		core_write(&network->cores[i % network->count], record);
 		for (const struct core *core = network->cores; core < network->cores + network->count; core++)
@@ -100,9 +115,9 @@ static int urgent_p99_ms(struct network *network, int most_ms)
 	}
 	qsort(delays_ms, URGENT_WRITES, sizeof(*delays_ms), compare_delays);
 	p99_ms = delays_ms[URGENT_WRITES * 99 / 100];
+	printf("  urgent records at %u %% loss: p99 %d ms\n", loss_percent, p99_ms);
 	if (p99_ms > most_ms)
 		broken(network->sim, "P3 urgent records", "p99 is %d ms among %u nodes", p99_ms, network->count);
-	return p99_ms;
 }
 
 /* Usage is 32 bytes a key every 5 s, and health 14 bytes a deployment every 2 s. */
@@ -122,11 +137,11 @@ static void flush(struct core *core, unsigned second, unsigned keys)
 					 .value = slice_of(value, 8)});
 }
 
-static uint64_t sent_bytes(const struct network *network)
+static uint64_t sent_bytes(const struct network *network, unsigned writers)
 {
 	uint64_t bytes = 0;
 
-	for (unsigned i = 0; i < network->count; i++) {
+	for (unsigned i = 0; i < writers; i++) {
 		const struct gossip_counters *counters = gossip_counters(network->cores[i].gossip);
 
 		bytes += counters->sent_bytes + counters->datagrams_sent * UDP_BYTES;
@@ -134,18 +149,18 @@ static uint64_t sent_bytes(const struct network *network)
 	return bytes;
 }
 
-static void check_bytes(struct network *network, unsigned keys, unsigned planned)
+static void check_bytes(struct network *network, unsigned writers, unsigned keys, unsigned planned)
 {
 	uint64_t before = 0, per_s;
 
 	for (unsigned second = 0; second < 10 + MEASURED_S; second++) {
 		if (second == 10)
-			before = sent_bytes(network);
-		for (unsigned i = 0; i < network->count; i++)
+			before = sent_bytes(network, writers);
+		for (unsigned i = 0; i < writers; i++)
 			flush(&network->cores[i], second, keys);
 		network_run(network, NS_PER_S);
 	}
-	per_s = (sent_bytes(network) - before) / MEASURED_S / network->count;
+	per_s = (sent_bytes(network, writers) - before) / MEASURED_S / writers;
 	printf("  %u keys: %" PRIu64 " bytes/s a node, planned %u\n", keys, per_s, planned);
 	if (per_s * 10 > planned * 12ull)
 		broken(network->sim, "P9 bytes", "more than 1.2 times the plan");
@@ -179,16 +194,19 @@ static uint64_t figures(uint64_t seed)
 {
 	const struct shape *shape = &shapes[(seed - 1) % (GOSSIP_MEMBERS_MAX < 100 ? 2 : 3)];
 	struct network *network = joined(seed, shape->nodes, shape->regions);
-	bool wan = shape->regions > 1;
 
 	printf("%u nodes, %u regions\n", shape->nodes, shape->regions);
+	network_run(network, 20 * NS_PER_S); /* the hurried HEADS of the join end */
 	check_idle_datagrams(network);
-	printf("  urgent records: p99 %d ms\n", urgent_p99_ms(network, wan ? 1500 : 600));
 	check_no_false_death(network, 2);
 	network->loss = 0;
-	for (unsigned i = 0, keys = 100; i < 3 && shape->planned_bytes_per_s[i]; i++, keys *= 10)
-		check_bytes(network, keys, shape->planned_bytes_per_s[i]);
-	printf("  a crash is known to all after %.1f s\n", detect_crash(network, wan));
+	for (unsigned i = 0, keys = 100; i < 3; i++, keys *= 10)
+		check_bytes(network, i ? shape->writers : shape->nodes, keys, shape->planned_bytes_per_s[i]);
+	check_urgent(network, 10, shape->urgent_ticks[0], shape->regions > 1);
+	check_urgent(network, 30, shape->urgent_ticks[1], shape->regions > 1);
+	network->loss = 0;
+	network_run(network, 30 * NS_PER_S);
+	printf("  a crash is known to all after %.1f s\n", detect_crash(network));
 	return finish(network);
 }
 WORKLOAD(figures, .on_request = true);

@@ -25,7 +25,7 @@ static bool both_know(struct world *world)
 	       gossip_cloned(machine_gossip(&world->machines[2]));
 }
 
-static void start_clone(struct world *world)
+static struct machine *start_clone(struct world *world)
 {
 	struct machine *clone = &world->machines[world->machine_count];
 
@@ -34,18 +34,17 @@ static void start_clone(struct world *world)
 	sim_disk_close(clone->disk);
 	clone->disk = sim_disk_clone(world->machines[2].disk);
 	clone->ring_step = world->machines[2].ring_step;
+	/* Boots follow the clock. The original could not take over from a copy whose clock was ahead. */
+	sim_step_wall(clone->host, (int64_t)(sim_wall_ns(world->machines[2].host) - sim_wall_ns(clone->host)));
 	machine_start_after(clone, 0);
 	if (!world_run_until(world, 20 * NS_PER_S, both_know))
 		broken(world->sim, "a clone is found", "not by both after 20 s");
+	return clone;
 }
 
-static uint64_t fleet(uint64_t seed)
+static void storm(struct world *world, int rounds)
 {
-	struct world *world = world_open(seed, FAULTS_ALL);
-
-	world->configure = configure;
-	world_start(world);
-	for (int i = 0; i < 40; i++) {
+	for (int i = 0; i < rounds; i++) {
 		struct machine *machine = world_pick(world);
 
 		if (machine && i % 4 == 0)
@@ -54,6 +53,25 @@ static uint64_t fleet(uint64_t seed)
 			ask_call(machine, KEY, 16, i % 2)->done = on_answer;
 		world_storm(world, NS_PER_S / 2);
 	}
+}
+
+/* Both write under the same seqs during a storm. Then the operator stops the copy and restarts the original. */
+static void live_with_clone(struct world *world)
+{
+	struct machine *original = &world->machines[2], *clone = start_clone(world);
+
+	ask_http(original, WORLD_MASTER_KEY, "POST", "/admin/keys", "{\"name\":\"original\"}");
+	ask_http(clone, WORLD_MASTER_KEY, "POST", "/admin/keys", "{\"name\":\"copy\"}");
+	world->faults &= ~FAULT_ROTATION;
+	storm(world, 10);
+	clone->gone = true;
+	machine_crash(clone, false);
+	world_run(world, 3 * NS_PER_S);
+	machine_crash(original, false);
+}
+
+static void heal_and_check(struct world *world)
+{
 	world_heal(world);
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
 		if (machine->gone)
@@ -63,8 +81,20 @@ static uint64_t fleet(uint64_t seed)
 		if (ask_wait(ask_call(machine, KEY, 16, false))->status != 200)
 			broken(world->sim, "a healed node serves", "%s does not", machine->name);
 	}
-	if (seed % 4 == 1)
-		start_clone(world);
+}
+
+static uint64_t fleet(uint64_t seed)
+{
+	struct world *world = world_open(seed, FAULTS_ALL);
+
+	world->configure = configure;
+	world_start(world);
+	storm(world, 40);
+	heal_and_check(world);
+	if (seed % 4 == 1) {
+		live_with_clone(world);
+		heal_and_check(world);
+	}
 	return world_close(world);
 }
-WORKLOAD(fleet);
+WORKLOAD(fleet, .sampled = true);

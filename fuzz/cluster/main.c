@@ -35,7 +35,7 @@ static _Thread_local bool tracing;
 static const char help[] =
 	"usage: cluster-sim --seeds FROM[-TO] [--only WORKLOAD] [--jobs N] [--trace] [--until-broken]\n"
 	"\n"
-	"Runs one history of each workload for each seed.\n"
+	"Runs one history of each workload for each seed. Beyond seed 300, some run only each 11th unless named.\n"
 	"\n"
 	"  --trace          prints the last events of a history that breaks a property\n"
 	"  --until-broken   ends with the first broken property, as a success: for planted faults\n"
@@ -129,6 +129,15 @@ static void start(struct run *run, const struct workload *workload, uint64_t see
 		reap(run);
 }
 
+static bool is_due(const struct run *run, const struct workload *workload, uint64_t seed)
+{
+	enum { FULL_SEEDS = 300, SAMPLE_STEP = 11 }; /* no workload chooses its shape by a multiple of the step */
+
+	if (run->only)
+		return strcmp(run->only, workload->name) == 0;
+	return !workload->on_request && (!workload->sampled || seed <= FULL_SEEDS || seed % SAMPLE_STEP == 0);
+}
+
 static int usage(void)
 {
 	fputs(help, stderr);
@@ -144,14 +153,15 @@ int main(int argc, char **argv)
 
 	if (!read_options(&run, argc, argv))
 		return usage();
-	/* Page faults are half the cost of a history, so freed memory is kept. */
-	mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	/* Page faults are half the cost of a history, so freed memory is kept. Large tables stay sparse. */
+	mallopt(M_MMAP_THRESHOLD, 144 << 10);
+	mallopt(M_TOP_PAD, 0);
 	mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	run.jobs = mmap(NULL, JOBS_MAX * sizeof(*run.jobs), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert(run.jobs != MAP_FAILED);
 	for (uint64_t seed = run.from; seed <= run.to && !(run.until_broken && run.broken); seed++)
 		for (const struct workload *const *row = first_workload; row != workloads_end; row++)
-			if (run.only ? strcmp(run.only, (*row)->name) == 0 : !(*row)->on_request)
+			if (is_due(&run, *row, seed))
 				start(&run, *row, seed);
 	while (run.running)
 		reap(&run);

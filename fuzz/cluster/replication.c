@@ -127,13 +127,14 @@ static void check_nothing_lost(const struct network *network)
 /* Whatever the faults, a node sends no more than it received and its timers allow, and reads all of a newer version. */
 static void check_counters(const struct core *core)
 {
-	enum { TIMERS_PER_S = 5 * 3 + 2 * 4 + 6 }; /* the fan-out of LAN and WAN ticks, and probes with their helpers */
 	const struct gossip_counters *counters = gossip_counters(core->gossip);
 	struct sim *sim = core->network->sim;
 	uint64_t up_s = 1 + (sim_now_ns(sim) - core->started_ns) / NS_PER_S;
-	uint64_t recovery = 3 * 5 * core->network->count; /* a start asks each member at each tick, for 3 s */
+	/* A LAN tick may send to each member, a WAN tick to four, and probes with their helpers are six a second. */
+	uint64_t timers_per_s = 5 * core->network->count + 2 * 4 + 6;
+	uint64_t trains = 2 * 8 * core->network->count; /* one WANT may fetch eight datagrams, of each log */
 
-	if (counters->datagrams_sent > counters->datagrams_received + up_s * TIMERS_PER_S + recovery)
+	if (counters->datagrams_sent > counters->datagrams_received + up_s * timers_per_s + trains)
 		broken(sim, "P9 datagrams", "node %u sent %" PRIu64 " for %" PRIu64 " in %" PRIu64 " s", core->index,
 			counters->datagrams_sent, counters->datagrams_received, up_s);
 	if (counters->rejected[GOSSIP_REJECT_MALFORMED] || counters->rejected[GOSSIP_REJECT_SEAL])

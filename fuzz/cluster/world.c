@@ -102,12 +102,29 @@ static bool agrees(struct world *world)
 	return !world_disagreement(world);
 }
 
+static void print_heads(const struct machine *machine)
+{
+	const struct gossip *gossip = machine_gossip(machine);
+
+	printf("%s:", machine->name);
+	for (size_t i = 0; i < gossip_head_count(gossip); i++) {
+		struct gossip_head head = gossip_head_at(gossip, i);
+
+		printf(" %04x/%d=%" PRIu64, (uint16_t)head.origin, head.kind, head.have);
+	}
+	putchar('\n');
+}
+
 void world_converge(struct world *world)
 {
 	uint64_t most_s = world->region_count > 1 ? 90 : 30;
 
-	if (!world_run_until(world, most_s * NS_PER_S, agrees))
-		broken(world->sim, "P3 convergence", "%s after %" PRIu64 " s", world_disagreement(world), most_s);
+	if (world_run_until(world, most_s * NS_PER_S, agrees))
+		return;
+	for (unsigned i = 0; i < world->machine_count; i++)
+		if (world->machines[i].state == MACHINE_UP)
+			print_heads(&world->machines[i]);
+	broken(world->sim, "P3 convergence", "%s after %" PRIu64 " s", world_disagreement(world), most_s);
 }
 
 void world_start(struct world *world)
