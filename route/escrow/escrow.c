@@ -203,13 +203,20 @@ static bool may_close(const struct escrow_account *account)
 	return escrow_held(&account->own) <= taken && (!terms->meter.share || taken <= account->own.row.spent);
 }
 
+/* An overdraft is not given back: it would be charged again at once, and that row would set off the other nodes. */
+static bool holds_too_much(const struct escrow_account *account)
+{
+	return escrow_outstanding(account) > account->terms.limit &&
+	       escrow_held(&account->own) > escrow_own_taken(account);
+}
+
 static void step(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
 
 	escrow_read_meter(account);
 	escrow_take_loans(account);
-	if (account->check_limit && escrow_outstanding(account) > account->terms.limit)
+	if (account->check_limit && holds_too_much(account))
 		escrow_give_back(account);
 	account->check_limit = false;
 	if (escrow_block(&account->own) > escrow_allowed(account))

@@ -50,7 +50,8 @@ static void forfeit(void *context, const struct gossip_record *record)
 	escrow_account_wake(account);
 	if (id.kind != ESCROW_ALLOWANCE)
 		rehome->at_risk_nusd = escrow_add(rehome->at_risk_nusd, risk_in(account, lost));
-	if (!rehome->dry_run && escrow_exposure(lost) > lost->row.spent)
+	/* Also if a RETURN has left it nothing, since its record may lack that. */
+	if (!rehome->dry_run && escrow_version(lost) > escrow_max(1, lost->forfeited))
 		account->dirty |= escrow_merge_entry(account, &account->own,
 			&(struct escrow_entry){.node = lost->node, .forfeited = escrow_version(lost)});
 }

@@ -84,14 +84,6 @@ bool escrow_owns(struct escrow_service *service, const char *workspace)
 	return tenant && tenant->owned;
 }
 
-uint64_t escrow_home_of(struct escrow_service *service, uint64_t workspace, uint32_t *generation)
-{
-	struct escrow_home home = escrow_home(service->escrow, workspace);
-
-	*generation = (uint32_t)home.generation;
-	return home.owner;
-}
-
 struct escrow *escrow_of(struct escrow_service *service)
 {
 	return service->escrow;

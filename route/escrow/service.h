@@ -25,8 +25,7 @@ void escrow_service_close(struct escrow_service *service);
 uint64_t escrow_workspace_hash(struct slice id);
 void escrow_print_node(const struct cluster *cluster, uint64_t id, struct text *json); /* its name, its id, or null */
 
-/* For the cluster's thread. A deputy does not count as the home here. 0: there is none yet. */
-uint64_t escrow_home_of(struct escrow_service *service, uint64_t workspace, uint32_t *generation);
+/* For the cluster's thread. */
 struct escrow *escrow_of(struct escrow_service *service);
 
 /* These take a lock, so they are for any thread but a shard's. */

@@ -241,6 +241,19 @@ static void a_forfeit_at_another_node_counts_at_the_home(void **state)
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
+static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 100, LIMIT));
+	run_ms(3000);
+	nodes[1].last_message = ESCROW_RETURN;
+	assert_false(spends(&nodes[0], LIMIT, LIMIT));
+	lose(&nodes[1]);
+	forfeit(&nodes[0], &nodes[1]);
+	run_ms(70000);
+	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
+}
+
 static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
 {
 	(void)state;
@@ -278,6 +291,22 @@ static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
 	assert_int_equal(nodes[1].used, LIMIT / 5 / 3);
 	lose(&nodes[1]);
 	assert_int_equal(forfeit(&nodes[0], &nodes[1]), nodes[1].used);
+}
+
+static void nodes_that_overdraw_write_nothing_between_calls(void **state)
+{
+	uint64_t seq;
+
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
+	assert_true(spends(&nodes[0], LIMIT - 300, LIMIT));
+	run_ms(3000);
+	lose(&nodes[0]);
+	assert_true(spends(&nodes[1], 100, LIMIT) && spends(&nodes[2], 100, LIMIT));
+	run_ms(3000);
+	seq = nodes[1].escrow->seq;
+	run_ms(3000);
+	assert_int_equal(nodes[1].escrow->seq, seq);
 }
 
 /* ---- a balance never ends, so its sums only grow ---- */
@@ -450,9 +479,11 @@ int main(void)
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
 		TEST(a_forfeit_outlasts_the_open_account),
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
+		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
 		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
 		TEST(a_home_is_lost_before_its_successor_has_its_mints),
 		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
+		TEST_OWN_CLUSTER(nodes_that_overdraw_write_nothing_between_calls),
 		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
 		TEST(a_worn_out_balance_refuses_at_once),
 		TEST_OWN_CLUSTER(cold_calls_outlast_loss_and_a_slow_disk_at_the_home),
