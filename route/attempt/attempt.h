@@ -155,7 +155,7 @@ bool attempt_start(struct attempt *attempt);
 /* Breaks off one that runs; the sink hears nothing more. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome);
 
-/* Ends a stream in order, with reason "length". Not from inside the sink. */
+/* Ends a stream in order, with reason "length", unless all its choices have finished. Not from inside the sink. */
 void attempt_cut(struct attempt *attempt);
 
 /* These do nothing to an attempt that does not run. */

@@ -95,8 +95,15 @@ void events_end(struct attempt *attempt)
 
 void events_cut(struct attempt *attempt)
 {
+	uint32_t finished = (uint32_t)__builtin_popcount(attempt->stream.finished);
 	struct slice written;
 
+	/* Behind the last finish reason only the usage follows, which a cut would replace by an estimate. */
+	if (finished && finished >= attempt->options.answer_count) {
+		attempt->options.meter_from_bytes = 0;
+		attempt_resume(attempt, PAUSE_BUDGET);
+		return;
+	}
 	attempt->cut = true;
 	attempt_count_partial_usage(attempt);
 	attempt_set_finish_reason(attempt, SLICE("length"));

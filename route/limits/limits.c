@@ -1,6 +1,7 @@
 /* The messages between the shards that ask and the owner shards that decide: see limits.h. */
 #include "route/limits/limits.h"
 
+#include "route/escrow/escrow.h"
 #include "route/limits/limit_book.h"
 
 #include <assert.h>
@@ -182,6 +183,8 @@ static bool use_rights(struct limit_request *request)
 	struct limit_ask *ask = &request->ask;
 
 	while (!rights->granted) {
+		if (rights->verdict == ESCROW_ELSEWHERE) /* a retry may help, even if the first candidate is too dear */
+			request->answer.budget.cause = BUDGET_OUT_OF_REACH;
 		if (++request->answer.chosen == ask->price_count) {
 			request->answer.chosen = 0;
 			refuse_over_budget(request, rights->owner);

@@ -84,7 +84,7 @@ static const struct schema_field cluster_fields[] = {
 		.fallback = "0",
 		.meaning = "Refuse keys when no other node was heard for so long; 0 never does."},
 	ROW_INT("lease_wait_ms", struct settings, cluster.lease_wait_ms, 0, 60000, "300",
-		"The longest that a call waits for budget or quota from another node."),
+		"How long a call waits for a word from another node about budget or quota."),
 	ROW_INT("datagram_bytes", struct settings, cluster.datagram_bytes, 512, 65507, "1200",
 		"The largest gossip datagram. An enabled cluster allows up to 1472."),
 };

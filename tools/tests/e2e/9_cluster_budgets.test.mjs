@@ -164,6 +164,14 @@ workspaces:
         assert.equal(await useUp([home], APP, 100), 10000 - 6200);
       }),
 
+  "a stream that has finished is not cut, and costs what its provider says": ({ build }) =>
+    withMoney(build, { nodes: 1, extra: key("app", "budget: { monthly_usd: 0.031, reserve_output_tokens: 3000 }") }, async ({ nodes: [node] }, provider) => {
+      provider.inOneChunk = true;
+      const { text } = await served(node, APP, undefined, { stream: true });
+      assert.deepEqual(text.match(/"finish_reason":"\w+"/g), ['"finish_reason":"stop"']);
+      assert.match((await call(node, APP, 5000)).text, /0\.03 USD are spent/);
+    }),
+
   "a home is moved, lost, and replaced by its backup": ({ build }) =>
     withMoney(build, { extra: key("app", budget(10000)) }, async (cluster) => {
       const [first, second] = cluster.nodes, backup = `${cluster.folder}/backup`, { id } = await second.status();
@@ -189,6 +197,8 @@ workspaces:
       const refusal = await call(first, APP, 100);
       assert.match(refusal.text, /cannot reach the nodes/);
       assert.deepEqual(retryHints(refusal), ["true", "1", 1]);
+      const tooDear = { model: "till/reader", messages: [{ role: "user", content: "x".repeat(20000) }], "x-fallback-chain": ["till/own"] };
+      assert.deepEqual(retryHints(await call(first, APP, 100, tooDear)), ["true", "1", 1], "its fallback may fit");
       await first.reload({ lease_wait_ms: 30000 });
       assert.equal((await rehome(first, { lost: id, forfeit: true })).status, 200);
       assert.equal(await useUp(cluster.nodes, APP, 500), 8000);

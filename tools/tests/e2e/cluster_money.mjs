@@ -15,6 +15,7 @@ class Provider {
   calls = 0;
   billedTokens = 0;
   promptTokens = 1;
+  inOneChunk = false;
   part = 1; // of its cap that an answer uses
   holdFrom = Infinity; // the number of the call
   held = [];
@@ -40,6 +41,9 @@ class Provider {
     const answer = (choice, more) => JSON.stringify({ id: "c", model: "m", choices: [{ index: 0, ...choice }], ...more });
     response.setHeader("content-type", body.stream ? "text/event-stream" : "application/json");
     if (!body.stream) return response.end(answer({ message: { role: "assistant", content: "x" }, finish_reason: "stop" }, { usage }));
+    if (this.inOneChunk)
+      return response.end(`data: ${answer({ delta: { content: "x".repeat(tokens) }, finish_reason: "stop" })}\n\n` +
+        `data: ${answer({}, { choices: [], usage })}\n\ndata: [DONE]\n\n`);
     return response.end(`data: ${answer({ delta: { content: "x" } })}\n\n`.repeat(tokens) +
       `data: ${answer({ delta: {}, finish_reason: "stop" }, { usage })}\n\ndata: [DONE]\n\n`);
   }
