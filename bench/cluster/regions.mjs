@@ -244,7 +244,7 @@ async function checkReceipts({ nodes, traffic }) {
   report(`USD spent as each node tells, of ${usd} in receipts`, totals.join(" "), totals.every((total) => total === usd));
 }
 
-// What a budget has not paid for must still be spendable, but for what the crash left unaccounted.
+// What a budget has not paid for must still be spendable, but for what the crash left unaccounted. A part of a call's price buys none.
 async function checkBudgets({ nodes, traffic, provider, budgets }) {
   const unaccounted = (await rightsAt(nodes[0], "default")).unaccounted_usd;
   let missing = 0;
@@ -255,7 +255,7 @@ async function checkBudgets({ nodes, traffic, provider, budgets }) {
     missing += calls - provider.served(key.name);
     report(`calls at the provider on a budget for ${calls}, in ${key.name}`, `${underLoad}, and ${provider.served(key.name)} in the end`, provider.served(key.name) <= calls);
   }
-  report("USD of these budgets that cannot be spent", `${missing / CALLS_A_USD}, with ${unaccounted} shown as unaccounted`, missing / CALLS_A_USD <= unaccounted);
+  report("USD of these budgets that cannot be spent", `${missing / CALLS_A_USD}, with ${unaccounted} shown as unaccounted`, missing <= Math.ceil(unaccounted * CALLS_A_USD));
 }
 
 // Each node but the home was cut off for a while, and had its share then.

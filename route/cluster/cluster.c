@@ -10,8 +10,7 @@
 
 enum { RECORD_SCHEMA = 2, COMMIT_BYTES = 1 << 20, BACKLOG_MAX_BYTES = 256 << 20 };
 
-/* Old calls go on writing in a hand-over. This many cover the users' last writes and the syncs that follow from them.
- */
+/* Old calls go on writing in a hand-over. These cover the users' last writes, and the syncs that follow from them. */
 enum { LAST_COMMITS_MAX = 4 };
 
 #define COMMIT_EVERY_NS NS_PER_S /* of saves that nobody waits for */
