@@ -1,195 +1,211 @@
-/* Money over whole gateways: P1, never over a budget; P2, no money is lost; P7, what is left can be had. */
-#include "fuzz/cluster/world.h"
-#include "route/escrow/formats.h"
-#include "route/limits/limit_terms.h"
+/* Money over whole gateways. audit.c checks P1 and P2; here are the histories, and P7: what is left can be had. */
+#include "fuzz/cluster/audit.h"
+#include "store/disk_sim.h"
 #include "store/store_internal.h"
 
 #define KEY "sk-budgets-0123456789abcdef0123456789"
-#define LIMIT_NUSD INT64_C(1000000000)
+#define P7 "P7 what is left can be had"
 
-enum { PERCENT_TOKENS = 1000, EPSILON_PERCENT = 20, ROUNDS = 24, NODES_MAX = 2 * MACHINES_MAX };
-#define SLACK_NUSD (LIMIT_NUSD / 200)
+/* Limits are in percent of 100,000 output tokens, which cost 1 USD. */
+enum { PERCENT_TOKENS = 1000, SLACK_TOKENS = PERCENT_TOKENS / 2, EPSILON_PERCENT = 20, ROUNDS = 48 };
 
-/* One account of 1 USD: a workspace's monthly budget, or its balance. */
+/* One account: a workspace's monthly budget, its balance, or its free tokens while it has no balance. */
 struct run {
+	struct audit audit;
 	struct world *world;
-	enum escrow_kind kind;
-	int64_t bound_nusd, billed_nusd;
-	uint32_t first_day;
-	unsigned windows; /* 2 where the month ends */
-	bool refused;
-	struct seen {
-		unsigned start; /* of the process whose meters these are */
-		struct escrow_terms terms[2];
-		int64_t used_nusd[2]; /* which stays while it is down */
-	} seen[MACHINES_MAX];
+	unsigned limit_percent, largest_call_percent;
+	bool daily;   /* the key has an ample budget too, so a call needs rights in two accounts */
+	bool hasty;   /* the operator forfeits in the storm, at a node that may know little */
+	bool refused; /* in the race */
+	char model_yaml[48];
 };
 
-static void configure(struct machine *machine, struct bytes *yaml)
+static struct run *run_of(const struct world *world)
 {
-	const struct run *run = machine->world->context;
-
-	bytes_print(yaml,
-		"keys: [{ name: k, secret: " KEY ", budget: { daily_usd: 5 } }]\nworkspaces: [{ id: default%s }]\n",
-		run->kind == ESCROW_MONTHLY ? ", budget: { monthly_usd: 1 }" : "");
+	return container_of(world->context, struct run, audit);
 }
 
-/* ---- P1 ---- */
-
-static const struct escrow_terms *terms_of(struct run *run, const struct machine *machine, unsigned window)
+static int64_t amount_of(const struct run *run, int64_t tokens)
 {
-	struct seen *seen = &run->seen[machine->index];
-
-	for (unsigned w = 0; seen->start != machine->starts && w < 2; w++) {
-		const struct limit_book *book = node_gateway(machine->node)->limits;
-		const struct limit_entry *entry = limit_entry_find(book, LIMIT_PLAN, "default", "");
-		void *memory = run->kind == ESCROW_BALANCE ? (void *)entry->balance : entry->budget->accounts;
-
-		limit_terms_find(book, memory, run->kind, run->first_day + 31 * w, &seen->terms[w]);
-	}
-	seen->start = machine->starts;
-	return &seen->terms[window];
+	return run->audit.kind == ESCROW_ALLOWANCE ? tokens : tokens * OUTPUT_TOKEN_NUSD;
 }
 
-/* Used and reserved at all nodes; and what they could reserve besides, without asking anybody. */
-static int64_t taken_nusd(struct run *run, unsigned window, int64_t *room_nusd)
+static int64_t limit_of(const struct run *run)
 {
-	int64_t taken = 0;
-
-	*room_nusd = 0;
-	for (unsigned i = 0; i < run->world->machine_count; i++) {
-		if (run->world->machines[i].node) {
-			const struct escrow_meter *meter = &terms_of(run, &run->world->machines[i], window)->meter;
-
-			run->seen[i].used_nusd[window] = *meter->used;
-			taken += *meter->reserved + meter->share->promised;
-			*room_nusd += escrow_max(0, meter->share->cap - escrow_taken(meter));
-		}
-		taken += run->seen[i].used_nusd[window];
-	}
-	return taken;
+	return amount_of(run, (int64_t)run->limit_percent * PERCENT_TOKENS);
 }
-
-/* The provider's count is checked too, since a node's own forgets what a crash took. */
-static void check_bound(struct world *world)
-{
-	struct run *run = world->context;
-
-	for (unsigned window = 0; window < run->windows; window++) {
-		int64_t room, taken = taken_nusd(run, window, &room);
-
-		if (taken + room > run->bound_nusd || run->billed_nusd + room > run->windows * run->bound_nusd)
-			broken(world->sim, "P1 never over a budget",
-				"%" PRId64 " nUSD are billed, %" PRId64 " taken, and %" PRId64 " more are allowed",
-				run->billed_nusd, taken, room);
-	}
-}
-
-static void on_billed(struct ask *call, int64_t nusd)
-{
-	((struct run *)call->machine->world->context)->billed_nusd += nusd;
-}
-
-/* ---- P2 ---- */
-
-struct books {
-	int64_t spent, lost;
-	unsigned count;
-	struct node_books {
-		uint64_t id;
-		int64_t held, borrowed;
-		struct escrow_row row;
-	} nodes[NODES_MAX];
-};
-
-static struct node_books *books_of(struct books *books, uint64_t id)
-{
-	for (unsigned i = 0; i < books->count; i++)
-		if (books->nodes[i].id == id)
-			return &books->nodes[i];
-	books->nodes[books->count].id = id;
-	return &books->nodes[books->count++];
-}
-
-static struct books read_books(struct run *run, const struct machine *machine, unsigned window)
-{
-	uint8_t bytes[ESCROW_ID_BYTES];
-	struct slice id = escrow_id_write(&terms_of(run, machine, window)->id, bytes);
-	const struct gossip_record *record = gossip_first(machine_gossip(machine), ESCROW_CLASS_RIGHTS, id);
-	struct books books = {0};
-
-	for (; record; record = gossip_next(record)) {
-		struct node_books *node = books_of(&books, record->origin);
-		struct gossip_reader entries;
-		struct escrow_entry entry;
-
-		if (!escrow_row_read(record->value, &node->row, &entries))
-			broken(run->world->sim, "P2 no lost money", "a row cannot be read");
-		books.spent += node->row.spent;
-		books.lost += node->row.lost;
-		node->held += node->row.minted - node->row.burnt;
-		while (escrow_entry_read(&entries, &entry)) {
-			node->held -= entry.lent;
-			books_of(&books, entry.node)->borrowed += entry.lent;
-		}
-	}
-	return books;
-}
-
-static bool any_crashed(const struct world *world)
-{
-	for (unsigned i = 0; i < world->machine_count; i++)
-		if (world->machines[i].crashes)
-			return true;
-	return false;
-}
-
-/* Each node's records cover what the provider billed, and count no more than that but for what crashes wrote off. */
-static void check_books(struct run *run, const struct machine *machine)
-{
-	int64_t used = 0, blocks = 0, lost = 0;
-
-	for (unsigned window = 0; window < run->windows; window++) {
-		struct books books = read_books(run, machine, window);
-
-		used += books.spent - books.lost;
-		lost += books.lost;
-		for (const struct node_books *node = books.nodes; node < books.nodes + books.count; node++) {
-			int64_t block = node->row.charged - node->row.released;
-
-			blocks += block;
-			if (node->row.received > node->borrowed ||
-				(run->bound_nusd == LIMIT_NUSD && block > node->held + node->borrowed))
-				broken(run->world->sim, "P2 no lost money",
-					"%016" PRIx64 " has rights that nobody gave", node->id);
-		}
-	}
-	if (used > run->billed_nusd || blocks < run->billed_nusd ||
-		(!any_crashed(run->world) && (lost || used != run->billed_nusd)))
-		broken(run->world->sim, "P2 no lost money",
-			"%s counts %" PRId64 " nUSD used, %" PRId64 " lost and %" PRId64 " in blocks, of %" PRId64
-			" billed",
-			machine->name, used, lost, blocks, run->billed_nusd);
-}
-
-static void check_all_books(struct run *run)
-{
-	struct world *world = run->world;
-
-	world_run(world, 1500 * NS_PER_MS); /* for the last flush */
-	world_converge(world);
-	for (unsigned i = 0; i < world->machine_count; i++)
-		if (world->machines[i].node)
-			check_books(run, &world->machines[i]);
-}
-
-/* ---- P7 ---- */
 
 static void expect_served(struct ask *call)
 {
 	if (call->status != 200)
-		broken(call->machine->world->sim, "P7 what is left can be had", "%s answered %u %.*s",
-			call->machine->name, call->status, (int)call->body.size, call->body.data);
+		broken(call->machine->world->sim, P7, "%s answered %u %.*s", call->machine->name, call->status,
+			(int)call->body.size, call->body.data);
+}
+
+static struct ask *spend(struct machine *machine, int64_t tokens)
+{
+	return ask_wait(audit_call(machine, KEY, (unsigned)tokens, false));
+}
+
+static bool none_is_open(struct world *world)
+{
+	return world->open_asks == 0;
+}
+
+/* ---- limits ---- */
+
+static void configure(struct machine *machine, struct bytes *yaml)
+{
+	const struct run *run = run_of(machine->world);
+
+	bytes_print(yaml, "keys: [{ name: k, secret: " KEY "%s }]\n", run->daily ? ", budget: { daily_usd: 50 }" : "");
+	if (run->audit.kind == ESCROW_MONTHLY)
+		bytes_print(yaml, "workspaces: [{ id: default, budget: { monthly_usd: %u.%02u } }]\n",
+			run->limit_percent / 100, run->limit_percent % 100);
+	else
+		bytes_add(yaml, SLICE("workspaces: [{ id: default }]\n"));
+}
+
+/* Nodes learn of it one by one, so the highest limit so far is the bound. */
+static void set_limit(struct run *run, unsigned percent)
+{
+	int64_t before = limit_of(run);
+
+	run->limit_percent = percent;
+	run->audit.bound +=
+		escrow_max(0, limit_of(run) - before) / 100 * (100 + run->audit.overdraws * EPSILON_PERCENT);
+	if (run->audit.kind == ESCROW_ALLOWANCE)
+		snprintf(run->model_yaml, sizeof(run->model_yaml), ", free_tokens_per_month: %u",
+			percent * PERCENT_TOKENS);
+}
+
+/* Each is repeated, and must count once. */
+static struct ask *deposit(struct machine *machine, unsigned up_to_percent)
+{
+	char body[64];
+
+	snprintf(body, sizeof(body), "{\"amount_usd\":0.5,\"reference\":\"up to %u\"}", up_to_percent);
+	return ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/workspaces/default/deposits", body);
+}
+
+static void pay_in(struct run *run)
+{
+	for (unsigned percent = 50; run->audit.kind == ESCROW_BALANCE && percent <= run->limit_percent; percent += 50)
+		expect_served(ask_wait(deposit(world_pick(run->world), percent)));
+}
+
+static void open_run(struct run *run, uint64_t seed, unsigned faults)
+{
+	static const enum escrow_kind kinds[] = {ESCROW_MONTHLY, ESCROW_MONTHLY, ESCROW_BALANCE, ESCROW_ALLOWANCE};
+	struct world *world = world_open(seed, faults);
+
+	*run = (struct run){.world = world, .audit = {.world = world, .kind = kinds[sim_between(world->sim, 0, 3)]}};
+	run->daily = sim_chance(world->sim, SIM_ALWAYS / 2);
+	world->context = &run->audit;
+	world->configure = configure;
+	world->model_yaml = run->model_yaml;
+	world->hosted = run->audit.kind != ESCROW_MONTHLY;
+}
+
+static struct ask *move_home(struct machine *to)
+{
+	return ask_http(to, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", "{\"workspace\":\"default\"}");
+}
+
+static void start_run(struct run *run, unsigned limit_percent)
+{
+	set_limit(run, limit_percent);
+	world_start(run->world);
+	audit_start(&run->audit);
+	expect_served(ask_wait(move_home(&run->world->machines[0]))); /* waits for the first claim */
+	pay_in(run);
+}
+
+/* ---- nodes that are gone ---- */
+
+static struct ask *declare_lost(struct machine *machine, const struct audited_node *node, bool forfeit)
+{
+	char body[64];
+
+	snprintf(body, sizeof(body), "{\"lost\":\"%016" PRIx64 "\",\"forfeit\":%s}", node->id,
+		forfeit ? "true" : "false");
+	return ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body);
+}
+
+static bool seems_live(const struct machine *machine, const struct audited_node *node)
+{
+	const struct gossip_member *member = gossip_member(machine_gossip(machine), node->id);
+
+	return member && gossip_is_live(member);
+}
+
+static bool all_know_who_is_gone(struct world *world)
+{
+	struct audit *audit = world->context;
+
+	for (const struct audited_node *node = audit->nodes; node < audit->nodes + AUDIT_NODES_MAX; node++)
+		for (unsigned i = 0; audit_is_gone(audit, node) && i < world->machine_count; i++)
+			if (world->machines[i].node && seems_live(&world->machines[i], node))
+				return false;
+	return true;
+}
+
+/* What the nodes that are gone have spent and not reported, at most. */
+static int64_t unseen_spend(struct audit *audit, const struct machine *machine)
+{
+	struct books books[2] = {0};
+	int64_t unseen = 0;
+
+	for (unsigned window = 0; window < audit->windows; window++)
+		books[window] = audit_books(audit, machine, window);
+	for (unsigned i = 0; i < AUDIT_NODES_MAX; i++) {
+		const struct audited_node *node = &audit->nodes[i];
+		const struct node_books *a = &books[0].nodes[i], *b = &books[1].nodes[i];
+
+		if (audit_is_gone(audit, node))
+			unseen += node->billed + node->unsure - (a->spent - a->lost) - (b->spent - b->lost);
+	}
+	return unseen;
+}
+
+/* All are named at once, since one may be the deputy of another. Returns what may be spent twice. */
+static int64_t forfeit_the_gone(struct run *run)
+{
+	struct world *world = run->world;
+	struct audit *audit = &run->audit;
+	struct machine *machine = world_pick(world);
+	int64_t unseen = unseen_spend(audit, machine);
+	size_t first = world->ask_count;
+
+	if (!world_run_until(world, 300 * NS_PER_S, all_know_who_is_gone))
+		broken(world->sim, P7, "a node that is gone stays live");
+	audit->bound += unseen;
+	for (const struct audited_node *node = audit->nodes; node < audit->nodes + AUDIT_NODES_MAX; node++)
+		if (audit_is_gone(audit, node))
+			declare_lost(machine, node, true);
+	for (size_t i = first; i < world->ask_count; i++)
+		expect_served(ask_wait(world->asks[i]));
+	return unseen;
+}
+
+/* ---- P7 ---- */
+
+/* A crash takes the whole block. A node that is gone may have told the home of more spend than its row has. */
+static int64_t tokens_left(struct run *run, const struct machine *machine, unsigned window)
+{
+	struct books books = audit_books(&run->audit, machine, window);
+	int64_t left = limit_of(run);
+
+	for (unsigned i = 0; i < AUDIT_NODES_MAX; i++) {
+		const struct audited_node *node = &run->audit.nodes[i];
+		const struct node_books *row = &books.nodes[i];
+
+		if (audit_is_gone(&run->audit, node))
+			left -= escrow_max(row->spent, node->billed + node->unsure + row->lost);
+		else
+			left -= node->machine && node->machine->crashes ? row->block : row->spent;
+	}
+	return left / amount_of(run, 1);
 }
 
 /* One call asks for all that is not spent, so every node has to give up what it holds. */
@@ -197,61 +213,20 @@ static void take_the_rest(struct run *run)
 {
 	struct world *world = run->world;
 	struct machine *machine = world_pick(world);
-	struct books books = read_books(run, machine, 0);
-	int64_t rest_nusd = LIMIT_NUSD - books.spent - SLACK_NUSD;
 	uint64_t until_ns = sim_now_ns(world->sim) + 2 * NS_PER_S;
+	unsigned window = run->audit.windows - 1;
+	int64_t tokens = tokens_left(run, machine, window) - SLACK_TOKENS;
 	struct ask *call;
 
-	for (unsigned i = 0; any_crashed(world) && i < books.count; i++)
-		rest_nusd -= books.nodes[i].row.charged - books.nodes[i].row.released - books.nodes[i].row.spent;
-	if (rest_nusd < OUTPUT_TOKEN_NUSD)
+	if (tokens <= 0 || (window && sim_wall_ns(machine->host) / NS_PER_DAY < run->audit.first_day + 31))
 		return;
 	do
-		call = ask_wait(ask_call(machine, KEY, (unsigned)(rest_nusd / OUTPUT_TOKEN_NUSD), false));
+		call = spend(machine, tokens);
 	while (call->status != 200 && sim_now_ns(world->sim) < until_ns);
 	expect_served(call);
 }
 
-static void on_racing_answer(struct ask *call)
-{
-	struct run *run = call->machine->world->context;
-	int64_t room;
-
-	if (!run->refused && (call->status != 402 || taken_nusd(run, 0, &room) < LIMIT_NUSD - SLACK_NUSD))
-		expect_served(call);
-	run->refused |= call->status == 402;
-}
-
-/* ---- the histories ---- */
-
-static void open_run(struct run *run, uint64_t seed, unsigned faults)
-{
-	struct world *world = world_open(seed, faults);
-
-	*run = (struct run){
-		.world = world, .kind = seed % 3 ? ESCROW_MONTHLY : ESCROW_BALANCE, .bound_nusd = LIMIT_NUSD};
-	run->windows = world->faults & FAULT_MIDNIGHT && run->kind == ESCROW_MONTHLY ? 2 : 1;
-	world->context = run;
-	world->configure = configure;
-	world->billed = on_billed;
-	world->hosted = run->kind == ESCROW_BALANCE;
-}
-
-/* The storm repeats it, and it must count once. */
-static struct ask *deposit(struct machine *machine)
-{
-	return ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/workspaces/default/deposits",
-		"{\"amount_usd\":1,\"reference\":\"the only one\"}");
-}
-
-static void start_run(struct run *run)
-{
-	world_start(run->world);
-	run->first_day =
-		budget_first_day(BUDGET_MONTHLY, (uint32_t)(sim_wall_ns(run->world->clients) / LIMIT_DAY_NS) - 1);
-	run->world->stepped = check_bound;
-	expect_served(ask_wait(deposit(world_pick(run->world))));
-}
+/* ---- a storm ---- */
 
 /* The disk hangs until the power fails, while the node goes on lending and serving as far as it dares. */
 static void die_in_a_sync(struct machine *machine)
@@ -262,93 +237,168 @@ static void die_in_a_sync(struct machine *machine)
 	sim_after(machine->world->sim, &machine->crash, 300 * NS_PER_MS);
 }
 
-static void act(struct run *run, struct machine *machine, unsigned most_percent)
+/* Without a forfeit the bound stays. With one, a node that has heard nothing may lend the whole limit again. */
+static void give_up_the_gone(struct run *run, struct machine *machine)
+{
+	struct audit *audit = &run->audit;
+
+	for (const struct audited_node *node = audit->nodes; node < audit->nodes + AUDIT_NODES_MAX; node++) {
+		if (!audit_is_gone(audit, node) || seems_live(machine, node))
+			continue;
+		declare_lost(machine, node, run->hasty);
+		audit->bound += run->hasty ? amount_of(run, INT64_C(100) * PERCENT_TOKENS) : 0;
+	}
+}
+
+static void act(struct run *run, struct machine *machine)
 {
 	struct world *world = run->world;
 	uint64_t what = sim_between(world->sim, 0, 15);
-	unsigned tokens = (unsigned)sim_between(world->sim, 1, (uint64_t)most_percent * PERCENT_TOKENS);
-	struct ask *call;
+	unsigned tokens = (unsigned)sim_between(world->sim, 1, (uint64_t)run->largest_call_percent * PERCENT_TOKENS);
 
 	if (what == 0) {
-		ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", "{\"workspace\":\"default\"}");
+		move_home(machine);
+	} else if (what == 1 && run->audit.kind == ESCROW_BALANCE) {
+		deposit(machine, run->limit_percent);
 	} else if (what == 1) {
-		deposit(machine);
+		machine_reload(machine);
+	} else if (what == 2) {
+		give_up_the_gone(run, machine);
+	} else if (what == 3) {
+		audit_call(machine, KEY, 300 + tokens % 1500, true);
 	} else {
-		call = ask_call(machine, KEY, tokens, false);
-		call->output_tokens = what % 2 ? tokens : tokens / 2 + 1;
-		if (what < 4 && world->faults & FAULT_CRASH)
-			die_in_a_sync(what == 2 ? machine : &world->machines[0]);
+		audit_call(machine, KEY, tokens, false)->output_tokens = what % 2 ? tokens : tokens / 2 + 1;
+		if (what < 6 && world->faults & FAULT_CRASH)
+			die_in_a_sync(what == 4 ? machine : &world->machines[0]);
 	}
+}
+
+/* A limit that changes begins at half, is raised, and is lowered again unless it is a balance. */
+static void storm(struct run *run, bool changes)
+{
+	for (int i = 0; i < ROUNDS; i++) {
+		struct machine *machine = world_pick(run->world);
+		bool lowers = i == ROUNDS / 2 && run->audit.kind != ESCROW_BALANCE;
+
+		if (changes && (i == ROUNDS / 4 || lowers)) {
+			set_limit(run, lowers ? 70 : 100);
+			if (machine)
+				machine_reload(machine);
+		}
+		if (machine)
+			act(run, machine);
+		world_storm(run->world, i % 2 ? 700 * NS_PER_MS : NS_PER_MS);
+	}
+}
+
+/* Once all nodes know the lower limit and each other's rows, nothing more is spent beyond it. */
+static void lower_the_bound(struct run *run, int64_t unseen)
+{
+	struct audit *audit = &run->audit;
+
+	if (audit->windows == 1 && !audit->overdraws && !run->hasty)
+		audit->bound = escrow_max(limit_of(run) + unseen, escrow_max(audit->billed, audit_taken(audit, 0)));
 }
 
 static uint64_t stormy(uint64_t seed)
 {
+	bool changes = seed % 3 == 0;
 	struct run run;
 	struct world *world;
 
 	open_run(&run, seed, FAULTS_ALL);
 	world = run.world;
+	run.largest_call_percent = seed % 2 ? 20 : 4;
+	run.hasty = seed % 5 == 0;
 	if (seed % 7 == 0) {
 		world->cluster_yaml = ", budget_mode: bounded, epsilon_percent: 20, max_nodes: 10";
-		run.bound_nusd += run.kind == ESCROW_MONTHLY ? LIMIT_NUSD / 100 * EPSILON_PERCENT : 0;
+		run.audit.overdraws = run.audit.kind == ESCROW_MONTHLY;
 	}
-	start_run(&run);
-	for (int i = 0; i < 2 * ROUNDS; i++) {
-		struct machine *machine = world_pick(world);
-
-		if (machine)
-			act(&run, machine, seed % 2 ? 20 : 4);
-		world_storm(world, i % 2 ? 700 * NS_PER_MS : NS_PER_MS);
-	}
+	start_run(&run, changes ? 50 : 100);
+	storm(&run, changes);
 	world_heal(world);
-	if (!(world->faults & (FAULT_DISK_LOSS | FAULT_LEAVE))) { /* a node that is gone takes its last rows along */
-		check_all_books(&run);
-		if (run.windows == 1)
-			take_the_rest(&run);
-	}
+	for (unsigned i = 0; changes && i < world->machine_count; i++)
+		machine_reload(&world->machines[i]);
+	audit_check_books(&run.audit);
+	lower_the_bound(&run, forfeit_the_gone(&run));
+	if (changes)
+		pay_in(&run);
+	take_the_rest(&run);
+	spend(world_pick(world), PERCENT_TOKENS); /* one too many */
 	return world_close(world);
 }
 
-static bool none_is_open(struct world *world)
+/* ---- without a storm ---- */
+
+static void on_racing_answer(struct ask *call)
 {
-	return world->open_asks == 0;
+	struct run *run = run_of(call->machine->world);
+	bool full = audit_taken(&run->audit, 0) >= limit_of(run) - amount_of(run, SLACK_TOKENS);
+
+	if (!run->refused && (call->status != 402 || !full))
+		expect_served(call);
+	run->refused |= call->status == 402;
 }
 
-/* Nothing is refused while the home and another node restart, nor until 99.5 % are taken. */
-static uint64_t calm(uint64_t seed)
+static void race_for_the_rest(struct run *run)
 {
-	struct run run;
-	struct world *world;
-	int64_t room;
+	struct world *world = run->world;
+	int64_t taken_tokens = audit_taken(&run->audit, 0) / amount_of(run, 1);
 
-	open_run(&run, seed, 0);
-	world = run.world;
-	if (world->region_count > 1)
-		world->cluster_yaml =
-			", lease_wait_ms: 3000"; /* a recall takes two round trips, and there may be several */
-	start_run(&run);
-	for (struct machine *machine = world->machines; machine < world->machines + 2; machine++) {
-		machine_drain(machine);
-		for (int i = 0; i < 4 || machine->state != MACHINE_UP; i++) {
-			expect_served(
-				ask_wait(ask_call(world_pick(world), KEY, i < 4 ? 8 * PERCENT_TOKENS : 1, false)));
-			world_run(world, i ? NS_PER_S / 2 : 0);
-		}
-		expect_served(ask_wait(ask_call(machine, KEY, PERCENT_TOKENS, false)));
-		world_converge(world);
-	}
-	room = LIMIT_NUSD / 100 * 94 - taken_nusd(&run, 0, &room);
-	expect_served(ask_wait(ask_call(world_pick(world), KEY, (unsigned)(room / OUTPUT_TOKEN_NUSD), false)));
+	expect_served(spend(world_pick(world), INT64_C(94) * PERCENT_TOKENS - taken_tokens));
 	for (int i = 0; i < 30; i++) {
-		struct ask *call = ask_call(world_pick(world), KEY, PERCENT_TOKENS / 3, false);
+		struct ask *call = audit_call(world_pick(world), KEY, PERCENT_TOKENS / 3, false);
 
 		call->provider_ns = 4 * NS_PER_S;
 		call->done = on_racing_answer;
 	}
-	if (!world_run_until(world, 20 * NS_PER_S, none_is_open) || !run.refused)
+	if (!world_run_until(world, 20 * NS_PER_S, none_is_open) || !run->refused)
 		broken(world->sim, "P1 never over a budget", "no call was refused");
-	check_all_books(&run);
-	return world_close(world);
+}
+
+static void stream_whole(struct run *run, struct machine *machine)
+{
+	expect_served(ask_wait(audit_call(machine, KEY, 2 * PERCENT_TOKENS, true)));
+	if (audit_node(&run->audit, machine)->unsure)
+		broken(run->world->sim, P7, "%s has cut a stream", machine->name);
+}
+
+static void spend_until(struct machine *machine, enum machine_state state)
+{
+	for (int i = 0; i < 4 || machine->state != state; i++) {
+		expect_served(spend(world_pick(machine->world), i < 4 ? 8 * PERCENT_TOKENS : 1));
+		world_run(machine->world, i ? NS_PER_S / 2 : 0);
+	}
+	world_converge(machine->world);
+}
+
+/* Nothing is refused while nodes restart or a home leaves, nor until 99.5 % are taken. */
+static uint64_t calm(uint64_t seed)
+{
+	struct machine *first, *second;
+	struct run run;
+
+	open_run(&run, seed, 0);
+	start_run(&run, 100);
+	first = &run.world->machines[0];
+	second = &run.world->machines[1];
+	machine_drain(first);
+	spend_until(first, MACHINE_UP);
+	expect_served(spend(first, PERCENT_TOKENS));
+	stream_whole(&run, second);
+	if (seed % 16) {
+		machine_drain(second);
+		spend_until(second, MACHINE_UP);
+	} else {
+		expect_served(ask_wait(move_home(second)));
+		machine_leave(second);
+		spend_until(second, MACHINE_DOWN);
+	}
+	race_for_the_rest(&run);
+	audit_check_books(&run.audit);
+	if (unseen_spend(&run.audit, first))
+		broken(run.world->sim, "P2 no lost money", "a node has left without reporting its spend");
+	return world_close(run.world);
 }
 
 /* Without its home a node spends what it borrowed ahead of the new month, and lends to a peer. Idle rights go back. */
@@ -362,19 +412,59 @@ static uint64_t homeless_midnight(uint64_t seed)
 	world = run.world;
 	world->machine_count = 3;
 	world->region_count = 1;
-	start_run(&run);
-	expect_served(ask_wait(ask_call(&world->machines[1], KEY, 10, false)));
+	start_run(&run, 100);
+	expect_served(spend(&world->machines[1], 10));
 	world_run(world, 2 * NS_PER_S);
 	world_isolate(&world->machines[0], 35 * NS_PER_S);
 	world_run(world, 30 * NS_PER_S);
 	for (unsigned i = 1; i < 3; i++)
-		expect_served(ask_wait(ask_call(&world->machines[i], KEY, PERCENT_TOKENS, false)));
+		expect_served(spend(&world->machines[i], PERCENT_TOKENS));
 	world_run(world, 62 * NS_PER_S);
-	check_all_books(&run);
-	books = read_books(&run, &world->machines[0], run.windows - 1);
-	for (const struct node_books *node = books.nodes; node < books.nodes + books.count; node++)
-		if (node->held + node->borrowed != node->row.spent)
-			broken(world->sim, "P7 what is left can be had", "%016" PRIx64 " keeps idle rights", node->id);
+	audit_check_books(&run.audit);
+	books = audit_books(&run.audit, &world->machines[0], run.audit.windows - 1);
+	for (unsigned i = 0; i < AUDIT_NODES_MAX; i++)
+		if (books.nodes[i].held != books.nodes[i].spent)
+			broken(world->sim, P7, "%s keeps idle rights", run.audit.nodes[i].machine->name);
+	return world_close(world);
+}
+
+static bool knows_of_clone(const struct machine *machine)
+{
+	return machine->state == MACHINE_UP && gossip_cloned(machine_gossip(machine));
+}
+
+/* A copy of a borrower's disk has its rights a second time. Both stop spending when they hear of each other. */
+static uint64_t cloned(uint64_t seed)
+{
+	struct machine *original, *copy;
+	struct run run;
+	struct world *world;
+
+	open_run(&run, seed, 0);
+	world = run.world;
+	start_run(&run, 100);
+	original = &world->machines[1];
+	copy = &world->machines[world->machine_count];
+	expect_served(spend(original, PERCENT_TOKENS));
+	audit_check_books(&run.audit);
+	run.audit.bound +=
+		audit_books(&run.audit, original, 0).nodes[audit_node(&run.audit, original) - run.audit.nodes].held;
+	machine_open(world, world->machine_count++);
+	sim_disk_close(copy->disk);
+	copy->disk = sim_disk_clone(original->disk);
+	machine_start_after(copy, 0);
+	for (int i = 0; !knows_of_clone(original) || !knows_of_clone(copy); i++) {
+		if (i == 400)
+			broken(world->sim, "a clone is found", "not by both after 20 s");
+		if (i < 30)
+			audit_call(world_pick(world), KEY, (unsigned)(1 + seed % 3) * PERCENT_TOKENS, false);
+		world_run(world, 50 * NS_PER_MS);
+	}
+	world_run(world, 200 * NS_PER_MS); /* the escrow's next look */
+	if (spend(original, 1)->status != 402 || spend(copy, 1)->status != 402)
+		broken(world->sim, "P1 never over a budget", "a node spends though it knows of its clone");
+	for (int64_t percent = 64; percent; percent /= 2)
+		spend(&world->machines[0], percent * PERCENT_TOKENS);
 	return world_close(world);
 }
 
@@ -382,6 +472,8 @@ static uint64_t budgets(uint64_t seed)
 {
 	if (seed % 20 == 1)
 		return homeless_midnight(seed);
+	if (seed % 20 == 2)
+		return cloned(seed);
 	return seed % 8 ? stormy(seed) : calm(seed);
 }
 WORKLOAD(budgets);
