@@ -1,4 +1,7 @@
-/* In a cluster, a request with an unknown secret waits while the other members are asked, since it may be new. */
+/*
+ * In a cluster, a request waits until this node can judge its secret. An unknown one may be new, so the other members
+ * are asked. After a start any may have been revoked, so the node catches up first.
+ */
 #ifndef ROUTE_GATEWAY_KEY_LOOKUP_H
 #define ROUTE_GATEWAY_KEY_LOOKUP_H
 

@@ -205,8 +205,7 @@ static void acknowledge_applied(struct replicator *replicator)
 			gossip_release(cluster_gossip(replicator->cluster), &older->hold);
 		older->held = false;
 		replicator->older = !replicator->older;
-		if (replicator->rounds_to_join && --replicator->rounds_to_join == 0)
-			atomic_store(&replicator->joining, false);
+		replicator_note_round(replicator);
 	}
 }
 
@@ -284,12 +283,19 @@ static void on_start(void *context)
 
 	replicator->running = true;
 	scan_again(replicator);
+	replicator_start_join(replicator);
 	on_tick(replicator);
 }
 
 static void on_progress(void *context)
 {
-	replicator_answer_confirmed(context);
+	struct replicator *replicator = context;
+
+	replicator_answer_confirmed(replicator);
+	if (replicator->running && replicator->catching_up) { /* requests wait for it */
+		replicator_follow_join(replicator);
+		replicator_work(replicator);
+	}
 }
 
 /* A hand-over does not wait: the next process finds in the store whatever is left to do. */
@@ -332,7 +338,7 @@ struct replicator *replicator_open(struct tenancy *tenancy, struct cluster *clus
 		return NULL;
 	replicator->tenancy = tenancy;
 	replicator->cluster = cluster;
-	replicator->joining = replicator_must_join(tenancy);
+	replicator_open_join(replicator);
 	list_init(&replicator->confirming);
 	turn_hook_init(&replicator->work, on_turn_end);
 	for (class.class = CLASS_KEY; class.class <= CLASS_OBJECT; class.class ++)

@@ -11,8 +11,11 @@
 #include "route/tenancy/tenancy.h"
 
 /* Any thread. Both are false without a cluster. */
-bool replicator_is_joining(const struct tenancy *tenancy); /* a new node that has not caught up */
+bool replicator_is_joining(const struct tenancy *tenancy); /* it is new or behind, and has not caught up */
 bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns);
+
+/* Any thread, in a cluster: the node has started, and may lack revocations that a reachable member has. */
+bool replicator_is_behind(const struct tenancy *tenancy);
 
 enum lookup_outcome { LOOKUP_FOUND, LOOKUP_DENIED /* by every member */, LOOKUP_UNSURE };
 

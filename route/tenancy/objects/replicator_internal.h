@@ -20,14 +20,18 @@ struct replicator {
 	struct tenancy *tenancy;
 	struct cluster *cluster;
 	bool running;
-	atomic_bool joining, has_peers;
-	unsigned jobs; /* at the tenancy's thread */
+	atomic_bool joining, behind, has_peers;
+	bool may_be_behind;        /* until it first runs, unless it takes over from a process that ran till now */
+	bool catching_up;          /* after a start, or after it was stale */
+	_Atomic uint64_t fresh_ns; /* when it last heard a member without having to catch up */
+	unsigned jobs;             /* at the tenancy's thread */
 
 	/* New names go to the younger set, so that the older one gets empty under any load. */
 	struct arrivals arrivals[2];
 	unsigned older;
-	unsigned rounds_to_join; /* how often the older set has yet to get empty; 0: the records are not all here */
-	bool lost_names;         /* for lack of memory: all records have to be noted again */
+	/* How often the older set has yet to get empty; 0: the records are not all here. */
+	unsigned rounds_to_join, rounds_to_catch_up;
+	bool lost_names; /* for lack of memory: all records have to be noted again */
 	size_t walk_cursor;
 	struct turn_hook work;
 	bool busy;     /* a batch is being applied or scanned */
@@ -63,7 +67,9 @@ void replicator_end_job(struct replicator *replicator, struct batch *batch); /* 
 void replicator_answer_confirmed(struct replicator *replicator);
 
 /* replicator_join.c */
-bool replicator_must_join(const struct tenancy *tenancy);
+void replicator_open_join(struct replicator *replicator);
+void replicator_start_join(struct replicator *replicator);
+void replicator_note_round(struct replicator *replicator); /* the older arrivals are applied */
 void replicator_note_mark(struct replicator *replicator, const struct gossip_record *record);
 void replicator_follow_join(struct replicator *replicator);
 

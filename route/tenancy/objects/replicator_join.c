@@ -1,12 +1,16 @@
-/* Whether this node knows enough to serve: it has caught up once, and hears the others. */
+/* Whether this node knows enough to serve: it has caught up, and hears the others. */
 #include "route/tenancy/objects/replicator_internal.h"
+
+#include "route/cluster/lifecycle.h"
+
+#include <sys/param.h>
 
 /* Each node writes these two records once. Their ids are no object's name. */
 static const struct slice mark_published = SLICE_INIT("published"); /* all that its store had is in its log */
 static const struct slice mark_joined = SLICE_INIT("joined");       /* it has been ready */
 
 /* A store that has served without a cluster goes on serving. */
-bool replicator_must_join(const struct tenancy *tenancy)
+static bool must_join(const struct tenancy *tenancy)
 {
 	bool has_served = store_counts(tenancy->store).receipts > 0;
 
@@ -15,10 +19,73 @@ bool replicator_must_join(const struct tenancy *tenancy)
 	return tenancy->base->settings->cluster.join.count && (tenancy->objects->existed || !has_served);
 }
 
+void replicator_open_join(struct replicator *replicator)
+{
+	replicator->joining = must_join(replicator->tenancy);
+	replicator->may_be_behind = cluster_sockets(replicator->cluster).listener < 0; /* it has inherited none */
+	replicator->behind = replicator->may_be_behind && replicator->joining;
+	replicator->fresh_ns = cluster_last_heard_ns(replicator->cluster);
+}
+
+/* Stored marks are loaded before any request comes. Another node's mark shows that this one was not always alone. */
 void replicator_note_mark(struct replicator *replicator, const struct gossip_record *record)
 {
-	if (record->origin == cluster_self(replicator->cluster)->id && slice_equal(record->id, mark_joined))
+	bool own = record->origin == cluster_self(replicator->cluster)->id;
+
+	if (own && slice_equal(record->id, mark_joined))
 		atomic_store(&replicator->joining, false);
+	if (!own && replicator->may_be_behind)
+		atomic_store(&replicator->behind, true);
+}
+
+static void catch_up(struct replicator *replicator)
+{
+	replicator->catching_up = true;
+	replicator->rounds_to_catch_up = 0;
+	gossip_catch_up(cluster_gossip(replicator->cluster));
+}
+
+void replicator_start_join(struct replicator *replicator)
+{
+	replicator->may_be_behind = false;
+	atomic_store(&replicator->fresh_ns, replicator_now_ns(replicator));
+	if (atomic_load(&replicator->behind))
+		catch_up(replicator);
+}
+
+static void note_heard(struct replicator *replicator)
+{
+	uint64_t heard_ns = cluster_last_heard_ns(replicator->cluster), fresh_ns = atomic_load(&replicator->fresh_ns);
+
+	atomic_store(&replicator->fresh_ns, MAX(fresh_ns, heard_ns));
+}
+
+void replicator_note_round(struct replicator *replicator)
+{
+	if (replicator->rounds_to_join && --replicator->rounds_to_join == 0)
+		atomic_store(&replicator->joining, false);
+	if (replicator->rounds_to_catch_up && --replicator->rounds_to_catch_up == 0) {
+		replicator->catching_up = false;
+		note_heard(replicator);
+		atomic_store(&replicator->behind, false);
+	}
+}
+
+/* A stale node that hears a member again stays stale until it has caught up. */
+static void follow_freshness(struct replicator *replicator)
+{
+	uint64_t now_ns = replicator_now_ns(replicator), max_ns = cluster_settings(replicator->cluster)->max_stale_ns;
+
+	if (replicator->catching_up) {
+		if (!replicator->rounds_to_catch_up && !gossip_catching_up(cluster_gossip(replicator->cluster)))
+			replicator->rounds_to_catch_up = 2;
+	} else if (!atomic_load(&replicator->has_peers)) {
+		atomic_store(&replicator->fresh_ns, now_ns);
+	} else if (!max_ns || now_ns <= atomic_load(&replicator->fresh_ns) + max_ns) {
+		note_heard(replicator);
+	} else if (now_ns <= cluster_last_heard_ns(replicator->cluster) + max_ns) {
+		catch_up(replicator);
+	}
 }
 
 /* If it fails, the next tick tries again. */
@@ -82,6 +149,7 @@ void replicator_follow_join(struct replicator *replicator)
 	for (size_t i = 1; i < gossip_member_count(gossip); i++)
 		has_peers |= gossip_member_at(gossip, i)->state != GOSSIP_LEFT;
 	atomic_store(&replicator->has_peers, has_peers);
+	follow_freshness(replicator);
 	if (replicator->scan.kind > OBJECT_KINDS)
 		set_mark(replicator, mark_published);
 	if (!atomic_load(&replicator->joining))
@@ -90,9 +158,15 @@ void replicator_follow_join(struct replicator *replicator)
 		replicator->rounds_to_join = 2;
 }
 
+bool replicator_is_behind(const struct tenancy *tenancy)
+{
+	return tenancy->replicator && atomic_load(&tenancy->replicator->behind);
+}
+
 bool replicator_is_joining(const struct tenancy *tenancy)
 {
-	return tenancy && tenancy->replicator && atomic_load(&tenancy->replicator->joining);
+	return tenancy && tenancy->replicator &&
+	       (atomic_load(&tenancy->replicator->joining) || replicator_is_behind(tenancy));
 }
 
 bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns)
@@ -100,5 +174,5 @@ bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *s
 	const struct replicator *replicator = tenancy ? tenancy->replicator : NULL;
 
 	return settings->cluster.max_stale_ns && replicator && atomic_load(&replicator->has_peers) &&
-	       now_ns > cluster_last_heard_ns(replicator->cluster) + settings->cluster.max_stale_ns;
+	       now_ns > atomic_load(&replicator->fresh_ns) + settings->cluster.max_stale_ns;
 }
