@@ -60,6 +60,7 @@ struct terms {
 	unsigned client_head_ms, client_body_ms, keepalive_ms, comment_ms, write_stall_ms, drain_ms;
 	uint32_t fee_percent;
 	unsigned calls_a_day, calls_at_once; /* limits of the key that most calls use; 0: none */
+	unsigned credential_rpm;             /* of each credential; 0: none that refuses */
 	unsigned hedge_percent;              /* so many of the answers begin before a second attempt; 0: no hedging */
 	int64_t budget_nusd;                 /* a day, of the workspace; of a race a month, of the key; 0: none */
 	struct race_terms race;

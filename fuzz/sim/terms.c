@@ -42,13 +42,16 @@ static const char *durability_name(enum durability durability)
 	return durability == DURABILITY_POWER ? "power" : durability == DURABILITY_RELAXED ? "relaxed" : "process";
 }
 
-static void print_credential(struct bytes *yaml, const struct tongue *tongue, unsigned index, char which)
+static void print_credential(
+	const struct terms *t, struct bytes *yaml, const struct tongue *tongue, unsigned index, char which)
 {
 	if (tongue->signs)
 		bytes_print(
 			yaml, "access_key_id: up-key-%u-%c, secret_access_key: sim, region: eu-west-1", index, which);
 	else
 		bytes_print(yaml, "api_key: up-key-%u-%c", index, which);
+	if (t->credential_rpm)
+		bytes_print(yaml, ", limits: { rpm: %u }", t->credential_rpm);
 }
 
 static void print_provider(const struct scenario *s, unsigned index, const char *where, struct bytes *yaml)
@@ -58,9 +61,9 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 
 	bytes_print(yaml, "  - name: p%u\n    kind: %s\n    base_url: %s://%s\n    credentials: [{ name: first, ",
 		index, tongue->kind, t->provider_tls ? "https" : "http", where);
-	print_credential(yaml, tongue, index, 'a');
+	print_credential(t, yaml, tongue, index, 'a');
 	bytes_print(yaml, "%s, weight: 3 }, { name: second, ", t->calls_at_once ? LIMITS_OF_CREDENTIAL : "");
-	print_credential(yaml, tongue, index, 'b');
+	print_credential(t, yaml, tongue, index, 'b');
 	bytes_print(yaml, " }]\n    timeouts: { connect_ms: %u, first_token_ms: %u, idle_ms: %u, total_ms: %u",
 		t->connect_ms, t->first_token_ms, t->idle_ms, t->total_ms);
 	if (t->head_ms)
@@ -215,6 +218,18 @@ static void draw_budget(struct scenario *s)
 	s->terms.flood = 0;
 }
 
+/* A sixteenth of the seeds: credentials run out under a wide budget, so money is reserved for calls that nobody gets.
+ */
+static void draw_scarce_credentials(struct scenario *s)
+{
+	if (s->seed % 16 != 7 || s->seed >= RACES_FROM)
+		return;
+	s->terms.credential_rpm = 1 + (unsigned)(s->seed / 16 % 8);
+	s->terms.budget_nusd = INT64_C(1000) * 1000000000;
+	s->terms.outages = s->terms.drains = true;
+	s->terms.flood = 0;
+}
+
 /* A quarter of the seeds; what of it comes from the seed alone, for the same reason. */
 static void draw_tls(struct scenario *s)
 {
@@ -294,6 +309,7 @@ static void draw_terms(struct scenario *s)
 	terms_draw_timeouts(s);
 	draw_limits(s);
 	draw_budget(s);
+	draw_scarce_credentials(s);
 	draw_tls(s);
 	draw_tongues(s);
 	draw_outages(s);
