@@ -19,6 +19,7 @@ static void check_objects(struct object_scratch *scratch, const char *name, stru
 	struct object one = {0}, other = {0};
 	struct json_error error;
 	struct object_row row;
+	char by_secret[OBJECT_NAME_BYTES];
 
 	object_merge(&one, first);
 	object_merge(&one, second);
@@ -28,6 +29,7 @@ static void check_objects(struct object_scratch *scratch, const char *name, stru
 	if (object_to_row(name, object_bytes(&one), scratch, &row) == 0 && row.bytes.data &&
 		name[0] != OBJECT_DEPLOYMENT)
 		assert(json_parse(scratch->json, row.bytes, &error) == 0);
+	object_name_by_revoked_secret(by_secret, name, object_bytes(&one));
 	object_take_change(&one, &change, scratch);
 	assert(object_merge(&one, object_bytes(&other)) <= 0);
 	object_free(&one);

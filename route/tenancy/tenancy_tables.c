@@ -17,14 +17,17 @@ bool tenant_tables_put(struct tenant_tables *tables, struct tenant *tenant)
 
 /* ---- overrides ---- */
 
-/* A revocation is final; otherwise the later word counts. Either may be NULL. */
+/*
+ * A revocation is final; otherwise the later word counts. Of one id that is `a`, since the times of two nodes do not
+ * tell which row has replaced the other. Either may be NULL.
+ */
 static const struct tenant_override *stronger(const struct tenant_override *a, const struct tenant_override *b)
 {
 	if (!a || !b)
 		return a ? a : b;
 	if (a->revoked_ns || b->revoked_ns)
 		return a->revoked_ns ? a : b;
-	return a->updated_ns >= b->updated_ns ? a : b;
+	return a->updated_ns >= b->updated_ns || strcmp(a->id, b->id) == 0 ? a : b;
 }
 
 const struct tenant_override *tenant_tables_override(const struct tenant_tables *tables, const struct key_settings *key)

@@ -5,7 +5,7 @@
 #include "core/clock.h"
 #include "route/settings/settings_tables.h"
 #include "route/tenancy/connection.h"
-#include "route/tenancy/objects/object_row.h"
+#include "route/tenancy/objects/stored_object.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -463,7 +463,7 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 	if (!after)
 		return draft_refuse_memory(d);
 	memcpy(after->meta.previous_sha256, before->meta.secret_sha256, sizeof(after->meta.previous_sha256));
-	after->meta.previous_until_ns = overlap_ns ? now_ns + overlap_ns : 0;
+	after->meta.previous_until_ns = overlap_ns ? stored_objects_now_ns(d->tenancy) + overlap_ns : 0;
 	after->meta.updated_ns = now_ns;
 	if (!make_secret(d, after)) {
 		tenant_give(&after);

@@ -29,6 +29,7 @@ void batch_free(struct batch *batch)
 		struct batch_item *item = &batch->items[i];
 
 		object_free(&item->object);
+		object_free(&item->override_before);
 		if (item->secret)
 			sealed_free(item->secret, strlen(item->secret));
 		free(item->deployment);

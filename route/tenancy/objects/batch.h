@@ -9,6 +9,7 @@ enum { BATCH_ITEMS_MAX = 256, BATCH_BYTES = 4 << 20, RECORDS_AN_ITEM = 3 };
 struct batch_item {
 	char name[OBJECT_NAME_BYTES];
 	struct object object;
+	struct object override_before; /* what the store had, which may be in no record yet */
 	char *secret; /* of a connection, in the version that the object names; NULL: it is not known */
 	enum object_state state;
 	bool adopted;

@@ -248,6 +248,13 @@ static int merge_and_apply(struct applying *a)
 	return value.data ? 0 : -ENOMEM;
 }
 
+static int copy_override(const struct applying *a)
+{
+	if (a->item->name[0] != OBJECT_OVERRIDE || !a->stored.object.data)
+		return 0;
+	return object_merge(&a->item->override_before, object_bytes(&a->stored.object)) < 0 ? -ENOMEM : 0;
+}
+
 /* Takes the stored object over. */
 static void note_outcome(struct batch_item *item, struct stored_object *stored)
 {
@@ -271,6 +278,8 @@ void batch_apply(struct tenancy_job *job)
 			.tenancy = tenancy, .batch = batch, .item = item, .id = slice_of_string(item->name + 1)};
 
 		job->result = stored_object_read(tenancy, &tenancy->tables, item->name, &a.stored);
+		if (job->result == 0)
+			job->result = copy_override(&a);
 		if (job->result == 0)
 			job->result = merge_and_apply(&a);
 		note_outcome(item, &a.stored);

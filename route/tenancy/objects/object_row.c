@@ -18,6 +18,8 @@
 
 enum { CHANGED_FIELDS_MAX = 96, ROTATIONS_SHIFT = 42 };
 
+#define REVOKED_STAMP UINT64_MAX
+#define ROTATED_MS_MAX ((UINT64_C(1) << ROTATIONS_SHIFT) - 1) /* in the year 2109 */
 #define ID_BYTES(type) (sizeof(((struct type *)NULL)->id) - 1)
 
 const struct object_shape object_shapes[OBJECT_KINDS] = {
@@ -55,6 +57,27 @@ bool object_name_of_row(char name[static OBJECT_NAME_BYTES], enum record_table t
 	while (kind < OBJECT_KINDS && object_shapes[kind].table != table)
 		kind++;
 	return make_name(name, kind, id);
+}
+
+/* It is the id that tenant_override_identify() gives to a later secret. */
+bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object)
+{
+	const struct slice label = SLICE("\"secret_sha256\":\"");
+	const size_t id_bytes = ID_BYTES(tenant_override) / 2 * 2;
+	struct object_field row;
+	struct slice hash;
+	const char *found;
+
+	if (name[0] != OBJECT_OVERRIDE)
+		return false;
+	row = object_field(object, SLICE("r"));
+	found = row.stamp == REVOKED_STAMP && row.value.size
+			? memmem(row.value.data, row.value.size, label.data, label.size)
+			: NULL;
+	if (!found)
+		return false;
+	hash = slice_after(row.value, (size_t)(found - row.value.data) + label.size);
+	return hash.size >= id_bytes && make_name(by_secret, OBJECT_OVERRIDE, slice_of(hash.data, id_bytes));
 }
 
 uint64_t object_credential_version(struct slice object)
@@ -334,7 +357,7 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 		return;
 	until->stamp++;
 	hashes = add_field(edit, 'k', SLICE(""));
-	hashes->stamp = until->stamp << ROTATIONS_SHIFT | edit->change->now_ns / NS_PER_MS;
+	hashes->stamp = until->stamp << ROTATIONS_SHIFT | MIN(edit->change->now_ns / NS_PER_MS, ROTATED_MS_MAX);
 	start = out->size + 1; /* behind the first comma */
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (member(json, after, names[i]) == JSON_NONE)
@@ -377,7 +400,7 @@ static void edit_whole_row(struct edit *edit, bool revokes)
 	field->value = edit->change->after;
 	stamp_now(edit, field);
 	if (revokes)
-		field->stamp = UINT64_MAX;
+		field->stamp = REVOKED_STAMP;
 }
 
 static int edit_json_row(struct edit *edit, struct object_scratch *scratch)

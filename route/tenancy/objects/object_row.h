@@ -68,6 +68,10 @@ struct object_row {
 
 int object_to_row(const char *name, struct slice object, struct object_scratch *scratch, struct object_row *row);
 
+/* The name under which a declared key's revocation holds to its secret alone. False: the object is no such revocation.
+ */
+bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object);
+
 /* A connection's object holds no secret, but this number, which changes with the secret. 0: it has none. */
 uint64_t object_credential_version(struct slice object);
 

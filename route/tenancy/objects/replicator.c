@@ -33,7 +33,7 @@ static void scan_again(struct replicator *replicator)
 	replicator->scanning = false; /* the cursor of a batch under way no longer counts */
 }
 
-int replicator_publish(struct replicator *replicator, const char *name, struct slice object, uint64_t *seq)
+static int write_record(struct replicator *replicator, const char *name, struct slice object, uint64_t *seq)
 {
 	struct gossip *gossip = cluster_gossip(replicator->cluster);
 	struct gossip_record record = {.id = slice_of_string(name), .urgent = seq != NULL};
@@ -50,6 +50,30 @@ int replicator_publish(struct replicator *replicator, const char *name, struct s
 	if (rc == -ENOMEM || !object.data)
 		scan_again(replicator);
 	return rc;
+}
+
+/*
+ * Two nodes may revoke one declared name while their files give it different secrets, and only one row wins the name.
+ * So each such revocation is also an object of its own, which is named by its secret.
+ */
+static int publish_revoked_secret(struct replicator *replicator, const char *name, struct slice object)
+{
+	char by_secret[OBJECT_NAME_BYTES];
+	int rc;
+
+	if (!object_name_by_revoked_secret(by_secret, name, object) || strcmp(by_secret, name) == 0)
+		return 0;
+	rc = write_record(replicator, by_secret, object, NULL);
+	if (rc == 0)
+		replicator_note_arrival(replicator, slice_of_string(by_secret)); /* which stores it */
+	return rc;
+}
+
+int replicator_publish(struct replicator *replicator, const char *name, struct slice object, uint64_t *seq)
+{
+	int rc = publish_revoked_secret(replicator, name, object); /* first, so that `seq` confirms it too */
+
+	return rc < 0 ? rc : write_record(replicator, name, object, seq);
 }
 
 void replicator_start_job(
@@ -127,6 +151,7 @@ static void take_outcome(struct replicator *replicator, const struct batch_item 
 	struct log_writer *log = cluster_log(replicator->cluster);
 	struct slice name = slice_of_string(item->name);
 
+	publish_revoked_secret(replicator, item->name, object_bytes(&item->override_before));
 	/* A node whose disk was set back may have replaced the only record of a revocation. */
 	if (item->store_had_more)
 		replicator_publish(replicator, item->name, object_bytes(&item->object), NULL);

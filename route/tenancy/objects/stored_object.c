@@ -32,6 +32,13 @@ int stored_objects_open(struct tenancy *tenancy, bool needed)
 	return 0;
 }
 
+uint64_t stored_objects_now_ns(const struct tenancy *tenancy)
+{
+	int64_t offset_ms = tenancy->objects ? atomic_load(&tenancy->objects->clock_offset_ms) : 0;
+
+	return tenancy_wall_ns(tenancy) + (uint64_t)offset_ms * NS_PER_MS;
+}
+
 struct finding {
 	struct slice id;
 	struct text value;
@@ -142,13 +149,32 @@ struct text stored_object_print(const struct stored_object *stored)
 
 /* ---- this node's own changes ---- */
 
-/* A section that cannot be read is replaced whole by the next change, or the nodes would never agree again. */
-static int find_row_before(struct tenancy *tenancy, const struct stored_object *stored, struct row_change *change)
+/*
+ * The built-in workspace gets its row with its first change. Every node makes the same object of it beforehand, so that
+ * the first changes of two nodes merge by field.
+ */
+static int adopt_built_in(
+	struct tenancy *tenancy, const struct tenant *built_in, struct stored_object *stored, struct row_change *change)
 {
+	struct text text = text_over(tenancy->objects->row, OBJECT_BYTES_MAX);
+	struct row_change made = {.name = change->name};
+
+	tenant_print_row(built_in, &text);
+	made.after = change->before = text_slice(&text);
+	return object_take_change(&stored->object, &made, &tenancy->objects->scratch);
+}
+
+/* A section that cannot be read is replaced whole by the next change, or the nodes would never agree again. */
+static int find_row_before(struct tenancy *tenancy, struct stored_object *stored, struct row_change *change)
+{
+	const struct tenant *workspace =
+		trie_get(&tenancy->config->tenants->by_id[TENANT_WORKSPACE], slice_of_string(change->name + 1));
 	struct row_change made = {.name = change->name};
 	struct object_row row;
 	int rc;
 
+	if (change->name[0] == OBJECT_WORKSPACE && workspace && workspace->item.workspace.built_in)
+		return adopt_built_in(tenancy, workspace, stored, change);
 	if (change->name[0] == OBJECT_SECTION && stored->state == OBJECT_UNREADABLE &&
 		object_to_row(change->name, object_bytes(&stored->object), &tenancy->objects->scratch, &row) == 0 &&
 		row.bytes.data) {
@@ -168,8 +194,8 @@ static int add_changed(struct tenancy *tenancy, struct stored_object *stored, st
 
 	if (rc < 0)
 		return rc;
-	row->now_ns = tenancy_wall_ns(tenancy) + (uint64_t)atomic_load(&tenancy->objects->clock_offset_ms) * NS_PER_MS;
-	if (tenancy->change.after && !tenancy->change.before)
+	row->now_ns = stored_objects_now_ns(tenancy);
+	if (tenancy->change.after && !row->before.data)
 		row->created_ns = row->now_ns;
 	rc = object_take_change(&stored->object, row, &tenancy->objects->scratch);
 	if (rc < 0)

@@ -28,6 +28,8 @@ struct stored_objects {
 /* Sets tenancy->objects if the store has objects, or if `needed`. */
 int stored_objects_open(struct tenancy *tenancy, bool needed);
 
+uint64_t stored_objects_now_ns(const struct tenancy *tenancy); /* the cluster's time, or else the wall clock */
+
 /* The object is none if it never had a row here. The caller frees it, also after -errno. */
 int stored_object_read(
 	struct tenancy *tenancy, const struct tenant_tables *tables, const char *name, struct stored_object *stored);

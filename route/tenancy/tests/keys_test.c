@@ -1,6 +1,7 @@
 /* Keys: found by their secret alone, cache and reload, globs, address ranges, where a request carries its key. */
 #include "proto/http/http.h"
 #include "route/tenancy/keys.h"
+#include "route/tenancy/tenancy_tables.h"
 
 #include <arpa/inet.h>
 #include <setjmp.h>
@@ -287,6 +288,23 @@ static void test_presented(void **state)
 	}
 }
 
+/* Another node's row has won the key's name, although its clock was behind. */
+static void test_replaced_override(void **state)
+{
+	const struct key_settings key = {.id = "vk_1", .secret_sha256 = {1}};
+	const struct tenant_override ours = {.id = "vk_1", .disabled = true, .updated_ns = 9, .secret_sha256 = {1}};
+
+	(void)state;
+	for (uint8_t secret = 1; secret <= 2; secret++) {
+		const struct tenant_override theirs = {.id = "vk_1", .updated_ns = 5, .secret_sha256 = {secret}};
+		struct tenant_tables tables = {0};
+
+		assert_true(tenant_tables_set_override(&tables, &ours) && tenant_tables_set_override(&tables, &theirs));
+		assert_false(tenant_tables_override(&tables, &key)->disabled);
+		tenant_tables_fini(&tables);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -297,6 +315,7 @@ int main(void)
 		cmocka_unit_test(test_routing),
 		cmocka_unit_test(test_addresses),
 		cmocka_unit_test(test_presented),
+		cmocka_unit_test(test_replaced_override),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

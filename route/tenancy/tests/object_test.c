@@ -154,6 +154,22 @@ static void a_later_rotation_brings_no_secret_back(void **state)
 	}
 }
 
+static void a_clock_far_ahead_holds_up_no_later_change(void **state)
+{
+	const char *rows[] = {ROW(SECRETS("0", "", "0"), "\"name\":\"a\""),
+		ROW(SECRETS("1", "0", "0"), "\"name\":\"b\""), ROW(SECRETS("2", "1", "0"), "\"name\":\"c\"")};
+	struct object sides[2];
+
+	(void)state;
+	for (uint64_t ahead_s = 100; ahead_s < INT64_MAX / NS_PER_S; ahead_s *= 2) {
+		create_on_both(sides, KEY, rows[0]);
+		change(&sides[0], KEY, rows[0], rows[1], ahead_s);
+		object_merge(&sides[1], object_bytes(&sides[0]));
+		change(&sides[1], KEY, rows[1], rows[2], 20);
+		assert_merged(sides, KEY, rows[2]);
+	}
+}
+
 static void a_deletion_beats_an_update_but_not_a_new_one(void **state)
 {
 	struct object sides[2];
@@ -211,6 +227,7 @@ int main(void)
 		cmocka_unit_test(a_slow_clock_still_overwrites_what_it_saw),
 		cmocka_unit_test(the_earliest_revocation_stays),
 		cmocka_unit_test(a_later_rotation_brings_no_secret_back),
+		cmocka_unit_test(a_clock_far_ahead_holds_up_no_later_change),
 		cmocka_unit_test(a_deletion_beats_an_update_but_not_a_new_one),
 		cmocka_unit_test(unknown_fields_survive),
 		cmocka_unit_test(all_of_meta_is_replicated),

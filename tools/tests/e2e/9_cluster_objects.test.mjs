@@ -18,6 +18,7 @@ const unknownKey = () => `gw_virt_${crypto.randomBytes(32).toString("base64url")
 async function ok(node, method, target, body) {
   const answer = await node.admin(method, `/admin/${target}`, body);
   assert.ok(answer.status < 300, `${node.name}: ${method} ${target}: ${JSON.stringify(answer.body)}`);
+  if (method !== "GET" && node.options.cluster.enabled !== false) assert.ok(answer.body.unconfirmed, `${method} ${target} names who lacks it`);
   return answer.body;
 }
 
@@ -100,6 +101,12 @@ export const suites = [{
       await ok(a, "PATCH", "guardrails", { max_input_bytes: 9000000 });
       await ok(b, "PATCH", "alerts", { workspace: "acme", threshold_percent: 55 });
       await ok(b, "POST", "deployments/disable", { deployment: DEPLOYMENT });
+      await agreed(cluster);
+      const endpoint = await ok(a, "PUT", "projects/site/endpoints/ask", { model: "test/mock" });
+      await everywhere(cluster, endpoint, (node) => get(node, MASTER_KEY, "/admin/projects/site/endpoints/ask"), "ok");
+      const users = await ok(b, "PATCH", "workspaces/acme", { users: { header: "X-User", required: true } });
+      await everywhere(cluster, users, async (node) => /user/.test(await call(node, key.secret)), true);
+      await ok(a, "PATCH", "workspaces/acme", { users: null });
       const all = await agreed(cluster);
       assert.deepEqual([all.projects.length, all.routing.quality_threshold, all.cache, all.disabled], [1, 0.25, 77, [DEPLOYMENT]]);
       assert.equal((await ok(a, "GET", "alerts")).data.find(({ workspace }) => workspace === "acme").threshold_percent, 55);
