@@ -150,6 +150,8 @@ static void change_other(struct machine *machine)
 		{"POST", "/admin/workspaces", "{\"id\":\"w\"}"},
 		{"DELETE", "/admin/workspaces/w"},
 		{"PATCH", "/admin/workspaces/default", "{\"limits\":{\"rpm\":900}}"},
+		{"PATCH", "/admin/workspaces/default", "{\"platform_fee_percent\":3}"},
+		{"DELETE", "/admin/workspaces/default"},
 		{"POST", "/admin/teams", "{\"id\":\"t\"}"},
 		{"POST", "/admin/teams", "{\"id\":\"t\",\"workspace\":\"w\"}"},
 		{"PATCH", "/admin/teams/t", "{\"limits\":{\"rpm\":800}}"},
@@ -277,6 +279,22 @@ static void write_foreign(struct machine *machine, const struct secret *key, con
 	world_run(machine->world, 2 * NS_PER_S);
 }
 
+/* As during a long reload. */
+static void hold_tenancy(struct machine *machine)
+{
+	struct tenancy *tenancy = node_gateway(machine->node)->services.tenancy;
+
+	while (tenancy->busy)
+		world_run(machine->world, NS_PER_MS);
+	tenancy->busy = true;
+}
+
+static void release_tenancy(struct machine *machine)
+{
+	node_gateway(machine->node)->services.tenancy->busy = false;
+	ask_wait(admin(machine, "GET", "/admin/teams", NULL)); /* which wakes it */
+}
+
 static bool second_is_up(struct world *world)
 {
 	return world->machines[1].state == MACHINE_UP;
@@ -295,14 +313,10 @@ static void store_unpublished_team(struct machine *machine)
 }
 
 /* A key is used before its record has come, changed by a newer version, and revoked while a node is busy. */
-static uint64_t new_key(uint64_t seed)
+static void new_key(struct world *world, const struct secret *key)
 {
-	struct world *world = world_open(seed, 0);
 	struct machine *maker = &world->machines[0], *user = &world->machines[1];
-	struct history history = {0};
-	const struct secret *key = &history.secrets[0];
 
-	world->context = &history;
 	world->machine_count = 2;
 	world_start(world);
 	sim_tap_datagrams(world->sim, drop_datagram, NULL);
@@ -319,10 +333,9 @@ static uint64_t new_key(uint64_t seed)
 	expect_text(present(user, key), "disabled_api_key", "an unreadable key is disabled");
 	expect_text(admin(user, "GET", "/admin/cluster", NULL), "\"unreadable\":1", "an unreadable key is counted");
 
-	node_gateway(user->node)->services.tenancy->busy = true; /* as during a long reload */
+	hold_tenancy(user);
 	expect_text(admin(maker, "DELETE", key->path, NULL), "\"unconfirmed\":[\"n1\"]", "P4 revocation");
-	node_gateway(user->node)->services.tenancy->busy = false;
-	ask_wait(admin(user, "GET", key->path, NULL));
+	release_tenancy(user);
 	expect_text(admin(maker, "DELETE", key->path, NULL), "\"unconfirmed\":[]", "a revocation is confirmed");
 	machine_crash(user, true);
 	world_run_until(world, 60 * NS_PER_S, second_is_up);
@@ -333,6 +346,118 @@ static uint64_t new_key(uint64_t seed)
 	world_run_until(world, 60 * NS_PER_S, second_is_up);
 	world_run(world, 30 * NS_PER_S);
 	expect_status(admin(maker, "GET", "/admin/teams/t", NULL), 200, "a start publishes what only its store has");
+}
+
+static void start_with_key(struct world *world)
+{
+	world_start(world);
+	on_made(ask_wait(admin(world->machines, "POST", "/admin/keys", "{\"name\":\"k\"}")));
+}
+
+static void take_down(struct machine *machine)
+{
+	machine->gone = true;
+	machine_crash(machine, true);
+}
+
+static void bring_up(struct machine *machine)
+{
+	machine->gone = false;
+	machine_start_after(machine, 0);
+	while (machine->state != MACHINE_UP)
+		world_run(machine->world, NS_PER_MS);
+}
+
+/* The seed returns, perhaps having seen the others die. Its nearest peer may have missed the revocation too. */
+static void revoked_while_down(struct world *world, const struct secret *key)
+{
+	struct machine *absent = &world->machines[0], *near = &world->machines[1], *far = &world->machines[2];
+
+	world->region_count = 1;
+	start_with_key(world);
+	take_down(near);
+	take_down(far);
+	world_run(world, draw(world, 2) * 40 * NS_PER_S);
+	take_down(absent);
+	bring_up(far);
+	expect_status(present(far, key), 200, "a node that is cut off starts");
+	expect_status(admin(far, "DELETE", key->path, NULL), 200, "a key is revoked");
+	sim_link(far->host, absent->host)->delay_ns = 200 * NS_PER_MS;
+	sim_path_cut(far->host, near->host, 10 * NS_PER_S);
+	if (draw(world, 2)) {
+		bring_up(near);
+		expect_status(present(near, key), 200, "a node that is cut off starts");
+	}
+	bring_up(absent);
+	if (draw(world, 2)) {
+		hold_tenancy(absent);
+		expect_text(admin(absent, "GET", "/readyz", NULL), "joining", "a node that is behind is not ready");
+		expect_text(ask_call(absent, key->text, 16, false), "cluster_stale", "no call waits for ever");
+		release_tenancy(absent);
+	}
+	expect_text(present(absent, key), "revoked_api_key", "a start catches up first");
+	expect_status(admin(absent, "GET", "/readyz", NULL), 200, "a node that has caught up is ready");
+}
+
+static void revoked_while_stale(struct world *world, const struct secret *key)
+{
+	struct machine *absent = &world->machines[1];
+
+	world->cluster_yaml = ", max_stale_s: 15";
+	start_with_key(world);
+	world_isolate(absent, 16 * NS_PER_S);
+	expect_text(admin(world->machines, "DELETE", key->path, NULL), "\"unconfirmed\":[\"n1\"]", "P4 revocation");
+	hold_tenancy(absent);
+	world_run(world, 16 * NS_PER_S);
+	world_converge(world);
+	world_run(world, NS_PER_S);
+	expect_text(present(absent, key), "cluster_stale", "a stale node catches up first");
+	release_tenancy(absent);
+	world_run(world, 4 * NS_PER_S);
+	expect_text(present(absent, key), "revoked_api_key", "P4 revocation");
+	expect_status(admin(absent, "GET", "/readyz", NULL), 200, "a node that has caught up is ready");
+}
+
+/* The node keeps the cluster's time until it restarts, and then stamps by its own clock. */
+static void revoked_in_the_future(struct world *world, const struct secret *key)
+{
+	struct machine *right = &world->machines[0], *wrong = &world->machines[1];
+	int64_t ahead_ns = (int64_t)(NS_PER_DAY << draw(world, 16));
+	char rotate[2 * TEXT_BYTES];
+
+	world->region_count = 1;
+	start_with_key(world);
+	on_made(ask_wait(admin(right, "POST", "/admin/keys", "{\"name\":\"k\"}")));
+	snprintf(rotate, sizeof(rotate), "%s/rotate", key->path);
+	sim_step_wall(wrong->host, ahead_ns);
+	world_run(world, NS_PER_S);
+	on_made(ask_wait(admin(wrong, "POST", rotate, "{\"overlap_seconds\":1}")));
+	take_down(wrong);
+	world_isolate(wrong, 3 * NS_PER_S);
+	bring_up(wrong);
+	expect_status(admin(wrong, "PATCH", key->path, "{\"disabled\":true}"), 200, "a key is disabled");
+	expect_status(admin(wrong, "DELETE", key[1].path, NULL), 200, "a key is revoked");
+	sim_step_wall(wrong->host, -ahead_ns);
+	world_converge(world);
+	world_run(world, NS_PER_S);
+	expect_text(present(right, &key[1]), "revoked_api_key", "a revocation needs no clock");
+	expect_text(present(right, key), "invalid_api_key", "an overlap ends by the cluster's time");
+	expect_text(present(right, &key[2]), "disabled_api_key", "a change needs no clock");
+	expect_status(admin(right, "PATCH", key->path, "{\"disabled\":false}"), 200, "a key is enabled");
+	expect_status(present(wrong, &key[2]), 200, "a change replaces what its node has seen");
+}
+
+/* Each case gets the secrets in the order in which it makes them. */
+static uint64_t key_cases(uint64_t seed)
+{
+	static void (*const cases[])(struct world *, const struct secret *) = {
+		revoked_in_the_future, new_key, revoked_while_down, revoked_while_stale};
+	struct world *world = world_open(seed, 0);
+	struct history history = {0};
+
+	world->context = &history;
+	world->machine_count = 3;
+	cases[seed % (sizeof(cases) / sizeof(cases[0]))](world, history.secrets);
 	return world_close(world);
 }
-WORKLOAD(new_key);
+WORKLOAD(key_cases);
