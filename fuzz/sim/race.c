@@ -85,7 +85,8 @@ void race_draw(struct scenario *s)
 
 enum call_kind race_draw_kind(struct scenario *s, const struct call *last)
 {
-	bool poor = s->terms.race.hosted && (!last || last->status == 402) && s->race.deposits < DEPOSITS_MAX;
+	unsigned deposits_max = s->seed % 4 ? 1 : DEPOSITS_MAX; /* a later deposit covers what was overdrawn */
+	bool poor = s->terms.race.hosted && (!last || last->status == 402) && s->race.deposits < deposits_max;
 
 	if (poor && chance(s, HALF / 4)) {
 		s->race.deposits++;

@@ -212,7 +212,9 @@ static void draw_budget(struct scenario *s)
 	rand_seed(&rand, ~s->seed);
 	if (s->seed % 8 != 1 || s->terms.clock_steps)
 		return;
-	s->terms.budget_nusd = (int64_t)(40000000 + rand_below(&rand, 200000000));
+	s->terms.budget_nusd = (int64_t)(40000000 + rand_below(&rand, 40000000));
+	s->terms.gate_count = 1; /* each has a budget of its own, which has to run out */
+	s->terms.client_count = CLIENTS_USUAL_MAX;
 	/* So that money is given back for calls that nobody got, and what was spent is read from the store again. */
 	s->terms.bad_names = s->terms.outages = s->terms.drains = true;
 	s->terms.flood = 0;
@@ -228,6 +230,23 @@ static void draw_scarce_credentials(struct scenario *s)
 	s->terms.budget_nusd = INT64_C(1000) * 1000000000;
 	s->terms.outages = s->terms.drains = true;
 	s->terms.flood = 0;
+}
+
+/* A sixteenth of the seeds: streams fail so that a keep-alive comes due while their receipts are synced. */
+static void draw_early_failures(struct scenario *s)
+{
+	struct terms *t = &s->terms;
+
+	if (s->seed % 16 != 15 || s->seed >= RACES_FROM)
+		return;
+	t->durability = DURABILITY_POWER;
+	t->misery = 16000;
+	t->attempts = 1;
+	t->comment_ms = 10;
+	sim_ring_faults(s->sim)->shard_late = SELDOM; /* the store's writer too */
+	t->first_token_ms = t->idle_ms = 3000;
+	t->reloads = false; /* which draw other timeouts */
+	t->client_count = CLIENTS_USUAL_MAX;
 }
 
 /* A quarter of the seeds; what of it comes from the seed alone, for the same reason. */
@@ -349,6 +368,7 @@ void terms_draw(struct scenario *s)
 {
 	draw_terms(s);
 	draw_faults(s);
+	draw_early_failures(s);
 	if (s->seed >= REPEATS_FROM)
 		repeats_draw(s);
 	else if (s->seed >= RACES_FROM)
