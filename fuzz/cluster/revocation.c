@@ -460,4 +460,4 @@ static uint64_t key_cases(uint64_t seed)
 	cases[seed % (sizeof(cases) / sizeof(cases[0]))](world, history.secrets);
 	return world_close(world);
 }
-WORKLOAD(key_cases);
+WORKLOAD(key_cases, .sampled = true);
