@@ -442,6 +442,8 @@ static uint64_t renew(struct world *world, struct node *node)
 		return 2 * world->delay_ns + draw(world, 3 * NS_PER_S);
 	}
 	node->draining = true;
+	if (moves)
+		return 2 * world->delay_ns; /* a node waits until all have confirmed its records */
 	if (holds_leases(node) || !quota_node_transfer(node->core))
 		return QUOTA_TICK_NS;
 	stop(node);
@@ -574,7 +576,7 @@ static void choose(struct world *world)
 	world->event_ns = world->flood_ns + draw(world, slides && draw(world, 2) ? 70 * NS_PER_S : 5 * NS_PER_S);
 	world->end_ns = BEGIN_NS + (slides || world->story == CUT_OFF ? 100 : 45) * NS_PER_S;
 	world->settings = (struct cluster_settings){.max_nodes = SHARES,
-		.lease_wait_ms = world->story == CUT_OFF ? 300 : 2000,
+		.lease_wait_ms = world->story == CUT_OFF ? 300 + (uint32_t)(2 * world->delay_ns / NS_PER_MS) : 2000,
 		.limits_cut_off = modes[draw(world, 3)]};
 }
 
