@@ -105,8 +105,18 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 {
 	struct snapshot *config = snapshot_make(settings, node->gateway.fleet, node->gateway.tickets, why, why_bytes);
 
-	if (!config)
-		return -EINVAL;
+	return config ? node_use_config(node, config, why, why_bytes) : -EINVAL;
+}
+
+struct snapshot *node_borrow_config(const struct node *node)
+{
+	return snapshot_borrow(node->config);
+}
+
+int node_use_config(struct node *node, struct snapshot *config, char *why, size_t why_bytes)
+{
+	const struct settings *settings = config->settings;
+
 	if (node_configure_outputs(&node->gateway, settings, why, why_bytes) < 0) {
 		snapshot_give(&config);
 		return -EINVAL;

@@ -53,6 +53,10 @@ const struct snapshot_tls *node_tls(const struct node *node); /* of these settin
 const struct fleet_view *node_fleet(const struct node *node); /* likewise */
 bool node_lacks_embedder(const struct node *node);            /* which these settings need */
 
+/* To take a reload back. The second takes the reference over, and fails as node_reload() does. */
+struct snapshot *node_borrow_config(const struct node *node);
+int node_use_config(struct node *node, struct snapshot *config, char *why, size_t why_bytes);
+
 /* Drained: ends the shards' threads, then resolver and store. */
 void node_stop(struct node *node);
 void node_close(struct node *node);
