@@ -8,6 +8,7 @@
 #include "route/gateway/meters.h"
 #include "route/residency/residency.h"
 #include "route/limits/limit_accounts.h"
+#include "route/tenancy/objects/replicator.h"
 #include "route/tenancy/tenancy.h"
 #include "store/succession.h"
 
@@ -17,6 +18,7 @@
 
 #define PAGES_WAIT_NS (2 * NS_PER_S)
 #define CLUSTER_WAIT_NS (2 * NS_PER_S)
+#define CATCH_UP_WAIT_NS (10 * NS_PER_S)
 
 enum { CLUSTER_PAUSE_WAIT_S = 10 }; /* the cluster gives its users half of that, and then needs the disk */
 
@@ -128,6 +130,16 @@ static void wait_for_pages(struct gateway *gateway)
 	}
 }
 
+/* The next process serves keys at once, so this one must have the revocations from before its start. */
+static bool wait_for_catch_up(const struct tenancy *tenancy)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + CATCH_UP_WAIT_NS;
+
+	while (replicator_is_behind(tenancy) && clock_monotonic_ns() < deadline_ns)
+		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+	return !replicator_is_behind(tenancy);
+}
+
 static void serve_again(struct handover *handover)
 {
 	shard_resume(&handover->tenancy);
@@ -144,6 +156,10 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "more than %d budgets were used since the last restart",
 			LIMIT_ACCOUNTS_MAX - 1);
 		return -ENOSPC;
+	}
+	if (gateway->services.cluster && !wait_for_catch_up(gateway->services.tenancy)) {
+		snprintf(why, why_bytes, "this node has not caught up with its cluster since its start");
+		return -ETIMEDOUT;
 	}
 	store_flush(gateway->services.store);
 	handover->paused_ns = clock_monotonic_ns();
