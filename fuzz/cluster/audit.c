@@ -101,7 +101,8 @@ static int64_t read_meters(struct audit *audit, unsigned window, int64_t *room)
 		if (machine->node) {
 			node->used[window] = *meter->used;
 			taken += *meter->reserved + meter->share->promised;
-			*room += escrow_max(0, meter->share->cap - escrow_taken(meter));
+			if (!audit->limit || meter->share->limit <= audit->limit)
+				*room += escrow_max(0, meter->share->cap - escrow_taken(meter));
 		}
 		taken += node->used[window] + (machine->disks_lost ? node[-1].used[window] : 0);
 	}

@@ -25,6 +25,7 @@ struct audit { /* the world's context */
 	struct world *world;
 	enum escrow_kind kind;
 	int64_t bound;
+	int64_t limit;    /* of all calls from now on, which cannot use a share under a higher one; 0: they differ */
 	bool overdraws;   /* a node may spend more than its rights */
 	unsigned windows; /* 2 where the month ends */
 	uint32_t first_day;

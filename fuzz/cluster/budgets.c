@@ -296,6 +296,7 @@ static void lower_the_bound(struct run *run, int64_t unseen)
 {
 	struct audit *audit = &run->audit;
 
+	audit->limit = limit_of(run);
 	if (audit->windows == 1 && !audit->overdraws && !run->hasty)
 		audit->bound = escrow_max(limit_of(run) + unseen, escrow_max(audit->billed, audit_taken(audit, 0)));
 }

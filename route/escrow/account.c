@@ -110,6 +110,10 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 		if (!escrow_merge_entry(account, writer, &entry))
 			return false;
 	account->check_limit |= escrow_block(writer) > escrow_held(writer) || writer->forfeited;
+	/* Loans under a higher limit leave too many rights out for this node's. A balance's limit only rises. */
+	account->highest_limit = escrow_max(account->highest_limit, row.limit);
+	account->check_limit |=
+		account->highest_limit > account->terms.limit && account->terms.id.kind != ESCROW_BALANCE;
 	return true;
 }
 

@@ -62,6 +62,7 @@ struct escrow_account {
 	int64_t paced_spent, pace; /* what was spent between the last two looks */
 	int64_t last_taken, last_amount, last_borrowed, last_loan;
 	int64_t spent_elsewhere; /* as the home told it */
+	int64_t highest_limit;   /* that any node was seen to have */
 	bool prelent, check_limit;
 
 	struct {

@@ -81,6 +81,7 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 	if (lower || list_empty(&account->claims)) /* an old stream must not raise it for the calls that wait */
 		account->terms.limit = terms->limit;
 	account->check_limit |= lower;
+	account->highest_limit = escrow_max(account->highest_limit, terms->limit);
 	if (terms->scope_id) {
 		account->terms.scope_id = terms->scope_id;
 		account->terms.place = terms->place;

@@ -213,6 +213,17 @@ static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
 	assert_false(spends(&nodes[1], 1, 5000));
 }
 
+static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **state)
+{
+	(void)state;
+	account = (struct escrow_id){.kind = ESCROW_WEEKLY, .first_day = escrow_today(nodes[0].escrow)};
+	assert_true(spends(&nodes[1], 1, 5000) && spends(&nodes[2], 1, 5000));
+	assert_true(spends(&nodes[0], 4800, LIMIT));
+	run_ms(3000);
+	assert_true(spends(&nodes[1], 150, 5000));
+	assert_false(spends(&nodes[2], 150, 5000));
+}
+
 /* The home has heard a RETURN, but nobody has the record behind it. */
 static void lose_a_borrower_after_its_return(void)
 {
@@ -477,6 +488,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_deposit_counts_while_older_calls_wait),
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
+		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
 		TEST(a_forfeit_outlasts_the_open_account),
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
