@@ -301,6 +301,14 @@ static void lower_the_bound(struct run *run, int64_t unseen)
 		audit->bound = escrow_max(limit_of(run) + unseen, escrow_max(audit->billed, audit_taken(audit, 0)));
 }
 
+/* A pause outlasts the heal, and a paused node may agree with all others. */
+static void await_pauses(struct world *world)
+{
+	for (unsigned i = 0; world->faults & FAULT_PAUSE && i < world->machine_count; i++)
+		if (world->machines[i].node)
+			ask_wait(ask_http(&world->machines[i], NULL, "GET", "/healthz", NULL));
+}
+
 static uint64_t stormy(uint64_t seed)
 {
 	bool changes = seed % 3 == 0;
@@ -318,6 +326,7 @@ static uint64_t stormy(uint64_t seed)
 	start_run(&run, changes ? 50 : 100);
 	storm(&run, changes);
 	world_heal(world);
+	await_pauses(world);
 	for (unsigned i = 0; changes && i < world->machine_count; i++)
 		machine_reload(&world->machines[i]);
 	audit_check_books(&run.audit);
