@@ -10,7 +10,7 @@ const ways = {
   kill: (node) => node.kill().then(() => node.start()),
   upgrade: (node) => node.handOver().then(() => node.handOver()), // the process between sees no call
 };
-const limits = { rpm: 3 }, forEachWay = (make) => Object.keys(ways).flatMap(make);
+const limits = { rpm: 3 }, cache = { cache_enabled: true }, forEachWay = (make) => Object.keys(ways).flatMap(make);
 
 const alone = {
   plans: { small: limits },
@@ -19,7 +19,10 @@ const alone = {
   teams: forEachWay((id) => ({ id, limits })),
   workspaces: [{ id: "default" }, { id: "shop", users: { header: "x-user", limits } },
     ...forEachWay((way) => [{ id: way, limits }, { id: `${way}-plan`, plan: "small" }])],
+  projects: [{ id: "app", endpoints: forEachWay((slug) => ({ slug, model: "m", user_template: "{{input.text}}", limits })) }],
   keys: Object.assign({ free: {}, shop: { workspace: "shop" }, open: { limits: { rph: 2 } }, paced: { limits: { rph: 2, smooth: true } } },
+    { app: { scopes: ["endpoints"] }, replayed: { limits }, estimated: { limits }, refused: { limits } },
+    { "cached-minute": { limits, cache }, "cached-hour": { limits: { rph: 3 }, cache } },
     ...forEachWay((way) => ({ [`${way}-key`]: { limits }, [`${way}-team`]: { team: way }, [`${way}-workspace`]: { workspace: way },
       [`${way}-plan`]: { workspace: `${way}-plan` }, [`${way}-tokens`]: { limits: { tpm: 1000 } } }))),
 };
@@ -37,7 +40,8 @@ async function openAlone(build) {
 
 const minuteSurvives = (way) => async ({ nodes }) => {
   const callers = [...["key", "team", "workspace", "plan"].map((scope) => [`${way}-${scope}`]),
-    ["shop", saying("Hello."), { "x-user": way }], ["free", saying("Hello.", { model: `${way}/scarce` })]];
+    ["shop", saying("Hello."), { "x-user": way }], ["free", saying("Hello.", { model: `${way}/scarce` })],
+    ["app", { input: { text: "Hello." } }, {}, `/api/app/${way}`]];
   const useTokens = () => ask(nodes[0], `${way}-tokens`, saying("Hello.", { max_tokens: 100 }));
   const tokensLeft = ({ headers }) => Number(headers["x-ratelimit-remaining-tokens"]);
   const first = await useTokens();
@@ -51,6 +55,17 @@ const aloneTests = {
   "each scope's minute survives a stop": minuteSurvives("stop"),
   "each scope's minute survives SIGKILL": minuteSurvives("kill"),
   "each scope's minute survives two hand-overs": minuteSurvives("upgrade"),
+
+  async "a start counts answers from the cache, but no replay, estimate or refusal"({ nodes }) {
+    const callers = { "cached-minute": [], "cached-hour": [], replayed: [saying("Hello."), { "idempotency-key": "one" }],
+      estimated: [saying("Hello."), {}, "/v1/messages/count_tokens"], refused: [saying("Hello.", { model: "unknown" })] };
+    const left = {};
+    for (const [key, args] of Object.entries(callers))
+      for (let n = 0; n < 2; n++) assert.equal((await ask(nodes[0], key, ...args)).status, key === "refused" ? 404 : 200, key);
+    await ways.stop(nodes[0]);
+    for (const key of Object.keys(callers)) left[key] = await served(nodes, 4, key);
+    assert.deepEqual(left, { "cached-minute": 1, "cached-hour": 1, replayed: 2, estimated: 3, refused: 3 });
+  },
 
   async "a hand-over carries paces, and calls that have no receipt yet"({ nodes, hold }) {
     const stream = await hold(nodes[0], "open");
