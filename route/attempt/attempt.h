@@ -81,7 +81,7 @@ struct attempt_stream {
 	struct chat_writer writer;
 	struct text held;          /* opening events that wait for the first content; the end of sound */
 	uint32_t called, finished; /* choices, a bit for each */
-	bool usage_sent;
+	bool usage_sent, cut_deferred;
 	bool calls_verbatim; /* they are of a kind that is not repaired */
 };
 
@@ -155,7 +155,7 @@ bool attempt_start(struct attempt *attempt);
 /* Breaks off one that runs; the sink hears nothing more. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome);
 
-/* Ends a stream in order, with reason "length", unless all its choices have finished. Not from inside the sink. */
+/* Ends a stream with reason "length"; one that has finished, only if more output comes. Not from inside the sink. */
 void attempt_cut(struct attempt *attempt);
 
 /* These do nothing to an attempt that does not run. */

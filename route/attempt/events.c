@@ -27,7 +27,7 @@ void events_begin(struct attempt *attempt)
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
 	stream->held = text_over(NULL, 0);
 	stream->called = stream->finished = 0;
-	stream->usage_sent = stream->calls_verbatim = false;
+	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
 }
 
 static void fail(struct attempt *attempt, struct slice message)

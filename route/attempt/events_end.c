@@ -98,9 +98,10 @@ void events_cut(struct attempt *attempt)
 	uint32_t finished = (uint32_t)__builtin_popcount(attempt->stream.finished);
 	struct slice written;
 
-	/* Behind the last finish reason only the usage follows, which a cut would replace by an estimate. */
-	if (finished && finished >= attempt->options.answer_count) {
-		attempt->options.meter_from_bytes = 0;
+	/* Behind the last finish reason only the usage should follow, which a cut would replace by an estimate. */
+	if (finished && finished >= attempt->options.answer_count && !attempt->stream.cut_deferred) {
+		attempt->stream.cut_deferred = true;
+		attempt->options.meter_from_bytes = attempt->output_bytes + 1;
 		attempt_resume(attempt, PAUSE_BUDGET);
 		return;
 	}

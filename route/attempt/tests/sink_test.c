@@ -296,6 +296,34 @@ SPEC(a_paused_stream_can_be_cut)
 	assert_cut();
 }
 
+#define LAST_WORDS(text)                                                                                               \
+	"data: {\"choices\":[{\"index\":0,\"delta\":{\"content\":\"" text "\"},\"finish_reason\":\"stop\"}]}\n\n"
+
+static void finish_without_money(void)
+{
+	start_metered();
+	heard.stops = true;
+	provider_sends(0, LAST_WORDS("6"));
+	assert_false(heard.ended);
+}
+
+SPEC(a_finished_stream_is_read_to_its_usage)
+{
+	finish_without_money();
+	provider_sends(0, "data: {\"choices\":[],\"usage\":{\"prompt_tokens\":1,\"completion_tokens\":6}}\n\n" DONE);
+	provider_ends(0);
+	assert_lacks(heard.bytes, "length");
+	assert_int_equal(attempt->usage.completion_tokens, 6);
+}
+
+SPEC(a_stream_that_goes_on_behind_its_finish_is_cut)
+{
+	finish_without_money();
+	provider_sends(0, LAST_WORDS("7") LAST_WORDS("surplus"));
+	assert_lacks(heard.bytes, "surplus");
+	assert_cut();
+}
+
 SPEC(reading_resumes_when_no_reason_to_pause_is_left)
 {
 	start_metered();
@@ -464,6 +492,8 @@ int main(void)
 		TEST(a_stream_broken_at_any_byte_fails),
 		TEST(a_metered_stream_ends_where_the_sink_says),
 		TEST(a_paused_stream_can_be_cut),
+		TEST(a_finished_stream_is_read_to_its_usage),
+		TEST(a_stream_that_goes_on_behind_its_finish_is_cut),
 		TEST(reading_resumes_when_no_reason_to_pause_is_left),
 		TEST(nothing_follows_a_cancel),
 		TEST(a_continuation_does_not_begin_again),
