@@ -201,6 +201,8 @@ int store_open(struct store **store, const struct store_options *options, char *
 		return -ENOMEM;
 	}
 	memset(made, 0, sizeof(*made));
+	list_init(&made->lists.waiting);
+	list_init(&made->sums.waiting);
 	made->started_wall_ns = options->started_wall_ns;
 	rc = open_database(made, options, why, why_bytes);
 	if (rc == 0)
@@ -263,7 +265,25 @@ static void on_answered(struct letter *letter)
 	query_of(letter)->done(query_of(letter));
 }
 
-static void on_query_at_reader(struct letter *letter)
+/* NULL: the query holds no search's memory. */
+static struct search_queue *queue_of(const struct store_query *query)
+{
+	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN)
+		return &query->store->sums;
+	return query->kind == STORE_QUERY_LIST ? &query->store->lists : NULL;
+}
+
+static void start_next(struct store *store, struct search_queue *queue)
+{
+	struct list *next = list_take_first(&queue->waiting);
+
+	if (next)
+		shard_post(&store->reader, &container_of(next, struct store_query, link)->letter, &store->reader);
+	else
+		queue->running--;
+}
+
+static void answer_slice(struct letter *letter)
 {
 	struct store_query *query = query_of(letter);
 	struct store *store = query->store;
@@ -279,8 +299,26 @@ static void on_query_at_reader(struct letter *letter)
 		shard_post(&store->reader, letter, &store->reader);
 		return;
 	}
+	if (queue_of(query))
+		start_next(store, queue_of(query));
 	letter->open = on_answered;
 	shard_post(query->shard, letter, &store->reader);
+}
+
+/* A search holds memory between its slices, and one thread runs them all, so more at once would gain nothing. */
+static void on_query_at_reader(struct letter *letter)
+{
+	enum { SEARCHES_MAX = 4 };
+	struct search_queue *queue = queue_of(query_of(letter));
+
+	letter->open = answer_slice;
+	if (queue && queue->running == SEARCHES_MAX) {
+		list_append(&queue->waiting, &query_of(letter)->link);
+		return;
+	}
+	if (queue)
+		queue->running++;
+	answer_slice(letter);
 }
 
 static void on_query_at_writer(struct letter *letter)

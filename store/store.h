@@ -113,6 +113,7 @@ struct store_query {
 	uint64_t next_cursor; /* 0: no more */
 	uint32_t count;
 	/* The reader's own. */
+	struct list link;
 	unsigned slice_count;
 	size_t json_capacity;
 	struct search *search;

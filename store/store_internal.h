@@ -6,9 +6,16 @@
 #include "store/vault/keeper.h"
 #include "store/writer.h"
 
+/* The reader's own. */
+struct search_queue {
+	unsigned running;
+	struct list waiting; /* of store_query */
+};
+
 struct store {
 	struct writer writer;
 	struct shard reader;
+	struct search_queue lists, sums; /* apart, so that a page does not wait for long sums */
 	struct disk_lock *lock;
 	struct kv *kv;
 	struct commit *commit;

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "core/clock.h"
-#include "store/store.h"
+#include "store/store_internal.h"
 #include "store/tests/receipts.h"
 
 enum { SHARDS = 2, JOURNAL_BYTES = 256 << 10 };
@@ -559,11 +559,94 @@ static void stays_writable_when_an_emptied_journal_turns(void **state)
 	remove_tree(world.dir);
 }
 
+enum { CROWD = 8 };
+
+struct crowd {
+	struct store_query queries[CROWD];
+	struct letter census;
+	unsigned begun, answered;
+};
+
+static void count_begun(struct letter *message)
+{
+	struct crowd *crowd = container_of(message, struct crowd, census);
+
+	for (unsigned i = 0; i < CROWD; i++)
+		crowd->begun += crowd->queries[i].slice_count > 0;
+}
+
+static void count_answer(struct store_query *query)
+{
+	assert_int_equal(query->result, 0);
+	((struct crowd *)query->shard->user)->answered++;
+	store_query_fini(query);
+}
+
+static void do_nothing(void *context)
+{
+	(void)context;
+}
+
+/* The paused reader gets all queries and then the census, which so comes before any second slice. */
+static unsigned begun_at_once(struct world *world, enum store_query_kind kind, enum store_query_kind last_kind)
+{
+	struct crowd crowd = {.census.open = count_begun};
+	struct shard *shard = &world->shards[0];
+	struct store *store = world->store;
+
+	shard->user = &crowd;
+	shard_pause(&store->reader, &store->paused.reader);
+	for (unsigned i = 0; i < CROWD; i++) {
+		crowd.queries[i] = (struct store_query){.shard = shard,
+			.done = count_answer,
+			.kind = i + 1 < CROWD ? kind : last_kind,
+			.filter = {.until_ns = 1},
+			.step_ns = 1,
+			.limit = 1};
+		store_query_start(store, &crowd.queries[i]);
+	}
+	shard_turn(shard, 0);
+	shard_call(&store->writer.shard, do_nothing, NULL);
+	shard_post(&store->reader, &crowd.census, NULL);
+	shard_resume(&store->paused.reader);
+	while (crowd.answered < CROWD)
+		shard_turn(shard, shard_sleep(shard));
+	shard_call(&store->reader, do_nothing, NULL);
+	shard->user = NULL;
+	return crowd.begun;
+}
+
+/* Without segments, few receipts make a search take several slices. */
+static void postpone_indexing(void *context)
+{
+	struct writer *writer = context;
+
+	timer_arm(&writer->shard.timers, &writer->index_timer, shard_now_ns(&writer->shard) + 3600 * NS_PER_S);
+}
+
+static void searches_beyond_the_bound_wait_and_are_answered(void **state)
+{
+	enum { MORE_THAN_A_SLICE = 33 * 1024 };
+	struct world world = make_world();
+
+	(void)state;
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	shard_call(&world.store->writer.shard, postpone_indexing, &world.store->writer);
+	append_all(&world, 0, MORE_THAN_A_SLICE);
+	assert_int_equal(begun_at_once(&world, STORE_QUERY_BREAKDOWN, STORE_QUERY_HISTOGRAM), 4);
+	assert_int_equal(begun_at_once(&world, STORE_QUERY_LIST, STORE_QUERY_BREAKDOWN), 4 + 1);
+	store_close(world.store);
+	close_shards(&world);
+	remove_tree(world.dir);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_what_was_appended),
 		cmocka_unit_test(lists_by_filter_and_cursor),
+		cmocka_unit_test(searches_beyond_the_bound_wait_and_are_answered),
 		cmocka_unit_test(survives_being_killed),
 		cmocka_unit_test(reports_what_waits_in_journals),
 		cmocka_unit_test(completes_tickets_when_synced),
