@@ -1,15 +1,20 @@
 /* /admin/recommendations. One is worked out again before it is decided, so that none is applied on old evidence. */
 #include "route/admin/report.h"
 
+#include "core/clock.h"
 #include "route/recommendations/recommendations.h"
 #include "route/request/authenticate.h"
+#include "route/request/page_events.h"
 
 #include <stdlib.h>
+
+#define RETRY_NS (10 * NS_PER_MS)
 
 struct job {
 	struct report report;
 	enum recommendation_status status; /* to list, or to give */
 	struct slice id;                   /* NULL data: it is a list */
+	struct timer retry;
 	struct recommendation found;
 	struct tenancy_ask change;
 	struct admin_ask *note;
@@ -100,6 +105,29 @@ static void decide(struct report *report)
 	}
 }
 
+static void end_turn(struct request *request)
+{
+	request->worker->services->deciding = false;
+}
+
+/* Decisions take turns, so each sees the one before: a request is held until its decision is stored. */
+static void take_turn(struct timer *retry)
+{
+	static const struct request_events events = {.broken = page_broken, .done = page_done, .freed = end_turn};
+	struct job *job = container_of(retry, struct job, retry);
+	struct request *request = job->report.request;
+
+	if (request->gone) {
+		request_release(request);
+	} else if (atomic_exchange(&request->worker->services->deciding, true)) {
+		timer_arm(request_timers(request), retry, request_now_ns(request) + RETRY_NS);
+	} else {
+		request->events = &events;
+		report_start(&job->report);
+		request_release(request);
+	}
+}
+
 static void start(struct request *request, enum recommendation_status status, struct slice id)
 {
 	struct job *job = arena_zalloc(&request->arena, sizeof(*job));
@@ -111,7 +139,13 @@ static void start(struct request *request, enum recommendation_status status, st
 	job->report = (struct report){request, work, .done = id.data ? decide : NULL};
 	job->status = status;
 	job->id = id;
-	report_start(&job->report);
+	if (!id.data) {
+		report_start(&job->report);
+		return;
+	}
+	request_hold(request);
+	timer_init(&job->retry, take_turn);
+	take_turn(&job->retry);
 }
 
 static void admin_list(struct request *request)

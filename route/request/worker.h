@@ -34,6 +34,7 @@ struct services {
 	atomic_uint shards_starting;
 	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
 	atomic_uint report_count;                              /* route/admin/report.h */
+	atomic_bool deciding;                                  /* on a recommendation */
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
 };
 

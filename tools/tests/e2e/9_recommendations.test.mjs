@@ -115,6 +115,19 @@ const tests = {
     assert.deepEqual([brought.idle_key.value, brought.wide_key.value, brought.gpu_break_even.value, brought.cheaper_model.requests], [1, 2, 360, 5]);
     assert.ok(Math.abs(brought.budget_runs_out.value - (spend_usd - 1)) < 1e-10 && brought.cheaper_model.value > 0, JSON.stringify(brought));
   },
+
+  async "of simultaneous decisions on one recommendation, one holds"(world) {
+    const keys = await Promise.all(["a", "b", "c"].map((name) => admin(world, "POST", "/keys", { name })));
+    await world.startAt("2027-04-10T12:00:00Z");
+    await call(world, "app", "small");
+    const idle = await ofKind(world, "idle_key");
+    for (const key of keys) {
+      const advice = idle.find(({ subject }) => subject === key.id);
+      const answers = await Promise.all(["dismiss", "apply", "apply", "dismiss"].map((verb) => decide(world, advice, verb)));
+      assert.deepEqual(answers.map(({ http }) => http).sort(), [200, 409, 409, 409]);
+      assert.equal(await call(world, key.secret, "small"), answers.some(({ status }) => status === "applied") ? 401 : 200);
+    }
+  },
 };
 
 const clustered = {
