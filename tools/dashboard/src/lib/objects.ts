@@ -120,14 +120,24 @@ export const LIMIT_FIELDS: Field[] = [
   { path: "limits.concurrency", label: "Requests at once", kind: "number", placeholder: "No limit" },
 ];
 
+export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
+
 /** Knows the first thousand keys by name. Others go by their id. */
 export function useKeys() {
-  const { rows } = useList<Key>("/admin/keys?limit=1000");
+  const { rows, more, error } = useList<Key>("/admin/keys?limit=1000");
   const names = new Map(rows.map((key) => [key.id, key.name]));
+  const gap = error
+    ? `The keys could not be loaded: ${error.message}`
+    : more && "Only the first 1,000 keys are listed.";
+  const picker = (keys: Key[]): KeyPicker => ({
+    kind: gap ? "text" : "select",
+    choices: keys.map((key): Choice => [key.id, key.name]),
+    hint: gap && `Type a key's id. ${gap}`,
+  });
   return {
     name: (id: string | null) => id && (names.get(id) ?? id),
-    all: [...names] as Choice[],
-    active: rows.filter((key) => key.status === "active").map((key): Choice => [key.id, key.name]),
+    all: picker(rows),
+    active: picker(rows.filter((key) => key.status === "active")),
   };
 }
 

@@ -1,12 +1,12 @@
 // The filters that receipts, their histogram and the breakdown of spend all take.
-import type { Choice, Field } from "./fields";
-import { useIds } from "./objects";
+import type { Field } from "./fields";
+import { type KeyPicker, useIds } from "./objects";
 import { params } from "./router";
 
-export function useReceiptFilters(keys: Choice[]) {
+export function useReceiptFilters(keys: KeyPicker) {
   const filters: Field[] = [
     { path: "model", label: "Model", choices: useIds("/admin/models") },
-    { path: "key", label: "Key", kind: "select", choices: keys },
+    { path: "key", label: "Key", ...keys },
     { path: "status", label: "Status", kind: "select", choices: ["2xx", "4xx", "5xx", "402", "422", "429", "499"] },
     { path: "cache", label: "Cache", kind: "select", choices: ["hit", "semantic", "shared", "miss", "bypass"] },
     {

@@ -6,11 +6,11 @@ import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Table, numberColumn, textColumn } from "../components/table";
 import { Figures, Money, ReceiptLink } from "../components/values";
 import { ask, change, toast } from "../lib/api";
-import type { Choice, Field } from "../lib/fields";
+import type { Field } from "../lib/fields";
 import { bytes, count, percent } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
-import { useKeys } from "../lib/objects";
+import { type KeyPicker, useKeys } from "../lib/objects";
 import { type Query, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 
@@ -42,10 +42,10 @@ const FIELDS: Field[] = [
   { path: "semantic.verify_percent", label: "Hits asked again (%)", kind: "number" },
 ];
 
-function Purge({ keys }: { keys: Choice[] }) {
+function Purge({ keys }: { keys: KeyPicker }) {
   const fields: Field[] = [
     { path: "workspace", label: "Workspace", placeholder: "Any" },
-    { path: "key", label: "Key", kind: "select", choices: keys, placeholder: "Any" },
+    { path: "key", label: "Key", ...keys, placeholder: "Any" },
     { path: "model", label: "Model", placeholder: "Any" },
     { path: "prefix", label: "The text begins with", wide: true },
   ];
@@ -66,10 +66,10 @@ function Purge({ keys }: { keys: Choice[] }) {
   );
 }
 
-function Matches({ keys }: { keys: Choice[] }) {
+function Matches({ keys }: { keys: KeyPicker }) {
   const [matches, setMatches] = useState<Match[]>();
   const fields: Field[] = [
-    { path: "key", label: "As the key", kind: "select", choices: keys, placeholder: "Choose", required: true },
+    { path: "key", label: "As the key", ...keys, placeholder: "Choose", required: true },
     { path: "threshold", label: "Threshold", kind: "number", placeholder: "As set" },
     { path: "text", label: "Question", required: true, wide: true },
   ];

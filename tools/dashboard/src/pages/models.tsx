@@ -63,7 +63,7 @@ function PlanView({ plan }: { plan: Plan }) {
 function DryRun() {
   const [plan, setPlan] = useState<Plan>();
   const fields: Field[] = [
-    { path: "key", label: "Key", kind: "select", choices: useKeys().active, placeholder: "Choose", required: true },
+    { path: "key", label: "Key", ...useKeys().active, placeholder: "Choose", required: true },
     { path: "model", label: "Model", choices: useModelNames(), placeholder: "auto" },
     { path: "content", label: "Prompt", kind: "prose", required: true },
   ];

@@ -76,4 +76,24 @@ export const details = {
     await tab.click("Edit", tab.row("closed"));
     assert.equal(await tab.field("Models").getAttribute("placeholder"), "None");
   },
+
+  async "a choice of keys says when it could not be loaded"(tab) {
+    tab.expectFailure("admin/keys");
+    await tab.page.route("**/admin/keys?*", (route) => route.abort());
+    await tab.open("receipts");
+    assert.equal(await tab.top.getByText("The keys could not be loaded").count(), 1);
+  },
+
+  async "a choice of keys says when there are more, and takes an id"(tab, world) {
+    const { text, version } = await admin(world, "GET", "config");
+    const more = Array.from({ length: 1000 }, (_, n) => `  - { name: many${n}, secret: one-of-many-keys-${n} }\n`).join("");
+    await admin(world, "PUT", "config", { text: text.replace(/^keys:\n/m, `$&${more}`), version });
+    const { next_cursor } = await admin(world, "GET", "keys?limit=1000");
+    const [{ id }] = (await admin(world, "GET", `keys?cursor=${next_cursor}`)).data;
+    await tab.open("receipts");
+    assert.equal(await tab.top.getByText("Only the first 1,000 keys").count(), 1);
+    await tab.fill({ Key: id });
+    await tab.press("Enter");
+    await tab.comesTo(() => new URL(tab.page.url()).searchParams.get("key"), id);
+  },
 };
