@@ -9,7 +9,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static const uint8_t salt[SECRETS_SALT_BYTES];
 	struct config_memory memory;
 	struct config_report errors;
-	const struct secrets secrets = {salt, &memory, &errors};
+	struct shifts shifts;
+	const struct secrets secrets = {salt, &memory, &errors, &shifts};
 	struct slice file = size ? slice_of(data, size) : SLICE(""), shown;
 
 	config_memory_init(&memory, 64 << 20);

@@ -7,6 +7,7 @@
 #include "route/settings/exposure.h"
 #include "route/settings/settings_changes.h"
 #include "route/settings/settings_cluster.h"
+#include "route/snapshot/snapshot.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/telemetry/telemetry.h"
 #include "route/tenancy/tenancy.h"
@@ -208,15 +209,18 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 	return RELOAD_DONE;
 }
 
-struct settings *run_config_load_draft(struct run_config *config, struct reload_job *job, struct slice draft)
+struct settings *run_config_load_draft(
+	struct run_config *config, struct reload_job *job, struct slice draft, struct shifts shifts)
 {
 	enum log_format format = config->format;
 	struct settings *settings;
 
 	config->job = job;
 	config->source.draft = draft;
+	config->source.draft_shifts = shifts;
 	settings = run_config_load(config);
 	config->source.draft = SLICE_NONE;
+	config->source.draft_shifts = (struct shifts){0};
 	config->job = NULL;
 	config->format = format;
 	return settings;
@@ -232,6 +236,20 @@ bool run_config_try(struct run_config *config, struct node *node, struct reload_
 	if (done) /* a refused draft leaves no broken file to alert of */
 		telemetry_count_reload(node_gateway(node)->services.telemetry, true);
 	return done;
+}
+
+bool run_config_revert(struct run_config *config, struct node *node, struct snapshot *earlier)
+{
+	char why[512];
+
+	if (node_use_config(node, snapshot_borrow(earlier), why, sizeof(why)) < 0) {
+		run_say(config, LOG_ERROR, "tollgate: the unsaved configuration stays current: %s", why);
+		return false;
+	}
+	config->format = node_settings(node)->log.format;
+	wait_until_current(node);
+	run_say(config, LOG_WARN, "tollgate: the configuration could not be saved, and was taken back");
+	return true;
 }
 
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job)

@@ -38,8 +38,12 @@ void run_list_restarts(const struct settings *before, const struct settings *aft
 
 /* A reload in two steps, as if `draft` were the file. Both report into `job`. The second takes `settings`, even NULL.
  */
-struct settings *run_config_load_draft(struct run_config *config, struct reload_job *job, struct slice draft);
+struct settings *run_config_load_draft(
+	struct run_config *config, struct reload_job *job, struct slice draft, struct shifts shifts);
 bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings);
+
+/* Takes a draft back. `earlier` is from node_borrow_config(). False: the draft stays current, and the log says why. */
+bool run_config_revert(struct run_config *config, struct node *node, struct snapshot *earlier);
 
 /* Finishes `job`, which is NULL for a signal. */
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);

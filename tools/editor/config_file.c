@@ -4,6 +4,7 @@
  */
 #include "tools/editor/edit.h"
 
+#include "route/snapshot/snapshot.h"
 #include "store/receipt_block.h"
 #include "tools/adapt/adapt.h"
 #include "tools/cli/private_file.h"
@@ -109,10 +110,11 @@ void config_file_refuse_changed(struct edit *edit)
 		"The file has changed since this version. Read it again, and repeat the change.", SLICE("version"));
 }
 
-static void refuse_write(struct edit *edit, int rc)
+static void refuse_write(struct edit *edit, int rc, bool unchanged)
 {
-	edit->file.read_only = edit_print(
-		edit, "%s or its history cannot be written (%s). Nothing was changed.", edit->file.path, strerror(-rc));
+	edit->file.read_only =
+		edit_print(edit, "%s or its history cannot be written (%s). %s", edit->file.path, strerror(-rc),
+			unchanged ? "Nothing was changed." : "The new text stays current until the next reload.");
 	config_file_is_writable(edit);
 }
 
@@ -151,7 +153,7 @@ static bool has_changed(struct edit *edit)
 static bool make_current(struct edit *edit, struct slice text, const char *draft)
 {
 	const struct editor *editor = edit->editor;
-	struct settings *settings = run_config_load_draft(editor->config, edit->job, text);
+	struct settings *settings = run_config_load_draft(editor->config, edit->job, text, edit->shifts);
 	bool changed = has_changed(edit);
 
 	if (!changed && run_config_try(editor->config, editor->node, edit->job, settings))
@@ -177,10 +179,23 @@ static int replace_file(struct edit *edit, const char *draft)
 	return rc == 0 && rename(draft, edit->file.path) < 0 ? -errno : rc;
 }
 
+/* A reload would not lead back: the file may be invalid, or may hold an edit that was never current. */
+static void save_or_revert(struct edit *edit, struct slice text, const char *draft, struct snapshot *earlier)
+{
+	int rc = replace_file(edit, draft);
+
+	if (rc < 0) {
+		unlink(draft);
+		refuse_write(edit, rc, run_config_revert(edit->editor->config, edit->editor->node, earlier));
+	} else {
+		finish(edit, text);
+	}
+}
+
 void config_file_apply(struct edit *edit, struct slice text)
 {
 	const char *draft = edit_print(edit, "%s.tollgate-draft", edit->file.path);
-	const struct editor *editor = edit->editor;
+	struct snapshot *earlier = node_borrow_config(edit->editor->node);
 	int rc = edit->memory.failed ? -ENOMEM : text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : 0;
 
 	unlink(draft); /* of a crash */
@@ -188,18 +203,9 @@ void config_file_apply(struct edit *edit, struct slice text)
 		rc = history_add(edit, edit->file.text, SLICE_NONE);
 	if (rc == 0)
 		rc = private_file_create(draft, text);
-	if (rc < 0) {
-		refuse_write(edit, rc);
-		return;
-	}
-	if (!make_current(edit, text, draft))
-		return;
-	rc = replace_file(edit, draft);
-	if (rc < 0) {
-		unlink(draft);
-		run_config_reload(editor->config, editor->node, NULL);
-		refuse_write(edit, rc);
-	} else {
-		finish(edit, text);
-	}
+	if (rc < 0)
+		refuse_write(edit, rc, true);
+	else if (make_current(edit, text, draft))
+		save_or_revert(edit, text, draft, earlier);
+	snapshot_give(&earlier);
 }

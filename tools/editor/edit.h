@@ -19,6 +19,7 @@ struct edit {
 	struct reload_job *job;
 	struct config_memory memory;
 	struct config_report errors, warnings;
+	struct shifts shifts; /* by the secrets that were put into the posted text */
 	struct json_parser *body;
 	struct config_file file;
 };

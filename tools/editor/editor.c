@@ -18,7 +18,7 @@ enum {
 
 static struct secrets secrets_of(struct edit *edit)
 {
-	return (struct secrets){edit->editor->salt, &edit->memory, &edit->errors};
+	return (struct secrets){edit->editor->salt, &edit->memory, &edit->errors, &edit->shifts};
 }
 
 static struct slice hidden(struct edit *edit, struct slice text)
@@ -86,14 +86,20 @@ static void show_version(struct edit *edit)
 
 /* ---- checking ---- */
 
-static void on_error(void *edit, unsigned line, unsigned column, const char *message)
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
 {
-	config_complain(&((struct edit *)edit)->errors, line, column, "%s", message);
+	struct edit *edit = context;
+	struct text_place place = shifts_undo(edit->shifts, (struct text_place){line, column});
+
+	config_complain(&edit->errors, place.line, place.column, "%s", message);
 }
 
-static void on_warning(void *edit, unsigned line, unsigned column, const char *message)
+static void on_warning(void *context, unsigned line, unsigned column, const char *message)
 {
-	config_complain(&((struct edit *)edit)->warnings, line, column, "%s", message);
+	struct edit *edit = context;
+	struct text_place place = shifts_undo(edit->shifts, (struct text_place){line, column});
+
+	config_complain(&edit->warnings, place.line, place.column, "%s", message);
 }
 
 static void on_general_warning(void *edit, const char *message)

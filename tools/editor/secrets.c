@@ -310,6 +310,34 @@ static struct slice rewrite(const struct survey *survey, const struct survey *or
 	return text_slice(&text);
 }
 
+static struct text_place advance(struct text_place place, struct slice text)
+{
+	for (size_t i = 0; i < text.size; i++)
+		if (text.data[i] == '\n')
+			place = (struct text_place){place.line + 1, 1};
+		else if ((text.data[i] & 0xc0) != 0x80) /* it begins a character of UTF-8 */
+			place.column++;
+	return place;
+}
+
+static struct shifts list_shifts(const struct survey *survey, const struct survey *original)
+{
+	struct shifts shifts = {.all = config_alloc(survey->secrets->memory, survey->count + 1, sizeof(struct shift))};
+	struct shift shift = {{1, 1}, {1, 1}};
+	const char *done = survey->yaml.data;
+
+	while (shifts.all && shifts.count < survey->count) {
+		struct replacement change = replacement(&survey->found[shifts.count], original);
+		struct slice kept = slice_of(done, (size_t)(change.from.data - done));
+
+		shift.before = advance(advance(shift.before, kept), change.from);
+		shift.after = advance(advance(shift.after, kept), change.to);
+		shifts.all[shifts.count++] = shift;
+		done = change.from.data + change.from.size;
+	}
+	return shifts;
+}
+
 static bool find_quietly(struct survey *survey)
 {
 	struct config_report ignored;
@@ -326,28 +354,29 @@ struct slice secrets_hide(const struct secrets *secrets, struct slice yaml)
 }
 
 /* A placeholder that stayed, even a damaged one, would become a provider's key, or the master key. */
-static void complain_of_placeholders(struct slice rest, struct config_report *errors)
+static void complain_of_placeholders(struct slice rest, const struct secrets *secrets)
 {
 	for (unsigned number = 1; rest.size; number++) {
 		struct slice line = slice_cut(&rest, '\n');
 		const char *at = memmem(line.data, line.size, OPENING, strlen(OPENING));
 		struct slice digits = at ? slice_after(line, (size_t)(at - line.data) + strlen(OPENING)) : SLICE_NONE;
+		struct text_place place = {number, 1};
 
-		if (looks_random(slice_cut(&digits, '>')))
-			config_complain(errors, number, (unsigned)(at - line.data) + 1,
-				"this placeholder cannot be filled in (expected one that the gateway has shown since "
-				"its start, as the whole value of a secret field)");
+		if (!looks_random(slice_cut(&digits, '>')))
+			continue;
+		place = shifts_undo(*secrets->shifts, advance(place, slice_of(line.data, (size_t)(at - line.data))));
+		config_complain(secrets->errors, place.line, place.column,
+			"this placeholder cannot be filled in (expected one that the gateway has shown since "
+			"its start, as the whole value of a secret field)");
 	}
 }
 
 static void complain_at(const struct survey *survey, const struct secret *secret, const char *message)
 {
-	struct slice rest = slice_of(survey->yaml.data, (size_t)(secret->bytes.data - survey->yaml.data)), line = rest;
-	unsigned number = 0;
+	struct slice before = slice_of(survey->yaml.data, (size_t)(secret->bytes.data - survey->yaml.data));
+	struct text_place place = advance((struct text_place){1, 1}, before);
 
-	for (; rest.data; number++)
-		line = slice_cut(&rest, '\n');
-	config_complain(survey->secrets->errors, number, (unsigned)line.size + 1, "%s", message);
+	config_complain(survey->secrets->errors, place.line, place.column, "%s", message);
 }
 
 static bool is_intact(const struct secret *now, const struct secret *known)
@@ -386,7 +415,8 @@ struct slice secrets_restore(const struct secrets *secrets, struct slice edited,
 	if (find_quietly(&known))
 		qsort(known.found, known.count, sizeof(*known.found), compare_placeholders);
 	whole = rewrite(&survey, &known);
-	complain_of_placeholders(whole, secrets->errors);
+	*secrets->shifts = list_shifts(&survey, &known);
+	complain_of_placeholders(whole, secrets);
 	if (whole.data && !secrets->errors->count)
 		verify(&survey, &known, whole);
 	return secrets->errors->count || secrets->memory->failed ? SLICE_NONE : whole;

@@ -7,6 +7,7 @@
 #define TOOLS_EDITOR_SECRETS_H
 
 #include "core/config_report.h"
+#include "tools/start/shifts.h"
 
 enum { SECRETS_SALT_BYTES = 32 };
 
@@ -14,6 +15,7 @@ struct secrets {
 	const uint8_t *salt; /* random, so that a placeholder lets nobody test a guess */
 	struct config_memory *memory;
 	struct config_report *errors;
+	struct shifts *shifts; /* secrets_restore() sets them: from `edited` to its result */
 };
 
 /* NULL data: the text is not YAML, so nobody knows where its secrets are. */

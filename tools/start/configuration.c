@@ -62,9 +62,12 @@ static struct adapt_place place_of(const struct reading *reading, unsigned line,
 	return (struct adapt_place){reading->configuration->path, reading->generated ? 0 : line, column};
 }
 
-static void on_error(void *reading, unsigned line, unsigned column, const char *message)
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
 {
-	report(reading, place_of(reading, line, column), true, message);
+	const struct reading *reading = context;
+	struct text_place place = shifts_undo(reading->configuration->draft_shifts, (struct text_place){line, column});
+
+	report(reading, place_of(reading, place.line, place.column), true, message);
 }
 
 static void on_warning(void *reading, unsigned line, unsigned column, const char *message)
@@ -145,11 +148,17 @@ static struct settings *load_environment(struct reading *reading)
 	const struct starter starter = {.listen = reading->configuration->listen,
 		.data_dir = reading->configuration->data_dir,
 		.setup = reading->configuration->draft};
-	char memory[STARTER_BYTES];
+	char memory[STARTER_BYTES], what[LINE_BYTES / 2];
 	struct text yaml = text_over(memory, sizeof(memory));
+	int rc = starter_write(&starter, &yaml);
 
 	reading->generated = true;
-	starter_write(&starter, &yaml);
+	if (rc < 0) {
+		snprintf(what, sizeof(what), "%s/" STARTER_SETUP_FILE " cannot be read",
+			starter.data_dir ? starter.data_dir : ADAPT_DATA_DIR);
+		fail(reading, what, strerror(-rc));
+		return NULL;
+	}
 	if (!yaml.full)
 		return parse(reading, text_slice(&yaml));
 	on_error(reading, 0, 0, "the addresses in the options and the environment are too long");

@@ -3,6 +3,7 @@
 #define TOOLS_START_CONFIGURATION_H
 
 #include "tools/cli/command.h"
+#include "tools/start/shifts.h"
 #include "tools/start/starter.h"
 
 #define CONFIGURATION_HERE "tollgate.yaml"
@@ -18,6 +19,7 @@ struct configuration {
 	struct model_lister *lister;   /* may be NULL */
 	bool serves;                   /* keys that are made are stored, and the demo model is started */
 	struct slice draft;            /* stands for the file, or else for STARTER_SETUP_FILE; NULL data: none */
+	struct shifts draft_shifts;    /* from the text that its author saw, where errors are placed */
 
 	bool loaded;
 	struct demo *demo;

@@ -18,7 +18,10 @@ static int write_file(const struct arguments *arguments, const struct configurat
 
 	for (enum starter_key which = 0; which < STARTER_KEYS; which++)
 		starter.keys[which] = *configuration->keys[which] ? configuration->keys[which] : NULL;
-	starter_write(&starter, &yaml);
+	if (starter_write(&starter, &yaml) < 0) {
+		fputs("tollgate: " STARTER_SETUP_FILE " can no longer be read\n", stderr);
+		return CLI_FAILED;
+	}
 	status = private_file_output(arguments, path, text_slice(&yaml));
 	if (status == CLI_DONE && strcmp(path, "-") != 0)
 		printf("Wrote %s, with its keys. Serve it with: tollgate run%s%s\n", path, output ? " -c " : "",

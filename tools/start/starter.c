@@ -104,24 +104,27 @@ void starter_write_provider(const struct service *service, const char *base, con
 	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
 }
 
-static void add_setup_or_demo(const struct starter *starter, struct text *yaml)
+static int add_setup_or_demo(const struct starter *starter, struct text *yaml)
 {
 	char path[PATH_MAX + NAME_MAX], *data = NULL;
+	struct stat status;
 	size_t size = 0;
+	int rc = 0;
 
 	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
 	if (starter->setup.data)
 		text_add(yaml, starter->setup);
-	else if (settings_read_file(path, &data, &size) == 0)
-		text_add(yaml, slice_of(data, size));
-	else
+	else if (lstat(path, &status) < 0)
 		text_string(yaml, demo);
+	else if ((rc = settings_read_file(path, &data, &size)) == 0)
+		text_add(yaml, slice_of(data, size));
 	if (data)
 		explicit_bzero(data, size);
 	free(data);
+	return rc;
 }
 
-static void add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+static int add_providers(const struct starter *starter, const char *listen, struct text *yaml)
 {
 	unsigned count = 0;
 
@@ -133,15 +136,14 @@ static void add_providers(const struct starter *starter, const char *listen, str
 		add(yaml, count++ ? "" : "providers:\n");
 		add_provider(service, base ? getenv(base) : NULL, first_set(service->keys, listen), NULL, yaml);
 	}
-	if (!count) {
-		add_setup_or_demo(starter, yaml);
-		return;
-	}
+	if (!count)
+		return add_setup_or_demo(starter, yaml);
 	add(yaml, "\n# Every model of each provider, as PROVIDER/NAME or just NAME. Prices come from the "
 		  "catalog.\nmodels:\n");
 	for (const struct service *service = known_services; service->kind; service++)
 		if (is_offered(service, listen))
 			add(yaml, "  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+	return 0;
 }
 
 static const char *key_of(const struct starter *starter, enum starter_key which)
@@ -149,9 +151,10 @@ static const char *key_of(const struct starter *starter, enum starter_key which)
 	return starter->keys[which] ? starter->keys[which] : starter_keys[which].reference;
 }
 
-void starter_write(const struct starter *starter, struct text *yaml)
+int starter_write(const struct starter *starter, struct text *yaml)
 {
 	const char *listen = starter->listen ? starter->listen : STARTER_LISTEN;
+	int rc;
 
 	add(yaml, "# This file holds keys: keep it private and out of version control.\n"
 		  "# `tollgate check` validates it, and docs/configuration.md lists every field.\n");
@@ -168,13 +171,14 @@ void starter_write(const struct starter *starter, struct text *yaml)
 		"    # budget: { monthly_usd: 50 }\n    # limits: { rpm: 600 }\n",
 		key_of(starter, STARTER_APP_KEY));
 	add(yaml, "\n# ${NAME} comes from the environment.\n");
-	add_providers(starter, listen, yaml);
+	rc = add_providers(starter, listen, yaml);
 	add(yaml, "\n# To serve /metrics, replace this field with a metrics_token.\ntelemetry:\n  metrics: false\n");
 	add(yaml, "\nlog:\n  format: human  # or json\n");
 	if (starter->is_file)
 		add(yaml, "\n# After SIGTERM, /readyz fails this long before calls are refused, so a balancer can "
 			  "react.\n"
 			  "drain_announce_ms: 5000\n");
+	return rc;
 }
 
 static int read_key(const char *path, char secret[static STARTER_KEY_BYTES])

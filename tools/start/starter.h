@@ -24,8 +24,11 @@ struct starter {
 	bool is_file;
 };
 
-/* With a provider for each key in the environment, or else that of the setup, or else the demo model. */
-void starter_write(const struct starter *starter, struct text *yaml);
+/*
+ * With a provider for each key in the environment, or else that of the setup, or else the demo model.
+ * -errno: STARTER_SETUP_FILE is there and cannot be read.
+ */
+int starter_write(const struct starter *starter, struct text *yaml);
 
 /* The sections `providers` and `models` for one service. `base` and `key` may be NULL. */
 struct service;

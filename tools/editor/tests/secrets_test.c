@@ -37,7 +37,8 @@ static const char *const files[] = {
 static const uint8_t salt[SECRETS_SALT_BYTES] = {1};
 static struct config_memory memory;
 static struct config_report errors;
-static const struct secrets secrets = {salt, &memory, &errors};
+static struct shifts shifts;
+static const struct secrets secrets = {salt, &memory, &errors, &shifts};
 
 static int reset(void **state)
 {

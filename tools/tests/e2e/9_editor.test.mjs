@@ -13,6 +13,8 @@ const show = async (world) => (await world.ask("GET", "/admin/config")).json;
 const onDisk = (world) => fs.readFileSync(world.file, "utf8");
 const region = async (world) => (await world.ask("GET", "/admin/status")).json.region;
 const refusal = ({ status, json }) => `${status} ${json.error?.code}`;
+const listedModels = ({ base_url }) => `providers: [{ name: p, kind: openai, base_url: "${base_url}", credentials: [{ api_key: ${PROVIDER_KEY} }] }]
+models: [{ id: "p/*", provider: p }]`;
 
 const editing = {
   "a change is checked, applied, audited and taken back, and no answer has a secret": async (world) => {
@@ -61,6 +63,34 @@ const editing = {
     assert.deepEqual([onDisk(world), fs.readdirSync(world.folder)], [world.config(), ["data", "tollgate.yaml"]]);
   },
 
+  "an error has its place in the posted text, however long the secrets before it are": async (world) => {
+    await world.start(world.config('  - name: block\n    secret: >-\n      a-block\n  - { secret: "in-\\\n      three-\\\n      lines", name: last }\n'));
+    const { text, version } = await show(world), stray = `<secret-${"0".repeat(24)}>`;
+    for (const [wrong, word] of [[`regoin: a\n${text}`, "regoin"], [`${text}regoin: a\n`, "regoin"],
+      [text.replace("name: last", "$&, taem: a"), "taem"], [`${text}region: ${stray}\n`, stray]]) {
+      const before = wrong.split(word)[0].split("\n"), place = `:${before.length}:${before.at(-1).length + 1}:`;
+      const { errors } = (await world.ask("POST", "/admin/config/check", { text: wrong })).json;
+      assert.deepEqual(errors.map(({ line, column }) => `:${line}:${column}:`), [place]);
+      assert.match((await world.ask("PUT", "/admin/config", { text: wrong, version })).json.error.message, new RegExp(place));
+    }
+  },
+
+  "a text that cannot take the file's name is taken back, whatever the file holds": async (world) => {
+    const provider = await openProvider(() => fs.rmSync(`${world.file}.tollgate-draft`, { force: true }));
+    try {
+      for (const byHand of ["regoin: north\n", "region: north\n"].map((line) => world.config(line))) {
+        await world.start(world.config("region: south\n"));
+        fs.writeFileSync(world.file, byHand);
+        const body = { text: world.config(`  - { name: new, secret: new }\nregion: west\n${listedModels(provider)}`), version: (await show(world)).version };
+        assert.equal(refusal(await world.ask("PUT", "/admin/config", body)), "409 config_read_only");
+        assert.deepEqual([onDisk(world), await region(world)], [byHand, "south"]);
+        for (const [key, status] of [[KEY, 200], ["new", 401]]) assert.equal((await world.ask("GET", "/v1/models", undefined, key)).status, status);
+      }
+    } finally {
+      provider.close();
+    }
+  },
+
   "patch takes the diff": async (world) => {
     await world.start(world.config(Array.from({ length: 40 }, (_, n) => `# line ${n % 25}\n`).join("")));
     const { text } = await show(world), [copy, patch] = ["copy", "patch"].map((name) => `${world.folder}/${name}`);
@@ -78,9 +108,7 @@ const editing = {
     try {
       await world.start(world.config("region: south\n"));
       const { text, version } = await show(world);
-      const more = `providers: [{ name: p, kind: openai, base_url: "${provider.base_url}", credentials: [{ api_key: ${PROVIDER_KEY} }] }]
-models: [{ id: "p/*", provider: p }]`;
-      assert.equal(refusal(await world.ask("PUT", "/admin/config", { text: text + more, version })), "409 config_changed");
+      assert.equal(refusal(await world.ask("PUT", "/admin/config", { text: text + listedModels(provider), version })), "409 config_changed");
       assert.deepEqual([onDisk(world), await region(world), (await world.ask("GET", "/admin/models")).json.data], [byHand, "south", []]);
     } finally {
       provider.close();
@@ -146,6 +174,15 @@ const firstRun = {
   "without a file": async (user, world) => {
     await setUp(user, world, ["--no-config", "--listen", user.address]);
     assert.ok((await user.tollgate("init -o -")).stdout.includes(world.base_url));
+  },
+  "a setup that cannot be read is an error": async (user) => {
+    await user.shell("mkdir -p folder/setup.yaml link && ln -s absent link/setup.yaml");
+    for (const command of ["init -o -", `run --no-config --listen ${user.address}`])
+      for (const data of ["folder", "link"]) {
+        const { code, stderr } = await user.tollgate(`${command} --data-dir ${data}`);
+        assert.notEqual(code, 0);
+        assert.match(stderr, new RegExp(`${data}/setup.yaml cannot be read: `));
+      }
   },
   "with the file of init": async (user, world) => {
     await user.tollgate(`init --listen ${user.address}`);
