@@ -84,7 +84,8 @@ void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last)
 
 void gossip_catch_up_check(struct gossip *gossip)
 {
-	if (!gossip->catching_up || !gossip->caught_up)
+	/* The head of an own log jumps with the first of its lost records, so it does not show that all are back. */
+	if (!gossip->catching_up || !gossip->caught_up || !gossip->recovered)
 		return;
 	/* A member that was dead when this node stopped may be the only one that has a record now. */
 	FOR_OTHERS (peer, gossip)

@@ -269,6 +269,53 @@ static void catching_up_needs_every_datagram_of_the_heads(void **state)
 	}
 }
 
+static void write_many_frames(struct core *core)
+{
+	static const char value[100000];
+
+	for (uint8_t i = 0; i < 100; i++)
+		core_write(core, (struct gossip_record){.class = CLASS_DURABLE,
+					 .id = slice_of(&i, 1),
+					 .value = slice_of(value, sizeof(value))});
+	core_write(core, RECORD(CLASS_DURABLE, "last", "revoked"));
+}
+
+static void assert_start_catches_up(struct core *core, uint64_t within_s)
+{
+	struct sim *sim = core->network->sim;
+	uint64_t deadline_ns = sim_now_ns(sim) + within_s * NS_PER_S;
+
+	core_start(core);
+	gossip_catch_up(core->gossip);
+	while (gossip_catching_up(core->gossip) && sim_now_ns(sim) < deadline_ns)
+		sim_step(sim);
+	assert_false(gossip_catching_up(core->gossip));
+	assert_true(holds(core, RECORD(CLASS_DURABLE, "last", "revoked")));
+}
+
+static void catching_up_goes_around_a_member_whose_frames_are_lost(void **state)
+{
+	struct core *cores = joined(state, 3, 2);
+
+	core_crash(&cores[2], 1000);
+	write_many_frames(cores);
+	run_ms(state, 60000);
+	cores->loses_frames = true;
+	assert_start_catches_up(&cores[2], 15);
+}
+
+static void catching_up_includes_own_records_that_the_disk_has_lost(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	size_t backup = cores->saved_count;
+
+	write_many_frames(cores);
+	run_ms(state, 5000);
+	core_crash(cores, 0);
+	core_truncate_disk(cores, backup);
+	assert_start_catches_up(cores, 2);
+}
+
 /* One regular round of HEADS finds it, and hurried ones do the rest. */
 static void a_record_that_one_member_holds_reaches_all_in_twenty_seconds(void **state)
 {
@@ -341,6 +388,8 @@ int main(void)
 		TEST(a_record_dated_ahead_is_older_than_its_successor),
 		TEST(catching_up_ends_when_the_source_restarts_with_less),
 		TEST(catching_up_needs_every_datagram_of_the_heads),
+		TEST(catching_up_goes_around_a_member_whose_frames_are_lost),
+		TEST(catching_up_includes_own_records_that_the_disk_has_lost),
 		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
 		TEST(soft_records_keep_their_order_region_and_lifetime),
 		TEST(bridges_carry_durable_records_and_no_bulk),

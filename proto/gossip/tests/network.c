@@ -157,7 +157,8 @@ static void on_send(void *context, const struct gossip_address *to, struct slice
 static void on_send_frame(void *context, const struct gossip_member *to, struct slice frame)
 {
 	assert(frame.size <= GOSSIP_FRAME_BYTES_MAX);
-	carry(context, &to->is.address, frame, true);
+	if (!((struct core *)context)->loses_frames)
+		carry(context, &to->is.address, frame, true);
 }
 
 static void on_save(void *context, struct slice key, struct slice value)

@@ -16,7 +16,8 @@ struct core {
 	struct gossip_identity identity;
 	struct gossip_key keys[2];
 	size_t key_count;
-	bool newer; /* its datagrams have messages and fields that this version does not know */
+	bool loses_frames; /* those that it sends, as if only UDP were open */
+	bool newer;        /* its datagrams have messages and fields that this version does not know */
 	int64_t clock_offset_ns, drift_ppm;
 	uint64_t started_ns, paused_until_ns, sync_ns;
 	uint64_t cut_until_ns[CORES_MAX];             /* of what it sends to each other one */
