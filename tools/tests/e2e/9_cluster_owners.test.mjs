@@ -72,7 +72,8 @@ const tests = {
     for (const node of nodes) assert.equal((await once(node, "resident", "eu")).text, first.text);
   },
 
-  async "a miss asks the key's owner alone, and the entry is then found there"({ west, central, us }) {
+  async "a miss asks the key's owner alone, and the entry is then found there"({ nodes, west, central, us }) {
+    await settled(nodes);
     const outside = await rows([central, us]);
     for (let n = 0; n < 9; n++) {
       const body = saying(`Owned ${n}`), buyer = west[n % 3];
