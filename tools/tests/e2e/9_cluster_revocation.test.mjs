@@ -56,7 +56,10 @@ const tests = {
     fs.renameSync(snapshot, b.store);
 
     b.options.cluster.keys = [ringKey()];
-    await (await b.start()).handOver(); // its records are now numbered above those that it lost
+    await b.start();
+    const waiting = use(b, key);
+    await b.handOver(); // its records are now numbered above those that it lost
+    assert.equal(await waiting, "ok", "the old process has given up on its members before it hands over");
     await change(b, "PATCH", `keys/${key.id}`, { name: "renamed" });
     await b.reload({ keys: [cluster.key] });
     await eventually(async () => (await a.admin("GET", `/admin/keys/${key.id}`)).body.name === "renamed", "the change arrives", PATIENCE_MS);
