@@ -26,6 +26,7 @@ enum kv_sizes {
 	LOG_FILES_RECYCLED = 4,
 	BACKGROUND_JOBS = 2,
 	CACHE_BYTES = 64 << 20, /* blocks, indexes and filters together */
+	CACHE_SHARD_BITS = 2,
 	BLOOM_BITS = 10,
 	OPEN_FILES_MAX = 256,
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
@@ -53,11 +54,24 @@ struct kv_walk {
 	rocksdb_iterator_t *iterator;
 };
 
+/* A table's index has megabytes. If it does not fit one shard of the cache, each read loads it again. */
+static rocksdb_cache_t *make_cache(void)
+{
+	rocksdb_lru_cache_options_t *options = rocksdb_lru_cache_options_create();
+	rocksdb_cache_t *cache;
+
+	rocksdb_lru_cache_options_set_capacity(options, CACHE_BYTES);
+	rocksdb_lru_cache_options_set_num_shard_bits(options, CACHE_SHARD_BITS);
+	cache = rocksdb_cache_create_lru_opts(options);
+	rocksdb_lru_cache_options_destroy(options);
+	return cache;
+}
+
 static rocksdb_options_t *make_options(void)
 {
 	rocksdb_options_t *options = rocksdb_options_create();
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-	rocksdb_cache_t *cache = rocksdb_cache_create_lru(CACHE_BYTES);
+	rocksdb_cache_t *cache = make_cache();
 	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, 100000, 10);
 
 	rocksdb_options_set_create_if_missing(options, 1);

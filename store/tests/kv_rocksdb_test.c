@@ -49,9 +49,30 @@ static int contract_teardown(void **state)
 
 #include "store/tests/kv_contract.h"
 
+/* Long keys give a small table the index of a large one, about 4 MB. The second read finds the files empty. */
+static void keeps_a_large_index_in_memory(void **state)
+{
+	struct kv *kv = open_kv(false);
+	char text[4096], command[256];
+
+	(void)state;
+	for (unsigned i = 0; i < 1000; i++) {
+		snprintf(text, sizeof(text), "%04000u", i);
+		put(kv, KV_RECORDS, text, text);
+	}
+	kv_compact(kv, KV_RECORDS);
+	expect(kv, KV_RECORDS, text, text);
+	snprintf(command, sizeof(command), "ls '%s'/*.sst | xargs truncate -s 0", path);
+	assert_int_equal(system(command), 0);
+	expect(kv, KV_RECORDS, text, text);
+	kv_close(kv);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {CONTRACT_CASES};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(keeps_a_large_index_in_memory, contract_setup, contract_teardown),
+		CONTRACT_CASES};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
