@@ -252,11 +252,12 @@ static void on_scanned(struct tenancy_job *job)
 	end_batch(replicator, batch);
 }
 
-/* Scanning and applying take turns. */
+/* Scanning and applying take turns, unless requests wait for what has arrived. */
 static void start_batch(struct replicator *replicator)
 {
 	bool has_arrivals = replicator->arrivals[0].names.count || replicator->arrivals[1].names.count;
-	bool scans = replicator->scan.kind <= OBJECT_KINDS && !(has_arrivals && replicator->scanning);
+	bool applies = has_arrivals && (replicator->scanning || replicator->catching_up);
+	bool scans = replicator->scan.kind <= OBJECT_KINDS && !applies;
 	struct batch *batch = has_arrivals || scans ? calloc(1, sizeof(*batch)) : NULL;
 
 	if (!batch)
