@@ -62,7 +62,9 @@ static inline bool slice_ends_with(struct slice s, struct slice suffix)
 /* What is left of `s` after its first `count` bytes; empty when there are fewer. */
 static inline struct slice slice_after(struct slice s, size_t count)
 {
-	return count < s.size ? slice_of(s.data + count, s.size - count) : slice_of(s.data + s.size, 0);
+	if (count < s.size)
+		return slice_of(s.data + count, s.size - count);
+	return slice_of((const char *)((uintptr_t)s.data + s.size), 0); /* C17 does not define NULL + 0 */
 }
 
 /* Takes what stands before the first `separator` off `*rest`, with the separator; without one all, leaving NULL data.
