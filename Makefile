@@ -106,11 +106,12 @@ warnings += $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
 warnings_c := $(warnings) -Wmissing-prototypes -Wstrict-prototypes
 defines := -D_GNU_SOURCE -DLLHTTP_STRICT_MODE=1
 includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isystem /usr/share/include/llhttp
-common := -g -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
+# Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
+common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 
 ifeq ($(CONFIG_SANITIZE),y)
-common += -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
+common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 links += -fsanitize=address,undefined
 # clang keeps this check's runtime for programs that are linked as C++.
 common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
