@@ -123,7 +123,7 @@ export async function renewUnderLoad(build, { release = build, clients = 4, call
   const clock = ownClock(), file = fs.readFileSync(path.join(here, "tollgate.yaml"), "utf8");
   assert.ok(clock.env, clock.why);
   clock.set(Math.round((Date.parse(ASKED_AT) - Date.now()) / 1000));
-  const env = { ...clock.env, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` }; // libfaketime is loaded first
+  const env = clock.env;
   const config = (node) => file.replace(/\$\{(\w+)\}/g, (_, name) => ({ PORT: node.port, MASTER_KEY, DATA_DIR: node.store, MOCK_URL: node.mock.base })[name]);
 
   return await withCluster(build, { nodes: 0, env, config, cluster: section }, async (cluster) => {

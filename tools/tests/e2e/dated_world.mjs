@@ -21,7 +21,7 @@ ${rest(mock.base)}`,
       await stop();
       clock.set(Math.round((Date.parse(time) - Date.now()) / 1000));
       world.gateway = await startGateway(build, { dataDir, config: world.config,
-        env: { ...env, ...clock.env, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` } });
+        env: { ...env, ...clock.env } });
     },
     async close() {
       await stop().finally(mock.stop);

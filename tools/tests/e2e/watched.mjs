@@ -66,7 +66,7 @@ export async function startOn(world, day, config) {
   await world.stop();
   clock.set(Math.round((Date.parse(`${day}T12:00:00Z`) - Date.now()) / 1000));
   world.gateway = await startGateway(world.build, { dataDir: world.folder, config,
-    env: { ...clock.env, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` } });
+    env: clock.env });
   world.gateway.child.ended.then(clock.close);
 }
 

@@ -163,7 +163,9 @@ export function ownClock() {
     fs.renameSync(`${file}.new`, file);
   };
   set(0);
-  return { set, env: { LD_PRELOAD: library, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_NO_CACHE: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1",
+  // libfaketime is loaded before ASan, and allocates at its first call, so ASan's allocator must not read the clock.
+  const ASAN_OPTIONS = `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0:allocator_release_to_os_interval_ms=-1`;
+  return { set, env: { LD_PRELOAD: library, ASAN_OPTIONS, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_NO_CACHE: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1",
     FAKETIME_DISABLE_SHM: "1" }, close: () => fs.rmSync(folder, { recursive: true, force: true }) };
 }
 

@@ -23,8 +23,7 @@ export async function openStore(build, archive) {
   assert.ok(clock.env, clock.why);
   const folder = temporaryFolder(), data = path.join(folder, "data"), mock = await startMock(build), port = await freePort();
   const config = fs.readFileSync(path.join(here, "tollgate.yaml"), "utf8");
-  const env = { ...clock.env, PORT: port, MASTER_KEY, DATA_DIR: data, MOCK_URL: mock.base,
-    ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` }; // libfaketime is loaded first
+  const env = { ...clock.env, PORT: port, MASTER_KEY, DATA_DIR: data, MOCK_URL: mock.base };
   if (archive) await tar("-xzf", archive, "-C", folder);
   const world = {
     folder, data, mock, base: `http://127.0.0.1:${port}`,
