@@ -165,9 +165,7 @@ static void add_loans(struct audit *audit, const struct loans *loans, struct boo
 		for (unsigned borrower = 0; borrower < AUDIT_NODES_MAX; borrower++) {
 			int64_t given = loans->given[lender][borrower], taken = loans->taken[lender][borrower];
 
-			if (taken > given && !audit_is_gone(audit, &audit->nodes[lender]))
-				broken(audit->world->sim, P2, "%s has rights that nobody gave",
-					audit->nodes[borrower].machine->name);
+			books->unfounded[borrower] |= taken > given && !audit_is_gone(audit, &audit->nodes[lender]);
 			books->nodes[lender].held -= escrow_max(given, taken);
 			books->nodes[borrower].held += escrow_max(given, taken);
 		}
@@ -237,6 +235,8 @@ static void check_books(struct audit *audit, const struct machine *machine)
 		if ((is_overdrawn(audit, a) || is_overdrawn(audit, b)) && !audit->overdraws &&
 			!audit_is_gone(audit, node))
 			error = "has a block beyond its rights";
+		if (books[0].unfounded[i] || books[1].unfounded[i])
+			error = "has rights that nobody gave";
 		if (error)
 			broken(audit->world->sim, P2,
 				"%s %s: %" PRId64 " held, %" PRId64 " in blocks, %" PRId64 " spent, %" PRId64

@@ -38,6 +38,8 @@ struct books {
 	struct node_books {
 		int64_t held, block, spent, lost;
 	} nodes[AUDIT_NODES_MAX];
+	/* It has a loan that the lender's record lacks. Until the records rest, a LEND may have overtaken that. */
+	bool unfounded[AUDIT_NODES_MAX];
 };
 
 void audit_start(struct audit *audit); /* once the world has started */
