@@ -30,7 +30,9 @@ static void relent(struct rank_model *models, unsigned count, enum receipt_verdi
 {
 	struct rank_model *best = NULL;
 
-	for (struct rank_model *m = models; m < models + count; m++) {
+	for (unsigned i = 0; i < count; i++) {
+		struct rank_model *m = &models[i];
+
 		if (m->verdict != verdict)
 			continue;
 		if (!best || (verdict == VERDICT_SLOWER ? m->latency_ns < best->latency_ns

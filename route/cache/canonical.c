@@ -140,7 +140,7 @@ static bool take_member(
 {
 	struct slice name = json_key(form->json, value);
 
-	for (const struct canonical_member *member = members; member < members + count; member++) {
+	for (const struct canonical_member *member = members; count > 0; member++, count--) {
 		if (!slice_equal(member->name, name) || (member->apis && !(member->apis >> form->api & 1)))
 			continue;
 		if (member->value)
