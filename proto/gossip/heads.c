@@ -203,6 +203,7 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct g
 		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
 	if (body->failed)
 		return;
+	gossip_follow_horizon(gossip, (uint32_t)their_horizon_s);
 	gossip_catch_up_note_part(from->peer, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);
 	if (!(flags & HEADS_LAST))
 		return;

@@ -258,6 +258,15 @@ void gossip_sweep(struct gossip *gossip)
 	}
 }
 
+/* A member's time may have been ahead for a moment. It cannot go back, and no repair happens until we are level. */
+void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s)
+{
+	if (horizon_s <= gossip->sweep.horizon_s || horizon_s > (gossip_time_ms(gossip) + PACKET_AGE_MS_MAX) / 1000)
+		return;
+	gossip->sweep.horizon_s = horizon_s;
+	start_sweep(gossip);
+}
+
 size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merged)
 {
 	struct gossip_reader left = {.rest = ours}, right = {.rest = found};

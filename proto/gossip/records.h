@@ -26,7 +26,7 @@ enum gossip_kind {
 struct gossip_record {
 	uint8_t class;
 	bool urgent; /* durable: goes out at once, until acknowledged. Soft: goes out at once, and three times. */
-	uint32_t expires_s;   /* durable and bulk: dropped within an hour after this Unix time; 0 means never */
+	uint32_t expires_s;   /* durable and bulk: dropped from 5 min before to 1 h after this Unix time; 0: never */
 	uint32_t lifetime_ms; /* soft: from its arrival */
 	struct slice id, value;
 

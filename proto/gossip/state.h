@@ -346,6 +346,7 @@ void gossip_records_start(struct gossip *gossip);
 void gossip_publish(struct gossip *gossip);
 void gossip_begin_sync(struct gossip *gossip);
 void gossip_sweep(struct gossip *gossip);
+void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s);
 
 /* delta.c */
 void gossip_push_urgent(struct gossip *gossip);

@@ -178,6 +178,29 @@ static void records_expire_everywhere_without_a_repair(void **state)
 	}
 }
 
+static void a_clock_that_passed_the_horizon_early_delays_no_repair(void **state)
+{
+	enum { HORIZON_STEP_MS = 1800000 };
+	struct core *cores = joined(state, 3, 1);
+	size_t backup;
+
+	run_ms(state, 2 * HORIZON_STEP_MS - (unsigned)(gossip_time_ms(cores->gossip) % HORIZON_STEP_MS) - 200000);
+	backup = cores->saved_count;
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "before"));
+	run_ms(state, 500);
+	core_crash(cores, 0);
+	core_truncate_disk(cores, backup);
+	core_isolate(cores, 5 * NS_PER_S);
+	core_start(cores);
+	core_write(cores, RECORD(CLASS_DURABLE, "b", "after, under the same seq"));
+	cores[1].clock_offset_ns = cores[2].clock_offset_ns = 250 * NS_PER_S;
+	run_ms(state, 3000);
+	cores[1].clock_offset_ns = cores[2].clock_offset_ns = 0;
+	core_isolate(cores, 8 * NS_PER_S);
+	run_ms(state, 38000);
+	assert_agreed(*state);
+}
+
 static void a_clock_that_no_member_shares_expires_nothing(void **state)
 {
 	struct core *cores = joined(state, 2, 1);
@@ -383,6 +406,7 @@ int main(void)
 		TEST(a_disk_that_went_back_in_time_converges),
 		TEST(a_backup_under_a_new_id_claims_no_more_than_it_holds),
 		TEST(records_expire_everywhere_without_a_repair),
+		TEST(a_clock_that_passed_the_horizon_early_delays_no_repair),
 		TEST(a_clock_that_no_member_shares_expires_nothing),
 		TEST(a_clock_that_was_far_ahead_delays_no_record),
 		TEST(a_record_dated_ahead_is_older_than_its_successor),
