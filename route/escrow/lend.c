@@ -200,13 +200,19 @@ static void recall(struct escrow_account *account)
 
 /* ---- the step ---- */
 
+/* A loan to it would be stranded, even after a forfeit. */
+static bool is_gone(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	return borrower != &account->own && !escrow_is_live(account->escrow, borrower->node);
+}
+
 static void serve(struct escrow_account *account, struct escrow_holder *borrower, bool mints)
 {
 	struct escrow_ask *ask = &borrower->ask;
 
 	if (!ask->number)
 		return;
-	if (account->escrow->now_ns - ask->heard_ns > PATIENCE_NS)
+	if (account->escrow->now_ns - ask->heard_ns > PATIENCE_NS || is_gone(account, borrower))
 		ask->number = 0;
 	else if (ask->seen < escrow_lent(&account->own, borrower->node)) /* the last loan has not arrived */
 		answer(account, borrower, 0);

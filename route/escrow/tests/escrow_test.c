@@ -224,6 +224,20 @@ static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **state)
 	assert_false(spends(&nodes[2], 150, 5000));
 }
 
+static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
+{
+	const struct escrow_message borrow = {.number = 1, .limit = LIMIT, .need = 100, .least = 100};
+	struct escrow_account *at_home;
+
+	(void)state;
+	lose(&nodes[1]);
+	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+	escrow_on_borrow(at_home, escrow_holder_of(at_home, nodes[1].core->identity.id), &borrow);
+	escrow_account_wake(at_home);
+	run_ms(100);
+	assert_true(spends(&nodes[2], LIMIT, LIMIT));
+}
+
 /* The home has heard a RETURN, but nobody has the record behind it. */
 static void lose_a_borrower_after_its_return(void)
 {
@@ -497,6 +511,7 @@ int main(void)
 		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
 		TEST_OWN_CLUSTER(nodes_that_overdraw_write_nothing_between_calls),
 		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
+		TEST(an_ask_that_outlives_its_node_gets_no_loan),
 		TEST(a_worn_out_balance_refuses_at_once),
 		TEST_OWN_CLUSTER(cold_calls_outlast_loss_and_a_slow_disk_at_the_home),
 		TEST_OWN_CLUSTER(a_call_outlasts_a_recall_between_regions),
