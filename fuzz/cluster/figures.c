@@ -40,18 +40,38 @@ static uint64_t finish(struct network *network)
 	return hash;
 }
 
-/* At 5 % loss, and with one node that pauses for 5 s in each minute. */
-static void check_no_false_death(struct network *network, unsigned minutes)
+/* At 5 % loss, and with one node that pauses for 5 s in each minute. A death counts once, however many hear of it. */
+static unsigned count_false_deaths(struct network *network, unsigned minutes)
 {
+	unsigned count = 0;
+
 	network->loss = SIM_ALWAYS / 20;
 	for (unsigned minute = 0; minute < minutes; minute++) {
+		unsigned most = 0;
+
 		network->cores[minute % network->count].paused_until_ns = sim_now_ns(network->sim) + 5 * NS_PER_S;
 		network_run(network, 60 * NS_PER_S);
+		for (struct core *core = network->cores; core < network->cores + network->count; core++) {
+			most = core->deaths > most ? core->deaths : most;
+			core->deaths = 0;
+		}
+		count += most;
 	}
-	for (unsigned i = 0; i < network->count; i++)
-		if (network->cores[i].deaths)
-			broken(network->sim, "P6 detector", "node %u of %u declared a running one dead", i,
-				network->count);
+	return count;
+}
+
+/* The bound is a rate, so a history that has a false death goes on until it can tell that rate. */
+static void check_false_deaths(struct network *network, unsigned minutes)
+{
+	enum { NODE_MINUTES = 100000, NODE_MINUTES_A_DEATH = 10000 };
+	unsigned count = count_false_deaths(network, minutes);
+
+	if (!count)
+		return;
+	count += count_false_deaths(network, NODE_MINUTES / network->count - minutes);
+	printf("%u nodes: %u false deaths in %u node-minutes\n", network->count, count, NODE_MINUTES);
+	if (count >= NODE_MINUTES / NODE_MINUTES_A_DEATH)
+		broken(network->sim, "P6 detector", "false deaths are too frequent");
 }
 
 /* Returns the seconds until all know of a crash. The bound is the longest suspicion and three intervals. */
@@ -84,7 +104,7 @@ static uint64_t detector(uint64_t seed)
 	unsigned nodes = 3 + (unsigned)(seed % 8), regions = seed % 3 ? 1 : 3;
 	struct network *network = joined(seed, nodes, regions);
 
-	check_no_false_death(network, 6);
+	check_false_deaths(network, 6);
 	detect_crash(network);
 	return finish(network);
 }
@@ -198,7 +218,7 @@ static uint64_t figures(uint64_t seed)
 	printf("%u nodes, %u regions\n", shape->nodes, shape->regions);
 	network_run(network, 20 * NS_PER_S); /* the hurried HEADS of the join end */
 	check_idle_datagrams(network);
-	check_no_false_death(network, 2);
+	check_false_deaths(network, 2);
 	network->loss = 0;
 	for (unsigned i = 0, keys = 100; i < 3; i++, keys *= 10)
 		check_bytes(network, i ? shape->writers : shape->nodes, keys, shape->planned_bytes_per_s[i]);

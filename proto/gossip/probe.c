@@ -28,7 +28,7 @@ void gossip_last_ping(struct gossip *gossip, struct peer *suspect)
 {
 	if (suspect->verdict_ns)
 		return;
-	suspect->verdict_ns = gossip->now_ns + timers_of(gossip, suspect)->timeout_ns;
+	suspect->verdict_ns = gossip->now_ns + timers_of(gossip, suspect)->probe_ns;
 	post_number(gossip, suspect, MESSAGE_PING, 0);
 }
 
@@ -189,6 +189,8 @@ static void judge(struct gossip *gossip, struct peer *suspect)
 {
 	if (suspect->verdict_ns && gossip->now_ns >= suspect->verdict_ns)
 		gossip_set_state(gossip, suspect, GOSSIP_DEAD);
+	else if (suspect->verdict_ns) /* one lost datagram must not decide */
+		post_number(gossip, suspect, MESSAGE_PING, 0);
 	else if (gossip->now_ns - suspect->member.since_ns >= suspicion_ns(gossip, suspect))
 		gossip_last_ping(gossip, suspect);
 }

@@ -209,6 +209,19 @@ static void one_broken_path_kills_nobody(void **state)
 	assert_int_equal(counters(&cores[0])->refutations + counters(&cores[1])->refutations + cores->deaths, 0);
 }
 
+/* Among three, a suspicion ends together with such a pause, so the last pings decide. */
+static void pauses_of_five_seconds_kill_nobody_under_loss(void **state)
+{
+	struct core *cores = joined(state, 3, 1);
+
+	cores->network->loss = SIM_ALWAYS / 10;
+	for (unsigned i = 0; i < 3000; i++) {
+		cores[i % 3].paused_until_ns = sim_now_ns(cores->network->sim) + 5 * NS_PER_S;
+		run_ms(state, 15000);
+	}
+	assert_int_equal(cores[0].deaths + cores[1].deaths + cores[2].deaths, 0);
+}
+
 static void both_clones_find_out_but_a_restart_is_none(void **state)
 {
 	struct core *cores = joined(state, 4, 1);
@@ -302,6 +315,7 @@ int main(void)
 		TEST(the_ring_rotates_without_a_lost_packet),
 		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),
 		TEST(one_broken_path_kills_nobody),
+		TEST(pauses_of_five_seconds_kill_nobody_under_loss),
 		TEST(both_clones_find_out_but_a_restart_is_none),
 		TEST(a_wrong_clock_is_outvoted),
 		TEST(the_oldest_live_member_sets_the_schema),
