@@ -7,7 +7,8 @@ unit: $(tests)
 	$(Q)tools/tests/unit $(tests)
 
 # Set-up comes first; the build is a make of its own, whose graph is read when everything is there. The + shares -j with it.
-remake = +$(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc))
+remake = +$(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(jobs))
+jobs = $(shell nproc)
 
 # Only the semantic cache needs the table, so a machine that cannot fetch it goes on.
 try_embedder = tools/embedder/fetch $B || echo 'going on without embedder.table, which only the semantic cache needs' >&2
@@ -85,6 +86,8 @@ sim-check:
 	$(Q)fuzz/sim/check $B
 	$(Q)fuzz/cluster/check $B
 
+# The fetches of the embedder and of the dashboard's tools hold a job while they wait.
+run: jobs = $$(($(shell nproc) + 1))
 run:
 	$(Q)tools/setup/packages install run
 	$(Q)tools/setup/dependencies $(DEPS)
