@@ -69,7 +69,7 @@ static void check_false_deaths(struct network *network, unsigned minutes)
 	if (!count)
 		return;
 	count += count_false_deaths(network, NODE_MINUTES / network->count - minutes);
-	printf("%u nodes: %u false deaths in %u node-minutes\n", network->count, count, NODE_MINUTES);
+	printf("%u nodes: %u false deaths in %d node-minutes\n", network->count, count, NODE_MINUTES);
 	if (count >= NODE_MINUTES / NODE_MINUTES_A_DEATH)
 		broken(network->sim, "P6 detector", "false deaths are too frequent");
 }
