@@ -140,6 +140,16 @@ static void read_verdict(struct decoder *d, enum receipt_verdict *value)
 	*value = (enum receipt_verdict)read_byte(d, VERDICT_COUNT - 1);
 }
 
+static void write_cost_source(struct encoder *e, const uint8_t *value)
+{
+	write_byte(e, *value, COST_SOURCES - 1);
+}
+
+static void read_cost_source(struct decoder *d, uint8_t *value)
+{
+	*value = read_byte(d, COST_SOURCES - 1);
+}
+
 static void write_id(struct encoder *e, const struct ulid *id)
 {
 	pack_bytes(&e->out, id->bytes, sizeof(id->bytes));
@@ -387,6 +397,7 @@ enum {
 	BYTES_spare_bits = 0,
 	BYTES_api = 1,
 	BYTES_verdict = 1,
+	BYTES_cost_source = 1,
 	BYTES_id = 16,
 	BYTES_time = 8,
 	BYTES_u16 = 3,

@@ -43,5 +43,6 @@ bool receipt_fallback_used(const struct receipt *receipt);
 
 struct slice receipt_api_name(enum api api);
 struct slice receipt_verdict_name(enum receipt_verdict verdict);
+struct slice receipt_cost_source_name(enum cost_source source); /* NULL data: none */
 
 #endif

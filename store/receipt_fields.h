@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* Of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 5 };
+enum { RECEIPT_VERSION = 6 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -36,6 +36,9 @@ enum receipt_verdict {
 	VERDICT_RESIDENCY,
 	VERDICT_COUNT
 };
+
+/* Whose price made a cost. */
+enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
 enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 18432 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
@@ -97,6 +100,8 @@ struct receipt {
 	bool tokens_estimated;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
 	bool cost_incomplete;
+	uint8_t cost_source;        /* enum cost_source */
+	uint32_t output_cap_tokens; /* 0: the gateway set none */
 	uint64_t free_tokens;
 	struct slice cache_status;
 	uint32_t cache_similarity_ppm; /* 0: none */
@@ -157,7 +162,7 @@ struct receipt {
 	FIELD(1, u64, r->reasoning_tokens, 54, "execution.tokens.reasoning", integer, \
 		"Answer tokens that the model spent on reasoning.") \
 	FIELD(1, i64, r->provider_cost_nusd, 60, "cost.provider_cost_usd", usd, \
-		"The usage at the model's price, less the free part.") \
+		"The usage at the model's price, or the cost that the provider reported, less the free part.") \
 	FIELD(1, i64, r->platform_fee_nusd, 61, "cost.platform_fee_usd", usd, \
 		"The workspace's `platform_fee_percent` of that.") \
 	SHOWN(receipt_total_nusd(r), 62, "cost.total_usd", usd, "The sum of both, which spend and budgets count.") \
@@ -201,7 +206,11 @@ struct receipt {
 		"What a cached or shared answer cost when it was bought.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
-	STORED(5, facts, r->facts)
+	STORED(5, facts, r->facts) \
+	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
+		"Where the price came from; null where none applied, and in receipts of older releases.") \
+	FIELD(6, u32, r->output_cap_tokens, 46, "execution.output_cap", integer_or_null, \
+		"The number of tokens to which the gateway limited the answer; null if it set no limit.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \

@@ -44,6 +44,12 @@ static const struct slice verdict_names[] = {
 	[VERDICT_RESIDENCY] = NAME("residency"),
 };
 
+static const struct slice cost_source_names[COST_SOURCES] = {
+	[COST_SOURCE_CONFIGURED] = NAME("configured"),
+	[COST_SOURCE_CATALOG] = NAME("catalog"),
+	[COST_SOURCE_PROVIDER] = NAME("provider"),
+};
+
 static_assert(sizeof(api_names) / sizeof(*api_names) == API_COUNT, "each api has a name");
 static_assert(sizeof(verdict_names) / sizeof(*verdict_names) == VERDICT_COUNT, "each verdict has a name");
 
@@ -57,6 +63,12 @@ struct slice receipt_verdict_name(enum receipt_verdict verdict)
 {
 	assert(verdict < VERDICT_COUNT);
 	return verdict_names[verdict];
+}
+
+struct slice receipt_cost_source_name(enum cost_source source)
+{
+	assert(source < COST_SOURCES);
+	return cost_source_names[source];
 }
 
 static bool failed(const struct receipt_attempt *attempt)
@@ -158,6 +170,15 @@ static const struct receipt_format format_verdict = {
 static void print_verdict(struct printer *p, struct slice path, enum receipt_verdict verdict)
 {
 	print_text(p, path, receipt_verdict_name(verdict));
+}
+
+static const struct receipt_format format_cost_source = {.type = "string or null",
+	.names = cost_source_names + COST_SOURCE_CONFIGURED,
+	.name_count = COST_SOURCES - COST_SOURCE_CONFIGURED};
+
+static void print_cost_source(struct printer *p, struct slice path, enum cost_source source)
+{
+	print_text(p, path, receipt_cost_source_name(source));
 }
 
 static const struct receipt_format format_boolean = {.type = "boolean"};

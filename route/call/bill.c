@@ -58,6 +58,8 @@ void bill_add(struct call *call, struct attempt *attempt)
 	total->cost.fee_nusd = add_nusd(total->cost.fee_nusd, cost.fee_nusd);
 	total->cost.total_nusd = add_nusd(total->cost.total_nusd, cost.total_nusd);
 	total->cost.incomplete |= cost.incomplete;
+	if (cost.source)
+		total->cost.source = cost.source;
 }
 
 void bill_charge(struct call *call, struct attempt *attempt)

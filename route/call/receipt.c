@@ -111,6 +111,7 @@ static void fill_outcome(const struct call *call, struct receipt *receipt)
 	receipt->provider_cost_nusd = total->cost.provider_nusd;
 	receipt->platform_fee_nusd = total->cost.fee_nusd;
 	receipt->cost_incomplete = total->cost.incomplete;
+	receipt->cost_source = total->cost.source;
 	receipt->cache_status = call_cache_status(call);
 }
 

@@ -60,7 +60,7 @@ const struct catalog_source *catalog_with_file(const struct config_node *file, s
 	return memory->failed ? NULL : catalog;
 }
 
-static const struct config_node *parse_row(const struct catalog_row *row, struct config_memory *memory)
+const struct config_node *catalog_row_tree(const struct catalog_row *row, struct config_memory *memory)
 {
 	struct config_report errors;
 	const struct config_node *node;
@@ -111,7 +111,7 @@ static void match_source(const struct catalog_source *source, const char *provid
 			if (!model_patterns_match(row->names, spelling))
 				continue;
 			match->served |= strcmp(section->providers, "*") != 0;
-			add_row(match, parse_row(row, memory), source->name);
+			add_row(match, catalog_row_tree(row, memory), source->name);
 		}
 	}
 }

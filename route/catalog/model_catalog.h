@@ -34,6 +34,9 @@ const struct config_node *catalog_parse(struct slice yaml, struct config_memory 
 /* The built-in catalog with a file before it, whose tree has been checked. NULL when memory is out. */
 const struct catalog_source *catalog_with_file(const struct config_node *file, struct config_memory *memory);
 
+/* A row's fields, which lie in `memory` or in the catalog. NULL: memory->failed. */
+const struct config_node *catalog_row_tree(const struct catalog_row *row, struct config_memory *memory);
+
 enum { CATALOG_FIELDS_MAX = 48 };
 
 struct catalog_match {

@@ -18,7 +18,8 @@ struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_
 		(unsigned __int128)provider->gpu_price_per_hour_nusd * MIN(took_ns, provider->total_ns);
 	unsigned __int128 divisor = (unsigned __int128)3600 * NS_PER_S * MAX(provider->gpu_max_concurrency, 1);
 	struct cost cost = {.provider_nusd = divide_up(amount, divisor),
-		.total_nusd = divide_up(amount * (WHOLE_PPM + fee_ppm), divisor * WHOLE_PPM)};
+		.total_nusd = divide_up(amount * (WHOLE_PPM + fee_ppm), divisor * WHOLE_PPM),
+		.source = COST_SOURCE_CONFIGURED};
 
 	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
 	return cost;

@@ -171,6 +171,7 @@ struct cost price_cost(const struct price_settings *price, const struct usage *u
 
 	if (!price->known)
 		return cost;
+	cost.source = price->from_catalog ? COST_SOURCE_CATALOG : COST_SOURCE_CONFIGURED;
 	provider = provider_pusd(price, usage, &cost.incomplete);
 	cost.total_nusd = total_nusd(provider, fee_ppm);
 	cost.provider_nusd = (int64_t)divide_up(provider, PUSD_PER_NUSD);

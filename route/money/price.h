@@ -4,10 +4,12 @@
 
 #include "proto/chat/usage.h"
 #include "route/settings/settings.h"
+#include "store/receipt_fields.h"
 
 struct cost {
 	int64_t provider_nusd, fee_nusd, total_nusd;
 	bool incomplete; /* something that was used has no price */
+	uint8_t source; /* enum cost_source */
 };
 
 /* At exactly these rates. Price unknown: zero and incomplete. Never negative; saturates at INT64_MAX. */

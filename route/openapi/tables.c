@@ -167,12 +167,12 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 		text_string(yaml, slice_equal(rest, SLICE("of integers")) ? "{$others: integer}" : "{$others: string}");
 	} else if (!format->names) {
 		text_add(yaml, first);
-		text_string(yaml, slice_equal(rest, SLICE("or null")) ? " | null" : "");
 	}
 	for (size_t i = 0; i < format->name_count; i++) {
 		text_string(yaml, i ? " | =" : "=");
 		text_add(yaml, format->names[i]);
 	}
+	text_string(yaml, slice_equal(rest, SLICE("or null")) ? " | null" : "");
 }
 
 /* Prints the object of the rows whose paths begin with `prefix`. Returns the first row behind them. */

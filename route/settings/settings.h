@@ -94,6 +94,7 @@ struct settings {
 	struct provider_settings *providers;
 	struct model_settings *models;
 	char *catalog_file; /* NULL: the built-in catalog alone */
+	const struct price_list *price_lists; /* of the providers that models have */
 	struct plan_settings *plans;
 	struct workspace_settings *workspaces;
 	struct team_settings *teams;

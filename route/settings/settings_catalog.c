@@ -163,6 +163,21 @@ void settings_catalog_facts(struct schema_walk *walk, const struct catalog_sourc
 	config_memory_fini(&rows);
 }
 
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts)
+{
+	struct config_memory memory;
+	const struct config_node *tree;
+
+	config_memory_init(&memory, MATCH_BYTES_MAX);
+	tree = catalog_row_tree(row, &memory);
+	*facts = (struct model_facts){.price.from_catalog = true};
+	if (!tree)
+		walk->memory->failed = true;
+	else if (config_member(tree, "price"))
+		schema_read(walk, &fact_schema, tree, NULL, facts);
+	config_memory_fini(&memory);
+}
+
 /* enum chat_need: what the dialect can say and the model takes. */
 static uint32_t needs_met(const struct model_facts *facts, const struct dialect *dialect)
 {

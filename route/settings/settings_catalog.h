@@ -25,6 +25,9 @@ const struct catalog_source *settings_catalog_load(
 void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
 	const char *model, struct model_facts *facts);
 
+/* The facts of one row, if it has a price; otherwise none. They lie in walk->memory too. */
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts);
+
 /* Whether a model with a known `use` has one of capability_names at a provider of that kind. */
 bool model_facts_allow(const struct model_facts *facts, const struct provider_kind *kind, const char *capability);
 

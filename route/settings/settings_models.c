@@ -163,23 +163,6 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 	}
 }
 
-static void derive_price(struct price_settings *price)
-{
-	if (!price->has_cached_input)
-		price->cached_input_pusd = price->input_pusd;
-	if (price->above_input_pusd < 0)
-		price->above_input_pusd = price->input_pusd;
-	if (price->above_cached_input_pusd < 0)
-		price->above_cached_input_pusd =
-			price->has_cached_input ? price->cached_input_pusd : price->above_input_pusd;
-	if (price->above_output_pusd < 0)
-		price->above_output_pusd = price->output_pusd;
-	for (unsigned i = 0; i < price->variant_count; i++) {
-		price->variants[i].price.from_catalog = price->from_catalog;
-		derive_price(&price->variants[i].price);
-	}
-}
-
 /* Done here, so that no call has to. */
 static struct slice quote_name(struct settings_load *load, const char *name)
 {
@@ -202,7 +185,7 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 			load, node, "price_variants", "price_variants stands alone (expected a price beside it)");
 	model->by_name_only = model->from_wildcard && !model->has_quality;
 	apply_catalog(load, catalog, model, node);
-	derive_price(&model->price);
+	settings_derive_price(&model->price);
 	model->id_json = quote_name(load, model->id);
 	for (unsigned i = 0; i < model->deployment_count; i++)
 		model->deployments[i].upstream_json = quote_name(load, model->deployments[i].upstream_model);
@@ -220,4 +203,5 @@ void settings_derive_models(struct settings_load *load)
 	entry = settings_entries(load, "models");
 	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
 		derive_model(load, catalog, &settings->models[i], entry->value);
+	settings_list_prices(load, catalog);
 }

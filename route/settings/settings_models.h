@@ -18,6 +18,12 @@ void settings_derive_models(struct settings_load *load);
 /* Replaces each wildcard with its models, in the settings and in the tree, where they all have the wildcard's node. */
 void settings_expand_wildcards(struct settings_load *load, const struct catalog_source *catalog);
 
+/* Fills in the rates that a price leaves out. */
+void settings_derive_price(struct price_settings *price);
+
+/* Makes the settings' price_lists, once every deployment has its catalog provider. */
+void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);
+
 /* NULL: none has the name that the deployment gives. */
 const struct provider_settings *settings_provider_of(
 	const struct settings *settings, const struct deployment_settings *deployment);

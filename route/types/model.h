@@ -39,6 +39,18 @@ struct price_variant {
 	struct price_settings price;
 };
 
+/* The catalog's prices at one provider, in the catalog's order, for names that only a call brings. */
+struct price_list {
+	const char *provider; /* the catalog's name of it */
+	const struct listed_price {
+		char *names;     /* patterns */
+		unsigned source; /* the number of its source in the catalog */
+		struct price_settings price;
+		const struct listed_price *next;
+	} * first;
+	const struct price_list *next;
+};
+
 /* What the configuration tells the catalog where the upstream name does not. NULL and 0: nothing. */
 struct catalog_hint {
 	char *provider, *model;

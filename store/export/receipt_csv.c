@@ -34,7 +34,8 @@
 	COLUMN("platform_fee_usd", text_usd, r->platform_fee_nusd)                                                     \
 	COLUMN("total_usd", text_usd, receipt_total_nusd(r))                                                           \
 	COLUMN("cost_incomplete", print_boolean, r->cost_incomplete)                                                   \
-	COLUMN("tags", print_tags, r)
+	COLUMN("tags", print_tags, r)                                                                                  \
+	COLUMN("cost_source", csv_text, receipt_cost_source_name(r->cost_source))
 
 static void print_boolean(struct text *csv, bool value)
 {

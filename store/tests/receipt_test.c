@@ -42,6 +42,8 @@ static void fill_longest(struct receipt *r)
 	r->provider_cost_nusd = INT64_MIN;
 	r->platform_fee_nusd = INT64_MAX;
 	r->savings_nusd = -1;
+	r->cost_source = COST_SOURCE_PROVIDER;
+	r->output_cap_tokens = UINT32_MAX;
 	r->candidate_count = RECEIPT_CANDIDATES_MAX;
 	for (unsigned i = 0; i < RECEIPT_CANDIDATES_MAX; i++)
 		r->candidates[i] = (struct receipt_candidate){text, (enum receipt_verdict)(i % VERDICT_COUNT)};
@@ -115,6 +117,7 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.provider_cost_nusd == INT64_MIN && receipt.platform_fee_nusd == INT64_MAX);
 	assert_true(receipt.savings_nusd == -1 && receipt.free_tokens == UINT64_MAX);
 	assert_true(receipt.score_milli == UINT32_MAX && receipt.has_score && receipt.stream && receipt.client_gone);
+	assert_true(receipt.cost_source == COST_SOURCE_PROVIDER && receipt.output_cap_tokens == UINT32_MAX);
 	assert_int_equal(receipt.attempts[7].status, UINT16_MAX);
 	assert_int_equal(receipt.candidates[15].verdict, 15);
 	size = encode_case(1, record);
@@ -177,6 +180,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 		assert_int_equal(decode_exact(record, size + 1), -EBADMSG);
 		assert_int_equal(receipt_decode(slice_of(record, size), &receipt), 0);
 		expect_json(&receipt, released_receipts[i].json);
+		expect_json(&receipt, "\"output_cap\":null,\"source\":null");
 		assert_int_equal(receipt.client_certificate.data != NULL, record[0] >= 2);
 		assert_int_equal(receipt.decision.made, record[0] >= 3);
 		/* Later versions append their fields. */
