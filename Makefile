@@ -86,7 +86,7 @@ $B/packages: tools/setup/packages tools/setup/versions.mk $(wildcard /var/lib/dp
 check-packages:
 	$(Q)tools/setup/packages check build
 
-$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk $(wolfssl_options) | $B/packages
+$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk tools/setup/wolfssl.patch $(wolfssl_options) | $B/packages
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
 

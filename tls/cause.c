@@ -74,6 +74,9 @@ enum tls_cause tls_cause_of(int error)
 	case ASN_SIG_CONFIRM_E:
 	case ASN_PATHLEN_SIZE_E:
 	case ASN_PATHLEN_INV_E:
+	case ASN_NAME_INVALID_E:
+	case NOT_CA_ERROR:
+	case KEYUSAGE_E:
 	case VERIFY_CERT_ERROR:
 	case ASN_PARSE_E:
 	case NO_PEER_VERIFY:

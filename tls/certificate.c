@@ -16,7 +16,6 @@
 
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
-#include <wolfssl/wolfcrypt/error-crypt.h>
 
 enum { VERSION_12 = 0x0303, NAMES_MAX = 128 };
 
@@ -213,30 +212,4 @@ enum tls_match tls_certificate_match(const struct tls_certificate *c, struct sli
 			best = match;
 	}
 	return best;
-}
-
-/* One by one, because wolfSSL's result for a whole file does not tell which of them it refused. */
-int tls_trust_issuers(WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes)
-{
-	static const char last_line[] = "-----END CERTIFICATE-----";
-	int trusted = 0, outdated = 0;
-	size_t bytes;
-	char *pem = tls_pem_read(path, &bytes, why, why_bytes);
-
-	if (!pem)
-		return -EINVAL;
-	for (const char *at = pem, *end; (end = memmem(at, bytes - (size_t)(at - pem), last_line, strlen(last_line)));
-		at = end) {
-		int rc;
-
-		end += strlen(last_line);
-		rc = wolfSSL_CTX_load_verify_buffer(ctx, (const byte *)at, end - at, WOLFSSL_FILETYPE_PEM);
-		trusted += rc == WOLFSSL_SUCCESS;
-		outdated += rc == ASN_AFTER_DATE_E || rc == ASN_BEFORE_DATE_E;
-	}
-	secret_give(pem, bytes);
-	if (trusted || outdated)
-		return outdated;
-	snprintf(why, why_bytes, "%s holds no certificate of an issuer in PEM form", path);
-	return -EINVAL;
 }

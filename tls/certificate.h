@@ -21,9 +21,6 @@ struct tls_certificate {
 /* A file's bytes in memory of secret.h, `*bytes` long; NULL and `why`. */
 char *tls_pem_read(const char *path, size_t *bytes, char *why, size_t why_bytes);
 
-/* Trusts the issuers of a PEM file, but for those outside their dates. Returns their number, or -EINVAL and `why`. */
-int tls_trust_issuers(struct WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes);
-
 /*
  * For a server that accepts `min_version` (0x0303: TLS 1.2, 0x0304: 1.3) and up. -errno and `why`, which names the
  * file.

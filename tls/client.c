@@ -1,8 +1,8 @@
 /* See client.h. */
 #include "tls/client.h"
 
-#include "tls/certificate.h"
 #include "tls/entropy.h"
+#include "tls/issuers.h"
 #include "tls/peer.h"
 #include "tls/session.h"
 
@@ -11,7 +11,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
@@ -19,44 +18,14 @@
 struct tls_client {
 	_Atomic uint32_t references;
 	WOLFSSL_CTX *ctx;
-	bool insecure, skips_issuer;
+	struct tls_skipped_issuers skipped;
+	bool insecure;
 	bool by_psk; /* the peer has no name, and no session is resumed */
 };
 
-/* Where distributions keep the store in one file: Debian and its kin, Fedora and its kin, Alpine and SUSE. */
-static const char *const system_stores[] = {
-	"/etc/ssl/certs/ca-certificates.crt",
-	"/etc/pki/tls/certs/ca-bundle.crt",
-	"/etc/ssl/ca-bundle.pem",
-	"/etc/ssl/cert.pem",
-};
-
-static const char *find_system_store(void)
+const struct tls_skipped_issuers *tls_client_skipped_issuers(const struct tls_client *client)
 {
-	for (size_t i = 0; i < sizeof(system_stores) / sizeof(system_stores[0]); i++)
-		if (access(system_stores[i], R_OK) == 0)
-			return system_stores[i];
-	return NULL;
-}
-
-static int trust(struct tls_client *client, const char *path, char *why, size_t why_bytes)
-{
-	const char *store = path ? path : find_system_store();
-	int rc;
-
-	if (!store) {
-		snprintf(why, why_bytes,
-			"the system has no store of trusted issuers (the package ca-certificates); name a file as ca");
-		return -ENOENT;
-	}
-	rc = tls_trust_issuers(client->ctx, store, why, why_bytes);
-	client->skips_issuer = path && rc > 0;
-	return rc < 0 ? rc : 0;
-}
-
-bool tls_client_skips_issuer(const struct tls_client *client)
-{
-	return client->skips_issuer;
+	return &client->skipped;
 }
 
 int tls_client_make(struct tls_client **out, const struct tls_client_options *options, char *why, size_t why_bytes)
@@ -76,7 +45,7 @@ int tls_client_make(struct tls_client **out, const struct tls_client_options *op
 		wolfSSL_CTX_set_verify(
 			client->ctx, options->insecure ? WOLFSSL_VERIFY_NONE : WOLFSSL_VERIFY_PEER, NULL);
 		wolfSSL_CTX_UseSessionTicket(client->ctx);
-		rc = options->insecure ? 0 : trust(client, options->ca, why, why_bytes);
+		rc = options->insecure ? 0 : tls_issuers_trust(client->ctx, options->ca, &client->skipped, why, why_bytes);
 	}
 	if (rc)
 		tls_client_give(&client);

@@ -9,6 +9,7 @@
 #include "core/slice.h"
 
 struct tls_client;
+struct tls_skipped_issuers;
 struct WOLFSSL;
 struct WOLFSSL_CTX;
 struct WOLFSSL_SESSION;
@@ -23,7 +24,7 @@ int tls_client_make(struct tls_client **client, const struct tls_client_options 
 struct tls_client *tls_client_adopt(struct WOLFSSL_CTX *ctx); /* for psk.c; takes it over, also on failure */
 struct tls_client *tls_client_borrow(struct tls_client *client);
 void tls_client_give(struct tls_client **client);
-bool tls_client_skips_issuer(const struct tls_client *client); /* `ca` has one outside its dates */
+const struct tls_skipped_issuers *tls_client_skipped_issuers(const struct tls_client *client);
 
 enum { TLS_HOST_MAX_BYTES = 255 };
 

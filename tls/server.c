@@ -4,6 +4,7 @@
 #include "tls/certificate.h"
 #include "tls/entropy.h"
 #include "tls/hello.h"
+#include "tls/issuers.h"
 #include "tls/session.h"
 #include "tls/ticket.h"
 
@@ -19,6 +20,7 @@
 struct tls_server {
 	_Atomic uint32_t references;
 	bool allow_12;
+	struct tls_skipped_issuers skipped;
 	unsigned count;
 	struct tls_certificate certificates[];
 };
@@ -31,16 +33,16 @@ static int no_tickets(WOLFSSL *ssl, unsigned char name[WOLFSSL_TICKET_NAME_SZ], 
 	return WOLFSSL_TICKET_RET_REJECT;
 }
 
-static int ask_for_certificate(WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes)
+static int ask_for_certificate(struct tls_server *server, WOLFSSL_CTX *ctx, const char *path, char *why, size_t why_bytes)
 {
-	if (tls_trust_issuers(ctx, path, why, why_bytes) < 0)
+	if (tls_issuers_trust(ctx, path, &server->skipped, why, why_bytes) < 0)
 		return -EINVAL;
 	wolfSSL_CTX_set_verify(ctx, WOLFSSL_VERIFY_PEER | WOLFSSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	return 0;
 }
 
 /* A resumed session would say that its client was verified once; who has to show a certificate shows it each time. */
-static int set_up(WOLFSSL_CTX *ctx, const struct tls_server_options *options, char *why, size_t why_bytes)
+static int set_up(struct tls_server *server, WOLFSSL_CTX *ctx, const struct tls_server_options *options, char *why, size_t why_bytes)
 {
 	const struct tls_tickets *tickets = options->client_ca ? NULL : options->tickets;
 
@@ -50,7 +52,7 @@ static int set_up(WOLFSSL_CTX *ctx, const struct tls_server_options *options, ch
 	if (!tickets && (wolfSSL_CTX_no_ticket_TLSv13(ctx) != 0 ||
 				wolfSSL_CTX_set_TicketEncCb(ctx, no_tickets) != WOLFSSL_SUCCESS))
 		return -EINVAL;
-	return options->client_ca ? ask_for_certificate(ctx, options->client_ca, why, why_bytes) : 0;
+	return options->client_ca ? ask_for_certificate(server, ctx, options->client_ca, why, why_bytes) : 0;
 }
 
 static void free_server(struct tls_server *server)
@@ -79,7 +81,7 @@ int tls_server_make(struct tls_server **out, const struct tls_server_options *op
 			certificate, pair->cert, pair->key, options->allow_12 ? 0x0303 : 0x0304, why, why_bytes);
 		if (!rc) {
 			server->count++;
-			rc = set_up(certificate->ctx, options, why, why_bytes);
+			rc = set_up(server, certificate->ctx, options, why, why_bytes);
 		}
 	}
 	if (rc)
@@ -93,7 +95,7 @@ struct tls_server *tls_server_adopt(WOLFSSL_CTX *ctx)
 {
 	struct tls_server *server = calloc(1, sizeof(*server) + sizeof(server->certificates[0]));
 
-	if (!server || set_up(ctx, &(struct tls_server_options){0}, NULL, 0) < 0) {
+	if (!server || set_up(server, ctx, &(struct tls_server_options){0}, NULL, 0) < 0) {
 		wolfSSL_CTX_free(ctx);
 		free(server);
 		return NULL;
@@ -155,4 +157,9 @@ int64_t tls_server_not_after_s(const struct tls_server *server)
 		if (server->certificates[i].not_after_s < first)
 			first = server->certificates[i].not_after_s;
 	return first;
+}
+
+const struct tls_skipped_issuers *tls_server_skipped_issuers(const struct tls_server *server)
+{
+	return &server->skipped;
 }

@@ -11,6 +11,7 @@
 
 struct tls_server;
 struct tls_hello;
+struct tls_skipped_issuers;
 struct tls_tickets;
 struct WOLFSSL_CTX;
 
@@ -38,5 +39,7 @@ struct WOLFSSL_CTX *tls_server_choose(const struct tls_server *server, const str
 
 /* When the first of its certificates ends, in Unix time. */
 int64_t tls_server_not_after_s(const struct tls_server *server);
+
+const struct tls_skipped_issuers *tls_server_skipped_issuers(const struct tls_server *server); /* of `client_ca` */
 
 #endif

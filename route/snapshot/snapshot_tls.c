@@ -2,13 +2,15 @@
 #include "route/snapshot/snapshot_tls.h"
 
 #include "tls/client.h"
+#include "tls/issuers.h"
 #include "tls/server.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DAY_S = 86400, WARN_DAYS = 30, NAME_BYTES = 32 };
+enum { DAY_S = 86400, WARN_DAYS = 30, NAME_BYTES = 32, LINE_BYTES = 4608 };
 
 struct snapshot_tls {
 	unsigned listener_count, provider_count;
@@ -218,31 +220,68 @@ int64_t snapshot_tls_not_after_s(const struct snapshot_tls *tls)
 	return first_s;
 }
 
+struct warnings {
+	void (*say)(void *context, const char *line);
+	void *context;
+};
+
+__attribute__((format(printf, 2, 3))) static void warn(const struct warnings *to, const char *format, ...)
+{
+	char line[LINE_BYTES];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(line, sizeof(line), format, arguments);
+	va_end(arguments);
+	to->say(to->context, line);
+}
+
+static void warn_of_unusable(const struct warnings *to, const struct tls_skipped_issuers *skipped, const char *path)
+{
+	if (skipped->unusable_count)
+		warn(to, "tls: %u of the issuers in %s cannot be loaded and will not be trusted; the first is certificate %u of the file",
+			skipped->unusable_count, path, skipped->first_unusable_at);
+}
+
+static void warn_of_listener(const struct warnings *to, const struct tls_server *server,
+	const struct listener_settings *listener, const char *name, int64_t now_s)
+{
+	int64_t left_s = tls_server_not_after_s(server) - now_s;
+
+	if (left_s < 0)
+		warn(to, "tls of %s: a certificate has expired (%s)", name, listener->tls_cert);
+	else if (left_s < WARN_DAYS * DAY_S)
+		warn(to, "tls of %s: a certificate expires in %d days (%s)", name, (int)(left_s / DAY_S),
+			listener->tls_cert);
+	warn_of_unusable(to, tls_server_skipped_issuers(server), listener->tls_client_ca);
+}
+
+static void warn_of_ca(
+	const struct warnings *to, const struct tls_client *client, const struct provider_settings *provider)
+{
+	const struct tls_skipped_issuers *skipped = tls_client_skipped_issuers(client);
+
+	if (skipped->outdated_count)
+		warn(to, "tls of provider %s: an issuer has expired or is not valid yet, and is skipped (%s)",
+			provider->name, provider->tls_ca);
+	warn_of_unusable(to, skipped, provider->tls_ca);
+}
+
 void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *settings, int64_t now_s,
 	void (*say)(void *context, const char *line), void *context)
 {
-	char line[4352], name[NAME_BYTES];
+	const struct warnings to = {say, context};
+	const char *store = tls_issuers_of_system();
+	char name[NAME_BYTES];
 
-	for (unsigned i = 0; i < tls->listener_count; i++) {
-		int64_t left_s = tls->servers[i] ? tls_server_not_after_s(tls->servers[i]) - now_s : INT64_MAX;
-
-		if (left_s >= WARN_DAYS * DAY_S)
-			continue;
-		if (left_s < 0)
-			snprintf(line, sizeof(line), "tls of %s: a certificate has expired (%s)",
-				listener_name(settings, i, name), settings_listener(settings, i)->tls_cert);
-		else
-			snprintf(line, sizeof(line), "tls of %s: a certificate expires in %d days (%s)",
-				listener_name(settings, i, name), (int)(left_s / DAY_S),
-				settings_listener(settings, i)->tls_cert);
-		say(context, line);
-	}
-	for (unsigned i = 0; i < tls->provider_count; i++) {
-		if (!tls->clients[i] || !tls_client_skips_issuer(tls->clients[i]))
-			continue;
-		snprintf(line, sizeof(line),
-			"tls of provider %s: an issuer has expired or is not valid yet, and is skipped (%s)",
-			settings->providers[i].name, settings->providers[i].tls_ca);
-		say(context, line);
-	}
+	for (unsigned i = 0; i < tls->listener_count; i++)
+		if (tls->servers[i])
+			warn_of_listener(&to, tls->servers[i], settings_listener(settings, i),
+				listener_name(settings, i, name), now_s);
+	for (unsigned i = 0; i < tls->provider_count; i++)
+		if (tls->clients[i] && settings->providers[i].tls_ca)
+			warn_of_ca(&to, tls->clients[i], &settings->providers[i]);
+	/* A system's store keeps expired roots for years, so those are not worth a warning. */
+	if (tls->webhook && store)
+		warn_of_unusable(&to, tls_client_skipped_issuers(tls->webhook), store);
 }

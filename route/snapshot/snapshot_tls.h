@@ -33,7 +33,7 @@ void snapshot_tls_trust(const struct provider_settings *provider, struct text *t
 /* When the first of the listeners' certificates ends; INT64_MAX: there is none. */
 int64_t snapshot_tls_not_after_s(const struct snapshot_tls *tls);
 
-/* Says, a line each, which certificates have ended or will within 30 days of `now_s`. */
+/* Says, a line each, which certificates have ended or will within 30 days of `now_s`, and which issuers are skipped. */
 void snapshot_tls_warn(const struct snapshot_tls *tls, const struct settings *settings, int64_t now_s,
 	void (*say)(void *context, const char *line), void *context);
 

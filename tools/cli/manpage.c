@@ -28,6 +28,7 @@ static const struct variable {
 	{"TOLLGATE_KEK", "The key that encrypts kept content: at least 32 characters, better 32 random bytes as "
 			 "Base64. Without it a key is made in data_dir."},
 	{"TOLLGATE_KEK_PREVIOUS", "The key before it, which decrypts older content."},
+	{"SSL_CERT_FILE", "A PEM file of trusted issuers, in place of the system's store."},
 	{"NO_COLOR", "Switches colours off."},
 };
 

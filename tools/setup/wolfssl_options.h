@@ -93,4 +93,9 @@
 #define WOLFSSL_KEY_GEN
 #define NO_PKCS12
 
+/* AWS and Google end their chains with a root that an older root has signed. With this option wolfSSL passes over a
+ * CA certificate whose issuer it does not know, and does not trust it. The peer's own must still lead to a trusted one.
+ */
+#define WOLFSSL_ALT_CERT_CHAINS
+
 #endif
