@@ -5,4 +5,5 @@ obj-y += schema_print.o schema_value.o shard.o shard_thread.o tally.o text.o tim
 test-y += ring_uring_test timer_test rand_test arena_test large_test pool_test mailbox_test text_test ulid_test
 test-y += metrics_test log_test resolve_test nearest_test config_tree_test schema_test ring_accept_test
 test-y += config_json_test ring_buffers_test ring_close_test zone_test arena_text_test slice_test spares_test trie_test
-obj-y += shard_pause.o
+obj-y += shard_pause.o tcp_options.o
+test-y += tcp_options_test

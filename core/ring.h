@@ -97,7 +97,7 @@ void ring_wake(struct ring *ring, struct ring *from);
 
 /*
  * A listening TCP socket, or -errno; close it with ring_close_socket(). A system call: at set-up only. Sockets that it
- * accepts have TCP_NODELAY, as have those of ring_connect().
+ * accepts have the options of tcp_options.h, as have those of ring_connect().
  */
 int ring_listen(struct ring *ring, const struct sockaddr_storage *address, int backlog, bool reuse_port);
 

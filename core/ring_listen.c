@@ -2,9 +2,9 @@
  * Listening sockets, made at set-up with plain system calls.
  */
 #include "core/ring_datagram.h"
+#include "core/tcp_options.h"
 
 #include <errno.h>
-#include <netinet/tcp.h>
 #include <unistd.h>
 
 static const int option_on = 1;
@@ -36,9 +36,10 @@ int ring_listen(struct ring *ring, const struct sockaddr_storage *address, int b
 	(void)ring;
 	if (listener < 0)
 		return listener;
-	if (setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &option_on, sizeof(option_on)) < 0 ||
-		listen(listener, backlog) < 0) {
+	rc = tcp_options_set(listener);
+	if (rc == 0 && listen(listener, backlog) < 0)
 		rc = -errno;
+	if (rc < 0) {
 		close(listener);
 		return rc;
 	}

@@ -12,16 +12,14 @@
 #include "core/ring_uring.h"
 
 #include <errno.h>
-#include <netinet/tcp.h>
 #include <unistd.h>
 
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/ring_datagram.h"
+#include "core/tcp_options.h"
 
 enum connect_stage { CONNECT_SOCKET, CONNECT_OPTION, CONNECT_CONNECT };
-
-static const int option_on = 1;
 
 void ring_connect(struct ring *ring, struct op *op, const struct sockaddr *address, socklen_t address_bytes)
 {
@@ -35,7 +33,23 @@ void ring_connect(struct ring *ring, struct op *op, const struct sockaddr *addre
 	io_uring_sqe_set_data(entry, op);
 }
 
-/* The option first, then the connect: both are started by completions of the step before. */
+/* The kernel sets each as it is submitted, so the completion of the last one stands for all. */
+static void submit_options(struct ring *ring, struct op *op)
+{
+	for (unsigned i = 0; i < TCP_OPTION_COUNT; i++) {
+		const struct tcp_option *option = &tcp_options[i];
+		struct io_uring_sqe *entry = next_entry(ring);
+
+		io_uring_prep_cmd_sock(entry, SOCKET_URING_OP_SETSOCKOPT, op->socket, option->level, option->name,
+			(void *)(uintptr_t)&option->value, sizeof(option->value));
+		if (i + 1 < TCP_OPTION_COUNT)
+			finish_ignored(entry);
+		else
+			io_uring_sqe_set_data(entry, op);
+	}
+}
+
+/* The options first, then the connect: both are started by completions of the step before. */
 static void connect_step(struct ring *ring, struct op *op)
 {
 	struct io_uring_sqe *entry;
@@ -43,13 +57,10 @@ static void connect_step(struct ring *ring, struct op *op)
 	if (op->stage == CONNECT_SOCKET && op->connect.address->sa_family != AF_UNIX) {
 		op->stage = CONNECT_OPTION;
 		if (ring->features & RING_SOCKET_OPTIONS) {
-			entry = next_entry(ring);
-			io_uring_prep_cmd_sock(entry, SOCKET_URING_OP_SETSOCKOPT, op->socket, IPPROTO_TCP, TCP_NODELAY,
-				(void *)(uintptr_t)&option_on, sizeof(option_on));
-			io_uring_sqe_set_data(entry, op);
+			submit_options(ring, op);
 			return;
 		}
-		setsockopt(op->socket, IPPROTO_TCP, TCP_NODELAY, &option_on, sizeof(option_on));
+		tcp_options_set(op->socket); /* a connection also works without them */
 	}
 	op->stage = CONNECT_CONNECT;
 	entry = next_entry(ring);

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 
 #include "core/clock.h"
 #include "core/ring.h"
+#include "core/tcp_options.h"
 #include "route/settings/settings_text.h"
 
 enum {
@@ -85,15 +85,14 @@ int listeners_add(struct gateway_sockets *sockets, int fd, int listener)
 	return 0;
 }
 
-/* Connections inherit TCP_NODELAY from it. */
+/* Connections inherit its TCP options. */
 static bool prepare_inherited(int fd, struct sockaddr_storage *address)
 {
 	socklen_t address_bytes = sizeof(*address), flag_bytes = sizeof(int);
 	int listens = 0;
 
 	return getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &flag_bytes) == 0 && listens &&
-	       setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0 &&
-	       getsockname(fd, (struct sockaddr *)address, &address_bytes) == 0;
+	       tcp_options_set(fd) == 0 && getsockname(fd, (struct sockaddr *)address, &address_bytes) == 0;
 }
 
 int listeners_adopt(

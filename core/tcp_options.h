@@ -1,0 +1,16 @@
+/* The socket options of every TCP connection, accepted or made. Accepted ones inherit them from their listener. */
+#ifndef CORE_TCP_OPTIONS_H
+#define CORE_TCP_OPTIONS_H
+
+struct tcp_option {
+	int level, name, value;
+};
+
+enum { TCP_OPTION_COUNT = 3 };
+
+extern const struct tcp_option tcp_options[TCP_OPTION_COUNT];
+
+/* Sets them with a system call each. 0, or -errno. */
+int tcp_options_set(int socket);
+
+#endif
