@@ -5,6 +5,7 @@
 #include "route/cache/canonical.h"
 
 #include "proto/chat/chat.h"
+#include "proto/known/parts.h"
 #include "proto/repair/nesting.h"
 
 struct turn {
@@ -195,6 +196,13 @@ static const struct {
 	{SLICE_INIT("tool_result"), IN_MESSAGES, false, write_result},
 };
 
+/* The provider may run a tool that a part offers, which a cached answer would skip. */
+static void write_foreign(struct canonical *form, json_ref part, struct slice type)
+{
+	form->uncached |= part_role_of(type) == PART_TOOLS;
+	canonical_foreign(form, part);
+}
+
 static void write_part(struct canonical *form, struct turn *turn, json_ref part)
 {
 	struct slice type = chat_member_text(form->json, part, SLICE("type"));
@@ -208,7 +216,7 @@ static void write_part(struct canonical *form, struct turn *turn, json_ref part)
 		return;
 	}
 	begin_turn(form, turn);
-	canonical_foreign(form, part);
+	write_foreign(form, part, type);
 	form->verbatim |= json_member(form->json, part, SLICE("citations")) != JSON_NONE;
 }
 
@@ -251,7 +259,7 @@ static void write_item(struct canonical *form, json_ref item)
 		write_message(form, &(struct turn){.role = role}, item);
 	} else {
 		begin_item(form, TAG_TURN, SLICE_NONE);
-		canonical_foreign(form, item);
+		write_foreign(form, item, type);
 	}
 }
 

@@ -173,7 +173,7 @@ static __attribute__((noinline)) void reserve_estimate(const struct call *call, 
 
 /* Of the candidates that are skipped. */
 struct pricing {
-	bool unbounded, fast;
+	bool unbounded, provider_tool, fast;
 	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
 };
 
@@ -194,6 +194,10 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		!dialect_translates(call->request->dialect, candidate->dialect)) {
 		pricing->fast = true;
 		return VERDICT_PRICE_UNKNOWN;
+	}
+	if (call->body.prompt.has_provider_tool && !dialect_translates(call->request->dialect, candidate->dialect)) {
+		pricing->provider_tool = true;
+		return VERDICT_OVER_BUDGET;
 	}
 	if (!prompt_bound_tokens(
 		    &call->body.prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
@@ -223,6 +227,13 @@ static enum call_step refuse_all(struct call *call, const struct pricing *pricin
 						 SLICE("This API key has a budget, and fast mode has no price. Leave "
 						       "out 'speed', or use a key without a budget."),
 						 SLICE("speed")));
+	if (pricing->provider_tool)
+		return call_refuse(call, api_error_of(400, SLICE("unbounded_input"),
+						 SLICE("This API key has a budget, and nothing tells how much input a "
+						       "tool brings that the "
+						       "provider runs, such as web search. Leave it out, or use a key "
+						       "without a budget."),
+						 SLICE("tools")));
 	if (pricing->unbounded)
 		return call_refuse(call,
 			api_error_of(400, SLICE("unbounded_input"),

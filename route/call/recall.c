@@ -167,7 +167,8 @@ void recall_note_bound(struct call *call)
 	const struct fact_bound fact = {.messages = bound->messages,
 		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
 			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
-			 flag_if(bound->unbounded.data, BOUND_NONE),
+			 flag_if(bound->unbounded.data, BOUND_NONE) |
+			 flag_if(bound->has_provider_tool, BOUND_PROVIDER_TOOL),
 		.price_extras = call->budget.price_extras,
 		.other_bytes = payload_document(&call->payload).size - bound->bytes,
 		.images = bound->images,
@@ -191,6 +192,7 @@ void recall_bound(struct call *call)
 		.has_tools = fact.flags & BOUND_TOOLS,
 		.has_recording = fact.flags & BOUND_RECORDING,
 		.has_unsure_image = fact.flags & BOUND_UNSURE_IMAGE,
+		.has_provider_tool = fact.flags & BOUND_PROVIDER_TOOL,
 		.fast = fact.flags & BOUND_FAST,
 		.unbounded = fact.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
 }

@@ -67,7 +67,14 @@ struct fact_provider_hint {
 	uint64_t provider, rank;
 };
 
-enum { BOUND_TOOLS = 1, BOUND_RECORDING = 2, BOUND_UNSURE_IMAGE = 4, BOUND_FAST = 8, BOUND_NONE = 16 };
+enum {
+	BOUND_TOOLS = 1,
+	BOUND_RECORDING = 2,
+	BOUND_UNSURE_IMAGE = 4,
+	BOUND_FAST = 8,
+	BOUND_NONE = 16,
+	BOUND_PROVIDER_TOOL = 32
+};
 struct fact_bound {
 	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes;
 };

@@ -2,6 +2,7 @@
 #include "route/fleet/references.h"
 
 #include "proto/chat/chat.h"
+#include "proto/known/tools.h"
 
 enum use {
 	USE_LEADS,          /* to objects that may hold references */
@@ -18,7 +19,6 @@ struct member {
 static const struct member request_members[] = {
 	{SLICE_INIT("messages"), USE_LEADS},
 	{SLICE_INIT("input"), USE_LEADS},
-	{SLICE_INIT("tools"), USE_LEADS},
 	{SLICE_INIT("system"), USE_LEADS},
 	{SLICE_INIT("extra_body"), USE_LEADS},
 	{SLICE_INIT("conversation"), USE_NAMES},
@@ -116,7 +116,19 @@ static struct slice search(const struct json_parser *json, json_ref value, const
 	return found;
 }
 
+static void search_tool(void *context, const struct json_parser *json, json_ref tool)
+{
+	struct slice *found = context;
+
+	if (!found->data)
+		*found = search(json, tool, inner_members);
+}
+
 struct slice references_find(const struct json_parser *json)
 {
-	return search(json, 0, request_members);
+	struct slice found = search(json, 0, request_members);
+
+	if (!found.data)
+		tools_walk(&(struct tool_walk){json, search_tool, &found});
+	return found;
 }

@@ -2,6 +2,7 @@
 #include "route/guardrails/guard.h"
 
 #include "proto/chat/chat.h"
+#include "proto/known/tools.h"
 #include "proto/language/language.h"
 #include "route/fleet/allowed.h"
 
@@ -113,8 +114,9 @@ void guard_check_tool(struct guard *guard, struct slice name)
 }
 
 /* Providers differ in which name they read, so each counts. A provider's own tool may have only a type. */
-static void check_offered(struct guard *guard, const struct json_parser *json, json_ref tool)
+static void check_offered(void *context, const struct json_parser *json, json_ref tool)
 {
+	struct guard *guard = context;
 	const json_ref holders[] = {
 		tool, json_member(json, tool, SLICE("function")), json_member(json, tool, SLICE("custom"))};
 	bool named = false;
@@ -133,11 +135,12 @@ static void check_offered(struct guard *guard, const struct json_parser *json, j
 
 void guard_check_offered_tools(struct guard *guard, const struct json_parser *request)
 {
-	static const struct slice lists[] = {SLICE_INIT("tools"), SLICE_INIT("functions"), SLICE_INIT("mcp_servers")};
+	static const struct slice lists[] = {SLICE_INIT("functions"), SLICE_INIT("mcp_servers")};
 	json_ref search = json_member(request, 0, SLICE("web_search_options"));
 
 	if (search != JSON_NONE && json_type(request, search) != JSON_NULL)
 		guard_check_tool(guard, SLICE("web_search"));
+	tools_walk(&(struct tool_walk){request, check_offered, guard});
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		json_ref list = json_member(request, 0, lists[i]);
 

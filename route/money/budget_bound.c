@@ -2,10 +2,13 @@
 #include "route/money/budget_bound.h"
 
 #include "proto/chat/media_type.h"
+#include "proto/known/parts.h"
+#include "proto/known/tools.h"
 
 enum {
 	MESSAGE_TOKENS = 16, /* around each message: roles and separators, and the priming of the answer */
 	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
+	TOOL_SET_BYTES = 16384, /* allowed for the definitions that a provider writes for a set of its tools */
 	RESULT_DEPTH = 2,    /* parts within a tool's result */
 };
 
@@ -22,14 +25,6 @@ static bool is_given(const struct json_parser *json, json_ref object, struct sli
 	json_ref value = json_member(json, object, key);
 
 	return value != JSON_NONE && json_type(json, value) != JSON_NULL;
-}
-
-static bool is_one_of(struct slice text, const char *const *names)
-{
-	for (; *names; names++)
-		if (slice_equal(text, slice_of_string(*names)))
-			return true;
-	return false;
 }
 
 static void leave_out(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
@@ -77,30 +72,47 @@ static bool is_surely_image(const struct json_parser *json, json_ref part)
 	return slice_starts_with(type, SLICE("image/"));
 }
 
+static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound);
+
+static void read_part(const struct json_parser *json, json_ref part, unsigned depth, struct prompt_bound *bound)
+{
+	struct slice type = member_text(json, part, SLICE("type"));
+
+	switch (part_role_of(type)) {
+	case PART_IMAGE:
+		leave_out(json, part, bound);
+		bound->images++;
+		bound->has_unsure_image |= !is_surely_image(json, part);
+		return;
+	case PART_RECORDING:
+		bound->files += !slice_starts_with(url_of(json, part, type), SLICE("data:"));
+		bound->has_recording = true;
+		return;
+	case PART_FILE:
+		read_file(json, part, bound);
+		return;
+	case PART_TOOLS:
+		bound->has_tools = true;
+		return;
+	case PART_REFERENCE:
+	case PART_PLAIN:
+		break;
+	}
+	if (depth > 0)
+		read_parts(json, json_member(json, part, SLICE("content")), depth - 1, bound);
+}
+
+/* A list of parts, or a single one as a screenshot is. */
 static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound)
 {
-	static const char *const images[] = {"image_url", "image", "input_image", NULL};
-	static const char *const files[] = {"file", "document", "input_file", NULL};
-	static const char *const recordings[] = {"audio_url", "video_url", NULL};
+	enum json_type type = parts == JSON_NONE ? JSON_NULL : json_type(json, parts);
 
-	if (parts == JSON_NONE || json_type(json, parts) != JSON_ARRAY)
+	if (type == JSON_OBJECT)
+		read_part(json, parts, depth, bound);
+	if (type != JSON_ARRAY)
 		return;
-	for (json_ref m = json_first(json, parts); m != JSON_NONE; m = json_next(json, m)) {
-		struct slice type = member_text(json, m, SLICE("type"));
-
-		if (is_one_of(type, images)) {
-			leave_out(json, m, bound);
-			bound->images++;
-			bound->has_unsure_image |= !is_surely_image(json, m);
-		} else if (is_one_of(type, recordings)) {
-			bound->files += !slice_starts_with(url_of(json, m, type), SLICE("data:"));
-			bound->has_recording = true;
-		} else if (is_one_of(type, files)) {
-			read_file(json, m, bound);
-		} else if (depth > 0) {
-			read_parts(json, json_member(json, m, SLICE("content")), depth - 1, bound);
-		}
-	}
+	for (json_ref m = json_first(json, parts); m != JSON_NONE; m = json_next(json, m))
+		read_part(json, m, depth, bound);
 }
 
 /* Messages, or what stands for them: items with parts. */
@@ -111,42 +123,38 @@ static void read_items(const struct json_parser *json, struct slice key, struct 
 	if (items == JSON_NONE || json_type(json, items) != JSON_ARRAY)
 		return;
 	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
+		enum part_role role = part_role_of(member_text(json, m, SLICE("type")));
+
 		bound->messages++;
 		bound->files += is_given(json, m, SLICE("audio")); /* an earlier answer's sound, named by its id */
+		bound->has_tools |= role == PART_TOOLS;
 		read_parts(json, json_member(json, m, SLICE("content")), RESULT_DEPTH, bound);
 		read_parts(json, json_member(json, m, SLICE("output")), RESULT_DEPTH, bound);
-		if (slice_equal(member_text(json, m, SLICE("type")), SLICE("item_reference")))
+		if (role == PART_REFERENCE)
 			bound->unbounded = SLICE("input");
 	}
 }
 
-static bool starts_with_one_of(struct slice text, const char *const *names)
+/* Tools that the caller runs send back what the caller sends; what a provider runs reads what it likes. */
+static void read_tool(void *context, const struct json_parser *json, json_ref tool)
 {
-	for (; *names; names++)
-		if (slice_starts_with(text, slice_of_string(*names)))
-			return true;
-	return false;
+	struct prompt_bound *bound = context;
+	enum tool_runner runner = tool_runner_of(json, tool);
+
+	bound->has_tools = true;
+	bound->has_provider_tool |= runner == TOOL_PROVIDER || runner == TOOL_ADVISOR;
+	bound->bytes += runner == TOOL_CALLER_SET ? TOOL_SET_BYTES : 0;
 }
 
-/* Tools that the caller runs send back what the caller sends; what a provider runs reads what it likes. */
+/* After the items, which tell whether one of them offers tools. */
 static void read_tools(const struct json_parser *json, struct prompt_bound *bound)
 {
-	static const char *const own[] = {"function", "custom", "bash_", "text_editor_", "computer_", "memory_", NULL};
-	json_ref tools = json_member(json, 0, SLICE("tools"));
-
+	if (bound->has_tools || is_given(json, 0, SLICE("tools")))
+		tools_walk(&(struct tool_walk){json, read_tool, bound});
 	if (is_given(json, 0, SLICE("functions")))
 		bound->has_tools = true;
 	if (is_given(json, 0, SLICE("web_search_options")))
 		bound->unbounded = SLICE("web_search_options");
-	if (tools == JSON_NONE || json_type(json, tools) != JSON_ARRAY)
-		return;
-	for (json_ref m = json_first(json, tools); m != JSON_NONE; m = json_next(json, m)) {
-		struct slice type = member_text(json, m, SLICE("type"));
-
-		bound->has_tools = true;
-		if (type.data && !starts_with_one_of(type, own))
-			bound->unbounded = SLICE("tools");
-	}
 }
 
 void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound)

@@ -1,0 +1,2 @@
+obj-y += parts.o tools.o
+test-y += tools_test
