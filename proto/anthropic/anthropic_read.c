@@ -1,5 +1,8 @@
 /* Reads a request in Anthropic's dialect (Messages) into the form of a chat. */
 #include "proto/anthropic/anthropic.h"
+
+#include "core/arena_text.h"
+#include "proto/chat/deferred.h"
 #include "proto/chat/reading.h"
 
 static int refuse_message(struct chat_reading *r, struct slice message)
@@ -97,6 +100,26 @@ static int read_redacted(struct chat_reading *r, struct chat_part *part, json_re
 	return 0;
 }
 
+/* Anthropic shows the model a deferred tool where it is referred to. Others get it among the tools, and a sentence. */
+static int read_tool_reference(struct chat_reading *r, struct chat_part *part, json_ref block)
+{
+	struct slice name = chat_member_text(r->p, block, SLICE("tool_name"));
+	const struct iovec words[] = {
+		iovec_of(SLICE("The tool ")), iovec_of(name), iovec_of(SLICE(" is available now.\n"))};
+	struct chat_tool *reference;
+
+	if (!name.size)
+		return refuse_message(r, SLICE("A block of type tool_reference needs a 'tool_name'."));
+	reference = chat_add_tool(r->chat);
+	if (!reference)
+		return r->chat->err;
+	reference->name = name;
+	reference->offer = CHAT_TOOL_REFERENCE;
+	r->chat->tools_unsettled = true;
+	part->text = arena_join_padded(r->chat->arena, words, sizeof(words) / sizeof(words[0]));
+	return part->text.data ? 0 : -ENOMEM;
+}
+
 static const struct {
 	const char *type;
 	enum chat_part_kind kind;
@@ -110,6 +133,7 @@ static const struct {
 	{"document", CHAT_FILE, read_document, true},
 	{"thinking", CHAT_THINKING, read_thinking, false},
 	{"redacted_thinking", CHAT_REDACTED_THINKING, read_redacted, false},
+	{"tool_reference", CHAT_TEXT, read_tool_reference, true},
 };
 
 static int read_block(struct chat_reading *r, struct chat_parts *parts, json_ref block, bool nested)
@@ -203,6 +227,7 @@ static int read_tool(struct chat_reading *r, json_ref value)
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
 	int err;
 
+	/* Claude Code searches the web in a request of its own. Without the tool, a model would make up the results. */
 	if (type.data && !slice_equal(type, SLICE("custom"))) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
 		return 0;
@@ -211,15 +236,11 @@ static int read_tool(struct chat_reading *r, json_ref value)
 	if (err)
 		return err;
 	r->chat->last_tool->cache_control = chat_member_json(r->p, value, SLICE("cache_control"));
+	chat_read_deferral(r, value);
 	if (!r->chat->last_tool->parameters.data)
 		return chat_read_refuse(
 			r, CHAT_MISTYPED, SLICE("Each of 'tools' needs an 'input_schema': an object."), SLICE("tools"));
 	return 0;
-}
-
-static int read_tools(struct chat_reading *r, json_ref value)
-{
-	return chat_read_tools(r, value, read_tool);
 }
 
 static int read_choice(struct chat_reading *r, json_ref value)
@@ -309,7 +330,7 @@ static const struct chat_field fields[] = {
 	{"top_p", chat_read_top_p, 0},
 	{"top_k", read_top_k, 0},
 	{"stop_sequences", chat_read_stop, 0},
-	{"tools", read_tools, 0},
+	{.name = "tools"}, /* read first, so that references do not change their order */
 	{"tool_choice", read_choice, 0},
 	{"thinking", read_thinking_option, 0},
 	{.name = "output_config"}, /* read first */
@@ -330,13 +351,17 @@ static int drop_field(struct chat_reading *r, json_ref value)
 int anthropic_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
-	json_ref output = json_member(p, 0, SLICE("output_config"));
+	json_ref output = json_member(p, 0, SLICE("output_config")), tools = json_member(p, 0, SLICE("tools"));
 	int err = read_system(&r);
 
 	chat->from_messages = true;
 	if (!err && chat_given(p, output))
 		err = read_output_config(&r, output);
+	if (!err && chat_given(p, tools))
+		err = chat_read_tools(&r, tools, read_tool);
 	if (!err)
 		err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), drop_field);
+	if (!err)
+		err = chat_settle_tools(chat);
 	return chat_read_end(&r, err, SLICE("messages"));
 }

@@ -45,6 +45,7 @@ struct chat_frame {
 	struct slice echo;        /* as struct chat has it */
 	struct slice previous_id; /* the answer that the conversation continues; NULL data: none */
 	bool kept;                /* the gateway keeps the conversation */
+	bool compacts;            /* as struct chat has it */
 };
 
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */
@@ -132,11 +133,12 @@ enum { CHAT_ID_BYTES = 128 };
 struct chat_kept {
 	struct arena *arena;
 	struct text output;               /* the items of the answer as JSON, the last one as far as it came */
+	size_t bytes_max;                 /* of `output`, where more than RESPONSES_KEPT_BYTES may be; the caller's */
 	size_t item_at, part_at, text_at; /* in `output`: of the item and the part that are open */
 	size_t name_at, name_bytes;       /* of a call's, quoted */
 	uint32_t part_count;              /* of the open item */
 	uint64_t sequence;                /* the next event's number */
-	bool custom;                      /* the open call takes free text */
+	enum chat_tool_form form;         /* of the open call */
 	bool no_memory;                   /* why the writer gave up; else the output is too large */
 	bool sealed;                      /* the open item's signature has begun */
 };

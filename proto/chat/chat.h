@@ -57,12 +57,16 @@ struct chat_message {
 	struct chat_parts parts;
 };
 
+/* Before chat_settle_tools() a list also has tools that wait to be referred to, and references: names alone. */
+enum chat_tool_offer { CHAT_TOOL_OFFERED, CHAT_TOOL_DEFERRED, CHAT_TOOL_REFERENCE };
+
 struct chat_tool {
 	struct chat_tool *next;
 	struct slice name, description;
 	struct slice parameters;               /* JSON of an object; NULL data: none */
 	json_ref parameters_value;             /* in the view; 0: they are not there */
 	const struct chat_tool_origin *origin; /* NULL: a plain function */
+	enum chat_tool_offer offer;
 	bool untyped;                          /* parameters say no "type" */
 	struct slice strict;                   /* JSON true or false; NULL data: not said */
 	struct slice cache_control;            /* JSON */
@@ -115,6 +119,8 @@ struct chat {
 	bool from_messages; /* the client speaks Messages, where an effort alone does not ask for thinking */
 	bool breakpoints;   /* its cache marks came as prompt_cache_breakpoint */
 	bool prefix;        /* Mistral's mark on the last message: the answer repeats and continues it */
+	bool tools_unsettled; /* some are deferred, or may be there twice: see deferred.h */
+	bool compacts;      /* it asks for a summary of itself, which the client gets as a compaction item */
 	struct slice echo;  /* JSON members of the request that its answers repeat, in the arena */
 	uint32_t needs;     /* enum chat_need */
 	struct slice need_params[CHAT_NEEDS]; /* static: the field of each */

@@ -15,11 +15,23 @@ enum chat_part_kind {
 	CHAT_REDACTED_THINKING
 };
 
+enum chat_tool_form {
+	CHAT_FORM_FUNCTION,
+	CHAT_FORM_CUSTOM, /* it takes free text: the arguments of its calls are {"input":TEXT} */
+	CHAT_FORM_SEARCH  /* the client's search for deferred tools */
+};
+
 /* What a tool is for a client of the Responses API, where providers see a plain function. */
 struct chat_tool_origin {
-	bool custom;        /* it takes free text: the arguments of its calls are {"input":TEXT} */
+	enum chat_tool_form form;
 	struct slice group; /* its `namespace`; NULL data: none */
 };
+
+/* What stands between a namespace and a tool's name in the function's name. */
+static inline struct slice chat_group_joint(struct slice group)
+{
+	return slice_ends_with(group, SLICE("__")) ? SLICE_NONE : SLICE("__");
+}
 
 struct chat_part;
 

@@ -60,11 +60,16 @@ int chat_read_tools(struct chat_reading *r, json_ref value, chat_read_value *rea
 
 int chat_read_tool(struct chat_reading *r, json_ref value, struct slice schema)
 {
+	return chat_read_named_tool(r, value, chat_member_text(r->p, value, SLICE("name")), schema);
+}
+
+int chat_read_named_tool(struct chat_reading *r, json_ref value, struct slice name, struct slice schema)
+{
 	struct chat_tool *tool = chat_add_tool(r->chat);
 
 	if (!tool)
 		return r->chat->err;
-	tool->name = chat_member_text(r->p, value, SLICE("name"));
+	tool->name = name;
 	tool->description = chat_member_text(r->p, value, SLICE("description"));
 	tool->parameters = chat_member_json(r->p, value, schema);
 	tool->strict = chat_member_json(r->p, value, SLICE("strict"));
@@ -81,16 +86,25 @@ int chat_read_tool(struct chat_reading *r, json_ref value, struct slice schema)
 	return 0;
 }
 
-int chat_read_origin(struct chat_reading *r, bool custom, struct slice group, const struct chat_tool_origin **origin)
+void chat_read_deferral(struct chat_reading *r, json_ref tool)
+{
+	if (!chat_is_true(r->p, json_member(r->p, tool, SLICE("defer_loading"))))
+		return;
+	r->chat->last_tool->offer = CHAT_TOOL_DEFERRED;
+	r->chat->tools_unsettled = true;
+}
+
+int chat_read_origin(
+	struct chat_reading *r, enum chat_tool_form form, struct slice group, const struct chat_tool_origin **origin)
 {
 	struct chat_tool_origin *made;
 
-	if (!custom && !group.size)
+	if (form == CHAT_FORM_FUNCTION && !group.size)
 		return 0;
 	made = arena_alloc(r->chat->arena, sizeof(*made));
 	if (!made)
 		return -ENOMEM;
-	*made = (struct chat_tool_origin){custom, group.size ? arena_copy(r->chat->arena, group) : SLICE_NONE};
+	*made = (struct chat_tool_origin){form, group.size ? arena_copy(r->chat->arena, group) : SLICE_NONE};
 	*origin = made;
 	return group.size && !made->group.data ? -ENOMEM : 0;
 }

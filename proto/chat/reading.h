@@ -40,9 +40,13 @@ int chat_read_end(struct chat_reading *r, int err, struct slice param);
 int chat_read_tools(struct chat_reading *r, json_ref value, chat_read_value *read);
 /* A tool's name, description, schema and strictness, the schema under `schema`. */
 int chat_read_tool(struct chat_reading *r, json_ref value, struct slice schema);
+int chat_read_named_tool(struct chat_reading *r, json_ref value, struct slice name, struct slice schema);
 
 /* *origin stays NULL for a plain function. It is a copy, which outlives the view. 0; -ENOMEM. */
-int chat_read_origin(struct chat_reading *r, bool custom, struct slice group, const struct chat_tool_origin **origin);
+int chat_read_origin(
+	struct chat_reading *r, enum chat_tool_form form, struct slice group, const struct chat_tool_origin **origin);
+/* The tool that was read last is deferred, if its definition says so. */
+void chat_read_deferral(struct chat_reading *r, json_ref tool);
 
 int chat_read_number(struct chat_reading *r, json_ref value, struct slice *number);
 /* By the field's own name; of the two that OpenAI has for a limit the newer wins. */

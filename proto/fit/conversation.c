@@ -217,6 +217,43 @@ static void fit_later_system(struct fit *fit, struct chat_message *message)
 		message->role = CHAT_USER;
 }
 
+/* The texts as paragraphs of one, which has the last of their cache marks. Parts of other kinds stay as they are. */
+static void join_texts(struct fit *fit, struct chat_parts *parts)
+{
+	struct chat_part *first = parts->first;
+	size_t bytes = 0;
+	struct text joined;
+
+	for (const struct chat_part *part = first; part; part = part->next) {
+		if (part->kind != CHAT_TEXT)
+			return;
+		bytes += part->text.size + 2;
+	}
+	joined = arena_text(fit->arena, bytes);
+	for (const struct chat_part *part = first; part; part = part->next) {
+		text_string(&joined, part == first ? "" : "\n\n");
+		text_add(&joined, part->text);
+		if (part->cache_control.data)
+			first->cache_control = part->cache_control;
+	}
+	fit->out_of_memory |= joined.full;
+	first->text = text_slice(&joined);
+	first->next = NULL;
+	parts->last = first;
+}
+
+static void join_leading_system(struct fit *fit, struct chat_message *first)
+{
+	if (!first || first->role != CHAT_SYSTEM)
+		return;
+	for (; first->next && first->next->role == CHAT_SYSTEM; first->next = first->next->next) {
+		first->parts.last->next = first->next->parts.first;
+		first->parts.last = first->next->parts.last;
+	}
+	if (first->parts.first->next)
+		join_texts(fit, &first->parts);
+}
+
 static void fit_roles(struct fit *fit, bool prefill)
 {
 	struct chat_message **first = &fit->chat->messages, *last = NULL;
@@ -253,6 +290,8 @@ void fit_conversation(struct fit *fit)
 		if (m->role == CHAT_ASSISTANT && has_kind(m, CHAT_TOOL_CALL))
 			gather_results(fit, m);
 	remove_empty_messages(chat);
+	if (fit->rules->needs_one_system)
+		join_leading_system(fit, chat->messages);
 	fit_roles(fit, prefill);
 	for (struct chat_message *m = chat->messages; m; m = m->next)
 		if (has_kind(m, CHAT_TOOL_RESULT))

@@ -107,13 +107,25 @@ static bool is_bridged_reasoning(const struct json_parser *p, json_ref item)
 	return !id.size || memchr(id.data, '_', id.size) != memrchr(id.data, '_', id.size);
 }
 
+/* OpenAI refuses a compaction item that it has not encrypted. */
+static struct slice map_compaction(struct passing *passing, json_ref item)
+{
+	struct slice summary = responses_summary(passing->p, item);
+	struct fit *fit = passing->fit;
+
+	if (!summary.data)
+		return FIT_SAME;
+	return fit_join(fit, SLICE("{\"role\":\"user\",\"content\":"),
+		fit_quote(fit, fit_join(fit, RESPONSES_SUMMARY_LEAD, summary, SLICE_NONE)), SLICE("}"));
+}
+
 static struct slice map_item(struct passing *passing, json_ref item)
 {
 	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
 		(passing->fit->without_seals && member_is(passing, item, "role", "assistant")))
 		return fit_map(passing, item, map_item_member);
 	if (!member_is(passing, item, "type", "reasoning"))
-		return FIT_SAME;
+		return map_compaction(passing, item);
 	if (!passing->fit->without_seals && !is_bridged_reasoning(passing->p, item))
 		return FIT_SAME;
 	fit_note(passing->fit, SLICE("reasoning_items"));

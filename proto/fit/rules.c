@@ -29,8 +29,13 @@ const struct fit_rules fit_responses = {
 	.own_fields = openai_cache_fields,
 };
 
-/* Such a server may be Ollama, or a proxy in front of OpenAI or Gemini. */
+/*
+ * Such a server may be Ollama, or a proxy in front of OpenAI or Gemini. The chat templates of many open models take
+ * one system message, as the first.
+ */
 const struct fit_rules fit_compatible = {
+	.later_system = FIT_SYSTEM_AS_USER,
+	.needs_one_system = true,
 	.name = {64, "_-", false},
 	.id = {.bytes_max = 64},
 	.user_bytes_max = 64,
@@ -41,6 +46,8 @@ const struct fit_rules fit_compatible = {
 };
 
 const struct fit_rules fit_together = {
+	.later_system = FIT_SYSTEM_AS_USER,
+	.needs_one_system = true,
 	.name = {64, "_-", false},
 	.needs_properties = true,
 	.ignores_max_completion_tokens = true,

@@ -39,6 +39,7 @@ struct fit_rules {
 	bool refuses_user_after_tool;
 	bool takes_media_results;
 	bool needs_user_first;
+	bool needs_one_system; /* before the conversation */
 	bool needs_unique_ids;
 	bool ignores_max_completion_tokens;
 	bool takes_reasoning_content; /* in the history, for a model that wants it back */

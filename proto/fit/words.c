@@ -79,8 +79,7 @@ static void remember(struct fit *fit, struct fit_rename **list, struct slice sen
 struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin)
 {
 	if (origin && origin->group.data)
-		name = fit_join(fit, origin->group,
-			slice_ends_with(origin->group, SLICE("__")) ? SLICE_NONE : SLICE("__"), name);
+		name = fit_join(fit, origin->group, chat_group_joint(origin->group), name);
 	return fit_word(fit, &fit->rules->name, name, SLICE("tools.name"));
 }
 

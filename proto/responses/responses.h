@@ -17,15 +17,27 @@
 /* The other way: a provider's own reasoning item as a signature is this mark, its id, "." and its encrypted_content. */
 #define RESPONSES_OPENAI_MARK SLICE("tollgate1.openai.")
 
+/*
+ * Before the summary in a compaction item of the gateway's. That is plain text, so that guardrails can read it. The
+ * space keeps the mark out of its first word.
+ */
+#define RESPONSES_SUMMARY_MARK SLICE("tollgate1.summary: ")
+/* What a model is told before such a summary. */
+#define RESPONSES_SUMMARY_LEAD                                                                                         \
+	SLICE("The earlier part of this conversation was replaced by the summary that follows. "                       \
+	      "Go on from there, and do not repeat work that is done. ")
+
+/* The function that stands for a client's tool search. */
+#define RESPONSES_SEARCH_TOOL SLICE("tool_search")
+
 /* The phase of a message that leads to a call, and of one that ends its turn. */
 #define RESPONSES_COMMENTARY SLICE(",\"phase\":\"commentary\"")
 #define RESPONSES_FINAL_ANSWER SLICE(",\"phase\":\"final_answer\"")
 
 enum { RESPONSES_OUTPUT_TOKENS_MIN = 16 }; /* OpenAI refuses a lower limit */
 
-/* Output that a stream repeats at its end, as JSON; a longer answer ends as a failure. 128 Ki tokens are some 600 KiB.
- */
-enum { RESPONSES_KEPT_BYTES_MAX = 4 * 1024 * 1024 };
+/* The least output, as JSON, that a stream can repeat at its end. 128 Ki tokens are some 600 KiB. */
+enum { RESPONSES_KEPT_BYTES = 4 * 1024 * 1024 };
 
 /* As openai_read_request(). A stream always tells its usage. */
 int responses_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
@@ -80,6 +92,18 @@ void responses_edit_event(const struct json_parser *p, struct slice model_json, 
 /* The items of a request's input; read_request() has read all else. */
 int responses_read_input(struct chat_reading *r, json_ref value);
 
+/* A list of tools, wherever it stands; and what is due when all lists are read. */
+int responses_read_tools(struct chat_reading *r, json_ref value);
+int responses_settle_tools(struct chat *chat);
+/* As chat_read_origin(), of a tool or a call in that namespace. */
+int responses_read_origin(
+	struct chat_reading *r, enum chat_tool_form form, struct slice group, const struct chat_tool_origin **origin);
+/* Of a tool search, its call or its output. */
+bool responses_runs_at_client(const struct json_parser *p, json_ref search);
+
+/* The summary in a compaction item of the gateway's. NULL data: it is another item, or a provider's own. */
+struct slice responses_summary(const struct json_parser *p, json_ref item);
+
 int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
 int responses_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
@@ -114,6 +138,13 @@ void responses_write_item_id(struct text *t, const char *prefix, const struct ch
 void responses_open_message(struct text *t, const struct chat_frame *frame, uint32_t place);
 void responses_open_reasoning(struct text *t, const struct chat_frame *frame, uint32_t place);
 void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *call);
+void responses_open_compaction(struct text *t, const struct chat_frame *frame); /* into its encrypted_content */
+
+/* "fc_" and the like, for the ids of calls. */
+const char *responses_call_prefix(enum chat_tool_form form);
+
+/* The arguments of a tool search are an object, and no string. They come out in one line, or as {} if they are none. */
+void responses_write_search_arguments(struct text *t, struct slice arguments);
 
 /* The free text of a custom tool's call, quoted: the `input` of its arguments, or all of them where they have none. */
 void responses_write_custom_input(struct text *t, struct slice arguments);

@@ -233,23 +233,65 @@ void responses_open_reasoning(struct text *t, const struct chat_frame *frame, ui
 	text_literal(t, ",\"summary\":[");
 }
 
-static bool is_custom(const struct chat_part *call)
+void responses_open_compaction(struct text *t, const struct chat_frame *frame)
 {
-	return call->origin && call->origin->custom;
+	text_literal(t, "{\"type\":\"compaction\",\"id\":");
+	responses_write_item_id(t, "cmp_", frame, 0);
+	text_literal(t, ",\"encrypted_content\":\"");
+	text_add(t, RESPONSES_SUMMARY_MARK);
+}
+
+static void write_string(struct text *t, struct slice text)
+{
+	text_json(t, text);
+}
+
+static const struct {
+	const char *type, *id_prefix, *key;
+	void (*write)(struct text *t, struct slice arguments); /* the value of `key` */
+} call_forms[] = {
+	[CHAT_FORM_FUNCTION] = {"function_call", "fc_", "arguments", write_string},
+	[CHAT_FORM_CUSTOM] = {"custom_tool_call", "ctc_", "input", responses_write_custom_input},
+	[CHAT_FORM_SEARCH] = {"tool_search_call", "tsc_", "arguments", responses_write_search_arguments},
+};
+
+static enum chat_tool_form form_of(const struct chat_part *call)
+{
+	return call->origin ? call->origin->form : CHAT_FORM_FUNCTION;
+}
+
+const char *responses_call_prefix(enum chat_tool_form form)
+{
+	return call_forms[form].id_prefix;
 }
 
 void responses_open_call(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *call)
 {
-	text_string(
-		t, is_custom(call) ? "{\"type\":\"custom_tool_call\",\"id\":" : "{\"type\":\"function_call\",\"id\":");
-	responses_write_item_id(t, is_custom(call) ? "ctc_" : "fc_", frame, place);
+	enum chat_tool_form form = form_of(call);
+
+	text_literal(t, "{\"type\":\"");
+	text_string(t, call_forms[form].type);
+	text_literal(t, "\",\"id\":");
+	responses_write_item_id(t, call_forms[form].id_prefix, frame, place);
 	text_literal(t, ",\"call_id\":");
 	text_json(t, call->id);
 	if (call->origin)
 		chat_write_text(t, SLICE("namespace"), call->origin->group);
-	text_literal(t, ",\"name\":");
-	text_json(t, call->name);
-	text_string(t, is_custom(call) ? ",\"input\":" : ",\"arguments\":");
+	text_string(t, form == CHAT_FORM_SEARCH ? ",\"execution\":" : ",\"name\":");
+	text_json(t, form == CHAT_FORM_SEARCH ? SLICE("client") : call->name);
+	text_literal(t, ",\"");
+	text_string(t, call_forms[form].key);
+	text_literal(t, "\":");
+}
+
+void responses_write_search_arguments(struct text *t, struct slice arguments)
+{
+	size_t begin = t->size;
+
+	text_add(t, chat_is_object(arguments) ? arguments : SLICE("{}"));
+	for (size_t i = begin; i < t->size; i++)
+		if (t->data[i] == '\n' || t->data[i] == '\r')
+			t->data[i] = ' '; /* valid strings hold none of these */
 }
 
 /* The member `input` of an object that is valid JSON, with its quotes. NULL data: it is absent, or no string. */
@@ -388,10 +430,7 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 		}
 		if (part->kind == CHAT_TOOL_CALL) {
 			responses_open_call(t, frame, place, part);
-			if (is_custom(part))
-				responses_write_custom_input(t, part->arguments);
-			else
-				text_json(t, part->arguments);
+			call_forms[form_of(part)].write(t, part->arguments);
 			close_item(t, part->next ? "completed" : responses_status(answer->finish));
 		} else {
 			write_reasoning(t, frame, place, part);
@@ -400,13 +439,32 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 	}
 }
 
+/* Thoughts and calls are no part of a summary. False: the model wrote none. */
+static bool write_compaction(const struct chat_answer *answer, const struct chat_frame *frame, struct text *t)
+{
+	bool said = false;
+
+	responses_open_compaction(t, frame);
+	for (const struct chat_part *part = answer->parts.first; part; part = part->next) {
+		if (part->kind != CHAT_TEXT)
+			continue;
+		responses_write_unquoted(t, part->text);
+		said |= !chat_is_blank(part->text);
+	}
+	text_literal(t, "\"}");
+	return said;
+}
+
 int responses_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body)
 {
 	struct responses_object object = {
 		.status = responses_status(answer->finish), .finish = answer->finish, .usage = &frame->usage};
 
 	responses_open_object(body, frame, &object);
-	write_items(answer, frame, body);
+	if (!frame->compacts)
+		write_items(answer, frame, body);
+	else if (!write_compaction(answer, frame, body))
+		return -EPROTO;
 	responses_close_object(body, frame, &object);
 	return 0;
 }

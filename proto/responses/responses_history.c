@@ -100,7 +100,8 @@ static void add_output(const struct json_parser *p, json_ref item, struct text *
 		copy_member(p, item, SLICE("content"), items);
 		copy_member(p, item, SLICE("phase"), items);
 		text_char(items, '}');
-	} else if (slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call"))) {
+	} else if (slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call")) ||
+		   (slice_equal(type, SLICE("tool_search_call")) && responses_runs_at_client(p, item))) {
 		text_literal(items, "{\"type\":");
 		text_json(items, type);
 		copy_member(p, item, SLICE("call_id"), items);
@@ -108,9 +109,42 @@ static void add_output(const struct json_parser *p, json_ref item, struct text *
 		copy_member(p, item, SLICE("arguments"), items);
 		copy_member(p, item, SLICE("input"), items);
 		copy_member(p, item, SLICE("namespace"), items);
+		copy_member(p, item, SLICE("execution"), items);
 		text_char(items, '}');
 	} else {
 		text_add(items, json_raw(p, item));
+	}
+}
+
+static bool is_of_type(const struct json_parser *p, json_ref item, const char *type)
+{
+	return slice_equal(chat_member_text(p, item, SLICE("type")), slice_of_string(type));
+}
+
+static bool has_item(const struct json_parser *p, json_ref list, const char *type)
+{
+	for (json_ref v = chat_first(p, list); v != JSON_NONE; v = json_next(p, v))
+		if (is_of_type(p, v, type))
+			return true;
+	return false;
+}
+
+/* A summary stands for the model's turns and the tools' results. Tools and what others said stay, as Codex keeps them. */
+static bool outlasts_summary(const struct json_parser *p, json_ref item)
+{
+	struct slice role = chat_member_text(p, item, SLICE("role"));
+
+	return role.size && !slice_equal(role, SLICE("assistant"));
+}
+
+/* The trigger is spent, whether it gave a summary or not. */
+static void add_compacted_input(const struct json_parser *p, json_ref input, bool summarised, struct text *items)
+{
+	for (json_ref v = json_first(p, input); v != JSON_NONE; v = json_next(p, v)) {
+		if (summarised ? !outlasts_summary(p, v) : is_of_type(p, v, "compaction_trigger"))
+			continue;
+		separate(items);
+		text_add(items, json_raw(p, v));
 	}
 }
 
@@ -121,7 +155,10 @@ int responses_read_kept(const struct json_parser *p, struct text *items)
 
 	if (input == JSON_NONE || json_type(p, input) != JSON_ARRAY || output == JSON_NONE)
 		return -EPROTO;
-	add_input(items, json_raw(p, input));
+	if (has_item(p, input, "compaction_trigger"))
+		add_compacted_input(p, input, has_item(p, output, "compaction"), items);
+	else
+		add_input(items, json_raw(p, input));
 	for (json_ref v = chat_first(p, output); v != JSON_NONE; v = json_next(p, v))
 		add_output(p, v, items);
 	return 0;
@@ -146,13 +183,13 @@ void responses_continue(const struct json_parser *p, const struct responses_conv
 
 static bool is_reference(const struct json_parser *p, json_ref item)
 {
-	return slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("item_reference"));
+	return is_of_type(p, item, "item_reference");
 }
 
 /* What responses_write_item_id() writes, "fc_ULID_PLACE": its middle; NULL data: an id of somebody else's making. */
 static struct slice response_of(struct slice id)
 {
-	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}};
+	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}, {"tsc_", 4}, {"cmp_", 4}};
 	const size_t size = 26; /* a ULID's */
 
 	for (unsigned i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {

@@ -147,20 +147,31 @@ static int read_custom_input(struct chat_reading *r, json_ref item, struct chat_
 	return arguments.full ? -ENOMEM : 0;
 }
 
+/* NULL: chat->err is set. */
+static struct chat_part *add_call(struct chat_reading *r, json_ref item, struct slice name)
+{
+	struct chat_message *message = assistant_message(r->chat);
+	struct chat_part *call = message ? chat_add_part(r->chat, &message->parts, CHAT_TOOL_CALL) : NULL;
+
+	if (call) {
+		call->id = chat_member_text(r->p, item, SLICE("call_id"));
+		call->name = name;
+	}
+	return call;
+}
+
 static int read_call(struct chat_reading *r, json_ref item)
 {
 	bool custom = slice_equal(chat_member_text(r->p, item, SLICE("type")), SLICE("custom_tool_call"));
-	struct chat_message *message = assistant_message(r->chat);
-	struct chat_part *part = message ? chat_add_part(r->chat, &message->parts, CHAT_TOOL_CALL) : NULL;
+	struct chat_part *part = add_call(r, item, chat_member_text(r->p, item, SLICE("name")));
+	struct slice group = chat_member_text(r->p, item, SLICE("namespace"));
 
 	if (!part)
 		return r->chat->err;
-	part->id = chat_member_text(r->p, item, SLICE("call_id"));
-	part->name = chat_member_text(r->p, item, SLICE("name"));
 	part->arguments = chat_member_text(r->p, item, SLICE("arguments"));
 	if (!part->id.size || !part->name.size)
 		return refuse(r, SLICE("An item of type function_call needs a 'call_id' and a name."));
-	if (chat_read_origin(r, custom, chat_member_text(r->p, item, SLICE("namespace")), &part->origin) < 0)
+	if (responses_read_origin(r, custom ? CHAT_FORM_CUSTOM : CHAT_FORM_FUNCTION, group, &part->origin) < 0)
 		return -ENOMEM;
 	if (custom)
 		return read_custom_input(r, item, part);
@@ -171,17 +182,25 @@ static int read_call(struct chat_reading *r, json_ref item)
 	return 0;
 }
 
-static int read_call_output(struct chat_reading *r, json_ref item)
+static int add_result(struct chat_reading *r, json_ref item, struct chat_part **result)
 {
 	struct chat_message *message = chat_results_message(r->chat);
-	struct chat_part *part = message ? chat_add_part(r->chat, &message->parts, CHAT_TOOL_RESULT) : NULL;
 
-	if (!part)
+	*result = message ? chat_add_part(r->chat, &message->parts, CHAT_TOOL_RESULT) : NULL;
+	if (!*result)
 		return r->chat->err;
-	part->id = chat_member_text(r->p, item, SLICE("call_id"));
-	if (!part->id.size)
-		return refuse(r, SLICE("An item of type function_call_output needs the 'call_id' that it answers."));
-	return read_content(r, &part->content, json_member(r->p, item, SLICE("output")));
+	(*result)->id = chat_member_text(r->p, item, SLICE("call_id"));
+	if (!(*result)->id.size)
+		return refuse(r, SLICE("An item with a tool's output needs the 'call_id' that it answers."));
+	return 0;
+}
+
+static int read_call_output(struct chat_reading *r, json_ref item)
+{
+	struct chat_part *result;
+	int err = add_result(r, item, &result);
+
+	return err ? err : read_content(r, &result->content, json_member(r->p, item, SLICE("output")));
 }
 
 /* The summary's texts as one; the usual single one is not copied. */
@@ -242,6 +261,123 @@ static int drop_hosted_call(struct chat_reading *r, json_ref item)
 	return 0;
 }
 
+/* ---- tools that come with the conversation ------------------------------------------------------------------ */
+
+static int read_additional_tools(struct chat_reading *r, json_ref item)
+{
+	json_ref tools = json_member(r->p, item, SLICE("tools"));
+
+	if (tools == JSON_NONE)
+		return refuse(r, SLICE("An item of type additional_tools or tool_search_output needs 'tools'."));
+	r->chat->tools_unsettled = true;
+	return responses_read_tools(r, tools);
+}
+
+static int read_search_call(struct chat_reading *r, json_ref item)
+{
+	struct slice arguments = chat_member_json(r->p, item, SLICE("arguments"));
+	struct chat_part *call;
+
+	if (!responses_runs_at_client(r->p, item))
+		return drop_hosted_call(r, item);
+	call = add_call(r, item, RESPONSES_SEARCH_TOOL);
+	if (!call)
+		return r->chat->err;
+	call->arguments = slice_starts_with(arguments, SLICE("{")) ? arguments : SLICE("{}");
+	return call->id.size ? 0 : refuse(r, SLICE("A client's tool_search_call needs a 'call_id'."));
+}
+
+/* The names, which are all that a model needs here: it finds the definitions among its tools. */
+static struct slice list_found(struct chat_reading *r, const struct chat_tool *found)
+{
+	const struct slice lead = SLICE("These tools are available now:");
+	size_t bytes = lead.size;
+	struct text list;
+
+	if (!found)
+		return SLICE("No tools were found.");
+	for (const struct chat_tool *tool = found; tool; tool = tool->next)
+		bytes += sizeof("\n__") + tool->name.size + (tool->origin ? tool->origin->group.size : 0);
+	list = arena_text(r->chat->arena, bytes);
+	text_add(&list, lead);
+	for (const struct chat_tool *tool = found; tool; tool = tool->next) {
+		text_char(&list, '\n');
+		if (tool->origin && tool->origin->group.size) {
+			text_add(&list, tool->origin->group);
+			text_add(&list, chat_group_joint(tool->origin->group));
+		}
+		text_add(&list, tool->name);
+	}
+	return text_or(&list, SLICE_NONE);
+}
+
+static int read_search_output(struct chat_reading *r, json_ref item)
+{
+	struct chat_tool *before = r->chat->last_tool, *found;
+	struct chat_part *result;
+	struct slice list;
+	int err = read_additional_tools(r, item);
+
+	if (err)
+		return err;
+	found = before ? before->next : r->chat->tools;
+	for (struct chat_tool *tool = found; tool; tool = tool->next)
+		tool->offer = CHAT_TOOL_OFFERED;
+	if (!responses_runs_at_client(r->p, item))
+		return drop_hosted_call(r, item);
+	list = list_found(r, found);
+	err = list.data ? add_result(r, item, &result) : -ENOMEM;
+	return err ? err : add_text(r, &result->content, CHAT_TEXT, list);
+}
+
+/* ---- compaction --------------------------------------------------------------------------------------------- */
+
+static int add_user_text(struct chat_reading *r, struct slice text)
+{
+	struct chat_message *message = chat_add_message(r->chat, CHAT_USER);
+
+	return message ? add_text(r, &message->parts, CHAT_TEXT, text) : r->chat->err;
+}
+
+static int read_compaction_trigger(struct chat_reading *r, json_ref item)
+{
+	if (json_next(r->p, item) != JSON_NONE)
+		return refuse(r, SLICE("An item of type compaction_trigger has to be the last one."));
+	r->chat->compacts = true;
+	return add_user_text(
+		r, SLICE("Stop here, and write a summary of this conversation. It will replace the conversation, and "
+			 "the work has to go on from it alone. Say what the user wants and has ruled out, what is "
+			 "done and decided, and what remains. Keep the names, paths, values and errors that are still "
+			 "needed, exactly as they are written. Call no tools, and answer with the summary only."));
+}
+
+struct slice responses_summary(const struct json_parser *p, json_ref item)
+{
+	struct slice content;
+
+	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("compaction")))
+		return SLICE_NONE;
+	content = chat_member_text(p, item, SLICE("encrypted_content"));
+	return slice_starts_with(content, RESPONSES_SUMMARY_MARK) ? slice_after(content, RESPONSES_SUMMARY_MARK.size)
+								  : SLICE_NONE;
+}
+
+/* A provider's own summary is encrypted. Without it another provider would go on as if nothing had been done. */
+static int read_compaction(struct chat_reading *r, json_ref item)
+{
+	struct slice summary = responses_summary(r->p, item);
+	int err;
+
+	if (!summary.data) {
+		chat_need(r->chat, CHAT_OWN_PARTS, SLICE("input.compaction"));
+		return 0;
+	}
+	err = add_user_text(r, RESPONSES_SUMMARY_LEAD);
+	return err ? err : add_text(r, &r->chat->last_message->parts, CHAT_TEXT, summary);
+}
+
+/* ---- all items ---------------------------------------------------------------------------------------------- */
+
 static const struct {
 	const char *type;
 	int (*read)(struct chat_reading *r, json_ref item);
@@ -256,8 +392,11 @@ static const struct {
 	{"file_search_call", drop_hosted_call},
 	{"code_interpreter_call", drop_hosted_call},
 	{"image_generation_call", drop_hosted_call},
-	{"tool_search_call", drop_hosted_call},
-	{"tool_search_output", drop_hosted_call},
+	{"additional_tools", read_additional_tools},
+	{"tool_search_call", read_search_call},
+	{"tool_search_output", read_search_output},
+	{"compaction_trigger", read_compaction_trigger},
+	{"compaction", read_compaction},
 };
 
 static int read_item(struct chat_reading *r, json_ref item)
@@ -277,13 +416,10 @@ static int read_item(struct chat_reading *r, json_ref item)
 
 int responses_read_input(struct chat_reading *r, json_ref value)
 {
-	struct chat_message *message;
 	int err = 0;
 
-	if (json_type(r->p, value) == JSON_STRING) {
-		message = chat_add_message(r->chat, CHAT_USER);
-		return message ? add_text(r, &message->parts, CHAT_TEXT, json_string(r->p, value)) : r->chat->err;
-	}
+	if (json_type(r->p, value) == JSON_STRING)
+		return add_user_text(r, json_string(r->p, value));
 	for (json_ref v = chat_first(r->p, value); v != JSON_NONE && !err; v = json_next(r->p, v))
 		err = read_item(r, v);
 	if (!err && r->chat->last_message && r->chat->last_message->role == CHAT_ASSISTANT)

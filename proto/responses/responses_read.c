@@ -1,89 +1,5 @@
-/* Reads a request to the Responses API into the form of a chat: all but its input, which is responses_items.c's. */
+/* Reads a request to the Responses API into the form of a chat: all but its input and its tools. */
 #include "proto/responses/responses.h"
-
-#include "core/arena_text.h"
-
-/* ---- tools -------------------------------------------------------------------------------------------------- */
-
-static int add_description(struct chat_reading *r, struct chat_tool *tool, struct slice heading, struct slice more)
-{
-	struct text description;
-
-	if (!more.size)
-		return 0;
-	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
-	text_add(&description, tool->description);
-	text_string(&description, description.size ? "\n\n" : "");
-	text_add(&description, heading);
-	text_add(&description, more);
-	tool->description = text_slice(&description);
-	return description.full ? -ENOMEM : 0;
-}
-
-/* A custom tool becomes a function of one string. Its grammar is described, and no longer enforced. */
-static int make_function(struct chat_reading *r, struct chat_tool *tool, json_ref value)
-{
-	struct slice grammar = chat_member_text(r->p, json_member(r->p, value, SLICE("format")), SLICE("definition"));
-
-	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{\"input\":{\"type\":\"string\"}},"
-				 "\"required\":[\"input\"],\"additionalProperties\":false}");
-	tool->parameters_value = 0;
-	tool->untyped = false;
-	if (grammar.size)
-		chat_drop(r->chat, SLICE("tools.format"));
-	return add_description(r, tool, SLICE("The string `input` follows this grammar:\n"), grammar);
-}
-
-/* Codex always offers tools that OpenAI runs itself, so these are dropped and not refused. */
-static int read_member_tool(struct chat_reading *r, json_ref value, struct slice group)
-{
-	struct slice type = chat_member_text(r->p, value, SLICE("type"));
-	bool custom = slice_equal(type, SLICE("custom"));
-	int err;
-
-	if (!type.size)
-		return chat_read_refuse(r, CHAT_INVALID, SLICE("Each of 'tools' needs a type."), SLICE("tools"));
-	if (!custom && !slice_equal(type, SLICE("function"))) {
-		chat_drop(r->chat, type);
-		return 0;
-	}
-	err = chat_read_tool(r, value, SLICE("parameters"));
-	if (!err && custom)
-		err = make_function(r, r->chat->last_tool, value);
-	return err ? err : chat_read_origin(r, custom, group, &r->chat->last_tool->origin);
-}
-
-/* Its description is said once, with its last tool. */
-static int read_namespace(struct chat_reading *r, json_ref value)
-{
-	struct slice group = chat_member_text(r->p, value, SLICE("name"));
-	json_ref tools = json_member(r->p, value, SLICE("tools"));
-	const struct chat_tool *before = r->chat->last_tool;
-	int err = 0;
-
-	for (json_ref v = chat_first(r->p, tools); v != JSON_NONE && !err; v = json_next(r->p, v))
-		err = read_member_tool(r, v, group);
-	if (err || r->chat->last_tool == before)
-		return err;
-	return add_description(r, r->chat->last_tool, SLICE("About all tools with this prefix: "),
-		chat_member_text(r->p, value, SLICE("description")));
-}
-
-static int read_tool(struct chat_reading *r, json_ref value)
-{
-	if (slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("namespace")))
-		return read_namespace(r, value);
-	return read_member_tool(r, value, SLICE_NONE);
-}
-
-static int read_tools(struct chat_reading *r, json_ref value)
-{
-	int err = chat_read_tools(r, value, read_tool);
-
-	if (!r->chat->tools)
-		r->chat->needs &= ~(uint32_t)CHAT_TOOLS;
-	return err;
-}
 
 static int read_choice(struct chat_reading *r, json_ref value)
 {
@@ -99,8 +15,6 @@ static int read_choice(struct chat_reading *r, json_ref value)
 	chat_need(r->chat, CHAT_FORCED_TOOLS, SLICE("tool_choice"));
 	return 0;
 }
-
-/* ---- options ------------------------------------------------------------------------------------------------ */
 
 static int read_text(struct chat_reading *r, json_ref value)
 {
@@ -144,8 +58,8 @@ static int read_truncation(struct chat_reading *r, json_ref value)
 
 /* What is not in this table is chat_openai_read_option()'s. */
 static const struct chat_field fields[] = {
-	{.name = "instructions"}, /* read first */
-	{"input", responses_read_input, 0}, {"tools", read_tools, 0}, {"tool_choice", read_choice, 0},
+	{.name = "instructions"}, {.name = "tools"}, /* read first */
+	{"input", responses_read_input, 0}, {"tool_choice", read_choice, 0},
 	{"text", read_text, 0}, {"reasoning", read_reasoning, 0}, {"max_output_tokens", chat_read_limit, 0},
 	{"include", read_include, 0}, {"truncation", read_truncation, 0}, {"conversation", NULL, CHAT_OWN_OPTIONS},
 	{"prompt", NULL, CHAT_OWN_OPTIONS}, {.name = "store"},  /* the gateway keeps conversations itself */
@@ -215,13 +129,28 @@ static int keep_echo(struct chat_reading *r)
 	return 0;
 }
 
+/* The tools stay, since the history has their calls and the provider has cached them. */
+static void ask_for_plain_text(struct chat *chat)
+{
+	chat->choice = chat->tools ? CHAT_CHOICE_NONE : CHAT_CHOICE_UNSAID;
+	chat->format = CHAT_FORMAT_TEXT;
+	chat->needs &= ~(uint32_t)(CHAT_FORCED_TOOLS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA);
+}
+
 int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};
+	json_ref tools = json_member(p, 0, SLICE("tools"));
 	int err = read_instructions(&r);
 
+	if (!err && chat_given(p, tools)) /* those that come with the input follow them */
+		err = responses_read_tools(&r, tools);
 	if (!err)
 		err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), chat_openai_read_option);
+	if (!err)
+		err = responses_settle_tools(chat);
+	if (!err && chat->compacts)
+		ask_for_plain_text(chat);
 	if (!err)
 		err = keep_echo(&r);
 	return chat_read_end(&r, err, SLICE("input"));

@@ -1,7 +1,7 @@
 /*
  * Streams of the Responses API, put together from a chat's events. Every item is opened, told in pieces and closed by
  * events that repeat it as a whole, and the last event repeats them all: so what was told is kept, as the JSON of the
- * output's items, in the request's arena, up to RESPONSES_KEPT_BYTES_MAX. All that an event repeats is a slice of it:
+ * output's items, in the request's arena, up to a bound. All that an event repeats is a slice of it:
  *
  *   {"type":"message",...,"content":[{"type":"output_text","text":"...","annotations":[],"logprobs":[]}],"status":"..."}
  *   ^ item_at                        ^ part_at                    ^ text_at
@@ -21,7 +21,7 @@ static bool make_room(struct chat_kept *kept, size_t more)
 
 	if (wanted <= capacity)
 		return true;
-	if (wanted > RESPONSES_KEPT_BYTES_MAX)
+	if (wanted > RESPONSES_KEPT_BYTES && wanted > kept->bytes_max)
 		return false;
 	for (capacity = capacity ? capacity : KEPT_FIRST_BYTES; capacity < wanted;)
 		capacity *= 2;
@@ -74,7 +74,7 @@ static void close_event(struct text *out)
 static const char *item_prefix(const struct chat_writer *w)
 {
 	if (w->open == CHAT_TOOL_CALL)
-		return w->kept.custom ? "ctc_" : "fc_";
+		return responses_call_prefix(w->kept.form);
 	return w->open == CHAT_THINKING ? "rs_" : "msg_";
 }
 
@@ -189,14 +189,27 @@ static void close_input(struct chat_writer *w, const struct chat_frame *frame, s
 	close_event(out);
 }
 
+/* A search's arguments were kept as they came, too. No event tells them but the item's end. */
+static void close_search(struct chat_writer *w, struct text *out)
+{
+	size_t begin = out->size;
+
+	responses_write_search_arguments(out, kept_from(w, w->kept.text_at));
+	w->kept.output.size = w->kept.text_at - 1;
+	keep(w, slice_after(text_slice(out), begin), out);
+	out->size = begin;
+}
+
 /* The open item's end, as it stands there. `phase` counts for a message, and may be empty. */
 static void close_item(
 	struct chat_writer *w, const char *status, struct slice phase, const struct chat_frame *frame, struct text *out)
 {
 	if (w->open < 0)
 		return;
-	if (w->open == CHAT_TOOL_CALL && w->kept.custom) {
+	if (w->open == CHAT_TOOL_CALL && w->kept.form == CHAT_FORM_CUSTOM) {
 		close_input(w, frame, out);
+	} else if (w->open == CHAT_TOOL_CALL && w->kept.form == CHAT_FORM_SEARCH) {
+		close_search(w, out);
 	} else if (w->open == CHAT_TOOL_CALL) {
 		close_arguments(w, frame, out);
 	} else if (w->kept.sealed) {
@@ -330,7 +343,7 @@ static void write_tool(
 	size_t item, name;
 
 	close_item(w, "completed", RESPONSES_COMMENTARY, frame, out);
-	w->kept.custom = call.origin && call.origin->custom;
+	w->kept.form = call.origin ? call.origin->form : CHAT_FORM_FUNCTION;
 	open_event(w, "response.output_item.added", out);
 	text_literal(out, ",\"output_index\":");
 	text_u64(out, w->block_count);
@@ -350,7 +363,8 @@ static void write_tool(
 	w->kept.name_bytes = out->size - name;
 	w->kept.name_at = w->kept.text_at - (sizeof(",\"arguments\":\"") - 1) - w->kept.name_bytes;
 	out->size = name;
-	text_literal(out, "\"\",\"status\":\"in_progress\"}");
+	text_string(out, w->kept.form == CHAT_FORM_SEARCH ? "{}" : "\"\"");
+	text_literal(out, ",\"status\":\"in_progress\"}");
 	close_event(out);
 	w->open = CHAT_TOOL_CALL;
 }
@@ -361,7 +375,7 @@ static void write_arguments(struct chat_writer *w, struct slice piece, const str
 
 	if (w->open != CHAT_TOOL_CALL)
 		return; /* of no call */
-	if (w->kept.custom) {
+	if (w->kept.form != CHAT_FORM_FUNCTION) {
 		keep(w, piece, out);
 		return;
 	}
@@ -372,6 +386,35 @@ static void write_arguments(struct chat_writer *w, struct slice piece, const str
 	if (!out->full)
 		keep(w, slice_of(out->data + begin + 1, out->size - begin - 2), out);
 	close_event(out);
+}
+
+/* ---- compaction --------------------------------------------------------------------------------------------- */
+
+/* The summary is the answer's only item. Its pieces are not told, but each shows that the model still writes. */
+static void write_summary(struct chat_writer *w, struct slice piece, const struct chat_frame *frame, struct text *out)
+{
+	char memory[EVENT_BYTES];
+	struct text item = text_over(memory, sizeof(memory));
+
+	if (!w->block_count && chat_is_blank(piece))
+		return;
+	if (!w->block_count) {
+		responses_open_compaction(&item, frame);
+		keep_item(w, text_slice(&item), out);
+		write_item_event(w, "response.output_item.added", text_slice(&item), "\"}", out);
+	}
+	keep_escaped(w, piece, out);
+	open_event(w, "response.compaction.compacting", out);
+	text_literal(out, ",\"item_id\":");
+	responses_write_item_id(out, "cmp_", frame, 0);
+	text_literal(out, ",\"output_index\":0");
+	close_event(out);
+}
+
+static void close_summary(struct chat_writer *w, struct text *out)
+{
+	keep(w, SLICE("\"}"), out);
+	write_item_event(w, "response.output_item.done", kept_from(w, 0), "", out);
 }
 
 /* ---- begin and end ------------------------------------------------------------------------------------------ */
@@ -429,6 +472,27 @@ void responses_write_failure(
 	write_object_event(w, "response.failed", frame, &object, false, out);
 }
 
+/* Thoughts and calls are no part of a summary. A client would take an empty one for its whole history. */
+static void write_compaction_event(
+	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
+{
+	size_t begin = out->size;
+
+	if (event->kind == CHAT_EVENT_TEXT) {
+		write_summary(w, event->text, frame, out);
+	} else if (event->kind == CHAT_EVENT_FINISH) {
+		w->finish = event->finish;
+	} else if (event->kind == CHAT_EVENT_END && w->block_count) {
+		close_summary(w, out);
+		write_end(w, frame, out);
+	} else if (event->kind == CHAT_EVENT_END) {
+		responses_write_failure(w, frame,
+			SLICE("{\"code\":\"server_error\",\"message\":\"The model wrote no summary. Try again.\"}"),
+			out);
+		w->last_bytes = out->size - begin;
+	}
+}
+
 size_t responses_event_room(const struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame)
 {
 	const struct chat_kept *kept = &w->kept;
@@ -439,7 +503,7 @@ size_t responses_event_room(const struct chat_writer *w, const struct chat_event
 		return 2 * object_bytes;
 	switch (event->kind) {
 	case CHAT_EVENT_END:
-		return 3 * open_bytes + kept->output.size + object_bytes;
+		return 3 * open_bytes + (frame->compacts ? 2 : 1) * kept->output.size + object_bytes;
 	case CHAT_EVENT_TEXT:
 		return w->open == CHAT_TEXT ? 0 : 3 * open_bytes;
 	case CHAT_EVENT_THINKING:
@@ -463,6 +527,10 @@ void responses_write_event(
 	if (out->full)
 		return;
 	write_start(w, frame, out);
+	if (frame->compacts) {
+		write_compaction_event(w, event, frame, out);
+		return;
+	}
 	switch (event->kind) {
 	case CHAT_EVENT_START:
 	case CHAT_EVENT_ERROR: /* the caller's to tell */

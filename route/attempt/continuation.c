@@ -13,13 +13,25 @@
 enum { NOT_CONTINUED = CHAT_PREFILL | CHAT_LOGPROBS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA };
 enum { SAID_BYTES_MAX = 256 * 1024 };
 
+/* The neutral form has no place for a provider's own compaction item, nor for what makes a call more than a function's.
+ */
+static bool loses_own_items(const struct attempt *attempt, const struct chat *chat)
+{
+	if (dialect_translates(attempt->request->dialect, attempt->candidate->dialect))
+		return false;
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+		if (tool->origin)
+			return true;
+	return chat->compacts;
+}
+
 static bool can_be_continued(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	const struct chat *chat = payload_chat(attempt->payload);
 	struct api_problem problem;
 
-	return chat && chat->n <= 1 && !(chat->needs & NOT_CONTINUED) &&
+	return chat && chat->n <= 1 && !(chat->needs & NOT_CONTINUED) && !loses_own_items(attempt, chat) &&
 	       chat_check(chat, dialect_has(candidate->dialect, candidate->model, true), &problem) == 0;
 }
 

@@ -244,6 +244,7 @@ void payload_frame(const struct payload *payload, struct chat_frame *frame)
 		.usage.present = true,
 		.id = slice_after(request_id(request), REQUEST_ID_BYTES - ULID_TEXT_BYTES),
 		.echo = payload->chat ? payload->chat->echo : SLICE_NONE,
+		.compacts = payload->chat && payload->chat->compacts,
 	};
 	if (!payload->conversation)
 		return;

@@ -1,7 +1,7 @@
 /* See walk.h. */
 #include "route/guardrails/walk.h"
 
-#include "proto/chat/chat.h"
+#include "proto/responses/responses.h"
 
 enum member_trait {
 	MEMBER_TEXT_TRAITS = TEXT_PROSE | TEXT_JSON | TEXT_OF_TOOL,
@@ -11,6 +11,7 @@ enum member_trait {
 	MEMBER_ECHO = 128,
 	MEMBER_LOGPROBS = 256,
 	MEMBER_MOSTLY_CODE = 512, /* an id or encoded bytes in the protocols, but a usual name in documents too */
+	MEMBER_SEALED = 1024,     /* encrypted, but for a summary that the gateway wrote */
 };
 
 #define MEMBER(name, traits)                                                                                           \
@@ -64,7 +65,7 @@ static const struct {
 	MEMBER("file_id", MEMBER_NO_TEXT),
 	MEMBER("signature", MEMBER_MOSTLY_CODE),
 	MEMBER("thought_signature", MEMBER_NO_TEXT),
-	MEMBER("encrypted_content", MEMBER_NO_TEXT),
+	MEMBER("encrypted_content", TEXT_PROSE | MEMBER_SEALED),
 	MEMBER("url", MEMBER_NO_TEXT),
 	MEMBER("image_url", MEMBER_NO_TEXT),
 	MEMBER("file_url", MEMBER_NO_TEXT),
@@ -136,6 +137,8 @@ static void visit_text(struct walk *walk, const struct place *place, struct slic
 	struct slice edited;
 
 	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
+		return;
+	if ((traits & MEMBER_SEALED) && !slice_starts_with(bytes, RESPONSES_SUMMARY_MARK))
 		return;
 	if (slice_equal(place->key, SLICE("input")) && is_tool_call(walk, place->up))
 		piece.traits = (traits & TEXT_JSON) | TEXT_OF_TOOL;

@@ -141,6 +141,7 @@ struct mock_request {
 	uint32_t input_count; /* embeddings, moderations */
 	uint32_t dimensions;
 	bool flagged;
+	bool compacts;                            /* the Responses API is asked for a compaction item */
 	bool forced;                              /* to call a tool: no text comes before the call */
 	char tool_names[2][MOCK_TOOL_NAME_BYTES]; /* JSON-safe */
 	uint64_t seal; /* of key and system prompt, for models that bind their thinking to them; else 0 */

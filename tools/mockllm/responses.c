@@ -95,10 +95,33 @@ static bool check_output(struct mock_connection *c, const struct json_parser *p,
 	struct slice id = mock_string(p, item, "call_id");
 
 	for (json_ref v = json_first(p, input); v != JSON_NONE && v != item; v = json_next(p, v))
-		if (refers_to(p, v, id) || (mock_find(p, v, "?type=function_call|custom_tool_call") != JSON_NONE &&
+		if (refers_to(p, v, id) || (mock_find(p, v, "?type=function_call|custom_tool_call|tool_search_call") != JSON_NONE &&
 						   slice_equal(mock_string(p, v, "call_id"), id)))
 			return true;
 	return refuse(c, "No tool call found for function call output with this call_id.", "input", NULL);
+}
+
+static bool check_tool_item(struct mock_connection *c, const struct json_parser *p, json_ref input, json_ref item)
+{
+	bool call = mock_find(p, item, "?type=tool_search_call") != JSON_NONE;
+	json_ref needed = mock_find(p, item, call ? "arguments" : "tools");
+
+	if (needed == JSON_NONE || json_type(p, needed) != (call ? JSON_OBJECT : JSON_ARRAY))
+		return refuse(c, "Missing required parameter of an item about tools.", "input",
+			"missing_required_parameter");
+	if (mock_find(p, item, "?type=additional_tools") != JSON_NONE)
+		return mock_find(p, item, "?role=developer") != JSON_NONE ||
+		       refuse(c, "Invalid value for 'input[].role'.", "input[].role", "invalid_value");
+	return call || mock_find(p, item, "?execution=client") == JSON_NONE || check_output(c, p, input, item);
+}
+
+static bool check_compaction(struct mock_connection *c, const struct json_parser *p, json_ref item)
+{
+	if (mock_find(p, item, "?type=compaction_trigger") != JSON_NONE)
+		return json_next(p, item) == JSON_NONE ||
+		       refuse(c, "A compaction_trigger must be the final input item.", "input", "invalid_value");
+	return slice_starts_with(mock_string(p, item, "encrypted_content"), SLICE("gAAAA")) ||
+	       refuse(c, "The encrypted content could not be verified.", "input", "invalid_encrypted_content");
 }
 
 static bool check_item(struct mock_connection *c, const struct json_parser *p, json_ref input, json_ref item)
@@ -116,6 +139,10 @@ static bool check_item(struct mock_connection *c, const struct json_parser *p, j
 		return true;
 	if (mock_listed(type, SLICE("function_call_output|custom_tool_call_output")))
 		return check_output(c, p, input, item);
+	if (mock_listed(type, SLICE("additional_tools|tool_search_call|tool_search_output")))
+		return check_tool_item(c, p, input, item);
+	if (mock_listed(type, SLICE("compaction|compaction_trigger")))
+		return check_compaction(c, p, item);
 	if (slice_equal(type, SLICE("item_reference")))
 		return mock_string(p, item, "id").size || refuse(c, "Missing required parameter: 'input[].id'.",
 								  "input[].id", "missing_required_parameter");
@@ -143,6 +170,7 @@ static bool check_input(struct mock_connection *c, const struct json_parser *p)
 		v = json_next(p, v))
 		if (!check_item(c, p, input, v))
 			return false;
+	c->request.compacts = mock_find(p, input, "-1.?type=compaction_trigger") != JSON_NONE;
 	raw = json_raw(p, input);
 	c->request.content_hash = XXH3_64bits(raw.data, raw.size);
 	c->request.prompt_tokens = (uint32_t)(raw.size / BYTES_PER_TOKEN) + 1;

@@ -1,7 +1,7 @@
 /*
  * OpenAI's Responses API, answers: whole ones and streams. "thinking" asks for a reasoning item before the message,
  * "tool" for a call after it, "parallel" for a second one, "cached" for figures of a cache, "error-first" for an error
- * as the first event, "json" for a JSON text.
+ * as the first event, "json" for a JSON text. A compaction has one item, whatever else is asked for.
  */
 #include "tools/mockllm/mock.h"
 
@@ -13,6 +13,8 @@ enum { FRAME_BYTES = 8192, CACHED_TOKENS = 100 };
 #define REASONING                                                                                                      \
 	"{\"id\":\"rs_mock\",\"type\":\"reasoning\",\"summary\":[{\"type\":\"summary_text\",\"text\":\"I name "        \
 	"lanes.\"}],\"encrypted_content\":\"gAAAAmock\"}"
+
+#define COMPACTION "{\"id\":\"cmp_mock\",\"type\":\"compaction\",\"encrypted_content\":\"gAAAAsummary\"}"
 
 static unsigned calls_of(const struct mock_request *r)
 {
@@ -67,6 +69,10 @@ static void write_output(struct text *t, const struct mock_request *r)
 {
 	unsigned calls = calls_of(r);
 
+	if (r->compacts) {
+		text_literal(t, COMPACTION);
+		return;
+	}
 	if (r->plan.thinking)
 		text_literal(t, REASONING ",");
 	if (!calls)
@@ -246,6 +252,16 @@ static void add_error(struct mock_connection *c)
 	c->close_after = true;
 }
 
+static void add_compaction(struct mock_connection *c)
+{
+	add(c, "response.output_item.added", 0,
+		SLICE(",\"item\":{\"id\":\"cmp_mock\",\"type\":\"compaction\",\"encrypted_content\":\"\"}"));
+	add(c, "response.compaction.compacting", 0, SLICE(",\"item_id\":\"cmp_mock\""));
+	add(c, "response.output_item.done", 0, SLICE(",\"item\":" COMPACTION));
+	add_object(c, "response.completed", false);
+	mock_stream_close(c);
+}
+
 #define IN_MESSAGE ",\"item_id\":\"msg_mock\",\"content_index\":0"
 
 void mock_responses_begin(struct mock_connection *c)
@@ -261,6 +277,10 @@ void mock_responses_begin(struct mock_connection *c)
 	}
 	add_object(c, "response.created", true);
 	add_object(c, "response.in_progress", true);
+	if (r->compacts) {
+		add_compaction(c);
+		return;
+	}
 	if (r->plan.thinking)
 		add_reasoning(c);
 	for (unsigned i = 0; i < calls_of(r); i++)

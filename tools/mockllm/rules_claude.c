@@ -142,6 +142,8 @@ const struct mock_rule mock_anthropic_rules[] = {
 	{BLOCKS ".id", UNIQUE, .says = "%p: `tool_use` ids must be unique"},
 	{BLOCKS ".tool_use_id", AMONG(BLOCKS ".id"),
 		.says = "%p: unexpected `tool_use_id` found in `tool_result` blocks: %v"},
+	{BLOCKS ".content.*.?type=tool_reference.tool_name", AMONG("tools.*.name"),
+		.says = "Tool reference '%v' not found in available tools"},
 	{BLOCKS ".?type=image.source.media_type", PICTURE},
 	{BLOCKS ".content.*.?type=image.source.media_type", PICTURE},
 	{"messages.*.content", is_reordered,

@@ -1,4 +1,4 @@
-/* What DeepSeek, Groq, Mistral and Cohere refuse. */
+/* What DeepSeek, Groq, Mistral, Cohere and the chat template of Qwen refuse. */
 #include "tools/mockllm/rules.h"
 
 #define NOT_BEFORE(path) .refuses = is_followed_by, .words = path
@@ -18,6 +18,11 @@ static bool calls_without_reasoning(const struct mock_check *check, json_ref mes
 const struct mock_rule mock_deepseek_rules[] = {
 	{"messages.*", calls_without_reasoning, .unless = "thinking.?type=disabled",
 		.says = "The `reasoning_content` in the thinking mode must be passed back to the API."},
+	{0},
+};
+
+const struct mock_rule mock_qwen_rules[] = {
+	{"messages.*", NOT_BEFORE("?role=system|developer"), .says = "System message must be at the beginning."},
 	{0},
 };
 

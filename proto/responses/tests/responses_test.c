@@ -200,7 +200,7 @@ static void an_answer_is_kept_up_to_its_bound(void **state)
 			break;
 		sent += sizeof(piece);
 	}
-	assert_true(sent <= RESPONSES_KEPT_BYTES_MAX && sent + 2 * sizeof(piece) > RESPONSES_KEPT_BYTES_MAX);
+	assert_true(sent <= RESPONSES_KEPT_BYTES && sent + 2 * sizeof(piece) > RESPONSES_KEPT_BYTES);
 	said.kind = CHAT_EVENT_END;
 	out = text_over(memory, sizeof(memory));
 	responses_write_event(&writer, &said, &frame, &out);
