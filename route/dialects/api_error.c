@@ -52,6 +52,10 @@ void api_error_print_member(const struct api_error *error, struct slice request_
 		text_literal(json, ",\"kind\":");
 		text_json(json, error->kind);
 	}
+	if (error->details.data) {
+		text_literal(json, ",\"details\":");
+		text_add(json, error->details);
+	}
 	if (error->retry_after_s) {
 		text_literal(json, ",\"retry_after_seconds\":");
 		text_u64(json, error->retry_after_s);

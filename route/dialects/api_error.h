@@ -17,6 +17,7 @@ struct api_error {
 	struct slice kind;      /* NULL data: left out */
 	uint32_t retry_after_s; /* 0: left out */
 	struct slice upstream;  /* a provider's own error as JSON text; NULL data: left out */
+	struct slice details;   /* JSON text, by which Anthropic's SDKs recover; NULL data: left out */
 	struct slice headers;   /* whole lines that its answer has besides the usual ones */
 	bool final;             /* SDKs are told not to try again */
 	bool whole;             /* `message` has a bound of its own, and is not cut */
