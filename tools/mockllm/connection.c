@@ -3,7 +3,7 @@
  * in the pieces and at the pace that the plan says. One operation is under way at a time: reading, a delay, or a
  * send. The receive stays open all along, so that a client that leaves is seen at once.
  */
-#include "tools/mockllm/mock.h"
+#include "tools/mockllm/script.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
@@ -180,6 +180,8 @@ static void begin_answer(struct mock_connection *c)
 {
 	if (c->request.plan.status || c->request.plan.too_long)
 		mock_answer_planned_error(c);
+	else if (c->mock->options->script && mock_script_covers(c->request.path))
+		mock_script_answer(c);
 	else if (c->request.stream)
 		mock_stream_begin(c);
 	else

@@ -1,5 +1,5 @@
 /* mockllm's command line: opens listeners and shards, waits for SIGTERM or SIGINT, and ends in order. */
-#include "tools/mockllm/mock.h"
+#include "tools/mockllm/script.h"
 
 #include "core/clock.h"
 #include "core/kconfig.h"
@@ -27,6 +27,7 @@ static const char usage[] =
 	"  --ttft-ms N             delay before an answer (0)\n"
 	"  --tokens-per-second N   pace of an answer; 0: at once (0)\n"
 	"  --cert FILE --key FILE  speak TLS, with these (PEM)\n"
+	"  --script FILE           answer chats with these steps (see tools/mockllm/script.h)\n"
 	"  --answer-bytes N        text of an answer (156, which makes about 700 bytes of JSON)\n\n"
 	"Models: mock, with any of -events-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"
@@ -64,7 +65,7 @@ static bool parse_listen(const char *text, struct sockaddr_storage *address)
 
 static bool parse_options(int argc, char **argv, struct mock_options *o)
 {
-	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY };
+	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY, SCRIPT };
 	static const struct option known[] = {
 		{"listen", required_argument, NULL, LISTEN},
 		{"shards", required_argument, NULL, SHARDS},
@@ -73,6 +74,7 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 		{"answer-bytes", required_argument, NULL, BYTES},
 		{"cert", required_argument, NULL, CERT},
 		{"key", required_argument, NULL, KEY},
+		{"script", required_argument, NULL, SCRIPT},
 		{0},
 	};
 	uint64_t n;
@@ -83,8 +85,8 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 
 		if (option == '?')
 			return false;
-		if (option == CERT || option == KEY) {
-			*(option == CERT ? &o->cert : &o->key) = optarg;
+		if (option == CERT || option == KEY || option == SCRIPT) {
+			*(option == CERT ? &o->cert : option == KEY ? &o->key : &o->script_path) = optarg;
 			continue;
 		}
 		good = option == LISTEN ? parse_listen(optarg, &o->listen) : parse_number(optarg, 1u << 30, &n);
@@ -248,6 +250,8 @@ int main(int argc, char **argv)
 	}
 	if (options.cert && !load_certificate(&options))
 		return EXIT_FAILURE;
+	if (options.script_path && !(options.script = mock_script_load(options.script_path)))
+		return EXIT_FAILURE;
 	shards = calloc(options.shards, sizeof(*shards));
 	record = mock_record_open();
 	if (shards && record)
@@ -255,6 +259,7 @@ int main(int argc, char **argv)
 	if (record)
 		mock_record_close(record);
 	free(shards);
+	mock_script_free(options.script);
 	if (CONFIG(TLS)) {
 		tls_server_give(&options.tls);
 		tls_tickets_free(options.tickets);

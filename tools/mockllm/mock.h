@@ -12,6 +12,7 @@
  *   anthropic.c   a provider's own format, where it is not OpenAI's: what it refuses;  anthropic_answer.c  what it says
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c   likewise
  *   media.c       OpenAI's images and sound
+ *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
  *   record.c      what tests ask for: counters, the last bodies
  */
 #ifndef TOOLS_MOCKLLM_MOCK_H
@@ -109,6 +110,8 @@ struct mock_options {
 	const char *cert, *key; /* paths; NULL: no TLS */
 	struct tls_tickets *tickets;
 	struct tls_server *tls;
+	const char *script_path;
+	struct mock_script *script; /* NULL: none */
 };
 
 struct mock_record;

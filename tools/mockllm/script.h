@@ -1,0 +1,48 @@
+/*
+ * A script in place of the usual answers, with which the simulator leads a real agent through a task. The file is a
+ * JSON list of steps:
+ *
+ *   when             an extended regular expression. The last step that matches the request's body answers.
+ *   text             what the model says; or
+ *   tool, input      what it calls: a shell pattern for the name of a tool that the request must offer, and an object
+ *                    of arguments. A string is the input of a custom tool, or else the function's first argument.
+ *   thinking_tokens  how long it reasons before that, unseen
+ *
+ * "$1" in `text` and `input` stands for the first group of `when`. A request must first pass the provider's usual
+ * checks. Each answer prints its usage as a line of JSON: that is the provider's bill.
+ */
+#ifndef TOOLS_MOCKLLM_SCRIPT_H
+#define TOOLS_MOCKLLM_SCRIPT_H
+
+#include "tools/mockllm/mock.h"
+
+enum { MOCK_TURN_BYTES = 4096 }; /* bound of a step's text or input */
+
+enum mock_turn_kind {
+	MOCK_TURN_TEXT,
+	MOCK_TURN_CALL,
+	MOCK_TURN_CUSTOM_CALL,
+	MOCK_TURN_COMPACTION,
+	MOCK_TURN_KINDS,
+};
+
+/* What a step comes to for one request. */
+struct mock_turn {
+	enum mock_turn_kind kind;
+	struct slice tool;
+	struct slice content; /* the text, the arguments or the input; not escaped */
+	bool thinks;
+	uint64_t input_tokens, cached_tokens, written_tokens; /* the first includes the others */
+	uint64_t output_tokens, thinking_tokens;              /* likewise */
+};
+
+/* script.c */
+struct mock_script *mock_script_load(const char *path); /* NULL: it has printed why */
+void mock_script_free(struct mock_script *script);
+bool mock_script_covers(enum mock_path path);
+void mock_script_answer(struct mock_connection *c);
+
+/* script_answer.c */
+void mock_turn_stream(struct mock_connection *c, const struct mock_turn *turn);
+
+#endif

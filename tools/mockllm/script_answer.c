@@ -1,0 +1,243 @@
+/*
+ * A script's turn as the events of each API. In the templates ' stands for a quote, and $ with a letter for:
+ *
+ *   $d id   $m model   $n the tool's name   $x index of the block or item   $q sequence number   $s signature
+ *   $c the content as a JSON string   $r the same as it is   $p a piece of it   $e it, sealed
+ *   $I input tokens   $F those that no cache has   $C cached   $W written   $O output   $T thinking   $V visible
+ *   $A all tokens   $R the list's reasoning item, if there is one   $G Gemini's signature, if the model signs
+ */
+#include "tools/mockllm/script.h"
+
+#include <assert.h>
+
+/* Pieces are shorter than a guardrail's placeholder, so that it always spans events. */
+enum { PIECE_BYTES = 5, EVENTS_BYTES = 32 * MOCK_TURN_BYTES };
+
+struct block {
+	const char *open, *piece, *close; /* NULL: no such events */
+};
+
+struct form {
+	const char *begin, *thought;
+	struct block blocks[MOCK_TURN_KINDS];
+	const char *usage; /* a last event that the request must ask for */
+	const char *end;
+};
+
+#define EVENT(type, members) "event: " type "\ndata: {'type':'" type "'" members "}\n\n"
+
+#define START(index, block) EVENT("content_block_start", ",'index':" index ",'content_block':{" block "}")
+#define DELTA(index, delta) EVENT("content_block_delta", ",'index':" index ",'delta':{" delta "}")
+#define STOP(index) EVENT("content_block_stop", ",'index':" index)
+#define FINISH(reason)                                                                                                 \
+	EVENT("message_delta", ",'delta':{'stop_reason':'" reason "','stop_sequence':null},"                           \
+			       "'usage':{'output_tokens':$O,'output_tokens_details':{'thinking_tokens':$T}}")
+
+static const struct form messages = {
+	.begin = EVENT("message_start",
+		",'message':{'id':'msg_$d','type':'message','role':'assistant','model':'$m','content':[],"
+		"'stop_reason':null,'stop_sequence':null,'usage':{'input_tokens':$F,'cache_read_input_tokens':$C,"
+		"'cache_creation_input_tokens':$W,'output_tokens':1,'service_tier':'standard'}}"),
+	.thought = START("0", "'type':'thinking','thinking':'','signature':''")
+		DELTA("0", "'type':'signature_delta','signature':'$s'") STOP("0"),
+	.blocks[MOCK_TURN_TEXT] = {START("$x", "'type':'text','text':''"), DELTA("$x", "'type':'text_delta','text':$p"),
+		STOP("$x") FINISH("end_turn")},
+	.blocks[MOCK_TURN_CALL] = {START("$x", "'type':'tool_use','id':'toolu_$d','name':$n,'input':{}"),
+		DELTA("$x", "'type':'input_json_delta','partial_json':$p"), STOP("$x") FINISH("tool_use")},
+	.end = EVENT("message_stop", ""),
+};
+
+#define RESPONSE(type, members) EVENT("response." type, ",'sequence_number':$q" members)
+#define WHOLE(type, status, rest)                                                                                      \
+	RESPONSE(type, ",'response':{'id':'resp_$d','object':'response','created_at':1790000000,'model':'$m',"         \
+		       "'status':'" status "','error':null,'incomplete_details':null," rest "}")
+#define ITEM(when, index, item) RESPONSE("output_item." when, ",'output_index':" index ",'item':" item)
+#define WITHIN(type, prefix, members) RESPONSE(type, ",'output_index':$x,'item_id':'" prefix "_$d'," members)
+#define LAST_ITEM(item)                                                                                                \
+	ITEM("done", "$x", item)                                                                                       \
+	WHOLE("completed", "completed",                                                                                \
+		"'output':[$R" item "],'usage':{'input_tokens':$I,'input_tokens_details':{'cached_tokens':$C},"        \
+		"'output_tokens':$O,'output_tokens_details':{'reasoning_tokens':$T},'total_tokens':$A}")
+#define REASONING "{'id':'rs_$d','type':'reasoning','summary':[],'encrypted_content':'gAAAA$d'}"
+#define PART(text) "{'type':'output_text','annotations':[],'text':" text "}"
+#define MESSAGE(status, parts)                                                                                         \
+	"{'id':'msg_$d','type':'message','role':'assistant','status':'" status "','content':[" parts "]}"
+#define CALL(status, arguments)                                                                                        \
+	"{'id':'fc_$d','type':'function_call','status':'" status "','call_id':'call_$d','name':$n,"                    \
+	"'arguments':" arguments "}"
+#define CUSTOM_CALL(input) "{'id':'ctc_$d','type':'custom_tool_call','call_id':'call_$d','name':$n,'input':" input "}"
+#define COMPACTION "{'id':'cmp_$d','type':'compaction','encrypted_content':'gAAAA$e'}"
+
+static const struct form responses = {
+	.begin = WHOLE("created", "in_progress", "'output':[],'usage':null"),
+	.thought = ITEM("added", "0", "{'id':'rs_$d','type':'reasoning','summary':[]}") ITEM("done", "0", REASONING),
+	.blocks[MOCK_TURN_TEXT] = {ITEM("added", "$x", MESSAGE("in_progress", ""))
+					   WITHIN("content_part.added", "msg", "'content_index':0,'part':" PART("''")),
+		WITHIN("output_text.delta", "msg", "'content_index':0,'delta':$p"),
+		WITHIN("output_text.done", "msg", "'content_index':0,'text':$c") WITHIN("content_part.done", "msg",
+			"'content_index':0,'part':" PART("$c")) LAST_ITEM(MESSAGE("completed", PART("$c")))},
+	.blocks[MOCK_TURN_CALL] = {ITEM("added", "$x", CALL("in_progress", "''")),
+		WITHIN("function_call_arguments.delta", "fc", "'delta':$p"),
+		WITHIN("function_call_arguments.done", "fc", "'arguments':$c") LAST_ITEM(CALL("completed", "$c"))},
+	.blocks[MOCK_TURN_CUSTOM_CALL] = {ITEM("added", "$x", CUSTOM_CALL("''")),
+		WITHIN("custom_tool_call_input.delta", "ctc", "'delta':$p"),
+		WITHIN("custom_tool_call_input.done", "ctc", "'input':$c") LAST_ITEM(CUSTOM_CALL("$c"))},
+	.blocks[MOCK_TURN_COMPACTION] = {ITEM("added", "$x", COMPACTION), NULL, LAST_ITEM(COMPACTION)},
+};
+
+#define CHUNK(members)                                                                                                 \
+	"data: {'id':'chatcmpl-$d','object':'chat.completion.chunk','created':1790000000,'model':'$m'," members "}\n"  \
+														"\n"
+#define CHOICE(delta, reason) CHUNK("'choices':[{'index':0,'delta':{" delta "},'finish_reason':" reason "}]")
+#define TOOL_CALL(members) CHOICE("'tool_calls':[{'index':0," members "}]", "null")
+
+static const struct form chat = {
+	.begin = CHOICE("'role':'assistant','content':''", "null"),
+	.blocks[MOCK_TURN_TEXT] = {NULL, CHOICE("'content':$p", "null"), CHOICE("", "'stop'")},
+	.blocks[MOCK_TURN_CALL] = {TOOL_CALL("'id':'call_$d','type':'function','function':{'name':$n,'arguments':''}"),
+		TOOL_CALL("'function':{'arguments':$p}"), CHOICE("", "'tool_calls'")},
+	.usage = CHUNK(
+		"'choices':[],'usage':{'prompt_tokens':$I,'completion_tokens':$O,'total_tokens':$A,"
+		"'prompt_tokens_details':{'cached_tokens':$C},'completion_tokens_details':{'reasoning_tokens':$T}}"),
+	.end = "data: [DONE]\n\n",
+};
+
+#define CANDIDATE(part, reason, tokens)                                                                                \
+	"data: {'candidates':[{'content':{'role':'model','parts':[{" part "}]}" reason ",'index':0}],"                 \
+	"'usageMetadata':{'promptTokenCount':$I," tokens "},'modelVersion':'$m','responseId':'r$d'}\r\n\r\n"
+#define SO_FAR(part) CANDIDATE(part, "", "'totalTokenCount':$I")
+
+static const struct form gemini = {
+	.blocks[MOCK_TURN_TEXT] = {.piece = SO_FAR("'text':$p")},
+	.blocks[MOCK_TURN_CALL] = {.open = SO_FAR("'functionCall':{'name':$n,'args':$r}$G")},
+	.end = CANDIDATE("'text':''", ",'finishReason':'STOP'",
+		"'cachedContentTokenCount':$C,'candidatesTokenCount':$V,'thoughtsTokenCount':$T,'totalTokenCount':$A"),
+};
+
+static const struct form *const forms[MOCK_PATHS] = {
+	[MOCK_CHAT] = &chat, [MOCK_MESSAGES] = &messages, [MOCK_RESPONSES] = &responses, [MOCK_GEMINI] = &gemini};
+
+struct writer {
+	struct mock_connection *c;
+	const struct mock_turn *turn;
+	struct slice piece;
+	struct text t;
+};
+
+static void expand(struct writer *w, const char *template);
+
+static void write_number(struct writer *w, char letter)
+{
+	const struct mock_turn *turn = w->turn;
+	const uint64_t numbers[] = {
+		['I'] = turn->input_tokens,
+		['F'] = turn->input_tokens - turn->cached_tokens - turn->written_tokens,
+		['C'] = turn->cached_tokens,
+		['W'] = turn->written_tokens,
+		['O'] = turn->output_tokens,
+		['T'] = turn->thinking_tokens,
+		['V'] = turn->output_tokens - turn->thinking_tokens,
+		['A'] = turn->input_tokens + turn->output_tokens,
+		['x'] = turn->thinks,
+	};
+
+	assert(strchr("IFCWOTVAx", letter));
+	text_u64(&w->t, numbers[(unsigned char)letter]);
+}
+
+static void write_value(struct writer *w, char letter)
+{
+	const struct mock_request *r = &w->c->request;
+	struct slice content = w->turn->content;
+
+	switch (letter) {
+	case 'd':
+		text_hex(&w->t, &r->hash, sizeof(r->hash));
+		break;
+	case 'm':
+		text_add(&w->t, r->model);
+		break;
+	case 'n':
+		text_json(&w->t, w->turn->tool);
+		break;
+	case 'q':
+		text_u64(&w->t, w->c->events.sequence++);
+		break;
+	case 's':
+		mock_messages_sign(&w->t, r);
+		break;
+	case 'c':
+		text_json(&w->t, content);
+		break;
+	case 'r':
+		text_add(&w->t, content);
+		break;
+	case 'p':
+		text_json(&w->t, w->piece);
+		break;
+	case 'e':
+		text_hex(&w->t, content.data, content.size);
+		break;
+	case 'R':
+		expand(w, w->turn->thinks ? REASONING "," : NULL);
+		break;
+	case 'G':
+		expand(w, mock_gemini_signs(r) ? ",'thoughtSignature':'" MOCK_GEMINI_SIGNATURE "'" : NULL);
+		break;
+	default:
+		write_number(w, letter);
+	}
+}
+
+static void expand(struct writer *w, const char *template)
+{
+	for (const char *at = template; at && *at; at++)
+		if (*at == '$')
+			write_value(w, *++at);
+		else
+			text_char(&w->t, *at == '\'' ? '"' : *at);
+}
+
+static void send_events(struct writer *w, const char *template)
+{
+	w->t.size = 0;
+	expand(w, template);
+	assert(!w->t.full);
+	if (w->t.size)
+		mock_stream_chunk(w->c, text_slice(&w->t));
+}
+
+/* It ends between two characters. */
+static struct slice take_piece(struct slice *rest)
+{
+	struct slice piece = slice_of(rest->data, rest->size < PIECE_BYTES ? rest->size : PIECE_BYTES);
+
+	while (piece.size < rest->size && (piece.data[piece.size] & 0xc0) == 0x80)
+		piece.size++;
+	*rest = slice_after(*rest, piece.size);
+	return piece;
+}
+
+void mock_turn_stream(struct mock_connection *c, const struct mock_turn *turn)
+{
+	const struct form *form = forms[c->request.path];
+	const struct block *block = &form->blocks[turn->kind];
+	char memory[EVENTS_BYTES];
+	struct writer w = {.c = c, .turn = turn, .t = text_over(memory, sizeof(memory))};
+
+	mock_stream_open(c, 0);
+	mock_stream_head(c);
+	send_events(&w, form->begin);
+	if (turn->thinks)
+		send_events(&w, form->thought);
+	send_events(&w, block->open);
+	for (struct slice rest = turn->content; rest.size;) {
+		w.piece = take_piece(&rest);
+		send_events(&w, block->piece);
+	}
+	send_events(&w, block->close);
+	if (c->request.include_usage)
+		send_events(&w, form->usage);
+	send_events(&w, form->end);
+	mock_stream_close(c);
+}
