@@ -91,6 +91,7 @@ struct schema_walk {
 	bool restricts; /* the current field does, or one above it */
 	bool quiet;     /* what is missing was told above */
 	bool typed;     /* the document tells texts from numbers, as JSON does: a text has to be one */
+	bool stored;    /* the document was printed from structs, so it gives their defaults too */
 };
 
 /*

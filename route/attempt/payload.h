@@ -96,6 +96,9 @@ void payload_frame(const struct payload *payload, struct chat_frame *frame);
 bool payload_check_repeats(const struct payload *payload, struct api_error *refusal);
 bool payload_read_counts(struct payload *payload, struct api_error *refusal);
 
+/* Lowers each token limit above `tokens` that has no edit yet. The view holds the payload. 0; -ENOMEM. */
+int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits);
+
 /* payload_tokens.c. By its size alone: */
 uint64_t payload_tokens_by_size(const struct payload *payload);
 

@@ -195,3 +195,35 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal)
 	counts->answers = saturated((double)counts->answers * counts->prompts);
 	return true;
 }
+
+/* ---- lower limits ---- */
+
+static bool has_edit(const struct json_parser *json, json_ref value, const struct json_edits *edits)
+{
+	size_t at = (size_t)(json_raw(json, value).data - json_document(json).data);
+
+	for (unsigned i = 0; i < edits->count; i++)
+		if (edits->list[i].begin <= at && at < edits->list[i].end)
+			return true;
+	return false;
+}
+
+int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits)
+{
+	enum { DIGITS_MAX = 20 };
+	const struct json_parser *json = payload->json;
+	struct text lowered = arena_text(&payload->request->arena, DIGITS_MAX);
+
+	text_u64(&lowered, tokens);
+	if (lowered.full)
+		return -ENOMEM;
+	for (size_t i = 0; i < sizeof(count_fields) / sizeof(count_fields[0]); i++) {
+		json_ref value = count_fields[i].answers ? JSON_NONE : json_member(json, 0, count_fields[i].name);
+		double number;
+
+		if (value != JSON_NONE && json_number(json, value, &number) && number > (double)tokens &&
+			!has_edit(json, value, edits))
+			json_replace(edits, json, value, text_slice(&lowered));
+	}
+	return 0;
+}

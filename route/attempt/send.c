@@ -27,6 +27,13 @@ static struct slice quoted(const struct attempt *attempt, const char *name, stru
 	return prepared.data ? prepared : arena_quote(&attempt->request->arena, slice_of_string(name));
 }
 
+static uint32_t lowest_limit(const struct attempt *attempt, uint32_t model_most)
+{
+	uint64_t cap = attempt->options.output_cap_tokens;
+
+	return model_most && model_most < cap ? model_most : (uint32_t)cap;
+}
+
 static inline struct chat_target target_of(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
@@ -36,6 +43,8 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 		target.sampling = false;
 		target.one_limit_name |= target.max_completion_tokens;
 	}
+	if (attempt->options.output_cap_tokens) /* fitting lowers a limit to it, and a budget of thinking below that */
+		target.traits.max_output_tokens = lowest_limit(attempt, target.traits.max_output_tokens);
 	if (candidate->provider->kind->effort_since_version)
 		target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
 	return target;
@@ -196,7 +205,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 
 	if (!model_json.data || !added)
 		return -ENOMEM;
-	asked.output_cap = output_cap_tokens(attempt);
+	asked.output_cap = payload->counts.output_bounded ? 0 : output_cap_tokens(attempt);
 	if (asked.output_cap)
 		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
@@ -229,6 +238,8 @@ static int edit_body(struct attempt *attempt)
 	size_t size;
 	int err = list_edits(attempt, &edits);
 
+	if (!err && attempt->options.output_cap_tokens && attempt->payload->counts.output_tokens)
+		err = payload_lower_limits(attempt->payload, attempt->options.output_cap_tokens, &edits);
 	if (err < 0)
 		return err;
 	if (err == FIT_NEEDS_TRANSLATION || edits.full)

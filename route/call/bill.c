@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
 #include "route/money/hourly.h"
@@ -95,6 +96,16 @@ static void print_usage(const struct usage *usage, struct text *json)
 		text_literal(json, ",\"estimated\":false}");
 }
 
+static void print_output_cap(const struct attempt *attempt, struct text *json)
+{
+	uint64_t tokens = output_cap_told(attempt);
+
+	if (!tokens)
+		return;
+	text_literal(json, ",\"output_cap\":");
+	text_u64(json, tokens);
+}
+
 void bill_print_summary(const struct call *call, const struct attempt *attempt, struct text *json)
 {
 	const struct request *request = call->request;
@@ -115,6 +126,7 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 		text_literal(json, ",\"model\":");
 		text_add(json, attempt ? attempt->model_json : call->cache->model_json);
 		print_usage(&call->bill.total.usage, json);
+		print_output_cap(attempt, json);
 	}
 	text_literal(json, "}");
 }

@@ -1,26 +1,39 @@
 /*
- * More money for a call that was admitted: for a candidate that is dearer than the one that was reserved for, and for a
- * stream, which reserves as it goes and ends where nothing more is to be had. One extension is under way at a time.
+ * More money for a call that was admitted: for a candidate that is dearer than the one that was reserved for, for more
+ * than the least output (output.h), and for a stream, which reserves as it goes and ends where nothing more is to be
+ * had. One extension is under way at a time.
  */
 #include "route/call/internal.h"
 
+#include "route/call/output.h"
+#include "route/call/replayed.h"
 #include "route/money/hourly.h"
+
+#include <sys/param.h>
 
 static void add_to_reservation(struct call *call)
 {
 	const struct limit_extension *extension = &call->limits.extension;
 	struct limit_ask *reserved = &call->limits.key.ask;
+	struct call_budget *budget = &call->budget;
+	int64_t balance_nusd = limit_ask_balance_nusd(reserved) + extension->balance_nusd;
 
 	reserved->nusd += extension->nusd;
 	reserved->hosted |= extension->balance_nusd > 0;
-	reserved->allowance_tokens += extension->allowance ? extension->allowance_tokens : 0;
-	call->budget.output_tokens += call->budget.asked_tokens;
-	call->budget.extend_at_bytes += call->budget.asked_tokens;
+	reserved->unhosted_nusd = reserved->nusd - balance_nusd;
+	if (extension->allowance) {
+		reserved->allowance_tokens += extension->allowance_tokens;
+		budget->drawn_nusd += extension->price_nusd;
+	}
+	budget->output_tokens += budget->asked_tokens;
+	budget->extend_at_bytes += budget->asked_tokens;
 }
 
 static void let_stream_go_on(const struct call *call, struct attempt *attempt)
 {
-	attempt->options.meter_from_bytes = call->budget.extend_at_bytes;
+	const struct call_budget *budget = &call->budget;
+
+	attempt->options.meter_from_bytes = budget->output_tokens < budget->end_tokens ? budget->extend_at_bytes : 0;
 	attempt_resume(attempt, PAUSE_BUDGET);
 }
 
@@ -64,6 +77,7 @@ static enum admission extend(struct call *call)
 	extension->subject = call->limits.key.subject;
 	extension->shard = call->request->worker->limits;
 	extension->day = call_day(call);
+	extension->price_nusd = extension->nusd;
 	extension->decided = decided;
 	extension->returned = returned;
 	if (!call->limits.key.admitted) {
@@ -79,22 +93,127 @@ static enum admission extend(struct call *call)
 	return ADMITTED;
 }
 
+/* ---- what a candidate has ---- */
+
+bool budget_pays_for_tokens(const struct call *call, const struct candidate *candidate)
+{
+	return (call->limits.key.subject->has_budget || price_is_hosted(call, candidate)) &&
+	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
+}
+
+/* The free tokens that the call was admitted with, unless an earlier attempt may have used them. */
+static const struct allowance *allowance_of(const struct call *call, const struct candidate *candidate)
+{
+	const struct charge *earlier = &call->bill.earlier;
+
+	return earlier->cost.total_nusd || earlier->free_tokens ? NULL : bill_allowance(call, candidate->model);
+}
+
+static int64_t least_nusd(const struct call *call, const struct candidate *candidate)
+{
+	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
+}
+
+/* What is reserved beyond the candidate's least output. */
+static int64_t spare_nusd(const struct call *call, const struct candidate *candidate)
+{
+	const struct limit_ask *reserved = &call->limits.key.ask;
+
+	if (allowance_of(call, candidate))
+		return call->budget.drawn_nusd;
+	return (price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd) -
+	       least_nusd(call, candidate);
+}
+
+static void ask_for_tokens(struct call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
+{
+	struct limit_extension *more = &call->limits.extension;
+
+	more->nusd = nusd;
+	more->balance_nusd = price_is_hosted(call, candidate) ? nusd : 0;
+	more->allowance = allowance_of(call, candidate);
+	more->allowance_tokens = tokens;
+	more->flexible = false;
+}
+
 /* ---- another candidate ---- */
 
 /* What is reserved stays so until the end, so a cheaper candidate needs nothing. */
 static bool needs_more(const struct call *call, const struct candidate *candidate, struct limit_extension *more)
 {
 	const struct limit_ask *reserved = &call->limits.key.ask;
+	int64_t needed_nusd = least_nusd(call, candidate);
 
-	if (bill_allowance(call, candidate->model))
+	if (allowance_of(call, candidate))
 		return false; /* the same model: what is free of it is reserved, and the rest */
 	more->allowance = NULL;
-	more->nusd = candidate->most_nusd > reserved->nusd ? candidate->most_nusd - reserved->nusd : 0;
-	if (reserved->hosted)
-		more->balance_nusd = more->nusd;
-	else
-		more->balance_nusd = price_is_hosted(call, candidate) ? reserved->nusd + more->nusd : 0;
+	more->flexible = false;
+	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
+	more->balance_nusd = price_is_hosted(call, candidate) ? MAX(needed_nusd - limit_ask_balance_nusd(reserved), 0) : 0;
 	return more->nusd || more->balance_nusd;
+}
+
+static enum admission reserve_least(struct call *call, const struct candidate *candidate)
+{
+	struct call_budget *budget = &call->budget;
+	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
+	enum admission admission = ADMISSION_REFUSED;
+
+	if (!needs_more(call, candidate, &call->limits.extension))
+		return ADMITTED;
+	if (budget->asked_for != candidate && (per_request_nusd < 0 || least_nusd(call, candidate) <= per_request_nusd))
+		admission = extend(call);
+	budget->asked_for = candidate;
+	if (admission == ADMISSION_REFUSED)
+		call_skip(call, candidate, VERDICT_OVER_BUDGET);
+	return admission;
+}
+
+/* ---- more than the least output ---- */
+
+/* A request that names its limit gets much of what is left, since it asked for that. */
+static enum admission widen(struct call *call, const struct candidate *candidate, uint64_t paid_tokens)
+{
+	const struct model_settings *model = candidate->model;
+	const struct limit_request *key = &call->limits.key;
+	struct limit_extension *more = &call->limits.extension;
+	int64_t per_request_nusd = key->subject->per_request_nusd;
+	uint64_t wanted = output_wanted_tokens(call, candidate), allowed;
+
+	allowed = output_paid_tokens(call, model,
+		per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate));
+	wanted = MIN(wanted, allowed);
+	if (paid_tokens >= wanted)
+		return ADMITTED;
+	ask_for_tokens(call, candidate, (wanted - paid_tokens) * call->budget.answer_count,
+		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
+	more->flexible = true;
+	more->portion = call->payload.counts.output_bounded ? PORTION_LARGE : PORTION_SMALL;
+	more->held_nusd = key->ask.nusd;
+	more->counted_nusd = more->portion == PORTION_SMALL ? output_extra_nusd(call, model, paid_tokens) -
+								      output_extra_nusd(call, model, 0)
+							    : 0;
+	return extend(call);
+}
+
+/* Whatever comes of it, the candidate is called: the least is reserved. */
+static enum admission reserve_output(struct call *call, const struct candidate *candidate)
+{
+	uint64_t tokens;
+
+	if (!budget_pays_for_tokens(call, candidate)) {
+		output_leave_open(call);
+		return ADMITTED;
+	}
+	tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+	if (call->budget.widened_for != candidate && tokens < output_wanted_tokens(call, candidate)) {
+		call->budget.widened_for = candidate;
+		if (widen(call, candidate, tokens) == ADMISSION_PENDING)
+			return ADMISSION_PENDING;
+		tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+	}
+	output_limit(call, candidate, tokens);
+	return ADMITTED;
 }
 
 enum admission budget_admit(struct call *call, const struct candidate *candidate)
@@ -102,18 +221,15 @@ enum admission budget_admit(struct call *call, const struct candidate *candidate
 	struct call_budget *budget = &call->budget;
 	enum admission admission;
 
-	if (!call->limits.key.admitted || call->limits.key.ask.price_count == 0)
+	if (call->limits.key.ask.price_count == 0)
 		return ADMITTED;
 	if (budget->extending)
 		return ADMISSION_PENDING;
-	if (!needs_more(call, candidate, &call->limits.extension))
-		return ADMITTED;
 	budget->asked_tokens = 0;
-	admission = budget->asked_for == candidate ? ADMISSION_REFUSED : extend(call);
-	budget->asked_for = candidate;
-	if (admission == ADMISSION_REFUSED)
-		call_skip(call, candidate, VERDICT_OVER_BUDGET);
-	return admission;
+	admission = reserve_least(call, candidate);
+	if (admission != ADMITTED || !budget->open_ended || call->facts.replayed)
+		return admission;
+	return reserve_output(call, candidate);
 }
 
 /* ---- a stream ---- */
@@ -124,41 +240,36 @@ static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_
 	uint64_t wanted = output_bytes + BUDGET_STEP_TOKENS, have = budget->output_tokens;
 	uint64_t steps = wanted > have ? (wanted - have + BUDGET_STEP_TOKENS - 1) / BUDGET_STEP_TOKENS : 1;
 
-	return steps * BUDGET_STEP_TOKENS;
+	return MIN(steps * BUDGET_STEP_TOKENS, budget->end_tokens - have);
 }
 
-static int64_t extension_nusd(const struct call *call, const struct candidate *candidate)
+static enum admission extend_by(struct call *call, const struct candidate *candidate, uint64_t tokens)
 {
 	const struct model_settings *model = candidate->model;
-	const struct call_budget *budget = &call->budget;
+	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
+	struct call_budget *budget = &call->budget;
+	int64_t nusd = price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + tokens) -
+		       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
 
-	if (hourly_applies(candidate->provider, model))
-		return 0; /* all of its time is reserved */
-	return price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + budget->asked_tokens) -
-	       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
+	if (per_request_nusd >= 0 && call->limits.key.ask.nusd + nusd > per_request_nusd)
+		return ADMISSION_REFUSED;
+	budget->asked_tokens = tokens;
+	ask_for_tokens(call, candidate, tokens, nusd);
+	return extend(call);
 }
 
-static enum admission extend_stream(struct call *call, const struct attempt *attempt)
+void budget_draw_replayed(struct call *call, const struct candidate *candidate, uint64_t output_tokens)
 {
-	const struct model_settings *model = attempt->candidate->model;
-	const struct limit_request *key = &call->limits.key;
-	struct limit_extension *more = &call->limits.extension;
-	struct call_budget *budget = &call->budget;
-
-	budget->asked_tokens = wanted_tokens(budget, attempt->output_bytes);
-	more->nusd = extension_nusd(call, attempt->candidate);
-	if (key->subject->per_request_nusd >= 0 && key->ask.nusd + more->nusd > key->subject->per_request_nusd)
-		return ADMISSION_REFUSED;
-	more->balance_nusd = key->ask.hosted ? more->nusd : 0;
-	more->allowance = bill_allowance(call, model);
-	more->allowance_tokens = budget->asked_tokens;
-	return extend(call);
+	if (call->budget.open_ended && output_tokens > call->budget.output_tokens && allowance_of(call, candidate))
+		extend_by(call, candidate, output_tokens - call->budget.output_tokens);
 }
 
 bool budget_meter_stream(struct call *call, struct attempt *attempt)
 {
-	enum admission admission = call->budget.extending ? ADMISSION_PENDING : extend_stream(call, attempt);
+	enum admission admission = ADMISSION_PENDING;
 
+	if (!call->budget.extending)
+		admission = extend_by(call, attempt->candidate, wanted_tokens(&call->budget, attempt->output_bytes));
 	if (admission == ADMITTED)
 		let_stream_go_on(call, attempt);
 	else if (admission == ADMISSION_PENDING && attempt->output_bytes >= call->budget.output_tokens)

@@ -33,17 +33,24 @@ struct call_choice {
 	struct ranked_figures *ranked; /* for the receipt */
 };
 
-/* What money is reserved for; all 0 without a budget or a balance, but for the cap: price.c, budget.c. */
+/* What money is reserved for; all 0 without a budget or a balance, but for the cap: price.c, output.c, budget.c. */
 struct call_budget {
 	uint64_t prompt_tokens, output_tokens; /* at most; the output of all answers together */
 	uint64_t predicted_tokens;             /* of each answer: what is rejected of them is billed as output */
+	uint64_t least_tokens;                 /* of each answer: what the call is admitted for */
 	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
+	uint64_t endpoint_cap_tokens;          /* that cap as the endpoint set it */
 	uint64_t extend_at_bytes;              /* of a stream's output: more is asked for then; 0: never */
-	uint64_t asked_tokens;                 /* by the extension */
+	uint64_t end_tokens;                   /* of a metered stream: it cannot have more output */
+	uint64_t asked_tokens;                 /* by a stream's extension */
+	int64_t drawn_nusd; /* the price of the output beyond the least that is reserved where tokens may be free */
 	uint32_t answer_count;
-	uint32_t price_extras;             /* enum price_extra */
-	bool extending;                    /* the owner shard's reply is awaited */
-	const struct candidate *asked_for; /* last; if it still needs more, that was refused */
+	uint32_t price_extras; /* enum price_extra */
+	bool open_ended;       /* the answer may be longer than the least */
+	bool reasoning_asked;
+	bool extending;                      /* the owner shard's reply is awaited */
+	const struct candidate *asked_for;   /* last; if it still needs more, that was refused */
+	const struct candidate *widened_for; /* the last for which more than the least output was asked */
 };
 
 /* limits.c, credential.c. */

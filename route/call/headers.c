@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/output.h"
 #include "route/kept/session.h"
 
 /* ---- limits: of all that the call was held against, the tightest ---- */
@@ -119,7 +120,11 @@ static void add_route(
 
 void headers_add(const struct call *call, struct text *headers)
 {
+	uint64_t cap_tokens = call->budget.output_cap_tokens ? output_cap_told(call->attempts.latest) : 0;
+
 	add_limits(call, headers);
+	if (cap_tokens)
+		header_add_number(headers, SLICE("X-Gateway-Output-Cap: "), cap_tokens);
 	if (call->attempts.latest)
 		add_route(call, call->attempts.latest->candidate->model, call->attempts.latest->dropped, headers);
 	else if (call_is_cached(call) && call->outcome != OUTCOME_REFUSED)

@@ -164,6 +164,7 @@ enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
 int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask ask);
 void limits_settle_credential(struct call *call, const struct limit_use *use);
 void limits_settle(struct call *call); /* all that is reserved; may be repeated */
+bool limits_guess_output(const struct call *call, const struct limit_subject *subject); /* of one that counts tokens */
 bool limits_count_balance(const struct call *call);
 
 /* credential.c */
@@ -178,6 +179,7 @@ int64_t price_most_nusd(
 
 /* budget.c */
 enum { BUDGET_STEP_TOKENS = 256 }; /* of a stream's extension; it is asked for while as many are left */
+bool budget_pays_for_tokens(const struct call *call, const struct candidate *candidate);
 enum admission budget_admit(struct call *call, const struct candidate *candidate);
 bool budget_meter_stream(struct call *call, struct attempt *attempt); /* false: there is no more money */
 

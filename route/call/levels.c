@@ -67,7 +67,7 @@ void levels_note_rates(struct call *call, const struct limit_request *limit, uin
 	const struct limit_subject *subject = limit->subject;
 	const struct limit_answer *answer = &limit->answer;
 
-	if (subject->counts_tokens && call->limits.output_guessed)
+	if (subject->counts_tokens && limits_guess_output(call, subject))
 		FACTS_NOTE(&call->facts, FACT_GUESS,
 			(&(struct fact_guess){attempt, limit->ask.tokens - call->limits.prompt_tokens}));
 	if (!answer->admitted || !is_ample(&answer->requests, 1) || !is_ample(&answer->tokens, limit->ask.tokens)) {
@@ -218,7 +218,7 @@ static __attribute__((noinline)) void note_granted(struct call *call)
 
 	note_budgets(call, &(struct tightest){0}, room);
 	if (ask->hosted)
-		note_balance(call, room, 0);
+		note_balance(call, (struct room){limit_ask_balance_nusd(ask), INT64_MAX}, 0);
 	if (ask->allowance)
 		note_free_tokens(call, ask->allowance, ask->allowance_tokens, ask->allowance_tokens < wanted_tokens, 0);
 	for (unsigned i = 0; i < chosen; i++) {

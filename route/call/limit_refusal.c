@@ -78,6 +78,32 @@ static void print_usd(struct text *message, const char *before, int64_t nusd)
 	text_literal(message, " USD");
 }
 
+/* Whether some candidate would fit if no other call were under way. */
+static bool fits_later(const struct limit_request *limit)
+{
+	const struct budget_refusal *refusal = &limit->answer.budget;
+	const struct limit_subject *subject = limit->subject;
+	int64_t unspent_nusd = refusal->limit_nusd - add_nusd(refusal->used_nusd, refusal->lost_nusd);
+
+	for (unsigned i = 0; refusal->reserved_nusd > 0 && i < limit->ask.price_count; i++) {
+		const struct limit_price *price = &limit->ask.prices[i];
+		const struct portion_ask ask = {.portion = PORTION_UNSPENT, .wanted = price->nusd};
+		unsigned count = subject->budget_count + (price->hosted && subject->has_balance);
+
+		if (price->nusd <= unspent_nusd &&
+			portion_of_budgets(subject->budgets, count, limit->ask.day, &ask) == price->nusd)
+			return true;
+	}
+	return false;
+}
+
+static const char *advice(const struct call *call, const struct limit_request *limit)
+{
+	if (fits_later(limit))
+		return "Try again when those calls have ended";
+	return call->budget.open_ended ? "Send less" : "Allow fewer output tokens";
+}
+
 static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
@@ -90,7 +116,9 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 	if (refusal->lost_nusd)
 		print_usd(&message, " are used, ", refusal->lost_nusd);
 	print_usd(&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
-	text_literal(&message, " are reserved for calls under way. Allow fewer output tokens, or make a deposit.");
+	text_literal(&message, " are reserved for calls under way. ");
+	text_string(&message, advice(call, limit));
+	text_literal(&message, ", or make a deposit.");
 	call->error = (struct api_error){.status = 402,
 		.type = SLICE("insufficient_balance"),
 		.code = SLICE("insufficient_balance"),
@@ -133,8 +161,17 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 		print_usd(&message, ", and ", refusal->lost_nusd);
 		text_literal(&message, " are unaccounted, of calls that the gateway's end cut off");
 	}
-	text_literal(&message, ". Allow fewer output tokens, or raise the budget.");
+	text_literal(&message, ". ");
+	text_string(&message, advice(call, limit));
+	text_literal(&message, ", or raise the budget.");
 	return over_budget(call, refusal->place, budget_window_name(refusal->window), &message);
+}
+
+static void invite_retry(struct api_error *error)
+{
+	error->final = false;
+	error->retry_after_s = 1;
+	error->headers = SLICE("x-should-retry: true\r\n"); /* SDKs repeat no 402 without it */
 }
 
 /* Money may be left, so the same call may pass in a moment, or at another node. */
@@ -146,9 +183,7 @@ static void explain_cluster(struct call *call, enum budget_cause cause)
 				"first home needs every node of cluster.join, and that of cluster.home, to be up.")
 			: SLICE("This node has spent its part of the money, and cannot reach the nodes that hold the "
 				"rest. Try again.");
-	call->error.final = false;
-	call->error.retry_after_s = 1;
-	call->error.headers = SLICE("x-should-retry: true\r\n"); /* SDKs repeat no 402 without it */
+	invite_retry(&call->error);
 }
 
 enum call_step limit_refuse(struct call *call, const struct limit_request *limit)
@@ -160,6 +195,8 @@ enum call_step limit_refuse(struct call *call, const struct limit_request *limit
 	step = limit->answer.budget.place == BUDGET_BALANCE ? refuse_balance(call, limit) : refuse_budget(call, limit);
 	if (limit->answer.budget.cause != BUDGET_SPENT)
 		explain_cluster(call, limit->answer.budget.cause);
+	else if (fits_later(limit))
+		invite_retry(&call->error);
 	return step;
 }
 

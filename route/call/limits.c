@@ -6,6 +6,7 @@
 #include "route/tenancy/lockout.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* Its way past the cluster's limits; NULL: it has none. An address is counted by each node alone. */
 static struct quota_claim *claim_of(const struct call *call, const struct limit_request *limit)
@@ -15,6 +16,19 @@ static struct quota_claim *claim_of(const struct call *call, const struct limit_
 	return limit == &call->limits.credential ? call->limits.credential_claim : NULL;
 }
 
+/* A stream's own limit is reserved only where that is little: agents name the most that their model can write. */
+bool limits_guess_output(const struct call *call, const struct limit_subject *subject)
+{
+	enum { SMALL_PARTS = 16, LARGE_PARTS = 4 };
+	const struct call_limits *limits = &call->limits;
+	uint64_t most = subject->tokens_least;
+
+	if (limits->output_guessed || !call->payload.stream || !limits->output_tokens)
+		return limits->output_guessed;
+	return limits->prompt_tokens + limits->output_tokens > most ||
+	       limits->output_tokens > MAX(most / SMALL_PARTS, MIN(most / LARGE_PARTS, RESERVE_OUTPUT_TOKENS_DEFAULT));
+}
+
 /* ---- settling ---- */
 
 /* False: a message is under way, and limit->settled() follows. */
@@ -22,7 +36,7 @@ static bool settle(struct call *call, struct limit_request *limit, const struct 
 {
 	if (!limit->admitted)
 		return true;
-	if (call->outcome == OUTCOME_SERVED && call->limits.output_guessed && limit->subject->counts_tokens &&
+	if (call->outcome == OUTCOME_SERVED && limit->subject->counts_tokens && limits_guess_output(call, limit->subject) &&
 		call->attempts.latest && call->attempts.latest->usage.completion_tokens)
 		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
 	if (claim_of(call, limit))
@@ -92,15 +106,27 @@ void limits_settle(struct call *call)
 
 /* ---- asking ---- */
 
+/* A guess never exceeds the request's own limit, nor makes the request larger than all that a limit allows. */
+static uint64_t guess_output_tokens(const struct call *call, const struct limit_request *limit)
+{
+	const struct call_limits *limits = &call->limits;
+	uint32_t set_tokens = budget_set_output_tokens(&call->request->key->budget);
+	uint64_t tokens = limit_guess_output(limit, set_tokens ? set_tokens : RESERVE_OUTPUT_TOKENS_DEFAULT);
+	uint64_t most = limit->subject->tokens_least;
+
+	if (limits->output_tokens)
+		tokens = MIN(tokens, limits->output_tokens);
+	return limits->prompt_tokens < most ? MIN(tokens, most - limits->prompt_tokens) : tokens;
+}
+
 static uint64_t tokens_to_reserve(const struct call *call, const struct limit_request *limit)
 {
 	const struct call_limits *limits = &call->limits;
 
 	if (!limit->subject->counts_tokens)
 		return 0;
-	if (limits->output_guessed)
-		return limits->prompt_tokens +
-		       limit_guess_output(limit, call->request->key->budget.reserve_output_tokens);
+	if (limits_guess_output(call, limit->subject))
+		return limits->prompt_tokens + guess_output_tokens(call, limit);
 	return limits->prompt_tokens + limits->output_tokens;
 }
 

@@ -5,6 +5,7 @@
 #include "route/call/internal.h"
 
 #include "route/call/cache.h"
+#include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
 #include "route/call/user.h"
@@ -50,30 +51,6 @@ static const struct limit_subject *with_tags(struct call *call, const struct lim
 
 /* ---- money ---- */
 
-/* Where the payload does not bound its answer, a part is reserved: it is sent as a cap, or a stream adds to it. */
-static void bound_output(struct call *call)
-{
-	enum { RESPONSES_CAP_MIN = 16 }; /* no lower one is sent, since OpenAI refuses it */
-	struct call_budget *budget = &call->budget;
-	const struct payload_counts *counts = &call->payload.counts;
-	uint64_t part = call->limits.key.subject->reserve_output_tokens;
-
-	if (budget->output_cap_tokens && budget->output_cap_tokens < part) /* the endpoint's */
-		part = budget->output_cap_tokens;
-	if (call->payload.api == API_RESPONSES && part < RESPONSES_CAP_MIN)
-		part = RESPONSES_CAP_MIN;
-	budget->output_tokens =
-		(counts->output_bounded || counts->output_tokens > part ? counts->output_tokens : part) *
-		budget->answer_count;
-	if (counts->output_bounded)
-		return;
-	if (call->payload.stream && call->request->dialect == &dialect_openai)
-		budget->extend_at_bytes =
-			budget->output_tokens > BUDGET_STEP_TOKENS ? budget->output_tokens - BUDGET_STEP_TOKENS : 1;
-	else
-		budget->output_cap_tokens = part;
-}
-
 static bool may_hold_sound(const struct call *call)
 {
 	for (unsigned i = 0; call->body.prompt.has_unsure_image && i < call->plan.candidate_count; i++)
@@ -108,7 +85,7 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 	call->budget.predicted_tokens = prompt->prediction_bytes;
 	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
 	if (payload_wants_text(payload)) {
-		bound_output(call);
+		output_bound(call);
 	} else if (payload_is_media(payload)) {
 		struct usage most = recall_media_most(call);
 
@@ -260,6 +237,7 @@ static enum call_step list_prices(struct call *call)
 			.hosted = price_is_hosted(call, &plan->candidates[i]),
 			.allowance = limit_allowance_of(limit->subject, plan->candidates[i].model),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens};
+	prices[0].nusd += output_ample_nusd(call, &plan->candidates[0]);
 	limit->ask.prices = prices;
 	limit->ask.price_count = plan->candidate_count;
 	limit->ask.nusd = prices[0].nusd;

@@ -5,6 +5,7 @@
 #include "core/clock.h"
 #include "route/call/cache.h"
 #include "route/call/levels.h"
+#include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/shadow.h"
 #include "route/money/hourly.h"
@@ -169,6 +170,8 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
+	if (attempt->cut || attempt->options.output_cap_tokens)
+		receipt->output_cap_tokens = (uint32_t)output_cap_told(attempt);
 	receipt->strategy = choice_strategy(call);
 	receipt->bucket = choice_bucket(call);
 	receipt->has_score = choice_shows_score(call);

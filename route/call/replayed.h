@@ -10,6 +10,9 @@ const struct limit_subject *price_subject(struct call *call);
 /* As bill_charge(), of an attempt whose usage is complete. */
 void bill_add(struct call *call, struct attempt *attempt);
 
+/* Reserves for an answer of so many tokens, as far as it draws on free tokens: a replay caps and cuts no answer. */
+void budget_draw_replayed(struct call *call, const struct candidate *candidate, uint64_t output_tokens);
+
 /* These arrange the candidates that are left after a failure. False: none of them can continue a stream. */
 void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure);
 bool attempts_keep_prefill(struct call *call);

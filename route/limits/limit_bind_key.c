@@ -140,7 +140,7 @@ static void note_per_request(struct limit_subject *subject, enum budget_place pl
 static void note_budget(struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
 {
 	if (!subject->has_budget)
-		subject->reserve_output_tokens = budget->reserve_output_tokens;
+		subject->reserve_output_tokens = budget_set_output_tokens(budget);
 	subject->has_budget = true;
 	note_per_request(subject, place, budget->per_request_nusd);
 }
@@ -256,7 +256,7 @@ bool limit_bind_caller(struct limit_binding *b)
 		subject->budgets[subject->budget_count] =
 			(struct budget_scope){.place = BUDGET_BALANCE, .balance = subject->balance->meter};
 	if (!subject->has_budget)
-		subject->reserve_output_tokens = b->workspace->budget.reserve_output_tokens;
+		subject->reserve_output_tokens = budget_set_output_tokens(&b->workspace->budget);
 	subject->key = b->key;
 	subject->workspace = b->workspace;
 	subject->owner = limit_owner_of_workspace(b->book, b->key->workspace);

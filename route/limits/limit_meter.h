@@ -64,12 +64,18 @@ struct limit_ask {
 	int64_t nusd;    /* what it costs at most; the first price, then the one that was chosen */
 	uint32_t day;    /* since 1970, UTC: whose budgets it is held against */
 	bool hosted;     /* and against the workspace's balance; likewise */
+	int64_t unhosted_nusd; /* the part of `nusd` that the balance does not hold */
 	/* Of its candidates, in the order of trying: the first that fits is reserved. 0: nothing costs anything. */
 	unsigned price_count;
 	const struct limit_price *prices;  /* good until the answer is there */
 	const struct allowance *allowance; /* of the one that was chosen, */
 	uint64_t allowance_tokens;         /* and what of it was reserved */
 };
+
+static inline int64_t limit_ask_balance_nusd(const struct limit_ask *ask)
+{
+	return ask->hosted ? ask->nusd - ask->unhosted_nusd : 0;
+}
 
 /* What is left of the tightest limit of a sort, after the request. */
 struct limit_view {
@@ -125,6 +131,7 @@ struct limit_return {
 	int64_t used_nusd;                 /* spent, whatever had been reserved */
 	uint32_t budget_day;               /* ask.day */
 	bool hosted;                       /* ask.hosted */
+	int64_t balance_reserved_nusd;     /* of reserved_nusd, what the balance held */
 	int64_t balance_used_nusd;         /* of used_nusd, what the balance pays */
 	const struct allowance *allowance; /* ask.allowance, and what of it was reserved and used */
 	uint64_t free_reserved_tokens, free_used_tokens;

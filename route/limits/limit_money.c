@@ -1,7 +1,67 @@
-/* Money between shards besides a request's own: more for a stream that goes on, and what was paid in. */
+/* Money between shards besides a request's own: more for a longer answer or another model, and what was paid in. */
 #include "route/limits/limit_book.h"
 
-/* ---- more money for a stream ---- */
+#include <sys/param.h>
+
+/* ---- a portion of what is wanted ---- */
+
+/* Lowers the amounts to so many of the tokens. The price is a difference of rounded ones, so it may be 1 too low. */
+static void keep_tokens(struct limit_extension *extension, uint64_t tokens)
+{
+	if (tokens < extension->priced_tokens) {
+		int64_t nusd = allowance_rest_nusd(
+			extension->price_nusd + 1, extension->priced_tokens, extension->priced_tokens - tokens);
+
+		extension->price_nusd = MIN(nusd, extension->price_nusd);
+		extension->priced_tokens = tokens;
+	}
+	extension->nusd = extension->price_nusd;
+	extension->balance_nusd = extension->balance_nusd ? extension->nusd : 0;
+	extension->allowance_tokens = extension->priced_tokens;
+}
+
+static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t nusd)
+{
+	return (uint64_t)((unsigned __int128)extension->priced_tokens * (uint64_t)MAX(nusd, 0) /
+			  (uint64_t)(extension->price_nusd + 1));
+}
+
+static uint64_t free_portion(const struct limit_extension *extension)
+{
+	const struct portion_ask ask = {extension->portion, (int64_t)extension->priced_tokens, 0};
+	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->day) : 0;
+
+	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
+}
+
+static void take_portion(struct limit_extension *extension)
+{
+	const struct limit_subject *subject = extension->subject;
+	struct portion_ask ask = {.portion = extension->portion, .held = extension->held_nusd};
+	uint64_t free_tokens;
+	int64_t nusd;
+
+	extension->priced_tokens = extension->allowance_tokens;
+	free_tokens = free_portion(extension);
+	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens) +
+		     extension->counted_nusd;
+	nusd = portion_of_budgets(
+		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->day, &ask);
+	if (nusd < ask.wanted && free_tokens < extension->priced_tokens)
+		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd - extension->counted_nusd));
+}
+
+/* The cluster could not give what this node took to be left. The portion is then one of what it has offered. */
+static void take_portion_of_spare(struct limit_extension *extension)
+{
+	const struct portion_ask ask = {extension->portion, INT64_MAX, 0};
+	int64_t nusd = portion_of((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
+
+	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, nusd));
+	extension->flexible = false;
+}
+
+/* ---- more money for a request ---- */
 
 static struct limit_shard *extension_owner(const struct limit_extension *extension)
 {
@@ -68,36 +128,55 @@ static void use_rights(struct limit_extension *extension)
 	limit_rights_end(&extension->rights);
 }
 
-static void on_rights(struct limit_rights *rights)
-{
-	struct limit_extension *extension = container_of(rights, struct limit_extension, rights);
-
-	use_rights(extension);
-	reply_extension(extension);
-}
-
-static bool extend_in_cluster(struct limit_extension *extension)
+/* 1: rights.granted says; 0: rights.done() follows. */
+static int take_rights(struct limit_extension *extension)
 {
 	struct limit_rights *rights = &extension->rights;
 
-	limit_rights_init(rights, extension_owner(extension), extension->subject, extension->day, on_rights);
 	rights->nusd = extension->nusd;
 	rights->balance_nusd = extension->subject->has_balance ? extension->balance_nusd : 0;
 	rights->allowance = extension->allowance;
 	rights->tokens = extension->allowance ? extension->allowance_tokens : 0;
 	rights->lease = 0;
 	rights->refusal = NULL;
-	if (limit_rights_take(rights) == 0)
-		return false;
+	return limit_rights_take(rights);
+}
+
+/* Goes on from the cluster's verdict. False: it waits for another. */
+static bool conclude(struct limit_extension *extension)
+{
+	if (!extension->rights.granted && extension->flexible) {
+		take_portion_of_spare(extension);
+		if (extension->priced_tokens && take_rights(extension) == 0)
+			return false;
+	}
 	use_rights(extension);
 	return true;
+}
+
+static void on_rights(struct limit_rights *rights)
+{
+	struct limit_extension *extension = container_of(rights, struct limit_extension, rights);
+
+	if (conclude(extension))
+		reply_extension(extension);
 }
 
 /* False: it waits for another node, and is then answered by a message. */
 static bool extend(struct limit_extension *extension)
 {
-	if (extension_owner(extension)->clustered)
-		return extend_in_cluster(extension);
+	struct limit_shard *owner = extension_owner(extension);
+
+	if (extension->flexible) {
+		take_portion(extension);
+		extension->granted = false;
+		if (!extension->priced_tokens)
+			return true;
+	}
+	if (owner->clustered) {
+		limit_rights_init(&extension->rights, owner, extension->subject, extension->day, on_rights);
+		return take_rights(extension) && conclude(extension);
+	}
 	if (extension->allowance)
 		limit_allowance_draw(
 			extension->allowance, extension->day, &extension->allowance_tokens, &extension->nusd);

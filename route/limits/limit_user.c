@@ -66,7 +66,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 		.has_budget = budget_limits(budget) || budget->per_request_nusd >= 0,
 		.per_request_nusd = budget->per_request_nusd,
 		.per_request_place = BUDGET_USER,
-		.reserve_output_tokens = budget->reserve_output_tokens};
+		.reserve_output_tokens = budget_set_output_tokens(budget)};
 
 	subject->joined = true;
 	limit_subject_add(subject, &own);

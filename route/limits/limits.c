@@ -378,7 +378,7 @@ static void settle_money(
 
 	budget_settle(subject->budgets, subject->budget_count, back->budget_day, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
-		budget_settle(balance, 1, back->budget_day, back->reserved_nusd, back->balance_used_nusd);
+		budget_settle(balance, 1, back->budget_day, back->balance_reserved_nusd, back->balance_used_nusd);
 	if (back->allowance)
 		allowance_settle(back->allowance, back->budget_day, back->free_reserved_tokens, back->free_used_tokens);
 	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
@@ -437,6 +437,7 @@ static struct limit_return return_of(const struct limit_request *request, const 
 		.used_nusd = subject->budget_count && !use->undone ? use->nusd : 0,
 		.budget_day = request->ask.day,
 		.hosted = request->ask.hosted,
+		.balance_reserved_nusd = limit_ask_balance_nusd(&request->ask),
 		.balance_used_nusd = use->hosted && !use->undone ? use->nusd : 0,
 		.allowance = request->ask.allowance,
 		.free_reserved_tokens = request->ask.allowance ? request->ask.allowance_tokens : 0,

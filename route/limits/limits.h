@@ -17,6 +17,7 @@
 #include "route/limits/limit_rights.h"
 #include "route/limits/limit_shard.h"
 #include "route/limits/limit_table.h"
+#include "route/money/portion.h"
 #include "store/ledger.h"
 
 struct limit_book;
@@ -34,7 +35,7 @@ struct limit_subject {
 	bool has_budget;          /* some account is limited: what has no bound or no price is refused */
 	int64_t per_request_nusd; /* the least of all; -1: none */
 	enum budget_place per_request_place;
-	uint32_t reserve_output_tokens;
+	uint32_t reserve_output_tokens; /* 0: nobody has set it */
 	const struct key_settings *key;                 /* without an id where keys share the subject */
 	const struct workspace_settings *workspace;     /* NULL: unknown */
 	struct budget_scope budgets[LIMIT_BUDGETS_MAX]; /* behind those that are counted, the balance */
@@ -140,6 +141,12 @@ struct limit_extension {
 	bool granted;
 	const struct allowance *allowance; /* of so many tokens what is left is free; NULL: nothing is */
 	uint64_t allowance_tokens;         /* of which so many were granted */
+	int64_t price_nusd;                /* `nusd` with its free part */
+	/* Less than all is welcome too: a portion of what is left, which pays for as large a part of the tokens. */
+	bool flexible;
+	enum portion portion;
+	int64_t held_nusd, counted_nusd; /* all that the request has reserved; what of it counts towards the portion */
+	uint64_t priced_tokens;          /* the owner's: what price_nusd pays for */
 	void (*decided)(struct limit_extension *extension);  /* when start() returned 0 */
 	void (*returned)(struct limit_extension *extension); /* when give_back() returned 0 */
 	struct limit_rights rights;
@@ -148,7 +155,7 @@ struct limit_extension {
 /* What a subject's workspace has free of a model in a month; NULL: nothing. */
 const struct allowance *limit_allowance_of(const struct limit_subject *subject, const struct model_settings *model);
 
-/* All but message and granted is set. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
+/* All but message and granted is set; the amounts come back as granted. 1: ->granted says; 0: decided() follows. What is granted belongs to the request's
  * reservation from then on, or is given back. */
 int limit_extension_start(struct limit_extension *extension);
 int limit_extension_give_back(struct limit_extension *extension); /* 1: done; 0: returned() follows */

@@ -87,6 +87,7 @@ struct endpoint_settings {
 	uint64_t request_tokens_max;                                     /* 0: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd; /* -1: none */
 	uint32_t reserve_output_tokens;
+	bool reserve_output_set; /* as in struct budget_settings */
 	struct cache_overrides cache;
 	unsigned rule_count;
 	struct rule_settings *rules;

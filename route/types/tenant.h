@@ -18,7 +18,18 @@ struct limit_settings {
 struct budget_settings { /* -1: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
 	uint32_t reserve_output_tokens;
+	bool reserve_output_set; /* by somebody: it is not just the default */
 };
+
+enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
+
+/* 0: nobody has set them. */
+static inline uint32_t budget_set_output_tokens(const struct budget_settings *budget)
+{
+	bool is_set = budget->reserve_output_set || budget->reserve_output_tokens != RESERVE_OUTPUT_TOKENS_DEFAULT;
+
+	return is_set ? budget->reserve_output_tokens : 0;
+}
 
 struct tag_budget_settings {
 	char *tag; /* "name=value", as in X-Gateway-Tags */

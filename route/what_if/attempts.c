@@ -47,10 +47,7 @@ void replay_charge(struct call *call, const struct candidate *candidate, const s
 	attempt->usage = recall_usage(charge);
 	attempt->whole.begun_ns = request_now_ns(call->request);
 	attempt->whole.ended_ns = attempt->whole.begun_ns + charge->took_ns;
-	if (call->budget.extend_at_bytes && charge->completion_tokens > call->budget.output_tokens) {
-		attempt->output_bytes = charge->completion_tokens - MIN(charge->completion_tokens, BUDGET_STEP_TOKENS);
-		budget_meter_stream(call, attempt); /* for its free tokens; a replay cuts no stream */
-	}
+	budget_draw_replayed(call, candidate, charge->completion_tokens);
 	bill_add(call, attempt);
 }
 

@@ -58,13 +58,15 @@ async function receiptsOf(world, keep) {
 const nusd = (usd) => Math.round(usd * 1e9);
 const total = (receipts) => receipts.reduce((sum, one) => sum + nusd(one.cost.total_usd), 0);
 
-function expectOver(answer, window, who) {
+function expectOver(answer, window, who, { racing = false } = {}) {
   assert.equal(answer.status, 402, answer.text);
   assert.equal(answer.error.type, "budget_exceeded");
   assert.equal(answer.error.code, "budget_exceeded");
   assert.equal(answer.error.kind, window);
   assert.match(answer.error.message, who);
-  assert.equal(answer.header("x-should-retry"), "false");
+  const waits = /Try again when those calls have ended/.test(answer.error.message);
+  assert.ok(!waits || racing, "no other call is under way");
+  assert.deepEqual([answer.header("x-should-retry"), answer.header("retry-after")], waits ? ["true", "1"] : ["false", null]);
 }
 
 // How many of `count` calls, `atOnce` at a time, are admitted; all others have to be refused for the budget.
@@ -77,7 +79,7 @@ async function race(world, key, count, atOnce, more = {}) {
         admitted++;
         spent += nusd(answer.cost);
       } else {
-        expectOver(answer, "daily", /of this API key/);
+        expectOver(answer, "daily", /of this API key/, { racing: true });
       }
     }
   };
