@@ -190,6 +190,10 @@ static void start(struct connection_test *test, struct http_origin *origin)
 {
 	struct request *request = test->request;
 
+	if (!origin) {
+		request_refuse_memory(request);
+		return;
+	}
 	test->call = (struct http_call){.handler = &handler,
 		.origin = origin,
 		.request_head = text_slice(&test->head),
@@ -240,7 +244,7 @@ static void prepare(struct request *request, const struct connection_settings *c
 		page_refuse(request, 400, SLICE("head_too_long"),
 			SLICE("The request's head would be too long: shorten the secrets."), SLICE_NONE);
 	else
-		start(test, request->shard_snapshot->origins[provider].origin);
+		start(test, shard_snapshot_origin(request->shard_snapshot, provider, &test->credential));
 }
 
 static void admin_connection_test(struct request *request)

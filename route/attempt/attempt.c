@@ -247,11 +247,14 @@ static bool send_request(struct attempt *attempt)
 	attempt->started_ns = request_now_ns(request);
 	attempt->whole.ended_ns = 0;
 	attempt->http = (struct http_call){.handler = &http_handler,
-		.origin = request->shard_snapshot->origins[attempt->candidate->deployment->provider].origin,
+		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
+			attempt->candidate->credential),
 		.timeouts = timeouts_of(attempt),
 		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, answer_bytes_max(attempt->payload)},
 		.head = &attempt->head,
 		.user = attempt};
+	if (!attempt->http.origin)
+		return send_written(attempt, -ENOMEM);
 	attempt->unsampled = deployment_is_unsampled(attempt);
 	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
 		offload(new_job(attempt), write_large_request, send_large_request))

@@ -2,6 +2,7 @@
  */
 #include "route/attempt/internal.h"
 
+#include "route/dialects/aws_region.h"
 #include "route/dialects/dialect_errors.h"
 #include "route/fleet/retry_after.h"
 #include "route/fleet/secrets.h"
@@ -88,7 +89,10 @@ static void print_address(const struct attempt *attempt, struct text *message)
 	text_add(message, slice_cut(&url, '/'));
 	text_literal(message, "//");
 	slice_cut(&url, '/');
-	text_add(message, slice_cut(&url, '/'));
+	if (provider->host_follows_region)
+		aws_region_add_host(provider, attempt->candidate->credential, message);
+	else
+		text_add(message, slice_cut(&url, '/'));
 	text_add(message, slice_cut(&target, '?'));
 }
 

@@ -1,6 +1,8 @@
 /* See trace.h. */
 #include "route/attempt/trace.h"
 
+#include "route/dialects/aws_region.h"
+
 struct traced_attempt {
 	const struct attempt *attempt;
 	struct traced_attempt *earlier;
@@ -87,6 +89,8 @@ static void describe(const struct attempt *attempt, struct span *span)
 {
 	const struct request *request = attempt->request;
 	const struct candidate *candidate = attempt->candidate;
+	char memory[RESOLVE_NAME_MAX];
+	struct text host = text_over(memory, sizeof(memory));
 
 	span->start_wall_ns = request->received_wall_ns + (attempt->whole.begun_ns - request->received_ns);
 	span->end_wall_ns = span->start_wall_ns + (attempt->whole.ended_ns - attempt->whole.begun_ns);
@@ -95,7 +99,8 @@ static void describe(const struct attempt *attempt, struct span *span)
 	span->stream = attempt->payload->stream;
 	describe_outcome(attempt, span);
 	span->numbers[SPAN_PORT] = candidate->provider->port;
-	span_set_text(span, SPAN_HOST, slice_of_string(candidate->provider->host));
+	aws_region_add_host(candidate->provider, candidate->credential, &host);
+	span_set_text(span, SPAN_HOST, text_slice(&host));
 	span_set_text(span, SPAN_PROVIDER, slice_of_string(candidate->provider->name));
 	span_set_text(span, SPAN_REQUEST_MODEL, slice_of_string(candidate->deployment->upstream_model));
 }

@@ -52,9 +52,10 @@ static struct slice between(const struct text *head, struct slice before, struct
 static int sign(const struct upstream_request *request, struct text *head)
 {
 	const struct credential_settings *own = request->credential;
+	const char *region = own->region ? own->region : request->provider->aws_region;
 	struct sigv4_credentials credentials = {.access_key_id = slice_of_string(own->access_key_id),
 		.secret_access_key = slice_of_string(own->secret_access_key),
-		.region = own->region ? slice_of_string(own->region) : SLICE("us-east-1"),
+		.region = region ? slice_of_string(region) : SLICE("us-east-1"),
 		.service = SLICE("bedrock")};
 	char time[SIGV4_TIME_BYTES], hash[SIGV4_HEX_BYTES];
 	enum { HASH = 2, TOKEN = 4 };

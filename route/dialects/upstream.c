@@ -2,15 +2,17 @@
 #include "route/dialects/upstream.h"
 
 #include "core/version.h"
+#include "route/dialects/aws_region.h"
 
-static void add_host(const struct provider_settings *provider, struct text *head)
+static void add_host(const struct upstream_request *request, struct text *head)
 {
+	const struct provider_settings *provider = request->provider;
 	bool v6 = strchr(provider->host, ':') != NULL;
 
 	text_literal(head, "Host: ");
 	if (v6)
 		text_char(head, '[');
-	text_string(head, provider->host);
+	aws_region_add_host(provider, request->credential, head);
 	if (v6)
 		text_char(head, ']');
 	if (provider->port != (provider->tls ? 443 : 80)) {
@@ -105,7 +107,7 @@ static void add_configured(const struct upstream_request *request, struct text *
 void upstream_head(const struct upstream_request *request, struct text *head)
 {
 	add_request_line(request, head);
-	add_host(request->provider, head);
+	add_host(request, head);
 	request->dialect->authorize(request, head);
 	if (!request->list_path.data) {
 		text_literal(head, "Content-Type: ");

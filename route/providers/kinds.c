@@ -149,7 +149,7 @@ const struct provider_kind provider_kinds[] = {
 	{
 		.name = "bedrock",
 		.rules = &fit_bedrock,
-		.url = "https://bedrock-runtime.{region}.amazonaws.com",
+		.url = "https://bedrock-runtime.{region}",
 		.dialect = &dialect_bedrock,
 		.default_region = "us-east-1",
 		.credential_fields = CREDENTIAL_AWS,

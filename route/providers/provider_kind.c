@@ -2,6 +2,7 @@
 #include "route/providers/provider_kind.h"
 
 #include "proto/fit/rules.h"
+#include "route/dialects/aws_region.h"
 #include "route/dialects/upstream.h"
 
 #include <assert.h>
@@ -14,17 +15,29 @@ const struct provider_kind *provider_kind_find(const char *name)
 	return NULL;
 }
 
+const char *provider_aws_region(const struct provider_settings *provider)
+{
+	const char *usual = provider->kind->default_region;
+
+	for (unsigned i = 0; usual && i < provider->credential_count; i++) {
+		const struct credential_settings *credential = &provider->credentials[i];
+
+		if (credential->region || credential->access_key_id || !provider->base_url)
+			return credential->region ? credential->region : usual;
+	}
+	return provider->base_url ? NULL : usual;
+}
+
 void provider_default_url(const struct provider_settings *provider, struct text *url)
 {
-	static const char mark[] = "{region}";
 	const struct provider_kind *kind = provider->kind;
-	const char *region = provider->credential_count ? provider->credentials[0].region : NULL;
-	const char *place = kind->url ? strstr(kind->url, mark) : NULL;
+	const char *region = provider_aws_region(provider);
 
-	if (place) {
-		text_add(url, slice_of(kind->url, (size_t)(place - kind->url)));
-		text_string(url, region ? region : kind->default_region);
-		text_string(url, place + strlen(mark));
+	if (region) {
+		text_add(url, slice_of(kind->url, strlen(kind->url) - strlen("{region}")));
+		text_string(url, region);
+		text_char(url, '.');
+		text_string(url, aws_region_domain(region));
 	} else if (kind->url) {
 		text_string(url, kind->url);
 	}

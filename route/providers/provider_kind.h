@@ -29,8 +29,8 @@ enum output_cap_name {
 };
 
 struct provider_kind {
-	const char *name;           /* first, as SCHEMA_ROW requires */
-	const char *url;            /* the default base_url, in which "{region}" is filled in; NULL: there is none */
+	const char *name; /* first, as SCHEMA_ROW requires */
+	const char *url;  /* the default base_url; NULL: none. "{region}" at its end: one of AWS, and its domain */
 	const char *default_region; /* for `url`, where the first credential names none */
 	const char *version_path;   /* taken where base_url is a bare host; NULL: none */
 	uint32_t credential_fields; /* enum credential_field */
@@ -62,6 +62,12 @@ extern const struct provider_kind provider_kinds[];
 
 /* NULL: there is none of that name. */
 const struct provider_kind *provider_kind_find(const char *name);
+
+/*
+ * The AWS region of the provider's own host: its first credential's. Behind a base_url an API key without a region
+ * tells nothing, and is passed over. NULL: it is unknown, or the kind has no regions.
+ */
+const char *provider_aws_region(const struct provider_settings *provider);
 
 /* Appends the default base_url, or nothing where the kind has none. */
 void provider_default_url(const struct provider_settings *provider, struct text *url);

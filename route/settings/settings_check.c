@@ -3,6 +3,7 @@
 #include "core/kconfig.h"
 #include "core/nearest.h"
 #include "core/text.h"
+#include "route/dialects/aws_region.h"
 #include "route/settings/rule_conditions.h"
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_sinks.h"
@@ -149,6 +150,10 @@ static void check_credential(struct settings_load *load, const struct provider_s
 			load, node, "access_key_id", "access_key_id stands beside api_key (expected one of them)");
 	else if (!aws && credential->access_key_id)
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
+	if (aws_region_objection(provider, credential->region))
+		settings_error(load, node, "region",
+			"region is %s, but base_url serves one region (expected %s, or a provider for each region)",
+			credential->region, provider->aws_region);
 }
 
 static void check_credentials(

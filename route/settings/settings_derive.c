@@ -94,6 +94,8 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 {
 	struct url_parts parts;
 
+	provider->aws_region = provider_aws_region(provider);
+	provider->host_follows_region = provider->aws_region && !provider->base_url;
 	if (!provider->base_url)
 		provider->base_url = default_url(load, provider);
 	if (!provider->base_url || !url_split(slice_of_string(provider->base_url), &parts))

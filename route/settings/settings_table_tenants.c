@@ -360,7 +360,7 @@ static const struct schema_field connection_fields[] = {
 		MEMBER(struct connection_settings, region),
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "Bedrock only: the AWS region."},
+		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the provider's."},
 	{.name = "api_version",
 		.type = SCHEMA_STRING,
 		MEMBER(struct connection_settings, api_version),

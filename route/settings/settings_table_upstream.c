@@ -49,7 +49,8 @@ static const struct schema_field credential_fields[] = {
 		.check = check_name,
 		.expected = EXPECTED_NAME,
 		.meaning =
-			"Bedrock only: the AWS region. The first credential's sets the default URL. Unset: us-east-1."},
+			"Bedrock only: the AWS region, which selects the host. Unset: the first credential's, or "
+			"us-east-1."},
 	{.name = "organization",
 		.type = SCHEMA_STRING,
 		MEMBER(struct credential_settings, organization),

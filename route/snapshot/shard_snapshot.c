@@ -11,17 +11,38 @@
 
 enum { RESOLVE_AGAIN_MIN_S = 5, RESOLVE_AGAIN_MAX_S = 300 };
 
+struct regional_origin {
+	struct shard_origin origin;
+	char host[AWS_HOST_BYTES];
+};
+
+static void stop_resolving(struct shard_snapshot *snapshot)
+{
+	for (unsigned i = 0; i < snapshot->origin_count; i++)
+		for (struct shard_origin *origin = &snapshot->origins[i]; origin; origin = origin->next)
+			timer_disarm(&snapshot->owner->shard->timers, &origin->again);
+}
+
+static void free_origins(struct shard_snapshot *snapshot)
+{
+	stop_resolving(snapshot);
+	for (unsigned i = 0; i < snapshot->origin_count; i++) {
+		for (struct shard_origin *origin = snapshot->origins[i].next, *next; origin; origin = next) {
+			next = origin->next;
+			free(container_of(origin, struct regional_origin, origin));
+		}
+	}
+	free(snapshot->origins);
+}
+
 static void local_free(struct shard_snapshot *snapshot)
 {
-	struct shard *shard = snapshot->owner->shard;
 	struct shard_snapshot *root = snapshot->root;
 
-	for (unsigned i = 0; !root && i < snapshot->origin_count; i++)
-		timer_disarm(&shard->timers, &snapshot->origins[i].again);
+	if (!root)
+		free_origins(snapshot);
 	list_remove(&snapshot->link);
 	snapshot_give(&snapshot->shared);
-	if (!root)
-		free(snapshot->origins);
 	free(snapshot);
 	if (root)
 		shard_snapshot_give(root);
@@ -30,8 +51,9 @@ static void local_free(struct shard_snapshot *snapshot)
 static bool local_is_resolving(const struct shard_snapshot *snapshot)
 {
 	for (unsigned i = 0; !snapshot->root && i < snapshot->origin_count; i++)
-		if (snapshot->origins[i].resolving)
-			return true;
+		for (const struct shard_origin *origin = &snapshot->origins[i]; origin; origin = origin->next)
+			if (origin->resolving)
+				return true;
 	return false;
 }
 
@@ -81,7 +103,7 @@ static void resolved(struct resolve_query *query)
 static void ask_resolver(struct shard_origin *origin)
 {
 	struct resolve_query *query = &origin->query;
-	size_t size = strlen(origin->provider->host);
+	size_t size = strlen(origin->host);
 
 	if (size > RESOLVE_NAME_MAX || !origin->snapshot->owner->resolver) {
 		http_origin_set_addresses(origin->origin, NULL, 0); /* calls to it fail as unresolved */
@@ -91,7 +113,7 @@ static void ask_resolver(struct shard_origin *origin)
 	query->shard = origin->snapshot->owner->shard;
 	query->done = resolved;
 	query->port = origin->provider->port;
-	memcpy(query->name, origin->provider->host, size + 1);
+	memcpy(query->name, origin->host, size + 1);
 	origin->resolving = true;
 	resolve_start(origin->snapshot->owner->resolver, query);
 }
@@ -121,13 +143,14 @@ static int find_origin(
 }
 
 static int origin_open(struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot,
-	const struct provider_settings *provider)
+	const struct provider_settings *provider, const char *name)
 {
-	struct slice host = slice_of_string(provider->host);
+	struct slice host = slice_of_string(name);
 	struct sockaddr_storage address;
 	int err;
 
 	origin->provider = provider;
+	origin->host = name;
 	timer_init(&origin->again, again_expired);
 	err = find_origin(owner, origin, snapshot, host);
 	if (err)
@@ -137,6 +160,38 @@ static int origin_open(struct shard_snapshots *owner, struct shard_origin *origi
 	else
 		ask_resolver(origin);
 	return 0;
+}
+
+static struct http_origin *add_regional_origin(struct shard_origin *first, const char host[static AWS_HOST_BYTES])
+{
+	struct shard_snapshot *root = first->snapshot;
+	struct regional_origin *added = calloc(1, sizeof(*added));
+
+	if (!added)
+		return NULL;
+	memcpy(added->host, host, AWS_HOST_BYTES);
+	added->origin.snapshot = root;
+	if (origin_open(root->owner, &added->origin, root->shared, first->provider, added->host) < 0) {
+		free(added);
+		return NULL;
+	}
+	added->origin.next = first->next;
+	first->next = &added->origin;
+	return added->origin.origin;
+}
+
+struct http_origin *shard_snapshot_regional_origin(
+	struct shard_origin *first, const struct credential_settings *credential)
+{
+	char host[AWS_HOST_BYTES] = "";
+	struct text text = text_over(host, sizeof(host) - 1);
+
+	aws_region_add_host(first->provider, credential, &text);
+	assert(!text.full);
+	for (struct shard_origin *origin = first->next; origin; origin = origin->next)
+		if (strcmp(origin->host, host) == 0)
+			return origin->origin;
+	return add_regional_origin(first, host);
 }
 
 /* `c` is zeroed memory. */
@@ -156,7 +211,8 @@ static struct shard_snapshot *local_open(
 		unsigned i = c->origin_count++;
 
 		c->origins[i].snapshot = c;
-		if (origin_open(owner, &c->origins[i], snapshot, &settings->providers[i]) < 0)
+		if (origin_open(owner, &c->origins[i], snapshot, &settings->providers[i], settings->providers[i].host) <
+			0)
 			break;
 	}
 	if (!c->origins || c->origin_count < settings->provider_count ||
@@ -216,8 +272,7 @@ struct shard_snapshot *shard_snapshot_replace(
 void shard_snapshot_drain(struct shard_snapshot *current)
 {
 	current->owner->draining = true;
-	for (unsigned i = 0; i < current->origin_count; i++)
-		timer_disarm(&current->owner->shard->timers, &current->origins[i].again);
+	stop_resolving(current);
 }
 
 void shard_snapshot_close(struct shard_snapshot *current)

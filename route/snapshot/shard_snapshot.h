@@ -7,6 +7,7 @@
 
 #include "core/resolve.h"
 #include "proto/http/http_client.h"
+#include "route/dialects/aws_region.h"
 #include "route/snapshot/snapshot.h"
 
 /* What all snapshots of one shard share. The shard fills it in and initialises the list. */
@@ -19,10 +20,12 @@ struct shard_snapshots {
 	bool draining;
 };
 
-/* One provider as this shard reaches it. */
+/* One host of a provider as this shard reaches it. */
 struct shard_origin {
 	struct http_origin *origin;
 	const struct provider_settings *provider;
+	const char *host;
+	struct shard_origin *next; /* the provider's hosts in other regions, each opened by its first call */
 	struct resolve_query query;
 	struct timer again; /* resolves once more when the answer's time to live is over */
 	struct shard_snapshot *snapshot;
@@ -61,6 +64,20 @@ static inline struct shard_snapshot *shard_snapshot_borrow(struct shard_snapshot
 }
 
 void shard_snapshot_give(struct shard_snapshot *snapshot);
+
+struct http_origin *shard_snapshot_regional_origin(
+	struct shard_origin *first, const struct credential_settings *credential);
+
+/* Where calls with `credential` go, which may be NULL. NULL: memory is out. */
+static inline struct http_origin *shard_snapshot_origin(
+	struct shard_snapshot *snapshot, unsigned provider, const struct credential_settings *credential)
+{
+	struct shard_origin *first = &snapshot->origins[provider];
+
+	if (aws_region_moves_host(&snapshot->shared->settings->providers[provider], credential))
+		return shard_snapshot_regional_origin(first, credential);
+	return first->origin;
+}
 
 /* To end: drain, which stops resolving names again; wait until no query is pending; close. */
 void shard_snapshot_drain(struct shard_snapshot *current);

@@ -4,6 +4,7 @@
  */
 #include "route/tenancy/tenancy_draft.h"
 
+#include "route/dialects/aws_region.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
@@ -288,11 +289,20 @@ static const struct provider_settings *find_provider(const struct draft *d, cons
 	return NULL;
 }
 
-static bool check_connection(struct draft *d, const struct connection_settings *connection)
+/* A region that a reload has made unusable does not stand in the way of other changes. */
+static bool check_connection(
+	struct draft *d, const struct connection_settings *connection, const struct connection_settings *before)
 {
-	if (!find_provider(d, connection->provider))
+	const struct provider_settings *provider = find_provider(d, connection->provider);
+	const char *objection;
+
+	if (!provider)
 		return draft_refuse(d, 400, SLICE("invalid_value"), "provider", "provider: there is no provider \"%s\"",
 			connection->provider);
+	objection = aws_region_objection(provider, connection->region);
+	if (objection && !(before && draft_same_text(connection->region, before->region)))
+		return draft_refuse(d, 400, SLICE("invalid_value"), "region", "region: %s (expected %s, for example)",
+			objection, provider->aws_region);
 	return check_workspace(d, connection->workspace);
 }
 
@@ -356,7 +366,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return check_expiry(d, token->expires_at_ns,
 			before ? ((const struct admin_token_settings *)before)->expires_at_ns : 0);
 	case TENANT_CONNECTION:
-		return check_connection(d, &tenant->item.connection);
+		return check_connection(d, &tenant->item.connection, before);
 	case TENANT_PROJECT:
 		return check_project(d, tenant);
 	case TENANT_KINDS:

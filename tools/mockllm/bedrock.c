@@ -140,6 +140,14 @@ static bool is_recent(struct mock_connection *c, struct slice time)
 	return memcmp(time.data, first, sizeof(first)) >= 0 && memcmp(time.data, last, sizeof(last)) <= 0;
 }
 
+/* At one of AWS's own host names, that is the region which the name has. */
+static bool is_region_of_host(struct mock_connection *c, struct slice region)
+{
+	struct slice host = http_header(&c->head, SLICE("host"));
+
+	return !slice_equal(take_word(&host, '.'), SLICE("bedrock-runtime")) || slice_equal(take_word(&host, '.'), region);
+}
+
 static bool check_signature(struct mock_connection *c)
 {
 	struct slice value = http_header(&c->head, SLICE("authorization")),
@@ -169,6 +177,8 @@ static bool check_signature(struct mock_connection *c)
 		!is_signed(headers, request.header_count, "x-amz-date"))
 		return refuse_signature(
 			c, "InvalidSignatureException", "Credential should be scoped to correct service: 'bedrock'.");
+	if (!is_region_of_host(c, credentials.region))
+		return refuse_signature(c, "InvalidSignatureException", "Credential should be scoped to a valid region.");
 	if (!is_recent(c, request.time) || !slice_starts_with(request.time, date))
 		return refuse_signature(c, "InvalidSignatureException", "Signature expired.");
 	if (sigv4_hash(&body, 1, hash) < 0 || sigv4_sign(&request, &credentials, signature) < 0 ||

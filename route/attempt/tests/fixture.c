@@ -78,6 +78,13 @@ uint64_t clock_wall_ns(void)
 }
 
 /* The real one would link the HTTP client. */
+struct http_origin *shard_snapshot_regional_origin(
+	struct shard_origin *first, const struct credential_settings *credential)
+{
+	(void)credential;
+	return first->origin;
+}
+
 void shard_snapshot_give(struct shard_snapshot *snapshot)
 {
 	assert_true(snapshot->users > 0);

@@ -95,6 +95,10 @@ static void url_has_the_first_credentials_region(void **state)
 
 	(void)state;
 	expect_url(&provider, "https://bedrock-runtime.eu-west-3.amazonaws.com");
+	credentials[0].region = "cn-northwest-1";
+	expect_url(&provider, "https://bedrock-runtime.cn-northwest-1.amazonaws.com.cn");
+	credentials[0].region = "eusc-de-east-1";
+	expect_url(&provider, "https://bedrock-runtime.eusc-de-east-1.amazonaws.eu");
 }
 
 static void list_paths(void **state)
