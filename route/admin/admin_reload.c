@@ -144,8 +144,12 @@ static void on_audited(struct tenancy_ask *audit)
 /* The tenancy works in order, so every shard has the new configuration when it replies to this note. */
 static void start_audit(struct reload_job *job)
 {
-	static const char *const verbs[RELOAD_TASKS] = {
-		[TASK_RELOAD] = "reload", [TASK_APPLY] = "apply", [TASK_RESTORE] = "restore", [TASK_SET_UP] = "setup"};
+	static const char *const verbs[RELOAD_TASKS] = {[TASK_RELOAD] = "reload",
+		[TASK_APPLY] = "apply",
+		[TASK_RESTORE] = "restore",
+		[TASK_SET_UP] = "setup",
+		[TASK_UPDATE_PRICES] = "update_prices",
+		[TASK_RESET_PRICES] = "reset_prices"};
 
 	text_literal(&job->answer, "{\"change_count\":");
 	text_u64(&job->answer, job->changes.count);
@@ -259,5 +263,7 @@ const struct route admin_reload_routes[] = {
 	{EDITOR_ROUTE(GET, "/admin/setup", SHOW_SETUP)},
 	{EDITOR_ROUTE(POST, "/admin/setup", SET_UP)},
 	{EDITOR_ROUTE(POST, "/admin/setup/test", TEST_SETUP)},
+	{EDITOR_ROUTE(PUT, "/admin/catalog", UPDATE_PRICES)},
+	{EDITOR_ROUTE(DELETE, "/admin/catalog", RESET_PRICES)},
 	{0},
 };

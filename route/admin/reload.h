@@ -1,6 +1,6 @@
 /*
- * /admin/reload, /admin/config and /admin/setup between two threads. A shard queues a job. The control thread, which
- * alone reads files, takes it, reports into it and finishes it. The shard then answers.
+ * /admin/reload, /admin/config, /admin/catalog and /admin/setup between two threads. A shard queues a job. The control
+ * thread, which alone reads files, takes it, reports into it and finishes it. The shard then answers.
  */
 #ifndef ROUTE_ADMIN_RELOAD_H
 #define ROUTE_ADMIN_RELOAD_H
@@ -28,6 +28,8 @@ enum reload_task {
 	TASK_SHOW_SETUP,
 	TASK_TEST_SETUP,
 	TASK_SET_UP,
+	TASK_UPDATE_PRICES,
+	TASK_RESET_PRICES,
 	RELOAD_TASKS
 };
 

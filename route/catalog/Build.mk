@@ -1,8 +1,8 @@
-obj-y += model_catalog.o model_names.o built_in.o
+obj-y += model_catalog.o model_names.o price_update.o built_in.o
 test-y += model_names_test
 
 # An earlier file wins.
-catalog_data := $(addprefix route/catalog/data/,by_hand.yaml prices.yaml facts.yaml)
+catalog_data := $(addprefix route/catalog/data/,by_hand.yaml prices.yaml gaps.yaml facts.yaml)
 
 $B/route/catalog/built_in.o: $(catalog_data) route/catalog/embed.awk route/catalog/model_catalog.h $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)

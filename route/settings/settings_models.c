@@ -4,6 +4,7 @@
 #include "route/catalog/model_names.h"
 #include "route/dialects/dialect.h"
 #include "route/settings/settings_catalog.h"
+#include "route/settings/settings_price_update.h"
 
 const struct provider_settings *settings_provider_of(
 	const struct settings *settings, const struct deployment_settings *deployment)
@@ -31,7 +32,12 @@ static const struct catalog_source *load_catalog(struct settings_load *load)
 	const char *path = load->settings->catalog_file;
 	const struct catalog_source *catalog =
 		path ? settings_catalog_load(path, load->scratch, complain_of_file, load) : NULL;
+	const char *update = load->lister ? load->lister->price_update : NULL;
+	char in_data_dir[PATH_MAX];
 
+	catalog = settings_add_price_update(catalog ? catalog : catalog_built_in,
+		update ? update : price_update_path(load->settings->data_dir, in_data_dir), load->scratch,
+		load->walk.warnings);
 	return catalog ? catalog : catalog_built_in;
 }
 

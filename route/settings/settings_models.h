@@ -5,11 +5,12 @@
 #include "route/catalog/model_catalog.h"
 #include "route/settings/settings_load.h"
 
-/* Asks providers for their models. It may block, and it reports its own failures. */
+/* What a running gateway knows of models beyond its configuration. */
 struct model_lister {
-	/* `credential` is NULL where the provider has none. */
+	/* Asks a provider, which may block, and reports its own failures. `credential` is NULL where it has none. */
 	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
 		const struct credential_settings *credential, catalog_visit *visit, void *context);
+	const char *price_update; /* the path of the stored update; "": there is none; NULL: the one in data_dir */
 };
 
 /* The providers have been derived. Like all of that, this runs after wrong fields too: any string may be missing. */

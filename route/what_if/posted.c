@@ -6,6 +6,7 @@
 
 #include "core/config_tree.h"
 #include "route/settings/settings_models.h"
+#include "route/settings/settings_price_update.h"
 
 #include <stdio.h>
 
@@ -145,7 +146,8 @@ static void list_known(struct model_lister *lister, const struct provider_settin
 struct settings *what_if_parse(
 	struct slice yaml, const struct settings *running, settings_complain *complain, void *context)
 {
-	struct posted posted = {.lister.list = list_known, .running = running};
+	char path[PATH_MAX];
+	struct posted posted = {.lister = {list_known, price_update_path(running->data_dir, path)}, .running = running};
 	const struct config_source source = {.yaml = yaml, .edit = edit, .edit_context = &posted};
 
 	return settings_parse_source(&source, &posted.lister, complain, NULL, context);

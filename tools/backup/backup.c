@@ -2,6 +2,7 @@
  * `tollgate backup`. The source is a running gateway's checkpoint, or the files of a stopped one under its lock. The
  * copy gets its final name only after it has passed its checks.
  */
+#include "route/catalog/price_update.h"
 #include "store/disk.h"
 #include "tools/backup/files.h"
 #include "tools/backup/verify.h"
@@ -138,7 +139,8 @@ static int add_if_needed(void *context, const char *name)
 	struct backup *backup = context;
 	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 || strcmp(name, "reservations") == 0;
 
-	return words_contain("kek master.key app.key setup.yaml", name) || (backup->lock && left_behind)
+	return words_contain("kek master.key app.key setup.yaml " PRICE_UPDATE_FILE, name) ||
+			       (backup->lock && left_behind)
 		       ? add_file(backup, backup->data, name)
 		       : CLI_DONE;
 }

@@ -1,1 +1,2 @@
-tollgate-y += cli_catalog.o provider_lists.o
+genai-objects := genai_match.o genai_prices.o genai_rates.o genai_reader.o genai_schedule.o
+tollgate-y += cli_catalog.o cli_update.o provider_lists.o $(genai-objects)

@@ -4,6 +4,8 @@
 #include "route/catalog/model_names.h"
 #include "route/fleet/catalog.h"
 #include "route/settings/settings_catalog.h"
+#include "route/settings/settings_price_update.h"
+#include "tools/catalog/cli_update.h"
 #include "tools/cli/commands.h"
 #include "tools/start/configuration.h"
 
@@ -120,14 +122,28 @@ static bool print_configured(struct query *query, const struct settings *setting
 	return model != NULL;
 }
 
-/* `settings` and `name` may be NULL. */
-static int show(struct query *query, const struct settings *settings, const char *name)
+static void add_update(struct query *query, const char *data_dir)
 {
+	struct config_report warnings;
+	char path[PATH_MAX], label[] = "tollgate catalog: warning";
+
+	config_report_init(&warnings, &query->memory);
+	query->catalog =
+		settings_add_price_update(query->catalog, price_update_path(data_dir, path), &query->memory, &warnings);
+	config_report_tell(&warnings, complain, label);
+}
+
+/* `settings` may be NULL. */
+static int show(struct query *query, const struct settings *settings, const struct arguments *arguments)
+{
+	const char *name = arguments->operand;
 	bool found;
 
 	if (settings && settings->catalog_file)
 		query->catalog =
 			settings_catalog_load(settings->catalog_file, &query->memory, complain, settings->catalog_file);
+	if (query->catalog)
+		add_update(query, settings ? settings->data_dir : argument(arguments, "data-dir"));
 	if (!query->catalog)
 		return CLI_FAILED;
 	if (!name) {
@@ -157,24 +173,54 @@ static int show_catalog(const struct arguments *arguments)
 	if (configuration.path && !settings)
 		return CLI_FAILED;
 	config_memory_init(&query.memory, MEMORY_BYTES_MAX);
-	status = show(&query, settings, arguments->operand);
+	status = show(&query, settings, arguments);
 	config_memory_fini(&query.memory);
 	settings_free(settings);
 	return status;
 }
 
+static int run(const struct arguments *arguments)
+{
+	if (strcmp(arguments->verb, "update") == 0)
+		return catalog_update(arguments);
+	if (strcmp(arguments->verb, "reset") == 0)
+		return catalog_reset(arguments);
+	for (unsigned i = 0; i < arguments->count; i++)
+		if (!arguments->given[i].option->verbs) /* the others ask no gateway */
+			return usage_error(
+				arguments, "%s does not take --%s", arguments->verb, arguments->given[i].option->name);
+	return strcmp(arguments->verb, "convert") == 0 ? catalog_convert(arguments) : show_catalog(arguments);
+}
+
+static const struct command_verb verbs[] = {
+	{"show", "[MODEL]", "print what is known of a model (the default)"},
+	{"update", "FILE|URL", "give a running gateway the prices in genai-prices' data.json"},
+	{"reset", NULL, "make a running gateway go back to its built-in prices"},
+	{"convert", "FILE|URL", "print genai-prices' data.json as a catalog file"},
+	{0},
+};
+
 static const struct command_option options[] = {
-	{"config", "FILE", "use this configuration's models and catalog file", .letter = 'c'},
+	{"config", "FILE", "show: use this configuration's models, catalog file and update", .letter = 'c',
+		.verbs = "show"},
+	{"data-dir", "DIR", "show: use the update in this data directory", .letter = 'd', .verbs = "show",
+		.excludes = "config"},
+	{"source", "NAME", "convert: what the file calls its source", .verbs = "convert"},
 	{0},
 };
 
 const struct command command_catalog = {
 	.name = "catalog",
-	.summary = "print what is known of a model, and from where",
-	.description = "Prints what the catalog knows of MODEL, with the source of each field. MODEL is NAME, "
+	.summary = "print what is known of a model, or update the prices",
+	.description = "`show` prints what the catalog knows of MODEL, with the source of each field. MODEL is NAME, "
 		       "PROVIDER/NAME or a model of the configuration. Without it, prints every source and the names "
-		       "that it has. The exit status is 1 if nothing matches.",
-	.operand = "[MODEL]",
+		       "that it has. The exit status is 1 if nothing matches.\n"
+		       "`update` and `reset` reload the gateway, and last over a restart. In a cluster, run them for "
+		       "each node.",
+	.examples = "tollgate catalog gpt-4o-mini\ntollgate catalog update data.json",
+	.verbs = verbs,
+	.default_verb = "show",
 	.options = options,
-	.run = show_catalog,
+	.asks_gateway = true,
+	.run = run,
 };

@@ -1,7 +1,7 @@
-// Prints route/catalog/data/facts.yaml from a copy of models.dev's data: { PROVIDER: { models: { ID: MODEL } } }.
+// Prints route/catalog/data/facts.yaml from copies of models.dev's data: { PROVIDER: { models: { ID: MODEL } } }.
+// The newest copy comes first. Older ones supply the retired models and the scores that it lacks.
 import fs from "node:fs";
 import { catalogFile, decimal } from "./catalog_file.mjs";
-import { PROVIDERS, calcPrice } from "./genai_prices.mjs";
 import { qualityRows } from "./quality.mjs";
 
 // The catalog's name of a provider, and that of models.dev.
@@ -60,9 +60,9 @@ const ratesOf = (cost) => ({
   input: decimal(cost.input), cached_input: decimal(cost.cache_read), cache_write: decimal(cost.cache_write), output: decimal(cost.output),
 });
 
-// Only for models that prices.yaml lacks. A price of 0 often stands for an unknown one here.
-function priceOf({ id, cost }, provider) {
-  if (!cost?.input || calcPrice({}, id, { providerId: PROVIDERS[provider] })) return undefined;
+// It holds only where prices.yaml has none. A price of 0 often stands for an unknown one here.
+function priceOf({ cost }) {
+  if (!cost?.input) return undefined;
   const [long] = cost.tiers ?? [];
   return { ...ratesOf(cost), audio_input: decimal(cost.input_audio), above: long && { tokens: long.tier.size, ...ratesOf(long) } };
 }
@@ -74,19 +74,21 @@ function rowOf(model, provider) {
     use,
     context_window: model.limit.input || model.limit.context || undefined,
     ...onlyIf(use === "chat", chatOf(model, provider)),
-    price: use && priceOf(model, provider),
+    price: use && priceOf(model),
   };
 }
 
-const [file, date] = process.argv.slice(2);
-if (!date) {
-  console.error("usage: facts.mjs FILE DATE_OF_THE_COPY");
+const [date, ...files] = process.argv.slice(2);
+if (!files.length) {
+  console.error("usage: facts.mjs DATE_OF_THE_NEWEST_COPY FILE [OLDER_FILE...]");
   process.exit(2);
 }
-const data = JSON.parse(fs.readFileSync(file));
-const modelsAt = (source) => Object.values(data[source].models);
+const copies = files.map((file) => JSON.parse(fs.readFileSync(file))).toReversed();
+const modelsById = (source) => Object.assign({}, ...copies.map((copy) => copy[source]?.models));
+const modelsAt = (source) => Object.values(modelsById(source));
+const allModels = copies.flatMap((copy) => Object.values(copy).flatMap(({ models }) => Object.values(models)));
 // The data gives some of Azure's chat models outputs that they lack, so OpenAI's entry says what a model is for.
-const corrected = (model) => ({ ...model, modalities: (data.openai.models[model.id] ?? model).modalities });
+const corrected = (model) => ({ ...model, modalities: (modelsById("openai")[model.id] ?? model).modalities });
 const servedAt = (source) => (source === "azure" ? modelsAt(source).map(corrected) : modelsAt(source));
 
 process.stdout.write(catalogFile({
@@ -94,6 +96,6 @@ process.stdout.write(catalogFile({
   source: `models.dev, ${date}`,
   providers: [
     ...Object.entries(SOURCES).map(([name, source]) => [name, servedAt(source).map((model) => rowOf(model, name))]),
-    ["*", qualityRows(Object.keys(data).flatMap(modelsAt))],
+    ["*", qualityRows(allModels)],
   ],
 }));

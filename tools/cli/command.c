@@ -207,13 +207,27 @@ static const struct command_verb *read_verb(const struct arguments *arguments, c
 	return NULL;
 }
 
+/* Whether `word` is the operand of the default verb. */
+static bool implies_verb(const struct command *command, const char *word)
+{
+	bool takes_operand = false;
+
+	for (const struct command_verb *verb = command->verbs; command->default_verb && verb->name; verb++) {
+		if (strcmp(verb->name, word) == 0)
+			return false;
+		takes_operand |= verb->operand && strcmp(verb->name, command->default_verb) == 0;
+	}
+	return takes_operand;
+}
+
 static int read_operands(struct arguments *arguments, char **words)
 {
 	const struct command *command = arguments->command;
 	const char *operand = command->operand;
 
 	if (command->verbs) {
-		const struct command_verb *verb = read_verb(arguments, *words ? *words++ : command->default_verb);
+		bool named = *words && !implies_verb(command, *words);
+		const struct command_verb *verb = read_verb(arguments, named ? *words++ : command->default_verb);
 
 		if (!verb)
 			return CLI_USAGE;

@@ -35,7 +35,7 @@ struct command {
 	const char *operand;              /* "FILE", or "[FILE]" if optional; NULL: none */
 	const struct command_verb *verbs; /* both end with a row of zeros, and may be NULL */
 	const struct command_option *options;
-	const char *default_verb; /* NULL: a verb has to be given */
+	const char *default_verb; /* NULL: a verb has to be given. Its operand, if it has one, may stand alone. */
 	bool asks_gateway;        /* it also takes the options that client_open() reads */
 	int (*run)(const struct arguments *arguments);
 };

@@ -118,7 +118,7 @@ static void refuse_write(struct edit *edit, int rc, bool unchanged)
 	config_file_is_writable(edit);
 }
 
-static int sync_folder(const char *folder)
+int edit_sync_folder(const char *folder)
 {
 	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
 
@@ -129,7 +129,7 @@ static int sync_folder(const char *folder)
 
 static void finish(struct edit *edit, struct slice text)
 {
-	int rc = sync_folder(folder_of(edit, edit->file.path));
+	int rc = edit_sync_folder(folder_of(edit, edit->file.path));
 
 	if (rc == 0 && edit->file.text.data)
 		rc = history_add(edit, text, reload_job_order(edit->job)->actor);

@@ -3,6 +3,7 @@
 #define TOOLS_EDITOR_EDIT_H
 
 #include "proto/json/json.h"
+#include "route/settings/settings_price_update.h"
 #include "tools/editor/editor.h"
 
 enum { EDIT_FILE_BYTES_MAX = 1 << 20 };
@@ -34,6 +35,7 @@ void edit_answer(struct edit *edit, const struct text *json);
 
 /* config_file.c */
 int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct slice *text); /* 0 or -errno */
+int edit_sync_folder(const char *folder);                                                      /* 0 or -errno */
 void config_file_open(struct edit *edit);
 struct slice config_version(struct edit *edit, struct slice text);
 bool config_file_is_writable(struct edit *edit);
@@ -46,6 +48,10 @@ void config_file_apply(struct edit *edit, struct slice text);
 int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 or -errno */
 struct slice history_find(struct edit *edit);                              /* the version that the path names */
 void history_list(struct edit *edit);
+
+/* prices.c */
+void prices_update(struct edit *edit);
+void prices_reset(struct edit *edit);
 
 /* setup.c */
 void setup_show(struct edit *edit);

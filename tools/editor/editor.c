@@ -238,6 +238,7 @@ void editor_init(struct editor *editor, struct run_config *config, struct node *
 {
 	*editor = (struct editor){.config = config, .node = node};
 	snprintf(editor->data_dir, sizeof(editor->data_dir), "%s", node_settings(node)->data_dir);
+	config->source.lister->price_update = price_update_path(editor->data_dir, editor->price_update);
 	rand_system(editor->salt, sizeof(editor->salt));
 }
 
@@ -253,6 +254,8 @@ void editor_serve(const struct editor *editor, struct reload_job *job)
 		[TASK_SHOW_SETUP] = setup_show,
 		[TASK_TEST_SETUP] = setup_test,
 		[TASK_SET_UP] = setup_save,
+		[TASK_UPDATE_PRICES] = prices_update,
+		[TASK_RESET_PRICES] = prices_reset,
 	};
 	struct edit edit = {.editor = editor, .job = job};
 

@@ -1,4 +1,4 @@
-/* Serves /admin/config and /admin/setup on the control thread, which alone reads and writes files. */
+/* Serves /admin/config, /admin/catalog and /admin/setup on the control thread, which alone reads and writes files. */
 #ifndef TOOLS_EDITOR_EDITOR_H
 #define TOOLS_EDITOR_EDITOR_H
 
@@ -10,7 +10,8 @@
 struct editor {
 	struct run_config *config;
 	struct node *node;
-	char data_dir[PATH_MAX]; /* of the start: a reload does not move it */
+	char data_dir[PATH_MAX];     /* of the start: a reload does not move it */
+	char price_update[PATH_MAX]; /* the file in it */
 	uint8_t salt[SECRETS_SALT_BYTES];
 };
 

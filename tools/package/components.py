@@ -74,10 +74,8 @@ def from_source(name: str, licence: str, deps: Path) -> Component:
 
 def data() -> Iterator[Component]:
     text = ROOT / "route/catalog/data/LICENSES"
-    version = find(r'^source: "@pydantic/genai-prices ([^,]+)', "route/catalog/data/prices.yaml")
-    yield Component(
-        "genai-prices", version, "MIT", "static", text, f"pkg:npm/%40pydantic/genai-prices@{version}", "data"
-    )
+    version = find(r'^source: "genai-prices ([^,]+)', "route/catalog/data/prices.yaml")
+    yield Component("genai-prices", version, "MIT", "static", text, f"pkg:pypi/genai-prices@{version}", "data")
     version = find(r'^source: "models.dev, ([^"]+)', "route/catalog/data/facts.yaml")
     yield Component("models.dev", version, "MIT", "static", text, None, "data")
     version = find(r'^VERSION = "(.+)"', "tools/embedder/fetch")

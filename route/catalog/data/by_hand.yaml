@@ -1,5 +1,6 @@
 # What the generated files lack or have wrong. The first row that states a field wins, and this file goes before them,
 # so narrow patterns stand above wide ones. Keep the layout: ../embed.awk reads it by its indentation.
+# A price here also wins over `tollgate catalog update`, so one that is only missing belongs in gaps.yaml.
 # The sources are the vendors' documentation and SDKs; "reported" marks what only their users' bug reports tell.
 source: "tollgate"
 providers:
@@ -32,6 +33,7 @@ providers:
   - { names: "gpt-6*", sampling: never, context_window: 922000 }
   - { names: "gpt-5.6* gpt-6*", use: chat, thinking: effort, max_output_tokens: 128000, takes_cache_breakpoints: true }
   - { names: "!*-chat* !*-codex* !*-pro* gpt-5.[1-6]*", sampling: without_reasoning }
+  - { names: "gpt-5*-codex*", sampling: never }
   - { names: "!*-chat* !o3-mini* gpt-[56]* o3 o3-* o4-*", refuses_stop: true }
   - { names: "!*-chat* gpt-[56]* o[134] o[134]-*", refuses_penalties: true }
   # The rest of their 400,000 tokens is kept for the answer.
@@ -47,12 +49,6 @@ providers:
   models:
   - { names: "gpt-4", refuses_json_mode: true, max_output_tokens: 4096 }
   - { names: "gpt-3.5-turbo", refuses_tools: false }
-  - { names: "gpt-6.1-terra", price: { input: 1, cached_input: 0.05, cache_write: 1.25, output: 5,
-      above: { tokens: 272000, input: 2, cached_input: 0.1, cache_write: 2.5, output: 7.5 } } }
-  - { names: "gpt-6.2-astra", price: { input: 8, output: 40, above: { tokens: 272000, input: 16, output: 60 } } }
-  - { names: "omni-moderation-latest", price: { input: 0 } }
-  - { names: "tts-1", price: { per_million_chars: 15 } }
-  - { names: "dall-e-3", price: { image: 0.04 } }
 
 - name: "gemini"
   models:
@@ -71,8 +67,8 @@ providers:
 - name: "mistral"
   models:
   - { names: "mistral-medium-latest", thinking: effort, efforts: [none, high] }
-  # The name means mistral-large-2512, as models.dev and LiteLLM have it. prices.yaml has the price of 2411.
-  - { names: "mistral-large-latest", price: { input: 0.5, cached_input: 0.05, output: 1.5 } }
+  # The name means mistral-large-4, as models.dev has it. prices.yaml has the price of 2411.
+  - { names: "mistral-large-latest", price: { input: 0.7, cached_input: 0.07, output: 2.1 } }
 
 - name: "cohere"
   models:
@@ -82,7 +78,7 @@ providers:
 - name: "together"
   models:
   - { names: "deepseek-ai/DeepSeek-V3.1", use: chat, refuses_images: true, refuses_files: true, context_window: 128000,
-      max_output_tokens: 16384, price: { input: 0.6, output: 1.7 } }
+      max_output_tokens: 16384 }
 
 - name: "bedrock"
   models:
@@ -90,6 +86,7 @@ providers:
       refuses_files: true, context_window: 42000, max_output_tokens: 8000 }
   - { names: "meta.llama3-70b-instruct-v1:0", use: chat, thinking: never, refuses_images: true, context_window: 8192,
       max_output_tokens: 8192 }
+  - { names: "openai.gpt-5.[45]*", sampling: never }
   - { names: "writer.palmyra-x5*", context_window: 1040000 }
   - { names: "amazon.nova-* meta.llama*", lacks_native_schema: true }
 
@@ -99,6 +96,7 @@ providers:
   - { names: "gpt-[56]* o[134] o[134]-* gemini-[3-9]* *deepseek-r1* *deepseek-v4* *-thinking*", reasons_for_minutes: true }
   # Reported.
   - { names: "*deepseek-v4* deepseek-reasoner deepseek-flash", wants_reasoning_back: true }
+  - { names: "*glm-4.[5-9]* *glm-4p[5-9]* *glm-[5-9]* *kimi-k[2-9]*", wants_reasoning_back: true }
   - { names: "*claude* *anthropic.*", vendor: anthropic }
   - { names: "*gpt-* o[134] o[134]-*", vendor: openai }
   - { names: "*gemini-* *gemma-*", vendor: google }

@@ -215,7 +215,7 @@ static void the_latest_mistral_large_costs_what_its_dated_name_does(void **state
 
 	(void)state;
 	assert_int_equal(charge_nusd("mistral", "mistral-large-latest", usage),
-		charge_nusd("mistral", "mistral-large-2512", usage));
+		charge_nusd("mistral", "mistral-large-4", usage));
 }
 
 int main(void)

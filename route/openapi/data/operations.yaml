@@ -116,6 +116,12 @@ Configuration:
       answer: { data: [{ id: integer, version: string, time: time, actor: string | null -- Null for an edit on the host., current: boolean }] }
     GET /admin/config/history/{id}: { id: getConfigVersion, summary: Show a version, answer: { text: string | null, diff: string } }
     POST /admin/config/history/{id}/restore: { id: restoreConfig, summary: Go back to a version, body: BasedOn, answer: Reloaded }
+    PUT /admin/catalog:
+      id: updatePrices
+      summary: Store an update of the catalog's prices and serve it
+      body: { text: string -- A catalog file whose source ends in a day. }
+      answer: Reloaded
+    DELETE /admin/catalog: { id: resetPrices, summary: Go back to the built-in prices, answer: Reloaded }
     GET /admin/setup:
       id: getSetup
       summary: List the choices for a first provider

@@ -35,7 +35,7 @@ static const char yaml[] =
 	"      context_window: 9, max_output_tokens: 8, capabilities: [chat] }\n"
 	"  - { id: own/gpt-4o-mini, provider: own, price: { input: 1 } }\n"
 	"  - { id: claude/claude-opus-5-5, provider: claude }\n"
-	"  - { id: google/gemini-2.5-pro, provider: google }\n"
+	"  - { id: google/gemini-3.1-pro-preview, provider: google }\n"
 	"  - { id: openai/text-embedding-3-small, provider: openai }\n"
 	"  - { id: openai/gpt-5, deployments: [{ provider: openai }, { provider: own }] }\n";
 
@@ -71,9 +71,9 @@ static void what_configurations_leave_open(void **state)
 	assert_false(has(&m[3], "forced_tools") || has(&m[3], "prefill") || has(&m[3], "sampling") || has(&m[3], "n"));
 
 	assert_int_equal(m[4].price.above_tokens, 200000);
-	assert_int_equal(m[4].price.above_input_pusd, 2500000);
-	assert_int_equal(m[4].price.above_output_pusd, 15000000);
-	assert_int_equal(m[4].price.above_cached_input_pusd, 250000);
+	assert_int_equal(m[4].price.above_input_pusd, 4000000);
+	assert_int_equal(m[4].price.above_output_pusd, 18000000);
+	assert_int_equal(m[4].price.above_cached_input_pusd, 400000);
 
 	assert_true(has(&m[5], "embeddings"));
 	assert_false(has(&m[5], "chat"));
@@ -84,8 +84,8 @@ static void what_configurations_leave_open(void **state)
 
 static void the_built_in_files_are_valid(void **state)
 {
-	static const char *const paths[] = {
-		"route/catalog/data/by_hand.yaml", "route/catalog/data/prices.yaml", "route/catalog/data/facts.yaml"};
+	static const char *const paths[] = {"route/catalog/data/by_hand.yaml", "route/catalog/data/prices.yaml",
+		"route/catalog/data/gaps.yaml", "route/catalog/data/facts.yaml"};
 	struct config_memory memory;
 
 	(void)state;

@@ -170,7 +170,7 @@ const tests = {
   async "tollgate catalog names the source of each field"(world) {
     const catalog = (...words) => run(`${world.build}/tollgate`, ["catalog", ...words]);
     const { stdout } = await catalog("bedrock/us.anthropic.claude-sonnet-4-6");
-    assert.match(stdout, /from tollgate\n.*thinking: adaptive.*from @pydantic\/genai-prices .*"input":3\.3,.*from models\.dev/s);
+    assert.match(stdout, /from tollgate\n.*thinking: adaptive.*from genai-prices .*"input":3\.3,.*from models\.dev/s);
     assert.deepEqual((await catalog("gpt-4o")).stdout.match(/^\w+(?=\/)/gm), ["openai", "azure"]);
     assert.match((await catalog()).stdout, /^ +groq +llama/m);
     assert.deepEqual([(await catalog("nothing")).code, (await catalog("a", "b")).code], [1, 2]);
