@@ -131,7 +131,7 @@ const tests = {
 };
 
 async function open(build) {
-  const provider = (name) => `  - { name: ${name}, base_url: "http://127.0.0.1:MOCK/v1", credentials: [{ api_key: upstream-secret }] }\n`;
+  const provider = (name) => `  - { name: ${name}, kind: ${name}, base_url: "http://127.0.0.1:MOCK/v1", credentials: [{ api_key: upstream-secret }] }\n`;
   const world = await openWorld(build, {
     extraProviders: provider("openai") + provider("mistral"),
     extraModels: `  - { id: "openai/*", provider: openai }
