@@ -1,4 +1,4 @@
-/* The Anthropic dialect, what is common to its parts: reading and editing where both sides speak it, usage, reasons. */
+/* The Anthropic dialect, what is common to its parts: reading and editing where both sides speak it, and reasons. */
 #include "proto/anthropic/anthropic.h"
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
@@ -137,70 +137,7 @@ void anthropic_edit_request(const struct json_parser *p, const struct api_reques
 		json_remove(edits, p, 0, request->chain);
 }
 
-/* ---- usage and reasons -------------------------------------------------------------------------------------- */
-
-/* Fast mode and inference in one region cost more than the model's price. */
-static void read_terms(struct slice key, struct slice word, uint64_t raw[static ANTHROPIC_FIGURES])
-{
-	struct usage terms = {0};
-
-	if (slice_equal(key, SLICE("service_tier"))) {
-		openai_set_tier(&terms, word);
-		raw[ANTHROPIC_TIER] = terms.tier;
-	} else if (slice_equal(key, SLICE("speed"))) {
-		terms.unpriced = !slice_equal(word, SLICE("standard"));
-	} else if (slice_equal(key, SLICE("inference_geo"))) {
-		terms.unpriced = !slice_equal(word, SLICE("global")) && !slice_equal(word, SLICE("not_available"));
-	}
-	raw[ANTHROPIC_UNPRICED] |= terms.unpriced;
-}
-
-void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static ANTHROPIC_FIGURES])
-{
-	static const struct {
-		struct slice key, inner_key;
-	} figures[] = {
-		[ANTHROPIC_INPUT] = {.key = SLICE_INIT("input_tokens")},
-		[ANTHROPIC_CACHE_WRITE] = {.key = SLICE_INIT("cache_creation_input_tokens")},
-		[ANTHROPIC_CACHE_READ] = {.key = SLICE_INIT("cache_read_input_tokens")},
-		[ANTHROPIC_OUTPUT] = {.key = SLICE_INIT("output_tokens")},
-		[ANTHROPIC_THINKING] = {SLICE_INIT("output_tokens_details"), SLICE_INIT("thinking_tokens")},
-		[ANTHROPIC_CACHE_WRITE_1H] = {SLICE_INIT("cache_creation"), SLICE_INIT("ephemeral_1h_input_tokens")},
-		[ANTHROPIC_WEB_SEARCHES] = {SLICE_INIT("server_tool_use"), SLICE_INIT("web_search_requests")},
-	};
-
-	for (json_ref m = chat_first(p, usage); m != JSON_NONE; m = json_next(p, m)) {
-		struct slice key = json_key(p, m), word = json_string(p, m);
-
-		if (word.size)
-			read_terms(key, word, raw);
-		for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
-			if (slice_equal(key, figures[i].key))
-				(void)openai_read_count(p,
-					figures[i].inner_key.data ? json_member(p, m, figures[i].inner_key) : m,
-					&raw[i]);
-	}
-}
-
-/* OpenAI counts what was cached among the prompt's tokens, Anthropic beside them. */
-struct usage anthropic_usage(const uint64_t raw[static ANTHROPIC_FIGURES])
-{
-	struct usage usage = {
-		.prompt_tokens = raw[ANTHROPIC_INPUT] + raw[ANTHROPIC_CACHE_WRITE] + raw[ANTHROPIC_CACHE_READ],
-		.completion_tokens = raw[ANTHROPIC_OUTPUT],
-		.cached_tokens = raw[ANTHROPIC_CACHE_READ],
-		.cache_write_tokens = raw[ANTHROPIC_CACHE_WRITE],
-		.web_searches = (uint32_t)raw[ANTHROPIC_WEB_SEARCHES],
-		.tier = (uint8_t)raw[ANTHROPIC_TIER],
-		.unpriced = raw[ANTHROPIC_UNPRICED] != 0,
-		.reasoning_tokens = raw[ANTHROPIC_THINKING] < raw[ANTHROPIC_OUTPUT] ? raw[ANTHROPIC_THINKING]
-										    : raw[ANTHROPIC_OUTPUT]};
-
-	if (raw[ANTHROPIC_CACHE_WRITE_1H] <= usage.cache_write_tokens)
-		usage.cache_write_1h_tokens = (uint32_t)raw[ANTHROPIC_CACHE_WRITE_1H];
-	usage.present = usage.prompt_tokens > 0;
-	return usage.present ? usage : (struct usage){0};
-}
+/* ---- reasons ------------------------------------------------------------------------------------------------ */
 
 enum chat_finish anthropic_finish(struct slice stop_reason)
 {
@@ -242,8 +179,7 @@ int anthropic_read_figures(const struct json_parser *p, struct api_answer *answe
 	if (json_type(p, 0) != JSON_OBJECT || content == JSON_NONE || json_type(p, content) != JSON_ARRAY ||
 		slice_equal(chat_member_text(p, 0, SLICE("type")), SLICE("error")))
 		return -EPROTO;
-	anthropic_read_usage(p, json_member(p, 0, SLICE("usage")), raw);
-	answer->usage = anthropic_usage(raw);
+	answer->usage = anthropic_read_usage(p, json_member(p, 0, SLICE("usage")), raw);
 	answer->finish_reason = chat_finish_name(anthropic_finish(chat_member_text(p, 0, SLICE("stop_reason"))));
 	if (json_first(p, content) != JSON_NONE)
 		answer->output_bytes = json_raw(p, content).size;

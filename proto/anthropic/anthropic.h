@@ -6,6 +6,7 @@
 #define PROTO_ANTHROPIC_H
 
 #include "proto/chat/chat.h"
+#include "proto/chat/usage_items.h"
 
 /* As openai_read_request(). A stream always tells its usage. */
 int anthropic_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
@@ -37,8 +38,10 @@ enum anthropic_figure {
 	ANTHROPIC_UNPRICED,
 	ANTHROPIC_FIGURES
 };
-void anthropic_read_usage(const struct json_parser *p, json_ref usage, uint64_t raw[static ANTHROPIC_FIGURES]);
-struct usage anthropic_usage(const uint64_t raw[static ANTHROPIC_FIGURES]);
+struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, uint64_t raw[static ANTHROPIC_FIGURES]);
+
+/* Adds what a response or an event says whose usage is `itemized`. `items` begins zeroed. 0; -ENOMEM. */
+int anthropic_read_items(const struct json_parser *p, struct arena *arena, struct usage_items *items);
 
 enum chat_finish anthropic_finish(struct slice stop_reason); /* any that is unknown is a stop */
 struct slice anthropic_stop_reason(enum chat_finish finish);

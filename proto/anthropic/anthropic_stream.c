@@ -25,9 +25,10 @@ static void read_start(struct chat_reader *reader, const struct json_parser *p, 
 	struct chat_event event = {
 		.kind = CHAT_EVENT_START, .id = chat_member_text(p, message, SLICE("id")), .error = JSON_NONE};
 
-	anthropic_read_usage(p, json_member(p, message, SLICE("usage")), reader->raw);
+	reader->usage = anthropic_read_usage(p, json_member(p, message, SLICE("usage")), reader->raw);
 	reader->raw[ANTHROPIC_OUTPUT] = reader->raw[ANTHROPIC_THINKING] = 0;
-	reader->usage = anthropic_usage(reader->raw);
+	reader->usage.completion_tokens = reader->usage.reasoning_tokens = 0;
+	reader->usage.cost = USAGE_COST_UNTOLD;
 	if (reader->started)
 		return; /* never two beginnings */
 	reader->started = true;
@@ -56,6 +57,7 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 		.error = JSON_NONE};
 
 	reader->in_tool = slice_equal(type, SLICE("tool_use"));
+	reader->usage.itemized = slice_equal(type, SLICE("fallback"));
 	reader->arguments_seen = reader->signature_seen = false;
 	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, block, SLICE("thinking")));
 	chat_tell_signature(reader, sink, chat_member_text(p, block, SLICE("signature")));
@@ -112,8 +114,7 @@ static void read_message_delta(struct chat_reader *reader, const struct json_par
 		.finish = anthropic_finish(chat_member_text(p, delta, SLICE("stop_reason"))),
 		.error = JSON_NONE};
 
-	anthropic_read_usage(p, json_member(p, 0, SLICE("usage")), reader->raw);
-	reader->usage = anthropic_usage(reader->raw);
+	reader->usage = anthropic_read_usage(p, json_member(p, 0, SLICE("usage")), reader->raw);
 	if (event.finish != CHAT_FINISH_NONE)
 		sink->event(sink, &event);
 }

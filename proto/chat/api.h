@@ -46,6 +46,7 @@ struct api_chunk {
 	bool content;    /* holds something that a reader sees: text, reasoning, refusal, tool call, audio */
 	bool has_text;   /* an empty one, where it has no content */
 	bool usage_only; /* the extra chunk: usage, and no choice */
+	bool per_choice; /* its usage counts the answer tokens of one choice alone */
 	bool empty;      /* says nothing to a client: no choice, or one with neither delta nor text nor a reason */
 	struct slice finish_reason;
 	struct usage usage;

@@ -55,6 +55,9 @@ void chat_openai_write_event(
 /* The id that the writer's chunks have, as far as it fits. */
 void chat_openai_take_id(struct chat_writer *writer, struct slice id);
 
+/* Brings reader->usage up to date with a chunk of the stream, also with one that holds an error. */
+void chat_openai_take_usage(struct chat_reader *reader, const struct json_parser *p, const struct api_chunk *chunk);
+
 /* `"usage":{...}` as answers and the last chunk carry it. */
 void chat_openai_write_usage(const struct usage *usage, struct text *t);
 

@@ -102,12 +102,12 @@ static int read_choice(const struct json_parser *p, struct chat *chat, struct ch
 int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
 {
 	struct api_answer figures;
+	int err = openai_read_answer(p, &figures);
 
-	*answer = (struct chat_answer){0};
-	if (openai_read_answer(p, &figures) < 0)
-		return -EPROTO;
+	*answer = (struct chat_answer){.usage = figures.usage};
+	if (err)
+		return err;
 	answer->id = chat_member_text(p, 0, SLICE("id"));
-	answer->usage = figures.usage;
 	answer->hollow = figures.hollow;
 	return chat_read_choices(p, chat, answer, json_member(p, 0, SLICE("choices")), read_choice);
 }

@@ -37,6 +37,44 @@ static int read_choice(struct chat_telling *t, json_ref choice)
 	return call_pieces_finish(t, finish);
 }
 
+/* In reader->raw, for counts of single choices. */
+enum {
+	FINISHED_INDEX, /* of the choice that finished last, plus 1 */
+	FINISHED_TOKENS,
+	EARLIER_TOKENS, /* of those that finished before it */
+};
+
+static void note_finished(uint64_t *raw, const struct json_parser *p, json_ref choices)
+{
+	uint64_t index = 0;
+
+	(void)openai_read_figure(p, json_first(p, choices), SLICE("index"), &index);
+	if (raw[FINISHED_INDEX] == index + 1)
+		return;
+	raw[FINISHED_INDEX] = index + 1;
+	raw[EARLIER_TOKENS] += raw[FINISHED_TOKENS];
+	raw[FINISHED_TOKENS] = 0;
+}
+
+/* llama.cpp counts each choice by itself, on its finish or right behind it. Everybody else counts them all so far. */
+void chat_openai_take_usage(struct chat_reader *reader, const struct json_parser *p, const struct api_chunk *chunk)
+{
+	uint64_t *raw = reader->raw;
+
+	if (chunk->finish_reason.size)
+		note_finished(raw, p, chunk->choices);
+	if (!chunk->usage.present)
+		return;
+	reader->usage = chunk->usage;
+	if (!chunk->per_choice)
+		return;
+	if (!chunk->finish_reason.size && !chunk->usage_only)
+		reader->usage.completion_tokens += raw[FINISHED_TOKENS];
+	else if (raw[FINISHED_INDEX])
+		raw[FINISHED_TOKENS] = chunk->usage.completion_tokens;
+	reader->usage.completion_tokens += raw[EARLIER_TOKENS];
+}
+
 int chat_openai_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	struct chat_choices choices;
@@ -46,13 +84,12 @@ int chat_openai_read_event(struct chat_reader *reader, const struct json_parser 
 
 	if (openai_read_chunk(p, &chunk) < 0)
 		return -EPROTO;
+	chat_openai_take_usage(reader, p, &chunk);
 	if (chunk.error != JSON_NONE) {
 		event.error = chunk.error;
 		sink->event(sink, &event);
 		return 0;
 	}
-	if (chunk.usage.present)
-		reader->usage = chunk.usage;
 	reader->text_seen |= chunk.has_text;
 	choices = chat_choices_of(p, chunk.choices, reader->asked > 1);
 	for (json_ref c = chat_next_choice(p, &choices); c != JSON_NONE && !err; c = chat_next_choice(p, &choices)) {

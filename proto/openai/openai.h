@@ -24,15 +24,21 @@ void openai_edit_request(const struct json_parser *p, const struct api_request *
 bool openai_read_figure(const struct json_parser *p, json_ref object, struct slice key, uint64_t *figure);
 bool openai_read_count(const struct json_parser *p, json_ref value, uint64_t *count); /* the same, of a value */
 
+/* Whether the object counts something under a name that is not in `known`, which ends with NULL data. */
+bool openai_counts_others(const struct json_parser *p, json_ref object, const struct slice *known);
+
 /* The object of an answer or an event, by the names of the Responses API or else by those of all others. Leaves *usage
  * when it says nothing, or nothing credible. */
 void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage);
+
+/* Sets the cost that the usage object `value` reports, if any. Routers add it to every dialect that they speak. */
+void openai_read_cost(const struct json_parser *p, json_ref value, struct usage *usage);
 
 /* For every dialect. Media that exceed the usage's own figures, and a tier that is not known, make it unpriced. */
 void openai_set_media(struct usage *usage, struct usage_medium audio, struct usage_medium image);
 void openai_set_tier(struct usage *usage, struct slice name);
 
-/* 0; -EPROTO when the document is no answer: no object, or an error in a successful status. */
+/* 0; -EPROTO when the document is no answer: no object, or an error in a successful status, whose usage is read. */
 int openai_read_answer(const struct json_parser *p, struct api_answer *answer);
 
 /* `members`: `"x-llm-gateway":{...}`, whose value starts at members.data + `value_at`. `model_json` as above, `added`

@@ -150,8 +150,6 @@ int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 			answer->gateway = m;
 	}
 	found = read_choices(p, choices);
-	if (is_true_like(p, error) || found.error != JSON_NONE)
-		return -EPROTO;
 	answer->output_bytes = found.bytes;
 	answer->finish_reason = found.finish_reason;
 	answer->calls = found.calls;
@@ -159,7 +157,7 @@ int openai_read_answer(const struct json_parser *p, struct api_answer *answer)
 	read_usage(p, usage, &answer->usage);
 	read_timings(p, timings, &answer->usage);
 	read_tier(p, tier, &answer->usage);
-	return 0;
+	return is_true_like(p, error) || found.error != JSON_NONE ? -EPROTO : 0;
 }
 
 void openai_edit_answer(const struct json_parser *p, const struct api_answer *answer, struct slice model_json,
@@ -246,6 +244,7 @@ int openai_read_chunk(const struct json_parser *p, struct api_chunk *chunk)
 		chunk->error = json_member(p, groq, SLICE("error"));
 	read_timings(p, timings, &chunk->usage);
 	read_tier(p, tier, &chunk->usage);
+	chunk->per_choice = timings != JSON_NONE;
 	chunk->usage_only = chunk->usage_value != JSON_NONE && json_type(p, chunk->usage_value) == JSON_OBJECT &&
 			    first_choice(p, choices) == JSON_NONE;
 	chunk->empty = !chunk->content && chunk->error == JSON_NONE && !chunk->usage_only && is_empty(p, choices);

@@ -26,7 +26,27 @@ bool openai_read_figure(const struct json_parser *p, json_ref object, struct sli
 /* Parts of the prompt's tokens, or of the answer's. */
 struct details {
 	uint64_t cached, cache_write, reasoning, audio, image, cached_audio, cached_image;
+	bool unpriced;
 };
+
+bool openai_counts_others(const struct json_parser *p, json_ref object, const struct slice *known)
+{
+	if (object == JSON_NONE || json_type(p, object) != JSON_OBJECT)
+		return false;
+	for (json_ref m = json_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
+		const struct slice *name = known;
+		int64_t count;
+
+		while (name->data && !slice_equal(*name, json_key(p, m)))
+			name++;
+		if (!name->data && json_integer(p, m, &count) && count > 0)
+			return true;
+	}
+	return false;
+}
+
+/* A price has no rate for cache writes that are kept longer, such as ttl_12h_tokens. */
+static const struct slice priced_cache_writes[] = {SLICE_INIT("ttl_30m_tokens"), {0}};
 
 static bool read_details(const struct json_parser *p, json_ref object, struct details *details)
 {
@@ -48,6 +68,8 @@ static bool read_details(const struct json_parser *p, json_ref object, struct de
 		else if (slice_equal(key, SLICE("cached_tokens_details")))
 			credible = openai_read_figure(p, m, SLICE("audio_tokens"), &details->cached_audio) &&
 				   openai_read_figure(p, m, SLICE("image_tokens"), &details->cached_image);
+		else if (slice_equal(key, SLICE("cache_write_tokens_details")))
+			details->unpriced = openai_counts_others(p, m, priced_cache_writes);
 	}
 	return credible;
 }
@@ -56,6 +78,7 @@ struct report {
 	uint64_t input, output;
 	struct details of_input, of_output;
 	uint64_t sources; /* of xAI's searches, which have a price each */
+	bool has_cost;
 };
 
 static bool read_report(const struct json_parser *p, json_ref object, bool responses, struct report *report)
@@ -84,6 +107,8 @@ static bool read_report(const struct json_parser *p, json_ref object, bool respo
 			credible = read_details(p, m, &report->of_output);
 		else if (slice_equal(key, SLICE("num_sources_used")))
 			credible = openai_read_count(p, m, &report->sources);
+		else if (slice_starts_with(key, SLICE("cost")))
+			report->has_cost = true;
 	}
 	return credible;
 }
@@ -97,28 +122,41 @@ static bool counts_reasoning_apart(const struct json_parser *p, json_ref object,
 	       total == report->input + report->output + report->of_output.reasoning;
 }
 
-void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage)
+/* A part that exceeds its whole was counted beside it. Tokens that were both written to a cache and read are reads. */
+static void take_tokens(const struct json_parser *p, json_ref object, struct report *report, struct usage *usage)
 {
-	struct report report = {0};
-	const struct details *in = &report.of_input, *out = &report.of_output;
+	const struct details *in = &report->of_input, *out = &report->of_output;
+	uint64_t uncached;
 
-	if (value == JSON_NONE || !read_report(p, value, responses, &report))
+	if (out->reasoning > report->output || counts_reasoning_apart(p, object, report))
+		report->output += out->reasoning;
+	if (in->cached > report->input)
+		report->input += in->cached;
+	if (!report->input)
 		return;
-	if (counts_reasoning_apart(p, value, &report))
-		report.output += out->reasoning;
-	if (!report.input || in->cached + in->cache_write > report.input || out->reasoning > report.output)
-		return;
+	uncached = report->input - in->cached;
 	*usage = (struct usage){.present = true,
-		.prompt_tokens = report.input,
-		.completion_tokens = report.output,
+		.prompt_tokens = report->input,
+		.completion_tokens = report->output,
 		.cached_tokens = in->cached,
-		.cache_write_tokens = in->cache_write,
+		.cache_write_tokens = in->cache_write < uncached ? in->cache_write : uncached,
 		.reasoning_tokens = out->reasoning,
-		.unpriced = report.sources > 0};
+		.unpriced = report->sources > 0 || in->unpriced};
 	if (in->audio | in->image | out->audio | out->image)
 		openai_set_media(usage,
 			(struct usage_medium){(uint32_t)in->audio, (uint32_t)in->cached_audio, (uint32_t)out->audio},
 			(struct usage_medium){(uint32_t)in->image, (uint32_t)in->cached_image, (uint32_t)out->image});
+}
+
+void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage)
+{
+	struct report report = {0};
+
+	if (value == JSON_NONE || !read_report(p, value, responses, &report))
+		return;
+	take_tokens(p, value, &report, usage);
+	if (report.has_cost)
+		openai_read_cost(p, value, usage);
 }
 
 void openai_set_media(struct usage *usage, struct usage_medium audio, struct usage_medium image)

@@ -129,6 +129,8 @@ struct attempt {
 	struct recovery recovery;
 	/* What it came to. */
 	struct usage usage;
+	struct usage_items *items;   /* NULL: its usage is all */
+	struct slice answered_model; /* the name in the response, where that can change the price; else empty */
 	struct openai_media media;
 	uint64_t output_bytes, prompt_estimate;
 	char finish_reason[32];
@@ -192,7 +194,8 @@ static inline uint64_t attempt_time_left_ns(const struct payload *payload, const
 
 /* usage.c: completes attempt->usage by estimates where the provider reported nothing. */
 void attempt_count_usage(struct attempt *attempt);
-void attempt_count_partial_usage(struct attempt *attempt); /* of a stream that stops before its last report */
+void attempt_count_partial_usage(struct attempt *attempt);     /* of a stream that stops before its last report */
+bool attempt_failure_is_billed(const struct attempt *attempt); /* of one that failed before any content */
 
 /* events_end.c: the event that ends a stream with an error, behind what `attempt` sent (NULL: none was made). */
 struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error);

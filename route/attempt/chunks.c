@@ -40,6 +40,15 @@ static bool needs_id(const struct attempt *attempt)
 	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
 }
 
+static int take_usage(struct attempt *attempt, const struct api_chunk *chunk)
+{
+	chat_openai_take_usage(&attempt->stream.reader, attempt->payload->json, chunk);
+	if (!chunk->usage.present)
+		return 0;
+	attempt->usage = attempt->stream.reader.usage;
+	return attempt_read_billing(attempt);
+}
+
 static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -47,8 +56,6 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 
 	attempt->output_bytes += chunk->output_bytes;
 	stream->reader.text_seen |= chunk->has_text;
-	if (chunk->usage.present)
-		attempt->usage = chunk->usage;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
 	if (needs_id(attempt) || ((attempt->payload->asked.include_usage || chunk->calls) && !stream->writer.id_size))
 		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
@@ -141,6 +148,8 @@ static void forward_parsed(struct attempt *attempt, struct slice data)
 
 	if (!err)
 		err = attempt->candidate->dialect->read_chunk(payload->json, &chunk);
+	if (!err)
+		err = take_usage(attempt, &chunk);
 	if (err) {
 		attempt_fail(attempt, err == -ENOMEM ? FAILURE_NO_MEMORY : FAILURE_BROKEN_STREAM, SLICE_NONE);
 		return;

@@ -133,7 +133,9 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	if (!parts)
 		return -ENOMEM;
 	chat_init(parts, &attempt->request->arena);
+	reading->chat.usage = (struct usage){0};
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
+	reading->figures.usage = reading->chat.usage;
 	if (!err)
 		err = judge_answer(&reading->chat, &attempt->request->arena, attempt_id_seed(attempt));
 	if (err)
@@ -143,7 +145,6 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	if (!reading->chat.id.size)
 		reading->chat.id = request_id(attempt->request);
 	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
-	reading->figures.usage = reading->chat.usage;
 	reading->figures.output_bytes = reading->chat.output_bytes;
 	return 0;
 }
@@ -242,6 +243,13 @@ static int read_answer(struct attempt *attempt, struct reading *reading)
 	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
 }
 
+static void take_usage(struct attempt *attempt, struct reading *reading)
+{
+	attempt->usage = reading->figures.usage;
+	if (!attempt->payload->media.plain && attempt_read_billing(attempt) < 0)
+		reading->result = -ENOMEM;
+}
+
 void collect_read(struct attempt *attempt, struct reading *reading)
 {
 	reading->result = attempt->collected.before ? join_parts(attempt) : 0;
@@ -255,9 +263,10 @@ void collect_read(struct attempt *attempt, struct reading *reading)
 		return;
 	}
 	reading->result = read_answer(attempt, reading);
+	if (!reading->result || reading->figures.usage.present) /* an answer that is of no use is billed too */
+		take_usage(attempt, reading);
 	if (reading->result)
 		return;
-	attempt->usage = reading->figures.usage;
 	attempt->output_bytes = reading->figures.output_bytes;
 	if (!attempt->usage.present)
 		attempt_estimate_prompt(attempt);

@@ -12,6 +12,7 @@
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
 
 /* usage.c */
+int attempt_read_billing(struct attempt *attempt);     /* from the document that its usage came from: 0; -ENOMEM */
 void attempt_estimate_prompt(struct attempt *attempt); /* either thread */
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
 uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */

@@ -195,6 +195,19 @@ static int end_reading(const struct translation *translation, int err)
 	return err;
 }
 
+/* The first event with a usage names the model. */
+static int take_usage(struct attempt *attempt)
+{
+	struct usage *read = &attempt->stream.reader.usage;
+	bool tells_more = read->itemized || read->present > attempt->usage.present;
+
+	attempt->usage = *read;
+	if (!tells_more)
+		return 0;
+	read->itemized = false;
+	return attempt_read_billing(attempt);
+}
+
 int translate_event(struct attempt *attempt, struct translated *event)
 {
 	struct attempt_stream *stream = &attempt->stream;
@@ -203,7 +216,8 @@ int translate_event(struct attempt *attempt, struct translated *event)
 
 	begin_reading(&translation, attempt, event);
 	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
-	attempt->usage = stream->reader.usage;
+	if (take_usage(attempt) < 0)
+		err = -ENOMEM;
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
 	return end_reading(&translation, err);

@@ -4,6 +4,62 @@
 #include "proto/chat/estimate.h"
 #include "route/attempt/media.h"
 
+#include <errno.h>
+
+/* A stream's events have the name in the message or the response that they are about. */
+static struct slice find_model_name(const struct json_parser *json)
+{
+	static const struct slice holders[] = {SLICE_INIT("message"), SLICE_INIT("response")};
+	struct slice name = chat_member_text(json, 0, SLICE("model"));
+
+	for (size_t i = 0; !name.size && i < sizeof(holders) / sizeof(holders[0]); i++)
+		name = chat_member_text(json, json_member(json, 0, holders[i]), SLICE("model"));
+	return name.size ? name : chat_member_text(json, 0, SLICE("modelVersion"));
+}
+
+/* An operator who gave a price or a catalog_model has said what the model costs. */
+static int read_model_name(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct price_settings *price = &candidate->model->price;
+	struct slice name;
+
+	if (price->known && (!price->from_catalog || candidate->deployment->catalog.model))
+		return 0;
+	name = attempt->answered_model.size ? SLICE_NONE : find_model_name(attempt->payload->json);
+	if (!name.size || slice_equal(name, slice_of_string(candidate->deployment->upstream_model)))
+		return 0;
+	name = arena_copy(&attempt->request->arena, name);
+	if (!name.data)
+		return -ENOMEM;
+	attempt->answered_model = name;
+	return 0;
+}
+
+static int read_items(struct attempt *attempt)
+{
+	struct arena *arena = &attempt->request->arena;
+
+	if (!attempt->items)
+		attempt->items = arena_zalloc(arena, sizeof(*attempt->items));
+	if (!attempt->items)
+		return -ENOMEM;
+	return attempt->candidate->dialect->read_items(attempt->payload->json, arena, attempt->items);
+}
+
+int attempt_read_billing(struct attempt *attempt)
+{
+	int err = read_model_name(attempt);
+
+	return err || !attempt->usage.itemized ? err : read_items(attempt);
+}
+
+/* Then the provider has counted, even if the usage itself is 0, as that of a call that only compacted is. */
+static bool has_items(const struct attempt *attempt)
+{
+	return attempt->items && attempt->items->count;
+}
+
 void attempt_estimate_prompt(struct attempt *attempt)
 {
 	if (!attempt->prompt_estimate && !payload_is_media(attempt->payload))
@@ -13,7 +69,11 @@ void attempt_estimate_prompt(struct attempt *attempt)
 void attempt_count_usage(struct attempt *attempt)
 {
 	struct usage *usage = &attempt->usage;
+	const int64_t reported_nusd = usage->reported_nusd;
+	const uint8_t cost = usage->cost;
 
+	if (has_items(attempt))
+		return;
 	if (payload_is_media(attempt->payload)) {
 		media_count_usage(attempt->payload, &attempt->media, &attempt->candidate->model->price, usage);
 	} else if (!usage->present) {
@@ -24,6 +84,8 @@ void attempt_count_usage(struct attempt *attempt)
 			.unpriced = usage->unpriced,
 			.estimated = true};
 	}
+	usage->reported_nusd = reported_nusd;
+	usage->cost = cost;
 	/* A provider that counts nothing for what it sent is not believed either. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
 		usage->completion_tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
@@ -47,7 +109,20 @@ void attempt_count_partial_usage(struct attempt *attempt)
 	}
 	if (usage->completion_tokens < reported.completion_tokens)
 		usage->completion_tokens = reported.completion_tokens;
+	if (attempt->cut) /* the provider went on behind the cost that it last told */
+		usage->cost = USAGE_COST_UNTOLD;
 	usage->present = true; /* final: it is not estimated again */
+}
+
+/* A stream's first event may count the prompt already. That is no bill, if an error follows before any output. */
+bool attempt_failure_is_billed(const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	if (!usage->present)
+		return has_items(attempt);
+	return !attempt->payload->stream || attempt->failure.kind == FAILURE_BAD_ANSWER ||
+	       attempt->finish_reason_size || usage->completion_tokens || usage->cost == USAGE_COST_REPORTED;
 }
 
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)

@@ -33,6 +33,11 @@ static struct slice without_suffix(struct slice name, const char *const *forms)
 	return name;
 }
 
+struct slice model_name_without_date(struct slice name)
+{
+	return without_suffix(name, dates);
+}
+
 static struct slice without_prefix(struct slice name, const char *const *prefixes)
 {
 	for (; *prefixes; prefixes++)

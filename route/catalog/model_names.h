@@ -16,6 +16,9 @@ struct model_spellings {
 /* A name that is too long has none. */
 void model_spellings_of(const char *name, struct model_spellings *spellings);
 
+/* Without a date or "-latest" at its end. */
+struct slice model_name_without_date(struct slice name);
+
 /*
  * `patterns` are shell patterns with spaces between them, in which case does not matter. The first that matches
  * decides, and one that begins with "!" excludes the name.

@@ -8,6 +8,7 @@
 
 #include "proto/chat/chat.h"
 #include "proto/chat/embeddings.h"
+#include "proto/chat/usage_items.h"
 #include "proto/openai/openai_scan.h"
 #include "route/dialects/api_error.h"
 #include "route/types/model.h"
@@ -63,6 +64,8 @@ struct dialect {
 	void (*edit_request)(const struct json_parser *p, const struct api_request *request, struct slice model_json,
 		char *added, struct json_edits *edits);
 	int (*read_answer)(const struct json_parser *p, struct api_answer *answer);
+	/* For a response or an event whose usage is `itemized`; NULL: none is. */
+	int (*read_items)(const struct json_parser *p, struct arena *arena, struct usage_items *items);
 	/* NULL: streams are read by chat->read_event, also where they stay as they are, and edited by edit_event. */
 	int (*read_chunk)(const struct json_parser *p, struct api_chunk *chunk);
 	/* Reads the usual event without a view; what it does not take goes to read_chunk. */

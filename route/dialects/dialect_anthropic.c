@@ -95,6 +95,7 @@ const struct dialect dialect_anthropic = {
 	.authorize = authorize,
 	.edit_request = anthropic_edit_request,
 	.read_answer = anthropic_read_figures,
+	.read_items = anthropic_read_items,
 	.edit_event = anthropic_edit_event,
 	.event_name = chat_event_name,
 	.read_error = read_error,

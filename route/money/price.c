@@ -179,6 +179,13 @@ struct cost price_cost(const struct price_settings *price, const struct usage *u
 	return cost;
 }
 
+struct cost price_with_fee(int64_t provider_nusd, uint32_t fee_ppm)
+{
+	int64_t total = total_nusd(term(PUSD_PER_NUSD, provider_nusd), fee_ppm);
+
+	return (struct cost){.provider_nusd = provider_nusd, .fee_nusd = total - provider_nusd, .total_nusd = total};
+}
+
 static bool applies_at(const struct price_variant *variant, uint64_t wall_s)
 {
 	uint64_t minute = wall_s / 60 % MINUTES_PER_DAY;

@@ -4,7 +4,7 @@
 
 #include "proto/chat/usage.h"
 #include "route/settings/settings.h"
-#include "store/receipt_fields.h"
+#include "store/receipt.h"
 
 struct cost {
 	int64_t provider_nusd, fee_nusd, total_nusd;
@@ -12,8 +12,22 @@ struct cost {
 	uint8_t source; /* enum cost_source */
 };
 
+/* The sum has the source of its last part that has one. */
+static inline void cost_add(struct cost *sum, struct cost more)
+{
+	sum->provider_nusd = add_nusd(sum->provider_nusd, more.provider_nusd);
+	sum->fee_nusd = add_nusd(sum->fee_nusd, more.fee_nusd);
+	sum->total_nusd = add_nusd(sum->total_nusd, more.total_nusd);
+	sum->incomplete |= more.incomplete;
+	if (more.source)
+		sum->source = more.source;
+}
+
 /* At exactly these rates. Price unknown: zero and incomplete. Never negative; saturates at INT64_MAX. */
 struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm);
+
+/* What the provider charges, with the fee. */
+struct cost price_with_fee(int64_t provider_nusd, uint32_t fee_ppm);
 
 /* The standard rates at that time. */
 const struct price_settings *price_at(const struct price_settings *price, uint64_t wall_ns);

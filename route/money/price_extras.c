@@ -9,8 +9,6 @@ static const struct sign {
 	enum price_extra extra;
 } signs[] = {
 	{SLICE_INIT("ttl"), SLICE_INIT("1h"), PRICE_EXTRA_CACHE_1H},
-	{SLICE_INIT("service_tier"), SLICE_INIT("priority"), PRICE_EXTRA_PRIORITY},
-	{SLICE_INIT("service_tier"), SLICE_INIT("fast"), PRICE_EXTRA_PRIORITY},
 	{SLICE_INIT("audio"), {0}, PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("input_audio"), {0}, PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("file_data"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
@@ -23,10 +21,25 @@ static const struct sign {
 	{SLICE_INIT("media_type"), SLICE_INIT("video/"), PRICE_EXTRA_AUDIO},
 };
 
+/* Priority is the dearest tier that a price can have, so it stands for those that are not known. */
+static bool may_be_dearer(struct slice tier)
+{
+	static const struct slice usual[] = {SLICE_INIT("auto"), SLICE_INIT("default"), SLICE_INIT("standard"),
+		SLICE_INIT("standard_only"), SLICE_INIT("on_demand"), SLICE_INIT("unspecified"), SLICE_INIT("flex"),
+		SLICE_INIT("batch")};
+
+	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
+		if (slice_equal_nocase(tier, usual[i]))
+			return false;
+	return tier.size > 0;
+}
+
 static uint32_t read_signs(const struct json_parser *json, struct slice key, json_ref value)
 {
 	uint32_t extras = 0;
 
+	if (slice_equal(key, SLICE("service_tier")))
+		return may_be_dearer(json_string(json, value)) ? PRICE_EXTRA_PRIORITY : 0;
 	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {
 		if (!slice_equal(key, sign->key) ||
 			json_type(json, value) != (sign->prefix.size ? JSON_STRING : JSON_OBJECT))

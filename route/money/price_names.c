@@ -69,3 +69,10 @@ const struct price_settings *price_of_name(
 	}
 	return list ? find_listed(list, &spellings) : NULL;
 }
+
+bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
+{
+	struct slice own = slice_of_string(deployment->upstream_model);
+
+	return slice_equal(name, own) || slice_equal(model_name_without_date(name), own);
+}

@@ -136,8 +136,7 @@ static void usage(void **state)
 		struct usage found;
 
 		parse(f, slice_of_string(table[i].in));
-		anthropic_read_usage(f->parser, 0, raw);
-		found = anthropic_usage(raw);
+		found = anthropic_read_usage(f->parser, 0, raw);
 		assert_int_equal(found.present, table[i].out.present);
 		assert_int_equal(found.prompt_tokens, table[i].out.prompt_tokens);
 		assert_int_equal(found.completion_tokens, table[i].out.completion_tokens);

@@ -194,9 +194,9 @@ static void usage_is_data(void **state)
 		{"{\"prompt_tokens\":9,\"completion_tokens\":9000000000000}", false, 0, 0, 0, 0},
 		{"{\"prompt_tokens\":9,\"completion_tokens\":1.5}", false, 0, 0, 0, 0},
 		{"{\"prompt_tokens\":9,\"completion_tokens\":5,\"prompt_tokens_details\":{\"cached_tokens\":10}}",
-			false, 0, 0, 0, 0},
+			true, 19, 5, 10, 0},
 		{"{\"prompt_tokens\":9,\"completion_tokens\":5,\"completion_tokens_details\":{\"reasoning_tokens\":6}}",
-			false, 0, 0, 0, 0},
+			true, 9, 11, 0, 6},
 	};
 	struct fixture *f = *state;
 	struct api_answer answer;

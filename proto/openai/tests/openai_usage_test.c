@@ -69,6 +69,20 @@ static const struct {
 		"{\"modality\":\"AUDIO\", \"tokenCount\":7}], \"cacheTokensDetails\":[{\"modality\":\"AUDIO\", "
 		"\"tokenCount\":5}], \"candidatesTokensDetails\":[{\"modality\":\"IMAGE\", \"tokenCount\":9}]}}",
 		{.audio = {7, 5, 0}, .image = {0, 0, 9}}},
+	{&chat_responses,
+		"{\"output\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"input_tokens_details\":{"
+		"\"cache_write_tokens\":9, \"cache_write_tokens_details\":{\"ttl_12h_tokens\":0, "
+		"\"ttl_30m_tokens\":9}}}}",
+		{0}},
+	{&chat_responses,
+		"{\"output\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, \"input_tokens_details\":{"
+		"\"cache_write_tokens\":9, \"cache_write_tokens_details\":{\"ttl_12h_tokens\":9, "
+		"\"ttl_30m_tokens\":0}}}}",
+		{.unpriced = true}},
+	{&chat_anthropic,
+		"{\"content\":[], \"usage\":{\"input_tokens\":100, \"output_tokens\":50, "
+		"\"cache_creation_input_tokens\":9, \"cache_creation\":{\"ephemeral_24h_input_tokens\":9}}}",
+		{.unpriced = true}},
 	{&chat_bedrock,
 		"{\"output\":{\"message\":{\"content\":[]}}, \"usage\":{\"inputTokens\":100, \"outputTokens\":50, "
 		"\"cacheWriteInputTokens\":9, \"cacheDetails\":[{\"ttl\":\"1h\", \"inputTokens\":4}, {\"ttl\":\"5m\", "
@@ -143,7 +157,7 @@ static void of_streams(void **state)
 	}
 }
 
-/* A failure is free, and a client can ask for long reasoning and no text. */
+/* A client can ask for long reasoning and no text. */
 static void silence_after_reasoning_is_paid(void **state)
 {
 	const struct usage reasoned = {.present = true, .completion_tokens = 5000, .reasoning_tokens = 5000};
@@ -153,9 +167,91 @@ static void silence_after_reasoning_is_paid(void **state)
 	assert_true(judge_silence_fails(CHAT_FINISH_STOP, &(struct usage){.present = true}, false));
 }
 
+static void reported_costs_are_exact_and_bounded(void **state)
+{
+	enum { UNTOLD = -1, ABSURD = -2 };
+	static const struct {
+		const char *members;
+		int64_t nusd;
+	} costs[] = {
+		{"\"cost\":0.0145476", 14547600},
+		{"\"cost\":4.1400000000000003e-05", 41400},
+		{"\"cost\":4.1399999999999997E-5", 41400},
+		{"\"cost\":0.0000000011", 2},
+		{"\"cost\":999.999999999", 999999999999},
+		{"\"cost\":1e+3", 1000000000000},
+		{"\"cost\":0.000000000000000000000025e24", 25000000000},
+		{"\"cost\":1e-300", 0},
+		{"\"cost\":0e300", 0},
+		{"\"cost\":-0.0", 0},
+		{"\"cost\":2, \"is_byok\":false", 2000000000},
+		{"\"cost\":{\"request_cost\":0.005, \"total_cost\":0.00507}", 5070000},
+		{"\"cost\":{\"currency\":\"USD\", \"total_cost\":2.8e-08}", 28},
+		{"\"cost_in_usd_ticks\":3546501", 354651},
+		{"\"cost\":1000.001", ABSURD},
+		{"\"cost\":1e300", ABSURD},
+		{"\"cost\":-0.01", ABSURD},
+		{"\"cost_in_usd_ticks\":9223372036854775807", ABSURD},
+		{"\"is_byok\":true, \"cost\":0.01", UNTOLD},
+		{"\"cost\":{\"currency\":\"EUR\", \"total_cost\":1}", UNTOLD},
+		{"\"cost\":null", UNTOLD},
+		{"\"cost\":\"0.01\"", UNTOLD},
+		{"\"cost_details\":{\"upstream_inference_cost\":1}", UNTOLD},
+	};
+	struct fixture *f = *state;
+
+	for (size_t i = 0; i < COUNT(costs); i++) {
+		struct usage usage = {0};
+		char text[256];
+
+		snprintf(text, sizeof(text), "{%s}", costs[i].members);
+		parse(f, slice_of_string(text));
+		openai_read_usage(f->parser, 0, false, &usage);
+		if (usage.cost == USAGE_COST_REPORTED
+				? usage.reported_nusd != costs[i].nusd
+				: costs[i].nusd != (usage.cost == USAGE_COST_ABSURD ? ABSURD : UNTOLD))
+			fail_msg("%s: %lld", text, (long long)usage.reported_nusd);
+	}
+}
+
+#define PIECE(index, more) "{\"choices\":[{\"index\":" #index ",\"delta\":{\"content\":\"a\"}}]" more "}"
+#define FINISH(index, more) "{\"choices\":[{\"index\":" #index ",\"delta\":{},\"finish_reason\":\"stop\"}]" more "}"
+#define ALONE(more) "{\"choices\":[]" more "}"
+#define USAGE(tokens) ",\"usage\":{\"prompt_tokens\":7,\"completion_tokens\":" #tokens "}"
+#define TIMINGS(tokens) ",\"timings\":{\"prompt_n\":7,\"predicted_n\":" #tokens "}"
+
+static void each_choice_is_counted_once(void **state)
+{
+	static const char *const streams[][7] = {
+		/* llama.cpp: a chat, a completion, and with timings for each token */
+		{FINISH(1, ""), ALONE(USAGE(3) TIMINGS(3)), PIECE(0, ""), FINISH(0, ""), ALONE(USAGE(5) TIMINGS(5))},
+		{FINISH(0, USAGE(4) TIMINGS(4)), FINISH(1, USAGE(4) TIMINGS(4))},
+		{PIECE(0, TIMINGS(3)), PIECE(1, TIMINGS(3)), FINISH(0, TIMINGS(3)), PIECE(1, TIMINGS(5)),
+			FINISH(1, TIMINGS(5))},
+		/* Sums so far, and repeats */
+		{FINISH(0, USAGE(4)), FINISH(1, USAGE(8)), ALONE(USAGE(8)), ALONE(USAGE(8))},
+		{FINISH(0, USAGE(3)), FINISH(1, USAGE(5)), ALONE(USAGE(8))},
+		{FINISH(0, TIMINGS(8)), FINISH(0, TIMINGS(8)), ALONE(USAGE(8) TIMINGS(8))},
+		{ALONE(USAGE(1) TIMINGS(1)), FINISH(0, ""), ALONE(USAGE(8) TIMINGS(8))},
+	};
+	struct fixture *f = *state;
+
+	for (size_t i = 0; i < COUNT(streams); i++) {
+		struct chat_reader reader = {.arena = &f->arena, .asked = 2};
+
+		for (const char *const *chunk = streams[i]; *chunk; chunk++) {
+			parse(f, slice_of_string(*chunk));
+			assert_int_equal(chat_openai.read_event(&reader, f->parser, &(struct chat_sink){ignore}), 0);
+		}
+		if (reader.usage.prompt_tokens != 7 || reader.usage.completion_tokens != 8)
+			fail_msg("stream %zu has %u tokens", i, (unsigned)reader.usage.completion_tokens);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(silence_after_reasoning_is_paid),
+		cmocka_unit_test(reported_costs_are_exact_and_bounded), cmocka_unit_test(each_choice_is_counted_once),
 		cmocka_unit_test(of_answers), cmocka_unit_test(of_streams)};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
