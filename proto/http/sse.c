@@ -38,20 +38,51 @@ static bool find_line(struct slice bytes, size_t from, struct line *line)
 	return true;
 }
 
-static bool join(struct sse_parser *parser, struct sse_event *event, struct slice value)
+/* A text of an event's bytes grows by doubling, as far as an event may be large. False: memory is out. */
+static bool grow(struct sse_parser *parser, struct text *text, size_t wanted)
+{
+	size_t capacity = text->capacity ? text->capacity : PENDING_FIRST_BYTES;
+	char *memory;
+
+	while (capacity < wanted)
+		capacity *= 2;
+	if (capacity > parser->event_max && wanted <= parser->event_max)
+		capacity = parser->event_max;
+	memory = arena_alloc(parser->arena, capacity + BUFFER_PADDING_BYTES);
+	if (!memory)
+		return false;
+	if (text->size)
+		memcpy(memory, text->data, text->size);
+	text->data = memory;
+	text->capacity = capacity;
+	return true;
+}
+
+bool sse_reserve_joined(struct sse_parser *parser, size_t bytes)
+{
+	return bytes <= parser->joined.capacity || grow(parser, &parser->joined, bytes);
+}
+
+/* SSE_MORE, or why the lines cannot be joined. */
+static enum sse_result join(struct sse_parser *parser, struct sse_event *event, struct slice value)
 {
 	struct text *joined = &parser->joined;
+	size_t bytes = event->data.size + 1 + value.size;
 
+	if (bytes > parser->event_max)
+		return SSE_TOO_LARGE;
+	if (!sse_reserve_joined(parser, bytes))
+		return SSE_NO_MEMORY;
 	if (joined->size == 0)
 		text_add(joined, event->data);
 	text_literal(joined, "\n");
 	text_add(joined, value);
 	event->data = text_slice(joined);
-	return !joined->full;
+	return SSE_MORE;
 }
 
-/* False when joined data lines pass the capacity. */
-static bool take_field(struct sse_parser *parser, struct sse_event *event, struct slice line)
+/* As join(). */
+static enum sse_result take_field(struct sse_parser *parser, struct sse_event *event, struct slice line)
 {
 	const char *colon = memchr(line.data, ':', line.size);
 	struct slice name = slice_of(line.data, colon ? (size_t)(colon - line.data) : line.size);
@@ -66,7 +97,7 @@ static bool take_field(struct sse_parser *parser, struct sse_event *event, struc
 	} else if (slice_equal(name, SLICE("event"))) {
 		event->name = value;
 	}
-	return true;
+	return SSE_MORE;
 }
 
 static enum sse_result yield_comment(struct sse_event *event, struct slice line)
@@ -91,24 +122,12 @@ static size_t skip_mark(struct sse_parser *parser, struct slice line)
 static void make_room(struct sse_parser *parser, size_t more)
 {
 	struct text *pending = &parser->pending;
-	size_t wanted = pending->size + more, capacity = pending->capacity ? pending->capacity : PENDING_FIRST_BYTES;
-	char *memory;
+	size_t wanted = pending->size + more;
 
 	if (wanted > parser->event_max)
 		wanted = parser->event_max;
-	if (wanted <= pending->capacity)
-		return;
-	while (capacity < wanted)
-		capacity *= 2;
-	if (capacity > parser->event_max)
-		capacity = parser->event_max;
-	memory = arena_alloc(parser->arena, capacity + BUFFER_PADDING_BYTES);
-	if (!memory)
-		return;
-	if (pending->size)
-		memcpy(memory, pending->data, pending->size);
-	pending->data = memory;
-	pending->capacity = capacity;
+	if (wanted > pending->capacity)
+		grow(parser, pending, wanted);
 }
 
 static enum sse_result more_or_full(const struct sse_parser *parser)
@@ -164,8 +183,9 @@ static enum sse_result read_in_place(struct sse_parser *parser, struct slice *by
 			return kept == SSE_MORE ? yield_comment(event, text) : kept;
 		}
 		fields = true;
-		if (!take_field(parser, event, text))
-			return SSE_TOO_LARGE;
+		kept = take_field(parser, event, text);
+		if (kept != SSE_MORE)
+			return kept;
 	}
 	*bytes = slice_after(given, given.size);
 	return keep(parser, slice_after(given, fields ? block : at));
@@ -180,9 +200,10 @@ static enum sse_result yield_pending(struct sse_parser *parser, struct sse_event
 	while (lines.size > 0) {
 		const char *end = memchr(lines.data, '\n', lines.size);
 		size_t size = (size_t)(end - lines.data);
+		enum sse_result taken = take_field(parser, event, slice_of(lines.data, size));
 
-		if (!take_field(parser, event, slice_of(lines.data, size)))
-			return SSE_TOO_LARGE;
+		if (taken != SSE_MORE)
+			return taken;
 		lines = slice_after(lines, size + 1);
 	}
 	return SSE_EVENT;

@@ -18,7 +18,7 @@ struct sse_event {
 struct sse_parser {
 	struct text pending; /* what came of an event that is not complete, lines ended by LF */
 	struct arena *arena; /* where `pending` grows; NULL: it has its memory */
-	size_t event_max;    /* that it grows to */
+	size_t event_max;    /* that it grows to; the caller of sse_init_growing() may raise it */
 	size_t line;         /* where in `pending` its last line, which is not complete, begins */
 	struct text joined;  /* data lines joined; same bound */
 	bool skip_lf;        /* the last byte was a CR that ended a line: a LF that follows belongs to it */
@@ -34,8 +34,12 @@ void sse_init(struct sse_parser *parser, char *memory, size_t capacity);
 /*
  * The same, of memory that is taken when an event is split, and as much as that needs, BUFFER_PADDING_BYTES behind it.
  * `joined`, of `capacity` bytes, may be that of many parsers: what it holds is good until the next call to any of them.
+ * A parser that needs more takes it from its arena.
  */
 void sse_init_growing(struct sse_parser *parser, struct arena *arena, char *joined, size_t capacity);
+
+/* Makes `joined` hold so many bytes, for a caller that uses it too. It may move. False: memory is out. */
+bool sse_reserve_joined(struct sse_parser *parser, size_t bytes);
 
 /*
  * Takes from the front of *bytes. SSE_EVENT: one event, valid until the next call (its slices may point into the bytes

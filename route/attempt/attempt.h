@@ -79,6 +79,8 @@ struct attempt_stream {
 	struct event_stream messages; /* instead, of a provider whose streams are such */
 	struct chat_reader reader;
 	struct chat_writer writer;
+	struct text written;       /* memory for translated events: the shard's scratch, until one needs more */
+	struct slice report;       /* members that wait for the next chunk: see reports.c */
 	struct text held;          /* opening events that wait for the first content; the end of sound */
 	uint32_t called, finished; /* choices, a bit for each */
 	bool usage_sent, cut_deferred;

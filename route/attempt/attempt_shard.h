@@ -5,6 +5,7 @@
 #include "core/metrics.h"
 #include "route/attempt/failure.h"
 
+/* The sizes of the scratch. A stream with larger events takes memory of its own. */
 enum {
 	STREAM_EVENT_BYTES = 256 * 1024,
 	STREAM_WRITTEN_BYTES = 2 * STREAM_EVENT_BYTES, /* an event as it is translated */

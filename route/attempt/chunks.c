@@ -9,15 +9,17 @@
 
 int events_parse(struct attempt *attempt, struct slice *data)
 {
-	char *copy = attempt->shard->event_joined;
+	struct sse_parser *sse = &attempt->stream.sse;
 	struct json_error error;
 	int err = json_parse(attempt->payload->json, *data, &error);
 
-	if (err != -EINVAL || data->size > STREAM_EVENT_BYTES)
+	if (err != -EINVAL)
 		return err;
-	memmove(copy, data->data, data->size);
-	repair_surrogates(copy, data->size);
-	data->data = copy;
+	if (!sse_reserve_joined(sse, data->size))
+		return -ENOMEM;
+	memmove(sse->joined.data, data->data, data->size);
+	repair_surrogates(sse->joined.data, data->size);
+	data->data = sse->joined.data;
 	return json_parse(attempt->payload->json, *data, &error);
 }
 
@@ -57,7 +59,8 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 	attempt->output_bytes += chunk->output_bytes;
 	stream->reader.text_seen |= chunk->has_text;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
-	if (needs_id(attempt) || ((attempt->payload->asked.include_usage || chunk->calls) && !stream->writer.id_size))
+	if (!stream->writer.id_size &&
+		(needs_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report.size))
 		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
 	if (!chunk->empty && chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
 		stream->usage_sent = true;
@@ -110,6 +113,9 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 	if (!attempt_is_running(attempt))
 		return;
 	openai_edit_chunk(payload->json, chunk, attempt->model_json, payload->asked.include_usage, members, &edits);
+	if (attempt->stream.report.size)
+		json_insert(&edits, payload->json, 0, attempt->stream.report);
+	attempt->stream.report = SLICE_NONE;
 	if (without_calls)
 		remove_calls(attempt, chunk, &edits);
 	else
@@ -165,13 +171,15 @@ static void forward_parsed(struct attempt *attempt, struct slice data)
 		forward_followed(attempt, &chunk);
 	else if (!chunk.empty && (!chunk.usage_only || payload->asked.include_usage))
 		forward_edited(attempt, &chunk, false);
+	else if (!chunk.usage_only)
+		reports_forward(attempt, chunk.choices);
 }
 
 void chunks_forward(struct attempt *attempt, struct slice data)
 {
 	struct openai_scan scan;
 
-	if (!needs_id(attempt) && attempt->candidate->dialect->scan_chunk(data, &scan))
+	if (!needs_id(attempt) && !attempt->stream.report.size && attempt->candidate->dialect->scan_chunk(data, &scan))
 		forward_scanned(attempt, data, &scan);
 	else
 		forward_parsed(attempt, data);

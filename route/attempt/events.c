@@ -11,13 +11,23 @@
 
 enum { LEAD_BYTES = 128 };
 
+/* One event may hold all that a whole answer does: an image, or what the end of a Responses stream repeats. */
+static size_t event_bytes_max(const struct attempt *attempt)
+{
+	size_t body_bytes = attempt->request->settings->http.max_body_bytes;
+
+	return body_bytes > STREAM_EVENT_BYTES ? body_bytes : STREAM_EVENT_BYTES;
+}
+
 void events_begin(struct attempt *attempt)
 {
 	struct attempt_stream *stream = &attempt->stream;
 	struct arena *arena = &attempt->request->arena;
 
 	sse_init_growing(&stream->sse, arena, attempt->shard->event_joined, STREAM_EVENT_BYTES);
-	event_stream_init(&stream->messages, arena, STREAM_EVENT_BYTES / 2);
+	stream->sse.event_max = event_bytes_max(attempt);
+	event_stream_init(&stream->messages, arena, stream->sse.event_max);
+	stream->written = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
 	stream->reader = (struct chat_reader){.arena = arena,
 		.id_seed = attempt_id_seed(attempt),
 		.tools = attempt->payload->tools,
@@ -25,7 +35,9 @@ void events_begin(struct attempt *attempt)
 		.passing = !attempt->translates,
 		.asked = attempt->translates ? attempt->payload->chat->n : 1};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
+	stream->writer.kept.bytes_max = stream->sse.event_max;
 	stream->held = text_over(NULL, 0);
+	stream->report = SLICE_NONE;
 	stream->called = stream->finished = 0;
 	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
 }
@@ -133,8 +145,8 @@ static void forward(struct attempt *attempt, struct slice data)
 {
 	const struct dialect *dialect = attempt->candidate->dialect;
 
-	if (data.data == attempt->shard->event_joined)
-		join_lines(attempt->shard->event_joined, data.size);
+	if (data.data == attempt->stream.sse.joined.data)
+		join_lines(attempt->stream.sse.joined.data, data.size);
 	while (data.size && (data.data[data.size - 1] == ' ' || data.data[data.size - 1] == '\t'))
 		data.size--;
 	if (!data.size)
@@ -160,22 +172,31 @@ static void meter(struct attempt *attempt)
 }
 
 /* A message as JSON, in the memory that events are joined in. */
+static enum sse_result print_message(
+	struct sse_parser *sse, const struct event_stream_message *message, struct sse_event *event)
+{
+	enum { FRAME_BYTES = 128, ESCAPE_BYTES = 6 };
+	size_t quoted_bytes = ESCAPE_BYTES * (message->name.size + message->error_message.size);
+	struct text json;
+
+	if (!sse_reserve_joined(sse, FRAME_BYTES + quoted_bytes + message->payload.size))
+		return SSE_NO_MEMORY;
+	json = text_over(sse->joined.data, sse->joined.capacity);
+	event_stream_print(message, &json);
+	*event = (struct sse_event){.data = text_slice(&json)};
+	return json.full ? SSE_TOO_LARGE : SSE_EVENT;
+}
+
 static enum sse_result next_message(struct attempt *attempt, struct slice *data, struct sse_event *event)
 {
 	static const enum sse_result results[] = {[EVENT_STREAM_MORE] = SSE_MORE,
-		[EVENT_STREAM_MESSAGE] = SSE_EVENT,
 		[EVENT_STREAM_BROKEN] = SSE_BROKEN,
 		[EVENT_STREAM_TOO_LARGE] = SSE_TOO_LARGE,
 		[EVENT_STREAM_NO_MEMORY] = SSE_NO_MEMORY};
-	struct text json = text_over(attempt->shard->event_joined, STREAM_EVENT_BYTES);
 	struct event_stream_message message;
 	enum event_stream_result result = event_stream_next(&attempt->stream.messages, data, &message);
 
-	if (result == EVENT_STREAM_MESSAGE) {
-		event_stream_print(&message, &json);
-		*event = (struct sse_event){.data = text_slice(&json)};
-	}
-	return json.full ? SSE_TOO_LARGE : results[result];
+	return result == EVENT_STREAM_MESSAGE ? print_message(&attempt->stream.sse, &message, event) : results[result];
 }
 
 static void fail_framing(struct attempt *attempt, enum sse_result result)
@@ -185,7 +206,7 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 	else if (result == SSE_BROKEN)
 		fail(attempt, SLICE("The provider's stream holds a message whose checksum is wrong."));
 	else
-		fail(attempt, SLICE("The provider sent an event that is too large."));
+		fail(attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
 }
 
 void events_data(struct attempt *attempt, struct slice data)

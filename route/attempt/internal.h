@@ -126,6 +126,9 @@ void events_cut(struct attempt *attempt);
 /* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
 
+/* reports.c: a chunk that says nothing of the answer. The view holds it. */
+void reports_forward(struct attempt *attempt, json_ref choices);
+
 /* chunks.c: OpenAI's chunks that pass. */
 int events_parse(struct attempt *attempt, struct slice *data); /* any event's; a repaired one lies elsewhere */
 void chunks_forward(struct attempt *attempt, struct slice data);

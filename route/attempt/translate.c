@@ -7,6 +7,8 @@
 
 #include <errno.h>
 
+enum { ESCAPE_BYTES = 6, FRAME_BYTES = 64 * 1024 /* for ids, names and the JSON around them */ };
+
 struct translation {
 	struct chat_sink sink;
 	struct attempt *attempt;
@@ -19,8 +21,39 @@ struct translation {
 static void begin(struct translation *translation, struct attempt *attempt, struct slice members)
 {
 	translation->attempt = attempt;
-	translation->out = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
+	translation->out = attempt->stream.written;
 	attempt_frame(attempt, members, &translation->frame);
+}
+
+/* As a JSON string, at most. */
+static size_t escaped_bytes(struct slice text)
+{
+	size_t bytes = text.size;
+
+	for (size_t i = 0; i < text.size; i++) {
+		unsigned char c = (unsigned char)text.data[i];
+
+		if (c == '"' || c == '\\' || c == '\n')
+			bytes++;
+		else if (c < ' ')
+			bytes += ESCAPE_BYTES - 1;
+	}
+	return bytes;
+}
+
+/* The stream keeps the memory for its next large event. Without memory the text comes out full. */
+static __attribute__((noinline)) void make_room(
+	struct translation *translation, const struct chat_event *event, size_t repeated_bytes)
+{
+	struct attempt *attempt = translation->attempt;
+	size_t own_bytes = escaped_bytes(event->text) + escaped_bytes(event->signature);
+	struct text *out = &translation->out;
+
+	/* A writer may write an event twice, and escape what it repeats. */
+	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + 2 * own_bytes + repeated_bytes * 3 / 2))
+		attempt->stream.written = text_over(out->data, out->capacity);
+	else
+		attempt->stream.writer.kept.no_memory = true;
 }
 
 static void write_event(struct translation *translation, const struct chat_event *event)
@@ -31,10 +64,9 @@ static void write_event(struct translation *translation, const struct chat_event
 	size_t repeated_bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
 	struct text *out = &translation->out;
 
-	/* What an event repeats of earlier ones may not fit the scratch. Without memory the text comes out full. */
-	if (repeated_bytes > (out->capacity - out->size) / 2 &&
-		!arena_text_reserve(&attempt->request->arena, out, repeated_bytes + STREAM_WRITTEN_BYTES))
-		writer->kept.no_memory = true;
+	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + event->signature.size) >
+		(out->capacity - out->size) / 2)
+		make_room(translation, event, repeated_bytes);
 	dialect->write_event(writer, event, &translation->frame, out);
 }
 

@@ -1,7 +1,8 @@
 // What coding agents put into a conversation besides messages: tools, searches for tools, summaries and system messages.
 import assert from "node:assert/strict";
-import { post } from "./harness.mjs";
+import { KEY, MASTER_KEY, post } from "./harness.mjs";
 import { USUAL_MODELS, checkEach, idsOf, openProviders } from "./providers.mjs";
+import { EVENTS, chunk, openScripted } from "./scripted_world.mjs";
 
 const MODELS = { ...USUAL_MODELS, openai: ["gpt-4o", "gpt-5-codex"], openai_compatible: ["Qwen/Qwen3.5-9B"], together: ["Qwen/Qwen3.5-9B"] };
 const OPENAI = "openai/gpt-4o", CLAUDE = "anthropic/claude-haiku-4-5", QWEN = "openai_compatible/Qwen/Qwen3.5-9B";
@@ -155,6 +156,16 @@ const tests = {
     assert.deepEqual(offered(second), ["wait"]);
   }),
 
+  "a summary is masked like any other text": async (world) => {
+    const made = await post(world, "/admin/keys", { name: "masked", guardrails: { pii_detection_enabled: true, pii_action: "mask" } }, { key: MASTER_KEY });
+    const options = { key: (await made.json()).secret };
+    const item = { type: "compaction", encrypted_content: "tollgate1.summary: ann@example.org wants it mended." };
+    for (const model of [CLAUDE, OPENAI]) {
+      const { sent } = await respond(world, model, [item], {}, options);
+      assert.match(sent, /<\w+> wants it mended/);
+    }
+  },
+
   "a deferred tool is offered once it is referred to, or was called": (world) => checkEach(translatedFrom("anthropic"), async (model) => {
     const ask = async (messages) => {
       const answer = await claude(world, model, { messages, tools: CLAUDE_TOOLS });
@@ -197,4 +208,28 @@ const model = (id, provider, upstream, more = "") => `  - { id: ${id}, provider:
 const extraModels = model("down/gpt", "openai", "mock-status-500", `, fallback: [${CLAUDE}]`)
   + model("thinking/m", "anthropic", "mock-thinking") + model("calling/m", "openai_compatible", "mock-tool");
 
-export const suites = [{ name: "agent items", open: (build) => openProviders(build, MODELS, { extraModels }), tests }];
+const MASKED = `providers: [{ name: own, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ name: one, api_key: upstream-secret }] }]
+models: [{ id: m, provider: own, upstream_model: up, price: { input: 1, output: 2 } }]
+keys: [{ name: masked, secret: ${KEY}, guardrails: { pii_detection_enabled: true, pii_action: mask } }]
+`;
+
+// Placeholders are numbered anew in each request, so a summary must not keep them.
+const masking = {
+  "the values come back in a summary": async (world) => {
+    await world.answer(({ body }) => {
+      const said = `${/<\w+>/.exec(body.messages[0].content)[0]} asked.`, message = { role: "assistant", content: said };
+      if (!body.stream) return [200, { id: "c", choices: [{ index: 0, message, finish_reason: "stop" }] }];
+      return [200, `${[...said].map((content) => chunk({ content })).join("")}${chunk({}, "stop")}data: [DONE]\n\n`, EVENTS];
+    });
+    for (const stream of [false, true]) {
+      const { text } = await world.ask("/v1/responses", { model: "m", stream, input: [message("user", "I am ann@example.org."), TRIGGER] });
+      const summaries = [...text.matchAll(/tollgate1\.summary: ([^"]+)/g)].map((match) => match[1]);
+      assert.deepEqual(summaries, Array(stream ? 2 : 1).fill("ann@example.org asked."));
+    }
+  },
+};
+
+export const suites = [
+  { name: "agent items", open: (build) => openProviders(build, MODELS, { extraModels }), tests },
+  { name: "agent items with masking", open: (build) => openScripted(build, MASKED), tests: masking },
+];

@@ -1,0 +1,127 @@
+/*
+ * Chunks of OpenAI's dialect that report something beside the answer: the moderation that a client asked for, or the
+ * verdicts of Azure's filters. They have no choice, or none with a delta, and Azure's have no id. Many clients read
+ * `choices[0].delta` of every chunk and take the answer's id from the first. So a report that comes before the answer
+ * moves into its first chunk, and a later one passes as a chunk with an empty delta.
+ */
+#include "route/attempt/internal.h"
+
+#include <assert.h>
+
+enum { FRAME_BYTES = 4096 };
+
+static bool says_something(const struct json_parser *json, json_ref member)
+{
+	static const struct slice envelope[] = {SLICE_INIT("id"), SLICE_INIT("object"), SLICE_INIT("created"),
+		SLICE_INIT("model"), SLICE_INIT("choices"), SLICE_INIT("index"), SLICE_INIT("usage"),
+		SLICE_INIT("service_tier"), SLICE_INIT("system_fingerprint"), SLICE_INIT("obfuscation"),
+		SLICE_INIT("x-llm-gateway")};
+	enum json_type type = json_type(json, member);
+
+	if (type == JSON_NULL || (type >= JSON_ARRAY && json_first(json, member) == JSON_NONE))
+		return false;
+	for (size_t i = 0; i < sizeof(envelope) / sizeof(envelope[0]); i++)
+		if (slice_equal(json_key(json, member), envelope[i]))
+			return false;
+	return true;
+}
+
+/* Appends `"name":value,` for each member that says something. */
+static void add_reported(const struct json_parser *json, json_ref object, struct text *out)
+{
+	for (json_ref member = json_first(json, object); member != JSON_NONE; member = json_next(json, member)) {
+		if (!says_something(json, member))
+			continue;
+		text_add(out, json_key_raw(json, member));
+		text_char(out, ':');
+		text_add(out, json_raw(json, member));
+		text_char(out, ',');
+	}
+}
+
+static void close_choice(const struct attempt *attempt, uint32_t number, struct text *out)
+{
+	text_literal(out, "\"index\":");
+	text_u64(out, number);
+	text_string(out, attempt->payload->api == API_COMPLETIONS ? ",\"text\":\"\"" : ",\"delta\":{}");
+	text_literal(out, ",\"finish_reason\":null}");
+}
+
+/* Those that report something, or else the first one, empty. False: none reports anything. */
+static bool add_choices(const struct attempt *attempt, json_ref choices, struct text *out)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct chat_choices walk = chat_choices_of(json, choices, true);
+	bool reports = false;
+
+	text_literal(out, "\"choices\":[");
+	for (json_ref c = chat_next_choice(json, &walk); c != JSON_NONE; c = chat_next_choice(json, &walk)) {
+		size_t before = out->size, opened;
+
+		text_string(out, reports ? ",{" : "{");
+		opened = out->size;
+		if (json_type(json, c) == JSON_OBJECT)
+			add_reported(json, c, out);
+		if (out->size == opened) {
+			out->size = before;
+			continue;
+		}
+		close_choice(attempt, walk.number, out);
+		reports = true;
+	}
+	if (!reports) {
+		text_char(out, '{');
+		close_choice(attempt, 0, out);
+	}
+	text_char(out, ']');
+	return reports;
+}
+
+static void add_envelope(const struct attempt *attempt, struct text *out)
+{
+	const struct chat_writer *writer = &attempt->stream.writer;
+	struct slice id = chat_member_text(attempt->payload->json, 0, SLICE("id"));
+	struct chat_frame frame;
+
+	attempt_frame(attempt, SLICE_NONE, &frame);
+	chat_write_text(out, SLICE("id"), id.size ? id : slice_of(writer->id, writer->id_size));
+	chat_write_text(out, SLICE("object"),
+		attempt->payload->api == API_COMPLETIONS ? SLICE("text_completion") : SLICE("chat.completion.chunk"));
+	text_literal(out, ",\"created\":");
+	text_u64(out, frame.created_s);
+	chat_write_json(out, SLICE("model"), frame.model_json);
+}
+
+static void hold(struct attempt *attempt, struct slice members)
+{
+	attempt->stream.report = arena_copy(&attempt->request->arena, members);
+	if (!attempt->stream.report.data)
+		attempt_fail_memory(attempt);
+}
+
+void reports_forward(struct attempt *attempt, json_ref choices)
+{
+	struct text out = attempt->stream.written;
+	struct iovec piece;
+	struct slice members;
+	bool in_choices;
+
+	if (!arena_text_reserve(&attempt->request->arena, &out,
+		    FRAME_BYTES + attempt->model_json.size + json_document(attempt->payload->json).size)) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	attempt->stream.written = out;
+	text_char(&out, '{');
+	add_reported(attempt->payload->json, 0, &out);
+	members = slice_after(text_slice(&out), 1);
+	in_choices = add_choices(attempt, choices, &out);
+	add_envelope(attempt, &out);
+	text_char(&out, '}');
+	piece = iovec_of(text_slice(&out));
+	assert(!out.full);
+	if (members.size && !in_choices && !attempt->committed && !attempt->stream.report.size)
+		hold(attempt, slice_of(members.data, members.size - 1));
+	else if (members.size || in_choices)
+		sink_event(attempt, &(struct event_out){.lead = SLICE("data: "), .pieces = &piece, .count = 1});
+}
