@@ -37,6 +37,11 @@ static const char usage[] =
 	"    -partial-arguments -no-choices -no-message -null-content -done-only -choice-error -bare-chunks\n"
 	"    -half-emoji -reasoning-apart\n"
 	"  Anthropic: -hidden-thinking -interleaved; Gemini: -malformed-call -missing-signature -unknown-finish\n"
+	"  what is billed: -reasoning-beside -reads-beside -reads-overlap -long-writes -cost-number -cost-parts\n"
+	"    -cost-ticks -cost-byok -cost-absurd -other-model -counts-each-choice -billed-error -billed-break;\n"
+	"    Responses: -billed-failure; images: -cost-image; Anthropic: -compaction -compaction-only -advisor\n"
+	"    -advisor-unlisted -declined-free -declined-billed -declined-midway -unknown-iteration -cost-message\n"
+	"    -other-claude\n"
 	"A real model's name brings that model's rules; its options stand in the prompt, as [mock-tool].\n"
 	"GET /mock/stats counts; GET /mock/last?path=/v1/chat/completions is the last body that came.\n";
 

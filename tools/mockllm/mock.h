@@ -83,7 +83,7 @@ enum mock_pieces { MOCK_WHOLE, MOCK_DRIP, MOCK_SPLIT };
 /* An answer that is written out, whole and as the data of events. */
 struct mock_quirk {
 	const char *name, *whole;
-	const char *events[8]; /* ends with NULL */
+	const char *events[10]; /* ends with NULL */
 };
 
 /* What an answer will be: defaults of the command line, then the model's name. */

@@ -51,6 +51,67 @@
 		CANDIDATE(finish)                                                                                      \
 	}
 
+/* What is billed. */
+#define COUNTS(prompt, completion, more)                                                                               \
+	",'usage':{'prompt_tokens':" #prompt ",'completion_tokens':" #completion more "}"
+#define BILLS(usage)                                                                                                   \
+	ANSWER(CHOICE("'content':'Fine.'", "'stop'"), usage),                                                          \
+	{                                                                                                              \
+		ROLE, TEXT("Fine."), DELTA("", "'stop'"), CHUNK(",'choices':[]" usage), "[DONE]"                       \
+	}
+#define NAMED_AS(model, members) "{'id':'chatcmpl-1','created':1790000000,'model':'" model "'," members "}"
+#define ANSWERS_AS(model)                                                                                              \
+	NAMED_AS(model, "'choices':[" CHOICE("'content':'Fine.'", "'stop'") "]" COUNTS(1000, 100, "")),                \
+	{                                                                                                              \
+		NAMED_AS(model, "'choices':[{'index':0,'delta':{'role':'assistant','content':'Fine.'},'finish_reason'" \
+				":'stop'}]"),                                                                          \
+			NAMED_AS(model, "'choices':[]" COUNTS(1000, 100, "")), "[DONE]"                                \
+	}
+#define OF_CHOICE(index, delta, finish)                                                                                \
+	CHUNK(",'choices':[{'index':" #index ",'delta':{" delta "},'finish_reason':" finish "}]")
+#define LLAMA_COUNTS CHUNK(",'choices':[]" COUNTS(31, 4, "") ",'timings':{'cache_n':0,'prompt_n':31,'predicted_n':4}")
+#define FAILED_RESPONSE                                                                                                \
+	"{'id':'resp_1','object':'response','model':'mock','status':'failed','output':[],'error':{'code':'server_"     \
+	"error','message':'It failed.'},'usage':{'input_tokens':7,'output_tokens':3}}"
+
+#define TOKENS(input, output) "'input_tokens':" #input ",'output_tokens':" #output
+#define TURN(type, input, output) "{'type':'" type "'," TOKENS(input, output) "}"
+#define TURN_OF(model, type, input, output) "{'type':'" type "','model':'" model "'," TOKENS(input, output) "}"
+#define MESSAGE(model, content, reason, usage)                                                                         \
+	"{'id':'msg_1','type':'message','role':'assistant','model':'" model "','content':[" content                    \
+	"],'stop_reason':" reason ",'usage':{" usage "}}"
+#define MESSAGE_START(model) "{'type':'message_start','message':" MESSAGE(model, "", "null", TOKENS(23000, 1)) "}"
+#define BLOCK(index, block)                                                                                            \
+	"{'type':'content_block_start','index':" #index ",'content_block':" block "}",                                 \
+		"{'type':'content_block_stop','index':" #index "}"
+#define MESSAGE_END(reason, usage)                                                                                     \
+	"{'type':'message_delta','delta':{'stop_reason':" reason "},'usage':{" usage "}}", "{'type':'message_stop'}"
+#define FINE "{'type':'text','text':'Fine.'}"
+#define SUMMARY "{'type':'compaction','content':'So far.'}"
+#define SONNET "claude-sonnet-4-6"
+#define OPUS "claude-opus-4-6"
+#define ITERATIONS(list) TOKENS(23000, 1000) ",'iterations':[" list "]"
+#define CLAUDE_BILLS(model, usage)                                                                                     \
+	MESSAGE(model, FINE, "'end_turn'", usage),                                                                     \
+	{                                                                                                              \
+		MESSAGE_START(model), BLOCK(0, FINE), MESSAGE_END("'end_turn'", usage)                                 \
+	}
+#define WITH_ADVISOR(model)                                                                                            \
+	CLAUDE_BILLS(SONNET, ITERATIONS(TURN("message", 11000, 400) "," TURN_OF(                                       \
+				     model, "advisor_message", 23000, 2000) "," TURN("message", 12000, 600)))
+#define ONLY_COMPACTED TOKENS(0, 0) ",'iterations':[" TURN("compaction", 180000, 3500) "]"
+#define DECLINED(category)                                                                                             \
+	"{'type':'fallback','from':{'model':'" SONNET "'},'to':{'model':'" OPUS                                        \
+	"'},'trigger':{'type':'refusal','category':'" category "'}}"
+#define HOPS(output)                                                                                                   \
+	ITERATIONS(TURN_OF(SONNET, "message", 23000, output) "," TURN_OF(OPUS, "fallback_message", 23000, 1000))
+#define FALLS_BACK(category, output)                                                                                   \
+	MESSAGE(OPUS, DECLINED(category) "," FINE, "'end_turn'", HOPS(output)),                                        \
+	{                                                                                                              \
+		MESSAGE_START(OPUS), BLOCK(0, DECLINED(category)), BLOCK(1, FINE),                                     \
+			MESSAGE_END("'end_turn'", HOPS(output))                                                        \
+	}
+
 static const struct mock_quirk quirks[] = {
 	{"no-index", TWO_CALLS("'id':'call_a',", "'id':'call_b',")},
 	{"no-ids", TWO_CALLS("", "")},
@@ -74,6 +135,44 @@ static const struct mock_quirk quirks[] = {
 	{"half-emoji", SAYS("'Fine \\ud83d'", "'length'"), {ROLE, TEXT("Fine "), TEXT("\\ud83d"), END("'length'")}},
 	{"reasoning-apart", ANSWER(CHOICE("'content':'Fine.'", "'stop'"), APART),
 		{ROLE, TEXT("Fine."), DELTA("", "'stop'"), CHUNK(",'choices':[]" APART), "[DONE]"}},
+	{"reasoning-beside",
+		BILLS(COUNTS(61, 10, ",'total_tokens':71,'completion_tokens_details':{'reasoning_tokens':96}"))},
+	{"reads-beside", BILLS(COUNTS(10, 213, ",'total_tokens':223,'prompt_tokens_details':{'cached_tokens':161}"))},
+	{"reads-overlap",
+		BILLS(COUNTS(1000, 10, ",'prompt_tokens_details':{'cached_tokens':900,'cache_write_tokens':900}"))},
+	{"long-writes", BILLS(COUNTS(1000, 10,
+				",'prompt_tokens_details':{'cache_write_tokens':900,'cache_write_tokens_details':{'ttl_"
+				"12h_tokens':900,'ttl_30m_tokens':0}}"))},
+	{"cost-number", BILLS(COUNTS(1000, 100, ",'cost':0.0145476,'is_byok':false"))},
+	{"cost-parts", BILLS(COUNTS(1000, 100, ",'cost':{'request_cost':0.005,'total_cost':0.00507}"))},
+	{"cost-ticks", BILLS(COUNTS(1000, 100, ",'cost_in_usd_ticks':3546500"))},
+	{"cost-byok", BILLS(COUNTS(1000, 100, ",'cost':0,'is_byok':true"))},
+	{"cost-absurd", BILLS(COUNTS(1000, 100, ",'cost':1e18"))},
+	{"cost-message", CLAUDE_BILLS(SONNET, TOKENS(23000, 1000) ",'cost':0.125,'is_byok':false")},
+	{"cost-image", "{'data':[{'b64_json':'AAAA'}],'usage':{'cost_in_usd_ticks':200000000}}", {NULL}},
+	{"other-model", ANSWERS_AS("gpt-4.1-2025-04-14")},
+	{"other-claude", CLAUDE_BILLS(OPUS, TOKENS(23000, 1000))},
+	{"counts-each-choice", ANSWER(CHOICE("'content':'One.'", "'stop'"), COUNTS(31, 4, "")),
+		{OF_CHOICE(1, "'role':'assistant','content':'Two.'", "null"), OF_CHOICE(1, "", "'stop'"), LLAMA_COUNTS,
+			OF_CHOICE(0, "'role':'assistant','content':'One.'", "null"), OF_CHOICE(0, "", "'stop'"),
+			LLAMA_COUNTS, "[DONE]"}},
+	{"billed-error", IDENTITY("chat.completion") "," ERROR USAGE "}",
+		{ROLE, CHUNK(",'choices':[]," ERROR USAGE), "[DONE]"}},
+	{"billed-break", SAYS("'Fi'", "'error'," ERROR),
+		{ROLE, TEXT("Fi"), CHUNK(",'choices':[]," ERROR USAGE), "[DONE]"}},
+	{"billed-failure", FAILED_RESPONSE,
+		{"{'type':'response.failed','sequence_number':0,'response':" FAILED_RESPONSE "}"}},
+	{"compaction-only", MESSAGE(SONNET, SUMMARY, "'compaction'", ONLY_COMPACTED),
+		{MESSAGE_START(SONNET), BLOCK(0, SUMMARY), MESSAGE_END("'compaction'", ONLY_COMPACTED)}},
+	{"compaction",
+		CLAUDE_BILLS(SONNET, ITERATIONS(TURN("compaction", 180000, 3500) "," TURN("message", 23000, 1000)))},
+	{"advisor-unlisted", WITH_ADVISOR("claude-of-tomorrow")},
+	{"advisor", WITH_ADVISOR(OPUS)},
+	{"declined-free", FALLS_BACK("cyber", 0)},
+	{"declined-billed", FALLS_BACK("bio", 0)},
+	{"declined-midway", FALLS_BACK("cyber", 200)},
+	{"unknown-iteration",
+		CLAUDE_BILLS(SONNET, ITERATIONS(TURN("of_tomorrow", 500, 50) "," TURN("message", 23000, 1000)))},
 	{"malformed-call", GEMINI_ENDS("MALFORMED_FUNCTION_CALL")},
 	{"missing-signature", GEMINI_ENDS("MISSING_THOUGHT_SIGNATURE")},
 	{"unknown-finish", GEMINI_ENDS("A_REASON_OF_TOMORROW")},
