@@ -156,6 +156,8 @@ static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
 		{"{\"messages\":[{\"content\":[{\"source\":{\"media_type\":\"image/png\"}}]}]}", 1, 2},
 		{"{\"audio\":{\"voice\":\"alloy\"}}", 4, 5},
 		{"{\"service_tier\":\"flex\",\"service_tier\":\"priority\"}", 6, 7},
+		{"{\"service_tier\":\"ultrafast\"}", 6, 7},
+		{"{\"service_tier\":\"standard_only\",\"service_tier\":null}", 1, 2},
 	};
 	struct settings *settings = load_model("openai", "m", every_rate);
 	struct json_parser *json = json_parser_open(1024);

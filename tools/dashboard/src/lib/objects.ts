@@ -77,6 +77,7 @@ export interface Receipt {
     latency_ms: number;
     ttft_ms: number | null;
     routing_overhead_ms: number;
+    output_cap: number | null;
     tokens: {
       prompt: number;
       completion: number;
@@ -86,7 +87,7 @@ export interface Receipt {
       estimated: boolean;
     };
   };
-  cost: { provider_cost_usd: Nusd; platform_fee_usd: Nusd; total_usd: Nusd; incomplete: boolean };
+  cost: { provider_cost_usd: Nusd; platform_fee_usd: Nusd; total_usd: Nusd; incomplete: boolean; source: string | null };
   cache: { status: string | null; savings_usd: Nusd };
   guardrails: { redactions: Record<string, number> };
   fallback: {

@@ -71,6 +71,8 @@ function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | nul
           Tokens: `${count(tokens.prompt)} in, ${count(tokens.completion)} out${tokens.estimated ? " (estimated)" : ""}`,
           "Cached tokens": tokens.cached > 0 && count(tokens.cached),
           "Reasoning tokens": tokens.reasoning > 0 && count(tokens.reasoning),
+          "Output cap": execution.output_cap !== null && count(execution.output_cap),
+          "Source of the cost": cost.source,
           "Platform fee": cost.platform_fee_usd > 0n && <Money of={cost.platform_fee_usd} />,
           Cache: cache.status,
           "Saved by the cache": cache.savings_usd > 0n && <Money of={cache.savings_usd} />,
