@@ -36,6 +36,7 @@ struct services {
 	atomic_uint report_count;                              /* route/admin/report.h */
 	atomic_bool deciding;                                  /* on a recommendation */
 	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
+	_Atomic uint32_t unpriced_models[SETTINGS_MODELS_MAX]; /* unpriced.h */
 };
 
 enum { STATUS_CLIENT_GONE = 499, STATUS_CLASSES = 6 };

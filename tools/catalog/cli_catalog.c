@@ -206,6 +206,7 @@ static const struct command_option options[] = {
 	{"data-dir", "DIR", "show: use the update in this data directory", .letter = 'd', .verbs = "show",
 		.excludes = "config"},
 	{"source", "NAME", "convert: what the file calls its source", .verbs = "convert"},
+	{"day", "DAY", "convert: leave out the prices that ended before it (default: today)", .verbs = "convert"},
 	{0},
 };
 

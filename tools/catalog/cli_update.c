@@ -9,6 +9,7 @@
 #include "tools/cli/client.h"
 #include "tools/cli/terminal.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 
 enum {
@@ -87,12 +88,13 @@ static int convert(struct update *update, struct slice data)
 /* The data has no date of its own. Whatever the clock says, an update is no older than the program that took it. */
 static void choose_day(struct update *update)
 {
-	const char *built_in = catalog_source_day(catalog_built_in_prices());
+	const char *built_in = catalog_source_day(catalog_built_in_prices()),
+		   *given = argument(update->arguments, "day");
 	char now[64] = "";
 	struct text text = text_over(now, sizeof(now) - 1);
 
 	text_rfc3339(&text, clock_wall_ns());
-	snprintf(update->day, sizeof(update->day), "%.10s", strcmp(now, built_in) > 0 ? now : built_in);
+	snprintf(update->day, sizeof(update->day), "%.10s", given ? given : strcmp(now, built_in) > 0 ? now : built_in);
 }
 
 static int read_data(struct update *update, const char *source)
@@ -197,9 +199,11 @@ static int send_update(struct update *update)
 
 static int print_update(struct update *update)
 {
-	const char *source = argument(update->arguments, "source");
+	const char *source = argument(update->arguments, "source"), *day = argument(update->arguments, "day");
 	int status;
 
+	if (day && fnmatch("[0-9][0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]", day, 0) != 0)
+		return usage_error(update->arguments, "--day will not do (expected a day such as 2026-01-31)");
 	if (source && (!*source || strlen(source) > 200 || strpbrk(source, "\"\\$\n")))
 		return usage_error(
 			update->arguments, "--source will not do (expected up to 200 bytes without \", \\ or $)");

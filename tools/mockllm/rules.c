@@ -27,6 +27,8 @@ static const struct table {
 	{CHATS, mock_chat_tool_rules, .of_tools = true},
 	{OPENAI_CHATS, mock_call_id_rules, .of_tools = true},
 	{API(CHAT), mock_deepseek_rules, .models = "deepseek-v4"},
+	{API(CHAT), mock_kimi_rules, .models = "kimi-k2.5"},
+	{API(CHAT), mock_databricks_rules, .models = "databricks-"},
 	{CHATS, mock_qwen_rules, .models = "Qwen3.5|qwen3.5"},
 	{OPENAI_CHATS, mock_gpt_chat_rules, .models = GPT},
 	{OPENAI_CHATS | RESPONSES, mock_gpt_rules, .models = GPT},

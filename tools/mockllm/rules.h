@@ -51,7 +51,7 @@ mock_test mock_not_listed, mock_key_not_listed, mock_out_of_range, mock_too_long
 extern const struct mock_rule mock_chat_rules[], mock_chat_tool_rules[], mock_call_id_rules[], mock_gpt_chat_rules[],
 	mock_gpt_rules[], mock_responses_rules[], mock_azure_rules[], mock_deepseek_rules[], mock_groq_rules[],
 	mock_mistral_rules[], mock_cohere_rules[], mock_anthropic_rules[], mock_claude_rules[], mock_bedrock_rules[],
-	mock_bedrock_claude_rules[], mock_gemini_rules[], mock_qwen_rules[];
+	mock_bedrock_claude_rules[], mock_gemini_rules[], mock_qwen_rules[], mock_kimi_rules[], mock_databricks_rules[];
 
 /* Whether the model's name, with a dash appended, contains one of "a|b": "gpt-5-" is gpt-5 and not gpt-5.1. */
 bool mock_model_is(const struct mock_request *r, const char *models);

@@ -32,6 +32,7 @@
 #define ONE_SAMPLER                                                                                                    \
 	.models = "-4-1|-4-5|-4-6",                                                                                    \
 	.says = "`temperature` and `top_p` cannot both be specified for this model. Please use only one."
+#define PAUSED "messages.-1.content.*.?type=server_tool_use|mcp_tool_use|compaction" /* a turn that goes on */
 #define ENDS_WITH_USER                                                                                                 \
 	.models = NO_PREFILL, .says = "This model does not support assistant message prefill. The conversation must "  \
 				      "end with a user message."
@@ -185,7 +186,7 @@ const struct mock_rule mock_claude_rules[] = {
 	{"temperature", .when = "thinking.?type=enabled|adaptive", THINKING_TEMPERATURE},
 	{"temperature", .when = "top_p", ONE_SAMPLER},
 	{"tool_choice.?type=any|tool", NOT_FORCED},
-	{"messages.-1.?role=assistant", ENDS_WITH_USER},
+	{"messages.-1.?role=assistant", .unless = PAUSED, ENDS_WITH_USER},
 	{BLOCKS ".signature", is_of_another_prompt, .models = MOCK_CLAUDE_5,
 		.says = "%p: Invalid `signature` in `thinking` block"},
 	{"max_tokens", ANSWER_LIMIT(4096), .models = "claude-3-haiku|claude-3-opus"},

@@ -1,4 +1,4 @@
-/* What DeepSeek, Groq, Mistral, Cohere and the chat template of Qwen refuse. */
+/* What DeepSeek, Kimi, Databricks, Groq, Mistral, Cohere and the chat template of Qwen refuse. */
 #include "tools/mockllm/rules.h"
 
 #define NOT_BEFORE(path) .refuses = is_followed_by, .words = path
@@ -18,6 +18,17 @@ static bool calls_without_reasoning(const struct mock_check *check, json_ref mes
 const struct mock_rule mock_deepseek_rules[] = {
 	{"messages.*", calls_without_reasoning, .unless = "thinking.?type=disabled",
 		.says = "The `reasoning_content` in the thinking mode must be passed back to the API."},
+	{0},
+};
+
+const struct mock_rule mock_kimi_rules[] = {
+	{"messages.*", calls_without_reasoning, .unless = "thinking.?type=disabled",
+		.says = "thinking is enabled but reasoning_content is missing in assistant tool call message"},
+	{0},
+};
+
+const struct mock_rule mock_databricks_rules[] = {
+	{"stream_options", .says = "Bad request: json: unknown field \"%k\""},
 	{0},
 };
 
@@ -46,6 +57,12 @@ const struct mock_rule mock_groq_rules[] = {
 };
 
 const struct mock_rule mock_mistral_rules[] = {
+	{"messages.*.content.*.type", ONE_OF("text|image_url|document_url|input_audio|thinking|reference|file"),
+		.says = "Input tag '%v' does not match any of the expected tags", .status = 422},
+	{"messages.*.content.*.?type=file", NEEDS("file_id"), .says = "%p.file_id: Field required", .status = 422},
+	{"messages.*.content.*.?type=thinking", NEEDS("thinking.*.text"),
+		.says = "%p.thinking: Input should be a valid list", .status = 422},
+	{"messages.*.content.*.?type=input_audio", .except = "voxtral", .says = "This model does not take audio"},
 	{"messages.*.?role=assistant", NOT_BEFORE("?role=system"),
 		.says = "Unexpected role 'system' after role 'assistant'"},
 	{"messages.*.?role=tool", NOT_BEFORE("?role=system"), .says = "Unexpected role 'system' after role 'tool'"},

@@ -194,6 +194,7 @@ const struct mock_rule mock_responses_rules[] = {
 };
 
 const struct mock_rule mock_azure_rules[] = {
-	{"reasoning_effort", is_in_old_version, .says = "Unrecognized request argument supplied: %k"},
+	{"reasoning_effort", is_in_old_version, .except = "gpt-5",
+		.says = "Unrecognized request argument supplied: %k"},
 	{0},
 };

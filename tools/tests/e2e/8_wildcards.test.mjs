@@ -176,13 +176,15 @@ const tests = {
     assert.deepEqual([(await catalog("nothing")).code, (await catalog("a", "b")).code], [1, 2]);
   },
 
-  async "the committed prices and usages are what the installed package gives"() {
-    const prices = "route/catalog/data/prices.yaml", read = (file) => fs.readFileSync(path.join(root, file), "utf8");
-    const [, day] = read(prices).match(/^source: ".*, (.*)"$/m);
-    for (const [script, file] of [["prices.mjs", prices], ["usages.mjs", "route/money/tests/usages.txt"]]) {
-      const { stdout, stderr } = await run(process.execPath, [path.join(root, "tools/catalog", script), day]);
-      assert.ok(stdout === read(file), `${file} is stale: see docs/models.md\n${stderr}`);
-    }
+  async "the committed prices and usages are what the installed package gives"(world) {
+    const read = (file) => fs.readFileSync(path.join(root, file), "utf8"), folder = temporaryFolder(), data = path.join(folder, "data.json");
+    const ofPackage = (what) => run(path.join(root, "tools/tests/python"), [path.join(root, "tools/catalog/price_package.py"), what]);
+    const isCurrent = (file, { stdout, stderr }) => assert.ok(stdout === read(file), `${file} is stale: see docs/models.md\n${stderr}`);
+    const prices = "route/catalog/data/prices.yaml", [, source, day] = read(prices).match(/^source: "(.*), (.*)"$/m);
+    fs.writeFileSync(data, (await ofPackage("data")).stdout);
+    isCurrent(prices, await run(`${world.build}/tollgate`, ["catalog", "convert", data, "--source", source, "--day", day]));
+    isCurrent("route/money/tests/usages.txt", await ofPackage("usages"));
+    fs.rmSync(folder, { recursive: true });
   },
 };
 
