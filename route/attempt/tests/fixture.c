@@ -126,6 +126,8 @@ static void open_snapshot(const char *more_yaml)
 	assert_non_null(snapshot);
 	assert_true(snapshot_bind_declared(snapshot, world.book));
 	world.snapshot = (struct shard_snapshot){.shared = snapshot, .origins = world.origins};
+	for (unsigned i = 0; i < PROVIDERS_MAX; i++) /* any pointer: the HTTP client here never follows it */
+		world.origins[i].origin = (struct http_origin *)&world.origins[i];
 }
 
 static void give_to_owner(const struct limit_subject *subject)
