@@ -55,6 +55,8 @@ int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p
 void anthropic_write_event(
 	struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame, struct text *out);
 
+void anthropic_write_citation(struct text *t, const struct chat_citation *citation);
+
 /* `"usage":{...}` */
 void anthropic_write_usage(const struct usage *usage, struct text *t);
 

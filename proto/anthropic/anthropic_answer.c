@@ -1,5 +1,6 @@
 /* Whole answers in Anthropic's dialect (Messages), read into the form of a chat and written from it. */
 #include "proto/anthropic/anthropic.h"
+#include "proto/chat/seal.h"
 
 static int read_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
 {
@@ -71,7 +72,27 @@ void anthropic_write_usage(const struct usage *usage, struct text *t)
 	text_char(t, '}');
 }
 
-/* -EPROTO for a call whose arguments are no object: this dialect cannot say it. One that was `cut` has none. */
+static void write_thought(struct text *t, struct slice text, struct slice mark, struct slice signature)
+{
+	text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
+	text_json(t, text);
+	text_literal(t, ",\"signature\":");
+	seal_write(t, mark, signature);
+}
+
+static void write_citations(struct text *t, const struct chat_citation *first)
+{
+	for (const struct chat_citation *citation = first; citation; citation = citation->next) {
+		text_string(t, citation == first ? ",\"citations\":[" : ",");
+		anthropic_write_citation(t, citation);
+	}
+	text_string(t, first ? "]" : "");
+}
+
+/*
+ * -EPROTO for what this dialect cannot say: an image, or a call whose arguments are no object. One that was `cut` has
+ * none.
+ */
 static int write_block(struct text *t, const struct chat_part *part, bool cut)
 {
 	bool whole;
@@ -88,10 +109,13 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 		chat_write_json(t, SLICE("input"), whole ? part->arguments : SLICE("{}"));
 		break;
 	case CHAT_THINKING:
-		text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
-		text_json(t, part->text);
-		chat_write_text(t, SLICE("signature"), part->signature.data ? part->signature : SLICE(""));
+		if (seal_is_carried_by(part))
+			write_thought(t, part->text, SEAL_GEMINI_MARK, part->next->signature);
+		else
+			write_thought(t, part->text, SLICE(""), part->signature);
 		break;
+	case CHAT_IMAGE:
+		return -EPROTO;
 	case CHAT_REDACTED_THINKING:
 		text_literal(t, "{\"type\":\"redacted_thinking\",\"data\":");
 		text_json(t, part->text);
@@ -99,6 +123,7 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 	default:
 		text_literal(t, "{\"type\":\"text\",\"text\":");
 		text_json(t, part->text);
+		write_citations(t, part->citations);
 		break;
 	}
 	text_char(t, '}');
@@ -115,6 +140,7 @@ static bool refuses(const struct chat_answer *answer)
 
 int anthropic_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body)
 {
+	const struct chat_part *before = NULL;
 	int err = 0;
 
 	text_literal(body, "{\"id\":");
@@ -122,9 +148,13 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 	text_literal(body, ",\"type\":\"message\",\"role\":\"assistant\",\"model\":");
 	text_add(body, frame->model_json);
 	text_literal(body, ",\"content\":[");
-	for (const struct chat_part *part = answer->parts.first; part && !err; part = part->next) {
-		if (part != answer->parts.first)
+	for (const struct chat_part *part = answer->parts.first; part && !err; before = part, part = part->next) {
+		if (before)
 			text_char(body, ',');
+		if (seal_is_on_output(part) && !seal_is_carried_by(before)) {
+			write_thought(body, SLICE(""), SEAL_GEMINI_MARK, part->signature);
+			text_literal(body, "},");
+		}
 		err = write_block(
 			body, part, answer->finish == CHAT_FINISH_LENGTH || answer->finish == CHAT_FINISH_FILTER);
 	}

@@ -53,6 +53,8 @@ static int read_document(struct chat_reading *r, struct chat_part *part, json_re
 	json_ref source = json_member(r->p, block, SLICE("source"));
 
 	part->name = chat_member_text(r->p, block, SLICE("title"));
+	part->citable =
+		chat_is_true(r->p, json_member(r->p, json_member(r->p, block, SLICE("citations")), SLICE("enabled")));
 	if (slice_equal(chat_member_text(r->p, source, SLICE("type")), SLICE("text"))) {
 		part->kind = CHAT_TEXT;
 		part->text = chat_member_text(r->p, source, SLICE("data"));

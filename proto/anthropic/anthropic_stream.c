@@ -1,5 +1,6 @@
 /* Streams in Anthropic's dialect (Messages), event by event: taken apart, and put together. */
 #include "proto/anthropic/anthropic.h"
+#include "proto/chat/seal.h"
 
 #include <assert.h>
 
@@ -204,14 +205,30 @@ static void write_delta(struct chat_writer *w, const char *type, const char *key
 	close_event(out);
 }
 
-static void write_text(struct chat_writer *w, struct slice text, struct text *out)
+static inline void open_text(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
-	if (w->open != CHAT_TEXT) {
-		open_block(w, CHAT_TEXT, out);
-		text_literal(out, "\"text\",\"text\":\"\"}");
-		close_event(out);
-	}
-	write_delta(w, "text_delta", "text", text, out);
+	if (w->open == CHAT_TEXT && !event->first_piece)
+		return;
+	open_block(w, CHAT_TEXT, out);
+	text_literal(out, "\"text\",\"text\":\"\"}");
+	close_event(out);
+}
+
+static void write_text(struct chat_writer *w, const struct chat_event *event, struct text *out)
+{
+	open_text(w, event, out);
+	write_delta(w, "text_delta", "text", event->text, out);
+}
+
+static void write_citation(struct chat_writer *w, const struct chat_event *event, struct text *out)
+{
+	open_text(w, event, out);
+	open_event(out, "content_block_delta");
+	write_index(w, out);
+	text_literal(out, ",\"delta\":{\"type\":\"citations_delta\",\"citation\":");
+	anthropic_write_citation(out, event->citation);
+	text_char(out, '}');
+	close_event(out);
 }
 
 /* A signature ends its block: only the rest of that signature goes on in it. */
@@ -228,8 +245,21 @@ static void open_thinking(struct chat_writer *w, const struct chat_event *event,
 	close_event(out);
 }
 
+static void write_call_seal(struct chat_writer *w, struct slice signature, struct text *out)
+{
+	open_thinking(w, &(struct chat_event){.kind = CHAT_EVENT_SIGNATURE, .first_piece = true}, out);
+	open_event(out, "content_block_delta");
+	write_index(w, out);
+	text_literal(out, ",\"delta\":{\"type\":\"signature_delta\",\"signature\":");
+	seal_write(out, SEAL_GEMINI_MARK, signature);
+	text_char(out, '}');
+	close_event(out);
+}
+
 static void write_tool(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
+	if (event->signature.size)
+		write_call_seal(w, event->signature, out);
 	open_block(w, CHAT_TOOL_CALL, out);
 	text_literal(out, "\"tool_use\",\"id\":");
 	text_json(out, event->id);
@@ -283,11 +313,16 @@ void anthropic_write_event(
 		break;
 	case CHAT_EVENT_REFUSAL:
 		w->finish = CHAT_FINISH_FILTER;
-		write_text(w, event->text, out);
+		write_text(w, event, out);
 		break;
 	case CHAT_EVENT_TEXT:
-		write_text(w, event->text, out);
+		write_text(w, event, out);
 		break;
+	case CHAT_EVENT_CITATION:
+		write_citation(w, event, out);
+		break;
+	case CHAT_EVENT_IMAGE:
+		break; /* a model that is known to make images is refused before the call */
 	case CHAT_EVENT_THINKING:
 		open_thinking(w, event, out);
 		write_delta(w, "thinking_delta", "thinking", event->text, out);

@@ -1,6 +1,8 @@
 /* Answers in Bedrock's dialect, whole and event by event, read into the form of a chat; and the dialect's row. */
 #include "proto/bedrock/bedrock.h"
 
+#include "core/arena_text.h"
+
 static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
 {
 	uint64_t tokens = 0;
@@ -67,6 +69,52 @@ static bool read_finish(struct slice reason, enum chat_finish *finish)
 	return !slice_starts_with(reason, SLICE("malformed_"));
 }
 
+/* ---- citations ---------------------------------------------------------------------------------------------- */
+
+/* The texts of a list as one. NULL data: memory is out. */
+static struct slice join_texts(const struct json_parser *p, json_ref list, struct arena *arena)
+{
+	struct text joined;
+
+	if (chat_first(p, list) == JSON_NONE)
+		return SLICE("");
+	joined = arena_text(arena, json_raw(p, list).size);
+	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v))
+		text_add(&joined, chat_member_text(p, v, SLICE("text")));
+	return text_or(&joined, SLICE_NONE);
+}
+
+/* 1; 0: its kind of location is unknown; -ENOMEM. A document has no title: the provider knows only its number. */
+static int read_citation(const struct json_parser *p, json_ref value, struct arena *arena, struct chat_citation *c)
+{
+	static const struct {
+		struct slice name, number;
+		enum chat_source source;
+	} locations[] = {
+		{SLICE_INIT("documentChar"), SLICE_INIT("documentIndex"), CHAT_SOURCE_CHARACTERS},
+		{SLICE_INIT("documentPage"), SLICE_INIT("documentIndex"), CHAT_SOURCE_PAGES},
+		{SLICE_INIT("documentChunk"), SLICE_INIT("documentIndex"), CHAT_SOURCE_BLOCKS},
+		{SLICE_INIT("searchResultLocation"), SLICE_INIT("searchResultIndex"), CHAT_SOURCE_SEARCH_RESULT},
+	};
+
+	for (size_t i = 0; i < sizeof(locations) / sizeof(locations[0]); i++) {
+		json_ref at = json_member(p, json_member(p, value, SLICE("location")), locations[i].name);
+
+		if (!chat_given(p, at))
+			continue;
+		*c = (struct chat_citation){.source = locations[i].source,
+			.address = chat_member_text(p, value, SLICE("source")),
+			.quote = join_texts(p, json_member(p, value, SLICE("sourceContent")), arena)};
+		if (c->source == CHAT_SOURCE_SEARCH_RESULT)
+			c->title = chat_member_text(p, value, SLICE("title"));
+		(void)openai_read_figure(p, at, locations[i].number, &c->number);
+		(void)openai_read_figure(p, at, SLICE("start"), &c->from);
+		(void)openai_read_figure(p, at, SLICE("end"), &c->to);
+		return c->quote.data ? 1 : -ENOMEM;
+	}
+	return 0;
+}
+
 /* ---- whole answers ------------------------------------------------------------------------------------------ */
 
 static int add_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref call)
@@ -102,11 +150,30 @@ static int add_reasoning(const struct json_parser *p, struct chat *chat, struct 
 		chat, answer, CHAT_REDACTED_THINKING, chat_member_text(p, reasoning, SLICE("redactedContent")));
 }
 
+static int add_cited(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref cited)
+{
+	struct slice text = join_texts(p, json_member(p, cited, SLICE("content")), chat->arena);
+	json_ref list = json_member(p, cited, SLICE("citations"));
+	int err = text.data ? chat_add_text(chat, answer, CHAT_TEXT, text) : -ENOMEM;
+
+	for (json_ref v = chat_first(p, list); v != JSON_NONE && !err; v = json_next(p, v)) {
+		struct chat_citation citation;
+
+		err = read_citation(p, v, chat->arena, &citation);
+		if (err > 0)
+			err = chat_add_citation(chat, answer, &citation);
+	}
+	return err;
+}
+
 static int add_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
 {
 	json_ref call = json_member(p, block, SLICE("toolUse"));
 	json_ref reasoning = json_member(p, block, SLICE("reasoningContent"));
+	json_ref cited = json_member(p, block, SLICE("citationsContent"));
 
+	if (chat_given(p, cited))
+		return add_cited(p, chat, answer, cited);
 	if (chat_given(p, call))
 		return add_call(p, chat, answer, call);
 	if (chat_given(p, reasoning))
@@ -196,19 +263,40 @@ static int read_arguments(
 	return 0;
 }
 
+/* A citation belongs to its block's text alone, so the client has to learn where a block begins. */
+static void tell_in_text(struct chat_reader *reader, struct chat_sink *sink, struct chat_event event)
+{
+	event.first_piece = reader->text_ended;
+	event.error = JSON_NONE;
+	reader->text_ended = false;
+	sink->event(sink, &event);
+}
+
+static int tell_citation(struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
+{
+	struct chat_citation citation;
+	int found = value == JSON_NONE ? 0 : read_citation(p, value, reader->arena, &citation);
+
+	if (found > 0)
+		tell_in_text(reader, sink, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation});
+	return found < 0 ? found : 0;
+}
+
 static int read_block_delta(
 	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
 {
 	json_ref delta = json_member(p, body, SLICE("delta")), call = json_member(p, delta, SLICE("toolUse"));
 	json_ref reasoning = json_member(p, delta, SLICE("reasoningContent"));
+	struct slice text = chat_member_text(p, delta, SLICE("text"));
 
 	if (chat_given(p, call))
 		return read_arguments(reader, p, body, call, sink);
-	tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, delta, SLICE("text")));
+	if (text.size)
+		tell_in_text(reader, sink, (struct chat_event){.kind = CHAT_EVENT_TEXT, .text = text});
 	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, reasoning, SLICE("text")));
 	chat_tell_signature(reader, sink, chat_member_text(p, reasoning, SLICE("signature")));
 	tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, reasoning, SLICE("redactedContent")));
-	return 0;
+	return text.size ? 0 : tell_citation(reader, p, json_member(p, delta, SLICE("citation")), sink);
 }
 
 /* A call without arguments is one of an empty object. */
@@ -220,6 +308,7 @@ static int read_block_stop(
 	if (reader->in_tool && !reader->arguments_seen)
 		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
 	reader->in_tool = reader->signature_seen = false;
+	reader->text_ended = true;
 	return 0;
 }
 

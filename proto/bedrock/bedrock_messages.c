@@ -60,6 +60,13 @@ static int refuse(struct writing *w, struct slice message)
 }
 
 /* A file's own name may hold what the provider refuses, and could tell the model what to do: it is called by number. */
+static void write_document_options(struct writing *w, const struct chat_part *part)
+{
+	text_literal(w->t, ",\"name\":\"Document ");
+	text_u64(w->t, ++w->file_count);
+	text_string(w->t, part->citable ? "\",\"citations\":{\"enabled\":true}" : "\"");
+}
+
 static int write_media(struct writing *w, const struct chat_part *part)
 {
 	const char *format = format_of(part);
@@ -74,11 +81,8 @@ static int write_media(struct writing *w, const struct chat_part *part)
 	text_string(w->t, part->kind == CHAT_IMAGE ? "{\"image\":{\"format\":\"" : "{\"document\":{\"format\":\"");
 	text_string(w->t, format);
 	text_char(w->t, '"');
-	if (part->kind == CHAT_FILE) {
-		text_literal(w->t, ",\"name\":\"Document ");
-		text_u64(w->t, ++w->file_count);
-		text_char(w->t, '"');
-	}
+	if (part->kind == CHAT_FILE)
+		write_document_options(w, part);
 	text_literal(w->t, ",\"source\":{\"bytes\":");
 	text_json(w->t, part->data);
 	text_literal(w->t, "}}}");
@@ -92,6 +96,20 @@ static void write_text(struct writing *w, struct slice text)
 	text_literal(w->t, "{\"text\":");
 	text_json(w->t, text);
 	text_char(w->t, '}');
+}
+
+/* Only a document can be cited. */
+static void write_said(struct writing *w, const struct chat_part *part)
+{
+	if (!part->citable) {
+		write_text(w, part->text);
+		return;
+	}
+	text_literal(w->t, "{\"document\":{\"format\":\"txt\"");
+	write_document_options(w, part);
+	text_literal(w->t, ",\"source\":");
+	write_text(w, part->text);
+	text_literal(w->t, "}}");
 }
 
 static void write_call(struct writing *w, const struct chat_part *part)
@@ -121,7 +139,7 @@ static int write_result(struct writing *w, const struct chat_part *result)
 		text_string(w->t, first ? "" : ",");
 		first = false;
 		if (is_text)
-			write_text(w, part->text);
+			write_said(w, part);
 		else
 			err = write_media(w, part);
 	}
@@ -159,7 +177,7 @@ static int write_block(void *context, const struct chat_part *part)
 	switch (part->kind) {
 	case CHAT_TEXT:
 	case CHAT_REFUSAL:
-		write_text(w, part->text);
+		write_said(w, part);
 		break;
 	case CHAT_IMAGE:
 	case CHAT_FILE:

@@ -34,6 +34,15 @@ struct chat_answer *chat_add_choice(struct chat *chat, struct chat_answer *last)
 /* An answer's next part of that kind, and its bytes; nothing of an empty text. 0; -ENOMEM, -E2BIG. */
 int chat_add_text(struct chat *chat, struct chat_answer *answer, enum chat_part_kind kind, struct slice text);
 
+/* An image counts as so many bytes of an answer: those of the 1,290 tokens that Gemini bills for one. */
+enum { CHAT_IMAGE_OUTPUT_BYTES = 1290 * USAGE_BYTES_PER_TOKEN };
+
+/* An answer's next part: a copy of this image. 0; -ENOMEM, -E2BIG. */
+int chat_add_image(struct chat *chat, struct chat_answer *answer, const struct chat_part *image);
+
+/* A copy of the citation, for the last part if that is a text. 0; -ENOMEM, -E2BIG. */
+int chat_add_citation(struct chat *chat, struct chat_answer *answer, const struct chat_citation *citation);
+
 /* What of an answer is the gateway's. */
 struct chat_frame {
 	struct slice model_json; /* quoted */
@@ -58,6 +67,8 @@ enum chat_event_kind {
 	CHAT_EVENT_REDACTED,
 	CHAT_EVENT_TOOL,      /* begins a call: id, name */
 	CHAT_EVENT_ARGUMENTS, /* a piece of the arguments of the call begun last, or of `index` */
+	CHAT_EVENT_CITATION,  /* of the text that is being told */
+	CHAT_EVENT_IMAGE,     /* a whole one: `text` is its base64, `name` its media type */
 	CHAT_EVENT_FINISH,
 	CHAT_EVENT_ERROR, /* the provider's own error */
 	CHAT_EVENT_END    /* the provider said that this is all */
@@ -69,10 +80,20 @@ struct chat_event {
 	struct slice id, name, text;
 	struct slice signature;                /* of the thought that led to a call, where the provider tells it */
 	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
-	bool first_piece;                      /* of a signature: it is not the rest of the one before */
+	const struct chat_citation *citation;
+	bool first_piece; /* it does not continue the signature, or the block of text, before it */
 	enum chat_finish finish;
 	json_ref error;
 };
+
+/* The bytes of an event beside its id, name and text. */
+static inline size_t chat_event_extra_bytes(const struct chat_event *event)
+{
+	const struct chat_citation *citation = event->citation;
+
+	return event->signature.size +
+	       (citation ? 2 * citation->address.size + citation->title.size + citation->quote.size : 0);
+}
 
 struct chat_sink {
 	void (*event)(struct chat_sink *sink, const struct chat_event *event);
@@ -90,13 +111,18 @@ struct chat_reader {
 	struct slice tools; /* the client's JSON, which tells a tool's whole name from a piece of it; may be empty */
 	struct slice tool_names; /* in those; NULL data: not listed yet */
 	uint64_t id_seed;        /* makes the ids that are made up for calls differ from those of other answers */
+	const char *provider;    /* its name; NULL: its reasoning details are left out */
 	bool passing;            /* the client gets the provider's own events */
 
-	bool calls_repaired; /* from here on calls are told otherwise than they came */
-	bool text_seen;      /* in chunks of chat completions, though it was empty */
-	bool signature_seen; /* in the open block */
-	struct usage usage;  /* present: as far as it is known */
-	uint64_t raw[9];     /* the provider's own figures, cumulative */
+	bool calls_repaired;                            /* from here on calls are told otherwise than they came */
+	bool text_seen;                                 /* in chunks of chat completions, though it was empty */
+	bool signature_seen;                            /* in the open block */
+	bool text_ended;                                /* a block has ended, and no text has come since */
+	bool text_told, image_told, annotated;          /* in chunks of chat completions */
+	struct held_detail *first_detail, *last_detail; /* of proto/openai/chat_openai_details.c */
+	struct source_marks *marks;                     /* of proto/openai/chat_openai_citations.c */
+	struct usage usage;                             /* present: as far as it is known */
+	uint64_t raw[9];                                /* the provider's own figures, cumulative */
 	bool started, in_tool, arguments_seen;
 	uint32_t tool_count;   /* begun */
 	uint32_t tool_index;   /* of the last one's block */
@@ -116,6 +142,7 @@ struct chat_telling {
 void chat_tell(const struct chat_telling *t, struct chat_event event); /* as its choice's */
 void chat_tell_text(
 	const struct chat_telling *t, enum chat_event_kind kind, struct slice text); /* unless it is empty */
+void chat_tell_image(const struct chat_telling *t, const struct chat_part *image);
 /* Each once for a choice, whatever a provider repeats. */
 void chat_tell_start(const struct chat_telling *t, struct slice id); /* the member of the event that has it */
 void chat_tell_finish(const struct chat_telling *t, enum chat_finish finish);
@@ -137,10 +164,12 @@ struct chat_kept {
 	size_t item_at, part_at, text_at; /* in `output`: of the item and the part that are open */
 	size_t name_at, name_bytes;       /* of a call's, quoted */
 	uint32_t part_count;              /* of the open item */
-	uint64_t sequence;                /* the next event's number */
-	enum chat_tool_form form;         /* of the open call */
-	bool no_memory;                   /* why the writer gave up; else the output is too large */
-	bool sealed;                      /* the open item's signature has begun */
+	struct text annotations;          /* of the open part, as JSON without brackets */
+	uint32_t annotation_count;
+	uint64_t sequence;        /* the next event's number */
+	enum chat_tool_form form; /* of the open call */
+	bool no_memory;           /* why the writer gave up; else the output is too large */
+	bool sealed;              /* the open item's signature has begun */
 };
 
 struct chat_writer {

@@ -84,6 +84,36 @@ int chat_add_text(struct chat *chat, struct chat_answer *answer, enum chat_part_
 	return 0;
 }
 
+int chat_add_image(struct chat *chat, struct chat_answer *answer, const struct chat_part *image)
+{
+	struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_IMAGE);
+
+	if (!part)
+		return chat->err;
+	part->media_type = image->media_type;
+	part->data = image->data;
+	part->signature = image->signature;
+	answer->output_bytes += CHAT_IMAGE_OUTPUT_BYTES;
+	return 0;
+}
+
+int chat_add_citation(struct chat *chat, struct chat_answer *answer, const struct chat_citation *citation)
+{
+	struct chat_part *text = answer->parts.last;
+	struct chat_citation *copy;
+
+	if (!text || text->kind != CHAT_TEXT)
+		return 0;
+	copy = add(chat, sizeof(*copy));
+	if (!copy)
+		return chat->err;
+	*copy = *citation;
+	copy->next = NULL;
+	*(text->last_citation ? &text->last_citation->next : &text->citations) = copy;
+	text->last_citation = copy;
+	return 0;
+}
+
 struct chat_tool *chat_add_tool(struct chat *chat)
 {
 	struct chat_tool *tool = add(chat, sizeof(*tool));
@@ -153,6 +183,7 @@ static const struct {
 	{{NULL, 0}, STATIC_SLICE("This model's provider does not know a part of this message. Send text and images.")},
 	{{NULL, 0}, STATIC_SLICE("This model does not answer with audio. Ask for text.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},
+	{{NULL, 0}, STATIC_SLICE("This model does not answer with images. Ask for text, or use another model.")},
 };
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)

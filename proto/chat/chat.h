@@ -44,7 +44,8 @@ enum chat_need {
 	CHAT_OWN_PARTS = 1 << 11, /* parts of a message that the form does not know, files by id */
 	CHAT_AUDIO_OUTPUT = 1 << 12,
 	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
-	CHAT_NEEDS = 14,
+	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
+	CHAT_NEEDS = 15,
 	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
 };
 
@@ -91,6 +92,7 @@ struct chat_thinking {
 
 struct chat {
 	struct arena *arena;
+	const char *provider; /* of an answer's parts, as in struct chat_reader */
 	int err;             /* -ENOMEM, -E2BIG: what was added since is missing */
 	unsigned part_count; /* of CHAT_PARTS_MAX */
 	struct chat_message *messages, *last_message;

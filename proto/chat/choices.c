@@ -95,6 +95,15 @@ void chat_tell_text(const struct chat_telling *t, enum chat_event_kind kind, str
 		t->sink->event(t->sink, &event);
 }
 
+void chat_tell_image(const struct chat_telling *t, const struct chat_part *image)
+{
+	chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_IMAGE,
+			     .name = image->media_type,
+			     .text = image->data,
+			     .signature = image->signature,
+			     .error = JSON_NONE});
+}
+
 void chat_tell_start(const struct chat_telling *t, struct slice id)
 {
 	if (t->reader->begun >> t->choice & 1)

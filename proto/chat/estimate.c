@@ -1,6 +1,8 @@
 /* Estimating tokens: see estimate.h. */
 #include "proto/chat/estimate.h"
 
+#include "proto/chat/seal.h"
+
 #include <sys/param.h>
 
 enum {
@@ -169,7 +171,8 @@ static bool is_frame(struct slice key)
 
 static bool is_media(struct slice string)
 {
-	if (slice_starts_with(string, SLICE("data:")) || slice_starts_with(string, SLICE("http")))
+	if (slice_starts_with(string, SLICE("data:")) || slice_starts_with(string, SLICE("http")) ||
+		slice_starts_with(string, SEAL_MARK))
 		return memchr(string.data, ' ', string.size) == NULL;
 	if (string.size < MEDIA_BYTES_LEAST)
 		return false;

@@ -25,4 +25,12 @@ static inline struct slice media_type_of_url(struct slice url)
 	return slice_of(NULL, 0);
 }
 
+/* Of an image that a model made, by the first bytes of its base64. */
+static inline struct slice media_type_of_image(struct slice base64)
+{
+	if (slice_starts_with(base64, SLICE("/9j/")))
+		return SLICE("image/jpeg");
+	return slice_starts_with(base64, SLICE("UklG")) ? SLICE("image/webp") : SLICE("image/png");
+}
+
 #endif

@@ -33,6 +33,26 @@ static inline struct slice chat_group_joint(struct slice group)
 	return slice_ends_with(group, SLICE("__")) ? SLICE_NONE : SLICE("__");
 }
 
+/* What a citation points to. The last four are parts of what the request itself had. */
+enum chat_source {
+	CHAT_SOURCE_WEB,
+	CHAT_SOURCE_FILE, /* as a whole */
+	CHAT_SOURCE_CHARACTERS,
+	CHAT_SOURCE_PAGES,
+	CHAT_SOURCE_BLOCKS,
+	CHAT_SOURCE_SEARCH_RESULT
+};
+
+/* A source of an answer's text. */
+struct chat_citation {
+	struct chat_citation *next;
+	enum chat_source source;
+	struct slice address;            /* a URL, or a file's id */
+	struct slice title, quote;       /* NULL data: not known */
+	uint64_t number, from, to;       /* which document or result, and the range in it */
+	uint64_t start_index, end_index; /* the characters of the answer's text that refer to it; zeros: not known */
+};
+
 struct chat_part;
 
 struct chat_parts {
@@ -43,6 +63,8 @@ struct chat_part {
 	struct chat_part *next;
 	enum chat_part_kind kind;
 	bool is_error;                 /* a tool's result */
+	bool generated;                /* an image that a model made; `name` is the client's field */
+	bool citable;                  /* a document that the answer is to cite; as CHAT_TEXT, one of plain text */
 	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
 	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
 	struct slice media_type, data; /* base64 */
@@ -50,9 +72,10 @@ struct chat_part {
 	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
 	struct slice id;                       /* a tool call's, also in its result */
 	struct slice arguments;                /* JSON of an object */
-	struct slice signature;                /* of thinking, or of the thought that led to a call */
+	struct slice signature;                /* of thinking, or of the thought that led to a call or an image */
 	struct slice cache_control;            /* JSON; NULL data: none */
 	struct chat_parts content;             /* of a tool's result: text and images */
+	struct chat_citation *citations, *last_citation; /* of an answer's text */
 };
 
 #endif

@@ -38,6 +38,35 @@ static bool keeps_text(struct fit *fit, struct slice text)
 	return false;
 }
 
+static void fit_citable(struct fit *fit, struct chat_part *part)
+{
+	enum model_vendor vendor = fit->target->traits.vendor;
+
+	if (!part->citable || (fit->rules->takes_citations && (vendor == VENDOR_ANTHROPIC || vendor == VENDOR_UNKNOWN)))
+		return;
+	part->citable = false;
+	fit_note(fit, SLICE("citations"));
+}
+
+static void fit_output_signature(struct fit *fit, struct chat_part *part)
+{
+	if (fit->without_seals || fit->rules->seals != FIT_SEALS_GEMINI)
+		fit_drop(fit, &part->signature, SLICE("thought_signature"));
+}
+
+/* Other models refuse an image in the assistant's turn. */
+static bool keeps_media(struct fit *fit, struct chat_part *part)
+{
+	if (part->generated && (!fit->target->traits.makes_images || fit->rules->seals != FIT_SEALS_GEMINI)) {
+		fit_note(fit, part->name);
+		return false;
+	}
+	part->media_type = fit_media_type(fit, part->media_type);
+	fit_citable(fit, part);
+	fit_output_signature(fit, part);
+	return true;
+}
+
 static void fit_parts(struct fit *fit, struct chat_parts *parts);
 
 /* False: it is left out. */
@@ -46,19 +75,18 @@ static bool fit_part(struct fit *fit, struct chat_part *part)
 	switch (part->kind) {
 	case CHAT_TEXT:
 	case CHAT_REFUSAL:
+		fit_citable(fit, part);
 		return keeps_text(fit, part->text);
 	case CHAT_THINKING:
 	case CHAT_REDACTED_THINKING:
 		return keeps_thought(fit, part);
 	case CHAT_IMAGE:
 	case CHAT_FILE:
-		part->media_type = fit_media_type(fit, part->media_type);
-		break;
+		return keeps_media(fit, part);
 	case CHAT_TOOL_CALL:
 		part->name = fit_name(fit, part->name, part->origin);
 		part->id = fit_call_id(fit, part->id);
-		if (fit->without_seals || fit->rules->seals != FIT_SEALS_GEMINI)
-			fit_drop(fit, &part->signature, SLICE("thought_signature"));
+		fit_output_signature(fit, part);
 		break;
 	case CHAT_TOOL_RESULT:
 		part->id = fit_id(fit, part->id, CHAT_TOOL_RESULT);
@@ -281,8 +309,11 @@ void fit_conversation(struct fit *fit)
 	struct chat *chat = fit->chat;
 	bool prefill = chat->last_message && chat->last_message->role == CHAT_ASSISTANT;
 
-	for (struct chat_message *m = chat->messages; m; m = m->next)
+	for (struct chat_message *m = chat->messages; m; m = m->next) {
+		if (m->role == CHAT_ASSISTANT)
+			fit_open_seals(fit, &m->parts);
 		fit_parts(fit, &m->parts);
+	}
 	for (struct chat_message *m = chat->messages; m && fit_wants_reasoning(fit); m = m->next)
 		if (has_kind(m, CHAT_TOOL_CALL) || has_kind(m, CHAT_THINKING))
 			join_thoughts(fit, m);

@@ -12,6 +12,7 @@ struct passing {
 	bool strict;      /* the tool that is being fitted */
 	/* Of Messages, as far as they are fitted. */
 	bool in_prefill, calling, thought;
+	bool in_last_text;          /* of a prefill */
 	struct slice role, content; /* what is mapped of the current message */
 };
 

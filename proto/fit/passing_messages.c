@@ -1,6 +1,7 @@
 /* The history of a request that passes in its own dialect. Other providers may have written parts of it. */
 #include "proto/fit/passing.h"
 
+#include "proto/chat/seal.h"
 #include "proto/responses/responses.h"
 
 static bool member_is(const struct passing *passing, json_ref object, const char *key, const char *word)
@@ -46,6 +47,18 @@ static struct slice map_part(struct passing *passing, json_ref part)
 	return fit_map(passing, part, map_part_member);
 }
 
+/* A member that another provider's answer has put into the message. */
+static bool is_unreadable(const struct passing *passing, json_ref member, struct slice key)
+{
+	const struct fit *fit = passing->fit;
+
+	if (slice_equal(key, SLICE("thinking_blocks")))
+		return fit->without_seals || seal_is_in(json_raw(passing->p, member));
+	if (slice_equal(key, SLICE("reasoning_details")))
+		return fit->without_seals;
+	return slice_equal(key, SLICE("images")) && (!fit->rules->is_proxy || fit->without_seals);
+}
+
 static struct slice map_chat_member(struct passing *passing, json_ref member)
 {
 	const char *const *known = passing->fit->rules->message_fields;
@@ -59,9 +72,7 @@ static struct slice map_chat_member(struct passing *passing, json_ref member)
 		return fit_map(passing, member, map_call);
 	if (slice_equal(key, SLICE("tool_call_id")))
 		return map_id(passing, member);
-	if (slice_equal(key, SLICE("thinking_blocks")) && passing->fit->without_seals)
-		return fit_map_drop(passing, member);
-	return FIT_SAME;
+	return is_unreadable(passing, member, key) ? fit_map_drop(passing, member) : FIT_SAME;
 }
 
 static struct slice map_chat_message(struct passing *passing, json_ref message)
@@ -119,11 +130,22 @@ static struct slice map_compaction(struct passing *passing, json_ref item)
 		fit_quote(fit, fit_join(fit, RESPONSES_SUMMARY_LEAD, summary, SLICE_NONE)), SLICE("}"));
 }
 
+/* The provider would look in vain for an image with an id of the gateway's. */
+static bool is_bridged_image(const struct passing *passing, json_ref item)
+{
+	return member_is(passing, item, "type", "image_generation_call") &&
+	       responses_made_id(chat_member_text(passing->p, item, SLICE("id")));
+}
+
 static struct slice map_item(struct passing *passing, json_ref item)
 {
 	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
 		(passing->fit->without_seals && member_is(passing, item, "role", "assistant")))
 		return fit_map(passing, item, map_item_member);
+	if (is_bridged_image(passing, item)) {
+		fit_note(passing->fit, SLICE("image_generation_call"));
+		return FIT_REMOVED;
+	}
 	if (!member_is(passing, item, "type", "reasoning"))
 		return map_compaction(passing, item);
 	if (!passing->fit->without_seals && !is_bridged_reasoning(passing->p, item))
@@ -162,7 +184,9 @@ static struct slice map_block_member(struct passing *passing, json_ref member)
 	if (slice_equal(key, SLICE("media_type")))
 		return fit_map_text(passing, member, fit_media_type(passing->fit, json_string(passing->p, member)));
 	if (slice_equal(key, SLICE("text")))
-		return map_prefill(passing, member);
+		return passing->in_last_text ? map_prefill(passing, member) : FIT_SAME;
+	if (slice_equal(key, SLICE("citations")) && seal_is_in(json_raw(passing->p, member)))
+		return fit_map_drop(passing, member);
 	return fit_map_named(passing, member);
 }
 
@@ -188,7 +212,8 @@ static struct slice map_text_block(struct passing *passing, json_ref block)
 			fit_note(passing->fit, SLICE("cache_control"));
 		return FIT_REMOVED;
 	}
-	if (passing->in_prefill && json_next(passing->p, block) == JSON_NONE)
+	passing->in_last_text = passing->in_prefill && json_next(passing->p, block) == JSON_NONE;
+	if (passing->in_last_text || json_count(passing->p, block) > 2) /* more than a type and a text */
 		return fit_map(passing, block, map_block_member);
 	return FIT_SAME;
 }

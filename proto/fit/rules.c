@@ -40,6 +40,7 @@ const struct fit_rules fit_compatible = {
 	.id = {.bytes_max = 64},
 	.user_bytes_max = 64,
 	.seals = FIT_SEALS_GEMINI,
+	.is_proxy = true,
 	.needs_properties = true,
 	.ignores_max_completion_tokens = true,
 	.takes_reasoning_content = true,
@@ -118,6 +119,7 @@ const struct fit_rules fit_bedrock = {
 	.needs_user_first = true,
 	.takes_media_results = true,
 	.needs_unique_ids = true,
+	.takes_citations = true,
 	.serves_claude = true,
 };
 

@@ -43,8 +43,10 @@ struct fit_rules {
 	bool needs_unique_ids;
 	bool ignores_max_completion_tokens;
 	bool takes_reasoning_content; /* in the history, for a model that wants it back */
-	bool serves_claude;           /* takes `thinking` in Anthropic's words for Anthropic's models */
-	bool only_claude;             /* and for every other model */
+	bool is_proxy; /* for any maker's models: it takes Gemini's seals for Google's, and its own reasoning_details */
+	bool takes_citations; /* of Claude's documents */
+	bool serves_claude;   /* takes `thinking` in Anthropic's words for Anthropic's models */
+	bool only_claude;     /* and for every other model */
 	/* Lists that end with NULL. */
 	const char *const *own_fields;     /* go along with a translated request as the client wrote them */
 	const char *const *fields;         /* all that a request may have; NULL: any */

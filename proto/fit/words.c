@@ -1,8 +1,6 @@
 /* Names, ids and other single values, the same for translated and passing requests. */
 #include "proto/fit/internal.h"
 
-#include "proto/responses/responses.h"
-
 enum { HASH_BYTES = 6, SUFFIX_BYTES = 1 + 2 * HASH_BYTES, MADE_BYTES_MAX = 64 };
 
 static bool is_letter(char c)
@@ -185,13 +183,4 @@ struct slice fit_prefill(struct fit *fit, struct slice text)
 	if (size < text.size)
 		fit_note(fit, SLICE("whitespace"));
 	return slice_of(text.data, size);
-}
-
-bool fit_takes_seal(const struct fit *fit, struct slice signature)
-{
-	bool openai = slice_starts_with(signature, RESPONSES_OPENAI_MARK);
-
-	if (fit->without_seals || !signature.size)
-		return false;
-	return fit->rules->seals == (openai ? FIT_SEALS_OPENAI : FIT_SEALS_CLAUDE);
 }

@@ -32,6 +32,28 @@ static enum chat_part_kind text_kind(const struct json_parser *p, json_ref part)
 	return chat_is_true(p, json_member(p, part, SLICE("thought"))) ? CHAT_THINKING : CHAT_TEXT;
 }
 
+/* False: the part is none. An image among the thoughts is a draft, which is neither billed nor wanted back. */
+static bool read_image(const struct json_parser *p, json_ref part, struct chat_part *image)
+{
+	json_ref data = json_member(p, part, SLICE("inlineData"));
+
+	*image = (struct chat_part){.media_type = chat_member_text(p, data, SLICE("mimeType")),
+		.data = chat_member_text(p, data, SLICE("data")),
+		.signature = chat_member_text(p, part, SLICE("thoughtSignature"))};
+	return image->data.size && slice_starts_with(image->media_type, SLICE("image/")) &&
+	       text_kind(p, part) != CHAT_THINKING;
+}
+
+static int add_part(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref value)
+{
+	struct slice text = chat_member_text(p, value, SLICE("text"));
+	struct chat_part image;
+
+	if (!text.data && read_image(p, value, &image))
+		return chat_add_image(chat, answer, &image);
+	return chat_add_text(chat, answer, text_kind(p, value), text);
+}
+
 /* An answer whose reason is a failure is none: another deployment may do better. */
 static int read_candidate(
 	const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref candidate)
@@ -43,7 +65,7 @@ static int read_candidate(
 		if (chat_given(p, json_member(p, v, SLICE("functionCall"))))
 			err = add_call(p, chat, answer, v, call_count++);
 		else
-			err = chat_add_text(chat, answer, text_kind(p, v), chat_member_text(p, v, SLICE("text")));
+			err = add_part(p, chat, answer, v);
 	}
 	if (!err && gemini_read_end(p, candidate, call_count > 0, &answer->finish) == GEMINI_FAILED)
 		return -EPROTO;
@@ -89,9 +111,12 @@ static int tell_call(const struct chat_telling *t, json_ref value)
 static int tell_part(const struct chat_telling *t, json_ref value)
 {
 	struct slice text = chat_member_text(t->p, value, SLICE("text"));
+	struct chat_part image;
 
 	if (chat_given(t->p, json_member(t->p, value, SLICE("functionCall"))))
 		return tell_call(t, value);
+	if (!text.data && read_image(t->p, value, &image))
+		chat_tell_image(t, &image);
 	chat_tell_text(t, text_kind(t->p, value) == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
 	return 0;
 }

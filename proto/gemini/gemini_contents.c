@@ -21,7 +21,9 @@ struct writing {
 	struct text *t;
 	struct calls calls;
 	bool wants_signatures; /* the model refuses calls of its own that carry none */
+	bool signs_all;        /* and, if it makes images, every image and the first text of its turns */
 	bool first_content, in_content, first_part, call_signed;
+	bool text_unsigned, in_model_turn;
 };
 
 /* ---- calls by id -------------------------------------------------------------------------------------------- */
@@ -55,13 +57,24 @@ static void open_part(struct writing *w)
 	w->first_part = false;
 }
 
+/* What comes from elsewhere has no signature. For that the provider documents a word that it takes instead. */
+static void write_signature(struct writing *w, struct slice signature, bool wanted)
+{
+	if (signature.size)
+		chat_write_text(w->t, SLICE("thoughtSignature"), signature);
+	else if (wanted)
+		text_literal(w->t, ",\"thoughtSignature\":\"skip_thought_signature_validator\"");
+}
+
 static void write_inline(struct writing *w, const struct chat_part *part)
 {
 	text_literal(w->t, "{\"inlineData\":{\"mimeType\":");
 	text_json(w->t, part->media_type);
 	text_literal(w->t, ",\"data\":");
 	text_json(w->t, part->data);
-	text_literal(w->t, "}}");
+	text_char(w->t, '}');
+	write_signature(w, part->signature, w->signs_all && w->in_model_turn);
+	text_char(w->t, '}');
 }
 
 static void write_media(struct writing *w, const struct chat_part *part)
@@ -84,22 +97,12 @@ static void write_text(struct writing *w, struct slice text)
 	open_part(w);
 	text_literal(w->t, "{\"text\":");
 	text_json(w->t, text);
+	write_signature(w, SLICE_NONE, w->text_unsigned);
+	w->text_unsigned = false;
 	text_char(w->t, '}');
 }
 
-/*
- * The first call of a turn carries the signature of the thought that led to it. What comes from elsewhere has none; for
- * that the provider documents a word that it takes instead.
- */
-static void write_signature(struct writing *w, const struct chat_part *part)
-{
-	if (part->signature.size)
-		chat_write_text(w->t, SLICE("thoughtSignature"), part->signature);
-	else if (w->wants_signatures && !w->call_signed)
-		text_literal(w->t, ",\"thoughtSignature\":\"skip_thought_signature_validator\"");
-	w->call_signed = true;
-}
-
+/* The first call of a turn carries the signature of the thought that led to it. */
 static void write_call(struct writing *w, const struct chat_part *part)
 {
 	*slot_of(&w->calls, part->id) = part;
@@ -109,7 +112,8 @@ static void write_call(struct writing *w, const struct chat_part *part)
 	chat_write_text(w->t, SLICE("name"), part->name);
 	chat_write_json(w->t, SLICE("args"), part->arguments);
 	text_char(w->t, '}');
-	write_signature(w, part);
+	write_signature(w, part->signature, w->wants_signatures && !w->call_signed);
+	w->call_signed = true;
 	text_char(w->t, '}');
 }
 
@@ -204,6 +208,8 @@ static void open_content(struct writing *w, const struct chat_turns *turns)
 	w->first_content = false;
 	w->first_part = true;
 	w->call_signed = false;
+	w->in_model_turn = turns->role != CHAT_USER;
+	w->text_unsigned = w->signs_all && w->in_model_turn;
 }
 
 static int write_turn(struct writing *w, const struct chat_turns *turns)
@@ -243,6 +249,7 @@ static void write_system(struct writing *w)
 	struct chat_turns turns;
 
 	w->first_part = true;
+	w->text_unsigned = false;
 	chat_turns_open(&turns, w->chat, true, is_told);
 	if (!chat_next_turn(&turns))
 		return;
@@ -263,6 +270,7 @@ int gemini_write_contents(
 		.wants_signatures = target->traits.thinking == THINKING_BY_EFFORT, /* both came with Gemini 3 */
 		.first_content = true};
 
+	w.signs_all = w.wants_signatures && target->traits.makes_images;
 	if (open_calls(&w.calls, chat) < 0)
 		return -ENOMEM;
 	if (write_turns(&w) < 0)

@@ -157,6 +157,10 @@ static void write_options(struct chat *chat, const struct chat_target *target, s
 		open_option(t, &open, SLICE("candidateCount"));
 		text_u64(t, chat->n);
 	}
+	if (chat->needs & CHAT_IMAGE_OUTPUT) {
+		open_option(t, &open, SLICE("responseModalities"));
+		text_literal(t, "[\"TEXT\",\"IMAGE\"]");
+	}
 	write_sampling(chat, t, &open);
 	write_stops(chat, t, &open);
 	write_format(chat, t, &open);

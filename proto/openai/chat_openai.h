@@ -74,4 +74,35 @@ void chat_openai_write_place(struct text *t, uint32_t after_calls, size_t from_b
 /* `,"tool_calls":[...]` as messages of requests and answers carry it; nothing when there are none. */
 void chat_openai_write_calls(struct text *t, const struct chat_parts *parts);
 
+/* One of a message's `images`, as OpenRouter has them. False: it is no image in a data URL. */
+bool chat_openai_read_image(const struct json_parser *p, json_ref value, struct chat_part *image);
+void chat_openai_write_image(struct text *t, const struct chat_part *image);
+
+/* chat_openai_details.c: `reasoning_details` as seals. Those that return int: 0; -ENOMEM, -E2BIG. */
+bool chat_openai_is_detail(struct slice seal);
+bool chat_openai_owns_detail(const char *provider, struct slice seal);
+void chat_openai_write_detail(struct text *t, struct slice seal);
+void chat_openai_write_details(struct text *t, const struct chat_parts *parts); /* the member, if there are any */
+/* The answer has no parts yet but its thinking. */
+int chat_openai_read_details(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref list);
+/* Of a stream's first choice: pieces are held until they are told, as signatures. */
+int chat_openai_hold_details(const struct chat_telling *t, json_ref list);
+int chat_openai_tell_details(const struct chat_telling *t);
+
+/* chat_openai_citations.c. A walk stops at the first result that is not 0. */
+typedef int chat_openai_cite(void *context, const struct chat_citation *citation);
+bool chat_openai_read_annotation(const struct json_parser *p, json_ref annotation, struct chat_citation *citation);
+int chat_openai_each_annotation(const struct json_parser *p, json_ref list, chat_openai_cite *cite, void *context);
+struct source_marks *chat_openai_open_marks(struct arena *arena); /* NULL: memory is out */
+void chat_openai_find_marks(struct source_marks *marks, struct slice piece);
+/* The root's `citations`, in their order. `marks` may be NULL. */
+int chat_openai_each_source(
+	const struct json_parser *p, const struct source_marks *marks, chat_openai_cite *cite, void *context);
+void chat_openai_write_page(struct text *t, const struct chat_citation *citation); /* the members of a url_citation */
+void chat_openai_write_annotation(struct text *t, const struct chat_citation *citation);
+void chat_openai_write_annotations(struct text *t, const struct chat_parts *parts); /* the member, if there are any */
+
+/* `,"images":[...]` of the parts; nothing when there are none. In a request, only generated ones count. */
+void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bool only_generated);
+
 #endif

@@ -68,18 +68,66 @@ static int add_piece(void *context, enum chat_part_kind kind, struct slice text)
 	return chat_add_text(adding->chat, adding->answer, kind, text);
 }
 
+static int add_citation(void *context, const struct chat_citation *citation)
+{
+	struct adding *adding = context;
+
+	return chat_add_citation(adding->chat, adding->answer, citation);
+}
+
+/* Of the text that was read last. Who sends both lists has the same sources in them. */
+static int read_citations(const struct json_parser *p, struct adding *adding, json_ref message)
+{
+	json_ref annotations = json_member(p, message, SLICE("annotations"));
+	struct source_marks *marks;
+
+	if (chat_first(p, annotations) != JSON_NONE)
+		return chat_openai_each_annotation(p, annotations, add_citation, adding);
+	if (json_member(p, 0, SLICE("citations")) == JSON_NONE || !adding->answer->parts.last)
+		return 0;
+	marks = chat_openai_open_marks(adding->chat->arena);
+	if (!marks)
+		return -ENOMEM;
+	chat_openai_find_marks(marks, adding->answer->parts.last->text);
+	return chat_openai_each_source(p, marks, add_citation, adding);
+}
+
+bool chat_openai_read_image(const struct json_parser *p, json_ref value, struct chat_part *image)
+{
+	*image = (struct chat_part){.kind = CHAT_IMAGE, .signature = chat_openai_read_signature(p, value)};
+	return chat_data_url(chat_member_text(p, json_member(p, value, SLICE("image_url")), SLICE("url")),
+		&image->media_type, &image->data);
+}
+
+static int read_images(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref list)
+{
+	struct chat_part image;
+	int err = 0;
+
+	for (json_ref v = chat_first(p, list); v != JSON_NONE && !err; v = json_next(p, v))
+		if (chat_openai_read_image(p, v, &image))
+			err = chat_add_image(chat, answer, &image);
+	return err;
+}
+
 static int read_message(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref message)
 {
 	struct slice thinking = chat_member_text(p, message, SLICE("reasoning_content"));
 	json_ref calls = json_member(p, message, SLICE("tool_calls"));
+	struct adding adding = {chat, answer};
 	int err;
 
 	if (!thinking.data)
 		thinking = chat_member_text(p, message, SLICE("reasoning")); /* as some servers call it */
 	err = chat_add_text(chat, answer, CHAT_THINKING, thinking);
 	if (!err)
-		err = chat_openai_each_text(
-			p, json_member(p, message, SLICE("content")), add_piece, &(struct adding){chat, answer});
+		err = chat_openai_read_details(p, chat, answer, json_member(p, message, SLICE("reasoning_details")));
+	if (!err)
+		err = chat_openai_each_text(p, json_member(p, message, SLICE("content")), add_piece, &adding);
+	if (!err)
+		err = read_citations(p, &adding, message);
+	if (!err)
+		err = read_images(p, chat, answer, json_member(p, message, SLICE("images")));
 	if (!err)
 		err = chat_add_text(chat, answer, CHAT_REFUSAL, chat_member_text(p, message, SLICE("refusal")));
 	if (calls == JSON_NONE || json_type(p, calls) != JSON_ARRAY)
@@ -175,6 +223,8 @@ static void write_thinking_blocks(struct text *t, const struct chat_parts *parts
 		calls += part->kind == CHAT_TOOL_CALL;
 		if (part->kind != CHAT_REDACTED_THINKING && !(part->kind == CHAT_THINKING && part->signature.size))
 			continue;
+		if (chat_openai_is_detail(part->signature))
+			continue;
 		text_string(t, first ? ",\"thinking_blocks\":[" : ",");
 		first = false;
 		if (part->kind == CHAT_REDACTED_THINKING) {
@@ -205,6 +255,9 @@ static void write_choice(struct text *body, const struct chat_answer *answer)
 		text_literal(body, ",\"refusal\":null");
 	write_joined(body, &answer->parts, CHAT_THINKING, ",\"reasoning_content\":");
 	write_thinking_blocks(body, &answer->parts);
+	chat_openai_write_details(body, &answer->parts);
+	chat_openai_write_annotations(body, &answer->parts);
+	chat_openai_write_images(body, &answer->parts, false);
 	chat_openai_write_calls(body, &answer->parts);
 	text_literal(body, "},\"logprobs\":null,\"finish_reason\":");
 	text_json(body, chat_finish_name(finish));

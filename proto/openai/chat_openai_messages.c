@@ -271,6 +271,26 @@ static void drop_unsigned(struct chat_reading *r, json_ref value, const struct t
 		chat_drop(r->chat, SLICE("reasoning_details"));
 }
 
+/* Those that a model made in an earlier answer. */
+static int read_images(struct chat_reading *r, struct chat_message *message, json_ref list)
+{
+	for (json_ref v = chat_first(r->p, list); v != JSON_NONE; v = json_next(r->p, v)) {
+		struct chat_part image, *part;
+
+		if (!chat_openai_read_image(r->p, v, &image)) {
+			chat_drop(r->chat, SLICE("images"));
+			continue;
+		}
+		part = chat_add_part(r->chat, &message->parts, CHAT_IMAGE);
+		if (!part)
+			return r->chat->err;
+		*part = image;
+		part->generated = true;
+		part->name = SLICE("images");
+	}
+	return 0;
+}
+
 static int read_assistant(struct chat_reading *r, json_ref value)
 {
 	struct chat_message *message = chat_add_message(r->chat, CHAT_ASSISTANT);
@@ -286,6 +306,8 @@ static int read_assistant(struct chat_reading *r, json_ref value)
 		r->chat->prefix = chat_is_true(r->p, json_member(r->p, value, SLICE("prefix")));
 	if (!err)
 		err = read_content(r, &message->parts, value);
+	if (!err)
+		err = read_images(r, message, json_member(r->p, value, SLICE("images")));
 	if (!err && refusal.size) {
 		part = chat_add_part(r->chat, &message->parts, CHAT_REFUSAL);
 		if (!part)

@@ -137,6 +137,8 @@ static void write_options(
 		chat_write_text(t, SLICE("verbosity"), chat->verbosity);
 	else
 		chat_drop_verbosity(chat);
+	if (chat->needs & CHAT_IMAGE_OUTPUT)
+		text_literal(t, ",\"modalities\":[\"image\",\"text\"]");
 	if (chat->n > 1) {
 		text_literal(t, ",\"n\":");
 		text_u64(t, chat->n);

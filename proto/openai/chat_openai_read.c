@@ -149,9 +149,14 @@ static int read_logprobs(struct chat_reading *r, json_ref value)
 
 static int read_modalities(struct chat_reading *r, json_ref value)
 {
-	for (json_ref v = json_first(r->p, value); v != JSON_NONE; v = json_next(r->p, v))
-		if (json_type(r->p, v) != JSON_STRING || !slice_equal(json_string(r->p, v), SLICE("text")))
+	for (json_ref v = json_first(r->p, value); v != JSON_NONE; v = json_next(r->p, v)) {
+		struct slice modality = json_string(r->p, v);
+
+		if (slice_equal(modality, SLICE("image")))
+			chat_need(r->chat, CHAT_IMAGE_OUTPUT, SLICE("modalities"));
+		else if (!slice_equal(modality, SLICE("text")))
 			chat_need(r->chat, CHAT_AUDIO_OUTPUT, SLICE("modalities"));
+	}
 	return 0;
 }
 

@@ -7,22 +7,137 @@
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
+/* The members of a delta; JSON_NONE where one is absent or null. */
+struct delta {
+	json_ref content, calls, reasoning_content, reasoning, refusal, details, annotations, images;
+};
+
+static struct delta find_members(const struct json_parser *p, json_ref object)
+{
+	struct delta d = {JSON_NONE, JSON_NONE, JSON_NONE, JSON_NONE, JSON_NONE, JSON_NONE, JSON_NONE, JSON_NONE};
+
+	if (object == JSON_NONE || json_type(p, object) != JSON_OBJECT)
+		return d;
+	for (json_ref m = json_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_type(p, m) == JSON_NULL ? SLICE_NONE : json_key(p, m);
+
+		if (slice_equal(key, SLICE("content")))
+			d.content = m;
+		else if (slice_equal(key, SLICE("tool_calls")))
+			d.calls = json_first(p, m);
+		else if (slice_equal(key, SLICE("reasoning_content")))
+			d.reasoning_content = m;
+		else if (slice_equal(key, SLICE("reasoning")))
+			d.reasoning = m;
+		else if (slice_equal(key, SLICE("refusal")))
+			d.refusal = m;
+		else if (slice_equal(key, SLICE("reasoning_details")))
+			d.details = m;
+		else if (slice_equal(key, SLICE("annotations")))
+			d.annotations = m;
+		else if (slice_equal(key, SLICE("images")))
+			d.images = m;
+	}
+	return d;
+}
+
+static void tell_string(const struct chat_telling *t, enum chat_event_kind kind, json_ref value)
+{
+	if (value != JSON_NONE)
+		chat_tell_text(t, kind, json_string(t->p, value));
+}
+
+static bool has_calls(const struct chat_telling *t)
+{
+	return t->reader->choices[t->choice].tool_count > 0;
+}
+
+/* Reasoning details go before the first text. A list of sources is there from the first chunk on. */
+static int begin_text(const struct chat_telling *t)
+{
+	struct chat_reader *reader = t->reader;
+
+	reader->text_told = true;
+	if (json_member(t->p, 0, SLICE("citations")) != JSON_NONE) {
+		reader->marks = chat_openai_open_marks(reader->arena);
+		if (!reader->marks)
+			return -ENOMEM;
+	}
+	return has_calls(t) ? 0 : chat_openai_tell_details(t);
+}
+
 static int tell_piece(void *context, enum chat_part_kind kind, struct slice text)
 {
-	chat_tell_text(context, kind == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
+	const struct chat_telling *t = context;
+	int err = 0;
+
+	if (kind == CHAT_TEXT && text.size && !t->reader->text_told)
+		err = begin_text(t);
+	if (kind == CHAT_TEXT && t->reader->marks && !t->choice)
+		chat_openai_find_marks(t->reader->marks, text);
+	chat_tell_text(t, kind == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
+	return err;
+}
+
+static int tell_citation(void *context, const struct chat_citation *citation)
+{
+	const struct chat_telling *t = context;
+
+	t->reader->annotated = true;
+	chat_tell(t, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = citation, .error = JSON_NONE});
 	return 0;
 }
 
-static int read_delta(struct chat_telling *t, json_ref delta)
+static void tell_images(const struct chat_telling *t, json_ref list)
 {
-	const struct json_parser *p = t->p;
-	struct slice thinking = chat_member_text(p, delta, SLICE("reasoning_content"));
+	struct chat_part image;
 
-	chat_tell_text(
-		t, CHAT_EVENT_THINKING, thinking.data ? thinking : chat_member_text(p, delta, SLICE("reasoning")));
-	chat_openai_each_text(p, json_member(p, delta, SLICE("content")), tell_piece, t);
-	chat_tell_text(t, CHAT_EVENT_REFUSAL, chat_member_text(p, delta, SLICE("refusal")));
-	return call_pieces_take(t, delta);
+	for (json_ref v = json_first(t->p, list); v != JSON_NONE; v = json_next(t->p, v)) {
+		if (!chat_openai_read_image(t->p, v, &image))
+			continue;
+		t->reader->image_told = true;
+		chat_tell_image(t, &image);
+	}
+}
+
+/* Nothing may come between the pieces of a call, so details that come once calls have begun wait for the finish. */
+static int read_delta(struct chat_telling *t, json_ref object)
+{
+	const struct delta delta = find_members(t->p, object);
+	int err = delta.details == JSON_NONE ? 0 : chat_openai_hold_details(t, delta.details);
+
+	tell_string(t, CHAT_EVENT_THINKING,
+		delta.reasoning_content != JSON_NONE ? delta.reasoning_content : delta.reasoning);
+	if (!err)
+		err = chat_openai_each_text(t->p, delta.content, tell_piece, t);
+	tell_string(t, CHAT_EVENT_REFUSAL, delta.refusal);
+	if (!err && delta.annotations != JSON_NONE)
+		err = chat_openai_each_annotation(t->p, delta.annotations, tell_citation, t);
+	if (delta.images != JSON_NONE)
+		tell_images(t, delta.images);
+	if (err || delta.calls == JSON_NONE)
+		return err;
+	if (!has_calls(t))
+		err = chat_openai_tell_details(t);
+	return err ? err : call_pieces_take(t, object);
+}
+
+/*
+ * Details that come behind a text are told only if the answer has calls or images, for which the provider needs them.
+ * Claude Code would take a last block of thinking for an empty answer.
+ */
+static int read_finish(struct chat_telling *t, enum chat_finish finish)
+{
+	const struct chat_reader *reader = t->reader;
+	int err = call_pieces_complete(t);
+
+	if (!err && reader->text_told && !reader->annotated && !(reader->ended >> t->choice & 1))
+		err = chat_openai_each_source(t->p, reader->marks, tell_citation, t);
+	if (!err && (has_calls(t) || reader->image_told || !reader->text_told))
+		err = chat_openai_tell_details(t);
+	if (!err)
+		chat_tell_finish(t, finish);
+	return err;
 }
 
 static int read_choice(struct chat_telling *t, json_ref choice)
@@ -32,9 +147,7 @@ static int read_choice(struct chat_telling *t, json_ref choice)
 
 	chat_tell_start(t, SLICE("id"));
 	err = read_delta(t, json_member(t->p, choice, SLICE("delta")));
-	if (err || finish == CHAT_FINISH_NONE)
-		return err;
-	return call_pieces_finish(t, finish);
+	return err || finish == CHAT_FINISH_NONE ? err : read_finish(t, finish);
 }
 
 /* In reader->raw, for counts of single choices. */
@@ -157,6 +270,26 @@ static void write_thinking_block(
 	close_delta(frame, CHAT_FINISH_NONE, out);
 }
 
+/* A delta with a list of one element: a detail of reasoning, a citation or an image. */
+static void write_element(
+	const struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
+{
+	open_delta(w, frame, event, out);
+	if (event->kind == CHAT_EVENT_CITATION) {
+		text_literal(out, "\"annotations\":[");
+		chat_openai_write_annotation(out, event->citation);
+	} else if (event->kind == CHAT_EVENT_IMAGE) {
+		text_literal(out, "\"images\":[");
+		chat_openai_write_image(out,
+			&(struct chat_part){.media_type = event->name, .data = event->text, .signature = event->signature});
+	} else {
+		text_literal(out, "\"reasoning_details\":[");
+		chat_openai_write_detail(out, event->text);
+	}
+	text_char(out, ']');
+	close_delta(frame, CHAT_FINISH_NONE, out);
+}
+
 static void write_call(
 	struct chat_writer *w, const struct chat_frame *frame, const struct chat_event *event, struct text *out)
 {
@@ -226,7 +359,17 @@ void chat_openai_write_event(
 		break;
 	case CHAT_EVENT_SIGNATURE:
 	case CHAT_EVENT_REDACTED:
-		write_thinking_block(w, frame, event, out);
+		if (chat_openai_is_detail(event->text))
+			write_element(w, frame, event, out);
+		else
+			write_thinking_block(w, frame, event, out);
+		break;
+	case CHAT_EVENT_CITATION:
+		if (event->citation->source == CHAT_SOURCE_WEB) /* this dialect has no other */
+			write_element(w, frame, event, out);
+		break;
+	case CHAT_EVENT_IMAGE:
+		write_element(w, frame, event, out);
 		break;
 	case CHAT_EVENT_TOOL:
 	case CHAT_EVENT_ARGUMENTS:
@@ -248,7 +391,7 @@ void chat_openai_write_event(
 const struct chat_dialect chat_openai = {
 	.name = "openai",
 	.has = ((1 << CHAT_NEEDS) - 1) & ~(CHAT_PREFILL | CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS |
-						 CHAT_AUDIO_OUTPUT | CHAT_AUDIO_INPUT),
+						 CHAT_AUDIO_OUTPUT | CHAT_IMAGE_OUTPUT | CHAT_AUDIO_INPUT),
 	.read_request = chat_openai_read_request,
 	.write_request = chat_openai_write_request,
 	.read_answer = chat_openai_read_answer,

@@ -9,6 +9,15 @@ static void separate(struct text *t, bool *first)
 	*first = false;
 }
 
+static bool needs_escapes(struct slice bytes)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < bytes.size; i++)
+		found |= (unsigned char)bytes.data[i] < ' ' || bytes.data[i] == '"' || bytes.data[i] == '\\';
+	return found;
+}
+
 static void write_data_url(struct text *t, const struct chat_part *part)
 {
 	/* Base64 and a media type need no escapes; what needs some is not base64, and the provider's to refuse. */
@@ -19,7 +28,7 @@ static void write_data_url(struct text *t, const struct chat_part *part)
 				     ? part->media_type.data[i]
 				     : '?');
 	text_literal(t, ";base64,");
-	if (memchr(part->data.data, '"', part->data.size) || memchr(part->data.data, '\\', part->data.size))
+	if (needs_escapes(part->data))
 		text_literal(t, "?");
 	else
 		text_add(t, part->data);
@@ -56,7 +65,7 @@ static bool is_content(const struct chat_part *part)
 {
 	if (part->kind == CHAT_TEXT || part->kind == CHAT_REFUSAL)
 		return part->text.size > 0;
-	return part->kind == CHAT_IMAGE || part->kind == CHAT_FILE;
+	return (part->kind == CHAT_IMAGE && !part->generated) || part->kind == CHAT_FILE;
 }
 
 static bool has_content(const struct chat_parts *parts)
@@ -138,6 +147,29 @@ void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
 		text_char(t, ']');
 }
 
+void chat_openai_write_image(struct text *t, const struct chat_part *image)
+{
+	text_literal(t, "{\"type\":\"image_url\",\"image_url\":{\"url\":");
+	write_data_url(t, image);
+	text_char(t, '}');
+	chat_openai_write_signature(t, image->signature);
+	text_char(t, '}');
+}
+
+void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bool only_generated)
+{
+	bool first = true;
+
+	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		if (part->kind != CHAT_IMAGE || (only_generated && !part->generated))
+			continue;
+		text_string(t, first ? ",\"images\":[" : ",");
+		first = false;
+		chat_openai_write_image(t, part);
+	}
+	text_string(t, first ? "" : "]");
+}
+
 static bool has_kind(const struct chat_parts *parts, enum chat_part_kind kind)
 {
 	for (const struct chat_part *part = parts->first; part; part = part->next)
@@ -162,7 +194,7 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 {
 	bool content = has_content(&message->parts);
 
-	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL))
+	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL) && !has_kind(&message->parts, CHAT_IMAGE))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"assistant\"");
@@ -173,6 +205,8 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 		text_literal(t, ",\"content\":null");
 	}
 	write_reasoning(t, &message->parts);
+	chat_openai_write_details(t, &message->parts);
+	chat_openai_write_images(t, &message->parts, true);
 	chat_openai_write_calls(t, &message->parts);
 	if (chat->prefix && !message->next)
 		text_literal(t, ",\"prefix\":true");

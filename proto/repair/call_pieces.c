@@ -275,7 +275,7 @@ int call_pieces_take(const struct chat_telling *telling, json_ref delta)
 	return err;
 }
 
-int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish)
+int call_pieces_complete(const struct chat_telling *telling)
 {
 	struct chat_reader_choice *choice = &telling->reader->choices[telling->choice];
 
@@ -290,6 +290,14 @@ int call_pieces_finish(const struct chat_telling *telling, enum chat_finish fini
 		telling->reader->calls_repaired = true;
 		chat_tell_text(telling, CHAT_EVENT_ARGUMENTS, follow_arguments(call, SLICE("{}")));
 	}
-	chat_tell_finish(telling, finish);
 	return 0;
+}
+
+int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish)
+{
+	int err = call_pieces_complete(telling);
+
+	if (!err)
+		chat_tell_finish(telling, finish);
+	return err;
 }

@@ -16,6 +16,7 @@ int call_pieces_take(const struct chat_telling *telling, json_ref delta);
 
 /* The choice has ended: tells all that waits, and then the finish. */
 int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish);
+int call_pieces_complete(const struct chat_telling *telling); /* the same, without telling the finish */
 
 /* For reader->tool_names, where the first call should not wait for this search. NULL data: memory is out. */
 struct slice call_pieces_list_names(struct slice tools, struct arena *arena);

@@ -211,11 +211,22 @@ static int read_sealed(struct chat_reader *reader, const struct json_parser *p, 
 	return event.text.data ? 0 : -ENOMEM;
 }
 
+static void read_annotation(const struct json_parser *p, struct chat_sink *sink)
+{
+	struct chat_citation citation;
+
+	if (chat_openai_read_annotation(p, json_member(p, 0, SLICE("annotation")), &citation))
+		tell(sink, &(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
+}
+
 /* Some servers send a call's arguments only when it is done. */
 static int read_item_done(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref item = json_member(p, 0, SLICE("item"));
+	struct chat_part image;
 
+	if (!reader->passing && responses_read_image(p, item, &image))
+		chat_tell_image(&(struct chat_telling){.sink = sink}, &image);
 	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("function_call")))
 		return reader->passing ? 0 : read_sealed(reader, p, item, sink);
 	if (!reader->arguments_seen)
@@ -279,6 +290,8 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 		return read_item_done(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.reasoning_summary_part.added")))
 		read_summary_part(p, sink);
+	else if (!reader->passing && slice_equal(type, SLICE("response.output_text.annotation.added")))
+		read_annotation(p, sink);
 	else if (slice_equal(type, SLICE("response.completed")) || slice_equal(type, SLICE("response.incomplete")))
 		read_end(reader, p, sink);
 	else if (slice_equal(type, SLICE("response.failed")) || slice_equal(type, SLICE("error")) ||

@@ -14,6 +14,7 @@
 /* Before a signature and before redacted data in `encrypted_content`. */
 #define RESPONSES_SIGNATURE_MARK SLICE("tollgate1.signature.")
 #define RESPONSES_REDACTED_MARK SLICE("tollgate1.redacted.")
+#define RESPONSES_GEMINI_MARK SLICE("tollgate1.signature.tollgate1.gemini.") /* the first, then SEAL_GEMINI_MARK */
 /* The other way: a provider's own reasoning item as a signature is this mark, its id, "." and its encrypted_content. */
 #define RESPONSES_OPENAI_MARK SLICE("tollgate1.openai.")
 
@@ -148,6 +149,22 @@ void responses_write_search_arguments(struct text *t, struct slice arguments);
 
 /* The free text of a custom tool's call, quoted: the `input` of its arguments, or all of them where they have none. */
 void responses_write_custom_input(struct text *t, struct slice arguments);
+
+/* An image from its opening brace to its status. The writer adds the `result`. */
+void responses_open_image(
+	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice media_type, const char *status);
+/* False: the item is no image, or has no result. */
+bool responses_read_image(const struct json_parser *p, json_ref item, struct chat_part *image);
+
+/* Whether the API has a form for the citation, and that form. */
+static inline bool responses_can_cite(const struct chat_citation *citation)
+{
+	return citation->source == CHAT_SOURCE_WEB || citation->source == CHAT_SOURCE_FILE;
+}
+void responses_write_annotation(struct text *t, const struct chat_citation *citation);
+
+/* Whether an item's id is of the gateway's making, and so unknown to any provider. */
+bool responses_made_id(struct slice id);
 
 /* As the inside of a JSON string. */
 void responses_write_unquoted(struct text *t, struct slice bytes);

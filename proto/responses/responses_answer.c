@@ -2,6 +2,8 @@
 #include "proto/responses/responses.h"
 
 #include "core/arena_text.h"
+#include "proto/chat/media_type.h"
+#include "proto/chat/seal.h"
 #include "proto/repair/nesting.h"
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
@@ -15,6 +17,17 @@ static int add_part(struct chat *chat, struct chat_answer *answer, enum chat_par
 	(*part)->text = text.data ? text : SLICE("");
 	answer->output_bytes += text.size;
 	return 0;
+}
+
+static int read_annotations(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref list)
+{
+	struct chat_citation citation;
+	int err = 0;
+
+	for (json_ref v = chat_first(p, list); v != JSON_NONE && !err; v = json_next(p, v))
+		if (chat_openai_read_annotation(p, v, &citation))
+			err = chat_add_citation(chat, answer, &citation);
+	return err;
 }
 
 static int read_message(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
@@ -31,6 +44,8 @@ static int read_message(const struct json_parser *p, struct chat *chat, struct c
 			err = add_part(chat, answer, CHAT_TEXT, text, &part);
 		else if (refusal.size)
 			err = add_part(chat, answer, CHAT_REFUSAL, refusal, &part);
+		if (!err)
+			err = read_annotations(p, chat, answer, json_member(p, v, SLICE("annotations")));
 	}
 	return err;
 }
@@ -102,9 +117,19 @@ static int read_reasoning(const struct json_parser *p, struct chat *chat, struct
 	return err;
 }
 
+bool responses_read_image(const struct json_parser *p, json_ref item, struct chat_part *image)
+{
+	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("image_generation_call")))
+		return false;
+	*image = (struct chat_part){.kind = CHAT_IMAGE, .data = chat_member_text(p, item, SLICE("result"))};
+	image->media_type = media_type_of_image(image->data);
+	return image->data.size;
+}
+
 static int read_item(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref item)
 {
 	struct slice type = chat_member_text(p, item, SLICE("type"));
+	struct chat_part image;
 
 	if (slice_equal(type, SLICE("message")))
 		return read_message(p, chat, answer, item);
@@ -112,7 +137,7 @@ static int read_item(const struct json_parser *p, struct chat *chat, struct chat
 		return read_call(p, chat, answer, item);
 	if (slice_equal(type, SLICE("reasoning")))
 		return read_reasoning(p, chat, answer, item);
-	return 0;
+	return responses_read_image(p, item, &image) ? chat_add_image(chat, answer, &image) : 0;
 }
 
 int responses_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
@@ -224,6 +249,34 @@ void responses_open_message(struct text *t, const struct chat_frame *frame, uint
 	text_literal(t, "{\"type\":\"message\",\"id\":");
 	responses_write_item_id(t, "msg_", frame, place);
 	text_literal(t, ",\"role\":\"assistant\",\"content\":[");
+}
+
+void responses_open_image(
+	struct text *t, const struct chat_frame *frame, uint32_t place, struct slice media_type, const char *status)
+{
+	static const char *const formats[] = {"png", "jpeg", "webp"};
+
+	text_literal(t, "{\"type\":\"image_generation_call\",\"id\":");
+	responses_write_item_id(t, "ig_", frame, place);
+	for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
+		if (slice_ends_with(media_type, slice_of_string(formats[i])))
+			chat_write_text(t, SLICE("output_format"), slice_of_string(formats[i]));
+	chat_write_text(t, SLICE("status"), slice_of_string(status));
+}
+
+void responses_write_annotation(struct text *t, const struct chat_citation *citation)
+{
+	if (citation->source == CHAT_SOURCE_WEB) {
+		text_literal(t, "{\"type\":\"url_citation\",");
+		chat_openai_write_page(t, citation);
+	} else {
+		text_literal(t, "{\"type\":\"file_citation\"");
+		chat_write_text(t, SLICE("file_id"), citation->address);
+		chat_write_text(t, SLICE("filename"), citation->title.data ? citation->title : SLICE(""));
+		text_literal(t, ",\"index\":");
+		text_u64(t, citation->number);
+	}
+	text_char(t, '}');
 }
 
 void responses_open_reasoning(struct text *t, const struct chat_frame *frame, uint32_t place)
@@ -347,34 +400,52 @@ static void close_item(struct text *t, const char *status)
 	text_literal(t, "\"}");
 }
 
-/* A mark and what the provider wants back, as one string. */
-static void write_sealed(struct text *t, struct slice mark, struct slice bytes)
-{
-	text_literal(t, ",\"encrypted_content\":\"");
-	text_add(t, mark);
-	responses_write_unquoted(t, bytes);
-	text_char(t, '"');
-}
-
-static void write_reasoning(
-	struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *part)
+/* `mark` and `sealed` are its encrypted_content, if there is any. */
+static void write_reasoning(struct text *t, const struct chat_frame *frame, uint32_t place, struct slice summary,
+	struct slice mark, struct slice sealed)
 {
 	responses_open_reasoning(t, frame, place);
-	if (part->kind == CHAT_REDACTED_THINKING) {
-		text_char(t, ']');
-		write_sealed(t, RESPONSES_REDACTED_MARK, part->text);
-		text_char(t, '}');
-		return;
-	}
-	if (part->text.size) {
+	if (summary.size) {
 		text_literal(t, "{\"type\":\"summary_text\",\"text\":");
-		text_json(t, part->text);
+		text_json(t, summary);
 		text_char(t, '}');
 	}
 	text_char(t, ']');
-	if (part->signature.size)
-		write_sealed(t, RESPONSES_SIGNATURE_MARK, part->signature);
+	if (sealed.size) {
+		text_literal(t, ",\"encrypted_content\":");
+		seal_write(t, mark, sealed);
+	}
 	text_char(t, '}');
+}
+
+static void write_thought(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *part)
+{
+	if (part->kind == CHAT_REDACTED_THINKING)
+		write_reasoning(t, frame, place, SLICE_NONE, RESPONSES_REDACTED_MARK, part->text);
+	else if (seal_is_carried_by(part))
+		write_reasoning(t, frame, place, part->text, RESPONSES_GEMINI_MARK, part->next->signature);
+	else
+		write_reasoning(t, frame, place, part->text, RESPONSES_SIGNATURE_MARK, part->signature);
+}
+
+static void write_image(struct text *t, const struct chat_frame *frame, uint32_t place, const struct chat_part *part)
+{
+	responses_open_image(t, frame, place, part->media_type, "completed");
+	chat_write_text(t, SLICE("result"), part->data);
+	text_char(t, '}');
+}
+
+static void write_annotations(struct text *t, const struct chat_citation *citation)
+{
+	const char *separator = "";
+
+	for (; citation; citation = citation->next) {
+		if (!responses_can_cite(citation))
+			continue;
+		text_string(t, separator);
+		separator = ",";
+		responses_write_annotation(t, citation);
+	}
 }
 
 static bool is_said(const struct chat_part *part)
@@ -392,7 +463,9 @@ static void write_said(struct text *t, const struct chat_part *part)
 	}
 	text_literal(t, "{\"type\":\"output_text\",\"text\":");
 	text_json(t, part->text);
-	text_literal(t, ",\"annotations\":[],\"logprobs\":[]}");
+	text_literal(t, ",\"annotations\":[");
+	write_annotations(t, part->citations);
+	text_literal(t, "],\"logprobs\":[]}");
 }
 
 /* Texts that follow one another are the parts of one message. Returns the part behind it. */
@@ -420,6 +493,7 @@ static const struct chat_part *write_message(struct text *t, const struct chat_f
 static void write_items(const struct chat_answer *answer, const struct chat_frame *frame, struct text *t)
 {
 	const struct chat_part *part = answer->parts.first;
+	bool seal_written = false; /* that of this part, by the thought before it */
 
 	for (uint32_t place = 0; part; place++) {
 		if (place)
@@ -428,12 +502,19 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 			part = write_message(t, frame, place, part, answer->finish);
 			continue;
 		}
-		if (part->kind == CHAT_TOOL_CALL) {
+		if (seal_is_on_output(part) && !seal_written) {
+			write_reasoning(t, frame, place++, SLICE_NONE, RESPONSES_GEMINI_MARK, part->signature);
+			text_char(t, ',');
+		}
+		seal_written = seal_is_carried_by(part);
+		if (part->kind == CHAT_IMAGE) {
+			write_image(t, frame, place, part);
+		} else if (part->kind == CHAT_TOOL_CALL) {
 			responses_open_call(t, frame, place, part);
 			call_forms[form_of(part)].write(t, part->arguments);
 			close_item(t, part->next ? "completed" : responses_status(answer->finish));
 		} else {
-			write_reasoning(t, frame, place, part);
+			write_thought(t, frame, place, part);
 		}
 		part = part->next;
 	}

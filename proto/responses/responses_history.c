@@ -83,19 +83,44 @@ static void copy_member(const struct json_parser *p, json_ref item, struct slice
 	chat_write_json(t, key, chat_member_json(p, item, key));
 }
 
+static bool is_open_reasoning(const struct json_parser *p, json_ref item)
+{
+	return slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("reasoning")) &&
+	       !chat_given(p, json_member(p, item, SLICE("encrypted_content")));
+}
+
+/* A client that does not ask for encrypted reasoning gets only its id. The provider has stored the rest. */
+static bool has_stored_reasoning(const struct json_parser *p, json_ref response)
+{
+	json_ref store = json_member(p, response, SLICE("store"));
+
+	if (store != JSON_NONE && json_type(p, store) == JSON_FALSE)
+		return false;
+	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE; v = json_next(p, v))
+		if (is_open_reasoning(p, v))
+			return !responses_made_id(chat_member_text(p, v, SLICE("id")));
+	return false;
+}
+
 /*
  * An item of an answer as one of input. Ids of messages and calls are left out: another provider, or another account of
- * this one, would look for them in vain. Reasoning goes back only with what its provider can read again.
+ * this one, would look for them in vain. But reasoning that the provider finds `by_id` is refused without them.
  */
-static void add_output(const struct json_parser *p, json_ref item, struct text *items)
+static void add_output(const struct json_parser *p, json_ref item, bool by_id, struct text *items)
 {
 	struct slice type = chat_member_text(p, item, SLICE("type"));
+	struct slice id = by_id ? chat_member_json(p, item, SLICE("id")) : SLICE_NONE;
 
-	if (slice_equal(type, SLICE("reasoning")) && !chat_given(p, json_member(p, item, SLICE("encrypted_content"))))
-		return;
+	if (is_open_reasoning(p, item) && json_next(p, item) == JSON_NONE)
+		return; /* it led to nothing, which OpenAI refuses */
 	separate(items);
-	if (slice_equal(type, SLICE("message"))) {
+	if (is_open_reasoning(p, item) && !by_id) {
+		text_literal(items, "{\"type\":\"reasoning\"");
+		copy_member(p, item, SLICE("summary"), items);
+		text_char(items, '}');
+	} else if (slice_equal(type, SLICE("message"))) {
 		text_literal(items, "{\"type\":\"message\"");
+		chat_write_json(items, SLICE("id"), id);
 		copy_member(p, item, SLICE("role"), items);
 		copy_member(p, item, SLICE("content"), items);
 		copy_member(p, item, SLICE("phase"), items);
@@ -104,6 +129,7 @@ static void add_output(const struct json_parser *p, json_ref item, struct text *
 		   (slice_equal(type, SLICE("tool_search_call")) && responses_runs_at_client(p, item))) {
 		text_literal(items, "{\"type\":");
 		text_json(items, type);
+		chat_write_json(items, SLICE("id"), id);
 		copy_member(p, item, SLICE("call_id"), items);
 		copy_member(p, item, SLICE("name"), items);
 		copy_member(p, item, SLICE("arguments"), items);
@@ -152,6 +178,7 @@ int responses_read_kept(const struct json_parser *p, struct text *items)
 {
 	json_ref input = json_member(p, 0, SLICE("input")), response = json_member(p, 0, SLICE("response"));
 	json_ref output = json_member(p, response, SLICE("output"));
+	bool by_id = has_stored_reasoning(p, response);
 
 	if (input == JSON_NONE || json_type(p, input) != JSON_ARRAY || output == JSON_NONE)
 		return -EPROTO;
@@ -160,7 +187,7 @@ int responses_read_kept(const struct json_parser *p, struct text *items)
 	else
 		add_input(items, json_raw(p, input));
 	for (json_ref v = chat_first(p, output); v != JSON_NONE; v = json_next(p, v))
-		add_output(p, v, items);
+		add_output(p, v, by_id, items);
 	return 0;
 }
 
@@ -189,7 +216,7 @@ static bool is_reference(const struct json_parser *p, json_ref item)
 /* What responses_write_item_id() writes, "fc_ULID_PLACE": its middle; NULL data: an id of somebody else's making. */
 static struct slice response_of(struct slice id)
 {
-	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}, {"tsc_", 4}, {"cmp_", 4}};
+	static const struct slice prefixes[] = {{"msg_", 4}, {"fc_", 3}, {"ctc_", 4}, {"rs_", 3}, {"ig_", 3}, {"tsc_", 4}, {"cmp_", 4}};
 	const size_t size = 26; /* a ULID's */
 
 	for (unsigned i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
@@ -200,6 +227,11 @@ static struct slice response_of(struct slice id)
 			return slice_of(rest.data, size);
 	}
 	return slice_of(NULL, 0);
+}
+
+bool responses_made_id(struct slice id)
+{
+	return response_of(id).data;
 }
 
 struct slice responses_referred(const struct json_parser *p)
@@ -228,7 +260,7 @@ unsigned responses_read_items(
 
 		if (id == JSON_NONE)
 			continue;
-		add_output(p, v, &item);
+		add_output(p, v, false, &item);
 		json->size += item.size;
 		json->full |= item.full;
 		items[read++] = (struct responses_kept_item){json_raw(p, id), text_slice(&item)};

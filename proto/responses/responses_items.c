@@ -378,6 +378,23 @@ static int read_compaction(struct chat_reading *r, json_ref item)
 
 /* ---- all items ---------------------------------------------------------------------------------------------- */
 
+static int read_generated_image(struct chat_reading *r, json_ref item)
+{
+	struct chat_message *message;
+	struct chat_part image, *part;
+
+	if (!responses_read_image(r->p, item, &image))
+		return drop_hosted_call(r, item);
+	message = assistant_message(r->chat);
+	part = message ? chat_add_part(r->chat, &message->parts, CHAT_IMAGE) : NULL;
+	if (!part)
+		return r->chat->err;
+	*part = image;
+	part->generated = true;
+	part->name = SLICE("image_generation_call");
+	return 0;
+}
+
 static const struct {
 	const char *type;
 	int (*read)(struct chat_reading *r, json_ref item);
@@ -391,7 +408,7 @@ static const struct {
 	{"web_search_call", drop_hosted_call},
 	{"file_search_call", drop_hosted_call},
 	{"code_interpreter_call", drop_hosted_call},
-	{"image_generation_call", drop_hosted_call},
+	{"image_generation_call", read_generated_image},
 	{"additional_tools", read_additional_tools},
 	{"tool_search_call", read_search_call},
 	{"tool_search_output", read_search_output},

@@ -10,6 +10,8 @@
  */
 #include "proto/responses/responses.h"
 
+#include "core/arena_text.h"
+
 enum { KEPT_FIRST_BYTES = 2048, EVENT_BYTES = 512 };
 
 /* ---- what is kept ------------------------------------------------------------------------------------------- */
@@ -75,6 +77,8 @@ static const char *item_prefix(const struct chat_writer *w)
 {
 	if (w->open == CHAT_TOOL_CALL)
 		return responses_call_prefix(w->kept.form);
+	if (w->open == CHAT_IMAGE)
+		return "ig_";
 	return w->open == CHAT_THINKING ? "rs_" : "msg_";
 }
 
@@ -136,6 +140,15 @@ static bool is_said(int kind)
 
 /* ---- closing ------------------------------------------------------------------------------------------------ */
 
+static void keep_annotations(struct chat_writer *w, struct text *out)
+{
+	keep(w, SLICE("\",\"annotations\":["), out);
+	keep(w, text_slice(&w->kept.annotations), out);
+	keep(w, SLICE("],\"logprobs\":[]}"), out);
+	w->kept.annotations.size = 0;
+	w->kept.annotation_count = 0;
+}
+
 static void close_part(struct chat_writer *w, const struct chat_frame *frame, struct text *out)
 {
 	const struct part_kind *kind = &kinds[w->open];
@@ -148,7 +161,10 @@ static void close_part(struct chat_writer *w, const struct chat_frame *frame, st
 	text_add(out, text);
 	text_string(out, kind->logprobs ? "\",\"logprobs\":[]" : "\"");
 	close_event(out);
-	keep(w, kind->close, out);
+	if (w->kept.annotation_count)
+		keep_annotations(w, out);
+	else
+		keep(w, kind->close, out);
 	open_part_event(w, kind->part_done, frame, out);
 	text_literal(out, ",\"part\":");
 	text_add(out, kept_from(w, w->kept.part_at));
@@ -300,6 +316,28 @@ static void write_piece(
 	close_event(out);
 }
 
+static void write_citation(
+	struct chat_writer *w, const struct chat_citation *citation, const struct chat_frame *frame, struct text *out)
+{
+	struct chat_kept *kept = &w->kept;
+	size_t begin;
+
+	open_said(w, CHAT_TEXT, frame, out);
+	open_part_event(w, "response.output_text.annotation.added", frame, out);
+	text_literal(out, ",\"annotation_index\":");
+	text_u64(out, kept->annotation_count);
+	text_literal(out, ",\"annotation\":");
+	begin = out->size;
+	responses_write_annotation(out, citation);
+	if (!arena_text_reserve(kept->arena, &kept->annotations, 1 + out->size - begin)) {
+		kept->no_memory = out->full = true;
+		return;
+	}
+	text_string(&kept->annotations, kept->annotation_count++ ? "," : "");
+	text_add(&kept->annotations, slice_after(text_slice(out), begin));
+	close_event(out);
+}
+
 /* ---- reasoning that goes back to its provider ----------------------------------------------------------------- */
 
 /* From here on the item's encrypted_content grows. */
@@ -334,6 +372,42 @@ static void keep_escaped(struct chat_writer *w, struct slice bytes, struct text 
 	out->size = begin;
 }
 
+/* The signature of a call or an image goes with the reasoning before it. `phase` is that of a message before it. */
+static void seal_output(struct chat_writer *w, struct slice signature, struct slice phase,
+	const struct chat_frame *frame, struct text *out)
+{
+	if (is_said(w->open))
+		close_item(w, "completed", phase, frame, out);
+	if (signature.size) {
+		seal(w, RESPONSES_GEMINI_MARK, frame, out);
+		keep_escaped(w, signature, out);
+	}
+	close_item(w, "completed", SLICE_NONE, frame, out);
+}
+
+/* ---- images ------------------------------------------------------------------------------------------------- */
+
+static void write_image(
+	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
+{
+	char memory[2][EVENT_BYTES];
+	struct text begun = text_over(memory[0], EVENT_BYTES), done = text_over(memory[1], EVENT_BYTES);
+
+	seal_output(w, event->signature, SLICE_NONE, frame, out);
+	responses_open_image(&begun, frame, w->block_count, event->name, "in_progress");
+	responses_open_image(&done, frame, w->block_count, event->name, "completed");
+	keep_item(w, text_slice(&done), out);
+	write_item_event(w, "response.output_item.added", text_slice(&begun), ",\"result\":null}", out);
+	keep(w, SLICE(",\"result\":\""), out);
+	keep_escaped(w, event->text, out);
+	keep(w, SLICE("\"}"), out);
+	w->open = CHAT_IMAGE;
+	open_item_event(w, "response.image_generation_call.completed", frame, out);
+	close_event(out);
+	write_item_event(w, "response.output_item.done", kept_from(w, w->kept.item_at), "", out);
+	w->open = -1;
+}
+
 /* ---- calls -------------------------------------------------------------------------------------------------- */
 
 static void write_tool(
@@ -342,7 +416,7 @@ static void write_tool(
 	const struct chat_part call = {.id = event->id, .name = event->name, .origin = event->origin};
 	size_t item, name;
 
-	close_item(w, "completed", RESPONSES_COMMENTARY, frame, out);
+	seal_output(w, event->signature, RESPONSES_COMMENTARY, frame, out);
 	w->kept.form = call.origin ? call.origin->form : CHAT_FORM_FUNCTION;
 	open_event(w, "response.output_item.added", out);
 	text_literal(out, ",\"output_index\":");
@@ -496,7 +570,7 @@ static void write_compaction_event(
 size_t responses_event_room(const struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame)
 {
 	const struct chat_kept *kept = &w->kept;
-	size_t open_bytes = w->open < 0 ? 0 : kept->output.size - kept->item_at;
+	size_t open_bytes = w->open < 0 ? 0 : kept->output.size - kept->item_at + kept->annotations.size;
 	size_t object_bytes = frame->echo.size + frame->previous_id.size + frame->model_json.size;
 
 	if (!w->started)
@@ -505,6 +579,7 @@ size_t responses_event_room(const struct chat_writer *w, const struct chat_event
 	case CHAT_EVENT_END:
 		return 3 * open_bytes + (frame->compacts ? 2 : 1) * kept->output.size + object_bytes;
 	case CHAT_EVENT_TEXT:
+	case CHAT_EVENT_CITATION:
 		return w->open == CHAT_TEXT ? 0 : 3 * open_bytes;
 	case CHAT_EVENT_THINKING:
 	case CHAT_EVENT_SIGNATURE:
@@ -554,6 +629,13 @@ void responses_write_event(
 		seal(w, RESPONSES_REDACTED_MARK, frame, out);
 		keep_escaped(w, event->text, out);
 		close_item(w, "completed", SLICE_NONE, frame, out);
+		break;
+	case CHAT_EVENT_CITATION:
+		if (responses_can_cite(event->citation))
+			write_citation(w, event->citation, frame, out);
+		break;
+	case CHAT_EVENT_IMAGE:
+		write_image(w, event, frame, out);
 		break;
 	case CHAT_EVENT_TOOL:
 		write_tool(w, event, frame, out);

@@ -133,6 +133,7 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	if (!parts)
 		return -ENOMEM;
 	chat_init(parts, &attempt->request->arena);
+	parts->provider = attempt->candidate->provider->name;
 	reading->chat.usage = (struct usage){0};
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
 	reading->figures.usage = reading->chat.usage;

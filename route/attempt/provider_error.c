@@ -116,6 +116,7 @@ static enum failure_kind kind_of(enum error_cause cause, unsigned status)
 	switch (cause) {
 	case CAUSE_TOO_LONG:
 	case CAUSE_FLAGGED:
+	case CAUSE_FOREIGN_SEAL:
 		return FAILURE_REFUSED_REQUEST;
 	case CAUSE_OVER_QUOTA:
 		return FAILURE_OVER_QUOTA;

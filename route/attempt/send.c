@@ -4,6 +4,7 @@
  */
 #include "route/attempt/internal.h"
 
+#include "proto/chat/seal.h"
 #include "proto/fit/fit.h"
 #include "route/attempt/defaults.h"
 #include "route/attempt/trace.h"
@@ -66,6 +67,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.target = target,
 		.json = payload->json,
 		.arena = &attempt->request->arena,
+		.provider = candidate->provider->name,
 		.without_seals = payload->without_seals,
 	};
 }
@@ -193,6 +195,22 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	return add_dropped(attempt, fit.chat);
 }
 
+/* A count is fitted only if its history has seals of the gateway's, and then as the call itself would be. */
+static int fit_count_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
+{
+	struct payload *payload = attempt->payload;
+	struct fit fit;
+	int err;
+
+	if (payload->api != API_COUNT_TOKENS || !seal_is_in(payload->body))
+		return 0;
+	fit = fit_of(attempt, target);
+	target->lacks_formats = 0;
+	target->reasoning = true;
+	err = fit_passing(&fit, API_MESSAGES, &payload->asked, edits);
+	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);
+}
+
 static int list_edits(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct payload *payload = attempt->payload;
@@ -214,7 +232,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
 	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)
 		return -ENOMEM;
-	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : 0;
+	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : fit_count_edits(attempt, &target, edits);
 }
 
 /* Planning has not asked whether the neutral form holds all of a request in the provider's own dialect. */

@@ -34,8 +34,12 @@ static void tell_part(const struct chat_telling *telling, const struct chat_part
 					.kind = CHAT_EVENT_SIGNATURE, .text = part->signature, .first_piece = true});
 	} else if (part->kind == CHAT_REDACTED_THINKING) {
 		chat_tell_text(telling, CHAT_EVENT_REDACTED, part->text);
+	} else if (part->kind == CHAT_IMAGE) {
+		chat_tell_image(telling, part);
 	} else {
 		tell_in_pieces(telling, part->kind == CHAT_REFUSAL ? CHAT_EVENT_REFUSAL : CHAT_EVENT_TEXT, part->text);
+		for (const struct chat_citation *citation = part->citations; citation; citation = citation->next)
+			chat_tell(telling, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = citation});
 	}
 }
 
@@ -123,6 +127,34 @@ static void collect_piece(struct chat *chat, struct collected_choice *choice, co
 	}
 }
 
+/* What an event points to is gone with the next one. */
+static struct slice keep(struct chat *chat, struct slice bytes)
+{
+	struct slice copy = bytes.size ? arena_copy(chat->arena, bytes) : SLICE_NONE;
+
+	if (bytes.size && !copy.data)
+		chat->err = -ENOMEM;
+	return copy;
+}
+
+/* These two leave a failure in chat->err. */
+static void collect_image(struct chat *chat, struct chat_answer *answer, const struct chat_event *event)
+{
+	(void)chat_add_image(chat, answer,
+		&(struct chat_part){.media_type = keep(chat, event->name),
+			.data = keep(chat, event->text),
+			.signature = keep(chat, event->signature)});
+}
+
+static void collect_citation(struct chat *chat, struct chat_answer *answer, struct chat_citation citation)
+{
+	citation.address = keep(chat, citation.address);
+	citation.title = keep(chat, citation.title);
+	citation.quote = keep(chat, citation.quote);
+	if (part_for(chat, &answer->parts, &(struct chat_event){.kind = CHAT_EVENT_TEXT}))
+		(void)chat_add_citation(chat, answer, &citation);
+}
+
 static void collect(struct chat_sink *sink, const struct chat_event *event)
 {
 	struct collector *collector = container_of(sink, struct collector, sink);
@@ -136,6 +168,10 @@ static void collect(struct chat_sink *sink, const struct chat_event *event)
 		collector->chat.err = -ENOMEM;
 	else if (event->kind == CHAT_EVENT_FINISH)
 		choice->answer->finish = event->finish;
+	else if (event->kind == CHAT_EVENT_IMAGE)
+		collect_image(&collector->chat, choice->answer, event);
+	else if (event->kind == CHAT_EVENT_CITATION)
+		collect_citation(&collector->chat, choice->answer, *event->citation);
 	else
 		collect_piece(&collector->chat, choice, event);
 }

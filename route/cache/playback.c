@@ -16,7 +16,14 @@ static bool is_edited(const struct cache_entry *entry, enum api api, bool stream
 }
 
 /* What an answer may hold that the neutral form loses. */
-enum mark { MARK_UNREAD = 1, MARK_REASONING = 2, MARK_STOP_SEQUENCE = 4 };
+enum mark {
+	MARK_UNREAD = 1,
+	MARK_REASONING = 2,
+	MARK_STOP_SEQUENCE = 4,
+	MARK_CITED = 8,        /* the citations of Messages, which are not read */
+	MARK_IMAGE = 16,       /* Messages has none */
+	MARK_GEMINI_SEAL = 32, /* a client of chat completions looks for it in the call */
+};
 
 /* A text cannot be taken for a name, since its quotes are escaped. */
 static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
@@ -31,6 +38,10 @@ static uint64_t find_marks(const struct cache_survey *survey, struct slice answe
 		{SLICE_INIT("\"search_results\""), MARK_UNREAD},
 		{SLICE_INIT("\"reasoning_content\""), MARK_REASONING},
 		{SLICE_INIT("\"stop_reason\":\"stop_sequence\""), MARK_STOP_SEQUENCE},
+		{SLICE_INIT("\"cited_text\""), MARK_CITED},
+		{SLICE_INIT("\"image_url\""), MARK_IMAGE},
+		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
+		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SEAL},
 	};
 	uint64_t marks = survey->marks;
 
@@ -60,6 +71,12 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 		lost = MARK_STOP_SEQUENCE;
 	else if (entry->api == API_CHAT_COMPLETIONS)
 		lost = complete ? MARK_UNREAD : MARK_UNREAD | MARK_REASONING; /* its signature may follow */
+	if (entry->api == API_MESSAGES)
+		lost |= MARK_CITED;
+	if (api == API_MESSAGES)
+		lost |= MARK_IMAGE;
+	if (api == API_CHAT_COMPLETIONS)
+		lost |= MARK_GEMINI_SEAL;
 	return !lost || !(find_marks(&entry->survey, entry->answer) & lost);
 }
 
@@ -193,7 +210,7 @@ static void write_usage_chunk(struct playback *playback)
 static void write_event(struct playback *playback, const struct chat_event *event)
 {
 	const struct chat_dialect *dialect = dialect_of_api(playback->api)->chat;
-	size_t own_bytes = event->text.size + event->id.size + 2 * event->name.size + event->signature.size;
+	size_t own_bytes = event->text.size + event->id.size + 2 * event->name.size + chat_event_extra_bytes(event);
 	size_t repeated_bytes =
 		dialect->event_room ? dialect->event_room(&playback->writer, event, &playback->frame) : 0;
 

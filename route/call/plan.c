@@ -191,20 +191,36 @@ static void choose_dialect(struct call *call, struct candidate *candidate)
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
 }
 
+/* The image would be billed, and lost. */
+static bool refuse_images(struct payload *payload)
+{
+	payload->problem = (struct api_problem){SLICE("unsupported_feature"),
+		SLICE("This model answers with images, which an answer of the Messages API cannot hold. "
+		      "Call it through /v1/chat/completions or /v1/responses."),
+		SLICE("model")};
+	return false;
+}
+
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
 static bool can_serve(struct call *call, const struct candidate *candidate)
 {
 	struct payload *payload = &call->payload;
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
+	uint32_t has;
 
 	if (!payload_is_chat(payload) ||
 		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
 		return true;
 	if (!recall_chat(call))
 		return !translated; /* the provider will say what is wrong with it */
-	return chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, translated),
-		       &payload->problem) == 0;
+	has = dialect_has(candidate->dialect, candidate->model, translated);
+	if (translated && candidate->deployment->traits.makes_images) {
+		if (payload->api == API_MESSAGES)
+			return refuse_images(payload);
+		has |= CHAT_IMAGE_OUTPUT;
+	}
+	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
 static struct slice find_reference(const struct call *call)

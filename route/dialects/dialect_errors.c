@@ -108,6 +108,8 @@ static const struct wording {
 	{CAUSE_MODEL_GONE, 400, .start = "The provided model identifier is invalid"}, /* Bedrock */
 
 	{CAUSE_FOREIGN_SEAL, 400, .word = "invalid_encrypted_content"},             /* OpenAI */
+	{CAUSE_FOREIGN_SEAL, 404, .start = "Item with id 'rs_"}, /* OpenAI */
+	{CAUSE_FOREIGN_SEAL, 400, .start = "Item with id 'rs_"}, /* Azure */
 	{CAUSE_FOREIGN_SEAL, 400, .start = "The encrypted content"},                /* OpenAI */
 	{CAUSE_FOREIGN_SEAL, 400, .part = "Invalid `signature` in `thinking`"},     /* Anthropic */
 	{CAUSE_FOREIGN_SEAL, 400, .part = "Invalid `data` in `redacted_thinking`"}, /* Anthropic */

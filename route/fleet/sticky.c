@@ -56,7 +56,8 @@ uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, 
 static bool has_mark(struct slice body)
 {
 	static const struct slice marks[] = {SLICE_INIT("\"cache_control\""), SLICE_INIT("\"prompt_cache_"),
-		SLICE_INIT("encrypted_content\""), SLICE_INIT("signature\""), SLICE_INIT("\"redacted_thinking\"")};
+		SLICE_INIT("encrypted_content\""), SLICE_INIT("signature\""), SLICE_INIT("\"redacted_thinking\""),
+		SLICE_INIT("\"rs_")};
 
 	for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
 		if (memmem(body.data, body.size, marks[i].data, marks[i].size))

@@ -1,6 +1,7 @@
 /* See walk.h. */
 #include "route/guardrails/walk.h"
 
+#include "proto/chat/seal.h"
 #include "proto/responses/responses.h"
 
 enum member_trait {
@@ -131,11 +132,37 @@ static bool is_code(const struct walk *walk, const struct place *place, struct s
 	return !slice_equal(place->key, SLICE("data")) || !slice_equal(type_of(walk, place->up), SLICE("text"));
 }
 
+/* A seal of reasoning details has its text behind the first space. What stands before that has to stay as it is. */
+static bool is_detail(struct slice string)
+{
+	if (slice_starts_with(string, RESPONSES_SIGNATURE_MARK))
+		string = slice_after(string, RESPONSES_SIGNATURE_MARK.size);
+	return slice_starts_with(string, SEAL_DETAIL_MARK) && memchr(string.data, ' ', string.size);
+}
+
+static void visit_detail(struct walk *walk, const struct place *place, struct slice seal)
+{
+	struct piece piece = {.bytes = seal, .traits = TEXT_REPEATED, .last = true};
+	struct slice head = slice_of(seal.data, slice_cut(&piece.bytes, ' ').size + 1);
+	struct slice edited = walk->editor->edit(walk->editor, &piece);
+	struct text joined = {0};
+
+	if (slice_equal(edited, piece.bytes))
+		return;
+	guard_add(walk->editor->guard, &joined, head);
+	guard_add(walk->editor->guard, &joined, edited);
+	replace(walk, place->value, text_slice(&joined));
+}
+
 static void visit_text(struct walk *walk, const struct place *place, struct slice bytes, unsigned traits)
 {
 	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
 	struct slice edited;
 
+	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_SEALED)) && is_detail(bytes)) {
+		visit_detail(walk, place, bytes);
+		return;
+	}
 	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
 		return;
 	if ((traits & MEMBER_SEALED) && !slice_starts_with(bytes, RESPONSES_SUMMARY_MARK))

@@ -67,6 +67,7 @@ static const struct schema_field fact_fields[] = {
 	TRAIT_FLAG(hides_thinking),
 	TRAIT_FLAG(reasons_for_minutes),
 	TRAIT_FLAG(wants_reasoning_back),
+	TRAIT_FLAG(makes_images),
 	TRAIT_FLAG(system_in_place),
 	TRAIT_FLAG(takes_cache_breakpoints),
 	TRAIT_FLAG(refuses_stop),

@@ -359,6 +359,7 @@ static void digest_event(struct chat_sink *sink, const struct chat_event *event)
 		digest_arguments(d, event->text);
 		break;
 	case CHAT_EVENT_SIGNATURE:
+		digest_piece(d, CHAT_THINKING, SLICE("")); /* a thought may have no text */
 		text_literal(&d->text, " signed ");
 		text_add(&d->text, event->text);
 		break;

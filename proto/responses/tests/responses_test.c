@@ -263,10 +263,15 @@ static void conversations_go_on(void **state)
 			"{\"model\":\"a\",\"input\":[{\"type\":\"function_call_output\"}],\"previous_response_id\":"
 			"\"r\"}",
 			"{\"model\":\"a\",\"input\":[{\"role\":\"user\",\"content\":\"One.\"},{\"type\":\"reasoning\","
-			"\"id\":"
-			"\"rs_2\",\"encrypted_content\":\"x\"},{\"type\":\"function_call\",\"call_id\":\"c\",\"name\":"
-			"\"f\","
+			"\"id\":\"rs_1\",\"summary\":[]},{\"type\":\"reasoning\",\"id\":\"rs_2\",\"encrypted_content\":\"x\"},"
+			"{\"type\":\"function_call\",\"id\":\"fc_1\",\"call_id\":\"c\",\"name\":\"f\","
 			"\"arguments\":\"{}\"},{\"type\":\"web_search_call\"},{\"type\":\"function_call_output\"}]}"},
+		/* Reasoning that the provider has not stored loses its id, and one that led to nothing is left out. */
+		{"[]",
+			"{\"store\":false,\"output\":[{\"type\":\"reasoning\",\"id\":\"rs_1\",\"summary\":[]},"
+			"{\"type\":\"message\",\"id\":\"msg_1\"},{\"type\":\"reasoning\",\"id\":\"rs_2\"}]}",
+			"{\"previous_response_id\":\"r\",\"input\":[]}",
+			"{\"input\":[{\"type\":\"reasoning\",\"summary\":[]},{\"type\":\"message\"}]}"},
 		{"[]", "{\"output\":[]}", "{\"model\":\"a\",\"previous_response_id\":\"r\",\"input\":[]}",
 			"{\"model\":\"a\",\"input\":[]}"},
 	};
@@ -309,7 +314,8 @@ static void items_are_put_where_they_are_referred_to(void **state)
 		{"{\"input\":[{\"role\":\"user\",\"content\":\"One.\"}," REFERENCE("rs_" ULID_A "_0") "," REFERENCE(
 			 "fc_" ULID_A "_1") "," REFERENCE("msg_" ULID_B "_0") "]}",
 			ULID_A,
-			"[{\"role\":\"user\",\"content\":\"One.\"},{\"type\":\"function_call\",\"call_id\":\"c\","
+			"[{\"role\":\"user\",\"content\":\"One.\"},{\"type\":\"reasoning\",\"summary\":[]},"
+			"{\"type\":\"function_call\",\"call_id\":\"c\","
 			"\"name\":\"f\",\"arguments\":\"{}\"}," REFERENCE("msg_" ULID_B "_0") "]",
 			2},
 		{"{\"input\":[" REFERENCE("fc_theirs") "," REFERENCE("fc_" ULID_A "_7") "]}", ULID_A,

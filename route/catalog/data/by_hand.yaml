@@ -97,6 +97,7 @@ providers:
   # Reported.
   - { names: "*deepseek-v4* deepseek-reasoner deepseek-flash", wants_reasoning_back: true }
   - { names: "*glm-4.[5-9]* *glm-4p[5-9]* *glm-[5-9]* *kimi-k[2-9]*", wants_reasoning_back: true }
+  - { names: "*gemini-*-image* *nano-banana* *gpt-[5-9]*-image*", makes_images: true }
   - { names: "*claude* *anthropic.*", vendor: anthropic }
   - { names: "*gpt-* o[134] o[134]-*", vendor: openai }
   - { names: "*gemini-* *gemma-*", vendor: google }

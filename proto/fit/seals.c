@@ -1,0 +1,75 @@
+/* Which provider can read a sealed thought (proto/chat/seal.h), and the form in which it wants one back. */
+#include "proto/fit/internal.h"
+
+#include "proto/chat/seal.h"
+#include "proto/responses/responses.h"
+
+static bool takes_detail(const struct fit *fit, struct slice seal)
+{
+	return !fit->without_seals && fit->rules->is_proxy && fit->provider && chat_openai_is_detail(seal) &&
+	       chat_openai_owns_detail(fit->provider, seal);
+}
+
+static bool takes_gemini_seals(const struct fit *fit)
+{
+	return !fit->without_seals && fit->rules->seals == FIT_SEALS_GEMINI &&
+	       (!fit->rules->is_proxy || fit->target->traits.vendor == VENDOR_GOOGLE);
+}
+
+bool fit_takes_seal(const struct fit *fit, struct slice signature)
+{
+	if (fit->without_seals || !signature.size)
+		return false;
+	if (!slice_starts_with(signature, SEAL_MARK))
+		return fit->rules->seals == FIT_SEALS_CLAUDE;
+	if (slice_starts_with(signature, RESPONSES_OPENAI_MARK))
+		return fit->rules->seals == FIT_SEALS_OPENAI;
+	return takes_detail(fit, signature);
+}
+
+/* The seal holds all that goes back, as redacted thinking does. Some models want the thought's text beside it. */
+static void open_detail(struct fit *fit, struct chat_parts *parts, struct chat_part *thought)
+{
+	struct chat_part *detail = thought;
+
+	if (thought->text.size && fit_wants_reasoning(fit)) {
+		detail = fit_alloc(fit, sizeof(*detail));
+		if (!detail)
+			return;
+		detail->next = thought->next;
+		thought->next = detail;
+		if (parts->last == thought)
+			parts->last = detail;
+	}
+	detail->kind = CHAT_REDACTED_THINKING;
+	detail->text = thought->signature;
+	thought->signature = SLICE_NONE;
+}
+
+/* Gemini takes the signature alone, so the thought becomes an empty text, which is left out without a word. */
+static void sign_output(struct chat_part *output, struct chat_part *thought)
+{
+	output->signature = slice_after(thought->signature, SEAL_GEMINI_MARK.size);
+	*thought =
+		(struct chat_part){.next = thought->next, .kind = CHAT_TEXT, .cache_control = thought->cache_control};
+}
+
+void fit_open_seals(struct fit *fit, struct chat_parts *parts)
+{
+	struct chat_part *thought = NULL; /* whose signature belongs to the next call or image */
+
+	for (struct chat_part *part = parts->first; part; part = part->next) {
+		if (thought && (part->kind == CHAT_TOOL_CALL || part->kind == CHAT_IMAGE)) {
+			sign_output(part, thought);
+			thought = NULL;
+		}
+		if (part->kind != CHAT_THINKING || !slice_starts_with(part->signature, SEAL_MARK))
+			continue;
+		if (slice_starts_with(part->signature, SEAL_GEMINI_MARK) && takes_gemini_seals(fit))
+			thought = part;
+		else if (takes_detail(fit, part->signature))
+			open_detail(fit, parts, part);
+		else if (!fit_takes_seal(fit, part->signature)) /* its text may still go back */
+			fit_drop(fit, &part->signature, part->name.data ? part->name : SLICE("thinking"));
+	}
+}
