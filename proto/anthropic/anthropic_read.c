@@ -103,15 +103,14 @@ static int read_redacted(struct chat_reading *r, struct chat_part *part, json_re
 }
 
 /* Anthropic shows the model a deferred tool where it is referred to. Others get it among the tools, and a sentence. */
-static int read_tool_reference(struct chat_reading *r, struct chat_part *part, json_ref block)
+static int announce_tool(struct chat_reading *r, struct chat_part *part, struct slice name)
 {
-	struct slice name = chat_member_text(r->p, block, SLICE("tool_name"));
 	const struct iovec words[] = {
 		iovec_of(SLICE("The tool ")), iovec_of(name), iovec_of(SLICE(" is available now.\n"))};
 	struct chat_tool *reference;
 
 	if (!name.size)
-		return refuse_message(r, SLICE("A block of type tool_reference needs a 'tool_name'."));
+		return refuse_message(r, SLICE("A tool_reference needs the name of a tool."));
 	reference = chat_add_tool(r->chat);
 	if (!reference)
 		return r->chat->err;
@@ -120,6 +119,31 @@ static int read_tool_reference(struct chat_reading *r, struct chat_part *part, j
 	r->chat->tools_unsettled = true;
 	part->text = arena_join_padded(r->chat->arena, words, sizeof(words) / sizeof(words[0]));
 	return part->text.data ? 0 : -ENOMEM;
+}
+
+static int read_tool_reference(struct chat_reading *r, struct chat_part *part, json_ref block)
+{
+	return announce_tool(r, part, chat_member_text(r->p, block, SLICE("tool_name")));
+}
+
+static int read_tool(struct chat_reading *r, json_ref value);
+
+/* Claude Code adds the tools of an MCP server that connects late. Other kinds than these name Anthropic's own servers. */
+static int read_tool_addition(struct chat_reading *r, struct chat_part *part, json_ref block)
+{
+	json_ref tool = json_member(r->p, block, SLICE("tool")), definition = json_member(r->p, tool, SLICE("definition"));
+	struct slice name = chat_member_text(r->p, definition, SLICE("name"));
+	int err;
+
+	if (slice_equal(chat_member_text(r->p, tool, SLICE("type")), SLICE("tool_reference")))
+		return announce_tool(r, part, chat_member_text(r->p, tool, SLICE("name")));
+	if (!name.size) {
+		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("messages"));
+		return 0;
+	}
+	chat_need(r->chat, CHAT_TOOLS, SLICE("messages"));
+	err = read_tool(r, definition);
+	return err ? err : announce_tool(r, part, name);
 }
 
 static const struct {
@@ -136,6 +160,7 @@ static const struct {
 	{"thinking", CHAT_THINKING, read_thinking, false},
 	{"redacted_thinking", CHAT_REDACTED_THINKING, read_redacted, false},
 	{"tool_reference", CHAT_TEXT, read_tool_reference, true},
+	{"tool_addition", CHAT_TEXT, read_tool_addition, false},
 };
 
 static int read_block(struct chat_reading *r, struct chat_parts *parts, json_ref block, bool nested)

@@ -179,7 +179,8 @@ static const struct {
 	{STATIC_SLICE("prefill"),
 		STATIC_SLICE("This model does not continue an answer: the last message has to be the user's.")},
 	{{NULL, 0},
-		STATIC_SLICE("This model's provider does not know this kind of tool. Send functions with a schema.")},
+		STATIC_SLICE("This model's provider does not know this kind of tool, such as another's web search. "
+"Do without it, send functions with a schema, or use another model.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider does not know a part of this message. Send text and images.")},
 	{{NULL, 0}, STATIC_SLICE("This model does not answer with audio. Ask for text.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},

@@ -137,8 +137,26 @@ static bool is_bridged_image(const struct passing *passing, json_ref item)
 	       responses_made_id(chat_member_text(passing->p, item, SLICE("id")));
 }
 
+/* Nor can it decrypt what another provider's model told a sub-agent. */
+static struct slice map_agent_part(struct passing *passing, json_ref part)
+{
+	struct slice content = chat_member_text(passing->p, part, SLICE("encrypted_content"));
+
+	if (!responses_is_plain(chat_member_text(passing->p, part, SLICE("type")), content))
+		return FIT_SAME;
+	return fit_join(passing->fit, SLICE("{\"type\":\"input_text\",\"text\":"), fit_quote(passing->fit, content),
+		SLICE("}"));
+}
+
+static struct slice map_agent_member(struct passing *passing, json_ref member)
+{
+	return fit_key_is(passing, member, "content") ? fit_map(passing, member, map_agent_part) : FIT_SAME;
+}
+
 static struct slice map_item(struct passing *passing, json_ref item)
 {
+	struct slice type;
+
 	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
 		(passing->fit->without_seals && member_is(passing, item, "role", "assistant")))
 		return fit_map(passing, item, map_item_member);
@@ -146,8 +164,13 @@ static struct slice map_item(struct passing *passing, json_ref item)
 		fit_note(passing->fit, SLICE("image_generation_call"));
 		return FIT_REMOVED;
 	}
-	if (!member_is(passing, item, "type", "reasoning"))
+	type = chat_member_text(passing->p, item, SLICE("type"));
+	if (slice_equal(type, SLICE("agent_message")))
+		return fit_map(passing, item, map_agent_member);
+	if (slice_equal(type, SLICE("compaction")))
 		return map_compaction(passing, item);
+	if (!slice_equal(type, SLICE("reasoning")))
+		return FIT_SAME;
 	if (!passing->fit->without_seals && !is_bridged_reasoning(passing->p, item))
 		return FIT_SAME;
 	fit_note(passing->fit, SLICE("reasoning_items"));

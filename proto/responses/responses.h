@@ -102,6 +102,12 @@ int responses_read_origin(
 /* Of a tool search, its call or its output. */
 bool responses_runs_at_client(const struct json_parser *p, json_ref search);
 
+/*
+ * Whether the encrypted_content of an object of this type is text after all: a summary of the gateway's, or what one
+ * agent tells another. Codex labels that as encrypted, which it is only if OpenAI's model wrote it.
+ */
+bool responses_is_plain(struct slice type, struct slice content);
+
 /* The summary in a compaction item of the gateway's. NULL data: it is another item, or a provider's own. */
 struct slice responses_summary(const struct json_parser *p, json_ref item);
 

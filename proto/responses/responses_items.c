@@ -69,6 +69,15 @@ static int read_file(struct chat_reading *r, struct chat_parts *parts, json_ref 
 	return chat_openai_set_file(r, part, data, INPUT);
 }
 
+bool responses_is_plain(struct slice type, struct slice content)
+{
+	const struct slice fernet = SLICE("gAAAA"); /* how all begins that OpenAI encrypts */
+
+	if (slice_equal(type, SLICE("encrypted_content")))
+		return content.data && !slice_starts_with(content, fernet);
+	return slice_equal(type, SLICE("compaction")) && slice_starts_with(content, RESPONSES_SUMMARY_MARK);
+}
+
 static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref value)
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
@@ -82,6 +91,8 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 		return read_image(r, parts, value);
 	if (slice_equal(type, SLICE("input_file")))
 		return read_file(r, parts, value);
+	if (responses_is_plain(type, chat_member_text(r->p, value, SLICE("encrypted_content"))))
+		return add_text(r, parts, CHAT_TEXT, chat_member_text(r->p, value, SLICE("encrypted_content")));
 	if (slice_equal(type, SLICE("input_audio")))
 		chat_need(r->chat, CHAT_AUDIO_INPUT, INPUT);
 	else if (!type.data)
@@ -133,6 +144,26 @@ static int read_message(struct chat_reading *r, json_ref item)
 	if (chat_member_json(r->p, item, SLICE("phase")).data)
 		chat_drop(r->chat, SLICE("phase"));
 	return read_content(r, &message->parts, json_member(r->p, item, SLICE("content")));
+}
+
+/* Its text says who sent it. */
+static int read_agent_message(struct chat_reading *r, json_ref item)
+{
+	struct chat_message *message = chat_add_message(r->chat, CHAT_USER);
+
+	return message ? read_content(r, &message->parts, json_member(r->p, item, SLICE("content"))) : r->chat->err;
+}
+
+/* Codex changes the effort by an item, which keeps OpenAI's prompt cache. */
+static int read_configuration(struct chat_reading *r, json_ref item)
+{
+	struct slice effort = chat_member_text(r->p, json_member(r->p, item, SLICE("reasoning")), SLICE("effort"));
+
+	if (effort.data)
+		r->chat->effort = effort;
+	if (chat_member_json(r->p, item, SLICE("tools")).data || chat_member_json(r->p, item, SLICE("text")).data)
+		chat_need(r->chat, CHAT_OWN_OPTIONS, SLICE("input.configuration_update"));
+	return 0;
 }
 
 static int read_custom_input(struct chat_reading *r, json_ref item, struct chat_part *call)
@@ -414,6 +445,8 @@ static const struct {
 	{"tool_search_output", read_search_output},
 	{"compaction_trigger", read_compaction_trigger},
 	{"compaction", read_compaction},
+	{"agent_message", read_agent_message},
+	{"configuration_update", read_configuration},
 };
 
 static int read_item(struct chat_reading *r, json_ref item)

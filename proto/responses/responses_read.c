@@ -32,7 +32,8 @@ static int read_reasoning(struct chat_reading *r, json_ref value)
 	if (json_type(r->p, value) != JSON_OBJECT)
 		return chat_read_refuse(
 			r, CHAT_MISTYPED, SLICE("'reasoning' has to be an object."), SLICE("reasoning"));
-	r->chat->effort = chat_member_text(r->p, value, SLICE("effort"));
+	if (!r->chat->effort.data) /* an item of the input may have changed it */
+		r->chat->effort = chat_member_text(r->p, value, SLICE("effort"));
 	/* A provider's thinking is shown as it comes, whatever summary was asked for. */
 	if (chat_given(r->p, json_member(r->p, value, SLICE("summary"))))
 		chat_drop(r->chat, SLICE("reasoning.summary"));

@@ -12,7 +12,7 @@ enum member_trait {
 	MEMBER_ECHO = 128,
 	MEMBER_LOGPROBS = 256,
 	MEMBER_MOSTLY_CODE = 512, /* an id or encoded bytes in the protocols, but a usual name in documents too */
-	MEMBER_SEALED = 1024,     /* encrypted, but for a summary that the gateway wrote */
+	MEMBER_SEALED = 1024,     /* encrypted, but for what responses_is_plain() knows */
 };
 
 #define MEMBER(name, traits)                                                                                           \
@@ -165,7 +165,7 @@ static void visit_text(struct walk *walk, const struct place *place, struct slic
 	}
 	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
 		return;
-	if ((traits & MEMBER_SEALED) && !slice_starts_with(bytes, RESPONSES_SUMMARY_MARK))
+	if ((traits & MEMBER_SEALED) && !responses_is_plain(type_of(walk, place->up), bytes))
 		return;
 	if (slice_equal(place->key, SLICE("input")) && is_tool_call(walk, place->up))
 		piece.traits = (traits & TEXT_JSON) | TEXT_OF_TOOL;

@@ -115,13 +115,29 @@ static bool check_tool_item(struct mock_connection *c, const struct json_parser 
 	return call || mock_find(p, item, "?execution=client") == JSON_NONE || check_output(c, p, input, item);
 }
 
+static bool check_encrypted(struct mock_connection *c, const struct json_parser *p, json_ref object)
+{
+	return slice_starts_with(mock_string(p, object, "encrypted_content"), SLICE("gAAAA")) ||
+	       refuse(c, "The encrypted content could not be verified.", "input", "invalid_encrypted_content");
+}
+
 static bool check_compaction(struct mock_connection *c, const struct json_parser *p, json_ref item)
 {
-	if (mock_find(p, item, "?type=compaction_trigger") != JSON_NONE)
-		return json_next(p, item) == JSON_NONE ||
-		       refuse(c, "A compaction_trigger must be the final input item.", "input", "invalid_value");
-	return slice_starts_with(mock_string(p, item, "encrypted_content"), SLICE("gAAAA")) ||
-	       refuse(c, "The encrypted content could not be verified.", "input", "invalid_encrypted_content");
+	if (mock_find(p, item, "?type=compaction") != JSON_NONE)
+		return check_encrypted(c, p, item);
+	return json_next(p, item) == JSON_NONE ||
+	       refuse(c, "A compaction_trigger must be the final input item.", "input", "invalid_value");
+}
+
+static bool check_agent_message(struct mock_connection *c, const struct json_parser *p, json_ref item)
+{
+	for (json_ref part = mock_find(p, item, "content.*"); part != JSON_NONE; part = json_next(p, part)) {
+		bool encrypted = mock_find(p, part, "?type=encrypted_content") != JSON_NONE;
+
+		if (!(encrypted ? check_encrypted(c, p, part) : check_part(c, p, part, false)))
+			return false;
+	}
+	return true;
 }
 
 static bool check_item(struct mock_connection *c, const struct json_parser *p, json_ref input, json_ref item)
@@ -141,6 +157,10 @@ static bool check_item(struct mock_connection *c, const struct json_parser *p, j
 		return check_output(c, p, input, item);
 	if (mock_listed(type, SLICE("additional_tools|tool_search_call|tool_search_output")))
 		return check_tool_item(c, p, input, item);
+	if (slice_equal(type, SLICE("agent_message")))
+		return check_agent_message(c, p, item);
+	if (slice_equal(type, SLICE("configuration_update")))
+		return true;
 	if (mock_listed(type, SLICE("compaction|compaction_trigger")))
 		return check_compaction(c, p, item);
 	if (slice_equal(type, SLICE("item_reference")))
@@ -151,8 +171,7 @@ static bool check_item(struct mock_connection *c, const struct json_parser *p, j
 
 		if ((id.data && !slice_starts_with(id, SLICE("rs_"))) || summary == JSON_NONE)
 			return refuse(c, "Missing required parameter of a reasoning item.", "input", NULL);
-		return slice_starts_with(mock_string(p, item, "encrypted_content"), SLICE("gAAAA")) ||
-		       refuse(c, "The encrypted content could not be verified.", "input", "invalid_encrypted_content");
+		return check_encrypted(c, p, item);
 	}
 	return refuse(c, "Invalid value for 'input[].type'.", "input[].type", "invalid_value");
 }

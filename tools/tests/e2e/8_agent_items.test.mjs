@@ -4,7 +4,9 @@ import { KEY, MASTER_KEY, post } from "./harness.mjs";
 import { USUAL_MODELS, checkEach, idsOf, openProviders } from "./providers.mjs";
 import { EVENTS, chunk, openScripted } from "./scripted_world.mjs";
 
-const MODELS = { ...USUAL_MODELS, openai: ["gpt-4o", "gpt-5-codex"], openai_compatible: ["Qwen/Qwen3.5-9B"], together: ["Qwen/Qwen3.5-9B"] };
+const MODELS = {
+  ...USUAL_MODELS, openai: ["gpt-4o", "gpt-5-codex"], openai_compatible: ["Qwen/Qwen3.5-9B"], together: ["Qwen/Qwen3.5-9B"], groq: ["openai/gpt-oss-120b"],
+};
 const OPENAI = "openai/gpt-4o", CLAUDE = "anthropic/claude-haiku-4-5", QWEN = "openai_compatible/Qwen/Qwen3.5-9B";
 const translatedFrom = (own) => idsOf(MODELS).filter((id) => !id.startsWith(own));
 const wholeAndStreamed = (models, check) => checkEach(models, async (model) => {
@@ -19,6 +21,10 @@ const additional = (...tools) => ({ type: "additional_tools", id: "at_1", role: 
 const EXEC = { type: "custom", name: "exec", description: "Runs code.", format: { type: "grammar", syntax: "lark", definition: "start: /.+/" } };
 const SEARCH = { type: "tool_search", execution: "client", description: "Finds tools.", parameters: SCHEMA };
 const TRIGGER = { type: "compaction_trigger" };
+const fromAgent = (task) => ({
+  type: "agent_message", author: "/root", recipient: "/root/x",
+  content: [{ type: "input_text", text: "Message Type: NEW_TASK\n" }, { type: "encrypted_content", encrypted_content: task }],
+});
 
 async function send(world, path, body, options) {
   const response = await post(world, path, body, options), text = await response.text();
@@ -156,14 +162,29 @@ const tests = {
     assert.deepEqual(offered(second), ["wait"]);
   }),
 
-  "a summary is masked like any other text": async (world) => {
+  "a summary and a sub-agent's task are masked like any other text": async (world) => {
     const made = await post(world, "/admin/keys", { name: "masked", guardrails: { pii_detection_enabled: true, pii_action: "mask" } }, { key: MASTER_KEY });
     const options = { key: (await made.json()).secret };
-    const item = { type: "compaction", encrypted_content: "tollgate1.summary: ann@example.org wants it mended." };
-    for (const model of [CLAUDE, OPENAI]) {
-      const { sent } = await respond(world, model, [item], {}, options);
-      assert.match(sent, /<\w+> wants it mended/);
-    }
+    const said = "ann@example.org wants it mended.";
+    for (const item of [{ type: "compaction", encrypted_content: `tollgate1.summary: ${said}` }, fromAgent(said)])
+      for (const model of [CLAUDE, OPENAI]) assert.match((await respond(world, model, [item], {}, options)).sent, /<\w+> wants it mended/);
+  },
+
+  "a sub-agent gets its task, unless OpenAI has encrypted it": async (world) => {
+    await checkEach(idsOf(MODELS), async (model) => {
+      const { sent } = await respond(world, model, [fromAgent("Count the files.")]);
+      assert.match(sent, /NEW_TASK.*Count the files/);
+      assert.doesNotMatch(sent, /"encrypted_content"/);
+    });
+    assert.match((await respond(world, OPENAI, [fromAgent("gAAAAtask")])).sent, /"encrypted_content":"gAAAAtask"/);
+    assert.equal((await send(world, "/v1/responses", { model: CLAUDE, input: [fromAgent("gAAAAtask")] })).error.code, "unsupported_feature");
+  },
+
+  "an item changes the effort, and nothing else": async (world) => {
+    const input = [message("user", "Go."), { type: "configuration_update", reasoning: { effort: "high" } }];
+    assert.equal(bodyOf(await respond(world, "groq/openai/gpt-oss-120b", input, { reasoning: { effort: "low" } })).reasoning_effort, "high");
+    const { error } = await send(world, "/v1/responses", { model: CLAUDE, input: [...input, { type: "configuration_update", tools: { replace: [] } }] });
+    assert.equal(error.param, "input.configuration_update");
   },
 
   "a deferred tool is offered once it is referred to, or was called": (world) => checkEach(translatedFrom("anthropic"), async (model) => {
@@ -178,6 +199,8 @@ const tests = {
     assert.match(referred.sent, /The tool Edit is available now/);
     assert.deepEqual(offered(await ask(used("ToolSearch", "None."))), ["ToolSearch"]);
     assert.deepEqual(offered(await ask(used("Edit", "Done."))), ["Edit", "ToolSearch"]);
+    const content = [{ type: "tool_reference", name: "Edit" }, { type: "tool_definition", definition: claudeTool("Late") }].map((tool) => ({ type: "tool_addition", tool }));
+    assert.deepEqual(offered(await ask([{ role: "user", content: "Go." }, { role: "system", content }])), ["Edit", "ToolSearch", "Late"]);
   }),
 
   "references pass to Anthropic as they are": async (world) => {
@@ -229,7 +252,11 @@ const masking = {
   },
 };
 
+// The gateway writes a stream that may be continued, also in the provider's own dialect.
+const recovering = { "OpenAI's own compaction passes": tests["OpenAI's own compaction passes, and no other kind goes on without it"] };
+
 export const suites = [
+  { name: "agent items with stream recovery", open: (build) => openProviders(build, MODELS, { extra: "routing: { stream_recovery: continue }\n" }), tests: recovering },
   { name: "agent items", open: (build) => openProviders(build, MODELS, { extraModels }), tests },
   { name: "agent items with masking", open: (build) => openScripted(build, MASKED), tests: masking },
 ];
