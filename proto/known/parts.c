@@ -34,6 +34,7 @@ const struct known_part known_parts[] = {
 	{SLICE_INIT("tool_addition"), PART_TOOLS},
 	{SLICE_INIT("compaction"), PART_TOOLS},
 	/* OpenAI's others. A video that a reference names is read by the tool video_read alone. */
+	{SLICE_INIT("agent_message"), PART_PLAIN},
 	{SLICE_INIT("apply_patch_call"), PART_PLAIN},
 	{SLICE_INIT("apply_patch_call_output"), PART_PLAIN},
 	{SLICE_INIT("clock_call"), PART_PLAIN},
@@ -43,6 +44,7 @@ const struct known_part known_parts[] = {
 	{SLICE_INIT("computer_call"), PART_PLAIN},
 	{SLICE_INIT("computer_call_output"), PART_PLAIN},
 	{SLICE_INIT("current_time_reminder"), PART_PLAIN},
+	{SLICE_INIT("encrypted_content"), PART_PLAIN},
 	{SLICE_INIT("file_search_call"), PART_PLAIN},
 	{SLICE_INIT("image_generation_call"), PART_PLAIN},
 	{SLICE_INIT("input_audio"), PART_PLAIN},
@@ -53,6 +55,8 @@ const struct known_part known_parts[] = {
 	{SLICE_INIT("mcp_approval_response"), PART_PLAIN},
 	{SLICE_INIT("mcp_call"), PART_PLAIN},
 	{SLICE_INIT("mcp_list_tools"), PART_PLAIN},
+	{SLICE_INIT("multi_agent_call"), PART_PLAIN},
+	{SLICE_INIT("multi_agent_call_output"), PART_PLAIN},
 	{SLICE_INIT("program"), PART_PLAIN},
 	{SLICE_INIT("program_output"), PART_PLAIN},
 	{SLICE_INIT("reasoning_deadline"), PART_PLAIN},
@@ -69,6 +73,7 @@ const struct known_part known_parts[] = {
 	/* Anthropic's others. */
 	{SLICE_INIT("advisor_tool_result"), PART_PLAIN},
 	{SLICE_INIT("bash_code_execution_tool_result"), PART_PLAIN},
+	{SLICE_INIT("browser_state"), PART_PLAIN},
 	{SLICE_INIT("code_execution_tool_result"), PART_PLAIN},
 	{SLICE_INIT("fallback"), PART_PLAIN},
 	{SLICE_INIT("mcp_tool_listing"), PART_PLAIN},

@@ -31,8 +31,9 @@ static const char *const guarded_in_root[] = {"model", "stream", "stream_options
 	"system", "instructions", "n", "best_of", "max_tokens", "max_completion_tokens", "max_output_tokens", "tools",
 	"functions", "max_tool_calls", "web_search_options", "mcp_servers", "service_tier", "speed", "modalities",
 	"audio", "prediction", "thinking", "reasoning", "reasoning_effort", "cache_control", "size", "quality",
-	"response_format", "store", "background", "previous_response_id", "conversation", "container",
-	"x-routing-hints", "x-fallback-chain", NULL};
+	"response_format", "store", "background", "previous_response_id", "conversation", "container", "thread",
+	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "x-routing-hints",
+	"x-fallback-chain", NULL};
 static const char *const guarded_below[] = {"type", "id", "source", "file", "file_id", "file_ids", "file_url",
 	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", NULL};
 

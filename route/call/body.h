@@ -22,10 +22,17 @@ struct survey {
 	bool excludes; /* its hints exclude a provider */
 };
 
+/* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
+struct side_bound {
+	int64_t nusd;                    /* at most, at the dearest candidate */
+	const struct api_error *refusal; /* NULL: there is such a bound */
+};
+
 struct call_body {
 	uint64_t counted_bytes, address_id;
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
+	struct side_bound side;
 	/* Of call_offload(). */
 	call_step_function *work, *then;
 	enum call_step step, result;

@@ -8,6 +8,7 @@
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
+#include "route/call/side_calls.h"
 #include "route/call/user.h"
 #include "route/money/budget_bound.h"
 #include "route/money/hourly.h"
@@ -79,6 +80,7 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 	} else {
 		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
 		call->budget.price_extras = find_extras(call);
+		side_bound(call);
 		recall_note_bound(call);
 	}
 	prompt->prompts = payload->counts.prompts;
@@ -118,6 +120,7 @@ int64_t price_most_nusd(
 		call_fee_ppm(call));
 	if (payload_is_media(&call->payload))
 		nusd = add_nusd(nusd, pieces_nusd(call, model));
+	nusd = add_nusd(nusd, call->body.side.nusd);
 	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
 }
 
@@ -150,7 +153,7 @@ static __attribute__((noinline)) void reserve_estimate(const struct call *call, 
 
 /* Of the candidates that are skipped. */
 struct pricing {
-	bool unbounded, provider_tool, fast;
+	bool unbounded, side, fast;
 	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
 };
 
@@ -172,8 +175,8 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 		pricing->fast = true;
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	if (call->body.prompt.has_provider_tool && !dialect_translates(call->request->dialect, candidate->dialect)) {
-		pricing->provider_tool = true;
+	if (call->body.side.refusal && side_reaches(call, candidate)) {
+		pricing->side = true;
 		return VERDICT_OVER_BUDGET;
 	}
 	if (!prompt_bound_tokens(
@@ -204,13 +207,8 @@ static enum call_step refuse_all(struct call *call, const struct pricing *pricin
 						 SLICE("This API key has a budget, and fast mode has no price. Leave "
 						       "out 'speed', or use a key without a budget."),
 						 SLICE("speed")));
-	if (pricing->provider_tool)
-		return call_refuse(call, api_error_of(400, SLICE("unbounded_input"),
-						 SLICE("This API key has a budget, and nothing tells how much input a "
-						       "tool brings that the "
-						       "provider runs, such as web search. Leave it out, or use a key "
-						       "without a budget."),
-						 SLICE("tools")));
+	if (pricing->side)
+		return call_refuse(call, *call->body.side.refusal);
 	if (pricing->unbounded)
 		return call_refuse(call,
 			api_error_of(400, SLICE("unbounded_input"),
@@ -235,7 +233,10 @@ static enum call_step list_prices(struct call *call)
 	for (unsigned i = 0; i < plan->candidate_count; i++)
 		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
 			.hosted = price_is_hosted(call, &plan->candidates[i]),
-			.allowance = limit_allowance_of(limit->subject, plan->candidates[i].model),
+			/* Free tokens cover a share of the whole cost, which would include other models'. */
+			.allowance = call->body.side.nusd
+					     ? NULL
+					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens};
 	prices[0].nusd += output_ample_nusd(call, &plan->candidates[0]);
 	limit->ask.prices = prices;

@@ -2,6 +2,7 @@
 #include "route/call/recall.h"
 
 #include "route/attempt/media.h"
+#include "route/call/side_calls.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -167,13 +168,13 @@ void recall_note_bound(struct call *call)
 	const struct fact_bound fact = {.messages = bound->messages,
 		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
 			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
-			 flag_if(bound->unbounded.data, BOUND_NONE) |
-			 flag_if(bound->has_provider_tool, BOUND_PROVIDER_TOOL),
+			 flag_if(bound->unbounded.data, BOUND_NONE) | flag_if(call->body.side.refusal, BOUND_NO_SIDE),
 		.price_extras = call->budget.price_extras,
 		.other_bytes = payload_document(&call->payload).size - bound->bytes,
 		.images = bound->images,
 		.files = bound->files,
-		.prediction_bytes = bound->prediction_bytes};
+		.prediction_bytes = bound->prediction_bytes,
+		.side_nusd = (uint64_t)call->body.side.nusd};
 
 	FACTS_NOTE(&call->facts, FACT_BOUND, &fact);
 }
@@ -184,6 +185,8 @@ void recall_bound(struct call *call)
 
 	call->facts.assumed |= !FACTS_FIRST(&call->facts, FACT_BOUND, &fact);
 	call->budget.price_extras = (uint32_t)fact.price_extras;
+	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(fact.side_nusd, INT64_MAX),
+		.refusal = fact.flags & BOUND_NO_SIDE ? &side_provider_tool : NULL};
 	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - fact.other_bytes,
 		.messages = fact.messages,
 		.images = fact.images,
@@ -192,7 +195,6 @@ void recall_bound(struct call *call)
 		.has_tools = fact.flags & BOUND_TOOLS,
 		.has_recording = fact.flags & BOUND_RECORDING,
 		.has_unsure_image = fact.flags & BOUND_UNSURE_IMAGE,
-		.has_provider_tool = fact.flags & BOUND_PROVIDER_TOOL,
 		.fast = fact.flags & BOUND_FAST,
 		.unbounded = fact.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
 }

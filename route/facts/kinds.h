@@ -73,10 +73,10 @@ enum {
 	BOUND_UNSURE_IMAGE = 4,
 	BOUND_FAST = 8,
 	BOUND_NONE = 16,
-	BOUND_PROVIDER_TOOL = 32
+	BOUND_NO_SIDE = 32 /* what its provider may do besides has no bound */
 };
 struct fact_bound {
-	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes;
+	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
 };
 
 struct fact_media { /* the most that it can use */

@@ -48,6 +48,19 @@ static bool is_among(const struct strings *names, const char *name)
 	return false;
 }
 
+static bool lists_none(const struct strings *allowed, const struct strings *blocked)
+{
+	return !blocked->count && (!allowed->count || is_among(allowed, "*"));
+}
+
+bool lists_allow_every_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return is_among(&key->models, "*") && lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
+	       (!workspace || lists_none(&workspace->routing.allowed_models, &workspace->routing.blocked_models)) &&
+	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
+}
+
 bool routing_allows_provider(const struct settings *settings, const char *name)
 {
 	const struct routing_features *routing = &settings->routing.more;

@@ -18,6 +18,10 @@ bool workspace_allows_provider(const struct workspace_settings *workspace, const
 bool routing_allows_model(const struct settings *settings, struct slice model_id);
 bool routing_allows_provider(const struct settings *settings, const char *name);
 
+/* Whether no list of the key, its workspace or the gateway could keep it from a model. */
+bool lists_allow_every_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key);
+
 static inline bool key_has_preferences(const struct workspace_settings *workspace, const struct key_settings *key)
 {
 	return key->routing.given || (workspace && workspace->routing.given);

@@ -22,6 +22,7 @@ static const struct member request_members[] = {
 	{SLICE_INIT("system"), USE_LEADS},
 	{SLICE_INIT("extra_body"), USE_LEADS},
 	{SLICE_INIT("conversation"), USE_NAMES},
+	{SLICE_INIT("thread"), USE_NAMES},
 	{SLICE_INIT("prompt"), USE_NAMES},
 	{SLICE_INIT("cached_content"), USE_NAMES},
 	{SLICE_INIT("container"), USE_NAMES_OR_LEADS},

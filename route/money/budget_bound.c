@@ -142,7 +142,8 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 	enum tool_runner runner = tool_runner_of(json, tool);
 
 	bound->has_tools = true;
-	bound->has_provider_tool |= runner == TOOL_PROVIDER || runner == TOOL_ADVISOR;
+	bound->has_provider_tool |= runner == TOOL_PROVIDER;
+	bound->has_advisor |= runner == TOOL_ADVISOR;
 	bound->bytes += runner == TOOL_CALLER_SET ? TOOL_SET_BYTES : 0;
 }
 
@@ -171,6 +172,7 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 		bound->unbounded = SLICE("mcp_servers");
 	if (is_given(json, json_member(json, 0, SLICE("prompt")), SLICE("id"))) /* a template that the provider keeps */
 		bound->unbounded = SLICE("prompt");
+	bound->files += is_given(json, json_member(json, 0, SLICE("resumption")), SLICE("token")); /* a sealed turn */
 	read_items(json, SLICE("messages"), bound);
 	read_items(json, SLICE("input"), bound);
 	read_tools(json, bound);

@@ -137,6 +137,8 @@ static const struct schema_field gpu_fields[] = {
 };
 static const struct schema gpu_schema = SCHEMA(gpu_fields);
 
+static const char *const unknown_fields_names[] = {"pass", "drop", "refuse", NULL}; /* enum unknown_fields */
+
 static const struct schema_field provider_fields[] = {
 	{.name = "name",
 		.type = SCHEMA_STRING,
@@ -185,6 +187,13 @@ static const struct schema_field provider_fields[] = {
 		.count_offset = offsetof(struct provider_settings, header_count),
 		.secret = true,
 		.meaning = "Headers of every request to this provider, at most 2,048 bytes."},
+	{.name = "unknown_fields",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct provider_settings, unknown_fields),
+		.names = unknown_fields_names,
+		.fallback = "pass",
+		.meaning = "What becomes of the top-level members of a JSON request that the gateway does not know: "
+			   "`pass` sends them, `drop` names them in `X-Gateway-Dropped`, and `refuse` answers 400."},
 	ROW_PART("timeouts", timeout_schema, "Timeouts of calls to this provider."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,

@@ -18,6 +18,8 @@ struct credential_settings {
 	const char *workspace;        /* whose own it is, and before others for it; NULL: for everybody */
 };
 
+enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_REFUSE };
+
 struct provider_settings {
 	char *name, *base_url, *region, *api_version;
 	const struct provider_kind *kind;
@@ -26,6 +28,7 @@ struct provider_settings {
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
 	bool has_first_token;                                            /* set in the file, not the default */
 	bool optional;
+	enum unknown_fields unknown_fields;
 	unsigned header_count;
 	struct named_value *headers;
 	uint32_t max_concurrency;

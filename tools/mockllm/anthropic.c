@@ -2,6 +2,7 @@
  * Anthropic's Messages, requests: what the real API refuses is refused here with its error. Written from the
  * description of that API, not from the gateway's translation, so that one cannot agree with the other's mistakes.
  */
+#include "tools/mockllm/anthropic_betas.h"
 #include "tools/mockllm/rules.h"
 
 #define XXH_INLINE_ALL
@@ -64,6 +65,7 @@ static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 	static const char *const known[] = {"model", "max_tokens", "messages", "system", "stop_sequences", "stream",
 		"tools", "tool_choice", "thinking", "output_config", "metadata", "service_tier", "speed",
 		"cache_control", "container", "inference_geo", "temperature", "top_p", "top_k", "context_management",
+		"thread", "fallbacks",
 		NULL};
 	char memory[256];
 	struct text t = text_over(memory, sizeof(memory));
@@ -254,7 +256,7 @@ static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 
 static bool check(struct mock_connection *c, const struct json_parser *p)
 {
-	return check_fields(c, p) && check_options(c, p) && check_prompt(c, p);
+	return check_fields(c, p) && check_options(c, p) && check_prompt(c, p) && mock_messages_check_betas(c, p);
 }
 
 /* Counting takes no limit and none of what only an answer depends on. */

@@ -1,6 +1,8 @@
-/* `reference`: prints the parts of the manual that come from tables in the code. `make docs` puts them in place. */
+/* `reference`: prints tables of the code: the parts of the manual that `make docs` puts in place, and one for a test.
+ */
 #include "store/receipt.h"
 #include "tools/reference/configuration.h"
+#include "tools/reference/known.h"
 
 #include <stdio.h>
 
@@ -20,8 +22,10 @@ int main(int argc, char **argv)
 		}
 	} else if (strcmp(name, "receipt") == 0) {
 		receipt_print_reference(&page);
+	} else if (strcmp(name, "known") == 0) {
+		known_print(&page);
 	} else {
-		fputs("usage: reference configuration|receipt\n", stderr);
+		fputs("usage: reference configuration|receipt|known\n", stderr);
 		return 2;
 	}
 	if (page.full) {

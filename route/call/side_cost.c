@@ -1,0 +1,253 @@
+/*
+ * The most that side calls add to a call's cost. The requested model and each fallback take a turn, and the provider
+ * bills those that decline too. A turn is one pass over the prompt, or several if advisors are asked in between, and a
+ * compaction may come before each pass. Each pass reads all that was written before it.
+ */
+#include "route/call/side_calls.h"
+
+#include "proto/known/side_calls.h"
+#include "route/call/internal.h"
+#include "route/money/hourly.h"
+#include "route/money/price_extras.h"
+#include "route/money/price_names.h"
+
+#include <sys/param.h>
+
+enum {
+	SIDE_CALLS_MAX = 8,
+	/* A model may go on asking an advisor that is used up. Anthropic pauses a turn after so many passes. */
+	LOOP_PASSES = 10,
+	PASS_FRAME_TOKENS = 1024, /* the provider's own words for an advisor or a summary */
+	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
+};
+
+#define REFUSAL(code_, param_, text)                                                                                   \
+	{                                                                                                              \
+		.status = 400, .code = SLICE_INIT(code_), .param = SLICE_INIT(param_),                                 \
+		.message = SLICE_INIT("This API key has a budget, and " text ", or use a key without a budget.")       \
+	}
+
+const struct api_error side_provider_tool = REFUSAL("unbounded_input", "tools",
+	"nothing bounds the input from a tool that the provider runs, such as web search. Leave the tool out");
+
+static const struct api_error unbounded[] = {
+	[SIDE_FALLBACK] = REFUSAL("unbounded_input", "fallbacks",
+		"nothing bounds the cost of these fallbacks. Name a few models and a limit of tokens"),
+	[SIDE_ADVISOR] = REFUSAL("unbounded_input", "tools",
+		"nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
+	[SIDE_COMPACTION] = REFUSAL("unbounded_input", "context_management",
+		"nothing bounds a compaction's summary, since the model has no 'max_output_tokens'. Leave it out"),
+	[SIDE_AGENTS] =
+		REFUSAL("unbounded_input", "multi_agent", "nothing bounds the number of subagents. Leave them out"),
+};
+
+static const struct api_error unpriced[] = {
+	[SIDE_FALLBACK] =
+		REFUSAL("price_unknown", "fallbacks", "a fallback's model or speed has no price. Name another"),
+	[SIDE_ADVISOR] = REFUSAL("price_unknown", "tools", "the advisor's model has no price. Name another"),
+};
+
+struct sides {
+	unsigned count;
+	struct side_call list[SIDE_CALLS_MAX];
+	const struct api_error *refusal;
+};
+
+/* A model as it takes part in the call. */
+struct speaker {
+	const struct price_settings *price;
+	uint64_t output_tokens;         /* of one pass */
+	uint64_t summary_tokens;        /* all that the model can write; 0: not known */
+	uint64_t context_window_tokens; /* 0: not known */
+};
+
+struct cost_sum {
+	const struct call *call;
+	const struct candidate *candidate;
+	struct sides *sides;
+	uint32_t extras;
+	uint64_t prompt_tokens; /* at most, by now */
+	int64_t nusd;
+};
+
+static int64_t times_nusd(int64_t nusd, uint64_t count)
+{
+	return (int64_t)MIN((__int128)nusd * count, BUDGET_REQUEST_MAX_NUSD);
+}
+
+static int64_t pass_nusd(const struct cost_sum *sum, const struct speaker *speaker, uint64_t output_tokens)
+{
+	struct price_bound bound = {
+		sum->prompt_tokens, output_tokens, sum->call->request->received_wall_ns, sum->extras};
+
+	if (speaker->context_window_tokens)
+		bound.prompt_tokens = MIN(bound.prompt_tokens, speaker->context_window_tokens);
+	return price_bound_nusd(speaker->price, &bound, call_fee_ppm(sum->call));
+}
+
+static void add_passes(struct cost_sum *sum, const struct speaker *speaker, uint64_t output_tokens, uint64_t passes)
+{
+	sum->nusd += times_nusd(pass_nusd(sum, speaker, output_tokens), passes);
+}
+
+static struct speaker speaker_of(const struct model_settings *model, uint64_t max_tokens)
+{
+	uint64_t most = model ? model->max_output_tokens : 0;
+
+	return (struct speaker){.output_tokens = most && (!max_tokens || most < max_tokens) ? most : max_tokens,
+		.summary_tokens = most,
+		.context_window_tokens = model ? model->context_window : 0};
+}
+
+/* 0: the request has no limit that its provider is sure to heed. */
+static uint64_t request_limit_tokens(const struct call *call)
+{
+	return call->payload.counts.output_bounded ? call->payload.counts.output_tokens : 0;
+}
+
+/* False: the refusal is set. */
+static bool find_speaker(struct cost_sum *sum, const struct side_call *side, struct speaker *speaker)
+{
+	const struct settings *settings = sum->call->request->settings;
+	bool inherits = side->kind == SIDE_FALLBACK && !side->max_tokens;
+	const struct model_settings *model = NULL;
+
+	for (unsigned i = 0; i < settings->model_count && !model; i++)
+		if (side_names(sum->candidate, side->model, &settings->models[i]))
+			model = &settings->models[i];
+	*speaker = speaker_of(model, inherits ? request_limit_tokens(sum->call) : side->max_tokens);
+	speaker->price = price_of_name(settings, sum->candidate->deployment, side->model);
+	if (!speaker->price || side->fast)
+		sum->sides->refusal = &unpriced[side->kind];
+	else if (!speaker->output_tokens)
+		sum->sides->refusal = &unbounded[side->kind];
+	return !sum->sides->refusal;
+}
+
+/* Lets the prompt grow by all advice, and returns the passes of the turn. */
+static uint64_t count_passes(struct cost_sum *sum)
+{
+	const struct sides *sides = sum->sides;
+	struct speaker advisor;
+	uint64_t uses = 0;
+
+	for (const struct side_call *side = sides->list; side < sides->list + sides->count; side++) {
+		if (side->kind != SIDE_ADVISOR || !find_speaker(sum, side, &advisor))
+			continue;
+		uses += side->max_uses;
+		sum->prompt_tokens += side->max_uses * (advisor.output_tokens + PASS_FRAME_TOKENS);
+	}
+	return uses ? MAX(uses + 1, LOOP_PASSES) : 1;
+}
+
+static void add_compaction(
+	struct cost_sum *sum, const struct side_call *side, const struct speaker *speaker, uint64_t passes)
+{
+	const uint64_t written_tokens = side->counts_output ? speaker->output_tokens : 0;
+
+	if ((written_tokens || !side->counts_output) && sum->prompt_tokens + written_tokens < side->trigger_tokens)
+		return;
+	if (!speaker->summary_tokens)
+		sum->sides->refusal = &unbounded[SIDE_COMPACTION];
+	sum->prompt_tokens += PASS_FRAME_TOKENS + written_tokens;
+	add_passes(sum, speaker, speaker->summary_tokens, passes);
+	sum->prompt_tokens += speaker->summary_tokens;
+}
+
+static void add_turn(struct cost_sum *sum, const struct speaker *speaker)
+{
+	const struct sides *sides = sum->sides;
+	const uint64_t passes = count_passes(sum);
+	struct speaker advisor;
+
+	sum->prompt_tokens += (passes - 1) * speaker->output_tokens;
+	for (const struct side_call *side = sides->list; side < sides->list + sides->count; side++)
+		if (side->kind == SIDE_COMPACTION)
+			add_compaction(sum, side, speaker, passes);
+	for (const struct side_call *side = sides->list; side < sides->list + sides->count; side++)
+		if (side->kind == SIDE_ADVISOR && find_speaker(sum, side, &advisor))
+			add_passes(sum, &advisor, advisor.output_tokens, side->max_uses);
+	add_passes(sum, speaker, speaker->output_tokens, passes);
+	sum->prompt_tokens += speaker->output_tokens;
+}
+
+/* Beyond the one plain pass that every call reserves. 0 for a candidate that its own price or prompt refuses. */
+static int64_t candidate_nusd(struct cost_sum *sum)
+{
+	const struct call *call = sum->call;
+	const struct model_settings *model = sum->candidate->model;
+	const struct sides *sides = sum->sides;
+	struct speaker speaker = speaker_of(model, request_limit_tokens(call));
+	int64_t plain_nusd;
+
+	if (!model->price.known || hourly_applies(sum->candidate->provider, model) ||
+		!prompt_bound_tokens(
+			&call->body.prompt, sum->candidate->provider->kind, model->context_window, &sum->prompt_tokens))
+		return 0;
+	speaker.price = &model->price;
+	plain_nusd = pass_nusd(sum, &speaker, speaker.output_tokens);
+	add_turn(sum, &speaker);
+	for (const struct side_call *side = sides->list; side < sides->list + sides->count; side++)
+		if (side->kind == SIDE_FALLBACK && find_speaker(sum, side, &speaker))
+			add_turn(sum, &speaker);
+	return times_nusd(MAX(sum->nusd - plain_nusd, 0), payload_answer_count(&call->payload));
+}
+
+static bool has_bound(const struct side_call *side)
+{
+	if (side->kind == SIDE_ADVISOR && (!side->max_uses || side->max_uses > USES_MAX))
+		return false;
+	return side->kind == SIDE_COMPACTION || side->model.data;
+}
+
+/* Any other tool with a model is one that the provider runs, and is refused as such. */
+static void list_side(void *context, const struct side_call *side)
+{
+	struct sides *sides = context;
+
+	if (side->kind == SIDE_TOOL)
+		return;
+	if (sides->count < SIDE_CALLS_MAX && has_bound(side))
+		sides->list[sides->count++] = *side;
+	else
+		sides->refusal = &unbounded[side->kind];
+}
+
+static __attribute__((noinline)) int64_t most_nusd(const struct call *call, struct sides *sides)
+{
+	const uint32_t extras = price_extras_read(call->payload.json);
+	int64_t most = 0;
+
+	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
+		struct cost_sum sum = {call, &call->plan.candidates[i], sides, .extras = extras};
+		int64_t nusd = side_reaches(call, sum.candidate) ? candidate_nusd(&sum) : 0;
+
+		most = MAX(most, nusd);
+	}
+	return most;
+}
+
+void side_bound(struct call *call)
+{
+	struct side_bound *bound = &call->body.side;
+	struct sides sides;
+	const struct side_walk walk = {call->payload.json, list_side, &sides};
+
+	*bound = (struct side_bound){0};
+	sides.count = 0;
+	sides.refusal = NULL;
+	if (!payload_is_chat(&call->payload))
+		return;
+	side_calls_of_members(&walk);
+	if (call->body.prompt.has_advisor)
+		side_calls_of_tools(&walk);
+	if (call->body.prompt.has_provider_tool)
+		sides.refusal = &side_provider_tool;
+	if (thread_is_asked(call))
+		sides.refusal = &thread_under_budget;
+	if (sides.count && !sides.refusal)
+		bound->nusd = most_nusd(call, &sides);
+	bound->refusal = sides.refusal;
+	if (bound->refusal)
+		bound->nusd = 0;
+}

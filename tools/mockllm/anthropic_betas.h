@@ -1,0 +1,10 @@
+/* The members of Anthropic's Messages that reach stored state or another model. */
+#ifndef TOOLS_MOCKLLM_ANTHROPIC_BETAS_H
+#define TOOLS_MOCKLLM_ANTHROPIC_BETAS_H
+
+#include "tools/mockllm/mock.h"
+
+/* After the prompt was counted: a thread adds its history. False: refused. */
+bool mock_messages_check_betas(struct mock_connection *c, const struct json_parser *p);
+
+#endif
