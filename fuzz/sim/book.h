@@ -104,6 +104,7 @@ struct call {
 	bool got_done;
 	unsigned status, retry_after_s;
 	unsigned output_max, prompt_guess; /* tokens, in a race */
+	bool reasons;                      /* it asks for thoughts, which its provider bills and does not send */
 	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;
 	char request_id[ID_BYTES];

@@ -114,7 +114,7 @@ static void stream_body(
 	unsigned error_at, count;
 
 	attempt->deltas = (unsigned)pick(s, 1, chance(s, 6000) && !s->terms.budget_nusd ? 120 : 12);
-	attempt->delta_bytes = (unsigned)pick(s, 1, 120);
+	attempt->delta_bytes = (unsigned)pick(s, 1, s->terms.race.open_ended ? 60 : 120); /* so that none is cut */
 	if (chance(s, s->terms.flood)) {
 		attempt->deltas = (unsigned)pick(s, 100, 200);
 		attempt->delta_bytes =

@@ -284,6 +284,7 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		return wrong(u, "a request with the gateway's own extensions"), NULL;
 	if (call_is_stream(call) != asked.stream)
 		return wrong(u, "a request that streams where the client's does not, or the other way"), NULL;
+	race_note_limit(u->provider->scenario, call, body);
 	return call;
 }
 

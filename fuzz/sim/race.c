@@ -3,6 +3,7 @@
 
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/gate.h"
+#include "fuzz/sim/look.h"
 #include "fuzz/sim/request.h"
 
 enum {
@@ -11,6 +12,8 @@ enum {
 	CALL_TOKENS_MAX = 1300,    /* more than a call reserves: a body of 3,000 bytes, and OUTPUT_MAX */
 	CALL_TOKENS_MEAN = 350,
 	OUTPUT_MAX = 500,
+	OUTPUT_HUGE = 128000,
+	OPEN_BUDGET_FACTOR = 100, /* so that a portion of what is left is more than the least output */
 	CALL_MEAN_NUSD = 120000,
 	DEPOSITS_MAX = 60,
 	DEPOSIT_NUSD = 50 * CALL_MEAN_NUSD, /* less than the limits would let through */
@@ -56,6 +59,20 @@ static void draw_weather(struct scenario *s, struct terms *t)
 	t->durability = DURABILITY_PROCESS;
 }
 
+/* Tokens are not limited: what exceeds a guess counts only when the call ends. */
+static void draw_open_ends(struct scenario *s, struct terms *t)
+{
+	struct race_terms *race = &t->race;
+
+	race->open_ended = true;
+	if (race->met == RACE_TOKENS)
+		race->calls_a_minute = (unsigned)(race->tokens_a_minute / CALL_TOKENS_MEAN);
+	race->met = RACE_REQUESTS;
+	race->tokens_a_minute = UINT64_C(1000000000000);
+	if (chance(s, HALF))
+		t->budget_nusd = (int64_t)pick(s, 1, OPEN_BUDGET_FACTOR) * CALL_MEAN_NUSD * race->calls_a_minute;
+}
+
 void race_draw(struct scenario *s)
 {
 	struct terms *t = &s->terms;
@@ -81,6 +98,8 @@ void race_draw(struct scenario *s)
 		race->hosted = true;
 		race->free_tokens = chance(s, HALF) ? pick(s, 1, 50) * CALL_TOKENS_MEAN : 0;
 	}
+	if (s->seed % 5 == 0)
+		draw_open_ends(s, t);
 }
 
 enum call_kind race_draw_kind(struct scenario *s, const struct call *last)
@@ -128,6 +147,8 @@ void race_print(const struct scenario *s, FILE *file)
 		(unsigned long long)(race->ramp_ns / NS_PER_S), race->calls_a_minute,
 		(unsigned long long)race->tokens_a_minute, (long long)s->terms.budget_nusd,
 		race->spends_all ? "providers count what was reserved" : "providers count less than what was reserved");
+	if (race->open_ended)
+		fprintf(file, "calls name a huge limit or none, and some reason unseen\n");
 	if (race->hosted)
 		fprintf(file, "the model is paid from the balance, but for %llu tokens\n",
 			(unsigned long long)race->free_tokens);
@@ -162,9 +183,32 @@ uint64_t race_pause_ns(struct scenario *s, struct call *last)
 	return s->ending || sim_now_ns(s->sim) + pause_ns > race->ends_ns ? UINT64_MAX : pause_ns;
 }
 
-void race_draw_output(struct scenario *s, struct call *call)
+void race_write_output(struct scenario *s, struct call *call, struct bytes *json)
 {
 	call->output_max = (unsigned)pick(s, 1, OUTPUT_MAX);
+	if (s->terms.race.open_ended) {
+		const unsigned limits[] = {0, 0, OUTPUT_HUGE, call->output_max};
+
+		call->output_max = limits[pick(s, 0, 3)];
+		call->reasons = chance(s, HALF);
+	}
+	if (call->output_max)
+		bytes_print(json, ",\"max_tokens\":%u", call->output_max);
+	if (call->reasons)
+		bytes_add(json, SLICE(",\"reasoning_effort\":\"high\""));
+}
+
+/* Without a limit, only a stream that shows all of its output is bounded: by its bytes. */
+void race_note_limit(const struct scenario *s, struct call *call, struct slice body)
+{
+	int64_t tokens;
+
+	if (!s->terms.race.open_ended)
+		return;
+	if (look_integer(look_member(body, "max_tokens"), &tokens))
+		call->output_max = (unsigned)tokens;
+	else
+		call->output_max = call_is_stream(call) && !call->reasons ? OUTPUT_MAX : OUTPUT_HUGE;
 }
 
 /* As the contract says what is reserved: four bytes of the request are a token, and then what it may answer. */
@@ -179,6 +223,8 @@ void race_draw_figures(struct scenario *s, const struct call *call, struct figur
 
 	*f = (struct figures){.prompt = all ? call->prompt_guess : (int64_t)pick(s, 1, call->prompt_guess),
 		.completion = all ? call->output_max : (int64_t)pick(s, 1, call->output_max)};
+	if (call->reasons)
+		f->reasoning = f->completion - 1;
 }
 
 /* ---- what is counted ---- */

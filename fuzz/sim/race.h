@@ -10,6 +10,9 @@
  *   budget     with each arrival, all that the providers' answers will cost is within the budget
  *   balance    in a quarter of the races the model is hosted, and clients make deposits: no more is spent than was paid
  *              in, and no more tokens are free than there are
+ *
+ * In a fifth of the races calls name a huge limit or none, and some reason unseen. Their providers write as much as the
+ * request that reaches them allows.
  */
 #ifndef FUZZ_SIM_RACE_H
 #define FUZZ_SIM_RACE_H
@@ -38,7 +41,8 @@ void race_write_deposit(struct scenario *s, const struct call *call, struct byte
 int64_t race_deposited_nusd(const struct scenario *s); /* at most */
 
 /* What a call asks, and what its provider is to count: no more than was reserved. */
-void race_draw_output(struct scenario *s, struct call *call);
+void race_write_output(struct scenario *s, struct call *call, struct bytes *json);
+void race_note_limit(const struct scenario *s, struct call *call, struct slice body); /* as it reached the provider */
 void race_note_body(struct call *call, size_t body_bytes);
 void race_draw_figures(struct scenario *s, const struct call *call, struct figures *figures);
 

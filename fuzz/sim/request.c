@@ -153,10 +153,8 @@ static void write_body(struct scenario *s, struct call *call, struct bytes *json
 		bytes_add(json, SLICE(",\"x-fallback-chain\":[\"sim/two\",\"sim/one\"]"));
 	if (chance(s, 10000))
 		bytes_add(json, SLICE(",\"temperature\":0.25,\"x-routing-hints\":{\"priority\":\"cost\"}"));
-	if (is_race(s)) {
-		race_draw_output(s, call);
-		bytes_print(json, ",\"max_tokens\":%u", call->output_max);
-	}
+	if (is_race(s))
+		race_write_output(s, call, json);
 	if (!subject_first) {
 		bytes_add(json, SLICE(","));
 		write_subject(call, text_bytes, json);

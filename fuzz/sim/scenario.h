@@ -35,6 +35,7 @@ struct race_terms {
 	bool hosted;                                           /* the model is paid from the balance, */
 	uint64_t free_tokens;                                  /* but for so many a month */
 	bool spends_all;                                       /* providers count as much as was reserved */
+	bool open_ended;                                       /* calls name a huge limit of tokens, or none */
 	enum { RACE_NOTHING, RACE_REQUESTS, RACE_TOKENS } met; /* the limit that has to be reached */
 };
 

@@ -100,6 +100,7 @@ static void print_request(const struct receipt *r, struct text *t)
 	add_bool(t, SLICE(",\"quality_asked\":"), ranked && d->quality_asked);
 	add_number(t, SLICE(",\"max_latency_ms\":"), ranked && d->latency_ns, d->latency_ns / NS_PER_MS);
 	add_number(t, SLICE(",\"tokens\":"), ranked, d->tokens);
+	add_number(t, SLICE(",\"output_cap\":"), r->output_cap_tokens, r->output_cap_tokens);
 }
 
 static void print_replay(const struct receipt *r, struct text *t)

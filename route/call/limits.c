@@ -36,8 +36,9 @@ static bool settle(struct call *call, struct limit_request *limit, const struct 
 {
 	if (!limit->admitted)
 		return true;
-	if (call->outcome == OUTCOME_SERVED && limit->subject->counts_tokens && limits_guess_output(call, limit->subject) &&
-		call->attempts.latest && call->attempts.latest->usage.completion_tokens)
+	if (call->outcome == OUTCOME_SERVED && limit->subject->counts_tokens &&
+		limits_guess_output(call, limit->subject) && call->attempts.latest &&
+		call->attempts.latest->usage.completion_tokens)
 		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
 	if (claim_of(call, limit))
 		quota_claim_settle(claim_of(call, limit), use);

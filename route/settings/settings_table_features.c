@@ -118,11 +118,27 @@ static const struct schema_field endpoint_budget_fields[] = {
 		"The most spend in a calendar month (UTC). Unset: no bound."),
 	ROW_USD("per_request_usd", struct endpoint_settings, per_request_nusd,
 		"The most that one call may cost. Unset: no bound."),
-	ROW_INT("reserve_output_tokens", struct endpoint_settings, reserve_output_tokens, 1, 10000000, "1024",
-		"The answer tokens reserved for a request without a cap. Under a budget they cap an unstreamed "
-		"answer."),
+	ROWS_RESERVE_OUTPUT(struct endpoint_settings),
 };
 static const struct schema endpoint_budget_schema = SCHEMA(endpoint_budget_fields);
+
+/* `said` is the budget's own reserve_output_set. Rows from before that field have the default written out. */
+bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said)
+{
+	if (config_is_null(config_member(budget, "reserve_output_tokens")))
+		return false;
+	if (tokens != RESERVE_OUTPUT_TOKENS_DEFAULT)
+		return true;
+	return config_is_null(config_member(budget, "reserve_output_set")) ? !walk->stored : said;
+}
+
+static void finish_endpoint_budget(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct endpoint_settings *endpoint = target;
+
+	endpoint->reserve_output_set =
+		reserve_output_is_set(walk, node, endpoint->reserve_output_tokens, endpoint->reserve_output_set);
+}
 
 #define ROW_TEMPLATE(n, m, says)                                                                                       \
 	{                                                                                                              \
@@ -163,8 +179,12 @@ static const struct schema_field endpoint_fields[] = {
 	ROW_NAMES("failover", struct endpoint_settings, failover,
 		"`PROVIDER/CREDENTIAL` or `PROVIDER/CREDENTIAL:UPSTREAM_MODEL`, tried in order when the others fail."),
 	ROW_RESTRICTING_PART("limits", endpoint_limit_schema, "Limits of all its callers together, besides their own."),
-	ROW_RESTRICTING_PART(
-		"budget", endpoint_budget_schema, "The budget of all its callers together, besides their own."),
+	{.name = "budget",
+		.type = SCHEMA_OBJECT,
+		.object = &endpoint_budget_schema,
+		.restricts = true,
+		.finish = finish_endpoint_budget,
+		.meaning = "The budget of all its callers together, besides their own."},
 	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
 		"Rules that are tried before those of `routing`."),
 	ROW_CACHE(struct endpoint_settings, "Its cache settings, over its workspace's."),

@@ -34,11 +34,17 @@ static const struct schema_field budget_fields[] = {
 		"The most spend in a calendar month (UTC). Unset: no bound."),
 	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
 		"The most that one call may cost. Unset: no bound."),
-	ROW_INT("reserve_output_tokens", struct budget_settings, reserve_output_tokens, 1, 10000000, "1024",
-		"The answer tokens reserved for a request without a cap. Under a budget they cap an unstreamed "
-		"answer."),
+	ROWS_RESERVE_OUTPUT(struct budget_settings),
 };
 const struct schema budget_schema = SCHEMA(budget_fields);
+
+static void finish_budget(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct budget_settings *budget = target;
+
+	budget->reserve_output_set =
+		reserve_output_is_set(walk, node, budget->reserve_output_tokens, budget->reserve_output_set);
+}
 
 #define ROW_LIMITS(s, says)                                                                                            \
 	{                                                                                                              \
@@ -48,7 +54,7 @@ const struct schema budget_schema = SCHEMA(budget_fields);
 #define ROW_BUDGET(s, says)                                                                                            \
 	{                                                                                                              \
 		.name = "budget", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, budget),             \
-		.object = &budget_schema, .meaning = (says)                                                            \
+		.object = &budget_schema, .finish = finish_budget, .meaning = (says)                                                            \
 	}
 #define ROW_NAME(n, s, m, d, says)                                                                                     \
 	{                                                                                                              \

@@ -67,6 +67,15 @@ extern const char *const admin_role_names[];
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .restricts = true, .meaning = (says)            \
 	}
+#define ROWS_RESERVE_OUTPUT(s)                                                                                         \
+	ROW_INT("reserve_output_tokens", s, reserve_output_tokens, 1, 10000000, "1024",                                \
+		"The answer tokens reserved at first for a request without a limit. If you set them, they cap an "     \
+		"unstreamed answer."),                                                                                 \
+		ROW_BOOL("reserve_output_set", s, reserve_output_set, "false",                                         \
+			"Whether `reserve_output_tokens` was set, which the gateway notes itself. It tells a chosen "  \
+			"1024 from the default.")
+bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
+
 #define ROW_PART(n, part, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \

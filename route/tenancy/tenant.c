@@ -171,11 +171,12 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
 	return tenant;
 }
 
-struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
+static struct tenant *read_settings(
+	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, bool stored)
 {
 	struct tenant *tenant = calloc(1, sizeof(*tenant));
 	struct config_report warnings;
-	struct schema_walk walk = {.errors = document->report, .warnings = &warnings, .typed = true};
+	struct schema_walk walk = {.errors = document->report, .warnings = &warnings, .typed = true, .stored = stored};
 
 	if (!tenant)
 		return NULL;
@@ -188,6 +189,11 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 	if (tenant->memory.failed)
 		tenant_give(&tenant);
 	return tenant;
+}
+
+struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
+{
+	return read_settings(kind, tree, document, false);
 }
 
 void tenant_settle(struct tenant *tenant)
@@ -293,7 +299,7 @@ bool tenant_fits(const struct tenant *tenant)
 static struct tenant *read_row(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
 {
 	const struct config_node *settings = config_member(tree, "settings"), *meta = config_member(tree, "meta");
-	struct tenant *tenant = settings && meta ? tenant_read(kind, settings, document) : NULL;
+	struct tenant *tenant = settings && meta ? read_settings(kind, settings, document, true) : NULL;
 	struct schema_walk walk = {.errors = document->report, .warnings = document->report, .typed = true};
 
 	if (!tenant)

@@ -71,6 +71,10 @@ static void print_head(const struct json_parser *p)
 			print_value(p, ", first token within ms ", SLICE("max_latency_ms"));
 		print_value(p, ", tokens ", SLICE("tokens"));
 	}
+	if (has(p, SLICE("output_cap"))) {
+		print_value(p, "\nthe gateway capped the answer at ", SLICE("output_cap"));
+		fputs(" tokens", stdout);
+	}
 	fputs("\n\n", stdout);
 }
 

@@ -153,6 +153,7 @@ Models:
       X-Gateway-Cost-Usd: number
       X-Gateway-Overhead-Us: integer
       X-Gateway-Dropped: string -- What was left out of the request.
+      X-Gateway-Output-Cap: integer -- The tokens at which the gateway capped the answer.
       X-RateLimit-Limit: integer
       X-RateLimit-Remaining: integer
       X-RateLimit-Reset: integer -- Unix seconds.
@@ -178,6 +179,7 @@ Models:
       fallback_used: boolean
       model?: string
       usage?: { $with: TokenCounts, cached_tokens: integer, reasoning_tokens: integer, estimated: boolean }
+      output_cap?: integer -- The tokens at which the gateway capped or ended the stream.
     Texts: { $or: [string, [string], [integer], [[integer]]] }
     IdPage: { first_id: string | null, last_id: string | null, has_more: boolean }
     TokenCounts: { prompt_tokens: integer, completion_tokens: integer, total_tokens: integer }

@@ -38,6 +38,7 @@ Receipts:
         reason: string | null
         quality_asked: boolean
         tokens: integer | null
+        output_cap: integer | null -- The tokens at which the gateway capped or ended the answer.
         candidates:
           - model: string
             verdict: string

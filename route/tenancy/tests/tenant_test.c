@@ -221,10 +221,36 @@ static void merge_changes_two_levels(void **state)
 	}
 }
 
+/* Releases wrote the default into every row. */
+static void a_stored_default_is_nobodys_choice(void **state)
+{
+	static const struct {
+		const char *budget;
+		uint32_t set_tokens;
+	} table[] = {
+		{"\"reserve_output_tokens\":1024", 0},
+		{"\"reserve_output_tokens\":7", 7},
+		{"\"reserve_output_tokens\":1024,\"reserve_output_set\":true", 1024},
+	};
+	struct fixture *f = *state;
+	char row[ROW_BYTES];
+
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+		struct tenant *tenant;
+
+		snprintf(row, sizeof(row), "{" META ",\"settings\":{\"name\":\"n\",\"budget\":{%s}}}", table[i].budget);
+		tenant = tenant_read_row(TENANT_KEY, SLICE("vk_1"), f->json, pad(f, row));
+		assert_non_null(tenant);
+		assert_int_equal(budget_set_output_tokens(&tenant->item.key.budget), table[i].set_tokens);
+		tenant_give(&tenant);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(rows_come_back, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_stored_default_is_nobodys_choice, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(others_do_not, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(long_lists_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(merge_changes_two_levels, set_up, tear_down),

@@ -17,6 +17,7 @@ const KEYS = {
   single: "limits: { concurrency: 1 }",
   thrifty: "budget: { monthly_usd: 0.02, reserve_output_tokens: 16 }",
   capped: "budget: { per_request_usd: 0.002 }",
+  roomy: "budget: { monthly_usd: 0.5 }",
   member: "team: shared",
   guest: "workspace: guests",
 };
@@ -79,7 +80,7 @@ function drawCall(pick, keys) {
   const model = pick(["auto", "auto", "small", "large", "large", "spread", "spread", "foreign", "flaky", "down", "crowded", "picky",
     "breaking", "plain", "leisurely", "hosted", "own", "unknown"]);
   const key = pick(keys), content = pick([EASY, EASY, HARD, "Tell me about toll roads. ".repeat(pick([3, 200]))]);
-  const body = { model, messages: [{ role: "user", content }], stream: pick([true, false]), max_tokens: pick([undefined, 50, 300]) };
+  const body = { model, messages: [{ role: "user", content }], stream: pick([true, false]), max_tokens: pick([undefined, 50, 300, 20000]) };
   const more = pick([{}, {}, {}, {}, { n: 2 }, { messages: 7 },
     { tools: [{ type: "function", function: { name: "look", parameters: { type: "object" } } }] },
     { "x-fallback-chain": pick([[], ["hosted", "small"], ["foreign"], ["unknown"]]) },
