@@ -14,6 +14,19 @@ static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref u
 	return tokens <= written ? (uint32_t)tokens : 0;
 }
 
+/* A price has no rate for any other time. */
+static bool writes_for_longer(const struct json_parser *p, json_ref usage)
+{
+	for (json_ref d = chat_first(p, json_member(p, usage, SLICE("cacheDetails"))); d != JSON_NONE;
+		d = json_next(p, d)) {
+		struct slice ttl = chat_member_text(p, d, SLICE("ttl"));
+
+		if (!slice_equal(ttl, SLICE("5m")) && !slice_equal(ttl, SLICE("1h")))
+			return true;
+	}
+	return false;
+}
+
 /* What a cache gave or took is told beside the input; OpenAI's clients count it within the prompt. */
 static struct usage read_tokens(const struct json_parser *p, json_ref usage)
 {
@@ -32,7 +45,8 @@ static struct usage read_tokens(const struct json_parser *p, json_ref usage)
 		.completion_tokens = output,
 		.cached_tokens = cached,
 		.cache_write_tokens = written,
-		.cache_write_1h_tokens = read_written_for_an_hour(p, usage, written)};
+		.cache_write_1h_tokens = read_written_for_an_hour(p, usage, written),
+		.unpriced = written && writes_for_longer(p, usage)};
 }
 
 /* Of an answer, or of a stream's metadata. */
@@ -41,7 +55,7 @@ static struct usage read_usage(const struct json_parser *p, json_ref body)
 	struct usage usage = read_tokens(p, json_member(p, body, SLICE("usage")));
 	json_ref performance = json_member(p, body, SLICE("performanceConfig"));
 
-	usage.unpriced = slice_equal(chat_member_text(p, performance, SLICE("latency")), SLICE("optimized"));
+	usage.unpriced |= slice_equal(chat_member_text(p, performance, SLICE("latency")), SLICE("optimized"));
 	openai_set_tier(&usage, chat_member_text(p, json_member(p, body, SLICE("serviceTier")), SLICE("type")));
 	return usage;
 }

@@ -110,11 +110,11 @@ int responses_read_figures(const struct json_parser *p, struct api_answer *answe
 
 	*answer = (struct api_answer){
 		.model = json_member(p, 0, SLICE("model")), .gateway = json_member(p, 0, SLICE("x-llm-gateway"))};
+	read_usage(p, 0, &answer->usage); /* one that failed is billed for it too */
 	if (json_type(p, 0) != JSON_OBJECT || output == JSON_NONE || json_type(p, output) != JSON_ARRAY ||
 		chat_given(p, json_member(p, 0, SLICE("error"))) ||
 		slice_equal(chat_member_text(p, 0, SLICE("status")), SLICE("failed")))
 		return -EPROTO;
-	read_usage(p, 0, &answer->usage);
 	answer->finish_reason = chat_finish_name(read_finish(p, 0));
 	answer->calls = calls_functions(p, output);
 	if (json_first(p, output) != JSON_NONE)
@@ -297,6 +297,7 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 	else if (slice_equal(type, SLICE("response.failed")) || slice_equal(type, SLICE("error")) ||
 		 chat_given(p, json_member(p, 0, SLICE("error")))) {
 		reader->sequence = before;
+		read_usage(p, json_member(p, 0, SLICE("response")), &reader->usage);
 		read_error(p, sink);
 	}
 	return 0;

@@ -145,11 +145,10 @@ int responses_read_answer(const struct json_parser *p, struct chat *chat, struct
 	struct api_answer figures;
 	int err = responses_read_figures(p, &figures);
 
-	*answer = (struct chat_answer){0};
+	*answer = (struct chat_answer){.usage = figures.usage};
 	if (err)
 		return err;
 	answer->id = chat_member_text(p, 0, SLICE("id"));
-	answer->usage = figures.usage;
 	answer->finish = chat_finish_of(figures.finish_reason);
 	for (json_ref v = json_first(p, json_member(p, 0, SLICE("output"))); v != JSON_NONE && !err;
 		v = json_next(p, v))

@@ -1,7 +1,7 @@
 # The driver, its table, and the ways in.
 obj-y += call.o call_shard.o client.o explain.o metrics.o report.o steps.o
 # The steps, and what they share.
-obj-y += answer.o attempts.o auto.o bill.o body.o budget.o choice.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
+obj-y += answer.o attempts.o auto.o bill.o body.o budget.o choice.o cost.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
 obj-y += keep.o limit_refusal.o limits.o output.o plan.o plan_refusal.o price.o read.o receipt.o relay.o revocation.o shadow.o tags.o user.o
 obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_hooks.o guard_request.o guard_work.o

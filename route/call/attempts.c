@@ -384,13 +384,18 @@ static enum call_step after_content(struct call *call, struct attempt *attempt)
 
 static enum call_step before_content(struct call *call, struct attempt *attempt)
 {
+	struct limit_use use = {.undone = attempt->unwritten}; /* else a request */
 	struct attempt *other;
 
+	if (attempt_failure_is_billed(attempt)) {
+		bill_charge_earlier(call, attempt);
+		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
+	}
 	if (attempt->failure.kind == FAILURE_REFUSED_REQUEST && !attempt->unwritten) { /* others would refuse it too */
 		keep_only(call, attempt);
 		return give_up(call);
 	}
-	limits_settle_credential(call, &(struct limit_use){.undone = attempt->unwritten}); /* else a request */
+	limits_settle_credential(call, &use);
 	other = end_race(call, attempt);
 	if (!other)
 		return CALL_ATTEMPT;

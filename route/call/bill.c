@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/cost.h"
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
@@ -30,43 +31,38 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 	return free_tokens;
 }
 
-static struct cost cost_of(const struct call *call, struct attempt *attempt)
+struct cost bill_cost(const struct call *call, struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	const struct limit_request *key = &call->limits.key;
 	struct cost cost;
 
 	if (!hourly_applies(candidate->provider, candidate->model))
-		return price_charge(
-			&candidate->model->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
+		return cost_of_usage(call, attempt);
 	if (!attempt->whole.ended_ns) /* the cost that the answer tells is final */
 		attempt->whole.ended_ns = request_now_ns(call->request);
 	cost = hourly_cost(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(call));
 	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
 }
 
-void bill_add(struct call *call, struct attempt *attempt)
+void bill_add(struct call *call, struct attempt *attempt, struct cost cost)
 {
-	const struct model_settings *model = attempt->candidate->model;
+	const struct charge *earlier = &call->bill.earlier;
+	const struct usage usage = cost_counted_usage(attempt);
 	struct charge *total = &call->bill.total;
-	struct cost cost = cost_of(call, attempt);
 
-	*total = call->bill.earlier;
-	if (bill_allowance(call, model))
-		total->free_tokens = draw_allowance(&attempt->usage, call->limits.key.ask.allowance_tokens, &cost);
-	usage_add_tokens(&total->usage, &attempt->usage);
-	total->cost.provider_nusd = add_nusd(total->cost.provider_nusd, cost.provider_nusd);
-	total->cost.fee_nusd = add_nusd(total->cost.fee_nusd, cost.fee_nusd);
-	total->cost.total_nusd = add_nusd(total->cost.total_nusd, cost.total_nusd);
-	total->cost.incomplete |= cost.incomplete;
-	if (cost.source)
-		total->cost.source = cost.source;
+	*total = *earlier;
+	usage_add_tokens(&total->usage, &usage);
+	if (bill_allowance(call, attempt->candidate->model))
+		total->free_tokens +=
+			draw_allowance(&usage, call->limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
+	cost_add(&total->cost, cost);
 }
 
 void bill_charge(struct call *call, struct attempt *attempt)
 {
 	attempt_count_usage(attempt);
-	bill_add(call, attempt);
+	bill_add(call, attempt, bill_cost(call, attempt));
 	call->bill.charged = attempt;
 }
 

@@ -149,8 +149,20 @@ static bool needs_more(const struct call *call, const struct candidate *candidat
 	more->allowance = NULL;
 	more->flexible = false;
 	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
-	more->balance_nusd = price_is_hosted(call, candidate) ? MAX(needed_nusd - limit_ask_balance_nusd(reserved), 0) : 0;
+	more->balance_nusd =
+		price_is_hosted(call, candidate) ? MAX(needed_nusd - limit_ask_balance_nusd(reserved), 0) : 0;
 	return more->nusd || more->balance_nusd;
+}
+
+/* A receipt has one payer, and its free tokens are of one model. So what was billed binds the attempts that follow. */
+static bool changes_payer(const struct call *call, const struct candidate *candidate)
+{
+	const struct charge *earlier = &call->bill.earlier;
+
+	if (earlier->free_tokens)
+		return !bill_allowance(call, candidate->model);
+	return earlier->cost.total_nusd &&
+	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
 }
 
 static enum admission reserve_least(struct call *call, const struct candidate *candidate)
@@ -158,10 +170,12 @@ static enum admission reserve_least(struct call *call, const struct candidate *c
 	struct call_budget *budget = &call->budget;
 	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
 	enum admission admission = ADMISSION_REFUSED;
+	bool same_payer = !changes_payer(call, candidate);
 
-	if (!needs_more(call, candidate, &call->limits.extension))
+	if (same_payer && !needs_more(call, candidate, &call->limits.extension))
 		return ADMITTED;
-	if (budget->asked_for != candidate && (per_request_nusd < 0 || least_nusd(call, candidate) <= per_request_nusd))
+	if (same_payer && budget->asked_for != candidate &&
+		(per_request_nusd < 0 || least_nusd(call, candidate) <= per_request_nusd))
 		admission = extend(call);
 	budget->asked_for = candidate;
 	if (admission == ADMISSION_REFUSED)
@@ -190,9 +204,9 @@ static enum admission widen(struct call *call, const struct candidate *candidate
 	more->flexible = true;
 	more->portion = call->payload.counts.output_bounded ? PORTION_LARGE : PORTION_SMALL;
 	more->held_nusd = key->ask.nusd;
-	more->counted_nusd = more->portion == PORTION_SMALL ? output_extra_nusd(call, model, paid_tokens) -
-								      output_extra_nusd(call, model, 0)
-							    : 0;
+	more->counted_nusd = more->portion == PORTION_SMALL
+				     ? output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0)
+				     : 0;
 	return extend(call);
 }
 

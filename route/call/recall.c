@@ -2,6 +2,7 @@
 #include "route/call/recall.h"
 
 #include "route/attempt/media.h"
+#include "route/call/cost.h"
 #include "route/call/side_calls.h"
 
 #include <errno.h>
@@ -226,8 +227,8 @@ void recall_note_prefix(struct call *call)
 
 void recall_note_charge(struct call *call, enum fact_kind kind, const struct attempt *attempt)
 {
-	const struct usage *usage = &attempt->usage;
-	const struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),
+	const struct usage counted = cost_counted_usage(attempt), *usage = &counted;
+	struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),
 		.prompt_tokens = usage->prompt_tokens,
 		.completion_tokens = usage->completion_tokens,
 		.took_ns = attempt->whole.ended_ns ? attempt->whole.ended_ns - attempt->whole.begun_ns
@@ -244,6 +245,7 @@ void recall_note_charge(struct call *call, enum fact_kind kind, const struct att
 		.audio = {usage->audio.prompt_tokens, usage->audio.cached_tokens, usage->audio.completion_tokens},
 		.image = {usage->image.prompt_tokens, usage->image.cached_tokens, usage->image.completion_tokens}};
 
+	cost_note(call, attempt, &fact);
 	FACTS_NOTE(&call->facts, kind, &fact);
 }
 

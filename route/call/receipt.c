@@ -4,11 +4,11 @@
 
 #include "core/clock.h"
 #include "route/call/cache.h"
+#include "route/call/cost.h"
 #include "route/call/levels.h"
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/shadow.h"
-#include "route/money/hourly.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
@@ -38,6 +38,8 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
 	if (attempt->unwritten)
 		return flags | FAILED_UNWRITTEN;
+	if (attempt_failure_is_billed(attempt))
+		flags |= FAILED_BILLED;
 	return flags | (failure->kind == FAILURE_REFUSED_REQUEST ? FAILED_FOR_GOOD : 0);
 }
 
@@ -120,18 +122,15 @@ static void fill_outcome(const struct call *call, struct receipt *receipt)
 static int64_t savings_nusd(const struct call *call, const struct attempt *attempt)
 {
 	const char *name = call->request->settings->routing.baseline_model;
-	const struct candidate *candidate = attempt->candidate;
 	const struct model_settings *baseline;
 	struct cost cost;
 
-	if (!name || payload_is_media(&call->payload))
-		return 0;
-	if (!candidate->model->price.known && !hourly_applies(candidate->provider, candidate->model))
+	if (!name || payload_is_media(&call->payload) || call->bill.total.cost.source == COST_SOURCE_NONE)
 		return 0;
 	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
 		return 0;
-	cost = price_charge(&baseline->price, &attempt->usage, call->request->received_wall_ns, call_fee_ppm(call));
+	cost = cost_at_price(call, attempt, &baseline->price);
 	return cost.total_nusd - call->bill.total.cost.total_nusd;
 }
 
@@ -210,6 +209,7 @@ static bool tokens_tell_charge(const struct call *call, const struct attempt *at
 	const struct usage *usage = &attempt->usage;
 
 	return call->outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
+	       cost_is_plain(call, attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
 		       usage->characters | usage->audio_ms | usage->web_searches | usage->tier |
 		       usage->audio.prompt_tokens | usage->audio.completion_tokens | usage->image.prompt_tokens |

@@ -7,8 +7,9 @@
 /* All whose limits hold the call. NULL: memory is out. */
 const struct limit_subject *price_subject(struct call *call);
 
-/* As bill_charge(), of an attempt whose usage is complete. */
-void bill_add(struct call *call, struct attempt *attempt);
+/* The two halves of bill_charge(), for an attempt whose usage is complete. */
+struct cost bill_cost(const struct call *call, struct attempt *attempt);
+void bill_add(struct call *call, struct attempt *attempt, struct cost cost);
 
 /* Reserves for an answer of so many tokens, as far as it draws on free tokens: a replay caps and cuts no answer. */
 void budget_draw_replayed(struct call *call, const struct candidate *candidate, uint64_t output_tokens);

@@ -120,7 +120,8 @@ enum {
 	FAILED_UNWRITTEN = 4,
 	FAILED_FOR_GOOD = 8,
 	FAILED_MIDSTREAM = 16,
-	FAILED_OUTRUN = 32
+	FAILED_OUTRUN = 32,
+	FAILED_BILLED = 64 /* before any content */
 };
 struct fact_failure {
 	uint64_t deployment, flags, took_ns, status /* that a client would get */;
@@ -133,6 +134,10 @@ struct fact_charge {
 	struct fact_medium {
 		uint64_t prompt_tokens, cached_tokens, completion_tokens;
 	} audio, image;
+	/* Where the tokens at the model's price were not the cost, before the fee: */
+	uint64_t model;
+	uint64_t told_nusd;                  /* plus 1: the reported cost, or that of the model that answered */
+	uint64_t items_nusd, by_tokens_nusd; /* plus 1: the cost of its items; what its tokens alone came to */
 };
 
 struct fact_agreement { /* of a shadow's answer with the one that the client got */

@@ -1,6 +1,7 @@
 /* A replay's attempts: a deployment fails where it failed that call, and otherwise serves. */
 #include "route/what_if/replay.h"
 
+#include "route/call/cost.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
 #include "route/limits/limit_book.h"
@@ -48,7 +49,7 @@ void replay_charge(struct call *call, const struct candidate *candidate, const s
 	attempt->whole.begun_ns = request_now_ns(call->request);
 	attempt->whole.ended_ns = attempt->whole.begun_ns + charge->took_ns;
 	budget_draw_replayed(call, candidate, charge->completion_tokens);
-	bill_add(call, attempt);
+	bill_add(call, attempt, cost_recall(call, candidate, charge, bill_cost(call, attempt)));
 }
 
 void replay_guess_output(const struct call *call, const struct limit_subject *subject, uint64_t deployment)
@@ -96,7 +97,7 @@ static const struct fact_failure *meet_failure(struct trial *trial, const struct
 			continue;
 		failure->deployment = 0;
 		trial->lost_ns += lost_ns(failure);
-		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM) &&
+		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
 			FACTS_FIND(&call->facts, FACT_EARLIER_CHARGE, &charge)) {
 			replay_charge(call, candidate, &charge);
 			call->bill.earlier = call->bill.total;

@@ -85,6 +85,10 @@ static const struct {
 		{.unpriced = true}},
 	{&chat_bedrock,
 		"{\"output\":{\"message\":{\"content\":[]}}, \"usage\":{\"inputTokens\":100, \"outputTokens\":50, "
+		"\"cacheWriteInputTokens\":9, \"cacheDetails\":[{\"ttl\":\"24h\", \"inputTokens\":9}]}}",
+		{.unpriced = true}},
+	{&chat_bedrock,
+		"{\"output\":{\"message\":{\"content\":[]}}, \"usage\":{\"inputTokens\":100, \"outputTokens\":50, "
 		"\"cacheWriteInputTokens\":9, \"cacheDetails\":[{\"ttl\":\"1h\", \"inputTokens\":4}, {\"ttl\":\"5m\", "
 		"\"inputTokens\":5}]}, \"serviceTier\":{\"type\":\"flex\"}}",
 		{.cache_write_1h_tokens = 4, .tier = USAGE_TIER_FLEX}},
