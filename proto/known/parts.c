@@ -40,7 +40,7 @@ const struct known_part known_parts[] = {
 	{SLICE_INIT("clock_call"), PART_PLAIN},
 	{SLICE_INIT("clock_call_output"), PART_PLAIN},
 	{SLICE_INIT("code_interpreter_call"), PART_PLAIN},
-	{SLICE_INIT("compaction_trigger"), PART_PLAIN},
+	{SLICE_INIT("compaction_trigger"), PART_TRIGGER},
 	{SLICE_INIT("computer_call"), PART_PLAIN},
 	{SLICE_INIT("computer_call_output"), PART_PLAIN},
 	{SLICE_INIT("current_time_reminder"), PART_PLAIN},

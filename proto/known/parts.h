@@ -14,6 +14,7 @@ enum part_role {
 	PART_FILE,
 	PART_REFERENCE, /* to an item that the provider stores */
 	PART_TOOLS,     /* it offers tools, as the request's `tools` does */
+	PART_TRIGGER,   /* of a compaction: the model is told to summarise, and its answer is no message */
 };
 
 struct known_part {

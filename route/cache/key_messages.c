@@ -196,10 +196,13 @@ static const struct {
 	{SLICE_INIT("tool_result"), IN_MESSAGES, false, write_result},
 };
 
-/* The provider may run a tool that a part offers, which a cached answer would skip. */
+/* The provider may run a tool that a part offers, which a cached answer would skip. An entry has no place for a
+ * summary. */
 static void write_foreign(struct canonical *form, json_ref part, struct slice type)
 {
-	form->uncached |= part_role_of(type) == PART_TOOLS;
+	enum part_role role = part_role_of(type);
+
+	form->uncached |= role == PART_TOOLS || role == PART_TRIGGER;
 	canonical_foreign(form, part);
 }
 

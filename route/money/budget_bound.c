@@ -9,6 +9,7 @@ enum {
 	MESSAGE_TOKENS = 16, /* around each message: roles and separators, and the priming of the answer */
 	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
 	TOOL_SET_BYTES = 16384, /* allowed for the definitions that a provider writes for a set of its tools */
+	TRIGGER_BYTES = 512, /* allowed for the words that ask for a summary */
 	RESULT_DEPTH = 2,    /* parts within a tool's result */
 };
 
@@ -95,6 +96,7 @@ static void read_part(const struct json_parser *json, json_ref part, unsigned de
 		bound->has_tools = true;
 		return;
 	case PART_REFERENCE:
+	case PART_TRIGGER:
 	case PART_PLAIN:
 		break;
 	}
@@ -128,6 +130,7 @@ static void read_items(const struct json_parser *json, struct slice key, struct 
 		bound->messages++;
 		bound->files += is_given(json, m, SLICE("audio")); /* an earlier answer's sound, named by its id */
 		bound->has_tools |= role == PART_TOOLS;
+		bound->bytes += role == PART_TRIGGER ? TRIGGER_BYTES : 0;
 		read_parts(json, json_member(json, m, SLICE("content")), RESULT_DEPTH, bound);
 		read_parts(json, json_member(json, m, SLICE("output")), RESULT_DEPTH, bound);
 		if (role == PART_REFERENCE)

@@ -154,6 +154,15 @@ const tests = {
     assert.match(error.message, /compaction_trigger has to be the last/);
   },
 
+  "the cache leaves a compaction alone": async (world) => {
+    const made = await post(world, "/admin/keys", { name: "cached", cache: { cache_enabled: true } }, { key: MASTER_KEY });
+    const options = { key: (await made.json()).secret };
+    for (const model of [CLAUDE, CLAUDE, OPENAI, OPENAI]) {
+      const { output } = await respond(world, model, [message("user", "Go."), TRIGGER], { stream: true }, options);
+      assert.deepEqual(output.map(({ type }) => type), ["compaction"]);
+    }
+  },
+
   "a stored conversation goes on from its summary": (world) => checkEach([CLAUDE, OPENAI], async (model) => {
     const first = await respond(world, model, [...HISTORY, TRIGGER], { store: true });
     const second = await respond(world, model, "Go on.", { previous_response_id: first.id });
