@@ -58,6 +58,14 @@ test-engines:
 	$(Q)tools/tests/engines/fetch $B
 	$(Q)tools/tests/node tools/tests/engines/main.mjs $B
 
+# Real coding agents and engines around the gateway. PART: of a case's name.
+test-real:
+	$(Q)tools/setup/packages install test-real
+	$(Q)tools/setup/dependencies $(DEPS)
+	$(Q)tools/tests/real/fetch $B
+	$(Q)$(remake) $B/tollgate $B/mockllm
+	$(Q)tools/tests/real/run $B '$(PART)'
+
 soak:
 	$(Q)tools/setup/packages install faults
 	$(Q)tools/setup/dependencies $(DEPS)
@@ -190,4 +198,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check test-engines valgrind tidy docs lint
+	fuzz-programs fuzz-smoke strace-check test-engines test-real valgrind tidy docs lint

@@ -8,6 +8,7 @@
 //             "yaml litellm" becomes config.yaml
 //   json      must parse
 //   sql       only in operations.md, where `make test-engines` finds and runs it
+//   toml      only in coding-agents.md, where `make test-real` finds and uses it
 //   c         must be an excerpt of the source
 //   text      a diagram or a format, never a command
 import assert from "node:assert/strict";
@@ -111,7 +112,10 @@ function checkInstaller(program, words) {
   assert.ok([program, ...words].some((word) => files.includes(word)), `${program} must name one of ${files.join(", ")}`);
 }
 
+const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").includes(text), "only the agents of coding-agents.md are tested");
+
 const NOT_RUN = [
+  [/^(claude|codex|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
   [/^(apt|tar|npx|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
@@ -203,6 +207,7 @@ const KINDS = {
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
   sql: (_, text) => assert.ok(read("docs/operations.md").includes(text), "only the SQL of operations.md is tested"),
+  toml: (_, text) => checkAgentPage(text),
   c: checkExcerpt,
   text: (_, text) => assert.doesNotMatch(text, /^(\$|curl|make|build\/tollgate) /m, "a command belongs in a console or sh block"),
 };

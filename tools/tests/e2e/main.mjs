@@ -1,11 +1,10 @@
 // Runs the suites: each file exports `suites`, a list of { name, open(build), tests: { name: async (world) => ... } }.
 // With NAME-PART the matching suites run in this process. Without it each file runs in a process of its own.
 //
-// usage: node main.mjs BUILD [NAME-PART]
+// usage: node main.mjs BUILD [NAME-PART [FOLDER]]
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { run } from "./harness.mjs";
 
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
@@ -13,8 +12,7 @@ const ALONE = /_(dashboard|durability|log|race|tls_scan)\.test/;
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 
-const [build, part = ""] = process.argv.slice(2);
-const here = path.dirname(fileURLToPath(import.meta.url));
+const [build, part = "", here = import.meta.dirname] = process.argv.slice(2);
 const TEST_TIMEOUT_MS = Number(process.env.E2E_TIMEOUT_MS ?? 120000);
 let passed = 0, failed = 0;
 

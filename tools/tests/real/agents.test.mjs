@@ -1,0 +1,130 @@
+// Real coding agents do a task through the gateway, on the key of docs/coding-agents.md. The simulator plays the model.
+import assert from "node:assert/strict";
+import { work } from "./desk.mjs";
+
+const ADDRESS = "ada@example.org", MASKED = "(<EMAIL_[0-9]+>)";
+const FILES = { TEAM: `Maintainer: ${ADDRESS}\n` };
+
+// List prices in nano-USD a token, apart from the gateway's catalog: input, read from the cache, written to it, output.
+const PRICES = {
+  "claude-opus-5-5": [4000, 200, 5000, 20000],
+  "gpt-6.3-astra": [8000, 400, 10000, 40000],
+  "gpt-5.5": [5000, 500, 0, 30000],
+  "gemini-3.1-pro-preview": [2000, 200, 0, 12000],
+  "qwen3.5": [100, 100, 0, 400],
+};
+
+const CLAUDE = { heading: "Claude Code", shell: (command) => ({ tool: "Bash", input: { command } }) };
+const OPENCODE = {
+  heading: "opencode", settingsFile: ".config/opencode/opencode.json",
+  shell: (command) => ({ tool: "bash", input: { command, description: "A step of the task" } }),
+};
+const CODEX = { heading: "Codex", settingsFile: ".codex/config.toml", shell: (cmd) => ({ tool: "exec_command", input: { cmd } }) };
+// For its newest models Codex has its tools in `additional_tools`, and the model calls them from JavaScript.
+const CODEX_6 = { ...CODEX, shell: (cmd) => ({ tool: "*exec", input: `text(await tools.exec_command(${JSON.stringify({ cmd })}))` }) };
+const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider" });
+
+// A step answers only once the result of the one before has reached the provider. The model sees the address masked.
+const thinking = (steps) => steps.map((step) => ({ thinking_tokens: 2000, ...step }));
+const readTeam = (agent, more = "") => ({ when: "Copy the address", ...agent.shell(`cat TEAM ${more}`) });
+const writeOwner = (agent, label) => ({ when: `${label}: ${MASKED}`, ...agent.shell("echo '$1' >OWNER && echo copied $((6 * 7))") });
+const REPORT = { when: "copied 42", text: "The address is in OWNER." };
+const copying = (agent) => thinking([readTeam(agent), writeOwner(agent, "Maintainer"), REPORT]);
+
+const TITLE = { when: "You are a title generator", text: "Copy an address" };
+const LEAK = { when: ADDRESS, text: "The provider saw the address." };
+
+function costOf({ model, input, cached, written, output }) {
+  return [input - cached - written, cached, written, output].reduce((sum, tokens, i) => sum + tokens * PRICES[model][i], 0);
+}
+
+const nano = (usd) => Math.round(usd * 1e9);
+const sorted = (rows) => rows.map((row) => JSON.stringify(row)).sort();
+
+function assertBilled({ receipts, bill, budgets }) {
+  assert.deepEqual(
+    sorted(receipts.map(({ execution: { tokens }, cost }) =>
+      [tokens.prompt, tokens.cached, tokens.completion, tokens.reasoning, nano(cost.total_usd), tokens.estimated, cost.incomplete])),
+    sorted(bill.map((line) => [line.input, line.cached, line.output, line.thinking, costOf(line), false, false])));
+  assert.deepEqual(budgets.map((row) => [row.limit_usd, nano(row.spent_usd)]), [[2, bill.reduce((sum, line) => sum + costOf(line), 0)]]);
+}
+
+const lastTurns = ({ messages, input, contents }) => JSON.stringify((messages ?? input ?? contents ?? []).slice(-2)).slice(-1500);
+
+// `model` and `api` are what the provider must see.
+async function finishes(build, agent, { model, api, options = "", steps = copying(agent), files = FILES, owner = ({ OWNER }) => OWNER }) {
+  const result = await work(build, { ...agent, options, files, script: [...steps, TITLE, LEAK] });
+  const { agent: { code, stdout, stderr, files: left }, receipts, bill, lastRequest } = result;
+  const told = (what) => `${what}\nsteps: ${bill.map(({ step }) => step)}\n${stdout}${stderr.slice(-2000)}\nthe provider's last turns: ${lastTurns(lastRequest)}`;
+  const failed = receipts.filter(({ status, fallback }) => status !== 200 || fallback.attempts.length);
+  assert.ok(!failed.length, told(`calls were refused: ${JSON.stringify(failed.map(({ status, fallback }) => [status, ...fallback.attempts]))}`));
+  assert.equal(code, 0, told("the agent failed"));
+  assert.deepEqual(bill.filter(({ step }) => step !== steps.length).map((line) => [line.step, line.model, line.api]),
+    steps.map((_, step) => [step, model, api]));
+  assert.equal(owner(left), `${ADDRESS}\n`);
+  assert.ok(stdout.includes(REPORT.text), told("the agent did not report"));
+  assertBilled(result);
+}
+
+const ANTHROPIC = { model: "claude-opus-5-5", api: "messages" };
+const OPENAI = { model: "gpt-6.3-astra", api: "responses" };
+const GEMINI = { model: "gemini-3.1-pro-preview", api: "gemini" };
+const LOCAL = { model: "qwen3.5", api: "chat" };
+const chosen = (target, prefix = "") => ({ ...target, options: `--model ${prefix}${target.model}` });
+
+// The notes bring the conversation over the limit. `steps` are the summary, and what the model makes of it.
+function compacts(build, agent, target, steps) {
+  return finishes(build, builtIn(agent), {
+    ...target,
+    options: `${target.options} -c model_auto_compact_token_limit=21000 -c tool_output_token_limit=20000`,
+    files: { ...FILES, NOTES: "These notes fill the context.\n".repeat(1300) },
+    steps: thinking([readTeam(agent, "NOTES"), ...steps, REPORT]),
+  });
+}
+
+// Behind the compaction only the summary has the address.
+const SUMMARY = [{ when: `Maintainer: ${MASKED}`, text: "Handed over: $1" }, writeOwner(CODEX, "Handed over")];
+// OpenAI seals its summary, so the gateway cannot put an address back into it.
+const SEALED_SUMMARY = [
+  { when: "compaction_trigger", text: "Go on" },
+  { when: Buffer.from("Go on").toString("hex"), ...CODEX_6.shell("cut -d ' ' -f 2 TEAM >OWNER && echo copied $((6 * 7))") },
+];
+
+// Claude Code defers NotebookEdit. The simulator refuses to call a tool that it was not offered.
+function searchesTools(build, target) {
+  const cell = { id: "a", cell_type: "markdown", metadata: {}, source: FILES.TEAM };
+  return finishes(build, CLAUDE, {
+    ...target,
+    options: `${target.options} --allowedTools=NotebookEdit`,
+    files: { "team.ipynb": JSON.stringify({ nbformat: 4, nbformat_minor: 5, metadata: {}, cells: [cell] }) },
+    owner: (files) => JSON.parse(files["team.ipynb"]).cells[0].source,
+    steps: thinking([
+      { when: "Copy the address", tool: "ToolSearch", input: { query: "select:NotebookEdit", max_results: 1 } },
+      { when: "select:NotebookEdit", tool: "Read", input: { file_path: "team.ipynb" } },
+      { when: `Maintainer: ${MASKED}`, tool: "NotebookEdit", input: { notebook_path: "team.ipynb", cell_id: "a", new_source: "$1\n" } },
+      { ...REPORT, when: "Updated cell" }]),
+  });
+}
+
+const each = (targets, name, test) => targets.map((target) => [`${name} ${target.model}`, (build) => test(build, target)]);
+
+const cases = [
+  ["Claude Code with its configured model", (build) => finishes(build, CLAUDE, ANTHROPIC)],
+  ...each([OPENAI, GEMINI, LOCAL], "Claude Code with", (build, target) => finishes(build, CLAUDE, chosen(target))),
+  ...each([ANTHROPIC, OPENAI, GEMINI, LOCAL], "Claude Code searches tools with", (build, target) => searchesTools(build, chosen(target))),
+
+  ["Codex with its default model", (build) => finishes(build, CODEX_6, OPENAI)],
+  ["Codex with its built-in provider", (build) => finishes(build, builtIn(CODEX_6), OPENAI)],
+  ["Codex with gpt-5.5", (build) => finishes(build, CODEX, { model: "gpt-5.5", api: "responses", options: "--model gpt-5.5 -c web_search=disabled" })],
+  ...each([ANTHROPIC, GEMINI, LOCAL], "Codex with", (build, target) => finishes(build, CODEX, chosen(target))),
+  ...each([ANTHROPIC, GEMINI, LOCAL], "Codex compacts with", (build, target) => compacts(build, CODEX, chosen(target), SUMMARY)),
+  ...each([OPENAI], "Codex compacts with", (build, target) => compacts(build, CODEX_6, chosen(target), SEALED_SUMMARY)),
+
+  // OpenAI serves this model's tools only through Responses. The local server speaks opencode's own dialect.
+  ["opencode with its configured model", (build) => finishes(build, OPENCODE, { model: "gpt-5.5", api: "responses" })],
+  ...each([ANTHROPIC, GEMINI, LOCAL], "opencode with", (build, target) => finishes(build, OPENCODE, chosen(target, "tollgate/"))),
+];
+
+// A suite for each case, so that a part of a name selects cases.
+export const suites = cases.map(([name, test]) =>
+  ({ name, open: (build) => ({ build, close() {} }), tests: { "the task is done and billed": ({ build }) => test(build) } }));

@@ -1,0 +1,75 @@
+// A developer's desk as docs/coding-agents.md sets it up: the page's gateway and key, and an agent with the page's settings.
+// Only the providers' addresses differ. They are those of a scripted simulator.
+import "./isolation.mjs";
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { blocks, captures, read } from "../e2e/docs_pages.mjs";
+import { MASTER_KEY, eventually, run, start, startGateway } from "../e2e/harness.mjs";
+
+const GATEWAY = "http://127.0.0.1:8080", PROVIDER = "http://127.0.0.1:8000";
+const AGENT_TIMEOUT_S = 100;
+
+function section(heading) {
+  const text = read("docs/coding-agents.md").split(/^#+ /m).find((each) => each.startsWith(`${heading}\n`));
+  assert.ok(text, `the page has no heading "${heading}"`);
+  return Object.fromEntries(blocks(text).map((block) => [block.kind, block.text]));
+}
+
+function simulated(config) {
+  const paths = { anthropic: "v1", openai: "v1", gemini: "v1beta" };
+  return config.replace(/kind: (anthropic|openai|gemini),/g, (found, kind) => `${found} base_url: "${PROVIDER}/${paths[kind]}",`);
+}
+
+async function getJson(url) {
+  return (await fetch(url, { headers: { authorization: `Bearer ${MASTER_KEY}`, connection: "close" } })).json();
+}
+
+function write(file, text) {
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  fs.writeFileSync(file, text);
+}
+
+async function runAgent(build, home, { heading, settingsFile, options, files }) {
+  const { sh, toml, json } = section(heading), work = `${home}/work`;
+  if (settingsFile) {
+    assert.ok(read("docs/coding-agents.md").includes(`\`~/${settingsFile}\``), `the page does not name ${settingsFile}`);
+    write(`${home}/${settingsFile}`, toml ?? json);
+  }
+  for (const [name, text] of Object.entries(files)) write(`${work}/${name}`, text);
+  const commands = `cd ${work}\ngit init -q\n${section("The gateway").sh}unset TOLLGATE_MASTER_KEY\n${sh.trim()} ${options}`;
+  const env = { HOME: home, PATH: `${build}:${build}/real/agents/bin:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
+  const result = await run("timeout", ["--signal=KILL", AGENT_TIMEOUT_S, "bash", "-ec", commands], env);
+  const names = fs.readdirSync(work).filter((name) => name !== ".git");
+  return { ...result, files: Object.fromEntries(names.map((name) => [name, fs.readFileSync(`${work}/${name}`, "utf8")])) };
+}
+
+// Resolves with what the agent printed and left behind, the gateway's receipts and key, and the provider's bill.
+export async function work(build, task) {
+  // Codex refuses a home under /tmp.
+  const home = fs.mkdtempSync(`${build}/real/home-`);
+  let provider, gateway;
+  try {
+    write(`${home}/script.json`, JSON.stringify(task.script));
+    ({ child: provider } = await start(`${build}/mockllm`, ["--listen", new URL(PROVIDER).host, "--script", `${home}/script.json`],
+      { ready: /listening/ }));
+    const config = `${simulated(section("The gateway").yaml)}data_dir: ${home}/data\n`;
+    gateway = await startGateway(build, {
+      dataDir: home, config,
+      env: { TOLLGATE_MASTER_KEY: MASTER_KEY, ...Object.fromEntries(captures(config, /(\w+_API_KEY)/g).map((name) => [name, "made-up"])) },
+    });
+    const agent = await runAgent(build, home, task);
+    const bill = () => provider.output().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line));
+    const receipts = await eventually(async () => {
+      const { data } = await getJson(`${GATEWAY}/admin/receipts?limit=1000`);
+      return data.length >= bill().length && data.reverse();
+    }, "a receipt for each answer of the provider");
+    const { data: budgets } = await getJson(`${GATEWAY}/admin/budgets`);
+    return { agent, receipts, budgets, bill: bill(), lastRequest: await getJson(`${PROVIDER}/mock/last`).catch(() => ({})) };
+  } finally {
+    await gateway?.stop();
+    provider?.kill();
+    await provider?.ended;
+    fs.rmSync(home, { recursive: true, force: true });
+  }
+}
