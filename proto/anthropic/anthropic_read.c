@@ -4,6 +4,7 @@
 #include "core/arena_text.h"
 #include "proto/chat/deferred.h"
 #include "proto/chat/reading.h"
+#include "proto/known/tools.h"
 
 static int refuse_message(struct chat_reading *r, struct slice message)
 {
@@ -270,6 +271,15 @@ static int read_tool(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
+/* A model answers without an advisor too. */
+static int read_listed_tool(struct chat_reading *r, json_ref value)
+{
+	if (tool_runner_of(r->p, value) != TOOL_ADVISOR)
+		return read_tool(r, value);
+	chat_drop(r->chat, chat_member_text(r->p, value, SLICE("type")));
+	return 0;
+}
+
 static int read_choice(struct chat_reading *r, json_ref value)
 {
 	struct slice type = chat_member_text(r->p, value, SLICE("type"));
@@ -365,6 +375,8 @@ static const struct chat_field fields[] = {
 	{"cache_control", chat_read_cache_control, 0},
 	{"container", NULL, CHAT_OWN_OPTIONS},
 	{"mcp_servers", need_servers, 0},
+	{"thread", NULL, CHAT_OWN_OPTIONS},
+	{"compaction", NULL, CHAT_OWN_OPTIONS},
 	{.name = "x-routing-hints"},
 	{.name = "x-fallback-chain"},
 };
@@ -385,7 +397,7 @@ int anthropic_read_request(const struct json_parser *p, struct chat *chat, struc
 	if (!err && chat_given(p, output))
 		err = read_output_config(&r, output);
 	if (!err && chat_given(p, tools))
-		err = chat_read_tools(&r, tools, read_tool);
+		err = chat_read_tools(&r, tools, read_listed_tool);
 	if (!err)
 		err = chat_read_fields(&r, fields, sizeof(fields) / sizeof(fields[0]), drop_field);
 	if (!err)

@@ -7,6 +7,8 @@
  */
 #include "route/attempt/internal.h"
 
+#include "proto/known/side_calls.h"
+
 #include <errno.h>
 
 /* What an answer cannot have in the middle, or loses when the gateway writes it. */
@@ -25,13 +27,33 @@ static bool loses_own_items(const struct attempt *attempt, const struct chat *ch
 	return chat->compacts;
 }
 
+static void note_side_call(void *context, const struct side_call *side)
+{
+	(void)side;
+	*(bool *)context = true;
+}
+
+/* They leave blocks in an answer that the gateway cannot write. Translation sends none of them. */
+static bool has_side_calls(const struct attempt *attempt)
+{
+	bool found = false;
+	const struct side_walk walk = {attempt->payload->json, note_side_call, &found};
+
+	if (dialect_translates(attempt->request->dialect, attempt->candidate->dialect))
+		return false;
+	side_calls_of_members(&walk);
+	side_calls_of_tools(&walk);
+	return found;
+}
+
 static bool can_be_continued(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
 	const struct chat *chat = payload_chat(attempt->payload);
 	struct api_problem problem;
 
-	return chat && chat->n <= 1 && !(chat->needs & NOT_CONTINUED) && !loses_own_items(attempt, chat) &&
+	return chat && chat->n <= 1 && !(chat->needs & NOT_CONTINUED) && !has_side_calls(attempt) &&
+	       !loses_own_items(attempt, chat) &&
 	       chat_check(chat, dialect_has(candidate->dialect, candidate->model, true), &problem) == 0;
 }
 

@@ -8,6 +8,7 @@
 #include "proto/fit/fit.h"
 #include "route/attempt/defaults.h"
 #include "route/attempt/trace.h"
+#include "route/attempt/unknown_fields.h"
 #include "route/attempt/upload.h"
 #include "route/dialects/upstream.h"
 
@@ -317,6 +318,11 @@ static int write_body(struct attempt *attempt)
 	return payload->api == API_EMBEDDINGS ? write_embeddings(attempt) : edit_body(attempt);
 }
 
+static int write_with_defaults(struct attempt *attempt)
+{
+	return defaults_write_body(attempt, write_body);
+}
+
 /* ---- the head ---- */
 
 /* Of the lines that show a credential, at most. */
@@ -390,7 +396,12 @@ int send_write_request(struct attempt *attempt)
 	int err;
 
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
-	err = attempt->model_json.data ? defaults_write_body(attempt, write_body) : -ENOMEM;
+	if (!attempt->model_json.data)
+		return -ENOMEM;
+	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS)
+		err = write_with_defaults(attempt);
+	else
+		err = unknown_fields_write_body(attempt, write_with_defaults);
 	return err ? err : write_head(attempt);
 }
 

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "route/call/recall.h"
+#include "route/call/side_calls.h"
 #include "route/fleet/affinity.h"
 #include "route/fleet/failover.h"
 #include "route/fleet/references.h"
@@ -471,6 +472,9 @@ static enum call_step make_plan(struct call *call)
 	for (unsigned i = 0; i < plan->verdict_count; i++)
 		call->receipt.candidates[i] = plan->verdicts[i];
 	call->receipt.candidate_count = plan->verdict_count;
+	/* No fact holds a name from a request, so a replay leaves these refusals as they were. */
+	if (!call->facts.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
+		return CALL_REFUSE;
 	if (plan->candidate_count > 0)
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
 	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&

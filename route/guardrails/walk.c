@@ -64,6 +64,7 @@ static const struct {
 	MEMBER("tool_use_id", MEMBER_NO_TEXT),
 	MEMBER("item_id", MEMBER_NO_TEXT),
 	MEMBER("file_id", MEMBER_NO_TEXT),
+	MEMBER("previous_message_id", MEMBER_NO_TEXT),
 	MEMBER("signature", MEMBER_MOSTLY_CODE),
 	MEMBER("thought_signature", MEMBER_NO_TEXT),
 	MEMBER("encrypted_content", TEXT_PROSE | MEMBER_SEALED),
@@ -80,6 +81,9 @@ static const struct {
 	MEMBER("authorization", MEMBER_NO_TEXT),
 	MEMBER("authorization_token", MEMBER_NO_TEXT),
 	MEMBER("headers", MEMBER_SKIPPED),
+	/* Tokens that a provider handed out, and wants back as they were. */
+	MEMBER("resumption", MEMBER_SKIPPED),
+	MEMBER("fallback_credit_token", MEMBER_SKIPPED),
 	MEMBER("logprobs", MEMBER_SKIPPED | MEMBER_LOGPROBS),
 	MEMBER("usage", MEMBER_SKIPPED),
 	MEMBER("x-llm-gateway", MEMBER_SKIPPED),
