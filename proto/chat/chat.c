@@ -185,6 +185,7 @@ static const struct {
 	{{NULL, 0}, STATIC_SLICE("This model does not answer with audio. Ask for text.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},
 	{{NULL, 0}, STATIC_SLICE("This model does not answer with images. Ask for text, or use another model.")},
+	{{NULL, 0}, STATIC_SLICE("This model takes no file by its address. Send the file itself, or use another model.")},
 };
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)

@@ -45,7 +45,8 @@ enum chat_need {
 	CHAT_AUDIO_OUTPUT = 1 << 12,
 	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
 	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
-	CHAT_NEEDS = 15,
+	CHAT_FILE_URLS = 1 << 15, /* a document or sound that the provider fetches */
+	CHAT_NEEDS = 16,
 	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
 };
 

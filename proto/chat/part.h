@@ -65,16 +65,18 @@ struct chat_part {
 	bool is_error;                 /* a tool's result */
 	bool generated;                /* an image that a model made; `name` is the client's field */
 	bool citable;                  /* a document that the answer is to cite; as CHAT_TEXT, one of plain text */
+	bool bare;                     /* an image or sound that came as a string, as Mistral's clients may send it */
 	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
 	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
 	struct slice media_type, data; /* base64 */
 	struct slice name;             /* a tool's, a file's; of thinking the client's field, if not `thinking` */
 	const struct chat_tool_origin *origin; /* of a call; NULL: a plain function */
 	struct slice id;                       /* a tool call's, also in its result */
-	struct slice arguments;                /* JSON of an object */
-	struct slice signature;                /* of thinking, or of the thought that led to a call or an image */
-	struct slice cache_control;            /* JSON; NULL data: none */
-	struct chat_parts content;             /* of a tool's result: text and images */
+	struct slice index;         /* JSON, of a call in a request; NULL data: none. Only Mistral takes it. */
+	struct slice arguments;     /* JSON of an object */
+	struct slice signature;     /* of thinking, or of the thought that led to a call or an image */
+	struct slice cache_control; /* JSON; NULL data: none */
+	struct chat_parts content;  /* of a tool's result: text and images */
 	struct chat_citation *citations, *last_citation; /* of an answer's text */
 };
 

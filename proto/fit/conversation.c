@@ -22,6 +22,9 @@ static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 {
 	if (part->kind == CHAT_THINKING && fit_wants_reasoning(fit))
 		return true;
+	if (part->kind == CHAT_THINKING && !part->signature.size && fit->rules->takes_unsigned_thoughts &&
+		fit->target->traits.thinking != THINKING_NEVER)
+		return true;
 	if (fit_takes_seal(fit, part->kind == CHAT_THINKING ? part->signature : part->text))
 		return true;
 	fit_note(fit, part->name.data ? part->name : SLICE("thinking"));

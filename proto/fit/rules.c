@@ -82,6 +82,7 @@ const struct fit_rules fit_mistral = {
 	.later_system = FIT_SYSTEM_AS_USER,
 	.needs_properties = true,
 	.refuses_user_after_tool = true,
+	.takes_unsigned_thoughts = true,
 	.own_fields = mistral_fields,
 };
 

@@ -42,6 +42,7 @@ struct fit_rules {
 	bool needs_one_system; /* before the conversation */
 	bool needs_unique_ids;
 	bool ignores_max_completion_tokens;
+	bool takes_unsigned_thoughts; /* in the history, for a model that may think */
 	bool takes_reasoning_content; /* in the history, for a model that wants it back */
 	bool is_proxy; /* for any maker's models: it takes Gemini's seals for Google's, and its own reasoning_details */
 	bool takes_citations; /* of Claude's documents */

@@ -175,7 +175,8 @@ void fit_thinking(struct fit *fit, enum fit_ending ending, bool limit_lowered)
 
 	if (!fit->chat->effort.data && !fit->chat->thinking.json.data)
 		return;
-	if (!fit->target->reasoning || fit->target->old_version || traits->thinking == THINKING_NEVER) {
+	if (!fit->target->reasoning || traits->thinking == THINKING_NEVER ||
+		(fit->target->old_version && traits->thinking == THINKING_UNKNOWN)) {
 		drop_effort(fit);
 		forget_thinking(fit);
 	} else if (fit->rules->only_claude || (fit->rules->serves_claude && traits->vendor == VENDOR_ANTHROPIC)) {

@@ -26,6 +26,8 @@ struct chat_openai_flavour {
 	bool needs_parameters;                     /* also of a tool that has none */
 	bool omits_content;                        /* of a message of calls alone */
 	bool parallel_tools, user, verbosity, asks_usage;
+	bool thinks_in_content, indexes_calls;
+	bool (*write_part)(struct text *t, const struct chat_part *part); /* NULL or false: as OpenAI's */
 	void (*write_format)(const struct chat *chat, struct text *t);
 	void (*write_effort)(struct chat *chat, struct text *t);
 };
@@ -33,6 +35,7 @@ int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat 
 	struct text *body, struct api_problem *problem);
 void chat_openai_write_format(const struct chat *chat, struct text *t);
 void chat_openai_write_effort(struct chat *chat, struct text *t);
+void chat_openai_write_data_url(struct text *t, const struct chat_part *part);
 /* False when there was nothing to say. A message that holds nothing is left out. */
 bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t);
 

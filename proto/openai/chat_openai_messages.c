@@ -57,10 +57,16 @@ void chat_openai_drop_detail(struct chat_reading *r, json_ref image)
 		chat_drop(r->chat, SLICE("detail"));
 }
 
+/* Mistral's clients may send the string alone. */
+static struct slice text_or_member(const struct json_parser *p, json_ref value, struct slice key)
+{
+	return value != JSON_NONE && json_type(p, value) == JSON_STRING ? json_string(p, value) : chat_member_text(p, value, key);
+}
+
 static int read_image(struct chat_reading *r, struct chat_parts *parts, json_ref value)
 {
 	json_ref image = json_member(r->p, value, SLICE("image_url"));
-	struct slice url = chat_member_text(r->p, image, SLICE("url"));
+	struct slice url = text_or_member(r->p, image, SLICE("url"));
 	struct chat_part *part = chat_add_part(r->chat, parts, CHAT_IMAGE);
 
 	if (!part)
@@ -68,6 +74,7 @@ static int read_image(struct chat_reading *r, struct chat_parts *parts, json_ref
 	if (!url.size)
 		return refuse_message(r, SLICE("A part of type image_url needs 'image_url.url'."));
 	chat_openai_drop_detail(r, image);
+	part->bare = json_type(r->p, image) == JSON_STRING;
 	part->cache_control = chat_read_mark(r, value);
 	return chat_openai_set_image(r, part, url, SLICE("messages"));
 }
@@ -90,6 +97,59 @@ static int read_file(struct chat_reading *r, struct chat_parts *parts, json_ref 
 	return chat_openai_set_file(r, part, data, SLICE("messages"));
 }
 
+static int set_file_url(struct chat_reading *r, struct chat_part *part, struct slice url)
+{
+	chat_need(r->chat, CHAT_FILE_URLS, SLICE("messages"));
+	part->url = url;
+	return 0;
+}
+
+/* Mistral's form of a file. */
+static int read_document(struct chat_reading *r, struct chat_parts *parts, json_ref value)
+{
+	struct slice url = chat_member_text(r->p, value, SLICE("document_url"));
+	struct chat_part *part = chat_add_part(r->chat, parts, CHAT_FILE);
+
+	if (!part)
+		return r->chat->err;
+	if (!url.size)
+		return refuse_message(r, SLICE("A part of type document_url needs 'document_url' as a string."));
+	part->name = chat_member_text(r->p, value, SLICE("document_name"));
+	if (!slice_starts_with(url, SLICE("data:")))
+		return set_file_url(r, part, url);
+	return chat_openai_set_file(r, part, url, SLICE("messages"));
+}
+
+/* Mistral's form of a thought, which has no signature. */
+static int read_thinking(struct chat_reading *r, struct chat_parts *parts, json_ref value)
+{
+	json_ref pieces = json_member(r->p, value, SLICE("thinking"));
+
+	if (pieces == JSON_NONE || json_type(r->p, pieces) != JSON_ARRAY)
+		chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
+	for (json_ref v = chat_first(r->p, pieces); v != JSON_NONE; v = json_next(r->p, v)) {
+		struct slice text = chat_member_text(r->p, v, SLICE("text"));
+		struct chat_part *part = text.data ? chat_add_part(r->chat, parts, CHAT_THINKING) : NULL;
+
+		if (part)
+			part->text = text;
+		else if (!text.data)
+			chat_drop(r->chat, SLICE("thinking.reference"));
+	}
+	return r->chat->err;
+}
+
+/* Mistral's clients send base64, a data URL or an address, and no format. */
+static int set_bare_audio(struct chat_reading *r, struct chat_part *part, struct slice audio)
+{
+	part->bare = true;
+	if (chat_data_url(audio, &part->media_type, &part->data))
+		return 0;
+	part->data = audio;
+	part->media_type = slice_starts_with(audio, SLICE("UklGR")) ? SLICE("audio/wav") : SLICE("audio/mp3"); /* "RIFF" */
+	return memchr(audio.data, ':', audio.size) ? set_file_url(r, part, audio) : 0;
+}
+
 /* Sound is a file of its type, that a model needs to hear. */
 static int read_audio(struct chat_reading *r, struct chat_parts *parts, json_ref value)
 {
@@ -101,7 +161,9 @@ static int read_audio(struct chat_reading *r, struct chat_parts *parts, json_ref
 	if (!part)
 		return r->chat->err;
 	chat_need(r->chat, CHAT_AUDIO_INPUT, SLICE("messages"));
-	part->data = chat_member_text(r->p, audio, SLICE("data"));
+	part->data = text_or_member(r->p, audio, SLICE("data"));
+	if (part->data.size && json_type(r->p, audio) == JSON_STRING)
+		return set_bare_audio(r, part, part->data);
 	part->media_type = wav ? SLICE("audio/wav") : SLICE("audio/mp3");
 	if (part->data.size && (wav || slice_equal(format, SLICE("mp3"))))
 		return 0;
@@ -122,6 +184,10 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 		return read_file(r, parts, value);
 	if (slice_equal(type, SLICE("input_audio")))
 		return read_audio(r, parts, value);
+	if (slice_equal(type, SLICE("document_url")))
+		return read_document(r, parts, value);
+	if (slice_equal(type, SLICE("thinking")))
+		return read_thinking(r, parts, value);
 	if (!type.data)
 		return refuse_message(r, SLICE("Each part of a message's content needs a type."));
 	chat_need(r->chat, CHAT_OWN_PARTS, SLICE("messages"));
@@ -188,7 +254,8 @@ static int read_tool_call(struct chat_reading *r, struct chat_message *message, 
 		return r->chat->err;
 	part->id = chat_member_text(r->p, value, SLICE("id"));
 	part->name = chat_member_text(r->p, function, SLICE("name"));
-	part->arguments = chat_member_text(r->p, function, SLICE("arguments"));
+	part->index = chat_member_json(r->p, value, SLICE("index"));
+	part->arguments = chat_openai_arguments(r->p, function);
 	part->signature = chat_openai_read_signature(r->p, value);
 	if (!part->id.size || !part->name.size)
 		return refuse_message(r, SLICE("Each of 'tool_calls' needs an id and a function with a name."));

@@ -5,11 +5,19 @@
 
 /* ---- tools -------------------------------------------------------------------------------------------------- */
 
+/* Mistral's clients leave the type out, of a tool and of a choice. */
+static bool is_function(const struct json_parser *p, json_ref value)
+{
+	struct slice type = chat_member_text(p, value, SLICE("type"));
+
+	return type.data ? slice_equal(type, SLICE("function")) : json_member(p, value, SLICE("function")) != JSON_NONE;
+}
+
 static int read_tool(struct chat_reading *r, json_ref value)
 {
 	int err;
 
-	if (!slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("function"))) {
+	if (!is_function(r->p, value)) {
 		chat_need(r->chat, CHAT_OWN_TOOLS, SLICE("tools"));
 		return 0;
 	}
@@ -34,9 +42,9 @@ int chat_openai_read_choice(struct chat_reading *r, json_ref value)
 		chat->choice = CHAT_CHOICE_AUTO;
 	} else if (slice_equal(word, SLICE("none"))) {
 		chat->choice = CHAT_CHOICE_NONE;
-	} else if (slice_equal(word, SLICE("required"))) {
+	} else if (slice_equal(word, SLICE("required")) || slice_equal(json_raw(r->p, value), SLICE("\"any\""))) { /* Mistral's */
 		chat->choice = CHAT_CHOICE_REQUIRED;
-	} else if (slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("function"))) {
+	} else if (is_function(r->p, value)) {
 		chat->choice = CHAT_CHOICE_TOOL;
 		chat->choice_name = chat_member_text(r->p, json_member(r->p, value, SLICE("function")), SLICE("name"));
 		if (!chat->choice_name.size)
@@ -140,6 +148,12 @@ static int read_n(struct chat_reading *r, json_ref value)
 	return 0;
 }
 
+static int read_random_seed(struct chat_reading *r, json_ref value)
+{
+	r->field = SLICE("seed"); /* that Mistral's name stands for */
+	return chat_read_knob(r, value);
+}
+
 static int read_logprobs(struct chat_reading *r, json_ref value)
 {
 	if (json_type(r->p, value) == JSON_TRUE)
@@ -182,6 +196,7 @@ static const struct chat_field fields[] = {
 	{"max_completion_tokens", chat_read_limit, 0},
 	{"stop", chat_read_stop, 0},
 	{"seed", chat_read_knob, 0},
+	{"random_seed", read_random_seed, 0},
 	{"frequency_penalty", chat_read_knob, 0},
 	{"presence_penalty", chat_read_knob, 0},
 	{"tools", read_tools, 0},

@@ -390,7 +390,7 @@ void chat_openai_write_event(
 
 const struct chat_dialect chat_openai = {
 	.name = "openai",
-	.has = ((1 << CHAT_NEEDS) - 1) & ~(CHAT_PREFILL | CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS |
+	.has = ((1 << CHAT_NEEDS) - 1) & ~(CHAT_PREFILL | CHAT_FILE_URLS | CHAT_OWN_TOOLS | CHAT_OWN_PARTS | CHAT_OWN_OPTIONS |
 						 CHAT_AUDIO_OUTPUT | CHAT_IMAGE_OUTPUT | CHAT_AUDIO_INPUT),
 	.read_request = chat_openai_read_request,
 	.write_request = chat_openai_write_request,

@@ -18,7 +18,7 @@ static bool needs_escapes(struct slice bytes)
 	return found;
 }
 
-static void write_data_url(struct text *t, const struct chat_part *part)
+void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
 {
 	/* Base64 and a media type need no escapes; what needs some is not base64, and the provider's to refuse. */
 	text_literal(t, "\"data:");
@@ -43,12 +43,12 @@ static void write_part(struct text *t, const struct chat_part *part)
 		if (part->url.data)
 			text_json(t, part->url);
 		else
-			write_data_url(t, part);
+			chat_openai_write_data_url(t, part);
 		text_char(t, '}');
 		break;
 	case CHAT_FILE:
 		text_literal(t, "{\"type\":\"file\",\"file\":{\"file_data\":");
-		write_data_url(t, part);
+		chat_openai_write_data_url(t, part);
 		chat_write_text(t, SLICE("filename"), part->name.data ? part->name : SLICE("file.pdf"));
 		text_char(t, '}');
 		break;
@@ -61,30 +61,32 @@ static void write_part(struct text *t, const struct chat_part *part)
 }
 
 /* An empty text says nothing: other dialects refuse it, so that it would not come back from them. */
-static bool is_content(const struct chat_part *part)
+static bool is_content(const struct chat_openai_flavour *flavour, const struct chat_part *part)
 {
 	if (part->kind == CHAT_TEXT || part->kind == CHAT_REFUSAL)
 		return part->text.size > 0;
+	if (part->kind == CHAT_THINKING)
+		return flavour->thinks_in_content && part->text.size > 0;
 	return (part->kind == CHAT_IMAGE && !part->generated) || part->kind == CHAT_FILE;
 }
 
-static bool has_content(const struct chat_parts *parts)
+static bool has_content(const struct chat_openai_flavour *flavour, const struct chat_parts *parts)
 {
 	for (const struct chat_part *part = parts->first; part; part = part->next)
-		if (is_content(part))
+		if (is_content(flavour, part))
 			return true;
 	return false;
 }
 
 /* A single text as a string, which every server takes; else parts. Returns how many there were. */
-static unsigned write_content(struct text *t, const struct chat_parts *parts, bool texts_only)
+static unsigned write_content(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_parts *parts, bool texts_only)
 {
 	const struct chat_part *only = NULL;
 	unsigned count = 0;
 	bool first = true;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		if (!is_content(part) || (texts_only && part->kind != CHAT_TEXT))
+		if (!is_content(flavour, part) || (texts_only && part->kind != CHAT_TEXT))
 			continue;
 		only = part;
 		count++;
@@ -99,10 +101,11 @@ static unsigned write_content(struct text *t, const struct chat_parts *parts, bo
 	}
 	text_char(t, '[');
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		if (!is_content(part) || (texts_only && part->kind != CHAT_TEXT))
+		if (!is_content(flavour, part) || (texts_only && part->kind != CHAT_TEXT))
 			continue;
 		separate(t, &first);
-		write_part(t, part);
+		if (!flavour->write_part || !flavour->write_part(t, part))
+			write_part(t, part);
 	}
 	text_char(t, ']');
 	return count;
@@ -124,7 +127,7 @@ void chat_openai_write_signature(struct text *t, struct slice signature)
 	text_literal(t, "}}");
 }
 
-void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
+static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes)
 {
 	bool first = true;
 
@@ -141,16 +144,23 @@ void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
 		text_json(t, part->arguments);
 		text_char(t, '}');
 		chat_openai_write_signature(t, part->signature);
+		if (with_indexes)
+			chat_write_json(t, SLICE("index"), part->index);
 		text_char(t, '}');
 	}
 	if (!first)
 		text_char(t, ']');
 }
 
+void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
+{
+	write_calls(t, parts, false);
+}
+
 void chat_openai_write_image(struct text *t, const struct chat_part *image)
 {
 	text_literal(t, "{\"type\":\"image_url\",\"image_url\":{\"url\":");
-	write_data_url(t, image);
+	chat_openai_write_data_url(t, image);
 	text_char(t, '}');
 	chat_openai_write_signature(t, image->signature);
 	text_char(t, '}');
@@ -192,7 +202,7 @@ static void write_reasoning(struct text *t, const struct chat_parts *parts)
 static void write_assistant(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t,
 	const struct chat_message *message, bool *first)
 {
-	bool content = has_content(&message->parts);
+	bool content = has_content(flavour, &message->parts);
 
 	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL) && !has_kind(&message->parts, CHAT_IMAGE))
 		return;
@@ -200,21 +210,22 @@ static void write_assistant(const struct chat_openai_flavour *flavour, struct ch
 	text_literal(t, "{\"role\":\"assistant\"");
 	if (content) {
 		text_literal(t, ",\"content\":");
-		write_content(t, &message->parts, false);
+		write_content(flavour, t, &message->parts, false);
 	} else if (!flavour->omits_content) {
 		text_literal(t, ",\"content\":null");
 	}
-	write_reasoning(t, &message->parts);
+	if (!flavour->thinks_in_content)
+		write_reasoning(t, &message->parts);
 	chat_openai_write_details(t, &message->parts);
 	chat_openai_write_images(t, &message->parts, true);
-	chat_openai_write_calls(t, &message->parts);
+	write_calls(t, &message->parts, flavour->indexes_calls);
 	if (chat->prefix && !message->next)
 		text_literal(t, ",\"prefix\":true");
 	text_char(t, '}');
 }
 
 /* Each result is a message of its own. */
-static void write_results(struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+static void write_results(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
 {
 	for (const struct chat_part *part = message->parts.first; part; part = part->next) {
 		if (part->kind != CHAT_TOOL_RESULT)
@@ -225,29 +236,29 @@ static void write_results(struct chat *chat, struct text *t, const struct chat_m
 		text_literal(t, "{\"role\":\"tool\",\"tool_call_id\":");
 		text_json(t, part->id);
 		text_literal(t, ",\"content\":");
-		write_content(t, &part->content, true);
+		write_content(flavour, t, &part->content, true);
 		text_char(t, '}');
 	}
 }
 
-static void write_user(struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+static void write_user(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
 {
-	write_results(chat, t, message, first);
-	if (!has_content(&message->parts))
+	write_results(flavour, chat, t, message, first);
+	if (!has_content(flavour, &message->parts))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"user\",\"content\":");
-	write_content(t, &message->parts, false);
+	write_content(flavour, t, &message->parts, false);
 	text_char(t, '}');
 }
 
-static void write_system(struct text *t, const struct chat_message *message, bool *first)
+static void write_system(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_message *message, bool *first)
 {
-	if (!has_content(&message->parts))
+	if (!has_content(flavour, &message->parts))
 		return;
 	separate(t, first);
 	text_literal(t, "{\"role\":\"system\",\"content\":");
-	write_content(t, &message->parts, true);
+	write_content(flavour, t, &message->parts, true);
 	text_char(t, '}');
 }
 
@@ -259,10 +270,10 @@ bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struc
 	for (const struct chat_message *message = chat->messages; message; message = message->next) {
 		switch (message->role) {
 		case CHAT_SYSTEM:
-			write_system(t, message, &first);
+			write_system(flavour, t, message, &first);
 			break;
 		case CHAT_USER:
-			write_user(chat, t, message, &first);
+			write_user(flavour, chat, t, message, &first);
 			break;
 		case CHAT_ASSISTANT:
 			write_assistant(flavour, chat, t, message, &first);

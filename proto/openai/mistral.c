@@ -5,6 +5,48 @@
  */
 #include "proto/openai/chat_openai.h"
 
+static void write_url(struct text *t, const struct chat_part *part)
+{
+	if (part->url.data)
+		text_json(t, part->url);
+	else
+		chat_openai_write_data_url(t, part);
+}
+
+static void write_audio(struct text *t, const struct chat_part *part)
+{
+	bool wav = slice_equal(part->media_type, SLICE("audio/wav"));
+	bool with_format = !part->bare && (wav || slice_equal(part->media_type, SLICE("audio/mp3")));
+
+	text_literal(t, "{\"type\":\"input_audio\",\"input_audio\":");
+	text_string(t, with_format ? "{\"data\":" : "");
+	text_json(t, part->data);
+	if (with_format)
+		text_string(t, wav ? ",\"format\":\"wav\"}" : ",\"format\":\"mp3\"}");
+}
+
+static bool write_part(struct text *t, const struct chat_part *part)
+{
+	if (part->kind == CHAT_THINKING) {
+		text_literal(t, "{\"type\":\"thinking\",\"thinking\":[{\"type\":\"text\",\"text\":");
+		text_json(t, part->text);
+		text_literal(t, "}]");
+	} else if (part->kind == CHAT_FILE && (part->bare || slice_starts_with(part->media_type, SLICE("audio/")))) {
+		write_audio(t, part);
+	} else if (part->kind == CHAT_FILE) {
+		text_literal(t, "{\"type\":\"document_url\",\"document_url\":");
+		write_url(t, part);
+		chat_write_text(t, SLICE("document_name"), part->name);
+	} else if (part->bare) {
+		text_literal(t, "{\"type\":\"image_url\",\"image_url\":");
+		write_url(t, part);
+	} else {
+		return false;
+	}
+	text_char(t, '}');
+	return true;
+}
+
 static const struct chat_openai_flavour mistral = {
 	.top_p = "top_p",
 	.stop = "stop",
@@ -15,6 +57,9 @@ static const struct chat_openai_flavour mistral = {
 	.max_tokens = true,
 	.needs_parameters = true,
 	.parallel_tools = true,
+	.thinks_in_content = true,
+	.indexes_calls = true,
+	.write_part = write_part,
 	.write_format = chat_openai_write_format,
 	.write_effort = chat_openai_write_effort,
 };
@@ -70,7 +115,7 @@ static int write_request(
 
 const struct chat_dialect chat_mistral = {
 	.name = "mistral",
-	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA | CHAT_N |
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_AUDIO_INPUT | CHAT_FILES | CHAT_FILE_URLS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA | CHAT_N |
 	       CHAT_PREFIX,
 	.read_request = chat_openai_read_request,
 	.write_request = write_request,

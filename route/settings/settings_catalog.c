@@ -49,6 +49,7 @@ static const struct schema_field fact_fields[] = {
 		.max = 1000},
 	FACT_FLAG(refuses_tools),
 	FACT_FLAG(refuses_images),
+	FACT_FLAG(refuses_audio),
 	FACT_FLAG(refuses_files),
 	FACT_FLAG(refuses_prefill),
 	FACT_FLAG(refuses_json_mode),
@@ -184,6 +185,7 @@ static uint32_t needs_met(const struct model_facts *facts, const struct dialect 
 {
 	uint32_t met = dialect ? dialect->chat->has & ~dialect->lacks : 0;
 
+	met &= ~(facts->refuses_audio ? CHAT_AUDIO_INPUT : 0u);
 	met |= facts->takes_audio ? CHAT_AUDIO_INPUT : 0;
 	met &= ~(facts->refuses_tools ? CHAT_TOOLS | CHAT_FORCED_TOOLS : 0u);
 	met &= ~(facts->refuses_images ? CHAT_VISION : 0u);

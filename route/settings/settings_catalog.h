@@ -12,7 +12,7 @@ struct model_facts {
 	struct price_settings price;
 	struct model_traits traits;
 	uint32_t context_window, quality_milli; /* 0: not known */
-	bool refuses_tools, refuses_images, refuses_files, refuses_prefill, refuses_json_mode;
+	bool refuses_tools, refuses_images, refuses_audio, refuses_files, refuses_prefill, refuses_json_mode;
 	bool takes_audio, takes_completions;
 	bool served; /* as in struct catalog_match */
 };

@@ -66,6 +66,7 @@ providers:
 
 - name: "mistral"
   models:
+  - { names: "*stral* pixtral* *mixtral*", refuses_audio: true }
   - { names: "mistral-medium-latest", thinking: effort, efforts: [none, high] }
   # The name means mistral-large-4, as models.dev has it. prices.yaml has the price of 2411.
   - { names: "mistral-large-latest", price: { input: 0.7, cached_input: 0.07, output: 2.1 } }
