@@ -13,6 +13,7 @@
 #include "route/money/budget_bound.h"
 #include "route/money/hourly.h"
 #include "route/money/price_extras.h"
+#include "route/request/unpriced.h"
 
 /* ---- whose limits: both give NULL when memory is out ---- */
 
@@ -168,8 +169,10 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 	candidate->most_nusd = 0;
 	if (!subject->has_budget && !price_is_hosted(call, candidate))
 		return VERDICT_CHOSEN;
-	if (!model->price.known && !hourly)
+	if (!model->price.known && !hourly) {
+		unpriced_warn(call->request->worker, model);
 		return VERDICT_PRICE_UNKNOWN;
+	}
 	if (call->body.prompt.fast && call->payload.api == API_MESSAGES &&
 		!dialect_translates(call->request->dialect, candidate->dialect)) {
 		pricing->fast = true;
