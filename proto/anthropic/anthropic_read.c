@@ -231,7 +231,7 @@ static int read_messages(struct chat_reading *r, json_ref value)
 
 	for (json_ref m = json_first(r->p, value); m != JSON_NONE && !err; m = json_next(r->p, m))
 		err = read_message(r, m);
-	if (!err && r->chat->last_message && r->chat->last_message->role == CHAT_ASSISTANT)
+	if (!err && r->chat->last_message && r->chat->last_message->role == CHAT_ASSISTANT && !chat_ends_in_pause(r->p, value))
 		chat_need(r->chat, CHAT_PREFILL, SLICE("messages"));
 	return err;
 }

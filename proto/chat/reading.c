@@ -200,3 +200,19 @@ int chat_read_stream(struct chat_reading *r, json_ref value)
 	r->chat->stream = json_type(r->p, value) == JSON_TRUE;
 	return 0;
 }
+
+bool chat_ends_in_pause(const struct json_parser *p, json_ref messages)
+{
+	json_ref last = JSON_NONE;
+
+	for (json_ref m = chat_first(p, messages); m != JSON_NONE; m = json_next(p, m))
+		last = m;
+	for (json_ref b = chat_first(p, json_member(p, last, SLICE("content"))); b != JSON_NONE; b = json_next(p, b)) {
+		struct slice type = chat_member_text(p, b, SLICE("type"));
+
+		if (slice_ends_with(type, SLICE("_tool_use")) || slice_ends_with(type, SLICE("_tool_result")) ||
+			slice_equal(type, SLICE("compaction")))
+			return true;
+	}
+	return false;
+}

@@ -56,4 +56,10 @@ chat_read_value chat_read_limit, chat_read_temperature, chat_read_top_p, chat_re
 /* The cache mark of a part or a message, in Anthropic's words whoever's it has. NULL data: none. */
 struct slice chat_read_mark(struct chat_reading *r, json_ref object);
 
+/*
+ * Of Anthropic's `messages`: whether the last one is a turn that the provider paused, in its own tools or after a
+ * compaction. The client sends it back for the model to go on, and it is no prefill.
+ */
+bool chat_ends_in_pause(const struct json_parser *p, json_ref messages);
+
 #endif

@@ -313,12 +313,14 @@ static bool may_change_options(const struct root *root)
 }
 
 /* Other vendors' servers speak Messages too, and think by rules of their own. */
-static enum fit_ending ending_of(const struct passing *passing)
+static enum fit_ending ending_of(const struct passing *passing, json_ref messages)
 {
 	if (passing->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passing->fit->without_seals)
 		return FIT_ENDS_PLAINLY;
-	if (passing->in_prefill)
+	if (passing->in_prefill && !chat_ends_in_pause(passing->p, messages))
 		return FIT_ENDS_IN_PREFILL;
+	if (passing->in_prefill && passing->fit->without_seals) /* the paused turn has lost its thoughts */
+		return FIT_ENDS_IN_UNTHOUGHT_CALL;
 	return passing->calling && !passing->thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
 }
 
@@ -384,7 +386,7 @@ int fit_passing(struct fit *fit, enum api api, const struct api_request *request
 	map_field(&root, PROMPT_CACHE_KEY, map_cache_key);
 	if (may_change_options(&root) && fit_open_chat(fit)) {
 		read_options(&root, fit->chat);
-		fit_options(fit, ending_of(&root.passing));
+		fit_options(fit, ending_of(&root.passing, value_of(&root, MESSAGES)));
 		edit_options(&root, fit->chat);
 	}
 	if (api == API_CHAT_COMPLETIONS && fit->target->one_limit_name)

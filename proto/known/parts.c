@@ -24,6 +24,7 @@ const struct known_part known_parts[] = {
 	{SLICE_INIT("video_url"), PART_RECORDING},
 	{SLICE_INIT("file"), PART_FILE},
 	{SLICE_INIT("document"), PART_FILE},
+	{SLICE_INIT("document_url"), PART_FILE}, /* Mistral's */
 	{SLICE_INIT("input_file"), PART_FILE},
 	{SLICE_INIT("container_upload"), PART_FILE},
 	{SLICE_INIT("item_reference"), PART_REFERENCE},

@@ -71,6 +71,8 @@ static const struct {
 	MEMBER("url", MEMBER_NO_TEXT),
 	MEMBER("image_url", MEMBER_NO_TEXT),
 	MEMBER("file_url", MEMBER_NO_TEXT),
+	MEMBER("document_url", MEMBER_NO_TEXT),
+	MEMBER("input_audio", MEMBER_NO_TEXT),
 	MEMBER("server_url", MEMBER_NO_TEXT),
 	MEMBER("file_data", MEMBER_NO_TEXT),
 	MEMBER("b64_json", MEMBER_NO_TEXT),

@@ -40,6 +40,7 @@ static void read_file(const struct json_parser *json, json_ref part, struct prom
 {
 	json_ref source = json_member(json, part, SLICE("source")), file = json_member(json, part, SLICE("file"));
 	struct slice kind = member_text(json, source, SLICE("type"));
+	struct slice document = member_text(json, part, SLICE("document_url"));
 
 	if (slice_equal(kind, SLICE("text")) || slice_equal(kind, SLICE("content")))
 		return; /* its bytes are its text */
@@ -48,6 +49,8 @@ static void read_file(const struct json_parser *json, json_ref part, struct prom
 		bound->unbounded = SLICE("file_id");
 	else if (is_given(json, part, SLICE("file_url")) || slice_equal(kind, SLICE("url")))
 		bound->unbounded = SLICE("file_url");
+	else if (document.data && !slice_starts_with(document, SLICE("data:")))
+		bound->unbounded = SLICE("document_url");
 	leave_out(json, part, bound);
 	bound->files++;
 }
@@ -73,12 +76,20 @@ static bool is_surely_image(const struct json_parser *json, json_ref part)
 	return slice_starts_with(type, SLICE("image/"));
 }
 
+/* Base64 has no colon. */
+static bool is_address(struct slice text)
+{
+	return text.size && memchr(text.data, ':', text.size) && !slice_starts_with(text, SLICE("data:"));
+}
+
 static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound);
 
 static void read_part(const struct json_parser *json, json_ref part, unsigned depth, struct prompt_bound *bound)
 {
 	struct slice type = member_text(json, part, SLICE("type"));
 
+	if (slice_equal(type, SLICE("input_audio")) && is_address(member_text(json, part, type)))
+		bound->unbounded = SLICE("input_audio"); /* Mistral fetches it */
 	switch (part_role_of(type)) {
 	case PART_IMAGE:
 		leave_out(json, part, bound);

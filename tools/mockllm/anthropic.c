@@ -97,7 +97,7 @@ static bool check_source(struct mock_connection *c, const struct json_parser *p,
 static bool check_block(struct mock_connection *c, const struct json_parser *p, json_ref block, bool user)
 {
 	static const char *const types[] = {
-		"text", "image", "document", "tool_use", "tool_result", "thinking", "redacted_thinking", NULL};
+		"text", "image", "document", "tool_use", "tool_result", "thinking", "redacted_thinking", "server_tool_use", NULL};
 	struct slice type = mock_string(p, block, "type");
 	json_ref input = json_member(p, block, SLICE("input"));
 
