@@ -4,6 +4,8 @@
  */
 #include "proto/fit/passing.h"
 
+#include "proto/chat/reading.h"
+
 enum field {
 	MESSAGES,
 	MAX_TOKENS,
