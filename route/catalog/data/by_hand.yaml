@@ -30,7 +30,7 @@ providers:
   - { names: "gpt-*-codex* codex-* gpt-*-pro gpt-*-pro-* o[1-9]-pro* o*-deep-research*", responses_api: always }
   - { names: "!*-chat* gpt-5.[45]*", responses_api: for_tools_with_effort }
   - { names: "gpt-5.6*", efforts: [none, low, medium, high, xhigh, max], responses_api: for_tools }
-  - { names: "gpt-6*", sampling: never, context_window: 922000 }
+  - { names: "gpt-6*", sampling: never, context_window: 922000, responses_api: for_tools }
   - { names: "gpt-5.6* gpt-6*", use: chat, thinking: effort, max_output_tokens: 128000, takes_cache_breakpoints: true }
   - { names: "!*-chat* !*-codex* !*-pro* gpt-5.[1-6]*", sampling: without_reasoning }
   - { names: "gpt-5*-codex*", sampling: never }
