@@ -93,11 +93,14 @@ static const struct {
 
 void side_calls_of_members(const struct side_walk *walk)
 {
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-		json_ref value = json_member(walk->json, 0, members[i].name);
+	const struct json_parser *json = walk->json;
 
-		if (value != JSON_NONE && json_type(walk->json, value) != JSON_NULL)
-			members[i].read(walk, members[i].name, value);
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value)) {
+		struct slice name = json_key(json, value);
+
+		for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+			if (slice_equal(name, members[i].name) && json_type(json, value) != JSON_NULL)
+				members[i].read(walk, members[i].name, value);
 	}
 }
 

@@ -26,6 +26,7 @@ struct survey {
 struct side_bound {
 	int64_t nusd;                    /* at most, at the dearest candidate */
 	const struct api_error *refusal; /* NULL: there is such a bound */
+	struct slice field;              /* static: what the refusal is about */
 };
 
 struct call_body {

@@ -210,8 +210,11 @@ static enum call_step refuse_all(struct call *call, const struct pricing *pricin
 						 SLICE("This API key has a budget, and fast mode has no price. Leave "
 						       "out 'speed', or use a key without a budget."),
 						 SLICE("speed")));
-	if (pricing->side)
-		return call_refuse(call, *call->body.side.refusal);
+	if (pricing->side) {
+		call->error = *call->body.side.refusal;
+		call->error.param = call->body.side.field;
+		return CALL_REFUSE;
+	}
 	if (pricing->unbounded)
 		return call_refuse(call,
 			api_error_of(400, SLICE("unbounded_input"),

@@ -21,37 +21,42 @@ enum {
 	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
 };
 
-#define REFUSAL(code_, param_, text)                                                                                   \
+#define REFUSAL(code_, text)                                                                                           \
 	{                                                                                                              \
-		.status = 400, .code = SLICE_INIT(code_), .param = SLICE_INIT(param_),                                 \
+		.status = 400, .code = SLICE_INIT(code_),                                                              \
 		.message = SLICE_INIT("This API key has a budget, and " text ", or use a key without a budget.")       \
 	}
 
-const struct api_error side_provider_tool = REFUSAL("unbounded_input", "tools",
+const struct api_error side_provider_tool = REFUSAL("unbounded_input",
 	"nothing bounds the input from a tool that the provider runs, such as web search. Leave the tool out");
 
 static const struct api_error unbounded[] = {
-	[SIDE_FALLBACK] = REFUSAL("unbounded_input", "fallbacks",
+	[SIDE_FALLBACK] = REFUSAL("unbounded_input",
 		"nothing bounds the cost of these fallbacks. Name a few models and a limit of tokens"),
-	[SIDE_ADVISOR] = REFUSAL("unbounded_input", "tools",
-		"nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
-	[SIDE_COMPACTION] = REFUSAL("unbounded_input", "context_management",
+	[SIDE_ADVISOR] = REFUSAL(
+		"unbounded_input", "nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
+	[SIDE_COMPACTION] = REFUSAL("unbounded_input",
 		"nothing bounds a compaction's summary, since the model has no 'max_output_tokens'. Leave it out"),
-	[SIDE_AGENTS] =
-		REFUSAL("unbounded_input", "multi_agent", "nothing bounds the number of subagents. Leave them out"),
+	[SIDE_AGENTS] = REFUSAL("unbounded_input", "nothing bounds the number of subagents. Leave them out"),
 };
 
 static const struct api_error unpriced[] = {
-	[SIDE_FALLBACK] =
-		REFUSAL("price_unknown", "fallbacks", "a fallback's model or speed has no price. Name another"),
-	[SIDE_ADVISOR] = REFUSAL("price_unknown", "tools", "the advisor's model has no price. Name another"),
+	[SIDE_FALLBACK] = REFUSAL("price_unknown", "a fallback's model or speed has no price. Name another"),
+	[SIDE_ADVISOR] = REFUSAL("price_unknown", "the advisor's model has no price. Name another"),
 };
 
 struct sides {
 	unsigned count;
 	struct side_call list[SIDE_CALLS_MAX];
 	const struct api_error *refusal;
+	struct slice refused_field;
 };
+
+static void refuse(struct sides *sides, const struct api_error *by_kind, const struct side_call *side)
+{
+	sides->refusal = &by_kind[side->kind];
+	sides->refused_field = side->field;
+}
 
 /* A model as it takes part in the call. */
 struct speaker {
@@ -118,9 +123,9 @@ static bool find_speaker(struct cost_sum *sum, const struct side_call *side, str
 	*speaker = speaker_of(model, inherits ? request_limit_tokens(sum->call) : side->max_tokens);
 	speaker->price = price_of_name(settings, sum->candidate->deployment, side->model);
 	if (!speaker->price || side->fast)
-		sum->sides->refusal = &unpriced[side->kind];
+		refuse(sum->sides, unpriced, side);
 	else if (!speaker->output_tokens)
-		sum->sides->refusal = &unbounded[side->kind];
+		refuse(sum->sides, unbounded, side);
 	return !sum->sides->refusal;
 }
 
@@ -148,7 +153,7 @@ static void add_compaction(
 	if ((written_tokens || !side->counts_output) && sum->prompt_tokens + written_tokens < side->trigger_tokens)
 		return;
 	if (!speaker->summary_tokens)
-		sum->sides->refusal = &unbounded[SIDE_COMPACTION];
+		refuse(sum->sides, unbounded, side);
 	sum->prompt_tokens += PASS_FRAME_TOKENS + written_tokens;
 	add_passes(sum, speaker, speaker->summary_tokens, passes);
 	sum->prompt_tokens += speaker->summary_tokens;
@@ -210,7 +215,7 @@ static void list_side(void *context, const struct side_call *side)
 	if (sides->count < SIDE_CALLS_MAX && has_bound(side))
 		sides->list[sides->count++] = *side;
 	else
-		sides->refusal = &unbounded[side->kind];
+		refuse(sides, unbounded, side);
 }
 
 static __attribute__((noinline)) int64_t most_nusd(const struct call *call, struct sides *sides)
@@ -229,25 +234,24 @@ static __attribute__((noinline)) int64_t most_nusd(const struct call *call, stru
 
 void side_bound(struct call *call)
 {
-	struct side_bound *bound = &call->body.side;
-	struct sides sides;
+	struct sides sides; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_side, &sides};
+	int64_t nusd = 0;
 
-	*bound = (struct side_bound){0};
 	sides.count = 0;
 	sides.refusal = NULL;
-	if (!payload_is_chat(&call->payload))
-		return;
-	side_calls_of_members(&walk);
+	if (payload_wants_text(&call->payload))
+		side_calls_of_members(&walk);
 	if (call->body.prompt.has_advisor)
 		side_calls_of_tools(&walk);
-	if (call->body.prompt.has_provider_tool)
-		sides.refusal = &side_provider_tool;
-	if (thread_is_asked(call))
-		sides.refusal = &thread_under_budget;
 	if (sides.count && !sides.refusal)
-		bound->nusd = most_nusd(call, &sides);
-	bound->refusal = sides.refusal;
-	if (bound->refusal)
-		bound->nusd = 0;
+		nusd = most_nusd(call, &sides);
+	if (thread_is_asked(call))
+		call->body.side = (struct side_bound){.refusal = &thread_under_budget, .field = SLICE("thread")};
+	else if (call->body.prompt.has_provider_tool)
+		call->body.side = (struct side_bound){.refusal = &side_provider_tool, .field = SLICE("tools")};
+	else if (sides.refusal)
+		call->body.side = (struct side_bound){.refusal = sides.refusal, .field = sides.refused_field};
+	else
+		call->body.side = (struct side_bound){.nusd = nusd};
 }

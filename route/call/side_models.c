@@ -49,7 +49,7 @@ enum call_step side_check_models(struct call *call)
 	const struct side_walk walk = {call->payload.json, check_model, &check};
 
 	if (lists_allow_every_model(request->settings, request->workspace, request->key) ||
-		!payload_is_chat(&call->payload))
+		!payload_wants_text(&call->payload))
 		return CALL_NEXT;
 	side_calls_of_members(&walk);
 	side_calls_of_tools(&walk);

@@ -18,8 +18,8 @@
 const struct api_error thread_under_budget = REFUSAL("A budget or a balance cannot reserve for a thread's history.");
 static const struct api_error masked = REFUSAL("Personal data cannot be masked in a thread.");
 static const struct api_error unkept = REFUSAL("This workspace keeps no conversations.");
-static const struct api_error homeless =
-	REFUSAL("A thread needs one Anthropic credential that serves all its turns, and no other workspace.");
+static const struct api_error homeless = REFUSAL(
+	"A thread needs one Anthropic credential that serves all its turns untranslated, and no other workspace.");
 
 /* Verdicts that keep every turn away from a deployment. Any other stands for a place where a turn might go. */
 enum { NEVER_CALLED = 1u << VERDICT_NOT_ALLOWED | 1u << VERDICT_EXCLUDED | 1u << VERDICT_RESIDENCY };
@@ -32,13 +32,24 @@ bool thread_is_asked(const struct call *call)
 	       chat_given(payload->json, json_member(payload->json, 0, SLICE("thread")));
 }
 
+/* A request is written anew, without its thread, where a forced tool has to stand in for its format. */
+static bool passes_as_it_is(const struct call *call, const struct candidate *candidate)
+{
+	const struct json_parser *json = call->payload.json;
+	json_ref format = json_member(json, json_member(json, 0, SLICE("output_config")), SLICE("format"));
+	bool lacks_schema = candidate->deployment->traits.lacks_native_schema ||
+			    dialect_lacks_formats(candidate->dialect, candidate->model) & CHAT_JSON_SCHEMA;
+
+	return side_reaches(call, candidate) && !(lacks_schema && chat_given(json, format));
+}
+
 /* Planning has skipped shared credentials, since a thread is a reference (route/fleet/references.h). */
 static bool has_one_home(const struct call *call)
 {
 	const struct plan *plan = &call->plan;
 
 	for (unsigned i = 0; i < plan->candidate_count; i++)
-		if (!side_reaches(call, &plan->candidates[i]) ||
+		if (!passes_as_it_is(call, &plan->candidates[i]) ||
 			plan->candidates[i].option->of->credential != plan->candidates[0].option->of->credential)
 			return false;
 	return plan->candidate_count && !(plan->verdicts_given & ~NEVER_CALLED);

@@ -129,11 +129,9 @@ static void read_parts(const struct json_parser *json, json_ref parts, unsigned 
 }
 
 /* Messages, or what stands for them: items with parts. */
-static void read_items(const struct json_parser *json, struct slice key, struct prompt_bound *bound)
+static void read_items(const struct json_parser *json, json_ref items, struct prompt_bound *bound)
 {
-	json_ref items = json_member(json, 0, key);
-
-	if (items == JSON_NONE || json_type(json, items) != JSON_ARRAY)
+	if (json_type(json, items) != JSON_ARRAY)
 		return;
 	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
 		enum part_role role = part_role_of(member_text(json, m, SLICE("type")));
@@ -155,45 +153,86 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 	struct prompt_bound *bound = context;
 	enum tool_runner runner = tool_runner_of(json, tool);
 
-	bound->has_tools = true;
 	bound->has_provider_tool |= runner == TOOL_PROVIDER;
 	bound->has_advisor |= runner == TOOL_ADVISOR;
 	bound->bytes += runner == TOOL_CALLER_SET ? TOOL_SET_BYTES : 0;
 }
 
-/* After the items, which tell whether one of them offers tools. */
-static void read_tools(const struct json_parser *json, struct prompt_bound *bound)
+enum member_use {
+	USE_ITEMS,
+	USE_TOOLS,
+	USE_PREDICTION,
+	USE_SPEED,
+	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
+	USE_UNBOUNDED,
+	USE_UNBOUNDED_LIST, /* unless it is empty */
+	USE_UNBOUNDED_ID,   /* if it has an `id`: a template that the provider keeps */
+};
+
+static const struct member {
+	struct slice name;
+	enum member_use use;
+} members[] = {
+	{SLICE_INIT("messages"), USE_ITEMS},
+	{SLICE_INIT("input"), USE_ITEMS},
+	{SLICE_INIT("tools"), USE_TOOLS},
+	{SLICE_INIT("functions"), USE_TOOLS},
+	{SLICE_INIT("prediction"), USE_PREDICTION},
+	{SLICE_INIT("speed"), USE_SPEED},
+	{SLICE_INIT("resumption"), USE_RESUMPTION},
+	{SLICE_INIT("conversation"), USE_UNBOUNDED},
+	{SLICE_INIT("previous_response_id"), USE_UNBOUNDED},
+	{SLICE_INIT("container"), USE_UNBOUNDED},
+	{SLICE_INIT("web_search_options"), USE_UNBOUNDED},
+	{SLICE_INIT("mcp_servers"), USE_UNBOUNDED_LIST},
+	{SLICE_INIT("prompt"), USE_UNBOUNDED_ID},
+};
+
+static void read_member(
+	const struct json_parser *json, const struct member *member, json_ref value, struct prompt_bound *bound)
 {
-	if (bound->has_tools || is_given(json, 0, SLICE("tools")))
-		tools_walk(&(struct tool_walk){json, read_tool, bound});
-	if (is_given(json, 0, SLICE("functions")))
-		bound->has_tools = true;
-	if (is_given(json, 0, SLICE("web_search_options")))
-		bound->unbounded = SLICE("web_search_options");
+	switch (member->use) {
+	case USE_ITEMS:
+		read_items(json, value, bound);
+		break;
+	case USE_TOOLS:
+		bound->has_tools |= json_count(json, value) > 0;
+		break;
+	case USE_PREDICTION:
+		bound->prediction_bytes = json_count(json, value) ? json_raw(json, value).size : 0;
+		break;
+	case USE_SPEED:
+		bound->fast = json_type(json, value) == JSON_STRING && slice_equal(json_string(json, value), SLICE("fast"));
+		break;
+	case USE_RESUMPTION:
+		bound->files += is_given(json, value, SLICE("token"));
+		break;
+	case USE_UNBOUNDED:
+		bound->unbounded = member->name;
+		break;
+	case USE_UNBOUNDED_LIST:
+		if (json_count(json, value))
+			bound->unbounded = member->name;
+		break;
+	case USE_UNBOUNDED_ID:
+		if (is_given(json, value, SLICE("id")))
+			bound->unbounded = member->name;
+		break;
+	}
 }
 
 void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound)
 {
-	static const struct slice kept_elsewhere[] = {
-		{"conversation", 12}, {"previous_response_id", 20}, {"container", 9}};
-	json_ref prediction = json_member(json, 0, SLICE("prediction")),
-		 servers = json_member(json, 0, SLICE("mcp_servers"));
-
 	*bound = (struct prompt_bound){.bytes = body_bytes, .messages = 1, .prompts = 1};
-	if (prediction != JSON_NONE && json_count(json, prediction))
-		bound->prediction_bytes = json_raw(json, prediction).size;
-	if (servers != JSON_NONE && json_count(json, servers))
-		bound->unbounded = SLICE("mcp_servers");
-	if (is_given(json, json_member(json, 0, SLICE("prompt")), SLICE("id"))) /* a template that the provider keeps */
-		bound->unbounded = SLICE("prompt");
-	bound->files += is_given(json, json_member(json, 0, SLICE("resumption")), SLICE("token")); /* a sealed turn */
-	read_items(json, SLICE("messages"), bound);
-	read_items(json, SLICE("input"), bound);
-	read_tools(json, bound);
-	bound->fast = slice_equal(member_text(json, 0, SLICE("speed")), SLICE("fast"));
-	for (unsigned i = 0; i < sizeof(kept_elsewhere) / sizeof(kept_elsewhere[0]); i++)
-		if (is_given(json, 0, kept_elsewhere[i]))
-			bound->unbounded = kept_elsewhere[i];
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value)) {
+		struct slice name = json_key(json, value);
+
+		for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+			if (slice_equal(name, members[i].name) && json_type(json, value) != JSON_NULL)
+				read_member(json, &members[i], value, bound);
+	}
+	if (bound->has_tools)
+		tools_walk(&(struct tool_walk){json, read_tool, bound});
 }
 
 bool prompt_bound_tokens(

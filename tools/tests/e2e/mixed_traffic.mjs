@@ -83,6 +83,7 @@ function drawCall(pick, keys) {
   const body = { model, messages: [{ role: "user", content }], stream: pick([true, false]), max_tokens: pick([undefined, 50, 300, 20000]) };
   const more = pick([{}, {}, {}, {}, { n: 2 }, { messages: 7 },
     { tools: [{ type: "function", function: { name: "look", parameters: { type: "object" } } }] },
+    { models: pick([["mock-slow-10"], ["unpriced"]]) },
     { "x-fallback-chain": pick([[], ["hosted", "small"], ["foreign"], ["unknown"]]) },
     { "x-routing-hints": pick([{ priority: "latency" }, { priority: "quality", max_latency_ms: 8 }, { min_quality_score: 0.88 }]) },
     { "x-routing-hints": pick([{ prefer_providers: ["south"] }, { exclude_providers: ["north"] }]) }]);
