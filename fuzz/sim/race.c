@@ -203,7 +203,7 @@ void race_note_limit(const struct scenario *s, struct call *call, struct slice b
 {
 	int64_t tokens;
 
-	if (!s->terms.race.open_ended)
+	if (!is_race(s))
 		return;
 	if (look_integer(look_member(body, "max_tokens"), &tokens))
 		call->output_max = (unsigned)tokens;

@@ -185,7 +185,14 @@ static enum admission reserve_least(struct call *call, const struct candidate *c
 
 /* ---- more than the least output ---- */
 
-/* A request that names its limit gets much of what is left, since it asked for that. */
+/* A request that names its limit has asked for much. A stream with a long prompt is an agent's, which writes files. */
+static enum portion portion_for(const struct payload *payload)
+{
+	if (payload->counts.output_bounded)
+		return PORTION_LARGE;
+	return payload->stream ? PORTION_MATCHED : PORTION_SMALL;
+}
+
 static enum admission widen(struct call *call, const struct candidate *candidate, uint64_t paid_tokens)
 {
 	const struct model_settings *model = candidate->model;
@@ -202,11 +209,11 @@ static enum admission widen(struct call *call, const struct candidate *candidate
 	ask_for_tokens(call, candidate, (wanted - paid_tokens) * call->budget.answer_count,
 		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
 	more->flexible = true;
-	more->portion = call->payload.counts.output_bounded ? PORTION_LARGE : PORTION_SMALL;
+	more->portion = portion_for(&call->payload);
 	more->held_nusd = key->ask.nusd;
-	more->counted_nusd = more->portion == PORTION_SMALL
-				     ? output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0)
-				     : 0;
+	more->counted_nusd = 0;
+	if (more->portion != PORTION_LARGE)
+		more->counted_nusd = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0);
 	return extend(call);
 }
 

@@ -104,7 +104,7 @@ static bool can_meter(const struct call *call, const struct candidate *candidate
 	const struct dialect *client = call->request->dialect;
 
 	return call->payload.stream && !may_reason_unseen(call, candidate) &&
-	       (client == &dialect_openai || dialect_translates(client, candidate->dialect));
+	       (call->payload.api != API_RESPONSES || dialect_translates(client, candidate->dialect));
 }
 
 /* A meter needs a head start, since the first read may bring many events. */

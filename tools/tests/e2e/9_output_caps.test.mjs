@@ -119,7 +119,8 @@ const kinds = {
   "a stream that outgrows its money ends properly and says so, at every kind: Messages": shortStreams("messages"),
 
   async "a stream that shows all of its output keeps its limit, and reserves as it goes"(world) {
-    const cases = [["chat", "openai/gpt-4o"], ["messages", "openai/gpt-4o"], ["responses", "anthropic/claude-haiku-4-5"]];
+    const cases = [["chat", "openai/gpt-4o"], ["messages", "openai/gpt-4o"], ["responses", "anthropic/claude-haiku-4-5"],
+      ["messages", "anthropic/claude-haiku-4-5"]];
     for (const [dialect, model] of cases) {
       const whole = await ask(world, dialect, await keyWith(world, { daily_usd: 0.5 }), { model, stream: true }, 64000);
       assert.deepEqual([whole.short, whole.cap], [false, null], `${dialect}, ${model}`);
@@ -156,6 +157,12 @@ const kinds = {
       assert.deepEqual([sent.max_tokens, sent.thinking.type], [answer.header, thinking.type]);
       assert.ok((sent.thinking.budget_tokens ?? 0) < sent.max_tokens);
     }
+  },
+
+  async "an agent without a limit gets as much for its answer as for its prompt"(world) {
+    const key = await keyWith(world, { daily_usd: 2 }, { limits: { tpm: 100000 } });
+    const answer = await ask(world, "responses", key, { model: "openai/gpt-5", stream: true, input: "word ".repeat(10000) });
+    assert.ok(!answer.short && answer.header > 10000 && answer.header < 12000, `${answer.header}`);
   },
 
   async "every name and spelling of a limit is lowered"(world) {
