@@ -247,6 +247,7 @@ static uint64_t serve(struct run *run)
 			continue;
 		}
 		run_watch_tick(&run->watch);
+		run_config_follow_lists(&run->config, run->node);
 		if (signal_number == SIGHUP)
 			reload(run, NULL);
 		flushed += serve_job(run); /* more may follow soon */

@@ -263,3 +263,43 @@ void run_config_reload(struct run_config *config, struct node *node, struct relo
 	if (job)
 		reload_job_finish(job, result);
 }
+
+static void note_change(void *changed, const char *path, const char *change)
+{
+	(void)path, (void)change;
+	*(bool *)changed = true;
+}
+
+/* NULL: the source has been edited, and an edit waits for its author's reload. */
+static struct settings *load_unchanged(struct run_config *config, const struct settings *current)
+{
+	struct settings *settings;
+	bool changed = false;
+
+	config->lists.offline = true;
+	settings = configuration_load(&config->source, NULL, NULL);
+	config->lists.offline = false;
+	if (settings)
+		settings_changes(settings_outline(current), settings_outline(settings), note_change, &changed);
+	if (!changed)
+		return settings;
+	settings_free(settings);
+	return NULL;
+}
+
+void run_config_follow_lists(struct run_config *config, struct node *node)
+{
+	struct settings *settings;
+	char why[512] = "the configuration has been edited, or has errors";
+
+	if (!provider_lists_tick(&config->lists, node_settings(node)))
+		return;
+	settings = load_unchanged(config, node_settings(node));
+	if (!settings || node_reload(node, settings, why, sizeof(why)) < 0) {
+		run_say(config, LOG_WARN,
+			"tollgate: warning: a provider has listed its models, but they wait for a reload: %s", why);
+		return;
+	}
+	wait_until_current(node);
+	run_say(config, LOG_INFO, "tollgate: a provider has listed its models, and its wildcards serve them");
+}

@@ -48,4 +48,7 @@ bool run_config_revert(struct run_config *config, struct node *node, struct snap
 /* Finishes `job`, which is NULL for a signal. */
 void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);
 
+/* Called often while serving. Brings the wildcards up to date when a provider that failed has listed its models. */
+void run_config_follow_lists(struct run_config *config, struct node *node);
+
 #endif

@@ -1,6 +1,6 @@
 /*
  * Names of models. One table holds every name with the model it means; where two models want a name, an id wins over an
- * alias, that over provider/model, that over pr/slug, that over a plain name, and the earlier model over the later.
+ * alias, that over provider/model, that over pr/slug, that over a plain name, that over one without its tag, and the earlier model over the later.
  */
 #include "route/fleet/catalog.h"
 
@@ -14,6 +14,7 @@
 #include <xxhash.h>
 
 enum {
+	OWN_NAMES_MAX = 7, /* of a model: its id, pr/slug, two plain names, and three without a tag */
 	SUGGESTED_MAX = 3,
 	COMPARED_MAX = 512, /* models that a wrong name is compared with: some 50 us at worst */
 };
@@ -39,12 +40,12 @@ static struct entry *slot_of(struct catalog *catalog, struct slice name)
 	return &catalog->slots[slot];
 }
 
-static void add(struct catalog *catalog, const struct model_settings *model, const char *name)
+static void add(struct catalog *catalog, const struct model_settings *model, struct slice name)
 {
-	struct entry *entry = slot_of(catalog, slice_of_string(name));
+	struct entry *entry = slot_of(catalog, name);
 
 	if (!entry->name.data)
-		*entry = (struct entry){slice_of_string(name), model, NULL};
+		*entry = (struct entry){name, model, NULL};
 }
 
 /* Under "prefix/name"; false when memory is out. */
@@ -80,18 +81,33 @@ static const char *slug_of(const struct model_settings *model)
 	return model->slug ? model->slug : after_last_slash(model->id);
 }
 
-static void add_unless_reserved(struct catalog *catalog, const struct model_settings *model, const char *name)
+static void add_unless_reserved(struct catalog *catalog, const struct model_settings *model, struct slice name)
 {
-	if (strcmp(name, "auto") != 0 && strncmp(name, "pr/", 3) != 0)
+	if (!slice_equal(name, SLICE("auto")) && !slice_starts_with(name, SLICE("pr/")))
 		add(catalog, model, name);
 }
 
 /* What an application would send to the provider itself. That name may have slashes of its own. */
 static void add_plain_names(struct catalog *catalog, const struct model_settings *model)
 {
-	add_unless_reserved(catalog, model, after_last_slash(model->id));
+	add_unless_reserved(catalog, model, slice_of_string(after_last_slash(model->id)));
 	if (model->from_wildcard)
-		add_unless_reserved(catalog, model, model->deployments[0].upstream_model);
+		add_unless_reserved(catalog, model, slice_of_string(model->deployments[0].upstream_model));
+}
+
+/* Ollama lists "smol:latest", and takes "smol" for it. */
+static void add_untagged_names(struct catalog *catalog, const struct model_settings *model)
+{
+	const struct slice tag = SLICE(":latest");
+	const char *const names[] = {
+		model->id, after_last_slash(model->id), model->from_wildcard ? model->deployments[0].upstream_model : ""};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		struct slice name = slice_of_string(names[i]);
+
+		if (name.size > tag.size && slice_ends_with(name, tag))
+			add_unless_reserved(catalog, model, slice_of(name.data, name.size - tag.size));
+	}
 }
 
 static bool add_all(struct catalog *catalog)
@@ -99,10 +115,10 @@ static bool add_all(struct catalog *catalog)
 	const struct settings *s = catalog->settings;
 
 	for (unsigned i = 0; i < s->model_count; i++)
-		add(catalog, &s->models[i], s->models[i].id);
+		add(catalog, &s->models[i], slice_of_string(s->models[i].id));
 	for (unsigned i = 0; i < s->model_count; i++)
 		for (unsigned a = 0; a < s->models[i].aliases.count; a++)
-			add(catalog, &s->models[i], s->models[i].aliases.list[a]);
+			add(catalog, &s->models[i], slice_of_string(s->models[i].aliases.list[a]));
 	for (unsigned i = 0; i < s->model_count; i++) {
 		const struct model_settings *model = &s->models[i];
 
@@ -117,6 +133,8 @@ static bool add_all(struct catalog *catalog)
 			return false;
 	for (unsigned i = 0; i < s->model_count; i++)
 		add_plain_names(catalog, &s->models[i]);
+	for (unsigned i = 0; i < s->model_count; i++)
+		add_untagged_names(catalog, &s->models[i]);
 	return true;
 }
 
@@ -126,7 +144,7 @@ struct catalog *catalog_make(const struct settings *settings)
 	struct catalog *catalog;
 
 	for (unsigned i = 0; i < settings->model_count; i++)
-		name_count += 4 + settings->models[i].aliases.count + settings->models[i].deployment_count;
+		name_count += OWN_NAMES_MAX + settings->models[i].aliases.count + settings->models[i].deployment_count;
 	while (slot_count < 2 * name_count)
 		slot_count *= 2;
 	catalog = calloc(1, sizeof(*catalog) + slot_count * sizeof(catalog->slots[0]));

@@ -190,6 +190,8 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 		settings_error(
 			load, node, "price_variants", "price_variants stands alone (expected a price beside it)");
 	model->by_name_only = model->from_wildcard && !model->has_quality;
+	if (!model->context_window)
+		model->context_window = model->listed_context_window;
 	apply_catalog(load, catalog, model, node);
 	settings_derive_price(&model->price);
 	model->id_json = quote_name(load, model->id);

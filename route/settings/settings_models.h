@@ -5,11 +5,14 @@
 #include "route/catalog/model_catalog.h"
 #include "route/settings/settings_load.h"
 
+/* `context_window` is 0 where the provider does not tell it. */
+typedef void model_lister_visit(void *context, struct slice name, uint32_t context_window);
+
 /* What a running gateway knows of models beyond its configuration. */
 struct model_lister {
 	/* Asks a provider, which may block, and reports its own failures. `credential` is NULL where it has none. */
 	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
-		const struct credential_settings *credential, catalog_visit *visit, void *context);
+		const struct credential_settings *credential, model_lister_visit *visit, void *context);
 	const char *price_update; /* the path of the stored update; "": there is none; NULL: the one in data_dir */
 };
 

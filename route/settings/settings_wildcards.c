@@ -109,25 +109,46 @@ static void add_model(struct expansion *expansion, const char *id, struct slice 
 	expansion->room--;
 }
 
-/* A provider's list is foreign input, and its names go into paths and headers. */
+/* The id that the current wildcard gives it; NULL: none. A provider's names go into paths and headers. */
+static const char *id_for(const struct expansion *expansion, struct slice name, struct slice *rest)
+{
+	struct slice prefix = before_star(expansion->wildcard->deployments[0].upstream_model);
+
+	if (!check_model_id(name) || memchr(name.data, '\0', name.size) || !slice_starts_with(name, prefix))
+		return NULL;
+	*rest = slice_after(name, prefix.size);
+	return fill_star(expansion->load->scratch, expansion->wildcard->id, *rest);
+}
+
 static void offer_name(void *context, struct slice name)
 {
 	struct expansion *expansion = context;
-	struct slice prefix = before_star(expansion->wildcard->deployments[0].upstream_model), rest;
-	const char *id;
+	struct slice rest;
+	const char *id = expansion->overflowed ? NULL : id_for(expansion, name, &rest);
 
-	if (expansion->overflowed || !check_model_id(name) || memchr(name.data, '\0', name.size))
-		return;
-	if (!slice_starts_with(name, prefix))
-		return;
-	rest = slice_after(name, prefix.size);
-	id = fill_star(expansion->load->scratch, expansion->wildcard->id, rest);
 	if (!id || !is_free_id(expansion, id))
 		return;
 	if (expansion->room)
 		add_model(expansion, id, rest);
 	else
 		expansion->overflowed = true;
+}
+
+/* The catalog may have offered the name before. An engine's own window wins over the one that the model was made for.
+ */
+static void offer_listed(void *context, struct slice name, uint32_t context_window)
+{
+	struct expansion *expansion = context;
+	struct slice rest;
+	const char *id = context_window ? id_for(expansion, name, &rest) : NULL;
+
+	offer_name(expansion, name);
+	for (struct config_entry *entry = expansion->list.first; id && entry; entry = entry->next) {
+		struct model_settings *model = &container_of(entry, struct listed, entry)->model;
+
+		if (entry->value == expansion->node && strcmp(model->id, id) == 0)
+			model->listed_context_window = context_window;
+	}
 }
 
 /* The deployment's own, or the provider's first. NULL: there is none. */
@@ -177,14 +198,14 @@ static void expand(
 	expansion->overflowed = false;
 	catalog_each_name(catalog, first->catalog.provider, offer_name, expansion);
 	if (load->lister && load->walk.errors->count == 0)
-		load->lister->list(load->lister, provider, credential_of(provider, first), offer_name, expansion);
+		load->lister->list(load->lister, provider, credential_of(provider, first), offer_listed, expansion);
 	if (expansion->overflowed)
 		settings_warning(load, expansion->node, "id", "%s lacks some models: a configuration has at most %u",
 			wildcard->id, (unsigned)SETTINGS_MODELS_MAX);
 	else if (expansion->list.count == count_before)
 		settings_warning(load, expansion->node, "id",
-			"%s matches no model in the catalog: it serves only what %s lists at a start or reload",
-			wildcard->id, provider->name);
+			"%s matches no model in the catalog: it serves only what %s lists", wildcard->id,
+			provider->name);
 }
 
 static void replace_models(struct settings_load *load, const struct config_node *list)

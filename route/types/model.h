@@ -85,6 +85,7 @@ struct model_settings {
 	struct strings fallback, aliases, capabilities; /* capabilities.count 0: null */
 	struct price_settings price;
 	uint32_t context_window, max_output_tokens; /* 0: not known */
+	uint32_t listed_context_window;             /* as the provider of a wildcard tells it; 0: it does not */
 	uint32_t quality_milli;
 	bool has_quality; /* said, and not the default */
 	bool hosted;

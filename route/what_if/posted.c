@@ -129,7 +129,7 @@ static void edit(void *context, struct config_node *root, struct config_memory *
 
 /* Wildcards stand for what the running gateway has found. */
 static void list_known(struct model_lister *lister, const struct provider_settings *provider,
-	const struct credential_settings *credential, catalog_visit *visit, void *context)
+	const struct credential_settings *credential, model_lister_visit *visit, void *context)
 {
 	const struct settings *running = container_of(lister, struct posted, lister)->running;
 
@@ -139,7 +139,8 @@ static void list_known(struct model_lister *lister, const struct provider_settin
 
 		if (running->models[i].from_wildcard &&
 			strcmp(running->providers[first->provider].name, provider->name) == 0)
-			visit(context, slice_of_string(first->upstream_model));
+			visit(context, slice_of_string(first->upstream_model),
+				running->models[i].listed_context_window);
 	}
 }
 

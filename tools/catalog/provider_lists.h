@@ -1,6 +1,6 @@
 /*
- * Asks providers which models they have, for wildcards. It blocks, so only the control thread uses it, at the start
- * and at a reload. Where a provider does not answer, its last list stands.
+ * Asks providers which models they have, for wildcards. Only the control thread uses it, and waits for the answers at
+ * the start and at a reload. Where a provider does not answer, its last list stands, and another thread asks again.
  */
 #ifndef TOOLS_CATALOG_PROVIDER_LISTS_H
 #define TOOLS_CATALOG_PROVIDER_LISTS_H
@@ -8,6 +8,7 @@
 #include "route/settings/settings_models.h"
 #include "tools/http_get.h"
 
+struct list_retry;
 struct provider_list;
 
 struct provider_lists {
@@ -17,9 +18,13 @@ struct provider_lists {
 	bool offline;                     /* nobody is asked, and the last lists stand */
 	char failure[HTTP_GET_WHY_BYTES]; /* the latest */
 	struct provider_list *last_lists;
+	struct list_retry *retry; /* under way; NULL: none */
 };
 
 void provider_lists_init(struct provider_lists *lists, void (*warn)(void *context, const char *line), void *context);
 void provider_lists_fini(struct provider_lists *lists);
+
+/* Called often with the current settings; never blocks. True: a provider has come back with another list. */
+bool provider_lists_tick(struct provider_lists *lists, const struct settings *settings);
 
 #endif
