@@ -96,6 +96,9 @@ static enum sse_result take_field(struct sse_parser *parser, struct sse_event *e
 		event->data = value;
 	} else if (slice_equal(name, SLICE("event"))) {
 		event->name = value;
+	} else if (slice_equal(name, SLICE("error")) && !event->data.data) {
+		event->data = value;
+		event->error = true;
 	}
 	return SSE_MORE;
 }

@@ -13,6 +13,7 @@ struct sse_event {
 	struct slice name; /* of `event:`; empty when none */
 	struct slice data; /* `data:` lines joined by LF; .data is NULL when there was no data line */
 	bool comment;      /* a comment line; its text is in `data` */
+	bool error;        /* `data` is that of an `error:` line, which llama.cpp sends outside the standard */
 };
 
 struct sse_parser {
@@ -44,7 +45,7 @@ bool sse_reserve_joined(struct sse_parser *parser, size_t bytes);
 /*
  * Takes from the front of *bytes. SSE_EVENT: one event, valid until the next call (its slices may point into the bytes
  * given); call again. SSE_MORE: all bytes are consumed. Comments are yielded as events of their own. Fields other than
- * `event` and `data` are dropped. SSE_TOO_LARGE: an event passed the capacity; SSE_NO_MEMORY: there was none to join it
+ * `event`, `data` and `error` are dropped. SSE_TOO_LARGE: an event passed the capacity; SSE_NO_MEMORY: there was none to join it
  * in. After either the parser is of no more use.
  */
 enum sse_result sse_next(struct sse_parser *parser, struct slice *bytes, struct sse_event *event);

@@ -255,7 +255,7 @@ static bool send_request(struct attempt *attempt)
 		.user = attempt};
 	if (!attempt->http.origin)
 		return send_written(attempt, -ENOMEM);
-	attempt->unsampled = deployment_is_unsampled(attempt);
+	attempt->left_out = deployment_refused_options(attempt);
 	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
 		offload(new_job(attempt), write_large_request, send_large_request))
 		return true;

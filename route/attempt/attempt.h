@@ -109,11 +109,11 @@ struct attempt {
 	const struct candidate *candidate;
 	struct attempt_options options;
 	enum attempt_state state;
-	unsigned pauses; /* enum attempt_pause */
-	bool connected;  /* the HTTP client has `http` */
-	bool translates; /* the gateway writes the answer, and does not just edit it */
-	bool unsampled;  /* its deployment is known to refuse sampling parameters */
-	bool unwritten;  /* it failed because its request could not be written */
+	unsigned pauses;  /* enum attempt_pause */
+	bool connected;   /* the HTTP client has `http` */
+	bool translates;  /* the gateway writes the answer, and does not just edit it */
+	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
+	bool unwritten;   /* it failed because its request could not be written */
 	struct postponed postponed;
 	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */

@@ -27,17 +27,22 @@ void deployment_read_head(struct attempt *attempt)
 	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
 }
 
-bool deployment_is_unsampled(const struct attempt *attempt)
+uint8_t deployment_refused_options(const struct attempt *attempt)
 {
-	return state_of(attempt)->unsampled;
+	const struct attempt *earlier = attempt->earlier;
+
+	return state_of(attempt)->refused_options |
+	       (earlier && earlier->candidate == attempt->candidate ? earlier->left_out : 0);
 }
 
-bool deployment_learn_unsampled(struct attempt *attempt)
+bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting)
 {
-	bool known = deployment_is_unsampled(attempt);
+	bool was_sent = !(attempt->left_out & option);
 
-	state_of(attempt)->unsampled = true;
-	return !known;
+	attempt->left_out |= (uint8_t)option;
+	if (lasting)
+		state_of(attempt)->refused_options |= (uint8_t)option;
+	return was_sent;
 }
 
 enum fleet_outcome deployment_outcome(const struct attempt *attempt)
@@ -46,6 +51,8 @@ enum fleet_outcome deployment_outcome(const struct attempt *attempt)
 
 	if (attempt->state == ATTEMPT_SERVED) /* a continuation's first token says nothing about an answer's */
 		return attempt->options.continues ? FLEET_ANSWERED : FLEET_SERVED;
+	if (failure->only_this_call)
+		return FLEET_ANSWERED;
 	switch (failure->kind) {
 	case FAILURE_REFUSED_REQUEST:
 	case FAILURE_OVER_QUOTA:

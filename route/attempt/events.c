@@ -32,6 +32,7 @@ void events_begin(struct attempt *attempt)
 		.id_seed = attempt_id_seed(attempt),
 		.tools = attempt->payload->tools,
 		.tool_names = attempt->payload->tool_names,
+		.provider = attempt->candidate->provider->name,
 		.passing = !attempt->translates,
 		.asked = attempt->translates ? attempt->payload->chat->n : 1};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
@@ -222,6 +223,8 @@ void events_data(struct attempt *attempt, struct slice data)
 			return;
 		if (result != SSE_EVENT)
 			fail_framing(attempt, result);
+		else if (event.error)
+			provider_error_line(attempt, event.data);
 		else if (!event.comment && event.data.size)
 			forward(attempt, event.data);
 		meter(attempt);

@@ -142,7 +142,8 @@ struct slice events_error(const struct payload *payload, const struct attempt *a
 		error.type = api_error_type(error.status);
 	if (attempt && attempt->state == ATTEMPT_SERVED && writer.kept.sequence)
 		writer.kept.sequence--; /* it takes the last event's place */
-	event = arena_text(&request->arena, 4096 + 6 * error.message.size + error.upstream.size + 3 * frame.echo.size);
+	event = arena_text(&request->arena,
+		4096 + 6 * error.message.size + error.upstream.size + error.members.size + 3 * frame.echo.size);
 	if (event.full)
 		return SLICE_NONE;
 	if (request->dialect->print_stream_error) {

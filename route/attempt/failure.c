@@ -93,8 +93,9 @@ struct api_error failure_error(const struct failure *failure)
 	if (error.retry_after_s && failure->retry_after_s)
 		error.retry_after_s = failure->retry_after_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST) {
-		error.status =
-			failure_kind_of_status(failure->status) == FAILURE_REFUSED_REQUEST ? failure->status : 400;
+		if (failure->status == 404 || failure_kind_of_status(failure->status) == FAILURE_REFUSED_REQUEST)
+			error.status = failure->status;
+		error.members = failure->members;
 		error.code = failure->code;
 		error.param = failure->param;
 	}

@@ -41,9 +41,11 @@ struct failure {
 	unsigned status;            /* the provider's; 0: it did not answer */
 	struct slice name, message; /* NULL data: those of its kind */
 	struct slice code, param;   /* of a refused request */
+	struct slice members;       /* of a refused request: see struct api_error */
 	struct slice upstream;      /* the provider's own error as JSON */
 	uint32_t retry_after_s;
 	bool provider_fault;          /* it counts against the deployment's breaker */
+	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
 	bool all_models;              /* a rate limit is the whole credential's */
 	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
 	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
@@ -51,6 +53,12 @@ struct failure {
 
 const char *failure_kind_name(enum failure_kind kind);
 enum failure_kind failure_kind_of_status(unsigned status);
+
+/* Other candidates would refuse the request too. */
+static inline bool failure_is_final(const struct failure *failure)
+{
+	return failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call;
+}
 
 struct slice failure_name(const struct failure *failure);
 

@@ -39,8 +39,10 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
 
 /* deployment.c: what the fleet knows and learns. */
 void deployment_read_head(struct attempt *attempt);
-bool deployment_is_unsampled(const struct attempt *attempt);
-bool deployment_learn_unsampled(struct attempt *attempt); /* false: it was known */
+enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2 };
+uint8_t deployment_refused_options(const struct attempt *attempt);
+/* For the next attempt of this call, and if `lasting` for all calls. False: this attempt was made without it. */
+bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);
 enum fleet_outcome deployment_outcome(const struct attempt *attempt);
 void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
 
@@ -50,10 +52,12 @@ struct error_reading {
 	unsigned means; /* as a status */
 	uint32_t usual_wait_s;
 	enum error_cause cause;
+	struct slice members; /* an object; NULL data: none */
 };
 void provider_error_read(struct attempt *attempt, struct error_reading *reading);
 void provider_error_take(struct attempt *attempt, const struct error_reading *reading);
 void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */
+void provider_error_line(struct attempt *attempt, struct slice line);   /* what follows `error:` in a stream */
 
 /* continuation.c */
 void continuation_prepare(struct attempt *attempt); /* the view holds the payload */

@@ -7,9 +7,9 @@
 #include "route/fleet/retry_after.h"
 #include "route/fleet/secrets.h"
 
-enum { QUOTED_BYTES_MAX = 4096, MESSAGE_BYTES = 1024 };
+enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
 
-/* A provider's words reach the client through these two alone. NULL data: there is nothing, or too much. */
+/* A provider's words reach the client through these three alone. NULL data: there is nothing, or too much. */
 static struct slice quote(struct attempt *attempt, struct slice words)
 {
 	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
@@ -23,6 +23,43 @@ static struct slice quote_json(struct attempt *attempt, struct slice json)
 
 	return json.size <= QUOTED_BYTES_MAX ? secrets_remove_from_json(&secrets, json, &attempt->request->arena)
 					     : SLICE_NONE;
+}
+
+/* Without the braces around them. */
+static struct slice quote_members(struct attempt *attempt, struct slice object)
+{
+	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+	struct slice clean =
+		object.size ? secrets_remove_from_json(&secrets, object, &attempt->request->arena) : SLICE_NONE;
+
+	return clean.size ? slice_of(clean.data + 1, clean.size - 2) : SLICE_NONE;
+}
+
+/*
+ * An object of the members that a client of the provider's dialect may act on, such as Groq's failed_generation, and
+ * that the gateway does not write itself. NULL data: there are none.
+ */
+static struct slice own_members(struct attempt *attempt, json_ref error)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct text object;
+
+	if (dialect_translates(attempt->request->dialect, attempt->candidate->dialect) || error == JSON_NONE ||
+		json_type(json, error) != JSON_OBJECT || json_raw(json, error).size > MEMBERS_BYTES_MAX)
+		return SLICE_NONE;
+	object = arena_text(&attempt->request->arena, json_raw(json, error).size);
+	for (json_ref member = json_first(json, error); member != JSON_NONE; member = json_next(json, member)) {
+		if (!chat_given(json, member) || api_error_has_member(json_key(json, member)))
+			continue;
+		text_char(&object, object.size ? ',' : '{');
+		text_add(&object, json_key_raw(json, member));
+		text_char(&object, ':');
+		text_add(&object, json_raw(json, member));
+	}
+	if (!object.size)
+		return SLICE_NONE;
+	text_char(&object, '}');
+	return text_or(&object, SLICE_NONE);
 }
 
 /* A header that names the error's type goes before the body. */
@@ -46,18 +83,33 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 		payload->without_seals = true;
 		return true;
 	}
-	return dialect_refuses_sampling(error) && !payload->form && deployment_learn_unsampled(attempt);
+	if (payload->form)
+		return false;
+	if (dialect_refuses_sampling(error))
+		return deployment_leave_out(attempt, OPTION_SAMPLING, true);
+	if (dialect_refuses_thinking(error))
+		return deployment_leave_out(attempt, OPTION_EFFORT, true);
+	return dialect_refuses_effort(error) && deployment_leave_out(attempt, OPTION_EFFORT, false);
 }
 
-static void take_refusal(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
+static struct slice code_of(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
 {
+	if (cause == CAUSE_FLAGGED)
+		return SLICE("content_filter");
+	return cause == CAUSE_UNSUPPORTED ? SLICE("unsupported_feature") : quote(attempt, dialect_error_code(error));
+}
+
+static void take_refusal(struct attempt *attempt, const struct error_reading *reading)
+{
+	const struct provider_error *error = &reading->error;
 	struct failure *failure = &attempt->failure;
 
 	if (error->message.size)
 		failure->message = quote(attempt, error->message);
-	failure->code = cause == CAUSE_FLAGGED ? SLICE("content_filter") : quote(attempt, dialect_error_code(error));
+	failure->code = code_of(attempt, error, reading->cause);
 	failure->param = quote(attempt, error->param);
-	if (learn(attempt, error, cause)) {
+	failure->members = quote_members(attempt, reading->members);
+	if (!attempt->committed && learn(attempt, error, reading->cause)) {
 		failure->kind = FAILURE_STATUS;
 		failure->try_same_again = true;
 	}
@@ -116,6 +168,9 @@ static enum failure_kind kind_of(enum error_cause cause, unsigned status)
 	switch (cause) {
 	case CAUSE_TOO_LONG:
 	case CAUSE_FLAGGED:
+	case CAUSE_UNSUPPORTED:
+	case CAUSE_MISTAKE:
+	case CAUSE_OBJECT_GONE:
 	case CAUSE_FOREIGN_SEAL:
 		return FAILURE_REFUSED_REQUEST;
 	case CAUSE_OVER_QUOTA:
@@ -133,6 +188,9 @@ void provider_error_read(struct attempt *attempt, struct error_reading *reading)
 	reading->means = dialect_error_means(
 		attempt->candidate->dialect, attempt->head.status, &reading->error, &reading->usual_wait_s);
 	reading->cause = dialect_error_cause(reading->means, &reading->error);
+	reading->members = reading->error.raw.data
+				   ? own_members(attempt, json_member(attempt->payload->json, 0, SLICE("error")))
+				   : SLICE_NONE;
 }
 
 void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
@@ -143,12 +201,13 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 
 	attempt_fail(attempt, kind_of(reading->cause, means), SLICE_NONE);
 	failure->all_models = reading->cause == CAUSE_CREDENTIAL_LIMITED;
+	failure->only_this_call = means >= 500 && reading->cause != CAUSE_UNKNOWN;
 	failure->upstream = quote_json(attempt, error->raw);
 	failure->retry_after_s = retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
 	if (!failure->retry_after_s)
 		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST)
-		take_refusal(attempt, error, reading->cause);
+		take_refusal(attempt, reading);
 	else if (failure->kind == FAILURE_MODEL_GONE)
 		name_model(attempt);
 	else if (means == 404 || means == 405 || means / 100 == 3)
@@ -186,20 +245,47 @@ static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref
 	return FAILURE_STREAM_ERROR;
 }
 
-void provider_error_in_stream(struct attempt *attempt, json_ref error)
+/* A stream has no status for its errors, so their words count as those of a 500. */
+static struct error_reading read_in_stream(struct attempt *attempt, json_ref error)
 {
 	const struct json_parser *json = attempt->payload->json;
-	const struct provider_error words = {.message = chat_member_text(json, error, SLICE("message")),
-		.code = chat_member_text(json, error, SLICE("code"))};
+	struct error_reading reading = {.error = {.message = chat_member_text(json, error, SLICE("message")),
+						.type = chat_member_text(json, error, SLICE("type")),
+						.code = chat_member_text(json, error, SLICE("code")),
+						.param = chat_member_text(json, error, SLICE("param")),
+						.raw = json_raw(json, error)}};
 
-	/* The Responses API and vLLM answer 200 before they find a prompt too long. */
-	if (!attempt->committed && !attempt->options.continues && dialect_error_cause(400, &words) == CAUSE_TOO_LONG &&
-		kind_in_stream(json, error) == FAILURE_STREAM_ERROR) {
-		attempt_fail(attempt, FAILURE_REFUSED_REQUEST, SLICE_NONE);
-		take_refusal(attempt, &words, CAUSE_TOO_LONG);
-	} else {
-		attempt_fail(
-			attempt, kind_in_stream(json, error), SLICE("The provider reported an error in its stream."));
+	if (kind_in_stream(json, error) == FAILURE_STREAM_ERROR)
+		reading.cause = dialect_error_cause(500, &reading.error);
+	if (error != 0) /* the event's own members are not the error's */
+		reading.members = own_members(attempt, error);
+	return reading;
+}
+
+void provider_error_in_stream(struct attempt *attempt, json_ref error)
+{
+	const struct error_reading reading = read_in_stream(attempt, error);
+	/* A continuation is the gateway's request, so its refusal is not the client's mistake. */
+	bool refused = kind_of(reading.cause, 500) == FAILURE_REFUSED_REQUEST && !attempt->options.continues;
+
+	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
+		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
+	if (refused)
+		take_refusal(attempt, &reading);
+	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */
+	attempt->failure.only_this_call =
+		reading.cause != CAUSE_UNKNOWN && !(refused && reading.cause == CAUSE_TOO_LONG);
+	attempt->failure.upstream = quote_json(attempt, reading.error.raw);
+}
+
+void provider_error_line(struct attempt *attempt, struct slice line)
+{
+	json_ref inner;
+
+	if (events_parse(attempt, &line) < 0) {
+		attempt_fail(attempt, FAILURE_STREAM_ERROR, SLICE_NONE);
+		return;
 	}
-	attempt->failure.upstream = quote_json(attempt, json_raw(json, error));
+	inner = json_member(attempt->payload->json, 0, SLICE("error"));
+	provider_error_in_stream(attempt, inner == JSON_NONE ? 0 : inner);
 }

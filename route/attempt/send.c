@@ -41,7 +41,9 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
-	if (attempt->unsampled) {
+	if (attempt->left_out & OPTION_EFFORT)
+		target.traits.thinking = THINKING_NEVER;
+	if (attempt->left_out & OPTION_SAMPLING) {
 		target.sampling = false;
 		target.one_limit_name |= target.max_completion_tokens;
 	}
@@ -185,7 +187,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 
 	/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
 	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
-		target->sampling = !attempt->unsampled && dialect_samples(attempt->candidate->model);
+		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
 	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
 	err = fit_passing(&fit, payload->api, &payload->asked, edits);
 	if (err || !fit.chat || !fit.chat->dropped_count)

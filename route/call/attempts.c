@@ -317,7 +317,8 @@ static bool is_told(const struct call *call, const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
 
-	if (kind == FAILURE_MODEL_GONE || kind == FAILURE_OVER_QUOTA)
+	if (kind == FAILURE_MODEL_GONE || kind == FAILURE_OVER_QUOTA ||
+		(kind == FAILURE_REFUSED_REQUEST && attempt->failure.only_this_call && !attempt->committed))
 		return !call->attempts.failure || call->attempts.failure->try_same_again;
 	return !attempt->options.continues ||
 	       !attempt->recovery.possible; /* else the client hears why its stream broke */
@@ -391,7 +392,7 @@ static enum call_step before_content(struct call *call, struct attempt *attempt)
 		bill_charge_earlier(call, attempt);
 		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
 	}
-	if (attempt->failure.kind == FAILURE_REFUSED_REQUEST && !attempt->unwritten) { /* others would refuse it too */
+	if (failure_is_final(&attempt->failure) && !attempt->unwritten) {
 		keep_only(call, attempt);
 		return give_up(call);
 	}

@@ -40,7 +40,7 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 		return flags | FAILED_UNWRITTEN;
 	if (attempt_failure_is_billed(attempt))
 		flags |= FAILED_BILLED;
-	return flags | (failure->kind == FAILURE_REFUSED_REQUEST ? FAILED_FOR_GOOD : 0);
+	return flags | (failure_is_final(failure) ? FAILED_FOR_GOOD : 0);
 }
 
 static void note_failure(struct call *call, const struct attempt *attempt)

@@ -38,6 +38,17 @@ struct slice api_error_excerpt(struct slice text, size_t bytes_max)
 	return slice_of(text.data, bytes_max);
 }
 
+bool api_error_has_member(struct slice name)
+{
+	static const char *const names[] = {
+		"type", "message", "code", "param", "kind", "retry_after_seconds", "request_id", "upstream"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (slice_equal(name, slice_of_string(names[i])))
+			return true;
+	return false;
+}
+
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json)
 {
 	text_literal(json, "\"error\":{\"type\":");
@@ -63,6 +74,10 @@ void api_error_print_member(const struct api_error *error, struct slice request_
 	if (request_id.size) {
 		text_literal(json, ",\"request_id\":");
 		text_json(json, request_id);
+	}
+	if (error->members.data) {
+		text_char(json, ',');
+		text_add(json, error->members);
 	}
 	if (error->upstream.data) {
 		text_literal(json, ",\"upstream\":");

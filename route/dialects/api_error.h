@@ -18,6 +18,7 @@ struct api_error {
 	uint32_t retry_after_s; /* 0: left out */
 	struct slice upstream;  /* a provider's own error as JSON text; NULL data: left out */
 	struct slice details;   /* JSON text, by which Anthropic's SDKs recover; NULL data: left out */
+	struct slice members;   /* more of the provider's, as JSON text without braces; NULL data: none */
 	struct slice headers;   /* whole lines that its answer has besides the usual ones */
 	bool final;             /* SDKs are told not to try again */
 	bool whole;             /* `message` has a bound of its own, and is not cut */
@@ -57,6 +58,9 @@ struct slice api_error_excerpt(struct slice text, size_t bytes_max);
 
 /* {"error":{...}}; request_id may be empty. */
 void api_error_print(const struct api_error *error, struct slice request_id, struct text *json);
+
+/* Whether the gateway writes a member of this name, so that `members` must not have it. */
+bool api_error_has_member(struct slice name);
 
 /* The member alone, `"error":{...}`, for another envelope. */
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json);

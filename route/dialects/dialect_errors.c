@@ -19,6 +19,7 @@ const struct dialect_error dialect_errors_openai[] = {
 	{429, "insufficient_quota", NULL, 402, 0},
 	{429, "billing_hard_limit_reached", NULL, 402, 0},
 	{400, "invalid_api_key", NULL, 401, 0},
+	{400, NULL, "Incorrect API key provided", 401, 0}, /* xAI */
 	{503, NULL, "oading model", 503, LOADING_S},
 	NOTHING,
 };
@@ -62,8 +63,9 @@ static bool has_words_of(const struct dialect_error *rule, struct slice message)
 
 static const struct wording {
 	enum error_cause cause;
-	unsigned status;                 /* 0: any that providers use for a request's own faults */
+	unsigned status;                 /* 0: any that providers use for a request's own faults, 500 too */
 	const char *word, *part, *start; /* its code or type, a part of its message, its first words; NULL: any */
+	const char *json_start; /* the first bytes of the error's object; NULL: any */
 } wordings[] = {
 	{CAUSE_ACCOUNT_SPENT, 400, .start = "You have reached your specified"}, /* Anthropic's usage limits */
 	{CAUSE_ACCOUNT_SPENT, 400, .start = "Your credit balance is too low"},  /* Anthropic */
@@ -82,6 +84,8 @@ static const struct wording {
 	{CAUSE_FLAGGED, 403, .start = "Content violates usage guidelines"}, /* xAI */
 
 	{CAUSE_TOO_LONG, .word = "context_length_exceeded"},
+	{CAUSE_TOO_LONG, .word = "too_many_prompt_tokens"}, /* Perplexity */
+	{CAUSE_TOO_LONG, .part = "is too large to process"}, /* llama.cpp's embeddings */
 	{CAUSE_TOO_LONG, .part = "context length"},                       /* OpenAI, Mistral, Together, vLLM */
 	{CAUSE_TOO_LONG, .part = "exceeds the context window"},           /* OpenAI's Responses */
 	{CAUSE_TOO_LONG, .part = "prompt is too long"},                   /* Anthropic */
@@ -96,6 +100,10 @@ static const struct wording {
 	{CAUSE_TOO_LONG, .part = "`inputs` tokens + `max_new_tokens`"},   /* TGI, Together */
 	{CAUSE_TOO_LONG, .part = "`inputs` must have less than"},         /* TGI */
 	{CAUSE_TOO_LONG, .part = "exceeds the available context size"},   /* llama.cpp */
+
+	{CAUSE_OBJECT_GONE, 404, .word = "thread_not_found"}, /* Anthropic, whose SDK then sends the history */
+	{CAUSE_OBJECT_GONE, 404, .start = "File not found"}, /* Anthropic */
+	{CAUSE_OBJECT_GONE, 404, .word = "previous_response_not_found"}, /* OpenAI */
 
 	{CAUSE_MODEL_GONE, 404, .word = "model_not_found"},
 	{CAUSE_MODEL_GONE, 404, .word = "DeploymentNotFound"},      /* Azure */
@@ -115,15 +123,54 @@ static const struct wording {
 	{CAUSE_FOREIGN_SEAL, 400, .part = "Invalid `data` in `redacted_thinking`"}, /* Anthropic */
 	{CAUSE_FOREIGN_SEAL, 400, .part = "Corrupted thought signature"},           /* Gemini */
 	{CAUSE_FOREIGN_SEAL, 400, .part = "Thought signature is not valid"},        /* Gemini */
+
+	{CAUSE_OBJECT_GONE, 404, .word = "invalid_request_error", .part = " with id '"}, /* its items and conversations */
+
+	/* Engines answer 500 for any exception. */
+	{CAUSE_UNSUPPORTED, 500, .part = " input is not supported"}, /* llama.cpp: images, audio */
+	{CAUSE_UNSUPPORTED, 500, .part = " requires --jinja flag"}, /* llama.cpp: tools */
+	{CAUSE_UNSUPPORTED, 500, .part = "missing data required for image input"}, /* Ollama */
+	{CAUSE_UNSUPPORTED, 501, .word = "not_supported_error"}, /* llama.cpp: embeddings */
+
+	{CAUSE_MISTAKE, 500, .word = "invalid_request_error"},
+	{CAUSE_MISTAKE, 500, .word = "BadRequestError"}, /* vLLM */
+	{CAUSE_MISTAKE, 500, .word = "validationException"}, /* Bedrock's streams */
+	{CAUSE_MISTAKE, 500, .part = "Jinja Exception"}, /* a chat template, at llama.cpp and Ollama */
+	{CAUSE_MISTAKE, 500, .part = "raise_exception("}, /* the same at an older llama.cpp */
+	{CAUSE_MISTAKE, 500, .part = "roles must alternate"}, /* the templates of Gemma and Mistral, at any engine */
+	{CAUSE_MISTAKE, 500, .part = "System message must be at the beginning"}, /* Qwen's */
+	{CAUSE_MISTAKE, 500, .start = "Failed to parse tool"}, /* llama.cpp: tools, and calls in the history */
+	{CAUSE_MISTAKE, 500, .start = "Failed to parse messages"}, /* llama.cpp */
+	{CAUSE_MISTAKE, 500, .start = "Failed to load image"}, /* llama.cpp */
+	{CAUSE_MISTAKE, 500, .start = "Cannot use "}, /* llama.cpp: fields that exclude each other */
+	{CAUSE_MISTAKE, 500, .start = "\"prompt\" "}, /* llama.cpp: the input of embeddings */
+	{CAUSE_MISTAKE, 500, .start = "invalid JSON schema in format"}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .part = "no input provided"}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .part = "image: unknown format"}, /* Ollama */
+
+	{CAUSE_THIS_CALL, 500, .start = "error parsing tool call"}, /* Ollama, of what its model wrote */
+	{CAUSE_THIS_CALL, 500, .start = "failed to parse JSON"}, /* the same */
+
+	/*
+	 * llama.cpp has many more such exceptions than faults of its own, so here the faults are listed. It alone begins
+	 * a server_error with a numeric code.
+	 */
+	{CAUSE_UNKNOWN, 500, .start = "Compute error"},
+	{CAUSE_UNKNOWN, 500, .start = "Invalid input batch"},
+	{CAUSE_UNKNOWN, 500, .start = "std::bad_alloc"},
+	{CAUSE_UNKNOWN, 500, .start = "vk::"},
+	{CAUSE_UNKNOWN, 500, .start = "proxy error"}, /* its router cannot reach a model, */
+	{CAUSE_UNKNOWN, 500, .start = "model name="}, /* or load it */
+	{CAUSE_THIS_CALL, 500, .word = "server_error", .json_start = "{\"code\":500,"},
 };
 
 enum error_cause dialect_error_cause(unsigned status, const struct provider_error *error)
 {
-	bool of_request = status == 400 || status == 403 || status == 413 || status == 422;
+	bool of_request = status == 400 || status == 403 || status == 413 || status == 422 || status == 500;
 
 	for (const struct wording *w = wordings; w < wordings + sizeof(wordings) / sizeof(wordings[0]); w++)
 		if ((w->status ? w->status == status : of_request) && is_word(w->word, error) &&
-			has_part(w->part, error->message) &&
+			has_part(w->part, error->message) && slice_starts_with(error->raw, slice_of_string(w->json_start)) &&
 			slice_starts_with(error->message, slice_of_string(w->start)))
 			return w->cause;
 	return CAUSE_UNKNOWN;
@@ -176,6 +223,20 @@ bool dialect_refuses_sampling(const struct provider_error *error)
 			return true;
 	}
 	return false;
+}
+
+/* The model's name stands before these words, and nothing else may: an error can quote the request. */
+bool dialect_refuses_thinking(const struct provider_error *error)
+{
+	struct slice words = error->message;
+
+	slice_cut(&words, ' ');
+	return slice_equal(words, SLICE("does not support thinking"));
+}
+
+bool dialect_refuses_effort(const struct provider_error *error)
+{
+	return slice_starts_with(error->message, SLICE("invalid reasoning value: "));
 }
 
 /* ---- bodies of other shapes ---- */

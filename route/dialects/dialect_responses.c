@@ -25,7 +25,7 @@ static void print_stream_error(const struct api_error *error, struct slice reque
 	if (object.full) {
 		object.size = 0;
 		object.full = false;
-		own.upstream = slice_of(NULL, 0);
+		own.upstream = own.members = SLICE_NONE;
 		own.message = SLICE("The provider failed in the midst of its answer.");
 		api_error_print_member(&own, request_id, &object);
 	}

@@ -84,7 +84,7 @@ struct deployment_state {
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns; /* its credential may not use this model */
 	uint32_t forbidden, in_flight;
-	bool unsampled; /* it was learnt that the model there takes no sampling */
+	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
 	metric shown_cooling_until_ns, shown_forbidden_until_ns, shown_success_ns;
 };

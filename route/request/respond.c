@@ -39,8 +39,8 @@ static void print_error(const struct dialect *dialect, struct api_error error, s
 
 void response_init_error(struct response *response, struct request *request, const struct api_error *error)
 {
-	size_t capacity =
-		1024 + 6 * (error->message.size + error->param.size + error->code.size) + error->upstream.size;
+	size_t capacity = 1024 + 6 * (error->message.size + error->param.size + error->code.size) +
+			  error->upstream.size + error->members.size;
 	struct text body = arena_text(&request->arena, capacity);
 
 	print_error(request->dialect, *error, request_id(request), &body);

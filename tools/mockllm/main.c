@@ -42,6 +42,8 @@ static const char usage[] =
 	"    Responses: -billed-failure; images: -cost-image; Anthropic: -compaction -compaction-only -advisor\n"
 	"    -advisor-unlisted -declined-free -declined-billed -declined-midway -unknown-iteration -cost-message\n"
 	"    -other-claude\n"
+	"  errors in a chat's stream: -failed-generation -line-of-error -bare-line-of-error\n"
+	"Engines, with their own models and errors: /llamacpp/v1, /ollama/v1, /vllm/v1 (tools/mockllm/engines.c).\n"
 	"A real model's name brings that model's rules; its options stand in the prompt, as [mock-tool].\n"
 	"GET /mock/stats counts; GET /mock/last?path=/v1/chat/completions is the last body that came.\n";
 

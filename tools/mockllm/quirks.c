@@ -173,6 +173,15 @@ static const struct mock_quirk quirks[] = {
 	{"declined-midway", FALLS_BACK("cyber", 200)},
 	{"unknown-iteration",
 		CLAUDE_BILLS(SONNET, ITERATIONS(TURN("of_tomorrow", 500, 50) "," TURN("message", 23000, 1000)))},
+	{"failed-generation", "{}", /* Groq */
+		{ROLE, TEXT("Fi"),
+			"{'error':{'message':'Tool call validation failed.','type':'invalid_request_error','code':"
+			"'tool_use_failed','failed_generation':'{`name`:`f`}','status_code':400}}"}},
+	{"line-of-error", "{}", /* llama.cpp in GPUStack */
+		{ROLE, TEXT("Fi"), "error: {'detail':'failed to decode','error':{'message':'failed to decode'}}"}},
+	{"bare-line-of-error", "{}", /* an older llama.cpp */
+		{"error: {'code':400,'message':'the request exceeds the available context "
+		 "size','type':'invalid_request_error'}"}},
 	{"malformed-call", GEMINI_ENDS("MALFORMED_FUNCTION_CALL")},
 	{"missing-signature", GEMINI_ENDS("MISSING_THOUGHT_SIGNATURE")},
 	{"unknown-finish", GEMINI_ENDS("A_REASON_OF_TOMORROW")},

@@ -4,6 +4,7 @@
  * shard's.
  */
 #include "tools/mockllm/bedrock.h"
+#include "tools/mockllm/engines.h"
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
 #include "tools/mockllm/rules.h"
@@ -351,9 +352,11 @@ static bool read_body(struct mock_connection *c, struct slice body)
 bool mock_request_read(struct mock_connection *c, struct slice body)
 {
 	struct mock_request *r = &c->request;
+	struct slice path = c->head.path;
+	const struct mock_engine *engine = mock_engine_take(&path);
 	bool bearer, get;
 
-	r->path = find_path(c->head.path);
+	r->path = find_path(path);
 	bearer = authorized(&c->head, r->path);
 	get = r->path == MOCK_MODELS || r->path == MOCK_STATS || r->path == MOCK_LAST;
 	if (r->path != MOCK_STATS && r->path != MOCK_LAST)
@@ -366,6 +369,10 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 		answer_stats(c);
 	else if (r->path == MOCK_LAST)
 		answer_last(c);
+	else if (engine && r->path == MOCK_MODELS)
+		mock_engine_list_models(engine, c);
+	else if (engine)
+		return !mock_engine_refuses(engine, c) && read_body(c, body);
 	else if (!bearer)
 		mock_answer_error(c, 401, SLICE("You didn't provide an API key."), NULL, "invalid_api_key");
 	else if (r->path == MOCK_MODELS)

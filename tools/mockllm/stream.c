@@ -177,7 +177,8 @@ static void add_quirk(struct mock_connection *c)
 		char memory[MOCK_EVENT_BYTES];
 		struct text t = text_over(memory, sizeof(memory));
 
-		text_literal(&t, "data: ");
+		if (strncmp(*event, "error: ", strlen("error: ")) != 0) /* llama.cpp's own kind of line */
+			text_literal(&t, "data: ");
 		mock_quirk_write(&t, *event);
 		text_literal(&t, "\n\n");
 		assert(!t.full);

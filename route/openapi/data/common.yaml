@@ -12,6 +12,7 @@ Common:
       retry_after_seconds?: integer
       request_id?: string
       upstream?: any -- The last provider's own error.
+      $others: any -- The provider's own members, where it speaks the client's dialect.
     Paging:
       limit?: { $is: integer, minimum: 1 }
       cursor?: string -- The next_cursor of the page before.
