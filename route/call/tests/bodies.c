@@ -278,15 +278,20 @@ SPEC(a_gzip_stream_is_inflated_over_several_turns)
 	leave_at(CALL_AWAIT);
 }
 
-SPEC(an_event_large_enough_to_be_offloaded_is_refused)
+SPEC(a_large_event_passes_without_an_offload)
 {
 	static char event[OFFLOAD_BYTES + 256];
 
 	chat("free", STREAM("solo"));
 	provider_streams(0, OPENING WORDS("Hello"));
-	snprintf(event, sizeof(event), "data: %*s", OFFLOAD_BYTES + 1, "{");
+	snprintf(event, sizeof(event), "data: %*s\"choices\":[{\"delta\":{\"content\":\"Large\"}}]}\n\n",
+		-OFFLOAD_BYTES, "{");
 	provider_sends(0, event);
-	assert_answer(200, "event that is too large");
+	assert_false(upstreams[0].paused);
+	provider_sends(0, CLOSING);
+	assert_answer(200, "Large");
+	assert_contains(client.body, DONE);
+	provider_ends(0);
 }
 
 SPEC(a_refused_body_counts_as_a_request_if_it_is_large)
@@ -366,7 +371,7 @@ int bodies_tests(void)
 		TEST(a_large_prompt_is_estimated_before_its_client_can_leave),
 		TEST(only_a_small_answer_is_inflated_on_the_shard),
 		TEST(a_gzip_stream_is_inflated_over_several_turns),
-		TEST(an_event_large_enough_to_be_offloaded_is_refused),
+		TEST(a_large_event_passes_without_an_offload),
 		TEST(a_refused_body_counts_as_a_request_if_it_is_large),
 		TEST(a_stream_is_cut_and_charged_when_its_key_expires),
 		TEST(a_call_that_reached_no_provider_is_refused_within_a_second),
