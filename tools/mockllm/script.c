@@ -25,15 +25,17 @@ struct mock_script {
 	struct step steps[STEPS_MAX];
 };
 
-/* Where each API has its tools, and a tool its parameters. */
+/* Where each API has its tools, a tool its parameters, and a history the seal of a thought. */
 static const struct api {
-	const char *name, *parameters, *tools[5];
+	const char *name, *parameters, *tools[5], *seal;
 } apis[MOCK_PATHS] = {
 	[MOCK_CHAT] = {"chat", "parameters.properties.*", {"tools.*.function"}},
-	[MOCK_MESSAGES] = {"messages", "input_schema.properties.*", {"tools.*"}},
+	[MOCK_MESSAGES] = {"messages", "input_schema.properties.*", {"tools.*"}, "messages.*.content.*.signature"},
 	[MOCK_RESPONSES] = {"responses", "parameters.properties.*",
-		{"tools.*", "tools.*.tools.*", "input.*.tools.*", "input.*.tools.*.tools.*"}},
-	[MOCK_GEMINI] = {"gemini", "parameters|parametersJsonSchema.properties.*", {"tools.*.functionDeclarations.*"}},
+		{"tools.*", "tools.*.tools.*", "input.*.tools.*", "input.*.tools.*.tools.*"},
+		"input.*.?type=reasoning.encrypted_content"},
+	[MOCK_GEMINI] = {"gemini", "parameters|parametersJsonSchema.properties.*", {"tools.*.functionDeclarations.*"},
+		"contents.*.parts.*.?thoughtSignature=" MOCK_GEMINI_SIGNATURE},
 };
 
 /* ---- the file ----------------------------------------------------------------------------------------------- */
@@ -198,12 +200,16 @@ static void count_tokens(struct mock_turn *turn, const struct mock_request *r, b
 	turn->output_tokens = turn->content.size / BYTES_PER_TOKEN + 1 + turn->thinking_tokens;
 }
 
-static void print_bill(const struct mock_request *r, const struct mock_turn *turn, ptrdiff_t step)
+static void print_bill(
+	const struct mock_request *r, const struct json_parser *p, const struct mock_turn *turn, ptrdiff_t step)
 {
+	const char *seal = apis[r->path].seal;
+
 	printf("{\"step\":%td,\"api\":\"%s\",\"model\":\"%.*s\",\"input\":%" PRIu64 ",\"cached\":%" PRIu64
-	       ",\"written\":%" PRIu64 ",\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 "}\n",
+	       ",\"written\":%" PRIu64 ",\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 ",\"thought_came_back\":%s}\n",
 		step, apis[r->path].name, (int)r->model.size, r->model.data, turn->input_tokens, turn->cached_tokens,
-		turn->written_tokens, turn->output_tokens, turn->thinking_tokens);
+		turn->written_tokens, turn->output_tokens, turn->thinking_tokens,
+		seal && mock_find(p, 0, seal) != JSON_NONE ? "true" : "false");
 	fflush(stdout);
 }
 
@@ -236,7 +242,7 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 	count_tokens(&turn, r, step == script->steps);
 	if (turn.output_tokens > r->max_words)
 		return "The output limit of this request would cut the step of the script.";
-	print_bill(r, &turn, step - script->steps);
+	print_bill(r, p, &turn, step - script->steps);
 	mock_turn_stream(c, &turn);
 	return NULL;
 }

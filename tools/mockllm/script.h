@@ -9,7 +9,8 @@
  *   thinking_tokens  how long it reasons before that, unseen
  *
  * "$1" in `text` and `input` stands for the first group of `when`. A request must first pass the provider's usual
- * checks. Each answer prints its usage as a line of JSON: that is the provider's bill.
+ * checks. Each answer prints its usage as a line of JSON: that is the provider's bill. The line also tells whether
+ * the request brought an earlier thought back.
  */
 #ifndef TOOLS_MOCKLLM_SCRIPT_H
 #define TOOLS_MOCKLLM_SCRIPT_H

@@ -62,6 +62,8 @@ async function finishes(build, agent, { model, api, options = "", steps = copyin
   assert.equal(code, 0, told("the agent failed"));
   assert.deepEqual(bill.filter(({ step }) => step !== steps.length).map((line) => [line.step, line.model, line.api]),
     steps.map((_, step) => [step, model, api]));
+  if (api !== "chat" && !agent.dropsSeals)
+    assert.ok(bill.findLast(({ step }) => step !== steps.length).thought_came_back, told("the model's reasoning was lost"));
   assert.equal(owner(left), `${ADDRESS}\n`);
   assert.ok(stdout.includes(REPORT.text), told("the agent did not report"));
   assertBilled(result);
@@ -125,9 +127,10 @@ const cases = [
   ...each([ANTHROPIC, GEMINI, LOCAL], "Codex compacts with", (build, target) => compacts(build, CODEX, chosen(target), SUMMARY)),
   ...each([OPENAI], "Codex compacts with", (build, target) => compacts(build, CODEX_6, chosen(target), SEALED_SUMMARY)),
 
-  // OpenAI serves this model's tools only through Responses. The local server speaks opencode's own dialect.
-  ["opencode with its configured model", (build) => finishes(build, OPENCODE, { model: "gpt-5.5", api: "responses" })],
-  ...each([ANTHROPIC, GEMINI, LOCAL], "opencode with", (build, target) => finishes(build, OPENCODE, chosen(target, "tollgate/"))),
+  ["opencode with its configured model", (build) => finishes(build, OPENCODE, ANTHROPIC)],
+  ...each([OPENAI, GEMINI], "opencode with", (build, target) => finishes(build, OPENCODE, chosen(target, "tollgate/"))),
+  ...each([LOCAL, ANTHROPIC, OPENAI, GEMINI], "opencode by chat completions with",
+    (build, target) => finishes(build, { ...OPENCODE, dropsSeals: true }, chosen(target, "tollgate-chat/"))),
 ];
 
 // A suite for each case, so that a part of a name selects cases.
