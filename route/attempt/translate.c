@@ -175,6 +175,10 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 	case CHAT_EVENT_FINISH:
 		take_finish(translation, &event);
 		break;
+	case CHAT_EVENT_SIGNATURE: /* a text behind its space was counted as thinking */
+		translation->result->content = true;
+		attempt->output_bytes += slice_cut(&(struct slice){event.text.data, event.text.size}, ' ').size;
+		break;
 	case CHAT_EVENT_IMAGE:
 		translation->result->content = true;
 		attempt->output_bytes += CHAT_IMAGE_OUTPUT_BYTES;

@@ -7,6 +7,7 @@
  * POST /model/NAME/converse, /model/NAME/converse-stream, the name being one segment.
  */
 #include "tools/mockllm/bedrock.h"
+#include "tools/mockllm/select.h"
 
 #include "core/clock.h"
 #include "proto/bedrock/sigv4.h"
@@ -409,6 +410,7 @@ static bool check(struct mock_connection *c, const struct json_parser *p)
 	r->content_hash = XXH3_64bits(raw.data, raw.size);
 	r->prompt_tokens = (uint32_t)(raw.size / BYTES_PER_TOKEN) + 1;
 	r->choices = 1;
+	r->cites = mock_find(p, 0, "messages.*.content.*.document.citations.?enabled=true") != JSON_NONE;
 	return true;
 }
 

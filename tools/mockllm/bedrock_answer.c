@@ -15,6 +15,12 @@ enum { FRAME_BYTES = 4096, CACHED_TOKENS = 100, WRITTEN_TOKENS = 20 };
 
 #define EVENT SLICE("event")
 
+/* Where a document asks for citations, the answer begins with a block that has one. */
+#define CITED_TEXT "\"text\":\"It says so.\""
+#define CITATION                                                                                                       \
+	"{\"location\":{\"documentPage\":{\"documentIndex\":0,\"start\":1,\"end\":2}},"                               \
+	"\"sourceContent\":[{\"text\":\"So.\"}],\"title\":\"Document 1\"}"
+
 static uint32_t words_of(const struct mock_request *r, bool *cut)
 {
 	*cut = !r->plan.words_fixed && r->plan.words > r->max_words && !r->plan.tool && !r->plan.json;
@@ -86,6 +92,8 @@ static void write_content(struct text *t, const struct mock_request *r, uint32_t
 	if (r->plan.thinking)
 		text_literal(t, "{\"reasoningContent\":{\"reasoningText\":{\"text\":\"I have to name lanes.\","
 				"\"signature\":\"c2ln\"}}},");
+	if (r->cites)
+		text_literal(t, "{\"citationsContent\":{\"citations\":[" CITATION "],\"content\":[{" CITED_TEXT "}]}},");
 	if (r->forced) {
 		write_calls(t, r);
 		return;
@@ -180,7 +188,7 @@ static void send_stop(struct mock_connection *c, unsigned index)
 
 static unsigned text_index(const struct mock_request *r)
 {
-	return r->plan.thinking ? 1 : 0;
+	return (unsigned)r->plan.thinking + r->cites;
 }
 
 static void send_thinking(struct mock_connection *c)
@@ -189,6 +197,13 @@ static void send_thinking(struct mock_connection *c)
 	send_delta(c, 0, SLICE("\"reasoningContent\":{\"text\":\"name lanes.\"}"));
 	send_delta(c, 0, SLICE("\"reasoningContent\":{\"signature\":\"c2ln\"}"));
 	send_stop(c, 0);
+}
+
+static void send_cited(struct mock_connection *c, unsigned index)
+{
+	send_delta(c, index, SLICE("\"citation\":" CITATION));
+	send_delta(c, index, SLICE(CITED_TEXT));
+	send_stop(c, index);
 }
 
 static void send_calls(struct mock_connection *c)
@@ -242,6 +257,8 @@ void mock_bedrock_begin(struct mock_connection *c)
 	send_event(c, "messageStart", SLICE("\"role\":\"assistant\""));
 	if (r->plan.thinking)
 		send_thinking(c);
+	if (r->cites)
+		send_cited(c, text_index(r) - 1);
 	if (r->plan.json)
 		send_delta(c, text_index(r), SLICE("\"text\":\"" MOCK_JSON "\""));
 	if ((r->plan.tool && !r->forced) || r->plan.safety)

@@ -37,6 +37,8 @@ static const char usage[] =
 	"    -partial-arguments -no-choices -no-message -null-content -done-only -choice-error -bare-chunks\n"
 	"    -half-emoji -reasoning-apart\n"
 	"  Anthropic: -hidden-thinking -interleaved; Gemini: -malformed-call -missing-signature -unknown-finish\n"
+	"  beside the text: -signed-detail -late-detail -last-detail -annotations -file-annotation -sources -images;\n"
+	"    Gemini: -inline-image\n"
 	"  what is billed: -reasoning-beside -reads-beside -reads-overlap -long-writes -cost-number -cost-parts\n"
 	"    -cost-ticks -cost-byok -cost-absurd -other-model -counts-each-choice -billed-error -billed-break;\n"
 	"    Responses: -billed-failure; images: -cost-image; Anthropic: -compaction -compaction-only -advisor\n"

@@ -144,10 +144,12 @@ struct mock_request {
 	uint32_t input_count; /* embeddings, moderations */
 	uint32_t dimensions;
 	bool flagged;
+	bool cites;                               /* a document asks for citations */
 	bool compacts;                            /* the Responses API is asked for a compaction item */
 	bool forced;                              /* to call a tool: no text comes before the call */
 	char tool_names[2][MOCK_TOOL_NAME_BYTES]; /* JSON-safe */
-	uint64_t seal; /* of key and system prompt, for models that bind their thinking to them; else 0 */
+	uint64_t seal; /* of key and system prompt, for models that bind their thinking to them; else 0.
+	                * In the Responses API, of the key under which reasoning is stored and not sent. */
 	struct mock_plan plan;
 };
 
@@ -280,6 +282,7 @@ extern const struct mock_steps mock_gemini_steps;
 void mock_gemini_write_vectors(struct mock_connection *c);
 
 /* responses_answer.c */
+void mock_responses_write_stored_id(struct text *t, uint64_t seal);
 void mock_responses_write(struct mock_connection *c);
 void mock_responses_begin(struct mock_connection *c);
 extern const struct mock_steps mock_responses_steps;

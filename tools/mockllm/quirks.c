@@ -4,6 +4,8 @@
  */
 #include "tools/mockllm/mock.h"
 
+#define MOCK_PNG "iVBORw0KGgo="
+
 #define IDENTITY(object) "{'id':'chatcmpl-1','object':'" object "','created':1790000000,'model':'mock'"
 #define USAGE ",'usage':{'prompt_tokens':7,'completion_tokens':3,'total_tokens':10}"
 #define APART                                                                                                          \
@@ -112,7 +114,57 @@
 			MESSAGE_END("'end_turn'", HOPS(output))                                                        \
 	}
 
+/* OpenRouter's reasoning details: Claude's thought ends with its signature, and Gemini's seal may follow the call. */
+#define DETAIL(members) "'reasoning_details':[{" members ",'index':0}]"
+#define CLAUDE_DETAIL(members) DETAIL("'type':'reasoning.text'," members ",'format':'anthropic-claude-v1'")
+#define THOUGHT(text) "'reasoning':'" text "'," CLAUDE_DETAIL("'text':'" text "'")
+#define GEMINI_DETAIL DETAIL("'type':'reasoning.encrypted','data':'c2VhbA==','id':'call_a','format':'google-gemini-v1'")
+#define WITH_CALL "'content':null,'tool_calls':[" FIRST(NAMED "," BERN) "]"
+
+#define ANNOTATIONS                                                                                                    \
+	"'annotations':[{'type':'url_citation','url_citation':{'url':'https://a.example/','title':'A',"                \
+	"'start_index':0,'end_index':5}}]"
+#define FILE_ANNOTATIONS "'annotations':[{'type':'file','file':{'hash':'a1e0','name':'a.pdf','content':[]}}]"
+
+/* Perplexity repeats its sources in every chunk. */
+#define SOURCES                                                                                                        \
+	",'citations':['https://a.example/','https://b.example/'],'search_results':[{'title':'A',"                     \
+	"'url':'https://a.example/','snippet':'Of A.'},{'title':'B','url':'https://b.example/','snippet':'Of B.'}]"
+#define SOURCED(text, finish)                                                                                          \
+	CHUNK(SOURCES USAGE ",'choices':[{'index':0,'delta':{'content':'" text "'},'finish_reason':" finish "}]")
+
+#define IMAGES "'images':[{'type':'image_url','image_url':{'url':'data:image/png;base64," MOCK_PNG "'},'index':0}]"
+#define GEMINI_SAYS(parts, rest)                                                                                       \
+	"{'candidates':[{'content':{'role':'model','parts':[" parts "]}" rest ",'index':0}],'usageMetadata':{"         \
+	"'promptTokenCount':7,'candidatesTokenCount':1293,'totalTokenCount':1300,'candidatesTokensDetails':[{"         \
+	"'modality':'IMAGE','tokenCount':1290}]},'responseId':'r1'}"
+#define DRAFT "{'inlineData':{'mimeType':'image/png','data':'ZHJhZnQ='},'thought':true}"
+#define PICTURE                                                                                                        \
+	"{'inlineData':{'mimeType':'image/png','data':'" MOCK_PNG "'},'thoughtSignature':'" MOCK_GEMINI_SIGNATURE "'}"
+
 static const struct mock_quirk quirks[] = {
+	{"signed-detail",
+		ANSWER(CHOICE(WITH_CALL ",'reasoning':'I look.'," CLAUDE_DETAIL("'text':'I look.','signature':'c2ln'"),
+			       CALLED),
+			USAGE),
+		{DELTA("'role':'assistant'," THOUGHT("I "), "null"), DELTA(THOUGHT("look."), "null"),
+			DELTA(CLAUDE_DETAIL("'signature':'c2ln'"), "null"), PIECE(FIRST(NAMED "," BERN)), END(CALLED)}},
+	{"late-detail", ANSWER(CHOICE(WITH_CALL "," GEMINI_DETAIL, CALLED), USAGE),
+		{ROLE, PIECE(FIRST(NAMED ",'arguments':'{`city`:'")), DELTA(GEMINI_DETAIL, "null"),
+			MORE("'arguments':'`Bern`}'"), END(CALLED)}},
+	{"last-detail", SAYS("'Fine.'," GEMINI_DETAIL, "'stop'"),
+		{ROLE, TEXT("Fine."), DELTA(GEMINI_DETAIL, "null"), END("'stop'")}},
+	{"annotations", SAYS("'Fine.'," ANNOTATIONS, "'stop'"),
+		{ROLE, TEXT("Fine."), DELTA(ANNOTATIONS, "null"), END("'stop'")}},
+	{"file-annotation", SAYS("'Fine.'," FILE_ANNOTATIONS, "'stop'"),
+		{ROLE, TEXT("Fine."), DELTA(FILE_ANNOTATIONS, "null"), END("'stop'")}},
+	{"sources", ANSWER(CHOICE("'content':'Z\\u00fcrich[2], Bern[1][2].'", "'stop'"), USAGE SOURCES),
+		{SOURCED("Z\\u00fcrich[", "null"), SOURCED("2], Bern[1][2].", "null"), SOURCED("", "'stop'"),
+			"[DONE]"}},
+	{"images", SAYS("'Here.'," IMAGES, "'stop'"), {ROLE, TEXT("Here."), DELTA(IMAGES, "null"), END("'stop'")}},
+	{"inline-image", GEMINI_SAYS(DRAFT ",{'text':'Here.'}," PICTURE, ",'finishReason':'STOP'"),
+		{GEMINI_SAYS(DRAFT, ""), GEMINI_SAYS("{'text':'Here.'}", ""),
+			GEMINI_SAYS(PICTURE, ",'finishReason':'STOP'")}},
 	{"no-index", TWO_CALLS("'id':'call_a',", "'id':'call_b',")},
 	{"no-ids", TWO_CALLS("", "")},
 	{"same-index", TWO_CALLS("'index':0,'id':'call_a',", "'index':0,'id':'call_b',")},

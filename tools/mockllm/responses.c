@@ -140,6 +140,33 @@ static bool check_agent_message(struct mock_connection *c, const struct json_par
 	return true;
 }
 
+static uint64_t hash_of_key(const struct mock_connection *c)
+{
+	struct slice key = http_header(&c->head, SLICE("authorization"));
+
+	return XXH3_64bits(key.data, key.size) | 1;
+}
+
+/* Reasoning without its encrypted content is looked up under the caller's key, and needs the item that followed it. */
+static bool check_stored(struct mock_connection *c, const struct json_parser *p, json_ref item)
+{
+	char memory[256];
+	struct text t = text_over(memory, sizeof(memory));
+	json_ref next = json_next(p, item);
+
+	mock_responses_write_stored_id(&t, hash_of_key(c));
+	if (slice_equal(mock_string(p, item, "id"), text_slice(&t)))
+		return (next != JSON_NONE && mock_string(p, next, "id").size) ||
+		       refuse(c, "Item of type 'reasoning' was provided without its required following item.", "input",
+			       NULL);
+	t.size = 0;
+	text_literal(&t, "Item with id '");
+	text_add(&t, mock_string(p, item, "id"));
+	text_literal(&t, "' not found.");
+	mock_answer_error(c, 404, text_slice(&t), "input", NULL);
+	return false;
+}
+
 static bool check_item(struct mock_connection *c, const struct json_parser *p, json_ref input, json_ref item)
 {
 	struct slice type = mock_string(p, item, "type"), arguments = mock_string(p, item, "arguments");
@@ -171,6 +198,8 @@ static bool check_item(struct mock_connection *c, const struct json_parser *p, j
 
 		if ((id.data && !slice_starts_with(id, SLICE("rs_"))) || summary == JSON_NONE)
 			return refuse(c, "Missing required parameter of a reasoning item.", "input", NULL);
+		if (id.size && !mock_string(p, item, "encrypted_content").size)
+			return check_stored(c, p, item);
 		return check_encrypted(c, p, item);
 	}
 	return refuse(c, "Invalid value for 'input[].type'.", "input[].type", "invalid_value");
@@ -244,6 +273,10 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 	c->request.stream = stream != JSON_NONE && json_type(p, stream) == JSON_TRUE;
 	c->request.max_words = (uint32_t)tokens;
 	c->request.choices = 1;
+	c->request.seal = mock_find(p, 0, "?store=false") == JSON_NONE &&
+					  mock_find(p, 0, "include.*.?=reasoning.encrypted_content") == JSON_NONE
+				  ? hash_of_key(c)
+				  : 0;
 	return true;
 }
 

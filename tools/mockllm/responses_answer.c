@@ -10,10 +10,6 @@
 
 enum { FRAME_BYTES = 8192, CACHED_TOKENS = 100 };
 
-#define REASONING                                                                                                      \
-	"{\"id\":\"rs_mock\",\"type\":\"reasoning\",\"summary\":[{\"type\":\"summary_text\",\"text\":\"I name "        \
-	"lanes.\"}],\"encrypted_content\":\"gAAAAmock\"}"
-
 #define COMPACTION "{\"id\":\"cmp_mock\",\"type\":\"compaction\",\"encrypted_content\":\"gAAAAsummary\"}"
 
 static unsigned calls_of(const struct mock_request *r)
@@ -22,6 +18,30 @@ static unsigned calls_of(const struct mock_request *r)
 }
 
 /* ---- items -------------------------------------------------------------------------------------------------- */
+
+void mock_responses_write_stored_id(struct text *t, uint64_t seal)
+{
+	text_literal(t, "rs_");
+	text_hex(t, &seal, sizeof(seal));
+}
+
+static void write_reasoning_id(struct text *t, const struct mock_request *r)
+{
+	if (r->seal)
+		mock_responses_write_stored_id(t, r->seal);
+	else
+		text_literal(t, "rs_mock");
+}
+
+/* What the provider stores has no encrypted content, unless the request asks for that. */
+static void write_reasoning(struct text *t, const struct mock_request *r, bool begun)
+{
+	text_literal(t, "{\"id\":\"");
+	write_reasoning_id(t, r);
+	text_literal(t, "\",\"type\":\"reasoning\",\"summary\":[");
+	text_string(t, begun ? "" : "{\"type\":\"summary_text\",\"text\":\"I name lanes.\"}");
+	text_string(t, begun || r->seal ? "]}" : "],\"encrypted_content\":\"gAAAAmock\"}");
+}
 
 static void write_words(struct text *t, const struct mock_request *r)
 {
@@ -73,8 +93,10 @@ static void write_output(struct text *t, const struct mock_request *r)
 		text_literal(t, COMPACTION);
 		return;
 	}
-	if (r->plan.thinking)
-		text_literal(t, REASONING ",");
+	if (r->plan.thinking) {
+		write_reasoning(t, r, false);
+		text_char(t, ',');
+	}
 	if (!calls)
 		write_message(t, r);
 	for (unsigned i = 0; i < calls; i++) {
@@ -200,19 +222,37 @@ static unsigned message_index(const struct mock_request *r)
 	return r->plan.thinking ? 1 : 0;
 }
 
-#define IN_REASONING ",\"item_id\":\"rs_mock\",\"summary_index\":0"
+static void add_reasoning_item(struct mock_connection *c, const char *name, bool begun)
+{
+	char memory[512];
+	struct text t = text_over(memory, sizeof(memory));
+
+	text_literal(&t, ",\"item\":");
+	write_reasoning(&t, &c->request, begun);
+	add(c, name, 0, text_slice(&t));
+}
+
+static void add_in_summary(struct mock_connection *c, const char *name, const char *members)
+{
+	char memory[512];
+	struct text t = text_over(memory, sizeof(memory));
+
+	text_literal(&t, ",\"item_id\":\"");
+	write_reasoning_id(&t, &c->request);
+	text_literal(&t, "\",\"summary_index\":0,");
+	text_string(&t, members);
+	add(c, name, 0, text_slice(&t));
+}
 
 static void add_reasoning(struct mock_connection *c)
 {
-	add(c, "response.output_item.added", 0,
-		SLICE(",\"item\":{\"id\":\"rs_mock\",\"type\":\"reasoning\",\"summary\":[]}"));
-	add(c, "response.reasoning_summary_part.added", 0,
-		SLICE(IN_REASONING ",\"part\":{\"type\":\"summary_text\",\"text\":\"\"}"));
-	add(c, "response.reasoning_summary_text.delta", 0, SLICE(IN_REASONING ",\"delta\":\"I name lanes.\""));
-	add(c, "response.reasoning_summary_text.done", 0, SLICE(IN_REASONING ",\"text\":\"I name lanes.\""));
-	add(c, "response.reasoning_summary_part.done", 0,
-		SLICE(IN_REASONING ",\"part\":{\"type\":\"summary_text\",\"text\":\"I name lanes.\"}"));
-	add(c, "response.output_item.done", 0, SLICE(",\"item\":" REASONING));
+	add_reasoning_item(c, "response.output_item.added", true);
+	add_in_summary(c, "response.reasoning_summary_part.added", "\"part\":{\"type\":\"summary_text\",\"text\":\"\"}");
+	add_in_summary(c, "response.reasoning_summary_text.delta", "\"delta\":\"I name lanes.\"");
+	add_in_summary(c, "response.reasoning_summary_text.done", "\"text\":\"I name lanes.\"");
+	add_in_summary(c, "response.reasoning_summary_part.done",
+		"\"part\":{\"type\":\"summary_text\",\"text\":\"I name lanes.\"}");
+	add_reasoning_item(c, "response.output_item.done", false);
 }
 
 static void add_call(struct mock_connection *c, unsigned item, unsigned call)

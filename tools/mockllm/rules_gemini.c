@@ -54,6 +54,20 @@ static bool has_unknown_reference(const struct mock_check *check, json_ref root)
 	       JSON_NONE;
 }
 
+static bool lacks_image_signature(const struct mock_check *check, json_ref part)
+{
+	return mock_find(check->p, part, "inlineData") != JSON_NONE &&
+	       mock_find(check->p, part, "thoughtSignature") == JSON_NONE;
+}
+
+static bool lacks_text_signature(const struct mock_check *check, json_ref parts)
+{
+	json_ref first = json_first(check->p, parts);
+
+	return mock_find(check->p, first, "text") != JSON_NONE &&
+	       mock_find(check->p, first, "thoughtSignature") == JSON_NONE;
+}
+
 const struct mock_rule mock_gemini_rules[] = {
 	{FUNCTIONS ".name", NAME("_.:-", 64), BAD_NAME},
 	{FUNCTIONS ".name", begins_badly, BAD_NAME},
@@ -66,6 +80,14 @@ const struct mock_rule mock_gemini_rules[] = {
 	{"generationConfig.responseJsonSchema", KNOWN_REFERENCES},
 	{"contents.*.parts.*.inlineData.mimeType.?=image/jpg|image/pjpeg|image/JPEG|image/JPG|image/PNG",
 		.says = "Unsupported MIME type: %v"},
+	{"contents.*.?role=model.parts.*", lacks_image_signature, .models = "gemini-3-pro-image",
+		.says = "Image part is missing a thought_signature in %p."},
+	{"contents.*.?role=model.parts", lacks_text_signature, .models = "gemini-3-pro-image",
+		.says = "Text part is missing a thought_signature in %p."},
+	{"contents.*.parts.*.thoughtSignature", NAME("+/=_-", INT32_MAX),
+		.says = "Invalid value at '%b' (TYPE_BYTES), Base64 decoding failed"},
+	{"generationConfig.responseModalities.*.?=IMAGE", .except = "-image",
+		.says = "Model does not support the requested response modalities: image,text"},
 	{"generationConfig.presencePenalty|frequencyPenalty", RANGE(0, 0), .models = "gemini-2.5|gemini-3",
 		.says = "Penalty is not enabled for this model"},
 	{"generationConfig.candidateCount", RANGE(1, 1), .models = "gemini-3",

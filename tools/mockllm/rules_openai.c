@@ -108,6 +108,8 @@ const struct mock_rule mock_chat_rules[] = {
 
 const struct mock_rule mock_chat_tool_rules[] = {
 	{"tools.*.function.name", AT_MOST(64)},
+	{"messages.*.tool_calls", .models = "google/gemini-3", .unless = "messages.*.reasoning_details.*.data",
+		.says = "Gemini models require OpenRouter reasoning details to be preserved in each request."},
 	{"tools.*.function.name", PATTERN},
 	{"tools.*.function.parameters.?type=object", PROPERTIES},
 	{"tool_choice|parallel_tool_calls", .unless = "tools.*",

@@ -5,7 +5,8 @@ import fs from "node:fs";
 import http from "node:http";
 import { MASTER_KEY, freePort, startGateway, temporaryFolder } from "./harness.mjs";
 
-// `answer(text, request, response)` returns the answer's JSON, or nothing if it answers itself. `settings` has the models and keys.
+// `answer(text, request, response)` returns the answer's JSON, or nothing if it answers itself. `settings` has the models and keys,
+// and before them any further providers, at PROVIDER_URL.
 export async function openWithProvider(build, answer, settings) {
   const seen = [];
   const provider = http.createServer(async (request, response) => {
@@ -27,7 +28,7 @@ providers:
   - { name: openai, kind: openai, base_url: "${url}/v1", credentials: [{ api_key: upstream-secret }] }
   - { name: anthropic, kind: anthropic, base_url: "${url}", credentials: [{ api_key: upstream-secret }] }
   - { name: gemini, kind: gemini, base_url: "${url}/v1beta", credentials: [{ api_key: upstream-secret }] }
-${settings}` });
+${settings.replaceAll("PROVIDER_URL", url)}` });
   const admin = async (method, path, body) => {
     const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
     return (await fetch(base + path, { method, headers, body: JSON.stringify(body) })).json();
