@@ -7,6 +7,7 @@
  * An input: a byte that chooses, a byte of choices, a seed of cuts, then the document.
  */
 #include "fuzz/document.h"
+#include "proto/anthropic/anthropic.h"
 #include "proto/fit/tests/fitted.h"
 #include "proto/json/json_arena.h"
 #include "proto/responses/responses.h"
@@ -315,6 +316,21 @@ static void check_usage(const struct usage *usage)
 	assert(usage->present || usage->prompt_tokens + usage->completion_tokens == 0);
 	assert(usage->cached_tokens + usage->cache_write_tokens <= usage->prompt_tokens);
 	assert(usage->reasoning_tokens <= usage->completion_tokens);
+	assert(usage->reported_nusd >= 0 && usage->reported_nusd <= INT64_C(1000000000000));
+}
+
+static void check_items(struct room *room)
+{
+	struct usage_items items = {0};
+
+	if (anthropic_read_items(room->parser, &room->arena, &items) < 0)
+		return;
+	for (unsigned i = 0; i < items.count; i++) {
+		const struct usage *usage = &items.list[i].usage;
+
+		assert(usage->cached_tokens + usage->cache_write_tokens <= usage->prompt_tokens);
+		assert(!items.list[i].waived || (items.list[i].kind == USAGE_ITEM_ANSWER && !usage->completion_tokens));
+	}
 }
 
 static void fuzz_answer(
@@ -331,6 +347,8 @@ static void fuzz_answer(
 	if (!to->write_answer || from->read_answer(room->parser, chat, &answer) < 0)
 		return;
 	check_usage(&answer.usage);
+	if (answer.usage.itemized)
+		check_items(room);
 	frame = make_frame(choices, &answer.usage);
 	if (to->write_answer(&answer, &frame, &out) < 0)
 		return;

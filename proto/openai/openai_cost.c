@@ -79,16 +79,20 @@ void openai_read_cost(const struct json_parser *p, json_ref value, struct usage 
 {
 	json_ref ticks = json_member(p, value, SLICE("cost_in_usd_ticks")); /* xAI's, of 10^-10 USD */
 	json_ref usd = find_usd(p, json_member(p, value, SLICE("cost")));
+	json_ref byok = json_member(p, value, SLICE("is_byok"));
 	int64_t pusd;
 
 	/* With the customer's own key at the model's host, a router's cost is only its fee. */
-	if (is_of_type(p, json_member(p, value, SLICE("is_byok")), JSON_TRUE))
+	if (is_of_type(p, byok, JSON_TRUE))
 		return;
 	if (is_number(p, ticks))
 		pusd = read_pusd(json_raw(p, ticks), PUSD_DIGITS_OF_TICK);
 	else if (is_number(p, usd))
 		pusd = read_pusd(json_raw(p, usd), PUSD_DIGITS_OF_USD);
 	else
+		return;
+	/* A host that bills by itself may leave the member at 0, as Azure does for Grok. A router's 0 means free. */
+	if (pusd == 0 && !is_of_type(p, byok, JSON_FALSE))
 		return;
 	usage->cost = pusd < 0 ? USAGE_COST_ABSURD : USAGE_COST_REPORTED;
 	usage->reported_nusd = pusd < 0 ? 0 : (pusd + PUSD_PER_NUSD - 1) / PUSD_PER_NUSD;

@@ -50,6 +50,8 @@ models:
   - { id: rescuer, provider: spare, upstream_model: mock-reasoning-apart, price: { input: 0, output: 1000 } }
   - { id: rescued, provider: router, upstream_model: mock-null-content, fallback: [rescuer], price: { input: 0, output: 1000 } }
   - { id: hosted, provider: router, upstream_model: mock-billed-error, hosted: true, fallback: [rescuer], price: { input: 0, output: 1000 } }
+  - { id: gift, provider: router, upstream_model: mock-null-content, hosted: true, free_tokens_per_month: 100000, fallback: [rescuer], ${OWN} }
+  - { id: listed-gift, provider: spare, upstream_model: gpt-4o-mini, catalog_provider: openai, hosted: true, free_tokens_per_month: 550 }
 workspaces:
   - { id: default }
   - { id: resold, platform_fee_percent: 10 }
@@ -212,6 +214,16 @@ const tests = {
     assert.ok((await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).ok);
     check(await call(world, "hosted", ""), { status: 502, usd: 0.003 });
     await eventually(async () => (await (await post(world, "/v1/balance", undefined, { method: "GET" })).json()).balance_usd === 0.997, "the balance");
+  },
+  async "free tokens pay for a failure too"(world) {
+    const receipt = await call(world, "gift", "");
+    check(receipt, { status: 502, usd: 0, tokens: [7, 3] });
+    assert.equal(receipt.cost.free_allowance_used_tokens, 10);
+  },
+  async "and for their share of a reported cost"(world) {
+    const receipt = await call(world, "listed-gift", "cost-number", { max_tokens: 1000 });
+    check(receipt, { usd: 0.0072738, source: "provider" });
+    assert.equal(receipt.cost.free_allowance_used_tokens, 550);
   },
 
   async "a replay of all this costs the same"(world) {
