@@ -13,14 +13,16 @@ struct api_request {
 	struct slice model;   /* unescaped */
 	json_ref model_value; /* JSON_NONE: absent, which only moderations may */
 	bool stream;
-	bool include_usage; /* the client itself asked for the usage chunk */
+	bool include_usage;       /* the client itself asked for the usage chunk */
+	bool more_stream_options; /* than that one */
 	json_ref stream_value, stream_options, include_usage_value;
 	json_ref hints,
 		chain; /* x-routing-hints (an object), x-fallback-chain (an array of strings), JSON_NONE when absent */
 	/* The caller's, to be added: a limit of the answer, under that name. 0: none. */
 	uint64_t output_cap;
 	struct slice output_cap_name;
-	bool unstored; /* likewise: the provider is not to keep the conversation */
+	bool unstored;               /* likewise: the provider is not to keep the conversation */
+	bool without_stream_options; /* likewise: the provider refuses them */
 };
 
 /* What is wrong with a request. */

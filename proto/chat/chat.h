@@ -160,6 +160,7 @@ struct chat_target {
 	bool max_completion_tokens; /* the name that the limit has there */
 	bool one_limit_name;        /* the other name is refused or ignored */
 	bool old_version;           /* of the API: it knows no effort or cache fields */
+	bool without_stream_options; /* the provider refuses them */
 	uint32_t lacks_formats;     /* CHAT_JSON_OBJECT, CHAT_JSON_SCHEMA: a forced tool stands in */
 	struct model_traits traits;
 };

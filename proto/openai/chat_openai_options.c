@@ -160,7 +160,7 @@ int chat_openai_write_as(const struct chat_openai_flavour *flavour, struct chat 
 	write_options(flavour, chat, target, body);
 	if (chat->stream)
 		text_literal(body, ",\"stream\":true");
-	if (chat->stream && flavour->asks_usage)
+	if (chat->stream && flavour->asks_usage && !target->without_stream_options)
 		text_literal(body, ",\"stream_options\":{\"include_usage\":true}");
 	text_char(body, '}');
 	return 0;

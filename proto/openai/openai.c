@@ -66,6 +66,7 @@ static int read_stream(
 		return refuse(problem, SLICE("invalid_value"),
 			SLICE("'stream_options' is only allowed with \"stream\": true."), SLICE("stream_options"));
 	request->include_usage_value = json_member(p, request->stream_options, SLICE("include_usage"));
+	request->more_stream_options = json_count(p, request->stream_options) > (request->include_usage_value != JSON_NONE);
 	if (!is_given(p, request->include_usage_value))
 		return 0;
 	type = json_type(p, request->include_usage_value);
@@ -203,6 +204,11 @@ int openai_read_request(
 
 static void ask_for_usage(const struct json_parser *p, const struct api_request *request, struct json_edits *edits)
 {
+	if (request->without_stream_options) {
+		if (request->stream_options != JSON_NONE)
+			json_remove(edits, p, 0, request->stream_options);
+		return;
+	}
 	if (request->stream_options == JSON_NONE)
 		json_insert(edits, p, 0, SLICE("\"stream_options\":{\"include_usage\":true}"));
 	else if (json_type(p, request->stream_options) == JSON_NULL)

@@ -25,6 +25,8 @@ void deployment_read_head(struct attempt *attempt)
 	const struct shard *shard = attempt->request->worker->shard;
 
 	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
+	if ((attempt->left_out & OPTION_STREAM_OPTIONS) && attempt->head.status == 200) /* so they were the cause */
+		state_of(attempt)->refused_options |= OPTION_STREAM_OPTIONS;
 }
 
 uint8_t deployment_refused_options(const struct attempt *attempt)

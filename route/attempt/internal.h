@@ -39,7 +39,7 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
 
 /* deployment.c: what the fleet knows and learns. */
 void deployment_read_head(struct attempt *attempt);
-enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2 };
+enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2, OPTION_STREAM_OPTIONS = 4 };
 uint8_t deployment_refused_options(const struct attempt *attempt);
 /* For the next attempt of this call, and if `lasting` for all calls. False: this attempt was made without it. */
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);

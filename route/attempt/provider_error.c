@@ -74,6 +74,24 @@ static void read_error(struct attempt *attempt, struct provider_error *error)
 		error->type = slice_cut(&type, ':');
 }
 
+static bool mentions(struct slice text, struct slice word)
+{
+	return text.size && memmem(text.data, text.size, word.data, word.size);
+}
+
+/*
+ * Without these options, every caller's streams may lose their usage. So a caller's words must not teach that: its own
+ * options have to be no more than the gateway's, and the deployment learns only when the second request is served.
+ */
+static bool refuses_stream_options(const struct attempt *attempt, const struct provider_error *error)
+{
+	const struct slice name = SLICE("stream_options");
+
+	return attempt->payload->stream && attempt->candidate->dialect->chat == &chat_openai &&
+	       !attempt->payload->asked.more_stream_options &&
+	       (mentions(error->message, name) || mentions(error->param, name));
+}
+
 /* Whether the refusal taught the gateway something to leave out of the next attempt. */
 static bool learn(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
 {
@@ -85,6 +103,8 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 	}
 	if (payload->form)
 		return false;
+	if (refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false))
+		return true;
 	if (dialect_refuses_sampling(error))
 		return deployment_leave_out(attempt, OPTION_SAMPLING, true);
 	if (dialect_refuses_thinking(error))

@@ -41,6 +41,7 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
 
+	target.without_stream_options = attempt->left_out & OPTION_STREAM_OPTIONS;
 	if (attempt->left_out & OPTION_EFFORT)
 		target.traits.thinking = THINKING_NEVER;
 	if (attempt->left_out & OPTION_SAMPLING) {
@@ -231,6 +232,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
 	asked.unstored = payload->conversation && !kept_allows_conversations(request->workspace);
+	asked.without_stream_options = target.without_stream_options;
 	json_edits_init(edits);
 	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
 	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)

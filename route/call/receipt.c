@@ -9,6 +9,7 @@
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/shadow.h"
+#include "route/request/unpriced.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
@@ -169,6 +170,8 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
+	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
+		unpriced_warn(call->request->worker, candidate->model);
 	if (attempt->cut || attempt->options.output_cap_tokens)
 		receipt->output_cap_tokens = (uint32_t)output_cap_told(attempt);
 	receipt->strategy = choice_strategy(call);

@@ -69,7 +69,7 @@ const BY_VALUE = {
     ["gpt-5.4", field("reasoning_effort", tool()), ABSENT, "low", /use \/v1\/responses/],
     ["deepseek-v4-pro", (text) => turns(...called("a", { reasoning_content: text })), "Hm.", ABSENT, /must be passed back/],
   ],
-  azure: [["gpt-5", field("reasoning_effort"), ABSENT, "low", /Unrecognized request argument/]],
+  azure: [["o3", field("reasoning_effort"), ABSENT, "low", /Unrecognized request argument/]],
   responses: [
     ["gpt-5.4", field("reasoning.effort"), "xhigh", "minimal", /Unsupported value/],
     ["gpt-5-codex", field("max_output_tokens"), 128000, 128001, /too large/],
