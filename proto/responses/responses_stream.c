@@ -18,15 +18,19 @@ enum { KEPT_FIRST_BYTES = 2048, EVENT_BYTES = 512 };
 
 static bool make_room(struct chat_kept *kept, size_t more)
 {
-	size_t wanted = kept->output.size + more, capacity = kept->output.capacity;
+	size_t wanted = kept->output.size + more, capacity = kept->output.capacity, bytes_max;
 	char *memory;
 
 	if (wanted <= capacity)
 		return true;
-	if (wanted > RESPONSES_KEPT_BYTES && wanted > kept->bytes_max)
+	bytes_max = kept->bytes_max > RESPONSES_KEPT_BYTES ? kept->bytes_max : RESPONSES_KEPT_BYTES;
+	if (wanted > bytes_max)
 		return false;
-	for (capacity = capacity ? capacity : KEPT_FIRST_BYTES; capacity < wanted;)
-		capacity *= 2;
+	capacity = capacity ? 2 * capacity : KEPT_FIRST_BYTES;
+	if (capacity < wanted) /* by one large piece, such as an image, which little follows */
+		capacity = wanted + wanted / 16;
+	if (capacity > bytes_max)
+		capacity = bytes_max;
 	memory = arena_alloc(kept->arena, capacity);
 	kept->no_memory = !memory;
 	if (!memory)

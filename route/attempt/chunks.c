@@ -7,11 +7,18 @@
 #include "proto/openai/chat_openai.h"
 #include "proto/repair/surrogates.h"
 
+static int parse(struct attempt *attempt, struct slice data)
+{
+	struct json_error error;
+
+	return data.size > STREAM_EVENT_BYTES ? collect_parse(attempt, data)
+					      : json_parse(attempt->payload->json, data, &error);
+}
+
 int events_parse(struct attempt *attempt, struct slice *data)
 {
 	struct sse_parser *sse = &attempt->stream.sse;
-	struct json_error error;
-	int err = json_parse(attempt->payload->json, *data, &error);
+	int err = parse(attempt, *data);
 
 	if (err != -EINVAL)
 		return err;
@@ -20,7 +27,7 @@ int events_parse(struct attempt *attempt, struct slice *data)
 	memmove(sse->joined.data, data->data, data->size);
 	repair_surrogates(sse->joined.data, data->size);
 	data->data = sse->joined.data;
-	return json_parse(attempt->payload->json, *data, &error);
+	return parse(attempt, *data);
 }
 
 static void forward_scanned(struct attempt *attempt, struct slice data, const struct openai_scan *scan)

@@ -205,7 +205,7 @@ static int repair_body(struct attempt *attempt)
 }
 
 /* Embeddings are the richest answers: "-12," for each dimension of a quantised vector. */
-static int parse_bounded(struct attempt *attempt)
+int collect_parse(struct attempt *attempt, struct slice document)
 {
 	enum { BYTES_PER_VALUE = 4 };
 	const struct settings *settings = attempt->request->settings;
@@ -214,7 +214,7 @@ static int parse_bounded(struct attempt *attempt)
 
 	if (values_max < settings->http.max_json_values)
 		values_max = settings->http.max_json_values;
-	return json_parse_bounded(attempt->payload->json, attempt->collected.body, values_max, &error);
+	return json_parse_bounded(attempt->payload->json, document, values_max, &error);
 }
 
 static int parse_body(struct attempt *attempt)
@@ -223,9 +223,9 @@ static int parse_body(struct attempt *attempt)
 
 	if (!attempt->collected.body.size)
 		return -EPROTO;
-	err = parse_bounded(attempt);
+	err = collect_parse(attempt, attempt->collected.body);
 	if (err == -EINVAL)
-		err = repair_body(attempt) < 0 ? -ENOMEM : parse_bounded(attempt);
+		err = repair_body(attempt) < 0 ? -ENOMEM : collect_parse(attempt, attempt->collected.body);
 	return err && err != -ENOMEM ? -EPROTO : err;
 }
 

@@ -92,7 +92,8 @@ struct reading {
 	struct slice summary;
 };
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
-size_t collect_bytes(const struct attempt *attempt); /* with earlier batches */
+int collect_parse(struct attempt *attempt, struct slice document); /* as json_parse(), with the bound of values */
+size_t collect_bytes(const struct attempt *attempt);               /* with earlier batches */
 bool collect_detach(struct attempt *attempt); /* from the connection's memory, before a wait; false: memory is out */
 void collect_read(struct attempt *attempt, struct reading *reading);   /* either thread */
 bool collect_commit(struct attempt *attempt, struct reading *reading); /* false: it has failed, or a batch is due */

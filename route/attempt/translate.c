@@ -49,8 +49,9 @@ static __attribute__((noinline)) void make_room(
 	size_t own_bytes = escaped_bytes(event->text) + escaped_bytes(event->signature);
 	struct text *out = &translation->out;
 
-	/* A writer may write an event twice, and escape what it repeats. */
-	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + 2 * own_bytes + repeated_bytes * 3 / 2))
+	/* A writer may write anything but an image twice, and escape what it repeats. */
+	own_bytes *= event->kind == CHAT_EVENT_IMAGE ? 1 : 2;
+	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes * 3 / 2))
 		attempt->stream.written = text_over(out->data, out->capacity);
 	else
 		attempt->stream.writer.kept.no_memory = true;

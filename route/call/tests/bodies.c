@@ -284,8 +284,9 @@ SPEC(a_large_event_passes_without_an_offload)
 
 	chat("free", STREAM("solo"));
 	provider_streams(0, OPENING WORDS("Hello"));
-	snprintf(event, sizeof(event), "data: %*s\"choices\":[{\"delta\":{\"content\":\"Large\"}}]}\n\n",
-		-OFFLOAD_BYTES, "{");
+	/* The client's twin holds little, so the bulk is white space, which does not pass. */
+	snprintf(event, sizeof(event), "data: %-*s\n\n", OFFLOAD_BYTES,
+		"{\"choices\":[{\"delta\":{\"content\":\"Large\"}}]}");
 	provider_sends(0, event);
 	assert_false(upstreams[0].paused);
 	provider_sends(0, CLOSING);

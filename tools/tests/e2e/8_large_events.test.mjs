@@ -83,6 +83,12 @@ const features = {
     assert.ok(first.choices[0].delta.images[0].image_url.url === images[0].image_url.url);
   },
 
+  "a 4K image of Gemini's reaches a Responses client, and is stored": async (world) => {
+    const data = "iVBORw0K".repeat(20 << 17);
+    await world.answer(streaming([gemini([{ text: "Here." }]), gemini([{ inlineData: { mimeType: "image/png", data } }], "STOP")]));
+    assert.ok((await completed(world, { model: "drawing" })).output[1].result === data);
+  },
+
   "an answer of several megabytes is whole, and is stored": (world) => checkEach(Object.keys(WAYS), async (model) => {
     const text = LONG.repeat(8);
     await world.answer(streaming(WAYS[model](text)));
@@ -109,7 +115,9 @@ const features = {
 const CONFIG = `providers:
   - { name: openai, kind: openai, base_url: ORIGIN/v1, credentials: [{ name: one, api_key: upstream-secret }] }
   - { name: other, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ name: one, api_key: upstream-secret }] }
+  - { name: gemini, kind: gemini, base_url: ORIGIN/v1beta, credentials: [{ name: one, api_key: upstream-secret }] }
 models:
+  - { id: drawing, provider: gemini, upstream_model: up, price: { input: 1, output: 2 } }
   - { id: native, provider: openai, upstream_model: up, price: { input: 1, output: 2 } }
   - { id: translated, provider: other, upstream_model: up, price: { input: 1, output: 2 } }
 keys:
