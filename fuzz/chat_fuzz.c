@@ -344,6 +344,7 @@ static void fuzz_answer(
 
 	assert(chat);
 	chat_init(chat, &room->arena);
+	chat->provider = "p";
 	if (!to->write_answer || from->read_answer(room->parser, chat, &answer) < 0)
 		return;
 	check_usage(&answer.usage);
@@ -387,7 +388,7 @@ static struct text relay_stream(struct room *room, const struct chat_dialect *fr
 		.frame = make_frame(choices, &nothing),
 		.out = open_out(room)};
 	char *memory = malloc(2 * DOCUMENT_MAX_BYTES), *piece, *document;
-	struct chat_reader reader = {.arena = &room->arena, .asked = choices / CHOICE_ANSWERS % 4};
+	struct chat_reader reader = {.arena = &room->arena, .provider = "p", .asked = choices / CHOICE_ANSWERS % 4};
 	struct sse_parser sse;
 	struct sse_event event;
 	enum sse_result result;
