@@ -131,6 +131,7 @@ struct attempt {
 	struct recovery recovery;
 	/* What it came to. */
 	struct usage usage;
+	bool usage_with_error;       /* the event that ended its stream with an error had the usage */
 	struct usage_items *items;   /* NULL: its usage is all */
 	struct slice answered_model; /* the name in the response, where that can change the price; else empty */
 	struct openai_media media;

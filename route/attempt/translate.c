@@ -237,7 +237,7 @@ static int end_reading(const struct translation *translation, int err)
 }
 
 /* The first event with a usage names the model. */
-static int take_usage(struct attempt *attempt)
+static int take_usage(struct attempt *attempt, const struct translated *event)
 {
 	struct usage *read = &attempt->stream.reader.usage;
 	bool tells_more = read->itemized || read->present > attempt->usage.present;
@@ -246,6 +246,7 @@ static int take_usage(struct attempt *attempt)
 	if (!tells_more)
 		return 0;
 	read->itemized = false;
+	attempt->usage_with_error = event->error != JSON_NONE;
 	return attempt_read_billing(attempt);
 }
 
@@ -270,7 +271,7 @@ int translate_event(struct attempt *attempt, struct translated *event)
 
 	begin_reading(&translation, attempt, event);
 	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
-	if (take_usage(attempt) < 0)
+	if (take_usage(attempt, event) < 0)
 		err = -ENOMEM;
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;

@@ -122,7 +122,7 @@ bool attempt_failure_is_billed(const struct attempt *attempt)
 	if (!usage->present)
 		return has_items(attempt);
 	return !attempt->payload->stream || attempt->failure.kind == FAILURE_BAD_ANSWER ||
-	       attempt->finish_reason_size || usage->completion_tokens || usage->cost == USAGE_COST_REPORTED;
+	       attempt->finish_reason_size || usage->completion_tokens || attempt->usage_with_error;
 }
 
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)
