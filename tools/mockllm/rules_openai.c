@@ -135,7 +135,7 @@ const struct mock_rule mock_call_id_rules[] = {
 const struct mock_rule mock_gpt_chat_rules[] = {
 	{"", .models = "-codex|-pro-", .status = 404,
 		.says = "This model is only supported in v1/responses and not in v1/chat/completions."},
-	{"tools", .models = "gpt-5.6",
+	{"tools", .models = "gpt-5.6|gpt-6",
 		.says = "Function tools are not supported for this model in /v1/chat/completions. Please use "
 			"/v1/responses instead."},
 	{"reasoning_effort", ONE_OF("none"), .models = "gpt-5.4|gpt-5.5", .when = "tools.*",
