@@ -7,7 +7,6 @@
 
 #include "route/call/output.h"
 #include "route/call/replayed.h"
-#include "route/money/hourly.h"
 
 #include <sys/param.h>
 
@@ -94,12 +93,6 @@ static enum admission extend(struct call *call)
 }
 
 /* ---- what a candidate has ---- */
-
-bool budget_pays_for_tokens(const struct call *call, const struct candidate *candidate)
-{
-	return (call->limits.key.subject->has_budget || price_is_hosted(call, candidate)) &&
-	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
-}
 
 /* The free tokens that the call was admitted with, unless an earlier attempt may have used them. */
 static const struct allowance *allowance_of(const struct call *call, const struct candidate *candidate)
@@ -222,7 +215,7 @@ static enum admission reserve_output(struct call *call, const struct candidate *
 {
 	uint64_t tokens;
 
-	if (!budget_pays_for_tokens(call, candidate)) {
+	if (!output_is_priced(call, candidate)) {
 		output_leave_open(call);
 		return ADMITTED;
 	}

@@ -179,7 +179,6 @@ int64_t price_most_nusd(
 
 /* budget.c */
 enum { BUDGET_STEP_TOKENS = 256 }; /* of a stream's extension; it is asked for while as many are left */
-bool budget_pays_for_tokens(const struct call *call, const struct candidate *candidate);
 enum admission budget_admit(struct call *call, const struct candidate *candidate);
 bool budget_meter_stream(struct call *call, struct attempt *attempt); /* false: there is no more money */
 

@@ -3,6 +3,7 @@
 
 #include "route/attempt/defaults.h"
 #include "route/call/internal.h"
+#include "route/money/hourly.h"
 
 #include <sys/param.h>
 
@@ -122,6 +123,12 @@ uint64_t output_wanted_tokens(const struct call *call, const struct candidate *c
 
 /* ---- money ---- */
 
+bool output_is_priced(const struct call *call, const struct candidate *candidate)
+{
+	return (call->limits.key.subject->has_budget || price_is_hosted(call, candidate)) &&
+	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
+}
+
 static int64_t price_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens)
 {
 	return price_most_nusd(call, model, call->budget.prompt_tokens, tokens * call->budget.answer_count);
@@ -161,7 +168,7 @@ int64_t output_ample_nusd(const struct call *call, const struct candidate *candi
 	int64_t extra_nusd;
 
 	if (!call->budget.open_ended || subject->reserve_output_tokens || call->request->settings->cluster.enabled ||
-		candidate->model->hosted || !budget_pays_for_tokens(call, candidate))
+		candidate->model->hosted || !output_is_priced(call, candidate))
 		return 0;
 	extra_nusd = output_extra_nusd(call, candidate->model, whole_tokens(call, candidate->model));
 	ask.wanted = candidate->most_nusd + extra_nusd;

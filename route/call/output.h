@@ -11,6 +11,9 @@
 /* Sets call->budget's least output. The view holds the payload. */
 void output_bound(struct call *call);
 
+/* Whether a budget or a balance pays for the candidate by the token. */
+bool output_is_priced(const struct call *call, const struct candidate *candidate);
+
 /* What so many tokens cost beyond the least. */
 int64_t output_extra_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens);
 

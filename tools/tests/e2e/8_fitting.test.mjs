@@ -93,4 +93,4 @@ const tests = {
 };
 
 export const suites = [{ name: "fitting", tests,
-  open: (build) => openProviders(build, MODELS, { extra: `  - { name: budgeted, secret: ${BUDGET_KEY}, budget: { daily_usd: 100 } }\n` }) }];
+  open: (build) => openProviders(build, MODELS, { extra: `  - { name: budgeted, secret: ${BUDGET_KEY}, budget: { daily_usd: 100, reserve_output_tokens: 500 } }\n` }) }];

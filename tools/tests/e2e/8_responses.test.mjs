@@ -423,13 +423,13 @@ Object.assign(tests, {
     assert.deepEqual([refused.status, refused.code, refused.param], [400, "conversation_store", "previous_response_id"]);
   },
 
-  async "a key with a budget sends the reserved output as its cap"(world) {
+  async "a key whose budget has room adds no cap"(world) {
     const client = openai(world, BUDGET_KEY);
     for (const stream of [false, true]) {
       const response = await post(world, "/v1/responses", { model: "native/mock", input: "One.", stream, store: false }, { key: BUDGET_KEY });
       assert.equal(response.status, 200);
       await response.text();
-      assert.deepEqual(await lastTo(world, "/v1/responses"), { model: "mock", input: "One.", stream, store: false, max_output_tokens: 1024 });
+      assert.deepEqual(await lastTo(world, "/v1/responses"), { model: "mock", input: "One.", stream, store: false });
     }
     const forgetful = await client.responses.create({ model: "native/mock", input: "One.", max_output_tokens: 20 });
     assert.equal((await lastTo(world, "/v1/responses")).max_output_tokens, 20);

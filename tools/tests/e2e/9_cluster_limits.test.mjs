@@ -42,7 +42,7 @@ const tests = {
   },
 
   async "tokens that one node reserves are missing at another until they are settled"({ nodes, hold }) {
-    const stream = await hold(nodes[1], "tokens", { max_tokens: 700 }), large = saying("Hello.", { max_tokens: 700 });
+    const stream = await hold(nodes[1], "tokens", { max_tokens: 250 }), large = saying("Hello.", { max_tokens: 800 });
     assert.equal((await ask(nodes[2], "tokens", large)).headers["x-gateway-limit-kind"], "tpm");
     await stream.end();
     await untilServed(nodes[2], "tokens", large);
