@@ -15,6 +15,7 @@
 #include "proto/json/json_arena.h"
 #include "route/attempt/attempt_shard.h"
 #include "route/attempt/payload.h"
+#include "route/attempt/usage.h"
 #include "route/fleet/fleet_call.h"
 #include "route/fleet/plan.h"
 
@@ -131,11 +132,9 @@ struct attempt {
 	struct recovery recovery;
 	/* What it came to. */
 	struct usage usage;
-	bool usage_with_error;       /* the event that ended its stream with an error had the usage */
-	struct usage_items *items;   /* NULL: its usage is all */
-	struct slice answered_model; /* the name in the response, where that can change the price; else empty */
+	struct usage_notes notes;
 	struct openai_media media;
-	uint64_t output_bytes, prompt_estimate;
+	uint64_t output_bytes;
 	char finish_reason[32];
 	unsigned finish_reason_size;
 	struct attempt_answer answer;
@@ -194,11 +193,6 @@ static inline uint64_t attempt_time_left_ns(const struct payload *payload, const
 
 	return spent_ns < provider->total_ns ? provider->total_ns - spent_ns : 0;
 }
-
-/* usage.c: completes attempt->usage by estimates where the provider reported nothing. */
-void attempt_count_usage(struct attempt *attempt);
-void attempt_count_partial_usage(struct attempt *attempt);     /* of a stream that stops before its last report */
-bool attempt_failure_is_billed(const struct attempt *attempt); /* of one that failed before any content */
 
 /* events_end.c: the event that ends a stream with an error, behind what `attempt` sent (NULL: none was made). */
 struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error);

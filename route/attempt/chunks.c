@@ -55,7 +55,7 @@ static int take_usage(struct attempt *attempt, const struct api_chunk *chunk)
 	if (!chunk->usage.present)
 		return 0;
 	attempt->usage = attempt->stream.reader.usage;
-	attempt->usage_with_error = chunk->error != JSON_NONE;
+	attempt->notes.with_error = chunk->error != JSON_NONE;
 	return attempt_read_billing(attempt);
 }
 

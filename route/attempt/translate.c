@@ -246,7 +246,7 @@ static int take_usage(struct attempt *attempt, const struct translated *event)
 	if (!tells_more)
 		return 0;
 	read->itemized = false;
-	attempt->usage_with_error = event->error != JSON_NONE;
+	attempt->notes.with_error = event->error != JSON_NONE;
 	return attempt_read_billing(attempt);
 }
 

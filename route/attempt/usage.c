@@ -26,13 +26,13 @@ static int read_model_name(struct attempt *attempt)
 
 	if (price->known && (!price->from_catalog || candidate->deployment->catalog.model))
 		return 0;
-	name = attempt->answered_model.size ? SLICE_NONE : find_model_name(attempt->payload->json);
+	name = attempt->notes.answered_model.size ? SLICE_NONE : find_model_name(attempt->payload->json);
 	if (!name.size || slice_equal(name, slice_of_string(candidate->deployment->upstream_model)))
 		return 0;
 	name = arena_copy(&attempt->request->arena, name);
 	if (!name.data)
 		return -ENOMEM;
-	attempt->answered_model = name;
+	attempt->notes.answered_model = name;
 	return 0;
 }
 
@@ -40,11 +40,11 @@ static int read_items(struct attempt *attempt)
 {
 	struct arena *arena = &attempt->request->arena;
 
-	if (!attempt->items)
-		attempt->items = arena_zalloc(arena, sizeof(*attempt->items));
-	if (!attempt->items)
+	if (!attempt->notes.items)
+		attempt->notes.items = arena_zalloc(arena, sizeof(*attempt->notes.items));
+	if (!attempt->notes.items)
 		return -ENOMEM;
-	return attempt->candidate->dialect->read_items(attempt->payload->json, arena, attempt->items);
+	return attempt->candidate->dialect->read_items(attempt->payload->json, arena, attempt->notes.items);
 }
 
 int attempt_read_billing(struct attempt *attempt)
@@ -57,13 +57,13 @@ int attempt_read_billing(struct attempt *attempt)
 /* Then the provider has counted, even if the usage itself is 0, as that of a call that only compacted is. */
 static bool has_items(const struct attempt *attempt)
 {
-	return attempt->items && attempt->items->count;
+	return attempt->notes.items && attempt->notes.items->count;
 }
 
 void attempt_estimate_prompt(struct attempt *attempt)
 {
-	if (!attempt->prompt_estimate && !payload_is_media(attempt->payload))
-		attempt->prompt_estimate = estimate_request(attempt->payload->body);
+	if (!attempt->notes.prompt_estimate && !payload_is_media(attempt->payload))
+		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
 }
 
 void attempt_count_usage(struct attempt *attempt)
@@ -78,7 +78,7 @@ void attempt_count_usage(struct attempt *attempt)
 		media_count_usage(attempt->payload, &attempt->media, &attempt->candidate->model->price, usage);
 	} else if (!usage->present) {
 		attempt_estimate_prompt(attempt);
-		*usage = (struct usage){.prompt_tokens = attempt->prompt_estimate,
+		*usage = (struct usage){.prompt_tokens = attempt->notes.prompt_estimate,
 			.web_searches = usage->web_searches,
 			.tier = usage->tier,
 			.unpriced = usage->unpriced,
@@ -122,7 +122,7 @@ bool attempt_failure_is_billed(const struct attempt *attempt)
 	if (!usage->present)
 		return has_items(attempt);
 	return !attempt->payload->stream || attempt->failure.kind == FAILURE_BAD_ANSWER ||
-	       attempt->finish_reason_size || usage->completion_tokens || attempt->usage_with_error;
+	       attempt->finish_reason_size || usage->completion_tokens || attempt->notes.with_error;
 }
 
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)

@@ -58,7 +58,7 @@ static struct cost cost_of_item(const struct call *call, const struct attempt *a
 static struct cost cost_of_items(
 	const struct call *call, const struct attempt *attempt, const struct price_settings *own)
 {
-	const struct usage_items *items = attempt->items;
+	const struct usage_items *items = attempt->notes.items;
 	struct usage rest = attempt->usage;
 	struct cost sum = {.incomplete = items->incomplete}, whole;
 
@@ -77,7 +77,7 @@ static struct cost cost_of_items(
 
 struct usage cost_counted_usage(const struct attempt *attempt)
 {
-	const struct usage_items *items = attempt->items;
+	const struct usage_items *items = attempt->notes.items;
 	struct usage usage = attempt->usage;
 
 	for (unsigned i = 0; items && i < items->count; i++)
@@ -90,7 +90,7 @@ struct usage cost_counted_usage(const struct attempt *attempt)
 
 struct cost cost_at_price(const struct call *call, const struct attempt *attempt, const struct price_settings *price)
 {
-	return attempt->items ? cost_of_items(call, attempt, price) : charge(call, price, &attempt->usage);
+	return attempt->notes.items ? cost_of_items(call, attempt, price) : charge(call, price, &attempt->usage);
 }
 
 /* Items name their models themselves: the response's name may be that of a fallback. */
@@ -98,9 +98,9 @@ static const struct price_settings *own_price(const struct call *call, const str
 {
 	const struct price_settings *price = &attempt->candidate->model->price, *answered;
 
-	if (!attempt->answered_model.size || (attempt->items && price->known))
+	if (!attempt->notes.answered_model.size || (attempt->notes.items && price->known))
 		return price;
-	answered = price_by_name(call, attempt->candidate, attempt->answered_model);
+	answered = price_by_name(call, attempt->candidate, attempt->notes.answered_model);
 	return answered ? answered : price;
 }
 
@@ -129,7 +129,7 @@ struct cost cost_of_usage(const struct call *call, const struct attempt *attempt
 
 bool cost_is_plain(const struct call *call, const struct attempt *attempt)
 {
-	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->items &&
+	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
 	       own_price(call, attempt) == &attempt->candidate->model->price;
 }
 
@@ -145,9 +145,9 @@ void cost_note(const struct call *call, const struct attempt *attempt, struct fa
 	fact->model = facts_name(slice_of_string(model->id));
 	if (attempt->usage.cost == USAGE_COST_REPORTED)
 		fact->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;
-	else if (!attempt->items)
+	else if (!attempt->notes.items)
 		fact->told_nusd = nusd + 1;
-	if (!attempt->items)
+	if (!attempt->notes.items)
 		return;
 	fact->items_nusd = nusd + 1;
 	fact->by_tokens_nusd = (uint64_t)charge(call, &model->price, &counted).provider_nusd;

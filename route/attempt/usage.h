@@ -1,0 +1,24 @@
+/* What an attempt used: the provider's word, or the gateway's estimate. */
+#ifndef ROUTE_ATTEMPT_USAGE_H
+#define ROUTE_ATTEMPT_USAGE_H
+
+#include "proto/chat/usage_items.h"
+
+struct attempt;
+
+/* What its bill may need besides attempt->usage. */
+struct usage_notes {
+	struct usage_items *items;   /* NULL: the usage is all */
+	struct slice answered_model; /* the name in the response, where that can change the price; else empty */
+	uint64_t prompt_estimate;    /* tokens; 0: not made yet */
+	bool with_error;             /* the event that ended its stream with an error had the usage */
+};
+
+/* These complete attempt->usage by estimates where the provider reported nothing. */
+void attempt_count_usage(struct attempt *attempt);
+void attempt_count_partial_usage(struct attempt *attempt); /* of a stream that stops before its last report */
+
+/* Of one that failed before any content. */
+bool attempt_failure_is_billed(const struct attempt *attempt);
+
+#endif
