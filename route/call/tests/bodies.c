@@ -187,7 +187,7 @@ SPEC(a_large_prompt_is_estimated_before_its_client_can_leave)
 
 	chat("free", large_chat("solo", ""));
 	finish_offloads();
-	tokens = current_call()->first_attempt.prompt_estimate;
+	tokens = current_call()->first_attempt.notes.prompt_estimate;
 	assert_true(tokens > 0);
 	provider_head(0, 200, "application/json");
 	client_close();
