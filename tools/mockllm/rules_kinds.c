@@ -2,6 +2,7 @@
 #include "tools/mockllm/rules.h"
 
 #define NOT_BEFORE(path) .refuses = is_followed_by, .words = path
+#define MISTRAL_LARGE_4 "mistral-large-4|mistral-large-latest"
 #define COHERE_CONSTRAINTS "minimum|maximum|exclusiveMinimum|exclusiveMaximum|minItems|maxItems|minLength|maxLength"
 
 static bool is_followed_by(const struct mock_check *check, json_ref message)
@@ -70,7 +71,10 @@ const struct mock_rule mock_mistral_rules[] = {
 	{"messages.-1.?role=assistant", NEEDS("?prefix=true"),
 		.says = "Expected last role User or Tool (or Assistant with prefix True) for serving but got "
 			"assistant"},
-	{"reasoning_effort", ONE_OF("none|high"),
+	/* The efforts of Large 4 are those that models.dev lists. */
+	{"reasoning_effort", ONE_OF("low|medium|high"), .models = MISTRAL_LARGE_4,
+		.says = "reasoning_effort='%v' is not supported for this model."},
+	{"reasoning_effort", ONE_OF("none|high"), .except = MISTRAL_LARGE_4,
 		.says = "reasoning_effort='%v' is not supported for this model. Must be one of ('none', 'high')"},
 	{0},
 };
