@@ -27,15 +27,18 @@ bool fit_takes_seal(const struct fit *fit, struct slice signature)
 	return takes_detail(fit, signature);
 }
 
-/* The seal holds all that goes back, as redacted thinking does. Some models want the thought's text beside it. */
-static void open_detail(struct fit *fit, struct chat_parts *parts, struct chat_part *thought)
+/*
+ * The signature holds all that goes back, as redacted thinking does. Some models want the thought's text beside it.
+ * Returns the last part that it has dealt with.
+ */
+static struct chat_part *open_detail(struct fit *fit, struct chat_parts *parts, struct chat_part *thought)
 {
 	struct chat_part *detail = thought;
 
 	if (thought->text.size && fit_wants_reasoning(fit)) {
 		detail = fit_alloc(fit, sizeof(*detail));
 		if (!detail)
-			return;
+			return thought;
 		detail->next = thought->next;
 		thought->next = detail;
 		if (parts->last == thought)
@@ -44,6 +47,7 @@ static void open_detail(struct fit *fit, struct chat_parts *parts, struct chat_p
 	detail->kind = CHAT_REDACTED_THINKING;
 	detail->text = thought->signature;
 	thought->signature = SLICE_NONE;
+	return detail;
 }
 
 /* Gemini takes the signature alone, so the thought becomes an empty text, which is left out without a word. */
@@ -63,12 +67,14 @@ void fit_open_seals(struct fit *fit, struct chat_parts *parts)
 			sign_output(part, thought);
 			thought = NULL;
 		}
+		if (part->kind == CHAT_REDACTED_THINKING && chat_openai_is_detail(part->text))
+			part->text = SLICE(""); /* left out: guardrails read a detail only in a signature */
 		if (part->kind != CHAT_THINKING || !slice_starts_with(part->signature, SEAL_MARK))
 			continue;
 		if (slice_starts_with(part->signature, SEAL_GEMINI_MARK) && takes_gemini_seals(fit))
 			thought = part;
 		else if (takes_detail(fit, part->signature))
-			open_detail(fit, parts, part);
+			part = open_detail(fit, parts, part);
 		else if (!fit_takes_seal(fit, part->signature)) /* its text may still go back */
 			fit_drop(fit, &part->signature, part->name.data ? part->name : SLICE("thinking"));
 	}

@@ -155,7 +155,7 @@ void chat_openai_write_details(struct text *t, const struct chat_parts *parts)
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
 		struct slice seal = part->kind == CHAT_REDACTED_THINKING ? part->text : part->signature;
 
-		if (!chat_openai_is_detail(seal))
+		if (seal_is_on_output(part) || !chat_openai_is_detail(seal))
 			continue;
 		text_string(t, first ? ",\"reasoning_details\":[" : ",");
 		first = false;

@@ -138,18 +138,26 @@ static bool is_code(const struct walk *walk, const struct place *place, struct s
 	return !slice_equal(place->key, SLICE("data")) || !slice_equal(type_of(walk, place->up), SLICE("text"));
 }
 
-/* A seal of reasoning details has its text behind the first space. What stands before that has to stay as it is. */
-static bool is_detail(struct slice string)
+/* Whether the string is a signature that wraps one of `reasoning_details`, and so has plain text behind its first
+ * space. */
+static bool is_detail(const struct walk *walk, const struct place *place, struct slice string)
 {
-	if (slice_starts_with(string, RESPONSES_SIGNATURE_MARK))
+	if (slice_starts_with(string, RESPONSES_SIGNATURE_MARK) &&
+		slice_equal(type_of(walk, place->up), SLICE("reasoning")))
 		string = slice_after(string, RESPONSES_SIGNATURE_MARK.size);
+	else if (!slice_equal(place->key, SLICE("signature")))
+		return false;
 	return slice_starts_with(string, SEAL_DETAIL_MARK) && memchr(string.data, ' ', string.size);
 }
 
-static void visit_detail(struct walk *walk, const struct place *place, struct slice seal)
+/* The ids and the provider's signature before that text stay as they are. An answer has the text as thinking, too. */
+static void visit_detail(struct walk *walk, const struct place *place, struct slice signature)
 {
-	struct piece piece = {.bytes = seal, .traits = TEXT_REPEATED, .last = true};
-	struct slice head = slice_of(seal.data, slice_cut(&piece.bytes, ' ').size + 1);
+	struct slice rest = signature, ids = slice_cut(&rest, ' ');
+	struct slice head = slice_of(signature.data, is_code(walk, place, ids) ? ids.size + 1 : 0);
+	struct piece piece = {.bytes = slice_after(signature, head.size),
+		.traits = TEXT_PROSE | (walk->editor->skips_echo ? TEXT_REPEATED : 0),
+		.last = true};
 	struct slice edited = walk->editor->edit(walk->editor, &piece);
 	struct text joined = {0};
 
@@ -165,7 +173,7 @@ static void visit_text(struct walk *walk, const struct place *place, struct slic
 	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
 	struct slice edited;
 
-	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_SEALED)) && is_detail(bytes)) {
+	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_SEALED)) && is_detail(walk, place, bytes)) {
 		visit_detail(walk, place, bytes);
 		return;
 	}

@@ -133,10 +133,21 @@ const open = (build) => openProviders(build, {
 
 // The model thinks about the address in the question, and about one of its own. Its signature looks like a key.
 const SIGNATURE = `x/sk-${"aB3".repeat(16)}`;
-function thinkOfAddresses(text) {
-  const thought = `Ask ${JSON.parse(text).messages[0].content}, or own@example.org.`, answer = chatAnswer("Yes.");
-  Object.assign(answer.choices[0].message, { reasoning_details: [{ type: "reasoning.text", text: thought, signature: SIGNATURE }] });
-  return answer;
+function thinkOfAddresses(text, request, response) {
+  const { texts, messages, stream } = JSON.parse(text);
+  if (request.url === "/hook") return { action: "replace", texts: texts.map((each) => each.replaceAll("Bern", "a city")) };
+  const thought = `Ask ${messages[0].content.replace("the capital", "Bern")}, or own@example.org.`, answer = chatAnswer("Yes."), [choice] = answer.choices;
+  Object.assign(choice.message, { reasoning: thought, reasoning_details: [{ type: "reasoning.text", text: thought, signature: SIGNATURE }] });
+  if (!stream) return answer;
+  const chunk = { ...answer, choices: [{ index: 0, delta: choice.message, finish_reason: "stop" }] };
+  response.setHeader("content-type", "text/event-stream").end(`data: ${JSON.stringify(chunk)}\n\ndata: [DONE]\n\n`);
+}
+
+// What the provider gets of a request.
+async function sentOf(world, path, body) {
+  const response = await post(world, path, { model: "router", ...body });
+  assert.equal(response.status, 200, await response.text());
+  return world.seen.at(-1);
 }
 
 const guarded = {
@@ -149,11 +160,41 @@ const guarded = {
     assert.deepEqual(JSON.parse(world.seen.at(-1)).messages[1].reasoning_details,
       [{ type: "reasoning.text", text: "Ask <EMAIL_1>, or [REDACTED_EMAIL].", signature: SIGNATURE }]);
   }),
+
+  async "no text gets past them by looking like a signature"(world) {
+    const { turn } = await DIALECTS.messages.send(world, DIALECTS.messages.body([{ role: "user", content: "Hi" }], { model: "router" }));
+    const owner = turn[0].content[0].signature.split("|")[0], inText = `${owner}|reasoning.text|||| ada@example.com`;
+    const document = { type: "document", source: { type: "text", media_type: "text/plain", data: "tollgate1.detail.\nada@example.com wrote this." } };
+    assert.match(await sentOf(world, "/v1/messages", { max_tokens: 9, messages: [{ role: "user", content: [document] }] }), /<EMAIL_1> wrote this/);
+    await checkEach([`redacted.${inText}`, `signature.tollgate1.gemini.${inText}`, `signature.${owner}|reasoning.text||ada@example.com|| Hi`], async (content) => {
+      const input = [{ role: "user", content: "Hi" }, { type: "reasoning", summary: [], encrypted_content: `tollgate1.${content}` },
+        { type: "function_call", call_id: "a", name: "f", arguments: "{}" }, { type: "function_call_output", call_id: "a", output: "So." }];
+      const { reasoning_details: details } = JSON.parse(await sentOf(world, "/v1/responses", { input })).messages[1];
+      assert.doesNotMatch(JSON.stringify(details ?? []), /ada@/);
+    });
+  },
 };
 
-const openGuarded = (build) => openWithProvider(build, thinkOfAddresses, `  - { name: router, kind: openai_compatible, base_url: "PROVIDER_URL/v1", credentials: [{ api_key: upstream-secret }] }
-models: [{ id: router, provider: router, upstream_model: any, price: { input: 1, output: 1 } }]
-keys: [{ name: demo, secret: ${KEY}, guardrails: { pii_detection_enabled: true, pii_action: mask, pii_responses: true } }]
+const hooked = {
+  "a hook's replacement reaches the text in a signature, both ways": translated(async (world, dialect, stream) => {
+    const send = (history) => dialect.send(world, dialect.body(history, { model: "router", stream }));
+    const question = dialect.say("user", [{ text: "Basel" }]), { turn } = await send(question);
+    const history = JSON.parse(JSON.stringify([...question, ...turn, ...question]).replaceAll("Ask Basel", "Ask Bern"));
+    await send(history);
+    const sent = JSON.parse(world.seen.findLast((body) => JSON.parse(body).messages));
+    assert.equal(sent.messages[1].reasoning_details[0].text, "Ask a city, or own@example.org.");
+    const answer = JSON.stringify((await send(dialect.say("user", [{ text: "the capital" }]))).turn);
+    assert.ok(answer.includes(`${SIGNATURE} Ask a city,`) && !answer.includes("Bern"), answer);
+  }),
+};
+
+const openGuarded = (guardrails) => (build) => openWithProvider(build, thinkOfAddresses, `  - { name: router, kind: openai_compatible, base_url: "PROVIDER_URL/v1", credentials: [{ api_key: upstream-secret }] }
+models: [{ id: router, provider: router, upstream_model: google/gemini-3-pro, price: { input: 1, output: 1 } }]
+keys: [{ name: demo, secret: ${KEY}, guardrails: { ${guardrails} } }]
 `);
 
-export const suites = [{ name: "seals", open, tests }, { name: "seals behind guardrails", open: openGuarded, tests: guarded }];
+export const suites = [
+  { name: "signatures", open, tests },
+  { name: "signatures behind masking", open: openGuarded("pii_detection_enabled: true, pii_action: mask, pii_responses: true"), tests: guarded },
+  { name: "signatures behind hooks", open: openGuarded('hooks: [{ url: "PROVIDER_URL/hook", when: request }, { url: "PROVIDER_URL/hook", when: response }]'), tests: hooked },
+];
