@@ -47,8 +47,12 @@ static __attribute__((noinline)) void make_room(
 {
 	struct attempt *attempt = translation->attempt;
 	size_t own_bytes = escaped_bytes(event->text) + escaped_bytes(event->signature);
+	const struct chat_citation *citation = event->citation;
 	struct text *out = &translation->out;
 
+	if (citation)
+		own_bytes += escaped_bytes(citation->address) + escaped_bytes(citation->title) +
+			     escaped_bytes(citation->quote);
 	/* A writer may write anything but an image twice, and escape what it repeats. */
 	own_bytes *= event->kind == CHAT_EVENT_IMAGE ? 1 : 2;
 	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes * 3 / 2))
@@ -65,7 +69,7 @@ static void write_event(struct translation *translation, const struct chat_event
 	size_t repeated_bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
 	struct text *out = &translation->out;
 
-	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + event->signature.size) >
+	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + chat_event_extra_bytes(event)) >
 		(out->capacity - out->size) / 2)
 		make_room(translation, event, repeated_bytes);
 	dialect->write_event(writer, event, &translation->frame, out);

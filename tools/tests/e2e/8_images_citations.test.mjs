@@ -160,8 +160,30 @@ keys: [{ name: demo, secret: ${KEY}, guardrails: { pii_detection_enabled: true, 
 disk_reserve_bytes: 0
 `);
 
+// OpenRouter's annotation holds the text of the page.
+const PAGE = "A line.\n".repeat(100000);
+function citePage(text, request, response) {
+  const annotations = [{ type: "url_citation", url_citation: { url: "https://a.example/", title: PAGE.slice(0, 400000), content: PAGE } }];
+  const chunk = { id: "gen-1", choices: [{ index: 0, delta: { content: "So.", annotations }, finish_reason: "stop" }] };
+  response.setHeader("content-type", "text/event-stream").end(`data: ${JSON.stringify(chunk)}\n\ndata: [DONE]\n\n`);
+}
+
+const largeCitations = {
+  async "a stream holds a citation that quotes a whole page"(world) {
+    const send = (dialect) => dialect.send(world, dialect.body(dialect.say("user", [{ text: "Cite." }]), { model: "router", stream: true }));
+    assert.ok(citationsOf((await send(messages)).turn)[0].cited_text === PAGE);
+    assert.equal(annotationsOf((await send(responses)).turn)[0].title.length, 400000);
+  },
+};
+
+const openCiting = (build) => openWithProvider(build, citePage, `  - { name: router, kind: openai_compatible, base_url: "PROVIDER_URL/v1" }
+models: [{ id: router, provider: router, upstream_model: any, price: { input: 1, output: 1 } }]
+keys: [{ name: demo, secret: ${KEY} }]
+`);
+
 export const suites = [
   { name: "images and citations", open: (build) => openProviders(build, MODELS), tests },
   { name: "images and citations in the cache", open: (build) => openProviders(build, MODELS, { extra: "disk_reserve_bytes: 0\ncache: { cache_enabled: true }\n" }), tests: cached },
   { name: "large images", open: openLarge, tests: large },
+  { name: "large citations", open: openCiting, tests: largeCitations },
 ];
