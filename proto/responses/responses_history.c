@@ -89,6 +89,14 @@ static bool is_open_reasoning(const struct json_parser *p, json_ref item)
 	       !chat_given(p, json_member(p, item, SLICE("encrypted_content")));
 }
 
+/* OpenAI refuses the id of reasoning that led to nothing. */
+static bool has_outcome(const struct json_parser *p, json_ref item)
+{
+	while (item != JSON_NONE && is_open_reasoning(p, item))
+		item = json_next(p, item);
+	return item != JSON_NONE;
+}
+
 /* A client that does not ask for encrypted reasoning gets only its id. The provider has stored the rest. */
 static bool has_stored_reasoning(const struct json_parser *p, json_ref response)
 {
@@ -111,8 +119,8 @@ static void add_output(const struct json_parser *p, json_ref item, bool by_id, s
 	struct slice type = chat_member_text(p, item, SLICE("type"));
 	struct slice id = by_id ? chat_member_json(p, item, SLICE("id")) : SLICE_NONE;
 
-	if (is_open_reasoning(p, item) && json_next(p, item) == JSON_NONE)
-		return; /* it led to nothing, which OpenAI refuses */
+	if (!has_outcome(p, item))
+		return;
 	separate(items);
 	if (is_open_reasoning(p, item) && !by_id) {
 		text_literal(items, "{\"type\":\"reasoning\"");

@@ -269,7 +269,8 @@ static void conversations_go_on(void **state)
 		/* Reasoning that the provider has not stored loses its id, and one that led to nothing is left out. */
 		{"[]",
 			"{\"store\":false,\"output\":[{\"type\":\"reasoning\",\"id\":\"rs_1\",\"summary\":[]},"
-			"{\"type\":\"message\",\"id\":\"msg_1\"},{\"type\":\"reasoning\",\"id\":\"rs_2\"}]}",
+			"{\"type\":\"message\",\"id\":\"msg_1\"},{\"type\":\"reasoning\",\"id\":\"rs_2\"},"
+			"{\"type\":\"reasoning\",\"id\":\"rs_3\"}]}",
 			"{\"previous_response_id\":\"r\",\"input\":[]}",
 			"{\"input\":[{\"type\":\"reasoning\",\"summary\":[]},{\"type\":\"message\"}]}"},
 		{"[]", "{\"output\":[]}", "{\"model\":\"a\",\"previous_response_id\":\"r\",\"input\":[]}",
