@@ -34,6 +34,7 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("mcp_servers"), MESSAGES},
 	{SLICE_INIT("models"), CHAT},
 	{SLICE_INIT("multi_agent"), RESPONSES},
+	{SLICE_INIT("svg"), IMAGES},
 	{SLICE_INIT("web_search_options"), CHAT},
 	/* Its token stands for the sealed end of a turn, which a budget counts as a full context window. */
 	{SLICE_INIT("resumption"), MESSAGES},
@@ -104,7 +105,6 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("stream_options"), CHAT | RESPONSES | COMPLETIONS},
 	{SLICE_INIT("style"), IMAGES},
 	{SLICE_INIT("suffix"), COMPLETIONS},
-	{SLICE_INIT("svg"), IMAGES},
 	{SLICE_INIT("system"), MESSAGES},
 	{SLICE_INIT("temperature"), CHAT | RESPONSES | MESSAGES | COMPLETIONS},
 	{SLICE_INIT("text"), RESPONSES},

@@ -8,14 +8,22 @@
 
 enum { CLAUDE_TRIGGER_TOKENS = 150000 }; /* Anthropic's default */
 
-static uint32_t count_of(const struct json_parser *json, json_ref object, struct slice key)
+static uint32_t limit_of(const struct json_parser *json, json_ref object, struct slice key)
 {
 	json_ref value = json_member(json, object, key);
 	int64_t count;
 
-	if (value == JSON_NONE || !json_integer(json, value, &count) || count < 0)
+	if (!chat_given(json, value))
 		return 0;
-	return (uint32_t)MIN(count, INT32_MAX);
+	return json_integer(json, value, &count) && count >= 0 ? (uint32_t)MIN(count, INT32_MAX)
+							       : SIDE_LIMIT_UNREADABLE;
+}
+
+static uint32_t trigger_of(const struct json_parser *json, json_ref object, struct slice key)
+{
+	uint32_t tokens = limit_of(json, object, key);
+
+	return tokens == SIDE_LIMIT_UNREADABLE ? 0 : tokens;
 }
 
 /* Anthropic's entries are objects, and those of routers such as OpenRouter are names. */
@@ -26,7 +34,7 @@ static void read_fallback(const struct side_walk *walk, struct slice field, json
 		.field = field,
 		.model = json_type(json, entry) == JSON_STRING ? json_string(json, entry)
 							       : chat_member_text(json, entry, SLICE("model")),
-		.max_tokens = count_of(json, entry, SLICE("max_tokens")),
+		.max_tokens = limit_of(json, entry, SLICE("max_tokens")),
 		.fast = slice_equal(chat_member_text(json, entry, SLICE("speed")), SLICE("fast"))};
 
 	walk->visit(walk->context, &side);
@@ -63,9 +71,9 @@ static void read_context_management(const struct side_walk *walk, struct slice f
 		if (slice_starts_with(chat_member_text(json, edit, SLICE("type")), SLICE("clear_")))
 			continue;
 		if (is_list)
-			side.trigger_tokens = count_of(json, edit, SLICE("compact_threshold"));
+			side.trigger_tokens = trigger_of(json, edit, SLICE("compact_threshold"));
 		else if (chat_given(json, trigger))
-			side.trigger_tokens = count_of(json, trigger, SLICE("value"));
+			side.trigger_tokens = trigger_of(json, trigger, SLICE("value"));
 		else
 			side.trigger_tokens = CLAUDE_TRIGGER_TOKENS;
 		walk->visit(walk->context, &side);
@@ -80,6 +88,15 @@ static void read_agents(const struct side_walk *walk, struct slice field, json_r
 		walk->visit(walk->context, &(struct side_call){.kind = SIDE_AGENTS, .field = field});
 }
 
+/* OpenAI has a text model write an SVG image. */
+static void read_author(const struct side_walk *walk, struct slice field, json_ref svg)
+{
+	struct slice model = chat_member_text(walk->json, svg, SLICE("model"));
+
+	if (model.data)
+		walk->visit(walk->context, &(struct side_call){.kind = SIDE_AUTHOR, .field = field, .model = model});
+}
+
 static const struct {
 	struct slice name;
 	void (*read)(const struct side_walk *walk, struct slice field, json_ref value);
@@ -89,6 +106,7 @@ static const struct {
 	{SLICE_INIT("compaction"), read_compaction},
 	{SLICE_INIT("context_management"), read_context_management},
 	{SLICE_INIT("multi_agent"), read_agents},
+	{SLICE_INIT("svg"), read_author},
 };
 
 void side_calls_of_members(const struct side_walk *walk)
@@ -113,10 +131,11 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 	if (runner != TOOL_ADVISOR && runner != TOOL_PROVIDER)
 		return;
 	side.model = chat_member_text(json, tool, SLICE("model"));
-	side.max_tokens = count_of(json, tool, SLICE("max_tokens"));
-	side.max_uses = count_of(json, tool, SLICE("max_uses"));
+	side.max_tokens = limit_of(json, tool, SLICE("max_tokens"));
+	side.max_uses = limit_of(json, tool, SLICE("max_uses"));
 	if (side.model.data || runner == TOOL_ADVISOR)
 		walk->visit(walk->context, &side);
+	read_author(walk, side.field, json_member(json, tool, SLICE("svg")));
 }
 
 void side_calls_of_tools(const struct side_walk *walk)

@@ -32,15 +32,16 @@ static const char *const guarded_in_root[] = {"model", "stream", "stream_options
 	"functions", "max_tool_calls", "web_search_options", "mcp_servers", "service_tier", "speed", "modalities",
 	"audio", "prediction", "thinking", "reasoning", "reasoning_effort", "cache_control", "size", "quality",
 	"response_format", "store", "background", "previous_response_id", "conversation", "container", "thread",
-	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "x-routing-hints",
-	"x-fallback-chain", NULL};
+	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "svg",
+	"x-routing-hints", "x-fallback-chain", NULL};
 static const char *const guarded_below[] = {"type", "id", "source", "file", "file_id", "file_ids", "file_url",
-	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", NULL};
+	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", "model",
+	"max_tokens", "speed", NULL};
 
 /* These belong to the APIs. Others hold the user's own data, such as schemas, in which no name is guarded. */
-static const char *const api_lists[] = {"messages", "input", "system", "content", "output", "tools", NULL};
-static const char *const api_objects[] = {
-	"source", "file", "container", "conversation", "prompt", "cache_control", "thinking", "stream_options", NULL};
+static const char *const api_lists[] = {"messages", "input", "system", "content", "output", "tools", "fallbacks", NULL};
+static const char *const api_objects[] = {"source", "file", "container", "conversation", "prompt", "cache_control",
+	"thinking", "stream_options", "svg", NULL};
 
 static bool is_one_of(struct slice name, const char *const *names)
 {

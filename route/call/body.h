@@ -17,6 +17,7 @@ struct survey {
 	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
 	struct slice beginning; /* of the prompt */
 	const uint8_t *provider_ranks;
+	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
 	uint64_t conversation; /* as route/fleet/sticky.h has it; 0: a small payload, which is searched on demand */
 	bool sticky;
 	bool excludes; /* its hints exclude a provider */

@@ -375,8 +375,11 @@ enum call_step plan_survey(struct call *call)
 	plan_begin(&call->plan);
 	if (payload_view(&call->payload) < 0)
 		return call_refuse_memory(call);
-	if (!call->facts.replayed)
+	if (!call->facts.replayed) {
 		survey_payload(call);
+		if (side_survey_models(call) == CALL_REFUSE)
+			return CALL_REFUSE;
+	}
 	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;
 }
 

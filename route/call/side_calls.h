@@ -13,9 +13,16 @@ static inline bool side_reaches(const struct call *call, const struct candidate 
 	return !dialect_translates(call->request->dialect, candidate->dialect);
 }
 
-/* The view holds the payload for all of these, and the call is planned. */
+static inline bool side_is_possible(const struct payload *payload)
+{
+	return payload_wants_text(payload) || payload->api == API_IMAGES;
+}
 
-/* side_models.c. CALL_NEXT, or CALL_REFUSE if the key may not use a model that a side call names. */
+/* The view holds the payload for all of these. All but the first need the call's plan. */
+
+/* side_models.c. Sets call->body.survey.side_models, and may be offloaded. CALL_NEXT, or CALL_REFUSE without memory. */
+enum call_step side_survey_models(struct call *call);
+/* CALL_NEXT, or CALL_REFUSE if the key may not use one of those models. */
 enum call_step side_check_models(struct call *call);
 /* Whether the provider of `candidate` is given `name` for a call of `model`. */
 bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model);

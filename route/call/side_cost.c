@@ -15,7 +15,8 @@
 
 enum {
 	SIDE_CALLS_MAX = 8,
-	/* A model may go on asking an advisor that is used up. Anthropic pauses a turn after so many passes. */
+	/* A model may go on asking an advisor that is used up. By default Anthropic pauses a turn after so many passes.
+	 */
 	LOOP_PASSES = 10,
 	PASS_FRAME_TOKENS = 1024, /* the provider's own words for an advisor or a summary */
 	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
@@ -35,6 +36,8 @@ static const struct api_error unbounded[] = {
 		"nothing bounds the cost of these fallbacks. Name a few models and a limit of tokens"),
 	[SIDE_ADVISOR] = REFUSAL(
 		"unbounded_input", "nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
+	[SIDE_AUTHOR] =
+		REFUSAL("unbounded_input", "nothing bounds what the author of an SVG image writes. Leave 'svg' out"),
 	[SIDE_COMPACTION] = REFUSAL("unbounded_input",
 		"nothing bounds a compaction's summary, since the model has no 'max_output_tokens'. Leave it out"),
 	[SIDE_AGENTS] = REFUSAL("unbounded_input", "nothing bounds the number of subagents. Leave them out"),
@@ -95,19 +98,24 @@ static void add_passes(struct cost_sum *sum, const struct speaker *speaker, uint
 	sum->nusd += times_nusd(pass_nusd(sum, speaker, output_tokens), passes);
 }
 
+/* A limit counts also above the model's `max_output_tokens`: the gateway lowers only the request's own to that. */
 static struct speaker speaker_of(const struct model_settings *model, uint64_t max_tokens)
 {
 	uint64_t most = model ? model->max_output_tokens : 0;
 
-	return (struct speaker){.output_tokens = most && (!max_tokens || most < max_tokens) ? most : max_tokens,
+	return (struct speaker){.output_tokens = max_tokens ? max_tokens : most,
 		.summary_tokens = most,
 		.context_window_tokens = model ? model->context_window : 0};
 }
 
-/* 0: the request has no limit that its provider is sure to heed. */
-static uint64_t request_limit_tokens(const struct call *call)
+/* As it is sent to the candidate. 0: the request has no limit that its provider is sure to heed. */
+static uint64_t request_limit_tokens(const struct cost_sum *sum)
 {
-	return call->payload.counts.output_bounded ? call->payload.counts.output_tokens : 0;
+	const struct payload_counts *counts = &sum->call->payload.counts;
+	uint64_t tokens = counts->output_bounded ? counts->output_tokens : 0;
+	uint64_t most = sum->candidate->model->max_output_tokens;
+
+	return most ? MIN(tokens, most) : tokens;
 }
 
 /* False: the refusal is set. */
@@ -120,7 +128,7 @@ static bool find_speaker(struct cost_sum *sum, const struct side_call *side, str
 	for (unsigned i = 0; i < settings->model_count && !model; i++)
 		if (side_names(sum->candidate, side->model, &settings->models[i]))
 			model = &settings->models[i];
-	*speaker = speaker_of(model, inherits ? request_limit_tokens(sum->call) : side->max_tokens);
+	*speaker = speaker_of(model, inherits ? request_limit_tokens(sum) : side->max_tokens);
 	speaker->price = price_of_name(settings, sum->candidate->deployment, side->model);
 	if (!speaker->price || side->fast)
 		refuse(sum->sides, unpriced, side);
@@ -182,7 +190,7 @@ static int64_t candidate_nusd(struct cost_sum *sum)
 	const struct call *call = sum->call;
 	const struct model_settings *model = sum->candidate->model;
 	const struct sides *sides = sum->sides;
-	struct speaker speaker = speaker_of(model, request_limit_tokens(call));
+	struct speaker speaker = speaker_of(model, request_limit_tokens(sum));
 	int64_t plain_nusd;
 
 	if (!model->price.known || hourly_applies(sum->candidate->provider, model) ||
@@ -200,6 +208,8 @@ static int64_t candidate_nusd(struct cost_sum *sum)
 
 static bool has_bound(const struct side_call *side)
 {
+	if (side->kind == SIDE_AUTHOR || side->max_tokens == SIDE_LIMIT_UNREADABLE)
+		return false;
 	if (side->kind == SIDE_ADVISOR && (!side->max_uses || side->max_uses > USES_MAX))
 		return false;
 	return side->kind == SIDE_COMPACTION || side->model.data;
@@ -240,7 +250,7 @@ void side_bound(struct call *call)
 
 	sides.count = 0;
 	sides.refusal = NULL;
-	if (payload_wants_text(&call->payload))
+	if (side_is_possible(&call->payload))
 		side_calls_of_members(&walk);
 	if (call->body.prompt.has_advisor)
 		side_calls_of_tools(&walk);

@@ -24,39 +24,74 @@ static bool may_use_name(const struct call *call, const struct candidate *candid
 	return false;
 }
 
-struct check {
-	const struct call *call;
-	struct slice refused_field;
+enum { SIDE_MODELS_MAX = 16 };
+
+/* Each name once. They lie in the view, so they last only as long as planning does. */
+struct side_models {
+	unsigned count;
+	struct side_model {
+		struct slice name, field;
+	} list[SIDE_MODELS_MAX];
 };
 
-static void check_model(void *context, const struct side_call *side)
+/* Where names are too many, the last place loses its name, and so no list allows it. */
+static void list_model(void *context, const struct side_call *side)
 {
-	struct check *check = context;
-	const struct plan *plan = &check->call->plan;
+	struct side_models *models = context;
 
 	if (side->kind == SIDE_COMPACTION || side->kind == SIDE_AGENTS)
 		return;
-	for (unsigned i = 0; i < plan->candidate_count && !check->refused_field.data; i++)
-		if (side_reaches(check->call, &plan->candidates[i]) &&
-			!may_use_name(check->call, &plan->candidates[i], side->model))
-			check->refused_field = side->field;
+	for (unsigned i = 0; i < models->count; i++)
+		if (slice_equal(models->list[i].name, side->model))
+			return;
+	if (models->count < SIDE_MODELS_MAX)
+		models->list[models->count++] = (struct side_model){side->model, side->field};
+	else
+		models->list[SIDE_MODELS_MAX - 1] = (struct side_model){.field = side->field};
+}
+
+enum call_step side_survey_models(struct call *call)
+{
+	struct request *request = call->request;
+	struct side_models models; /* its list is not cleared, since most calls have no entry */
+	const struct side_walk walk = {call->payload.json, list_model, &models};
+
+	if (lists_allow_every_model(request->settings, request->workspace, request->key) ||
+		!side_is_possible(&call->payload))
+		return CALL_NEXT;
+	models.count = 0;
+	side_calls_of_members(&walk);
+	side_calls_of_tools(&walk);
+	if (!models.count)
+		return CALL_NEXT;
+	call->body.survey.side_models = arena_alloc(&request->arena, sizeof(models));
+	if (!call->body.survey.side_models)
+		return call_refuse_memory(call);
+	*call->body.survey.side_models = models;
+	return CALL_NEXT;
+}
+
+static bool all_candidates_may_use(const struct call *call, struct slice name)
+{
+	const struct plan *plan = &call->plan;
+
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		if (side_reaches(call, &plan->candidates[i]) && !may_use_name(call, &plan->candidates[i], name))
+			return false;
+	return true;
 }
 
 enum call_step side_check_models(struct call *call)
 {
-	const struct request *request = call->request;
-	struct check check = {.call = call};
-	const struct side_walk walk = {call->payload.json, check_model, &check};
+	const struct side_models *models = call->body.survey.side_models;
 
-	if (lists_allow_every_model(request->settings, request->workspace, request->key) ||
-		!payload_wants_text(&call->payload))
-		return CALL_NEXT;
-	side_calls_of_members(&walk);
-	side_calls_of_tools(&walk);
-	if (!check.refused_field.data)
-		return CALL_NEXT;
-	return call_refuse(call, api_error_of(403, SLICE("model_not_allowed"),
-					 SLICE("A fallback or a tool reaches a model that this API key may not use. "
-					       "Name one that GET /v1/models lists, by its provider's name."),
-					 check.refused_field));
+	for (unsigned i = 0; models && i < models->count; i++)
+		if (!all_candidates_may_use(call, models->list[i].name))
+			return call_refuse(
+				call, api_error_of(403, SLICE("model_not_allowed"),
+					      SLICE("A fallback, a tool or 'svg' reaches a model that this API key may "
+						    "not use. "
+						    "Name one that GET /v1/models lists, by its provider's name."),
+					      models->list[i].field));
+	return CALL_NEXT;
 }

@@ -5,16 +5,18 @@ import { chatAnswer, openWithProvider } from "./own_provider.mjs";
 import { claude, claudeEvents, events, response } from "./scripted.mjs";
 
 const SONNET = "claude-sonnet-4-6", OPUS = "claude-opus-4-6", HAIKU = "claude-haiku-4-5", SUMMARY_TOKENS = 8000;
+const MANY = Array.from({ length: 16 }, (_, i) => `many-${i}`);
 const settings = `models:
   - { id: sonnet, provider: anthropic, upstream_model: ${SONNET}, max_output_tokens: ${SUMMARY_TOKENS}, price: { input: 3, output: 15 } }
   - { id: opus, provider: anthropic, upstream_model: ${OPUS}, price: { input: 5, output: 25 } }
   - { id: unsized, provider: anthropic, upstream_model: unsized, price: { input: 3, output: 15 } }
   - { id: gpt, provider: openai, max_output_tokens: ${SUMMARY_TOKENS}, price: { input: 1, output: 4 } }
-routing: { stream_recovery: continue }
+  - { id: painter, provider: openai, upstream_model: gpt-image-1 }
+${MANY.map((name) => `  - { id: ${name}, provider: anthropic }\n`).join("")}routing: { stream_recovery: continue }
 workspaces: [{ id: default }, { id: blocking, routing: { blocked_models: [opus] } }]
 keys:
   - { name: free, secret: ${KEY} }
-  - { name: listed, secret: listed-key, models: [sonnet, gpt] }
+  - { name: listed, secret: listed-key, models: [sonnet, gpt, painter, "many-*"] }
   - { name: blocked, secret: blocked-key, workspace: blocking }
   - { name: small, secret: small-key, budget: { per_request_usd: 0.05 } }
   - { name: roomy, secret: roomy-key, budget: { daily_usd: 1000 } }
@@ -45,6 +47,7 @@ const message = { type: "message", role: "assistant", content: [{ type: "output_
 const ADVICE = { type: "advisor_tool_result", tool_use_id: "srvtoolu_1", content: { type: "advisor_result", text: "Say it." } };
 
 function answer(text, { url }, reply) {
+  if (url === "/v1/images/generations") return { created: 1, data: [{ b64_json: "PHN2Zy8+" }] };
   if (url !== "/v1/messages") return url === "/v1/responses" ? response(message) : chatAnswer("Hello");
   if (!JSON.parse(text).stream) return dearest(text);
   const { type, pieces } = events(...claudeEvents(ADVICE, { type: "text", text: "Hello" }));
@@ -54,6 +57,7 @@ function answer(text, { url }, reply) {
 
 const messages = (more) => ["/v1/messages", chat("sonnet", { max_tokens: 100, ...more })];
 const responses = (more) => ["/v1/responses", { model: "gpt", input: "Say hello.", max_output_tokens: 100, ...more }];
+const drawing = (more) => ["/v1/images/generations", { model: "painter", prompt: "A gate.", ...more }];
 const advisor = (more) => ({ type: "advisor_20260301", name: "advisor", model: OPUS, max_uses: 2, max_tokens: 2000, ...more });
 const compacting = (value, more) => ({ context_management: { edits: [{ type: "compact_20260112", trigger: { type: "input_tokens", value }, ...more }] } });
 
@@ -68,10 +72,14 @@ async function expectOutcomes(world, key, rows) {
 const OF_OPUS = [
   [messages({ fallbacks: [{ model: SONNET }, { model: OPUS }] }), "fallbacks"],
   [messages({ fallbacks: [{ model: `${OPUS}-20260205` }] }), "fallbacks"],
+  [messages({ fallbacks: [...MANY, OPUS, ...MANY].map((model) => ({ model })) }), "fallbacks"],
   [messages({ fallbacks: "default" }), "fallbacks"],
   [messages({ tools: [advisor()] }), "tools"],
   [messages({ messages: [{ role: "user", content: [{ type: "tool_addition", tool: { type: "tool_definition", definition: advisor() } }] }] }), "tools"],
-  [responses({ tools: [{ type: "image_generation", model: "gpt-image-1" }] }), "tools"],
+  [responses({ tools: [{ type: "image_generation", model: "gpt-image-1-mini" }] }), "tools"],
+  [responses({ tools: [{ type: "image_generation", output_format: "svg", svg: { model: OPUS } }] }), "tools"],
+  [drawing({ output_format: "svg", svg: { model: OPUS } }), "svg"],
+  [messages({ system: "word ".repeat(60000), fallbacks: [...Array(20).fill({ model: SONNET }), { model: OPUS }] }), "fallbacks"],
   [["/v1/chat/completions", chat("gpt", { models: [OPUS] })], "models"],
 ];
 
@@ -80,7 +88,9 @@ const tests = {
     await expectOutcomes(world, KEY, OF_OPUS.map(([request]) => [request, 200]));
     for (const key of ["listed-key", "blocked-key"]) {
       await expectOutcomes(world, key, OF_OPUS.map(([request, param]) => [request, "model_not_allowed", param]));
-      await expectOutcomes(world, key, [[messages({ fallbacks: [{ model: SONNET }], tools: [advisor({ model: SONNET })], ...compacting(50000) }), 200]]);
+      await expectOutcomes(world, key, [[messages({ fallbacks: [{ model: SONNET }], tools: [advisor({ model: SONNET })], ...compacting(50000) }), 200],
+        [messages({ system: "word ".repeat(60000), fallbacks: [...MANY, ...MANY].map((model) => ({ model })) }), 200],
+        [drawing({ output_format: "svg", svg: { model: "gpt" } }), 200]]);
     }
   },
 
@@ -98,6 +108,9 @@ const tests = {
     [messages({ model: "unsized", resumption: { type: "enabled", token: "sealed" } }), "unbounded_input"],
     [responses({ multi_agent: { enabled: true } }), "unbounded_input", "multi_agent"],
     [responses({ multi_agent: { enabled: false } }), 200],
+    [drawing({ output_format: "svg", svg: { model: "gpt" } }), "unbounded_input", "svg"],
+    [drawing(), 200],
+    ...["64000", -1, 1e30].map((max_tokens) => [messages({ fallbacks: [{ model: OPUS, max_tokens }] }), "unbounded_input", "fallbacks"]),
   ]),
 
   "a small budget takes what fits, and what cannot happen costs nothing": (world) => expectOutcomes(world, "small-key", [
@@ -114,7 +127,9 @@ const tests = {
 
   "a budget just below the dearest bill refuses the call": async (world) => {
     const fallbacks = [{ model: OPUS, max_tokens: 64000 }, { model: HAIKU }], system = "word ".repeat(12000);
-    const cases = [{ fallbacks }, { tools: [advisor()] }, { system, ...compacting(50000) }, { compaction: { type: "summarize" } },
+    const aboveConfigured = { model: SONNET, max_tokens: 8 * SUMMARY_TOKENS }; // the gateway lowers only the request's own limit
+    const cases = [{ fallbacks }, { fallbacks: [aboveConfigured] }, { tools: [advisor()] },
+      { system, ...compacting(50000) }, { compaction: { type: "summarize" } },
       { system, fallbacks: fallbacks.slice(0, 1), tools: [advisor({ max_uses: 12 })], ...compacting(50000) }];
     for (const [index, more] of cases.entries()) {
       const reply = await post(world, ...messages(more), { key: "roomy-key" });
@@ -135,6 +150,17 @@ const tests = {
       assert.doesNotMatch(world.seen.at(-1), /opus|advisor|fallbacks|"tools"/);
     }
     await expectOutcomes(world, KEY, [[messages({ model: "gpt", compaction: { type: "summarize" } }), "unsupported_feature", "compaction"]]);
+  },
+
+  "a side call names its model and its limit once": async (world) => {
+    const repeats = [["fallbacks", { model: SONNET, max_tokens: 9, speed: "standard" }], ["tools", advisor({ model: SONNET })]];
+    for (const [list, entry] of repeats) {
+      for (const name of ["model", "max_tokens", list === "tools" ? "max_uses" : "speed"]) {
+        const [path, body] = messages({ [list]: [{ ...entry, again: entry[name] }] });
+        const { error } = await (await post(world, path, JSON.stringify(body).replace("again", name))).json();
+        assert.deepEqual([error?.code, error?.param], ["duplicate_field", `${list}[0].${name}`]);
+      }
+    }
   },
 
   "stream recovery leaves the blocks of side calls as they came": async (world) => {
