@@ -32,6 +32,7 @@ function makeCertificates(folder) {
   make("root");
   make("cross", { as: "root", by: "old" });
   make("expired-cross", { as: "root", by: "old", days: -1 });
+  make("expired-old", { as: "old", days: -1 });
   makeWithLeaf("middle", { by: "root" });
   make("unrelated");
   makeWithLeaf("rogue");
@@ -61,6 +62,8 @@ const GOOD = {
   "a cross-signed root, of which only the old one is trusted": [["leaf-of-middle", "middle", "cross"], ["old"]],
   "a cross-signed root, then the old root of serial 0": [["leaf-of-middle", "middle", "cross", "old"], ["root"]],
   "an expired cross-signature by a root that is not trusted": [["leaf-of-middle", "middle", "expired-cross"], ["root"]],
+  "an expired cross-signature by a root that is trusted too": [["leaf-of-middle", "middle", "expired-cross"], ["old", "root"]],
+  "an expired cross-signature, then the old root, which has expired too": [["leaf-of-middle", "middle", "expired-cross", "expired-old"], ["expired-old", "root"]],
   "a good chain, then a public root": [["leaf-of-middle", "middle", "public-root"], ["system", "root"]],
   "a good chain, then an unknown authority": [["leaf-of-middle", "middle", "rogue-middle", "rogue"], ["root"]],
   "an intermediate that is trusted without its root": [["leaf-of-middle", "middle"], ["middle"]],
@@ -165,6 +168,14 @@ const tests = {
     withGateway(world, { ca: world.bundle(["unrelated"]) }, async (site) => {
       for (const more of [[], ["root"], ["cross"], ["cross", "old"], ["cross", "unrelated"]])
         await assertRefused(site, ["leaf-of-middle", "middle", ...more], more.join());
+    }),
+
+  "an expired certificate is named, unless the store has a valid one for its authority": (world) =>
+    withGateway(world, { ca: world.bundle(["old"]) }, async (site) => {
+      const chain = ["leaf-of-middle", "middle", "expired-cross"];
+      assert.match(await asProvider(site, chain), /has expired/);
+      await assertAccepted(site, ["leaf-of-middle", "middle", "cross"]);
+      await assertRefused(site, chain, "after a chain with a valid one");
     }),
 
   "trusts nothing that a peer adds to its chain, then or later": (world) =>
