@@ -6,6 +6,7 @@
 
 #include "core/clock.h"
 #include "route/attempt/failure.h"
+#include "route/dialects/aws_region.h"
 #include "route/dialects/dialect_errors.h"
 #include "route/dialects/upstream.h"
 #include "route/fleet/secrets.h"
@@ -229,6 +230,13 @@ static void prepare(struct request *request, const struct connection_settings *c
 		.dialect = dialect_of(settings->providers[provider].kind),
 		.head = text_over(head, HEAD_BYTES),
 		.answer = text_over(answer_memory, BODY_BYTES)};
+	if (aws_region_signing_objection(test->provider, &test->credential)) {
+		page_refuse(request, 409, SLICE("no_provider"),
+			SLICE("This connection is not used, because its provider does not serve its region. Change the "
+			      "region."),
+			SLICE("region"));
+		return;
+	}
 	if (test->provider->kind->test_body) {
 		test->model = any_model(settings, provider);
 		if (!test->model) {

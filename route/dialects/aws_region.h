@@ -16,6 +16,16 @@ const char *aws_region_domain(const char *region);
  */
 const char *aws_region_objection(const struct provider_settings *provider, const char *region);
 
+/*
+ * The same for a credential that exists already: why no host would take its signature. An API key signs nothing, and
+ * works at the provider's own host.
+ */
+static inline const char *aws_region_signing_objection(
+	const struct provider_settings *provider, const struct credential_settings *credential)
+{
+	return credential->access_key_id ? aws_region_objection(provider, credential->region) : NULL;
+}
+
 bool aws_region_has_own_host(const struct provider_settings *provider, const char *region);
 
 /* Whether calls with `credential`, which may be NULL, go to another host than provider->host. */

@@ -22,7 +22,7 @@ const char *provider_aws_region(const struct provider_settings *provider)
 	for (unsigned i = 0; usual && i < provider->credential_count; i++) {
 		const struct credential_settings *credential = &provider->credentials[i];
 
-		if (credential->region || credential->access_key_id || !provider->base_url)
+		if (!provider->base_url || (!credential->disabled && (credential->region || credential->access_key_id)))
 			return credential->region ? credential->region : usual;
 	}
 	return provider->base_url ? NULL : usual;

@@ -64,8 +64,8 @@ extern const struct provider_kind provider_kinds[];
 const struct provider_kind *provider_kind_find(const char *name);
 
 /*
- * The AWS region of the provider's own host: its first credential's. Behind a base_url an API key without a region
- * tells nothing, and is passed over. NULL: it is unknown, or the kind has no regions.
+ * The AWS region of the provider's own host: its first credential's. Behind a base_url a disabled credential and an API
+ * key without a region tell nothing, and are passed over. NULL: it is unknown, or the kind has no regions.
  */
 const char *provider_aws_region(const struct provider_settings *provider);
 

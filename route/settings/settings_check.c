@@ -150,10 +150,15 @@ static void check_credential(struct settings_load *load, const struct provider_s
 			load, node, "access_key_id", "access_key_id stands beside api_key (expected one of them)");
 	else if (!aws && credential->access_key_id)
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
-	if (aws_region_objection(provider, credential->region))
+	if (credential->disabled || !aws_region_objection(provider, credential->region))
+		return;
+	if (credential->access_key_id)
 		settings_error(load, node, "region",
 			"region is %s, but base_url serves one region (expected %s, or a provider for each region)",
 			credential->region, provider->aws_region);
+	else
+		settings_warning(load, node, "region", "region %s has no effect: the calls of this API key go to base_url",
+			credential->region);
 }
 
 static void check_credentials(

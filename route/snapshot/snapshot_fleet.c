@@ -1,6 +1,7 @@
 /* See snapshot_fleet.h. */
 #include "route/snapshot/snapshot_fleet.h"
 
+#include "route/dialects/aws_region.h"
 #include "route/fleet/fleet_parts.h"
 #include "route/snapshot/snapshot.h"
 #include "route/tenancy/connection.h"
@@ -8,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* Those that are in use: a reload may have removed a provider. With a NULL list they are only counted. */
+/* Those that are in use: a reload may have removed a provider or a region. With a NULL list they are only counted. */
 static unsigned list_connections(
 	const struct tenancy_version *version, const char *workspace, struct fleet_connection *list)
 {
@@ -18,11 +19,16 @@ static unsigned list_connections(
 	unsigned count = 0;
 
 	while ((connection = tenant_walk_next(&walk))) {
+		const struct credential_settings credential = connection_credential(connection);
+
 		for (unsigned i = 0; !connection->disabled && i < version->settings->provider_count; i++) {
-			if (strcmp(version->settings->providers[i].name, connection->provider) != 0)
+			const struct provider_settings *provider = &version->settings->providers[i];
+
+			if (strcmp(provider->name, connection->provider) != 0 ||
+				aws_region_signing_objection(provider, &credential))
 				continue;
 			if (list)
-				list[count] = (struct fleet_connection){i, connection_credential(connection)};
+				list[count] = (struct fleet_connection){i, credential};
 			count++;
 		}
 	}

@@ -26,12 +26,15 @@ const tests = {
       const file = path.join(folder, "check.yaml");
       fs.writeFileSync(file, `admin: { master_key: ${MASTER_KEY} }\nproviders: [{ name: aws, kind: bedrock, base_url: "http://127.0.0.1:1", credentials: [${
         credentials.map((fields, i) => `{ name: c${i}, ${fields} }`).join(", ")}] }]\n`, { mode: 0o600 });
-      const { code, stdout } = await run(`${build}/tollgate`, ["check", "-c", file]);
-      return code === 0 ? "accepted" : stdout;
+      const { code, stdout, stderr } = await run(`${build}/tollgate`, ["check", "-c", file]);
+      assert.equal(code, stdout.includes("expected") ? 1 : 0, stdout);
+      return (stdout + stderr).includes("region") ? stdout + stderr : "accepted";
     };
     assert.match(await check(`${KEYS}, region: eu-west-1`, `${KEYS}, region: eu-central-1`),
       /region is eu-central-1, but base_url serves one region \(expected eu-west-1, or a provider for each region\)/);
-    assert.match(await check(KEYS, "api_key: k, region: eu-west-1"), /expected us-east-1/);
+    assert.match(await check(KEYS, `${KEYS}, region: eu-west-1`), /expected us-east-1/);
+    assert.match(await check(KEYS, "api_key: k, region: eu-west-1"), /warning: .*region eu-west-1 has no effect/);
+    assert.equal(await check(`${KEYS}, disabled: true`, `${KEYS}, region: eu-west-1`, `${KEYS}, region: us-west-2, disabled: true`), "accepted");
     assert.equal(await check(`${KEYS}, region: eu-west-1`, `${KEYS}, region: eu-west-1`, KEYS), "accepted");
     assert.equal(await check("api_key: k", `${KEYS}, region: eu-west-1`), "accepted");
   },

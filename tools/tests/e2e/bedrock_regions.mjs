@@ -50,8 +50,8 @@ const gateway = await startGateway(build, { dataDir: folder, config, env: { SSL_
 const world = { base: "http://127.0.0.1:8080" };
 const admin = (target, body, method = "POST") => post(world, target, body, { key: MASTER_KEY, method });
 
-const lastBodyAt = (region) => new Promise((resolve, reject) => {
-  https.get(`https://${hostOf(region)}/mock/last`, { ca: fs.readFileSync(at("issuer.pem")) }, async (answer) =>
+const read = (region, target) => new Promise((resolve, reject) => {
+  https.get(`https://${hostOf(region)}${target}`, { ca: fs.readFileSync(at("issuer.pem")) }, async (answer) =>
     resolve((await answer.toArray()).join(""))).on("error", reject);
 });
 
@@ -60,7 +60,7 @@ async function assertReaches(model, region) {
   const content = `call ${++calls}.`;
   const answer = await post(world, "/v1/chat/completions", chat(model, { messages: [{ role: "user", content }] }));
   assert.equal(answer.status, 200, `${model}: ${await answer.text()}`);
-  for (const other of Object.keys(DOMAINS)) assert.equal((await lastBodyAt(other)).includes(content), other === region, `${model} at ${other}`);
+  for (const other of Object.keys(DOMAINS)) assert.equal((await read(other, "/mock/last")).includes(content), other === region, `${model} at ${other}`);
 }
 
 for (const round of ["start", "reload"]) {
@@ -82,6 +82,19 @@ assert.equal((await (await admin(`/admin/connections/${id}/test`, {})).json()).s
 assert.equal((await admin(`/admin/connections/${id}`, { region: "xx-new-1" }, "PATCH")).status, 200);
 await assertReaches("first", "xx-new-1");
 assert.equal((await admin(`/admin/connections/${id}`, { region: "xx-other-1" }, "PATCH")).status, 400);
+
+// A reload takes the connection's region away. No other region's host gets a request that is signed for it.
+const shrunk = JSON.parse(config);
+shrunk.providers[0].credentials.find(({ name }) => name === "new").region = "eu-central-1";
+await gateway.reload(JSON.stringify(shrunk));
+const requestsAtFirst = async () => JSON.parse(await read("us-west-2", "/mock/stats")).requests;
+const before = await requestsAtFirst();
+await assertReaches("first", "us-west-2");
+const tested = await admin(`/admin/connections/${id}/test`, {});
+assert.equal(await requestsAtFirst() - before, 1, "the configured credential's request alone");
+assert.deepEqual([tested.status, (await tested.json()).error.param], [409, "region"]);
+assert.equal((await admin(`/admin/connections/${id}`, { region: "ap-south-1" }, "PATCH")).status, 200);
+await assertReaches("first", "ap-south-1");
 
 assert.equal((await gateway.stop()).code, 0, gateway.child.output());
 process.exit(0);
