@@ -28,6 +28,8 @@ struct commit {
 	struct chain_end end;     /* of the last group, pending or not */
 	uint64_t counted;         /* the block up to which the counters' rows add up, the pending group's included */
 	uint64_t committed_ns;
+	bool has_newest;    /* a receipt of RECEIPT_VERSION was gathered */
+	bool schema_raised; /* and its group set SCHEMA_NEWEST */
 	bool pending;
 	bool pending_rows; /* and it is of counters' rows alone: no journal is released */
 	unsigned first;    /* the journal to begin with, so that none waits behind the others for ever */
@@ -110,13 +112,10 @@ int commit_check_schema(struct kv *kv, char *why, size_t why_bytes)
 
 static int make_schema(struct commit *commit, const char *node, char *why, size_t why_bytes)
 {
-	char version[4];
-	struct packer p = {version, version + sizeof(version), false};
 	int rc;
 
-	pack_u32(&p, SCHEMA_VERSION);
 	kv_batch_clear(commit->batch);
-	kv_batch_put(commit->kv, commit->batch, KV_META, SCHEMA_KEY, slice_of(version, sizeof(version)));
+	schema_put(commit->kv, commit->batch, SCHEMA_VERSION);
 	kv_batch_put(commit->kv, commit->batch, KV_META, SLICE("node"), slice_of_string(node ? node : ""));
 	rc = kv_write(commit->kv, commit->batch, true);
 	if (rc < 0)
@@ -271,6 +270,7 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 			return 0;
 		if (receipt_decode(record, &commit->receipt) < 0)
 			return -EBADMSG;
+		commit->has_newest |= commit->receipt.version == RECEIPT_VERSION;
 		block_builder_add(&commit->block, record);
 		index_builder_add(&commit->index, &commit->receipt.request_id);
 		counters_add(commit->counters, &commit->receipt);
@@ -344,6 +344,14 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 	}
 }
 
+static void raise_schema(struct commit *commit)
+{
+	static_assert(RECEIPT_VERSION == 6, "a new version of receipts raises SCHEMA_NEWEST");
+	if (commit->has_newest && !commit->schema_raised)
+		schema_put(commit->kv, commit->batch, SCHEMA_NEWEST);
+	commit->schema_raised = commit->has_newest;
+}
+
 static void build_batch(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns)
 {
 	struct slice value;
@@ -361,6 +369,7 @@ static void build_batch(struct commit *commit, struct journal *const *journals, 
 	if (commit->end.block - commit->counted >= COUNTED_BLOCKS_MAX)
 		put_counters(commit);
 	put_meta(commit, journals, count);
+	raise_schema(commit);
 }
 
 int commit_group(struct commit *commit, struct journal *const *journals, unsigned count, uint64_t wall_ns, bool sync)

@@ -7,12 +7,27 @@
 #include "store/pack.h"
 #include "store/sealed.h"
 
-int schema_check_version(struct slice value, char *why, size_t why_bytes)
+static uint32_t version_of(struct slice value)
 {
 	struct unpacker u = {value.data, value.data + value.size, false};
-	uint32_t version = unpack_u32(&u);
 
-	if (version >= SCHEMA_OLDEST && version <= SCHEMA_VERSION)
+	return unpack_u32(&u);
+}
+
+void schema_put(struct kv *kv, struct kv_batch *batch, uint32_t version)
+{
+	char value[4];
+	struct packer p = {value, value + sizeof(value), false};
+
+	pack_u32(&p, version);
+	kv_batch_put(kv, batch, KV_META, SCHEMA_KEY, slice_of(value, sizeof(value)));
+}
+
+int schema_check_version(struct slice value, char *why, size_t why_bytes)
+{
+	uint32_t version = version_of(value);
+
+	if (version >= SCHEMA_OLDEST && version <= SCHEMA_NEWEST)
 		return 0;
 	if (version > 0 && version < SCHEMA_OLDEST) {
 		snprintf(why, why_bytes,
@@ -23,7 +38,7 @@ int schema_check_version(struct slice value, char *why, size_t why_bytes)
 	}
 	snprintf(why, why_bytes,
 		"the database has schema version %u, this program knows up to %u: use the program that wrote it",
-		version, (unsigned)SCHEMA_VERSION);
+		version, (unsigned)SCHEMA_NEWEST);
 	return -ENOTSUP;
 }
 
@@ -45,7 +60,7 @@ static int copy_connections(struct kv *kv, struct kv_batch *batch)
 	return kv_damage(kv) ? 0 : rc;
 }
 
-static int upgrade(struct kv *kv, struct slice version)
+static int upgrade(struct kv *kv)
 {
 	struct kv_batch *batch = kv_batch_open();
 	int rc;
@@ -53,7 +68,7 @@ static int upgrade(struct kv *kv, struct slice version)
 	if (!batch)
 		return -ENOMEM;
 	rc = copy_connections(kv, batch);
-	kv_batch_put(kv, batch, KV_META, SCHEMA_KEY, version);
+	schema_put(kv, batch, SCHEMA_VERSION);
 	if (rc == 0)
 		rc = kv_write(kv, batch, true);
 	kv_batch_close(batch);
@@ -62,15 +77,12 @@ static int upgrade(struct kv *kv, struct slice version)
 
 int schema_upgrade(struct kv *kv, char *why, size_t why_bytes)
 {
-	char current[4];
-	struct packer p = {current, current + sizeof(current), false};
 	struct kv_row stored;
 	int rc = kv_get(kv, KV_META, SCHEMA_KEY, &stored);
 
-	pack_u32(&p, SCHEMA_VERSION);
 	if (rc == 0) {
-		if (!slice_equal(stored.value, slice_of(current, sizeof(current))))
-			rc = upgrade(kv, slice_of(current, sizeof(current)));
+		if (version_of(stored.value) < SCHEMA_VERSION)
+			rc = upgrade(kv);
 		kv_row_fini(&stored);
 	}
 	if (rc < 0)

@@ -4,8 +4,14 @@
 
 #include "store/kv.h"
 
-/* 10: kept content lies in the vault, and the secrets of connections in KV_META. */
-enum { SCHEMA_VERSION = 10, SCHEMA_OLDEST = 9 };
+/*
+ * 10: kept content lies in the vault, and the secrets of connections in KV_META.
+ * 11: the same layout with receipts of version 6, which a program of schema 10 would leave out of its answers.
+ *
+ * A start brings a store to SCHEMA_VERSION, which a hand-over compares. Only the commit of a receipt that this program
+ * wrote raises it to SCHEMA_NEWEST, so the old process can still take the store back from a successor that fails.
+ */
+enum { SCHEMA_OLDEST = 9, SCHEMA_VERSION = 10, SCHEMA_NEWEST = 11 };
 
 /* The row of KV_META that holds the version, as a u32. */
 #define SCHEMA_KEY SLICE("schema")
@@ -13,7 +19,9 @@ enum { SCHEMA_VERSION = 10, SCHEMA_OLDEST = 9 };
 /* Checks that row's value: 0, -ESTALE for an older schema, -ENOTSUP for an unknown one. `why` says what to do. */
 int schema_check_version(struct slice value, char *why, size_t why_bytes);
 
-/* Brings a database whose version was accepted to the current one, in one batch. */
+void schema_put(struct kv *kv, struct kv_batch *batch, uint32_t version);
+
+/* Brings a database whose version was accepted to at least SCHEMA_VERSION, in one batch. */
 int schema_upgrade(struct kv *kv, char *why, size_t why_bytes);
 
 #endif

@@ -293,7 +293,7 @@ static void names_what_was_altered(void **state)
 
 static void refuses_a_newer_schema(void **state)
 {
-	static const char newer[4] = {SCHEMA_VERSION + 1};
+	static const char newer[4] = {SCHEMA_NEWEST + 1};
 	struct commit *commit;
 	char why[256], expected[32];
 
@@ -301,7 +301,7 @@ static void refuses_a_newer_schema(void **state)
 	write_blocks();
 	put(KV_META, SLICE("schema"), slice_of(newer, sizeof(newer)));
 	assert_int_equal(commit_open(&commit, kv, "node-1", why, sizeof(why)), -ENOTSUP);
-	snprintf(expected, sizeof(expected), "schema version %d", SCHEMA_VERSION + 1);
+	snprintf(expected, sizeof(expected), "schema version %d", SCHEMA_NEWEST + 1);
 	assert_non_null(strstr(why, expected));
 }
 

@@ -20,6 +20,7 @@
 #include "store/schema.h"
 #include "store/search/indexer.h"
 #include "store/tests/receipts.h"
+#include "store/tests/released_receipts.h"
 
 enum { KEYS = 40, KEY_BYTES = 8, JOURNAL_BYTES = 1 << 20, DAY = TEST_FIRST_S / 86400 };
 
@@ -363,7 +364,51 @@ static void refuses_other_schemas_untouched(void **state)
 	(void)state;
 	for (char version = 1; version < 9; version++)
 		expect_refused_untouched(version, -ESTALE, "start tollgate 0.1.0 on it once");
-	expect_refused_untouched(SCHEMA_VERSION + 1, -ENOTSUP, "use the program that wrote it");
+	expect_refused_untouched(SCHEMA_NEWEST + 1, -ENOTSUP, "use the program that wrote it");
+}
+
+static void write_released_receipt(struct commit *commit)
+{
+	const char *hex = released_receipts[0].hex;
+	size_t size = strlen(hex) / 2;
+	struct journal *journal;
+	char *room;
+
+	assert_int_equal(journal_open(&journal, NULL, JOURNAL_BYTES, UINT32_MAX), 0);
+	room = journal_reserve(journal, size);
+	assert_non_null(room);
+	for (size_t i = 0; i < size; i++)
+		room[i] = (char)strtol((char[]){hex[2 * i], hex[2 * i + 1], '\0'}, NULL, 16);
+	journal_append(journal, size);
+	assert_int_equal(commit_group(commit, &journal, 1, 0, false), 1);
+	journal_close(journal);
+}
+
+static void expect_schema_after_upgrade(struct world *world, int version)
+{
+	struct kv_row row;
+	char why[256];
+
+	assert_int_equal(schema_upgrade(world->kv, why, sizeof(why)), 0);
+	assert_int_equal(kv_get(world->kv, KV_META, SCHEMA_KEY, &row), 0);
+	assert_int_equal(row.value.data[0], version);
+	kv_row_fini(&row);
+}
+
+/* A successor commits its predecessor's receipts before it serves, and may still have to give the store back. */
+static void only_a_new_receipt_locks_older_programs_out(void **state)
+{
+	struct world world = make_world();
+	struct commit *commit = open_commit(&world);
+
+	(void)state;
+	write_released_receipt(commit);
+	expect_schema_after_upgrade(&world, SCHEMA_VERSION);
+	write_blocks(commit, 0, 1, 1);
+	expect_schema_after_upgrade(&world, SCHEMA_NEWEST);
+	commit_close(commit);
+	commit_close(open_commit(&world));
+	end(&world);
 }
 
 static void append_of_day(struct commit *commit, struct journal *journal, uint32_t day, int64_t cost_nusd)
@@ -420,6 +465,7 @@ int main(void)
 		cmocka_unit_test(finds_by_key_among_many),
 		cmocka_unit_test(a_first_page_reaches_rare_receipts),
 		cmocka_unit_test(refuses_other_schemas_untouched),
+		cmocka_unit_test(only_a_new_receipt_locks_older_programs_out),
 		cmocka_unit_test(late_calls_find_their_day),
 	};
 
