@@ -1,12 +1,12 @@
-// The promise of release 0.1.0: its stores open whole, and its routes, headers, metrics and flags stay.
-// release/record.mjs recorded release/0.1.0/ from that release's binary. A later build may add to it, but not take away.
+// The promise of the releases: their stores open whole, and the routes, headers, metrics and flags of 0.1.0 stay.
+// release/record.mjs recorded each folder of release/ from that release's binary. A later build may add to it, but not take away.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { ASKED_AT, ask, here, openStore } from "./release/stores.mjs";
 import { SURFACE, openSurface } from "./release/surface.mjs";
 
-const recorded = (name) => path.join(here, "0.1.0", name);
+const recorded = (name) => path.join(here, name);
 
 // Objects may have gained members; everything else is equal.
 function assertKept(now, then, where) {
@@ -46,10 +46,10 @@ const storeSuite = (name) => ({
       for (const [index, line] of fs.readFileSync(recorded(`${name}.jsonl`), "utf8").trim().split("\n").entries()) {
         const { question, answer } = JSON.parse(line);
         const now = await ask(world, question);
-        // The questions before it try ended keys and read stored content, which the release did not audit.
+        // The questions before it try ended keys and read stored content, which 0.1.0 did not audit and 0.1.1 dates anew.
         if (question.target === "/admin/audit" && now.body?.data)
-          now.body.data = now.body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
-        // The release listed receipts in the order of their commits, so a cursor may name another one now.
+          for (const { body } of [now, answer]) body.data = body.data.filter(({ action }) => !/^(auth|content)\./.test(action));
+        // Release 0.1.0 listed receipts in the order of their commits, so a cursor may name another one now.
         if (/^\/admin\/receipts(\?|$)/.test(question.target)) {
           answer.body.data.sort((a, b) => b.timestamp.localeCompare(a.timestamp));
           if (answer.body.next_cursor) await assertCursorsKept(world, question.target, now.body, answer.body);
@@ -72,7 +72,7 @@ const surfaceTest = ([name, then]) => [`its ${name} are all there`, async (world
 }];
 
 export const suites = [
-  ...["every-row", "receipts-v1", "receipts-v2"].map(storeSuite),
+  ...["0.1.0/every-row", "0.1.0/receipts-v1", "0.1.0/receipts-v2", "0.1.1/every-row"].map(storeSuite),
   { name: "release, surface", open: openSurface,
-    tests: Object.fromEntries(Object.entries(JSON.parse(fs.readFileSync(recorded("surface.json"), "utf8"))).map(surfaceTest)) },
+    tests: Object.fromEntries(Object.entries(JSON.parse(fs.readFileSync(recorded("0.1.0/surface.json"), "utf8"))).map(surfaceTest)) },
 ];

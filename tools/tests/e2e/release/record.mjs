@@ -1,7 +1,8 @@
-// Records what 9_release.test.mjs holds today's build to: stores that release 0.1.0 wrote, its answers about them, and its surface.
+// Records what 9_release.test.mjs holds today's build to: stores that a release wrote, its answers about them, and the surface of 0.1.0.
 // Run it only to record more. The secrets in the recordings open nothing but these stores.
 //
-// usage: node tools/tests/e2e/release/record.mjs CHECKOUT      a checkout of 0.1.0 (commit 4465722) after `make`
+// usage: node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT
+// CHECKOUT holds that release after `make`: 0.1.0 is commit 4465722 (schema 9), and 0.1.1 is f2725b7e (schema 10).
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -9,8 +10,8 @@ import { chat, eventually, run } from "../harness.mjs";
 import { ASKED_AT, WRITTEN_AT, ask, here, openStore, tar } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
 
-assert.ok(process.argv[2], "usage: record.mjs CHECKOUT");
-const checkout = path.resolve(process.argv[2]), build = path.join(checkout, "build"), output = path.join(here, "0.1.0");
+assert.ok(process.argv[3], "usage: record.mjs RELEASE CHECKOUT");
+const release = process.argv[2], checkout = path.resolve(process.argv[3]), build = path.join(checkout, "build"), output = path.join(here, release);
 
 const call = (key, model = "test/mock", more = {}) => ({ target: "/v1/chat/completions", key, body: chat(model, { max_tokens: 5, ...more }) });
 const refused = (question) => ({ ...question, only: ["body.error.code"] });
@@ -112,7 +113,13 @@ async function writeEverything(world) {
   return [...expired, ...await writeSettings(world), ...await writeReceipts(world, key), ...await writeKept(world, key), ...await writeCrash(world)];
 }
 
-// The release upgrades an older store, but leaves its receipts in their old versions.
+// Release 0.1.1 also keeps facts for replays, and a search index.
+async function writeWithFacts(world) {
+  const replay = { target: "/admin/what-if", body: { config: null }, only: ["body.replayed", "body.differences"] };
+  return [replay, { target: "/admin/receipts?model=test/best" }, { target: "/admin/receipts?tag=job%3Dnightly" }, ...await writeEverything(world)];
+}
+
+// Release 0.1.0 upgrades an older store, but leaves its receipts in their old versions.
 async function upgrade(world) {
   fs.rmSync(path.join(world.data, "said.json"));
   await world.start(WRITTEN_AT);
@@ -162,7 +169,11 @@ async function recordSurface() {
 }
 
 fs.mkdirSync(output, { recursive: true });
-await recordStore("every-row", writeEverything);
-await recordStore("receipts-v1", upgrade, path.join(checkout, "store/tests/schemas/schema-1.tar.gz"));
-await recordStore("receipts-v2", upgrade, path.join(checkout, "store/tests/schemas/schema-6.tar.gz"));
-await recordSurface();
+if (release === "0.1.0") {
+  await recordStore("every-row", writeEverything);
+  await recordStore("receipts-v1", upgrade, path.join(checkout, "store/tests/schemas/schema-1.tar.gz"));
+  await recordStore("receipts-v2", upgrade, path.join(checkout, "store/tests/schemas/schema-6.tar.gz"));
+  await recordSurface();
+} else {
+  await recordStore("every-row", writeWithFacts);
+}
