@@ -3,6 +3,7 @@
 
 #include "proto/chat/estimate.h"
 #include "route/attempt/media.h"
+#include "route/money/price_names.h"
 
 #include <errno.h>
 
@@ -18,22 +19,22 @@ static struct slice find_model_name(const struct json_parser *json)
 }
 
 /* An operator who gave a price or a catalog_model has said what the model costs. */
-static int read_model_name(struct attempt *attempt)
+static void read_answered_price(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	const struct price_settings *price = &candidate->model->price;
+	const struct price_settings *price = &candidate->model->price, *answered = NULL;
 	struct slice name;
 
-	if (price->known && (!price->from_catalog || candidate->deployment->catalog.model))
-		return 0;
-	name = attempt->notes.answered_model.size ? SLICE_NONE : find_model_name(attempt->payload->json);
-	if (!name.size || slice_equal(name, slice_of_string(candidate->deployment->upstream_model)))
-		return 0;
-	name = arena_copy(&attempt->request->arena, name);
-	if (!name.data)
-		return -ENOMEM;
-	attempt->notes.answered_model = name;
-	return 0;
+	if (attempt->notes.answered_price ||
+		(price->known && (!price->from_catalog || candidate->deployment->catalog.model)))
+		return;
+	name = find_model_name(attempt->payload->json);
+	if (!name.size)
+		return;
+	if (!slice_equal(name, slice_of_string(candidate->deployment->upstream_model)) &&
+		!(price->known && price_name_is_own(candidate->deployment, name)))
+		answered = price_of_name(attempt->request->settings, candidate->deployment, name);
+	attempt->notes.answered_price = answered ? answered : price;
 }
 
 static int read_items(struct attempt *attempt)
@@ -49,9 +50,8 @@ static int read_items(struct attempt *attempt)
 
 int attempt_read_billing(struct attempt *attempt)
 {
-	int err = read_model_name(attempt);
-
-	return err || !attempt->usage.itemized ? err : read_items(attempt);
+	read_answered_price(attempt);
+	return attempt->usage.itemized ? read_items(attempt) : 0;
 }
 
 /* Then the provider has counted, even if the usage itself is 0, as that of a call that only compacted is. */

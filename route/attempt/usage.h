@@ -5,13 +5,15 @@
 #include "proto/chat/usage_items.h"
 
 struct attempt;
+struct price_settings;
 
 /* What its bill may need besides attempt->usage. */
 struct usage_notes {
-	struct usage_items *items;   /* NULL: the usage is all */
-	struct slice answered_model; /* the name in the response, where that can change the price; else empty */
-	uint64_t prompt_estimate;    /* tokens; 0: not made yet */
-	bool with_error;             /* the event that ended its stream with an error had the usage */
+	struct usage_items *items; /* NULL: the usage is all */
+	/* Of the model that the response names, or else of the attempt's own. NULL: no name was read. */
+	const struct price_settings *answered_price;
+	uint64_t prompt_estimate; /* tokens; 0: not made yet */
+	bool with_error;          /* the event that ended its stream with an error had the usage */
 };
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */

@@ -53,7 +53,9 @@ void attempts_cancel(struct call *call)
 	if (rival && attempt_is_receiving(rival))
 		attempt = rival;
 	keep_only(call, attempt);
-	if (attempt_is_receiving(attempt) && attempt->head.status / 100 == 2 && call->outcome == OUTCOME_ABANDONED)
+	/* Embeddings have the usage of their earlier batches while they wait for the next. */
+	if (call->outcome == OUTCOME_ABANDONED &&
+		(attempt->usage.present || (attempt_is_receiving(attempt) && attempt->head.status / 100 == 2)))
 		bill_charge(call, attempt);
 	attempt_cancel(attempt, FLEET_ABANDONED);
 }

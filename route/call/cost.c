@@ -94,14 +94,12 @@ struct cost cost_at_price(const struct call *call, const struct attempt *attempt
 }
 
 /* Items name their models themselves: the response's name may be that of a fallback. */
-static const struct price_settings *own_price(const struct call *call, const struct attempt *attempt)
+static const struct price_settings *own_price(const struct attempt *attempt)
 {
-	const struct price_settings *price = &attempt->candidate->model->price, *answered;
+	const struct price_settings *price = &attempt->candidate->model->price,
+				    *answered = attempt->notes.answered_price;
 
-	if (!attempt->notes.answered_model.size || (attempt->notes.items && price->known))
-		return price;
-	answered = price_by_name(call, attempt->candidate, attempt->notes.answered_model);
-	return answered ? answered : price;
+	return !answered || (attempt->notes.items && price->known) ? price : answered;
 }
 
 static struct cost cost_as_reported(const struct call *call, int64_t provider_nusd)
@@ -120,17 +118,17 @@ struct cost cost_of_usage(const struct call *call, const struct attempt *attempt
 
 	if (told == USAGE_COST_REPORTED)
 		return cost_as_reported(call, attempt->usage.reported_nusd);
-	cost = cost_at_price(call, attempt, own_price(call, attempt));
+	cost = cost_at_price(call, attempt, own_price(attempt));
 	cost.incomplete |= told == USAGE_COST_ABSURD;
 	return cost;
 }
 
 /* ---- for a replay ---- */
 
-bool cost_is_plain(const struct call *call, const struct attempt *attempt)
+bool cost_is_plain(const struct attempt *attempt)
 {
 	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
-	       own_price(call, attempt) == &attempt->candidate->model->price;
+	       own_price(attempt) == &attempt->candidate->model->price;
 }
 
 void cost_note(const struct call *call, const struct attempt *attempt, struct fact_charge *fact)
@@ -139,9 +137,9 @@ void cost_note(const struct call *call, const struct attempt *attempt, struct fa
 	const struct usage counted = cost_counted_usage(attempt);
 	uint64_t nusd;
 
-	if (cost_is_plain(call, attempt))
+	if (cost_is_plain(attempt))
 		return;
-	nusd = (uint64_t)cost_at_price(call, attempt, own_price(call, attempt)).provider_nusd;
+	nusd = (uint64_t)cost_at_price(call, attempt, own_price(attempt)).provider_nusd;
 	fact->model = facts_name(slice_of_string(model->id));
 	if (attempt->usage.cost == USAGE_COST_REPORTED)
 		fact->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;

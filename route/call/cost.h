@@ -16,7 +16,7 @@ struct cost cost_at_price(const struct call *call, const struct attempt *attempt
 struct usage cost_counted_usage(const struct attempt *attempt);
 
 /* False: the attempt's tokens at its model's price are not all that a replay needs. */
-bool cost_is_plain(const struct call *call, const struct attempt *attempt);
+bool cost_is_plain(const struct attempt *attempt);
 
 /* Notes the rest, which holds in a replay that calls the same model. Any other costs `by_tokens`. */
 void cost_note(const struct call *call, const struct attempt *attempt, struct fact_charge *fact);

@@ -212,7 +212,7 @@ static bool tokens_tell_charge(const struct call *call, const struct attempt *at
 	const struct usage *usage = &attempt->usage;
 
 	return call->outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
-	       cost_is_plain(call, attempt) &&
+	       cost_is_plain(attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
 		       usage->characters | usage->audio_ms | usage->web_searches | usage->tier |
 		       usage->audio.prompt_tokens | usage->audio.completion_tokens | usage->image.prompt_tokens |

@@ -73,6 +73,13 @@ const struct price_settings *price_of_name(
 bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
 {
 	struct slice own = slice_of_string(deployment->upstream_model);
+	struct model_spellings spellings;
 
-	return slice_equal(name, own) || slice_equal(model_name_without_date(name), own);
+	if (slice_equal(name, own) || slice_equal(model_name_without_date(name), own))
+		return true;
+	model_spellings_of(deployment->upstream_model, &spellings);
+	for (unsigned i = 0; i < spellings.count; i++)
+		if (slice_equal(name, slice_of_string(spellings.list[i])))
+			return true;
+	return false;
 }

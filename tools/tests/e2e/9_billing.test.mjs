@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { KEY, MASTER_KEY, PATIENT, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "./harness.mjs";
+import { openWithProvider } from "./own_provider.mjs";
 
 // The catalog's own prices change with its data, so the tests bring theirs.
 const CATALOG = `source: tests
@@ -11,6 +12,7 @@ providers:
   models:
   - { names: claude-sonnet-4-6, price: { input: 3, output: 15, above: { tokens: 200000, input: 6, output: 22.5 } } }
   - { names: claude-opus-4-6, price: { input: 5, output: 25 } }
+  - { names: us.anthropic.claude-opus-4-6-v1, price: { input: 5.5, output: 27.5 } }
 - name: openai
   models:
   - { names: gpt-4o-mini, price: { input: 1, output: 2 } }
@@ -45,6 +47,7 @@ models:
   - { id: codex, provider: openai, upstream_model: gpt-5.1-codex, ${OWN} }
   - { id: gemini, provider: gemini, upstream_model: gemini-2.5-flash, ${OWN} }
   - { id: sonnet, provider: claude, upstream_model: claude-sonnet-4-6 }
+  - { id: regional, provider: claude, upstream_model: us.anthropic.claude-opus-4-6-v1 }
   - { id: our-sonnet, provider: contract, upstream_model: claude-sonnet-4-6, price: { input: 1, output: 10 } }
   - { id: our-opus, provider: contract, upstream_model: claude-opus-4-6, price: { input: 2, output: 20 } }
   - { id: rescuer, provider: spare, upstream_model: mock-reasoning-apart, price: { input: 0, output: 1000 } }
@@ -52,12 +55,15 @@ models:
   - { id: hosted, provider: router, upstream_model: mock-billed-error, hosted: true, fallback: [rescuer], price: { input: 0, output: 1000 } }
   - { id: gift, provider: router, upstream_model: mock-null-content, hosted: true, free_tokens_per_month: 100000, fallback: [rescuer], ${OWN} }
   - { id: listed-gift, provider: spare, upstream_model: gpt-4o-mini, catalog_provider: openai, hosted: true, free_tokens_per_month: 550 }
+  - { id: listed-hosted, provider: spare, upstream_model: gpt-4.1, catalog_provider: openai, hosted: true }
 workspaces:
   - { id: default }
   - { id: resold, platform_fee_percent: 10 }
+  - { id: prepaid }
 keys:
   - { name: plain, secret: ${KEY} }
   - { name: resold, secret: ${keyOf("resold")}, workspace: resold }
+  - { name: prepaid, secret: ${keyOf("prepaid")}, workspace: prepaid }
   - { name: cached, secret: ${keyOf("cached")}, cache: { cache_enabled: true } }
   - { name: small, secret: ${keyOf("small")}, budget: { daily_usd: 0.01 } }
   - { name: tight, secret: ${keyOf("tight")}, budget: { daily_usd: 0.052 } }
@@ -169,6 +175,13 @@ const tests = {
     await eventually(async () => await overruns(world) === before + 1, "the alarm");
     assert.equal((await call(world, "listed", "cost-number", { key: keyOf("small") })).status, 402);
   },
+  async "a balance pays it whole, and goes below 0 for it once"(world) {
+    const key = keyOf("prepaid"), balance = async () => (await (await post(world, "/v1/balance", undefined, { method: "GET", key })).json()).balance_usd;
+    assert.ok((await admin(world, "POST", "/admin/workspaces/prepaid/deposits", { amount_usd: 0.01, reference: "first" })).ok);
+    check(await call(world, "listed-hosted", "cost-number", { key }), { usd: 0.0145476, source: "provider" });
+    await eventually(async () => await balance() === -0.0045476, "the balance");
+    assert.equal((await call(world, "listed-hosted", "cost-number", { key })).status, 402);
+  },
 
   "the model that answered sets the price, unless the operator did": everyWay([
     ["listed", "other-model", { usd: 0.0028, source: "catalog" }],
@@ -177,6 +190,7 @@ const tests = {
     ["pinned", "other-model", { usd: 0.0012, source: "catalog" }],
     ["own", "other-model", { usd: 0.0012, source: "configured" }],
   ]),
+  "a shorter spelling of the called name is no other model": everyWay([["regional", "other-claude", { usd: 0.154 }]]),
 
   "a part above its whole was counted beside it": everyWay([
     ["own", "reasoning-beside", { tokens: [61, 106], usd: 0.000273 }],
@@ -239,4 +253,36 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "billing", open, tests }];
+// Cohere takes 96 texts a call, and counts a token for each here. A batch that begins with "fail" or "stall" does so.
+function embed(text, _, response) {
+  const { texts } = JSON.parse(text);
+  if (texts[0] === "fail") response.writeHead(400).end();
+  if (texts[0] !== "text") return undefined;
+  return { embeddings: { float: texts.map(() => [1]) }, meta: { billed_units: { input_tokens: texts.length } } };
+}
+
+const openBatches = (build) => openWithProvider(build, embed, `  - { name: cohere, kind: cohere, base_url: "PROVIDER_URL", credentials: [{ api_key: x }] }
+models: [{ id: vectors, provider: cohere, upstream_model: embed-v4.0, price: { input: 1 } }]
+keys: [{ name: plain, secret: ${KEY} }]
+`);
+
+const threeBatches = (last) => ({ model: "vectors", input: [...Array(192).fill("text"), last] });
+
+const batchTests = {
+  async "those before one that fails are billed"(world) {
+    check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("text"))), { tokens: [193, 0], usd: 0.000193 });
+    check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("fail"))), { status: 400, tokens: [192, 0], usd: 0.000192 });
+  },
+  async "so are those before the client leaves"(world) {
+    const leaving = new AbortController();
+    const left = assert.rejects(fetch(`${world.base}/v1/embeddings`, { method: "POST", signal: leaving.signal,
+      headers: { authorization: `Bearer ${KEY}`, "content-type": "application/json" }, body: JSON.stringify(threeBatches("stall")) }));
+    await eventually(() => world.seen.at(-1)?.includes("stall"), "the last batch");
+    leaving.abort();
+    await left;
+    const receipt = await eventually(async () => (await world.admin("GET", "/admin/receipts")).data.find(({ status }) => status === 499), "the receipt");
+    check({ text: "", ...receipt }, { status: 499, tokens: [192, 0], usd: 0.000192 });
+  },
+};
+
+export const suites = [{ name: "billing", open, tests }, { name: "billing, batches of embeddings", open: openBatches, tests: batchTests }];
