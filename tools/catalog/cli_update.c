@@ -12,6 +12,8 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 
+#define BYTE_ORDER_MARK SLICE("\xef\xbb\xbf")
+
 enum {
 	YAML_BYTES_MAX = RELOAD_BODY_BYTES * 7 / 8, /* with room for the escapes of a request's body */
 	UNUSED_BYTES_MAX = 256 << 10,
@@ -75,6 +77,8 @@ static int convert(struct update *update, struct slice data)
 
 	if (!parser)
 		return command_error(update->arguments, "out of memory");
+	if (slice_starts_with(data, BYTE_ORDER_MARK)) /* some programs on Windows save a download with one */
+		data = slice_after(data, BYTE_ORDER_MARK.size);
 	if (json_parse(parser, data, &error) < 0) {
 		snprintf(why, sizeof(why), "it is not JSON at byte %zu: %s", error.offset, error.message);
 		status = refuse_data(why);
@@ -131,7 +135,6 @@ static bool has_row(struct slice yaml, const char *row)
 	return memmem(yaml.data, yaml.size, row, strlen(row)) != NULL;
 }
 
-/* Many rows that are missing tell of data that is older than the program. */
 static void print_summary(const struct genai_conversion *conversion, FILE *to)
 {
 	const struct catalog_source *built_in = catalog_built_in_prices();
@@ -153,6 +156,10 @@ static void print_summary(const struct genai_conversion *conversion, FILE *to)
 	fprintf(to, "of the %u built-in ones (%s), %u are the same, %u differ and %u are not in this data\n", count,
 		built_in->name, same, count - same - missing, missing);
 	print_unused(&conversion->unused, to);
+	if (missing > count / 10) /* the data has no date, and it keeps retired models */
+		fputs("warning: this data lacks many built-in models, so it may be older than the built-in prices. "
+		      "If it is, take newer data; `tollgate catalog reset` undoes an update.\n",
+			stderr);
 }
 
 static void print_warnings(const struct client *client)

@@ -4,6 +4,20 @@ providers:
 - name: "openai"
   models:
   - { names: "dall-e-3", price: { image: 0.04 } }
+  # genai-prices has only a pattern for it, and a wildcard needs the whole name.
+  - { names: "omni-moderation-latest", price: { input: 0 } }
+
+- name: "gemini"
+  models:
+  # Only Vertex serves it, so the converter leaves it out.
+  - { names: "*gemma-4-26b-a4b-it-maas", context_window: 262144, price: { input: 0.15, cached_input: 0.015, output: 0.6 } }
+
+- name: "bedrock"
+  models:
+  # Earlier spellings in genai-prices, which a configuration may have through a wildcard.
+  - { names: "nvidia.nemotron-nano-3-30b:0", price: { input: 0.06, output: 0.24 } }
+  - { names: "nvidia.nemotron-super-3-120b:0", price: { input: 0.15, output: 0.65 } }
+  - { names: "qwen.qwen3-vl-235b-a22b-v1:0", price: { input: 0.53, output: 2.66 } }
 
 - name: "together"
   models:

@@ -57,6 +57,16 @@ const tests = {
     for (const [id, input] of Object.entries(expected)) assert.equal(await inputOf(world, id), input, id);
   },
 
+  async "a file with a byte order mark and CRLF is taken, and data that lacks many models is warned of"(world) {
+    const { stderr } = await succeeds(update(world, `\ufeff${JSON.stringify(v3(13), null, 2).replaceAll("\n", "\r\n")}`));
+    assert.equal(await inputOf(world, "openai/gpt-4o-mini"), 13);
+    assert.match(stderr, /may be older than the built-in prices/);
+  },
+
+  async "a wildcard serves a model that the data has only a pattern for"(world) {
+    assert.equal((await post(world, "/v1/moderations", { model: "openai/omni-moderation-latest", input: "a" })).status, 200);
+  },
+
   async "a URL is downloaded without the gateway's key"(world) {
     const seen = [];
     const server = http.createServer((request, response) => {
