@@ -22,7 +22,7 @@ fuzz-y += cluster_frames_fuzz.o cache_remote_fuzz.o
 fuzz-y += json_fuzz.o openai_fuzz.o openai_scan_fuzz.o embeddings_fuzz.o repair_fuzz.o
 fuzz-$(CONFIG_ANTHROPIC) += cache_fuzz.o chat_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
-fuzz-y += config_fuzz.o editor_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
+fuzz-y += config_fuzz.o editor_fuzz.o genai_prices_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o object_fuzz.o what_if_fuzz.o
 fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o
@@ -35,6 +35,7 @@ fuzzed_rooms := types facts dialects providers catalog settings cluster money es
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/cache_remote_fuzz: $B/route/kept/wire.o
 $B/fuzz/editor_fuzz: $B/tools/editor/secrets.o $B/tools/editor/diff.o
+$B/fuzz/genai_prices_fuzz: $(patsubst %,$B/tools/catalog/genai_%.o,match prices rates reader schedule)
 $B/fuzz/what_if_fuzz: $B/route/what_if/posted.o
 $B/fuzz/object_fuzz: $B/route/gather/part_message.o $B/route/gather/sum_row.o
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o

@@ -11,6 +11,7 @@ struct unit {
 	const char *name; /* NULL: only some calls incur it, and the gateway does not count it */
 	unsigned divisor; /* to the catalog's unit, which then has nine decimals; 0: the same unit, with six */
 	bool tiered;      /* the catalog has another rate for long prompts */
+	int rate_max;     /* in the data's unit, where the catalog takes less than RATE_MAX */
 };
 
 /* Of two neighbours with one name, the first that a price has is taken. */
@@ -28,10 +29,10 @@ static const struct unit units[] = {
 	{"input_image_mtok", MILLION, .name = "image_input"},
 	{"cache_image_read_mtok", MILLION, .name = "cached_image_input"},
 	{"output_image_mtok", MILLION, .name = "image_output"},
-	{"input_mchars", MILLION, .name = "per_million_chars"},
+	{"input_mchars", MILLION, .name = "per_million_chars", .rate_max = 1000},
 	{"web_searches_kcount", 1000, "web_search", .divisor = 1000},
-	{"input_audio_hours", 3600, "per_minute", .divisor = 60},
-	{"audio_hours", 3600, "per_minute", .divisor = 60},
+	{"input_audio_hours", 3600, "per_minute", .divisor = 60, .rate_max = 60000},
+	{"audio_hours", 3600, "per_minute", .divisor = 60, .rate_max = 60000},
 	{"storage_searches_kcount", .per = 1000},
 	{"input_video_mtok", .per = MILLION},
 };
@@ -66,30 +67,35 @@ void genai_check_units(struct genai_reader *reader, json_ref defined)
 	}
 }
 
-static bool check_amount(struct genai_reader *reader, json_ref value, const char *what)
+static bool check_amount(struct genai_reader *reader, json_ref value, const char *what, int max)
 {
+	char expected[48];
 	double amount;
 
-	return (value != JSON_NONE && json_number(reader->json, value, &amount) && amount >= 0 && amount <= RATE_MAX) ||
-	       genai_refuse(reader, value, what, "a number from 0 to 1000000");
+	if (value != JSON_NONE && json_number(reader->json, value, &amount) && amount >= 0 && amount <= max)
+		return true;
+	snprintf(expected, sizeof(expected), "a number from 0 to %d", max);
+	return genai_refuse(reader, value, what, expected);
 }
 
 static bool check_rate(struct genai_reader *reader, json_ref rate)
 {
 	const struct json_parser *json = reader->json;
+	const struct unit *unit = unit_of(json_key(json, rate));
+	const int max = unit && unit->rate_max ? unit->rate_max : RATE_MAX;
 	json_ref tiers = genai_member(reader, rate, "tiers");
 	char key[64];
 	int64_t start;
 
 	snprintf(key, sizeof(key), "%.*s", (int)json_key(json, rate).size, json_key(json, rate).data);
 	if (json_type(json, rate) != JSON_OBJECT)
-		return json_type(json, rate) == JSON_NULL || check_amount(reader, rate, key);
-	if (!check_amount(reader, genai_member(reader, rate, "base"), "base") ||
+		return json_type(json, rate) == JSON_NULL || check_amount(reader, rate, key, max);
+	if (!check_amount(reader, genai_member(reader, rate, "base"), "base", max) ||
 		!genai_expect(reader, tiers, JSON_ARRAY, "tiers"))
 		return false;
 	for (json_ref tier = json_first(json, tiers); tier != JSON_NONE; tier = json_next(json, tier))
 		if (!genai_read_count(reader, genai_member(reader, tier, "start"), "a tier's start", &start) ||
-			!check_amount(reader, genai_member(reader, tier, "price"), "a tier's price"))
+			!check_amount(reader, genai_member(reader, tier, "price"), "a tier's price", max))
 			return false;
 	return true;
 }

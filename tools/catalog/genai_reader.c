@@ -1,6 +1,7 @@
 /* Types of values, and what is said of wrong and of unusable ones: see genai_reader.h. */
 #include "tools/catalog/genai_reader.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/param.h>
@@ -35,6 +36,20 @@ static void add_place(struct text *unused, char *end, const char *place)
 	memcpy(end + 1, place, size);
 }
 
+/* A cause may quote indented data. Each run of white space becomes one space. */
+static void join_lines(char *text)
+{
+	char *end = text;
+
+	for (const char *c = text; *c; c++) {
+		if (!isspace((unsigned char)*c))
+			*end++ = *c;
+		else if (!isspace((unsigned char)c[1]))
+			*end++ = ' ';
+	}
+	*end = '\0';
+}
+
 bool genai_cannot_use(struct genai_reader *reader, const char *format, ...)
 {
 	struct text *unused = &reader->conversion->unused;
@@ -46,8 +61,7 @@ bool genai_cannot_use(struct genai_reader *reader, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(cause, sizeof(cause), format, arguments);
 	va_end(arguments);
-	for (char *newline = cause; (newline = strchr(newline, '\n'));)
-		*newline = ' ';
+	join_lines(cause);
 	line = memmem(unused->data, unused->size, cause, strlen(cause));
 	if (!line) {
 		line = unused->data + unused->size;

@@ -94,6 +94,8 @@ static void what_the_catalog_cannot_express_is_told(void **state)
 			"above 20 tokens is left out", "incomplete: true, above: { tokens: 10, input: 2 }"},
 		{MODEL("'prices':{},'price_variants':[{'when':{'speed':'fast'},'prices':{'input_mtok':9}}]"),
 			"{\"speed\":\"fast\"} are left out: openai/m\n", "price: { input: 0 } }"},
+		{MODEL("'prices':{},'price_variants':[{'when':{\r\n  'a': 1},'prices':{'input_mtok':9}}]"),
+			"the rates for { \"a\": 1} are", "price: { input: 0 } }"},
 		{BESIDE_GOOD("'prices':[{'constraint':{'weekday':1},'prices':{}}]"), "weekday is unknown",
 			"models:\n  - { names: \"n\""},
 		{MATCH("{'or':[{'regex':'^(a|b)$'},{'regex':'^a+'},{'equals':'a "
@@ -122,6 +124,7 @@ static void mistakes_are_named_with_their_place(void **state)
 		{BESIDE_GOOD("'prices':[]"), "expected at least one price"},
 		{BESIDE_GOOD("'prices':{'input_mtok':'1'}"), "openai/m: input_mtok is \"1\" (expected a number"},
 		{BESIDE_GOOD("'prices':{'input_mtok':1e7}"), "input_mtok is 1e7"},
+		{BESIDE_GOOD("'prices':{'input_mchars':1001}"), "is 1001 (expected a number from 0 to 1000)"},
 		{BESIDE_GOOD("'prices':{'input_mtok':{'base':1,'tiers':[{'start':-1,'price':1}]}}"),
 			"a tier's start is -1"},
 		{BESIDE_GOOD("'prices':{},'context_window':1.5"), "context_window is 1.5"},
