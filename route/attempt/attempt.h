@@ -80,10 +80,10 @@ struct attempt_stream {
 	struct event_stream messages; /* instead, of a provider whose streams are such */
 	struct chat_reader reader;
 	struct chat_writer writer;
-	struct text written;       /* memory for translated events: the shard's scratch, until one needs more */
-	struct slice report;       /* members that wait for the next chunk: see reports.c */
-	struct text held;          /* opening events that wait for the first content; the end of sound */
-	uint32_t called, finished; /* choices, a bit for each */
+	struct text written;        /* memory for translated events: the shard's scratch, until one needs more */
+	struct held_member *report; /* members that wait for the next chunk: see reports.c */
+	struct text held;           /* opening events that wait for the first content; the end of sound */
+	uint32_t called, finished;  /* choices, a bit for each */
 	bool usage_sent, cut_deferred;
 	bool calls_verbatim; /* they are of a kind that is not repaired */
 };

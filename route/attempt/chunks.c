@@ -68,7 +68,7 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 	stream->reader.text_seen |= chunk->has_text;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
 	if (!stream->writer.id_size &&
-		(needs_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report.size))
+		(needs_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report))
 		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
 	if (!chunk->empty && chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
 		stream->usage_sent = true;
@@ -121,9 +121,8 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 	if (!attempt_is_running(attempt))
 		return;
 	openai_edit_chunk(payload->json, chunk, attempt->model_json, payload->asked.include_usage, members, &edits);
-	if (attempt->stream.report.size)
-		json_insert(&edits, payload->json, 0, attempt->stream.report);
-	attempt->stream.report = SLICE_NONE;
+	if (attempt->stream.report)
+		reports_add_held(attempt, &edits);
 	if (without_calls)
 		remove_calls(attempt, chunk, &edits);
 	else
@@ -187,7 +186,7 @@ void chunks_forward(struct attempt *attempt, struct slice data)
 {
 	struct openai_scan scan;
 
-	if (!needs_id(attempt) && !attempt->stream.report.size && attempt->candidate->dialect->scan_chunk(data, &scan))
+	if (!needs_id(attempt) && !attempt->stream.report && attempt->candidate->dialect->scan_chunk(data, &scan))
 		forward_scanned(attempt, data, &scan);
 	else
 		forward_parsed(attempt, data);

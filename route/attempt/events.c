@@ -38,7 +38,7 @@ void events_begin(struct attempt *attempt)
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
 	stream->writer.kept.bytes_max = stream->sse.event_max;
 	stream->held = text_over(NULL, 0);
-	stream->report = SLICE_NONE;
+	stream->report = NULL;
 	stream->called = stream->finished = 0;
 	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
 }
@@ -207,7 +207,8 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 	else if (result == SSE_BROKEN)
 		fail(attempt, SLICE("The provider's stream holds a message whose checksum is wrong."));
 	else
-		fail(attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
+		events_fail_size(
+			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
 }
 
 void events_data(struct attempt *attempt, struct slice data)

@@ -3,12 +3,19 @@
 
 #include "proto/repair/judge.h"
 
+/* A caller can ask for an answer beyond the gateway's bounds, so that must not open a breaker. */
+void events_fail_size(struct attempt *attempt, struct slice message)
+{
+	attempt_fail(attempt, FAILURE_BROKEN_STREAM, message);
+	attempt->failure.only_this_call = true;
+}
+
 void events_fail(struct attempt *attempt, int err)
 {
 	if (err == -ENOMEM)
 		attempt_fail_memory(attempt);
 	else if (err == -E2BIG)
-		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
+		events_fail_size(attempt,
 			SLICE("The provider's stream says more than its end can repeat, or than one event can hold."));
 	else
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM,

@@ -123,6 +123,7 @@ int translate_end(struct attempt *attempt, struct slice members, struct slice *w
 
 /* events_end.c */
 void events_fail(struct attempt *attempt, int err); /* of translate.c or events_parse() */
+void events_fail_size(struct attempt *attempt, struct slice message);
 void events_pass(struct attempt *attempt, const struct translated *event);
 bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);
@@ -133,6 +134,7 @@ struct chat_writer events_writer_behind(const struct attempt *attempt, struct ar
 
 /* reports.c: a chunk that says nothing of the answer. The view holds it. */
 void reports_forward(struct attempt *attempt, json_ref choices);
+void reports_add_held(struct attempt *attempt, struct json_edits *edits); /* to the answer's first chunk, in the view */
 
 /* chunks.c: OpenAI's chunks that pass. */
 int events_parse(struct attempt *attempt, struct slice *data); /* any event's; a repaired one lies elsewhere */

@@ -6,9 +6,17 @@
  */
 #include "route/attempt/internal.h"
 
-#include <assert.h>
+#include <errno.h>
 
-enum { FRAME_BYTES = 4096 };
+enum {
+	FRAME_BYTES = 4096 /* for the envelope, and what each choice gains */,
+	HELD_MEMBERS_MAX = 4 /* each is an edit */
+};
+
+struct held_member {
+	struct held_member *next;
+	struct slice name, value, whole; /* `whole` is `"name":value` */
+};
 
 static bool says_something(const struct json_parser *json, json_ref member)
 {
@@ -26,9 +34,11 @@ static bool says_something(const struct json_parser *json, json_ref member)
 	return true;
 }
 
-/* Appends `"name":value,` for each member that says something. */
-static void add_reported(const struct json_parser *json, json_ref object, struct text *out)
+/* Appends `"name":value,` for each member that says something, and counts them. */
+static size_t add_reported(const struct json_parser *json, json_ref object, struct text *out)
 {
+	size_t count = 0;
+
 	for (json_ref member = json_first(json, object); member != JSON_NONE; member = json_next(json, member)) {
 		if (!says_something(json, member))
 			continue;
@@ -36,7 +46,9 @@ static void add_reported(const struct json_parser *json, json_ref object, struct
 		text_char(out, ':');
 		text_add(out, json_raw(json, member));
 		text_char(out, ',');
+		count++;
 	}
+	return count;
 }
 
 static void close_choice(const struct attempt *attempt, uint32_t number, struct text *out)
@@ -47,34 +59,33 @@ static void close_choice(const struct attempt *attempt, uint32_t number, struct 
 	text_literal(out, ",\"finish_reason\":null}");
 }
 
-/* Those that report something, or else the first one, empty. False: none reports anything. */
+/* Those that report something, each once, or else the first one, empty. False: none reports anything. */
 static bool add_choices(const struct attempt *attempt, json_ref choices, struct text *out)
 {
 	const struct json_parser *json = attempt->payload->json;
 	struct chat_choices walk = chat_choices_of(json, choices, true);
-	bool reports = false;
+	uint32_t reported = 0; /* a bit for each */
 
 	text_literal(out, "\"choices\":[");
 	for (json_ref c = chat_next_choice(json, &walk); c != JSON_NONE; c = chat_next_choice(json, &walk)) {
-		size_t before = out->size, opened;
+		size_t before = out->size;
 
-		text_string(out, reports ? ",{" : "{");
-		opened = out->size;
-		if (json_type(json, c) == JSON_OBJECT)
-			add_reported(json, c, out);
-		if (out->size == opened) {
+		if (reported >> walk.number & 1 || json_type(json, c) != JSON_OBJECT)
+			continue;
+		text_string(out, reported ? ",{" : "{");
+		if (!add_reported(json, c, out)) {
 			out->size = before;
 			continue;
 		}
 		close_choice(attempt, walk.number, out);
-		reports = true;
+		reported |= 1u << walk.number;
 	}
-	if (!reports) {
+	if (!reported) {
 		text_char(out, '{');
 		close_choice(attempt, 0, out);
 	}
 	text_char(out, ']');
-	return reports;
+	return reported != 0;
 }
 
 static void add_envelope(const struct attempt *attempt, struct text *out)
@@ -92,18 +103,59 @@ static void add_envelope(const struct attempt *attempt, struct text *out)
 	chat_write_json(out, SLICE("model"), frame.model_json);
 }
 
-static void hold(struct attempt *attempt, struct slice members)
+/* False: memory is out. */
+static bool hold_member(struct attempt *attempt, json_ref member)
 {
-	attempt->stream.report = arena_copy(&attempt->request->arena, members);
-	if (!attempt->stream.report.data)
-		attempt_fail_memory(attempt);
+	const struct json_parser *json = attempt->payload->json;
+	struct arena *arena = &attempt->request->arena;
+	struct slice key = json_key_raw(json, member);
+	const struct iovec pieces[] = {iovec_of(key), iovec_of(SLICE(":")), iovec_of(json_raw(json, member))};
+	struct slice whole = arena_join_padded(arena, pieces, 3), name = arena_copy(arena, json_key(json, member));
+	struct held_member *held = arena_alloc(arena, sizeof(*held));
+
+	if (!whole.data || !name.data || !held)
+		return false;
+	*held = (struct held_member){attempt->stream.report, name, slice_after(whole, key.size + 1), whole};
+	attempt->stream.report = held;
+	return true;
+}
+
+static void hold(struct attempt *attempt)
+{
+	const struct json_parser *json = attempt->payload->json;
+
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
+		/* Of a name that is given twice, one counts. */
+		if (!says_something(json, member) || json_member(json, 0, json_key(json, member)) != member)
+			continue;
+		if (!hold_member(attempt, member)) {
+			attempt_fail_memory(attempt);
+			return;
+		}
+	}
+}
+
+/* What the chunk says itself is newer. */
+void reports_add_held(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct json_parser *json = attempt->payload->json;
+
+	for (const struct held_member *held = attempt->stream.report; held; held = held->next) {
+		json_ref own = json_member(json, 0, held->name);
+
+		if (own == JSON_NONE)
+			json_insert(edits, json, 0, held->whole);
+		else if (!says_something(json, own))
+			json_replace(edits, json, own, held->value);
+	}
+	attempt->stream.report = NULL;
 }
 
 void reports_forward(struct attempt *attempt, json_ref choices)
 {
 	struct text out = attempt->stream.written;
 	struct iovec piece;
-	struct slice members;
+	size_t member_count;
 	bool in_choices;
 
 	if (!arena_text_reserve(&attempt->request->arena, &out,
@@ -113,15 +165,15 @@ void reports_forward(struct attempt *attempt, json_ref choices)
 	}
 	attempt->stream.written = out;
 	text_char(&out, '{');
-	add_reported(attempt->payload->json, 0, &out);
-	members = slice_after(text_slice(&out), 1);
+	member_count = add_reported(attempt->payload->json, 0, &out);
 	in_choices = add_choices(attempt, choices, &out);
 	add_envelope(attempt, &out);
 	text_char(&out, '}');
 	piece = iovec_of(text_slice(&out));
-	assert(!out.full);
-	if (members.size && !in_choices && !attempt->committed && !attempt->stream.report.size)
-		hold(attempt, slice_of(members.data, members.size - 1));
-	else if (members.size || in_choices)
+	if (out.full) /* an id may grow as it is escaped again */
+		events_fail(attempt, -E2BIG);
+	else if (member_count <= HELD_MEMBERS_MAX && !in_choices && !attempt->committed && !attempt->stream.report)
+		hold(attempt);
+	else if (member_count || in_choices)
 		sink_event(attempt, &(struct event_out){.lead = SLICE("data: "), .pieces = &piece, .count = 1});
 }

@@ -112,6 +112,22 @@ const features = {
   }),
 };
 
+const drawn = (mebibytes) => gemini([{ inlineData: { mimeType: "image/png", data: "iVBORw0K".repeat(mebibytes << 17) } }]);
+
+// A caller can ask for more images than the gateway takes.
+const bounds = {
+  "an answer beyond the bound opens no breaker": async (world) => {
+    for (const script of [[drawn(3)], [drawn(1), drawn(1), drawn(1), drawn(1), drawn(1)]]) {
+      await world.answer(streaming(script));
+      for (let call = 0; call < 7; call++) {
+        const { text } = await world.ask("/v1/responses", { model: "drawing", input: "Draw.", stream: true });
+        assert.match(text, /too large|more than its end can repeat/);
+      }
+      assert.deepEqual(new Set((await world.admin("GET", "/deployments")).json.data.map(({ state }) => state)), new Set(["in_use"]));
+    }
+  },
+};
+
 const CONFIG = `providers:
   - { name: openai, kind: openai, base_url: ORIGIN/v1, credentials: [{ name: one, api_key: upstream-secret }] }
   - { name: other, kind: openai_compatible, base_url: ORIGIN/v1, credentials: [{ name: one, api_key: upstream-secret }] }
@@ -129,4 +145,5 @@ keys:
 export const suites = [
   { name: "large events", open: openScripted, tests: dialects },
   { name: "large events with other features", open: (build) => openConfigured(build, CONFIG), tests: features },
+  { name: "large events at the bound", open: (build) => openConfigured(build, `${CONFIG}http: { max_body_bytes: ${2 << 20} }\n`, { routing: "" }), tests: bounds },
 ];

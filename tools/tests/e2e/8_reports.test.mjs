@@ -35,6 +35,20 @@ const scripted = {
     assert.deepEqual(values[1].choices, [{ ...EMPTY, ...verdict }]);
   },
 
+  "the first chunk has each member once, and keeps its own values": async (world) => {
+    const early = { ...NAMELESS, choices: [], citations: ["old"], prompt_filter_results: [SAFE] };
+    const script = events(early, { ...HI, citations: ["new"], prompt_filter_results: null }, STOP, DONE);
+    const { raw, values: [first] } = await ask(world, "chat", "azure/m", script);
+    assert.deepEqual([first.citations, first.prompt_filter_results], [["new"], [SAFE]]);
+    assert.deepEqual(raw.match(/citations|prompt_filter_results/g), ["citations", "prompt_filter_results"]);
+  },
+
+  "a report may have many members, and repeat a choice many times": async (world) => {
+    const members = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`m${i}`, i]));
+    const values = await chunksOf(world, [{ id: "c", ...members }, HI, { id: "c", choices: Array(20000).fill({ index: 0, safe: 1 }) }, STOP]);
+    assert.deepEqual([values[0].m99, values[2].choices], [99, [{ ...EMPTY, safe: 1 }]]);
+  },
+
   "a report is no content: the next candidate can still answer": async (world) => {
     const script = events({ ...NAMELESS, choices: [], prompt_filter_results: [SAFE] }, { ...NAMELESS, choices: [], moderation: SAFE });
     const { raw, finish } = await ask(world, "chat", "azure/rescued", script);
