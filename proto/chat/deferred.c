@@ -1,27 +1,24 @@
 /* See deferred.h. */
 #include "proto/chat/deferred.h"
 
-/* A trie over the bits of a hash of the name, so that many tools make no look-up long. */
+/* A trie over the bits of a hash. Tools with equal hashes count as one, so that no choice of names makes a look-up
+ * long. */
 struct known_tool {
 	struct known_tool *children[2];
+	uint64_t hash;
 	struct chat_tool *tool;
 };
 
-static struct slice group_of(const struct chat_tool_origin *origin)
+static uint64_t hash_of(struct slice name, const struct chat_tool_origin *origin)
 {
-	return origin ? origin->group : SLICE_NONE;
+	return chat_hash(name) + 31 * chat_hash(origin ? origin->group : SLICE_NONE);
 }
 
 /* The link that holds this tool, or would. */
-static struct known_tool **find(struct known_tool **link, struct slice name, const struct chat_tool_origin *origin)
+static struct known_tool **find(struct known_tool **link, uint64_t hash)
 {
-	for (uint64_t bits = chat_hash(name) + 31 * chat_hash(group_of(origin)); *link; bits = bits << 1 | bits >> 63) {
-		const struct chat_tool *tool = (*link)->tool;
-
-		if (slice_equal(tool->name, name) && slice_equal(group_of(tool->origin), group_of(origin)))
-			break;
-		link = &(*link)->children[bits >> 63];
-	}
+	for (uint64_t bits = hash; *link && (*link)->hash != hash; bits >>= 1)
+		link = &(*link)->children[bits & 1];
 	return link;
 }
 
@@ -38,7 +35,8 @@ static void merge(struct chat_tool *first, const struct chat_tool *later)
 static int merge_repeats(struct chat *chat, struct known_tool **root)
 {
 	for (struct chat_tool **link = &chat->tools, *tool; (tool = *link);) {
-		struct known_tool **known = find(root, tool->name, tool->origin);
+		uint64_t hash = hash_of(tool->name, tool->origin);
+		struct known_tool **known = find(root, hash);
 
 		if (*known) {
 			*link = tool->next;
@@ -48,7 +46,7 @@ static int merge_repeats(struct chat *chat, struct known_tool **root)
 		*known = arena_alloc(chat->arena, sizeof(**known));
 		if (!*known)
 			return -ENOMEM;
-		**known = (struct known_tool){.tool = tool};
+		**known = (struct known_tool){.hash = hash, .tool = tool};
 		link = &tool->next;
 	}
 	return 0;
@@ -56,7 +54,7 @@ static int merge_repeats(struct chat *chat, struct known_tool **root)
 
 static void offer(struct known_tool **root, struct slice name, const struct chat_tool_origin *origin)
 {
-	const struct known_tool *known = *find(root, name, origin);
+	const struct known_tool *known = *find(root, hash_of(name, origin));
 
 	if (known && known->tool->offer == CHAT_TOOL_DEFERRED)
 		known->tool->offer = CHAT_TOOL_OFFERED;

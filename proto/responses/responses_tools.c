@@ -7,6 +7,8 @@
 #include "core/arena_text.h"
 #include "proto/chat/deferred.h"
 
+enum { NAMESPACE_BYTES_MAX = 256 }; /* each of its tools gets a copy of the name */
+
 static int add_description(struct chat_reading *r, struct chat_tool *tool, struct slice heading, struct slice more)
 {
 	struct text description;
@@ -87,6 +89,9 @@ static int read_namespace(struct chat_reading *r, json_ref value)
 	const struct chat_tool *before = r->chat->last_tool;
 	int err = 0;
 
+	if (group.size > NAMESPACE_BYTES_MAX)
+		return chat_read_refuse(
+			r, CHAT_INVALID, SLICE("The name of a namespace may have 256 bytes at most."), SLICE("tools"));
 	for (json_ref v = chat_first(r->p, tools); v != JSON_NONE && !err; v = json_next(r->p, v))
 		err = read_member_tool(r, v, group);
 	if (err || r->chat->last_tool == before)

@@ -86,6 +86,12 @@ const tests = {
     assert.deepEqual(offered(answer), ["later", "sleep", "sleep"]);
   },
 
+  "a namespace's name is bounded, since each of its tools repeats it": async (world) => {
+    const input = (bytes) => [additional(namespace("n".repeat(bytes), fn("wait"))), message("user", "Go.")];
+    await respond(world, QWEN, input(256));
+    assert.match((await send(world, "/v1/responses", { model: QWEN, input: input(257) })).error.message, /256 bytes at most/);
+  },
+
   "a request with additional_tools falls back to another kind": async (world) => {
     const answer = await respond(world, "down/gpt", [additional(fn("wait")), message("user", "Go.")]);
     assert.deepEqual([answer.model, offered(answer)], [CLAUDE, ["wait"]]);
