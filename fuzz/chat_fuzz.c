@@ -221,7 +221,7 @@ static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, 
 		.target = target,
 		.json = room->parser,
 		.arena = &room->arena,
-		.without_seals = !target->reasoning};
+		.without_signatures = !target->reasoning};
 	enum api api = dialect == &chat_anthropic ? API_MESSAGES : API_CHAT_COMPLETIONS;
 	struct json_edits edits;
 	int err;

@@ -1,6 +1,6 @@
 /* Whole answers in Anthropic's dialect (Messages), read into the form of a chat and written from it. */
 #include "proto/anthropic/anthropic.h"
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 
 static int read_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
 {
@@ -77,7 +77,7 @@ static void write_thought(struct text *t, struct slice text, struct slice mark, 
 	text_literal(t, "{\"type\":\"thinking\",\"thinking\":");
 	text_json(t, text);
 	text_literal(t, ",\"signature\":");
-	seal_write(t, mark, signature);
+	signature_write(t, mark, signature);
 }
 
 static void write_citations(struct text *t, const struct chat_citation *first)
@@ -109,8 +109,8 @@ static int write_block(struct text *t, const struct chat_part *part, bool cut)
 		chat_write_json(t, SLICE("input"), whole ? part->arguments : SLICE("{}"));
 		break;
 	case CHAT_THINKING:
-		if (seal_is_carried_by(part))
-			write_thought(t, part->text, SEAL_GEMINI_MARK, part->next->signature);
+		if (signature_is_carried_by(part))
+			write_thought(t, part->text, SIGNATURE_GEMINI_MARK, part->next->signature);
 		else
 			write_thought(t, part->text, SLICE(""), part->signature);
 		break;
@@ -151,8 +151,8 @@ int anthropic_write_answer(const struct chat_answer *answer, const struct chat_f
 	for (const struct chat_part *part = answer->parts.first; part && !err; before = part, part = part->next) {
 		if (before)
 			text_char(body, ',');
-		if (seal_is_on_output(part) && !seal_is_carried_by(before)) {
-			write_thought(body, SLICE(""), SEAL_GEMINI_MARK, part->signature);
+		if (signature_is_on_output(part) && !signature_is_carried_by(before)) {
+			write_thought(body, SLICE(""), SIGNATURE_GEMINI_MARK, part->signature);
 			text_literal(body, "},");
 		}
 		err = write_block(

@@ -1,6 +1,6 @@
 /* A citation as a text block of Messages has it. */
 #include "proto/anthropic/anthropic.h"
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 
 /* The names of a citation's members, by its source. NULL: it has no such member. */
 static const struct {
@@ -45,6 +45,6 @@ void anthropic_write_citation(struct text *t, const struct chat_citation *citati
 	write_number(t, forms[source].from, citation->from);
 	write_number(t, forms[source].to, citation->to);
 	if (forms[source].marked)
-		chat_write_text(t, SLICE("encrypted_index"), SEAL_CITATION_MARK);
+		chat_write_text(t, SLICE("encrypted_index"), SIGNATURE_CITATION_MARK);
 	text_char(t, '}');
 }

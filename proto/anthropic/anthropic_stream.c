@@ -1,6 +1,6 @@
 /* Streams in Anthropic's dialect (Messages), event by event: taken apart, and put together. */
 #include "proto/anthropic/anthropic.h"
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 
 #include <assert.h>
 
@@ -235,9 +235,9 @@ static void write_citation(struct chat_writer *w, const struct chat_event *event
 static void open_thinking(struct chat_writer *w, const struct chat_event *event, struct text *out)
 {
 	bool signs = event->kind == CHAT_EVENT_SIGNATURE;
-	bool goes_on = w->open == CHAT_THINKING && (!w->kept.sealed || (signs && !event->first_piece));
+	bool goes_on = w->open == CHAT_THINKING && (!w->kept.in_signature || (signs && !event->first_piece));
 
-	w->kept.sealed = signs;
+	w->kept.in_signature = signs;
 	if (goes_on)
 		return;
 	open_block(w, CHAT_THINKING, out);
@@ -251,7 +251,7 @@ static void write_call_seal(struct chat_writer *w, struct slice signature, struc
 	open_event(out, "content_block_delta");
 	write_index(w, out);
 	text_literal(out, ",\"delta\":{\"type\":\"signature_delta\",\"signature\":");
-	seal_write(out, SEAL_GEMINI_MARK, signature);
+	signature_write(out, SIGNATURE_GEMINI_MARK, signature);
 	text_char(out, '}');
 	close_event(out);
 }

@@ -169,7 +169,7 @@ struct chat_kept {
 	uint64_t sequence;        /* the next event's number */
 	enum chat_tool_form form; /* of the open call */
 	bool no_memory;           /* why the writer gave up; else the output is too large */
-	bool sealed;              /* the open item's signature has begun */
+	bool in_signature;        /* the open item's signature has begun */
 };
 
 struct chat_writer {

@@ -1,7 +1,7 @@
 /* Estimating tokens: see estimate.h. */
 #include "proto/chat/estimate.h"
 
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 
 #include <sys/param.h>
 
@@ -172,7 +172,7 @@ static bool is_frame(struct slice key)
 static bool is_media(struct slice string)
 {
 	if (slice_starts_with(string, SLICE("data:")) || slice_starts_with(string, SLICE("http")) ||
-		slice_starts_with(string, SEAL_MARK))
+		slice_starts_with(string, SIGNATURE_MARK))
 		return memchr(string.data, ' ', string.size) == NULL;
 	if (string.size < MEDIA_BYTES_LEAST)
 		return false;

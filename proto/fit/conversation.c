@@ -25,7 +25,7 @@ static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 	if (part->kind == CHAT_THINKING && !part->signature.size && fit->rules->takes_unsigned_thoughts &&
 		fit->target->traits.thinking != THINKING_NEVER)
 		return true;
-	if (fit_takes_seal(fit, part->kind == CHAT_THINKING ? part->signature : part->text))
+	if (fit_takes_signature(fit, part->kind == CHAT_THINKING ? part->signature : part->text))
 		return true;
 	fit_note(fit, part->name.data ? part->name : SLICE("thinking"));
 	return false;
@@ -53,14 +53,14 @@ static void fit_citable(struct fit *fit, struct chat_part *part)
 
 static void fit_output_signature(struct fit *fit, struct chat_part *part)
 {
-	if (fit->without_seals || fit->rules->seals != FIT_SEALS_GEMINI)
+	if (fit->without_signatures || fit->rules->signatures != FIT_SIGNATURES_GEMINI)
 		fit_drop(fit, &part->signature, SLICE("thought_signature"));
 }
 
 /* Other models refuse an image in the assistant's turn. */
 static bool keeps_media(struct fit *fit, struct chat_part *part)
 {
-	if (part->generated && (!fit->target->traits.makes_images || fit->rules->seals != FIT_SEALS_GEMINI)) {
+	if (part->generated && (!fit->target->traits.makes_images || fit->rules->signatures != FIT_SIGNATURES_GEMINI)) {
 		fit_note(fit, part->name);
 		return false;
 	}
@@ -314,7 +314,7 @@ void fit_conversation(struct fit *fit)
 
 	for (struct chat_message *m = chat->messages; m; m = m->next) {
 		if (m->role == CHAT_ASSISTANT)
-			fit_open_seals(fit, &m->parts);
+			fit_unwrap_signatures(fit, &m->parts);
 		fit_parts(fit, &m->parts);
 	}
 	for (struct chat_message *m = chat->messages; m && fit_wants_reasoning(fit); m = m->next)

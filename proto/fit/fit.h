@@ -18,8 +18,8 @@ struct fit {
 	const struct chat_target *target;
 	const struct json_parser *json; /* holds the client's request */
 	struct arena *arena;
-	const char *provider; /* its name; may be NULL */
-	bool without_seals;   /* this credential cannot read the history's sealed thoughts */
+	const char *provider;    /* its name; may be NULL */
+	bool without_signatures; /* this credential cannot read the history's signatures */
 	/* Results, zero at first. */
 	struct chat *chat;           /* of a passing request only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */

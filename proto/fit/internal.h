@@ -34,9 +34,9 @@ struct slice fit_cache_key(struct fit *fit, struct slice key);
 struct slice fit_media_type(struct fit *fit, struct slice type);
 struct slice fit_prefill(struct fit *fit, struct slice text);
 
-/* seals.c */
-bool fit_takes_seal(const struct fit *fit, struct slice signature); /* of a block of thinking, as it is */
-void fit_open_seals(struct fit *fit, struct chat_parts *parts);     /* of one message */
+/* signatures.c */
+bool fit_takes_signature(const struct fit *fit, struct slice signature); /* of a block of thinking, as it is */
+void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts);   /* of one message */
 
 /* schema.c: the JSON to send; NULL data: the client's own fits. */
 struct slice fit_format_schema(struct fit *fit, json_ref schema);

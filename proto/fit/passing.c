@@ -317,11 +317,11 @@ static bool may_change_options(const struct root *root)
 /* Other vendors' servers speak Messages too, and think by rules of their own. */
 static enum fit_ending ending_of(const struct passing *passing, json_ref messages)
 {
-	if (passing->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passing->fit->without_seals)
+	if (passing->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passing->fit->without_signatures)
 		return FIT_ENDS_PLAINLY;
 	if (passing->in_prefill && !chat_ends_in_pause(passing->p, messages))
 		return FIT_ENDS_IN_PREFILL;
-	if (passing->in_prefill && passing->fit->without_seals) /* the paused turn has lost its thoughts */
+	if (passing->in_prefill && passing->fit->without_signatures) /* the paused turn has lost its thoughts */
 		return FIT_ENDS_IN_UNTHOUGHT_CALL;
 	return passing->calling && !passing->thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
 }

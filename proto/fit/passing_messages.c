@@ -1,7 +1,7 @@
 /* The history of a request that passes in its own dialect. Other providers may have written parts of it. */
 #include "proto/fit/passing.h"
 
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 #include "proto/responses/responses.h"
 
 static bool member_is(const struct passing *passing, json_ref object, const char *key, const char *word)
@@ -25,7 +25,7 @@ static struct slice map_call_member(struct passing *passing, json_ref member)
 	if (fit_key_is(passing, member, "id"))
 		return map_id(passing, member);
 	if (fit_key_is(passing, member, "extra_content") &&
-		(fit->without_seals || fit->rules->seals != FIT_SEALS_GEMINI))
+		(fit->without_signatures || fit->rules->signatures != FIT_SIGNATURES_GEMINI))
 		return fit_map_drop(passing, member);
 	return fit_map_named(passing, member);
 }
@@ -53,10 +53,10 @@ static bool is_unreadable(const struct passing *passing, json_ref member, struct
 	const struct fit *fit = passing->fit;
 
 	if (slice_equal(key, SLICE("thinking_blocks")))
-		return fit->without_seals || seal_is_in(json_raw(passing->p, member));
+		return fit->without_signatures || signature_mark_is_in(json_raw(passing->p, member));
 	if (slice_equal(key, SLICE("reasoning_details")))
-		return fit->without_seals;
-	return slice_equal(key, SLICE("images")) && (!fit->rules->is_proxy || fit->without_seals);
+		return fit->without_signatures;
+	return slice_equal(key, SLICE("images")) && (!fit->rules->is_proxy || fit->without_signatures);
 }
 
 static struct slice map_chat_member(struct passing *passing, json_ref member)
@@ -100,21 +100,23 @@ static bool has_only_role_and_content(const struct json_parser *p, json_ref mess
 /* An item with an id is refused without the reasoning that went before it. */
 static struct slice map_item_member(struct passing *passing, json_ref member)
 {
-	if (passing->fit->without_seals && fit_key_is(passing, member, "id"))
+	if (passing->fit->without_signatures && fit_key_is(passing, member, "id"))
 		return FIT_REMOVED;
 	return fit_key_is(passing, member, "call_id") ? map_id(passing, member) : fit_map_named(passing, member);
 }
 
-/* A bridged answer's reasoning has the gateway's mark or no seal. Its id, if the client kept it, is rs_REQUEST_PLACE.
+/*
+ * A bridged answer's reasoning has the gateway's mark or no encrypted_content. Its id, if the client kept it, is
+ * rs_REQUEST_PLACE.
  */
 static bool is_bridged_reasoning(const struct json_parser *p, json_ref item)
 {
-	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	struct slice encrypted = chat_member_text(p, item, SLICE("encrypted_content"));
 	struct slice id = chat_member_text(p, item, SLICE("id"));
 
-	if (sealed.size)
-		return slice_starts_with(sealed, RESPONSES_SIGNATURE_MARK) ||
-		       slice_starts_with(sealed, RESPONSES_REDACTED_MARK);
+	if (encrypted.size)
+		return slice_starts_with(encrypted, RESPONSES_SIGNATURE_MARK) ||
+		       slice_starts_with(encrypted, RESPONSES_REDACTED_MARK);
 	return !id.size || memchr(id.data, '_', id.size) != memrchr(id.data, '_', id.size);
 }
 
@@ -158,7 +160,7 @@ static struct slice map_item(struct passing *passing, json_ref item)
 	struct slice type;
 
 	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
-		(passing->fit->without_seals && member_is(passing, item, "role", "assistant")))
+		(passing->fit->without_signatures && member_is(passing, item, "role", "assistant")))
 		return fit_map(passing, item, map_item_member);
 	if (is_bridged_image(passing, item)) {
 		fit_note(passing->fit, SLICE("image_generation_call"));
@@ -171,7 +173,7 @@ static struct slice map_item(struct passing *passing, json_ref item)
 		return map_compaction(passing, item);
 	if (!slice_equal(type, SLICE("reasoning")))
 		return FIT_SAME;
-	if (!passing->fit->without_seals && !is_bridged_reasoning(passing->p, item))
+	if (!passing->fit->without_signatures && !is_bridged_reasoning(passing->p, item))
 		return FIT_SAME;
 	fit_note(passing->fit, SLICE("reasoning_items"));
 	return FIT_REMOVED;
@@ -208,18 +210,18 @@ static struct slice map_block_member(struct passing *passing, json_ref member)
 		return fit_map_text(passing, member, fit_media_type(passing->fit, json_string(passing->p, member)));
 	if (slice_equal(key, SLICE("text")))
 		return passing->in_last_text ? map_prefill(passing, member) : FIT_SAME;
-	if (slice_equal(key, SLICE("citations")) && seal_is_in(json_raw(passing->p, member)))
+	if (slice_equal(key, SLICE("citations")) && signature_mark_is_in(json_raw(passing->p, member)))
 		return fit_map_drop(passing, member);
 	return fit_map_named(passing, member);
 }
 
-static struct slice map_thought(struct passing *passing, json_ref block, struct slice seal_key)
+static struct slice map_thought(struct passing *passing, json_ref block, struct slice signature_key)
 {
 	const struct fit *fit = passing->fit;
-	struct slice seal = chat_member_text(passing->p, block, seal_key);
-	bool unsigned_is_own = fit->target->traits.vendor != VENDOR_ANTHROPIC && !fit->without_seals;
+	struct slice signature = chat_member_text(passing->p, block, signature_key);
+	bool unsigned_is_own = fit->target->traits.vendor != VENDOR_ANTHROPIC && !fit->without_signatures;
 
-	if (fit_takes_seal(fit, seal) || (!seal.size && unsigned_is_own)) {
+	if (fit_takes_signature(fit, signature) || (!signature.size && unsigned_is_own)) {
 		passing->thought = true;
 		return FIT_SAME;
 	}

@@ -17,8 +17,8 @@ enum fit_schema_subset { FIT_SCHEMA_CLAUDE = 1, FIT_SCHEMA_GEMINI = 2, FIT_SCHEM
 /* What becomes of a system message after the conversation has begun. */
 enum fit_later_system { FIT_SYSTEM_STAYS, FIT_SYSTEM_BY_MODEL, FIT_SYSTEM_TO_TOP, FIT_SYSTEM_AS_USER };
 
-/* Whose sealed thoughts it can read. */
-enum fit_seals { FIT_SEALS_NONE, FIT_SEALS_CLAUDE, FIT_SEALS_GEMINI, FIT_SEALS_OPENAI };
+/* Whose signatures and encrypted reasoning it can read. */
+enum fit_signatures { FIT_SIGNATURES_NONE, FIT_SIGNATURES_CLAUDE, FIT_SIGNATURES_GEMINI, FIT_SIGNATURES_OPENAI };
 
 enum fit_cache_marks { FIT_MARKS_NONE, FIT_MARKS_BLOCKS, FIT_MARKS_BY_VENDOR, FIT_MARKS_BREAKPOINTS };
 
@@ -27,7 +27,7 @@ struct fit_rules {
 	unsigned user_bytes_max; /* also of prompt_cache_key; 0: no limit */
 	enum fit_schema_subset schema;
 	enum fit_later_system later_system;
-	enum fit_seals seals;
+	enum fit_signatures signatures;
 	enum fit_cache_marks cache_marks;
 	bool reduces_all_tools; /* `schema` holds for tools that are not strict, too */
 	bool strict_for_all;    /* one strict tool makes all strict */
@@ -44,7 +44,7 @@ struct fit_rules {
 	bool ignores_max_completion_tokens;
 	bool takes_unsigned_thoughts; /* in the history, for a model that may think */
 	bool takes_reasoning_content; /* in the history, for a model that wants it back */
-	bool is_proxy; /* for any maker's models: it takes Gemini's seals for Google's, and its own reasoning_details */
+	bool is_proxy;        /* for any maker's models: takes Gemini's signatures, and its own reasoning_details */
 	bool takes_citations; /* of Claude's documents */
 	bool serves_claude;   /* takes `thinking` in Anthropic's words for Anthropic's models */
 	bool only_claude;     /* and for every other model */

@@ -36,7 +36,7 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("multi_agent"), RESPONSES},
 	{SLICE_INIT("svg"), IMAGES},
 	{SLICE_INIT("web_search_options"), CHAT},
-	/* Its token stands for the sealed end of a turn, which a budget counts as a full context window. */
+	/* Its token stands for the encrypted end of a turn, which a budget counts as a full context window. */
 	{SLICE_INIT("resumption"), MESSAGES},
 	/* These name an earlier request, but bring none of it into this one: they ask why its cache was missed, or for
 	   a discount. */

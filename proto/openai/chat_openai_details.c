@@ -1,6 +1,6 @@
 /*
  * `reasoning_details`, in which OpenRouter, Vercel, Snowflake and others hand on the reasoning of any maker's model,
- * and which they want back. Each detail becomes a seal that holds all of it:
+ * and which they want back. Each detail becomes a signature that holds all of it:
  *
  *   MARK PROVIDER|type|format|id|index|signature or data, a space, and its text
  *
@@ -10,12 +10,12 @@
 #include "proto/openai/chat_openai.h"
 
 #include "core/arena_text.h"
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 
 enum { HASH_BYTES = 4, FRAME_BYTES = 96 };
 
 static const struct detail_type {
-	struct slice name, text_key, sealed_key;
+	struct slice name, text_key, encrypted_key;
 } types[] = {
 	{SLICE_INIT("reasoning.text"), SLICE_INIT("text"), SLICE_INIT("signature")},
 	{SLICE_INIT("reasoning.summary"), SLICE_INIT("summary"), SLICE_INIT("signature")},
@@ -24,7 +24,7 @@ static const struct detail_type {
 
 struct detail {
 	const struct detail_type *type; /* NULL: an unknown one */
-	struct slice format, id, index, sealed, text;
+	struct slice format, id, index, encrypted, text;
 };
 
 static const struct detail_type *type_named(struct slice name)
@@ -62,67 +62,67 @@ static bool read_detail(const struct json_parser *p, json_ref value, struct deta
 	detail->format = read_word(p, value, SLICE("format"));
 	detail->id = read_word(p, value, SLICE("id"));
 	detail->index = is_index(index) ? index : SLICE("");
-	detail->sealed = read_word(p, value, detail->type->sealed_key);
+	detail->encrypted = read_word(p, value, detail->type->encrypted_key);
 	detail->text = chat_member_text(p, value, detail->type->text_key);
-	return detail->sealed.size || detail->text.size;
+	return detail->encrypted.size || detail->text.size;
 }
 
-/* ---- seals ---- */
+/* ---- signatures ---- */
 
 static void write_owner(struct text *t, const char *provider)
 {
 	uint64_t hash = chat_hash(slice_of_string(provider));
 
-	text_add(t, SEAL_DETAIL_MARK);
+	text_add(t, SIGNATURE_DETAIL_MARK);
 	for (unsigned i = 0; i < HASH_BYTES; i++)
 		text_hex(t, &(unsigned char){(unsigned char)(hash >> 8 * i)}, 1);
 }
 
-bool chat_openai_owns_detail(const char *provider, struct slice seal)
+bool chat_openai_owns_detail(const char *provider, struct slice signature)
 {
 	char memory[FRAME_BYTES];
 	struct text owner = text_over(memory, sizeof(memory));
 
 	write_owner(&owner, provider);
-	return slice_starts_with(seal, text_slice(&owner));
+	return slice_starts_with(signature, text_slice(&owner));
 }
 
 /* NULL data: memory is out. */
-static struct slice make_seal(struct arena *arena, const char *provider, const struct detail *d)
+static struct slice wrap_detail(struct arena *arena, const char *provider, const struct detail *d)
 {
-	const struct slice words[] = {d->type->name, d->format, d->id, d->index, d->sealed};
-	struct text seal = arena_text(
-		arena, FRAME_BYTES + d->format.size + d->id.size + d->index.size + d->sealed.size + d->text.size);
+	const struct slice words[] = {d->type->name, d->format, d->id, d->index, d->encrypted};
+	struct text signature = arena_text(
+		arena, FRAME_BYTES + d->format.size + d->id.size + d->index.size + d->encrypted.size + d->text.size);
 
-	write_owner(&seal, provider);
+	write_owner(&signature, provider);
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		text_char(&seal, '|');
-		text_add(&seal, words[i]);
+		text_char(&signature, '|');
+		text_add(&signature, words[i]);
 	}
-	text_char(&seal, ' ');
-	text_add(&seal, d->text);
-	return text_or(&seal, SLICE_NONE);
+	text_char(&signature, ' ');
+	text_add(&signature, d->text);
+	return text_or(&signature, SLICE_NONE);
 }
 
-/* The seal comes from a client, and may be anything. */
-static bool open_seal(struct slice seal, struct detail *detail)
+/* The signature comes from a client, and may be anything. */
+static bool unwrap_detail(struct slice signature, struct detail *detail)
 {
-	struct slice words = slice_cut(&seal, ' ');
+	struct slice words = slice_cut(&signature, ' ');
 
-	if (!slice_starts_with(slice_cut(&words, '|'), SEAL_DETAIL_MARK))
+	if (!slice_starts_with(slice_cut(&words, '|'), SIGNATURE_DETAIL_MARK))
 		return false;
 	detail->type = type_named(slice_cut(&words, '|'));
 	detail->format = slice_cut(&words, '|');
 	detail->id = slice_cut(&words, '|');
 	detail->index = slice_cut(&words, '|');
-	detail->sealed = words;
-	detail->text = seal;
+	detail->encrypted = words;
+	detail->text = signature;
 	return detail->type;
 }
 
-bool chat_openai_is_detail(struct slice seal)
+bool chat_openai_is_detail(struct slice signature)
 {
-	return slice_starts_with(seal, SEAL_DETAIL_MARK) && open_seal(seal, &(struct detail){0});
+	return slice_starts_with(signature, SIGNATURE_DETAIL_MARK) && unwrap_detail(signature, &(struct detail){0});
 }
 
 static void write_if_said(struct text *t, struct slice key, struct slice text)
@@ -131,16 +131,16 @@ static void write_if_said(struct text *t, struct slice key, struct slice text)
 		chat_write_text(t, key, text);
 }
 
-void chat_openai_write_detail(struct text *t, struct slice seal)
+void chat_openai_write_detail(struct text *t, struct slice signature)
 {
 	struct detail detail;
 
-	if (!open_seal(seal, &detail))
+	if (!unwrap_detail(signature, &detail))
 		return;
 	text_literal(t, "{\"type\":");
 	text_json(t, detail.type->name);
 	write_if_said(t, detail.type->text_key, detail.text);
-	write_if_said(t, detail.type->sealed_key, detail.sealed);
+	write_if_said(t, detail.type->encrypted_key, detail.encrypted);
 	write_if_said(t, SLICE("id"), detail.id);
 	write_if_said(t, SLICE("format"), detail.format);
 	if (is_index(detail.index))
@@ -153,13 +153,13 @@ void chat_openai_write_details(struct text *t, const struct chat_parts *parts)
 	bool first = true;
 
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		struct slice seal = part->kind == CHAT_REDACTED_THINKING ? part->text : part->signature;
+		struct slice signature = part->kind == CHAT_REDACTED_THINKING ? part->text : part->signature;
 
-		if (seal_is_on_output(part) || !chat_openai_is_detail(seal))
+		if (signature_is_on_output(part) || !chat_openai_is_detail(signature))
 			continue;
 		text_string(t, first ? ",\"reasoning_details\":[" : ",");
 		first = false;
-		chat_openai_write_detail(t, seal);
+		chat_openai_write_detail(t, signature);
 	}
 	text_string(t, first ? "" : "]");
 }
@@ -180,7 +180,7 @@ int chat_openai_read_details(const struct json_parser *p, struct chat *chat, str
 			return chat->err;
 		if (!thought->text.data)
 			thought->text = SLICE("");
-		thought->signature = make_seal(chat->arena, chat->provider, &detail);
+		thought->signature = wrap_detail(chat->arena, chat->provider, &detail);
 		if (!thought->signature.data)
 			return -ENOMEM;
 	}
@@ -198,7 +198,7 @@ struct held_detail {
 
 static bool is_continued(const struct held_detail *held, const struct detail *piece)
 {
-	return held && !held->detail.sealed.size && held->detail.type == piece->type &&
+	return held && !held->detail.encrypted.size && held->detail.type == piece->type &&
 	       slice_equal(held->detail.index, piece->index);
 }
 
@@ -226,7 +226,7 @@ static int hold(struct chat_reader *reader, const struct detail *piece)
 	if (!keep_first(arena, &held->detail.format, piece->format) ||
 		!keep_first(arena, &held->detail.id, piece->id) ||
 		!keep_first(arena, &held->detail.index, piece->index) ||
-		!keep_first(arena, &held->detail.sealed, piece->sealed) ||
+		!keep_first(arena, &held->detail.encrypted, piece->encrypted) ||
 		!arena_text_reserve(arena, &held->text, piece->text.size))
 		return -ENOMEM;
 	text_add(&held->text, piece->text);
@@ -257,7 +257,7 @@ int chat_openai_tell_details(const struct chat_telling *t)
 	if (t->choice)
 		return 0;
 	for (; reader->first_detail; reader->first_detail = reader->first_detail->next) {
-		event.text = make_seal(reader->arena, reader->provider, &reader->first_detail->detail);
+		event.text = wrap_detail(reader->arena, reader->provider, &reader->first_detail->detail);
 		if (!event.text.data)
 			return -ENOMEM;
 		chat_tell(t, event);

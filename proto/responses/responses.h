@@ -14,7 +14,7 @@
 /* Before a signature and before redacted data in `encrypted_content`. */
 #define RESPONSES_SIGNATURE_MARK SLICE("tollgate1.signature.")
 #define RESPONSES_REDACTED_MARK SLICE("tollgate1.redacted.")
-#define RESPONSES_GEMINI_MARK SLICE("tollgate1.signature.tollgate1.gemini.") /* the first, then SEAL_GEMINI_MARK */
+#define RESPONSES_GEMINI_MARK SLICE("tollgate1.signature.tollgate1.gemini.") /* the first, then SIGNATURE_GEMINI_MARK */
 /* The other way: a provider's own reasoning item as a signature is this mark, its id, "." and its encrypted_content. */
 #define RESPONSES_OPENAI_MARK SLICE("tollgate1.openai.")
 

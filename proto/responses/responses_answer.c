@@ -3,7 +3,7 @@
 
 #include "core/arena_text.h"
 #include "proto/chat/media_type.h"
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 #include "proto/repair/nesting.h"
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
@@ -412,7 +412,7 @@ static void write_reasoning(struct text *t, const struct chat_frame *frame, uint
 	text_char(t, ']');
 	if (sealed.size) {
 		text_literal(t, ",\"encrypted_content\":");
-		seal_write(t, mark, sealed);
+		signature_write(t, mark, sealed);
 	}
 	text_char(t, '}');
 }
@@ -421,7 +421,7 @@ static void write_thought(struct text *t, const struct chat_frame *frame, uint32
 {
 	if (part->kind == CHAT_REDACTED_THINKING)
 		write_reasoning(t, frame, place, SLICE_NONE, RESPONSES_REDACTED_MARK, part->text);
-	else if (seal_is_carried_by(part))
+	else if (signature_is_carried_by(part))
 		write_reasoning(t, frame, place, part->text, RESPONSES_GEMINI_MARK, part->next->signature);
 	else
 		write_reasoning(t, frame, place, part->text, RESPONSES_SIGNATURE_MARK, part->signature);
@@ -501,11 +501,11 @@ static void write_items(const struct chat_answer *answer, const struct chat_fram
 			part = write_message(t, frame, place, part, answer->finish);
 			continue;
 		}
-		if (seal_is_on_output(part) && !seal_written) {
+		if (signature_is_on_output(part) && !seal_written) {
 			write_reasoning(t, frame, place++, SLICE_NONE, RESPONSES_GEMINI_MARK, part->signature);
 			text_char(t, ',');
 		}
-		seal_written = seal_is_carried_by(part);
+		seal_written = signature_is_carried_by(part);
 		if (part->kind == CHAT_IMAGE) {
 			write_image(t, frame, place, part);
 		} else if (part->kind == CHAT_TOOL_CALL) {

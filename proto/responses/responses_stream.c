@@ -232,7 +232,7 @@ static void close_item(
 		close_search(w, out);
 	} else if (w->open == CHAT_TOOL_CALL) {
 		close_arguments(w, frame, out);
-	} else if (w->kept.sealed) {
+	} else if (w->kept.in_signature) {
 		keep(w, SLICE("\""), out);
 	} else {
 		close_part(w, frame, out);
@@ -248,7 +248,7 @@ static void close_item(
 	keep(w, SLICE("}"), out);
 	write_item_event(w, "response.output_item.done", kept_from(w, w->kept.item_at), "", out);
 	w->open = -1;
-	w->kept.sealed = false;
+	w->kept.in_signature = false;
 }
 
 /* ---- opening ------------------------------------------------------------------------------------------------ */
@@ -285,7 +285,7 @@ static void open_said(struct chat_writer *w, int kind, const struct chat_frame *
 	char memory[EVENT_BYTES];
 	struct text item = text_over(memory, sizeof(memory));
 
-	if (w->open == kind && !w->kept.sealed)
+	if (w->open == kind && !w->kept.in_signature)
 		return;
 	if (is_said(w->open) && is_said(kind)) {
 		close_part(w, frame, out);
@@ -350,7 +350,7 @@ static void seal(struct chat_writer *w, struct slice mark, const struct chat_fra
 	char memory[EVENT_BYTES];
 	struct text item = text_over(memory, sizeof(memory));
 
-	if (w->open == CHAT_THINKING && !w->kept.sealed) {
+	if (w->open == CHAT_THINKING && !w->kept.in_signature) {
 		close_part(w, frame, out);
 	} else {
 		close_item(w, "completed", SLICE_NONE, frame, out);
@@ -361,7 +361,7 @@ static void seal(struct chat_writer *w, struct slice mark, const struct chat_fra
 	}
 	keep(w, SLICE("],\"encrypted_content\":\""), out);
 	keep(w, mark, out);
-	w->kept.sealed = true;
+	w->kept.in_signature = true;
 }
 
 /* The bytes as the inside of a JSON string, by way of `out`, which keeps nothing of them. */
@@ -587,7 +587,7 @@ size_t responses_event_room(const struct chat_writer *w, const struct chat_event
 		return w->open == CHAT_TEXT ? 0 : 3 * open_bytes;
 	case CHAT_EVENT_THINKING:
 	case CHAT_EVENT_SIGNATURE:
-		return w->open == CHAT_THINKING && !kept->sealed && event->kind == CHAT_EVENT_THINKING ? 0
+		return w->open == CHAT_THINKING && !kept->in_signature && event->kind == CHAT_EVENT_THINKING ? 0
 												       : 3 * open_bytes;
 	case CHAT_EVENT_ARGUMENTS:
 	case CHAT_EVENT_FINISH:
@@ -624,7 +624,7 @@ void responses_write_event(
 		write_piece(w, CHAT_THINKING, event->text, frame, out);
 		break;
 	case CHAT_EVENT_SIGNATURE:
-		if (w->open != CHAT_THINKING || !w->kept.sealed || event->first_piece)
+		if (w->open != CHAT_THINKING || !w->kept.in_signature || event->first_piece)
 			seal(w, RESPONSES_SIGNATURE_MARK, frame, out);
 		keep_escaped(w, event->text, out);
 		break;

@@ -29,7 +29,7 @@ struct payload {
 	struct payload_counts counts;
 	struct slice tools, tool_names; /* as struct chat_reader has them */
 	bool stream;
-	bool without_seals; /* a provider could not read its sealed thoughts: they are left out */
+	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	struct openai_media media;
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */

@@ -97,8 +97,8 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 {
 	struct payload *payload = attempt->payload;
 
-	if (cause == CAUSE_FOREIGN_SEAL && payload_is_chat(payload) && !payload->without_seals) {
-		payload->without_seals = true;
+	if (cause == CAUSE_FOREIGN_SEAL && payload_is_chat(payload) && !payload->without_signatures) {
+		payload->without_signatures = true;
 		return true;
 	}
 	if (payload->form)

@@ -4,7 +4,7 @@
  */
 #include "route/attempt/internal.h"
 
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 #include "proto/fit/fit.h"
 #include "route/attempt/defaults.h"
 #include "route/attempt/trace.h"
@@ -72,7 +72,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 		.json = payload->json,
 		.arena = &attempt->request->arena,
 		.provider = candidate->provider->name,
-		.without_seals = payload->without_seals,
+		.without_signatures = payload->without_signatures,
 	};
 }
 
@@ -199,14 +199,14 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	return add_dropped(attempt, fit.chat);
 }
 
-/* A count is fitted only if its history has seals of the gateway's, and then as the call itself would be. */
+/* A count is fitted only if its history has signatures of the gateway's, and then as the call itself would be. */
 static int fit_count_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
 {
 	struct payload *payload = attempt->payload;
 	struct fit fit;
 	int err;
 
-	if (payload->api != API_COUNT_TOKENS || !seal_is_in(payload->body))
+	if (payload->api != API_COUNT_TOKENS || !signature_mark_is_in(payload->body))
 		return 0;
 	fit = fit_of(attempt, target);
 	target->lacks_formats = 0;

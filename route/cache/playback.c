@@ -20,9 +20,9 @@ enum mark {
 	MARK_UNREAD = 1,
 	MARK_REASONING = 2,
 	MARK_STOP_SEQUENCE = 4,
-	MARK_CITED = 8,        /* the citations of Messages, which are not read */
-	MARK_IMAGE = 16,       /* Messages has none */
-	MARK_GEMINI_SEAL = 32, /* a client of chat completions looks for it in the call */
+	MARK_CITED = 8,             /* the citations of Messages, which are not read */
+	MARK_IMAGE = 16,            /* Messages has none */
+	MARK_GEMINI_SIGNATURE = 32, /* a client of chat completions looks for it in the call */
 };
 
 /* A text cannot be taken for a name, since its quotes are escaped. */
@@ -41,7 +41,7 @@ static uint64_t find_marks(const struct cache_survey *survey, struct slice answe
 		{SLICE_INIT("\"cited_text\""), MARK_CITED},
 		{SLICE_INIT("\"image_url\""), MARK_IMAGE},
 		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
-		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SEAL},
+		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE},
 	};
 	uint64_t marks = survey->marks;
 
@@ -76,7 +76,7 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 	if (api == API_MESSAGES)
 		lost |= MARK_IMAGE;
 	if (api == API_CHAT_COMPLETIONS)
-		lost |= MARK_GEMINI_SEAL;
+		lost |= MARK_GEMINI_SIGNATURE;
 	return !lost || !(find_marks(&entry->survey, entry->answer) & lost);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Which credential served a conversation last. A provider's prompt cache and sealed thoughts belong to one account, so
+ * Which credential served a conversation last. A provider's prompt cache and signatures belong to one account, so
  * later turns go there again. All shards share one table of fixed size without a lock. A conversation that loses its
  * slot is balanced like a new one. A cluster uses no table, but a hash from the first turn on.
  */
@@ -19,7 +19,7 @@ struct sticky_table {
 /* The same for each turn of the chat in the view, and never 0: a hash of the key and the first user message's texts. */
 uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, const char *key_id);
 
-/* Whether that chat has cache marks or sealed thoughts, or a history that providers cache unasked. */
+/* Whether that chat has cache marks or signatures, or a history that providers cache unasked. */
 bool sticky_is_needed(const struct json_parser *json, json_ref messages);
 
 /* Whether it is needed now or may be for the next turn: the chat is long, or has tools or thoughts. */

@@ -1,7 +1,7 @@
 /* See walk.h. */
 #include "route/guardrails/walk.h"
 
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 #include "proto/responses/responses.h"
 
 enum member_trait {
@@ -12,7 +12,7 @@ enum member_trait {
 	MEMBER_ECHO = 128,
 	MEMBER_LOGPROBS = 256,
 	MEMBER_MOSTLY_CODE = 512, /* an id or encoded bytes in the protocols, but a usual name in documents too */
-	MEMBER_SEALED = 1024,     /* encrypted, but for what responses_is_plain() knows */
+	MEMBER_ENCRYPTED = 1024,  /* encrypted, but for what responses_is_plain() knows */
 };
 
 #define MEMBER(name, traits)                                                                                           \
@@ -67,7 +67,7 @@ static const struct {
 	MEMBER("previous_message_id", MEMBER_NO_TEXT),
 	MEMBER("signature", MEMBER_MOSTLY_CODE),
 	MEMBER("thought_signature", MEMBER_NO_TEXT),
-	MEMBER("encrypted_content", TEXT_PROSE | MEMBER_SEALED),
+	MEMBER("encrypted_content", TEXT_PROSE | MEMBER_ENCRYPTED),
 	MEMBER("url", MEMBER_NO_TEXT),
 	MEMBER("image_url", MEMBER_NO_TEXT),
 	MEMBER("file_url", MEMBER_NO_TEXT),
@@ -147,7 +147,7 @@ static bool is_detail(const struct walk *walk, const struct place *place, struct
 		string = slice_after(string, RESPONSES_SIGNATURE_MARK.size);
 	else if (!slice_equal(place->key, SLICE("signature")))
 		return false;
-	return slice_starts_with(string, SEAL_DETAIL_MARK) && memchr(string.data, ' ', string.size);
+	return slice_starts_with(string, SIGNATURE_DETAIL_MARK) && memchr(string.data, ' ', string.size);
 }
 
 /* The ids and the provider's signature before that text stay as they are. An answer has the text as thinking, too. */
@@ -173,13 +173,13 @@ static void visit_text(struct walk *walk, const struct place *place, struct slic
 	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
 	struct slice edited;
 
-	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_SEALED)) && is_detail(walk, place, bytes)) {
+	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_ENCRYPTED)) && is_detail(walk, place, bytes)) {
 		visit_detail(walk, place, bytes);
 		return;
 	}
 	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
 		return;
-	if ((traits & MEMBER_SEALED) && !responses_is_plain(type_of(walk, place->up), bytes))
+	if ((traits & MEMBER_ENCRYPTED) && !responses_is_plain(type_of(walk, place->up), bytes))
 		return;
 	if (slice_equal(place->key, SLICE("input")) && is_tool_call(walk, place->up))
 		piece.traits = (traits & TEXT_JSON) | TEXT_OF_TOOL;

@@ -114,7 +114,8 @@
 			MESSAGE_END("'end_turn'", HOPS(output))                                                        \
 	}
 
-/* OpenRouter's reasoning details: Claude's thought ends with its signature, and Gemini's seal may follow the call. */
+/* OpenRouter's reasoning details: Claude's thought ends with its signature, and Gemini's signature may follow the call.
+ */
 #define DETAIL(members) "'reasoning_details':[{" members ",'index':0}]"
 #define CLAUDE_DETAIL(members) DETAIL("'type':'reasoning.text'," members ",'format':'anthropic-claude-v1'")
 #define THOUGHT(text) "'reasoning':'" text "'," CLAUDE_DETAIL("'text':'" text "'")

@@ -25,9 +25,9 @@ struct mock_script {
 	struct step steps[STEPS_MAX];
 };
 
-/* Where each API has its tools, a tool its parameters, and a history the seal of a thought. */
+/* Where each API has its tools, a tool its parameters, and a history the signature of a thought. */
 static const struct api {
-	const char *name, *parameters, *tools[5], *seal;
+	const char *name, *parameters, *tools[5], *signature;
 } apis[MOCK_PATHS] = {
 	[MOCK_CHAT] = {"chat", "parameters.properties.*", {"tools.*.function"}},
 	[MOCK_MESSAGES] = {"messages", "input_schema.properties.*", {"tools.*"}, "messages.*.content.*.signature"},
@@ -203,13 +203,13 @@ static void count_tokens(struct mock_turn *turn, const struct mock_request *r, b
 static void print_bill(
 	const struct mock_request *r, const struct json_parser *p, const struct mock_turn *turn, ptrdiff_t step)
 {
-	const char *seal = apis[r->path].seal;
+	const char *signature = apis[r->path].signature;
 
 	printf("{\"step\":%td,\"api\":\"%s\",\"model\":\"%.*s\",\"input\":%" PRIu64 ",\"cached\":%" PRIu64
 	       ",\"written\":%" PRIu64 ",\"output\":%" PRIu64 ",\"thinking\":%" PRIu64 ",\"thought_came_back\":%s}\n",
 		step, apis[r->path].name, (int)r->model.size, r->model.data, turn->input_tokens, turn->cached_tokens,
 		turn->written_tokens, turn->output_tokens, turn->thinking_tokens,
-		seal && mock_find(p, 0, seal) != JSON_NONE ? "true" : "false");
+		signature && mock_find(p, 0, signature) != JSON_NONE ? "true" : "false");
 	fflush(stdout);
 }
 

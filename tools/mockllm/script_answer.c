@@ -2,7 +2,7 @@
  * A script's turn as the events of each API. In the templates ' stands for a quote, and $ with a letter for:
  *
  *   $d id   $m model   $n the tool's name   $x index of the block or item   $q sequence number   $s signature
- *   $c the content as a JSON string   $r the same as it is   $p a piece of it   $e it, sealed
+ *   $c the content as a JSON string   $r the same as it is   $p a piece of it   $e it, encrypted
  *   $I input tokens   $F those that no cache has   $C cached   $W written   $O output   $T thinking   $V visible
  *   $A all tokens   $R the list's reasoning item, if there is one   $G Gemini's signature, if the model signs
  */
@@ -87,7 +87,7 @@ static const struct form responses = {
 
 #define CHUNK(members)                                                                                                 \
 	"data: {'id':'chatcmpl-$d','object':'chat.completion.chunk','created':1790000000,'model':'$m'," members "}\n"  \
-														"\n"
+	"\n"
 #define CHOICE(delta, reason) CHUNK("'choices':[{'index':0,'delta':{" delta "},'finish_reason':" reason "}]")
 #define TOOL_CALL(members) CHOICE("'tool_calls':[{'index':0," members "}]", "null")
 

@@ -33,10 +33,10 @@ static int fit_row(struct fixture *f, const struct row *row, struct fit *fit, st
 	return fit_passing(fit, row->rules == &fit_responses ? API_RESPONSES : api, &(struct api_request){0}, edits);
 }
 
-static void check(struct fixture *f, const struct row *rows, size_t count, bool without_seals)
+static void check(struct fixture *f, const struct row *rows, size_t count, bool without_signatures)
 {
 	for (size_t i = 0; i < count; i++) {
-		struct fit fit = {.arena = &f->arena, .without_seals = without_seals};
+		struct fit fit = {.arena = &f->arena, .without_signatures = without_signatures};
 		struct json_edits edits;
 		struct arena empty;
 
@@ -49,7 +49,7 @@ static void check(struct fixture *f, const struct row *rows, size_t count, bool 
 		expect_text(i, json_edited_copy(&edits, json_document(f->parser), &f->arena),
 			requoted(f, rows[i].sent).data);
 		arena_init(&empty, &f->pool, 0);
-		fit = (struct fit){.arena = &empty, .without_seals = without_seals};
+		fit = (struct fit){.arena = &empty, .without_signatures = without_signatures};
 		if (rows[i].dropped[0])
 			assert_int_equal(fit_row(f, &rows[i], &fit, &edits), -ENOMEM);
 		arena_fini(&empty);
@@ -128,7 +128,7 @@ static void messages(void **state)
 	check(*state, rows, COUNT(rows), false);
 }
 
-static void seals_left_out(void **state)
+static void signatures_left_out(void **state)
 {
 	static const struct row rows[] = {
 		{&fit_anthropic, &budget_claude,
@@ -152,7 +152,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(chat_completions_and_responses),
 		cmocka_unit_test(messages),
-		cmocka_unit_test(seals_left_out),
+		cmocka_unit_test(signatures_left_out),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

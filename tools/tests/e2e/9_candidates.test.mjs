@@ -52,7 +52,7 @@ const SAID = { role: "assistant", content: "Hello" };
 const toClaude = (messages) => [MESSAGES, { model: "claude", max_tokens: 9, messages }];
 const toResponses = (input, more) => [RESPONSES, { model: "gpt", store: false, input, ...more }];
 const toChat = (model) => (messages) => [CHAT, { model, messages }];
-const SEALED = [
+const SIGNED = [
   [toClaude, [{ role: "assistant", content: [THOUGHT, { type: "text", text: "Hello" }] }, user("More.")]],
   [toChat("claude"), [{ ...SAID, thinking_blocks: [THOUGHT] }, user("More.")]],
   [toResponses, [{ type: "reasoning", id: "rs_1", summary: [], encrypted_content: THOUGHT.signature }, SAID, user("More.")]],
@@ -136,7 +136,7 @@ const tests = {
   },
 
   async "a conversation stays with the credential that served it"(world) {
-    for (const [index, [request, history]] of [...SEALED, ...CACHED].entries()) {
+    for (const [index, [request, history]] of [...SIGNED, ...CACHED].entries()) {
       for (const home of ["a", "b", "c"]) {
         const opening = user(`Conversation ${index} at ${home}.`);
         await world.answer(({ secret }) => !secret.endsWith(home) && [409, ""]);
@@ -149,7 +149,7 @@ const tests = {
   },
 
   async "thoughts that the provider cannot read are left out, once"(world) {
-    for (const [request, history] of SEALED) {
+    for (const [request, history] of SIGNED) {
       const error = request === toResponses ? { code: "invalid_encrypted_content", message: "It could not be verified." }
         : { type: "invalid_request_error", message: "messages.1.content.0: Invalid `signature` in `thinking` block" };
       await world.answer(() => [400, { error }]);

@@ -62,7 +62,7 @@ async function finishes(build, agent, { model, api, options = "", steps = copyin
   assert.equal(code, 0, told("the agent failed"));
   assert.deepEqual(bill.filter(({ step }) => step !== steps.length).map((line) => [line.step, line.model, line.api]),
     steps.map((_, step) => [step, model, api]));
-  if (api !== "chat" && !agent.dropsSeals)
+  if (api !== "chat" && !agent.dropsSignatures)
     assert.ok(bill.findLast(({ step }) => step !== steps.length).thought_came_back, told("the model's reasoning was lost"));
   assert.equal(owner(left), `${ADDRESS}\n`);
   assert.ok(stdout.includes(REPORT.text), told("the agent did not report"));
@@ -87,8 +87,8 @@ function compacts(build, agent, target, steps) {
 
 // Behind the compaction only the summary has the address.
 const SUMMARY = [{ when: `Maintainer: ${MASKED}`, text: "Handed over: $1" }, writeOwner(CODEX, "Handed over")];
-// OpenAI seals its summary, so the gateway cannot put an address back into it.
-const SEALED_SUMMARY = [
+// OpenAI encrypts its summary, so the gateway cannot put an address back into it.
+const ENCRYPTED_SUMMARY = [
   { when: "compaction_trigger", text: "Go on" },
   { when: Buffer.from("Go on").toString("hex"), ...CODEX_6.shell("cut -d ' ' -f 2 TEAM >OWNER && echo copied $((6 * 7))") },
 ];
@@ -125,12 +125,12 @@ const cases = [
   ["Codex with gpt-5.5", (build) => finishes(build, CODEX, { model: "gpt-5.5", api: "responses", options: "--model gpt-5.5 -c web_search=disabled" })],
   ...each([ANTHROPIC, GEMINI, LOCAL], "Codex with", (build, target) => finishes(build, CODEX, chosen(target))),
   ...each([ANTHROPIC, GEMINI, LOCAL], "Codex compacts with", (build, target) => compacts(build, CODEX, chosen(target), SUMMARY)),
-  ...each([OPENAI], "Codex compacts with", (build, target) => compacts(build, CODEX_6, chosen(target), SEALED_SUMMARY)),
+  ...each([OPENAI], "Codex compacts with", (build, target) => compacts(build, CODEX_6, chosen(target), ENCRYPTED_SUMMARY)),
 
   ["opencode with its configured model", (build) => finishes(build, OPENCODE, ANTHROPIC)],
   ...each([OPENAI, GEMINI], "opencode with", (build, target) => finishes(build, OPENCODE, chosen(target, "tollgate/"))),
   ...each([LOCAL, ANTHROPIC, OPENAI, GEMINI], "opencode by chat completions with",
-    (build, target) => finishes(build, { ...OPENCODE, dropsSeals: true }, chosen(target, "tollgate-chat/"))),
+    (build, target) => finishes(build, { ...OPENCODE, dropsSignatures: true }, chosen(target, "tollgate-chat/"))),
 ];
 
 // A suite for each case, so that a part of a name selects cases.

@@ -78,7 +78,7 @@ const tests = {
     assert.equal(turn[0].content.at(-1).text, "Fine.");
   }),
 
-  "no other provider gets a seal, in one attempt, and the header names it": translated((world, dialect, stream) =>
+  "no other provider gets a signature, in one attempt, and the header names it": translated((world, dialect, stream) =>
     checkEach([[GEMINI, "tool", LLAMA], [ROUTED_CLAUDE, "signed-detail", GEMINI]], async ([model, option, other]) => {
       const { history } = await firstTurn(world, dialect, option, { model, stream });
       await checkEach([CLAUDE, GPT, BEDROCK, "mock", "together/deepseek-v4-pro", other], async (next) => {
@@ -98,7 +98,7 @@ const tests = {
     assert.doesNotMatch(await world.mock.last(), /tollgate1/);
   },
 
-  "a seal that a client has damaged is left out": (world) => checkEach(["tollgate1.detail.", "tollgate1.detail.0|x|||| y", "tollgate1.other.x"], async (signature) => {
+  "a signature that a client has damaged is left out": (world) => checkEach(["tollgate1.detail.", "tollgate1.detail.0|x|||| y", "tollgate1.other.x"], async (signature) => {
     const history = [{ role: "user", content: "Hi" }, { role: "assistant", content: [{ type: "thinking", thinking: "", signature }, { type: "text", text: "Yes" }] }, { role: "user", content: "Hi" }];
     const { sent, dropped } = await ask(world, DIALECTS.messages, history, { model: ROUTED_CLAUDE });
     assert.deepEqual([JSON.parse(sent).messages[1], dropped], [{ role: "assistant", content: "Yes" }, "thinking"]);
@@ -116,7 +116,7 @@ const tests = {
     assert.match(dropped, /reasoning_items/);
   }),
 
-  "previous_response_id keeps the seals and the plain thinking of a translated answer": (world) => checkEach([false, true], async (stream) => {
+  "previous_response_id keeps the signatures and the plain thinking of a translated answer": (world) => checkEach([false, true], async (stream) => {
     assert.match(JSON.stringify((await continueById(world, GEMINI, GEMINI, stream)).sent), /"thoughtSignature":"c2lnbmF0dXJl"/);
     assert.deepEqual((await continueById(world, ROUTER, ROUTER, stream, "late-detail")).sent.messages[1].reasoning_details, [GEMINI_DETAIL]);
     assert.equal((await continueById(world, ROUTED_DEEPSEEK, ROUTED_DEEPSEEK, stream)).sent.messages[1].reasoning_content, "I have to name lanes.");
@@ -151,7 +151,7 @@ async function sentOf(world, path, body) {
 }
 
 const guarded = {
-  "guardrails treat the text in a seal as any other, and leave its signature alone": (world) => checkEach(["messages", "responses"], async (name) => {
+  "guardrails treat the text in a signature as any other, and leave its signature alone": (world) => checkEach(["messages", "responses"], async (name) => {
     const dialect = DIALECTS[name], question = dialect.say("user", [{ text: "ada@example.com" }]);
     const send = (history) => dialect.send(world, dialect.body(history, { model: "router" }));
     const { turn } = await send(question);

@@ -1,29 +1,29 @@
-/* Which provider can read a sealed thought (proto/chat/seal.h), and the form in which it wants one back. */
+/* Which provider can read a signature (proto/chat/signature.h), and the form in which it wants one back. */
 #include "proto/fit/internal.h"
 
-#include "proto/chat/seal.h"
+#include "proto/chat/signature.h"
 #include "proto/responses/responses.h"
 
-static bool takes_detail(const struct fit *fit, struct slice seal)
+static bool takes_detail(const struct fit *fit, struct slice signature)
 {
-	return !fit->without_seals && fit->rules->is_proxy && fit->provider && chat_openai_is_detail(seal) &&
-	       chat_openai_owns_detail(fit->provider, seal);
+	return !fit->without_signatures && fit->rules->is_proxy && fit->provider && chat_openai_is_detail(signature) &&
+	       chat_openai_owns_detail(fit->provider, signature);
 }
 
-static bool takes_gemini_seals(const struct fit *fit)
+static bool takes_gemini_signatures(const struct fit *fit)
 {
-	return !fit->without_seals && fit->rules->seals == FIT_SEALS_GEMINI &&
+	return !fit->without_signatures && fit->rules->signatures == FIT_SIGNATURES_GEMINI &&
 	       (!fit->rules->is_proxy || fit->target->traits.vendor == VENDOR_GOOGLE);
 }
 
-bool fit_takes_seal(const struct fit *fit, struct slice signature)
+bool fit_takes_signature(const struct fit *fit, struct slice signature)
 {
-	if (fit->without_seals || !signature.size)
+	if (fit->without_signatures || !signature.size)
 		return false;
-	if (!slice_starts_with(signature, SEAL_MARK))
-		return fit->rules->seals == FIT_SEALS_CLAUDE;
+	if (!slice_starts_with(signature, SIGNATURE_MARK))
+		return fit->rules->signatures == FIT_SIGNATURES_CLAUDE;
 	if (slice_starts_with(signature, RESPONSES_OPENAI_MARK))
-		return fit->rules->seals == FIT_SEALS_OPENAI;
+		return fit->rules->signatures == FIT_SIGNATURES_OPENAI;
 	return takes_detail(fit, signature);
 }
 
@@ -31,7 +31,7 @@ bool fit_takes_seal(const struct fit *fit, struct slice signature)
  * The signature holds all that goes back, as redacted thinking does. Some models want the thought's text beside it.
  * Returns the last part that it has dealt with.
  */
-static struct chat_part *open_detail(struct fit *fit, struct chat_parts *parts, struct chat_part *thought)
+static struct chat_part *keep_as_detail(struct fit *fit, struct chat_parts *parts, struct chat_part *thought)
 {
 	struct chat_part *detail = thought;
 
@@ -53,12 +53,12 @@ static struct chat_part *open_detail(struct fit *fit, struct chat_parts *parts, 
 /* Gemini takes the signature alone, so the thought becomes an empty text, which is left out without a word. */
 static void sign_output(struct chat_part *output, struct chat_part *thought)
 {
-	output->signature = slice_after(thought->signature, SEAL_GEMINI_MARK.size);
+	output->signature = slice_after(thought->signature, SIGNATURE_GEMINI_MARK.size);
 	*thought =
 		(struct chat_part){.next = thought->next, .kind = CHAT_TEXT, .cache_control = thought->cache_control};
 }
 
-void fit_open_seals(struct fit *fit, struct chat_parts *parts)
+void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts)
 {
 	struct chat_part *thought = NULL; /* whose signature belongs to the next call or image */
 
@@ -69,13 +69,13 @@ void fit_open_seals(struct fit *fit, struct chat_parts *parts)
 		}
 		if (part->kind == CHAT_REDACTED_THINKING && chat_openai_is_detail(part->text))
 			part->text = SLICE(""); /* left out: guardrails read a detail only in a signature */
-		if (part->kind != CHAT_THINKING || !slice_starts_with(part->signature, SEAL_MARK))
+		if (part->kind != CHAT_THINKING || !slice_starts_with(part->signature, SIGNATURE_MARK))
 			continue;
-		if (slice_starts_with(part->signature, SEAL_GEMINI_MARK) && takes_gemini_seals(fit))
+		if (slice_starts_with(part->signature, SIGNATURE_GEMINI_MARK) && takes_gemini_signatures(fit))
 			thought = part;
 		else if (takes_detail(fit, part->signature))
-			part = open_detail(fit, parts, part);
-		else if (!fit_takes_seal(fit, part->signature)) /* its text may still go back */
+			part = keep_as_detail(fit, parts, part);
+		else if (!fit_takes_signature(fit, part->signature)) /* its text may still go back */
 			fit_drop(fit, &part->signature, part->name.data ? part->name : SLICE("thinking"));
 	}
 }
