@@ -5,6 +5,7 @@
 #include "tools/catalog/list_fetch.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,11 +19,15 @@ struct provider_list {
 	uint64_t due_ns;
 };
 
-/* The thread owns `fetch` and `result` until it is joined. */
+/*
+ * One thread makes all retries, because a thread that has spoken TLS leaves its heap behind (tls/secret_heap.c). It
+ * owns `fetch` and `result` from `asked` until `answered`.
+ */
 struct list_retry {
 	pthread_t thread;
+	sem_t asked, answered;
 	struct provider_list *list; /* NULL: a reload has asked since */
-	struct list_fetch *fetch;
+	struct list_fetch *fetch;   /* NULL: none is under way */
 	struct list_result result;
 };
 
@@ -152,50 +157,82 @@ static struct list_fetch *open_fetch(const struct provider_list *list, const str
 	return NULL;
 }
 
-static void *run_retry(void *argument)
+static void wait_for(sem_t *semaphore)
+{
+	while (sem_wait(semaphore) < 0) /* a signal has interrupted it */
+		continue;
+}
+
+/* Ends when it is asked without a fetch. */
+static void *run_retries(void *argument)
 {
 	struct list_retry *retry = argument;
 
-	retry->result = list_fetch_run(retry->fetch);
+	for (wait_for(&retry->asked); retry->fetch; wait_for(&retry->asked)) {
+		retry->result = list_fetch_run(retry->fetch);
+		sem_post(&retry->answered);
+	}
+	return NULL;
+}
+
+/* NULL: there is no memory, or no thread. */
+static struct list_retry *open_retry(void)
+{
+	struct list_retry *retry = calloc(1, sizeof(*retry));
+
+	if (!retry)
+		return NULL;
+	sem_init(&retry->asked, 0, 0);
+	sem_init(&retry->answered, 0, 0);
+	if (pthread_create(&retry->thread, NULL, run_retries, retry) == 0)
+		return retry;
+	free(retry);
 	return NULL;
 }
 
 static void start_retry(struct provider_lists *lists, struct provider_list *list, const struct settings *settings)
 {
 	struct list_fetch *fetch = open_fetch(list, settings);
-	struct list_retry *retry = fetch ? malloc(sizeof(*retry)) : NULL;
 
-	if (retry) {
-		*retry = (struct list_retry){.list = list, .fetch = fetch};
-		if (pthread_create(&retry->thread, NULL, run_retry, retry) == 0) {
-			lists->retry = retry;
-			return;
-		}
+	if (fetch && !lists->retry)
+		lists->retry = open_retry();
+	if (!fetch || !lists->retry) {
+		plan_retry(list, fetch != NULL);
+		list_fetch_close(fetch);
+		return;
 	}
-	plan_retry(list, fetch != NULL);
-	list_fetch_close(fetch);
-	free(retry);
+	lists->retry->list = list;
+	lists->retry->fetch = fetch;
+	sem_post(&lists->retry->asked);
 }
 
-/* Its thread has been joined. True: a list has changed. */
-static bool finish_retry(struct provider_lists *lists)
+/* The thread has answered. True: a list has changed. */
+static bool finish_retry(struct list_retry *retry)
 {
-	struct list_retry *retry = lists->retry;
-	bool changed = retry->list && take_result(retry->list, &retry->result);
+	retry->fetch = NULL;
+	if (retry->list)
+		return take_result(retry->list, &retry->result);
+	free(retry->result.models);
+	return false;
+}
 
-	if (!retry->list)
-		free(retry->result.models);
+static void close_retry(struct list_retry *retry)
+{
+	if (retry->fetch) {
+		wait_for(&retry->answered);
+		finish_retry(retry);
+	}
+	sem_post(&retry->asked);
+	pthread_join(retry->thread, NULL);
 	free(retry);
-	lists->retry = NULL;
-	return changed;
 }
 
 bool provider_lists_tick(struct provider_lists *lists, const struct settings *settings)
 {
 	struct provider_list *first = NULL;
 
-	if (lists->retry)
-		return pthread_tryjoin_np(lists->retry->thread, NULL) == 0 && finish_retry(lists);
+	if (lists->retry && lists->retry->fetch)
+		return sem_trywait(&lists->retry->answered) == 0 && finish_retry(lists->retry);
 	for (struct provider_list *list = lists->last_lists; list; list = list->next)
 		if (list->wait_s && (!first || list->due_ns < first->due_ns))
 			first = list;
@@ -211,10 +248,9 @@ void provider_lists_init(struct provider_lists *lists, void (*warn)(void *contex
 
 void provider_lists_fini(struct provider_lists *lists)
 {
-	if (lists->retry) {
-		pthread_join(lists->retry->thread, NULL);
-		finish_retry(lists);
-	}
+	if (lists->retry)
+		close_retry(lists->retry);
+	lists->retry = NULL;
 	while (lists->last_lists) {
 		struct provider_list *list = lists->last_lists;
 

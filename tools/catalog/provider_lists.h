@@ -18,7 +18,7 @@ struct provider_lists {
 	bool offline;                     /* nobody is asked, and the last lists stand */
 	char failure[HTTP_GET_WHY_BYTES]; /* the latest */
 	struct provider_list *last_lists;
-	struct list_retry *retry; /* under way; NULL: none */
+	struct list_retry *retry; /* NULL: nobody has been asked again yet */
 };
 
 void provider_lists_init(struct provider_lists *lists, void (*warn)(void *context, const char *line), void *context);

@@ -1,6 +1,7 @@
 // llama.cpp, Ollama and vLLM as the simulator plays them: their errors, their names, and one that starts after the gateway.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import net from "node:net";
 import { KEY, MASTER_KEY, chat, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "./harness.mjs";
 
 const BREAKER_FAILURES = 3;
@@ -149,6 +150,18 @@ const tests = {
       await eventually(async () => (await post(world, CHAT, chat(model))).status === 200, model, 60000);
     assert.equal((await get(world, "/v1/models/llamacpp/smol")).context_window, 512);
   }, { late: true }),
+
+  "asking again over TLS takes no more memory each time": withEngines(async (world) => {
+    // TLS works in the mappings that no core dump holds. They are measured at each ClientHello.
+    const secretKib = () => [...fs.readFileSync(`/proc/${world.gateway.child.pid}/smaps`, "utf8").matchAll(/^Size: +(\d+) kB[^]*?^VmFlags:(.*)/gm)]
+      .reduce((sum, [, kib, flags]) => sum + (flags.includes(" dd") ? Number(kib) : 0), 0);
+    const sizes = [], server = net.createServer((socket) => socket.once("data", () => (sizes.push(secretKib()), socket.destroy())));
+    await new Promise((resolve) => server.unref().listen(0, "127.0.0.1", resolve));
+    await world.gateway.reload(world.config.replace(/http:[^"]*ollama/, `https://127.0.0.1:${server.address().port}`));
+    await eventually(() => sizes.length >= 4, "the reload's request and three more", 60000);
+    server.close();
+    assert.ok(sizes[1] > 0 && sizes[3] - sizes[1] < 32 << 10, sizes.join());
+  }),
 
   "a late list does not apply an edit of the file": withEngines(async (world) => {
     const edited = world.config.replace(KEY, "another-key");
