@@ -103,13 +103,14 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 	}
 	if (payload->form)
 		return false;
-	if (refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false))
-		return true;
 	if (dialect_refuses_sampling(error))
 		return deployment_leave_out(attempt, OPTION_SAMPLING, true);
 	if (dialect_refuses_thinking(error))
 		return deployment_leave_out(attempt, OPTION_EFFORT, true);
-	return dialect_refuses_effort(error) && deployment_leave_out(attempt, OPTION_EFFORT, false);
+	if (dialect_refuses_effort(error))
+		return deployment_leave_out(attempt, OPTION_EFFORT, false);
+	/* Last, because the refusals above may quote the caller, and their cure would pass for this one's. */
+	return refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false);
 }
 
 static struct slice code_of(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)

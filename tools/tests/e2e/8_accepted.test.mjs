@@ -1,6 +1,7 @@
 // Requests that providers accept, in forms that are their own: the gateway refuses none and loses nothing of them.
 import assert from "node:assert/strict";
-import { chat, openWorld, post } from "./harness.mjs";
+import { KEY, chat, openWorld, post } from "./harness.mjs";
+import { openScripted } from "./scripted_world.mjs";
 
 const sentTo = async (world, path) => (await fetch(`${world.mock.base}/mock/last?path=${path}`)).json();
 const CHAT = "/v1/chat/completions", MISTRAL = `/mistral${CHAT}`;
@@ -121,4 +122,20 @@ const options = {
   extraModels: models.map((id) => `  - { id: ${id}, provider: ${id.split("/")[0]} }\n`).join(""),
 };
 
-export const suites = [{ name: "accepted requests", open: (build) => openWorld(build, options), tests }];
+const SCRIPTED = `providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: upstream-secret }] }]
+models: [{ id: m, provider: own }]
+keys: [{ name: tests, secret: ${KEY} }]
+`;
+const scriptedTests = {
+  async "an error that quotes the caller's word stream_options teaches nothing"(world) {
+    await world.answer(({ body }) => body.reasoning_effort && [400, { error: { message: `invalid reasoning value: '${body.reasoning_effort}'` } }]);
+    assert.equal((await world.ask(CHAT, chat("m", { stream: true, reasoning_effort: "stream_options" }))).status, 200);
+    await world.ask(CHAT, chat("m", { stream: true }));
+    assert.deepEqual(world.calls.map(({ body }) => body.stream_options?.include_usage), [true, true, true]);
+  },
+};
+
+export const suites = [
+  { name: "accepted requests", open: (build) => openWorld(build, options), tests },
+  { name: "refused stream options", open: (build) => openScripted(build, SCRIPTED), tests: scriptedTests },
+];
