@@ -130,7 +130,9 @@ static const struct wording {
 	{CAUSE_UNSUPPORTED, 500, .part = " input is not supported"}, /* llama.cpp: images, audio */
 	{CAUSE_UNSUPPORTED, 500, .part = " requires --jinja flag"}, /* llama.cpp: tools */
 	{CAUSE_UNSUPPORTED, 500, .part = "missing data required for image input"}, /* Ollama */
+	{CAUSE_UNSUPPORTED, 500, .part = "only supports one image"}, /* Ollama */
 	{CAUSE_UNSUPPORTED, 501, .word = "not_supported_error"}, /* llama.cpp: embeddings */
+	{CAUSE_UNSUPPORTED, 501, .part = "does not support embeddings"}, /* Ollama */
 
 	{CAUSE_MISTAKE, 500, .word = "invalid_request_error"},
 	{CAUSE_MISTAKE, 500, .word = "BadRequestError"}, /* vLLM */
@@ -145,6 +147,7 @@ static const struct wording {
 	{CAUSE_MISTAKE, 500, .start = "Cannot use "}, /* llama.cpp: fields that exclude each other */
 	{CAUSE_MISTAKE, 500, .start = "\"prompt\" "}, /* llama.cpp: the input of embeddings */
 	{CAUSE_MISTAKE, 500, .start = "invalid JSON schema in format"}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .start = "invalid format: "}, /* Ollama */
 	{CAUSE_MISTAKE, 500, .part = "no input provided"}, /* Ollama */
 	{CAUSE_MISTAKE, 500, .part = "image: unknown format"}, /* Ollama */
 

@@ -54,6 +54,8 @@ static const struct refusal ollama_refusals[] = {
 	{"'reasoning_effort':'none'", .status = 0},
 	{"'reasoning_effort':", OLLAMA(400, "invalid_request_error", "`smol:latest` does not support thinking")},
 	{"'type':'nope'", OLLAMA(500, "api_error", "invalid JSON schema in format")},
+	{"'schema':[]",
+		OLLAMA(500, "api_error", "invalid format: `[]`; expected `json` or a valid JSON Schema object")},
 	{"'input':''", OLLAMA(500, "api_error", "Failed to create new sequence: no input provided")},
 	/* Reported. */
 	{"[mock-bad-call]", OLLAMA(500, "api_error", "error parsing tool call: raw={`city`:}], err=invalid character")},

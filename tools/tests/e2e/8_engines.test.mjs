@@ -59,6 +59,7 @@ const MISTAKES = {
   "a history that the template refuses": ["llamacpp/smol", CHAT, says("[mock-template]"), 400, null, /roles must alternate/],
   "an exception without a row": ["llamacpp/smol", CHAT, format({ type: "string", pattern: "^(?=a)$" }), 502, "upstream_error", /Failed to parse input/],
   "a wrong schema": ["ollama/smol", CHAT, format({ type: "nope" }), 400, null, /invalid JSON schema/],
+  "a schema that is no object": ["ollama/smol", CHAT, format([]), 400, null, /invalid format/],
   "a tool call that the model spoils": ["ollama/smol", CHAT, says("[mock-bad-call]"), 502, "upstream_error", /error parsing tool call/],
   "a long prompt, told in a line of its own": ["bare-line-of-error", CHAT, { ...says("Hi"), stream: true }, 400, "context_length_exceeded", /context size/],
 };
