@@ -143,6 +143,16 @@ struct config_node *draft_read_body(struct draft *d)
 	return tree && respell(d, tree) ? tree : NULL;
 }
 
+void draft_merge(struct config_node *tree, const struct config_node *patch)
+{
+	struct config_node *budget = (struct config_node *)(uintptr_t)config_member(tree, "budget");
+
+	/* Whoever names these tokens sets them, also to the default. */
+	if (budget && config_member(config_member(patch, "budget"), "reserve_output_tokens"))
+		json_config_take(budget, "reserve_output_set");
+	json_config_merge(tree, patch);
+}
+
 bool draft_set_text(struct draft *d, struct config_node *body, const char *name, struct slice text)
 {
 	const struct config_node *given = config_member(body, name);

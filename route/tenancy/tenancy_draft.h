@@ -34,6 +34,9 @@ bool draft_is_sound(struct draft *draft);
 /* The body as a tree, with what may be spelt in two ways spelt in one. NULL: refused. */
 struct config_node *draft_read_body(struct draft *draft);
 
+/* As json_config_merge(), for the settings of a tenant or an endpoint. */
+void draft_merge(struct config_node *tree, const struct config_node *patch);
+
 /* A member is what the path says; a body that says otherwise is refused. False: refused. */
 bool draft_set_text(struct draft *draft, struct config_node *body, const char *name, struct slice text);
 

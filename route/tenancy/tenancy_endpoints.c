@@ -141,7 +141,7 @@ bool draft_put_endpoint(struct draft *d, struct config_node *project)
 	if (!entry)
 		return draft_refuse_memory(d);
 	if (patch)
-		json_config_merge(entry->value, body);
+		draft_merge(entry->value, body);
 	else
 		entry->value = body;
 	json_config_put(list, entry);

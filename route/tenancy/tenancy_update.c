@@ -333,7 +333,7 @@ static bool update_stored(struct draft *d, const void *item, struct tenant *befo
 
 	if (!tree)
 		return draft_refuse_tree(d);
-	json_config_merge(tree, patch);
+	draft_merge(tree, patch);
 	return store_tree(d, "update", item, before, tree);
 }
 
