@@ -107,15 +107,23 @@ static int64_t least_nusd(const struct call *call, const struct candidate *candi
 	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
 }
 
-/* What is reserved beyond the candidate's least output. */
+/* What the budget for one request allows beyond the candidate's least output. */
+static int64_t allowed_nusd(const struct call *call, const struct candidate *candidate)
+{
+	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
+
+	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate);
+}
+
+/* What is reserved beyond the candidate's least output. Attempts of two payers may have reserved more than is allowed.
+ */
 static int64_t spare_nusd(const struct call *call, const struct candidate *candidate)
 {
 	const struct limit_ask *reserved = &call->limits.key.ask;
+	int64_t nusd = price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd;
 
-	if (allowance_of(call, candidate))
-		return call->budget.drawn_nusd;
-	return (price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd) -
-	       least_nusd(call, candidate);
+	nusd = allowance_of(call, candidate) ? call->budget.drawn_nusd : nusd - least_nusd(call, candidate);
+	return MIN(nusd, allowed_nusd(call, candidate));
 }
 
 static void ask_for_tokens(struct call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
@@ -161,14 +169,12 @@ static bool changes_payer(const struct call *call, const struct candidate *candi
 static enum admission reserve_least(struct call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
-	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
 	enum admission admission = ADMISSION_REFUSED;
-	bool same_payer = !changes_payer(call, candidate);
+	bool may_pay = !changes_payer(call, candidate) && allowed_nusd(call, candidate) >= 0;
 
-	if (same_payer && !needs_more(call, candidate, &call->limits.extension))
+	if (may_pay && !needs_more(call, candidate, &call->limits.extension))
 		return ADMITTED;
-	if (same_payer && budget->asked_for != candidate &&
-		(per_request_nusd < 0 || least_nusd(call, candidate) <= per_request_nusd))
+	if (may_pay && budget->asked_for != candidate)
 		admission = extend(call);
 	budget->asked_for = candidate;
 	if (admission == ADMISSION_REFUSED)
@@ -191,11 +197,9 @@ static enum admission widen(struct call *call, const struct candidate *candidate
 	const struct model_settings *model = candidate->model;
 	const struct limit_request *key = &call->limits.key;
 	struct limit_extension *more = &call->limits.extension;
-	int64_t per_request_nusd = key->subject->per_request_nusd;
-	uint64_t wanted = output_wanted_tokens(call, candidate), allowed;
+	uint64_t wanted = output_wanted_tokens(call, candidate);
+	uint64_t allowed = output_paid_tokens(call, model, allowed_nusd(call, candidate));
 
-	allowed = output_paid_tokens(call, model,
-		per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate));
 	wanted = MIN(wanted, allowed);
 	if (paid_tokens >= wanted)
 		return ADMITTED;
