@@ -254,19 +254,6 @@ static int take_usage(struct attempt *attempt, const struct translated *event)
 	return attempt_read_billing(attempt);
 }
 
-/* A stream of Messages that passes may be ended by the gateway, which has to close the provider's open block. */
-static void follow_blocks(struct chat_writer *writer, const struct json_parser *json)
-{
-	struct slice type = chat_member_text(json, 0, SLICE("type"));
-
-	if (slice_equal(type, SLICE("content_block_start"))) {
-		writer->open = CHAT_TEXT; /* all kinds close alike */
-		writer->block_count++;
-	} else if (slice_equal(type, SLICE("content_block_stop"))) {
-		writer->open = -1;
-	}
-}
-
 int translate_event(struct attempt *attempt, struct translated *event)
 {
 	struct attempt_stream *stream = &attempt->stream;
@@ -279,8 +266,6 @@ int translate_event(struct attempt *attempt, struct translated *event)
 		err = -ENOMEM;
 	if (!attempt->translates)
 		stream->writer.kept.sequence = stream->reader.sequence;
-	if (attempt->options.meter_from_bytes && !attempt->translates && attempt->payload->api == API_MESSAGES)
-		follow_blocks(&stream->writer, attempt->payload->json);
 	return end_reading(&translation, err);
 }
 

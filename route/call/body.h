@@ -25,7 +25,8 @@ struct survey {
 
 /* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
 struct side_bound {
-	int64_t nusd;                    /* at most, at the dearest candidate */
+	int64_t nusd;                    /* at most, at the dearest candidate, for the call's least output */
+	const struct sides *growing;     /* NULL: a longer answer makes them no dearer */
 	const struct api_error *refusal; /* NULL: there is such a bound */
 	struct slice field;              /* static: what the refusal is about */
 };

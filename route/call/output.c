@@ -3,6 +3,7 @@
 
 #include "route/attempt/defaults.h"
 #include "route/call/internal.h"
+#include "route/call/side_calls.h"
 #include "route/money/hourly.h"
 
 #include <sys/param.h>
@@ -45,6 +46,14 @@ static void bound_unlimited(struct call *call)
 	budget->open_ended = call->payload.stream || !set_tokens;
 	if (!budget->open_ended)
 		budget->output_cap_tokens = tokens;
+	if (call->payload.stream && !call->facts.replayed)
+		budget->reasoning_asked = asks_for_reasoning(call->payload.json);
+}
+
+bool output_may_lower_limit(const struct payload *payload)
+{
+	return payload->stream && payload_wants_text(payload) && payload->counts.output_bounded &&
+	       payload->counts.output_tokens > BUDGET_STEP_TOKENS;
 }
 
 void output_bound(struct call *call)
@@ -54,14 +63,12 @@ void output_bound(struct call *call)
 
 	budget->endpoint_cap_tokens = budget->output_cap_tokens;
 	if (payload->counts.output_bounded) {
-		budget->open_ended = payload->stream && payload->counts.output_tokens > BUDGET_STEP_TOKENS;
+		budget->open_ended = output_may_lower_limit(payload);
 		budget->least_tokens = budget->open_ended ? BUDGET_STEP_TOKENS : payload->counts.output_tokens;
 	} else {
 		bound_unlimited(call);
 	}
 	budget->output_tokens = budget->least_tokens * budget->answer_count;
-	if (budget->open_ended && payload->stream && !call->facts.replayed)
-		budget->reasoning_asked = asks_for_reasoning(payload->json);
 }
 
 /* ---- the most ---- */
@@ -94,31 +101,27 @@ static bool may_reason_unseen(const struct call *call, const struct candidate *c
 		return false;
 	if (call->budget.reasoning_asked || candidate->model->defaults.written)
 		return true;
-	if (traits->thinking == THINKING_UNKNOWN) /* lowering a limit is safe, but adding one may be refused */
-		return call->payload.counts.output_bounded;
+	if (traits->thinking == THINKING_UNKNOWN) /* its provider may refuse a limit that is added */
+		return false;
 	return traits->vendor != VENDOR_ANTHROPIC || traits->thinking != THINKING_BY_BUDGET;
 }
 
-/* A provider of Responses keeps its answer for later calls, so it has to end that answer itself. */
+/*
+ * A meter sees an event only after it is bought, and one event may hold the whole answer. So it serves only where a cap
+ * would be the greater harm: for a stream of completions that names no limit.
+ */
 static bool can_meter(const struct call *call, const struct candidate *candidate)
 {
-	const struct dialect *client = call->request->dialect;
+	const struct payload *payload = &call->payload;
 
-	return call->payload.stream && !may_reason_unseen(call, candidate) &&
-	       (call->payload.api != API_RESPONSES || dialect_translates(client, candidate->dialect));
-}
-
-/* A meter needs a head start, since the first read may bring many events. */
-static uint64_t head_start_tokens(const struct call *call)
-{
-	return call->payload.counts.output_bounded ? RESERVE_OUTPUT_TOKENS_DEFAULT : call->budget.least_tokens;
+	return payload->stream && !payload->counts.output_bounded &&
+	       (payload->api == API_CHAT_COMPLETIONS || payload->api == API_COMPLETIONS) &&
+	       !may_reason_unseen(call, candidate);
 }
 
 uint64_t output_wanted_tokens(const struct call *call, const struct candidate *candidate)
 {
-	uint64_t whole = whole_tokens(call, candidate->model);
-
-	return can_meter(call, candidate) ? MIN(whole, head_start_tokens(call)) : whole;
+	return can_meter(call, candidate) ? call->budget.least_tokens : whole_tokens(call, candidate->model);
 }
 
 /* ---- money ---- */
@@ -131,7 +134,13 @@ bool output_is_priced(const struct call *call, const struct candidate *candidate
 
 static int64_t price_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens)
 {
-	return price_most_nusd(call, model, call->budget.prompt_tokens, tokens * call->budget.answer_count);
+	int64_t nusd = price_most_nusd(call, model, call->budget.prompt_tokens, tokens * call->budget.answer_count);
+
+	if (!call->body.side.growing)
+		return nusd;
+	if (tokens >= known_end_tokens(call, model)) /* the request keeps its own limit */
+		tokens = call->payload.counts.output_tokens;
+	return MIN(nusd + side_extra_nusd(call, tokens), BUDGET_REQUEST_MAX_NUSD);
 }
 
 int64_t output_extra_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens)
@@ -209,7 +218,7 @@ void output_limit(struct call *call, const struct candidate *candidate, uint64_t
 	budget->output_tokens = tokens * budget->answer_count;
 	if (tokens >= end_tokens)
 		return;
-	if (can_meter(call, candidate) && tokens >= head_start_tokens(call)) {
+	if (can_meter(call, candidate)) {
 		budget->end_tokens = end_tokens == UINT64_MAX ? UINT64_MAX : end_tokens * budget->answer_count;
 		budget->extend_at_bytes =
 			budget->output_tokens > BUDGET_STEP_TOKENS ? budget->output_tokens - BUDGET_STEP_TOKENS : 1;

@@ -8,6 +8,10 @@
 
 #include "route/call/call.h"
 
+/* Whether the request's own limit may be lowered to what is reserved. Such a call is admitted for BUDGET_STEP_TOKENS.
+ */
+bool output_may_lower_limit(const struct payload *payload);
+
 /* Sets call->budget's least output. The view holds the payload. */
 void output_bound(struct call *call);
 

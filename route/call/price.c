@@ -240,7 +240,7 @@ static enum call_step list_prices(struct call *call)
 		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
 			.hosted = price_is_hosted(call, &plan->candidates[i]),
 			/* Free tokens cover a share of the whole cost, which would include other models'. */
-			.allowance = call->body.side.nusd
+			.allowance = call->body.side.nusd || call->body.side.growing
 					     ? NULL
 					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
 			.tokens = call->budget.prompt_tokens + call->budget.output_tokens};

@@ -18,7 +18,10 @@ static inline bool side_is_possible(const struct payload *payload)
 	return payload_wants_text(payload) || payload->api == API_IMAGES;
 }
 
-/* The view holds the payload for all of these. All but the first need the call's plan. */
+/* side_cost.c. What a limit of so many tokens adds to call->body.side.nusd. call->body.side.growing is set. */
+int64_t side_extra_nusd(const struct call *call, uint64_t limit_tokens);
+
+/* The view holds the payload for all that follow. All but the first need the call's plan. */
 
 /* side_models.c. Sets call->body.survey.side_models, and may be offloaded. CALL_NEXT, or CALL_REFUSE without memory. */
 enum call_step side_survey_models(struct call *call);

@@ -7,6 +7,7 @@
 
 #include "proto/known/side_calls.h"
 #include "route/call/internal.h"
+#include "route/call/output.h"
 #include "route/money/hourly.h"
 #include "route/money/price_extras.h"
 #include "route/money/price_names.h"
@@ -53,6 +54,7 @@ struct sides {
 	struct side_call list[SIDE_CALLS_MAX];
 	const struct api_error *refusal;
 	struct slice refused_field;
+	uint32_t extras; /* enum price_extra */
 };
 
 static void refuse(struct sides *sides, const struct api_error *by_kind, const struct side_call *side)
@@ -73,7 +75,7 @@ struct cost_sum {
 	const struct call *call;
 	const struct candidate *candidate;
 	struct sides *sides;
-	uint32_t extras;
+	uint64_t limit_tokens;  /* the request's, or what that is lowered to */
 	uint64_t prompt_tokens; /* at most, by now */
 	int64_t nusd;
 };
@@ -86,7 +88,7 @@ static int64_t times_nusd(int64_t nusd, uint64_t count)
 static int64_t pass_nusd(const struct cost_sum *sum, const struct speaker *speaker, uint64_t output_tokens)
 {
 	struct price_bound bound = {
-		sum->prompt_tokens, output_tokens, sum->call->request->received_wall_ns, sum->extras};
+		sum->prompt_tokens, output_tokens, sum->call->request->received_wall_ns, sum->sides->extras};
 
 	if (speaker->context_window_tokens)
 		bound.prompt_tokens = MIN(bound.prompt_tokens, speaker->context_window_tokens);
@@ -111,8 +113,7 @@ static struct speaker speaker_of(const struct model_settings *model, uint64_t ma
 /* As it is sent to the candidate. 0: the request has no limit that its provider is sure to heed. */
 static uint64_t request_limit_tokens(const struct cost_sum *sum)
 {
-	const struct payload_counts *counts = &sum->call->payload.counts;
-	uint64_t tokens = counts->output_bounded ? counts->output_tokens : 0;
+	uint64_t tokens = sum->call->payload.counts.output_bounded ? sum->limit_tokens : 0;
 	uint64_t most = sum->candidate->model->max_output_tokens;
 
 	return most ? MIN(tokens, most) : tokens;
@@ -228,13 +229,12 @@ static void list_side(void *context, const struct side_call *side)
 		refuse(sides, unbounded, side);
 }
 
-static __attribute__((noinline)) int64_t most_nusd(const struct call *call, struct sides *sides)
+static int64_t most_nusd(const struct call *call, struct sides *sides, uint64_t limit_tokens)
 {
-	const uint32_t extras = price_extras_read(call->payload.json);
 	int64_t most = 0;
 
 	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
-		struct cost_sum sum = {call, &call->plan.candidates[i], sides, .extras = extras};
+		struct cost_sum sum = {call, &call->plan.candidates[i], sides, .limit_tokens = limit_tokens};
 		int64_t nusd = side_reaches(call, sum.candidate) ? candidate_nusd(&sum) : 0;
 
 		most = MAX(most, nusd);
@@ -242,11 +242,51 @@ static __attribute__((noinline)) int64_t most_nusd(const struct call *call, stru
 	return most;
 }
 
+int64_t side_extra_nusd(const struct call *call, uint64_t limit_tokens)
+{
+	struct sides sides = *call->body.side.growing;
+	int64_t nusd = most_nusd(call, &sides, limit_tokens);
+
+	return MAX(nusd - call->body.side.nusd, 0);
+}
+
+/* A copy that outlives the view. NULL: memory is out. */
+static const struct sides *copy_sides(struct arena *arena, const struct sides *sides)
+{
+	struct sides *copy = arena_alloc(arena, sizeof(*copy));
+
+	if (!copy)
+		return NULL;
+	*copy = *sides;
+	for (struct side_call *side = copy->list; side < copy->list + copy->count; side++) {
+		if (!side->model.size)
+			continue;
+		side->model = arena_copy(arena, side->model);
+		if (!side->model.data)
+			return NULL;
+	}
+	return copy;
+}
+
+/* Fallbacks inherit the request's limit and advisors read its answer, so a lower limit makes them cheaper too. */
+static __attribute__((noinline)) struct side_bound bound_of(struct call *call, struct sides *sides)
+{
+	struct side_bound bound = {0};
+
+	sides->extras = price_extras_read(call->payload.json);
+	bound.nusd = most_nusd(call, sides, call->payload.counts.output_tokens);
+	if (bound.nusd && !sides->refusal && output_may_lower_limit(&call->payload))
+		bound.growing = copy_sides(&call->request->arena, sides);
+	if (bound.growing)
+		bound.nusd = most_nusd(call, sides, BUDGET_STEP_TOKENS);
+	return bound;
+}
+
 void side_bound(struct call *call)
 {
 	struct sides sides; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_side, &sides};
-	int64_t nusd = 0;
+	struct side_bound bound = {0};
 
 	sides.count = 0;
 	sides.refusal = NULL;
@@ -255,7 +295,7 @@ void side_bound(struct call *call)
 	if (call->body.prompt.has_advisor)
 		side_calls_of_tools(&walk);
 	if (sides.count && !sides.refusal)
-		nusd = most_nusd(call, &sides);
+		bound = bound_of(call, &sides);
 	if (thread_is_asked(call))
 		call->body.side = (struct side_bound){.refusal = &thread_under_budget, .field = SLICE("thread")};
 	else if (call->body.prompt.has_provider_tool)
@@ -263,5 +303,5 @@ void side_bound(struct call *call)
 	else if (sides.refusal)
 		call->body.side = (struct side_bound){.refusal = sides.refusal, .field = sides.refused_field};
 	else
-		call->body.side = (struct side_bound){.nusd = nusd};
+		call->body.side = bound;
 }

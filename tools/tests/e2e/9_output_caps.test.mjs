@@ -71,6 +71,8 @@ async function openKinds(build) {
     `  - { id: own/hosted, provider: openai, upstream_model: gpt-5, hosted: true, ${PRICE} }
   - { id: own/free, provider: openai, upstream_model: gpt-5, hosted: true, free_tokens_per_month: 1000000, ${PRICE} }
   - { id: own/cheap, provider: nowhere, upstream_model: gpt-5, fallback: [openai/gpt-5], price: { input: 0.01, output: 0.01 } }
+  - { id: own/down, provider: nowhere, upstream_model: gpt-5, hosted: true, ${PRICE} }
+  - { id: own/far, provider: nowhere, upstream_model: gpt-5, fallback: [own/down, openai/gpt-5], ${PRICE} }
   - { id: own/dear, provider: nowhere, upstream_model: gpt-5, fallback: [own/hosted], ${PRICE} }\n`;
   const dataDir = temporaryFolder(), port = await freePort();
   const config = configuration({ port, mockPort, dataDir: `${dataDir}/data`, shards: 2, keepaliveMs: 60000, extraProviders, extraModels,
@@ -118,18 +120,13 @@ const kinds = {
   "a stream that outgrows its money ends properly and says so, at every kind: Responses": shortStreams("responses"),
   "a stream that outgrows its money ends properly and says so, at every kind: Messages": shortStreams("messages"),
 
-  async "a stream that shows all of its output keeps its limit, and reserves as it goes"(world) {
-    const cases = [["chat", "openai/gpt-4o"], ["messages", "openai/gpt-4o"], ["responses", "anthropic/claude-haiku-4-5"],
-      ["messages", "anthropic/claude-haiku-4-5"]];
-    for (const [dialect, model] of cases) {
-      const whole = await ask(world, dialect, await keyWith(world, { daily_usd: 0.5 }), { model, stream: true }, 64000);
-      assert.deepEqual([whole.short, whole.cap], [false, null], `${dialect}, ${model}`);
-      const cut = await ask(world, dialect, await keyWith(world, { daily_usd: 0.1 }), { model, stream: true }, 64000);
-      assert.deepEqual([cut.short, cut.header, cut.summary], [true, null, cut.tokens], `${dialect}, ${model}`);
-      if (dialect === "messages")
-        assert.deepEqual([...cut.text.matchAll(/^event: (.*)$/gm)].slice(-3).map(([, name]) => name), ["content_block_stop", "message_delta", "message_stop"]);
+  async "a chat stream without a limit that shows all of its output reserves as it goes"(world) {
+    for (const model of ["openai/gpt-4o", "anthropic/claude-haiku-4-5"]) {
+      const whole = await ask(world, "chat", await keyWith(world, { daily_usd: 0.5 }), { model, stream: true });
+      assert.deepEqual([whole.short, whole.cap], [false, null], model);
+      const cut = await ask(world, "chat", await keyWith(world, { daily_usd: 0.1 }), { model, stream: true });
+      assert.deepEqual([cut.short, cut.header, cut.summary], [true, null, cut.tokens], model);
     }
-    assert.equal((await world.last("/v1/messages")).max_tokens, 64000);
   },
 
   async "a unary answer gets a 32nd of what is left, which header, receipt and explain name"(world) {
@@ -209,6 +206,12 @@ const kinds = {
     assert.equal((await ask(world, "chat", key, { model: "own/hosted" })).cap, null);
   },
 
+  async "what a failed hosted model reserved does not widen a budget for one request"(world) {
+    await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 5000 });
+    const answer = await ask(world, "chat", await keyWith(world, { per_request_usd: 0.05 }), { model: "own/far" });
+    assert.ok(answer.header > 1900 && answer.usd <= 0.05, `${answer.header} for ${answer.usd}`);
+  },
+
   async "a reserve_output_tokens that somebody has set caps a unary answer, also at 1024, and no stream"(world) {
     const capOf = async (key, stream = false) => (await ask(world, "responses", key, { model: "openai/gpt-5", stream })).header;
     const budget = { monthly_usd: 5000 };
@@ -220,18 +223,27 @@ const kinds = {
     assert.deepEqual([await capOf(unset.secret), await capOf(echoed), await capOf(chosen.secret), await capOf("chosen-key"), await capOf(brief)],
       [null, null, 1024, 1024, 300]);
     assert.equal(await capOf(brief, true), null);
-    await admin(world, "PATCH", `/admin/keys/${chosen.id}`, { budget: { reserve_output_tokens: null } });
-    assert.equal(await capOf(chosen.secret), null);
+    for (const [{ id, secret }, cap] of [[unset, null], [chosen, 1024]]) {
+      const path = `/admin/keys/${id}`, shown = await admin(world, "GET", path);
+      assert.ok(await admin(world, "PATCH", path, { budget: shown.budget }));
+      assert.equal(await capOf(secret), cap, "what was read is written back");
+    }
+    for (const tokens of [null, 1024]) {
+      await admin(world, "PATCH", `/admin/keys/${chosen.id}`, { budget: { reserve_output_tokens: tokens } });
+      assert.equal(await capOf(chosen.secret), tokens);
+    }
   },
 };
 
-// A provider that holds its answers until it is told, and then bills all that the request allows, as unseen thoughts.
+// A provider that holds its answers until it is told, and then bills all that the request allows: as unseen thoughts,
+// or for gpt-4o as text in one event.
 async function openGreedy(build, shards) {
   const held = [];
   const finish = (request, response) => {
     const tokens = request.max_completion_tokens ?? request.max_tokens ?? 128000;
-    const usage = { prompt_tokens: 10, completion_tokens: tokens, completion_tokens_details: { reasoning_tokens: tokens - 1 } };
-    const { choices, ...answer } = chatAnswer("Hi.", usage);
+    const shown = request.model === "gpt-4o" ? tokens : 1;
+    const usage = { prompt_tokens: 10, completion_tokens: tokens, completion_tokens_details: { reasoning_tokens: tokens - shown } };
+    const { choices, ...answer } = chatAnswer("Hi. ".repeat(shown), usage);
     world.billedNusd += 10 * 5000 + tokens * 25000;
     if (!request.stream) return response.setHeader("content-type", "application/json").end(JSON.stringify({ ...answer, choices }));
     const chunks = [{ ...answer, usage: null, choices: [{ index: 0, delta: choices[0].message, finish_reason: "stop" }] }, { ...answer, choices: [] }];
@@ -240,7 +252,11 @@ async function openGreedy(build, shards) {
   const world = await openWithProvider(build, (text, _, response) => {
     held.push(() => finish(JSON.parse(text), response));
     if (!world.holding) world.release();
-  }, `shards: ${shards}\nmodels: [{ id: thinker, provider: openai, upstream_model: gpt-5, ${PRICE} }]\n`);
+  }, `  - { name: engine, kind: openai_compatible, base_url: "PROVIDER_URL/v1", credentials: [{ api_key: upstream-secret }] }
+shards: ${shards}
+models:
+  - { id: thinker, provider: openai, upstream_model: gpt-5, ${PRICE} }
+  - { id: writer, provider: engine, upstream_model: gpt-4o, max_output_tokens: 16000, ${PRICE} }\n`);
   return Object.assign(world, { held, billedNusd: 0, holding: false, release() {
     world.holding = false;
     for (const answer of held.splice(0)) answer();
@@ -275,6 +291,21 @@ const greedy = {
     assert.deepEqual(told(waiting), [402, "budget_exceeded", "true", "1"]);
     assert.deepEqual(told(hopeless), [402, "budget_exceeded", "false", null]);
     assert.equal((await first).status, 200);
+  },
+
+  async "streams whose whole text comes in one event overspend nothing together"(world) {
+    const shapes = [["chat", 16000], ["messages", 16000], ["responses", 16000], ["responses", undefined]];
+    for (const [dialect, limit] of shapes) {
+      const key = await keyWith(world, { daily_usd: 0.5 }), before = world.billedNusd;
+      world.holding = true;
+      const calls = Array.from({ length: 3 }, () => ask(world, dialect, key, { model: "writer", stream: true }, limit));
+      await eventually(() => world.held.length === calls.length, "all streams are under way");
+      world.release();
+      const answers = await Promise.all(calls), billedNusd = world.billedNusd - before;
+      assert.ok(billedNusd <= 0.5e9, `${dialect}, limit ${limit}: the provider billed ${billedNusd} nano-USD`);
+      for (const { header, tokens } of answers) assert.equal(tokens, header ?? 16000);
+    }
+    assert.equal(await overruns(world), "0");
   },
 
   async "a race of calls without a limit or with a huge one, which reason unseen, overspends nothing"(world) {

@@ -163,6 +163,23 @@ const tests = {
     }
   },
 
+  "a stream's limit is lowered until its side calls fit, and they keep to the budget": async (world) => {
+    const PRICES = { [SONNET]: [3, 15], [OPUS]: [5, 25] };
+    const fallbacks = [{ model: OPUS }];
+    for (const [more, shortUsd] of [[{ fallbacks }, 0.1], [{ tools: [advisor()] }, 1], [{ ...compacting(1), fallbacks: [{ model: SONNET }] }, 0.5]]) {
+      for (const usd of [shortUsd, 1000]) {
+        const { secret: key } = await world.admin("POST", "/admin/keys", { name: "agent", budget: { per_request_usd: usd } });
+        const reply = await post(world, ...messages({ stream: true, max_tokens: 128000, ...more }), { key }), text = await reply.text();
+        assert.equal(reply.status, 200, text);
+        const sent = world.seen.at(-1), cap = reply.headers.get("x-gateway-output-cap");
+        const mostUsd = dearest(sent).usage.iterations.reduce((sum, { model = SONNET, input_tokens, output_tokens }) =>
+          sum + (input_tokens * PRICES[model][0] + output_tokens * PRICES[model][1]) / 1e6, 0);
+        assert.equal(JSON.parse(sent).max_tokens, Number(cap ?? SUMMARY_TOKENS));
+        assert.ok(mostUsd <= usd && (cap === null) === (usd === 1000), `${sent} may cost ${mostUsd} of ${usd} USD`);
+      }
+    }
+  },
+
   "stream recovery leaves the blocks of side calls as they came": async (world) => {
     const reply = await post(world, ...messages({ stream: true, tools: [advisor()] }));
     assert.match(await reply.text(), /advisor_tool_result.*Hello.*message_stop/s);
