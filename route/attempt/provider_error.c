@@ -278,6 +278,9 @@ static struct error_reading read_in_stream(struct attempt *attempt, json_ref err
 
 	if (kind_in_stream(json, error) == FAILURE_STREAM_ERROR)
 		reading.cause = dialect_error_cause(500, &reading.error);
+	/* Only here does this type decide. Beside a real 500 it may be a server's type for all errors. */
+	if (reading.cause == CAUSE_UNKNOWN && slice_equal(reading.error.type, SLICE("invalid_request_error")))
+		reading.cause = CAUSE_MISTAKE;
 	if (error != 0) /* the event's own members are not the error's */
 		reading.members = own_members(attempt, error);
 	return reading;

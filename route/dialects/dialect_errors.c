@@ -134,7 +134,6 @@ static const struct wording {
 	{CAUSE_UNSUPPORTED, 501, .word = "not_supported_error"}, /* llama.cpp: embeddings */
 	{CAUSE_UNSUPPORTED, 501, .part = "does not support embeddings"}, /* Ollama */
 
-	{CAUSE_MISTAKE, 500, .word = "invalid_request_error"},
 	{CAUSE_MISTAKE, 500, .word = "BadRequestError"}, /* vLLM */
 	{CAUSE_MISTAKE, 500, .word = "validationException"}, /* Bedrock's streams */
 	{CAUSE_MISTAKE, 500, .part = "Jinja Exception"}, /* a chat template, at llama.cpp and Ollama */
