@@ -41,6 +41,7 @@ static void find_special_fields(struct canonical *form)
 	for (json_ref v = json_first(form->json, 0); v != JSON_NONE; v = json_next(form->json, v)) {
 		struct slice name = json_key(form->json, v);
 
+#pragma GCC unroll 32 /* each row is then a comparison with constants */
 		for (size_t i = 0; i < sizeof(special_fields) / sizeof(special_fields[0]); i++) {
 			if (!slice_equal(name, special_fields[i].name) || json_type(form->json, v) <= JSON_FALSE)
 				continue;
