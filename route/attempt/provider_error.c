@@ -113,13 +113,6 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 	return refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false);
 }
 
-static struct slice code_of(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
-{
-	if (cause == CAUSE_FLAGGED)
-		return SLICE("content_filter");
-	return cause == CAUSE_UNSUPPORTED ? SLICE("unsupported_feature") : quote(attempt, dialect_error_code(error));
-}
-
 static void take_refusal(struct attempt *attempt, const struct error_reading *reading)
 {
 	const struct provider_error *error = &reading->error;
@@ -127,7 +120,12 @@ static void take_refusal(struct attempt *attempt, const struct error_reading *re
 
 	if (error->message.size)
 		failure->message = quote(attempt, error->message);
-	failure->code = code_of(attempt, error, reading->cause);
+	if (reading->cause == CAUSE_FLAGGED)
+		failure->code = SLICE("content_filter");
+	else if (reading->cause == CAUSE_UNSUPPORTED)
+		failure->code = SLICE("unsupported_feature");
+	else
+		failure->code = quote(attempt, dialect_error_code(error));
 	failure->param = quote(attempt, error->param);
 	failure->members = quote_members(attempt, reading->members);
 	if (!attempt->committed && learn(attempt, error, reading->cause)) {
