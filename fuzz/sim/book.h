@@ -103,7 +103,8 @@ struct call {
 	bool error_event; /* the stream ended with one */
 	bool got_done;
 	unsigned status, retry_after_s;
-	unsigned output_max, prompt_guess; /* tokens, in a race */
+	unsigned output_max;               /* tokens that its provider may write; 0: any */
+	unsigned prompt_guess;             /* tokens, in a race */
 	bool reasons;                      /* it asks for thoughts, which its provider bills and does not send */
 	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;

@@ -55,6 +55,8 @@ static void draw_figures(struct scenario *s, const struct call *call, struct att
 	}
 	f->prompt = (int64_t)pick(s, 1, s->terms.budget_nusd ? 30 : 5000);
 	f->completion = (int64_t)pick(s, 1, s->terms.budget_nusd ? 500 : 2000);
+	if (call->output_max && f->completion > call->output_max)
+		f->completion = call->output_max;
 	f->cached = chance(s, 16384) ? (int64_t)pick(s, 0, (uint64_t)f->prompt) : 0;
 	f->reasoning = chance(s, 16384) ? (int64_t)pick(s, 0, (uint64_t)f->completion) : 0;
 	if (attempt->model == MODEL_EMBED || attempt->model == MODEL_MODERATE)

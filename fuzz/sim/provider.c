@@ -254,6 +254,20 @@ static bool find_model(const struct upstream *u, struct slice name, unsigned *mo
 	return false;
 }
 
+/* The most tokens that a request lets its provider write, in any dialect. 0: it names no limit. */
+static unsigned limit_of(struct slice body)
+{
+	const struct slice limits[] = {look_member(body, "max_tokens"), look_member(body, "max_completion_tokens"),
+		look_member(body, "max_output_tokens"),
+		look_member(look_member(body, "generationConfig"), "maxOutputTokens")};
+	int64_t tokens;
+
+	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+		if (look_integer(limits[i], &tokens))
+			return (unsigned)tokens;
+	return 0;
+}
+
 /* The call whose request this is; NULL: something is wrong with it. */
 static struct call *read_request(struct upstream *u, unsigned *model)
 {
@@ -284,7 +298,8 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		return wrong(u, "a request with the gateway's own extensions"), NULL;
 	if (call_is_stream(call) != asked.stream)
 		return wrong(u, "a request that streams where the client's does not, or the other way"), NULL;
-	race_note_limit(u->provider->scenario, call, body);
+	call->output_max = limit_of(body);
+	race_bound_unlimited(u->provider->scenario, call);
 	return call;
 }
 

@@ -3,7 +3,6 @@
 
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/gate.h"
-#include "fuzz/sim/look.h"
 #include "fuzz/sim/request.h"
 
 enum {
@@ -199,15 +198,9 @@ void race_write_output(struct scenario *s, struct call *call, struct bytes *json
 }
 
 /* Without a limit, only a stream that shows all of its output is bounded: by its bytes. */
-void race_note_limit(const struct scenario *s, struct call *call, struct slice body)
+void race_bound_unlimited(const struct scenario *s, struct call *call)
 {
-	int64_t tokens;
-
-	if (!is_race(s))
-		return;
-	if (look_integer(look_member(body, "max_tokens"), &tokens))
-		call->output_max = (unsigned)tokens;
-	else
+	if (is_race(s) && !call->output_max)
 		call->output_max = call_is_stream(call) && !call->reasons ? OUTPUT_MAX : OUTPUT_HUGE;
 }
 

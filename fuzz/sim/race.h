@@ -42,7 +42,7 @@ int64_t race_deposited_nusd(const struct scenario *s); /* at most */
 
 /* What a call asks, and what its provider is to count: no more than was reserved. */
 void race_write_output(struct scenario *s, struct call *call, struct bytes *json);
-void race_note_limit(const struct scenario *s, struct call *call, struct slice body); /* as it reached the provider */
+void race_bound_unlimited(const struct scenario *s, struct call *call); /* as it reached the provider */
 void race_note_body(struct call *call, size_t body_bytes);
 void race_draw_figures(struct scenario *s, const struct call *call, struct figures *figures);
 
