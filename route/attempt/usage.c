@@ -2,10 +2,12 @@
 #include "route/attempt/internal.h"
 
 #include "proto/chat/estimate.h"
+#include "route/attempt/defaults.h"
 #include "route/attempt/media.h"
 #include "route/money/price_names.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* A stream's events have the name in the message or the response that they are about. */
 static struct slice find_model_name(const struct json_parser *json)
@@ -66,6 +68,18 @@ void attempt_estimate_prompt(struct attempt *attempt)
 		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
 }
 
+/* Tokens can be longer than is usual, but a provider writes no more of them than its limit, which a budget reserved. */
+static uint64_t estimate_output(const struct attempt *attempt)
+{
+	uint64_t tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
+	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt)};
+
+	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+		if (limits[i])
+			tokens = MIN(tokens, limits[i] * payload_answer_count(attempt->payload));
+	return tokens;
+}
+
 void attempt_count_usage(struct attempt *attempt)
 {
 	struct usage *usage = &attempt->usage;
@@ -88,7 +102,7 @@ void attempt_count_usage(struct attempt *attempt)
 	usage->cost = cost;
 	/* A provider that counts nothing for what it sent is not believed either. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
-		usage->completion_tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
+		usage->completion_tokens = estimate_output(attempt);
 		usage->estimated = true;
 	}
 }

@@ -137,6 +137,15 @@ const kinds = {
     assert.match(stdout, new RegExp(`capped the answer at ${answer.cap} tokens`));
   },
 
+  async "an estimate of the output stays within the limit that the provider got"(world) {
+    const body = { model: "openai/gpt-4o", messages: [{ role: "user", content: "[mock-no-usage]" }] };
+    for (const [stream, limit] of [[false, undefined], [false, 500], [true, 500], [true, 8000]]) {
+      const answer = await ask(world, "chat", await keyWith(world, { per_request_usd: 0.05 }), { ...body, stream }, limit);
+      assert.equal(answer.tokens, answer.cap ?? limit, `stream: ${stream}, limit: ${limit}`);
+      assert.ok(answer.usd <= 0.05, `${answer.usd}`);
+    }
+  },
+
   async "a budget for one request is used to its end"(world) {
     for (const stream of [false, true]) {
       const answer = await ask(world, "responses", await keyWith(world, { per_request_usd: 0.05 }), { model: "openai/gpt-5", stream });
