@@ -35,7 +35,7 @@ struct budget_account {
 	_Atomic uint32_t period; /* number of the day, week or month */
 	uint8_t told;            /* enum budget_mark: reached before */
 	_Atomic int64_t used_nusd, reserved_nusd;
-	int64_t lost_nusd; /* reserved when a process died: perhaps spent, and in no receipt */
+	_Atomic int64_t lost_nusd; /* reserved when a process died: perhaps spent, and in no receipt */
 };
 
 enum budget_mark { BUDGET_NEAR = 1, BUDGET_FULL = 2 };
