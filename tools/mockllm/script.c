@@ -29,7 +29,7 @@ struct mock_script {
 static const struct api {
 	const char *name, *parameters, *tools[5], *signature;
 } apis[MOCK_PATHS] = {
-	[MOCK_CHAT] = {"chat", "parameters.properties.*", {"tools.*.function"}},
+	[MOCK_CHAT] = {"chat", "parameters.properties.*", {"tools.*.function"}, NULL},
 	[MOCK_MESSAGES] = {"messages", "input_schema.properties.*", {"tools.*"}, "messages.*.content.*.signature"},
 	[MOCK_RESPONSES] = {"responses", "parameters.properties.*",
 		{"tools.*", "tools.*.tools.*", "input.*.tools.*", "input.*.tools.*.tools.*"},
