@@ -17,6 +17,7 @@ const standIns = (folder) => ({
     mkdir $to && cd $to && mkdir -p debian wolfssl wolfcrypt/src src && touch debian/copyright && cp ${folder}/configure .`,
   configure: `mkdir "\${1#--prefix=}"`,
   make: "",
+  patch: 'case "$OFFERED" in *unpatchable) exit 1 ;; esac',
   "dpkg-parsechangelog": 'echo "$OFFERED"',
 });
 
@@ -26,10 +27,10 @@ export const suites = [operatorSuite("renewal", {
     const compiled = path.join(folder, `wolfssl-${WOLFSSL}/compiled`);
     for (const [action, offered, replaces, recorded] of [
       ["build", "1+u9", true, "1+u9"], ["renew", "1+u9", false, "1+u9"], ["renew", "1", false, "1+u9"], ["compare", "1+u10", false, "1+u9"],
-      ["renew", "1+u10", true, "1+u10"], ["renew", "2broken", false, "1+u10"],
+      ["renew", "1+u10", true, "1+u10"], ["renew", "2broken", false, "1+u10"], ["renew", "2unpatchable", false, "1+u10"],
     ]) {
       const { code, stderr } = await run(path.join(setup, "dependencies"), [folder, action], { PATH: `${folder}:${process.env.PATH}`, OFFERED: `${WOLFSSL}-${offered}` });
-      assert.deepEqual([code, !fs.existsSync(compiled)], [Number(offered.endsWith("broken")), replaces], stderr);
+      assert.deepEqual([code, !fs.existsSync(compiled)], [Number(/broken|unpatchable/.test(offered)), replaces], stderr);
       assert.equal(fs.readFileSync(path.join(folder, `wolfssl-${WOLFSSL}/revision`), "utf8"), `${WOLFSSL}-${recorded}\n`);
       fs.writeFileSync(compiled, "");
     }
