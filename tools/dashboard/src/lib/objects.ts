@@ -87,7 +87,13 @@ export interface Receipt {
       estimated: boolean;
     };
   };
-  cost: { provider_cost_usd: Nusd; platform_fee_usd: Nusd; total_usd: Nusd; incomplete: boolean; source: string | null };
+  cost: {
+    provider_cost_usd: Nusd;
+    platform_fee_usd: Nusd;
+    total_usd: Nusd;
+    incomplete: boolean;
+    source: string | null;
+  };
   cache: { status: string | null; savings_usd: Nusd };
   guardrails: { redactions: Record<string, number> };
   fallback: {
