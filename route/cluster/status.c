@@ -229,8 +229,9 @@ static void print_member_metrics(const struct cluster *cluster, struct text *tex
 		"How far this node is behind a member's records, in sequence numbers.");
 	for (unsigned i = 0; i < count; i++) {
 		const struct cluster_view *view = container_of(members[i], struct cluster_view, member);
+		unsigned state = atomic_load(&members[i]->state); /* gcc 12 reads an atomic index plainly */
 
-		by_state[members[i]->state]++;
+		by_state[state]++;
 		if (cluster_member_by_name(cluster, members[i]->name) == members[i]) /* one series for a name */
 			metrics_print_labelled(
 				text, "tollgate_cluster_lag", "origin", view->name, metric_get(&view->lag));

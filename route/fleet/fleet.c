@@ -140,7 +140,11 @@ static struct fleet_deployment *deployment_named(struct fleet *fleet, struct sli
 		return d;
 	d->owner = (unsigned)((fleet->deployments.count - 1) % fleet->shard_count);
 	d->states = calloc(fleet->shard_count, sizeof(*d->states));
-	return d->states ? d : NULL;
+	if (!d->states)
+		return NULL;
+	for (unsigned i = 0; i < fleet->shard_count; i++)
+		d->states[i].report.deployment = d;
+	return d;
 }
 
 struct fleet_deployment *fleet_register(

@@ -77,7 +77,6 @@ void fleet_report_outcome(struct fleet_deployment *d, bool failed, struct fleet_
 
 	if (d->owner == own->shard->index || s->breaker.state != BREAKER_CLOSED)
 		return;
-	report->deployment = d;
 	report->new_samples++;
 	report->new_failures += failed;
 	if (!report->listed)

@@ -36,6 +36,7 @@ struct limit_debtor { /* touched by its shard alone; no two share a cache line *
 	void *table_hold; /* from limit_hooks.hold_table() */
 	const struct limit_subject *owed_subject;
 	struct limit_meter *owed_meter; /* of an address */
+	unsigned owed_owner;            /* of owed_subject; the next lease may have another */
 };
 
 /* Of the addresses that a shard owns. */

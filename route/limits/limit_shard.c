@@ -68,7 +68,7 @@ static void on_owed_reply(struct letter *message)
 static void owed_at_owner(struct letter *message)
 {
 	struct limit_debtor *debtor = container_of(message, struct limit_debtor, owed_message);
-	struct limit_shard *owner = limit_owner(debtor->shard, debtor->owner);
+	struct limit_shard *owner = limit_owner(debtor->shard, debtor->owed_owner);
 	struct limit_return parts[LIMIT_OWED_SECONDS];
 	unsigned count = limit_owed_parts(&debtor->owed, parts);
 
@@ -87,7 +87,7 @@ static void tell_owner(struct limit_debtor *debtor)
 	own->telling++;
 	debtor->owed_message.open = owed_at_owner;
 	metric_add(&own->metrics.messages, 1);
-	shard_post(limit_owner(own, debtor->owner)->shard, &debtor->owed_message, own->shard);
+	shard_post(limit_owner(own, debtor->owed_owner)->shard, &debtor->owed_message, own->shard);
 }
 
 static void owed_for_long(struct timer *timer)
@@ -118,6 +118,7 @@ static void begin_owing(struct limit_debtor *debtor, const struct limit_request 
 
 	debtor->owed_subject = request->subject;
 	debtor->owed_meter = request->meter;
+	debtor->owed_owner = request->owner;
 	debtor->owed_since_ns = shard_now_ns(own->shard);
 	debtor->table_hold = own->hooks->hold_table(own);
 	list_append(&own->owing, &debtor->owing);
@@ -177,7 +178,8 @@ void limit_lease_keep(struct limit_request *request)
 	limit_lease_receive(&debtor->lease, &request->ask, &request->answer);
 	if (!request->answer.lease_requests)
 		return;
-	debtor->shard = request->shard;
+	if (!debtor->shard) /* set once: the owner reads it while a message about an earlier lease is out */
+		debtor->shard = own;
 	debtor->subject = request->subject;
 	debtor->owner = request->owner;
 	debtor->scope_count = request->subject->scope_count;
