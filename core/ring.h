@@ -59,6 +59,7 @@ enum ring_feature {                   /* newer than Linux 6.1; each can be maske
 	RING_NO_SQARRAY = 1 << 0,     /* 6.6: submissions need no index array */
 	RING_SOCKET_OPTIONS = 1 << 1, /* 6.7: socket options are set through the ring */
 	RING_RECEIVE_LIMIT = 1 << 2,  /* 6.17: a multishot receive ends after RING_RECEIVE_BYTES */
+	RING_NO_IOWAIT = 1 << 3,      /* 6.15: a thread that waits in its ring counts as idle */
 };
 
 struct ring_options {

@@ -13,6 +13,7 @@ static const struct {
 	{RING_NO_SQARRAY, "no_sqarray"},
 	{RING_SOCKET_OPTIONS, "socket_options"},
 	{RING_RECEIVE_LIMIT, "receive_limit"},
+	{RING_NO_IOWAIT, "no_iowait"},
 };
 
 enum { FEATURE_COUNT = sizeof(feature_names) / sizeof(feature_names[0]) };

@@ -19,6 +19,7 @@ static int probe_features(struct ring *ring, uint32_t without, unsigned setup_fl
 	 * lacks it says so: on_received().
 	 */
 	enum { OPCODE_AFTER_SOCKET_OPTIONS = IORING_OP_FIXED_FD_INSTALL, OPCODE_BESIDE_RECEIVE_LIMIT = 62 };
+	enum { FEAT_NO_IOWAIT = 1 << 17 };
 
 	if (!probe)
 		return -ENOSYS;
@@ -29,6 +30,8 @@ static int probe_features(struct ring *ring, uint32_t without, unsigned setup_fl
 		ring->features |= RING_SOCKET_OPTIONS;
 	if (io_uring_opcode_supported(probe, OPCODE_BESIDE_RECEIVE_LIMIT))
 		ring->features |= RING_RECEIVE_LIMIT;
+	if (ring->uring.features & FEAT_NO_IOWAIT)
+		ring->features |= RING_NO_IOWAIT;
 	ring->features &= ~without;
 	io_uring_free_probe(probe);
 	return 0;
@@ -86,7 +89,7 @@ int ring_open(struct ring **out, const struct ring_options *options, char *why, 
 	assert(options->buffer_count <= 32768);
 	if (!ring)
 		goto fail;
-	ring->event = -1;
+	ring->event = ring->completion_event = -1;
 	ring->uring.ring_fd = -1;
 	ring->buffer_count = options->buffer_count;
 	ring->buffer_bytes = options->buffer_bytes;
@@ -99,6 +102,9 @@ int ring_open(struct ring **out, const struct ring_options *options, char *why, 
 		goto fail;
 	}
 	rc = probe_features(ring, options->without, params.flags);
+	if (rc < 0)
+		goto fail;
+	rc = ring_wait_open(ring);
 	if (rc < 0)
 		goto fail;
 	rc = ring_make_buffers(ring);
@@ -130,6 +136,8 @@ void ring_close(struct ring *ring)
 	ring_end_shutdowns(ring);
 	if (ring->event >= 0)
 		close(ring->event);
+	if (ring->completion_event >= 0)
+		close(ring->completion_event);
 	free(ring);
 }
 

@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "core/clock.h"
-#include "core/kconfig.h"
 #include "core/ring_datagram.h"
 #include "core/tcp_options.h"
 
@@ -213,7 +212,8 @@ int ring_enable(struct ring *ring)
 
 	if (rc < 0)
 		return rc;
-	io_uring_register_ring_fd(&ring->uring); /* saves a table look-up an enter; not essential */
+	if (io_uring_register_ring_fd(&ring->uring) == 1) /* saves a table look-up an enter; not essential */
+		ring->enter_flags |= IORING_ENTER_REGISTERED_RING;
 	await_event(ring);
 	return 0;
 }
@@ -315,45 +315,6 @@ static unsigned run_local(struct ring *ring)
 	return count;
 }
 
-/*
- * What CONFIG_VALGRIND is for: looks once a millisecond. poll() on the ring would not do: it is not told of what other
- * rings post.
- */
-static int look_until(struct ring *ring, uint64_t until_ns)
-{
-	static const struct timespec pause = {.tv_nsec = (long)NS_PER_MS};
-	int rc;
-
-	while ((rc = io_uring_submit_and_get_events(&ring->uring)) >= 0 && !io_uring_cq_ready(&ring->uring) &&
-		clock_monotonic_ns() < until_ns)
-		nanosleep(&pause, NULL);
-	return rc;
-}
-
-/* Submits and waits. Interrupted and timed out are fine: both mean that the turn is over. */
-static int submit_and_wait(struct ring *ring, uint64_t until_ns)
-{
-	struct io_uring_cqe *cqe;
-	uint64_t now_ns = until_ns == UINT64_MAX || until_ns == 0 ? 0 : clock_monotonic_ns();
-	int rc;
-
-	ring->counts.enters++;
-	if (until_ns <= now_ns || !list_empty(&ring->local)) {
-		rc = io_uring_submit_and_get_events(&ring->uring);
-	} else if (CONFIG(VALGRIND)) {
-		rc = look_until(ring, until_ns);
-	} else if (until_ns == UINT64_MAX) {
-		rc = io_uring_submit_and_wait(&ring->uring, 1);
-	} else {
-		uint64_t wait_ns = until_ns - now_ns;
-		struct __kernel_timespec timeout = {
-			.tv_sec = (long long)(wait_ns / NS_PER_S), .tv_nsec = (long long)(wait_ns % NS_PER_S)};
-
-		rc = io_uring_submit_and_wait_timeout(&ring->uring, &cqe, 1, &timeout, NULL);
-	}
-	return rc == -ETIME || rc == -EINTR || rc == -EAGAIN || rc == -EBUSY ? 0 : rc;
-}
-
 int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 {
 	struct {
@@ -367,7 +328,7 @@ int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 
 	ring_publish_buffers(ring);
 	restart_starved(ring);
-	rc = submit_and_wait(ring, until_ns);
+	rc = ring_submit_and_wait(ring, until_ns);
 	*now_ns = clock_monotonic_ns();
 	if (rc < 0)
 		return rc;
@@ -385,5 +346,7 @@ int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 		total += count;
 		/* What a full batch left behind is taken in this turn; what comes meanwhile waits for the next. */
 	} while (count == COMPLETION_BATCH && total < 16 * COMPLETION_BATCH);
+	if (total)
+		ring->last_completion_ns = *now_ns;
 	return (int)total;
 }

@@ -1,6 +1,6 @@
 /*
- * What the sources of the io_uring ring share (ring_open.c, ring_buffers.c, ring_accept.c, ring_close.c, ring_uring.c);
- * for them alone.
+ * What the sources of the io_uring ring share (ring_open.c, ring_buffers.c, ring_accept.c, ring_close.c, ring_wait.c,
+ * ring_uring.c); for them alone.
  *
  * user_data is the op's address, or one of the small values below. Each op carries a magic word, checked when its
  * completion comes back, and cleared when its last callback has been chosen.
@@ -44,7 +44,9 @@ struct ring {
 	uint32_t stock, stock_wanted; /* with the kernel: see ring_buffers.c */
 	uint32_t calm_turns;
 	bool stock_ran_dry;
-	uint32_t features;
+	uint32_t features, enter_flags;
+	uint64_t last_completion_ns;
+	int completion_event;  /* eventfd, without RING_NO_IOWAIT: see ring_wait.c */
 	int event;             /* eventfd, for wake-ups from threads without a ring */
 	uint64_t event_count;  /* what the read of `event` fills in */
 	struct list starved;   /* receives that wait for buffers */
@@ -105,6 +107,10 @@ struct buffer *ring_take_buffer(struct ring *ring, uint32_t cqe_flags, int size)
 /* ring_close.c */
 void ring_end_shutdowns(
 	struct ring *ring); /* when the kernel has let go of the ring: closes what is still to be closed */
+
+/* ring_wait.c. A wait that is interrupted or times out returns 0 too: both mean that the turn is over. */
+int ring_wait_open(struct ring *ring);
+int ring_submit_and_wait(struct ring *ring, uint64_t until_ns);
 
 /* ring_accept.c */
 void ring_cancel_accept(struct ring *ring, struct op *op);

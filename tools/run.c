@@ -427,7 +427,7 @@ static const struct command_option run_options[] = {
 	{"data-dir", "DIR", .help = "without a file of ours: where the store is (default: ./tollgate-data)"},
 	{"ring-without", "LIST",
 		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
-			"receive_limit, or all"},
+			"receive_limit, no_iowait, or all"},
 	{"take-over", .help = "take the sockets and the store from the gateway that runs on the same data_dir"},
 	{"no-seccomp", .help = "do not restrict system calls after the start"},
 	{0},
