@@ -1,4 +1,5 @@
 /* The search: which places the deciders are asked about, and how custom matches join theirs. See pii.h. */
+#include "core/glob.h"
 #include "proto/pii/internal.h"
 
 #include <assert.h>
@@ -120,12 +121,12 @@ static bool needs_more(const struct search *search)
 	return search->probe.hit_end && search->text.open;
 }
 
-/* A custom match may merge with a key, so with custom patterns an unfinished key stays undecided. */
+/* An unfinished key stays undecided if a custom match may merge with it, or if it may become an allowed value. */
 static void take_match(struct search *search, struct pii_match match, enum pii_tail tail)
 {
 	if (tail)
 		match.end = (uint32_t)pii_follow_tail(&search->probe, match.end, &tail);
-	if (needs_more(search) && search->probe.rules->custom_count)
+	if (needs_more(search) && (search->probe.rules->custom_count || search->probe.rules->allowed_count))
 		return;
 	if (match.end > match.begin)
 		add_match(search, match);
@@ -288,6 +289,32 @@ static void find_custom(struct search *search)
 		hold_back(search, width_bytes);
 }
 
+/* ---- allowed values ---- */
+
+static bool is_allowed(const struct pii_rules *rules, struct slice value)
+{
+	for (unsigned list = 0; list < rules->allowed_count; list++)
+		for (unsigned i = 0; i < rules->allowed[list]->count; i++)
+			if (glob_match(rules->allowed[list]->list[i], value))
+				return true;
+	return false;
+}
+
+static void drop_allowed(struct search *search)
+{
+	struct pii_scanner *scanner = search->scanner;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < scanner->match_count; i++) {
+		const struct pii_match match = scanner->matches[i];
+		struct slice value = slice_of(search->text.bytes.data + match.begin, match.end - match.begin);
+
+		if (match.kind == PII_KIND_PLACEHOLDER || !is_allowed(search->probe.rules, value))
+			scanner->matches[kept++] = match;
+	}
+	scanner->match_count = kept;
+}
+
 /* ---- texts with escapes ---- */
 
 static bool has_escapes(struct slice text)
@@ -345,6 +372,8 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 		return -EDQUOT;
 	if (rules->custom_count)
 		find_custom(&search);
+	if (rules->allowed_count)
+		drop_allowed(&search);
 	*found = (struct pii_found){.matches = scanner->matches,
 		.count = scanner->match_count,
 		.decided = search.next,

@@ -7,6 +7,7 @@
 #ifndef PROTO_PII_PII_H
 #define PROTO_PII_PII_H
 
+#include "core/config_values.h"
 #include "proto/pii/patterns.h"
 
 enum pii_kind {
@@ -28,8 +29,9 @@ extern const char *const pii_kind_names[]; /* of the built-in kinds; ends with N
 
 struct pii_rules {
 	uint32_t kinds; /* 1 << enum pii_kind */
-	unsigned custom_count;
+	unsigned custom_count, allowed_count;
 	const struct patterns *custom[PII_CUSTOM_SETS_MAX];
+	const struct strings *allowed[PII_CUSTOM_SETS_MAX]; /* globs of whole values that are left alone */
 	/* Accepts a value that lacks only the words around it. With it, C looks at every place. May be NULL. */
 	bool (*is_known)(const void *context, struct slice value);
 	const void *context;

@@ -72,15 +72,33 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 		policy->hook_moments |= (uint8_t)(1 << level->hooks[i].when);
 }
 
+static bool turns_search_on(const struct guardrails *level)
+{
+	return level && (level->pii_detection > 0 || level->pii_responses > 0);
+}
+
+/* Allowed values loosen a search, so those of a key or an endpoint count only if no other level asks for one. */
+static bool may_allow_values(const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], unsigned level)
+{
+	for (unsigned other = 0; level >= ADMIN_LEVELS && other < PII_CUSTOM_SETS_MAX; other++)
+		if (other != level && turns_search_on(levels[other]))
+			return false;
+	return true;
+}
+
 void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed)
 {
 	struct guard_policy *policy = &guard->policy;
 
 	guard->placeholders.arena = guard->arena;
 	guard->placeholders.seed = seed;
-	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++)
-		if (levels[i])
-			add_level(policy, levels[i], i < ADMIN_LEVELS);
+	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
+		if (!levels[i])
+			continue;
+		add_level(policy, levels[i], i < ADMIN_LEVELS);
+		if (levels[i]->allowed_values.count && may_allow_values(levels, i))
+			policy->rules.allowed[policy->rules.allowed_count++] = &levels[i]->allowed_values;
+	}
 	/* Only the file's own list loads without compiling: see guardrails_finish(). */
 	if (policy->rules.custom_count && !policy->rules.custom[0] &&
 		(policy->searches_requests || policy->searches_answers))

@@ -78,6 +78,8 @@ static bool check_language(struct slice text)
 		.fallback = (types), .meaning = "The built-in kinds to look for."}, \
 	ROW_ITEMS("pii_custom", SCHEMA_LIST, struct guardrails, custom, custom_count, pattern_schema, \
 		"More kinds to look for."), \
+	ROW_NAMES("pii_allowed_values", struct guardrails, allowed_values, \
+		"Values or globs that the search leaves alone, such as `*@example.com`."), \
 	{.name = "pii_responses", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_responses), \
 		.fallback = (off), .absent = -1, .meaning = "Whether answers are searched, streams included."}, \
 	{.name = "deny_patterns", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, deny_patterns), .min = 1, \

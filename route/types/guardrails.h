@@ -35,7 +35,7 @@ struct guardrails {
 	unsigned custom_count, hook_count;
 	struct custom_pattern *custom;
 	struct hook_settings *hooks;
-	struct strings deny_patterns, allowed_tools, languages;
+	struct strings allowed_values, deny_patterns, allowed_tools, languages;
 };
 
 static inline bool guardrails_are_active(const struct guardrails *level)

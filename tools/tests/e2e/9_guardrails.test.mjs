@@ -109,6 +109,27 @@ const personal = {
     assert.doesNotMatch(block.raw + world.gateway.child.output(), PERSONAL);
   },
 
+  async "allowed values pass in requests and answers, and only whole"(world) {
+    const token = `sk-test-${"a1B2c3D4".repeat(12)}`, text = `By <noreply@anthropic.com>, bob@example.com and E1234 with ${token}.`;
+    const key = await keyWith(world, { ...SEARCH, pii_responses: true, pii_action: "block", pii_custom: [{ name: "staff", pattern: "E\\d{4}" }],
+      pii_allowed_values: ["noreply@anthropic.com", "*@example.com", "E1234", token] });
+    for (const way of WAYS) assert.deepEqual((await ask(world, key, text, way)).both(), [text, text]);
+    for (const [other, kind] of [["a.noreply@anthropic.com", "email"], ["bob@example.com.au", "email"], ["E1235", "staff"], [`${token}x`, "api_key"]])
+      assert.deepEqual(refusal(await ask(world, key, `${text} ${other}`)), blocked(kind));
+  },
+
+  async "a key or an endpoint allows no value in the search of another level"(world) {
+    const all = { ...SEARCH, pii_allowed_values: ["*"] }, text = `${MAIL} bob@example.com`;
+    await admin(world, "POST", "/admin/workspaces", { id: "allows", guardrails: { ...SEARCH, pii_allowed_values: [MAIL] } });
+    assert.equal((await ask(world, await keyWith(world, all, { workspace: "allows" }), text)).text, `${MAIL} [REDACTED_EMAIL]`);
+    await admin(world, "PUT", "/admin/projects/allows", { endpoints: [
+      { slug: "strict", model: "echo/chat", guardrails: SEARCH }, { slug: "lax", model: "echo/chat", guardrails: all }] });
+    for (const [slug, guardrails] of [["strict", all], ["lax", SEARCH]]) {
+      const answer = await post(world, `/api/allows/${slug}`, { messages: [user(MAIL)] }, { key: await keyWith(world, guardrails) });
+      assert.equal((await answer.json()).choices[0].message.content, "[REDACTED_EMAIL]");
+    }
+  },
+
   async "every text that leaves is searched"(world) {
     const key = await keyWith(world, MASK), input = { [MAIL]: 4111111111111111, phone: PHONE };
     const written = JSON.stringify(input).replace("@", "\\u0040");

@@ -14,6 +14,7 @@ const FIELDS: Field[] = [
     choices: ["email", "phone", "ssn", "credit_card", "api_key", "iban", "ip_address", "mac_address"],
   },
   { path: "pii_action", label: "Action on a find", kind: "select", choices: ["redact", "mask", "block", "flag"] },
+  { path: "pii_allowed_values", label: "Allowed values", kind: "lines", hint: "One a line, such as *@example.com" },
   { path: "allowed_tools", label: "Allowed tools", kind: "list", placeholder: "All" },
   { path: "languages", label: "Allowed languages", kind: "list", placeholder: "All", hint: "Such as en, de" },
   { path: "max_input_bytes", label: "Largest request (bytes)", kind: "number", placeholder: "No limit" },
