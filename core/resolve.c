@@ -5,6 +5,9 @@
  * A query's life: resolve_start() -> letter to the thread (on_asked) -> ares_getaddrinfo -> on_answered -> letter to
  * the shard (on_delivered) -> done(). The thread is the only one that touches the channel. Closing is a letter too:
  * posted last, it cancels what is in flight, which c-ares answers at once with ARES_ECANCELLED.
+ *
+ * c-ares reads /etc/resolv.conf once for a channel. So a query that finds the file changed first replaces the channel,
+ * and the queries that were in flight start again on the new one.
  */
 #include "core/resolve.h"
 
@@ -16,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -29,6 +33,7 @@ struct resolver {
 	struct mailbox mailbox;
 	struct letter close_letter;
 	ares_channel channel;
+	struct stat configuration; /* /etc/resolv.conf, as the channel has read it; all zero: there was none */
 	pthread_t thread;
 	int wake_fd;
 	bool closing;
@@ -84,6 +89,8 @@ static void keep_address(struct resolve_query *query, const struct ares_addrinfo
 	query->count++;
 }
 
+static void ask(struct resolve_query *query);
+
 static void on_answered(void *argument, int status, int timeouts, struct ares_addrinfo *info)
 {
 	struct resolve_query *query = argument;
@@ -95,18 +102,64 @@ static void on_answered(void *argument, int status, int timeouts, struct ares_ad
 			keep_address(query, node);
 	if (info)
 		ares_freeaddrinfo(info);
-	deliver(query, result == 0 && query->count == 0 ? -ENOENT : result);
+	if (status == ARES_ECANCELLED && !query->resolver->closing)
+		ask(query);
+	else
+		deliver(query, result == 0 && query->count == 0 ? -ENOENT : result);
+}
+
+static void ask(struct resolve_query *query)
+{
+	const struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+
+	ares_getaddrinfo(query->resolver->channel, query->name, NULL, &hints, on_answered, query);
+}
+
+static struct stat stat_configuration(void)
+{
+	struct stat file;
+
+	return stat("/etc/resolv.conf", &file) == 0 ? file : (struct stat){0};
+}
+
+static bool is_same_file(struct stat a, struct stat b)
+{
+	return a.st_dev == b.st_dev && a.st_ino == b.st_ino && a.st_size == b.st_size &&
+	       a.st_ctim.tv_sec == b.st_ctim.tv_sec && a.st_ctim.tv_nsec == b.st_ctim.tv_nsec;
+}
+
+/* Returns c-ares's status. On a failure the old channel stays, and the next query tries again. */
+static int renew_channel(struct resolver *r)
+{
+	struct ares_options options = {.timeout = TRY_MS, .tries = TRIES};
+	struct stat configuration = stat_configuration();
+	ares_channel old = r->channel, made;
+	int status;
+
+	if (old && is_same_file(configuration, r->configuration))
+		return ARES_SUCCESS;
+	status = ares_init_options(&made, &options, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES);
+	if (status != ARES_SUCCESS)
+		return status;
+	r->channel = made;
+	r->configuration = configuration;
+	if (old) {
+		ares_cancel(old);
+		ares_destroy(old);
+	}
+	return ARES_SUCCESS;
 }
 
 static void on_asked(struct letter *letter)
 {
 	struct resolve_query *query = container_of(letter, struct resolve_query, letter);
-	const struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 
-	if (query->resolver->closing)
+	if (query->resolver->closing) {
 		deliver(query, -EIO);
-	else
-		ares_getaddrinfo(query->resolver->channel, query->name, NULL, &hints, on_answered, query);
+		return;
+	}
+	renew_channel(query->resolver);
+	ask(query);
 }
 
 static void on_close(struct letter *letter)
@@ -162,8 +215,7 @@ static void *run(void *argument)
 
 static int open_channel(struct resolver *r, char *why, size_t why_bytes)
 {
-	struct ares_options options = {.timeout = TRY_MS, .tries = TRIES};
-	int status = ares_init_options(&r->channel, &options, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES);
+	int status = renew_channel(r);
 
 	if (status == ARES_SUCCESS)
 		return 0;
