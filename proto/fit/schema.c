@@ -321,6 +321,7 @@ static void write_member(struct reduction *r, const struct keyword *keyword, jso
 	if (keyword->shape == SCHEMAS) {
 		write_schemas(r, member);
 	} else if (keyword->shape == NAMED_SCHEMAS) {
+		r->changed |= json_type(r->p, member) != JSON_OBJECT;
 		text_char(out, '{');
 		write_named(r, member);
 		text_char(out, '}');
@@ -415,25 +416,59 @@ struct slice fit_format_schema(struct fit *fit, json_ref schema)
 	return fit->rules->schema ? reduce(fit, schema, false) : SLICE_NONE;
 }
 
+static bool is_null(const struct json_parser *p, json_ref value)
+{
+	return value != JSON_NONE && json_type(p, value) == JSON_NULL;
+}
+
+/* Go writes an empty map or list as null, and PHP an empty map as []. */
+static bool is_miswritten_map(const struct json_parser *p, json_ref value)
+{
+	return is_null(p, value) || (value != JSON_NONE && json_type(p, value) == JSON_ARRAY && !json_count(p, value));
+}
+
+/* The schema with a type, with `properties` as an object, and without a `required` of null. */
+static struct slice complete(struct fit *fit, json_ref schema, bool untyped, bool adds_properties)
+{
+	enum { ADDED_BYTES_MAX = 64 };
+	const struct json_parser *p = fit->json;
+	struct text out = arena_text(fit->arena, 2 * json_raw(p, schema).size + ADDED_BYTES_MAX);
+
+	text_string(&out, untyped ? "{\"type\":\"object\"" : "{");
+	if (adds_properties) {
+		write_key(&out, SLICE("properties"));
+		text_literal(&out, "{}");
+	}
+	for (json_ref m = json_first(p, schema); m != JSON_NONE; m = json_next(p, m)) {
+		struct slice key = json_key(p, m);
+		bool mends = slice_equal(key, SLICE("properties")) && is_miswritten_map(p, m);
+
+		if (slice_equal(key, SLICE("required")) && is_null(p, m))
+			continue;
+		write_key(&out, key);
+		text_add(&out, mends ? SLICE("{}") : json_raw(p, m));
+	}
+	text_char(&out, '}');
+	fit->out_of_memory |= out.full;
+	return text_or(&out, SLICE_NONE);
+}
+
 struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict)
 {
 	const struct json_parser *p = fit->json;
-	bool untyped = !has(p, schema, "type");
-	struct slice opening;
+	bool untyped = !has(p, schema, "type"), adds_properties;
+	json_ref properties;
 
 	if (json_type(p, schema) != JSON_OBJECT)
 		return SLICE_NONE;
 	if (fit->rules->schema && (strict || fit->rules->reduces_all_tools))
 		return reduce(fit, schema, untyped);
-	if (fit->rules->needs_properties && !has(p, schema, "properties"))
-		opening = untyped ? SLICE("{\"type\":\"object\",\"properties\":{}") : SLICE("{\"properties\":{}");
-	else if (untyped)
-		opening = json_count(p, schema) ? SLICE("{\"type\":\"object\"")
-						: SLICE("{\"type\":\"object\",\"properties\":{}");
-	else
-		return SLICE_NONE;
-	return fit_join(
-		fit, opening, json_count(p, schema) ? SLICE(",") : SLICE_NONE, slice_after(json_raw(p, schema), 1));
+	properties = json_member(p, schema, SLICE("properties"));
+	adds_properties = properties == JSON_NONE && (fit->rules->needs_properties || !json_count(p, schema));
+	if (untyped || adds_properties || is_miswritten_map(p, properties) ||
+		is_null(p, json_member(p, schema, SLICE("required"))))
+		return complete(fit, schema, untyped, adds_properties);
+	return SLICE_NONE;
 }
 
 static uint32_t count_of(const struct json_parser *p, json_ref schema, struct slice keyword)

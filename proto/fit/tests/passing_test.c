@@ -71,6 +71,14 @@ static void chat_completions_and_responses(void **state)
 			"{'messages':[{'role':'tool','tool_call_id':'functions.f:0','content':''}]}", NULL, ""},
 		{&fit_openai, &unknown, "{'tools':[{'function':{'parameters':{'type':'object'}}}]}",
 			"{'tools':[{'function':{'parameters':{'properties':{},'type':'object'}}}]}", ""},
+		{&fit_openai, &unknown, "{'tools':[{'function':{'parameters':{'type':'object','properties':null}}}]}",
+			"{'tools':[{'function':{'parameters':{'type':'object','properties':{}}}}]}", ""},
+		{&fit_openai, &unknown, "{'tools':[{'function':{'parameters':{'properties':[],'required':null}}}]}",
+			"{'tools':[{'function':{'parameters':{'type':'object','properties':{}}}}]}", ""},
+		{&fit_compatible, &unknown,
+			"{'tools':[{'function':{'parameters':{'required':null,'type':'object','properties':{'a':{}}}}}]"
+			"}",
+			"{'tools':[{'function':{'parameters':{'type':'object','properties':{'a':{}}}}}]}", ""},
 		{&fit_groq, &unknown,
 			"{'verbosity':'low','logprobs':false,'seed':1,'messages':[{'name':'n','role':'user','thinking_"
 			"blocks':[]}]}",
