@@ -66,6 +66,11 @@ static void check_base_path(
 	else if (provider->kind->version_path && is_bare_host(config_member(node, "base_url")->text))
 		settings_warning(load, node, "base_url", "base_url has no version path: %s is taken",
 			provider->kind->version_path);
+	else if (provider->kind->version_path && ends_with(path, "/anthropic")) /* as the SDK's base URLs do */
+		settings_warning(load, node, "base_url",
+			"base_url has no version path: unlike Anthropic's SDK, the gateway adds none (expected "
+			"/anthropic%s)",
+			provider->kind->version_path);
 	else if (!*path && usual)
 		settings_warning(load, node, "base_url", "base_url has no version path: kind %s usually has %s",
 			provider->kind->name, usual);

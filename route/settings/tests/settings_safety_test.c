@@ -139,6 +139,8 @@ static void test_base_urls(void **state)
 		{PROVIDER("base_url: 'http://h', kind: groq"), "usually has /openai/v1"},
 		{PROVIDER("base_url: 'http://h', kind: openai_compatible"), "usually has /v1"},
 		{PROVIDER("base_url: 'http://h/v1/chat/completions'"), "ends with /chat/completions"},
+		{PROVIDER("base_url: 'http://h/anthropic/', kind: anthropic"), "expected /anthropic/v1"},
+		{PROVIDER("base_url: 'http://h/anthropic/v1', kind: anthropic"), NULL},
 		{PROVIDER("base_url: 'http://h/v1/v1'"), "twice"},
 	};
 
