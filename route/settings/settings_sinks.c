@@ -58,7 +58,7 @@ const struct schema sink_schema = SCHEMA(sink_fields);
 static bool is_allowed_option(const char *name)
 {
 	static const char *const patterns[] = {"security.protocol", "sasl.mechanism*", "sasl.username", "sasl.password",
-		"ssl.ca.*", "ssl.certificate.*", "ssl.key.*", "compression.*", "client.id"};
+		"ssl.ca.*", "ssl.certificate.*", "ssl.key.*", "compression.*", "client.id", "socket.keepalive.enable"};
 
 	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
 		if (glob_match(patterns[i], slice_of_string(name)))
@@ -79,6 +79,17 @@ static void check_members(struct settings_load *load, const struct config_node *
 				kafka ? "brokers" : "url");
 }
 
+static void check_option(struct settings_load *load, const struct config_node *node, const struct named_value *option)
+{
+	if (!is_allowed_option(option->name))
+		settings_error(load, node, "options", "%.64s cannot be set (expected a property of docs/sinks.md)",
+			option->name);
+	else if (strstr(option->name, "sasl.mechanism") && strstr(option->value, "OAUTHBEARER"))
+		settings_warning(load, node, "options",
+			"the gateway cannot get a token for OAUTHBEARER, so this sink will fail (expected PLAIN or "
+			"SCRAM)");
+}
+
 static void check_sink(struct settings_load *load, const struct sink_settings *sink, const struct config_entry *entry)
 {
 	bool kafka = sink->brokers.count > 0;
@@ -92,9 +103,7 @@ static void check_sink(struct settings_load *load, const struct sink_settings *s
 	if (kafka && !CONFIG(KAFKA))
 		settings_error(load, entry->value, "brokers", "Kafka is not in this build");
 	for (unsigned i = 0; i < sink->option_count; i++)
-		if (!is_allowed_option(sink->options[i].name))
-			settings_error(load, entry->value, "options",
-				"%.64s cannot be set (expected a property of docs/sinks.md)", sink->options[i].name);
+		check_option(load, entry->value, &sink->options[i]);
 }
 
 void settings_check_sinks(struct settings_load *load)

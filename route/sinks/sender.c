@@ -121,12 +121,24 @@ static void advance(struct sender *sender)
 	wake_in(sender, batch->more ? 0 : sender->interval_ns);
 }
 
+/* Batches stay smaller until the next reload. */
+static void halve_batches(struct sender *sender)
+{
+	say(sender, LOG_WARN,
+		"a receipt sink refuses a batch as too large, so batches are halved; lower its batch_bytes", NULL);
+	metric_add(&sender->metrics->failures, 1);
+	sender->batch.bytes_max = sender->batch.lines.size / 2;
+	wake_in(sender, 0);
+}
+
 static void on_sent(void *owner, const char *failure)
 {
 	struct sender *sender = owner;
 
 	sender->sending = false;
-	if (failure)
+	if (failure && sender->transport->too_large && sender->batch.count > 1)
+		halve_batches(sender);
+	else if (failure)
 		retry(sender, failure);
 	else
 		advance(sender);

@@ -10,6 +10,7 @@ struct transport {
 	void (*send)(struct transport *transport, struct slice lines);
 	void (*cancel)(struct transport *transport); /* done() follows, and then only free() */
 	void (*free)(struct transport *transport);
+	bool too_large; /* during done(): the far side refused the batch for its size */
 	/* Set by its owner. `failure` is NULL when the far side has confirmed every line. */
 	void (*done)(void *owner, const char *failure);
 	void *owner;

@@ -25,10 +25,11 @@ static struct http_transport *http_of(struct transport *transport)
 /* The answer's body is not told, since it may repeat the URL or the credentials. */
 static void on_posted(struct post *post)
 {
-	const struct transport *transport = &container_of(post, struct http_transport, post)->transport;
+	struct transport *transport = &container_of(post, struct http_transport, post)->transport;
 	char status[32];
 
 	snprintf(status, sizeof(status), "status %u", post->status);
+	transport->too_large = post->status == 413;
 	transport->done(transport->owner, post->status / 100 == 2 ? NULL : post->status ? status : post->failure);
 }
 

@@ -155,7 +155,8 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 	struct text list = text_over(brokers, sizeof(brokers));
 	const struct named_value own[] = {{"bootstrap.servers", brokers}, {"enable.idempotence", "true"},
 		{"message.timeout.ms", timeout_ms}, {"queue.buffering.max.messages", "1000000"},
-		{"client.id", "tollgate"}, {"compression.codec", "lz4"}, {"sasl.mechanisms", "PLAIN"}};
+		{"client.id", "tollgate"}, {"compression.codec", "lz4"}, {"sasl.mechanisms", "PLAIN"},
+		{"socket.keepalive.enable", "true"}};
 
 	for (unsigned i = 0; i < settings->brokers.count; i++) {
 		text_string(&list, settings->brokers.list[i]);

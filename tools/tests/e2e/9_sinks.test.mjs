@@ -8,12 +8,13 @@ import { freePort, run, start, startGateway } from "./harness.mjs";
 import { confirmed, failing, idsOf, makeCalls, readTopic, sinkMetric, until, withSink } from "./sinks.mjs";
 import { startOn, watchedSuite } from "./watched.mjs";
 
-// It takes a batch with `status` 200, and leaves it unanswered with null.
+// It takes a batch with `status` 200, and leaves it unanswered with null. A body above `bytesMax` gets 413.
 async function openReceiver(world, tls) {
   const receiver = { status: 200, requests: [], receipts: [] };
   const handle = async (request, response) => {
     const body = Buffer.concat(await request.toArray().catch(() => []));
     receiver.requests.push({ url: request.url, headers: request.headers, bytes: body.length });
+    if (body.length > receiver.bytesMax) return void response.writeHead(413).end();
     if (receiver.status === 200) receiver.receipts.push(...String(body).split("\n").slice(0, -1).map((line) => JSON.parse(line)));
     if (receiver.status) response.writeHead(receiver.status).end();
   };
@@ -42,6 +43,19 @@ const overHttp = {
       assert.match(chain.sha256, /^[0-9a-f]{64}$/);
       last = chain;
     }
+  },
+
+  async "a batch that is too large for the receiver is split, and no receipt is skipped"(world) {
+    const receiver = await openReceiver(world);
+    await world.start(world.settings());
+    const ids = await makeCalls(world, 30);
+    receiver.bytesMax = 100;
+    await world.gateway.reload(withSink(world, receiver.url));
+    await failing(world);
+    receiver.bytesMax = 6000;
+    await confirmed(world, 30);
+    assert.deepEqual(idsOf(receiver.receipts), ids);
+    assert.match(world.said(), /lower its batch_bytes/);
   },
 
   async "a reload and a restart send nothing twice, and a stop sends what is left"(world) {
@@ -124,6 +138,14 @@ const overHttp = {
 };
 
 const overKafka = {
+  async "check warns that OAUTHBEARER gets no token, and takes the keepalive property"(world) {
+    const options = 'sasl.mechanism: OAUTHBEARER, socket.keepalive.enable: "false"';
+    fs.writeFileSync(world.file, withSink(world, `brokers: ["a.example:1"], options: { ${options} }`), { mode: 0o600 });
+    const { code, stdout, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", world.file]);
+    assert.equal(code, 0, stdout);
+    assert.match(stdout + stderr, /warning: .*cannot get a token for OAUTHBEARER/);
+  },
+
   async "receipts wait for a broker, and a bad property changes nothing"(world) {
     const nowhere = `127.0.0.1:${await freePort()}`;
     const { child, match: [, broker] } = await start("kcat", ["-C", "-b", nowhere, "-t", "idle", "-X", "test.mock.num.brokers=1"], { ready: /replaced with (\S+)\n/ });
