@@ -90,6 +90,7 @@ static void check_same(const struct receipt *before, const struct receipt *after
 	check_text(before->credential, after->credential);
 	check_text(before->cache_status, after->cache_status);
 	check_text(before->client_certificate, after->client_certificate);
+	check_text(before->error.code, after->error.code);
 	check_lists(before, after);
 	check_decision(before, after);
 }
@@ -204,6 +205,8 @@ static void draw_receipt(struct input *input, struct receipt *r)
 	r->credential = draw_text(input);
 	r->cache_status = draw_text(input);
 	draw_decision(input, r);
+	r->error.code = draw_text(input);
+	r->error.message = draw_text(input);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -28,7 +28,7 @@ struct commit {
 	struct chain_end end;     /* of the last group, pending or not */
 	uint64_t counted;         /* the block up to which the counters' rows add up, the pending group's included */
 	uint64_t committed_ns;
-	bool has_newest;    /* a receipt of RECEIPT_VERSION was gathered */
+	bool has_newest;    /* a receipt that needs SCHEMA_NEWEST was gathered */
 	bool schema_raised; /* and its group set SCHEMA_NEWEST */
 	bool pending;
 	bool pending_rows; /* and it is of counters' rows alone: no journal is released */
@@ -270,7 +270,7 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 			return 0;
 		if (receipt_decode(record, &commit->receipt) < 0)
 			return -EBADMSG;
-		commit->has_newest |= commit->receipt.version == RECEIPT_VERSION;
+		commit->has_newest |= commit->receipt.version >= SCHEMA_NEWEST_RECEIPT_VERSION;
 		block_builder_add(&commit->block, record);
 		index_builder_add(&commit->index, &commit->receipt.request_id);
 		counters_add(commit->counters, &commit->receipt);
@@ -346,7 +346,7 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 
 static void raise_schema(struct commit *commit)
 {
-	static_assert(RECEIPT_VERSION == 6, "a new version of receipts raises SCHEMA_NEWEST");
+	static_assert(RECEIPT_VERSION == 7, "a new version of receipts raises SCHEMA_NEWEST");
 	if (commit->has_newest && !commit->schema_raised)
 		schema_put(commit->kv, commit->batch, SCHEMA_NEWEST);
 	commit->schema_raised = commit->has_newest;

@@ -17,6 +17,7 @@ enum counters_bounds {
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
+	ERROR_CODES_MAX = 4096, /* among the totals; rows of days leave memory */
 	SLOTS_FIRST = 4096,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
 	VALUE_BYTES = 41,
@@ -36,7 +37,7 @@ struct entry {
 struct table {
 	struct entry **slots; /* open addressing, linear */
 	size_t slot_count;    /* a power of two, at least twice the count */
-	uint32_t count, count_max, tag_count;
+	uint32_t count, count_max, tag_count, error_code_count;
 	uint32_t tags_by_owner[TAG_OWNER_SLOTS]; /* by hash: the rare two that collide share a bound */
 	struct entry *all;                       /* so that a table with few entries is not searched for them */
 	struct entry *rest[COUNTER_DIMENSIONS];
@@ -130,6 +131,7 @@ static struct entry *make_entry(struct table *table, uint64_t hash, struct slice
 	entry->next = table->all;
 	table->all = entry;
 	table->count++;
+	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE && !is_of_day(key);
 	count_tag(table, key);
 	return entry;
 }
@@ -145,6 +147,8 @@ static bool has_room_for_tag(struct table *table, struct slice key)
 
 static bool is_full(struct table *table, struct slice key)
 {
+	if (dimension_of(key) == COUNTER_ERROR_CODE && table->error_code_count >= ERROR_CODES_MAX)
+		return true;
 	return table->count >= table->count_max || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
 }
 

@@ -1,6 +1,6 @@
 /*
- * Running totals over all receipts: of everything, of each day, workspace, team, key, provider, model, tag, endpoint
- * and project, of what hosted models cost a workspace, and of each of these in each day (UTC, when the request was
+ * Running totals over all receipts: of everything, of each day, workspace, team, key, provider, model, tag, endpoint,
+ * project and error code, of what hosted models cost a workspace, and of each of these in each day (UTC, when the request was
  * received). The writer is their only writer; it adds up each group in memory and now and then writes one absolute row
  * for each total that was touched since, with the number of the block up to which they add up (commit.h). A start adds
  * what lies behind that block, so that a crash can neither lose nor double a count.
@@ -12,7 +12,7 @@
  *          from version 2 on, of keys, teams, workspaces and endpoints: the calls of the current day and hour
  * (recent.h)
  *
- * Tags come from clients and must not make memory grow: when a bound is reached, new ones add to their dimension's
+ * Tags come from clients, and some error codes from providers. They must not make memory grow: when a bound is reached, new ones add to their dimension's
  * rest. The tables grow for all other names, which operators make and budgets depend on.
  * Days that are over leave memory once their rows are written; a call that ends late fetches its row again.
  */
@@ -38,11 +38,13 @@ enum counter_dimension {
 		       */
 	COUNTER_USER, /* a workspace admits a bounded number of them */
 	COUNTER_TAG_OVERLAP, /* of a workspace: each call once for every tag but its first */
+	COUNTER_ERROR_CODE,  /* of calls that failed */
 	COUNTER_DIMENSIONS,
 };
 enum { COUNTER_OF_DAY = 0x80 };
 
 const char *counter_dimension_name(enum counter_dimension dimension); /* "total", "day", "workspace" ... */
+bool counter_dimension_find(struct slice name, enum counter_dimension *dimension); /* among those that spend shows */
 
 struct counter {
 	uint64_t receipts, prompt_tokens, completion_tokens;

@@ -8,9 +8,23 @@ enum { SECONDS_PER_DAY = 86400 };
 const char *counter_dimension_name(enum counter_dimension dimension)
 {
 	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
-		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap"};
+		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap",
+		"error_code"};
 
 	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
+}
+
+bool counter_dimension_find(struct slice name, enum counter_dimension *dimension)
+{
+	const unsigned internal = 1u << COUNTER_HOSTED | 1u << COUNTER_FREE | 1u << COUNTER_TAG_OVERLAP;
+
+	for (unsigned d = COUNTER_DAY; d < COUNTER_DIMENSIONS; d++) {
+		if (internal >> d & 1 || !slice_equal(name, slice_of_string(counter_dimension_name(d))))
+			continue;
+		*dimension = d;
+		return true;
+	}
+	return false;
 }
 
 size_t counters_key(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, struct slice first,
@@ -133,6 +147,8 @@ void counters_add(struct counters *counters, const struct receipt *receipt)
 		add(counters, COUNTER_PROVIDER, &receipt->provider, 1, receipt);
 	if (receipt->model.data)
 		add(counters, COUNTER_MODEL, &receipt->model, 1, receipt);
+	if (receipt->error.code.data)
+		add(counters, COUNTER_ERROR_CODE, &receipt->error.code, 1, receipt);
 	add_endpoint(counters, receipt);
 	if (receipt->hosted)
 		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, receipt);

@@ -13,6 +13,7 @@
 enum {
 	TEXT_BYTES_MAX = 140, /* longer texts are cut */
 	LONG_TEXT_BYTES_MAX = 256,
+	MESSAGE_BYTES_MAX = 512,
 	CHOICE_BITS = 2, /* a priority or a bucket */
 	CHOICE_MAX = 2,
 	PLACE_BITS = 5,
@@ -259,6 +260,16 @@ static void read_long_text(struct decoder *d, struct slice *text)
 	read_text(d, text);
 }
 
+static void write_message(struct encoder *e, const struct slice *text)
+{
+	write_cut(e, *text, MESSAGE_BYTES_MAX);
+}
+
+static void read_message(struct decoder *d, struct slice *text)
+{
+	read_text(d, text);
+}
+
 static void write_facts(struct encoder *e, const struct slice *facts)
 {
 	write_cut(e, *facts, RECEIPT_FACTS_BYTES_MAX);
@@ -290,6 +301,7 @@ static void read_facts(struct decoder *d, struct slice *facts)
 
 DEFINE_CODING(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_CODING(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+DEFINE_CODING(error, struct receipt_error, RECEIPT_ERROR_FIELDS)
 DEFINE_CODING(tag, struct receipt_tag, RECEIPT_TAG_FIELDS)
 DEFINE_CODING(decision, struct receipt_decision, RECEIPT_DECISION_FIELDS)
 DEFINE_CODING(figures, struct receipt_figures, RECEIPT_FIGURES_FIELDS)
@@ -384,6 +396,27 @@ static void read_decision(struct decoder *d, struct receipt *r)
 		read_figures(d, &r->figures[i]);
 }
 
+/* One bit, the last of its byte, says whether the fields follow. */
+static void write_error(struct encoder *e, const struct receipt_error *error)
+{
+	write_bits(e, error->code.data != NULL, 1);
+	write_spare_bits(e, NULL);
+	if (error->code.data)
+		write_error_fields(e, error);
+}
+
+static void read_error(struct decoder *d, struct receipt_error *error)
+{
+	bool failed = read_bits(d, 1);
+
+	read_spare_bits(d, NULL);
+	*error = (struct receipt_error){0};
+	if (!failed)
+		return;
+	read_error_fields(d, error);
+	d->in.bad |= !error->code.data;
+}
+
 DEFINE_CODING(receipt, struct receipt, RECEIPT_FIELDS)
 
 #define ADD_BYTES(since, coding, ...) +BYTES_##coding
@@ -406,6 +439,8 @@ enum {
 	BYTES_i64 = 10,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
+	BYTES_message = 2 + MESSAGE_BYTES_MAX,
+	BYTES_error = 1 + BYTES_OF(RECEIPT_ERROR_FIELDS),
 	BYTES_facts = 2 + RECEIPT_FACTS_BYTES_MAX,
 	BYTES_candidates = 1 + RECEIPT_CANDIDATES_MAX * BYTES_OF(RECEIPT_CANDIDATE_FIELDS),
 	BYTES_attempts = 1 + RECEIPT_ATTEMPTS_MAX * BYTES_OF(RECEIPT_ATTEMPT_FIELDS),

@@ -34,11 +34,13 @@ static inline int64_t receipt_total_nusd(const struct receipt *receipt)
 typedef void receipt_printer(const struct receipt *receipt, struct text *json);
 receipt_printer receipt_print;
 
+/* Its member `error`: an object, or null. */
+void receipt_print_error(const struct receipt_error *error, struct text *json);
+
 /* A Markdown table of every field of that JSON: path, type, meaning. */
 void receipt_print_reference(struct text *markdown);
 
-/* A fallback was used when something was tried after an attempt that failed; the list may or may not name the last one.
- */
+/* A fallback model served, or something was tried after an attempt that failed; the list may not name the last one. */
 bool receipt_fallback_used(const struct receipt *receipt);
 
 struct slice receipt_api_name(enum api api);

@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* Of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 6 };
+enum { RECEIPT_VERSION = 7 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -40,7 +40,7 @@ enum receipt_verdict {
 /* Whose price made a cost. */
 enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 18432 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 19456 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
 
 struct receipt_candidate {
@@ -76,6 +76,12 @@ struct receipt_attempt {
 	uint64_t latency_ns;
 };
 
+/* Why a call failed. */
+struct receipt_error {
+	struct slice code; /* NULL data: it did not fail, or the record is older than this */
+	struct slice kind, message, scope;
+};
+
 struct receipt_tag {
 	struct slice name, value;
 };
@@ -88,7 +94,9 @@ struct receipt {
 	uint8_t version; /* of the record that it was decoded from */
 	bool stream;
 	uint16_t status;
+	bool fallback_served; /* another model than the requested one served */
 	struct slice finish_reason;
+	struct receipt_error error;
 	/* routing */
 	struct slice strategy, requested_model, winner, reason, bucket;
 	bool has_score;
@@ -193,7 +201,8 @@ struct receipt {
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
 	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
 	STORED(1, attempts, *r) \
-	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, "Whether an attempt followed a failed one.") \
+	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, \
+		"Whether a fallback model served, or an attempt followed a failed one.") \
 	SHOWN(r, 91, "fallback.attempts", attempts, "The attempts that failed or were outrun, at most 8.") \
 	STORED(1, tags, *r) \
 	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
@@ -210,7 +219,18 @@ struct receipt {
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
 		"Where the price came from; null where none applied, and in receipts of older releases.") \
 	FIELD(6, u32, r->output_cap_tokens, 46, "execution.output_cap", integer_or_null, \
-		"The number of tokens to which the gateway limited the answer; null if it set no limit.")
+		"The number of tokens to which the gateway limited the answer; null if it set no limit.") \
+	STORED(7, flag, r->fallback_served) \
+	STORED(7, error, r->error) \
+	SHOWN(&r->error, 15, "error", error, "Why the call failed; null if it did not, and in receipts of older releases.")
+
+#define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
+	FIELD(7, text, r->code, 0, "code", required_text, \
+		"The `code` that the client got, or else its `type`; `client_closed_request` if the client left.") \
+	FIELD(7, text, r->kind, 1, "kind", text, \
+		"The kind of limit, budget or guardrail, such as `rpm` or `monthly`, or how the provider failed.") \
+	FIELD(7, message, r->message, 2, "message", required_text, "What went wrong, in words.") \
+	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget refused, such as `key` or `team`.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \

@@ -78,7 +78,8 @@ static bool failed(const struct receipt_attempt *attempt)
 
 bool receipt_fallback_used(const struct receipt *r)
 {
-	return r->attempt_count > 0 && failed(&r->attempts[0]) && (r->attempt_count > 1 || r->status < 400);
+	return r->fallback_served ||
+	       (r->attempt_count > 0 && failed(&r->attempts[0]) && (r->attempt_count > 1 || r->status < 400));
 }
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
@@ -126,6 +127,13 @@ static const struct receipt_format format_text = {.type = "string or null"};
 static void print_text(struct printer *p, struct slice path, struct slice text)
 {
 	text_json_or_null(print_key(p, path), text);
+}
+
+static const struct receipt_format format_required_text = {.type = "string"};
+
+static void print_required_text(struct printer *p, struct slice path, struct slice text)
+{
+	text_json(print_key(p, path), text);
 }
 
 static const struct receipt_format format_text_or_absent = {.type = "string or absent"};
@@ -317,6 +325,23 @@ static void print_tags(struct printer *p, struct slice path, const struct receip
 
 DEFINE_OBJECT(candidate, struct receipt_candidate, RECEIPT_CANDIDATE_FIELDS)
 DEFINE_OBJECT(attempt, struct receipt_attempt, RECEIPT_ATTEMPT_FIELDS)
+DEFINE_OBJECT(error_object, struct receipt_error, RECEIPT_ERROR_FIELDS)
+
+void receipt_print_error(const struct receipt_error *error, struct text *json)
+{
+	if (error->code.data)
+		print_error_object(error, json);
+	else
+		text_literal(json, "null");
+}
+
+static const struct receipt_format format_error = {
+	.type = "object or null", .items = error_object_reference, .item_count = COUNT(error_object_reference)};
+
+static void print_error(struct printer *p, struct slice path, const struct receipt_error *error)
+{
+	receipt_print_error(error, print_key(p, path));
+}
 
 static const struct receipt_format format_candidates = {
 	.type = "array", .items = candidate_reference, .item_count = COUNT(candidate_reference)};
@@ -356,17 +381,17 @@ void receipt_print(const struct receipt *receipt, struct text *json)
 	print_receipt(receipt, json);
 }
 
-/* `array` is the path of the array whose items have the field, or NULL. */
-static void describe(struct text *markdown, const char *array, const struct reference_row *row)
+/* `parent` is the array or the object that has the field, or NULL. */
+static void describe(struct text *markdown, const struct reference_row *parent, const struct reference_row *row)
 {
 	const struct receipt_format *format = row->format;
 
 	if (!row->path)
 		return;
 	text_literal(markdown, "| `");
-	if (array) {
-		text_string(markdown, array);
-		text_literal(markdown, "[].");
+	if (parent) {
+		text_string(markdown, parent->path);
+		text_string(markdown, strcmp(parent->format->type, "array") == 0 ? "[]." : ".");
 	}
 	text_string(markdown, row->path);
 	text_literal(markdown, "` | ");
@@ -380,7 +405,7 @@ static void describe(struct text *markdown, const char *array, const struct refe
 	}
 	text_literal(markdown, " |\n");
 	for (size_t i = 0; i < format->item_count; i++)
-		describe(markdown, row->path, &format->items[i]);
+		describe(markdown, row, &format->items[i]);
 }
 
 void receipt_print_reference(struct text *markdown)

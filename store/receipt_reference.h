@@ -8,7 +8,7 @@
 struct receipt_format {
 	const char *type;
 	const struct slice *names;         /* all of its values, where they are few */
-	const struct reference_row *items; /* the fields of an array's items */
+	const struct reference_row *items; /* the fields of an object, or of an array's items */
 	size_t name_count, item_count;
 };
 

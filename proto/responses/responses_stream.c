@@ -551,11 +551,10 @@ void responses_write_failure(
 }
 
 /* Thoughts and calls are no part of a summary. A client would take an empty one for its whole history. */
+/* Without any text there is no end: the caller fails the stream. */
 static void write_compaction_event(
 	struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame, struct text *out)
 {
-	size_t begin = out->size;
-
 	if (event->kind == CHAT_EVENT_TEXT) {
 		write_summary(w, event->text, frame, out);
 	} else if (event->kind == CHAT_EVENT_FINISH) {
@@ -563,11 +562,6 @@ static void write_compaction_event(
 	} else if (event->kind == CHAT_EVENT_END && w->block_count) {
 		close_summary(w, out);
 		write_end(w, frame, out);
-	} else if (event->kind == CHAT_EVENT_END) {
-		responses_write_failure(w, frame,
-			SLICE("{\"code\":\"server_error\",\"message\":\"The model wrote no summary. Try again.\"}"),
-			out);
-		w->last_bytes = out->size - begin;
 	}
 }
 

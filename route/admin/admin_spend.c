@@ -8,19 +8,6 @@
 enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000 };
 #define DAY_NS (UINT64_C(86400) * 1000000000)
 
-static bool read_dimension(struct slice name, enum counter_dimension *dimension)
-{
-	for (unsigned d = COUNTER_DAY; d <= COUNTER_USER; d++) {
-		if (d == COUNTER_HOSTED || d == COUNTER_FREE)
-			continue;
-		if (!slice_equal(name, slice_of_string(counter_dimension_name(d))))
-			continue;
-		*dimension = d;
-		return true;
-	}
-	return false;
-}
-
 static bool read_day(struct slice value, uint32_t *day)
 {
 	uint64_t wall_ns;
@@ -36,7 +23,7 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 	uint64_t number;
 
 	if (slice_equal(name, SLICE("by")))
-		return read_dimension(value, &query->dimension);
+		return counter_dimension_find(value, &query->dimension);
 	if (slice_equal(name, SLICE("format")))
 		return admin_read_format(value, &query->format);
 	if (slice_equal(name, SLICE("from")) || slice_equal(name, SLICE("since")))
@@ -58,7 +45,7 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 static void refuse_parameter(struct request *request, struct slice name)
 {
 	request_refuse_invalid(request, SLICE("invalid_query"),
-		SLICE("Parameters are by (key, team, workspace, user, project, endpoint, model, provider, tag or day), "
+		SLICE("Parameters are by (key, team, workspace, user, project, endpoint, model, provider, tag, error_code or day), "
 		      "from and to (a day, RFC 3339 or Unix seconds; days are UTC, both included), format (csv, jsonl, "
 		      "or json for spend), limit, and with json cursor."),
 		name);

@@ -65,6 +65,14 @@ void events_end_with(struct attempt *attempt, struct slice last)
 	attempt_serve(attempt);
 }
 
+/* Of a compaction that the gateway writes. A client would take an empty summary for its whole history. */
+static bool lacks_summary(const struct attempt *attempt)
+{
+	const struct chat *chat = attempt->payload->chat;
+
+	return attempt->translates && chat && chat->compacts && !attempt->stream.writer.block_count;
+}
+
 /* What the client's dialect wants at the end: usage, and for some all that was said. */
 static void write_end(struct attempt *attempt)
 {
@@ -80,7 +88,12 @@ static void write_end(struct attempt *attempt)
 		return;
 	}
 	sink_bytes(attempt, written);
-	events_end_with(attempt, last.size ? last : attempt->request->dialect->end_event);
+	if (!lacks_summary(attempt)) {
+		events_end_with(attempt, last.size ? last : attempt->request->dialect->end_event);
+	} else if (attempt_is_running(attempt)) {
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The model wrote no summary. Try again."));
+		attempt->failure.only_this_call = true;
+	}
 }
 
 /* The provider reported usage in another place than where OpenAI's clients look. */

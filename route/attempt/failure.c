@@ -88,8 +88,13 @@ struct api_error failure_error(const struct failure *failure)
 
 	error.type = api_error_type(error.status);
 	error.message = failure->message.data ? failure->message : slice_of_string(kinds[failure->kind].message);
-	if (failure->kind != FAILURE_CREDENTIAL) /* providers quote parts of the key */
+	error.failure = failure_name(failure);
+	error.own_message = error.message.data == failure->words.data ? slice_of_string(kinds[failure->kind].message)
+								      : error.message;
+	if (failure->kind != FAILURE_CREDENTIAL) { /* providers quote parts of the key */
 		error.upstream = failure->upstream;
+		error.provider_message = failure->words;
+	}
 	if (error.retry_after_s && failure->retry_after_s)
 		error.retry_after_s = failure->retry_after_s;
 	if (failure->kind == FAILURE_REFUSED_REQUEST) {

@@ -43,6 +43,7 @@ struct failure {
 	struct slice code, param;   /* of a refused request */
 	struct slice members;       /* of a refused request: see struct api_error */
 	struct slice upstream;      /* the provider's own error as JSON */
+	struct slice words;         /* the message of that error; `message` may be this very text */
 	uint32_t retry_after_s;
 	bool provider_fault;          /* it counts against the deployment's breaker */
 	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */

@@ -119,7 +119,7 @@ static void take_refusal(struct attempt *attempt, const struct error_reading *re
 	struct failure *failure = &attempt->failure;
 
 	if (error->message.size)
-		failure->message = quote(attempt, error->message);
+		failure->message = failure->words;
 	if (reading->cause == CAUSE_FLAGGED)
 		failure->code = SLICE("content_filter");
 	else if (reading->cause == CAUSE_UNSUPPORTED)
@@ -222,6 +222,7 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 	failure->all_models = reading->cause == CAUSE_CREDENTIAL_LIMITED;
 	failure->only_this_call = means >= 500 && reading->cause != CAUSE_UNKNOWN;
 	failure->upstream = quote_json(attempt, error->raw);
+	failure->words = quote(attempt, error->message);
 	failure->retry_after_s = retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
 	if (!failure->retry_after_s)
 		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
@@ -292,6 +293,7 @@ void provider_error_in_stream(struct attempt *attempt, json_ref error)
 
 	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
 		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
+	attempt->failure.words = quote(attempt, reading.error.message);
 	if (refused)
 		take_refusal(attempt, &reading);
 	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */

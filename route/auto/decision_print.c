@@ -133,6 +133,10 @@ void decision_print(const struct receipt *r, struct text *t)
 	add_text(t, SLICE("\",\"requested_model\":"), r->requested_model);
 	add_text(t, SLICE(",\"winner\":"), r->winner);
 	add_text(t, SLICE(",\"strategy\":"), r->strategy);
+	add_number(t, SLICE(",\"status\":"), true, r->status);
+	text_literal(t, ",\"error\":");
+	receipt_print_error(&r->error, t);
+	add_bool(t, SLICE(",\"fallback_used\":"), receipt_fallback_used(r));
 	print_request(r, t);
 	print_candidates(r, t);
 	print_replay(r, t);

@@ -5,6 +5,7 @@ obj-y += answer.o attempts.o auto.o bill.o body.o budget.o choice.o cost.o crede
 obj-y += keep.o limit_refusal.o limits.o output.o plan.o plan_refusal.o price.o read.o receipt.o relay.o revocation.o shadow.o tags.o user.o
 obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_hooks.o guard_request.o guard_work.o
+obj-y += receipt_error.o
 obj-y += side_cost.o side_models.o thread.o
 obj-y += embedding.o semantic.o semantic_verify.o
 # What a call notes for a replay.

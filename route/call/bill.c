@@ -116,8 +116,7 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 		text_literal(json, ",\"cost_incomplete\":true");
 	text_literal(json, ",\"latency_ms\":");
 	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
-	text_add(json,
-		call->receipt.attempt_count ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
+	text_add(json, call_used_fallback(call) ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
 	if (call->payload.stream) { /* whose headers could not know these */
 		text_literal(json, ",\"model\":");
 		text_add(json, attempt ? attempt->model_json : call->cache->model_json);

@@ -19,8 +19,9 @@
 
 /* Where the call goes, as far as that is the gateway's choice: choice.c, auto.c. */
 struct call_choice {
-	struct slice model; /* as asked for, or as a rule says */
-	bool automatic;     /* it is `auto` */
+	struct slice model;                 /* as asked for, or as a rule says */
+	const struct model_settings *named; /* what that name means; NULL: it is `auto`, or was not planned */
+	bool automatic;                     /* it is `auto` */
 	bool scored, quality_asked;
 	unsigned rule; /* the number of the one that applied; 0: none did */
 	struct score score;

@@ -166,6 +166,7 @@ static enum call_step refuse_tokens(struct call *call, uint64_t prompt_tokens, u
 		.code = SLICE("budget_exceeded"),
 		.message = text_or(&message, SLICE("This request needs more tokens than one of this endpoint may.")),
 		.kind = SLICE("max_tokens_per_request"),
+		.scope = "endpoint",
 		.final = true};
 	return CALL_REFUSE;
 }

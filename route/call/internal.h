@@ -80,6 +80,20 @@ static inline struct api_error call_error_not_stored(const struct call *call, st
 		.final = true};
 }
 
+/* The latest attempt went to another model than the one that was named. */
+static inline bool call_is_at_fallback(const struct call *call)
+{
+	const struct attempt *attempt = call->attempts.latest;
+
+	return attempt && attempt->candidate->model != call->choice.named && call->choice.named;
+}
+
+/* As a response's summary tells it. */
+static inline bool call_used_fallback(const struct call *call)
+{
+	return call->receipt.attempt_count || call_is_at_fallback(call);
+}
+
 static inline bool call_has_failover(const struct call *call)
 {
 	return call->endpoint && call->endpoint->settings->failover.count;
@@ -185,6 +199,9 @@ bool budget_meter_stream(struct call *call, struct attempt *attempt); /* false: 
 /* hedge.c */
 uint64_t hedge_due_ns(struct call *call, const struct attempt *first);                   /* 0: never */
 const struct candidate *hedge_candidate(struct call *call, const struct attempt *first); /* NULL: none now */
+
+/* receipt_error.c: of a call whose status is 400 or above. */
+struct receipt_error receipt_error_of(struct call *call);
 
 /* receipt.c */
 void receipt_add_attempt(struct call *call, const struct attempt *attempt); /* that failed, or was outrun */

@@ -9,6 +9,25 @@ enum {
 	HEADER_BYTES = 64,
 };
 
+/* As receipts name them. */
+static const char *const limit_scopes[LIMIT_PLACES] = {[LIMIT_KEY] = "key",
+	[LIMIT_TEAM] = "team",
+	[LIMIT_WORKSPACE] = "workspace",
+	[LIMIT_PLAN] = "plan",
+	[LIMIT_ENDPOINT] = "endpoint",
+	[LIMIT_TAG] = "tag",
+	[LIMIT_ADDRESS] = "address",
+	[LIMIT_CREDENTIAL] = "credential",
+	[LIMIT_USER] = "user"};
+
+static const char *const budget_scopes[BUDGET_PLACES] = {[BUDGET_KEY] = "key",
+	[BUDGET_TEAM] = "team",
+	[BUDGET_WORKSPACE] = "workspace",
+	[BUDGET_ENDPOINT] = "endpoint",
+	[BUDGET_TAG] = "tag",
+	[BUDGET_USER] = "user",
+	[BUDGET_BALANCE] = "balance"};
+
 static uint32_t retry_after_s(const struct limit_answer *answer)
 {
 	uint64_t now_ns = answer->debited_ns, fits_ns = answer->fits_ns;
@@ -65,6 +84,7 @@ static enum call_step refuse_rate(struct call *call, const struct limit_request 
 		.code = SLICE("rate_limit_exceeded"),
 		.message = text_or(&message, SLICE("A rate limit is reached. Try again later.")),
 		.kind = kind,
+		.scope = limit_scopes[limit->answer.place],
 		.retry_after_s = wait_s,
 		.headers = text_or(&header, SLICE_NONE),
 		.final = limit->answer.fits_ns == LIMIT_NEVER_NS};
@@ -123,6 +143,7 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 		.type = SLICE("insufficient_balance"),
 		.code = SLICE("insufficient_balance"),
 		.message = text_or(&message, SLICE("This workspace's balance does not pay for this request.")),
+		.scope = budget_scopes[BUDGET_BALANCE],
 		.final = true};
 	return CALL_REFUSE;
 }
@@ -135,6 +156,7 @@ static enum call_step over_budget(
 		.code = SLICE("budget_exceeded"),
 		.message = text_or(message, SLICE("A budget has no room for this request.")),
 		.kind = slice_of_string(kind),
+		.scope = budget_scopes[place],
 		.final = true};
 	return CALL_REFUSE;
 }

@@ -169,6 +169,7 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 
 	if (!model)
 		return CALL_REFUSE;
+	call->choice.named = model;
 	if (call->shadow)
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)

@@ -96,12 +96,14 @@ static void fill_caller(const struct call *call, struct receipt *receipt)
 	receipt->tag_count = call_tags(call, receipt->tags);
 }
 
-static void fill_outcome(const struct call *call, struct receipt *receipt)
+static void fill_outcome(struct call *call, struct receipt *receipt)
 {
 	const struct request *request = call->request;
 	const struct charge *total = &call->bill.total;
 
 	receipt->status = (uint16_t)request->status;
+	if (request->status >= 400)
+		receipt->error = receipt_error_of(call);
 	receipt->client_gone = request->gone && !call->shadow;
 	receipt->latency_ns = request_now_ns(request) - request->received_ns;
 	receipt->ttft_ns = call->relay.first_content_ns ? call->relay.first_content_ns - request->received_ns : 0;
@@ -157,6 +159,8 @@ static struct slice reason_of(struct call *call, const struct attempt *attempt)
 		return SLICE("the next candidate continued a broken stream");
 	if (call->outcome == OUTCOME_SERVED && call->receipt.attempt_count)
 		return fallback_reason(call);
+	if (call->receipt.fallback_served)
+		return SLICE("a fallback served, since the requested model was skipped");
 	if (call->choice.automatic)
 		return call->choice.reason;
 	return call->choice.rule ? SLICE("a rule named the model") : SLICE("the request named the model");
@@ -170,6 +174,8 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
+	receipt->fallback_served =
+		call_is_at_fallback(call) && (call->outcome == OUTCOME_SERVED || call->relay.first_content_ns);
 	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
 		unpriced_warn(call->request->worker, candidate->model);
 	if (attempt->cut || attempt->options.output_cap_tokens)

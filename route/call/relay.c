@@ -49,8 +49,8 @@ static void add_summary(const struct call *call, struct text *headers)
 	text_add(headers, choice_strategy(call));
 	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
 	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
-	text_add(headers, call->receipt.attempt_count ? SLICE(",\"fallback_used\":true}\r\n")
-						      : SLICE(",\"fallback_used\":false}\r\n"));
+	text_add(headers, call_used_fallback(call) ? SLICE(",\"fallback_used\":true}\r\n")
+						   : SLICE(",\"fallback_used\":false}\r\n"));
 }
 
 static bool send_events_head(struct call *call)

@@ -22,6 +22,11 @@ struct api_error {
 	struct slice headers;   /* whole lines that its answer has besides the usual ones */
 	bool final;             /* SDKs are told not to try again */
 	bool whole;             /* `message` has a bound of its own, and is not cut */
+	/* For the receipt alone. Each is NULL where it does not apply. */
+	const char *scope;             /* whose limit or budget refused */
+	struct slice failure;          /* how a provider failed */
+	struct slice own_message;      /* with `failure`: the same in the gateway's words alone */
+	struct slice provider_message; /* without secrets; it may quote a prompt or an answer */
 };
 
 #define API_NO_MEMORY_MESSAGE "The gateway is out of memory. Try again in a moment."

@@ -213,9 +213,10 @@ static void on_done(void *context, struct http_request *http)
 }
 
 /* A request whose head is known keeps its id, and a call leaves the receipt of what its client is told. */
-static struct ulid note_server_error(struct worker *worker, struct request *request, unsigned status)
+static struct ulid note_server_error(struct worker *worker, struct request *request, unsigned status, struct slice code)
 {
 	if (request) {
+		request->cause = arena_copy(&request->arena, code);
 		request_refused_by_server(request, status);
 		return request->id;
 	}
@@ -234,11 +235,9 @@ static void write_error(void *context, struct http_request *http, unsigned statu
 	struct gateway_shard *gs = context;
 	struct request *request = http ? http->user : NULL;
 	const struct dialect *dialect = request ? request->dialect : &dialect_openai;
-	struct ulid id = note_server_error(&gs->calls.worker, request, status);
+	struct ulid id = note_server_error(&gs->calls.worker, request, status, code);
 	char id_text[REQUEST_ID_BYTES];
 
-	if (request)
-		request->cause = arena_copy(&request->arena, code);
 	request_id_print(&id, id_text);
 	if (error.retry_after_s)
 		header_add_number(headers, SLICE("Retry-After: "), error.retry_after_s);

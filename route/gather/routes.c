@@ -101,9 +101,7 @@ static void plan_export(struct gather *gather, bool daily)
 	struct store_query query = {.dimension = COUNTER_WORKSPACE, .spend_export = &export};
 	struct text head = arena_text(&gather->request->arena, CSV_HEAD_BYTES);
 
-	for (unsigned dimension = COUNTER_DAY; dimension <= COUNTER_USER; dimension++)
-		if (gather->by.size && slice_equal(gather->by, slice_of_string(counter_dimension_name(dimension))))
-			query.dimension = dimension;
+	counter_dimension_find(gather->by, &query.dimension); /* the members refuse an unknown one */
 	spend_csv_head(&query, &head);
 	text_literal(&head, "\r\n");
 	if (gather->format == STORE_FORMAT_CSV)

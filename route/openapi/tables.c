@@ -159,6 +159,12 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 {
 	struct slice rest = slice_of_string(format->type), first = slice_cut(&rest, ' ');
 
+	if (format->items && slice_equal(rest, SLICE("or null"))) {
+		text_literal(yaml, "{$or: [");
+		print_rows(format->items, format->items + format->item_count, SLICE(""), yaml);
+		text_literal(yaml, ", null]}");
+		return;
+	}
 	if (format->items) {
 		text_char(yaml, '[');
 		print_rows(format->items, format->items + format->item_count, SLICE(""), yaml);

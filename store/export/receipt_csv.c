@@ -35,7 +35,11 @@
 	COLUMN("total_usd", text_usd, receipt_total_nusd(r))                                                           \
 	COLUMN("cost_incomplete", print_boolean, r->cost_incomplete)                                                   \
 	COLUMN("tags", print_tags, r)                                                                                  \
-	COLUMN("cost_source", csv_text, receipt_cost_source_name(r->cost_source))
+	COLUMN("cost_source", csv_text, receipt_cost_source_name(r->cost_source))                                      \
+	COLUMN("error_code", csv_text, r->error.code)                                                                  \
+	COLUMN("error_kind", csv_text, r->error.kind)                                                                  \
+	COLUMN("error_scope", csv_text, r->error.scope)                                                                \
+	COLUMN("error_message", csv_text, r->error.message)
 
 static void print_boolean(struct text *csv, bool value)
 {

@@ -19,7 +19,8 @@ enum dimension {
 	DIMENSION_FALLBACK,     /* "true" or "false" */
 	DIMENSION_STATUS,       /* "404" */
 	DIMENSION_STATUS_CLASS, /* "4xx" */
-	DIMENSION_TAG,          /* "name=value"; a receipt has several */
+	DIMENSION_ERROR_CODE,
+	DIMENSION_TAG, /* "name=value"; a receipt has several */
 	FILTER_DIMENSIONS,
 	DIMENSION_DAY = FILTER_DIMENSIONS,
 	DIMENSION_HOUR,

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <sys/param.h>
 
 #include "store/search/segment.h"
 
@@ -87,26 +88,40 @@ static void put_row(void *context, struct slice key, struct slice value)
 	rows->count++;
 }
 
-/* Release 0.1.0 had rows that begin with 'k' for lists by key. Nothing reads them. */
-static int sweep_key_rows(struct indexer *indexer, struct rows *rows)
-{
-	struct kv_walk *walk = kv_walk_open(rows->kv, KV_INDEX);
-	int rc;
+/* Rows that nothing reads any more, in the order of their keys: 0.1.0's lists by key, and 0.1.1's segments. */
+static const struct slice old_prefixes[] = {SLICE_INIT("k"), SLICE_INIT("r\1"), SLICE_INIT("s\1")};
 
-	if (!walk)
-		return -EIO;
-	indexer->swept[0] = 'k';
-	kv_walk_seek(walk, slice_of(indexer->swept, sizeof(indexer->swept)));
+/* It goes on from the last key that it removed, so that no step walks over the removals of the steps before. */
+static void sweep_prefix(struct indexer *indexer, struct rows *rows, struct kv_walk *walk, struct slice prefix)
+{
+	struct slice last = slice_of(indexer->swept, sizeof(indexer->swept));
+	int order = memcmp(last.data, prefix.data, prefix.size);
+
+	if (order > 0)
+		return;
+	kv_walk_seek(walk, order == 0 ? last : prefix);
 	for (; kv_walk_valid(walk) && rows->count < WORK_A_STEP; kv_walk_next(walk), rows->count++) {
 		struct slice key = kv_walk_key(walk);
 
-		if (key.size != sizeof(indexer->swept) || key.data[0] != 'k')
+		if (!slice_starts_with(key, prefix))
 			break;
-		memcpy(indexer->swept, key.data, key.size);
+		memcpy(indexer->swept, key.data, MIN(key.size, sizeof(indexer->swept)));
 		kv_batch_delete(rows->kv, rows->batch, KV_INDEX, key);
 	}
+}
+
+static int sweep_old_rows(struct indexer *indexer, struct rows *rows)
+{
+	struct kv_walk *walk = kv_walk_open(rows->kv, KV_INDEX);
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	for (size_t i = 0; rc == 0 && i < sizeof(old_prefixes) / sizeof(*old_prefixes); i++) {
+		sweep_prefix(indexer, rows, walk, old_prefixes[i]);
+		rc = kv_walk_error(walk);
+	}
 	indexer->all_swept = rows->count < WORK_A_STEP;
-	rc = kv_walk_error(walk);
 	kv_walk_close(walk);
 	return rc;
 }
@@ -123,7 +138,7 @@ static int prepare_step(struct indexer *indexer, struct rows *rows, uint64_t rec
 		rc = builder->segment.rows ? segment_encode(builder, put_row, rows) : 0;
 		segment_builder_clear(builder);
 	} else if (rc == FILL_NO_MORE_BLOCKS && !indexer->all_swept) {
-		rc = sweep_key_rows(indexer, rows);
+		rc = sweep_old_rows(indexer, rows);
 	} else if (rc == FILL_NO_MORE_BLOCKS) {
 		indexer->receipts = receipts - builder->segment.rows;
 	}

@@ -11,9 +11,9 @@ enum { RELEASE_KEY_ROW_BYTES = 10 };
 
 struct indexer { /* zeroed: it begins at the first block */
 	struct segment_builder *builder;
-	uint64_t block;    /* all up to it are in a segment or in the builder */
-	uint64_t receipts; /* of the store's count, how many it has dealt with */
-	char swept[RELEASE_KEY_ROW_BYTES];
+	uint64_t block;                    /* all up to it are in a segment or in the builder */
+	uint64_t receipts;                 /* of the store's count, how many it has dealt with */
+	char swept[RELEASE_KEY_ROW_BYTES]; /* the beginning of the last old key that it removed */
 	bool all_swept;
 };
 

@@ -17,7 +17,7 @@
 #include "store/search/names.h"
 
 enum {
-	SEGMENT_VERSION = 1,
+	SEGMENT_VERSION = 2, /* the indexer removes the rows of older ones */
 	SEGMENT_ROWS = 8192, /* a search reads up to so many of the newest receipts whole */
 	SEGMENT_ROWS_MAX = SEGMENT_ROWS + BLOCK_RECEIPTS_MAX,
 	PLACE_INDEX_BITS = 16, /* a receipt's place is block << 16 | its index in the block */

@@ -43,6 +43,8 @@ static void fill_longest(struct receipt *r)
 	r->platform_fee_nusd = INT64_MAX;
 	r->savings_nusd = -1;
 	r->cost_source = COST_SOURCE_PROVIDER;
+	r->fallback_served = true;
+	r->error = (struct receipt_error){text, text, text, text};
 	r->output_cap_tokens = UINT32_MAX;
 	r->candidate_count = RECEIPT_CANDIDATES_MAX;
 	for (unsigned i = 0; i < RECEIPT_CANDIDATES_MAX; i++)
@@ -118,11 +120,13 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.savings_nusd == -1 && receipt.free_tokens == UINT64_MAX);
 	assert_true(receipt.score_milli == UINT32_MAX && receipt.has_score && receipt.stream && receipt.client_gone);
 	assert_true(receipt.cost_source == COST_SOURCE_PROVIDER && receipt.output_cap_tokens == UINT32_MAX);
+	assert_true(receipt.fallback_served && receipt.error.message.size == 512 && receipt.error.scope.size == 140);
 	assert_int_equal(receipt.attempts[7].status, UINT16_MAX);
 	assert_int_equal(receipt.candidates[15].verdict, 15);
 	size = encode_case(1, record);
 	assert_int_equal(receipt_decode(slice_of(record, (size_t)size), &receipt), 0);
 	assert_null(receipt.team.data);
+	assert_null(receipt.error.code.data);
 	assert_true(slice_equal(receipt.key_id, test_key(4711)));
 	assert_true(slice_equal(receipt.tags[0].name, SLICE("team")));
 }
@@ -180,7 +184,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 		assert_int_equal(decode_exact(record, size + 1), -EBADMSG);
 		assert_int_equal(receipt_decode(slice_of(record, size), &receipt), 0);
 		expect_json(&receipt, released_receipts[i].json);
-		expect_json(&receipt, "\"output_cap\":null,\"source\":null");
+		expect_json(&receipt, "\"error\":null,\"output_cap\":null,\"source\":null");
 		assert_int_equal(receipt.client_certificate.data != NULL, record[0] >= 2);
 		assert_int_equal(receipt.decision.made, record[0] >= 3);
 		/* Later versions append their fields. */
@@ -191,6 +195,19 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 		assert_true(receipt_encode(&receipt, again, sizeof(again)) >= (int)size);
 		assert_memory_equal(record + 1, again + 1, size - 1);
 	}
+}
+
+/* Version 7 added one byte to the record of a call that succeeded. */
+static void reads_records_of_version_6(void **state)
+{
+	static char record[RECEIPT_BYTES_MAX];
+	struct receipt receipt = {.error.code = SLICE("stale"), .fallback_served = true};
+	size_t size = (size_t)encode_case(1, record);
+
+	(void)state;
+	record[0] = 6;
+	assert_int_equal(receipt_decode(slice_of(record, size - 1), &receipt), 0);
+	assert_true(!receipt.error.code.data && !receipt.fallback_served);
 }
 
 static void refuses_unknown_versions(void **state)
@@ -387,6 +404,7 @@ int main(void)
 		cmocka_unit_test(comes_back_as_it_went),
 		cmocka_unit_test(keeps_every_field),
 		cmocka_unit_test(reads_and_writes_the_records_of_the_release),
+		cmocka_unit_test(reads_records_of_version_6),
 		cmocka_unit_test(refuses_unknown_versions),
 		cmocka_unit_test(describes_fields_in_the_order_of_the_json),
 		cmocka_unit_test(cuts_between_characters),

@@ -46,14 +46,37 @@ static bool is_true(const struct json_parser *p, json_ref of, struct slice name)
 	return value != JSON_NONE && json_type(p, value) == JSON_TRUE;
 }
 
+static void print_error(const struct json_parser *p)
+{
+	static const struct {
+		const char *before, *name;
+	} parts[] = {{" ", "code"}, {", kind ", "kind"}, {", scope ", "scope"}, {": ", "message"}};
+	json_ref error = json_member(p, 0, SLICE("error"));
+
+	print_value(p, "\nfailed with ", SLICE("status"));
+	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+		json_ref value = json_member(p, error, slice_of_string(parts[i].name));
+
+		if (value == JSON_NONE || json_type(p, value) != JSON_STRING)
+			continue;
+		fputs(parts[i].before, stdout);
+		terminal_print(json_string(p, value), stdout);
+	}
+}
+
 static void print_head(const struct json_parser *p)
 {
 	print_value(p, "", SLICE("request_id"));
 	print_value(p, "  ", SLICE("timestamp"));
 	print_value(p, "\nasked for ", SLICE("requested_model"));
-	print_value(p, ", served by ", SLICE("winner"));
-	print_value(p, " (", SLICE("strategy"));
-	print_value(p, "): ", SLICE("reason"));
+	if (has(p, SLICE("winner")))
+		print_value(p, ", served by ", SLICE("winner"));
+	if (has(p, SLICE("strategy"))) {
+		print_value(p, " (", SLICE("strategy"));
+		print_value(p, "): ", SLICE("reason"));
+	}
+	if (has(p, SLICE("error")))
+		print_error(p);
 	if (has(p, SLICE("score"))) {
 		print_value(p, "\nbucket ", SLICE("bucket"));
 		print_value(p, ", score ", SLICE("score"));

@@ -28,6 +28,7 @@ static const struct column columns[] = {
 	{"TOKENS", "execution.tokens.total", COLUMN_NUMBER, 8, 4},
 	{"MS", "execution.latency_ms", COLUMN_NUMBER, 7, 3},
 	{"USD", "cost.total_usd", COLUMN_NUMBER, 12, 0},
+	{"ERROR", "error.code", COLUMN_NAME, 1, 6},
 	{0},
 };
 
@@ -262,6 +263,8 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 		{"until", until},
 		{"fallback", argument(r->arguments, "fallback")},
 		{"cache", argument(r->arguments, "cache")},
+		{"status", argument(r->arguments, "status")},
+		{"error_code", argument(r->arguments, "error-code")},
 		{"node", argument(r->arguments, "node")},
 		{"format", format},
 		{0},
@@ -303,7 +306,7 @@ static int show_receipts(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"id", "ID", "one receipt, whole, by its request id (req_...)",
-		.excludes = "key model user since until fallback cache node follow format"},
+		.excludes = "key model user since until fallback cache status error-code node follow format"},
 	{"content", NULL, "with --id: what was asked and answered, where the workspace keeps it", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
@@ -312,6 +315,8 @@ static const struct command_option options[] = {
 	{"until", "TIME", "up to then", .excludes = "follow"},
 	{"fallback", "BOOL", "whether another deployment had to serve", .choices = "true false"},
 	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
+	{"status", "STATUS", .help = "of one HTTP status, or of a class such as 5xx"},
+	{"error-code", "CODE", .help = "of calls that failed with this code, such as budget_exceeded"},
 	{"follow", NULL, "print oldest first, and go on with new ones as they come", .letter = 'f'},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{"format", "FORMAT", "export all that match, not only 50", .choices = "csv jsonl", .excludes = "follow json"},

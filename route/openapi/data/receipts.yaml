@@ -36,6 +36,9 @@ Receipts:
         timestamp: time
         winner: string | null
         reason: string | null
+        status: integer
+        error: { $or: [{ code: string, kind: string | null, message: string, scope: string | null }, null] }
+        fallback_used: boolean
         quality_asked: boolean
         tokens: integer | null
         output_cap: integer | null -- The tokens at which the gateway capped or ended the answer.
@@ -103,7 +106,7 @@ Money:
     POST /admin/workspaces/{id}/refunds: { id: refund, summary: Credit a refund, body: Credit, answer: Credited }
 
   schemas:
-    SpendDimension: =workspace | =team | =key | =user | =project | =endpoint | =model | =provider | =tag | =day
+    SpendDimension: =workspace | =team | =key | =user | =project | =endpoint | =model | =provider | =tag | =error_code | =day
     SpendQuery:
       by?: SpendDimension
       from?: string -- The first day, in UTC.
@@ -120,6 +123,7 @@ Money:
       endpoint?: string | null
       model?: string | null
       provider?: string | null
+      error_code?: string | null
       tag?: string | null
       value?: string | null -- The tag's value.
       $with: Sums

@@ -287,10 +287,20 @@ static void key_rows_of_the_release_go(void **state)
 
 		block_key(key + 2, block);
 		kv_batch_put(world->kv, world->batch, KV_INDEX, slice_of(key, sizeof(key)), SLICE("\1hash"));
+		for (const char *kind = "rs"; *kind;
+			kind++) { /* a head and a column of the first version of segments */
+			char old[23] = {*kind, 1};
+
+			block_key(old + 2, block);
+			kv_batch_put(
+				world->kv, world->batch, KV_INDEX, slice_of(old, *kind == 'r' ? 10 : 23), SLICE("old"));
+		}
 	}
 	write_batch(world);
 	index_all(world);
 	assert_int_equal(count_rows(world, SLICE("k")), 0);
+	assert_int_equal(count_rows(world, SLICE("r\1")) + count_rows(world, SLICE("s\1")), 0);
+	assert_true(count_rows(world, SLICE("r\2")) > 0);
 }
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, open_world, close_world)

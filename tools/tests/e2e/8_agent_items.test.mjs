@@ -146,6 +146,10 @@ const tests = {
     const streamed = await send(world, "/v1/responses", { ...asking("Go.", true), model: "calling/m" });
     assert.match(streamed.text, /response\.failed.*wrote no summary/s);
     assert.doesNotMatch(streamed.text, /"compaction"/);
+    const listed = await fetch(`${world.base}/admin/receipts?limit=1`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
+    const [{ status, error, execution }] = (await listed.json()).data;
+    assert.deepEqual([status, error?.message], [502, "The model wrote no summary. Try again."]);
+    assert.ok(execution.tokens.completion > 0);
   },
 
   "OpenAI's own compaction passes, and no other kind goes on without it": async (world) => {

@@ -69,6 +69,7 @@ export interface Receipt {
   stream: boolean;
   status: number;
   finish_reason: string | null;
+  error: { code: string; kind: string | null; message: string; scope: string | null } | null;
   routing: { strategy: string | null; requested_model: string | null; winner: string | null; reason: string | null };
   execution: {
     provider: string | null;

@@ -3,11 +3,27 @@ import type { Field } from "./fields";
 import { type KeyPicker, useIds } from "./objects";
 import { params } from "./router";
 
+const USUAL_ERROR_CODES = [
+  "budget_exceeded",
+  "rate_limit_exceeded",
+  "model_not_allowed",
+  "model_not_found",
+  "guardrail_blocked",
+  "context_length_exceeded",
+  "upstream_error",
+  "upstream_auth_error",
+  "upstream_overloaded",
+  "upstream_rate_limited",
+  "upstream_timeout",
+  "client_closed_request",
+];
+
 export function useReceiptFilters(keys: KeyPicker) {
   const filters: Field[] = [
     { path: "model", label: "Model", choices: useIds("/admin/models") },
     { path: "key", label: "Key", ...keys },
     { path: "status", label: "Status", kind: "select", choices: ["2xx", "4xx", "5xx", "402", "422", "429", "499"] },
+    { path: "error_code", label: "Error", choices: USUAL_ERROR_CODES },
     { path: "cache", label: "Cache", kind: "select", choices: ["hit", "semantic", "shared", "miss", "bypass"] },
     {
       path: "fallback",

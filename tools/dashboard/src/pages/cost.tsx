@@ -14,7 +14,9 @@ import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
 
 const DIMENSIONS =
-  "model provider key team workspace user project endpoint tag api status cache fallback day hour".split(" ");
+  "model provider key team workspace user project endpoint tag api status error_code cache fallback day hour".split(
+    " ",
+  );
 const GROUPING: Field[] = [
   { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS },
   { path: "then", label: "Then by", kind: "select", choices: DIMENSIONS, placeholder: "Nothing" },
@@ -177,7 +179,7 @@ export function Cost() {
     by,
     then,
     query,
-    label: (dimension, name) => (dimension === "key" ? keys.name(name) : name) ?? `No ${dimension}`,
+    label: (dimension, name) => (dimension === "key" ? keys.name(name) : name) ?? `No ${dimension.replace("_", " ")}`,
   };
   const breakdown = useGet<Breakdown>(breakdownPath({ ...query, by, then }));
   return (

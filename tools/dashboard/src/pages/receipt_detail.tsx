@@ -36,7 +36,7 @@ const pairs = (object: object) =>
     .join(", ");
 
 function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | null }) {
-  const { execution, cost, cache } = receipt;
+  const { execution, cost, cache, error } = receipt;
   const { tokens } = execution;
   return (
     <>
@@ -49,6 +49,7 @@ function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | nul
           "In the gateway": duration(execution.routing_overhead_ms),
         }}
       />
+      {error && <Notice tone="bad">{error.message}</Notice>}
       {cost.incomplete && <Notice tone="warn">Something that this call used has no price.</Notice>}
       <Facts
         of={{
@@ -57,6 +58,8 @@ function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | nul
               <State of={receipt.status} /> {receipt.finish_reason}
             </>
           ),
+          Error: error && [error.code, error.kind].filter(Boolean).join(", "),
+          "Refused by": error?.scope,
           "Time (UTC)": <Time of={receipt.timestamp} />,
           API: receipt.endpoint ?? receipt.api,
           "Asked for": receipt.routing.requested_model,
@@ -92,7 +95,7 @@ function Candidates({ receipt: { request_id, routing } }: { receipt: Receipt }) 
           <Table<Candidate>
             label="Candidates"
             rows={candidates}
-            empty="No model was considered."
+            empty="The call ended before a model was considered."
             columns={[
               { title: "Model", cell: ({ model, why }) => <Named name={model} detail={why} /> },
               { title: "Verdict", cell: ({ verdict }) => <State of={verdict} /> },

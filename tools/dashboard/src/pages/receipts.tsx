@@ -65,7 +65,7 @@ export function Receipts() {
         </>
       }
     >
-      <Filters fields={filters.fields.slice(0, 5)} more={filters.fields.slice(5)} />
+      <Filters fields={filters.fields.slice(0, 6)} more={filters.fields.slice(6)} />
       <Histogram query={query} />
       <Card
         title="Calls"
@@ -96,6 +96,7 @@ export function Receipts() {
               sortBy: (each) => each.timestamp,
             },
             { title: "Status", cell: outcome },
+            textColumn("Error", (each) => each.error?.code ?? null),
             textColumn("Model", (each) => each.execution.model ?? each.routing.requested_model),
             textColumn("Key", (each) => keys.name(each.key_id)),
             numberColumn("Tokens", (each) => each.execution.tokens.total),
