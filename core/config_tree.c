@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <yaml.h>
 
+enum { TAG_DIRECTIVES_MAX = 100 };
+
 struct level {
 	struct config_node *node;
 	struct config_node *key; /* map: its value comes next */
@@ -344,13 +346,39 @@ static void read_all(struct reader *reader)
 	}
 }
 
+/*
+ * libyaml takes quadratic time over %TAG directives, and reads them all before its first event. So they are counted in
+ * the bytes, where the NULs of UTF-16 are skipped. Returns the line of the one that is too many; 0: there is none.
+ */
+static unsigned find_excess_directive(struct slice yaml)
+{
+	static const char word[] = "%TAG";
+	unsigned line = 1, count = 0, matched = 0;
+
+	for (size_t i = 0; i < yaml.size; i++) {
+		if (!yaml.data[i])
+			continue;
+		line += yaml.data[i] == '\n';
+		matched = yaml.data[i] == word[matched] ? matched + 1 : yaml.data[i] == word[0];
+		if (matched == strlen(word) && ++count > TAG_DIRECTIVES_MAX)
+			return line;
+	}
+	return 0;
+}
+
 struct config_node *config_parse(
 	const struct config_source *source, struct config_memory *memory, struct config_report *errors)
 {
 	struct reader reader = {.source = source, .memory = memory, .errors = errors};
+	unsigned line;
 
 	if (source->yaml.size > CONFIG_BYTES_MAX) {
 		config_complain(errors, 0, 0, "the file is too large (expected at most %d bytes)", CONFIG_BYTES_MAX);
+		return NULL;
+	}
+	line = find_excess_directive(source->yaml);
+	if (line) {
+		config_complain(errors, line, 1, "too many %%TAG directives (expected none: tags are not understood)");
 		return NULL;
 	}
 	if (!yaml_parser_initialize(&reader.parser)) {

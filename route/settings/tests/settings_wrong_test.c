@@ -298,11 +298,36 @@ static void test_all_errors(void **state)
 	assert_null(strstr(told.text, "short"));
 }
 
+static void test_tag_directives(void **state)
+{
+	static char yaml[2 * 16 * 1000];
+
+	(void)state;
+	for (size_t width = 1; width <= 2; width++) { /* UTF-8 and UTF-16 */
+		struct told told = {.first_line = 1};
+		size_t size = 0;
+
+		memset(yaml, 0, sizeof(yaml));
+		if (width == 2)
+			size = (size_t)sprintf(yaml, "\xff\xfe");
+		for (unsigned i = 0; i < 900; i++) {
+			char line[32];
+
+			snprintf(line, sizeof(line), "%%TAG !t%u! x\n", i);
+			for (const char *c = line; *c; c++, size += width)
+				yaml[size] = *c;
+		}
+		assert_null(settings_parse(slice_of(yaml, size), tell, NULL, &told));
+		assert_non_null(strstr(told.text, "101:1: too many %TAG directives"));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_wrong),
 		cmocka_unit_test(test_all_errors),
+		cmocka_unit_test(test_tag_directives),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
