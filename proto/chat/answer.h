@@ -15,6 +15,7 @@ enum chat_finish { CHAT_FINISH_NONE, CHAT_FINISH_STOP, CHAT_FINISH_LENGTH, CHAT_
 /* As receipts and OpenAI's clients call it; NULL data for none. */
 struct slice chat_finish_name(enum chat_finish finish);
 enum chat_finish chat_finish_of(struct slice name); /* any that is unknown is a stop */
+bool chat_finish_interrupts(struct slice name);     /* it is such a stop, and no known word for a natural end */
 
 /* A whole answer. Where several were asked for, `next` is another of them: its choice, parts and reason alone count. */
 struct chat_answer {
@@ -25,8 +26,11 @@ struct chat_answer {
 	enum chat_finish finish;
 	struct usage usage;
 	uint64_t output_bytes;
-	bool hollow; /* as in struct api_answer */
+	bool hollow;      /* as in struct api_answer */
+	bool interrupted; /* by chat_finish_interrupts() */
 };
+
+bool chat_is_interrupted(const struct chat_answer *answer); /* any of its choices */
 
 /* The answer of the next choice, behind `last` and zeroed; NULL: chat->err is set. */
 struct chat_answer *chat_add_choice(struct chat *chat, struct chat_answer *last);
@@ -124,6 +128,7 @@ struct chat_reader {
 	struct usage usage;                             /* present: as far as it is known */
 	uint64_t raw[9];                                /* the provider's own figures, cumulative */
 	bool started, in_tool, arguments_seen;
+	bool interrupted;      /* a choice was, by chat_finish_interrupts() */
 	uint32_t tool_count;   /* begun */
 	uint32_t tool_index;   /* of the last one's block */
 	uint64_t sequence;     /* behind the last event's number, where events are numbered */

@@ -263,6 +263,25 @@ enum chat_finish chat_finish_of(struct slice name)
 	return slice_equal(name, SLICE("function_call")) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
 }
 
+/* Servers have many words for giving up: vLLM's "abort", DeepSeek's "insufficient_system_resource" and others. */
+bool chat_finish_interrupts(struct slice name)
+{
+	static const char *const natural[] = {"stop", "stop_sequence", "end_turn", "end", "eos", "eos_token",
+		"complete", "completed", "tool_call", "tool_use"};
+
+	for (size_t i = 0; i < sizeof(natural) / sizeof(natural[0]); i++)
+		if (slice_equal_nocase(name, slice_of_string(natural[i])))
+			return false;
+	return chat_finish_of(name) == CHAT_FINISH_STOP;
+}
+
+bool chat_is_interrupted(const struct chat_answer *answer)
+{
+	while (answer && !answer->interrupted)
+		answer = answer->next;
+	return answer != NULL;
+}
+
 bool chat_given(const struct json_parser *p, json_ref value)
 {
 	return value != JSON_NONE && json_type(p, value) != JSON_NULL;

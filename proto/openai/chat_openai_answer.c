@@ -140,10 +140,12 @@ static int read_message(const struct json_parser *p, struct chat *chat, struct c
 static int read_choice(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref choice)
 {
 	json_ref message = json_member(p, choice, SLICE("message"));
+	struct slice reason = chat_member_text(p, choice, SLICE("finish_reason"));
 
 	if (message == JSON_NONE || json_type(p, message) != JSON_OBJECT)
 		return -EPROTO;
-	answer->finish = chat_finish_of(chat_member_text(p, choice, SLICE("finish_reason")));
+	answer->finish = chat_finish_of(reason);
+	answer->interrupted = chat_finish_interrupts(reason);
 	return read_message(p, chat, answer, message);
 }
 

@@ -142,9 +142,12 @@ static int read_finish(struct chat_telling *t, enum chat_finish finish)
 
 static int read_choice(struct chat_telling *t, json_ref choice)
 {
-	enum chat_finish finish = chat_finish_of(chat_member_text(t->p, choice, SLICE("finish_reason")));
+	struct slice reason = chat_member_text(t->p, choice, SLICE("finish_reason"));
+	enum chat_finish finish = chat_finish_of(reason);
 	int err;
 
+	if (finish == CHAT_FINISH_STOP)
+		t->reader->interrupted |= chat_finish_interrupts(reason);
 	chat_tell_start(t, SLICE("id"));
 	err = read_delta(t, json_member(t->p, choice, SLICE("delta")));
 	return err || finish == CHAT_FINISH_NONE ? err : read_finish(t, finish);

@@ -65,7 +65,8 @@ static void print_matches(const struct request *request, struct text *json)
 	for (unsigned i = 0; i < preview->job.found; i++) {
 		if (!cache_entry_decode(preview->items[i].value, &entry))
 			continue;
-		if (entry.stored_ns < cache_workspace_created_ns(request))
+		if (entry.stored_ns < cache_workspace_created_ns(request) ||
+			cache_time_is_void(entry.stored_ns, request->received_wall_ns))
 			continue;
 		if (printed++)
 			text_char(json, ',');

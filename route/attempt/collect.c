@@ -145,6 +145,7 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 		fit_restore_answer(attempt->changes, &reading->chat);
 	if (!reading->chat.id.size)
 		reading->chat.id = request_id(attempt->request);
+	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);
 	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
 	reading->figures.output_bytes = reading->chat.output_bytes;
 	return 0;

@@ -14,6 +14,7 @@ struct usage_notes {
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
 	bool with_error;          /* the event that ended its stream with an error had the usage */
+	bool interrupted;         /* the provider gave up a whole answer, which its translation does not tell */
 };
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */

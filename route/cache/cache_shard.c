@@ -12,6 +12,7 @@ struct cache_shard *cache_shard_open(void)
 		return NULL;
 	}
 	flight_table_init(&shard->flights);
+	cache_in_use_init(&shard->storage.in_use);
 	return shard;
 }
 
@@ -39,6 +40,8 @@ void cache_metrics_print(struct metrics_shards shards, struct text *text)
 		{ROW("requests_total", METRICS_COUNTER, "Calls that asked the cache, by what it did.", calls), "status",
 			cache_status_name, CACHE_STATUSES},
 		{ROW("followers", METRICS_GAUGE, "Calls that are sharing an equal call under way.", followers)},
+		{ROW("serving_bytes", METRICS_GAUGE, "Memory of the large entries that are being served.",
+			storage.in_use.bytes)},
 		{ROW("store_failures_total", METRICS_COUNTER, "Reads and writes of the cache that failed or were late.",
 			storage.failures)},
 	};

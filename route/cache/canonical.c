@@ -11,7 +11,7 @@ void canonical_begin(struct canonical *form, const struct json_parser *json, enu
 {
 	form->json = json;
 	form->api = api;
-	form->verbatim = false;
+	form->verbatim = form->wants_json = false;
 	form->question = SLICE_NONE;
 	form->size = 0;
 	form->uncached = wc_InitSha256(&form->hash) != 0;

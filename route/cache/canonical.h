@@ -35,7 +35,7 @@ enum canonical_tag {
 struct canonical {
 	const struct json_parser *json;
 	enum api api;
-	bool uncached;
+	bool uncached, wants_json;
 	bool verbatim;         /* the answer may hold what only its own dialect and form can say */
 	struct slice question; /* a user text that is written only once something follows it */
 	wc_Sha256 hash;

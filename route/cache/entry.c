@@ -3,13 +3,13 @@
 
 #include "store/pack.h"
 
-enum { ENTRY_VERSION = 1, FIXED_BYTES_MAX = 192 };
+enum { ENTRY_VERSION = 2, FIXED_BYTES_MAX = 208 }; /* version 1 lacks the last number */
 
 #define AT(member) offsetof(struct cache_entry, member)
 
 static const size_t numbers[] = {AT(stored_ns), AT(expires_ns), AT(cost_nusd), AT(usage.prompt_tokens),
 	AT(usage.completion_tokens), AT(usage.cached_tokens), AT(usage.cache_write_tokens), AT(usage.reasoning_tokens),
-	AT(survey.bytes), AT(survey.marks)};
+	AT(survey.bytes), AT(survey.marks), AT(server)};
 static const size_t texts[] = {
 	AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question), AT(indexing)};
 
@@ -56,7 +56,7 @@ bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 {
 	struct unpacker u;
 
-	if (!bytes.size || bytes.data[0] != ENTRY_VERSION)
+	if (!bytes.size || (bytes.data[0] != 1 && bytes.data[0] != ENTRY_VERSION))
 		return false;
 	u = (struct unpacker){bytes.data + 1, bytes.data + bytes.size, false};
 	entry->usage = (struct usage){.present = true};
@@ -64,7 +64,7 @@ bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 	entry->streamed = unpack_u8(&u);
 	entry->finish = unpack_u8(&u);
 	for (size_t i = 0; i < NUMBERS; i++) {
-		uint64_t number = unpack_varint(&u);
+		uint64_t number = bytes.data[0] == 1 && i == NUMBERS - 1 ? 0 : unpack_varint(&u);
 
 		memcpy((char *)entry + numbers[i], &number, sizeof(number));
 	}

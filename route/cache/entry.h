@@ -2,6 +2,7 @@
 #ifndef ROUTE_CACHE_ENTRY_H
 #define ROUTE_CACHE_ENTRY_H
 
+#include "core/clock.h"
 #include "proto/chat/answer.h"
 
 enum {
@@ -23,6 +24,7 @@ struct cache_entry {
 	int64_t cost_nusd;
 	struct usage usage;
 	struct cache_survey survey;
+	uint64_t server; /* a hash of the base URL that its provider had; 0: not known */
 	struct slice workspace, key_id, model, provider;
 	struct slice dropped; /* as X-Gateway-Dropped told it */
 	struct slice question;
@@ -32,8 +34,14 @@ struct cache_entry {
 
 struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena); /* NULL data: memory is out */
 
-/* The entry points into `bytes`, and its answer ends where they do. False: they are no entry of this version. */
+/* The entry points into `bytes`, and its answer ends where they do. False: they are no entry of a known version. */
 bool cache_entry_decode(struct slice bytes, struct cache_entry *entry);
+
+/* A time that only a wrong clock can have written. The allowance is for the clocks of other nodes. */
+static inline bool cache_time_is_void(uint64_t written_wall_ns, uint64_t now_wall_ns)
+{
+	return written_wall_ns > now_wall_ns + 60 * NS_PER_S;
+}
 
 static inline struct slice cache_prefix(struct slice question)
 {

@@ -131,6 +131,8 @@ static void write_format(struct canonical *form, json_ref format)
 	SPLIT(form, format, members);
 	if (!canonical_says(form, type, SLICE("text")))
 		canonical_field(form, SLICE("format"), type);
+	form->wants_json |=
+		canonical_says(form, type, SLICE("json_object")) || canonical_says(form, type, SLICE("json_schema"));
 	canonical_field(form, SLICE("schema"), schema);
 	canonical_field(form, SLICE("name"), name);
 	canonical_field(form, SLICE("description"), description);
@@ -301,6 +303,7 @@ bool cache_request_read(
 	else
 		write_other(&form);
 	request->question = form.question;
+	request->wants_json = form.wants_json;
 	return canonical_end(&form, &request->context) &&
 	       cache_key_derive(&request->context, request->question, &request->key);
 }

@@ -24,6 +24,7 @@ struct cache_request {
 	struct cache_key key;
 	struct cache_key context; /* of everything but the question */
 	struct slice question;    /* the last user text, in the view; NULL data: something else ends the conversation */
+	bool wants_json;          /* by its format, with or without a schema */
 };
 
 /*

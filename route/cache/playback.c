@@ -271,18 +271,35 @@ int playback_begin(struct playback *playback)
 	return 0;
 }
 
-/* The gateway wrote the event, so its data is its last line. */
-static int read_event(struct playback *playback, const struct cache_entry *entry, struct slice event)
+/* Without its blank line. NULL data: no whole event is left. */
+static struct slice next_event(struct playback *playback, const struct cache_entry *entry)
+{
+	struct slice rest = slice_after(entry->answer, playback->read_bytes);
+	const char *end = memmem(rest.data, rest.size, "\n\n", 2);
+
+	if (!end)
+		return SLICE_NONE;
+	playback->read_bytes += (size_t)(end + 2 - rest.data);
+	return slice_of(rest.data, (size_t)(end - rest.data));
+}
+
+/* The gateway wrote the event, so its data is its last line. NULL data: it has no JSON. */
+static struct slice data_of(struct slice event)
 {
 	const char *line_end = memrchr(event.data, '\n', event.size);
-	struct slice data = slice_after(event, line_end ? (size_t)(line_end + 1 - event.data) : 0);
-	int err;
+	struct slice line = slice_after(event, line_end ? (size_t)(line_end + 1 - event.data) : 0);
 
-	if (!slice_starts_with(data, SLICE("data: ")) || slice_equal(data, SLICE("data: [DONE]")))
-		return 0;
-	data = slice_after(data, strlen("data: "));
-	err = parse(playback, data);
-	if (err)
+	if (!slice_starts_with(line, SLICE("data: ")) || slice_equal(line, SLICE("data: [DONE]")))
+		return SLICE_NONE;
+	return slice_after(line, strlen("data: "));
+}
+
+static int read_event(struct playback *playback, const struct cache_entry *entry, struct slice event)
+{
+	struct slice data = data_of(event);
+	int err = data.data ? parse(playback, data) : 0;
+
+	if (err || !data.data)
 		return err;
 	if (!is_edited(entry, playback->api, playback->stream))
 		return dialect_of_api(entry->api)
@@ -290,6 +307,23 @@ static int read_event(struct playback *playback, const struct cache_entry *entry
 				playback->stream ? &playback->sink : &playback->collector->sink);
 	edit_event(playback, slice_of(event.data, event.size - data.size));
 	return 0;
+}
+
+int playback_parse_next(struct playback *playback, const struct cache_entry *entry)
+{
+	struct slice document = SLICE_NONE, event;
+	int err;
+
+	if (!entry->streamed && !playback->read_bytes) {
+		document = entry->answer;
+		playback->read_bytes = document.size;
+	}
+	while (!document.data && (event = next_event(playback, entry)).data)
+		document = data_of(event);
+	if (!document.data)
+		return 0;
+	err = parse(playback, document);
+	return err ? err : 1;
 }
 
 int playback_read(struct playback *playback, const struct cache_entry *entry, size_t bytes)
@@ -302,13 +336,11 @@ int playback_read(struct playback *playback, const struct cache_entry *entry, si
 	if (!playback->stream && !playback->collector)
 		return -ENOMEM;
 	while (!err && playback->read_bytes - from < bytes) {
-		struct slice rest = slice_after(entry->answer, playback->read_bytes);
-		const char *end = memmem(rest.data, rest.size, "\n\n", 2);
+		struct slice event = next_event(playback, entry);
 
-		if (!end)
+		if (!event.data)
 			break;
-		playback->read_bytes += (size_t)(end + 2 - rest.data);
-		err = read_event(playback, entry, slice_of(rest.data, (size_t)(end - rest.data)));
+		err = read_event(playback, entry, event);
 	}
 	return playback->out.full ? -ENOMEM : err;
 }
@@ -378,17 +410,26 @@ int playback_end(struct playback *playback, const struct cache_entry *entry, str
 	return playback->out.full ? -ENOMEM : err;
 }
 
+int playback_collect(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer)
+{
+	int err = entry->streamed ? playback_read(playback, entry, entry->answer.size) : 0;
+
+	return err ? err : read_answer(playback, entry, answer);
+}
+
+struct slice playback_text(struct playback *playback, const struct chat_answer *answer)
+{
+	playback->out.size = 0;
+	for (const struct chat_part *part = answer->parts.first; part; part = part->next)
+		if (part->kind == CHAT_TEXT)
+			add(playback, part->text);
+	return text_or(&playback->out, SLICE_NONE);
+}
+
 struct slice cache_entry_text(const struct cache_entry *entry, struct arena *arena, struct json_parser *json)
 {
 	struct playback playback = {.arena = arena, .json = json, .api = entry->api, .reader.arena = arena};
 	struct chat_answer answer;
 
-	if (entry->streamed && playback_read(&playback, entry, entry->answer.size) < 0)
-		return SLICE_NONE;
-	if (read_answer(&playback, entry, &answer) < 0)
-		return SLICE_NONE;
-	for (const struct chat_part *part = answer.parts.first; part; part = part->next)
-		if (part->kind == CHAT_TEXT)
-			add(&playback, part->text);
-	return text_or(&playback.out, SLICE_NONE);
+	return playback_collect(&playback, entry, &answer) < 0 ? SLICE_NONE : playback_text(&playback, &answer);
 }

@@ -44,6 +44,11 @@ int playback_read(struct playback *playback, const struct cache_entry *entry, si
 /* Writes the rest. `summary` is the member x-llm-gateway. A stream's last event is left to the caller. */
 int playback_end(struct playback *playback, const struct cache_entry *entry, struct slice summary, struct slice *last);
 
+/* For those who only look at an entry, and so need no playback_begin(). The parts of `answer` may lie in the view. */
+int playback_collect(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer);
+int playback_parse_next(struct playback *playback, const struct cache_entry *entry); /* body or event. 1; 0: no more */
+struct slice playback_text(struct playback *playback, const struct chat_answer *answer); /* in `out` */
+
 /* What a chat's first answer says. NULL data: it has no text, or memory is out. */
 struct slice cache_entry_text(const struct cache_entry *entry, struct arena *arena, struct json_parser *json);
 

@@ -102,6 +102,13 @@ struct asking {
 	char bytes[];
 };
 
+static bool share_entry(struct cache_read *read, struct cluster_call *reply)
+{
+	struct unpacker u = {reply->reply, reply->reply + reply->reply_bytes, false};
+
+	return cache_read_share(read, kept_unpack_slice(&u), &reply->reply);
+}
+
 static void take_entries(const struct asking *asking, struct cluster_call *reply)
 {
 	const struct batch *batch = asking->batch;
@@ -124,7 +131,7 @@ static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 	metric_add(&batch->access.storage->failures, reply->result < 0);
 	if (!batch->read || !batch->read->done)
 		return false;
-	if (reply->result == 0 && reply->reply_bytes)
+	if (reply->result == 0 && reply->reply_bytes && !share_entry(batch->read, reply))
 		take_entries(asking, reply);
 	if (--batch->pending == 0)
 		batch->read->done(peers->scope->user);

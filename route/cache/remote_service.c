@@ -17,6 +17,7 @@ struct served {
 	struct cluster_request *request;
 	struct remote_head head;
 	struct unpacker items;
+	uint64_t now_wall_ns;
 	char *reply;
 	size_t reply_bytes;
 };
@@ -36,15 +37,21 @@ static int add_to_reply(struct served *served, struct slice value)
 	return 0;
 }
 
+/* What a wrong clock has dated ahead must not keep every later change out. */
+static bool precedes_change(const struct served *served, uint64_t wall_ns)
+{
+	return wall_ns < served->head.wall_ns || cache_time_is_void(wall_ns, served->now_wall_ns);
+}
+
 /* A copy that a purge has overtaken on its way must not bring its entry back. */
 static bool takes_change(const struct served *served, const struct vault_row *row, struct slice present)
 {
 	struct cache_entry entry;
 
-	if (present.data && cache_entry_decode(present, &entry) && entry.stored_ns >= served->head.wall_ns)
+	if (present.data && cache_entry_decode(present, &entry) && !precedes_change(served, entry.stored_ns))
 		return false;
 	if (row->value.data)
-		return served->head.wall_ns > atomic_load(&served->service->versions->purged_wall_ns);
+		return precedes_change(served, atomic_load(&served->service->versions->purged_wall_ns));
 	return present.data != NULL;
 }
 
@@ -114,6 +121,7 @@ static void serve(void *context, struct cluster_request *request)
 	}
 	served->service = service;
 	served->request = request;
+	served->now_wall_ns = shard_wall_ns(thread);
 	served->sealed =
 		(struct store_sealed){.kind = STORE_SEALED_WORK, .shard = thread, .work = work, .done = on_worked};
 	store_sealed_start(service->store, &served->sealed);

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/cache/remote.h"
 
+#include <assert.h>
 #include <errno.h>
 
 enum {
@@ -92,8 +93,29 @@ static void free_found(struct cache_read *read)
 void cache_read_end(struct cache_read *read)
 {
 	read->done = NULL;
+	cache_copy_release(read->copy);
+	read->copy = NULL;
 	if (read->replied)
 		free_found(read);
+}
+
+bool cache_read_share(struct cache_read *read, struct slice value, char **block)
+{
+	if (!read->shares || value.size < CACHE_SHARED_BYTES_MIN)
+		return false;
+	assert(read->count == 1 && !read->copy);
+	read->copy = cache_copy_hold(&read->access->storage->in_use, &read->items->key, value, block);
+	if (read->copy)
+		read->items->value = read->copy->value;
+	return read->copy != NULL;
+}
+
+static void share_found(struct cache_read *read)
+{
+	struct vault_found *found = &read->items->found;
+
+	if (cache_read_share(read, slice_of(found->bytes, found->size), &found->bytes))
+		vault_found_fini(found);
 }
 
 /* After this node's own part. True: done() follows. */
@@ -117,6 +139,7 @@ static void on_read(struct store_sealed *sealed)
 			cache_memory_put(&storage->memory, &item->key, item->version,
 				slice_of(item->found.bytes, item->found.size));
 	if (read->done && !read->overdue) {
+		share_found(read);
 		if (!ask_cluster(read))
 			read->done(scope->user);
 	} else {
@@ -147,7 +170,7 @@ static bool read_memory(struct cache_read *read)
 		if (read->count <= COPIED_ITEMS_MAX)
 			item->value = cache_memory_get(
 				&access->storage->memory, &item->key, item->version, access->memory_bytes);
-		if (item->value.data)
+		if (item->value.data && !cache_read_share(read, item->value, NULL))
 			item->value = arena_copy(access->scope.arena, item->value);
 		complete &= item->value.data != NULL;
 	}
@@ -173,6 +196,7 @@ bool cache_read_start(struct cache_read *read)
 	struct shard *shard = read->access->scope.shard;
 
 	read->replied = read->overdue = false;
+	read->copy = NULL;
 	if (read_memory(read) || read->access->storage->overdue_reads)
 		return true;
 	if (!vault_may_have(read))

@@ -10,6 +10,7 @@
 #define ROUTE_CACHE_STORAGE_H
 
 #include "core/metrics.h"
+#include "route/cache/in_use.h"
 #include "route/cache/memory.h"
 #include "route/kept/kept.h"
 
@@ -33,6 +34,7 @@ uint32_t cache_version_raise(struct cache_versions *versions, const struct cache
 /* Of one shard; any thread may read the metric. */
 struct cache_storage {
 	struct cache_memory memory;
+	struct cache_in_use in_use;
 	unsigned overdue_reads, pending_writes;
 	metric failures;
 };
@@ -60,7 +62,9 @@ struct cache_read {
 	struct cache_item *items; /* zeroed but for their keys; nobody changes them afterwards */
 	unsigned count;
 	void (*done)(void *user);
+	bool shares; /* of one item: a large value is a copy that other readers have too, until cache_read_end() */
 	/* Its own. */
+	struct cache_copy *copy;
 	bool replied, overdue;
 	struct timer deadline;
 	struct store_sealed sealed;
@@ -69,6 +73,9 @@ struct cache_read {
 bool cache_read_start(struct cache_read *read); /* true: it is complete, and done() is not called */
 void cache_read_take(struct cache_read *read);  /* then: sets the values, on whichever thread has the arena */
 void cache_read_end(struct cache_read *read);   /* at any time, also again: done() is not called any more */
+
+/* For a reader that `shares`; arguments as for cache_copy_hold(). False: the caller has to keep the value itself. */
+bool cache_read_share(struct cache_read *read, struct slice value, char **block);
 
 /* `row` gives the TTL and the quotas. An item without a value is removed. The items live as long as the scope. */
 void cache_write(

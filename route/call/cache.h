@@ -17,9 +17,10 @@ struct call_cache {
 	const struct model_settings *asked; /* NULL: `auto` */
 	struct cache_key key, context;
 	struct slice question; /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
-	bool reads, writes;
+	bool reads, writes, wants_json;
 	uint32_t version;              /* of the key, before it was looked up */
 	struct cache_read *read;       /* the latest */
+	uint64_t read_wall_ns;         /* when that began */
 	struct cache_vectors *vectors; /* of embeddings */
 	struct cache_item item;        /* that it stores */
 	/* What is served. A follower's entry lies in its leader's memory until it leaves. */
@@ -52,6 +53,11 @@ static inline struct slice call_cache_status(const struct call *call)
 	return call->cache ? slice_of_string(cache_status_name(call->cache->status)) : SLICE("bypass");
 }
 
+static inline uint64_t cache_server_of(const struct provider_settings *provider)
+{
+	return chat_hash(slice_of_string(provider->base_url));
+}
+
 static inline struct call *call_of_scope(void *user)
 {
 	return ((struct request *)user)->handler;
@@ -60,6 +66,7 @@ static inline struct call *call_of_scope(void *user)
 /* cache_find.c. A fetch gives CALL_NEXT, or CALL_WAIT and wakes the step that asked. */
 enum cache_found { CACHE_ABSENT, CACHE_UNUSABLE /* for this caller */, CACHE_USABLE };
 enum call_step cache_fetch(struct call *call, const struct cache_key *key);
+enum call_step cache_fetch_own(struct call *call, const struct cache_key *key); /* the entry outlasts cache_end() */
 enum call_step cache_fetch_items(struct call *call, struct cache_item *items, unsigned count);
 enum cache_found cache_found(struct call *call);                         /* of the last fetch; sets `entry` */
 enum cache_found cache_judge(struct call *call, struct slice value);     /* likewise */

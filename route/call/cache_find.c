@@ -92,6 +92,7 @@ static bool read_request(struct call *call, struct call_cache *cache)
 		return false;
 	cache->key = read.key;
 	cache->context = read.context;
+	cache->wants_json = read.wants_json;
 	cache->policy.settings.semantic &= read.question.size <= TERMS_TEXT_BYTES_MAX;
 	if (read.question.data)
 		cache->question = arena_copy(
@@ -232,9 +233,15 @@ enum cache_found cache_judge(struct call *call, struct slice value)
 
 	if (!cache_entry_decode(value, &cache->entry) || cache->entry.expires_ns <= wall_ns)
 		return CACHE_ABSENT;
+	if (cache_time_is_void(cache->entry.stored_ns, cache->read_wall_ns))
+		return CACHE_ABSENT;
 	if (cache->entry.stored_ns + cache->policy.max_age_s * NS_PER_S <= wall_ns)
 		return CACHE_UNUSABLE;
-	return cache_accepts(call, true) ? CACHE_USABLE : CACHE_UNUSABLE;
+	if (!cache_accepts(call, true))
+		return CACHE_UNUSABLE;
+	/* Another server may have another model under the same name. */
+	return !cache->entry.server || cache->entry.server == cache_server_of(cache->provider) ? CACHE_USABLE
+											       : CACHE_ABSENT;
 }
 
 /* ---- looking it up ---- */
@@ -246,7 +253,7 @@ static void on_fetched(void *user)
 	call_wake(call, call->step);
 }
 
-enum call_step cache_fetch_items(struct call *call, struct cache_item *items, unsigned count)
+static enum call_step start_read(struct call *call, struct cache_item *items, unsigned count, bool shares)
 {
 	struct call_cache *cache = call->cache;
 	bool wanted = items && cache->reads && cache->policy.share_bytes;
@@ -261,16 +268,33 @@ enum call_step cache_fetch_items(struct call *call, struct cache_item *items, un
 	read->items = items;
 	read->count = count;
 	read->done = on_fetched;
+	read->shares = shares;
+	cache->read_wall_ns = shard_wall_ns(call->request->worker->shard);
 	return cache_read_start(read) ? CALL_NEXT : CALL_WAIT;
 }
 
-enum call_step cache_fetch(struct call *call, const struct cache_key *key)
+enum call_step cache_fetch_items(struct call *call, struct cache_item *items, unsigned count)
+{
+	return start_read(call, items, count, false);
+}
+
+static enum call_step fetch_one(struct call *call, const struct cache_key *key, bool shares)
 {
 	struct cache_item *item = arena_alloc(&call->request->arena, sizeof(*item));
 
 	if (item)
 		*item = (struct cache_item){.key = *key};
-	return cache_fetch_items(call, item, 1);
+	return start_read(call, item, 1, shares);
+}
+
+enum call_step cache_fetch(struct call *call, const struct cache_key *key)
+{
+	return fetch_one(call, key, true);
+}
+
+enum call_step cache_fetch_own(struct call *call, const struct cache_key *key)
+{
+	return fetch_one(call, key, false);
 }
 
 enum cache_found cache_found(struct call *call)

@@ -69,6 +69,7 @@ struct cache_entry cache_entry_of(const struct call *call)
 		.cost_nusd = call->bill.total.cost.total_nusd - call->bill.earlier.cost.total_nusd,
 		.usage = attempt->usage,
 		.survey = call->cache->survey,
+		.server = cache_server_of(attempt->candidate->provider),
 		.workspace = slice_of_string(call->request->key->workspace),
 		.key_id = slice_of_string(call->request->key->id),
 		.model = slice_of_string(attempt->candidate->model->id),
@@ -243,7 +244,8 @@ enum call_step step_lead(struct call *call)
 
 	if (cache->vectors || cache_version(cache->access.versions, &cache->key) == cache->version)
 		return call_provider(call);
-	return cache_fetch(call, &cache->key) == CALL_WAIT ? CALL_WAIT : step_lead_fetched(call);
+	/* Its followers may read the entry after this call has ended. */
+	return cache_fetch_own(call, &cache->key) == CALL_WAIT ? CALL_WAIT : step_lead_fetched(call);
 }
 
 enum call_step step_lead_fetched(struct call *call)

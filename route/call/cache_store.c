@@ -1,6 +1,7 @@
 /* The step that stores an answer and hands it to its followers, and what the cache adds to a receipt. */
 #include "route/call/cache.h"
 
+#include "route/cache/soundness.h"
 #include "route/call/guard.h"
 #include "route/call/internal.h"
 #include "route/call/semantic.h"
@@ -81,10 +82,24 @@ static enum call_step land(struct call *call, enum flight_state state)
 	return CALL_RECEIPT;
 }
 
+/* A translation calls every unknown finish reason a stop, so the attempt has to tell of those. */
+static bool is_sound(struct call *call)
+{
+	const struct attempt *attempt = call->attempts.latest;
+	const struct cache_wish wish = {call->cache->wants_json, call->payload.counts.answers};
+
+	if (call->payload.stream ? attempt->stream.reader.interrupted : attempt->notes.interrupted)
+		return false;
+	return cache_entry_is_sound(&call->cache->entry, wish, &call->request->arena, call->payload.json);
+}
+
+/* Leaves the item without a value if the answer is unsound. */
 static enum call_step encode_answer(struct call *call)
 {
 	struct call_cache *cache = call->cache;
 
+	if (!is_sound(call))
+		return CALL_NEXT;
 	if (call->semantic)
 		cache->entry.indexing = call_semantic_indexing(call);
 	cache->item = (struct cache_item){
@@ -94,8 +109,10 @@ static enum call_step encode_answer(struct call *call)
 
 static enum call_step put_answer(struct call *call)
 {
+	if (!call->cache->item.value.data)
+		return land(call, FLIGHT_DONE);
 	cache_put(call, &call->cache->item, 1);
-	if (call->cache->entry.indexing.data && call->cache->item.value.data)
+	if (call->cache->entry.indexing.data)
 		call_semantic_stored(call, &call->cache->entry);
 	return land(call, FLIGHT_DONE);
 }

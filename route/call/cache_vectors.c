@@ -190,6 +190,13 @@ static uint64_t take_part(uint64_t *left, uint64_t bytes, uint64_t left_bytes)
 	return part;
 }
 
+/* As a list of numbers or as base64. */
+static bool has_values(struct slice vector)
+{
+	return vector.size > 2 && (vector.data[0] == '[' || vector.data[0] == '"') &&
+	       !chat_is_blank(slice_of(vector.data + 1, vector.size - 2));
+}
+
 static void encode_new(struct call *call)
 {
 	struct cache_vectors *vectors = call->cache->vectors;
@@ -205,6 +212,8 @@ static void encode_new(struct call *call)
 		entry.usage.prompt_tokens = take_part(&tokens, text->input.size, bytes);
 		entry.cost_nusd = (int64_t)take_part(&nusd, text->input.size, bytes);
 		bytes -= text->input.size;
+		if (!has_values(text->vector))
+			continue;
 		vectors->new_items[vectors->new_count++] =
 			(struct cache_item){.key = vectors->items[vectors->missing[i]].key,
 				.value = cache_entry_encode(&entry, &call->request->arena)};

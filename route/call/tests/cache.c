@@ -2,6 +2,7 @@
 #include "route/call/tests/steps_test.h"
 
 #include "route/call/cache.h"
+#include "store/pack.h"
 
 #define CACHED "cache: { cache_enabled: true }"
 #define TEXTS(list) "{\"model\":\"solo\",\"input\":[" list "]}"
@@ -137,14 +138,88 @@ static void reach_second_look(void)
 	assert_waits(CALL_LEAD);
 }
 
-static void vault_has(const char *answer)
+static void vault_has_bytes(struct slice bytes)
 {
-	const struct cache_entry entry = entry_of(false, answer);
-	struct slice bytes = cache_entry_encode(&entry, &client.request->arena);
-
 	current_call()->cache->read->items->found =
 		(struct vault_found){.bytes = memcpy(malloc(bytes.size), bytes.data, bytes.size), .size = bytes.size};
 	storage_replies(0);
+}
+
+static void vault_has(const char *answer)
+{
+	const struct cache_entry entry = entry_of(false, answer);
+
+	vault_has_bytes(cache_entry_encode(&entry, &client.request->arena));
+}
+
+SPEC(an_entry_from_the_future_is_void_unless_clocks_differ_a_little)
+{
+	struct cache_entry entry = entry_of(false, ANSWER("Hello"));
+
+	ask(CHAT_PATH, CHAT("solo"));
+	entry.stored_ns = client.request->received_wall_ns + 30 * NS_PER_S;
+	vault_has_bytes(cache_entry_encode(&entry, &client.request->arena));
+	assert_answer(200, "Hello");
+	versions.purges++;
+	ask(CHAT_PATH, CHAT("solo"));
+	entry.stored_ns += 60 * NS_PER_S;
+	vault_has_bytes(cache_entry_encode(&entry, &client.request->arena));
+	deliver();
+	assert_waits(CALL_AWAIT);
+	serve(0);
+}
+
+/* Its version, API, form and finish; its times and eight more numbers; its seven texts; its answer. */
+SPEC(an_entry_of_the_first_version_still_hits)
+{
+	const struct slice answer = SLICE("\0\0\0\0\0\0\0\0"
+					  "\0\0\4solo\1a\0\0\0" ANSWER("Hello"));
+	char bytes[1024];
+	struct packer p = {bytes, bytes + sizeof(bytes), false};
+
+	ask(CHAT_PATH, CHAT("solo"));
+	pack_bytes(&p, (uint8_t[]){1, API_CHAT_COMPLETIONS, false, CHAT_FINISH_STOP}, 4);
+	pack_varint(&p, client.request->received_wall_ns);
+	pack_varint(&p, UINT64_MAX);
+	pack_bytes(&p, answer.data, answer.size);
+	vault_has_bytes(slice_of(bytes, (size_t)(p.at - bytes)));
+	assert_answer(200, "Hello");
+}
+
+static void leave_while_reading(const struct cache_copy *copy)
+{
+	struct slice answer = current_call()->cache->entry.answer;
+
+	assert_contains(client.body, "Hello");
+	assert_ptr_equal(answer.data + answer.size, copy->value.data + copy->value.size);
+	assert_int_equal(copy->table->bytes, copy->value.size);
+	leave_at(CALL_PLAY);
+	assert_int_equal(copy->reader_count, 1);
+}
+
+/* The test is the first reader. The second finds the entry in the vault, the third in the shard's memory. */
+SPEC(readers_of_a_large_entry_share_one_copy)
+{
+	static char events[4 * CACHE_SHARED_BYTES_MIN];
+	struct cache_in_use *in_use = &calls.cache->storage.in_use;
+	struct text text = text_over(events, sizeof(events) - 1);
+	struct cache_copy *earlier;
+	struct cache_entry entry;
+	struct slice bytes;
+
+	text_literal(&text, OPENING WORDS("Hello"));
+	while (text.size < 3 * CACHE_SHARED_BYTES_MIN)
+		text_literal(&text, ": a comment, which is not played\n\n");
+	entry = entry_of(true, events);
+	ask(CHAT_PATH, STREAM("solo"));
+	bytes = cache_entry_encode(&entry, &client.request->arena);
+	earlier = cache_copy_hold(in_use, &current_call()->cache->key, bytes, NULL);
+	vault_has_bytes(bytes);
+	leave_while_reading(earlier);
+	ask(CHAT_PATH, STREAM("solo"));
+	leave_while_reading(earlier);
+	cache_copy_release(earlier);
+	assert_int_equal(in_use->bytes, 0);
 }
 
 SPEC(a_client_may_leave_at_each_wait)
@@ -252,8 +327,11 @@ int cache_tests(void)
 		TEST_WITH(a_stalled_store_is_a_miss, CACHED),
 		TEST_WITH(a_certain_miss_does_not_wait_for_the_store, CACHED),
 		TEST_WITH(a_read_waits_behind_the_write_of_another_shard, CACHED),
+		TEST_WITH(readers_of_a_large_entry_share_one_copy, CACHED),
 		TEST_WITH(a_client_may_leave_at_each_wait, CACHED),
 		TEST_WITH(a_leader_finds_what_was_stored_since_its_miss, CACHED),
+		TEST_WITH(an_entry_from_the_future_is_void_unless_clocks_differ_a_little, CACHED),
+		TEST_WITH(an_entry_of_the_first_version_still_hits, CACHED),
 		TEST_WITH(an_entry_that_cannot_be_told_is_dropped, CACHED),
 		TEST_WITH(a_leader_without_a_client_serves_its_follower, CACHED),
 		TEST_WITH(a_slow_follower_takes_no_more_until_it_has_drained, CACHED),
