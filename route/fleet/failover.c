@@ -5,8 +5,12 @@
 #include "route/fleet/allowed.h"
 #include "route/fleet/catalog.h"
 #include "route/settings/settings_catalog.h"
+#include "route/settings/settings_models.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+
+enum { MODEL_BYTES_MAX = 1024 * 1024 };
 
 static bool names_credential(
 	const char *entry, const struct provider_settings *provider, const struct credential_settings *credential)
@@ -76,20 +80,60 @@ static bool take_declared(
 	return false;
 }
 
-/* Where memory is out, the model's traits stay unknown, and requests go to it as they were written. */
-static struct deployment_settings from_catalog(const struct provider_settings *provider, char *upstream)
+static bool take_configured(
+	struct failover *failover, const struct settings *settings, unsigned provider, const char *upstream)
 {
-	enum { FACTS_BYTES_MAX = 1024 * 1024 };
-	struct config_memory memory;
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (take_declared(failover, &settings->models[i], provider, upstream))
+			return true;
+	return false;
+}
+
+bool failover_is_configured(const struct settings *settings, const char *entry)
+{
+	const char *colon = strchr(entry, ':');
+	struct failover failover;
+	unsigned provider = 0;
+
+	return !colon || (find_credential(settings, entry, &provider) &&
+				 take_configured(&failover, settings, provider, colon + 1));
+}
+
+/*
+ * A model that is not configured is PROVIDER/UPSTREAM_MODEL, with the catalog's price or none. It is asked as the model
+ * that it replaces would be, and paid from the same balance. False: memory is out.
+ */
+static bool take_from_catalog(struct failover *failover, const struct provider_settings *provider, char *upstream)
+{
 	struct config_report report;
-	struct schema_walk walk = {.memory = &memory, .errors = &report, .warnings = &report};
+	struct schema_walk walk = {.memory = &failover->memory, .errors = &report, .warnings = &report};
+	size_t id_bytes = strlen(provider->name) + sizeof("/") + strlen(upstream);
+	struct model_settings *model = config_alloc(walk.memory, 1, sizeof(*model));
+	char *id = config_alloc(walk.memory, id_bytes, 1);
 	struct model_facts facts;
 
-	config_memory_init(&memory, FACTS_BYTES_MAX);
-	config_report_init(&report, &memory);
+	config_report_init(&report, walk.memory);
 	settings_catalog_facts(&walk, catalog_built_in, catalog_provider_of(provider), upstream, &facts);
-	config_memory_fini(&memory);
-	return (struct deployment_settings){.upstream_model = upstream, .weight_milli = 1000, .traits = facts.traits};
+	if (walk.memory->failed)
+		return false;
+	snprintf(id, id_bytes, "%s/%s", provider->name, upstream);
+	*model = (struct model_settings){.id = id,
+		.slug = strrchr(id, '/') + 1,
+		.deployment_count = 1,
+		.deployments = &failover->deployment,
+		.capabilities = failover->replaces->capabilities,
+		.defaults = failover->replaces->defaults,
+		.hosted = failover->replaces->hosted};
+	if (facts.served) {
+		model->price = facts.price;
+		model->context_window = facts.context_window;
+		model->max_output_tokens = facts.traits.max_output_tokens;
+		settings_derive_price(&model->price);
+	}
+	failover->model = model;
+	failover->deployment =
+		(struct deployment_settings){.upstream_model = upstream, .weight_milli = 1000, .traits = facts.traits};
+	return true;
 }
 
 /* A configured model that has the deployment knows its price best. False: the entry adds nothing. */
@@ -105,14 +149,16 @@ static bool resolve(const struct settings *settings, char *entry, struct failove
 	if (replaces && take_declared(failover, replaces, provider, upstream))
 		return failover->deployment.credential &&
 		       strcmp(failover->deployment.credential, failover->credential->name) != 0;
-	for (unsigned i = 0; upstream && i < settings->model_count; i++)
-		if (take_declared(failover, &settings->models[i], provider, upstream))
-			return true;
+	if (upstream && take_configured(failover, settings, provider, upstream))
+		return true;
 	if (!replaces)
 		return false;
-	failover->model = replaces;
-	failover->deployment =
-		upstream ? from_catalog(&settings->providers[provider], upstream) : replaces->deployments[0];
+	if (!upstream || strcmp(upstream, replaces->deployments[0].upstream_model) == 0) {
+		failover->model = replaces;
+		failover->deployment = replaces->deployments[0];
+	} else if (!take_from_catalog(failover, &settings->providers[provider], upstream)) {
+		return false;
+	}
 	failover->deployment.provider = provider;
 	failover->deployment.provider_name = settings->providers[provider].name;
 	return true;
@@ -121,11 +167,15 @@ static bool resolve(const struct settings *settings, char *entry, struct failove
 static void add_entries(struct fleet_view *view, const struct strings *entries, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < entries->count; i++) {
-		struct failover failover = {.entry = entries->list[i], .replaces = model};
+		struct failover *failover = &view->failovers[view->failover_count];
 
-		if (!find(view, failover.entry, model) && resolve(view->settings, entries->list[i], &failover) &&
-			credential_serves(failover.credential, failover.model, &failover.deployment))
-			view->failovers[view->failover_count++] = failover;
+		*failover = (struct failover){.entry = entries->list[i], .replaces = model};
+		config_memory_init(&failover->memory, MODEL_BYTES_MAX);
+		if (!find(view, failover->entry, model) && resolve(view->settings, entries->list[i], failover) &&
+			credential_serves(failover->credential, failover->model, &failover->deployment))
+			view->failover_count++;
+		else
+			config_memory_fini(&failover->memory);
 	}
 }
 
@@ -175,4 +225,11 @@ bool failover_list(struct fleet_view *view)
 			add_endpoint(view, catalog, &settings->projects[p].endpoints[e]);
 	catalog_free(catalog);
 	return true;
+}
+
+void failover_free(struct fleet_view *view)
+{
+	for (unsigned i = 0; i < view->failover_count; i++)
+		config_memory_fini(&view->failovers[i].memory);
+	free(view->failovers);
 }

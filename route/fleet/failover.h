@@ -5,6 +5,7 @@
 #ifndef ROUTE_FLEET_FAILOVER_H
 #define ROUTE_FLEET_FAILOVER_H
 
+#include "core/config_memory.h"
 #include "route/fleet/fleet.h"
 
 struct failover {
@@ -14,10 +15,15 @@ struct failover {
 	struct deployment_settings deployment;
 	const struct credential_settings *credential;
 	const struct fleet_option *option;
+	struct config_memory memory; /* of `model`, where that is not configured */
 };
 
 /* Sets view->failovers from view->settings, all but their options. False: memory is out. */
 bool failover_list(struct fleet_view *view);
+void failover_free(struct fleet_view *view);
+
+/* Whether the entry names no model, or one that a configured model has at that provider. */
+bool failover_is_configured(const struct settings *settings, const char *entry);
 
 /* What `entry` adds to a call of `model`, which is NULL for `auto`. NULL: nothing. */
 const struct fleet_option *failover_find(

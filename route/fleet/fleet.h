@@ -173,21 +173,24 @@ static inline struct fleet_span fleet_common(const struct fleet_view *view, unsi
 		view->options + view->first_option[model], view->options + view->first_option[model + 1]};
 }
 
+/* The models that only a failover names share the index behind the last. */
 static inline unsigned fleet_model_index(const struct fleet_view *view, const struct model_settings *model)
 {
-	return (unsigned)(model - view->settings->models);
+	size_t index = ((uintptr_t)model - (uintptr_t)view->settings->models) / sizeof(*model);
+
+	return index < view->settings->model_count ? (unsigned)index : view->settings->model_count;
 }
 
 static inline struct retry_budget *fleet_budget(
 	const struct fleet_view *view, unsigned shard, const struct model_settings *model)
 {
-	return &view->budgets[shard * view->settings->model_count + fleet_model_index(view, model)];
+	return &view->budgets[shard * (view->settings->model_count + 1) + fleet_model_index(view, model)];
 }
 
 static inline struct hedge_share *fleet_hedges(
 	const struct fleet_view *view, unsigned shard, const struct model_settings *model)
 {
-	return &view->hedges[shard * view->settings->model_count + fleet_model_index(view, model)];
+	return &view->hedges[shard * (view->settings->model_count + 1) + fleet_model_index(view, model)];
 }
 
 #endif

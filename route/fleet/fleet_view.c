@@ -151,9 +151,10 @@ static bool allocate_options(struct fleet_view *view, size_t most)
 static bool allocate(struct fleet_view *view)
 {
 	const struct settings *settings = view->settings;
+	size_t slots = ((size_t)settings->model_count + 1) * view->shard_count;
 
-	view->budgets = calloc((size_t)settings->model_count * view->shard_count + 1, sizeof(*view->budgets));
-	view->hedges = calloc((size_t)settings->model_count * view->shard_count + 1, sizeof(*view->hedges));
+	view->budgets = calloc(slots, sizeof(*view->budgets));
+	view->hedges = calloc(slots, sizeof(*view->hedges));
 	return view->budgets && view->hedges && allocate_options(view, options_max(settings) + view->failover_count);
 }
 
@@ -186,7 +187,7 @@ void fleet_view_free(struct fleet_view *view)
 {
 	if (!view)
 		return;
-	free(view->failovers);
+	failover_free(view);
 	trie_fini(&view->parts);
 	free(view->first_uses);
 	free(view->hedges);

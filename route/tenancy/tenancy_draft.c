@@ -5,6 +5,7 @@
 #include "route/tenancy/tenancy_draft.h"
 
 #include "route/dialects/aws_region.h"
+#include "route/fleet/failover.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/settings_tables.h"
@@ -316,8 +317,36 @@ static bool check_connection(
 	return check_workspace(d, connection->workspace);
 }
 
+static bool has_failover(const struct project_settings *project, const char *slug, const char *entry)
+{
+	for (unsigned e = 0; project && e < project->endpoint_count; e++) {
+		const struct endpoint_settings *endpoint = &project->endpoints[e];
+
+		for (unsigned i = 0; i < endpoint->failover.count; i++)
+			if (strcmp(endpoint->slug, slug) == 0 && strcmp(endpoint->failover.list[i], entry) == 0)
+				return true;
+	}
+	return false;
+}
+
+/* The file alone says which models there are. An entry that is stored does not stand in the way of other changes. */
+static bool check_failover(
+	struct draft *d, const struct endpoint_settings *endpoint, const struct project_settings *before)
+{
+	for (unsigned i = 0; i < endpoint->failover.count; i++) {
+		const char *entry = endpoint->failover.list[i];
+
+		if (!failover_is_configured(draft_settings(d), entry) && !has_failover(before, endpoint->slug, entry))
+			return draft_refuse(d, 400, SLICE("invalid_value"), d->ask->part.size ? "failover" : "endpoints",
+				"failover: the model of \"%s\" is not configured (expected the upstream_model of a "
+				"configured model at that provider)",
+				entry);
+	}
+	return true;
+}
+
 /* A complaint names the endpoint's field where one endpoint alone was sent. */
-static bool check_project(struct draft *d, const struct tenant *tenant)
+static bool check_project(struct draft *d, const struct tenant *tenant, const struct project_settings *before)
 {
 	const struct project_settings *project = &tenant->item.project;
 	const char *twice = settings_same_slug(project);
@@ -337,7 +366,7 @@ static bool check_project(struct draft *d, const struct tenant *tenant)
 			return draft_refuse(d, 400, SLICE("invalid_value"), one ? complaint.member : "endpoints",
 				"%s: %s", complaint.member, complaint.message);
 	for (unsigned i = 0; i < project->endpoint_count; i++)
-		if (!check_hooks(d, &project->endpoints[i].guardrails))
+		if (!check_failover(d, &project->endpoints[i], before) || !check_hooks(d, &project->endpoints[i].guardrails))
 			return false;
 	if (tenant_fits(tenant))
 		return true;
@@ -378,7 +407,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 	case TENANT_CONNECTION:
 		return check_connection(d, &tenant->item.connection, before);
 	case TENANT_PROJECT:
-		return check_project(d, tenant);
+		return check_project(d, tenant, before);
 	case TENANT_KINDS:
 		break;
 	}

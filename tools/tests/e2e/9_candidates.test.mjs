@@ -35,6 +35,8 @@ projects:
       - { slug: same, model: cheap, failover: [high/b] }
       - { slug: declared, model: cheap, failover: ["claude/b:up"] }
       - { slug: named, model: cheap, failover: ["low/a:tiny", "claude/c:other:0"] }
+      - { slug: dear, model: cheap, failover: ["claude/a:claude-opus-4-1"] }
+      - { slug: twin, model: cheap, failover: ["high/a:small"] }
 `;
 
 const CHAT = "/v1/chat/completions", MESSAGES = "/v1/messages", RESPONSES = "/v1/responses";
@@ -118,7 +120,7 @@ const tests = {
 
   async "an endpoint's failover reaches other providers"(world) {
     for (const [slug, model, ...after] of [["same", "cheap", "high-b small"], ["declared", "claude", "claude-b up"],
-      ["named", "cheap", "low-a tiny", "claude-c other:0"]]) {
+      ["named", "claude/other:0", "low-a tiny", "claude-c other:0"], ["twin", "cheap", "high-a small"]]) {
       await world.answer(({ secret }) => secret === "low-a" && [500, ""]);
       assert.equal((await send(world, "open", `/api/p/${slug}`, { input: "a" })).json.model, model);
       assert.deepEqual(reached(world), ["low-a small", ...after]);
@@ -133,6 +135,35 @@ const tests = {
     await world.answer(({ secret }) => secret === "high-a" && [500, ""]);
     await send(world, "picky", "/api/q/e", { input: "a" });
     assert.deepEqual(reached(world), ["high-a large", "high-b large"]);
+  },
+
+  async "a failover's model that is not configured is allowed and billed as what it is"(world) {
+    const call = async (slug, fields) => {
+      const { json: key } = await world.admin("POST", "/keys", { name: "caller", workspace: "open", ...fields });
+      await world.answer(({ body }) => [200, { id: "m", type: "message", role: "assistant", model: body.model, content: [{ type: "text", text: "Hello" }],
+        stop_reason: "end_turn", usage: { input_tokens: 10, output_tokens: 1 } }]);
+      return world.ask(`/api/p/${slug}`, { input: "a", max_tokens: 9, "x-routing-hints": { exclude_providers: ["low"] } }, { key: key.secret });
+    };
+    for (const fields of [{ models: ["cheap"] }, { routing: { allowed_models: ["cheap"] } }, { routing: { blocked_models: ["*opus*"] } }]) {
+      assert.notEqual((await call("dear", fields)).status, 200);
+      assert.deepEqual(reached(world), []);
+    }
+    const budget = { daily_usd: 1 }, { headers, json } = await call("dear", { budget });
+    const { json: receipt } = await world.admin("GET", `/receipts/${headers["x-request-id"]}`);
+    assert.deepEqual([json.model, receipt.cost.total_usd], ["claude/claude-opus-4-1", (10 * 15 + 75) / 1e6]);
+    assert.deepEqual([(await call("named", { budget })).error?.code, reached(world)], ["price_unknown", []]);
+  },
+
+  async "the admin API takes only configured models into a failover, and keeps those that it has"(world) {
+    const put = (slug, entry) => world.admin("PUT", `/projects/r/endpoints/${slug}`, { model: "cheap", failover: [entry] });
+    await world.admin("PUT", "/projects/r", { workspace: "open" });
+    for (const entry of ["claude/a:claude-opus-4-1", "high/a:up"]) assert.equal((await put("e", entry)).error?.param, "failover");
+    assert.equal((await put("e", "gpt/a:up")).status, 200);
+    await world.gateway.reload(world.config.replace("provider: gpt, upstream_model: up", "provider: gpt, upstream_model: next"));
+    assert.deepEqual([(await put("e", "gpt/a:up")).status, (await put("f", "gpt/a:up")).status, (await put("f", "high/b")).status], [200, 400, 200]);
+    await world.answer(({ secret }) => secret === "low-a" && [500, ""]);
+    assert.equal((await send(world, "open", "/api/r/e", { input: "a" })).json.model, "gpt/up");
+    await world.gateway.reload(world.config);
   },
 
   async "a conversation stays with the credential that served it"(world) {

@@ -47,6 +47,7 @@ shards: 1
 routing: { ${routing} }
 ${yaml.replaceAll("ORIGIN", world.origin)}`;
   const gateway = await startGateway(build, { dataDir, config: world.config });
+  world.gateway = gateway;
   world.answer = async (next = null) => {
     await forgive(world);
     script = next;
