@@ -16,6 +16,7 @@
 #include "store/check.h"
 #include "store/commit.h"
 #include "store/disk.h"
+#include "store/journal_list.h"
 #include "store/pack.h"
 #include "store/receipt_index.h"
 #include "store/recovery.h"
@@ -368,6 +369,10 @@ static int run(struct check *check, const char *data_dir)
 		return rc;
 	if (!vault_check(data_dir, check->kv, why, sizeof(why)))
 		find(check, "kept content is damaged: %s", why);
+	if (damage_check_kek(NULL, check->kv, data_dir, true, why, sizeof(why)) < 0)
+		find(check, "%s", why);
+	if (journal_list_check(check->kv, data_dir, why, sizeof(why)) < 0)
+		find(check, "%s", why);
 	waiting = recovery_count_pending(check->kv, data_dir);
 	if (waiting < 0)
 		find(check, "a journal cannot be read: %s", strerror((int)-waiting));
@@ -397,6 +402,8 @@ int store_check_watched(const char *data_dir, void (*say_line)(void *context, co
 		goto out;
 	counters_bound_names(check->counters, NAMES_MAX);
 	rc = disk_lock(&lock, data_dir, false, why, sizeof(why));
+	if (rc == 0)
+		rc = damage_check_restore(data_dir, why, sizeof(why));
 	if (rc < 0)
 		goto out;
 	snprintf(path, sizeof(path), "%s/db", data_dir);
@@ -406,6 +413,8 @@ int store_check_watched(const char *data_dir, void (*say_line)(void *context, co
 	if (rc == 0) {
 		snprintf(why, sizeof(why), "the database cannot be read to its end");
 		rc = run(check, data_dir);
+		if (rc < 0 && kv_damage(check->kv))
+			say_line(context, kv_damage(check->kv));
 	}
 out:
 	if (rc < 0)

@@ -200,8 +200,8 @@ static int load_committed(struct commit *commit)
 		return 0;
 	block_key(key, commit->end.block);
 	rc = kv_get(commit->kv, KV_RECEIPTS, slice_of(key, sizeof(key)), &row);
-	if (rc < 0)
-		return rc;
+	if (rc < 0) /* a damaged receipt stops no start: the clock has to do then */
+		return rc == -EIO && kv_damage(commit->kv) ? 0 : rc;
 	rc = block_view_open(&view, row.value);
 	if (rc == 0)
 		commit->committed_ns = view.committed_ns;

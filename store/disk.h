@@ -47,6 +47,9 @@ int disk_remove(const char *path);
 /* Moves a damaged database aside. */
 int disk_rename(const char *from, const char *to);
 
+/* Changes when the machine boots, and so when writes that were not synced may be lost. 0: it is not known. */
+uint64_t disk_boot_id(void);
+
 /* What an unprivileged process may still write there; UINT64_MAX where the file system does not say. */
 uint64_t disk_free_bytes(const char *directory);
 

@@ -296,6 +296,18 @@ int disk_rename(const char *from, const char *to)
 	return rename(from, to) < 0 ? -errno : 0;
 }
 
+uint64_t disk_boot_id(void)
+{
+	char uuid[36];
+	uint64_t id = 0, file_bytes;
+
+	if (disk_read_head("/proc/sys/kernel/random/boot_id", uuid, sizeof(uuid), &file_bytes) < 0)
+		return 0;
+	for (size_t i = 0; i < sizeof(uuid); i++)
+		id = id * 131 + (uint8_t)uuid[i];
+	return id;
+}
+
 uint64_t disk_free_bytes(const char *directory)
 {
 	struct statvfs space;

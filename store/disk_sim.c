@@ -16,6 +16,7 @@ struct sim_disk {
 	struct rand rand;
 	struct sim_names names;
 	struct list handles, dead;
+	uint64_t power_cuts;
 	bool full;
 	bool stopping, stopped, stop_power; /* armed; `left` is what will be there */
 	uint64_t stop_calls;
@@ -81,6 +82,7 @@ struct sim_disk *sim_disk_clone(struct sim_disk *disk)
 	struct sim_disk *clone = sim_disk_open(&disk->rand);
 
 	clone->names = sim_names_survive(&disk->names, true, &clone->rand);
+	clone->power_cuts = disk->power_cuts + 1;
 	return clone;
 }
 
@@ -113,6 +115,7 @@ void sim_disk_process_died(struct sim_disk *disk)
 {
 	struct sim_handle *handle;
 
+	disk->power_cuts += disk->stopped && disk->stop_power;
 	while ((handle = first_handle(&disk->handles))) {
 		end_handle(handle);
 		list_append(&disk->dead, &handle->link);
@@ -133,6 +136,7 @@ void sim_disk_cut_power(struct sim_disk *disk)
 	sim_disk_process_died(disk);
 	if (cut)
 		return;
+	disk->power_cuts++;
 	left = sim_names_survive(&disk->names, true, &disk->rand);
 	sim_names_free(&disk->names);
 	disk->names = left;
@@ -481,6 +485,11 @@ int disk_rename(const char *from, const char *to)
 	(void)from;
 	(void)to;
 	return -ENOTSUP;
+}
+
+uint64_t disk_boot_id(void)
+{
+	return 1 + current->power_cuts;
 }
 
 uint64_t disk_free_bytes(const char *directory)

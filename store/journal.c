@@ -12,7 +12,8 @@
 
 enum journal_sizes {
 	HEADER_BYTES = 4096,
-	SHARED_AT = 2048, /* in the header's page */
+	APPENDED_AT = 1024, /* in the header's page, */
+	SHARED_AT = 2048,   /* as this is */
 	FRAME_BYTES = 16,
 	/*
 	 * A journal that the writer has emptied starts again at its beginning once it is this part of it in, so that a
@@ -36,6 +37,12 @@ struct header {
 
 struct shared {
 	_Atomic uint64_t tail, started_wall_ns;
+};
+
+/* How far the appender has come. It counts only for this generation, since older releases leave it as it is. */
+struct appended {
+	uint64_t generation, boot_id;
+	_Atomic uint64_t head;
 };
 
 struct frame {
@@ -126,6 +133,11 @@ static int map_journal(struct journal **journal, const char *path, size_t capaci
 	return 0;
 }
 
+static struct appended *appended_of(const struct journal *journal)
+{
+	return (struct appended *)(void *)(journal->map + APPENDED_AT);
+}
+
 /* A file of the right size begins a new generation with a new header: what is in it does not check out any more. */
 static int make_file(const char *path, size_t capacity, uint64_t generation)
 {
@@ -151,6 +163,9 @@ int journal_open(struct journal **journal, const char *path, size_t bytes, uint6
 		rc = map_journal(journal, path, capacity, generation, true);
 	if (rc < 0)
 		return rc;
+	atomic_store(&appended_of(*journal)->head, 0); /* first: the earlier one must not pass for this generation's */
+	appended_of(*journal)->boot_id = path ? disk_boot_id() : 0;
+	appended_of(*journal)->generation = generation;
 	/* The pages that are used first, now, not on the shard. */
 	disk_warm((*journal)->map, HEADER_BYTES + (*journal)->hot_bytes + JOURNAL_RECORD_BYTES_MAX);
 	return 0;
@@ -204,6 +219,14 @@ int journal_recover(struct journal *journal, uint64_t tail)
 	atomic_store(&journal->head, head);
 	journal->head_offset = head % journal->capacity;
 	return 0;
+}
+
+bool journal_lost_records(const struct journal *journal)
+{
+	const struct appended *appended = appended_of(journal);
+
+	return appended->generation == journal->generation && atomic_load(&appended->head) > journal_head(journal) &&
+	       appended->boot_id && appended->boot_id == disk_boot_id();
 }
 
 static struct shared *shared_of(const struct journal *journal)
@@ -278,6 +301,7 @@ uint64_t journal_append(struct journal *journal, size_t bytes)
 	put_frame(journal, head, journal->head_offset, (uint32_t)bytes, RECORD_RECEIPT);
 	head += FRAME_BYTES + aligned(bytes);
 	journal->head_offset = head % journal->capacity;
+	atomic_store_explicit(&appended_of(journal)->head, head, memory_order_release);
 	/* Sequentially consistent: the caller then looks whether the writer sleeps, which looks here before it does. */
 	atomic_store(&journal->head, head);
 	return head;

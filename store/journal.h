@@ -35,6 +35,12 @@ int journal_load(struct journal **journal, const char *path);
  */
 int journal_recover(struct journal *journal, uint64_t tail);
 
+/*
+ * After journal_recover() of a journal whose process has ended: whether that process had appended beyond the head that
+ * was found, so that a record is damaged. False if the machine has booted since, because a power cut leaves the same.
+ */
+bool journal_lost_records(const struct journal *journal);
+
 void journal_close(struct journal *journal);
 
 /* The shard's side: room for `bytes` (NULL: full), then how many were used. Returns the position behind the record. */

@@ -16,10 +16,16 @@ struct kv;
 struct kv_batch;
 struct kv_walk;
 
-/* Makes the database at `path` when it is missing, unless `read_only`. On failure `why` says what is wrong; -EBADMSG:
- * it is damaged. */
+/* The file PATH.mark records how far the database had come (kv_mark.h). Whoever moves a database away removes it. */
+#define KV_MARK_SUFFIX ".mark"
+
+/*
+ * Makes the database at `path` when it is missing, unless `read_only`. On failure `why` says what is wrong; -EBADMSG:
+ * it is damaged or has lost writes, and its files are as they were. If only a table is damaged, it may open with
+ * kv_damage() set, and reads of that table fail.
+ */
 int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t why_bytes);
-void kv_close(struct kv *kv);
+void kv_close(struct kv *kv); /* moves what lies only in its log into tables */
 
 /*
  * After a failed write the database accepts nothing more: this closes and opens it, waiting for walks to end. 0, or

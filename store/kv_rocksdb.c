@@ -14,7 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/disk.h"
+#include "store/kv_flushes.h"
 #include "store/kv_log.h"
+#include "store/kv_mark.h"
 #include "store/schema.h"
 
 static const char *const family_names[KV_FAMILY_COUNT] = {
@@ -23,7 +26,7 @@ static const char *const family_names[KV_FAMILY_COUNT] = {
 enum kv_sizes {
 	WRITE_BUFFER_BYTES = 32 << 20,
 	WAL_BYTES_MAX = 128 << 20,
-	LOG_FILES_RECYCLED = 4,
+	TABLE_FORMAT = 5, /* later libraries default to one that the packages cannot read */
 	BACKGROUND_JOBS = 2,
 	CACHE_BYTES = 64 << 20, /* blocks, indexes and filters together */
 	CACHE_SHARD_BITS = 2,
@@ -41,7 +44,9 @@ struct kv {
 	pthread_rwlock_t
 		lock; /* held for reading while anything of db is in use by a reader; for writing by kv_reopen() */
 	bool read_only;
+	bool write_failed; /* a database that is not strict would write on behind a torn record */
 	char *path;
+	struct kv_mark mark;
 	_Atomic(char *) damage;
 };
 
@@ -78,7 +83,8 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_options_set_create_missing_column_families(options, 1);
 	rocksdb_options_set_write_buffer_size(options, WRITE_BUFFER_BYTES);
 	rocksdb_options_set_max_total_wal_size(options, WAL_BYTES_MAX);
-	rocksdb_options_set_recycle_log_file_num(options, LOG_FILES_RECYCLED);
+	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one. */
+	rocksdb_options_set_atomic_flush(options, 1);
 	rocksdb_options_set_max_background_jobs(options, BACKGROUND_JOBS);
 	rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
 	/* The default starts 15 threads for each family at each opening, while calls wait for a hand-over. */
@@ -91,6 +97,7 @@ static rocksdb_options_t *make_options(void)
 	kv_log_none(options);
 	rocksdb_options_set_stats_dump_period_sec(options, 0);
 	rocksdb_options_set_ratelimiter(options, limiter);
+	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
 	rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom(BLOOM_BITS));
@@ -101,16 +108,38 @@ static rocksdb_options_t *make_options(void)
 	return options;
 }
 
+static bool is_damage(const char *error)
+{
+	return strstr(error, "Corruption") || strstr(error, "No such file");
+}
+
+static void note_damage(struct kv *kv, const char *what)
+{
+	char *copy = strdup(what), *none = NULL;
+
+	if (!atomic_compare_exchange_strong(&kv->damage, &none, copy))
+		free(copy);
+}
+
 /* Takes over RocksDB's message, which may be NULL. */
 static int take_error(struct kv *kv, char *error)
 {
-	char *none = NULL;
-
 	if (!error)
 		return 0;
-	if (!strstr(error, "Corruption") || !atomic_compare_exchange_strong(&kv->damage, &none, error))
-		rocksdb_free(error);
+	if (is_damage(error))
+		note_damage(kv, error);
+	rocksdb_free(error);
 	return -EIO;
+}
+
+/* Likewise, of an opening. */
+static int explain_opening(const struct kv *kv, char *error, char *why, size_t why_bytes)
+{
+	int rc = is_damage(error) ? -EBADMSG : -EIO;
+
+	snprintf(why, why_bytes, "cannot open the database %s: %s", kv->path, error);
+	rocksdb_free(error);
+	return rc;
 }
 
 static void close_database(struct kv *kv)
@@ -121,52 +150,130 @@ static void close_database(struct kv *kv)
 		rocksdb_column_family_handle_destroy(kv->families[i]);
 	rocksdb_close(kv->db);
 	kv->db = NULL;
+	kv->write_failed = false;
+	kv_mark_end(&kv->mark);
 }
 
-/*
- * Opening for writing rewrites files and adds missing families, so a read-only look at the schema comes first: another
- * program's database stays as it is. What cannot be read here is left to open_database(), which makes or reports it.
- */
-static int check_schema(struct kv *kv, char *why, size_t why_bytes)
+static int check_schema(const struct kv *kv, rocksdb_t *db, char *why, size_t why_bytes)
 {
-	char *error = NULL, *value = NULL;
-	rocksdb_t *db = rocksdb_open_for_read_only(kv->options, kv->path, 0, &error);
 	size_t size = 0;
-	int rc = 0;
+	char *error = NULL, *value = rocksdb_get(db, kv->read_options, SCHEMA_KEY.data, SCHEMA_KEY.size, &size, &error);
+	int rc = value ? schema_check_version(slice_of(value, size), why, why_bytes) : 0;
 
-	if (db) {
-		value = rocksdb_get(db, kv->read_options, SCHEMA_KEY.data, SCHEMA_KEY.size, &size, &error);
-		rocksdb_close(db);
-	}
-	if (value)
-		rc = schema_check_version(slice_of(value, size), why, why_bytes);
 	rocksdb_free(value);
 	rocksdb_free(error);
 	return rc;
 }
 
-static int open_database(struct kv *kv, char *why, size_t why_bytes)
+/* Without a mark, what cannot be read here is left to open_files(), which makes or reports it. */
+static int check_contents(const struct kv *kv, const struct kv_progress *marked, char *why, size_t why_bytes)
+{
+	char *error = NULL;
+	rocksdb_t *db = rocksdb_open_for_read_only(kv->options, kv->path, 0, &error);
+	int rc;
+
+	if (!db && marked)
+		return explain_opening(kv, error, why, why_bytes);
+	rocksdb_free(error);
+	if (!db)
+		return 0;
+	rc = check_schema(kv, db, why, why_bytes);
+	if (rc == 0 && marked)
+		rc = kv_mark_check_sequence(kv->path, marked, rocksdb_get_latest_sequence_number(db), why, why_bytes);
+	rocksdb_close(db);
+	return rc;
+}
+
+static int is_current(void *context, const char *name)
+{
+	(void)context;
+	return strcmp(name, "CURRENT") == 0;
+}
+
+static int is_table(void *context, const char *name)
+{
+	(void)context;
+	return strstr(name, ".sst") != NULL;
+}
+
+/* Without that file RocksDB would make a new database, and delete the tables. */
+static int check_current(const struct kv *kv, char *why, size_t why_bytes)
+{
+	if (disk_each_name(kv->path, is_current, NULL) != 0 || disk_each_name(kv->path, is_table, NULL) != 1)
+		return 0;
+	snprintf(why, why_bytes, "%s/CURRENT is missing", kv->path);
+	return -EBADMSG;
+}
+
+/*
+ * Opening for writing rewrites files, deletes unknown tables and adds missing families, so a read-only look comes
+ * first: a damaged database, or another program's, stays as it is. 1: the mark vouches for its manifest and its log.
+ */
+static int look(const struct kv *kv, char *why, size_t why_bytes)
+{
+	struct kv_progress progress;
+	int rc = kv_mark_read(kv->path, &progress, why, why_bytes), vouched;
+
+	if (rc == -ENOENT) {
+		rc = check_current(kv, why, why_bytes);
+		return rc < 0 ? rc : check_contents(kv, NULL, why, why_bytes);
+	}
+	vouched = rc < 0 ? rc : kv_mark_check_manifest(kv->path, &progress, why, why_bytes);
+	rc = vouched < 0 ? vouched : check_contents(kv, &progress, why, why_bytes);
+	return rc < 0 ? rc : vouched;
+}
+
+/* A database that is not `strict` opens with tables missing or damaged. */
+static int open_files(struct kv *kv, bool strict, char *why, size_t why_bytes)
 {
 	const rocksdb_options_t *options[KV_FAMILY_COUNT];
-	rocksdb_options_t *frozen = rocksdb_options_create_copy(kv->options);
+	rocksdb_options_t *own = rocksdb_options_create_copy(kv->options);
 	char *error = NULL;
 
+	rocksdb_options_set_paranoid_checks(own, strict);
 	/* A compaction that met damaged content would end all writing, that of receipts too. */
-	rocksdb_options_set_disable_auto_compactions(frozen, 1);
+	rocksdb_options_set_disable_auto_compactions(own, 1);
 	for (unsigned i = 0; i < KV_FAMILY_COUNT; i++)
-		options[i] = i == KV_SEALED_9 ? frozen : kv->options;
+		options[i] = i == KV_SEALED_9 || kv_damage(kv) ? own : kv->options;
 	if (kv->read_only)
 		kv->db = rocksdb_open_for_read_only_column_families(
-			kv->options, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, 0, &error);
+			own, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, 0, &error);
 	else
 		kv->db = rocksdb_open_column_families(
-			kv->options, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, &error);
-	rocksdb_options_destroy(frozen);
+			own, kv->path, KV_FAMILY_COUNT, family_names, options, kv->families, &error);
+	rocksdb_options_destroy(own);
 	if (!error)
 		return 0;
 	kv->db = NULL;
-	snprintf(why, why_bytes, "cannot open the database %s: %s", kv->path, error);
-	return take_error(kv, error);
+	return explain_opening(kv, error, why, why_bytes);
+}
+
+static int begin_mark(struct kv *kv, char *why, size_t why_bytes)
+{
+	int rc = kv_mark_begin(&kv->mark, rocksdb_get_latest_sequence_number(kv->db));
+
+	if (rc == 0)
+		return 0;
+	snprintf(why, why_bytes, "cannot write %s" KV_MARK_SUFFIX ": %s", kv->path, strerror(-rc));
+	close_database(kv);
+	return -EIO;
+}
+
+static int open_database(struct kv *kv, char *why, size_t why_bytes)
+{
+	int vouched = look(kv, why, why_bytes);
+	int rc = vouched < 0 ? vouched : open_files(kv, !kv->read_only, why, why_bytes); /* a reader wants what is left */
+
+	if (rc == -EBADMSG)
+		note_damage(kv, why);
+	if (rc == -EBADMSG && vouched == 1) /* so the damage lies in a table, and the others can serve */
+		rc = open_files(kv, false, why, why_bytes);
+	return rc < 0 || kv->read_only ? rc : begin_mark(kv, why, why_bytes);
+}
+
+static void on_tables_changed(void *mark)
+{
+	kv_mark_manifest(mark);
 }
 
 int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t why_bytes)
@@ -185,16 +292,13 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 	pthread_rwlock_init(&made->lock, NULL);
 	made->read_only = read_only;
 	made->options = make_options();
-	rocksdb_options_set_paranoid_checks(made->options, !read_only); /* a reader wants what is left */
+	kv_mark_init(&made->mark, made->path);
+	kv_flushes_watch(made->options, on_tables_changed, &made->mark);
 	made->read_options = rocksdb_readoptions_create();
 	made->write_options = rocksdb_writeoptions_create();
 	made->sync_options = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_set_sync(made->sync_options, 1);
-	rc = check_schema(made, why, why_bytes);
-	if (rc == 0)
-		rc = open_database(made, why, why_bytes);
-	if (rc < 0 && kv_damage(made))
-		rc = -EBADMSG;
+	rc = open_database(made, why, why_bytes);
 	if (rc < 0)
 		kv_close(made);
 	else
@@ -204,27 +308,30 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 
 void kv_close(struct kv *kv)
 {
+	if (!kv->read_only && !kv_damage(kv))
+		kv_flush(kv);
 	close_database(kv);
+	kv_mark_fini(&kv->mark);
 	rocksdb_writeoptions_destroy(kv->write_options);
 	rocksdb_writeoptions_destroy(kv->sync_options);
 	rocksdb_readoptions_destroy(kv->read_options);
 	rocksdb_options_destroy(kv->options);
 	pthread_rwlock_destroy(&kv->lock);
-	rocksdb_free(kv->damage);
+	free(kv->damage);
 	free(kv->path);
 	free(kv);
 }
 
 int kv_reopen(struct kv *kv)
 {
-	char why[256];
+	char why[1024];
 	int rc;
 
 	pthread_rwlock_wrlock(&kv->lock);
 	close_database(kv);
 	rc = open_database(kv, why, sizeof(why));
 	pthread_rwlock_unlock(&kv->lock);
-	return rc;
+	return rc < 0 ? -EIO : 0;
 }
 
 void kv_suspend(struct kv *kv)
@@ -236,15 +343,14 @@ void kv_suspend(struct kv *kv)
 
 void kv_flush(struct kv *kv)
 {
-	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-	char *error = NULL;
-
 	pthread_rwlock_rdlock(&kv->lock);
-	for (unsigned i = 0; kv->db && !error && i < KV_FAMILY_COUNT; i++)
-		rocksdb_flush_cf(kv->db, options, kv->families[i], &error);
+	if (kv->db) {
+		uint64_t sequence = rocksdb_get_latest_sequence_number(kv->db);
+
+		if (take_error(kv, kv_flushes_run(kv->db, kv->families, KV_FAMILY_COUNT, true)) == 0)
+			kv_mark_sequence(&kv->mark, sequence, true);
+	}
 	pthread_rwlock_unlock(&kv->lock);
-	take_error(kv, error);
-	rocksdb_flushoptions_destroy(options);
 }
 
 int kv_checkpoint(struct kv *kv, const char *path, char *why, size_t why_bytes)
@@ -264,7 +370,9 @@ int kv_checkpoint(struct kv *kv, const char *path, char *why, size_t why_bytes)
 	if (!made)
 		snprintf(why, why_bytes, "cannot make a checkpoint of %s: %s", kv->path,
 			error ? error : "it is not open");
-	take_error(kv, error);
+	if (error && strstr(error, "Corruption")) /* a missing file may be the target's folder */
+		note_damage(kv, error);
+	rocksdb_free(error);
 	return made ? 0 : -EIO;
 }
 
@@ -306,9 +414,12 @@ int kv_write(struct kv *kv, struct kv_batch *batch, bool sync)
 {
 	char *error = NULL;
 
-	if (!kv->db)
+	if (!kv->db || kv->write_failed)
 		return -EIO;
 	rocksdb_write(kv->db, sync ? kv->sync_options : kv->write_options, batch->rows, &error);
+	kv->write_failed = error != NULL;
+	if (!error)
+		kv_mark_sequence(&kv->mark, rocksdb_get_latest_sequence_number(kv->db), sync);
 	return take_error(kv, error);
 }
 
@@ -318,19 +429,13 @@ int kv_write(struct kv *kv, struct kv_batch *batch, bool sync)
  */
 void kv_give_back(struct kv *kv, enum kv_family family, struct slice from, struct slice to)
 {
-	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
 	char *error = NULL;
 
-	rocksdb_flushoptions_set_wait(options, 0);
-	if (kv->db)
-		rocksdb_suggest_compact_range_cf(
-			kv->db, kv->families[family], from.data, from.size, to.data, to.size, &error);
+	if (!kv->db)
+		return;
+	rocksdb_suggest_compact_range_cf(kv->db, kv->families[family], from.data, from.size, to.data, to.size, &error);
 	rocksdb_free(error);
-	error = NULL;
-	if (kv->db)
-		rocksdb_flush_cf(kv->db, options, kv->families[family], &error);
-	rocksdb_free(error);
-	rocksdb_flushoptions_destroy(options);
+	rocksdb_free(kv_flushes_run(kv->db, kv->families, KV_FAMILY_COUNT, false));
 }
 
 void kv_compact(struct kv *kv, enum kv_family family)
@@ -415,6 +520,7 @@ struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family)
 
 void kv_walk_close(struct kv_walk *walk)
 {
+	(void)kv_walk_error(walk); /* damage is noted even if the caller did not ask */
 	rocksdb_iter_destroy(walk->iterator);
 	pthread_rwlock_unlock(&walk->kv->lock);
 	free(walk);

@@ -14,6 +14,7 @@
 #include "core/clock.h"
 #include "core/rand.h"
 #include "store/disk.h"
+#include "store/journal_list.h"
 
 enum { PATH_BYTES = 4096, NO_FILE = UINT16_MAX };
 
@@ -52,19 +53,6 @@ static int load(struct kv *kv, const char *path, struct journal **journal)
 	return rc;
 }
 
-static int replay_journal(struct commit *commit, struct kv *kv, const char *path, uint64_t *replayed)
-{
-	struct journal *journal;
-	int rc = load(kv, path, &journal);
-
-	if (rc < 0)
-		return rc;
-	while ((rc = commit_group(commit, &journal, 1, clock_wall_ns(), true)) > 0)
-		*replayed += (uint64_t)rc;
-	journal_close(journal);
-	return rc;
-}
-
 static bool has_file(const struct journals *journals, long number)
 {
 	for (unsigned i = 0; i < journals->count; i++)
@@ -96,13 +84,32 @@ static void note_oldest(struct journals *journals)
 static int explain(int rc, const char *path, char *why, size_t why_bytes)
 {
 	if (rc == -EBADMSG)
-		snprintf(why, why_bytes,
-			"%s is damaged or of a newer version: its receipts cannot be taken "
-			"over; move it away to start without them",
-			path);
+		snprintf(why, why_bytes, "%s is cut, altered or of a newer version, so receipts in it cannot be read", path);
 	else if (rc < 0)
 		snprintf(why, why_bytes, "cannot take over the receipts in %s: %s", path, strerror(-rc));
 	return rc;
+}
+
+static int explain_loss(const struct recovery *recovery, int rc, const char *path, char *why, size_t why_bytes)
+{
+	explain(rc, path, why, why_bytes);
+	return rc == -EBADMSG ? damage_lose(recovery->damage, why) : rc;
+}
+
+/* Where the loss is accepted, the receipts before the damage are taken. */
+static int replay_journal(struct recovery *recovery, const char *path, char *why, size_t why_bytes)
+{
+	struct journal *journal;
+	int rc = load(recovery->kv, path, &journal), count = 0;
+
+	if (rc < 0)
+		return explain_loss(recovery, rc, path, why, why_bytes);
+	if (journal_lost_records(journal))
+		rc = explain_loss(recovery, -EBADMSG, path, why, why_bytes);
+	while (rc == 0 && (count = commit_group(recovery->commit, &journal, 1, clock_wall_ns(), true)) > 0)
+		recovery->replayed += (uint64_t)count;
+	journal_close(journal);
+	return rc < 0 ? rc : explain_loss(recovery, count, path, why, why_bytes);
 }
 
 /* Moves *number on to the next file that no process holds. */
@@ -174,8 +181,7 @@ static int open_own(struct journals *journals, struct recovery *recovery, long *
 	int rc = in_file ? next_free(journals->data_dir, number, path, why, why_bytes) : 0;
 
 	if (rc == 0 && in_file && !is_missing(path))
-		rc = explain(replay_journal(recovery->commit, recovery->kv, path, &recovery->replayed), path, why,
-			why_bytes);
+		rc = replay_journal(recovery, path, why, why_bytes);
 	if (rc == 0)
 		rc = make(&journal, in_file ? path : NULL, recovery->journal_bytes, why, why_bytes);
 	if (rc < 0)
@@ -205,9 +211,10 @@ static int take_other(void *context, const char *name)
 		return 0;
 	rc = path_of(path, others->journals->data_dir, number);
 	if (rc == 0 && others->recovery && !disk_is_held(path)) {
-		rc = replay_journal(others->recovery->commit, others->kv, path, &others->recovery->replayed);
-		if (rc == 0)
-			rc = disk_remove(path);
+		rc = replay_journal(others->recovery, path, others->why, others->why_bytes);
+		if (rc < 0)
+			return rc;
+		rc = disk_remove(path);
 	} else if (rc == 0) {
 		rc = others->journals->count < COMMIT_JOURNALS_MAX ? load(others->kv, path, &journal) : -EMFILE;
 		if (rc == 0)
@@ -234,10 +241,34 @@ int journals_follow(struct journals *journals, struct kv *kv, char *why, size_t 
 	return take_others((struct others){journals, kv, NULL, why, why_bytes});
 }
 
+int journals_list(const struct journals *journals, struct kv *kv, char *why, size_t why_bytes)
+{
+	int rc = journal_list_write(kv, journals->data_dir, journals->numbers, journals->own_count);
+
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot list the journals in %s: %s", journals->data_dir, strerror(-rc));
+	return rc;
+}
+
+/* The list goes before any journal that it names does. */
+static int take_list(const char *data_dir, const struct recovery *recovery, char *why, size_t why_bytes)
+{
+	int rc = journal_list_check(recovery->kv, data_dir, why, why_bytes);
+
+	if (rc == -EBADMSG)
+		rc = damage_lose(recovery->damage, why);
+	if (rc < 0)
+		return rc;
+	rc = journal_list_remove(data_dir);
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot remove the list of journals in %s: %s", data_dir, strerror(-rc));
+	return rc;
+}
+
 int journals_open(struct journals *journals, struct recovery *recovery, char *why, size_t why_bytes)
 {
 	long number = -1;
-	int rc = 0;
+	int rc = take_list(journals->data_dir, recovery, why, why_bytes);
 
 	while (rc == 0 && journals->own_count < recovery->count)
 		rc = open_own(journals, recovery, &number, why, why_bytes);
@@ -253,7 +284,7 @@ int journals_open(struct journals *journals, struct recovery *recovery, char *wh
 	rc = commit_forget_journals(recovery->commit, journals->all, journals->count);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
-	return rc;
+	return rc < 0 ? rc : journals_list(journals, recovery->kv, why, why_bytes);
 }
 
 void journals_unfollow(struct journals *journals)
@@ -323,6 +354,8 @@ static int64_t count_journal(struct kv *kv, const char *path)
 	position = journal_tail(journal);
 	while (journal_next(journal, &position, &record))
 		count++;
+	if (journal_lost_records(journal))
+		count = -EBADMSG;
 	journal_close(journal);
 	return count;
 }

@@ -6,6 +6,7 @@
 #define STORE_RECOVERY_H
 
 #include "store/commit.h"
+#include "store/damage.h"
 
 #include <stdatomic.h>
 
@@ -25,6 +26,7 @@ struct recovery {
 	unsigned count;
 	size_t journal_bytes;
 	bool in_memory;
+	struct damage *damage; /* NULL: no loss is accepted */
 	uint64_t replayed;
 };
 
@@ -35,6 +37,9 @@ struct recovery {
  */
 int journals_open(struct journals *journals, struct recovery *recovery, char *why, size_t why_bytes);
 void journals_close(struct journals *journals);
+
+/* Writes the list of this process's journals (journal_list.h), as journals_open() does. */
+int journals_list(const struct journals *journals, struct kv *kv, char *why, size_t why_bytes);
 
 /* One more in a file, for a process whose own are in memory. */
 int journals_open_spare(const struct journals *journals, struct journal **spare, char *why, size_t why_bytes);
@@ -49,7 +54,7 @@ int journals_reap(struct journals *journals, struct kv *kv);
 /* Makes the files that journals_open() will need, while the predecessor still serves. */
 int recovery_prepare(const char *data_dir, unsigned count, size_t journal_bytes, char *why, size_t why_bytes);
 
-/* How many receipts lie in journals of a closed data_dir that the database does not hold; -errno. */
+/* How many receipts lie in journals of a closed data_dir that the database does not hold; -EBADMSG, -errno. */
 int64_t recovery_count_pending(struct kv *kv, const char *data_dir);
 
 #endif

@@ -27,6 +27,7 @@ static const struct header expected = {"TGRESRV", VERSION, RESERVATIONS_MAX};
 
 struct reservations {
 	char *map;
+	bool damaged;
 	struct reservation *slots;
 	uint32_t next_free;          /* all before it are taken */
 	uint32_t index[INDEX_SLOTS]; /* a slot's number, from 1; 0: none */
@@ -35,7 +36,7 @@ struct reservations {
 static_assert(sizeof(struct reservation) == 128, "a slot is two lines of its own, and the file's form");
 
 /* Another version's file, or a broken one, is replaced: what it says is money that was refused rather than spent. */
-static int make_file(const char *path, const char *data_dir)
+static int make_file(const char *path, const char *data_dir, bool *replaced)
 {
 	struct header found;
 	uint64_t file_bytes;
@@ -45,6 +46,7 @@ static int make_file(const char *path, const char *data_dir)
 		return 0;
 	if (rc < 0 && rc != -ENOENT && rc != -EBADMSG)
 		return rc;
+	*replaced = rc != -ENOENT;
 	rc = disk_make(path, FILE_BYTES, &expected, sizeof(expected));
 	return rc == 0 ? disk_sync_names(data_dir) : rc;
 }
@@ -59,12 +61,27 @@ static uint32_t *place_of(struct reservations *r, uint64_t name)
 	return &r->index[at];
 }
 
+/* A negative amount would enlarge a budget. */
+static bool is_impossible(const struct reservation *slot)
+{
+	for (unsigned window = 0; window < RESERVATION_WINDOWS; window++)
+		if (slot->lost[window].nusd < 0)
+			return true;
+	return false;
+}
+
+bool reservations_damaged(const struct reservations *r)
+{
+	return r->damaged;
+}
+
 static void index_slots(struct reservations *r, uint32_t day)
 {
 	for (uint32_t i = 0; i < RESERVATIONS_MAX; i++) {
 		struct reservation *slot = &r->slots[i];
 
-		if (slot->name && slot->last_day + FORGOTTEN_DAYS < day)
+		r->damaged |= is_impossible(slot);
+		if (is_impossible(slot) || (slot->name && slot->last_day + FORGOTTEN_DAYS < day))
 			memset(slot, 0, sizeof(*slot));
 		if (slot->name)
 			*place_of(r, slot->name) = i + 1;
@@ -82,7 +99,7 @@ int reservations_open(
 	if (snprintf(path, sizeof(path), "%s/reservations", data_dir) >= (int)sizeof(path))
 		rc = -ENAMETOOLONG;
 	if (rc == 0)
-		rc = make_file(path, data_dir);
+		rc = make_file(path, data_dir, &made->damaged);
 	if (rc == 0)
 		rc = disk_map(&made->map, path, FILE_BYTES);
 	if (rc < 0) {

@@ -12,6 +12,7 @@
 #define STORE_RESERVATIONS_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 
@@ -39,6 +40,9 @@ struct reservation {
 int reservations_open(
 	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes);
 void reservations_close(struct reservations *reservations); /* NULL: nothing */
+
+/* Whether opening replaced a damaged file, or cleared a slot that cannot be right. Slots have no checksum. */
+bool reservations_damaged(const struct reservations *reservations);
 
 /* The slot of that name, found or made; NULL: all are taken. */
 struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);

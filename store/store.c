@@ -11,6 +11,7 @@
 
 #include "core/clock.h"
 #include "store/disk.h"
+#include "store/journal_list.h"
 #include "store/reader.h"
 #include "store/ledger.h"
 #include "store/recovery.h"
@@ -24,17 +25,16 @@
 
 static int open_database(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
 {
-	char path[4096];
+	bool has_secret = options->secret && options->secret[0];
 	int rc;
 
 	rc = disk_lock(&store->lock, options->data_dir, true, why, why_bytes);
-	if (rc < 0)
-		return rc;
-	if (snprintf(path, sizeof(path), "%s/db", options->data_dir) >= (int)sizeof(path)) {
-		snprintf(why, why_bytes, "data_dir has too long a name");
-		return -ENAMETOOLONG;
-	}
-	rc = kv_open(&store->kv, path, false, why, why_bytes);
+	if (rc == 0)
+		rc = damage_check_restore(options->data_dir, why, why_bytes);
+	if (rc == 0)
+		rc = damage_open_database(&store->damage, &store->kv, options->data_dir, why, why_bytes);
+	if (rc == 0)
+		rc = damage_check_kek(&store->damage, store->kv, options->data_dir, has_secret, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = commit_open(&store->commit, store->kv, options->node, why, why_bytes);
@@ -47,8 +47,9 @@ static int open_database(struct store *store, const struct store_options *option
 		snprintf(why, why_bytes, "out of memory");
 		return rc;
 	}
-	return sealed_open(&store->sealed, store->kv, options->data_dir, options->secret, options->previous_secret, why,
+	rc = sealed_open(&store->sealed, store->kv, options->data_dir, options->secret, options->previous_secret, why,
 		why_bytes);
+	return rc < 0 ? rc : damage_remember_kek(store->kv, options->data_dir, why, why_bytes);
 }
 
 static int open_journals(struct store *store, const struct store_options *options, char *why, size_t why_bytes)
@@ -57,7 +58,8 @@ static int open_journals(struct store *store, const struct store_options *option
 		.kv = store->kv,
 		.count = options->shard_count,
 		.journal_bytes = options->journal_bytes,
-		.in_memory = options->durability == DURABILITY_RELAXED};
+		.in_memory = options->durability == DURABILITY_RELAXED,
+		.damage = &store->damage};
 	int rc;
 
 	if (options->shard_count < 1 || options->shard_count > COMMIT_JOURNALS_MAX) {
@@ -79,9 +81,19 @@ static int open_journals(struct store *store, const struct store_options *option
 static int open_reservations(struct store *store, char *why, size_t why_bytes)
 {
 	bool alone = store->journals.count == store->journals.own_count;
-
-	return reservations_open(&store->reservations, store->data_dir,
+	int rc = reservations_open(&store->reservations, store->data_dir,
 		alone ? (uint32_t)(clock_wall_ns() / DAY_NS) : 0, why, why_bytes);
+
+	if (rc == 0 && reservations_damaged(store->reservations))
+		damage_note(&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
+	return rc;
+}
+
+const char *store_damage(const struct store *store)
+{
+	if (kv_damage(store->kv))
+		return kv_damage(store->kv);
+	return store->damage.noted[0] ? store->damage.noted : NULL;
 }
 
 uint64_t store_oldest_start_ns(const struct store *store)
@@ -182,12 +194,25 @@ static void close_threads(struct store *store)
 		shard_stop(&store->reader);
 		shard_join(&store->reader);
 	}
-	if (store->writer_made && store->writer.shard.running)
-		writer_stop(&store->writer);
+	if (store->writer_made && store->writer.shard.running && writer_stop(&store->writer) == 0 &&
+		!store->writer.retired)
+		(void)journal_list_remove(store->data_dir); /* if it stays, so do the journals that it names */
 	if (store->reader_made)
 		shard_close(&store->reader);
 	if (store->writer_made)
 		writer_close(&store->writer);
+}
+
+/* A read that failed says only what it was for; the database knows the file. */
+static void explain_damage(struct store *store, int rc, char *why, size_t why_bytes)
+{
+	if (rc == -EIO && store->kv && kv_damage(store->kv)) {
+		snprintf(why, why_bytes, "%s", kv_damage(store->kv));
+		store->damage.beyond_accepting = true;
+	} else if (rc != -EBADMSG) {
+		return;
+	}
+	damage_advise(&store->damage, why, why_bytes);
 }
 
 int store_open(struct store **store, const struct store_options *options, char *why, size_t why_bytes)
@@ -204,6 +229,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 	list_init(&made->lists.waiting);
 	list_init(&made->sums.waiting);
 	made->started_wall_ns = options->started_wall_ns;
+	made->damage.accept_loss = options->accept_loss;
 	rc = open_database(made, options, why, why_bytes);
 	if (rc == 0)
 		rc = open_journals(made, options, why, why_bytes);
@@ -216,6 +242,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 	if (rc == 0)
 		rc = open_threads(made, options, why, why_bytes);
 	if (rc < 0) {
+		explain_damage(made, rc, why, why_bytes);
 		store_close(made);
 		return rc;
 	}
@@ -359,6 +386,7 @@ struct store_counts store_counts(const struct store *store)
 		.failed_commits = atomic_load_explicit(&writer->failed_commits, memory_order_relaxed),
 		.spend_nusd = atomic_load_explicit(&writer->spend_nusd, memory_order_relaxed),
 		.replayed = store->replayed,
+		.damaged = store_damage(store) || metric_get(&store->keeper.damaged),
 		.expired = atomic_load_explicit(&store->expired, memory_order_relaxed),
 		.sealed_rows = metric_get(&store->keeper.rows),
 		.sealed_bytes = metric_get(&store->keeper.bytes),

@@ -31,6 +31,7 @@ struct store_options {
 	uint64_t started_wall_ns;             /* of this process */
 	const char *secret, *previous_secret; /* of sealed content: see sealed.h; NULL: none */
 	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
+	bool accept_loss; /* start with what damage has left: see damage.h */
 	struct log *log;                      /* NULL: no log */
 };
 
@@ -59,6 +60,9 @@ int store_append(struct store *store, struct shard *shard, const struct receipt 
 
 /* False while commits fail or a journal is nearly full: new calls get 503 before a provider is called. */
 bool store_writable(const struct store *store);
+
+/* The damage that this process has met outside kept content, which logs its own; NULL: none. Any thread. */
+const char *store_damage(const struct store *store);
 
 /* Queries run on the reader thread; the letter comes back to `shard`, where done() runs. The query's memory is its
  * owner's. */
@@ -193,6 +197,7 @@ struct store_counts {
 	uint64_t expired;   /* receipts, since the start */
 	int64_t spend_nusd; /* sum over all receipts, from the counters */
 	uint64_t journal_used_bytes;
+	bool damaged; /* this process has met damage, in kept content too */
 	uint64_t sealed_rows, sealed_bytes;      /* in the vault */
 	uint64_t sealed_expired, sealed_evicted; /* since the start */
 };

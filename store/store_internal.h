@@ -18,6 +18,7 @@ struct store {
 	struct search_queue lists, sums; /* apart, so that a page does not wait for long sums */
 	struct disk_lock *lock;
 	struct kv *kv;
+	struct damage damage; /* that the start met */
 	struct commit *commit;
 	struct sealed *sealed;
 	struct retention *retention;

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "store/disk.h"
+#include "store/journal_list.h"
 #include "store/retention.h"
 #include "store/store_internal.h"
 #include "store/vault/internal.h"
@@ -73,6 +74,10 @@ int store_release(struct store *store, char *why, size_t why_bytes)
 	shard_pause(&store->reader, &store->paused.reader);
 	shard_pause(&store->keeper.shard, &store->paused.keeper);
 	rc = share_journals(store, why, why_bytes);
+	if (rc == 0) { /* the successor removes these journals in the end */
+		snprintf(why, why_bytes, "the list of journals cannot be removed");
+		rc = journal_list_remove(store->data_dir);
+	}
 	if (rc < 0) {
 		resume_threads(store);
 		return rc;
@@ -139,6 +144,8 @@ int store_reclaim(struct store *store, char *why, size_t why_bytes)
 	}
 	if (rc == 0)
 		rc = journals_follow(&store->journals, store->kv, why, why_bytes);
+	if (rc == 0) /* the list of the process that failed names journals that are about to go */
+		rc = journals_list(&store->journals, store->kv, why, why_bytes);
 	if (rc < 0) {
 		journals_unfollow(&store->journals);
 		close_databases(store);

@@ -21,6 +21,7 @@ enum writer_sizes {
 #define REAP_NS (250 * NS_PER_MS)
 #define RETRY_NS NS_PER_S
 #define INDEX_PAUSE_NS NS_PER_S
+#define DAMAGE_PAUSE_NS (60 * NS_PER_S) /* before the indexer meets the same damage again */
 #define NEXT_TURN_NS 1
 
 static void wake_later(struct writer *writer, uint64_t delay_ns)
@@ -137,7 +138,7 @@ void writer_index_anew(struct writer *writer)
 	index_if_due(writer, INDEX_PAUSE_NS);
 }
 
-void writer_failed(struct writer *writer)
+static void begin_failing(struct writer *writer)
 {
 	indexer_reset(&writer->indexer);
 	atomic_fetch_add_explicit(&writer->failed_commits, 1, memory_order_relaxed);
@@ -147,6 +148,16 @@ void writer_failed(struct writer *writer)
 		send_back(writer, &writer->ports[i], UINT64_MAX, -EIO);
 	timer_disarm(&writer->shard.timers, &writer->timer);
 	wake_later(writer, RETRY_NS);
+}
+
+void writer_failed(struct writer *writer)
+{
+	if (!kv_damage(writer->kv)) {
+		begin_failing(writer);
+		return;
+	}
+	indexer_reset(&writer->indexer);
+	index_if_due(writer, DAMAGE_PAUSE_NS);
 }
 
 /* Returns how many groups were written, or -errno. */
@@ -248,7 +259,7 @@ void writer_run(struct writer *writer)
 			return;
 		}
 		if (kv_reopen(writer->kv) < 0) {
-			writer_failed(writer);
+			begin_failing(writer);
 			return;
 		}
 	}
@@ -258,7 +269,7 @@ void writer_run(struct writer *writer)
 		rc = -EIO;
 	send_back_committed(writer);
 	if (rc < 0) {
-		writer_failed(writer);
+		begin_failing(writer);
 		return;
 	}
 	atomic_store(&writer->failing, false);
@@ -276,7 +287,7 @@ void writer_run_counters(struct writer *writer)
 	writer_run(writer);
 	if (!writer->retired && !atomic_load(&writer->failing) && !commit_pending(writer->commit) &&
 		commit_write_counters(writer->commit, false) < 0)
-		writer_failed(writer);
+		begin_failing(writer);
 }
 
 int writer_write(struct writer *writer, struct kv_batch *batch)
@@ -287,7 +298,7 @@ int writer_write(struct writer *writer, struct kv_batch *batch)
 		return -EIO;
 	rc = kv_write(writer->kv, batch, true);
 	if (rc < 0)
-		writer_failed(writer);
+		begin_failing(writer);
 	return rc;
 }
 

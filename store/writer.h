@@ -91,7 +91,8 @@ void writer_run_counters(struct writer *writer);
 /* In the writer's thread: blocks or segments were changed, and more changes may follow at once. */
 void writer_index_anew(struct writer *writer);
 
-/* In the writer's thread: what another wrote there failed with -EIO; from here on it is as when a commit does. */
+/* In the writer's thread: what another wrote there failed with -EIO; from here on it is as when a commit does.
+ * In a damaged database it may have been a read, so calls go on until a commit fails too. */
 void writer_failed(struct writer *writer);
 
 #endif

@@ -52,7 +52,7 @@ struct run {
 	struct run_watch watch;
 	struct editor editor;
 	struct reload_queue reloads;
-	bool no_seccomp;
+	bool accept_loss, no_seccomp;
 	uint32_t ring_without;
 	struct node *node;
 	unsigned shard_count;
@@ -68,6 +68,7 @@ static int read_options(struct run *run, const struct arguments *arguments)
 	const char *without = argument(arguments, "ring-without");
 
 	run_config_read_options(&run->config, arguments);
+	run->accept_loss = argument(arguments, "accept-data-loss") != NULL;
 	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
 	if (without && ring_features_parse(without, &run->ring_without) < 0)
 		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
@@ -131,6 +132,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	struct node_options options = {.name = run->name,
 		.secret = getenv("TOLLGATE_KEK"),
 		.previous_secret = getenv("TOLLGATE_KEK_PREVIOUS"),
+		.accept_loss = run->accept_loss,
 		.settings = settings,
 		.sockets = &run->control.sockets,
 		.cluster_sockets = &run->control.cluster_sockets,
@@ -363,7 +365,7 @@ static int run_gateway(const struct arguments *arguments)
 	struct run run = {.config.format = LOG_HUMAN};
 	struct settings *settings;
 	int cpus[SETTINGS_SHARDS_MAX];
-	char why[512] = "out of memory";
+	char why[1024] = "out of memory";
 	int rc = read_options(&run, arguments);
 
 	if (rc != CLI_DONE)
@@ -429,6 +431,7 @@ static const struct command_option run_options[] = {
 		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
 			"receive_limit, no_iowait, or all"},
 	{"take-over", .help = "take the sockets and the store from the gateway that runs on the same data_dir"},
+	{"accept-data-loss", .help = "start on a damaged store with what is left; revoked keys may work again"},
 	{"no-seccomp", .help = "do not restrict system calls after the start"},
 	{0},
 };

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/telemetry/live_feed.h"
 #include "route/telemetry/telemetry.h"
+#include "store/damage.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -13,11 +14,13 @@
 
 void run_say_data_dir(const struct run_config *config, const char *data_dir)
 {
-	char folder[PATH_MAX], database[PATH_MAX + 8];
+	char folder[PATH_MAX], database[PATH_MAX + 16];
 	bool relative = data_dir[0] != '/' && getcwd(folder, sizeof(folder)), is_new;
 
 	snprintf(database, sizeof(database), "%s/db", data_dir);
 	is_new = access(database, F_OK) < 0 && errno == ENOENT;
+	snprintf(database, sizeof(database), "%s/db" KV_MARK_SUFFIX, data_dir);
+	is_new = is_new && access(database, F_OK) < 0 && !damage_restore_unfinished(data_dir);
 	run_say(config, LOG_INFO, "tollgate: data_dir is %s%s%s%s", relative ? folder : "", relative ? "/" : "",
 		strncmp(data_dir, "./", 2) == 0 ? data_dir + 2 : data_dir,
 		is_new ? ": starting a new, empty store" : "");
@@ -61,6 +64,16 @@ static void watch_store(struct run_watch *watch, const struct process_metrics *p
 	watch->store_failing = failing;
 }
 
+static void watch_damage(struct run_watch *watch)
+{
+	const char *damage = store_damage(node_gateway(watch->node)->services.store);
+
+	if (damage != watch->damage)
+		run_say(watch->config, LOG_ERROR, "tollgate: the store is damaged, and serves what is left: %s",
+			damage);
+	watch->damage = damage;
+}
+
 /* At the limit descriptors come and go, so a sample seldom finds all in use. Two marks keep the log from fluttering. */
 static void watch_descriptors(struct run_watch *watch, const struct process_metrics *process)
 {
@@ -86,6 +99,7 @@ void run_watch_tick(struct run_watch *watch)
 	live_sample(&watch->live, &node_gateway(watch->node)->services, node_fleet(watch->node));
 	watch_disk(watch, process);
 	watch_store(watch, process);
+	watch_damage(watch);
 	watch_descriptors(watch, process);
 }
 

@@ -12,6 +12,7 @@ struct run_watch {
 	struct process_sampler sampler;
 	struct live_sampler live;
 	uint64_t next_ns, failed_commits;
+	const char *damage;                            /* the store's, as last logged */
 	bool disk_low, store_failing, descriptors_out; /* as last logged */
 };
 

@@ -73,6 +73,8 @@ static void print_store(const struct gateway *gateway, struct text *text)
 	metrics_print_sample(text, "tollgate_store_groups_total", counts.groups);
 	metrics_print_head(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.");
 	metrics_print_sample(text, "tollgate_store_failed_commits_total", counts.failed_commits);
+	metrics_print_head(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.");
+	metrics_print_sample(text, "tollgate_store_damaged", counts.damaged);
 	metrics_print_head(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
 		"Receipts appended and not yet committed, in bytes.");
 	metrics_print_sample(text, "tollgate_store_journal_bytes", counts.journal_used_bytes);

@@ -17,6 +17,7 @@ struct node;
 
 struct node_options {
 	const char *name;                      /* in receipts; outlives the node */
+	bool accept_loss; /* start with what damage has left of the store */
 	const char *secret, *previous_secret;  /* of sealed content (store/sealed.h); NULL: none */
 	struct settings *settings;             /* goes over to the node, also when opening fails */
 	const struct gateway_sockets *sockets; /* filled in before the first shard starts; NULL: see gateway.h */

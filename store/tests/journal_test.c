@@ -274,6 +274,39 @@ static void is_followed_over_laps(void **state)
 	assert_false(disk_is_held(path));
 }
 
+static bool has_lost_records(void)
+{
+	struct journal *journal;
+	bool lost;
+
+	assert_int_equal(journal_load(&journal, path), 0);
+	assert_int_equal(journal_recover(journal, 0), 0);
+	lost = journal_lost_records(journal);
+	journal_close(journal);
+	return lost;
+}
+
+static void knows_that_any_record_was_damaged(void **state)
+{
+	enum { RECORDS = 5, BYTES = 8 };
+
+	(void)state;
+	for (unsigned damaged = 0; damaged < RECORDS; damaged++) {
+		struct journal *journal = open_journal(1 + damaged);
+		char *records[RECORDS];
+
+		assert_false(has_lost_records());
+		for (unsigned i = 0; i < RECORDS; i++) {
+			records[i] = journal_reserve(journal, BYTES);
+			journal_append(journal, BYTES);
+		}
+		assert_false(has_lost_records());
+		records[damaged][damaged] ^= 1;
+		journal_close(journal);
+		assert_true(has_lost_records());
+	}
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, make_path, remove_path)
@@ -283,6 +316,7 @@ int main(void)
 		CASE(is_followed_over_laps),
 		CASE(finds_what_a_run_left),
 		CASE(drops_a_torn_last_record),
+		CASE(knows_that_any_record_was_damaged),
 		CASE(forgets_an_earlier_generation),
 		CASE(refuses_a_position_between_frames),
 		CASE(refuses_what_is_no_journal),

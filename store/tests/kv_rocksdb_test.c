@@ -5,11 +5,14 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+
+#include "store/kv_mark.h"
 
 static char dir[64], path[128];
 
@@ -68,10 +71,105 @@ static void keeps_a_large_index_in_memory(void **state)
 	kv_close(kv);
 }
 
+static void run_in_dir(const char *words)
+{
+	char command[512];
+
+	snprintf(command, sizeof(command), "cd '%s' && %s", dir, words);
+	assert_int_equal(system(command), 0);
+}
+
+static void write_row(struct kv *kv, enum kv_family family, const char *key, bool sync)
+{
+	struct kv_batch *batch = kv_batch_open();
+
+	kv_batch_put(kv, batch, family, slice_of_string(key), SLICE("value"));
+	assert_int_equal(kv_write(kv, batch, sync), 0);
+	kv_batch_close(batch);
+}
+
+static void expect_damage(void)
+{
+	struct kv *kv;
+	char why[512];
+
+	assert_int_equal(kv_open(&kv, path, true, why, sizeof(why)), -EBADMSG);
+	assert_int_equal(kv_open(&kv, path, false, why, sizeof(why)), -EBADMSG);
+}
+
+static void demands_unsynced_writes_only_until_the_next_boot(void **state)
+{
+	struct kv *kv = open_kv(false);
+	struct kv_progress progress;
+	char why[512];
+
+	(void)state;
+	write_row(kv, KV_RECORDS, "synced", true);
+	write_row(kv, KV_RECEIPTS, "not synced", false);
+	kv_suspend(kv);
+	run_in_dir("truncate -s -1 db/*.log");
+	expect_damage();
+	assert_int_equal(kv_reopen(kv), -EIO);
+	assert_non_null(kv_damage(kv));
+	kv_close(kv);
+	assert_int_equal(kv_mark_read(path, &progress, why, sizeof(why)), 0);
+	progress.boot_id++;
+	assert_int_equal(kv_mark_check_sequence(path, &progress, 1, why, sizeof(why)), 0);
+	assert_int_equal(kv_mark_check_sequence(path, &progress, 0, why, sizeof(why)), -EBADMSG);
+}
+
+/* The log has the last write, so the sequence number alone would not show that the flushed ones are gone. */
+static void misses_a_flush_that_the_manifest_has_lost(void **state)
+{
+	struct kv *kv = open_kv(false);
+
+	(void)state;
+	write_row(kv, KV_RECORDS, "flushed", true);
+	run_in_dir("cp db/MANIFEST-* before");
+	kv_compact(kv, KV_RECORDS);
+	write_row(kv, KV_RECORDS, "logged", true);
+	run_in_dir("cp db.mark at-the-crash");
+	kv_suspend(kv);
+	kv_close(kv);
+	run_in_dir("cp before db/MANIFEST-* && cp at-the-crash db.mark");
+	expect_damage();
+}
+
+/* Only the newest log may be needed, because the mark would not show a gap in an older one. */
+static void flushes_all_families_together(void **state)
+{
+	struct kv *kv = open_kv(false);
+
+	(void)state;
+	write_row(kv, KV_RECORDS, "revoked", true);
+	write_row(kv, KV_RECEIPTS, "receipt", true);
+	kv_compact(kv, KV_RECEIPTS);
+	kv_suspend(kv);
+	kv_close(kv);
+	run_in_dir("rm db/*.log");
+	kv = open_kv(false);
+	expect(kv, KV_RECORDS, "revoked", "value");
+	kv_close(kv);
+}
+
+static void keeps_its_tables_without_current_and_mark(void **state)
+{
+	struct kv *kv = open_kv(false);
+
+	(void)state;
+	write_row(kv, KV_RECORDS, "key", true);
+	kv_close(kv);
+	run_in_dir("rm db/CURRENT db/*.log db.mark");
+	expect_damage();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(keeps_a_large_index_in_memory, contract_setup, contract_teardown),
+		CONTRACT_CASE(demands_unsynced_writes_only_until_the_next_boot),
+		CONTRACT_CASE(misses_a_flush_that_the_manifest_has_lost),
+		CONTRACT_CASE(flushes_all_families_together), CONTRACT_CASE(keeps_its_tables_without_current_and_mark),
 		CONTRACT_CASES};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,7 +96,16 @@ static void test_a_file_of_another_form_is_replaced(void **state)
 	snprintf(path, sizeof(path), "%s/reservations", directory);
 	assert_int_equal(disk_write_head(path, "another!", 8), 0);
 	r = open_on(TODAY);
+	assert_true(reservations_damaged(r));
 	assert_int_equal(atomic_load(&reservations_slot(r, 7, TODAY)->under_way[0].nusd), 0);
+	reservations_close(r);
+	r = open_on(TODAY);
+	assert_false(reservations_damaged(r));
+	reservations_slot(r, 7, TODAY)->lost[1].nusd = INT64_MIN;
+	reservations_close(r);
+	r = open_on(TODAY);
+	assert_true(reservations_damaged(r));
+	assert_int_equal(reservations_slot(r, 7, TODAY)->lost[1].nusd, 0);
 	reservations_close(r);
 	assert_true(reservations_open(&r, "/nowhere/at/all", TODAY, why, sizeof(why)) < 0);
 	assert_null(r);

@@ -65,6 +65,7 @@ struct vault {
 	struct vault_totals totals;
 	uint64_t expired, evicted;
 	uint64_t freed_bytes;            /* since the last compaction */
+	bool damaged;                    /* at any time since it was opened */
 	bool short_of_disk, unavailable; /* so that each is said once */
 	struct history histories[HISTORY_SLOTS];
 	size_t history_bytes;

@@ -25,6 +25,7 @@ static void publish_counts(struct keeper *keeper)
 	metric_set(&keeper->bytes, counts.bytes);
 	metric_set(&keeper->expired, counts.expired);
 	metric_set(&keeper->evicted, counts.evicted);
+	metric_set(&keeper->damaged, counts.damaged);
 }
 
 /* A vault that takes nothing is sent nothing, so it is looked at each second until it does. */

@@ -15,7 +15,7 @@ struct keeper {
 	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
 	void *forward_context;
 	atomic_bool takes_rows; /* for any thread, as these: */
-	metric rows, bytes, expired, evicted;
+	metric rows, bytes, expired, evicted, damaged;
 };
 
 /* Of zeroed memory, before anybody else writes to `receipts`; it has to be closed either way. */

@@ -23,6 +23,12 @@ static void warn(const struct vault *vault, const char *message, const char *det
 	vault->options.warn(vault->options.context, message, detail);
 }
 
+static void warn_of_damage(struct vault *vault, const char *detail)
+{
+	vault->damaged = true;
+	warn(vault, "kept content is damaged", detail);
+}
+
 /* -EBADMSG: the walk met damage. */
 static int walk_one_way(struct copy *copy, enum kv_family family, bool forwards, row_function *each)
 {
@@ -142,6 +148,12 @@ static int remove_if_sound(void *context, const char *name)
 	return disk_remove(path);
 }
 
+/* Any other damage may have hidden tables or rows, which the operator may still want. */
+static bool is_confined(const char *damage)
+{
+	return !damage[0] || strstr(damage, ".sst");
+}
+
 /* ---- opening ---- */
 
 static void close_database(struct vault *vault)
@@ -167,7 +179,7 @@ static int open_database(struct vault *vault, char why[static WHY_BYTES])
 		close_database(vault);
 		return rc;
 	}
-	if (totals_read(vault) == 0)
+	if (totals_read(vault) == 0 && !kv_damage(vault->kv))
 		return 0;
 	rc = kv_damage(vault->kv) ? -EBADMSG : -EIO;
 	snprintf(why, WHY_BYTES, "%s", rc == -EBADMSG ? kv_damage(vault->kv) : "its totals cannot be read");
@@ -195,14 +207,18 @@ static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_B
 	char path[LONG_PATH_BYTES];
 	int rc;
 
-	warn(vault, "kept content is damaged", why);
+	warn_of_damage(vault, why);
 	snprintf(path, sizeof(path), "%s/%s", vault->data_dir, rescuing_name);
 	if (is_rescue_due(vault)) {
 		snprintf(path, sizeof(path), "%s-damaged-%" PRIu64 "-copy", vault->path, now_s);
 		why[0] = '\0';
 	}
 	rc = disk_rename(vault->path, path);
-	return rc < 0 ? rc : open_database(vault, why);
+	if (rc == 0 || rc == -ENOENT) {
+		snprintf(path, sizeof(path), "%s" KV_MARK_SUFFIX, vault->path);
+		rc = disk_remove(path);
+	}
+	return rc < 0 && rc != -ENOENT ? rc : open_database(vault, why);
 }
 
 /*
@@ -224,7 +240,7 @@ static int rescue(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES
 	if (rc < 0) {
 		snprintf(why, WHY_BYTES, "%s cannot be renamed: %s", rescuing_name, strerror(-rc));
 		close_database(vault);
-	} else if (copied == 0 && disk_each_name(aside.path, remove_if_sound, &aside) == 0) {
+	} else if (copied == 0 && is_confined(why) && disk_each_name(aside.path, remove_if_sound, &aside) == 0) {
 		warn(vault, "the damaged file was set aside; all readable content is kept", aside.path);
 	} else {
 		warn(vault, "the damaged database was set aside; not all of its content could be kept", aside.path);
@@ -325,10 +341,11 @@ static int delete_adopted(struct copy *copy)
 void vault_adopt(struct vault *vault, struct kv *receipts, uint64_t now_s)
 {
 	struct copy copy = {.vault = vault, .from = receipts, .now_s = now_s};
+	bool was_sound = !kv_damage(receipts);
 	int copied = walk_around_damage(&copy, KV_SEALED_9, adopt_row), rc;
 
-	if (kv_damage(receipts))
-		warn(vault, "kept content is damaged", kv_damage(receipts));
+	if (was_sound && kv_damage(receipts))
+		warn_of_damage(vault, kv_damage(receipts));
 	if (copied == 0 && copy.row_count == 0)
 		return;
 	rc = totals_sync(vault);
@@ -354,7 +371,7 @@ static bool is_readable(struct kv *kv, enum kv_family family, char *why, size_t 
 static int is_vault(void *context, const char *name)
 {
 	(void)context;
-	return strcmp(name, "kept") == 0;
+	return strcmp(name, "kept") == 0 || strcmp(name, "kept" KV_MARK_SUFFIX) == 0;
 }
 
 bool vault_check(const char *data_dir, struct kv *receipts, char *why, size_t why_bytes)

@@ -336,7 +336,8 @@ int vault_usage(struct vault *vault, enum vault_account kind, struct slice accou
 
 struct vault_counts vault_counts(const struct vault *vault)
 {
-	return (struct vault_counts){vault->totals.rows, vault->totals.bytes, vault->expired, vault->evicted};
+	return (struct vault_counts){
+		vault->totals.rows, vault->totals.bytes, vault->expired, vault->evicted, vault->damaged};
 }
 
 bool vault_takes_rows(struct vault *vault)

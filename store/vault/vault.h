@@ -111,6 +111,7 @@ bool vault_takes_rows(struct vault *vault);
 struct vault_counts {
 	uint64_t rows, bytes;      /* as quotas count them */
 	uint64_t expired, evicted; /* since it was opened */
+	bool damaged;              /* likewise */
 };
 struct vault_counts vault_counts(const struct vault *vault);
 

@@ -3,6 +3,7 @@
  * copy gets its final name only after it has passed its checks.
  */
 #include "route/catalog/price_update.h"
+#include "store/damage.h"
 #include "store/disk.h"
 #include "tools/backup/files.h"
 #include "tools/backup/verify.h"
@@ -51,6 +52,8 @@ static int open_source(struct backup *backup)
 	rc = backup->channel = channel_dial(backup->data_dir, CHECKPOINT_TIMEOUT_S, why, sizeof(why));
 	if (rc == -ESRCH)
 		rc = disk_lock(&backup->lock, backup->data_dir, false, why, sizeof(why));
+	if (rc >= 0 && backup->lock)
+		rc = damage_check_restore(backup->data_dir, why, sizeof(why));
 	if (rc < 0)
 		return command_error(backup->arguments, "%s", why);
 	if (!backup->lock && ask(backup, MESSAGE_CHECKPOINT) != CLI_DONE)
@@ -133,11 +136,15 @@ static int add_if_database(void *context, const char *name)
 	return rc;
 }
 
-/* A gateway that was killed has left receipts in its journals. Those of a running one are in the checkpoint. */
+/*
+ * A gateway that was killed has left receipts in its journals. Those of a running one are in the checkpoint. With the
+ * marks of a stopped one, the copy of a store that has lost writes fails its checks.
+ */
 static int add_if_needed(void *context, const char *name)
 {
 	struct backup *backup = context;
-	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 || strcmp(name, "reservations") == 0;
+	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 ||
+			   words_contain("reservations db.mark kept.mark journals.mark", name);
 
 	return words_contain("kek master.key app.key setup.yaml " PRICE_UPDATE_FILE, name) ||
 			       (backup->lock && left_behind)

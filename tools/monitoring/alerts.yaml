@@ -14,6 +14,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot store receipts and refuses calls"
+      - alert: TollgateStoreDamaged
+        expr: tollgate_store_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has met damage in its store: its log names the file"
       - alert: TollgateDiskFilling
         expr: tollgate_disk_free_bytes / tollgate_disk_size_bytes < 0.1
         for: 10m

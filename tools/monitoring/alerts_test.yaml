@@ -20,6 +20,14 @@ tests:
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - interval: 1m
     input_series:
+      - { series: 'tollgate_store_damaged{instance="bad"}', values: 0x29 1 }
+      - { series: 'tollgate_store_damaged{instance="good"}', values: 0x30 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateStoreDamaged",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
       - { series: 'tollgate_disk_free_bytes{instance="bad"}', values: 9x30 }
       - { series: 'tollgate_disk_size_bytes{instance="bad"}', values: 100x30 }
       - { series: 'tollgate_disk_free_bytes{instance="good"}', values: 11x30 }

@@ -1,4 +1,5 @@
 /* See starter.h. */
+#include "store/damage.h"
 #include "tools/start/starter.h"
 
 #include "core/kconfig.h"
@@ -210,7 +211,7 @@ int starter_key_get(enum starter_key which, const char *data_dir, bool keep, cha
 	text_hex(&text, bytes, sizeof(bytes));
 	text_char(&text, '\0');
 	explicit_bzero(bytes, sizeof(bytes));
-	if (!keep)
+	if (!keep || damage_restore_unfinished(data_dir)) /* that start fails, and the restore brings the keys */
 		return 0;
 	if (mkdir(data_dir, 0700) < 0 && errno != EEXIST)
 		return -errno;

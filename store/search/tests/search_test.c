@@ -76,7 +76,7 @@ static int close_world(void **state)
 	commit_close(world->commit);
 	kv_batch_close(world->batch);
 	kv_close(world->kv);
-	snprintf(command, sizeof(command), "rm -rf '%s'", world->dir);
+	snprintf(command, sizeof(command), "rm -rf '%s' '%s" KV_MARK_SUFFIX "'", world->dir, world->dir);
 	free(world);
 	return system(command);
 }

@@ -48,7 +48,7 @@ export const suites = [generationsSuite("backups", {
     fs.writeFileSync(`${folder}/SHA256SUMS`, sums);
     tables(folder).forEach(damage);
     await expectFailure(world, ["restore", folder, "-d", fresh], /\.sst differs from its sum/);
-    assert.deepEqual(fs.readdirSync(fresh), ["lock"]);
+    assert.deepEqual(fs.readdirSync(fresh, { recursive: true }), ["lock", "unfinished-restore"]);
     const next = await backUp(world);
     assert.equal(next.newBytes, next.bytes);
     assert.equal((await world.command("restore", next.folder, "-d", fresh)).code, 0);

@@ -151,7 +151,7 @@ const upgrades = {
 
 const failures = {
   async "a new process that does not start leaves the old one serving"(world) {
-    await world.start();
+    await world.start({ env: { TOLLGATE_KEK: "a-key-for-tests-0123456789-0123456789" } });
     const load = world.load(), stream = await world.hold();
     const expectFailure = async (why) => {
       const { code, stderr } = await world.command("upgrade", "-d", world.data);
@@ -172,9 +172,9 @@ const failures = {
     // This one fails late: it has the store by the time that it cannot open a connection's key.
     const connection = await world.admin("/admin/connections", { provider: "own", name: "mine", api_key: "upstream-secret-0123456789" });
     assert.equal(connection.status, 201, connection.text);
-    fs.renameSync(`${world.data}/kek`, `${world.folder}/kek`);
-    await expectFailure(/cannot be opened/);
-    fs.renameSync(`${world.folder}/kek`, `${world.data}/kek`);
+    const late = world.spawn({ args: ["--take-over"], env: { TOLLGATE_KEK: "another-key-for-tests-0123456789-0123456789" } });
+    assert.equal(await late.ready(), false);
+    assert.match(late.said, /cannot be opened/);
     assert.equal((await world.call("/v1/responses", { model: "m", input: "kept", store: true })).status, 200);
 
     assert.equal((await world.command("upgrade", "-c", world.file)).code, 0);

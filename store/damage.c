@@ -1,0 +1,198 @@
+/* See damage.h. */
+#include "store/damage.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "store/disk.h"
+#include "store/sealed.h"
+
+#define KEK_HASH_KEY SLICE("kek") /* a row of KV_META */
+
+enum { PATH_BYTES = PATH_MAX + 32, KEK_BYTES = 32 };
+
+void damage_note(struct damage *damage, const char *what)
+{
+	if (!damage->noted[0])
+		snprintf(damage->noted, sizeof(damage->noted), "%s", what);
+}
+
+int damage_lose(struct damage *damage, const char *what)
+{
+	if (!damage || !damage->accept_loss)
+		return -EBADMSG;
+	damage_note(damage, what);
+	return 0;
+}
+
+void damage_advise(const struct damage *damage, char *why, size_t why_bytes)
+{
+	char what[sizeof(damage->noted)];
+
+	snprintf(what, sizeof(what), "%s", why);
+	snprintf(why, why_bytes, "the store is damaged: %s. Restore a backup with `tollgate restore`%s", what,
+		damage->accept_loss || damage->beyond_accepting
+			? ""
+			: ", or copy data_dir and start once with --accept-data-loss. That goes on with what is left, "
+			  "so revoked keys may work again and money may be missing");
+}
+
+/* ---- an unfinished restore ---- */
+
+static int is_unfinished_restore(void *context, const char *name)
+{
+	(void)context;
+	return strcmp(name, UNFINISHED_RESTORE) == 0;
+}
+
+bool damage_restore_unfinished(const char *data_dir)
+{
+	return disk_each_name(data_dir, is_unfinished_restore, NULL) == 1;
+}
+
+int damage_check_restore(const char *data_dir, char *why, size_t why_bytes)
+{
+	if (!damage_restore_unfinished(data_dir))
+		return 0;
+	snprintf(why, why_bytes,
+		"a restore into %s did not finish: repeat `tollgate restore`. To do without the backup, remove "
+		"%s/" UNFINISHED_RESTORE,
+		data_dir, data_dir);
+	return -EINPROGRESS;
+}
+
+/* ---- the database ---- */
+
+/* The mark comes back if the database does not open without it either, so that a repair can be checked against it. */
+static int open_without_mark(struct kv **kv, const char *path, char *why, size_t why_bytes)
+{
+	char mark[PATH_BYTES + 8], aside[PATH_BYTES + 16];
+	int rc;
+
+	snprintf(mark, sizeof(mark), "%s" KV_MARK_SUFFIX, path);
+	snprintf(aside, sizeof(aside), "%s.old", mark);
+	if (disk_rename(mark, aside) < 0)
+		return -EBADMSG;
+	rc = kv_open(kv, path, false, why, why_bytes);
+	if (rc < 0)
+		disk_rename(aside, mark);
+	else
+		disk_remove(aside);
+	return rc;
+}
+
+/* RocksDB verifies a block's checksum only when it reads the block. */
+static int read_family(struct kv *kv, enum kv_family family)
+{
+	struct kv_walk *walk = kv_walk_open(kv, family);
+	int rc;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, SLICE("")); kv_walk_valid(walk);)
+		kv_walk_next(walk);
+	rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return rc;
+}
+
+static int read_vital_rows(struct damage *damage, struct kv *kv, char *why, size_t why_bytes)
+{
+	static const enum kv_family families[] = {KV_META, KV_COUNTERS, KV_RECORDS};
+
+	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+		if (read_family(kv, families[i]) == 0)
+			continue;
+		snprintf(why, why_bytes, "%s", kv_damage(kv) ? kv_damage(kv) : "the database cannot be read");
+		/* The start needs the other two whole, but not the audit log or old rows of the ledger. */
+		damage->beyond_accepting = families[i] != KV_RECORDS;
+		if (!kv_damage(kv))
+			return -EIO;
+		return damage->beyond_accepting ? -EBADMSG : damage_lose(damage, why);
+	}
+	return 0;
+}
+
+int damage_open_database(struct damage *damage, struct kv **kv, const char *data_dir, char *why, size_t why_bytes)
+{
+	char path[PATH_MAX];
+	int rc;
+
+	if (snprintf(path, sizeof(path), "%s/db", data_dir) >= (int)sizeof(path)) {
+		snprintf(why, why_bytes, "data_dir has too long a name");
+		return -ENAMETOOLONG;
+	}
+	rc = kv_open(kv, path, false, why, why_bytes);
+	if (rc == -EBADMSG && damage_lose(damage, why) == 0)
+		rc = open_without_mark(kv, path, why, why_bytes);
+	return rc < 0 ? rc : read_vital_rows(damage, *kv, why, why_bytes);
+}
+
+/* ---- the file kek ---- */
+
+static int hash_kek(const char *data_dir, char hash[static SEALED_HASH_BYTES])
+{
+	char path[PATH_BYTES], secret[KEK_BYTES];
+	uint64_t file_bytes;
+	int rc;
+
+	snprintf(path, sizeof(path), "%s/kek", data_dir);
+	rc = disk_read_head(path, secret, sizeof(secret), &file_bytes);
+	if (rc == 0)
+		sealed_hash(slice_of(secret, sizeof(secret)), hash);
+	explicit_bzero(secret, sizeof(secret));
+	return rc;
+}
+
+/* 1 or 0; -ENOENT: the database knows no hash; -EIO. */
+static int is_known_hash(struct kv *kv, const char hash[static SEALED_HASH_BYTES])
+{
+	struct kv_row row;
+	int rc = kv_get(kv, KV_META, KEK_HASH_KEY, &row);
+
+	if (rc < 0)
+		return rc;
+	rc = slice_equal(row.value, slice_of(hash, SEALED_HASH_BYTES));
+	kv_row_fini(&row);
+	return rc;
+}
+
+int damage_check_kek(
+	struct damage *damage, struct kv *kv, const char *data_dir, bool has_secret, char *why, size_t why_bytes)
+{
+	char hash[SEALED_HASH_BYTES] = "", path[PATH_BYTES];
+	int found = hash_kek(data_dir, hash), rc;
+	bool differs = is_known_hash(kv, hash) == 0;
+
+	if (found != -EBADMSG && !(differs && (found == 0 || (found == -ENOENT && !has_secret))))
+		return 0; /* sealed_open() reports a file that cannot be read */
+	snprintf(path, sizeof(path), "%s/kek", data_dir);
+	snprintf(why, why_bytes, "%s is %s, and what was encrypted under it cannot be read", path,
+		found == -ENOENT ? "missing" : "cut or altered");
+	rc = damage_lose(damage, why);
+	return rc == 0 && found == -EBADMSG ? disk_remove(path) : rc;
+}
+
+int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t why_bytes)
+{
+	char hash[SEALED_HASH_BYTES] = "";
+	bool has_file = hash_kek(data_dir, hash) == 0;
+	struct kv_batch *batch;
+	int rc = -ENOMEM;
+
+	if (is_known_hash(kv, hash) == (has_file ? 1 : -ENOENT))
+		return 0;
+	batch = kv_batch_open();
+	if (batch) {
+		if (has_file)
+			kv_batch_put(kv, batch, KV_META, KEK_HASH_KEY, slice_of(hash, sizeof(hash)));
+		else
+			kv_batch_delete(kv, batch, KV_META, KEK_HASH_KEY);
+		rc = kv_write(kv, batch, true);
+		kv_batch_close(batch);
+	}
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
+	return rc;
+}

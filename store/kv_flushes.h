@@ -1,0 +1,22 @@
+/* What RocksDB's C API lacks about flushes. */
+#ifndef STORE_KV_FLUSHES_H
+#define STORE_KV_FLUSHES_H
+
+#include <rocksdb/c.h>
+#include <stdbool.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* RocksDB's threads call `changed` when a flush or a compaction is in the manifest. */
+void kv_flushes_watch(rocksdb_options_t *options, void (*changed)(void *context), void *context);
+
+/* Flushes the families as one. Returns NULL, or an error for rocksdb_free(). */
+char *kv_flushes_run(rocksdb_t *db, rocksdb_column_family_handle_t *const *families, unsigned count, bool wait);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
