@@ -13,6 +13,7 @@
 static const char usage[] =
 	"usage: pii own [SEED]      the project's labelled texts\n"
 	"       pii presidio FILE   lines of {\"text\", \"spans\": [[begin, end, kind]]}, plain or gzipped\n"
+	"       pii files FILE...   prints each value in these files, as kind, value and what stands before it\n"
 	"       pii speed FILE      a text of your own\n"
 	"       pii worst           the hardest known texts at two sizes\n"
 	"Texts with a mistake go to standard error.\n";
@@ -158,7 +159,7 @@ static double ns_per_byte(struct bench *bench, void (*search)(struct bench *benc
 	return least / (double)size;
 }
 
-static void time_file(struct bench *bench, const char *path)
+static size_t read_beginning(struct bench *bench, const char *path)
 {
 	FILE *file = fopen(path, "r");
 	size_t size;
@@ -167,6 +168,37 @@ static void time_file(struct bench *bench, const char *path)
 		err(1, "%s", path);
 	size = fread(bench->buffer, 1, TEXT_BYTES_MAX, file);
 	fclose(file);
+	return size;
+}
+
+static void print_on_one_line(const char *from, const char *to)
+{
+	for (; from < to; from++)
+		putchar((unsigned char)*from < ' ' ? ' ' : *from);
+}
+
+static void print_values(struct bench *bench, const char *path)
+{
+	enum { BEFORE_BYTES = 40 };
+	struct pii_found found;
+
+	bench->rules.kinds = DEFAULT_KINDS;
+	found = find(bench, slice_of(bench->buffer, read_beginning(bench, path)));
+	for (const struct pii_match *match = found.matches; match < found.matches + found.count; match++) {
+		const char *value = bench->buffer + match->begin;
+
+		printf("%s\t", pii_kind_names[match->kind]);
+		print_on_one_line(value, bench->buffer + match->end);
+		putchar('\t');
+		print_on_one_line(match->begin > BEFORE_BYTES ? value - BEFORE_BYTES : bench->buffer, value);
+		putchar('\n');
+	}
+}
+
+static void time_file(struct bench *bench, const char *path)
+{
+	size_t size = read_beginning(bench, path);
+
 	printf("%zu bytes, %zu matches\n", size, find(bench, slice_of(bench->buffer, size)).count);
 	printf("all kinds: %.2f GB/s\n", 1 / ns_per_byte(bench, search_whole, size));
 	bench->rules.kinds = DEFAULT_KINDS;
@@ -193,6 +225,9 @@ static int run(struct bench *bench, int argc, char **argv)
 		score_own(bench, argc > 2 ? strtoull(argv[2], NULL, 10) : 1);
 	} else if (argc == 3 && strcmp(argv[1], "presidio") == 0) {
 		score_presidio(bench, argv[2]);
+	} else if (argc >= 3 && strcmp(argv[1], "files") == 0) {
+		for (int i = 2; i < argc; i++)
+			print_values(bench, argv[i]);
 	} else if (argc == 3 && strcmp(argv[1], "speed") == 0) {
 		time_file(bench, argv[2]);
 	} else if (argc == 2 && strcmp(argv[1], "worst") == 0) {

@@ -1,4 +1,4 @@
-obj-y += addresses.o cues.o escapes.o find.o numbers.o patterns.o secrets.o stream.o
+obj-y += addresses.o cues.o escapes.o find.o names.o numbers.o passwords.o patterns.o secrets.o stream.o table.o
 test-$(CONFIG_HYPERSCAN) += pii_test linear_test
 pii_test-y := tests/samples.o
 linear_test-y := tests/samples.o

@@ -52,6 +52,58 @@ static size_t domain_end(struct probe *probe, size_t at)
 	return end;
 }
 
+static bool is_one_of(struct slice word, const char *const *list)
+{
+	while (*list && !slice_equal_nocase(word, slice_of_string(*list)))
+		list++;
+	return *list;
+}
+
+/* As in widget@2.0.0-rc.next and mod@v1.2.3-beta.one. */
+static bool is_version(struct probe *probe, size_t domain)
+{
+	size_t major = domain + (probe->bytes[domain] == 'v'), dot = skip(probe, major, is_digit, LOCAL_BYTES_MAX);
+
+	return dot > major && peek(probe, dot) == '.' &&
+	       (is_digit(peek(probe, dot + 1)) || peek_word(probe, dot, ".x-"));
+}
+
+static bool has_capital(struct slice word)
+{
+	for (size_t i = 0; i < word.size; i++)
+		if (is_upper(word.data[i]))
+			return true;
+	return false;
+}
+
+/* Kotlin's this@Outer.size, and Python's products such as x@self.weight. A usual top-level domain rules them out. */
+static bool is_code(struct probe *probe, struct slice local, struct slice domain)
+{
+	static const char *const usual[] = {"com", "org", "net", "edu", "gov", "info", "biz", "dev", "example", NULL};
+	static const char *const keywords[] = {"this", "super", "return", "break", "continue", NULL};
+	static const char *const objects[] = {"self", "this", "np", "jnp", "torch", NULL};
+	const char *dot = memrchr(domain.data, '.', domain.size);
+	struct slice top = slice_after(domain, (size_t)(dot - domain.data) + 1), first = domain;
+	size_t end = (size_t)(domain.data + domain.size - (const char *)probe->bytes);
+
+	first = slice_cut(&first, '.');
+	if (is_one_of(top, usual) || is_one_of(slice_of(top.data, top.size < 3 ? top.size : 3), usual))
+		return false;
+	if (is_one_of(first, objects) || (is_one_of(local, keywords) && (top.size > 2 || has_capital(first))))
+		return true;
+	return top.size > 2 && (peek(probe, end) == '(' || (!is_upper(top.data[0]) && has_capital(top)));
+}
+
+/* A user at a host. In smtp://ann@example.org:secret@host the user is an address all the same. */
+static bool is_login(struct probe *probe, size_t begin, size_t end)
+{
+	bool has_colon = peek(probe, end) == ':';
+
+	if (pii_is_in_authority(probe, begin))
+		return !has_colon || is_digit(peek(probe, end + 1));
+	return pii_is_argument_of_login(probe, begin, has_colon);
+}
+
 bool pii_decide_email(struct probe *probe, size_t begin)
 {
 	size_t at, end;
@@ -62,7 +114,11 @@ bool pii_decide_email(struct probe *probe, size_t begin)
 	if (at == begin || peek(probe, at) != '@' || peek_word(probe, begin, "git@"))
 		return false;
 	end = domain_end(probe, at + 1);
-	return end && pii_accept(probe, PII_KIND_EMAIL, begin, end, SCORE_CERTAIN);
+	if (!end || is_version(probe, at + 1) || is_login(probe, begin, end))
+		return false;
+	return !is_code(probe, slice_of(probe->bytes + begin, at - begin),
+		       slice_of(probe->bytes + at + 1, end - at - 1)) &&
+	       pii_accept(probe, PII_KIND_EMAIL, begin, end, SCORE_CERTAIN);
 }
 
 static bool is_in_ipv4(int c)
@@ -124,16 +180,22 @@ bool pii_decide_mac(struct probe *probe, size_t begin)
 
 static bool is_in_placeholder(int c)
 {
-	return is_upper(c) || is_digit(c) || c == '_';
+	return is_upper(c) || is_digit(c) || c == '_' || c == '\\';
 }
 
+/* Also as models write it in HTML and Markdown: &lt;EMAIL_1&gt; and <EMAIL\_1>. */
 bool pii_decide_placeholder(struct probe *probe, size_t begin)
 {
-	size_t end = skip(probe, begin + 1, is_in_placeholder, LABEL_BYTES_MAX), digits = 0;
+	bool in_html = probe->bytes[begin] == '&';
+	const char *opening = in_html ? "&lt;" : "<", *closing = in_html ? "&gt;" : ">";
+	size_t end, digits = 0;
 
+	if (!peek_word(probe, begin, opening))
+		return false;
+	end = skip(probe, begin + strlen(opening), is_in_placeholder, LABEL_BYTES_MAX);
 	while (is_digit(probe->bytes[end - 1 - digits]))
 		digits++;
-	return peek(probe, end) == '>' && digits && digits <= NUMBER_DIGITS_MAX &&
+	return digits && peek_word(probe, end, closing) && digits <= NUMBER_DIGITS_MAX &&
 	       probe->bytes[end - 1 - digits] == '_' &&
-	       pii_accept(probe, PII_KIND_PLACEHOLDER, begin, end + 1, SCORE_CERTAIN);
+	       pii_accept(probe, PII_KIND_PLACEHOLDER, begin, end + strlen(closing), SCORE_CERTAIN);
 }

@@ -1,7 +1,7 @@
 /* The words around a value, which raise or lower its score. A word that ends in `*` stands for all that begin so. */
 #include "proto/pii/internal.h"
 
-enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24, ASSIGNMENT_BYTES = 8 };
+enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24 };
 
 static const char *const phone_words[] = {"phone*", "tel", "telef*", "teleph*", "tél*", "teléf*", "tlf", "ph", "mob",
 	"mobil*", "móvil", "cell", "cellphone", "cellulare", "celular", "handy*", "portable", "call*", "dial*", "ring",
@@ -20,25 +20,15 @@ static const char *const lowering[] = {"order", "invoice", "tracking", "ticket",
 	"release", "section", NULL};
 static const char *const fillers[] = {"number", "no", "nr", "id", "code", "is", "was", NULL};
 
-/* Names that a secret is assigned to. A space stands for one separator or none. */
-static const char *const secret_names[] = {"api key", "access key", "secret key", "private key", "account key",
-	"subscription key", "api token", "auth token", "access token", "refresh token", "session token", "secret",
-	"bearer"};
-
-static int lower(int c)
-{
-	return is_upper(c) ? c | 0x20 : c;
-}
-
 static bool is_listed(const char *const *list, const unsigned char *word, size_t size)
 {
-	for (int first = lower(word[0]); list && *list; list++) {
+	for (int first = to_lower(word[0]); list && *list; list++) {
 		const unsigned char *cue = (const unsigned char *)*list;
 		size_t same = 1;
 
 		if (cue[0] != first)
 			continue;
-		while (same < size && cue[same] == lower(word[same]))
+		while (same < size && cue[same] == to_lower(word[same]))
 			same++;
 		if (cue[same] == '*' || (!cue[same] && same == size))
 			return true;
@@ -68,7 +58,7 @@ static bool is_owned_number(const unsigned char *word, size_t size, size_t bytes
 	       is_listed(owners, word, size);
 }
 
-/* A word for the kind cancels a label in its own clause: "the card for this order is 4111…". */
+/* A word for the kind cancels a label in its own clause: "the card for this order is 4111…". Not so "call". */
 static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at)
 {
 	size_t first = at > BEFORE_BYTES ? at - BEFORE_BYTES : 0, word_end = at, value = at;
@@ -85,7 +75,7 @@ static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at
 		} else if (begins_word(probe, at)) {
 			if (is_listed(raising[kind], word, word_end - at) ||
 				(kind == PII_KIND_PHONE && is_owned_number(word, word_end - at, value - word_end)))
-				return lowered ? 0 : 1;
+				return !lowered ? 1 : kind == PII_KIND_PHONE ? -1 : 0;
 			lowered |= in_label && is_listed(lowering, word, word_end - at);
 			in_label = in_label && is_listed(fillers, word, word_end - at);
 			word_end = at;
@@ -107,40 +97,47 @@ static bool is_raised_after(struct probe *probe, enum pii_kind kind, size_t at)
 	return false;
 }
 
-static bool ends_with_name(const struct probe *probe, size_t at, const char *name)
+/* "Work phone" and "Tel. no", but not "phone id". */
+bool pii_is_phone_heading(const struct probe *probe, size_t begin, size_t end)
 {
-	for (size_t left = strlen(name); left--;) {
-		int c = lower(peek_back(probe, at, 1));
+	static const char *const nouns[] = {"phone", "phones", "phonenumber", "telephone", "tel", "telefon*", "tél*",
+		"teléf*", "mobile", "mobil", "móvil", "cell", "cellphone", "celular", "handy", "fax", "whatsapp",
+		"msisdn", "rufnummer", "тел*", "Тел*", "電話*", "电话*", "手机*", NULL};
+	static const char *const endings[] = {"number", "no", "nr", "num", "home", "work", "office", NULL};
 
-		if (name[left] == ' ')
-			at -= is_any(c, "_- ");
-		else if (c == name[left])
-			at--;
-		else
-			return false;
+	for (size_t at = end, word_end = end; at-- > begin;) {
+		if (!is_in_word(probe->bytes[at])) {
+			word_end = at;
+		} else if (begins_word(probe, at)) {
+			if (!is_listed(endings, probe->bytes + at, word_end - at))
+				return is_listed(nouns, probe->bytes + at, word_end - at);
+			word_end = at;
+		}
 	}
-	return true;
+	return false;
 }
 
-bool pii_is_assigned_secret(const struct probe *probe, size_t begin)
+bool pii_has_any(struct slice text, const char *const *parts)
 {
-	size_t at = begin;
-
-	while (begin - at < ASSIGNMENT_BYTES && is_any(peek_back(probe, at, 1), " \"'`:="))
-		at--;
-	if (at == begin)
-		return false;
-	if (at >= 3 && memcmp(probe->bytes + at - 3, " is", 3) == 0)
-		at -= 3;
-	for (size_t i = 0; i < COUNT_OF(secret_names); i++)
-		if (ends_with_name(probe, at, secret_names[i]))
-			return true;
+	for (; *parts; parts++)
+		for (size_t at = 0, size = strlen(*parts); at + size <= text.size; at++)
+			if (to_lower(text.data[at]) == **parts &&
+				slice_equal_nocase(slice_of(text.data + at, size), slice_of(*parts, size)))
+				return true;
 	return false;
+}
+
+bool pii_is_known(const struct probe *probe, enum pii_kind kind, size_t begin, size_t end)
+{
+	const struct pii_rules *rules = probe->rules;
+
+	return rules->is_known && rules->is_known(rules->context, kind, slice_of(probe->bytes + begin, end - begin));
 }
 
 static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score)
 {
-	int weight = kind == PII_KIND_API_KEY ? pii_is_assigned_secret(probe, begin) : weigh_before(probe, kind, begin);
+	int weight =
+		kind == PII_KIND_API_KEY ? 0 : weigh_before(probe, kind, begin); /* a key's decider reads its name */
 
 	if ((int)score + weight >= SCORE_LIKELY)
 		return true;
@@ -149,14 +146,11 @@ static bool words_agree(struct probe *probe, enum pii_kind kind, size_t begin, s
 
 bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score)
 {
-	const struct pii_rules *rules = probe->rules;
-
 	probe->match = (struct pii_match){.begin = (uint32_t)begin,
 		.end = (uint32_t)end,
 		.kind = (uint8_t)kind,
 		.by_words = score != SCORE_CERTAIN};
 	probe->tail = PII_TAIL_NONE;
-	if (score == SCORE_CERTAIN || words_agree(probe, kind, begin, end, score))
-		return true;
-	return rules->is_known && rules->is_known(rules->context, slice_of(probe->bytes + begin, end - begin));
+	return score == SCORE_CERTAIN || words_agree(probe, kind, begin, end, score) ||
+	       pii_is_known(probe, kind, begin, end);
 }

@@ -24,6 +24,9 @@ enum { RARE_KINDS = 1 << PII_KIND_IBAN | 1 << PII_KIND_IP | 1 << PII_KIND_MAC, R
 
 static const struct patterns *usual_proposals, *all_proposals;
 
+/* All that names.c may read between a name and its value. */
+#define ASSIGNED "( ?is|: str(ing)?|[\\s\"',]+value)?[] \\t\"'`:=>,]+"
+
 static void compile_proposals(void)
 {
 	static struct config_memory memory; /* for the life of the process */
@@ -33,9 +36,11 @@ static void compile_proposals(void)
 		prefixes,
 		"@",
 		"-----BEGIN ",
-		"\\d>",
+		"\\d(>|&gt;)",
 		"\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
-		"(?i)(key|token|secret|bearer)( is)?[ \"'`:=]+[-\\w.+/~]{20}",
+		("(?i)(key|key.?base|token|secret|bearer|auth|credentials?)" ASSIGNED "[^\\s\"'`]{16}"),
+		("(?i)(pass(word|wd|.?phrase)?|pwd)" ASSIGNED "\\S.{5}"),
+		"://[^\\s/:]*:[^\\s/]{5}",
 		/* RARE_KINDS, one each */
 		"[A-Za-z]{2}\\d\\d",
 		"[[:xdigit:]]{4}:[[:xdigit:]:]",
@@ -89,7 +94,7 @@ static void add_match(struct search *search, struct pii_match match)
 	scanner->matches[scanner->match_count++] = match;
 }
 
-static bool decide(struct probe *probe, size_t at)
+static bool decide_by_form(struct probe *probe, size_t at)
 {
 	static const struct {
 		uint32_t kinds;
@@ -104,7 +109,7 @@ static bool decide(struct probe *probe, size_t at)
 	};
 	int c = probe->bytes[at];
 
-	if (c == '<')
+	if (c == '<' || c == '&')
 		return is_wanted(probe, PII_KIND_PLACEHOLDER) && pii_decide_placeholder(probe, at);
 	if (c == '-' && is_wanted(probe, PII_KIND_API_KEY) && pii_decide_private_key(probe, at))
 		return true;
@@ -114,6 +119,18 @@ static bool decide(struct probe *probe, size_t at)
 		if ((probe->rules->kinds & deciders[i].kinds) && deciders[i].decide(probe, at))
 			return true;
 	return false;
+}
+
+/* A password may begin with any character, and may look like a value of another kind. */
+static bool decide(struct probe *probe, size_t at)
+{
+	int before = peek_back(probe, at, 1);
+
+	if (is_alnum(before) || !is_wanted(probe, PII_KIND_API_KEY))
+		return decide_by_form(probe, at);
+	if (is_any(before, " =:>\t" QUOTES) && pii_decide_password(probe, at))
+		return true;
+	return decide_by_form(probe, at) || (probe->rules->is_known && pii_decide_known_password(probe, at));
 }
 
 static bool needs_more(const struct search *search)
@@ -363,7 +380,8 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 		return -ENOMEM;
 	search.probe.bytes = (const unsigned char *)search.text.bytes.data;
 	search.probe.size = search.text.bytes.size;
-	search.next = search.text.from;
+	search.probe.table = text.table;
+	search.next = search.probe.table_at = search.text.from;
 	scanner->match_count = 0;
 	if (text.tail)
 		continue_key(&search);
@@ -378,7 +396,10 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 		.count = scanner->match_count,
 		.decided = search.next,
 		.tail = search.tail,
+		.table = text.table,
 		.context = text.open ? step_back(search.text.bytes, search.next, CONTEXT_BYTES) : 0};
+	if (text.open && is_wanted(&search.probe, PII_KIND_PHONE))
+		pii_table_advance(&found->table, &search.probe, search.text.from, search.next);
 	if (escaped)
 		point_into_escaped(scanner, text.bytes, found);
 	return search.failed ? -ENOMEM : 0;

@@ -11,7 +11,9 @@
 
 #define COUNT_OF(table) (sizeof(table) / sizeof((table)[0]))
 
-enum { CONTEXT_BYTES = 64 };
+#define QUOTES "\"'`"
+
+enum { CONTEXT_BYTES = 64, NAMED_KEY_BYTES_MIN = 16 };
 
 struct probe {
 	const unsigned char *bytes;
@@ -20,6 +22,8 @@ struct probe {
 	bool hit_end;
 	struct pii_match match; /* of the decider that said yes */
 	enum pii_tail tail;     /* of that match */
+	struct pii_table table; /* at table_at; it is followed only as far as a number asks for it */
+	size_t table_at;
 };
 
 static inline int peek(struct probe *probe, size_t at)
@@ -58,6 +62,11 @@ static inline bool is_letter(int c)
 	return is_upper(c & ~0x20);
 }
 
+static inline int to_lower(int c)
+{
+	return is_upper(c) ? c | 0x20 : c;
+}
+
 static inline bool is_alnum(int c)
 {
 	return is_letter(c) || is_digit(c);
@@ -94,12 +103,33 @@ enum score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
 
 /* cues.c. True: it is probe->match. */
 bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score);
-bool pii_is_assigned_secret(const struct probe *probe, size_t begin); /* as in api_key = … */
+bool pii_is_known(const struct probe *probe, enum pii_kind kind, size_t begin, size_t end);
+bool pii_is_phone_heading(const struct probe *probe, size_t begin, size_t end);
+bool pii_has_any(struct slice text, const char *const *parts); /* in any case; the list ends with NULL */
+
+/* names.c: what stands before a value. */
+struct assignment {
+	enum value_name { NAME_OTHER, NAME_PHONE, NAME_KEY, NAME_PASSWORD, NAME_PASSPHRASE } name;
+	int quote;     /* that opens the value; 0: none */
+	bool of_shell; /* NAME=value */
+};
+struct assignment pii_read_assignment(const struct probe *probe, size_t begin);
+struct slice pii_user_of_url(const struct probe *probe, size_t begin); /* NULL data: no ://user: stands there */
+bool pii_is_in_authority(const struct probe *probe, size_t begin);     /* of a URL */
+bool pii_is_argument_of_login(const struct probe *probe, size_t begin, bool has_path);
+
+/* table.c */
+void pii_table_advance(struct pii_table *table, const struct probe *probe, size_t from, size_t to);
+bool pii_is_in_phone_column(struct probe *probe, size_t begin); /* in rising order */
 
 typedef bool decider(struct probe *probe, size_t begin);
 decider pii_decide_email, pii_decide_ip, pii_decide_mac, pii_decide_placeholder; /* addresses.c */
 decider pii_decide_number, pii_decide_iban;                                      /* numbers.c */
 decider pii_decide_key, pii_decide_private_key;                                  /* secrets.c */
+decider pii_decide_password, pii_decide_known_password;                          /* passwords.c */
+
+/* secrets.c: it has entropy, and changes between digits, capitals and small letters more often than names do. */
+bool pii_looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes);
 
 void pii_print_key_prefixes(struct text *expression); /* secrets.c: as alternatives */
 

@@ -253,6 +253,39 @@ static unsigned phone_group_count(const struct number *number, bool internationa
 	return number->group_count;
 }
 
+/* (415) 555-0132, 415-555-0132 or 415.555.0132. Neither an area nor an exchange begins with 0 or 1. */
+static bool is_north_american(const struct probe *probe, const struct number *number, unsigned count)
+{
+	const struct group *groups = number->groups;
+	int first = probe->bytes[number->begin] == '(' ? '-' : groups[1].separator;
+
+	return count == 3 && groups[0].size == 3 && groups[1].size == 3 && groups[2].size == 4 && is_any(first, "-.") &&
+	       groups[2].separator == first && number->digits[0] > '1' && number->digits[3] > '1' &&
+	       !is_suffix(probe, number->begin);
+}
+
+/* A bare run of digits needs more than a word nearby: its field or its column has to name it. */
+static bool decide_national(struct probe *probe, const struct number *number, unsigned count, size_t end)
+{
+	const struct group *last = &number->groups[count - 1];
+	size_t begin = number->begin;
+	bool named;
+
+	if (count > 1 && (is_other_number(number, count) || is_zip_code(probe, number, last)))
+		return false;
+	named = (count > 1 || last->total > PHONE_DIGITS_MIN) &&
+		(pii_read_assignment(probe, begin).name == NAME_PHONE || pii_is_in_phone_column(probe, begin));
+	if (named) { /* whatever label another cell has */
+		pii_accept(probe, PII_KIND_PHONE, begin, end, SCORE_CERTAIN);
+		probe->match.by_words = true;
+		return true;
+	}
+	if (count == 1 && !pii_is_known(probe, PII_KIND_PHONE, begin, end))
+		return false;
+	return pii_accept(probe, PII_KIND_PHONE, begin, end,
+		is_north_american(probe, number, count) ? SCORE_LIKELY : SCORE_POSSIBLE);
+}
+
 static bool decide_phone(struct probe *probe, const struct number *number, bool international)
 {
 	for (unsigned count = phone_group_count(number, international); count; count--) {
@@ -263,8 +296,7 @@ static bool decide_phone(struct probe *probe, const struct number *number, bool 
 		if (last->total < PHONE_DIGITS_MIN || last->total > PHONE_DIGITS_MAX || !ends_number(probe, end))
 			continue;
 		if (!international)
-			return count > 1 && !is_other_number(number, count) && !is_zip_code(probe, number, last) &&
-			       pii_accept(probe, PII_KIND_PHONE, number->begin, end, SCORE_POSSIBLE);
+			return decide_national(probe, number, count, end);
 		if (fits_country(number, last->total))
 			return pii_accept(
 				probe, PII_KIND_PHONE, number->begin, end, decimal ? SCORE_POSSIBLE : SCORE_CERTAIN);
@@ -281,6 +313,8 @@ bool pii_decide_number(struct probe *probe, size_t begin)
 	if (!is_digit(peek(probe, first)))
 		return false;
 	if (is_any(peek_back(probe, begin, 1), ".-") && is_digit(peek_back(probe, begin, 2)))
+		return false;
+	if (peek_back(probe, begin, 1) == '.' && is_any(peek_back(probe, begin, 2), "-,[(")) /* a decimal, as -.5 */
 		return false;
 	number = (struct number){.begin = begin};
 	read_groups(probe, first, &number);

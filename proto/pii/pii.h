@@ -33,18 +33,30 @@ struct pii_rules {
 	const struct patterns *custom[PII_CUSTOM_SETS_MAX];
 	const struct strings *allowed[PII_CUSTOM_SETS_MAX]; /* globs of whole values that are left alone */
 	/* Accepts a value that lacks only the words around it. With it, C looks at every place. May be NULL. */
-	bool (*is_known)(const void *context, struct slice value);
+	bool (*is_known)(const void *context, enum pii_kind kind, struct slice value);
 	const void *context;
 };
 
 /* A long key is decided on its first bytes. Its tail is the rest, which may go on in the next search. */
 enum pii_tail { PII_TAIL_NONE, PII_TAIL_TOKEN, PII_TAIL_DOTTED, PII_TAIL_SECRET, PII_TAIL_PADDING, PII_TAIL_PEM };
 
+enum { PII_TABLE_SEPARATORS = 4 };
+
+/* Where a text is in a table: see table.c. It begins zeroed. */
+struct pii_table {
+	uint64_t phones, headings; /* a bit for each column of phones: in the table, and named in this line */
+	uint8_t separator, heading_separator;  /* of those */
+	uint8_t columns[PII_TABLE_SEPARATORS]; /* how often this line has had each */
+	uint8_t last_separator, cell_bytes;
+	bool quoted, cell_has_word, is_code, has_number;
+};
+
 struct pii_text {
 	struct slice bytes;
 	size_t from; /* what lies before was searched earlier, and is context */
 	bool open;
-	enum pii_tail tail; /* as the search before found it */
+	enum pii_tail tail;     /* as the search before found it */
+	struct pii_table table; /* the same */
 };
 
 struct pii_match {
@@ -58,9 +70,10 @@ struct pii_match {
 struct pii_found {
 	const struct pii_match *matches; /* in order, without overlaps; valid until the scanner's next use */
 	size_t count;
-	size_t decided;     /* the search goes on from here; the size of a text that is not open */
-	size_t context;     /* the next search needs the bytes from here on */
-	enum pii_tail tail; /* of a key that reaches to `decided` */
+	size_t decided;         /* the search goes on from here; the size of a text that is not open */
+	size_t context;         /* the next search needs the bytes from here on */
+	enum pii_tail tail;     /* of a key that reaches to `decided` */
+	struct pii_table table; /* at `decided`, of an open text */
 };
 
 /* The working memory of one thread, which grows as needed. It begins zeroed. */

@@ -116,12 +116,11 @@ static size_t without_last_points(const struct probe *probe, size_t begin, size_
 	return end;
 }
 
-/* Its beginning has entropy, and changes between digits, capitals and small letters more often than names do. */
-static bool looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes)
+bool pii_looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes)
 {
 	const unsigned char *sample = probe->bytes + begin;
 	size_t size = end - begin < SAMPLE_BYTES ? end - begin : SAMPLE_BYTES;
-	uint8_t counts[128] = {0}, distinct[SAMPLE_BYTES] = {0};
+	uint8_t counts[256] = {0}, distinct[SAMPLE_BYTES] = {0};
 	unsigned changes = 0, distinct_count = 0;
 	float bits = 0;
 
@@ -163,6 +162,17 @@ static bool accept_head(struct probe *probe, size_t begin, size_t end, enum scor
 	return accepted;
 }
 
+/* OpenSSL has thousands of names such as sk_X509_NAME_new_null. */
+static bool is_function_name(struct probe *probe, size_t body, size_t end)
+{
+	size_t word = end;
+
+	while (word > body && is_letter(probe->bytes[word - 1]) && !is_upper(probe->bytes[word - 1]))
+		word--;
+	return is_upper(probe->bytes[body]) && word < end && probe->bytes[word - 1] == '_' &&
+	       !is_in_token(peek(probe, end));
+}
+
 static bool decide_prefixed(struct probe *probe, size_t begin, const struct maker *maker)
 {
 	static bool (*const alphabets[])(int c) = {
@@ -173,12 +183,14 @@ static bool decide_prefixed(struct probe *probe, size_t begin, const struct make
 	assert(body + maker->least_bytes <= begin + HEAD_BYTES);
 	if (end - body < maker->least_bytes)
 		return false;
+	if (strcmp(maker->prefix, "sk_") == 0 && is_function_name(probe, body, end))
+		return false;
 	if (maker->form == CAPITALS)
 		return end - body == maker->least_bytes && !is_alnum(peek(probe, end)) &&
-		       looks_random(probe, body, end, 0) &&
+		       pii_looks_random(probe, body, end, 0) &&
 		       pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_CERTAIN);
-	if (!looks_random(probe, body, end, 4) &&
-		!looks_random(probe, body, skip(probe, body, alphabets[maker->form], SAMPLE_BYTES), 4))
+	if (!pii_looks_random(probe, body, end, 4) &&
+		!pii_looks_random(probe, body, skip(probe, body, alphabets[maker->form], SAMPLE_BYTES), 4))
 		return false;
 	if (maker->form == JWT && !is_jwt(probe, begin))
 		return false;
@@ -193,19 +205,46 @@ static bool looks_secret(struct probe *probe, size_t begin, size_t most_bytes)
 
 	for (size_t i = begin; i < end; i++)
 		digits += is_digit(probe->bytes[i]);
-	return end - begin >= KEY_BYTES_MIN && digits && looks_random(probe, begin, end, digits > 2 ? 6 : 12);
+	return end - begin >= NAMED_KEY_BYTES_MIN && digits &&
+	       pii_looks_random(probe, begin, end,
+		       digits > 2                    ? 6
+		       : end - begin < KEY_BYTES_MIN ? 8
+						     : 12);
 }
 
-/* A known value is looked up whole. */
+/* Without quotes, what is assigned to a key's name may be a type or an expression, as ed25519.Ed25519PrivateKey is. */
+static bool is_expression(struct probe *probe, size_t begin)
+{
+	static const char *const words[] = {
+		"Key", "_key", "Token", "_token", "Secret", "_secret", "Credential", "Auth"};
+	size_t end = skip(probe, begin, is_in_secret, HEAD_BYTES);
+
+	for (size_t i = 0; i < COUNT_OF(words); i++)
+		if (memmem(probe->bytes + begin, end - begin, words[i], strlen(words[i])))
+			return true;
+	return peek(probe, end) == '(';
+}
+
+static bool is_named_secret(struct probe *probe, size_t begin)
+{
+	struct assignment assignment = pii_read_assignment(probe, begin);
+
+	return assignment.name >= NAME_KEY && (assignment.quote || assignment.of_shell || !is_expression(probe, begin));
+}
+
+/* Its name is looked for first, or a stream would hold back all base64. A known value is looked up whole. */
 static bool decide_unprefixed(struct probe *probe, size_t begin)
 {
+	enum score score = is_named_secret(probe, begin) ? SCORE_LIKELY : SCORE_POSSIBLE;
 	enum pii_tail tail = PII_TAIL_SECRET;
 
+	if (score == SCORE_POSSIBLE && !probe->rules->is_known)
+		return false;
 	if (!looks_secret(probe, begin, HEAD_BYTES) && !looks_secret(probe, begin, PII_VALUE_BYTES_MAX))
 		return false;
 	if (probe->rules->is_known)
-		return pii_accept(probe, PII_KIND_API_KEY, begin, pii_follow_tail(probe, begin, &tail), SCORE_POSSIBLE);
-	return accept_head(probe, begin, begin + KEY_BYTES_MIN, SCORE_POSSIBLE, tail);
+		return pii_accept(probe, PII_KIND_API_KEY, begin, pii_follow_tail(probe, begin, &tail), score);
+	return accept_head(probe, begin, begin + NAMED_KEY_BYTES_MIN, score, tail);
 }
 
 /* No key begins inside a token, so a long token is read once. */
@@ -215,15 +254,12 @@ bool pii_decide_key(struct probe *probe, size_t begin)
 
 	if (is_in_token(before) && is_in_token(peek_back(probe, begin, 2)))
 		return false;
-	if (skip(probe, begin, is_in_secret, KEY_BYTES_MIN) != begin + KEY_BYTES_MIN)
+	if (skip(probe, begin, is_in_secret, NAMED_KEY_BYTES_MIN) != begin + NAMED_KEY_BYTES_MIN)
 		return false;
 	for (size_t i = 0; i < COUNT_OF(makers); i++)
 		if (peek_word(probe, begin, makers[i].prefix) && decide_prefixed(probe, begin, &makers[i]))
 			return true;
-	if (is_in_secret(before))
-		return false;
-	/* Its name is looked for first, or a stream would hold back all base64. */
-	return (probe->rules->is_known || pii_is_assigned_secret(probe, begin)) && decide_unprefixed(probe, begin);
+	return !is_in_secret(before) && decide_unprefixed(probe, begin);
 }
 
 /* ---- private keys (RFC 7468, OpenSSH, OpenPGP) ---- */

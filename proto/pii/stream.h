@@ -10,6 +10,7 @@ struct pii_stream {         /* begins zeroed */
 	size_t context, decided;
 	size_t held_bytes; /* after the last search */
 	enum pii_tail tail;
+	struct pii_table table;
 };
 
 /* The bytes from `from` to found.decided may go on, but for the matches. Valid until the next piece. */

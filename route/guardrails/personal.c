@@ -218,19 +218,46 @@ static const struct placeholder *add_numbered(struct guard *guard, const struct 
 	return placeholder_add(&guard->placeholders, text_slice(&name), value);
 }
 
-/* A placeholder that the user wrote stands for itself. If it is taken, it is masked like a value. */
+/* Without the escapes of HTML and Markdown. */
+static struct slice plain_name(struct slice written, char memory[static NAME_BYTES_MAX])
+{
+	struct text name = text_over(memory, NAME_BYTES_MAX);
+
+	text_char(&name, '<');
+	for (size_t i = 0; i < written.size; i++)
+		if (isupper((unsigned char)written.data[i]) || isdigit((unsigned char)written.data[i]) ||
+			written.data[i] == '_')
+			text_char(&name, written.data[i]);
+	text_char(&name, '>');
+	return text_slice(&name);
+}
+
+static bool stands_for_itself(const struct placeholder *entry)
+{
+	return slice_equal(entry->text[PLACEHOLDER_NAME], entry->text[PLACEHOLDER_VALUE]);
+}
+
+/* A placeholder that the user wrote stands for itself, and stays. If it is taken, it is masked like a value. */
 static struct slice placeholder_for(struct guard *guard, const struct pii_match *match, struct slice value)
 {
 	struct placeholders *map = &guard->placeholders;
 	const struct placeholder *entry = placeholder_find(map, PLACEHOLDER_VALUE, value);
+	char memory[NAME_BYTES_MAX];
 
-	if (!entry && match->kind == PII_KIND_PLACEHOLDER && !placeholder_find(map, PLACEHOLDER_NAME, value))
-		entry = placeholder_add(map, value, value);
-	else if (!entry)
+	if (!entry && match->kind == PII_KIND_PLACEHOLDER) {
+		struct slice name = plain_name(value, memory);
+
+		entry = placeholder_find(map, PLACEHOLDER_NAME, name);
+		if (!entry)
+			entry = placeholder_add(map, name, name);
+		else if (!stands_for_itself(entry))
+			entry = NULL;
+	}
+	if (!entry)
 		entry = add_numbered(guard, match, value);
 	if (!entry)
 		guard_refuse(guard, api_error_no_memory());
-	return entry ? entry->text[PLACEHOLDER_NAME] : SLICE_NONE;
+	return entry && !stands_for_itself(entry) ? entry->text[PLACEHOLDER_NAME] : SLICE_NONE;
 }
 
 /* ---- requests: a survey, and a second walk if there is something to hide ---- */
@@ -292,9 +319,13 @@ static struct slice hide_value(
 						  : redaction(editor, match);
 }
 
-static bool is_known(const void *placeholders, struct slice value)
+/* Any word may be a password, so a value of another kind must not pass for one. */
+static bool is_known(const void *placeholders, enum pii_kind kind, struct slice value)
 {
-	return placeholder_find(placeholders, PLACEHOLDER_VALUE, value);
+	const struct placeholder *entry = placeholder_find(placeholders, PLACEHOLDER_VALUE, value);
+
+	return entry &&
+	       (kind != PII_KIND_API_KEY || slice_starts_with(entry->text[PLACEHOLDER_NAME], SLICE("<API_KEY_")));
 }
 
 static struct pii_rules request_rules(const struct guard *guard)
@@ -420,11 +451,12 @@ void personal_screen_init(struct pii_editor *editor, struct guard *guard)
 static struct slice restore_value(
 	struct pii_editor *editor, const struct pii_match *match, struct slice name, unsigned traits)
 {
-	const struct placeholder *entry =
-		placeholder_find(&editor->editor.guard->placeholders, PLACEHOLDER_NAME, as_read(editor, name, traits));
+	char memory[NAME_BYTES_MAX];
+	const struct placeholder *entry = placeholder_find(&editor->editor.guard->placeholders, PLACEHOLDER_NAME,
+		plain_name(as_read(editor, name, traits), memory));
 
 	(void)match;
-	return entry ? entry->text[PLACEHOLDER_VALUE] : SLICE_NONE;
+	return entry && !stands_for_itself(entry) ? entry->text[PLACEHOLDER_VALUE] : SLICE_NONE;
 }
 
 void personal_restore_init(struct pii_editor *editor, struct guard *guard)
@@ -435,11 +467,11 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 		.of_answer = true};
 }
 
-/* A placeholder begins with < or an escape. Texts of JSON are followed from their first byte. */
+/* A placeholder begins with <, & or an escape. Texts of JSON are followed from their first byte. */
 bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json)
 {
-	static const struct slice signs[] = {
-		SLICE_INIT("<"), SLICE_INIT("\\"), SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
+	static const struct slice signs[] = {SLICE_INIT("<"), SLICE_INIT("&"), SLICE_INIT("\\"),
+		SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
 		if (memmem(json.data, json.size, signs[i].data, signs[i].size))

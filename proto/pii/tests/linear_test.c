@@ -7,8 +7,11 @@
 #include "proto/pii/addresses.c"
 #include "proto/pii/cues.c"
 #include "proto/pii/escapes.c"
+#include "proto/pii/names.c"
 #include "proto/pii/numbers.c"
+#include "proto/pii/passwords.c"
 #include "proto/pii/secrets.c"
+#include "proto/pii/table.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 #include <setjmp.h>

@@ -9,6 +9,10 @@
 
 #define RANDOM "a1B2c3D4e5F6g7H8i9J0kLmNoPqRsTuV"
 #define LONG RANDOM RANDOM RANDOM
+#define SHORT "q7Rw2Xk9Lm4Tz8Vb"
+#define ROW(separator, cell)                                                                                           \
+	"\"Example, Ann, of a firm whose name is too long for any word to be nearby\"" separator cell separator        \
+	"20250101\n"
 
 enum { SEED = 1, TEXT_BYTES = 8192, TOKEN_BYTES = 4, ESCAPE_BYTES = 16 };
 
@@ -150,6 +154,7 @@ static void test_edges_and_rare_kinds(void **state)
 		{"Call 415-555-0132 415-555-0133", "Call #1 #1"},
 		{"See ann@example.org.pdf, or ann@example.org.mp3", "See #0.pdf, or #0.mp3"},
 		{"-----BEGIN X PRIVATE KEY-----\nAAAAAAAAAAAAAAAAAAAA\nIs it cut?", "#4\nIs it cut?"},
+		{"&lt;EMAIL_1&gt; or <API_KEY_1>, but not &lt;b&gt;", "#8 or #8, but not &lt;b&gt;"},
 		{"a<<EMAIL_12>>, but not <EMAIL_> or <H1>", "a<#8>, but not <EMAIL_> or <H1>"},
 	};
 
@@ -157,6 +162,135 @@ static void test_edges_and_rare_kinds(void **state)
 	rules = (struct pii_rules){.kinds = PII_BUILT_IN | 1 << PII_KIND_PLACEHOLDER};
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		expect_in_every_form(cases[i][0], cases[i][1] ? cases[i][1] : cases[i][0]);
+}
+
+/* Each is a text and what is left of it; NULL: all. */
+static void expect_cases(const char *const cases[][2], size_t count)
+{
+	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
+	for (size_t i = 0; i < count; i++)
+		expect_in_every_form(cases[i][0], cases[i][1] ? cases[i][1] : cases[i][0]);
+}
+
+static void test_passwords_in_urls(void **state)
+{
+	static const char *const cases[][2] = {
+		{"DB=postgres://admin:" SHORT "@db:5432/app", "DB=postgres://admin:#4@db:5432/app"},
+		{"Open redis://:hunter@10.0.0.7:6379/0 now", "Open redis://:#4@10.0.0.7:6379/0 now"},
+		{"'amqps://app:!p@s:s%40w@mq.example.com'", "'amqps://app:#4@mq.example.com'"},
+		{"https://ci:" LONG "@git.example.com/a.git", "https://ci:#4@git.example.com/a.git"},
+		{"smtp://ann@example.org:tulips@mail.example.org", "smtp://#0:#4@mail.example.org"},
+		{"See http://localhost:8080/a@b or http://[::1]:80?to=a@b"},
+		{"https://user:password@example.com, mysql://root:${DB_PASS}@db.example.com"},
+		{"postgres://app:app@db.example.com and ftp://a:****@example.com or x://u:{pw}@host"},
+		{"{\"url\":\"http://host:8080\",\"by\":\"ann@example.org\"}",
+			"{\"url\":\"http://host:8080\",\"by\":\"#0\"}"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_secrets_by_their_names_in_the_usual_formats(void **state)
+{
+	static const char *const names[] = {"DB_PASSWORD", "smtpPasswd", "db.pass", "MYSQL_PWD", "CI_JOB_TOKEN",
+		"token", "botToken", "ENCRYPTION_KEY", "signing-key", "JWT_SECRET", "SECRET_KEY_BASE"};
+	static const char *const formats[][3] = {{"export ", "=", "\nA=1"}, {"", "='", "'"}, {"  ", ": ", " # mine"},
+		{"{\"", "\": \"", "\"}"}, {"", "        = \"", "\""}, {"", " := `", "`"}, {"['", "' => '", "'];"},
+		{"<", ">", "</a>"}, {"ENV ", " ", "\n"}, {"run --", " ", " -v"}, {"Host=db;", "=", ";Port=1"},
+		{"- name: ", "\n          value: ", "\n"}, {"<add key=\"", "\" value=\"", "\"/>"},
+		{"define('", "', '", "');"}, {"GET /a?", "=", "&b=1"}, {"", ": str = \"", "\""}};
+	char text[256], expected[256];
+
+	(void)state;
+	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
+	for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
+		for (size_t f = 0; f < sizeof(formats) / sizeof(formats[0]); f++) {
+			const char *const *parts = formats[f];
+
+			snprintf(text, sizeof(text), "%s%s%s" SHORT "%s", parts[0], names[n], parts[1], parts[2]);
+			snprintf(expected, sizeof(expected), "%s%s%s#4%s", parts[0], names[n], parts[1], parts[2]);
+			expect_in_every_form(text, expected);
+		}
+	}
+}
+
+static void test_passwords_need_not_be_random(void **state)
+{
+	static const char *const cases[][2] = {
+		{"PGPASSWORD=tulipfield psql -h db", "PGPASSWORD=#4 psql -h db"},
+		{"connect(host, password=\"Summer2024!\")", "connect(host, password=\"#4\")"},
+		{"password: hunter22, and so on", "password: #4, and so on"},
+		{"My password is Tr0ub4dor&3.", "My password is #4."},
+		{"ADMIN_PASSWORD=#p(a;s)s$1! # old", "ADMIN_PASSWORD=#4 # old"},
+		{"passphrase = 'correct horse 4 battery'", "passphrase = '#4'"},
+		{"SECRET_KEY = 'django-insecure-k3$x!9q(z7@w2#v8^m1&b5*n'", "SECRET_KEY = '#4'"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_code_has_no_secrets(void **state)
+{
+	static const char *const cases[][2] = {
+		{"def sign(private_key: ed25519.Ed25519PrivateKey, secret: X25519SharedSecretV2Bytes):"},
+		{"access_token = oauth2Client.getV2AccessTokenFor3rdParty()"},
+		{"#define sk_CMS_RevocationInfoChoice_new_null() sk_IPAddressOrRange_set_cmp_func"},
+		{"login(password=args.password2, pwd=read_pw1(), passwd=new_pw_1)"},
+		{"password: Optional[str] = None; password: Uint8Array; password = sha256hex;"},
+		{"DB_PASSWORD=${DB_PASSWORD} A_PASS=$SECRET1 B_PASS={{ vault_pw1 }} C_PASS=<fill-in-1>"},
+		{"DB_PASSWORD=changeme PWD=/home/ann1/src OLDPWD=/tmp/a1b2c3 BYPASS=always1"},
+		{"{\"password\": \"Enter your password\", \"pass\": \"required\", \"pwd\": \"Must have 8 letters\"}"},
+		{"The password is required. Its password is case-sensitive."},
+		{"PUBLIC_KEY=" RANDOM " cacheKey: " RANDOM " {\"key\": \"" RANDOM "\"}"},
+		{"nextPageToken=" RANDOM " continuation_token: " RANDOM " monkey=" RANDOM},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_code_has_no_addresses(void **state)
+{
+	static const char *const cases[][2] = {
+		{"this@Outer.items.size, super@Base.go, return@forEach.also"},
+		{"y = x@self.weight + a@np.linalg.inv(b) + q@keys.transpose(1) + v@w.toDense"},
+		{"npm i widget@2.0.0-rc.next mod@v1.2.3-beta.one lib@1.x-dev.latest"},
+		{"ssh -p 22 -i ~/.ssh/id deploy@build.example.com uptime"},
+		{"scp -r a.txt root@db1.example.com:backups; rsync -a me@nas.example.org:/srv ."},
+		{"git clone ssh://hg@code.example.org/repo, or sftp ann@files.example.org"},
+		{"ssh-keygen -t ed25519 -C ann@example.org", "ssh-keygen -t ed25519 -C #0"},
+		{"Give ssh access to ann@example.org: she asked", "Give ssh access to #0: she asked"},
+		{"ssh -v host mail ann@example.org", "ssh -v host mail #0"},
+		{"return@example.com, li@163.com and ann@example.org(Ann)", "#0, #0 and #0(Ann)"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_phones_by_form_field_and_column(void **state)
+{
+	static const char *const cases[][2] = {
+		{"Ann Example\nSales\n(415) 555-0132 or 415.555.0133", "Ann Example\nSales\n#1 or #1"},
+		{"Not 123-456-7890, 415-155-0132, part 415-555-0132 or AB-415-555-0132"},
+		{"{\"mobile\": \"4155550132\", \"phoneNumber\":4155550133}",
+			"{\"mobile\": \"#1\", \"phoneNumber\":#1}"},
+		{"phone_id=4155550132 and iphone: 4155550132 and phone: 1234"},
+		{"id,Work phone,total\n" ROW(",", "030 231251") ROW(",", "07700900123") ROW(",", "\"06 39 98 12 34\""),
+			"id,Work phone,total\n" ROW(",", "#1") ROW(",", "#1") ROW(",", "\"#1\"")},
+		{"| id | Tel. |\n|---|---|\n|" ROW(" | ", "030 231251") "|" ROW(" | ", "030 231252"),
+			"| id | Tel. |\n|---|---|\n|" ROW(" | ", "#1") "|" ROW(" | ", "#1")},
+		{"  1\tid;fax\r\n  2\t" ROW(";", "030 231251") "  3\t" ROW(";", "030 231252") "\n" ROW(
+			 ";", "030 231253"),
+			"  1\tid;fax\r\n  2\t" ROW(";", "#1") "  3\t" ROW(";", "#1") "\n" ROW(";", "030 231253")},
+		{"id\tphone id\n" ROW("\t", "4155550132") ROW("\t", "4155550133")},
+		{"x = f(id, phone, total)\n" ROW(", ", "4155550132")},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
 static void test_custom_patterns(void **state)
@@ -243,6 +377,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_precision_and_recall),
 		cmocka_unit_test(test_no_cut_and_no_escape_leaks), cmocka_unit_test(test_edges_and_rare_kinds),
+		cmocka_unit_test(test_passwords_in_urls),
+		cmocka_unit_test(test_secrets_by_their_names_in_the_usual_formats),
+		cmocka_unit_test(test_passwords_need_not_be_random), cmocka_unit_test(test_code_has_no_secrets),
+		cmocka_unit_test(test_code_has_no_addresses), cmocka_unit_test(test_phones_by_form_field_and_column),
 		cmocka_unit_test(test_custom_patterns), cmocka_unit_test(test_little_is_held_back),
 		cmocka_unit_test(test_a_long_key_is_not_held),
 		cmocka_unit_test(test_a_key_with_a_doubtful_head_is_found)};

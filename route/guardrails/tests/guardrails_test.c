@@ -93,6 +93,21 @@ SPEC(a_value_is_hidden_before_the_words_that_reveal_it)
 	assert_true(slice_equal(guard_counts(&guard), SLICE("phone=2")));
 }
 
+SPEC(a_password_is_hidden_where_it_is_repeated)
+{
+	expect_hidden("{'input':['Log in with **Summer2024!**, or (Summer2024!).','DB_PASSWORD=Summer2024! pin:12']}",
+		"{'input':['Log in with **<API_KEY_1>**, or (<API_KEY_1>).','DB_PASSWORD=<API_KEY_1> <PIN_1>']}");
+}
+
+SPEC(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it)
+{
+	expect_hidden("{'input':'&lt;EMAIL_1&gt; a@b.example &lt;EMAIL_2&gt;'}",
+		"{'input':'&lt;EMAIL_1&gt; <EMAIL_2> <TEXT_1>'}");
+	expect_events(personal_restore_init,
+		CHOICE("'text':'&l'") CHOICE("'text':'t;EMAIL_2&gt; <EMAIL\\\\_2> &lt;EMAIL_1&gt; EMAIL_2 <TEXT_1>'"),
+		CHOICE("'text':''") CHOICE("'text':'a@b.example a@b.example &lt;EMAIL_1&gt; EMAIL_2 &lt;EMAIL_2&gt;'"));
+}
+
 SPEC(what_is_no_text_stays)
 {
 	const char *request =
@@ -201,6 +216,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(the_turns_are_numbered_last),
 		TEST(a_value_is_hidden_before_the_words_that_reveal_it), TEST(what_is_no_text_stays),
+		TEST(a_password_is_hidden_where_it_is_repeated),
+		TEST(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it),
 		TEST(text_under_a_name_of_the_protocol_is_searched), TEST(a_label_does_not_hide_what_its_clause_names),
 		TEST(a_value_in_json_within_json_keeps_its_own_escapes), TEST(a_summary_of_reasoning_comes_in_deltas),
 		TEST(no_placeholder_enters_a_conversation_that_the_provider_keeps),
