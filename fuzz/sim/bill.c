@@ -89,32 +89,79 @@ static void check_cost(struct scenario *s, const struct call *call, const struct
 			(long long)bill_cost_nusd(receipt), (long long)due);
 }
 
-/* ---- Of two ---- */
+/* ---- Of several ---- */
 
-/* Whose tokens are whose is not known: each kind of them has the price of the one's model or of the other's. */
-static void check_cost_bounds(struct scenario *s, const struct call *call, const struct receipt *receipt,
-	const struct receipt_attempt *outrun)
+/* A provider bills a request that it answered with 2xx, and may bill one that it did not answer in time. */
+static bool may_be_billed(const struct receipt_attempt *attempt)
 {
-	enum { KINDS = 3 }; /* each rounded up by itself here, by less than one */
-	unsigned a = model_named(receipt->model), b = model_named(outrun->model);
-	int64_t least = -KINDS, most = KINDS, cost = bill_cost_nusd(receipt), of_a, of_b;
+	return attempt->status / 100 == 2 || slice_equal(attempt->error, SLICE("outrun")) ||
+	       (!attempt->status && slice_ends_with(attempt->error, SLICE("_timeout")) &&
+		       !slice_equal(attempt->error, SLICE("connect_timeout")));
+}
+
+static unsigned count_billable(const struct receipt *receipt)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < receipt->attempt_count; i++)
+		count += may_be_billed(&receipt->attempts[i]);
+	return count;
+}
+
+/* Widens the bounds of what the tokens cost to the price of the model. False: it is none of ours. */
+static bool widen(const struct scenario *s, struct slice name, const struct figures *tokens, int64_t bounds[static 2])
+{
+	unsigned model = model_named(name);
+	int64_t nusd;
+
+	if (model == MODELS)
+		return false;
+	nusd = scenario_cost_nusd(s, model, tokens);
+	bounds[0] = nusd < bounds[0] ? nusd : bounds[0];
+	bounds[1] = nusd > bounds[1] ? nusd : bounds[1];
+	return true;
+}
+
+/* Whose tokens are whose is not known: each kind of them has the price of one of the billed attempts' models. */
+static void check_cost_bounds(struct scenario *s, const struct call *call, const struct receipt *receipt)
+{
+	enum { KINDS = 3 }; /* each rounded up by itself here, by less than one; and each attempt there */
+	int64_t least = -KINDS, most = KINDS + receipt->attempt_count, cost = bill_cost_nusd(receipt);
 	struct figures f = figures_of(receipt);
 	const struct figures kinds[KINDS] = {{.prompt = f.prompt - f.cached}, {.prompt = f.cached, .cached = f.cached},
 		{.completion = f.completion}};
 
-	if (a == MODELS || b == MODELS) {
-		WRONG(s, "call %u: its receipt names a model that is none", call->id);
-		return;
-	}
 	for (unsigned i = 0; i < KINDS; i++) {
-		of_a = scenario_cost_nusd(s, a, &kinds[i]);
-		of_b = scenario_cost_nusd(s, b, &kinds[i]);
-		least += of_a < of_b ? of_a : of_b;
-		most += of_a > of_b ? of_a : of_b;
+		int64_t bounds[2] = {INT64_MAX, 0};
+		bool known = widen(s, receipt->model, &kinds[i], bounds);
+
+		for (unsigned n = 0; n < receipt->attempt_count; n++)
+			if (may_be_billed(&receipt->attempts[n]))
+				known = known && widen(s, receipt->attempts[n].model, &kinds[i], bounds);
+		if (!known) {
+			WRONG(s, "call %u: its receipt names a model that is none", call->id);
+			return;
+		}
+		least += bounds[0];
+		most += bounds[1];
 	}
 	if (cost < least || cost > most)
-		WRONG(s, "call %u: two attempts cost %lld nano-USD, their tokens %lld to %lld", call->id,
+		WRONG(s, "call %u: its attempts cost %lld nano-USD, their tokens %lld to %lld", call->id,
 			(long long)cost, (long long)least, (long long)most);
+}
+
+/* Beside what the one that served told, each other has no more of a prompt than was told of it or than its bytes. */
+static void check_failed_rest(
+	struct scenario *s, const struct call *call, const struct receipt *receipt, const struct attempt *served)
+{
+	struct figures whole = figures_of(receipt), rest = less(&whole, &served->figures);
+	int64_t most = (int64_t)(count_billable(receipt) * call->body_bytes);
+
+	for (uint32_t n = 1; n <= call->attempt_count; n++)
+		most += n == call->served_by ? 0 : book_attempt(&s->book, call->id, n)->figures.prompt;
+	if (is_negative(&rest) || rest.prompt > most)
+		WRONG(s, "call %u: its failed attempts are billed %lld and %lld tokens", call->id,
+			(long long)rest.prompt, (long long)rest.completion);
 }
 
 /* Whether the one that was outrun told these itself: all of them, or those of the prompt, before its answer. */
@@ -197,14 +244,13 @@ static void check_told(
 
 void bill_check(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
-	const struct receipt_attempt *outrun = outrun_of(receipt);
 	unsigned count = count_outrun(receipt);
 
 	s->outrun += count;
 	if (count > (s->terms.hedge_percent ? 1 : 0))
 		WRONG(s, "call %u: %u attempts were outrun", call->id, count);
-	else if (outrun)
-		check_cost_bounds(s, call, receipt, outrun);
+	else if (count_billable(receipt))
+		check_cost_bounds(s, call, receipt);
 	else
 		check_cost(s, call, receipt);
 }
@@ -219,7 +265,9 @@ void bill_check_served(struct scenario *s, const struct call *call, const struct
 			receipt->provider.data);
 	if (!served->usage_known && !receipt->tokens_estimated)
 		WRONG(s, "call %u: its tokens are not estimated, though nothing credible was told", call->id);
-	if (served->usage_known && outrun)
+	if (served->usage_known && count_billable(receipt) > count_outrun(receipt))
+		check_failed_rest(s, call, receipt, served);
+	else if (served->usage_known && outrun)
 		check_rest(s, call, receipt, served, outrun);
 	else if (served->usage_known)
 		check_told(s, call, receipt, served);

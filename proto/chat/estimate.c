@@ -308,6 +308,18 @@ static void take_value(struct walk *w, struct slice value, bool frame)
 		count_string(w, value);
 }
 
+/* A prompt may be given as a list of token ids. */
+static bool begins_listed_number(const struct walk *w)
+{
+	const char *at = w->at;
+
+	if (*at < '0' || *at > '9')
+		return false;
+	while (at[-1] == ' ' || at[-1] == '\n' || at[-1] == '\t' || at[-1] == '\r')
+		at--;
+	return at[-1] == '[' || at[-1] == ',';
+}
+
 uint64_t estimate_request(struct slice json)
 {
 	struct walk w = {.at = json.data, .end = json.data + json.size, .samples = json.size >= SAMPLED_REQUEST_BYTES};
@@ -331,6 +343,8 @@ uint64_t estimate_request(struct slice json)
 			w.depth -= w.depth > 0;
 		else if (w.schemas && ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z')))
 			add(&w.runs, (unsigned char)c); /* numbers, true, false, null */
+		else if (w.counts)
+			w.tokens += begins_listed_number(&w);
 		w.at++;
 	}
 	end_run(&w.runs);

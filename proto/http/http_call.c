@@ -174,7 +174,7 @@ void http_call_start(struct http_client *client, struct http_call *call)
 	call->start_error = 0;
 	call->tls_cause = TLS_CAUSE_NONE;
 	call->connection = NULL;
-	call->retried = call->paused = call->reused_connection = false;
+	call->retried = call->paused = call->reused_connection = call->handed_over = false;
 	call->active = true;
 	list_init(&call->link);
 	timer_init(&call->timer, on_call_timer);
@@ -244,6 +244,7 @@ static bool retry(struct http_connection *c)
 	if (!call->reused_connection || call->retried || c->answered)
 		return false;
 	call->retried = true;
+	call->handed_over = false;
 	c->client->counts.retried++;
 	detach(call);
 	http_connection_close(c, true);

@@ -79,6 +79,7 @@ struct http_call {
 	uint64_t started_ns, sent_ns, head_received_ns;
 	uint32_t bytes_in;
 	bool reused_connection;
+	bool handed_over; /* to a connection, which may have sent it all before sent_ns says so */
 	enum tls_cause tls_cause;
 	/* The client's own. */
 	struct http_connection *connection;

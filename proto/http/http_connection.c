@@ -175,6 +175,7 @@ int http_connection_send(struct http_connection *c)
 	if (rc < 0)
 		return rc;
 	c->state = CONNECTION_BUSY;
+	call->handed_over = true;
 	c->answered = c->interim = c->head_done = false;
 	c->interim_count = 0;
 	c->send_error = 0;

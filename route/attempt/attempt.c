@@ -207,12 +207,6 @@ static struct http_timeouts timeouts_of(const struct attempt *attempt)
 		.total_ns = left_ns};
 }
 
-static uint64_t answer_bytes_max(const struct payload *payload)
-{
-	return payload->stream || payload_wants_binary(payload) ? UINT64_MAX
-								: payload->request->settings->http.max_body_bytes;
-}
-
 static bool send_written(struct attempt *attempt, int err)
 {
 	if (err) {
@@ -250,7 +244,7 @@ static bool send_request(struct attempt *attempt)
 		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
 			attempt->candidate->credential),
 		.timeouts = timeouts_of(attempt),
-		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, answer_bytes_max(attempt->payload)},
+		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, UINT64_MAX}, /* collect.c bounds a whole body */
 		.head = &attempt->head,
 		.user = attempt};
 	if (!attempt->http.origin)
@@ -359,9 +353,7 @@ void attempt_upload_grew(struct attempt *attempt)
 	http_call_push(&attempt->http);
 	if (upload_is_open(attempt->payload->upload))
 		return;
-	/* A field behind the recording may have asked for a stream. */
-	attempt->http.limits.max_body_bytes = answer_bytes_max(attempt->payload);
-	await_first_token(attempt);
+	await_first_token(attempt); /* a field behind the recording may have asked for a stream */
 	if (!(attempt->pauses & PAUSE_UPLOAD))
 		return;
 	attempt_resume(attempt, PAUSE_UPLOAD);

@@ -27,12 +27,12 @@ struct attempt_sink {
 	bool (*commit)(struct attempt *attempt);
 	/* Whole events in the client's dialect, or sound; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
-	/* Appends the JSON value of the answer's `x-llm-gateway` member. */
-	void (*summarize)(struct attempt *attempt, struct text *json);
+	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
 	/* After each event from options.meter_from_bytes of output on. False: the stream ends with reason "length". */
 	bool (*may_go_on)(struct attempt *attempt);
-	void (*served)(struct attempt *attempt); /* attempt->answer has what bytes() did not get */
-	void (*failed)(struct attempt *attempt); /* attempt->failure says why */
+	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* of one large event. False: it fails */
+	void (*served)(struct attempt *attempt);                 /* attempt->answer has what bytes() did not get */
+	void (*failed)(struct attempt *attempt);                 /* attempt->failure says why */
 };
 
 struct attempt_options {

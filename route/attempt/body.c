@@ -22,7 +22,7 @@ static void fail_gzip(struct attempt *attempt, int err)
 	if (err == -ENOMEM)
 		attempt_fail_memory(attempt);
 	else if (err == -E2BIG)
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is too large."));
+		attempt_fail_size(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is too large."));
 	else
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
 }

@@ -70,13 +70,20 @@ static bool make_room(struct attempt *attempt, size_t more_bytes)
 	return move_to_arena(attempt, capacity_for(&attempt->head, attempt->collected.body.size + more_bytes));
 }
 
+static void fail_size(struct attempt *attempt)
+{
+	attempt_fail_size(
+		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large: see http.max_body_bytes."));
+}
+
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
 {
 	struct collected *collected = &attempt->collected;
 	size_t size = collected->body.size + data.size;
+	uint64_t whole_bytes = attempt->head.has_length ? attempt->head.content_length : collected->before_bytes + size;
 
-	if (collected->before_bytes + size > attempt->request->settings->http.max_body_bytes) {
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large."));
+	if (whole_bytes > attempt->request->settings->http.max_body_bytes) {
+		fail_size(attempt);
 	} else if (collected->body.size == 0 && buffer && attempt->shard->borrowed_buffers < BUFFERS_KEPT_MAX) {
 		attempt->shard->borrowed_buffers++;
 		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
@@ -227,7 +234,16 @@ static int parse_body(struct attempt *attempt)
 	err = collect_parse(attempt, attempt->collected.body);
 	if (err == -EINVAL)
 		err = repair_body(attempt) < 0 ? -ENOMEM : collect_parse(attempt, attempt->collected.body);
+	if (err == -E2BIG || err == -ERANGE)
+		return -EFBIG;
 	return err && err != -ENOMEM ? -EPROTO : err;
+}
+
+static int read_parsed(struct attempt *attempt, struct reading *reading)
+{
+	if (!attempt->translates)
+		return read_passing(attempt, &reading->figures);
+	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
 }
 
 static int read_answer(struct attempt *attempt, struct reading *reading)
@@ -240,9 +256,10 @@ static int read_answer(struct attempt *attempt, struct reading *reading)
 	err = parse_body(attempt);
 	if (err)
 		return err;
-	if (!attempt->translates)
-		return read_passing(attempt, &reading->figures);
-	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
+	err = read_parsed(attempt, reading);
+	if (err < 0)
+		attempt->notes.error_body = chat_member_json(attempt->payload->json, 0, SLICE("error")).data != NULL;
+	return err;
 }
 
 static void take_usage(struct attempt *attempt, struct reading *reading)
@@ -348,7 +365,7 @@ static void fail(struct attempt *attempt, int err)
 	if (err == -ENODATA)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
 	else if (err == -EFBIG)
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large."));
+		fail_size(attempt);
 	else if (err == -EILSEQ)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
 	else

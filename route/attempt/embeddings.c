@@ -8,6 +8,7 @@
 #include "route/request/parameters.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 enum { BATCHES_MAX = 256, BATCH_TOKENS_MAX = 999999999 };
 
@@ -16,7 +17,8 @@ struct vectors {
 	struct embeddings batch;
 	/* Of the batches before. */
 	uint32_t count;
-	struct text text; /* as the client's answer lists them */
+	uint32_t answered; /* texts whose response was read: `count`, and the last batch's */
+	struct text text;  /* as the client's answer lists them */
 	uint64_t prompt_tokens;
 	bool usage_missing;
 };
@@ -35,6 +37,68 @@ int vectors_open(struct attempt *attempt)
 	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, model_of(attempt));
 	attempt->vectors->batch.base64 = embeddings_want_base64(attempt->payload->json);
 	return attempt->vectors->dialect != NULL;
+}
+
+/* Of the models whose documented batch, 2,048 texts, can pass the default bound. 0: it is none of them. */
+static uint64_t full_dimensions(struct slice model)
+{
+	static const struct {
+		struct slice name;
+		uint64_t dimensions;
+	} models[] = {{SLICE_INIT("text-embedding-3-large"), 3072}, {SLICE_INIT("text-embedding-3-small"), 1536},
+		{SLICE_INIT("text-embedding-ada-002"), 1536}};
+
+	for (size_t i = 0; i < sizeof(models) / sizeof(models[0]); i++)
+		if (slice_ends_with(model, models[i].name))
+			return models[i].dimensions;
+	return 0;
+}
+
+/* A list of numbers is the tokens of one text. */
+static uint64_t count_inputs(const struct json_parser *json)
+{
+	json_ref input = json_member(json, 0, SLICE("input"));
+
+	if (input == JSON_NONE || json_type(json, input) != JSON_ARRAY || !json_count(json, input))
+		return 1;
+	return json_type(json, json_first(json, input)) == JSON_NUMBER ? 1 : json_count(json, input);
+}
+
+/* The least that a vector takes of the response, so that nothing is refused that could be served. 0: unknown. */
+static uint64_t vector_bytes(const struct attempt *attempt)
+{
+	enum { ENTRY_BYTES = 46, NUMBER_BYTES = 11 }; /* {"object":"embedding","index":0,"embedding":""} 0.01234567, */
+	const struct json_parser *json = attempt->payload->json;
+	json_ref asked = json_member(json, 0, SLICE("dimensions"));
+	uint64_t dimensions = full_dimensions(model_of(attempt));
+	int64_t fewer;
+
+	if (!dimensions)
+		return 0;
+	if (chat_given(json, asked) && json_integer(json, asked, &fewer) && fewer > 0)
+		dimensions = MIN(dimensions, (uint64_t)fewer);
+	return ENTRY_BYTES +
+	       (attempt->vectors->batch.base64 ? dimensions * sizeof(float) * 4 / 3 : dimensions * NUMBER_BYTES);
+}
+
+int vectors_check_size(struct attempt *attempt)
+{
+	enum { MESSAGE_BYTES = 256 };
+	uint64_t each_bytes = vector_bytes(attempt), inputs = count_inputs(attempt->payload->json);
+	uint64_t max_bytes = attempt->request->settings->http.max_body_bytes;
+	struct text message;
+
+	if (inputs * each_bytes <= max_bytes)
+		return 0;
+	message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+	text_literal(&message, "The response would have at least ");
+	text_u64(&message, inputs * each_bytes);
+	text_literal(&message, " bytes, and http.max_body_bytes allows ");
+	text_u64(&message, max_bytes);
+	text_literal(&message, ". Send fewer texts in 'input', or ask the gateway's operator to raise that setting.");
+	if (message.full)
+		return -ENOMEM;
+	return chat_refuse(&attempt->payload->problem, SLICE("body_too_large"), text_slice(&message), SLICE("input"));
 }
 
 static int choose_batch(struct vectors *vectors, struct api_problem *problem)
@@ -114,11 +178,28 @@ int vectors_read_batch(struct attempt *attempt, struct usage *usage)
 	struct vectors *vectors = attempt->vectors;
 
 	*usage = usage_of_batch(attempt);
+	vectors->answered = vectors->count + vectors->batch.count;
 	vectors->usage_missing |= !usage->present;
 	vectors->prompt_tokens += usage->prompt_tokens;
 	usage->present = !vectors->usage_missing;
 	usage->prompt_tokens = vectors->prompt_tokens;
 	return vectors->count + vectors->batch.count < vectors->batch.input_count ? keep_batch(attempt) : 0;
+}
+
+void vectors_estimate_usage(struct attempt *attempt)
+{
+	const struct vectors *vectors = attempt->vectors;
+	const struct embeddings *batch = &vectors->batch;
+	uint64_t sent = attempt_may_be_billed(attempt) ? batch->first + batch->count : vectors->answered;
+	uint64_t untold = vectors->usage_missing ? sent : sent - vectors->answered, tokens;
+
+	if (!untold)
+		return;
+	attempt_estimate_prompt(attempt);
+	tokens = howmany(attempt->notes.prompt_estimate * untold, batch->input_count);
+	attempt->usage = (struct usage){.present = true,
+		.estimated = true,
+		.prompt_tokens = tokens + (vectors->usage_missing ? 0 : vectors->prompt_tokens)};
 }
 
 /* Many servers give numbers whatever was asked: clients that want base64 would take them for something else. */

@@ -211,6 +211,16 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
 }
 
+/* The memory of an event that is joined from many reads stays until the stream ends, so the sink has a say. */
+static void hold_pending(struct attempt *attempt, size_t bytes)
+{
+	if (attempt->options.sink->may_hold(attempt, bytes))
+		return;
+	attempt_fail_size(attempt, FAILURE_NO_MEMORY,
+		SLICE("Too many streams hold large events at once: see http.max_receiving_bytes and its shares. Try "
+		      "again in a moment."));
+}
+
 void events_data(struct attempt *attempt, struct slice data)
 {
 	bool messages = attempt->candidate->dialect->event_stream;
@@ -220,8 +230,13 @@ void events_data(struct attempt *attempt, struct slice data)
 		enum sse_result result =
 			messages ? next_message(attempt, &data, &event) : sse_next(&attempt->stream.sse, &data, &event);
 
-		if (result == SSE_MORE)
+		if (result == SSE_MORE) {
+			size_t pending_bytes = attempt->stream.sse.pending.size + attempt->stream.messages.pending.size;
+
+			if (pending_bytes > STREAM_EVENT_BYTES)
+				hold_pending(attempt, pending_bytes);
 			return;
+		}
 		if (result != SSE_EVENT)
 			fail_framing(attempt, result);
 		else if (event.error)

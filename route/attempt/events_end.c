@@ -6,8 +6,7 @@
 /* A caller can ask for an answer beyond the gateway's bounds, so that must not open a breaker. */
 void events_fail_size(struct attempt *attempt, struct slice message)
 {
-	attempt_fail(attempt, FAILURE_BROKEN_STREAM, message);
-	attempt->failure.only_this_call = true;
+	attempt_fail_size(attempt, FAILURE_BROKEN_STREAM, message);
 }
 
 void events_fail(struct attempt *attempt, int err)

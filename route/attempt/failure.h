@@ -47,6 +47,7 @@ struct failure {
 	uint32_t retry_after_s;
 	bool provider_fault;          /* it counts against the deployment's breaker */
 	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
+	bool too_large;               /* the response passed a bound of the gateway's */
 	bool all_models;              /* a rate limit is the whole credential's */
 	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
 	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
@@ -55,10 +56,10 @@ struct failure {
 const char *failure_kind_name(enum failure_kind kind);
 enum failure_kind failure_kind_of_status(unsigned status);
 
-/* Other candidates would refuse the request too. */
+/* Other candidates would refuse the request too, or send as large a response and bill it. */
 static inline bool failure_is_final(const struct failure *failure)
 {
-	return failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call;
+	return failure->too_large || (failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call);
 }
 
 struct slice failure_name(const struct failure *failure);

@@ -21,6 +21,7 @@ void attempt_frame(const struct attempt *attempt, struct slice members, struct c
 /* sink.c: the way to the sink. Where these give false or NULL data, the attempt has failed. */
 void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
 void attempt_fail_memory(struct attempt *attempt);
+void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
 void attempt_serve(struct attempt *attempt);
 bool sink_commit(struct attempt *attempt);
 bool sink_commit_stream(struct attempt *attempt);   /* and lets the opening events go */
@@ -65,10 +66,12 @@ int continuation_edit_chat(struct attempt *attempt, struct chat *chat);
 bool continuation_take_event(struct attempt *attempt, struct chat_event *event); /* false: the client has it */
 
 /* embeddings.c: the view holds the payload for the first two, and an answer for the others. */
-int vectors_open(struct attempt *attempt); /* 1: the provider has a dialect of its own; 0; -ENOMEM */
+int vectors_open(struct attempt *attempt);       /* 1: the provider has a dialect of its own; 0; -ENOMEM */
+int vectors_check_size(struct attempt *attempt); /* 0; -EINVAL with payload->problem; -ENOMEM */
 int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct text *body);
 int vectors_read_batch(struct attempt *attempt, struct usage *usage); /* 1: more texts are left; 0; -errno */
 bool vectors_need_encoding(struct attempt *attempt);
+void vectors_estimate_usage(struct attempt *attempt); /* adds the batches whose usage is not known */
 size_t vectors_kept_bytes(const struct attempt *attempt);
 int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
 

@@ -285,13 +285,16 @@ static int write_chat(struct attempt *attempt)
 
 static int write_embeddings(struct attempt *attempt)
 {
-	int foreign = vectors_open(attempt);
+	int foreign = vectors_open(attempt), err;
 	struct chat dropped;
 
 	if (foreign < 0)
 		return foreign;
 	attempt->translates = foreign;
-	return foreign ? write_anew(attempt, &dropped, NULL) : edit_body(attempt);
+	if (foreign)
+		return write_anew(attempt, &dropped, NULL);
+	err = vectors_check_size(attempt);
+	return err ? err : edit_body(attempt);
 }
 
 static int write_form(struct attempt *attempt)

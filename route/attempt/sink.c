@@ -23,6 +23,24 @@ void attempt_fail_memory(struct attempt *attempt)
 	attempt_fail(attempt, FAILURE_NO_MEMORY, SLICE_NONE);
 }
 
+/*
+ * The caller chooses the size of a response, so this says nothing about the provider. The provider has written all of
+ * it: the estimate takes the most text that the gateway would have read, which the output's limit then bounds.
+ */
+void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message)
+{
+	enum { UNREAD_BYTES_MAX = 1 << 20 }; /* more than any model writes; the rest would be images */
+	uint64_t unread_bytes = attempt->request->settings->http.max_body_bytes;
+
+	attempt_fail(attempt, kind, message);
+	if (attempt->head.status / 100 != 2)
+		return;
+	attempt->failure.only_this_call = attempt->failure.too_large = true;
+	attempt->recovery.possible = false;
+	if (payload_wants_text(attempt->payload))
+		attempt->output_bytes += unread_bytes < UNREAD_BYTES_MAX ? unread_bytes : UNREAD_BYTES_MAX;
+}
+
 void attempt_serve(struct attempt *attempt)
 {
 	assert(attempt_is_receiving(attempt) && attempt->committed);

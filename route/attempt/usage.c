@@ -4,6 +4,7 @@
 #include "proto/chat/estimate.h"
 #include "route/attempt/defaults.h"
 #include "route/attempt/media.h"
+#include "route/attempt/upload.h"
 #include "route/money/price_names.h"
 
 #include <errno.h>
@@ -72,7 +73,9 @@ void attempt_estimate_prompt(struct attempt *attempt)
 static uint64_t estimate_output(const struct attempt *attempt)
 {
 	uint64_t tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
-	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt)};
+	const struct model_settings *model = attempt->candidate->model;
+	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt),
+		model->max_output_tokens, model->context_window};
 
 	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
 		if (limits[i])
@@ -128,11 +131,50 @@ void attempt_count_partial_usage(struct attempt *attempt)
 	usage->present = true; /* final: it is not estimated again */
 }
 
+void attempt_count_unfinished_usage(struct attempt *attempt)
+{
+	if (attempt->vectors && attempt->translates && !attempt->committed)
+		vectors_estimate_usage(attempt);
+	else if (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large)
+		attempt_count_partial_usage(attempt);
+}
+
+/* An error in the provider's own words, as a status or inside a 2xx response. */
+static bool provider_told_error(const struct attempt *attempt)
+{
+	enum failure_kind kind = attempt->failure.kind;
+
+	if (attempt->http.head_received_ns && attempt->head.status / 100 != 2)
+		return true;
+	if (attempt->state != ATTEMPT_FAILED)
+		return false;
+	return attempt->notes.error_body || kind == FAILURE_STREAM_ERROR ||
+	       (kind >= FAILURE_REFUSED_REQUEST && kind <= FAILURE_STATUS);
+}
+
+static bool timed_out(enum failure_kind kind)
+{
+	return kind == FAILURE_HEAD_TIMEOUT || kind == FAILURE_FIRST_TOKEN_TIMEOUT || kind == FAILURE_TOTAL_TIMEOUT;
+}
+
+bool attempt_may_be_billed(const struct attempt *attempt)
+{
+	if (attempt->payload->api == API_COUNT_TOKENS || upload_is_open(attempt->payload->upload) ||
+		provider_told_error(attempt))
+		return false;
+	if (attempt->state != ATTEMPT_FAILED)
+		return attempt->http.handed_over || attempt_reached_provider(attempt);
+	/* A provider that hangs up without a response has given the request up itself. */
+	return attempt->http.head_received_ns || (attempt->http.sent_ns && timed_out(attempt->failure.kind));
+}
+
 /* A stream's first event may count the prompt already. That is no bill, if an error follows before any output. */
 bool attempt_failure_is_billed(const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 
+	if (attempt_may_be_billed(attempt))
+		return true;
 	if (!usage->present)
 		return has_items(attempt);
 	return !attempt->payload->stream || attempt->failure.kind == FAILURE_BAD_ANSWER ||

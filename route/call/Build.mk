@@ -6,7 +6,7 @@ obj-y += keep.o limit_refusal.o limits.o output.o plan.o plan_refusal.o price.o 
 obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_hooks.o guard_request.o guard_work.o
 obj-y += receipt_error.o
-obj-y += side_cost.o side_models.o thread.o
+obj-y += side_cost.o side_models.o thread.o unfinished.o
 obj-y += embedding.o semantic.o semantic_verify.o
 # What a call notes for a replay.
 obj-y += levels.o recall.o

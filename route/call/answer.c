@@ -1,6 +1,7 @@
 /* The steps that decide a call's outcome and make its answer ready, and the one that sends it behind the receipt. */
 #include "route/call/guard.h"
 #include "route/call/internal.h"
+#include "route/call/unfinished.h"
 
 #include <assert.h>
 
@@ -108,6 +109,8 @@ enum call_step step_fail(struct call *call)
 enum call_step step_abandon(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN);
+	if (unfinished_await_usage(call))
+		return CALL_AWAIT;
 	call->outcome = OUTCOME_ABANDONED;
 	attempts_cancel(call);
 	return CALL_RECEIPT;
@@ -133,6 +136,8 @@ enum call_step step_answer(struct call *call)
 
 	assert(call->outcome != OUTCOME_OPEN);
 	relay_stop_keepalive(call);
+	if (call->body.usage_wait)
+		unfinished_end(call);
 	if (call->outcome == OUTCOME_ABANDONED)
 		return CALL_NEXT;
 	if (call->outcome == OUTCOME_SERVED && call->receipt_lost)

@@ -9,6 +9,7 @@
 #include "route/call/levels.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"
+#include "route/call/unfinished.h"
 
 #include <assert.h>
 
@@ -54,9 +55,8 @@ void attempts_cancel(struct call *call)
 		attempt = rival;
 	keep_only(call, attempt);
 	/* Embeddings have the usage of their earlier batches while they wait for the next. */
-	if (call->outcome == OUTCOME_ABANDONED &&
-		(attempt->usage.present || (attempt_is_receiving(attempt) && attempt->head.status / 100 == 2)))
-		bill_charge(call, attempt);
+	if (call->outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
+		unfinished_charge(call, attempt);
 	attempt_cancel(attempt, FLEET_ABANDONED);
 }
 
@@ -105,6 +105,11 @@ static bool on_may_go_on(struct attempt *attempt)
 	return budget_meter_stream(attempt->options.user, attempt);
 }
 
+static bool on_may_hold(struct attempt *attempt, size_t bytes)
+{
+	return body_hold(attempt->options.user, bytes);
+}
+
 static void on_ended(struct attempt *attempt)
 {
 	struct call *call = attempt->options.user;
@@ -121,6 +126,7 @@ static const struct attempt_sink sink = {
 	.bytes = on_bytes,
 	.summarize = on_summarize,
 	.may_go_on = on_may_go_on,
+	.may_hold = on_may_hold,
 	.served = on_ended,
 	.failed = on_ended,
 };
@@ -381,8 +387,8 @@ static enum call_step after_content(struct call *call, struct attempt *attempt)
 	if (attempt->recovery.possible)
 		return continue_stream(call, attempt);
 	if (attempt->output_bytes || !attempt->options.continues)
-		bill_charge(call, attempt);
-	return give_up(call);
+		unfinished_charge(call, attempt);
+	return call->body.usage_wait ? CALL_ABANDON : give_up(call);
 }
 
 static enum call_step before_content(struct call *call, struct attempt *attempt)
@@ -391,9 +397,11 @@ static enum call_step before_content(struct call *call, struct attempt *attempt)
 	struct attempt *other;
 
 	if (attempt_failure_is_billed(attempt)) {
-		bill_charge_earlier(call, attempt);
+		unfinished_charge_earlier(call, attempt);
 		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
 	}
+	if (call->body.usage_wait)
+		return CALL_ABANDON;
 	if (failure_is_final(&attempt->failure) && !attempt->unwritten) {
 		keep_only(call, attempt);
 		return give_up(call);
@@ -411,7 +419,7 @@ enum call_step step_attempt_ended(struct call *call)
 	struct attempt *attempt = call->attempts.ended;
 
 	if (attempt->state == ATTEMPT_SERVED)
-		return CALL_NEXT;
+		return call->body.usage_wait ? unfinished_take_usage(call) : CALL_NEXT;
 	assert(attempt->state == ATTEMPT_FAILED);
 	note_failure(call, attempt);
 	if (call->relay.first_content_ns)

@@ -70,6 +70,11 @@ enum call_step body_count(struct call *call, size_t bytes)
 	return CALL_NEXT;
 }
 
+bool body_hold(struct call *call, size_t bytes)
+{
+	return bytes <= call->body.counted_bytes || body_count(call, bytes) == CALL_NEXT;
+}
+
 void body_uncount(struct call *call)
 {
 	struct body_shard *all = &call->shard->bodies;

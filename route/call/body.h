@@ -33,6 +33,7 @@ struct side_bound {
 
 struct call_body {
 	uint64_t counted_bytes, address_id;
+	struct usage_wait *usage_wait; /* which keeps the body after the client has left; NULL: none. unfinished.c */
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;
@@ -43,6 +44,8 @@ struct call_body {
 
 /* So many bytes of the body are there. CALL_NEXT, or CALL_REFUSE. */
 enum call_step body_count(struct call *call, size_t bytes);
+/* The same for what a call holds later, until it is freed. False: there is no room. */
+bool body_hold(struct call *call, size_t bytes);
 void body_uncount(struct call *call);
 
 /* The work of two steps, which explain.c does too: read.c, plan.c. plan_candidates() follows them. */

@@ -12,6 +12,7 @@ int call_shard_init(struct call_shard *shard)
 {
 	shard->steps = call_steps;
 	revocation_init(&shard->revocation);
+	list_init(&shard->usage_waits);
 	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
 	shard->bodies.by_address.seed = shard->bodies.by_workspace.seed;
 	shard->terms = analysis_terms_make();

@@ -28,7 +28,7 @@ struct refusal_slot {
 	uint32_t status, second, count;
 };
 
-/* Bytes of bodies that are not parsed yet: body.c. */
+/* Bytes of bodies that are not parsed yet, and of large events of streams: body.c. */
 struct body_shard {
 	uint64_t bytes;
 	struct tally by_workspace, by_address;
@@ -55,11 +55,16 @@ struct call_shard {
 	struct revocation revocation;
 	struct attempt_shard attempts;
 	struct body_shard bodies;
+	struct list usage_waits; /* of calls whose clients have left: unfinished.c */
+	bool aborting;
 };
 
 /* Of zeroed memory; `worker` is the caller's to fill in. -ENOMEM, and it has to be finished all the same. */
 int call_shard_init(struct call_shard *shard);
 void call_shard_fini(struct call_shard *shard);
+
+/* Before the server is aborted: no call waits any longer without a client. */
+void call_shard_abort(struct call_shard *shard);
 
 /* revocation.c: calls end with their key. `current` stays valid until the next change. */
 void revocation_init(struct revocation *revocation);

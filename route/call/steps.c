@@ -45,7 +45,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* The next candidate that has time, money and room at its credential is called. */
 	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
-	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL)},
+	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL) | TO(ABANDON)},
 	/* The cost is final. The answer, or a stream's end, is made ready and held. */
 	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
 	/* The client's answer is screened and gets masked values back. The cache takes the attempt's own. */
@@ -65,7 +65,8 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* A large body was work, so its refusal counts in the limits first. */
 	[CALL_REFUSE] = {step_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS)},
 	[CALL_FAIL] = {step_fail, NULL, TO(RECEIPT)},
-	[CALL_ABANDON] = {step_abandon, NULL, TO(RECEIPT)},
+	/* Its client has left. It may wait on for the provider's usage. */
+	[CALL_ABANDON] = {step_abandon, NULL, TO(RECEIPT) | TO(AWAIT)},
 	/* Its key has ended. */
 	[CALL_CUT] = {step_cut, NULL, TO(REFUSE) | TO(FAIL)},
 };

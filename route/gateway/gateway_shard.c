@@ -222,6 +222,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 
 void gateway_shard_abort(struct gateway_shard *gs)
 {
+	call_shard_abort(&gs->calls);
 	if (gs->gateway->services.residency)
 		residency_abort(gs->gateway->services.residency, gs->shard);
 	if (!http_server_idle(gs->server))

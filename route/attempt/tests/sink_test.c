@@ -59,6 +59,13 @@ static void on_served(struct attempt *from)
 	capture(heard.rest, from->answer.last);
 }
 
+static bool on_may_hold(struct attempt *from, size_t bytes)
+{
+	(void)from;
+	(void)bytes;
+	return true;
+}
+
 static void on_failed(struct attempt *from)
 {
 	hear(from, "failed");
@@ -104,6 +111,7 @@ static bool launch(const char *model, struct attempt_options options)
 		.bytes = on_bytes,
 		.summarize = on_summarize,
 		.may_go_on = on_may_go_on,
+		.may_hold = on_may_hold,
 		.served = on_served,
 		.failed = on_failed};
 

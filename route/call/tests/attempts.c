@@ -166,6 +166,31 @@ SPEC(a_client_that_leaves_during_an_error_pays_nothing)
 	assert_int_equal(storage.receipt.provider_cost_nusd, 0);
 }
 
+SPEC(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts)
+{
+	for (int aborts = 0; aborts < 2; aborts++) {
+		chat("rich", CHAT("solo"));
+		owner_replies();
+		provider_head(0, 200, "application/json");
+		client_close();
+		assert_went(CALL_ABANDON, CALL_AWAIT);
+		assert_false(upstreams[0].cancelled);
+		if (aborts) {
+			call_shard_abort(&calls);
+		} else {
+			provider_sends(0,
+				"{\"choices\":[{\"message\":{\"content\":\"Hi\"},\"finish_reason\":\"stop\"}],"
+				"\"usage\":{\"prompt_tokens\":5,\"completion_tokens\":200}}");
+			provider_ends(0);
+		}
+		advance_ms(1);
+		assert_int_equal(storage.receipt.status, 499);
+		assert_int_equal(storage.receipt.tokens_estimated, aborts);
+		assert_int_equal(storage.receipt.completion_tokens, aborts ? 0 : 200);
+	}
+	calls.aborting = false;
+}
+
 SPEC(no_kind_of_json_passes_as_sound)
 {
 	post("/v1/audio/speech", "free", "", SPEECH);
@@ -181,6 +206,7 @@ int attempts_tests(void)
 		TEST(a_refused_request_is_not_tried_again),
 		TEST(a_client_that_leaves_pays_for_what_came),
 		TEST(a_client_that_leaves_during_an_error_pays_nothing),
+		TEST(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts),
 		TEST(an_answer_that_cannot_be_rewritten_is_paid_for),
 		TEST(no_kind_of_json_passes_as_sound),
 		TEST(a_slow_client_holds_back_its_provider),

@@ -207,10 +207,11 @@ const tests = {
     ["codex", "billed-failure", { status: 502, tokens: [7, 3], usd: 0.000013 }],
     ["gemini", "malformed-call", { status: 502, tokens: [7, 0], usd: 0.000007 }],
   ]),
-  "one that it did not count is free": everyWay([
-    ...["done-only", "status-500"].map((option) => ["own", option, { status: 502, tokens: [0, 0], usd: 0, source: null }]),
+  "one that it did not count costs an estimate, unless it is an error": everyWay([
+    ["own", "done-only", { status: 502, estimated: true, source: "configured" }],
+    ["own", "status-500", { status: 502, tokens: [0, 0], usd: 0, source: null }],
   ]),
-  async "so is a stream that fails behind its count of the prompt"(world) {
+  async "a stream whose provider reports an error behind its count of the prompt is free"(world) {
     check(await call(world, "sonnet", "error-first", { target: MESSAGES, stream: true }), { status: 503, usd: 0 });
   },
   "the attempt that then serves comes on top": everyWay([["rescued", "", { tokens: [14, 46], usd: 0.046 }]]),
@@ -273,7 +274,7 @@ const batchTests = {
     check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("text"))), { tokens: [193, 0], usd: 0.000193 });
     check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("fail"))), { status: 400, tokens: [192, 0], usd: 0.000192 });
   },
-  async "so are those before the client leaves"(world) {
+  async "so are those before the client leaves, and the one under way by estimate"(world) {
     const leaving = new AbortController();
     const left = assert.rejects(fetch(`${world.base}/v1/embeddings`, { method: "POST", signal: leaving.signal,
       headers: { authorization: `Bearer ${KEY}`, "content-type": "application/json" }, body: JSON.stringify(threeBatches("stall")) }));
@@ -281,7 +282,7 @@ const batchTests = {
     leaving.abort();
     await left;
     const receipt = await eventually(async () => (await world.admin("GET", "/admin/receipts")).data.find(({ status }) => status === 499), "the receipt");
-    check({ text: "", ...receipt }, { status: 499, tokens: [192, 0], usd: 0.000192 });
+    check({ text: "", ...receipt }, { status: 499, tokens: [194, 0], usd: 0.000194, estimated: true });
   },
 };
 
