@@ -54,7 +54,7 @@ enum tongue_name {
 	TONGUES
 };
 
-enum { MODEL_ONE, MODEL_TWO, MODEL_BOTH, MODEL_EMBED, MODEL_MODERATE, MODELS };
+enum { MODEL_ONE, MODEL_TWO, MODEL_BOTH, MODEL_EMBED, MODEL_MODERATE, MODEL_HOSTED /* of hostile.h */, MODELS };
 enum { PROVIDERS = 2, ID_BYTES = 4 + 26 };
 
 struct figures { /* tokens */
@@ -84,6 +84,9 @@ enum call_outcome {
 	OUTCOME_LEFT,   /* the client went away */
 };
 
+/* What a call of the hostile workspace tries: hostile.h. */
+enum abuse { ABUSE_NONE, ABUSE_HUGE, ABUSE_LEAVE, ABUSES };
+
 struct call {
 	uint32_t id;
 	enum call_kind kind;
@@ -92,6 +95,8 @@ struct call {
 	bool include_usage, chain;
 	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
 	bool of_other;             /* workspace */
+	enum abuse abuse;
+	size_t text_bytes;
 	/* As the client saw it. */
 	enum call_outcome outcome;
 	bool sent_whole; /* all of the request was given to the network */

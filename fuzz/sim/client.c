@@ -7,6 +7,7 @@
 #include "core/kconfig.h"
 #include "fuzz/sim/answer.h"
 #include "fuzz/sim/gate.h"
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/invariants.h"
 #include "fuzz/sim/line.h"
 #include "fuzz/sim/race.h"
@@ -240,6 +241,8 @@ static enum misdeed draw_misdeed(struct client *client, const struct call *call,
 	struct scenario *s = client->scenario;
 	enum misdeed misdeed;
 
+	if (call->abuse == ABUSE_LEAVE)
+		return chance(s, 16384) ? MISDEED_LEAVE_AT_BYTES : MISDEED_LEAVE_LATER;
 	if (call_is_stream(call) && s->terms.flood && chance(s, 32768))
 		return MISDEED_READ_SLOWLY;
 	if (!chance(s, s->terms.mischief))
@@ -305,11 +308,20 @@ static void on_conduct(struct sim_event *event)
 	}
 }
 
+static struct call *add_call(struct client *client)
+{
+	struct scenario *s = client->scenario;
+	struct call *call = s->terms.hostile ? hostile_add_call(s, client->index) : NULL;
+
+	if (call)
+		return call;
+	return book_call_add(&s->book, is_race(s) ? race_draw_kind(s, last_of(client)) : request_draw_kind(s));
+}
+
 static bool ask_one(struct client *client, bool last, struct bytes *bytes)
 {
 	struct scenario *s = client->scenario;
-	enum call_kind kind = is_race(s) ? race_draw_kind(s, last_of(client)) : request_draw_kind(s);
-	struct call *call = book_call_add(&s->book, kind);
+	struct call *call = add_call(client);
 	const char *about = "";
 
 	if (call->kind == CALL_RECEIPT && (!client->found || s->book.calls[client->found].gate != client->gate))
@@ -338,7 +350,7 @@ static bool ask_one(struct client *client, bool last, struct bytes *bytes)
 static void ask(struct client *client)
 {
 	struct scenario *s = client->scenario;
-	unsigned count = !is_race(s) && chance(s, 5000) ? (unsigned)pick(s, 2, PIPELINE_MAX) : 1;
+	unsigned count = !is_race(s) && !s->terms.hostile && chance(s, 5000) ? (unsigned)pick(s, 2, PIPELINE_MAX) : 1;
 	struct bytes bytes = {0};
 	struct call *first;
 

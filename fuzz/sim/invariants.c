@@ -5,6 +5,7 @@
 
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/client.h"
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/request.h"
@@ -382,6 +383,8 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 
 	if (call->status == 503 && (s->was_full || gate_was_disturbed(s, call)))
 		return true;
+	if (call_is_hostile(s, call) && call_is_served(call))
+		return call->status == 402 || call->status == 503 || /* hostile_check_call() judges a closed model */ (call->status == 502 && call->abuse != ABUSE_LEAVE && call->abuse != ABUSE_NONE);
 	if (call->status == 408)
 		return scenario_is_held_up(s) || call->spoilt;
 	if (call->status == 402 && t->budget_nusd && call->attempt_count == 0)
@@ -433,6 +436,8 @@ void invariants_call_whole(struct scenario *s, const struct call *call)
 {
 	unsigned expected = request_expected_status(call->kind);
 
+	if (s->terms.hostile)
+		hostile_check_call(s, call);
 	check_time(s, call);
 	if (call->attempt_count > 1)
 		look_at_upstreams_of(s, call);
@@ -444,6 +449,8 @@ void invariants_call_whole(struct scenario *s, const struct call *call)
 void invariants_call_left(struct scenario *s, const struct call *call)
 {
 	if (s->terms.repeats) /* others may wait for its answer */
+		return;
+	if (s->terms.budget_nusd && !call_is_stream(call)) /* the gateway waits for the usage */
 		return;
 	/* Else the gateway may not read on, and so not hear of it, before it has answered the first. */
 	if (!call->pipelined)

@@ -3,8 +3,11 @@
 
 #include <stdlib.h>
 
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/tongue.h"
+
+enum { HUGE_EVENT_BYTES = 260 << 10 }; /* the gateway takes 256 KiB, whatever its bound of bodies */
 
 enum day {
 	DAY_GOOD,
@@ -53,6 +56,10 @@ static void draw_figures(struct scenario *s, const struct call *call, struct att
 		race_draw_figures(s, call, f);
 		return;
 	}
+	if (call_is_hostile(s, call)) {
+		hostile_draw_figures(s, call, f);
+		return;
+	}
 	f->prompt = (int64_t)pick(s, 1, s->terms.budget_nusd ? 30 : 5000);
 	f->completion = (int64_t)pick(s, 1, s->terms.budget_nusd ? 500 : 2000);
 	if (call->output_max && f->completion > call->output_max)
@@ -70,7 +77,7 @@ static void draw_figures(struct scenario *s, const struct call *call, struct att
 /* Most are credible. */
 static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 {
-	attempt->usage_known = is_race(s) || !chance(s, 3000);
+	attempt->usage_known = is_race(s) || s->terms.hostile || !chance(s, 3000);
 	if (attempt->usage_known)
 		return USAGE_WHOLE;
 	if (chance(s, 32768))
@@ -93,6 +100,8 @@ static void unary_body(struct scenario *s, const struct call *call, struct attem
 
 	attempt->deltas = 1;
 	attempt->delta_bytes = (unsigned)pick(s, 1, long_answer ? 60000 : 800);
+	if (call->abuse == ABUSE_HUGE)
+		attempt->delta_bytes = BODY_MAX_BYTES;
 	told = draw_told(s, call, attempt);
 	tongue_of(s, call, attempt)->write_answer(&body->bytes, &told);
 	end_piece(body);
@@ -121,6 +130,10 @@ static void stream_body(
 		attempt->deltas = (unsigned)pick(s, 100, 200);
 		attempt->delta_bytes =
 			tongue->repeats ? 150 : 8000; /* its last event would be larger than any may be */
+	}
+	if (call->abuse == ABUSE_HUGE) {
+		attempt->deltas = 1;
+		attempt->delta_bytes = HUGE_EVENT_BYTES;
 	}
 	error_at = (unsigned)pick(s, 0, attempt->deltas);
 	told = draw_told(s, call, attempt);
@@ -330,6 +343,8 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 		return;
 	}
 	plan->delay_ns = pick(s, 0, chance(s, s->terms.hedge_percent ? 12000 : 4000) ? 500 * NS_PER_MS : 5 * NS_PER_MS);
+	if (call->abuse == ABUSE_LEAVE)
+		plan->delay_ns += pick(s, 0, 30 * NS_PER_MS);
 	if (s->terms.hedge_percent)
 		plan->delay_ns *= 1 + 3 * attempt->provider; /* one is slow */
 	if (chance(s, 24000)) {

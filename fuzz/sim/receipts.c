@@ -2,6 +2,7 @@
 #include "fuzz/sim/invariants.h"
 
 #include "fuzz/sim/bill.h"
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "store/kv.h"
@@ -110,6 +111,8 @@ static void check(struct scenario *s, const struct gate *gate, const struct rece
 	if (call->gate != gate->index || !same_id(call, receipt))
 		WRONG(s, "call %u (%s, got %u, outcome %d): its receipt (%u) is another request's", call->id,
 			call_kind_name(call->kind), call->status, call->outcome, receipt->status);
+	if (call_is_hostile(s, call))
+		hostile_check_receipt(s, call, receipt);
 	bill_check(s, call, receipt);
 	if (call->outcome != OUTCOME_WHOLE)
 		return;

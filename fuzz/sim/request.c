@@ -1,6 +1,7 @@
 /* See request.h. */
 #include "fuzz/sim/request.h"
 
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/tongue.h"
@@ -88,6 +89,8 @@ static const char *draw_model(struct scenario *s, struct call *call)
 {
 	if (call->kind == CALL_UNKNOWN_MODEL)
 		return "sim/wto";
+	if (call_is_hostile(s, call))
+		return model_terms[call->model].id;
 	if (call->kind == CALL_NOT_ALLOWED)
 		call->model = MODEL_ONE;
 	else if (call->kind == CALL_EMBEDDING)
@@ -139,6 +142,7 @@ static void write_body(struct scenario *s, struct call *call, struct bytes *json
 	bool subject_first = chance(s, 32768);
 
 	call->include_usage = call_is_stream(call) && tongue->usage_is_asked && chance(s, 20000);
+	call->text_bytes = text_bytes;
 	call->chain = !is_race(s) && call_is_served(call) && call->kind < CALL_EMBEDDING && chance(s, 6000);
 	bytes_print(json, "{\"model\":\"%s\"%s", draw_model(s, call), tongue->besides);
 	if (subject_first) {
@@ -155,6 +159,8 @@ static void write_body(struct scenario *s, struct call *call, struct bytes *json
 		bytes_add(json, SLICE(",\"temperature\":0.25,\"x-routing-hints\":{\"priority\":\"cost\"}"));
 	if (is_race(s))
 		race_write_output(s, call, json);
+	if (call_is_hostile(s, call))
+		bytes_print(json, ",\"max_tokens\":%u", HOSTILE_OUTPUT_TOKENS);
 	if (!subject_first) {
 		bytes_add(json, SLICE(","));
 		write_subject(call, text_bytes, json);
@@ -199,11 +205,14 @@ static void write_deposit(struct scenario *s, const struct call *call, struct by
 {
 	struct bytes body = {0};
 
-	race_write_deposit(s, call, &body);
+	if (call_is_hostile(s, call))
+		hostile_write_admin_body(call, &body);
+	else
+		race_write_deposit(s, call, &body);
 	bytes_print(bytes,
-		"POST /admin/workspaces/default/deposits HTTP/1.1\r\nHost: gate\r\nAuthorization: Bearer %s\r\n"
+		"POST /admin/workspaces/%s/deposits HTTP/1.1\r\nHost: gate\r\nAuthorization: Bearer %s\r\n"
 		"Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-		MASTER_KEY, body.size);
+		call->of_other ? "other" : "default", MASTER_KEY, body.size);
 	bytes_add(bytes, bytes_slice(&body));
 	bytes_free(&body);
 }

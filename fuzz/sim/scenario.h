@@ -54,6 +54,7 @@ struct terms {
 	bool client_tls, provider_tls;
 	bool mixed;   /* chats alone, of clients of all dialects */
 	bool repeats; /* repeats.h */
+	bool hostile; /* hostile.h */
 	enum tongue_name provider_tongues[PROVIDERS];
 	bool crashes, drains, reloads, full_disks, bad_names, outages, clock_steps;
 	/* Configuration. */
@@ -98,6 +99,10 @@ struct scenario {
 		unsigned refused_money; /* calls */
 		unsigned deposits;      /* sent */
 	} race;
+	struct {
+		bool deposited;
+		int64_t spent_nusd; /* by the receipts that were read so far */
+	} hostile;
 	uint64_t ended_ns;
 	/* The first invariant that was broken, by name. */
 	const char *broken;

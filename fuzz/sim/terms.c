@@ -6,6 +6,7 @@
 #include "fuzz/sim/certificates.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/gate.h"
+#include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/request.h"
@@ -23,6 +24,7 @@ const struct model_terms model_terms[MODELS] = {
 	[MODEL_BOTH] = {"sim/both", {"both-at-0", "both-at-1"}, 100000, 100000, 400000},
 	[MODEL_EMBED] = {"sim/embed", {NULL, "embed-at-1"}, 20000, 20000, 0},
 	[MODEL_MODERATE] = {"sim/moderate", {"moderate-at-0", NULL}, 0, 0, 0},
+	[MODEL_HOSTED] = {"sim/hosted", {NULL, "hosted-at-1"}, 3000000, 3000000, 15000000},
 };
 
 int64_t scenario_cost_nusd(const struct scenario *s, unsigned model, const struct figures *f)
@@ -62,8 +64,10 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 	bytes_print(yaml, "  - name: p%u\n    kind: %s\n    base_url: %s://%s\n    credentials: [{ name: first, ",
 		index, tongue->kind, t->provider_tls ? "https" : "http", where);
 	print_credential(t, yaml, tongue, index, 'a');
-	bytes_print(yaml, "%s, weight: 3 }, { name: second, ", t->calls_at_once ? LIMITS_OF_CREDENTIAL : "");
-	print_credential(t, yaml, tongue, index, 'b');
+	if (!t->hostile) { /* where a second one would hide an open breaker */
+		bytes_print(yaml, "%s, weight: 3 }, { name: second, ", t->calls_at_once ? LIMITS_OF_CREDENTIAL : "");
+		print_credential(t, yaml, tongue, index, 'b');
+	}
 	bytes_print(yaml, " }]\n    timeouts: { connect_ms: %u, first_token_ms: %u, idle_ms: %u, total_ms: %u",
 		t->connect_ms, t->first_token_ms, t->idle_ms, t->total_ms);
 	if (t->head_ms)
@@ -142,13 +146,18 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 	print_provider(s, 0, "provider.sim:8000/v1", yaml);
 	print_provider(s, 1, "10.0.2.2:8000/v1", yaml);
 	print_models(&t->race, yaml);
+	if (t->hostile)
+		bytes_add(yaml, SLICE("  - { id: sim/hosted, hosted: true, provider: p1, upstream_model: hosted-at-1, "
+				      "price: { input: 3, output: 15 } }\n"));
 	bytes_print(yaml, "workspaces: [{ id: default, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
 	if (t->budget_nusd && !t->race.on)
 		bytes_print(yaml, ", budget: { daily_usd: %lld.%09lld, reserve_output_tokens: %u }",
 			(long long)(t->budget_nusd / 1000000000), (long long)(t->budget_nusd % 1000000000),
 			SIM_OUTPUT_RESERVED);
-	if (t->repeats)
+	if (t->repeats || t->hostile)
 		bytes_print(yaml, " }, { id: other, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
+	if (t->hostile)
+		hostile_print_workspace(s, yaml);
 	bytes_print(yaml, " }]\n");
 	print_routing(t, yaml);
 	if (t->race.on)
@@ -157,6 +166,8 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 		print_keys(t, yaml);
 	if (t->repeats)
 		repeats_print_cache(s, yaml);
+	if (t->hostile)
+		bytes_add(yaml, SLICE("  - { name: other, secret: " KEY_OF_OTHER ", workspace: other }\n"));
 }
 
 /* ---- What is drawn at the start ---- */
@@ -369,7 +380,9 @@ void terms_draw(struct scenario *s)
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= REPEATS_FROM)
+	if (s->seed >= HOSTILE_FROM)
+		hostile_draw(s);
+	else if (s->seed >= REPEATS_FROM)
 		repeats_draw(s);
 	else if (s->seed >= RACES_FROM)
 		race_draw(s);
