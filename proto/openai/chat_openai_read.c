@@ -156,8 +156,10 @@ static int read_random_seed(struct chat_reading *r, json_ref value)
 
 static int read_logprobs(struct chat_reading *r, json_ref value)
 {
-	if (json_type(r->p, value) == JSON_TRUE)
-		chat_need(r->chat, CHAT_LOGPROBS, SLICE("logprobs"));
+	if (json_type(r->p, value) != JSON_TRUE)
+		return 0;
+	chat_need(r->chat, CHAT_LOGPROBS, SLICE("logprobs"));
+	chat_drop(r->chat, SLICE("logprobs")); /* no translation has them */
 	return 0;
 }
 

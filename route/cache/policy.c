@@ -79,6 +79,33 @@ void cache_policy_restrict(struct cache_policy *policy, struct slice directives)
 	}
 }
 
+static bool is_true(const struct json_parser *json, json_ref controls, struct slice name)
+{
+	json_ref value = json_member(json, controls, name);
+
+	return value != JSON_NONE && json_type(json, value) == JSON_TRUE;
+}
+
+static uint64_t lowered(uint64_t seconds, const struct json_parser *json, json_ref controls, struct slice name)
+{
+	json_ref value = json_member(json, controls, name);
+	double given;
+
+	if (value == JSON_NONE || !json_number(json, value, &given) || given >= (double)seconds)
+		return seconds;
+	return given > 0 ? (uint64_t)given : 0;
+}
+
+bool cache_policy_control(struct cache_policy *policy, const struct json_parser *json, json_ref controls)
+{
+	policy->settings.ttl_s = lowered(policy->settings.ttl_s, json, controls, SLICE("ttl"));
+	policy->max_age_s = lowered(policy->max_age_s, json, controls, SLICE("s-maxage"));
+	policy->max_age_s = lowered(policy->max_age_s, json, controls, SLICE("s-max-age"));
+	if (is_true(json, controls, SLICE("no-cache")))
+		policy->max_age_s = 0;
+	return policy->settings.ttl_s && !is_true(json, controls, SLICE("no-store"));
+}
+
 static bool names_model(const char *pattern, const struct model_settings *model)
 {
 	const char *slash = strrchr(model->id, '/');

@@ -2,6 +2,7 @@
 #ifndef ROUTE_CACHE_POLICY_H
 #define ROUTE_CACHE_POLICY_H
 
+#include "proto/json/json.h"
 #include "core/slice.h"
 #include "route/types/cache.h"
 #include "route/types/model.h"
@@ -22,6 +23,9 @@ void cache_policy_resolve(struct cache_policy *policy);
 
 /* The value of one Cache-Control header. */
 void cache_policy_restrict(struct cache_policy *policy, struct slice directives);
+
+/* Applies the object `cache` of a request's body, as LiteLLM defines it. False: the response is not to be stored. */
+bool cache_policy_control(struct cache_policy *policy, const struct json_parser *json, json_ref controls);
 
 bool cache_policy_excludes(const struct cache_policy *policy, const struct model_settings *model);
 

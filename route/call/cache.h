@@ -16,7 +16,8 @@ struct call_cache {
 	struct cache_access access;
 	const struct model_settings *asked; /* NULL: `auto` */
 	struct cache_key key, context;
-	struct slice question; /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
+	struct slice question;   /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
+	struct slice name_space; /* JSON, in the client's body: a part of the key. NULL data: none */
 	bool reads, writes, wants_json;
 	uint32_t version;              /* of the key, before it was looked up */
 	struct cache_read *read;       /* the latest */

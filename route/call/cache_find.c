@@ -2,6 +2,7 @@
 #include "route/call/cache.h"
 
 #include "core/clock.h"
+#include "proto/json/json_arena.h"
 #include "route/call/internal.h"
 #include "route/call/shadow.h"
 #include "route/kept/conversation.h"
@@ -83,6 +84,8 @@ static bool read_request(struct call *call, struct call_cache *cache)
 		describe_model(call, cache->asked, &model);
 	else
 		describe_ranking(&call->choice, &model);
+	if (cache->name_space.data)
+		add_line(call, &model, cache->name_space);
 	caller.model = text_slice(&model);
 	if (call->endpoint)
 		caller.endpoint = call->endpoint->name;
@@ -115,11 +118,35 @@ static enum call_step bypass(struct call *call)
 	return CALL_PLAN;
 }
 
+/* LiteLLM's clients say in the member `cache` what others say in Cache-Control. It is not meant for the provider. */
+static bool take_controls(struct call *call, struct call_cache *cache)
+{
+	struct payload *payload = &call->payload;
+	json_ref controls = json_member(payload->json, 0, SLICE("cache"));
+	struct json_edits edits;
+	struct slice body;
+
+	if (controls == JSON_NONE || json_type(payload->json, controls) != JSON_OBJECT)
+		return true;
+	cache->writes &= cache_policy_control(&cache->policy, payload->json, controls);
+	cache->reads = cache->policy.max_age_s > 0;
+	cache->access.refreshes |= cache->policy.max_age_s < cache->policy.settings.ttl_s;
+	cache->name_space = chat_member_json(payload->json, controls, SLICE("namespace"));
+	json_edits_init(&edits);
+	json_remove(&edits, payload->json, 0, controls);
+	body = json_edited_copy(&edits, payload->body, &call->request->arena);
+	if (!body.data)
+		return false;
+	payload->body = body;
+	payload->generation = UINT64_MAX;
+	return payload_view(payload) == 0;
+}
+
 static enum call_step make_key(struct call *call)
 {
 	struct payload *payload = &call->payload;
 
-	if (payload_view(payload) < 0)
+	if (payload_view(payload) < 0 || !take_controls(call, call->cache))
 		return bypass(call);
 	if (choice_make(call) != CALL_NEXT || !find_asked(call, call->cache))
 		return bypass(call);

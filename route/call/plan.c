@@ -222,6 +222,9 @@ static bool can_serve(struct call *call, const struct candidate *candidate)
 			return refuse_images(payload);
 		has |= CHAT_IMAGE_OUTPUT;
 	}
+	if (candidate->provider->drop_logprobs && payload->api == API_CHAT_COMPLETIONS &&
+		(translated || candidate->dialect->lacks & CHAT_LOGPROBS))
+		has |= CHAT_LOGPROBS;
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 

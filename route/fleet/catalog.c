@@ -5,6 +5,7 @@
 #include "route/fleet/catalog.h"
 
 #include "core/clock.h"
+#include "core/glob.h"
 #include "core/nearest.h"
 #include "route/fleet/allowed.h"
 #include "route/money/price.h"
@@ -14,7 +15,8 @@
 #include <xxhash.h>
 
 enum {
-	OWN_NAMES_MAX = 7, /* of a model: its id, pr/slug, two plain names, and three without a tag */
+	OWN_NAMES_MAX = 8, /* of a model: its id, its public name, pr/slug, two plain names, and three without a tag */
+	MATCHED_BYTES_MAX = 256,
 	SUGGESTED_MAX = 3,
 	COMPARED_MAX = 512, /* models that a wrong name is compared with: some 50 us at worst */
 };
@@ -27,6 +29,7 @@ struct entry {
 
 struct catalog {
 	const struct settings *settings;
+	bool has_patterns; /* among the public names */
 	size_t slot_mask;
 	struct entry slots[]; /* open addressing, at most half full */
 };
@@ -110,6 +113,19 @@ static void add_untagged_names(struct catalog *catalog, const struct model_setti
 	}
 }
 
+static void add_public_name(struct catalog *catalog, const struct model_settings *model)
+{
+	if (!model->public_name)
+		return;
+	add(catalog, model, slice_of_string(model->public_name));
+	catalog->has_patterns |= strchr(model->public_name, '*') != NULL;
+}
+
+static struct slice listed_name(const struct model_settings *model)
+{
+	return slice_of_string(model->public_name ? model->public_name : model->id);
+}
+
 static bool add_all(struct catalog *catalog)
 {
 	const struct settings *s = catalog->settings;
@@ -119,6 +135,8 @@ static bool add_all(struct catalog *catalog)
 	for (unsigned i = 0; i < s->model_count; i++)
 		for (unsigned a = 0; a < s->models[i].aliases.count; a++)
 			add(catalog, &s->models[i], slice_of_string(s->models[i].aliases.list[a]));
+	for (unsigned i = 0; i < s->model_count; i++)
+		add_public_name(catalog, &s->models[i]);
 	for (unsigned i = 0; i < s->model_count; i++) {
 		const struct model_settings *model = &s->models[i];
 
@@ -168,6 +186,20 @@ void catalog_free(struct catalog *catalog)
 	free(catalog);
 }
 
+/* The longest pattern wins. `auto` and hosted models are never meant, nor is a name too long for a model. */
+static __attribute__((noinline)) const struct model_settings *find_by_pattern(const struct settings *settings, struct slice name)
+{
+	const struct model_settings *best = NULL;
+
+	if (!name.size || name.size > MATCHED_BYTES_MAX || slice_equal(name, SLICE("auto")) || slice_starts_with(name, SLICE("pr/")))
+		return NULL;
+	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count; model++)
+		if (model->public_name && glob_match(model->public_name, name) &&
+			(!best || strlen(model->public_name) > strlen(best->public_name)))
+			best = model;
+	return best;
+}
+
 const struct model_settings *catalog_find(const struct catalog *catalog, struct slice name)
 {
 	size_t slot = XXH3_64bits(name.data, name.size) & catalog->slot_mask;
@@ -175,7 +207,7 @@ const struct model_settings *catalog_find(const struct catalog *catalog, struct 
 	for (; catalog->slots[slot].name.data; slot = (slot + 1) & catalog->slot_mask)
 		if (slice_equal(catalog->slots[slot].name, name))
 			return catalog->slots[slot].model;
-	return NULL;
+	return catalog->has_patterns ? find_by_pattern(catalog->settings, name) : NULL;
 }
 
 /* Each letter that one has more than the other is an edit: most names need no closer look. */
@@ -294,7 +326,7 @@ void catalog_print_model(const struct catalog *catalog, const struct model_setti
 						    : "tollgate";
 
 	text_literal(text, "{\"id\":");
-	text_json(text, slice_of_string(model->id));
+	text_json(text, listed_name(model));
 	text_literal(text, ",\"object\":\"model\",\"created\":");
 	text_u64(text, created_s);
 	text_literal(text, ",\"owned_by\":");
@@ -356,9 +388,9 @@ static void print_limit(struct text *text, const char *name, uint32_t limit)
 void catalog_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
 {
 	text_literal(text, "{\"type\":\"model\",\"id\":");
-	text_json(text, slice_of_string(model->id));
+	text_json(text, listed_name(model));
 	text_literal(text, ",\"display_name\":");
-	text_json(text, slice_of_string(model->id));
+	text_json(text, listed_name(model));
 	text_literal(text, ",\"created_at\":\"");
 	text_rfc3339(text, created_s * NS_PER_S);
 	print_limit(text, "\",\"max_input_tokens\":", model->context_window);
@@ -416,8 +448,8 @@ void catalog_print_messages_list(const struct catalog *catalog, struct catalog_v
 		catalog_print_messages_model(model, created_s, text);
 	}
 	text_string(text, range.more ? "],\"has_more\":true,\"first_id\":" : "],\"has_more\":false,\"first_id\":");
-	text_json_or_null(text, slice_of_string(first ? first->id : NULL));
+	text_json_or_null(text, first ? listed_name(first) : SLICE_NONE);
 	text_literal(text, ",\"last_id\":");
-	text_json_or_null(text, slice_of_string(last ? last->id : NULL));
+	text_json_or_null(text, last ? listed_name(last) : SLICE_NONE);
 	text_char(text, '}');
 }

@@ -23,14 +23,39 @@ static void page_openapi(struct request *request)
 	openapi_answer(request, rooms);
 }
 
+/* LiteLLM's clients and probes use these. NULL data: `path` is none of them. */
+static struct slice path_behind_alias(struct slice path)
+{
+	static const char *const aliases[][2] = {
+		{"/chat/completions", "/v1/chat/completions"},
+		{"/completions", "/v1/completions"},
+		{"/responses", "/v1/responses"},
+		{"/embeddings", "/v1/embeddings"},
+		{"/moderations", "/v1/moderations"},
+		{"/images/generations", "/v1/images/generations"},
+		{"/audio/speech", "/v1/audio/speech"},
+		{"/audio/transcriptions", "/v1/audio/transcriptions"},
+		{"/models", "/v1/models"},
+		{"/health/liveliness", "/healthz"},
+		{"/health/liveness", "/healthz"},
+		{"/health/readiness", "/readyz"},
+	};
+
+	for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++)
+		if (slice_equal(path, slice_of_string(aliases[i][0])))
+			return slice_of_string(aliases[i][1]);
+	return SLICE_NONE;
+}
+
 struct route_match service_find_route(enum http_method method, struct slice path)
 {
 	struct route_match match = {.route = NULL};
 
 	for (size_t i = 0; rooms[i]; i++)
 		if (route_find(rooms[i], method, path, &match))
-			break;
-	return match;
+			return match;
+	path = path_behind_alias(path);
+	return path.data ? service_find_route(method, path) : match;
 }
 
 static bool is_admin_path(struct slice path)

@@ -179,6 +179,21 @@ static struct slice quote_name(struct settings_load *load, const char *name)
 	return quoted.full ? SLICE_NONE : slice_of_string(config_copy(load->walk.memory, text_slice(&quoted)));
 }
 
+static void check_public_name(
+	struct settings_load *load, const struct model_settings *model, const struct config_node *node)
+{
+	const struct settings *settings = load->settings;
+	const char *name = model->public_name;
+	bool taken = strcmp(name, "auto") == 0 || strncmp(name, "pr/", 3) == 0;
+
+	for (const struct model_settings *other = settings->models; other < settings->models + settings->model_count;
+		other++)
+		taken |= other != model && settings_model_is_called(other, name);
+	if (taken)
+		settings_error(load, node, "public_name",
+			"\"%s\" is reserved or names another model (expected a name of its own)", name);
+}
+
 static void derive_model(struct settings_load *load, const struct catalog_source *catalog, struct model_settings *model,
 	const struct config_node *node)
 {
@@ -186,6 +201,8 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 
 	if (!model->slug)
 		model->slug = slash ? slash + 1 : model->id;
+	if (model->public_name)
+		check_public_name(load, model, node);
 	if (model->price.variant_count && !model->price.known)
 		settings_error(
 			load, node, "price_variants", "price_variants stands alone (expected a price beside it)");

@@ -39,12 +39,13 @@ static void append(struct expansion *expansion, const struct model_settings *mod
 	list->count++;
 }
 
-static bool is_called(const struct model_settings *model, const char *name)
+bool settings_model_is_called(const struct model_settings *model, const char *name)
 {
 	for (unsigned i = 0; i < model->aliases.count; i++)
 		if (strcmp(model->aliases.list[i], name) == 0)
 			return true;
-	return model->id && strcmp(model->id, name) == 0;
+	return (model->id && strcmp(model->id, name) == 0) ||
+	       (model->public_name && strcmp(model->public_name, name) == 0);
 }
 
 static bool is_free_id(const struct expansion *expansion, const char *id)
@@ -54,10 +55,10 @@ static bool is_free_id(const struct expansion *expansion, const char *id)
 	if (!check_model_id(slice_of_string(id)) || strcmp(id, "auto") == 0 || strncmp(id, "pr/", 3) == 0)
 		return false;
 	for (unsigned i = 0; i < declared->model_count; i++)
-		if (is_called(&declared->models[i], id))
+		if (settings_model_is_called(&declared->models[i], id))
 			return false;
 	for (const struct config_entry *entry = expansion->list.first; entry; entry = entry->next)
-		if (is_called(model_of(entry), id))
+		if (settings_model_is_called(model_of(entry), id))
 			return false;
 	return true;
 }
@@ -166,6 +167,11 @@ static const struct credential_settings *credential_of(
 static bool check_wildcard(
 	struct settings_load *load, const struct model_settings *model, const struct config_node *node)
 {
+	if (model->public_name) {
+		settings_error(
+			load, node, "public_name", "a wildcard has a public_name (expected it on a model of its own)");
+		return false;
+	}
 	if (model->aliases.count || model->slug || model->hosted) {
 		settings_error(load, node, "id",
 			"a wildcard has aliases, slug or hosted (expected these on a model of its own)");

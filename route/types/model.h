@@ -78,6 +78,7 @@ struct model_defaults {
 
 struct model_settings {
 	char *id, *slug;                      /* slug: never NULL, by default what follows the id's last "/" */
+	char *public_name;                    /* NULL: clients see the id */
 	struct slice id_json;                 /* quoted; NULL data: not prepared */
 	char *provider_name, *upstream_model; /* the short form of a single deployment, as written; may be NULL */
 	unsigned deployment_count;            /* at least 1 */

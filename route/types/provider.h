@@ -27,7 +27,7 @@ struct provider_settings {
 	struct credential_settings *credentials;
 	uint64_t connect_ns, head_ns, first_token_ns, idle_ns, total_ns; /* head_ns 0: total_ns */
 	bool has_first_token;                                            /* set in the file, not the default */
-	bool optional;
+	bool optional, drop_logprobs;
 	enum unknown_fields unknown_fields;
 	unsigned header_count;
 	struct named_value *headers;

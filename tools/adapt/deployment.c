@@ -4,11 +4,18 @@
 
 #include "route/settings/settings_load.h"
 
+#include <stdlib.h>
+
+#define DROP_PARAMS_DIFFERENCE                                                                                         \
+	"sampling parameters that a model lacks are always dropped, and n, tools or a format never"
+
+enum { TIMEOUT_MS_DEFAULT = 600000 /* LiteLLM's */, TIMEOUT_MS_MAX = 86400000 };
+
 static const struct mapping parameters[] = {
 	{"api_base base_url aws_bedrock_runtime_endpoint", AS_TEXT, .to = "providers.base_url"},
 	{"api_version", AS_TEXT, .to = "providers."},
 	{"region_name", AS_TEXT, .to = "providers.region"},
-	{"timeout request_timeout", SECONDS_TO_MS, .to = "providers.timeouts.total_ms"},
+	{"timeout request_timeout", SECONDS_TO_MS, .to = "providers.timeouts.head_ms"},
 	{"stream_timeout", SECONDS_TO_MS, .to = "providers.timeouts.first_token_ms"},
 	{"api_key", AS_TEXT, .to = "credentials."},
 	{"aws_access_key_id", AS_TEXT, .to = "credentials.access_key_id"},
@@ -25,7 +32,7 @@ static const struct mapping parameters[] = {
 		AS_IS, .to = "models.defaults."},
 	{"num_ctx num_predict keep_alive think", AS_IS, "models.defaults.",
 		"Ollama's OpenAI API may ignore it: set it in the Modelfile"},
-	{"drop_params", NOT_NEEDED, .to = "sampling parameters that a provider lacks are always dropped"},
+	{"drop_params", AS_BOOLEAN, "providers.drop_logprobs", DROP_PARAMS_DIFFERENCE},
 	{"num_retries max_retries", NO_EQUIVALENT, .to = "routing.retries applies to all models"},
 	{"aws_* azure_ad_token tenant_id client_id client_secret", NO_EQUIVALENT,
 		.to = "only keys authenticate at a provider"},
@@ -34,11 +41,11 @@ static const struct mapping parameters[] = {
 
 /* These stand in litellm_params, in model_info, or beside them. */
 static const struct mapping anywhere[] = {
-	{"rpm tpm", AS_NUMBER, .to = "credentials.limits."},
+	{"rpm tpm", AS_NUMBER, "credentials.limits.", "it is always enforced"},
 	{"max_parallel_requests", AS_NUMBER, .to = "providers.max_concurrency"},
 	{"base_model", AS_TEXT, .to = "deployments.catalog_model"},
 	{"max_input_tokens", AS_NUMBER, .to = "models.context_window"},
-	{"max_output_tokens", AS_NUMBER, .to = "models."},
+	{"max_output_tokens", AS_NUMBER, "models.", "a request for more is lowered to it"},
 	{"input_cost_per_token", PER_MILLION, .to = "models.price.input"},
 	{"output_cost_per_token", PER_MILLION, .to = "models.price.output"},
 	{"cache_read_input_token_cost", PER_MILLION, .to = "models.price.cached_input"},
@@ -53,9 +60,10 @@ static const struct mapping anywhere[] = {
 };
 
 static const struct mapping shared[] = {
-	{"timeout request_timeout", SECONDS_TO_MS, .to = "providers.timeouts.total_ms"},
+	{"timeout request_timeout", SECONDS_TO_MS, .to = "providers.timeouts.head_ms"},
 	{"stream_timeout", SECONDS_TO_MS, .to = "providers.timeouts.first_token_ms"},
 	{"api_base", AS_TEXT, .to = "providers.base_url"},
+	{"drop_params", AS_BOOLEAN, "providers.drop_logprobs", DROP_PARAMS_DIFFERENCE},
 	{"default_max_parallel_requests", AS_NUMBER, .to = "providers.max_concurrency"},
 	{0},
 };
@@ -302,6 +310,31 @@ static void remove_reserved_headers(struct item *draft)
 	}
 }
 
+/* Sets a timeout that is missing, and brings it into range. Returns it. */
+static double settle_timeout(struct adapter *a, struct item *draft, const char *path, double fallback_ms)
+{
+	const struct item *given = item_find(draft, path);
+	double ms = given ? strtod(given->text, NULL) : fallback_ms;
+
+	if (given && (ms < 1 || ms > TIMEOUT_MS_MAX)) {
+		ms = ms < 1 ? fallback_ms : TIMEOUT_MS_MAX;
+		adapt_note(given->origin, ADAPT_CHANGED,
+			adapt_format(a, "%s is %.0f, as it must be 1 ms to a day", path, ms));
+	}
+	item_set(a, draft, path, rules_number(a, ms, given ? given->origin : NULL));
+	return ms;
+}
+
+/* LiteLLM's timeout bounds each wait of each attempt. It has none for a whole call. */
+static void complete_timeouts(struct adapter *a, struct item *draft)
+{
+	double head_ms = settle_timeout(a, draft, "providers.timeouts.head_ms", TIMEOUT_MS_DEFAULT);
+	double stream_ms = settle_timeout(a, draft, "providers.timeouts.first_token_ms", head_ms);
+
+	settle_timeout(a, draft, "providers.timeouts.idle_ms", stream_ms);
+	settle_timeout(a, draft, "providers.timeouts.total_ms", TIMEOUT_MS_MAX);
+}
+
 static void complete_provider(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *base = item_text(draft, "providers.base_url"), *value = input_value(a, base);
@@ -316,6 +349,7 @@ static void complete_provider(struct adapter *a, const struct service *service, 
 	else
 		complete_key(a, service, draft, named->keyless);
 	remove_reserved_headers(draft);
+	complete_timeouts(a, draft);
 }
 
 static const char *fireworks_name(struct adapter *a, const char *model)
@@ -345,6 +379,13 @@ static void complete_model(struct adapter *a, const struct service *service, con
 			"models.price; an input or output price that is not given is 0");
 }
 
+static const char *id_of_pattern(struct adapter *a, const char *pattern)
+{
+	for (const char *star; (star = strchr(pattern, '*'));)
+		pattern = adapt_format(a, "%.*sany%s", (int)(star - pattern), pattern, star + 1);
+	return pattern;
+}
+
 static struct item *leave_out(struct adapter *a, struct item *entry, const char *why)
 {
 	adapt_note(entry, ADAPT_LEFT_OUT, adapt_format(a, "%.200s, because %s", item_text(entry, "model_name"), why));
@@ -370,7 +411,9 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 		return leave_out(a, entry, "it is a mock, and would call the provider here");
 	service = find_service(a, params, &model);
 	if (!service && strcmp(model, "*") == 0)
-		return leave_out(a, entry, "it names no provider (write an entry for each provider, such as openai/*)");
+		return leave_out(a, entry,
+			"it names no provider, and either has a key or an address, or no provider's key is set (write "
+			"an entry for each provider, such as openai/*)");
 	if (!service)
 		return leave_out(a, entry,
 			adapt_format(a,
@@ -379,7 +422,7 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 				model));
 	if (!*model)
 		return leave_out(a, entry, "it names no model after the provider");
-	if (strcmp(strchrnul(name, '*'), strchrnul(model, '*')) != 0 || strlen(strchrnul(name, '*')) > 1)
+	if (strchr(model, '*') && (strcmp(strchr(model, '*'), "*") != 0 || strcmp(strchrnul(name, '*'), "*") != 0))
 		return leave_out(a, entry, "a wildcard needs one * at the end of both names");
 	rules_apply(a, anywhere, entry, draft);
 	rules_apply(a, anywhere, item_member(entry, "model_info"), draft);
@@ -387,8 +430,82 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 	if (credential && !inherit_credential(a, credential, draft))
 		return leave_out(a, entry, "its credential is not in credential_list");
 	inherit(a, draft, a->shared);
-	set_default(a, draft, "id", name);
+	if (strchr(name, '*') && !strchr(model, '*'))
+		set_default(a, draft, "models.public_name", name);
+	set_default(a, draft, "id", item_find(draft, "models.public_name") ? id_of_pattern(a, name) : name);
 	complete_provider(a, service, draft);
 	complete_model(a, service, model, draft);
+	prices_complete_draft(a, service, draft);
 	return draft;
+}
+
+static bool is_star(const struct item *entry)
+{
+	const struct item *params = item_member(entry, "litellm_params");
+
+	EACH(param, params)
+	{
+		if (globs_match("api_key api_base base_url custom_llm_provider litellm_credential_name *headers",
+			    param->name))
+			return false; /* what is one provider's must not reach the others */
+	}
+	return strcmp(item_text(entry, "model_name"), "*") == 0 && strcmp(item_text(params, "model"), "*") == 0;
+}
+
+/* Unlike item_copy(), it has no origin, so notes on it reach the report. */
+static struct item *copy_of_input(struct adapter *a, struct item *item)
+{
+	struct item *copy = item_new(a, item->kind, NULL);
+
+	copy->text = item->text;
+	copy->plain = item->plain;
+	copy->place = item->place;
+	EACH(child, item)
+	{
+		item_append(a, copy, child->name, copy_of_input(a, child));
+	}
+	return copy;
+}
+
+static bool lists_name(const struct item *list, const char *name)
+{
+	EACH(entry, list)
+	{
+		if (strcmp(item_text(entry, "model_name"), name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* An entry for any model of any provider becomes one for each provider whose key is set. */
+static void add_wildcard(struct adapter *a, struct item *list, struct item *star, const char *name)
+{
+	struct item *entry = copy_of_input(a, star);
+
+	if (a->memory->failed)
+		return;
+	item_member(entry, "model_name")->text = name;
+	item_find(entry, "litellm_params.model")->text = name;
+	item_append(a, list, "", entry);
+}
+
+void deployment_expand_stars(struct adapter *a, struct item *list)
+{
+	struct item old = *list;
+
+	list->first = list->last = NULL;
+	while (old.first) {
+		struct item *entry = item_remove(&old, ""), *last = list->last;
+
+		for (const struct service *service = known_services; is_star(entry) && service->kind; service++) {
+			bool has_own_prefix = service->names[1] && globs_match("*_ai *_nim", service->names[1]);
+			const char *name = adapt_format(a, "%s/*", service->names[has_own_prefix]);
+
+			if (!service->keyless && input_first_set(a, service->keys) && !lists_name(list, name) &&
+				!lists_name(&old, name))
+				add_wildcard(a, list, entry, name);
+		}
+		if (list->last == last)
+			item_append(a, list, "", entry);
+	}
 }

@@ -14,6 +14,23 @@ struct file {
 
 static struct item *read_node(const struct file *file, const struct config_node *node);
 
+const char *input_literal(struct adapter *a, const char *text)
+{
+	char *escaped, *end;
+
+	if (!strstr(text, "${"))
+		return text;
+	escaped = end = config_alloc(a->memory, 2 * strlen(text) + 1, 1);
+	if (!escaped)
+		return "";
+	for (; *text; text++) {
+		if (strncmp(text, "${", 2) == 0)
+			*end++ = '$';
+		*end++ = *text;
+	}
+	return escaped;
+}
+
 static void merge(struct adapter *a, struct item *map, struct item *from)
 {
 	for (struct item *child = from->first, *next; child; child = next) {
@@ -53,7 +70,7 @@ static struct item *read_node(const struct file *file, const struct config_node 
 	if (slice_starts_with(node->text, SLICE(ENVIRON))) {
 		item->text = adapt_format(a, "${%s}", node->text.data + strlen(ENVIRON));
 	} else if (node->kind == CONFIG_SCALAR) {
-		item->text = node->text.data;
+		item->text = input_literal(a, node->text.data);
 		item->plain = node->plain;
 	}
 	for (const struct config_entry *entry = node->first; entry; entry = entry->next) {
@@ -168,7 +185,9 @@ const char *input_value(struct adapter *a, const char *text)
 	adapt_note(own, ADAPT_UNDERSTOOD, "its value stands where it is used");
 	if (name)
 		value = a->options->variable(name);
-	return value && *value ? value : NULL;
+	if (!value || !*value)
+		return NULL;
+	return name ? input_literal(a, value) : value;
 }
 
 const char *input_first_set(struct adapter *a, const char *const *variables)

@@ -5,7 +5,7 @@
 
 #include "tools/adapt/adapt.h"
 
-/* A node of either tree. Variables are spelled ${NAME} in both. */
+/* A node of either tree. Variables are spelled ${NAME} in both, and a literal ${ is $${. */
 struct item {
 	enum config_kind kind;
 	const char *name; /* in its map; else "" */
@@ -54,6 +54,7 @@ bool adapt_expect(struct adapter *a, struct item *item, enum config_kind kind); 
 struct item *input_read(struct adapter *a, const char *path, struct slice yaml); /* NULL after an error */
 const char *input_value(struct adapter *a, const char *text);                    /* NULL: its variable is unset */
 const char *input_first_set(struct adapter *a, const char *const *variables);    /* "${NAME}" or NULL */
+const char *input_literal(struct adapter *a, const char *text);                  /* with each ${ escaped */
 void input_fill_variables(struct adapter *a, struct item *item);                 /* from environment_variables */
 
 /* rules.c: settings that become one field, or none. */
@@ -85,10 +86,18 @@ bool globs_match(const char *globs, const char *name);
 
 /* deployment.c: an entry of model_list as a map of providers, credentials, deployments and models. NULL: noted. */
 struct item *deployment_draft(struct adapter *a, struct item *entry);
+void deployment_expand_stars(struct adapter *a, struct item *list); /* of model_list */
 void deployment_read_shared(struct adapter *a, struct item *section);
+
+/* prices.c. A draft without any price gets the member `unpriced`. */
+#define NO_BUDGET "0 0.0 0.00" /* as LiteLLM reads max_budget */
+struct service;
+void prices_complete_draft(struct adapter *a, const struct service *service, struct item *draft);
+void prices_complete_model(struct adapter *a, struct item *model, const struct item *group);
 
 /* models.c. */
 void models_adapt(struct adapter *a);
+bool models_only_embeds(const struct item *model); /* of the output */
 void models_adapt_routes(struct adapter *a, struct item *section);
 
 /* settings.c. */

@@ -1,7 +1,9 @@
 /* Joins the drafts of model_list into providers and models, and adds aliases and fallbacks. */
 #include "tools/adapt/internal.h"
 
+#include "core/glob.h"
 #include "route/settings/settings.h"
+#include "route/settings/settings_text.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -17,7 +19,7 @@ static bool has_variable(const struct item *item)
 		if (has_variable(child))
 			return true;
 	}
-	return strstr(item->text, "${") != NULL;
+	return strncmp(item->text, "${", 2) == 0;
 }
 
 static bool same_provider(const struct item *a, const struct item *b)
@@ -240,7 +242,8 @@ static void add_rule(struct adapter *a, const char *name, const struct item *mod
 	item_set(a, rule, "when.model", item_string(a, name, NULL));
 	item_set(a, rule, "use.model", item_string(a, id, NULL));
 	item_push(a, a->out, "routing.rules", rule);
-	adapt_note(origin, ADAPT_CHANGED, adapt_format(a, "it cannot be an id, so a rule leads it to %.200s", id));
+	adapt_note(
+		origin, ADAPT_CHANGED, adapt_format(a, "it cannot be an id, so a rule leads its chats to %.200s", id));
 }
 
 static void add_model(struct adapter *a, struct item *providers, struct item *group)
@@ -257,8 +260,13 @@ static void add_model(struct adapter *a, struct item *providers, struct item *gr
 		adapt_note(item_member(draft->origin, "model_name"), ADAPT_UNDERSTOOD,
 			adapt_format(a, "model %.200s", id));
 	}
+	prices_complete_model(a, model, group);
 	item_push(a, a->out, "models", model);
-	if (id != group->name)
+	if (id == group->name || item_member(model, "public_name"))
+		return;
+	if (check_label(slice_of_string(group->name)) && !globs_match("auto pr/*", group->name) && !strchr(id, '*'))
+		item_set(a, model, "public_name", item_string(a, group->name, group->origin));
+	else
 		add_rule(a, group->name, model, item_member(group->origin, "model_name"));
 }
 
@@ -270,6 +278,7 @@ void models_adapt(struct adapter *a)
 
 	if (!adapt_expect(a, list, CONFIG_LIST))
 		return;
+	deployment_expand_stars(a, list);
 	EACH(entry, list)
 	{
 		struct item *draft = deployment_draft(a, entry), *group = item_member(groups, item_text(draft, "id"));
@@ -292,6 +301,14 @@ void models_adapt(struct adapter *a)
 	{
 		add_model(a, providers, group);
 	}
+}
+
+bool models_only_embeds(const struct item *model)
+{
+	const struct item *entry = model->origin;
+
+	return strcmp(item_text(entry, "model_info.mode"), "embedding") == 0 ||
+	       globs_match("*embed* *Embed*", item_text(entry, "litellm_params.model"));
 }
 
 static bool list_has(const struct item *list, const char *text)
@@ -326,17 +343,22 @@ static struct item *declare(struct adapter *a, struct item *wildcard, const char
 static struct item *find_model(struct adapter *a, const char *name, struct item *setting)
 {
 	const char *id = valid_id(a, name);
-	struct item *wildcard = NULL;
+	struct item *wildcard = NULL, *pattern = NULL;
 
 	EACH(model, item_member(a->out, "models"))
 	{
-		const char *own = item_text(model, "id");
+		const char *own = item_text(model, "id"), *public_name = item_text(model, "public_name");
 
+		if (*public_name && glob_match(public_name, slice_of_string(name)) &&
+			strlen(public_name) > strlen(item_text(pattern, "public_name")))
+			pattern = model;
 		if (strcmp(own, id) == 0 || list_has(item_member(model, "aliases"), id))
 			return model;
 		if (strchr(own, '*') && globs_match(own, id) && strlen(own) > strlen(item_text(wildcard, "id")))
 			wildcard = model;
 	}
+	if (pattern && !wildcard)
+		return pattern;
 	if (wildcard && *id)
 		return declare(a, wildcard, id);
 	adapt_note(setting, ADAPT_LEFT_OUT, adapt_format(a, "there is no model %.200s", name));
@@ -365,7 +387,7 @@ static void add_aliases(struct adapter *a, struct item *map)
 		if (!model || strcmp(item_text(model, "id"), alias->name) == 0)
 			continue;
 		if (valid_id(a, alias->name) != alias->name || is_id(a, alias->name))
-			add_rule(a, alias->name, model, alias);
+			add_rule(a, input_literal(a, alias->name), model, alias);
 		else if (!list_has(item_member(model, "aliases"), alias->name))
 			item_push(a, model, "aliases", item_string(a, alias->name, alias));
 	}
@@ -393,7 +415,8 @@ static void add_fallbacks(struct adapter *a, struct item *model, struct item *se
 	EACH(child, setting)
 	{
 		bool names_model = setting->kind == CONFIG_MAP && strcmp(child->name, "*") != 0;
-		struct item *owner = names_model && !model ? find_model(a, child->name, child) : model;
+		struct item *owner =
+			names_model && !model ? find_model(a, input_literal(a, child->name), child) : model;
 
 		if (model)
 			add_fallback(a, model, child);

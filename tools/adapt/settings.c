@@ -8,7 +8,7 @@ enum { MASTER_KEY_BYTES_MIN = 16, ATTEMPTS_MAX = 20 };
 static const struct mapping settings[] = {
 	{"num_retries", PLUS_ONE, "routing.retries.max_attempts", "fallbacks count as attempts"},
 	{"allowed_fails", PLUS_ONE, "routing.breaker.consecutive_failures", "failures count in a row, not in a minute"},
-	{"cooldown_time", SECONDS_TO_MS, .to = "routing.breaker.open_ms"},
+	{"cooldown_time", SECONDS_TO_MS, "routing.breaker.open_ms", "it doubles while failures go on, up to 300 s"},
 	{"cache cache_responses", AS_BOOLEAN, .to = "cache.cache_enabled"},
 	{"max_request_size_mb", MB_TO_BYTES, .to = "http.max_body_bytes"},
 	{"global_max_parallel_requests", AS_NUMBER, .to = "workspaces.limits.concurrency"},
@@ -16,7 +16,6 @@ static const struct mapping settings[] = {
 	{"user_header_name", AS_TEXT, .to = "workspaces.users.header"},
 	{"max_end_user_budget", AS_NUMBER, "workspaces.users.budget.monthly_usd", "it starts again each month"},
 	{"store_prompts_in_spend_logs", AS_BOOLEAN, .to = "workspaces.retention.store_prompts"},
-	{"drop_params", NOT_NEEDED, .to = "sampling parameters that a provider lacks are always dropped"},
 	{"modify_params enable_pre_call_checks", NOT_NEEDED, .to = "requests are always checked and fitted"},
 	{"telemetry", NOT_NEEDED, .to = "nothing is reported to anybody"},
 	{"turn_off_message_logging", NOT_NEEDED, .to = "messages are never logged"},
@@ -59,7 +58,7 @@ static void adapt_budget(struct adapter *a, struct item *section)
 
 	if (!budget)
 		return;
-	if (globs_match("0 0.0 0.00", budget->text)) {
+	if (globs_match(NO_BUDGET, budget->text)) {
 		adapt_note(budget, ADAPT_UNDERSTOOD, "no budget");
 		return;
 	}
@@ -70,6 +69,31 @@ static void adapt_budget(struct adapter *a, struct item *section)
 		adapt_note(item_member(section, "budget_duration"), ADAPT_UNDERSTOOD, "by the calendar, in UTC");
 }
 
+static bool has_type(const struct item *types, const char *globs)
+{
+	EACH(type, types)
+	{
+		if (globs_match(globs, type->text))
+			return true;
+	}
+	return false;
+}
+
+/* The cache is set by model here, and LiteLLM's by API. */
+static void adapt_call_types(struct adapter *a, struct item *types)
+{
+	bool embeddings = has_type(types, "*embedding"), chats = has_type(types, "completion acompletion");
+
+	EACH(model, item_member(a->out, "models"))
+	{
+		if (!(models_only_embeds(model) ? embeddings : chats))
+			item_push(a, a->out, "cache.exclude_models", item_string(a, item_text(model, "id"), types));
+	}
+	adapt_note(types, ADAPT_CHANGED,
+		"cache.exclude_models; a model with mode: embedding or \"embed\" in its name follows embedding, and "
+		"any other follows completion in all APIs");
+}
+
 static void adapt_cache(struct adapter *a, struct item *parameters)
 {
 	struct item *mode = item_member(parameters, "mode"), *types = item_member(parameters, "supported_call_types");
@@ -78,6 +102,8 @@ static void adapt_cache(struct adapter *a, struct item *parameters)
 									  : NULL;
 
 	rules_apply(a, cache, parameters, a->out);
+	if (item_first(types))
+		adapt_call_types(a, types);
 	if (off) {
 		item_set(a, a->out, "cache.cache_enabled", item_plain(a, "false", off));
 		adapt_note(off, ADAPT_CHANGED, "the cache is off; a workspace or a key can switch it on");
@@ -172,6 +198,9 @@ void settings_adapt_finish(struct adapter *a)
 	bound(a, attempts, attempts_needed(a), ATTEMPTS_MAX,
 		"since fallbacks count as attempts, of which there are at most 20");
 	bound(a, "routing.breaker.open_ms", 1, 86400000, "the nearest that it can be");
+	if (strcmp(item_text(a->out, "cache.cache_enabled"), "true") == 0 && !item_find(a->out, "cache.ttl_seconds"))
+		adapt_note(item_find(a->out, "cache.cache_enabled")->origin, ADAPT_CHANGED,
+			"cache.cache_enabled; without cache_params.ttl an entry lasts an hour");
 	finish_workspace(a);
 	adapt_note(item_member(a->in, "guardrails"), ADAPT_LEFT_OUT,
 		"nothing is filtered until tollgate's own guardrails are set");

@@ -32,6 +32,9 @@ static const struct wrong wrong_files[] = {
 	{"[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[", "1:33: nested too deeply"},
 	{"just text", "1:1: a text will not do here (expected a map)"},
 	{"[]", "1:1: a list will not do here (expected a map)"},
+	{"models: [{ id: a, provider: p }, { id: b, provider: p, public_name: a }]", "1:69: \"a\" is reserved or names"},
+	{"models: [{ id: a, provider: p, public_name: auto }]", "1:45: \"auto\" is reserved"},
+	{"models: [{ id: a/*, provider: p, public_name: b }]", "1:47: a wildcard has a public_name"},
 	{"admin: {}", "1:8: \"master_key\" is missing"},
 	{"shards: 1", "1:1: \"master_key\" is missing"},
 	{"admin: { master_key: 0123456789abcdef, address: 127.0.0.1:9 }\nlisten: [{ address: 127.0.0.1:9 }]",
@@ -309,7 +312,7 @@ static void test_tag_directives(void **state)
 
 		memset(yaml, 0, sizeof(yaml));
 		if (width == 2)
-			size = (size_t)sprintf(yaml, "\xff\xfe");
+			size = (size_t)snprintf(yaml, sizeof(yaml), "\xff\xfe");
 		for (unsigned i = 0; i < 900; i++) {
 			char line[32];
 

@@ -17,29 +17,40 @@
 #define ONE(params) "model_list:\n" ENTRY("m", params)
 #define TWO(first, second) ONE("gpt-4o, " first) ENTRY("m", "o3, " second)
 
+#define BUDGET "litellm_settings: {max_budget: 5}"
+#define CACHES(type)                                                                                                   \
+	ONE("o3")                                                                                                      \
+	ENTRY("e", "text-embedding-3-small")                                                                           \
+	"litellm_settings: {cache: true, cache_params: {supported_call_types: "                                        \
+	"[" type "]}}"
+
 /* Globs: of the result as JSON with ' for ", and of the list. Without a result, the file is refused. */
 static const struct example {
 	const char *yaml, *result, *listed;
 } examples[] = {
-	{ONE("gpt-4o"), "*'kind':'openai','credentials':[{'api_key':'${OPENAI_API_KEY}'}],'optional':true*",
+	{ONE("gpt-4o"),
+		"*'kind':'openai','timeouts':{'head_ms':600000,'first_token_ms':600000,'idle_ms':600000,'total_ms':"
+		"86400000},'credentials':[{'api_key':'${OPENAI_API_KEY}'}],'optional':true*",
 		"*changed: master_key: there is none*"},
 	{ONE("gemini/gemini-2.5-flash"), "*'${GOOGLE_API_KEY}'*", "*"},
 	{ONE("together_ai/org/name, api_key: 0123"), "*'together'*'api_key':'0123'}]}*'upstream_model':'org/name'*",
 		"*"},
 	{ONE("org/name, custom_llm_provider: openai, api_base: 'http://h/v1/chat/completions'"),
-		"*'openai_compatible','base_url':'http://h/v1'}*'org/name'*", "*"},
+		"*'openai_compatible','base_url':'http://h/v1',*'org/name'*", "*"},
 	{ONE("'ollama_chat/qwen3:4b', api_base: os.environ/SLASHED, rpm: 1_000"),
 		"*'${SLASHED}v1'*'rpm':1000*'qwen3:4b'*", "*"},
 	{ONE("azure/d, api_base: 'https://h/', api_version: preview, base_model: azure/gpt-4o"),
-		"*'https://h/openai/v1','credentials'*'catalog_model':'gpt-4o'*", "*"},
+		"*'https://h/openai/v1','timeouts'*'catalog_model':'gpt-4o'*", "*"},
 	{ONE("bedrock/converse/x, aws_region_name: eu-west-1, aws_role_name: r"),
 		"*'eu-west-1'*${AWS_SECRET_ACCESS_KEY}*'upstream_model':'x'*", "*2 left out: aws_role_name*"},
 	{ONE("o3, input_cost_per_token: '1.1e-7', output_cost_per_token: 0.00000029"), "*'input':0.11,'output':0.29}*",
 		"*"},
 	{ONE("o3, stop: END, timeout: 1.5, ssl_verify: no, extra_body: {a.b: [Off, 'on', 1e-3], n: 2}"),
-		"*'total_ms':1500*'insecure':true*'stop':['END'],'a.b':[false,'on',0.001]}*", "*left out: n:*"},
+		"*'head_ms':1500,'first_token_ms':1500,'idle_ms':1500,'total_ms':86400000*'insecure':true*'stop':['END'"
+		"],'a.b':[false,'on',0.001]}*",
+		"*left out: n:*"},
 	{ONE("o3, timeout: 5") "litellm_settings: {request_timeout: 9, stream_timeout: 2}",
-		"*'total_ms':5000,'first_token_ms':2000*", "*"},
+		"*'head_ms':5000,'first_token_ms':2000,'idle_ms':2000,'total_ms':86400000*", "*"},
 	{ONE("o3, litellm_credential_name: c") "credential_list: [{credential_name: c, credential_values: {api_key: "
 					       "k}}]",
 		"*'api_key':'k'*", "*"},
@@ -72,9 +83,10 @@ static const struct example {
 	{"include: [missing.yaml]", NULL, "1 error: missing.yaml cannot be read*"},
 	{"include: loop.yaml", NULL, "*error: too many includes*"},
 	{"model_list:\n" ENTRY("甲", "o3, api_key: k") ENTRY("乙", "gemini/g") ENTRY("Big (new)", "o3"),
-		"*'id':'Big-new'*'when':{'model':'乙'},'use':{'model':'model-????????*", "2 changed: model_name*"},
-	{"model_list:\n" ENTRY("A b", "o3"), "*'routing':{'retries'*", "2 left out: model_name: *OPENAI_API_KEY*"},
-	{"model_list:\n" ENTRY("A b", "o3") ENTRY("A b", "gemini/g"), "*'when':{'model':'A b'}*", "*"},
+		"*'id':'model-*'public_name':'乙'*'id':'Big-new'*'public_name':'Big (new)'*",
+		"2 understood: model_name*"},
+	{"model_list:\n" ENTRY("auto", "o3"), "*'routing':{'retries'*", "2 left out: model_name: *OPENAI_API_KEY*"},
+	{"model_list:\n" ENTRY("auto", "o3") ENTRY("auto", "gemini/g"), "*'when':{'model':'auto'}*", "*"},
 	{ONE("o3") "router_settings: {model_group_alias: {A b: m}}", "*'routing':{'retries'*", "*3 left out: A b*"},
 	{ONE("o3") "router_settings: {model_group_alias: {a: m}, model_alias_map: {a: m}}", "*'aliases':['a']*", "*"},
 	{ONE("azure/d, api_base: 'https://h/openai/deployments/other/chat/completions?api-version=2024-10-21&x=1'"),
@@ -89,12 +101,37 @@ static const struct example {
 	{ONE("o3, extra_headers: {USER-AGENT: a, Api-Key: b, Cost: c}"), "*'headers':{'Cost':'c'}*",
 		"*left out: USER-AGENT*left out: Api-Key*"},
 	{ONE("ollama/x, extra_headers: {Authorization: Basic a}"), "*'Authorization':'Basic a'*", "*"},
-	{"model_list:\n" ENTRY("'*'", "'*'"), "*", "2 left out: *an entry for each provider*"},
+	{"model_list:\n" ENTRY("'*'", "'*', api_key: k"), "*", "2 left out: *an entry for each provider*"},
+	{"model_list:\n" ENTRY("'*'", "'*', seed: 1"), "*'models':[{'id':'gemini/*'*'defaults':{'seed':1}}]*",
+		"*2 understood: seed*"},
+	{"model_list:\n" ENTRY("'claude-*'", "o3") ENTRY("b", "o3") "router_settings: {fallbacks: [claude-x: [b]]}",
+		"*'id':'claude-any'*'public_name':'claude-*','fallback':['b']*", "*"},
+	{ONE("o3, timeout: 1e6, stream_timeout: 0"), "*'head_ms':86400000,'first_token_ms':86400000*",
+		"*changed: timeout*changed: stream_timeout*"},
+	{ONE("openai/gpt-4o, api_base: 'http://h'") BUDGET, "*'catalog_provider':'openai'}]*",
+		"*2 understood: model:*"},
+	{ONE("deepseek/deepseek-chat, api_base: 'http://h'"), "*'catalog_provider':'deepseek'*", "*"},
+	{ONE("openai/mine, api_base: 'http://h'"), "*'upstream_model':'mine'}]*", "*2 understood: model:*"},
+	{ONE("openai/mine, api_base: 'http://h'") BUDGET, "*'price':{'input':0,'output':0}*",
+		"*2 changed: model: *is free*"},
+	{ONE("'ollama/*'") ENTRY("'o/*'", "'ollama/*'") BUDGET, "*'price':{'input':0,'output':0}*",
+		"*3 changed: model: *is free*"},
+	{ONE("groq/unheard-of") BUDGET, "*'upstream_model':'unheard-of'}]*", "*2 changed: model: *budget refuses*"},
+	{ONE("ollama/x") ENTRY("m", "o3") BUDGET, "*'upstream_model':'o3'}]}]*", "*2 changed: model: *budget refuses*"},
+	{ONE("claude-x") "litellm_settings: {drop_params: True}", "*'drop_logprobs':true*", "*changed: drop_params*"},
+	{ONE("o3, rpm: 1, max_output_tokens: 9") "router_settings: {cooldown_time: 5, cache_responses: true}", "*",
+		"*changed: rpm*changed: max_output_tokens*changed: cooldown_time*changed: cache_responses*"},
+	{CACHES("aembedding"), "*'exclude_models':['m']*", "*changed: supported_call_types*"},
+	{CACHES("acompletion"), "*'exclude_models':['e']*", "*"},
+	{ONE("o3, api_key: '${b}', stop: ['a$${c} ${']"), "*'api_key':'$${b}'}]}]*'stop':['a$$${c} $${']*", "*"},
+	{ONE("os.environ/DOLLAR"), "*'upstream_model':'gpt-$${b}'*", "*"},
 	{"models: []", NULL, "0 error: this is no LiteLLM*"},
 };
 
 static char *variable(const char *name)
 {
+	if (strcmp(name, "DOLLAR") == 0)
+		return "gpt-${b}";
 	if (strcmp(name, "WHOLE") == 0)
 		return "https://h/openai/deployments/prod";
 	return strcmp(name, "SLASHED") == 0 || strcmp(name, "GOOGLE_API_KEY") == 0 ? "http://h/" : NULL;

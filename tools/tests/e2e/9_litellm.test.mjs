@@ -60,13 +60,67 @@ async function expectServed(user, seen) {
   }
 }
 
+const CLIENTS = `model_list:
+  - { model_name: Team Chat (fast), litellm_params: { model: openai/gpt-4o-mini, api_base: os.environ/PROVIDER, api_key: "\${b}" } }
+  - { model_name: "claude-*", litellm_params: { model: openai/local, api_base: os.environ/PROVIDER } }
+  - { model_name: "claude-big-*", litellm_params: { model: openai/big, api_base: os.environ/PROVIDER } }
+  - { model_name: claude-own, litellm_params: { model: openai/own, api_base: os.environ/PROVIDER } }
+  - { model_name: hangs, litellm_params: { model: openai/hangs, api_base: os.environ/PROVIDER, timeout: 0.05 } }
+${["groq", "together_ai", "mistral", "anthropic"].map((kind) => `  - { model_name: ${kind}, litellm_params: { model: ${kind}/x, api_base: os.environ/PROVIDER, api_key: k, input_cost_per_token: 0 } }`).join("\n")}
+litellm_settings: { drop_params: true, max_budget: 50, cache: true, num_retries: 0, fallbacks: [{ hangs: [claude-own] }] }
+`;
+
+async function serveClients(user) {
+  save(user, CLIENTS);
+  await user.serve(["-c", "proxy/config.yaml", "--listen", user.address]);
+  return async (body, path = "/v1/chat/completions") => {
+    const answer = await post(user, path, body, { key: MASTER_KEY });
+    assert.equal(answer.status, 200, await answer.text());
+    return answer.headers;
+  };
+}
+
 const tests = {
+  async "names, prices, timeouts and paths mean what they meant"(user, { seen }) {
+    const call = await serveClients(user);
+    assert.ok(Number((await call(chat("Team Chat (fast)"), "/chat/completions")).get("x-gateway-cost-usd")) > 0);
+    assert.equal(seen.at(-1).headers.authorization, "Bearer ${b}");
+    for (const [name, upstream] of [["hangs", "own"], ["claude-new", "local"], ["claude-big-1", "big"], ["claude-own", "own"]]) {
+      await call(chat(name));
+      assert.equal(seen.at(-1).body.model, upstream);
+    }
+    assert.equal((await post(user, "/chat/completions", chat("other"), { key: MASTER_KEY })).status, 404);
+    const { data } = await (await fetch(`${user.base}/models`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
+    assert.deepEqual(data.slice(0, 2).map(({ id }) => id), ["Team Chat (fast)", "claude-*"]);
+    for (const [path, status] of [["/health/liveliness", 200], ["/health/readiness", 200], ["/models", 401], ["/embeddings", 405]])
+      assert.equal((await fetch(user.base + path)).status, status, path);
+  },
+
+  async "drop_params drops logprobs where the provider has none"(user, { seen }) {
+    const call = await serveClients(user), asked = { logprobs: true, top_logprobs: 2 };
+    for (const model of ["groq", "together_ai", "mistral", "anthropic"]) {
+      assert.match((await call(chat(model, asked))).get("x-gateway-dropped") ?? "", /(^|,)logprobs/, model);
+      assert.doesNotMatch(JSON.stringify(seen.at(-1).body), /logprobs/, model);
+    }
+    await call(chat("claude-own", asked));
+    assert.equal(seen.at(-1).body.logprobs, true);
+  },
+
+  async "a request's member cache controls the cache, and reaches no provider"(user, { seen }) {
+    const call = await serveClients(user);
+    for (const [cache, status] of [[{ "no-store": true }, "miss"], [{ ttl: 0 }, "miss"], [{}, "miss"], [undefined, "hit"], [{ "no-store": true }, "hit"], [{ "no-cache": true }, "miss"],
+      [{ "s-maxage": 0 }, "miss"], [{ "s-maxage": 600 }, "hit"], [{ namespace: "a" }, "miss"], [{ namespace: "a" }, "hit"]]) {
+      assert.equal((await call(chat("claude-own", { cache }))).get("x-gateway-cache"), status, JSON.stringify(cache));
+      assert.ok(!("cache" in seen.at(-1).body));
+    }
+  },
+
   async "adapt lists every line without a secret, and its file serves"(user, { seen }) {
     save(user);
     const { code, stderr } = await user.tollgate(`adapt proxy/config.yaml -o tollgate.yaml --listen ${user.address}`);
     assert.equal(code, 0, stderr);
     FILE.trimEnd().split("\n").forEach((line, i) => assert.ok(/:( &house)?$/.test(line) || stderr.includes(`config.yaml:${i + 1}: `), line));
-    assert.match(stderr, /more.yaml:3: understood: api_key.*config.yaml:22: left out: database_url.* 2 left out\n$/s);
+    assert.match(stderr, /more.yaml:3: understood: api_key.*config.yaml:22: left out: database_url.* 1 left out\n$/s);
     assert.doesNotMatch(stderr, /hidden/);
     assert.doesNotMatch(user.read("tollgate.yaml"), /hidden-too/);
     assert.equal(fs.statSync(user.at("tollgate.yaml")).mode & 0o777, 0o600);
@@ -117,7 +171,9 @@ async function open() {
   const provider = http.createServer(async (request, response) => {
     const body = JSON.parse(Buffer.concat(await request.toArray()));
     seen.push({ url: request.url, headers: request.headers, body });
-    response.writeHead(body.model === "broken" ? 500 : 200, { "content-type": "application/json" }).end(JSON.stringify(chatAnswer("Hi")));
+    if (body.model === "hangs") return;
+    const message = { id: "msg_1", type: "message", content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage: { input_tokens: 1, output_tokens: 1 } };
+    response.writeHead(body.model === "broken" ? 500 : 200, { "content-type": "application/json" }).end(JSON.stringify(request.url.endsWith("/messages") ? message : chatAnswer("Hi")));
   });
   await once(provider.listen(0, "127.0.0.1"), "listening");
   const env = { PROVIDER: `http://127.0.0.1:${provider.address().port}`, HOUSE_KEY: "hidden-too", LITELLM_MASTER_KEY: MASTER_KEY };
