@@ -6,6 +6,7 @@
 #include "route/kept/idempotency.h"
 #include "route/kept/session.h"
 
+#include <assert.h>
 #include <errno.h>
 
 static size_t answer_bytes(const struct call *call)
@@ -161,17 +162,36 @@ static struct slice streamed_text(struct call *call)
 	return recording_text(&call->relay.recording, &call->request->arena, call->payload.json);
 }
 
+/* A turn is copied several times on its way to the store, so its size can be the cause although the store is well. */
+static struct slice why_turn_is_lost(const struct call *call, int result)
+{
+	static_assert(
+		REQUEST_ARENA_BYTES_MAX == 160 << 20 && SEALED_VALUE_BYTES_MAX == 64 << 20, "as the messages say");
+	if (result == -EDQUOT)
+		return SLICE(
+			"The conversation is larger than 'retention.kept_bytes' allows, so its answer was withheld. "
+			"Begin a new one, or raise that quota.");
+	if (call->session)
+		return SLICE("The session could not be stored, so the answer was withheld.");
+	if (result == -ENOMEM)
+		return SLICE(
+			"The conversation is too large to store: its copies do not fit the memory of one call, which "
+			"is at most 160 MiB. Send 'store' as false to do without.");
+	if (result == -E2BIG)
+		return SLICE("The conversation is too large to store: one may have 64 MiB, and its answer as much as "
+			     "'http.max_body_bytes'. Send 'store' as false to do without.");
+	if (call->payload.stream)
+		return SLICE("The conversation could not be stored, so the stream was not completed.");
+	return SLICE("The conversation could not be stored, so the answer was withheld. Send 'store' as false to do "
+		     "without.");
+}
+
 /* A client that had the answer would continue from a turn that is not there. */
 static enum call_step fail_lost_turn(struct call *call)
 {
-	struct slice message = SLICE("The conversation could not be stored, so the answer was withheld. Send 'store' "
-				     "as false to do without.");
+	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
 
-	if (call->payload.stream)
-		message = SLICE("The conversation could not be stored, so the stream was not completed.");
-	else if (call->session)
-		message = SLICE("The session could not be stored, so the answer was withheld.");
-	return call_fail(call, call_error_not_stored(call, message));
+	return call_fail(call, call_error_not_stored(call, why_turn_is_lost(call, kept->result)));
 }
 
 static enum call_step write_session(struct call *call)
@@ -245,11 +265,6 @@ enum call_step step_turn_kept(struct call *call)
 
 	if (!call->session && conversation_needs_whole(call->payload.conversation))
 		return call_offload(call, turn_bytes(call), write_whole_conversation, keep_conversation);
-	if (kept->result == -EDQUOT)
-		return call_fail(
-			call, call_error_not_stored(
-				      call, SLICE("The conversation is larger than 'retention.kept_bytes' allows, so "
-						  "its answer was withheld. Begin a new one, or raise that quota.")));
 	return kept->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
 }
 

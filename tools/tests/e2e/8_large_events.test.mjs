@@ -89,6 +89,14 @@ const features = {
     assert.ok((await completed(world, { model: "drawing" })).output[1].result === data);
   },
 
+  "an answer that is too large to store names the limit": async (world) => {
+    const data = "iVBORw0K".repeat(28 << 17);
+    await world.answer(streaming([gemini([{ text: "Here." }]), gemini([{ inlineData: { mimeType: "image/png", data } }], "STOP")]));
+    const { text } = await world.ask("/v1/responses", { model: "drawing", input: "Draw.", stream: true });
+    assert.match(text.slice(-1000), /too large to store.*160 MiB.*'store' as false/);
+    assert.ok((await completed(world, { model: "drawing", store: false })).output[1].result === data);
+  },
+
   "an answer of several megabytes is whole, and is stored": (world) => checkEach(Object.keys(WAYS), async (model) => {
     const text = LONG.repeat(8);
     await world.answer(streaming(WAYS[model](text)));
