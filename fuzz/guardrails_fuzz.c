@@ -125,6 +125,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		prepare(&tools, &custom);
 	arena_pool_init(&pool, 0);
 	arena_init(&arena, &pool, 64 << 20);
+	guard.master_key = "0123456789abcdef";
+	guard.workspace = "default";
 	guard_init(&guard, (const struct guardrails *[PII_CUSTOM_SETS_MAX]){&level}, 1);
 	ways[way](&guard, arena_copy_padded(&arena, input_take(&input, INPUT_BYTES_MAX)), cuts);
 	arena_fini(&arena);

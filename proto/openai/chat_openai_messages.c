@@ -291,7 +291,7 @@ static int read_thought(struct chat_reading *r, struct chat_message *message, st
 {
 	json_ref block = thoughts->next;
 	bool redacted = slice_equal(chat_member_text(r->p, block, SLICE("type")), SLICE("redacted_thinking"));
-	struct slice signature = chat_member_text(r->p, block, SLICE("signature"));
+	struct slice signature = chat_member_text(r->p, block, SLICE("signature")), rest;
 	struct chat_part *part;
 
 	if (!redacted && !signature.size)
@@ -304,9 +304,14 @@ static int read_thought(struct chat_reading *r, struct chat_message *message, st
 		return 0;
 	part->signature = signature;
 	thoughts->any_signed = true;
+	rest = slice_after(thoughts->whole, count_in(r->p, block, SLICE("from_byte")));
+	if (part->text.size && thoughts->streamed && rest.size < thoughts->streamed->text.size) {
+		thoughts->streamed->text.size -= rest.size; /* guardrails have given this one its text */
+		thoughts->streamed = NULL;
+	}
 	if (part->text.size || !thoughts->whole.size)
 		return 0;
-	part->text = slice_after(thoughts->whole, count_in(r->p, block, SLICE("from_byte")));
+	part->text = rest;
 	if (thoughts->streamed && thoughts->streamed->text.size < part->text.size)
 		part->text = thoughts->streamed->text; /* no byte goes twice: budgets reserve by the request's size */
 	if (thoughts->streamed)

@@ -101,6 +101,8 @@ enum call_step step_fail(struct call *call)
 {
 	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
 	call->outcome = OUTCOME_FAILED;
+	if (call->guard)
+		guard_screen_error(call);
 	prepare_error(call);
 	return CALL_RECEIPT;
 }

@@ -70,6 +70,7 @@ call_step_function guard_hook_replied;
 /* guard_answer.c */
 void guard_watch_answer(struct call *call);
 struct slice guard_pass_events(struct call *call, struct slice bytes); /* what may be sent now */
+void guard_screen_error(struct call *call);                            /* the provider's words in call->error */
 struct slice guard_pass_error(struct call *call, struct slice event);
 void guard_mask_content(struct call *call, struct content *content);
 

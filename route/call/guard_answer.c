@@ -21,7 +21,8 @@ void guard_watch_answer(struct call *call)
 	struct guard *guard = &call->guard->guard;
 	struct answer_guard *answer;
 
-	if (!screens(guard) && !guard_restores(guard) && !has_hook(guard, HOOK_RESPONSE))
+	if (!screens(guard) && !guard_restores(guard) && !has_hook(guard, HOOK_RESPONSE) &&
+		!(guard_seals_thoughts(guard) && payload_is_chat(&call->payload)))
 		return;
 	if (!payload_wants_text(&call->payload) && call->payload.api != API_TRANSCRIPTIONS &&
 		call->payload.api != API_IMAGES)
@@ -41,7 +42,11 @@ void guard_watch_answer(struct call *call)
 
 static struct slice screen_events(struct call_guard *own, struct slice bytes)
 {
-	return screens(&own->guard) ? event_filter_add(&own->answer->screened_events, bytes) : bytes;
+	struct event_filter *filter = &own->answer->screened_events;
+	bool seals = guard_seals_thoughts(&own->guard) &&
+		     (!event_filter_may_skip(filter, bytes) || thoughts_may_be_in(bytes));
+
+	return seals || screens(&own->guard) ? event_filter_add(filter, bytes) : bytes;
 }
 
 static struct slice restore_events(struct call_guard *own, struct slice bytes)
@@ -73,6 +78,23 @@ struct slice guard_pass_events(struct call *call, struct slice bytes)
 	else
 		guard_add(guard, &own->answer->held, bytes);
 	return SLICE_NONE;
+}
+
+/* A hook's reason is the operator's own text. */
+void guard_screen_error(struct call *call)
+{
+	struct guard *guard = &call->guard->guard;
+	struct api_error *error = &call->error;
+
+	if (error->message.data == guard->refusal.message.data)
+		return;
+	error->message = personal_screen_error(guard, error->message, 0);
+	error->code = personal_screen_error(guard, error->code, 0);
+	error->param = personal_screen_error(guard, error->param, 0);
+	error->upstream = personal_screen_error(guard, error->upstream, TEXT_JSON | TEXT_IN_JSON);
+	error->members = personal_screen_error(guard, error->members, TEXT_JSON | TEXT_IN_JSON);
+	if (!error->message.data)
+		error->message = SLICE("The provider's error could not be checked, so it was withheld.");
 }
 
 /* It is numbered behind the events that were added. What is held back may be the beginning of a value, and is dropped.
@@ -145,7 +167,7 @@ static void screen_whole(struct call *call)
 	struct call_guard *own = call->guard;
 
 	own->content = whole_as_json(call);
-	if (screens(&own->guard))
+	if (screens(&own->guard) || (guard_seals_thoughts(&own->guard) && thoughts_may_be_in(own->content)))
 		own->content = edit_content(call, &own->answer->screen);
 }
 

@@ -236,6 +236,8 @@ __attribute__((noinline)) static enum call_step begin(struct call *call)
 	guard = &call->guard->guard;
 	guard->arena = &request->arena;
 	guard->tools = call->shard->guard_tools;
+	guard->master_key = request->settings->admin.master_key;
+	guard->workspace = request->key->workspace;
 	guard_init(guard, levels, rand_u64(&request->worker->shard->rand));
 	if (call->session && guard->policy.searches_requests && guard->policy.action == GUARD_MASK)
 		return ask_for_session_map(call);

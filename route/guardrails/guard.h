@@ -37,9 +37,10 @@ struct found_kind {
 	uint32_t count_before; /* a search that may have to begin again */
 };
 
-struct guard { /* zeroed but for the first two */
+struct guard { /* zeroed but for the first four */
 	struct arena *arena;
 	struct guard_tools *tools;
+	const char *master_key, *workspace; /* under which thoughts are sealed */
 	struct guard_policy policy;
 	struct placeholders placeholders;
 	struct found_kind *kinds;

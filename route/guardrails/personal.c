@@ -149,7 +149,8 @@ static struct slice edit_piece(struct edit *edit, const struct piece *piece)
 
 static struct slice edit_text(struct editor *editor, const struct piece *piece)
 {
-	struct edit edit = {(struct pii_editor *)editor, editor->guard, &(struct json_position){0}, piece->traits};
+	struct json_position position = {.depth = piece->traits & TEXT_IN_JSON ? 1 : 0};
+	struct edit edit = {(struct pii_editor *)editor, editor->guard, &position, piece->traits};
 
 	if (edit.editor->of_answer && edit.guard->answer_is_json && (piece->traits & TEXT_PROSE))
 		edit.traits |= TEXT_JSON;
@@ -265,6 +266,7 @@ static struct slice placeholder_for(struct guard *guard, const struct pii_match 
 struct request_survey {
 	struct pii_editor pii;
 	bool by_words;
+	struct thought_opener opener;
 };
 
 static struct slice note_value(
@@ -367,24 +369,45 @@ static void block_provider_conversation(struct guard *guard, const struct json_p
 			SLICE_NONE, "");
 }
 
+static bool open_thought(struct walk *walk, const struct place *place)
+{
+	return thought_open(&((struct request_survey *)walk->editor)->opener, walk, place);
+}
+
+static struct slice leave_text(struct editor *editor, const struct piece *piece)
+{
+	(void)editor;
+	return piece->bytes;
+}
+
+static bool has_sealed_thoughts(const struct json_parser *request)
+{
+	struct slice document = json_document(request);
+
+	return memmem(document.data, document.size, SEALED_THOUGHT_MARK.data, SEALED_THOUGHT_MARK.size);
+}
+
 /* A value that was found by the words around it is hidden wherever else it stands, as in an earlier answer. */
 struct slice personal_hide(struct guard *guard, const struct json_parser *request)
 {
-	struct request_survey survey = {.pii = {.editor = {.guard = guard, .edit = survey_text},
+	struct request_survey survey = {.pii = {.editor = {.guard = guard, .edit = survey_text, .of_request = true},
 						.rules = request_rules(guard),
 						.substitute = note_value},
 		.by_words = guard->placeholders.count > 0};
 	struct pii_editor *hider = &survey.pii;
+	bool opens = has_sealed_thoughts(request);
 
+	hider->editor.takes = opens ? thought_is_sealed : NULL;
 	if (guard->policy.searches_requests || guard->policy.denies)
 		survey_request(&survey.pii.editor, request);
 	if (guard->placeholders.count || guard->policy.searches_answers)
 		guard->answer_is_json = asks_for_json(request);
-	if (!guard->placeholders.count)
+	if (!guard->placeholders.count && !opens)
 		return json_document(request);
-	if (guard->policy.action == GUARD_MASK)
+	if (guard_restores(guard))
 		block_provider_conversation(guard, request);
-	hider->editor.edit = edit_text;
+	hider->editor.edit = guard->placeholders.count ? edit_text : leave_text;
+	hider->editor.takes = opens ? open_thought : NULL;
 	hider->substitute = hide_value;
 	hider->counts = true;
 	hider->rules.is_known = survey.by_words ? is_known : NULL;
@@ -393,8 +416,9 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 
 struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy)
 {
-	struct pii_editor hider = {
-		.editor = {.guard = guard, .edit = edit_text}, .rules = request_rules(guard), .substitute = hide_value};
+	struct pii_editor hider = {.editor = {.guard = guard, .edit = edit_text, .of_request = true},
+		.rules = request_rules(guard),
+		.substitute = hide_value};
 
 	hider.rules.is_known = is_known;
 	return edit_document(&hider.editor, copy);
@@ -435,6 +459,15 @@ static void screen_tool(struct editor *editor, struct slice name)
 	guard_check_tool(editor->guard, name);
 }
 
+/* The next request is searched for placeholders too, and its thoughts have their values by then. */
+static bool seal_thought(struct walk *walk, const struct place *place)
+{
+	struct pii_editor *editor = (struct pii_editor *)walk->editor;
+	const struct pii_rules rules = request_rules(walk->editor->guard);
+
+	return thought_seal(&editor->sealer, &rules, walk, place);
+}
+
 void personal_screen_init(struct pii_editor *editor, struct guard *guard)
 {
 	const struct guard_policy *policy = &guard->policy;
@@ -444,8 +477,31 @@ void personal_screen_init(struct pii_editor *editor, struct guard *guard)
 	editor->editor = (struct editor){.guard = guard,
 		.edit = screen_text,
 		.tool_called = watches_tools ? screen_tool : NULL,
+		.takes = guard_seals_thoughts(guard) ? seal_thought : NULL,
 		.skips_echo = true,
 		.drops_logprobs = policy->searches_answers && policy->action != GUARD_FLAG};
+}
+
+static struct slice redact_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+{
+	(void)value, (void)traits;
+	return redaction(editor, match);
+}
+
+/* `block` redacts here, since the client is to learn why its call failed. */
+struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits)
+{
+	struct pii_editor editor = {.editor.guard = guard, .rules = guard->policy.rules, .substitute = redact_value};
+	const struct api_error refusal = guard->refusal;
+
+	if (!text.size || !guard->policy.searches_answers || guard->policy.action == GUARD_FLAG)
+		return text;
+	guard->refusal = (struct api_error){0};
+	text = edit_text(&editor.editor, &(struct piece){.bytes = text, .traits = traits, .last = true});
+	text = guard_refuses(guard) ? SLICE_NONE : arena_copy(guard->arena, text);
+	guard->refusal = refusal;
+	return text;
 }
 
 static struct slice restore_value(

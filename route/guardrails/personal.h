@@ -2,7 +2,7 @@
 #ifndef ROUTE_GUARDRAILS_PERSONAL_H
 #define ROUTE_GUARDRAILS_PERSONAL_H
 
-#include "route/guardrails/walk.h"
+#include "route/guardrails/thoughts.h"
 
 struct pii_editor {
 	struct editor editor;
@@ -13,6 +13,7 @@ struct pii_editor {
 	bool of_answer, counts;
 	size_t held_bytes; /* of all its texts that come in pieces */
 	struct text scratch;
+	struct thought_sealer sealer; /* of the screen */
 };
 
 /* Checks the deny patterns too. Returns the request's document, or its padded edition. */
@@ -23,6 +24,9 @@ struct slice personal_hide_copy(struct guard *guard, const struct json_parser *c
 
 void personal_screen_init(struct pii_editor *editor, struct guard *guard); /* checks the called tools too */
 void personal_restore_init(struct pii_editor *editor, struct guard *guard);
+
+/* For a provider's error, whatever the guard has refused: redacted with pii_responses. NULL data: memory is out. */
+struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits);
 
 /* False: the restorer would neither change these bytes nor learn from them, so they need not be parsed. */
 bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json);

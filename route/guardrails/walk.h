@@ -12,6 +12,7 @@ enum text_trait {
 	TEXT_JSON = 2,     /* has to stay JSON */
 	TEXT_OF_TOOL = 4,  /* the arguments of the tool that was named last */
 	TEXT_REPEATED = 8, /* whole in a stream, whose deltas may say it too */
+	TEXT_IN_JSON = 16, /* with TEXT_JSON: a part of an object or an array */
 };
 
 struct piece {
@@ -21,13 +22,19 @@ struct piece {
 	bool last;    /* nothing may stay held back */
 };
 
+struct place;
+struct walk;
+
 struct editor {
 	struct guard *guard;
 	struct slice (*edit)(
 		struct editor *editor, const struct piece *piece);     /* piece->bytes, or what replaces them */
 	void (*tool_called)(struct editor *editor, struct slice name); /* may be NULL */
-	bool skips_echo;                                               /* what an answer repeats of its request */
-	bool drops_logprobs;                                           /* they spell the text a second time */
+	/* Sees the members that may belong to a thought. True: it has dealt with this one. May be NULL. */
+	bool (*takes)(struct walk *walk, const struct place *place);
+	bool of_request; /* names count only at their places in the protocols, and other objects are texts of JSON */
+	bool skips_echo; /* what an answer repeats of its request */
+	bool drops_logprobs; /* they spell the text a second time */
 };
 
 struct place {
@@ -48,6 +55,10 @@ struct walk {
 
 void walk_member(struct walk *walk, json_ref member); /* of the root; for an editor that changes nothing */
 struct slice walk_all(struct walk *walk);             /* the document itself, or its padded edition in `out` */
+
+/* For an editor's `takes`. `with` is quoted if the value is a string. `old` lies in the document. */
+void walk_replace(struct walk *walk, json_ref value, struct slice with);
+void walk_replace_json(struct walk *walk, struct slice old, struct slice json);
 
 static inline struct slice edit_document(struct editor *editor, const struct json_parser *json)
 {

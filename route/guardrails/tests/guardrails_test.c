@@ -30,7 +30,8 @@ static int open_guard(void **state)
 
 	(void)state;
 	arena_init(&arena, &pool, 16 << 20);
-	guard = (struct guard){.arena = &arena, .tools = &tools};
+	guard = (struct guard){
+		.arena = &arena, .tools = &tools, .master_key = "0123456789abcdef", .workspace = "default"};
 	guard_init(&guard, (const struct guardrails *[PII_CUSTOM_SETS_MAX]){&level}, 1);
 	return 0;
 }
@@ -112,6 +113,52 @@ SPEC(what_is_no_text_stays)
 {
 	const char *request =
 		"{'model':'a@b.example','seed':4111111111111111,'input':[{'type':'base64','data':'4111111111111111'}]}";
+
+	expect_hidden(request, request);
+}
+
+/* Each place has an object of the user's at the %s. */
+SPEC(a_name_of_the_protocol_hides_nothing_in_a_users_object)
+{
+	static const char *const places[] = {"{'documents':[%s]}", "{'documents':[{'data':%s}]}", "{'novel':%s}",
+		"{'tools':[{'name':'f','input_examples':[%s]}]}", "{'messages':[{'role':'tool','content':%s}]}",
+		"{'messages':[{'role':'tool','content':[%s]}]}",
+		"{'messages':[{'content':[{'type':'tool_result','content':%s}]}]}",
+		"{'input':[{'type':'function_call_output','output':%s}]}",
+		"{'input':[{'type':'function_call_output','output':[%s]}]}"};
+	static const char *const members[] = {"'headers':{'From':'a@b.example'}", "'usage':['a@b.example']",
+		"'url':'mailto:a@b.example'", "'model':'a@b.example'", "'role':'a@b.example'",
+		"'logprobs':'a@b.example'", "'authorization':'a@b.example'", "'a@b.example':'customer'",
+		"'a@b.example':true", "'card':4111111111111111", "'cards':[4111111111111111]",
+		"'id':'4111111111111111'", "'data':'4111111111111111'", "'seed':4111111111111111"};
+	char object[128], request[256];
+
+	for (size_t p = 0; p < sizeof(places) / sizeof(places[0]); p++) {
+		for (size_t m = 0; m < 2 * sizeof(members) / sizeof(members[0]); m++) {
+			const char *slot = strstr(places[p], "%s");
+			struct slice hidden;
+
+			snprintf(object, sizeof(object), "{%s%s}", m % 2 ? "'type':'customer'," : "", members[m / 2]);
+			snprintf(request, sizeof(request), "%.*s%s%s", (int)(slot - places[p]), places[p], object,
+				slot + 2);
+			assert_true(guard_parse(&guard, tools.json, json_of(request)));
+			hidden = personal_hide(&guard, tools.json);
+			if (strstr(hidden.data, "a@b") || strstr(hidden.data, "4111"))
+				fail_msg("%s", hidden.data);
+			assert_true(guard_parse(&guard, tools.json, hidden));
+		}
+	}
+}
+
+SPEC(a_name_of_the_protocol_counts_at_its_place)
+{
+	const char *request =
+		"{'tools':[{'type':'mcp','headers':{'From':'a@b.example'},'authorization':'a@b.example'}],"
+		"'mcp_servers':[{'url':'/a@b.example','authorization_token':'a@b.example'}],"
+		"'messages':[{'content':[{'type':'image_url','image_url':{'url':'/a@b.example'}},"
+		"{'type':'image','source':{'type':'base64','data':'4111111111111111'}},"
+		"{'type':'web_fetch_tool_result','content':{'type':'web_fetch_result','url':'/a@b.example'}}]}],"
+		"'input':[{'type':'computer_call_output','output':{'type':'x','image_url':'/a@b.example'}}]}";
 
 	expect_hidden(request, request);
 }
@@ -216,7 +263,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(the_turns_are_numbered_last),
 		TEST(a_value_is_hidden_before_the_words_that_reveal_it), TEST(what_is_no_text_stays),
-		TEST(a_password_is_hidden_where_it_is_repeated),
+		TEST(a_name_of_the_protocol_hides_nothing_in_a_users_object),
+		TEST(a_name_of_the_protocol_counts_at_its_place), TEST(a_password_is_hidden_where_it_is_repeated),
 		TEST(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it),
 		TEST(text_under_a_name_of_the_protocol_is_searched), TEST(a_label_does_not_hide_what_its_clause_names),
 		TEST(a_value_in_json_within_json_keeps_its_own_escapes), TEST(a_summary_of_reasoning_comes_in_deltas),

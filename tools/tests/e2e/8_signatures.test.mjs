@@ -151,14 +151,26 @@ async function sentOf(world, path, body) {
 }
 
 const guarded = {
-  "guardrails treat the text in a signature as any other, and leave its signature alone": (world) => checkEach(["messages", "responses"], async (name) => {
-    const dialect = DIALECTS[name], question = dialect.say("user", [{ text: "ada@example.com" }]);
-    const send = (history) => dialect.send(world, dialect.body(history, { model: "router" }));
+  "a detail goes back as it was signed, although the client got it edited": translated(async (world, dialect, stream) => {
+    const question = dialect.say("user", [{ text: "ada@example.com" }]);
+    const send = (history) => dialect.send(world, dialect.body(history, { model: "router", stream }));
     const { turn } = await send(question);
-    assert.ok(JSON.stringify(turn).includes(`${SIGNATURE} Ask ada@example.com, or [REDACTED_EMAIL].`), JSON.stringify(turn));
+    assert.ok(JSON.stringify(turn).includes("Ask ada@example.com, or [REDACTED_EMAIL]."), JSON.stringify(turn));
+    assert.doesNotMatch(JSON.stringify(turn), /own@/);
     await send([...question, ...turn, ...dialect.say("user", [{ text: "Go on." }])]);
     assert.deepEqual(JSON.parse(world.seen.at(-1)).messages[1].reasoning_details,
-      [{ type: "reasoning.text", text: "Ask <EMAIL_1>, or [REDACTED_EMAIL].", signature: SIGNATURE }]);
+      [{ type: "reasoning.text", text: "Ask <EMAIL_1>, or own@example.org.", signature: SIGNATURE }]);
+  }),
+
+  "so it does from a chat client": (world) => checkEach([false, true], async (stream) => {
+    const question = { role: "user", content: "ada@example.com" };
+    const raw = await (await post(world, "/v1/chat/completions", { model: "router", stream, messages: [question] })).text();
+    const pieces = stream ? [...raw.matchAll(/^data: (\{.*)$/gm)].map(([, json]) => JSON.parse(json).choices[0]?.delta) : [JSON.parse(raw).choices[0].message];
+    const [detail] = pieces.flatMap((piece) => piece?.reasoning_details ?? []);
+    const messages = [question, { role: "assistant", content: "So.", reasoning_details: [detail] }, question];
+    assert.doesNotMatch(raw, /own@/);
+    assert.deepEqual(JSON.parse(await sentOf(world, "/v1/chat/completions", { messages })).messages[1].reasoning_details,
+      [{ type: "reasoning.text", text: "Ask <EMAIL_1>, or own@example.org.", signature: SIGNATURE }]);
   }),
 
   async "no text gets past them by looking like a signature"(world) {

@@ -1,5 +1,6 @@
 // A provider in three dialects that repeats the user's last message, as text and as a tool's arguments; and a guardrail hook.
 // A test sets `cut` (a text's deltas), `says` (in place of the message) and `hook` (its reply; null: none comes).
+// With `thinks` Messages begins with these thoughts, signed. `fails` is the message of an error, which ends a stream after its text.
 import http from "node:http";
 import { text as readText } from "node:stream/consumers";
 
@@ -26,16 +27,19 @@ function completions(said, tool, cut) {
   return { whole: { ...chunk(said, "stop"), usage: CHAT_USAGE }, events: [...cut(said).map((text) => chunk(text)), chunk("", "stop")] };
 }
 
-function messages(said, tool, cut) {
+function messages(said, tool, cut, thoughts) {
+  const signed = thoughts.map((thinking, at) => ({ type: "thinking", thinking, signature: `c2ln${at}` })), first = signed.length;
   const use = (input) => ({ type: "tool_use", id: "toolu_1", name: tool, input });
   const block = (index, start, deltas) => [{ type: "content_block_start", index, content_block: start },
     ...deltas.map((delta) => ({ type: "content_block_delta", index, delta })), { type: "content_block_stop", index }];
   const head = { id: "msg_1", type: "message", role: "assistant", model: "echo", usage: USAGE }, stop = tool ? "tool_use" : "end_turn";
   return {
-    whole: { ...head, content: [{ type: "text", text: said }, ...(tool ? [use({ said })] : [])], stop_reason: stop },
+    whole: { ...head, content: [...signed, { type: "text", text: said }, ...(tool ? [use({ said })] : [])], stop_reason: stop },
     events: [{ type: "message_start", message: { ...head, content: [] } },
-      ...block(0, { type: "text", text: "" }, cut(said).map((text) => ({ type: "text_delta", text }))),
-      ...(tool ? block(1, use({}), cut(argumentsOf(said)).map((piece) => ({ type: "input_json_delta", partial_json: piece }))) : []),
+      ...signed.flatMap(({ thinking, signature }, at) => block(at, { type: "thinking", thinking: "", signature: "" },
+        [...cut(thinking).map((piece) => ({ type: "thinking_delta", thinking: piece })), { type: "signature_delta", signature }])),
+      ...block(first, { type: "text", text: "" }, cut(said).map((text) => ({ type: "text_delta", text }))),
+      ...(tool ? block(first + 1, use({}), cut(argumentsOf(said)).map((piece) => ({ type: "input_json_delta", partial_json: piece }))) : []),
       { type: "message_delta", delta: { stop_reason: stop }, usage: USAGE }, { type: "message_stop" }],
   };
 }
@@ -70,7 +74,10 @@ function answer(echo, target, text, response) {
   if (target === "/v1/audio/transcriptions") return send("text/plain", text.match(/name="prompt"\r\n\r\n(.*)/)[1]);
   const asked = JSON.parse(text), offered = asked.tools?.[0];
   const said = echo.says ?? lastText(asked.messages ?? asked.input ?? asked.prompt);
-  const { whole, events } = ANSWERS[target](said, echo.calls ?? (offered?.function ?? offered)?.name, echo.cut);
+  const { whole, events } = ANSWERS[target](said, echo.calls ?? (offered?.function ?? offered)?.name, echo.cut, echo.thinks);
+  const failure = { type: "error", error: { type: "invalid_request_error", message: echo.fails, param: echo.fails, about: [echo.fails] } };
+  if (echo.fails && !asked.stream) return response.writeHead(400, { "content-type": "application/json" }).end(JSON.stringify(failure));
+  if (echo.fails) events.splice(-1, 1, events[0].type ? failure : { error: failure.error });
   if (!asked.stream) return send("application/json", JSON.stringify(whole));
   const lines = events.map((event) => `${event.type ? `event: ${event.type}\n` : ""}data: ${JSON.stringify(event)}\n\n`);
   return send("text/event-stream", lines.join("") + (events[0].type ? "" : "data: [DONE]\n\n"));
@@ -78,7 +85,8 @@ function answer(echo, target, text, response) {
 
 export async function startEcho() {
   const echo = {
-    reset: () => Object.assign(echo, { got: [], questions: [], says: null, calls: null, cut: (text) => [...text], hook: () => ({ action: "allow" }) }),
+    reset: () => Object.assign(echo, { got: [], questions: [], says: null, calls: null, thinks: [], fails: null,
+      cut: (text) => [...text], hook: () => ({ action: "allow" }) }),
   };
   const server = http.createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     const text = await readText(request);
