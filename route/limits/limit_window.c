@@ -95,8 +95,9 @@ uint64_t limit_window_free_ns(const struct limit_window *window, uint64_t now_ns
 
 	if (window->used == 0)
 		return now_ns;
-	while (window->slots[number % LIMIT_SLOTS] == 0)
-		number--; /* something is used, so there is one */
+	/* All slots may be empty, because a replay raises `used` alone. */
+	while (number > window->first && window->slots[number % LIMIT_SLOTS] == 0)
+		number--;
 	return end_ns(window, number);
 }
 

@@ -149,6 +149,19 @@ static void test_window_credit(void **state)
 	assert_int_equal(window.used, 2);
 }
 
+/* A replay raises the sum alone, to the level that a past call met on another node. */
+static void test_window_raised_without_slots(void **state)
+{
+	struct limit_window window;
+	uint64_t now_ns = 1000 * NS_PER_S;
+
+	(void)state;
+	limit_window_init(&window, LIMIT_MINUTE_NS);
+	limit_window_advance(&window, now_ns);
+	window.used += 5;
+	assert_true(limit_window_free_ns(&window, now_ns) == limit_window_fits_ns(&window, now_ns, 5, 1));
+}
+
 static void test_day(void **state)
 {
 	struct limit_day day = {0};
@@ -358,6 +371,7 @@ int main(void)
 		cmocka_unit_test(test_bounds),
 		cmocka_unit_test(test_saturated),
 		cmocka_unit_test(test_window_credit),
+		cmocka_unit_test(test_window_raised_without_slots),
 		cmocka_unit_test(test_day),
 		cmocka_unit_test(test_pace),
 		cmocka_unit_test(test_decisions),
