@@ -34,7 +34,7 @@ include tools/setup/versions.mk
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
-	deb tarball npm npm-files test-packages test-engines
+	deb tarball npm npm-files test-packages test-engines test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -86,7 +86,7 @@ $B/packages: tools/setup/packages tools/setup/versions.mk $(wildcard /var/lib/dp
 check-packages:
 	$(Q)tools/setup/packages check build
 
-$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk tools/setup/wolfssl.patch $(wolfssl_options) | $B/packages
+$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk $(wildcard tools/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
 	$(Q)tools/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
 
@@ -115,6 +115,8 @@ common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 links += -fsanitize=address,undefined
 # clang keeps this check's runtime for programs that are linked as C++.
 common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
+else ifeq ($(CONFIG_SANITIZE_THREADS),y)
+common += -O1 -fsanitize=thread
 else
 common += -O3 -D_FORTIFY_SOURCE=2
 endif
@@ -134,7 +136,7 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lyaml -lcares -lz -lseccomp -lcld2 $(if $(CONFIG_HYPERSCAN),-lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
-quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
+quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
 
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
 flags_now := $(CC) $(CXX) $(AR) $(c_flags) $(cc_flags) $(links) $(libs)
@@ -198,8 +200,8 @@ all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 # The dependency on the whole configuration becomes one on the options that the file and its headers name.
 option_deps = $(Q)tools/kconfig/option_deps $B $@ $(@:.o=.d)
 
-# A renewed wolfSSL may have other headers, and -MMD does not follow those of libraries.
-$B/%.o: %.c $B/flags $(wolfssl_options) $(wildcard $(wolfssl)/revision) | $(auto_conf) $(fetched)
+# A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
+$B/%.o: %.c $B/flags $(wolfssl)/recipe | $(auto_conf) $(fetched)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)

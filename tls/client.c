@@ -40,7 +40,8 @@ int tls_client_make(struct tls_client **out, const struct tls_client_options *op
 	client->insecure = options->insecure;
 	tls_entropy_set_up();
 	client->ctx = wolfSSL_CTX_new(wolfSSLv23_client_method());
-	if (client->ctx && wolfSSL_CTX_SetMinVersion(client->ctx, WOLFSSL_TLSV1_2) == WOLFSSL_SUCCESS) {
+	if (client->ctx && wolfSSL_CTX_SetMinVersion(client->ctx, WOLFSSL_TLSV1_2) == WOLFSSL_SUCCESS &&
+		wolfSSL_CTX_only_dhe_psk(client->ctx) == 0) { /* a resumed session keeps forward secrecy */
 		tls_session_set_up_client(client->ctx);
 		wolfSSL_CTX_set_verify(
 			client->ctx, options->insecure ? WOLFSSL_VERIFY_NONE : WOLFSSL_VERIFY_PEER, NULL);

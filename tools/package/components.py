@@ -64,6 +64,14 @@ def from_package(name: str, licence: str, package: str, linkage: str) -> Compone
     return Component(name, version, licence, linkage, text, debian_purl(source, source_version))
 
 
+def from_link(flag: str, linkage: str, deps: Path) -> Component:
+    name, licence, package = LINKED[flag]
+    if linkage == "static" and name == "c-ares":  # built from a newer source package than the installed one
+        version = (deps / name / "revision").read_text().strip()
+        return Component(name, version, licence, linkage, deps / name / "copyright", debian_purl(name, version))
+    return from_package(name, licence, package, linkage)
+
+
 def from_source(name: str, licence: str, deps: Path) -> Component:
     version = find(rf"^{name.upper()}_VERSION := (.*)", "tools/setup/versions.mk")
     folder = deps / f"{name}-{version}"
@@ -101,7 +109,7 @@ def components(deps: Path, linkage: str, libraries: list[str]) -> list[Component
     return [
         *(from_source(*row, deps) for row in FROM_SOURCE),
         *(from_package(*row, "static") for row in COMPILED_IN),
-        *(from_package(*LINKED[flag], linkage) for flag in libraries),
+        *(from_link(flag, linkage, deps) for flag in libraries),
         *data(),
     ]
 

@@ -21,11 +21,13 @@ $B/tools/package/sbom_%.o: tools/package/components.py core/version.h $(catalog_
 	$(Q)$(call components,$*) >$(@:.o=.c)
 	$(Q)$(CC) $(c_flags) -c $(@:.o=.c) -o $@
 
-static_libraries := $(DEPS)/simdjson/lib/libsimdjson.a $(DEPS)/cld2/lib/libcld2.a
+static_libraries := $(DEPS)/simdjson/lib/libsimdjson.a $(DEPS)/cld2/lib/libcld2.a $(DEPS)/c-ares/lib/libcares.a
 
 $(static_libraries) &: tools/setup/dependencies $B/packages
 	$(Q)tools/setup/dependencies $(DEPS) static
 	$(Q)touch $(static_libraries)
+
+$B/tools/package/sbom_static.o: $(static_libraries)
 
 static_objs := $(filter-out %/sbom_shared.o %/transport_kafka.o,$(tollgate_objs)) $(static_only:%=$B/tools/package/%)
 

@@ -90,6 +90,44 @@ const BAD = {
   "a self-signed authority as the leaf": ["self", "middle", "root"],
 };
 
+// [an authority's name constraints, a leaf's names, whether the leaf is accepted]. Each leaf is also for localhost.
+const HOSTS = "permitted;DNS:localhost,permitted;DNS:example.org";
+const CONSTRAINED = [
+  [HOSTS, "DNS:example.org,DNS:a.EXAMPLE.org,DNS:*.example.org,URI:spiffe://other.example/app,IP:10.0.0.1", true],
+  [HOSTS, "DNS:badexample.org", false],
+  [HOSTS, "DNS:*.org", false],
+  ["permitted;DNS:localhost,permitted;DNS:.example.org", "DNS:example.org", false],
+  ["excluded;DNS:pay.example.org", "DNS:repay.example.org,DNS:example.org,DNS:*.shop.example.org", true],
+  ["excluded;DNS:pay.example.org", "DNS:a.pay.example.org", false],
+  ["excluded;DNS:pay.example.org", "DNS:*.example.org", false],
+  ["excluded;DNS:pay.example.org", "DNS:p*.example.org", false],
+  ["permitted;IP:10.0.0.0/255.0.0.0", "IP:10.1.2.3", true],
+  ["permitted;IP:10.0.0.0/255.0.0.0", "IP:10.1.2.3,IP:127.0.0.1", false],
+  ["permitted;IP:10.0.0.0/255.0.0.0", "IP:a00::1", false],
+  ["excluded;IP:127.0.0.0/255.0.0.0", "IP:10.1.2.3,IP:::1", true],
+  ["excluded;IP:127.0.0.0/255.0.0.0", "IP:127.0.0.1", false],
+  ["excluded;IP:fd00::/ff00::", "IP:fd12::1", false],
+  ["permitted;URI:example.org", "URI:spiffe://example.org/app,URI:https://example.org:8443", true],
+  ["permitted;URI:example.org", "URI:spiffe://a.example.org/app", false],
+  ["permitted;URI:example.org", "URI:spiffe://example.org:x@other.example/app", false],
+  ["permitted;URI:.example.org", "URI:spiffe://a.example.org/app", true],
+  ["permitted;URI:.example.org", "URI:spiffe://other.example/.example.org", false],
+  ["excluded;URI:example.org", "URI:spiffe://example.org/app", false],
+  ["excluded;URI:example.org", "URI:urn:without:host", false],
+];
+
+// The constraints bind the authority's own leaves, and those of an authority that it has issued.
+async function assertConstrained(site, number) {
+  const [constraints, names, accepted] = CONSTRAINED[number], [upper, lower] = [`upper-${number}`, `lower-${number}`];
+  certify(site.folder, upper, { by: "root", extensions: `${CA}nameConstraints=critical,${constraints}\n` });
+  certify(site.folder, lower, { by: upper });
+  for (const issuers of [[upper], [lower, upper]]) {
+    const chain = [`leaf-of-${issuers[0]}`, ...issuers];
+    certify(site.folder, chain[0], { by: issuers[0], extensions: LEAF.replace("localhost", `localhost,${names}`) });
+    await (accepted ? assertAccepted(site, chain) : assertRefused(site, chain, chain.join()));
+  }
+}
+
 function open(build) {
   const folder = temporaryFolder();
   makeCertificates(folder);
@@ -163,6 +201,9 @@ async function check(world, ca, env = {}) {
 const tests = {
   ...Object.fromEntries(Object.entries(GOOD).map(([name, [chain, trusted]]) =>
     [`accepts ${name}`, (world) => withGateway(world, { ca: world.bundle(trusted) }, (site) => assertAccepted(site, chain))])),
+
+  ...Object.fromEntries(CONSTRAINED.map(([constraints, names, accepted], number) => [`${accepted ? "accepts" : "refuses"} ${names} under ${constraints}`,
+    (world) => withGateway(world, { ca: world.bundle(["root"]) }, (site) => assertConstrained(site, number))])),
 
   "refuses a plain and a cross-signed chain when an unrelated root is trusted": (world) =>
     withGateway(world, { ca: world.bundle(["unrelated"]) }, async (site) => {
