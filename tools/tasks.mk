@@ -182,6 +182,17 @@ valgrind:
 	$(Q)$(remake) B=$B-valgrind unit-tests
 	$(Q)tools/tests/valgrind $$(cat $B-valgrind/unit-tests)
 
+# Builds of their own. The second half runs although the first has failed.
+test-sanitizers:
+	$(Q)tools/setup/packages install test
+	$(Q)tools/setup/packages install fuzz
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(MAKE) B=$B-tsan DEPS=$(DEPS) threads_defconfig
+	$(Q)$(remake) B=$B-tsan $B-tsan/tollgate $B-tsan/mockllm
+	$(Q)$(MAKE) B=$B-asan DEPS=$(DEPS) debug_defconfig
+	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-python setup-promtool $B-asan/embedder.table all unit-tests
+	$(Q)tools/tests/sanitizers $B-tsan; threads=$$?; tools/tests/sanitizers $B-asan && [ $$threads = 0 ]
+
 tidy docs:
 	$(Q)tools/setup/packages install tidy
 	$(Q)tools/setup/dependencies $(DEPS)
@@ -198,4 +209,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check test-engines test-real valgrind tidy docs lint
+	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs lint

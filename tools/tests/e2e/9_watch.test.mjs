@@ -149,7 +149,7 @@ workspaces: [{ id: watched, alerts: { webhook_url: "${server.hook}/hook" } }]
   tests: library ? {
     async "beyond three times the usual is told"(world) {
       const spend = async () => assert.equal((await post(world, "/v1/chat/completions", chat("test/gold", { max_tokens: 5 }), { key: "spender-key" })).status, 200);
-      world.gateway = await world.start({ LD_PRELOAD: library, ASAN_OPTIONS: "verify_asan_link_order=0:allocator_release_to_os_interval_ms=-1",
+      world.gateway = await world.start({ LD_PRELOAD: library, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0:allocator_release_to_os_interval_ms=-1`,
         FAKETIME: "-1d", FAKETIME_DONT_FAKE_MONOTONIC: "1", FAKETIME_DISABLE_SHM: "1" });
       await eventually(() => world.calls.length === 1, "yesterday's first look");
       for (let i = 0; i < 3; i++) await spend();
