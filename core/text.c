@@ -267,3 +267,29 @@ void text_milli(struct text *t, uint64_t value)
 	start = decimal_before(start, value / 1000, 1);
 	text_add(t, slice_of(start, (size_t)(end - start)));
 }
+
+static int hex_digit(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	c = (char)(c | 0x20);
+	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+size_t text_percent_decode(struct slice encoded, char *decoded)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < encoded.size; i++) {
+		int high = encoded.data[i] == '%' && i + 2 < encoded.size ? hex_digit(encoded.data[i + 1]) : -1;
+		int low = high >= 0 ? hex_digit(encoded.data[i + 2]) : -1;
+
+		if (low >= 0) {
+			decoded[size++] = (char)(high * 16 + low);
+			i += 2;
+		} else {
+			decoded[size++] = encoded.data[i];
+		}
+	}
+	return size;
+}

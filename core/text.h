@@ -63,4 +63,7 @@ void text_rfc3339(struct text *t, uint64_t wall_ns);
 /* `value` thousandths as decimal: 1234 is 1.234. */
 void text_milli(struct text *t, uint64_t value);
 
+/* Writes at most encoded.size bytes, and returns how many. A bad escape stays as it is. */
+size_t text_percent_decode(struct slice encoded, char *decoded);
+
 #endif

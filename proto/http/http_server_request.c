@@ -52,6 +52,7 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = false;
+	x->request.over_tls = c->stream.layer != NULL;
 	x->request.user = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
 	peer_print(&c->peer, &x->request.peer);

@@ -8,6 +8,7 @@ struct traced_attempt {
 	struct traced_attempt *earlier;
 	struct trace_context context;
 	char traceparent[TRACEPARENT_BYTES];
+	struct slice response_model, response_id; /* in the request's arena */
 };
 
 static uint64_t new_id(const struct request *request)
@@ -53,14 +54,39 @@ void trace_add_attempt(const struct attempt *attempt)
 	request->trace->attempts = traced;
 }
 
+/* NULL: the attempt has no span. */
+static struct traced_attempt *find_traced(const struct attempt *attempt)
+{
+	struct traced_attempt *traced = attempt->request->trace->attempts;
+
+	while (traced && traced->attempt != attempt)
+		traced = traced->earlier;
+	return traced;
+}
+
+static void keep_first(struct arena *arena, struct slice *kept, struct slice text)
+{
+	if (!kept->size && text.size && text.size <= SPAN_ONE_TEXT_BYTES_MAX)
+		*kept = arena_copy(arena, text);
+}
+
+void trace_note_response(const struct attempt *attempt, struct slice model, struct slice id)
+{
+	struct traced_attempt *traced = find_traced(attempt);
+
+	if (!traced)
+		return;
+	keep_first(&attempt->request->arena, &traced->response_model, model);
+	keep_first(&attempt->request->arena, &traced->response_id, id);
+}
+
 void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream)
 {
-	const struct trace *trace = attempt->request->trace;
+	const struct traced_attempt *traced = find_traced(attempt);
 
-	for (const struct traced_attempt *traced = trace->attempts; traced; traced = traced->earlier)
-		if (traced->attempt == attempt)
-			upstream->traceparent = slice_of(traced->traceparent, sizeof(traced->traceparent));
-	if (!trace->parent_id)
+	if (traced)
+		upstream->traceparent = slice_of(traced->traceparent, sizeof(traced->traceparent));
+	if (!attempt->request->trace->parent_id)
 		upstream->tracestate = SLICE_NONE;
 }
 
@@ -85,6 +111,14 @@ static void describe_outcome(const struct attempt *attempt, struct span *span)
 	span->numbers[SPAN_REASONING_TOKENS] = attempt->usage.reasoning_tokens;
 }
 
+/* The client's limit or the gateway's cap, whichever is lower. 0: there is none. */
+static uint64_t max_tokens(const struct attempt *attempt)
+{
+	uint64_t asked = attempt->payload->counts.output_tokens, cap = attempt->options.output_cap_tokens;
+
+	return asked && (!cap || asked < cap) ? asked : cap;
+}
+
 static void describe(const struct attempt *attempt, struct span *span)
 {
 	const struct request *request = attempt->request;
@@ -98,6 +132,7 @@ static void describe(const struct attempt *attempt, struct span *span)
 	span->api = attempt->payload->api;
 	span->stream = attempt->payload->stream;
 	describe_outcome(attempt, span);
+	span->numbers[SPAN_MAX_TOKENS] = max_tokens(attempt);
 	span->numbers[SPAN_PORT] = candidate->provider->port;
 	aws_region_add_host(candidate->provider, candidate->credential, &host);
 	span_set_text(span, SPAN_HOST, text_slice(&host));
@@ -115,6 +150,8 @@ void trace_push_attempts(const struct trace *trace, struct span_queue *queue)
 		span->context = traced->context;
 		span->parent_id = trace->context.span_id;
 		describe(traced->attempt, span);
+		span_set_text(span, SPAN_MODEL, traced->response_model);
+		span_set_text(span, SPAN_RESPONSE_ID, traced->response_id);
 		span_queue_push(queue);
 	}
 }

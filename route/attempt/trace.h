@@ -25,6 +25,9 @@ void trace_add_attempt(const struct attempt *attempt);
 /* Of a request that has a trace: the attempt's span takes the place of the client's as the provider's parent. */
 void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream);
 
+/* Of a request that has a trace: what the provider calls its model and its response. Either may be empty. */
+void trace_note_response(const struct attempt *attempt, struct slice model, struct slice id);
+
 void trace_push_attempts(const struct trace *trace, struct span_queue *queue);
 
 #endif

@@ -1,5 +1,6 @@
 /* What an attempt used and why it finished: the provider's word, or the gateway's estimate. */
 #include "route/attempt/internal.h"
+#include "route/attempt/trace.h"
 
 #include "proto/chat/estimate.h"
 #include "route/attempt/defaults.h"
@@ -10,15 +11,20 @@
 #include <errno.h>
 #include <sys/param.h>
 
-/* A stream's events have the name in the message or the response that they are about. */
-static struct slice find_model_name(const struct json_parser *json)
+/* A stream's events have the member in the message or the response that they are about. */
+static struct slice find_text(const struct json_parser *json, struct slice name, struct slice gemini_name)
 {
 	static const struct slice holders[] = {SLICE_INIT("message"), SLICE_INIT("response")};
-	struct slice name = chat_member_text(json, 0, SLICE("model"));
+	struct slice text = chat_member_text(json, 0, name);
 
-	for (size_t i = 0; !name.size && i < sizeof(holders) / sizeof(holders[0]); i++)
-		name = chat_member_text(json, json_member(json, 0, holders[i]), SLICE("model"));
-	return name.size ? name : chat_member_text(json, 0, SLICE("modelVersion"));
+	for (size_t i = 0; !text.size && i < sizeof(holders) / sizeof(holders[0]); i++)
+		text = chat_member_text(json, json_member(json, 0, holders[i]), name);
+	return text.size ? text : chat_member_text(json, 0, gemini_name);
+}
+
+static struct slice find_model_name(const struct json_parser *json)
+{
+	return find_text(json, SLICE("model"), SLICE("modelVersion"));
 }
 
 /* An operator who gave a price or a catalog_model has said what the model costs. */
@@ -53,6 +59,10 @@ static int read_items(struct attempt *attempt)
 
 int attempt_read_billing(struct attempt *attempt)
 {
+	const struct json_parser *json = attempt->payload->json;
+
+	if (attempt->request->trace)
+		trace_note_response(attempt, find_model_name(json), find_text(json, SLICE("id"), SLICE("responseId")));
 	read_answered_price(attempt);
 	return attempt->usage.itemized ? read_items(attempt) : 0;
 }

@@ -16,6 +16,23 @@ static struct slice cause_of(const struct call *call)
 	return call->error.code.size ? call->error.code : api_error_type(call->error.status);
 }
 
+/* As `X-Gateway-Tags` has them, and as many as fit whole. */
+static void set_tags(struct span *span, const struct receipt *receipt)
+{
+	char memory[SPAN_ONE_TEXT_BYTES_MAX];
+	struct text tags = text_over(memory, sizeof(memory));
+	size_t whole_bytes = 0;
+
+	for (unsigned i = 0; i < receipt->tag_count && !tags.full; i++) {
+		text_string(&tags, i ? "," : "");
+		text_add(&tags, receipt->tags[i].name);
+		text_char(&tags, '=');
+		text_add(&tags, receipt->tags[i].value);
+		whole_bytes = tags.full ? whole_bytes : tags.size;
+	}
+	span_set_text(span, SPAN_TAGS, slice_of(memory, whole_bytes));
+}
+
 static void push_spans(const struct call *call, const struct trace *trace)
 {
 	const struct request *request = call->request;
@@ -40,6 +57,10 @@ static void push_spans(const struct call *call, const struct trace *trace)
 		span_set_text(span, SPAN_ERROR, request->cause);
 		span_set_text(span, SPAN_MODEL, call->receipt.winner);
 		span_set_text(span, SPAN_REQUEST_MODEL, call->model_name);
+		span_set_text(span, SPAN_SCHEME, request->http->over_tls ? SLICE("https") : SLICE("http"));
+		span_set_text(span, SPAN_PATH, request->http->head.path);
+		span_set_text(span, SPAN_USER, call->receipt.user);
+		set_tags(span, &call->receipt);
 		span_queue_push(queue);
 	}
 	trace_push_attempts(trace, queue);

@@ -26,7 +26,7 @@ static bool use_log_file(struct log *log, const char *file, char *why, size_t wh
 
 int node_configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes)
 {
-	struct export_target *target = export_target_make(&settings->telemetry, why, why_bytes);
+	struct export_target *target = export_target_make(gateway->exporter, &settings->telemetry, why, why_bytes);
 	struct sink_set *sinks = target ? sink_set_make(gateway->services.sinks, settings, why, why_bytes) : NULL;
 
 	if (sinks && use_log_file(gateway->log, settings->log.file, why, why_bytes)) {

@@ -2,6 +2,7 @@
 #include "route/notify/post.h"
 
 #include "core/arena_text.h"
+#include "route/fleet/retry_after.h"
 #include "route/settings/webhook_rule.h"
 
 #include <stdlib.h>
@@ -33,7 +34,10 @@ static void fail(struct post *post, const char *failure)
 
 static void on_head(struct http_call *call)
 {
-	container_of(call, struct post, call)->status = call->head->status;
+	struct post *post = container_of(call, struct post, call);
+
+	post->status = call->head->status;
+	post->retry_after_s = retry_after_read(call->head, shard_wall_ns(&post->courier->shard));
 }
 
 static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
@@ -119,7 +123,7 @@ bool post_start(struct post *post)
 	struct http_origin *origin = post->url.host.size <= RESOLVE_NAME_MAX ? find_origin(post) : NULL;
 	struct resolver *resolver = post->courier->options.resolver;
 
-	post->status = 0;
+	post->status = post->retry_after_s = 0;
 	post->cancelled = false;
 	post->failure = origin ? NULL : "no connection can be made";
 	if (!origin)

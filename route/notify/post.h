@@ -19,10 +19,11 @@ struct post {
 	bool keeps_answer;
 	void (*done)(struct post *post);
 	/* Out. */
-	unsigned status;     /* 0: there was no whole answer */
-	const char *failure; /* then why; static */
-	bool forbidden;      /* by `allow` */
-	struct text answer;  /* with keeps_answer; the owner frees its data */
+	unsigned status;        /* 0: there was no whole answer */
+	const char *failure;    /* then why; static */
+	uint32_t retry_after_s; /* 0: the response does not say */
+	bool forbidden;         /* by `allow` */
+	struct text answer;     /* with keeps_answer; the owner frees its data */
 	/* Its own. */
 	struct resolve_query query;
 	struct http_call call;

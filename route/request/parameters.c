@@ -4,34 +4,12 @@
 #include "core/clock.h"
 #include "route/settings/settings_text.h"
 
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)(c | 0x20);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Ids hold "/", which some clients send as %2F. A bad escape stays as it is, and names nothing. */
 struct slice request_unescape(struct request *request, struct slice path)
 {
 	char *memory = arena_alloc(&request->arena, path.size + 1);
-	size_t size = 0;
 
-	if (!memory)
-		return path;
-	for (size_t i = 0; i < path.size; i++) {
-		int high = path.data[i] == '%' && i + 2 < path.size ? hex_digit(path.data[i + 1]) : -1;
-		int low = high >= 0 ? hex_digit(path.data[i + 2]) : -1;
-
-		if (low >= 0) {
-			memory[size++] = (char)(high * 16 + low);
-			i += 2;
-		} else {
-			memory[size++] = path.data[i];
-		}
-	}
-	return slice_of(memory, size);
+	return memory ? slice_of(memory, text_percent_decode(path, memory)) : path;
 }
 
 bool request_next_parameter(struct request *request, struct slice *rest, struct slice *name, struct slice *value)

@@ -7,3 +7,4 @@ obj-y += settings_defaults.o settings_fields.o settings_headers.o settings_optio
 obj-y += guardrails.o sections.o settings_sinks.o
 test-y += settings_catalog_test settings_test settings_wrong_test
 test-y += settings_safety_test webhook_rule_test
+obj-y += settings_otlp.o

@@ -87,6 +87,7 @@ static void fill(struct settings_load *load)
 	if (load->walk.memory->failed)
 		return;
 	settings_derive(load);
+	settings_complete_otlp(load);
 	if (!load->walk.memory->failed)
 		settings_check(load);
 }
@@ -97,6 +98,7 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 {
 	struct config_report errors, warnings;
 	struct settings_load load = {.settings = &loaded->settings,
+		.source = &source,
 		.lister = lister,
 		.scratch = scratch,
 		.walk = {.memory = &loaded->memory, .errors = &errors, .warnings = &warnings}};

@@ -54,12 +54,16 @@ struct routing_settings {
 
 enum metrics_on { METRICS_ON_ALL, METRICS_ON_ADMIN };
 
+enum { OTLP_TEXT_BYTES_MAX = 2048 }; /* of the endpoint, of the headers and of the resource's attributes */
+
 struct telemetry_settings {
 	bool metrics;
 	enum metrics_on metrics_on;
 	char *metrics_token; /* NULL: none is needed */
 	char *otlp_endpoint; /* NULL: nothing is exported */
 	char *otlp_header, *otlp_ca, *service_name;
+	struct named_value *otlp_headers, *resource_attributes;
+	unsigned otlp_header_count, resource_attribute_count;
 	uint64_t otlp_interval_ns;
 	uint32_t trace_ppm;
 	unsigned sink_count;

@@ -211,7 +211,8 @@ static void check_provider(
 			"%s needs TLS, which is not in this build: calls to provider %s will fail", provider->base_url,
 			provider->name ? provider->name : "");
 	check_credentials(load, provider, node);
-	settings_check_headers(load, provider, config_member(node, "headers"));
+	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,
+		config_member(node, "headers"));
 }
 
 static void check_providers(struct settings_load *load, struct names *names)

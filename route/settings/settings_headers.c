@@ -1,4 +1,4 @@
-/* The check of a provider's own headers, which go into every request's head as they are. */
+/* The check of an operator's own headers, which go into every request's head as they are. */
 #include "core/glob.h"
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_text.h"
@@ -41,20 +41,26 @@ static bool trim_value(char *value)
 	return true;
 }
 
-void settings_check_headers(
-	struct settings_load *load, const struct provider_settings *provider, const struct config_node *map)
+bool settings_header_is_valid(struct named_value *header)
+{
+	return check_name(slice_of_string(header->name)) && !settings_header_is_reserved(header->name, false) &&
+	       trim_value(header->value);
+}
+
+void settings_check_headers(struct settings_load *load, struct named_value *headers, unsigned count,
+	bool has_credentials, const struct config_node *map)
 {
 	size_t bytes = 0;
 
-	for (unsigned i = 0; i < provider->header_count; i++) {
-		const char *name = provider->headers[i].name;
+	for (unsigned i = 0; i < count; i++) {
+		const char *name = headers[i].name;
 
-		bytes += strlen(name) + strlen(": \r\n") + strlen(provider->headers[i].value);
+		bytes += strlen(name) + strlen(": \r\n") + strlen(headers[i].value);
 		if (!check_name(slice_of_string(name)))
 			settings_error(load, map, name, "this header's name will not do (expected " EXPECTED_NAME ")");
-		else if (settings_header_is_reserved(name, provider->credential_count > 0))
+		else if (settings_header_is_reserved(name, has_credentials))
 			settings_error(load, map, name, "the gateway decides the header %s (expected another)", name);
-		else if (!trim_value(provider->headers[i].value))
+		else if (!trim_value(headers[i].value))
 			settings_error(load, map, name, "header %s has a control character (expected one line)", name);
 	}
 	if (bytes > HEADERS_BYTES_MAX)

@@ -7,6 +7,7 @@
 
 struct settings_load {
 	struct settings *settings;
+	const struct config_source *source;
 	const struct config_node *root;
 	struct model_lister *lister;   /* NULL: providers are not asked */
 	struct schema_walk walk;       /* its memory outlives the load */
@@ -37,6 +38,9 @@ const char *settings_switched_off(const struct settings_load *load, const char *
  * ids. */
 void settings_derive(struct settings_load *load);
 
+/* Checks the settings of the OTLP export, and takes what they leave open from OpenTelemetry's variables. */
+void settings_complete_otlp(struct settings_load *load);
+
 /* What no single field shows: names that refer, names that must be unique, fields that exclude each other. */
 void settings_check(struct settings_load *load);
 
@@ -45,8 +49,9 @@ void settings_check_addresses(struct settings_load *load);
 void settings_check_cluster(struct settings_load *load);
 void settings_check_projects(struct settings_load *load);
 bool settings_header_is_reserved(const char *name, bool has_credentials);
-void settings_check_headers(
-	struct settings_load *load, const struct provider_settings *provider, const struct config_node *map);
+bool settings_header_is_valid(struct named_value *header); /* beside no credential; cuts final line ends */
+void settings_check_headers(struct settings_load *load, struct named_value *headers, unsigned count,
+	bool has_credentials, const struct config_node *map);
 void settings_read_defaults(struct settings_load *load, struct model_defaults *defaults, const struct config_node *map);
 
 #endif

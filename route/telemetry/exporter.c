@@ -11,11 +11,15 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	BODY_BYTES = OTLP_METRICS_BYTES_MAX, /* only what is written takes memory */
 	BATCH_BYTES = 1 << 20,               /* of spans */
-	TEXT_BYTES = 2049,                   /* of a setting */
+	TEXT_BYTES = OTLP_TEXT_BYTES_MAX + 1,
+	HEADERS_BYTES = 3 * TEXT_BYTES,
+	RESOURCE_BYTES = 8 * TEXT_BYTES,
+	MESSAGE_BYTES_MAX = 256, /* of a receiver's words in the log */
 	TRIES_MAX = 4,
 };
 
@@ -29,7 +33,8 @@ struct export_target {
 	struct url_parts url; /* in `endpoint` */
 	struct tls_client *issuers;
 	uint64_t interval_ns;
-	char endpoint[TEXT_BYTES], header[TEXT_BYTES], service[TEXT_BYTES], trust[TEXT_BYTES];
+	struct text headers, resource; /* header lines and protobuf, in the arrays below */
+	char endpoint[TEXT_BYTES], trust[TEXT_BYTES], header_bytes[HEADERS_BYTES], resource_bytes[RESOURCE_BYTES];
 };
 
 enum signal { SIGNAL_NONE, SIGNAL_TRACES, SIGNAL_METRICS, SIGNALS };
@@ -41,8 +46,8 @@ struct exporter {
 	struct timer timer;
 	uint64_t metrics_sent_ns, flush_until_ns; /* flush_until_ns 0: not flushing */
 	bool last_metrics_due;
-	bool spans_are_next;   /* after metrics, however short their interval is */
-	bool failing[SIGNALS]; /* the log has been told */
+	bool spans_are_next;                       /* after metrics, however short their interval is */
+	bool failing[SIGNALS], rejecting[SIGNALS]; /* the log has been told */
 	unsigned next_shard;
 	char instance[ULID_TEXT_BYTES];
 	/* The request that is being sent, or waits for its next try. */
@@ -50,7 +55,7 @@ struct exporter {
 	unsigned span_count, tries;
 	bool posting, more_spans;
 	struct post post;
-	char head[3 * TEXT_BYTES], body[];
+	char head[HEADERS_BYTES + 2 * TEXT_BYTES], body[];
 };
 
 static const char *const paths[SIGNALS] = {[SIGNAL_TRACES] = "/v1/traces", [SIGNAL_METRICS] = "/v1/metrics"};
@@ -62,14 +67,33 @@ static bool copy_text(char to[static TEXT_BYTES], const char *prefix, const char
 	return snprintf(to, TEXT_BYTES, "%s%s", prefix, text ? text : "") < TEXT_BYTES;
 }
 
+static void write_headers(struct text *lines, const struct telemetry_settings *settings)
+{
+	if (settings->otlp_header) {
+		text_string(lines, settings->otlp_header);
+		text_literal(lines, "\r\n");
+	}
+	for (unsigned i = 0; i < settings->otlp_header_count; i++) {
+		text_string(lines, settings->otlp_headers[i].name);
+		text_literal(lines, ": ");
+		text_string(lines, settings->otlp_headers[i].value);
+		text_literal(lines, "\r\n");
+	}
+}
+
 static bool fill_target(
 	struct export_target *target, const struct telemetry_settings *settings, char *why, size_t why_bytes)
 {
 	const struct tls_client_options options = {.ca = settings->otlp_ca};
+	const struct exporter *exporter = target->exporter;
 
+	target->headers = text_over(target->header_bytes, HEADERS_BYTES);
+	write_headers(&target->headers, settings);
+	target->resource = text_over(target->resource_bytes, RESOURCE_BYTES);
+	otlp_write_resource(&target->resource, settings, exporter->telemetry->node,
+		slice_of(exporter->instance, sizeof(exporter->instance)));
+	assert(!target->headers.full && !target->resource.full); /* the settings bound both */
 	if (!copy_text(target->endpoint, "", settings->otlp_endpoint) ||
-		!copy_text(target->header, "", settings->otlp_header) ||
-		!copy_text(target->service, "", settings->service_name) ||
 		!copy_text(target->trust, "otlp ", settings->otlp_ca)) {
 		snprintf(why, why_bytes, "telemetry.otlp_endpoint or otlp_ca is longer than 2 KiB");
 		return false;
@@ -81,12 +105,16 @@ static bool fill_target(
 	return CONFIG(TLS) && tls_client_make(&target->issuers, &options, why, why_bytes) == 0;
 }
 
-struct export_target *export_target_make(const struct telemetry_settings *settings, char *why, size_t why_bytes)
+struct export_target *export_target_make(
+	struct exporter *exporter, const struct telemetry_settings *settings, char *why, size_t why_bytes)
 {
 	struct export_target *target = calloc(1, sizeof(*target));
 
 	snprintf(why, why_bytes, "out of memory");
-	if (target && fill_target(target, settings, why, why_bytes))
+	if (!target)
+		return NULL;
+	target->exporter = exporter;
+	if (fill_target(target, settings, why, why_bytes))
 		return target;
 	export_target_free(target);
 	return NULL;
@@ -98,7 +126,7 @@ void export_target_free(struct export_target *target)
 		return;
 	if (CONFIG(TLS))
 		tls_client_give(&target->issuers);
-	explicit_bzero(target->header, sizeof(target->header));
+	explicit_bzero(target->header_bytes, sizeof(target->header_bytes));
 	free(target);
 }
 
@@ -134,14 +162,12 @@ static bool metrics_are_due(const struct exporter *exporter)
 static enum signal write_body(struct exporter *exporter)
 {
 	const struct telemetry *telemetry = exporter->telemetry;
-	const struct otlp_resource resource = {slice_of_string(exporter->target->service), telemetry->node,
-		slice_of(exporter->instance, sizeof(exporter->instance))};
 	struct otlp_request request = {.body = text_over(exporter->body, BODY_BYTES)};
 	enum signal signal = metrics_are_due(exporter) ? SIGNAL_METRICS : SIGNAL_TRACES;
 
 	exporter->span_count = exporter->tries = 0;
 	exporter->spans_are_next = signal == SIGNAL_METRICS;
-	otlp_begin(&request, &resource);
+	otlp_begin(&request, text_slice(&exporter->target->resource));
 	if (signal == SIGNAL_METRICS) {
 		otlp_add_metrics(
 			&request, telemetry->series, telemetry->started_wall_ns, shard_wall_ns(exporter->shard));
@@ -156,6 +182,16 @@ static enum signal write_body(struct exporter *exporter)
 	return signal == SIGNAL_TRACES && !exporter->span_count ? SIGNAL_NONE : signal;
 }
 
+/* Many receivers' manuals give the URL of one signal. */
+static struct slice base_path(struct slice path)
+{
+	path.size -= slice_ends_with(path, SLICE("/"));
+	for (enum signal signal = SIGNAL_TRACES; signal < SIGNALS; signal++)
+		if (slice_ends_with(path, slice_of_string(paths[signal])))
+			return slice_of(path.data, path.size - strlen(paths[signal]));
+	return path;
+}
+
 static void write_head(struct exporter *exporter)
 {
 	const struct export_target *target = exporter->target;
@@ -166,13 +202,12 @@ static void write_head(struct exporter *exporter)
 	exporter->post.issuers = target->issuers;
 	exporter->post.trust = slice_of_string(target->trust);
 	text_literal(&head, "POST ");
-	text_add(&head, slice_of(path.data, path.size - slice_ends_with(path, SLICE("/"))));
+	text_add(&head, base_path(path));
 	text_string(&head, paths[exporter->signal]);
 	text_string(&head, query.size ? "?" : "");
 	text_add(&head, query);
 	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/x-protobuf\r\n");
-	text_string(&head, target->header);
-	text_string(&head, target->header[0] ? "\r\n" : "");
+	text_add(&head, text_slice(&target->headers));
 	post_end_head(&exporter->post, &head);
 	assert(!head.full);
 	exporter->post.head = text_slice(&head);
@@ -208,22 +243,52 @@ static bool may_retry(const struct exporter *exporter)
 	       (status == 0 || status == 429 || (status >= 502 && status <= 504));
 }
 
+/* About 1, 2 and 4 seconds. The jitter keeps nodes that lost a receiver together from returning together. */
+static uint64_t backoff_ns(struct exporter *exporter)
+{
+	uint64_t delay_ns = NS_PER_S << (exporter->tries - 1);
+
+	return delay_ns - delay_ns / 4 + rand_below(&exporter->shard->rand, delay_ns / 2);
+}
+
+/* How many of the request's spans a 2xx response rejects. OTLP forbids sending those again. */
+static uint64_t take_rejection(struct exporter *exporter)
+{
+	const struct post *post = &exporter->post;
+	struct otlp_rejection rejection = otlp_read_response(text_slice(&post->answer));
+	bool rejects = rejection.count || rejection.message.size;
+	const struct log_field fields[] = {LOG_TEXT("host", post->url.host),
+		LOG_TEXT("path", slice_of_string(paths[exporter->signal])), LOG_INT("rejected", rejection.count),
+		LOG_TEXT("cause", slice_of(rejection.message.data, MIN(rejection.message.size, MESSAGE_BYTES_MAX)))};
+
+	if (post->courier->log && rejects && !exporter->rejecting[exporter->signal])
+		log_say(post->courier->log, LOG_WARN, "the OTLP receiver reports a partial success", fields,
+			sizeof(fields) / sizeof(fields[0]));
+	exporter->rejecting[exporter->signal] = rejects;
+	return MIN(rejection.count, exporter->span_count);
+}
+
 static void on_posted(struct post *post)
 {
 	struct exporter *exporter = container_of(post, struct exporter, post);
 	struct telemetry *telemetry = exporter->telemetry;
 	bool failed = post->status / 100 != 2;
+	uint64_t asked_ns = failed ? post->retry_after_s * NS_PER_S : 0, lost;
 
 	exporter->posting = false;
 	metric_add(&telemetry->exports_failed, failed);
 	log_change(exporter, failed);
 	if (may_retry(exporter)) {
-		wake_in(exporter, NS_PER_S << (exporter->tries - 1));
+		uint64_t own_ns = backoff_ns(exporter);
+
+		wake_in(exporter, MAX(own_ns, asked_ns));
 		return;
 	}
-	metric_add(failed ? &telemetry->spans_undelivered : &telemetry->spans_exported, exporter->span_count);
+	lost = failed ? exporter->span_count : take_rejection(exporter);
+	metric_add(&telemetry->spans_undelivered, lost);
+	metric_add(&telemetry->spans_exported, exporter->span_count - lost);
 	exporter->signal = SIGNAL_NONE;
-	wake_in(exporter, exporter->spans_are_next || exporter->more_spans ? 0 : POLL_NS);
+	wake_in(exporter, MAX(asked_ns, exporter->spans_are_next || exporter->more_spans ? 0 : POLL_NS));
 }
 
 /* False: there is nothing to send. */
@@ -242,6 +307,7 @@ static bool send_next(struct exporter *exporter)
 		return false;
 	write_head(exporter);
 	exporter->tries++;
+	exporter->post.answer = text_over(exporter->post.answer.data, exporter->post.answer.capacity);
 	exporter->posting = true;
 	if (!post_start(&exporter->post))
 		on_posted(&exporter->post);
@@ -286,7 +352,6 @@ static void on_target(struct letter *message)
 
 void exporter_configure(struct exporter *exporter, struct export_target *target)
 {
-	target->exporter = exporter;
 	target->message.open = on_target;
 	shard_post(exporter->shard, &target->message, NULL);
 }
@@ -301,7 +366,7 @@ struct exporter *exporter_open(struct telemetry *telemetry, struct courier *cour
 	*exporter = (struct exporter){.telemetry = telemetry,
 		.shard = &courier->shard,
 		.metrics_sent_ns = clock_monotonic_ns(),
-		.post = {.courier = courier, .timeout_ns = TIMEOUT_NS, .done = on_posted}};
+		.post = {.courier = courier, .timeout_ns = TIMEOUT_NS, .keeps_answer = true, .done = on_posted}};
 	timer_init(&exporter->timer, on_timer);
 	rand_system(&instance, sizeof(instance));
 	ulid_print(&instance, exporter->instance);
@@ -315,5 +380,6 @@ void exporter_close(struct exporter *exporter)
 	export_target_free(exporter->target);
 	export_target_free(exporter->next_target);
 	explicit_bzero(exporter->head, sizeof(exporter->head));
+	free(exporter->post.answer.data);
 	free(exporter);
 }

@@ -15,7 +15,8 @@ struct export_target; /* a copy of the settings, and the issuers that they name 
 struct exporter *exporter_open(struct telemetry *telemetry, struct courier *courier); /* NULL: memory is out */
 void exporter_close(struct exporter *exporter); /* after the courier has stopped; accepts NULL */
 
-struct export_target *export_target_make(const struct telemetry_settings *settings, char *why, size_t why_bytes);
+struct export_target *export_target_make(
+	struct exporter *exporter, const struct telemetry_settings *settings, char *why, size_t why_bytes);
 void export_target_free(struct export_target *target);
 
 /* Takes the target over. Not after courier_drain(). */

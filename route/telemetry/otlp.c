@@ -15,6 +15,7 @@ enum { METRIC_NAME = 1, METRIC_UNIT = 3, METRIC_SUM = 7, METRIC_HISTOGRAM = 9 };
 enum { DATA_POINTS = 1, DATA_TEMPORALITY = 2, DATA_MONOTONIC = 3 };
 enum { POINT_START = 2, POINT_TIME = 3, NUMBER_DOUBLE = 4, NUMBER_ATTRIBUTES = 7 };
 enum { BUCKETS_COUNT = 4, BUCKETS_SUM = 5, BUCKETS_COUNTS = 6, BUCKETS_BOUNDS = 7, BUCKETS_ATTRIBUTES = 9 };
+enum { RESPONSE_PARTIAL_SUCCESS = 1, PARTIAL_REJECTED = 1, PARTIAL_MESSAGE = 2 };
 /* Values of its enumerations. */
 enum { KIND_SERVER = 2, KIND_CLIENT = 3, CODE_ERROR = 2, CUMULATIVE = 2 };
 
@@ -30,7 +31,7 @@ static struct pair begin_pair(struct text *out, unsigned field, const char *key)
 {
 	size_t whole = pb_begin(out, field);
 
-	pb_bytes(out, PAIR_KEY, key, strlen(key));
+	pb_string(out, PAIR_KEY, slice_of_string(key));
 	return (struct pair){whole, pb_begin(out, PAIR_VALUE)};
 }
 
@@ -61,18 +62,42 @@ static void add_operation(struct text *out, unsigned field, const char *operatio
 	add_text(out, field, "gen_ai.provider.name", slice_of_string(name));
 }
 
-void otlp_begin(struct otlp_request *request, const struct otlp_resource *resource)
+static bool names_attribute(const struct telemetry_settings *settings, const char *key)
+{
+	for (unsigned i = 0; i < settings->resource_attribute_count; i++)
+		if (strcmp(settings->resource_attributes[i].name, key) == 0)
+			return true;
+	return false;
+}
+
+void otlp_write_resource(
+	struct text *out, const struct telemetry_settings *settings, struct slice node, struct slice instance)
+{
+	const struct {
+		const char *key;
+		struct slice value;
+	} own[] = {
+		{"service.version", SLICE(TOLLGATE_VERSION)}, {"service.instance.id", instance}, {"host.name", node}};
+
+	add_text(out, RESOURCE_ATTRIBUTES, "service.name", slice_of_string(settings->service_name));
+	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
+		if (!names_attribute(settings, own[i].key))
+			add_text(out, RESOURCE_ATTRIBUTES, own[i].key, own[i].value);
+	for (unsigned i = 0; i < settings->resource_attribute_count; i++) {
+		const struct named_value *attribute = &settings->resource_attributes[i];
+
+		if (strcmp(attribute->name, "service.name") != 0)
+			add_text(out, RESOURCE_ATTRIBUTES, attribute->name, slice_of_string(attribute->value));
+	}
+}
+
+void otlp_begin(struct otlp_request *request, struct slice resource)
 {
 	struct text *out = &request->body;
 	size_t begun;
 
 	request->resource = pb_begin(out, REQUEST_RESOURCES);
-	begun = pb_begin(out, RESOURCES_RESOURCE);
-	add_text(out, RESOURCE_ATTRIBUTES, "service.name", resource->service);
-	add_text(out, RESOURCE_ATTRIBUTES, "service.version", SLICE(TOLLGATE_VERSION));
-	add_text(out, RESOURCE_ATTRIBUTES, "service.instance.id", resource->instance);
-	add_text(out, RESOURCE_ATTRIBUTES, "host.name", resource->node);
-	pb_end(out, begun);
+	pb_bytes(out, RESOURCES_RESOURCE, resource.data, resource.size);
 	request->scope = pb_begin(out, RESOURCES_SCOPES);
 	begun = pb_begin(out, SCOPES_SCOPE);
 	pb_string(out, SCOPE_NAME, SLICE("tollgate"));
@@ -84,6 +109,14 @@ void otlp_end(struct otlp_request *request)
 {
 	pb_end(&request->body, request->scope);
 	pb_end(&request->body, request->resource);
+}
+
+struct otlp_rejection otlp_read_response(struct slice body)
+{
+	struct slice partial = pb_find(body, RESPONSE_PARTIAL_SUCCESS).bytes;
+
+	return (struct otlp_rejection){
+		pb_find(partial, PARTIAL_REJECTED).varint, pb_find(partial, PARTIAL_MESSAGE).bytes};
 }
 
 /* ---- spans ---- */
@@ -100,22 +133,31 @@ static const char *const text_names[SPAN_TEXTS] = {
 	[SPAN_REQUEST_MODEL] = "gen_ai.request.model",
 	[SPAN_HOST] = "server.address",
 	[SPAN_FINISH_REASON] = "gen_ai.response.finish_reasons",
+	[SPAN_RESPONSE_ID] = "gen_ai.response.id",
+	[SPAN_PATH] = "url.path",
+	[SPAN_SCHEME] = "url.scheme",
+	[SPAN_USER] = "user.id",
+	[SPAN_TAGS] = "tollgate.tags",
 };
 
-static const struct {
+/* The conventions have renamed one of them, and queries may use either name. */
+static const struct number_name {
+	enum span_number number;
 	const char *name;
 	bool billionths; /* of the unit that is exported */
-} number_names[SPAN_NUMBERS] = {
-	[SPAN_STATUS] = {"http.response.status_code", false},
-	[SPAN_PORT] = {"server.port", false},
-	[SPAN_INPUT_TOKENS] = {"gen_ai.usage.input_tokens", false},
-	[SPAN_OUTPUT_TOKENS] = {"gen_ai.usage.output_tokens", false},
-	[SPAN_CACHE_READ_TOKENS] = {"gen_ai.usage.cache_read.input_tokens", false},
-	[SPAN_CACHE_WRITE_TOKENS] = {"gen_ai.usage.cache_creation.input_tokens", false},
-	[SPAN_REASONING_TOKENS] = {"gen_ai.usage.reasoning.output_tokens", false},
-	[SPAN_FIRST_CHUNK_NS] = {"gen_ai.response.time_to_first_chunk", true},
-	[SPAN_OVERHEAD_NS] = {"tollgate.overhead", true},
-	[SPAN_COST_NUSD] = {"tollgate.cost.usd", true},
+} number_names[] = {
+	{SPAN_STATUS, "http.response.status_code", false},
+	{SPAN_PORT, "server.port", false},
+	{SPAN_MAX_TOKENS, "gen_ai.request.max_tokens", false},
+	{SPAN_INPUT_TOKENS, "gen_ai.usage.input_tokens", false},
+	{SPAN_OUTPUT_TOKENS, "gen_ai.usage.output_tokens", false},
+	{SPAN_CACHE_READ_TOKENS, "gen_ai.usage.cache_read.input_tokens", false},
+	{SPAN_CACHE_WRITE_TOKENS, "gen_ai.usage.cache_write.input_tokens", false},
+	{SPAN_CACHE_WRITE_TOKENS, "gen_ai.usage.cache_creation.input_tokens", false},
+	{SPAN_REASONING_TOKENS, "gen_ai.usage.reasoning.output_tokens", false},
+	{SPAN_FIRST_CHUNK_NS, "gen_ai.response.time_to_first_chunk", true},
+	{SPAN_OVERHEAD_NS, "tollgate.overhead", true},
+	{SPAN_COST_NUSD, "tollgate.cost.usd", true},
 };
 
 static void add_span_text(struct text *out, enum span_text which, struct slice value)
@@ -134,11 +176,11 @@ static void add_span_text(struct text *out, enum span_text which, struct slice v
 	end_pair(out, pair);
 }
 
-static void add_span_number(struct text *out, enum span_number which, uint64_t value)
+static void add_span_number(struct text *out, const struct number_name *which, uint64_t value)
 {
-	struct pair pair = begin_pair(out, SPAN_ATTRIBUTES, number_names[which].name);
+	struct pair pair = begin_pair(out, SPAN_ATTRIBUTES, which->name);
 
-	if (number_names[which].billionths)
+	if (which->billionths)
 		pb_double(out, ANY_DOUBLE, (double)value / BILLION);
 	else
 		pb_varint(out, ANY_INT, value);
@@ -158,9 +200,9 @@ static void add_span_attributes(struct text *out, const struct span *span)
 	for (unsigned i = 0; i < SPAN_TEXTS; i++)
 		if (span->texts[i].size)
 			add_span_text(out, i, span_text(span, i));
-	for (unsigned i = 0; i < SPAN_NUMBERS; i++)
-		if (span->numbers[i])
-			add_span_number(out, i, span->numbers[i]);
+	for (size_t i = 0; i < sizeof(number_names) / sizeof(number_names[0]); i++)
+		if (span->numbers[number_names[i].number])
+			add_span_number(out, &number_names[i], span->numbers[number_names[i].number]);
 }
 
 static void add_span_name(struct text *out, const struct span *span)
@@ -279,6 +321,7 @@ static void add_cost(const struct points *p)
 
 static const struct instrument instruments[] = {
 	{"gen_ai.client.operation.duration", "s", duration_bounds_ns, BILLION, add_durations},
+	{"gen_ai.client.operation.time_to_first_chunk", "s", first_token_bounds_ns, BILLION, add_first_token},
 	{"gen_ai.server.time_to_first_token", "s", first_token_bounds_ns, BILLION, add_first_token},
 	{"gen_ai.client.token.usage", "{token}", token_bounds, 1, add_tokens},
 	{"tollgate.cost.usd", "{USD}", NULL, BILLION, add_cost},

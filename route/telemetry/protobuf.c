@@ -3,7 +3,7 @@
 
 #include <endian.h>
 
-enum wire_type { WIRE_VARINT, WIRE_FIXED64, WIRE_LENGTH };
+enum wire_type { WIRE_VARINT, WIRE_FIXED64, WIRE_LENGTH, WIRE_FIXED32 = 5 };
 
 static void add_varint(struct text *out, uint64_t value)
 {
@@ -81,4 +81,46 @@ void pb_end(struct text *out, size_t begun)
 	length = text_over(out->data + begun, out->size - begun - size);
 	memmove(length.data + length.capacity, length.data, size);
 	add_varint(&length, size);
+}
+
+static bool take_varint(struct slice *rest, uint64_t *value)
+{
+	*value = 0;
+	for (unsigned shift = 0; rest->size && shift < 64; shift += 7) {
+		unsigned char byte = (unsigned char)rest->data[0];
+
+		*rest = slice_after(*rest, 1);
+		*value |= (uint64_t)(byte & 0x7f) << shift;
+		if (byte < 0x80)
+			return true;
+	}
+	return false;
+}
+
+static bool take_value(struct slice *rest, enum wire_type type, struct pb_value *value)
+{
+	uint64_t size = type == WIRE_FIXED64 ? 8 : 4;
+
+	if (type == WIRE_VARINT)
+		return take_varint(rest, &value->varint);
+	if (type == WIRE_LENGTH ? !take_varint(rest, &size) : type != WIRE_FIXED64 && type != WIRE_FIXED32)
+		return false;
+	if (size > rest->size)
+		return false;
+	value->bytes = slice_of(rest->data, size);
+	*rest = slice_after(*rest, size);
+	return true;
+}
+
+struct pb_value pb_find(struct slice message, unsigned field)
+{
+	for (uint64_t tag; take_varint(&message, &tag);) {
+		struct pb_value value = {0};
+
+		if (!take_value(&message, tag & 7, &value))
+			break;
+		if (tag >> 3 == field)
+			return value;
+	}
+	return (struct pb_value){0};
 }

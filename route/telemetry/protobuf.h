@@ -1,4 +1,4 @@
-/* Appends fields in the wire format of Protocol Buffers to a text, which may come out full. */
+/* The wire format of Protocol Buffers: appends fields to a text, which may come out full, and finds them again. */
 #ifndef ROUTE_TELEMETRY_PROTOBUF_H
 #define ROUTE_TELEMETRY_PROTOBUF_H
 
@@ -14,5 +14,12 @@ void pb_string(struct text *out, unsigned field, struct slice value); /* what is
 enum { PB_PACKED = 0 };
 size_t pb_begin(struct text *out, unsigned field);
 void pb_end(struct text *out, size_t begun);
+
+/* A field that is absent, or stands after something that cannot be read, is all zero. */
+struct pb_value {
+	uint64_t varint;
+	struct slice bytes;
+};
+struct pb_value pb_find(struct slice message, unsigned field);
 
 #endif

@@ -5,8 +5,7 @@
 
 void span_set_text(struct span *span, enum span_text which, struct slice text)
 {
-	enum { ONE_TEXT_BYTES_MAX = 256 };
-	uint16_t size = (uint16_t)MIN(MIN(text.size, ONE_TEXT_BYTES_MAX), sizeof(span->bytes) - span->used_bytes);
+	uint16_t size = (uint16_t)MIN(MIN(text.size, SPAN_ONE_TEXT_BYTES_MAX), sizeof(span->bytes) - span->used_bytes);
 
 	if (size)
 		memcpy(span->bytes + span->used_bytes, text.data, size);

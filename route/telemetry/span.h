@@ -6,7 +6,7 @@
 #include "route/telemetry/trace_context.h"
 #include "store/api.h"
 
-enum { SPAN_QUEUE_SLOTS = 4096, SPAN_TEXT_BYTES = 768 };
+enum { SPAN_QUEUE_SLOTS = 4096, SPAN_TEXT_BYTES = 1024, SPAN_ONE_TEXT_BYTES_MAX = 256 };
 
 /* otlp.c has their names. */
 enum span_text {
@@ -21,11 +21,17 @@ enum span_text {
 	SPAN_REQUEST_MODEL,
 	SPAN_HOST,
 	SPAN_FINISH_REASON,
+	SPAN_RESPONSE_ID,
+	SPAN_PATH,
+	SPAN_SCHEME,
+	SPAN_USER,
+	SPAN_TAGS,
 	SPAN_TEXTS
 };
 enum span_number {
 	SPAN_STATUS,
 	SPAN_PORT,
+	SPAN_MAX_TOKENS,
 	SPAN_INPUT_TOKENS,
 	SPAN_OUTPUT_TOKENS,
 	SPAN_CACHE_READ_TOKENS,

@@ -76,6 +76,23 @@ static void a_full_queue_drops_the_newest(void **state)
 	telemetry_close(telemetry);
 }
 
+static void reads_partial_success_and_survives_any_cut(void **state)
+{
+	/* Unknown fields of each wire type, then partial_success { rejected_spans: 300, error_message: "old" }. */
+	const struct slice body = SLICE("\x10\x01\x19"
+					"12345678\x25"
+					"1234\x2a\x01x\x0a\x08\x08\xac\x02\x12\x03old");
+	struct otlp_rejection rejection = otlp_read_response(body);
+
+	(void)state;
+	assert_int_equal(rejection.count, 300);
+	assert_true(slice_equal(rejection.message, SLICE("old")));
+	for (size_t size = 0; size < body.size; size++)
+		assert_int_equal(otlp_read_response(slice_of(body.data, size)).count, 0);
+	assert_int_equal(otlp_read_response(SLICE("{\"partialSuccess\":{}}")).message.size, 0);
+	assert_int_equal(otlp_read_response(SLICE("\x0a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01")).count, 0);
+}
+
 enum { SHARDS = 4, MODELS = 3 * MODEL_SERIES_MAX };
 
 struct caller {
@@ -135,6 +152,7 @@ int main(void)
 		cmocka_unit_test(reads_traceparent),
 		cmocka_unit_test(nests_messages_in_any_room),
 		cmocka_unit_test(a_full_queue_drops_the_newest),
+		cmocka_unit_test(reads_partial_success_and_survives_any_cut),
 		cmocka_unit_test(series_are_bounded_and_lose_nothing),
 	};
 

@@ -5,7 +5,7 @@ import http from "node:http";
 import https from "node:https";
 import path from "node:path";
 import { issue } from "./certificates.mjs";
-import { eventually, run } from "./harness.mjs";
+import { eventually, run, startGateway } from "./harness.mjs";
 import { watchedSuite } from "./watched.mjs";
 
 const TRACE = "4bf92f3577b34da6a3ce929d0e0e4736", PARENT = "00f067aa0ba902b7";
@@ -15,14 +15,14 @@ const plain = (value) => value.arrayValue?.values.map(plain) ?? ("intValue" in v
 const flat = (item) => ({ ...item, ...Object.fromEntries(item.attributes.map(({ key, value }) => [key, plain(value)])) });
 const assertHas = (item, wanted) => assert.deepEqual(Object.fromEntries(Object.keys(wanted).map((key) => [key, item[key]])), wanted);
 
-// `statuses` answer the next requests; null leaves one unanswered.
+// `statuses` answer the next requests; null leaves one unanswered. `headers` and `body` go with every response.
 async function openReceiver(world, tls) {
   const receiver = { requests: [], statuses: [] };
   const handle = async (request, response) => {
     const file = path.join(world.folder, `otlp-${crypto.randomUUID()}`), [status = 200] = receiver.statuses.splice(0, 1);
     fs.writeFileSync(file, Buffer.concat(await request.toArray().catch(() => [])));
-    receiver.requests.push({ file, status, url: request.url, headers: request.headers });
-    if (status) response.writeHead(status).end();
+    receiver.requests.push({ file, status, url: request.url, headers: request.headers, at: performance.now() });
+    if (status) response.writeHead(status, receiver.headers).end(receiver.body);
   };
   receiver.port = await world.listen(tls ? https.createServer(tls, handle) : http.createServer(handle));
   receiver.settings = (more = "") => world.settings(`telemetry: { otlp_endpoint: "http://127.0.0.1:${receiver.port}"${more} }`);
@@ -39,19 +39,22 @@ async function openReceiver(world, tls) {
 export const suites = [watchedSuite("otlp", {
   async "a call continues its client's trace with a span for each attempt, and the end sends what is left"(world) {
     const receiver = await openReceiver(world);
-    await world.start(receiver.settings(", service_name: edge"));
-    const call = await world.call("rescued", { stream: true }, { traceparent: `00-${TRACE}-${PARENT}-01`, tracestate: "a=b" });
+    await world.start(`${receiver.settings(", service_name: edge")}workspaces: [{ id: default, users: { header: X-User-Id } }]`);
+    const call = await world.call("rescued", { stream: true, max_tokens: 77 },
+      { traceparent: `00-${TRACE}-${PARENT}-01`, tracestate: "a=b", "x-user-id": "u7", "x-gateway-tags": "prompt=v3,app=shop" });
     assert.equal((await world.logged(call.id)).trace_id, TRACE);
     await world.stop();
 
     const [server, served, failed, ...others] = await receiver.spans();
     assert.deepEqual([hex(server.traceId), hex(server.parentSpanId), others], [TRACE, PARENT, []]);
     assertHas(server, { name: "POST /v1/chat/completions", kind: "SPAN_KIND_SERVER", status: undefined, "http.response.status_code": 200,
-      "tollgate.request_id": call.id, "tollgate.cost.usd": 0.00002, "gen_ai.request.model": "rescued", "gen_ai.response.model": "ok" });
+      "tollgate.request_id": call.id, "tollgate.cost.usd": 0.00002, "gen_ai.request.model": "rescued", "gen_ai.response.model": "ok",
+      "url.path": "/v1/chat/completions", "url.scheme": "http", "user.id": "u7", "tollgate.tags": "prompt=v3,app=shop" });
     const attempt = { kind: "SPAN_KIND_CLIENT", traceId: server.traceId, parentSpanId: server.spanId, "gen_ai.operation.name": "chat",
       "gen_ai.provider.name": "openai_compatible", "server.address": "127.0.0.1", "gen_ai.request.stream": true };
     assertHas(failed, { ...attempt, name: "chat down", status: { code: "STATUS_CODE_ERROR" }, "error.type": "status", "http.response.status_code": 500 });
-    assertHas(served, { ...attempt, name: "chat ok", "gen_ai.usage.input_tokens": 10, "gen_ai.usage.output_tokens": 5, "gen_ai.response.finish_reasons": ["stop"] });
+    assertHas(served, { ...attempt, name: "chat ok", "gen_ai.usage.input_tokens": 10, "gen_ai.usage.output_tokens": 5, "gen_ai.response.finish_reasons": ["stop"],
+      "gen_ai.response.model": "m", "gen_ai.response.id": "c", "gen_ai.request.max_tokens": 77 });
     const times = [server.startTimeUnixNano, ...[failed, served].flatMap((span) => [span.startTimeUnixNano, span.endTimeUnixNano]), server.endTimeUnixNano];
     assert.deepEqual(times, times.toSorted());
     assert.deepEqual(world.seen.map((sent) => [sent.traceparent, sent.tracestate]), [failed, served].map((span) => [`00-${TRACE}-${hex(span.spanId)}-01`, "a=b"]));
@@ -63,7 +66,8 @@ export const suites = [watchedSuite("otlp", {
     assert.deepEqual(points["gen_ai.client.token.usage"].map((one) => [one["gen_ai.token.type"], one.sum, one.explicitBounds[one.bucketCounts.indexOf("1")]]),
       [["input", 10, 16], ["output", 5, 16]]);
     assertHas(points["tollgate.cost.usd"][0], { asDouble: 0.00002, "gen_ai.request.model": "ok" });
-    for (const [one] of [points["gen_ai.client.operation.duration"], points["gen_ai.server.time_to_first_token"]])
+    for (const [one] of [points["gen_ai.client.operation.duration"], points["gen_ai.server.time_to_first_token"],
+      points["gen_ai.client.operation.time_to_first_chunk"]])
       assert.deepEqual([one.count, one.bucketCounts.length - one.explicitBounds.length, one.explicitBounds.includes(0.01)], ["1", 1, true]);
   },
 
@@ -100,6 +104,57 @@ export const suites = [watchedSuite("otlp", {
     await eventually(() => receiver.requests.length === 4, "the request that gets no answer");
     assert.equal((await world.call("ok")).status, 200);
     await world.stop();
+  },
+
+  async "spans that a 200 rejects count as dropped, are logged and are not sent again"(world) {
+    const receiver = await openReceiver(world), cause = "too old";
+    receiver.body = Buffer.from([0x0a, 4 + cause.length, 0x08, 1, 0x12, cause.length, ...Buffer.from(cause)]);
+    await world.start(receiver.settings(", otlp_interval_ms: 0"));
+    await world.call("unknown");
+    assertHas(await world.logged("partial success"), { level: "warn", rejected: 1, cause });
+    await eventually(async () => await world.metric("tollgate_otlp_spans_dropped_total") === 1, "the span is dropped");
+    assert.equal(await world.metric("tollgate_otlp_spans_exported_total"), 0);
+    await world.stop();
+    assert.equal(receiver.requests.length, 1);
+  },
+
+  async "a retry comes no sooner than Retry-After says"(world) {
+    const receiver = await openReceiver(world);
+    Object.assign(receiver, { statuses: [429], headers: { "retry-after": "3" } });
+    await world.start(receiver.settings(", otlp_interval_ms: 0"));
+    await world.call("unknown");
+    await eventually(() => world.metric("tollgate_otlp_spans_exported_total"), "the span is exported", 60000);
+    assert.ok(receiver.requests[1].at - receiver.requests[0].at > 2900);
+  },
+
+  async "OpenTelemetry's variables fill in what the file leaves open, and a bad one stops nothing"(world) {
+    const receiver = await openReceiver(world), url = `http://127.0.0.1:${receiver.port}`;
+    const variables = { OTEL_EXPORTER_OTLP_ENDPOINT: `${url}/env`, OTEL_EXPORTER_OTLP_HEADERS: "Authorization=Basic%20a%3D, x-version = 4,",
+      OTEL_SERVICE_NAME: "named", OTEL_RESOURCE_ATTRIBUTES: "deployment.environment.name=prod,host.name=h%2C1,service.name=loses" };
+    // What the one export of a run says: its URL, two headers and three attributes.
+    const exported = async (telemetry, env = {}) => {
+      receiver.requests.length = 0;
+      world.gateway = await startGateway(world.build, { dataDir: world.folder, env: { ...variables, ...env },
+        config: world.settings(`telemetry: { otlp_interval_ms: 0, ${telemetry} }`) });
+      await world.call("unknown");
+      await world.stop();
+      if (!receiver.requests.length) return null;
+      const [{ url: target, headers }] = receiver.requests, [{ resourceSpans: [{ resource }] }] = await receiver.read("traces");
+      const values = (name) => resource.attributes.filter(({ key }) => key === name).map(({ value }) => plain(value)).join("+");
+      return [target, headers.authorization, headers["x-version"], ...["service.name", "deployment.environment.name"].map(values), values("host.name") === "h,1"];
+    };
+    assert.deepEqual(await exported(""), ["/env/v1/traces", "Basic a=", "4", "named", "prod", true]);
+    assert.deepEqual(await exported(`otlp_endpoint: "${url}/v1/traces/"`, { OTEL_SERVICE_NAME: "" }), ["/v1/traces", undefined, undefined, "loses", "prod", true]);
+    assert.deepEqual(await exported('otlp_header: "Authorization: own", otlp_headers: { x-version: "5" }, service_name: own, resource_attributes: { a: b }'),
+      ["/env/v1/traces", "own", "5", "own", "", false]);
+    assert.deepEqual(await exported("", { OTEL_EXPORTER_OTLP_HEADERS: "x-version=hidden%0D%0AHost: b", OTEL_RESOURCE_ATTRIBUTES: "a" }),
+      ["/env/v1/traces", undefined, undefined, "named", "", false]);
+    assert.match(world.said(), /OTEL_EXPORTER_OTLP_HEADERS is ignored/);
+    assert.doesNotMatch(world.said(), /hidden/);
+    assert.equal(await exported("otlp_endpoint: null"), null);
+    for (const env of [{ OTEL_SDK_DISABLED: "true" }, { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }, { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4317" }])
+      assert.equal(await exported("", env), null);
+    assert.match(world.said(), /OTEL_EXPORTER_OTLP_ENDPOINT is ignored/);
   },
 
   async "metrics come at their interval, over TLS, with the header and under the endpoint's path"(world) {
