@@ -270,7 +270,8 @@ static uint32_t day_of(const struct entry *entry)
 
 void counters_note_day(struct counters *counters, uint32_t day)
 {
-	if (day <= counters->newest_day)
+	/* A much earlier day counts too: the newest may be of a clock that was ahead. */
+	if (day <= counters->newest_day && day + DAYS_KEPT >= counters->newest_day)
 		return;
 	counters->newest_day = day;
 	counters->has_old_days = true;

@@ -98,6 +98,11 @@ int ledger_each_row(const struct store *store, struct slice workspace, uint64_t 
 	}
 }
 
+bool ledger_has_recent_calls(const struct store *store, struct slice workspace, uint32_t day)
+{
+	return commit_sum_of_days(store->commit, COUNTER_WORKSPACE, workspace, day ? day - 1 : 0, day).receipts > 0;
+}
+
 struct ledger_day ledger_day(const struct store *store, struct slice workspace, uint32_t day)
 {
 	struct counter hosted = commit_sum_of_days(store->commit, COUNTER_HOSTED, workspace, day, day);

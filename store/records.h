@@ -12,6 +12,7 @@ enum record_table {
 	RECORDS_AUDIT = 'a',
 	RECORDS_CONNECTIONS = 'c',
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
+	RECORDS_RETENTION = 'e', /* route/tenancy/tenancy_retention.h */
 	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/sinks/sender.c */
 	RECORDS_OBJECTS = 'j',  /* route/tenancy/objects/stored_object.h */
 	RECORDS_KEYS = 'k',

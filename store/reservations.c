@@ -75,8 +75,21 @@ bool reservations_damaged(const struct reservations *r)
 	return r->damaged;
 }
 
-static void index_slots(struct reservations *r, uint32_t day)
+static uint32_t last_used_day(const struct reservations *r)
 {
+	uint32_t day = 0;
+
+	for (uint32_t i = 0; i < RESERVATIONS_MAX; i++)
+		if (r->slots[i].name && r->slots[i].last_day > day)
+			day = r->slots[i].last_day;
+	return day;
+}
+
+/* A slot is old only beside one that was used later, so that a clock which is ahead forgets nothing. */
+static void index_slots(struct reservations *r, uint32_t today)
+{
+	uint32_t last_day = last_used_day(r), day = last_day < today ? last_day : today;
+
 	for (uint32_t i = 0; i < RESERVATIONS_MAX; i++) {
 		struct reservation *slot = &r->slots[i];
 

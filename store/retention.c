@@ -37,6 +37,7 @@ struct class
 {
 	uint32_t days;
 	uint64_t block, members;
+	uint64_t passed_block, passed_due_ns; /* of blocks from the future; 0: none */
 };
 
 /* One step's way through the blocks. */
@@ -90,7 +91,7 @@ static struct slice class_key(char key[static KEY_BYTES], uint32_t days)
 	return slice_of(key, KEY_BYTES);
 }
 
-enum { NUMBERS_MAX = 3 };
+enum { NUMBERS_MAX = 4, NUMBERS_LEAST = 2 };
 
 /* All 0 when the row is not there. */
 static int read_numbers(struct kv *kv, struct slice key, uint64_t *numbers, unsigned count)
@@ -103,7 +104,7 @@ static int read_numbers(struct kv *kv, struct slice key, uint64_t *numbers, unsi
 		return rc == -ENOENT ? 0 : rc;
 	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
 
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < count && (i < NUMBERS_LEAST || u.at < u.end); i++)
 		numbers[i] = unpack_u64(&u);
 	kv_row_fini(&row);
 	return u.bad ? -EBADMSG : 0;
@@ -191,15 +192,19 @@ static uint32_t next_days(const struct retention_rules *rules, uint32_t above)
 }
 
 static int read_class(
-	struct retention *retention, const struct retention_rules *rules, uint32_t days, struct class *class)
+	struct retention *retention, const struct retention_rules *rules, uint32_t days, uint64_t now_ns, struct class *class)
 {
 	char key[KEY_BYTES];
-	uint64_t numbers[2];
-	int rc = read_numbers(retention->kv, class_key(key, days), numbers, 2);
+	uint64_t numbers[4];
+	int rc = read_numbers(retention->kv, class_key(key, days), numbers, 4);
 
-	*class = (struct class){.days = days, .block = numbers[0], .members = members_of(rules, days)};
+	*class = (struct class){.days = days, .members = members_of(rules, days)};
 	if (class->members != numbers[1])
-		class->block = 0;
+		return rc;
+	if (numbers[2] && numbers[3] <= now_ns)
+		class->block = numbers[2] - 1;
+	else
+		*class = (struct class){days, numbers[0], numbers[1], numbers[2], numbers[3]};
 	return rc;
 }
 
@@ -300,13 +305,30 @@ static void blank_records(struct pass *pass, uint64_t block, const struct choice
 		sum->last_block = block;
 }
 
+/* A clock that was ahead has dated it. It must not hold up the blocks behind it, and is looked at again when it is due. */
+static void pass_over(struct pass *pass, uint64_t block, uint64_t due_ns)
+{
+	struct class *class = &pass->class;
+
+	if (!class->passed_block || due_ns < class->passed_due_ns)
+		class->passed_due_ns = due_ns;
+	if (!class->passed_block)
+		class->passed_block = block;
+	pass->gap_first = 0;
+}
+
 /* False: its time is not over. */
 static bool blank_block(struct pass *pass, uint64_t block, const struct block_view *view)
 {
 	struct retention *retention = pass->retention;
 	struct choice choice = choose(pass, view);
+	uint64_t due_ns = choice.newest_ns + pass->class.days * NS_PER_DAY;
 
-	if (choice.newest_ns + pass->class.days * NS_PER_DAY > pass->now_ns)
+	if (choice.newest_ns > pass->now_ns + NS_PER_DAY) {
+		pass_over(pass, block, due_ns);
+		return true;
+	}
+	if (due_ns > pass->now_ns)
 		return false;
 	if (choice.gone)
 		blank_records(pass, block, &choice);
@@ -390,11 +412,11 @@ static int write_pass(struct pass *pass)
 {
 	struct retention *retention = pass->retention;
 	const struct retention_sum *sum = &retention->sum;
-	const uint64_t reached[] = {pass->class.block, pass->class.members};
+	const uint64_t reached[] = {pass->class.block, pass->class.members, pass->class.passed_block, pass->class.passed_due_ns};
 	const uint64_t expired[] = {sum->receipts, (uint64_t)sum->spend_nusd, sum->last_block};
 	char key[KEY_BYTES];
 
-	put_numbers(retention, class_key(key, pass->class.days), reached, 2);
+	put_numbers(retention, class_key(key, pass->class.days), reached, 4);
 	put_numbers(retention, SLICE("expired"), expired, 3);
 	return kv_write(retention->kv, retention->batch, false);
 }
@@ -404,7 +426,7 @@ static int step_class(struct retention *retention, const struct retention_rules 
 {
 	struct pass pass = {.retention = retention, .rules = rules, .now_ns = now_ns};
 	uint64_t before, first_block;
-	int rc = read_class(retention, rules, days, &pass.class);
+	int rc = read_class(retention, rules, days, now_ns, &pass.class);
 
 	if (rc == 0)
 		rc = retention_read_sum(retention->kv, &retention->sum);

@@ -7,7 +7,8 @@
  * workspace keeps its receipts a row remembers up to which block they were looked at, so that a block is read once for
  * each such number; when another set of workspaces keeps them for so long, the look begins anew. Rows of KV_META:
  *
- *   "retained/" be32 days  ->  u64 block, u64 hash of the workspaces
+ *   "retained/" be32 days  ->  u64 block, u64 hash of the workspaces; u64 first block that was passed over since it
+ *                              lay in the future, and u64 when the first such one expires (0, or missing: none)
  *   "expired"              ->  u64 receipts, u64 nano-USD, u64 block: what the blanked ones came to, and up to which
  * block there may be any: for the check
  *
@@ -61,9 +62,14 @@ struct store_retention {
 	struct shard *shard;
 	void (*done)(struct store_retention *retention);
 	const struct retention_rules *rules;
+	uint64_t now_ns;
+	uint64_t blanked; /* by this step */
 	int result; /* as retention_step(); -EAGAIN: the store takes nothing now */
 	struct store *store;
 };
 void store_retention_start(struct store *store, struct store_retention *retention);
+
+/* Kept content is erased when it has expired by this time too; before the first call, none is. Any thread. */
+void store_trust_time(struct store *store, uint64_t wall_ns);
 
 #endif

@@ -25,10 +25,11 @@ static void on_step(struct letter *letter)
 	if (!writer_writable(&store->writer) || commit_pending(store->commit))
 		asked->result = -EAGAIN;
 	else
-		asked->result = retention_step(store->retention, asked->rules, shard_wall_ns(shard));
+		asked->result = retention_step(store->retention, asked->rules, asked->now_ns);
 	if (asked->result == -EIO)
 		writer_failed(&store->writer);
-	if (blanked != retention_blanked(store->retention))
+	asked->blanked = retention_blanked(store->retention) - blanked;
+	if (asked->blanked)
 		writer_index_anew(&store->writer);
 	atomic_store_explicit(&store->expired, retention_blanked(store->retention), memory_order_relaxed);
 	letter->open = on_back;

@@ -17,6 +17,7 @@ obj-y += admin_receipts.o
 obj-y += admin_rehome.o
 obj-y += admin_recommendations.o
 obj-y += admin_reload.o
+obj-y += admin_retention.o
 obj-y += admin_routing.o
 obj-y += admin_rows.o
 obj-y += admin_sections.o

@@ -19,6 +19,7 @@ const struct route *const admin_routes[] = {
 	admin_rehome_routes,
 	admin_recommendations_routes,
 	admin_reload_routes,
+	admin_retention_routes,
 	admin_routing_routes,
 	admin_sections_routes,
 	admin_semantic_routes,

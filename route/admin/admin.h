@@ -31,6 +31,7 @@ extern const struct route admin_receipts_routes[];
 extern const struct route admin_rehome_routes[];
 extern const struct route admin_recommendations_routes[];
 extern const struct route admin_reload_routes[];
+extern const struct route admin_retention_routes[];
 extern const struct route admin_routing_routes[];
 extern const struct route admin_sections_routes[];
 extern const struct route admin_semantic_routes[];
@@ -54,6 +55,7 @@ struct admin_ask *admin_ask_make(struct request *request);
 void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer);
 
 void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* as the tenancy refused it */
+bool admin_has_options(struct slice body);                                     /* it is neither empty nor {} */
 void admin_audit(struct request *request);
 
 #endif

@@ -46,8 +46,7 @@ static void print_state(const struct budget_scope *scope, enum budget_window win
 	text_literal(json, ",\"limit_usd\":");
 	text_usd(json, scope->limits_nusd[window]);
 	text_literal(json, ",\"spent_usd\":");
-	text_usd(json,
-		add_nusd(current ? account->used_nusd : 0, budget_used_elsewhere_nusd(scope->meter, window, period)));
+	text_usd(json, budget_spent_nusd(scope->meter, window, day));
 	text_literal(json, ",\"reserved_usd\":");
 	text_usd(json, current ? account->reserved_nusd : 0);
 	print_day(",\"starts_at\":\"", first_day, json);

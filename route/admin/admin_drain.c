@@ -28,8 +28,8 @@ static void on_audited(struct tenancy_ask *audit)
 	request_release(request);
 }
 
-/* A drain cannot be undone, so a body that asks for something else is not ignored. */
-static bool has_options(struct slice body)
+/* A drain or a sweep cannot be undone, so a body that asks for something else is not ignored. */
+bool admin_has_options(struct slice body)
 {
 	for (size_t i = 0; i < body.size; i++)
 		if (!strchr("{} \t\r\n", body.data[i]))
@@ -42,7 +42,7 @@ static void admin_drain(struct request *request)
 	struct services *services = request->worker->services;
 	struct drain *drain = arena_alloc(&request->arena, sizeof(*drain));
 
-	if (has_options(request->http->body)) {
+	if (admin_has_options(request->http->body)) {
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A drain has no options. Send no body, or {}."), SLICE_NONE);
 		return;

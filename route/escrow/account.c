@@ -87,6 +87,8 @@ static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 	row->lost = escrow_max(row->lost, other->lost);
 	row->inherited = escrow_max(row->inherited, other->inherited);
 	row->told |= other->told;
+	for (unsigned i = 0; i < BUDGET_MARKS; i++)
+		row->next_alert[i] = escrow_max(row->next_alert[i], other->next_alert[i]);
 }
 
 /* A RETURN is left out, since only the home hears it, and forgets it when the account closes. */
@@ -300,6 +302,7 @@ bool escrow_account_save(struct escrow_account *account)
 		row->received = escrow_max(row->received, account->own.borrowed);
 		escrow_row_write(&writer, row);
 		write_entries(account, &writer);
+		escrow_row_write_end(&writer, row);
 		account->dirty = !write_row(account, gossip_written(&writer));
 		free(writer.data);
 	}

@@ -84,6 +84,7 @@ struct escrow_account {
 	struct {
 		bool refused, pending;
 		uint64_t sent_ns;
+		int64_t refused_limit;
 		int64_t spent; /* of a balance, at the last look */
 	} alert;
 };
@@ -126,7 +127,6 @@ void escrow_rights_changed(void *escrow, const struct gossip_record *record, con
 void escrow_rights_review(void *escrow, const struct gossip_record *record);
 
 /* block.c: between this node's rights and its meter. */
-bool escrow_share_begin(struct escrow_share *share, uint32_t first_day); /* false: it is a later window's */
 bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* likewise */
 int64_t escrow_own_taken(const struct escrow_account *account);
 int64_t escrow_allowed(const struct escrow_account *account);                  /* the largest block */
@@ -151,6 +151,7 @@ void escrow_take_loans(struct escrow_account *account);
 void escrow_answer_recall(struct escrow_account *account);
 void escrow_borrow(struct escrow_account *account);
 void escrow_lend(struct escrow_account *account);
+void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t limit);
 void escrow_raise_alerts(struct escrow_account *account);
 void escrow_fire_alert(struct escrow *escrow, const struct escrow_message *message);
 

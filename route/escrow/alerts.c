@@ -1,25 +1,39 @@
 /*
  * A node that spends sees when a budget reaches a mark, and tells the home until a row says that the alert was sent.
- * The home makes that note durable first, so an alert fires at most once in a window.
+ * The home makes that note durable first, so an alert fires at most once in a window and under one limit.
  */
 #include "route/escrow/internal.h"
 
 #define REPEAT_NS NS_PER_S
 
-static unsigned told_marks(const struct escrow_account *account)
+/* Those that were told under this limit or a higher one. */
+static unsigned told_marks(const struct escrow_account *account, int64_t limit)
 {
 	unsigned marks = 0;
 
 	FOR_EACH_HOLDER (holder, account)
-		marks |= holder->row.told;
+		for (unsigned i = 0; i < BUDGET_MARKS; i++)
+			if (!holder->row.next_alert[i] || limit < holder->row.next_alert[i])
+				marks |= holder->row.told & 1u << i;
 	return marks;
+}
+
+void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t limit)
+{
+	struct escrow_row *row = &account->own.row;
+
+	row->told |= (uint8_t)marks;
+	for (unsigned i = 0; i < BUDGET_MARKS; i++)
+		if (marks & 1u << i)
+			row->next_alert[i] = escrow_max(row->next_alert[i], escrow_add(limit, 1));
 }
 
 static unsigned reached_marks(const struct escrow_account *account)
 {
 	const struct escrow_terms *terms = &account->terms;
 	int64_t used = escrow_spent(account) - escrow_lost(account);
-	unsigned marks = account->alert.refused || used >= terms->limit ? BUDGET_FULL : 0;
+	bool refused = account->alert.refused && terms->limit <= account->alert.refused_limit;
+	unsigned marks = refused || used >= terms->limit ? BUDGET_FULL : 0;
 
 	return (__int128)used * 100 >= (__int128)terms->limit * terms->alert_percent ? marks | BUDGET_NEAR : marks;
 }
@@ -70,7 +84,7 @@ void escrow_raise_alerts(struct escrow_account *account)
 	}
 	if (!account->used_ns && !account->alert.refused && !account->alert.pending)
 		return;
-	marks = reached_marks(account) & ~told_marks(account);
+	marks = reached_marks(account) & ~told_marks(account, terms->limit);
 	account->alert.pending = marks != 0;
 	if (may_repeat && marks & BUDGET_NEAR)
 		report(account, BUDGET_NEAR);
@@ -83,10 +97,11 @@ void escrow_on_alert(struct escrow_account *account, struct escrow_holder *from,
 	struct escrow_message alert = *message;
 
 	(void)from;
-	if (!escrow_is_home(account->escrow, account->workspace) || told_marks(account) & message->flags)
+	if (!escrow_is_home(account->escrow, account->workspace) ||
+		told_marks(account, message->limit) & message->flags)
 		return;
 	if (account->terms.id.kind != ESCROW_BALANCE) {
-		account->own.row.told |= message->flags;
+		escrow_note_told(account, message->flags, message->limit);
 		account->dirty = account->urgent = true;
 	}
 	escrow_tell_durably(account, ESCROW_TO_HOST, &alert);

@@ -7,9 +7,14 @@
 #define STEP_MAX_NUSD INT64_C(50000000)
 enum { STEP_PART = 8, STEP_LOOKS = 4 };
 
-bool escrow_share_begin(struct escrow_share *share, uint32_t first_day)
+/* False: the share is another window's. A window that only a wrong clock can have begun is void. */
+static bool begin_share(const struct escrow *escrow, struct escrow_share *share, uint32_t first_day)
 {
-	if (share->first_day >= first_day)
+	uint32_t tomorrow = escrow_today(escrow) + 1;
+
+	if (first_day > tomorrow)
+		return false;
+	if (share->first_day >= first_day && share->first_day <= tomorrow)
 		return share->first_day == first_day;
 	share->cap = 0;
 	share->attached = false;
@@ -74,9 +79,11 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 	struct escrow_share *share = terms->meter.share;
 	bool lower = terms->limit < account->terms.limit, new_terms;
 
-	if (!escrow_share_begin(share, terms->id.first_day))
+	if (!begin_share(account->escrow, share, terms->id.first_day))
 		return false;
 	new_terms = !share->attached || share->limit != terms->limit;
+	if (terms->limit > share->limit && terms->id.kind < ESCROW_BALANCE)
+		share->refused = false; /* a refusal under this limit is news */
 	account->terms.meter = terms->meter;
 	if (lower || list_empty(&account->claims)) /* an old stream must not raise it for the calls that wait */
 		account->terms.limit = terms->limit;
@@ -270,7 +277,8 @@ void escrow_show_spend(struct escrow *escrow, const struct escrow_id *id, int64_
 {
 	struct escrow_meter meter;
 
-	if (escrow->host.find_meter(escrow->host.context, id, &meter) && escrow_share_begin(meter.share, id->first_day))
+	if (escrow->host.find_meter(escrow->host.context, id, &meter) &&
+		begin_share(escrow, meter.share, id->first_day))
 		show(&meter, spent, lost + (meter.share->attached ? own_lost : 0));
 }
 

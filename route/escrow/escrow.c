@@ -264,8 +264,10 @@ static void take_notices(struct escrow *escrow)
 		struct escrow_account *account = escrow_account_open(escrow, &terms->id, terms->workspace);
 
 		if (account && escrow_attach(account, terms)) {
-			account->own.row.told |= queued->notice.told;
+			escrow_note_told(account, queued->notice.told, terms->limit);
 			account->alert.refused |= queued->notice.refused;
+			if (queued->notice.refused)
+				account->alert.refused_limit = terms->limit;
 			escrow_account_wake(account);
 		}
 		free(queued);

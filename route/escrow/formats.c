@@ -99,6 +99,12 @@ void escrow_row_write(struct gossip_writer *writer, const struct escrow_row *row
 	gossip_put_varint(writer, row->entry_count);
 }
 
+void escrow_row_write_end(struct gossip_writer *writer, const struct escrow_row *row)
+{
+	for (unsigned i = 0; row->told && i < BUDGET_MARKS; i++)
+		gossip_put_varint(writer, (uint64_t)row->next_alert[i]);
+}
+
 bool escrow_row_read(struct slice value, struct escrow_row *row, struct gossip_reader *entries)
 {
 	struct gossip_reader reader = {.rest = value};
@@ -113,7 +119,11 @@ bool escrow_row_read(struct slice value, struct escrow_row *row, struct gossip_r
 		if (!escrow_entry_read(&reader, &entry))
 			return false;
 	entries->rest.size -= reader.rest.size;
-	return !reader.failed && row->workspace;
+	if (reader.failed || !row->workspace)
+		return false;
+	for (unsigned i = 0; i < BUDGET_MARKS; i++)
+		row->next_alert[i] = row->told && reader.rest.size ? escrow_take_amount(&reader) : 0;
+	return true;
 }
 
 void escrow_entry_write(struct gossip_writer *writer, const struct escrow_entry *entry)

@@ -10,7 +10,7 @@
 
 enum {
 	ESCROW_ID_BYTES = 13,
-	ESCROW_ROW_BYTES_MAX = 128, /* without its entries */
+	ESCROW_ROW_BYTES_MAX = 148, /* without its entries */
 	ESCROW_ENTRY_BYTES_MAX = 38,
 	ESCROW_SCOPE_ID_BYTES_MAX = 300,
 	ESCROW_MESSAGE_BYTES_MAX = 440,
@@ -29,6 +29,8 @@ struct escrow_row {
 	int64_t inherited;         /* what its meter counts of another node's spend, after a restore */
 	uint8_t told;              /* enum budget_mark */
 	uint64_t entry_count;
+	/* Behind the entries, if `told`: from which limit on each mark is news again. 0: never. */
+	int64_t next_alert[BUDGET_MARKS];
 };
 
 /* Entries follow a row: what its writer says about another node, or about itself as a borrower. */
@@ -84,6 +86,7 @@ void escrow_message_write(struct gossip_writer *writer, const struct escrow_mess
 
 /* These return false for bytes that no writer makes. */
 bool escrow_id_read(struct slice bytes, struct escrow_id *id);
+void escrow_row_write_end(struct gossip_writer *writer, const struct escrow_row *row); /* after its entries */
 bool escrow_row_read(struct slice value, struct escrow_row *row, struct gossip_reader *entries);
 bool escrow_entry_read(struct gossip_reader *entries, struct escrow_entry *entry); /* false also behind the last */
 bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term);

@@ -8,8 +8,10 @@
 #include "route/semantic/semantic.h"
 #include "route/request/authenticate.h"
 #include "route/request/respond.h"
+#include "route/limits/limit_gauges.h"
 #include "route/sinks/sinks.h"
 #include "route/telemetry/telemetry.h"
+#include "route/tenancy/tenancy.h"
 
 #include <stddef.h>
 #include <stdlib.h>
@@ -69,6 +71,9 @@ static void print_store(const struct gateway *gateway, struct text *text)
 	metrics_print_head(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
 		"Receipts blanked since the start, their retention over.");
 	metrics_print_sample(text, "tollgate_store_receipts_expired_total", counts.expired);
+	metrics_print_head(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
+		"How far the clock is ahead of the time by which things are erased.");
+	metrics_print_sample(text, "tollgate_retention_clock_ahead_seconds", tenancy_clock_ahead_s(gateway->services.tenancy));
 	metrics_print_head(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.");
 	metrics_print_sample(text, "tollgate_store_groups_total", counts.groups);
 	metrics_print_head(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.");
@@ -163,6 +168,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	deployment_metrics_print(request->snapshot->fleet, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
+	limit_gauges_print(request->snapshot->limits, (uint32_t)(request->received_wall_ns / NS_PER_DAY), text);
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);

@@ -3,6 +3,7 @@
 
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/gateway_shard.h"
+#include "route/limits/limit_recount.h"
 #include "route/notify/watch.h"
 
 #include <assert.h>
@@ -41,11 +42,27 @@ static void run_watch(void *context, struct shard *shard, struct settings_ref *c
 		watch_look(gateway->watch, shard, snapshot_of(current));
 }
 
+static struct log *log_of(void *context)
+{
+	return ((struct gateway *)context)->log;
+}
+
+static void run_tick(void *context, struct settings_ref *current)
+{
+	struct gateway *gateway = context;
+
+	if (!atomic_load(&gateway->retired))
+		limit_recount(
+			gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
+}
+
 const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
+	.log = log_of,
 	.shard = shard_at,
 	.configure = configure_shard,
 	.spare_bytes = sizeof(struct shard_snapshot),
-	.watch = run_watch};
+	.watch = run_watch,
+	.tick = run_tick};
 
 /* Requests of other nodes need the shards. In a hand-over, the node speaks from handover_accept() on. */
 static void on_all_started(struct gateway *gateway)

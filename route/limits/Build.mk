@@ -3,5 +3,5 @@ obj-y += limit_meter.o limit_metrics.o limit_money.o limit_owed.o limit_shard.o 
 test-y += limit_address_test limit_endpoint_test limit_metrics_test limit_owed_test limit_window_test limit_lease_test
 test-y += limit_accounts_test
 obj-y += limit_cluster.o limit_rights.o
-obj-y += limit_history.o limit_merge.o
+obj-y += limit_gauges.o limit_history.o limit_merge.o limit_recount.o
 test-y += limit_history_test

@@ -16,9 +16,25 @@ struct limit_entry {
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
 	uint32_t user_count;               /* of a workspace, in its user without a name */
+	enum budget_place budget_place;
+	struct {
+		struct list link;
+		uint64_t until_ns;  /* monotonic; 0: it is not in the book's list */
+		int64_t total_nusd; /* the store's, when the budget was last known to have missed nothing */
+	} recount;
 	uint64_t hash;
-	char name[];
+	char name[]; /* as limit_name() writes it */
 };
+
+static inline const char *limit_entry_workspace(const struct limit_entry *entry)
+{
+	return entry->name + 1;
+}
+
+static inline const char *limit_entry_id(const struct limit_entry *entry)
+{
+	return strchr(limit_entry_workspace(entry), '\0') + 1;
+}
 
 struct limit_book {
 	struct limit_accounts accounts;
@@ -28,6 +44,11 @@ struct limit_book {
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
 	struct trie entries;
+	struct {
+		struct list entries;
+		unsigned count;
+		struct limit_time time; /* of the last turn */
+	} recounts; /* limit_recount.h */
 	struct limit_history history;         /* filled before anything is bound */
 	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
 	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
@@ -74,6 +95,10 @@ bool limit_bind_budget(
 bool limit_bind_caller(struct limit_binding *binding); /* the subject has its workspace's balance and tags already */
 bool limit_key_has_own(
 	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace);
+
+/* What the committed receipts of a budget in the workspace of binding->key come to. */
+int64_t limit_spend_nusd(
+	const struct limit_binding *binding, enum budget_place place, const char *id, uint32_t from_day, uint32_t day);
 
 /* limit_bind.c: these fill in a workspace's parts, and point binding->subject to them if there are any. */
 bool limit_bind_balance(struct limit_binding *binding, struct limit_balance *balance);

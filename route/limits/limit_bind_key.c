@@ -2,6 +2,7 @@
 #include "route/limits/limit_bind.h"
 
 #include "core/text.h"
+#include "route/limits/limit_recount.h"
 #include "route/limits/limit_terms.h"
 #include "store/store.h"
 
@@ -53,7 +54,7 @@ static int64_t tag_spend_nusd(const struct limit_binding *b, const char *tag, ui
 		b->store, COUNTER_TAG, slice_of_string(b->key->workspace), text_slice(&name), from_day, day);
 }
 
-static int64_t spend_nusd(
+int64_t limit_spend_nusd(
 	const struct limit_binding *b, enum budget_place place, const char *id, uint32_t from_day, uint32_t day)
 {
 	struct slice workspace = slice_of_string(b->key->workspace);
@@ -109,7 +110,7 @@ static struct budget_meter *make_budget(
 	if (!b->store)
 		return meter;
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
-		budget_bring_back(meter, window, day, spend_nusd(b, place, id, budget_first_day(window, day), day));
+		budget_bring_back(meter, window, day, limit_spend_nusd(b, place, id, budget_first_day(window, day), day));
 	/* There are few slots, and clients must not use them up by naming users. */
 	kept = place == BUDGET_USER ? NULL : store_reservation(b->store, name, day);
 	if (kept)
@@ -145,6 +146,12 @@ static void note_budget(struct limit_subject *subject, enum budget_place place, 
 	note_per_request(subject, place, budget->per_request_nusd);
 }
 
+/* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
+static bool may_miss_calls(const struct limit_binding *b, enum budget_place place)
+{
+	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
+}
+
 bool limit_bind_budget(
 	struct limit_binding *b, enum budget_place place, const char *id, const struct budget_settings *budget)
 {
@@ -165,9 +172,12 @@ bool limit_bind_budget(
 		return !limits;
 	is_new = limits && !entry->budget;
 	if (is_new)
-		entry->budget = make_budget(b, place, entry->name + 1 + strlen(b->key->workspace) + 1, entry->hash);
+		entry->budget = make_budget(b, place, limit_entry_id(entry), entry->hash);
 	if (!entry->budget)
 		return !limits;
+	entry->budget_place = place;
+	if (is_new && may_miss_calls(b, place))
+		limit_recount_add(b->book, b->settings, entry);
 	subject->budgets[subject->budget_count] = (struct budget_scope){.meter = entry->budget,
 		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
 		.place = place,

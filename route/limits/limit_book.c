@@ -18,8 +18,11 @@ struct limit_book *limit_book_open(unsigned shard_count)
 {
 	struct limit_book *book = calloc(1, sizeof(*book));
 
-	if (book)
-		book->shard_count = shard_count;
+	if (!book)
+		return NULL;
+	book->shard_count = shard_count;
+	list_init(&book->recounts.entries);
+	book->recounts.time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
 	return book;
 }
 

@@ -177,6 +177,20 @@ bool limit_notify_budget(const struct limit_binding *b, const struct budget_scop
 	return true;
 }
 
+/* Without memory, the account's next call tells the same. */
+void limit_notify_spend(
+	const struct limit_binding *b, const struct budget_meter *meter, enum budget_place place, uint32_t day)
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		struct escrow_notice notice = {
+			.terms = {.limit = meter->notified_nusd[window], .scope_id = meter->id, .place = place}};
+
+		limit_terms_find(b->book, meter->accounts, (enum escrow_kind)window, day, &notice.terms);
+		if (notice.terms.limit >= 0)
+			notify(b->book, b->workspace, &notice, NULL);
+	}
+}
+
 static bool notify_balance(const struct limit_binding *b, const struct limit_balance *balance)
 {
 	uint32_t day = current_day(), month = budget_period(BUDGET_MONTHLY, day);

@@ -60,6 +60,8 @@ void limit_rights_answered(struct letter *message);
 /* limit_cluster.c. False: memory is out. */
 void limit_rights_borrow(struct letter *message); /* on the cluster's thread */
 bool limit_notify_budget(const struct limit_binding *binding, const struct budget_scope *scope, bool is_new);
+void limit_notify_spend(
+	const struct limit_binding *binding, const struct budget_meter *meter, enum budget_place place, uint32_t day);
 bool limit_notify_workspace(const struct limit_binding *binding);
 
 #endif

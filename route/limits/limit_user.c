@@ -7,17 +7,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* An entry's name is as limit_name() writes it. */
-static const char *workspace_of(const struct limit_entry *user)
-{
-	return user->name + 1;
-}
-
-static const char *name_of(const struct limit_entry *user)
-{
-	return strchr(workspace_of(user), '\0') + 1;
-}
-
 static size_t slot_of(const char *workspace, const char *name)
 {
 	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(workspace, strlen(workspace))) % LIMIT_USER_SLOTS;
@@ -27,7 +16,9 @@ struct limit_entry *limit_user_find(const struct limit_book *book, const char *w
 {
 	struct limit_entry *user = atomic_load_explicit(&book->users[slot_of(workspace, name)], memory_order_acquire);
 
-	return user && strcmp(name_of(user), name) == 0 && strcmp(workspace_of(user), workspace) == 0 ? user : NULL;
+	return user && strcmp(limit_entry_id(user), name) == 0 && strcmp(limit_entry_workspace(user), workspace) == 0
+		       ? user
+		       : NULL;
 }
 
 int limit_user_bind(struct limit_book *book, const struct store *store, const struct workspace_settings *workspace,
@@ -62,7 +53,7 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 		.budgets = {{.meter = user->budget,
 			.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
 			.place = BUDGET_USER,
-			.name = name_of(user)}},
+			.name = limit_entry_id(user)}},
 		.has_budget = budget_limits(budget) || budget->per_request_nusd >= 0,
 		.per_request_nusd = budget->per_request_nusd,
 		.per_request_place = BUDGET_USER,

@@ -3,13 +3,14 @@
 
 #include "route/money/budget.h"
 
-/* That of the day's month; it begins at nothing. A clock that was set back does not open an old one again. */
+/* That of the day's month; it begins at nothing. A late call does not open an old one again. */
 static unsigned account_of(struct allowance_meter *meter, uint32_t day)
 {
 	uint32_t month = budget_period(BUDGET_MONTHLY, day);
 	unsigned i = month & 1;
+	uint32_t begun = meter->accounts[i].month;
 
-	if (meter->accounts[i].month < month) {
+	if (begun < month || (begun > month && budget_is_future(BUDGET_MONTHLY, begun))) {
 		meter->accounts[i].used_tokens = meter->accounts[i].reserved_tokens = 0;
 		meter->accounts[i].month = month;
 	}

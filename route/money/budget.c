@@ -1,6 +1,7 @@
 /* Accounts of windows, and the decision over all of a request's: see budget.h. */
 #include "route/money/budget.h"
 
+#include "core/clock.h"
 #include "store/receipt.h"
 
 #include <assert.h>
@@ -73,13 +74,20 @@ uint32_t budget_first_day(enum budget_window window, uint32_t day)
 	return before < day ? day - before : 0;
 }
 
+bool budget_is_future(enum budget_window window, uint32_t period)
+{
+	return period > budget_period(window, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) + 1;
+}
+
 /* Another process may begin the same period at once, and book in it. So the winner subtracts what it saw before. */
-static __attribute__((cold, noinline)) void begin_period(struct budget_account *account, uint32_t period)
+static __attribute__((cold, noinline)) void begin_period(struct budget_account *account, enum budget_window window, uint32_t period)
 {
 	uint32_t before = account->period;
 	int64_t used_nusd = account->used_nusd, reserved_nusd = account->reserved_nusd;
 
-	if (before >= period || !atomic_compare_exchange_strong(&account->period, &before, period))
+	if (before >= period && (before == period || !budget_is_future(window, before)))
+		return;
+	if (!atomic_compare_exchange_strong(&account->period, &before, period))
 		return;
 	account->used_nusd -= used_nusd;
 	account->reserved_nusd -= reserved_nusd;
@@ -96,15 +104,14 @@ static void add_to(_Atomic int64_t *sum_nusd, int64_t nusd)
 		atomic_store(sum_nusd, INT64_MAX);
 }
 
-/* That of the day's window; it begins at nothing. A clock that was set back by more than a window does not open an old
- * one again. */
+/* That of the day's window; it begins at nothing. A late call does not open an old one again. */
 static struct budget_account *account_of(struct budget_meter *meter, enum budget_window window, uint32_t day)
 {
 	uint32_t period = budget_period(window, day);
 	struct budget_account *account = &meter->accounts->of[window][period & 1];
 
-	if (account->period < period)
-		begin_period(account, period);
+	if (account->period != period)
+		begin_period(account, window, period);
 	return account;
 }
 
@@ -189,8 +196,7 @@ bool budget_fits(
 			if (limit < 0)
 				continue;
 			account = account_of(scopes[i].meter, window, day);
-			if (left_in(account, limit) >= nusd &&
-				(nusd > 0 || add_nusd(account->used_nusd, account->lost_nusd) <= limit))
+			if (left_in(account, limit) >= nusd)
 				continue;
 			*refusal = (struct budget_refusal){scopes[i].place, window, limit, account->used_nusd,
 				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name,
@@ -242,7 +248,7 @@ static void keep(const struct budget_meter *meter, uint32_t day)
 
 static void lose(struct reservation *kept, enum budget_window window, uint32_t period, int64_t nusd)
 {
-	if (kept->lost[window].period < period) {
+	if (kept->lost[window].period < period || budget_is_future(window, kept->lost[window].period)) {
 		kept->lost[window].nusd = 0;
 		kept->lost[window].period = period;
 	}
@@ -256,6 +262,8 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 		uint32_t of_day = atomic_load_explicit(&kept->under_way[i].day, memory_order_relaxed);
 		int64_t nusd = atomic_load_explicit(&kept->under_way[i].nusd, memory_order_relaxed);
 
+		if (budget_is_future(BUDGET_DAILY, of_day))
+			of_day = day;
 		/* A death in between counts it once more rather than not at all. */
 		for (enum budget_window window = 0; nusd > 0 && window < BUDGET_WINDOWS; window++)
 			lose(kept, window, budget_period(window, of_day), nusd);
@@ -345,6 +353,22 @@ static bool note_full(struct reservation *kept, enum budget_window window, uint3
 	return is_new;
 }
 
+/* Takes those marks off the told ones that were told under a lower limit, and notes the limit of the new ones. */
+static unsigned new_marks(int64_t next_alert_nusd[static BUDGET_MARKS], unsigned reached, unsigned told, int64_t limit)
+{
+	for (unsigned i = 0; i < BUDGET_MARKS; i++) {
+		unsigned mark = 1u << i;
+
+		if (told & mark && !next_alert_nusd[i]) /* a predecessor told it */
+			next_alert_nusd[i] = add_nusd(limit, 1);
+		if (told & mark && limit < next_alert_nusd[i])
+			reached &= ~mark;
+		if (reached & mark)
+			next_alert_nusd[i] = add_nusd(limit, 1);
+	}
+	return reached;
+}
+
 unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t day, uint32_t percent,
 	bool refused, const struct budget_account **account)
 {
@@ -359,7 +383,9 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
 		reached |= BUDGET_NEAR;
 	if (refused || own->used_nusd >= limit)
 		reached |= BUDGET_FULL;
-	reached &= ~(unsigned)own->told;
+	if (!reached && !own->told)
+		return 0;
+	reached = new_marks(scope->meter->next_alert_nusd[window], reached, own->told, limit);
 	own->told |= (uint8_t)reached;
 	if (reached & BUDGET_FULL && scope->meter->kept && !note_full(scope->meter->kept, window, own->period, limit))
 		reached &= ~(unsigned)BUDGET_FULL;
@@ -376,6 +402,29 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
 	publish_month(meter);
 }
 
+bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t receipts_nusd)
+{
+	struct budget_account *account = account_of(meter, window, day);
+	int64_t missing_nusd = receipts_nusd - account->reserved_nusd; /* first: see book() */
+
+	missing_nusd -= account->used_nusd;
+	if (meter->kept && meter->kept->lost[window].period == account->period)
+		account->lost_nusd = meter->kept->lost[window].nusd;
+	if (missing_nusd > 0)
+		add_to(&account->used_nusd, missing_nusd);
+	publish_month(meter);
+	return missing_nusd > 0;
+}
+
+int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day)
+{
+	uint32_t period = budget_period(window, day);
+	const struct budget_account *account = &meter->accounts->of[window][period & 1];
+
+	return add_nusd(
+		account->period == period ? account->used_nusd : 0, budget_used_elsewhere_nusd(meter, window, period));
+}
+
 int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
 {
 	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
@@ -386,11 +435,15 @@ int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget
 static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 {
 	const struct budget_meter *meter = scope->meter;
+	const struct budget_account *account = &meter->accounts->of[BUDGET_MONTHLY][month & 1];
 	int64_t limit = scope->limits_nusd[BUDGET_MONTHLY],
 		used = budget_used_elsewhere_nusd(meter, BUDGET_MONTHLY, month);
+	uint32_t published = atomic_load_explicit(&meter->accounts->month, memory_order_acquire);
 
-	if (atomic_load_explicit(&meter->accounts->month, memory_order_acquire) == month)
+	if (published == month)
 		used = add_nusd(used, atomic_load_explicit(&meter->accounts->month_used_nusd, memory_order_relaxed));
+	else if (account->period == month) /* a clock that was ahead has begun a later one */
+		used = add_nusd(used, account->used_nusd);
 	else if (!used)
 		return 0; /* nothing was spent in it so far */
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;

@@ -33,12 +33,13 @@ enum budget_window { BUDGET_DAILY, BUDGET_WEEKLY, BUDGET_MONTHLY, BUDGET_WINDOWS
 
 struct budget_account {
 	_Atomic uint32_t period; /* number of the day, week or month */
-	uint8_t told;            /* enum budget_mark: reached before */
+	_Atomic uint8_t told;    /* enum budget_mark: reached before */
 	_Atomic int64_t used_nusd, reserved_nusd;
 	_Atomic int64_t lost_nusd; /* reserved when a process died: perhaps spent, and in no receipt */
 };
 
 enum budget_mark { BUDGET_NEAR = 1, BUDGET_FULL = 2 };
+enum { BUDGET_MARKS = 2 }; /* mark number i is 1 << i */
 
 /* Two of each window: around midnight requests of both days are under way. */
 struct budget_accounts { /* zeroed: nothing was spent */
@@ -54,6 +55,7 @@ struct budget_meter {
 	const char *id;                        /* of its scope; empty for a workspace */
 	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
 	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
+	int64_t next_alert_nusd[BUDGET_WINDOWS][BUDGET_MARKS]; /* from this limit on, a told mark is news; 0: unknown */
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */
@@ -80,6 +82,9 @@ const char *budget_place_name(enum budget_place place); /* as a message names it
 /* The number of the window that a day (since 1970, UTC) lies in, and that window's first day. */
 uint32_t budget_period(enum budget_window window, uint32_t day);
 uint32_t budget_first_day(enum budget_window window, uint32_t day);
+
+/* Whether only a clock that was wrong can have begun that period. It reads the clock. */
+bool budget_is_future(enum budget_window window, uint32_t period);
 
 enum budget_cause { BUDGET_SPENT, BUDGET_OUT_OF_REACH, BUDGET_HOMELESS }; /* the last two in a cluster only */
 
@@ -113,7 +118,7 @@ void budget_settle(
 
 /*
  * Which marks (enum budget_mark) were reached since it was last asked: so many percent, and all of it, or that a call
- * was refused for want of room. Each is told once in a window.
+ * was refused for want of room. Each is told once in a window, and again under a higher limit.
  */
 unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t day, uint32_t percent,
 	bool refused, const struct budget_account **account);
@@ -126,6 +131,15 @@ int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, 
 
 /* What the receipts of a cluster's other nodes add to an account, some seconds late. Any thread. */
 int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period);
+
+/* What is spent in the window of `day`, on all nodes. Any thread. */
+int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day);
+
+/*
+ * Raises an account that is in use to what its receipts come to. Some of those may be of calls that have not settled
+ * yet, so what is reserved is left out. False: nothing was missing. Any thread.
+ */
+bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t receipts_nusd);
 
 /* At least so much was spent before the start, in the window of `day`. */
 void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd);

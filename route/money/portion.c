@@ -29,14 +29,14 @@ static struct portion_room room_of(int64_t limit_nusd, int64_t spent_nusd, int64
 	return (struct portion_room){unspent_nusd - reserved_nusd, reserved_nusd};
 }
 
-/* Unlike budget_left(), it begins no period: an account of an earlier one counts as empty. */
+/* Unlike budget_left(), it begins no period: an account of an earlier or a void one counts as empty. */
 static struct portion_room window_room(const struct budget_scope *scope, enum budget_window window, uint32_t day)
 {
 	uint32_t period = budget_period(window, day);
 	const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
 	int64_t spent_nusd = budget_used_elsewhere_nusd(scope->meter, window, period);
 
-	if (account->period < period)
+	if (account->period != period && (account->period < period || budget_is_future(window, account->period)))
 		return room_of(scope->limits_nusd[window], spent_nusd, 0);
 	spent_nusd = add_nusd(spent_nusd, add_nusd(account->used_nusd, account->lost_nusd));
 	return room_of(scope->limits_nusd[window], spent_nusd, account->reserved_nusd);

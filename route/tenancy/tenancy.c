@@ -2,6 +2,7 @@
 #include "route/tenancy/tenancy_internal.h"
 
 #include "core/clock.h"
+#include "core/log.h"
 #include "route/tenancy/objects/replicator.h"
 #include "route/tenancy/objects/stored_object.h"
 
@@ -17,7 +18,7 @@ enum {
 	RING_BUFFER_BYTES = 256,
 	JSON_BYTES_MAX = 4 << 20, /* of a row, which is the larger */
 };
-#define PRUNE_NS (3600 * NS_PER_S)
+#define TICK_NS (250 * NS_PER_MS)
 #define WATCH_NS (10 * NS_PER_S)
 
 struct reload_message {
@@ -185,15 +186,6 @@ void tenancy_shard_started(struct tenancy *tenancy)
 
 /* ---- opening and closing ---- */
 
-static void on_prune_timer(struct timer *timer)
-{
-	struct tenancy *tenancy = container_of(timer, struct tenancy, prune_timer);
-
-	tenancy_prune(tenancy);
-	tenancy_expire_receipts(tenancy);
-	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + PRUNE_NS);
-}
-
 static void on_watch_timer(struct timer *timer)
 {
 	struct tenancy *tenancy = container_of(timer, struct tenancy, watch_timer);
@@ -203,12 +195,24 @@ static void on_watch_timer(struct timer *timer)
 	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + WATCH_NS);
 }
 
+static void on_tick_timer(struct timer *timer)
+{
+	struct tenancy *tenancy = container_of(timer, struct tenancy, tick_timer);
+
+	tenancy_retention_tick(tenancy);
+	tenancy_sweep_if_due(tenancy);
+	tenancy->hooks->tick(tenancy->context, tenancy->config);
+	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + TICK_NS);
+}
+
 static void on_start(struct shard *shard)
 {
 	struct tenancy *tenancy = container_of(shard, struct tenancy, shard);
 
 	tenancy_store_secrets(tenancy);
-	timer_arm(&shard->timers, &tenancy->prune_timer, shard_now_ns(shard) + NS_PER_S);
+	tenancy_retention_tick(tenancy);
+	tenancy_retention_learn(tenancy, false);
+	timer_arm(&shard->timers, &tenancy->tick_timer, shard_now_ns(shard) + TICK_NS);
 	timer_arm(&shard->timers, &tenancy->watch_timer, shard_now_ns(shard) + NS_PER_S);
 }
 
@@ -234,6 +238,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 			.buffer_bytes = RING_BUFFER_BYTES,
 			.without = options->ring_without},
 		.on_start = on_start};
+	struct log *log = options->hooks->log(options->context);
 	int rc;
 
 	*tenancy = made;
@@ -248,13 +253,18 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	list_init(&made->asks);
 	list_init(&made->jobs);
 	list_init(&made->reloads);
-	timer_init(&made->prune_timer, on_prune_timer);
+	list_init(&made->sweep.asks);
+	list_init(&made->sweep.next_asks);
+	timer_init(&made->tick_timer, on_tick_timer);
 	timer_init(&made->watch_timer, on_watch_timer);
 	made->base = settings_ref_borrow(options->base);
-	rc = open_parts(made, why, why_bytes);
+	made->log = log ? log_writer_open(log) : NULL;
+	rc = log && !made->log ? -ENOMEM : open_parts(made, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = tenancy_load_secrets(made);
+	if (rc == 0)
+		rc = tenancy_retention_load(made);
 	if (rc == 0)
 		rc = stored_objects_open(made, options->cluster != NULL);
 	snprintf(why, why_bytes, "%s",
@@ -301,8 +311,8 @@ void tenancy_close(struct tenancy *tenancy)
 	trie_fini(&tenancy->secrets.unwritten);
 	free(tenancy->pruned);
 	free(tenancy->pruned_ids);
-	free(tenancy->retention_rules.list);
-	settings_ref_give(&tenancy->retention_config);
+	free(tenancy->sweep.list);
+	tenancy_retention_fini(&tenancy->retention);
 	tenant_tables_fini(&tenancy->tables);
 	settings_ref_give(&tenancy->config);
 	settings_ref_give(&tenancy->base);

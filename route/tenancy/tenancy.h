@@ -37,12 +37,14 @@ struct tenancy_version {
 struct tenancy_hooks {
 	/* Takes over what `version` owns, also on failure. NULL: memory is out. */
 	struct settings_ref *(*make_snapshot)(void *context, const struct tenancy_version *version);
+	struct log *(*log)(void *context); /* NULL: there is none */
 	struct shard *(*shard)(void *context, unsigned index);
 	/* Makes `config` current on a shard and takes `spare` over. Returns 0 or -ENOMEM. */
 	int (*configure)(void *context, unsigned index, struct settings_ref *config, void *spare);
 	size_t spare_bytes; /* zeroed memory for configure(), allocated while a change can still be refused */
 	/* Runs every ten seconds, with the tenancy's own shard. */
 	void (*watch)(void *context, struct shard *shard, struct settings_ref *current);
+	void (*tick)(void *context, struct settings_ref *current); /* four times a second */
 };
 
 struct tenancy_options {
@@ -70,6 +72,9 @@ int tenancy_reload(struct tenancy *tenancy, struct settings_ref *base); /* 0, -E
 /* Nothing that was begun is still on its way to a shard. Any thread. */
 bool tenancy_settled(const struct tenancy *tenancy);
 
+/* How far the wall clock is ahead of the time by which things are erased. Any thread. */
+uint64_t tenancy_clock_ahead_s(const struct tenancy *tenancy);
+
 /* For messages whose work has to be done by the thread that makes snapshots. */
 struct shard *tenancy_thread(struct tenancy *tenancy);
 
@@ -96,6 +101,9 @@ enum tenancy_verb {
 	TENANCY_ROTATE,
 	TENANCY_SECTION, /* a patch of one; of no kind */
 	TENANCY_AUDIT,
+	TENANCY_RETENTION, /* shows the trusted clock */
+	TENANCY_SWEEP,
+	TENANCY_CONFIRM_AND_SWEEP, /* the wall clock is right */
 	TENANCY_NOTE
 };
 

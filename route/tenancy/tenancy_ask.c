@@ -246,6 +246,13 @@ void tenancy_work(struct tenancy *tenancy, struct tenancy_ask *ask)
 	case TENANCY_AUDIT:
 		tenancy_audit_list(tenancy, ask);
 		break;
+	case TENANCY_RETENTION:
+		tenancy_sweep_show(tenancy, ask);
+		break;
+	case TENANCY_SWEEP:
+	case TENANCY_CONFIRM_AND_SWEEP:
+		tenancy_sweep_ask(tenancy, ask);
+		return;
 	case TENANCY_NOTE:
 		tenancy_audit_note(tenancy, ask);
 		return; /* answered, or on its way */

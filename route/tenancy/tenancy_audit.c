@@ -300,8 +300,11 @@ static uint64_t kept_days(const struct tenancy *tenancy, struct slice workspace)
 {
 	const struct workspace_settings *found =
 		workspace.data ? tenancy_item(tenancy, TENANT_WORKSPACE, workspace) : NULL;
+	const struct known_workspace *known = found ? trie_get(&tenancy->retention.workspaces, workspace) : NULL;
 
-	return found ? found->audit_days : AUDIT_DAYS_MOST;
+	if (!found)
+		return AUDIT_DAYS_MOST;
+	return known && known->audit_days > found->audit_days ? known->audit_days : found->audit_days;
 }
 
 static bool tell_old(void *context, struct slice id, struct slice row)
@@ -335,17 +338,17 @@ static void on_pruned(struct records_write *write)
 	struct tenancy *tenancy = container_of(write, struct tenancy, prune_write);
 	bool more = tenancy->pruned_count == PRUNED_A_WRITE && write->result == 0;
 
-	tenancy->pruning = false;
+	tenancy->sweep.audit_records += write->result == 0 ? tenancy->pruned_count : 0;
 	if (more)
-		tenancy_prune(tenancy);
+		tenancy_prune(tenancy, tenancy->after_pruning);
+	else
+		tenancy->after_pruning(tenancy);
 }
 
-void tenancy_prune(struct tenancy *tenancy)
+void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy))
 {
-	struct pruning pruning = {tenancy, tenancy_wall_ns(tenancy)};
+	struct pruning pruning = {tenancy, tenancy->sweep.now_ns};
 
-	if (tenancy->pruning)
-		return;
 	if (!tenancy->pruned)
 		tenancy->pruned = calloc(PRUNED_A_WRITE, sizeof(*tenancy->pruned));
 	if (!tenancy->pruned_ids)
@@ -353,9 +356,11 @@ void tenancy_prune(struct tenancy *tenancy)
 	tenancy->pruned_count = 0;
 	if (!tenancy->pruned || !tenancy->pruned_ids ||
 		records_read(tenancy->store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell_old, &pruning) < 0 ||
-		tenancy->pruned_count == 0)
+		tenancy->pruned_count == 0) {
+		done(tenancy);
 		return;
-	tenancy->pruning = true;
+	}
+	tenancy->after_pruning = done;
 	tenancy->prune_write = (struct records_write){.shard = &tenancy->shard,
 		.done = on_pruned,
 		.records = tenancy->pruned,

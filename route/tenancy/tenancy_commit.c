@@ -125,6 +125,8 @@ static void spread(struct tenancy *tenancy)
 		tenancy->base = change->base;
 		change->base = old_base;
 	}
+	if (change->base || change->job || change->kind == TENANT_WORKSPACE)
+		tenancy_retention_learn(tenancy, false);
 	tenancy->spreading = tenancy->shard_count;
 	for (unsigned i = 0; i < tenancy->shard_count; i++) {
 		struct tenancy_spread *one = &tenancy->spreads[i];

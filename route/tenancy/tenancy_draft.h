@@ -60,6 +60,8 @@ bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struc
 bool draft_change_section(struct draft *draft);
 
 /* Whether a team or a workspace is referred to. True: refused, with the first that would be left without it. */
+bool draft_may_take_workspace_id(struct draft *d, const char *id); /* these two: tenancy_past.c */
+bool draft_may_delete_workspace(struct draft *d, const char *id);
 bool draft_is_used(struct draft *draft, const char *id);
 
 /* NULL is a text of its own. */

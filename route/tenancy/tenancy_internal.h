@@ -6,8 +6,8 @@
 #include "proto/json/json.h"
 #include "route/tenancy/keys.h"
 #include "route/tenancy/tenancy.h"
+#include "route/tenancy/tenancy_retention.h"
 #include "route/tenancy/tenancy_tables.h"
-#include "store/retention.h"
 #include "store/store.h"
 
 /* On its way to one shard and back. */
@@ -61,6 +61,7 @@ struct tenancy_change {
 struct tenancy {
 	struct shard shard;
 	struct store *store;
+	struct log_writer *log; /* NULL: none */
 	unsigned shard_count;
 	const struct tenancy_hooks *hooks;
 	void *context;                      /* of the hooks */
@@ -82,19 +83,14 @@ struct tenancy {
 	struct records_write write;
 	struct tenancy_spread *spreads; /* one for each shard */
 	unsigned spreading;
-	struct timer prune_timer;
-	struct timer watch_timer;
+	struct timer watch_timer, tick_timer;
 	struct records_write prune_write; /* of audit records whose time is over */
 	struct record *pruned;
 	char (*pruned_ids)[RECORD_ID_BYTES_MAX];
 	unsigned pruned_count;
-	bool pruning;
-	struct store_retention retention;
-	struct {
-		struct retention_rule *list;
-		struct retention_rules all;
-	} retention_rules;
-	struct settings_ref *retention_config; /* whose workspaces they are; NULL: nothing goes on */
+	void (*after_pruning)(struct tenancy *tenancy);
+	struct tenancy_retention retention;
+	struct tenancy_sweep sweep;
 	atomic_uint unsettled;                 /* reloads and jobs that were begun; their senders count up */
 	atomic_uint shards_started;
 	bool running;
@@ -172,7 +168,9 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	const char *workspace, struct slice before, struct slice after);
 void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask);
-void tenancy_prune(struct tenancy *tenancy);
-void tenancy_expire_receipts(struct tenancy *tenancy); /* tenancy_retention.c */
+void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy)); /* by sweep.now_ns */
+
+/* tenancy_past.c: whether a workspace of that id has, or may have, a ledger or receipts. */
+bool tenancy_workspace_has_past(const struct tenancy *tenancy, struct slice id);
 
 #endif

@@ -175,6 +175,8 @@ static bool take_id(struct draft *d, struct tenant *tenant)
 	if (tenancy_item(d->tenancy, tenant->kind, slice_of_string(id)))
 		return draft_refuse(
 			d, 409, SLICE("already_exists"), "id", "There is a %s \"%s\" already.", d->shape->name, id);
+	if (tenant->kind == TENANT_WORKSPACE && !draft_may_take_workspace_id(d, id))
+		return false;
 	assert(strlen(id) <= TENANT_ID_BYTES_MAX); /* check_name */
 	memcpy(tenant->id, id, strlen(id) + 1);
 	return true;
@@ -420,6 +422,8 @@ static bool remove_item(struct draft *d, const void *item, struct tenant *before
 	if (!before)
 		return refuse_declared(d);
 	if ((d->ask->kind == TENANT_TEAM || d->ask->kind == TENANT_WORKSPACE) && draft_is_used(d, before->id))
+		return false;
+	if (d->ask->kind == TENANT_WORKSPACE &&  !draft_may_delete_workspace(d, before->id))
 		return false;
 	return commit(d, "delete", 200, before, item, NULL);
 }

@@ -63,8 +63,10 @@ static void test_a_run_finds_what_another_left(void **state)
 	atomic_store(&reservations_slot(r, 7, TODAY)->under_way[0].nusd, 1234);
 	atomic_store(&reservations_slot(r, 9, TODAY + 30)->under_way[1].nusd, 5);
 	reservations_close(r);
+	reservations_close(open_on(TODAY + 400)); /* a wrong clock */
 	r = open_on(TODAY + 62);
 	assert_int_equal(atomic_load(&reservations_slot(r, 7, TODAY + 1)->under_way[0].nusd), 1234);
+	assert_non_null(reservations_slot(r, 9, TODAY + 64));
 	reservations_close(r);
 	r = open_on(TODAY + 64);
 	assert_int_equal(atomic_load(&reservations_slot(r, 7, TODAY + 64)->under_way[0].nusd), 0);

@@ -3,10 +3,12 @@
 
 #include "core/clock.h"
 #include "core/log.h"
+#include "store/retention.h"
 #include "store/store_internal.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 enum { ROWS_A_SWEEP = 256 };
 
@@ -51,7 +53,8 @@ static bool recover(struct keeper *keeper)
 static void sweep(struct timer *timer)
 {
 	struct keeper *keeper = container_of(timer, struct keeper, sweep);
-	int count = vault_expire(keeper->vault, wall_s(keeper), ROWS_A_SWEEP);
+	uint64_t trusted_s = keeper->trusted_s;
+	int count = vault_expire(keeper->vault, MIN(trusted_s, wall_s(keeper)), ROWS_A_SWEEP);
 
 	if (count == -EIO)
 		recover(keeper);
@@ -116,6 +119,11 @@ static void on_message(struct letter *message)
 	shard_post(asked->shard, message, &keeper->shard);
 }
 
+void store_trust_time(struct store *store, uint64_t wall_ns)
+{
+	store->keeper.trusted_s = wall_ns / NS_PER_S;
+}
+
 bool store_keeps_content(const struct store *store)
 {
 	return atomic_load_explicit(&store->keeper.takes_rows, memory_order_relaxed);
@@ -170,7 +178,7 @@ int keeper_open(struct keeper *keeper, const struct store_options *options, cons
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	vault_adopt(keeper->vault, receipts, now_s);
+	vault_adopt(keeper->vault, receipts, 0); /* the clock is not trusted yet: expired rows are left to the sweep */
 	publish_counts(keeper);
 	atomic_store(&keeper->takes_rows, vault_takes_rows(keeper->vault));
 	rc = shard_open(&keeper->shard, &thread, why, why_bytes);

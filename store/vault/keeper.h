@@ -14,7 +14,8 @@ struct keeper {
 	uint64_t recover_after_ns;
 	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
 	void *forward_context;
-	atomic_bool takes_rows; /* for any thread, as these: */
+	_Atomic uint64_t trusted_s; /* of store_trust_time() */
+	atomic_bool takes_rows;     /* for any thread, as these: */
 	metric rows, bytes, expired, evicted, damaged;
 };
 

@@ -1,6 +1,7 @@
 /* Budgets: which window a day lies in, what fits, and that what is reserved by many never exceeds what there is. */
 #include "route/money/budget.h"
 
+#include "core/clock.h"
 #include "core/rand.h"
 
 #include <setjmp.h>
@@ -110,7 +111,7 @@ static void test_fits(void **state)
 	assert_true(budget_left(&scopes[1], 1, DAY + 1) == 150 - 94 - 7);
 }
 
-/* What is spent beyond a reservation is booked, and blocks; so does nothing at all once a budget is overdrawn. */
+/* What is spent beyond a reservation is booked, and blocks all but what is free. */
 static void test_overrun(void **state)
 {
 	struct budget_meter meter = EMPTY_METER;
@@ -123,7 +124,7 @@ static void test_overrun(void **state)
 	assert_true(budget_left(&scope, 1, DAY) == 0);
 	assert_false(budget_fits(&scope, 1, DAY, 1, &refusal));
 	assert_true(refusal.used_nusd == 130);
-	assert_false(budget_fits(&scope, 1, DAY, 0, &refusal));
+	assert_true(budget_fits(&scope, 1, DAY, 0, &refusal));
 	assert_true(budget_fits(&scope, 1, DAY + 1, 100, &refusal));
 }
 
@@ -150,7 +151,7 @@ static void test_bring_back(void **state)
 	budget_bring_back(&meter, BUDGET_DAILY, DAY, 30);
 	budget_bring_back(&meter, BUDGET_MONTHLY, DAY, 950);
 	assert_true(budget_left(&scope, 1, DAY) == 50);
-	/* A clock that is set back by days does not open an old day again. */
+	/* A call that began days ago does not open an old day again. */
 	budget_reserve(&scope, 1, DAY + 2, 40);
 	assert_true(budget_left(&scope, 1, DAY) == 10);
 }
@@ -188,6 +189,39 @@ static void test_lost(void **state)
 	scope = scope_of(&fourth, -1, -1, 300);
 	assert_int_equal(budget_keep(&fourth, &kept, DAY + 31), 0); /* another month */
 	assert_int_equal(budget_left(&scope, 1, DAY + 31), 300);
+}
+
+static void test_future_windows_are_void(void **state)
+{
+	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
+
+	(void)state;
+	for (uint32_t ahead = 100; ahead < 200; ahead++) {
+		struct reservation kept = {.name = 1};
+		struct budget_meter meter = EMPTY_METER, next = EMPTY_METER;
+		struct budget_scope scope = scope_of(&meter, 100, 100, 100);
+
+		budget_keep(&meter, &kept, today + ahead);
+		budget_reserve(&scope, 1, today + ahead, 30);
+		budget_settle(&scope, 1, today + ahead, 0, 70);
+		assert_int_equal(budget_left(&scope, 1, today), 100);
+		assert_int_equal(budget_keep(&next, &kept, today), 30); /* cut off under a wrong clock */
+	}
+}
+
+static void test_catching_up_counts_no_call_twice(void **state)
+{
+	struct budget_meter meter = EMPTY_METER;
+	struct budget_scope scope = scope_of(&meter, 100, -1, -1);
+
+	(void)state;
+	budget_reserve(&scope, 1, DAY, 20);
+	assert_true(budget_catch_up(&meter, BUDGET_DAILY, DAY, 50 + 15)); /* its receipt is there before it settles */
+	budget_settle(&scope, 1, DAY, 20, 15);
+	assert_int_equal(budget_spent_nusd(&meter, BUDGET_DAILY, DAY), 60);
+	assert_true(budget_catch_up(&meter, BUDGET_DAILY, DAY, 65));
+	assert_false(budget_catch_up(&meter, BUDGET_DAILY, DAY, 65));
+	assert_int_equal(budget_spent_nusd(&meter, BUDGET_DAILY, DAY), 65);
 }
 
 static void test_balance(void **state)
@@ -294,6 +328,8 @@ int main(void)
 		cmocka_unit_test(test_nothing),
 		cmocka_unit_test(test_bring_back),
 		cmocka_unit_test(test_lost),
+		cmocka_unit_test(test_future_windows_are_void),
+		cmocka_unit_test(test_catching_up_counts_no_call_twice),
 		cmocka_unit_test(test_balance),
 		cmocka_unit_test(test_never_over),
 		cmocka_unit_test(test_only_one_gets_the_last),

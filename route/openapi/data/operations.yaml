@@ -65,10 +65,17 @@ Operations:
       query: [Paging, OfNode, { action?: string, object?: string, workspace?: string, format?: =json | =csv }]
       answer: { object: =list, data: [AuditRecord], $with: [Page, Gathered] }
       media: [text/csv]
+    GET /admin/retention: { id: getRetention, summary: Show the time by which this node erases, answer: RetentionClock }
+    POST /admin/retention/sweep:
+      id: sweepRetention
+      summary: Erase what has expired on this node
+      query: { confirm_date?: string -- Today's date in UTC. It confirms this node's clock. }
+      answer: { erased: { receipts: integer, audit_records: integer }, $with: RetentionClock }
     POST /admin/drain: { id: drain, summary: Drain and exit, answer: Draining }
 
   schemas:
     Readiness: { status: =ready | =starting | =draining | =store_not_writable | =joining | =cluster_stale }
+    RetentionClock: { trusted_time: time, clock_ahead_s: integer, trusts_clock_in_s: integer | null }
     Draining: { status: =draining, audited: boolean }
     Percentiles: { p50: number, p95: number, p99: number }
     LiveSample:

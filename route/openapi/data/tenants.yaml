@@ -33,10 +33,10 @@ Tenants:
       summary: List workspaces
       query: Paging
       answer: { object: =list, data: [Workspace], $with: Page }
-    POST /admin/workspaces: { id: createWorkspace, summary: Create a workspace, body: WorkspaceInput, status: 201, answer: Workspace }
+    POST /admin/workspaces: { id: createWorkspace, summary: Create a workspace, query: { force?: boolean }, body: WorkspaceInput, status: 201, answer: Workspace }
     GET /admin/workspaces/{id}: { id: getWorkspace, summary: Show a workspace, answer: Workspace }
     PATCH /admin/workspaces/{id}: { id: updateWorkspace, summary: Change a workspace, body: WorkspacePatch, answer: Workspace }
-    DELETE /admin/workspaces/{id}: { id: deleteWorkspace, summary: Delete a workspace, answer: Workspace }
+    DELETE /admin/workspaces/{id}: { id: deleteWorkspace, summary: Delete a workspace, query: { force?: boolean }, answer: Workspace }
 
     GET /admin/tokens:
       id: listTokens

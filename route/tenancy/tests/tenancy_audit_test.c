@@ -132,12 +132,18 @@ static bool tell(void *context, struct slice id, struct slice value)
 	return true;
 }
 
+static void on_pruned(struct tenancy *tenancy)
+{
+	tenancy->sweep.running = false;
+}
+
 static void prune(struct world *world)
 {
 	struct shard *shard = &world->tenancy.shard;
 
-	tenancy_prune(&world->tenancy);
-	while (world->tenancy.pruning)
+	world->tenancy.sweep = (struct tenancy_sweep){.running = true, .now_ns = shard_wall_ns(shard)};
+	tenancy_prune(&world->tenancy, on_pruned);
+	while (world->tenancy.sweep.running)
 		shard_turn(shard, shard_sleep(shard));
 	world->count = 0;
 	assert_int_equal(records_read(world->tenancy.store, RECORDS_AUDIT, slice_of(NULL, 0), false, tell, world), 0);

@@ -107,6 +107,7 @@ const tests = {
     const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "trace_id"];
     assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
 
+    await post(demo, "/admin/teams", { id: "gauged", budget: { daily_usd: 1 } }, { key: DEMO_MASTER_KEY });
     const text = await (await fetch(`${demo.base}/metrics`)).text();
     const listed = rows("docs/monitoring.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
     assert.deepEqual(listed.map(({ name, type }) => `${name} ${type}`).sort(), captures(text, /^# TYPE (.*)$/gm).sort());

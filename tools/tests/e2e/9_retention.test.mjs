@@ -23,6 +23,9 @@ function retaining(world, retention) {
     extra: `workspaces: [{ id: default, retention: { ${retention} } }]\n` }) });
 }
 
+// The old receipts are the last that the store has seen of time, so the date has to be confirmed.
+const sweep = (world) => post(world, `/admin/retention/sweep?confirm_date=${new Date().toISOString()}`, {}, { key: MASTER_KEY });
+
 async function checked(world, expected) {
   const { code, stdout } = await run(`${world.build}/tollgate`, ["check", "--receipts", "-d", world.options.dataDir]);
   assert.match(stdout, expected, stdout);
@@ -47,7 +50,9 @@ const receipts = {
     await checked(world, /: sound/);
 
     gateway = await retaining(world, "receipts_days: 90");
-    await eventually(async () => await metric(world, "tollgate_store_receipts_expired_total") >= OLD, "old receipts expire");
+    assert.ok((await ask(world, "/admin/retention")).body.trusted_time.startsWith("2026-01-01T"));
+    assert.ok((await (await sweep(world)).json()).erased.receipts >= OLD);
+    assert.ok(await metric(world, "tollgate_store_receipts_expired_total") >= OLD);
     for (const headers of [admin, client]) {
       const gone = await ask(world, `${headers === admin ? "/admin" : "/v1"}/receipts/${kept}`, headers);
       assert.equal(gone.status, 404);
@@ -76,12 +81,14 @@ const killed = {
     const none = async () => (await ask(world, "/admin/receipts?limit=1")).body.data.length === 0;
     for (const goal of [1, 20000, 40000]) { // of each life, or all that a life before it left
       const gateway = await retaining(world, "receipts_days: 90");
+      sweep(world).catch(() => {}); // the kill cuts it off
       await eventually(async () => await metric(world, "tollgate_store_receipts_expired_total") >= goal || await none(), `${goal} expire`);
       await gateway.kill();
       await checked(world, /^\d+ receipts have expired.*: sound$/ms);
     }
     const gateway = await retaining(world, "receipts_days: 90");
-    await eventually(none, "all are gone", 30000);
+    assert.equal((await sweep(world)).status, 200);
+    assert.ok(await none());
     assert.equal((await gateway.stop()).code, 0);
     await checked(world, /^200\d+ receipts have expired.*: sound$/ms);
   },

@@ -132,6 +132,8 @@ async function configuration(call, world) {
   await call("GET", `/admin/config/history/${id}`);
   await call("POST", `/admin/config/history/${id}/restore`, { version: newest.version });
   await call("POST", "/admin/reload");
+  await call("GET", "/admin/retention");
+  await call("POST", `/admin/retention/sweep?confirm_date=${new Date().toISOString()}`);
   await call("PUT", "/admin/catalog", { text: '{ source: "ours, 2099-01-01", providers: [{ name: openai, models: [{ names: m, price: { input: 1 } }] }] }' });
   await call("DELETE", "/admin/catalog");
 }
