@@ -6,6 +6,10 @@
 #include "route/limits/limit_cluster.h"
 #include "route/notify/auto_reload.h"
 
+#include <ctype.h>
+
+enum { TEXT_ID_BYTES_MAX = 64 };
+
 struct report {
 	const struct workspace_settings *workspace;
 	const char *id;
@@ -28,6 +32,40 @@ static void print_day(struct text *json, uint32_t day)
 
 	text_rfc3339(&time, day * UINT64_C(86400) * NS_PER_S);
 	text_json(json, slice_of(memory, sizeof("2026-01-01") - 1));
+}
+
+void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id)
+{
+	text_literal(json, ",\"text\":\"tollgate: ");
+	text_string(json, what);
+	text_literal(json, " (workspace ");
+	text_string(json, workspace);
+	if (id) {
+		text_literal(json, ", ");
+		text_string(json, kind);
+		text_char(json, ' ');
+		for (size_t i = 0; i < TEXT_ID_BYTES_MAX && id[i]; i++)
+			text_char(json, isalnum((unsigned char)id[i]) || strchr("_-.=/", id[i]) ? id[i] : '?');
+	}
+	text_char(json, ')');
+}
+
+static const char *what_of(const struct report *r)
+{
+	return r->full ? "a budget has no room for a call" : "a budget comes near its end";
+}
+
+static void print_text(const struct report *r, struct text *json)
+{
+	alert_begin_text(json, what_of(r), r->workspace->id, budget_scope_name(r->scope->place),
+		r->scope->place == BUDGET_WORKSPACE ? NULL : r->id);
+	text_literal(json, ": ");
+	text_usd(json, r->account->used_nusd);
+	text_literal(json, " of ");
+	text_usd(json, r->scope->limits_nusd[r->window]);
+	text_literal(json, " USD ");
+	text_string(json, budget_window_name(r->window));
+	text_char(json, '"');
 }
 
 static void print_body(const struct webhook_shard *own, const struct report *r, struct text *json)
@@ -64,6 +102,7 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	text_usd(json, r->account->reserved_nusd);
 	text_literal(json, ",\"unaccounted_usd\":");
 	text_usd(json, r->account->lost_nusd);
+	print_text(r, json);
 	text_literal(json, "}");
 }
 
@@ -93,7 +132,7 @@ static void tell(struct webhook_shard *own, const struct report *report)
 
 	if (own->log)
 		log_say(own->log, LOG_WARN,
-			report->full ? "a budget has no room for a call" : "a budget comes near its end", fields,
+			what_of(report), fields,
 			sizeof(fields) / sizeof(fields[0]));
 	deliver(own, report);
 }

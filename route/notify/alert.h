@@ -16,4 +16,10 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
 	const struct escrow_alert *alert);
 
+/*
+ * Appends the member `text`, which chat services show, without its closing quote. They read markup in it, so the id
+ * keeps only harmless characters. `kind` is "key" or the like; with a NULL id the workspace alone is named.
+ */
+void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id);
+
 #endif

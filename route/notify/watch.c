@@ -2,6 +2,7 @@
 #include "route/notify/watch.h"
 
 #include "core/clock.h"
+#include "route/notify/alert.h"
 #include "route/escrow/service.h"
 #include "route/notify/anomaly.h"
 #include "store/pack.h"
@@ -208,6 +209,9 @@ static struct text begin_body(const struct watch *watch, const struct subject *s
 	text_json(&json, watch->options.node);
 	text_literal(&json, ",\"workspace\":");
 	text_json(&json, slice_of_string(subject->workspace->id));
+	alert_begin_text(&json, subject->what, subject->workspace->id, "key",
+		subject->id == subject->workspace->id ? NULL : subject->id);
+	text_char(&json, '"');
 	return json;
 }
 
