@@ -9,6 +9,12 @@ struct config_piece {
 	size_t size; /* of what follows */
 };
 
+struct config_held {
+	struct config_held *next;
+	void *object;
+	void (*release)(void *object);
+};
+
 static_assert(sizeof(struct config_piece) % 16 == 0, "what follows a piece's head is aligned to 16");
 
 void config_memory_init(struct config_memory *memory, size_t max_bytes)
@@ -20,6 +26,8 @@ void config_memory_fini(struct config_memory *memory)
 {
 	struct config_piece *piece = memory->pieces;
 
+	for (const struct config_held *held = memory->held; held; held = held->next)
+		held->release(held->object);
 	while (piece) {
 		struct config_piece *next = piece->next;
 
@@ -73,4 +81,17 @@ char *config_copy(struct config_memory *memory, struct slice text)
 	if (copy && text.size)
 		memcpy(copy, text.data, text.size);
 	return copy;
+}
+
+bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object))
+{
+	struct config_held *held = config_alloc(memory, 1, sizeof(*held));
+
+	if (!held) {
+		release(object);
+		return false;
+	}
+	*held = (struct config_held){memory->held, object, release};
+	memory->held = held;
+	return true;
 }

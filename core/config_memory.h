@@ -8,9 +8,11 @@
 #include "core/slice.h"
 
 struct config_piece;
+struct config_held;
 
 struct config_memory {
 	struct config_piece *pieces;
+	struct config_held *held;
 	size_t used_bytes, max_bytes;
 	bool failed; /* an allocation did not succeed; sticky, checked once at the end */
 	bool packed; /* set by the owner: small allocations share pieces, which is quicker and takes more memory */
@@ -25,5 +27,8 @@ void *config_alloc(struct config_memory *memory, size_t count, size_t size);
 
 /* A copy with a NUL behind it. */
 char *config_copy(struct config_memory *memory, struct slice text);
+
+/* Has `release` called when the memory is given back. False: memory is out, and it was called at once. */
+bool config_hold(struct config_memory *memory, void *object, void (*release)(void *object));
 
 #endif

@@ -292,6 +292,8 @@ static void read_field(struct schema_walk *walk, const struct schema_field *fiel
 	}
 	if (field->present_at)
 		*(bool *)at(base, field->present_at - 1u) = true;
+	if (field->variable_at)
+		*(bool *)at(base, field->variable_at - 1u) = node->replaced;
 }
 
 static bool differs(
@@ -390,6 +392,9 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 			read_default(walk, field, NULL, target);
 		} else if (config_is_null(value) || is_none_on_purpose(walk, value)) {
 			read_default(walk, field, owner, target);
+		} else if (field->file_only && walk->typed) {
+			config_complain(walk->errors, value->line, value->column,
+				"%s: the configuration file alone says this (expected it there, or null)", field->name);
 		} else {
 			read_field(walk, field, value, owner, target);
 			tell_build(walk, field, value, target);

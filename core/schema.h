@@ -46,6 +46,8 @@ typedef bool schema_parse(struct slice text, void *field, struct config_memory *
 struct schema_walk;
 typedef void schema_finish(struct schema_walk *walk, const struct config_node *node, void *target);
 
+#define SCHEMA_HIDDEN_VARIABLE "${…}" /* is printed in place of its value */
+
 struct schema_field {
 	const char *name;
 	const char *meaning; /* for the reference page: one line of Markdown */
@@ -54,11 +56,13 @@ struct schema_field {
 	bool secret;    /* its value never stands in a message */
 	bool restricts; /* without it more is allowed, so a blank variable is refused in it and below it */
 	bool in_head;   /* of HTTP, as every secret is: final line ends are cut, other control characters refused */
+	bool file_only; /* it is refused in JSON and never printed, so it reaches neither the admin API nor the store */
 	enum schema_build build;
 	uint8_t digits;                  /* DECIMAL */
 	uint16_t offset, size;           /* of the member */
 	uint16_t count_offset;           /* LIST, NAMED, PAIRS: an unsigned */
 	uint16_t present_at;             /* 1 + offset of a bool that tells whether the field was given; 0: none */
+	uint16_t variable_at; /* likewise, whether a variable gave this STRING, which is then never shown */
 	uint16_t item_size, item_offset; /* LIST, NAMED: an item; where its table's offsets count from */
 	const char *fallback;            /* the default, as YAML text; lists: words; NULL: `absent` */
 	int64_t absent;                  /* the default of integers without `fallback` */

@@ -95,7 +95,10 @@ static void print_value(const struct schema_field *field, const void *base, stru
 
 	switch (field->type) {
 	case SCHEMA_STRING:
-		text_json_or_null(json, slice_of_string(*(char *const *)place));
+		if (field->variable_at && *(const bool *)at(base, field->variable_at - 1u))
+			text_json(json, SLICE(SCHEMA_HIDDEN_VARIABLE));
+		else
+			text_json_or_null(json, slice_of_string(*(char *const *)place));
 		return;
 	case SCHEMA_ROW: {
 		const char *const *row = *(const void *const *)place;
@@ -141,8 +144,10 @@ static void print_value(const struct schema_field *field, const void *base, stru
 
 void schema_print_members(const struct schema *schema, const void *base, struct text *json)
 {
-	for (unsigned i = 0; i < schema->count; i++) {
-		if (i)
+	for (unsigned i = 0, printed = 0; i < schema->count; i++) {
+		if (schema->fields[i].file_only)
+			continue;
+		if (printed++)
 			text_char(json, ',');
 		text_json(json, slice_of_string(schema->fields[i].name));
 		text_char(json, ':');

@@ -245,7 +245,7 @@ void schema_refuse(
 	char shown[SHOWN_BYTES + 16], expected[400];
 	const char *near = nearest_name(field, node);
 
-	show(node, field->secret, shown, sizeof(shown));
+	show(node, field->secret || (field->variable_at && node->replaced), shown, sizeof(shown));
 	config_complain(walk->errors, node->line, node->column, "%s: %s will not do (%s%s%sexpected %s%s)", name, shown,
 		near ? "did you mean \"" : "", near ? near : "", near ? "\"? " : "",
 		schema_expected(field, expected, sizeof(expected)),

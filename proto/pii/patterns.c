@@ -5,17 +5,16 @@
 #include <errno.h>
 #include <stdio.h>
 
-static const struct patterns *refuse(struct pattern_problem *problem, int index, const char *message)
+static bool refuse(struct patterns *patterns, int index, const char *message)
 {
-	problem->index = index < 0 ? 0 : (unsigned)index;
-	snprintf(problem->message, sizeof(problem->message), "%s", message);
-	return NULL;
+	patterns->problem.index = index < 0 ? 0 : (unsigned)index;
+	snprintf(patterns->problem.message, sizeof(patterns->problem.message), "%s", message);
+	return false;
 }
 
 #ifdef CONFIG_HYPERSCAN
 
 #include <hs/hs.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 static const unsigned flags_of_use[] = {
@@ -42,49 +41,31 @@ static uint32_t widest(const char *const *expressions, unsigned count)
 	return most < PATTERN_WIDTH_BYTES_MAX ? most : PATTERN_WIDTH_BYTES_MAX;
 }
 
-/* A copy in a configuration's memory needs no destructor. NULL: memory is out. */
-static hs_database_t *copy_database(const hs_database_t *database, struct config_memory *memory)
-{
-	hs_database_t *copy = NULL;
-	size_t size, copy_bytes;
-	char *bytes = NULL;
-
-	if (hs_serialize_database(database, &bytes, &size) == HS_SUCCESS &&
-		hs_serialized_database_size(bytes, size, &copy_bytes) == HS_SUCCESS)
-		copy = config_alloc(memory, copy_bytes, 1);
-	if (copy && hs_deserialize_database_at(bytes, size, copy) != HS_SUCCESS)
-		copy = NULL;
-	free(bytes);
-	return copy;
-}
-
-const struct patterns *patterns_compile(const char *const *expressions, unsigned count, enum pattern_use use,
-	struct config_memory *memory, struct pattern_problem *problem)
+bool patterns_build(struct patterns *patterns, const char *const *expressions, unsigned count, enum pattern_use use)
 {
 	static _Atomic uint64_t last_serial;
-	struct patterns *patterns = config_alloc(memory, 1, sizeof(*patterns));
 	unsigned flags[PATTERNS_MAX] = {0}, ids[PATTERNS_MAX] = {0};
 	hs_compile_error_t *error;
-	hs_database_t *database;
 
-	if (!patterns)
-		return refuse(problem, 0, "out of memory");
-	if (count > PATTERNS_MAX)
-		return refuse(problem, PATTERNS_MAX, "a list has at most 128 patterns");
+	assert(count <= PATTERNS_MAX);
 	for (unsigned i = 0; i < count; i++) {
 		flags[i] = flags_of_use[use];
 		ids[i] = i;
 	}
-	if (hs_compile_multi(expressions, flags, ids, count, HS_MODE_BLOCK, NULL, &database, &error) != HS_SUCCESS) {
-		refuse(problem, error->expression, error->message);
+	if (hs_compile_multi(expressions, flags, ids, count, HS_MODE_BLOCK, NULL, &patterns->database, &error) !=
+		HS_SUCCESS) {
+		refuse(patterns, error->expression, error->message);
 		hs_free_compile_error(error);
-		return NULL;
+		return false;
 	}
-	patterns->database = copy_database(database, memory);
 	patterns->serial = ++last_serial;
 	patterns->width_bytes = use == PATTERNS_SPANS ? widest(expressions, count) : 0;
-	hs_free_database(database);
-	return patterns->database ? patterns : refuse(problem, 0, "out of memory");
+	return true;
+}
+
+void patterns_unbuild(struct patterns *patterns)
+{
+	hs_free_database(patterns->database);
 }
 
 void pattern_scratch_fini(struct pattern_scratch *scratch)
@@ -115,10 +96,14 @@ int patterns_scan(const struct patterns *patterns, struct pattern_scratch *scrat
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
-const struct patterns *patterns_compile(const char *const *expressions, unsigned count, enum pattern_use use,
-	struct config_memory *memory, struct pattern_problem *problem)
+bool patterns_build(struct patterns *patterns, const char *const *expressions, unsigned count, enum pattern_use use)
 {
-	return refuse(problem, 0, PATTERNS_UNAVAILABLE);
+	return refuse(patterns, 0, PATTERNS_UNAVAILABLE);
+}
+
+void patterns_unbuild(struct patterns *patterns)
+{
+	assert(!patterns->database);
 }
 
 void pattern_scratch_fini(struct pattern_scratch *scratch)

@@ -1,8 +1,15 @@
-/* Sets of regular expressions, matched by Hyperscan in linear time. A build without Hyperscan compiles none. */
+/*
+ * Sets of regular expressions, matched by Hyperscan in linear time. A build without Hyperscan compiles none.
+ *
+ * Compiling can take minutes and cannot be interrupted. So a process has one set for equal lists, which lives as long
+ * as some configuration's memory holds it, and which other threads can compile.
+ */
 #ifndef PROTO_PII_PATTERNS_H
 #define PROTO_PII_PATTERNS_H
 
 #include "core/config_memory.h"
+
+#include <stdatomic.h>
 
 enum { PATTERNS_MAX = 128, PATTERN_WIDTH_BYTES_MAX = 256, PATTERN_SETS_REMEMBERED = 256 };
 
@@ -14,20 +21,39 @@ enum pattern_use {
 	PATTERNS_PRESENCE /* UTF-8, in any case; tells one match a pattern */
 };
 
-struct patterns {
-	const struct hs_database *database;
-	uint64_t serial;      /* no other set of this process has it */
-	uint32_t width_bytes; /* of the longest span, at most PATTERN_WIDTH_BYTES_MAX */
-};
+enum patterns_state { PATTERNS_PENDING, PATTERNS_READY, PATTERNS_FAILED };
 
 struct pattern_problem {
 	unsigned index;
-	char message[160];
+	char message[200];
 };
 
-/* The set lies in `memory`. NULL: `problem` says why. */
+struct patterns {
+	_Atomic enum patterns_state state; /* it leaves PENDING once; only then may the rest be read */
+	struct hs_database *database;
+	uint64_t serial;                /* no other set of this process has it */
+	uint32_t width_bytes;           /* of the longest span, at most PATTERN_WIDTH_BYTES_MAX */
+	struct pattern_problem problem; /* with FAILED */
+};
+
+/* The set of these expressions, in any state; `memory` holds it. NULL: `problem` says why. */
+const struct patterns *patterns_share(const char *const *expressions, unsigned count, enum pattern_use use,
+	struct config_memory *memory, struct pattern_problem *problem);
+
+/* The same, and READY: this thread compiles it, or waits for the one that does. */
 const struct patterns *patterns_compile(const char *const *expressions, unsigned count, enum pattern_use use,
 	struct config_memory *memory, struct pattern_problem *problem);
+
+/*
+ * Another thread compiles it, unless that is done or under way. `in_use`: it is part of the settings in force. Other
+ * sets go first, since somebody waits to hear whether they compile. Not from a request shard, whose processor the
+ * thread would inherit.
+ */
+void patterns_compile_later(const struct patterns *patterns, bool in_use);
+bool patterns_are_in_use(const struct patterns *patterns);
+
+/* Whether the set is above the limits of pattern_text.h. Then `problem` has advice. */
+bool patterns_are_costly(const struct patterns *patterns, struct pattern_problem *problem);
 
 /* Of one thread. It begins zeroed, and grows at its first use with a set. */
 struct pattern_scratch {
@@ -41,8 +67,12 @@ void pattern_scratch_fini(struct pattern_scratch *scratch);
 typedef int pattern_matched(
 	unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context);
 
-/* 0; 1: it was stopped; -ENOMEM. */
+/* Of a set that is READY. 0; 1: it was stopped; -ENOMEM. */
 int patterns_scan(const struct patterns *patterns, struct pattern_scratch *scratch, struct slice text,
 	pattern_matched *matched, void *context);
+
+/* For pattern_sets.c: fills in all but `state`. False: `problem` says why. */
+bool patterns_build(struct patterns *patterns, const char *const *expressions, unsigned count, enum pattern_use use);
+void patterns_unbuild(struct patterns *patterns);
 
 #endif

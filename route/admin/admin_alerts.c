@@ -4,18 +4,27 @@
  */
 #include "route/admin/admin.h"
 
+#include "core/schema.h"
+#include "route/request/authenticate.h"
+#include "route/tenancy/shown_urls.h"
 #include "route/tenancy/tenant_index.h"
 
 enum { ROW_BYTES = 128 };
 
-static void print_row(const struct workspace_settings *workspace, struct text *json)
+static void print_row(const struct workspace_settings *workspace, enum whole_urls whole, struct text *json)
 {
+	const char *url = workspace->alert_webhook_url_from_variable ? SCHEMA_HIDDEN_VARIABLE : workspace->alert_webhook_url;
+	size_t url_at;
+
 	text_string(json, slice_ends_with(text_slice(json), SLICE("[")) ? "{\"workspace\":" : ",{\"workspace\":");
 	text_json(json, slice_of_string(workspace->id));
 	text_literal(json, ",\"threshold_percent\":");
 	text_u64(json, workspace->alert_threshold_percent);
 	text_literal(json, ",\"webhook_url\":");
-	text_json_or_null(json, slice_of_string(workspace->alert_webhook_url));
+	url_at = json->size;
+	text_json_or_null(json, slice_of_string(url));
+	if (url && whole < WHOLE_URLS_OF_ALERTS)
+		url_shorten(json, url_at);
 	text_char(json, '}');
 }
 
@@ -38,11 +47,11 @@ static void admin_alerts(struct request *request)
 	text_literal(&json, "{\"data\":[");
 	for (unsigned i = 0; i < settings->workspace_count; i++)
 		if (tenant_index_declares(workspaces.index, TENANT_WORKSPACE, settings->workspaces[i].id))
-			print_row(&settings->workspaces[i], &json);
+			print_row(&settings->workspaces[i], whole_urls_of(request_role(request), TENANT_WORKSPACE, true), &json);
 	workspaces.after = SLICE_NONE;
 	while ((workspace = tenant_walk_next(&workspaces)))
 		if (!tenant_index_declares(workspaces.index, TENANT_WORKSPACE, workspace->id))
-			print_row(workspace, &json);
+			print_row(workspace, whole_urls_of(request_role(request), TENANT_WORKSPACE, false), &json);
 	text_literal(&json, "]}\n");
 	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }

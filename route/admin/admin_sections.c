@@ -1,11 +1,12 @@
 /* The current settings of routing, cache and guardrails, and their change. */
 #include "route/admin/admin.h"
 
-#include "route/settings/sections.h"
+#include "route/request/authenticate.h"
+#include "route/tenancy/shown_urls.h"
 
 static void print_section(const struct request *request, struct text *text)
 {
-	section_print(request->route->subject, request->settings, text);
+	section_print_for(request_role(request), request->route->subject, request->settings, text);
 }
 
 static void show_section(struct request *request)

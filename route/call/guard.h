@@ -28,6 +28,7 @@ struct call_guard {
 	unsigned next_level, next_hook;
 	struct hook_turn *hook; /* that is being asked */
 	void (*work)(struct call *call);
+	struct patterns_wait *patterns_wait; /* NULL: it does not wait for patterns to be compiled */
 };
 
 static inline bool call_has_guardrails(const struct call *call)

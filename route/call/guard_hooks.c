@@ -93,6 +93,7 @@ static enum call_step send_question(struct call *call)
 	question->shard = request->worker->shard;
 	question->snapshot = request->snapshot;
 	question->workspace = request->key->workspace;
+	question->hook = turn->settings;
 	question->done = on_reply;
 	question->post.courier = request->worker->services->courier;
 	question->post.timeout_ns = turn->settings->timeout_ns;

@@ -1,6 +1,7 @@
 /* The step of guardrails on the way in. Behind it the payload has only what may leave. */
 #include "route/call/guard.h"
 
+#include "core/clock.h"
 #include "route/attempt/form.h"
 #include "route/call/internal.h"
 #include "route/call/shadow.h"
@@ -219,6 +220,79 @@ static enum call_step take_session_map(struct call *call)
 					 SLICE("The session could not be read. Try again in a moment.")));
 }
 
+/* ---- patterns of the store or of another node, which may not be compiled yet ---- */
+
+#define PATTERNS_LOOK_NS (5 * NS_PER_MS)
+#define PATTERNS_WAIT_NS (60 * NS_PER_S)
+
+/* It holds the request while its timer is armed. */
+struct patterns_wait {
+	struct timer timer;
+	struct call *call;
+	uint64_t until_ns;
+};
+
+/* One that the call needs and that is not READY. NULL: there is none. */
+static const struct patterns *find_unready(const struct guard_policy *policy)
+{
+	bool searches = policy->searches_requests || policy->searches_answers;
+
+	for (unsigned i = 0; i < policy->level_count; i++) {
+		const struct patterns *denied = policy->levels[i]->deny_patterns.compiled;
+
+		if (denied && denied->state != PATTERNS_READY)
+			return denied;
+	}
+	for (unsigned i = 0; searches && i < policy->rules.custom_count; i++)
+		if (policy->rules.custom[i] && policy->rules.custom[i]->state != PATTERNS_READY)
+			return policy->rules.custom[i];
+	return NULL;
+}
+
+static void on_patterns_timer(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct patterns_wait, timer)->call;
+	struct request *request = call->request;
+
+	call_wake(call, CALL_GUARD);
+	request_release(request);
+}
+
+static enum call_step wait_for_patterns(struct call *call, const struct patterns *unready)
+{
+	struct request *request = call->request;
+	struct patterns_wait *wait = call->guard->patterns_wait;
+
+	if (!wait) {
+		wait = call->guard->patterns_wait = arena_zalloc(&request->arena, sizeof(*wait));
+		if (!wait)
+			return call_refuse_memory(call);
+		*wait = (struct patterns_wait){.call = call, .until_ns = request_now_ns(request) + PATTERNS_WAIT_NS};
+		timer_init(&wait->timer, on_patterns_timer);
+	}
+	if (unready->state == PATTERNS_FAILED || request_now_ns(request) >= wait->until_ns)
+		return call_refuse(call, api_error_overloaded(SLICE("guardrail_unavailable"),
+						 SLICE("The patterns of a guardrail are not compiled. Try again in a "
+						       "moment, or tell the "
+						       "gateway's operator.")));
+	request_hold(request);
+	timer_arm(request_timers(request), &wait->timer, request_now_ns(request) + PATTERNS_LOOK_NS);
+	return CALL_WAIT;
+}
+
+static enum call_step check_when_ready(struct call *call)
+{
+	const struct guard_policy *policy = &call->guard->guard.policy;
+	const struct patterns *unready = find_unready(policy);
+
+	if (unready)
+		return wait_for_patterns(call, unready);
+	call->guard->patterns_wait = NULL;
+	if (call->session && policy->searches_requests && policy->action == GUARD_MASK)
+		return ask_for_session_map(call);
+	return check(call);
+}
+
 /* Not inlined, so that a call without guardrails does not pay for its frame. */
 __attribute__((noinline)) static enum call_step begin(struct call *call)
 {
@@ -239,9 +313,7 @@ __attribute__((noinline)) static enum call_step begin(struct call *call)
 	guard->master_key = request->settings->admin.master_key;
 	guard->workspace = request->key->workspace;
 	guard_init(guard, levels, rand_u64(&request->worker->shard->rand));
-	if (call->session && guard->policy.searches_requests && guard->policy.action == GUARD_MASK)
-		return ask_for_session_map(call);
-	return check(call);
+	return check_when_ready(call);
 }
 
 /* A call's shadow is made from a payload that has passed, and one of the admin API is not. */
@@ -257,5 +329,7 @@ enum call_step step_guard(struct call *call)
 
 enum call_step step_guard_woken(struct call *call)
 {
+	if (call->guard->patterns_wait)
+		return check_when_ready(call);
 	return call->guard->hook ? guard_hook_replied(call) : take_session_map(call);
 }

@@ -1,6 +1,9 @@
 /* See question.h. */
 #include "route/notify/question.h"
 
+#include "core/kconfig.h"
+#include "route/snapshot/snapshot_tls.h"
+
 #include <stdlib.h>
 
 static void on_replied(struct letter *message)
@@ -28,8 +31,13 @@ static void on_asked(struct letter *message)
 	post->done = reply;
 	post->keeps_answer = true;
 	post->failure = "its head cannot be written";
-	webhook_trust(post, question->snapshot);
-	if (!webhook_write_head(post, question->snapshot, question->workspace, question->head) || !post_start(post))
+	if (CONFIG(TLS) && question->hook->ca)
+		post->issuers = snapshot_tls_hook(question->snapshot->tls, question->hook->ca, &post->trust);
+	else
+		webhook_trust(post, question->snapshot);
+	if (!webhook_write_head(post, question->snapshot, question->workspace, question->hook,
+		    text_over(question->head, sizeof(question->head))) ||
+		!post_start(post))
 		reply(post);
 }
 

@@ -4,16 +4,18 @@
 
 #include "route/notify/post.h"
 #include "route/notify/webhook.h"
+#include "route/settings/settings_text.h"
 
 /* Its owner fills in the members up to `done`, and post's courier, url, body, timeout_ns and allow. */
 struct question {
 	struct shard *shard;
 	const struct snapshot *snapshot; /* the owner keeps it until done() */
 	const char *workspace;
+	const struct hook_settings *hook;        /* in that snapshot */
 	void (*done)(struct question *question); /* on the shard; post.answer is freed afterwards */
 	struct post post;
 	struct letter message;
-	char head[WEBHOOK_HEAD_BYTES];
+	char head[WEBHOOK_HEAD_BYTES + HEADERS_BYTES_MAX];
 };
 
 void question_ask(struct question *question);

@@ -91,33 +91,50 @@ static bool hmac(const void *key, size_t key_bytes, const struct slice *parts, u
 	return rc == 0;
 }
 
+static bool sign(struct slice key, struct slice body, char signature[static WEBHOOK_SIGNATURE_BYTES])
+{
+	uint8_t digest[WC_SHA256_DIGEST_SIZE];
+	struct text hex = text_over(signature, WEBHOOK_SIGNATURE_BYTES);
+
+	if (!hmac(key.data, key.size, &body, 1, digest))
+		return false;
+	text_hex(&hex, digest, sizeof(digest));
+	return !hex.full;
+}
+
 bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
 	char signature[static WEBHOOK_SIGNATURE_BYTES])
 {
 	const struct slice name[] = {slice_of("webhook", sizeof("webhook")), workspace};
-	uint8_t key[WC_SHA256_DIGEST_SIZE], digest[WC_SHA256_DIGEST_SIZE];
-	struct text hex = text_over(signature, WEBHOOK_SIGNATURE_BYTES);
-	bool good = hmac(master_key.data, master_key.size, name, 2, key) && hmac(key, sizeof(key), &body, 1, digest);
+	uint8_t key[WC_SHA256_DIGEST_SIZE];
+	bool good = hmac(master_key.data, master_key.size, name, 2, key) &&
+		    sign(slice_of(key, sizeof(key)), body, signature);
 
-	text_hex(&hex, digest, sizeof(digest));
 	explicit_bzero(key, sizeof(key));
-	return good && !hex.full;
+	return good;
 }
 
 bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
-	char memory[static WEBHOOK_HEAD_BYTES])
+	const struct hook_settings *hook, struct text head)
 {
-	struct text head = text_over(memory, WEBHOOK_HEAD_BYTES);
+	struct slice master_key = slice_of_string(snapshot->settings->admin.master_key);
 	char signature[WEBHOOK_SIGNATURE_BYTES];
+	bool is_signed = hook && hook->secret ? sign(slice_of_string(hook->secret), post->body, signature)
+		: webhook_sign(master_key, slice_of_string(workspace), post->body, signature);
 
-	if (!webhook_sign(slice_of_string(snapshot->settings->admin.master_key), slice_of_string(workspace), post->body,
-		    signature))
+	if (!is_signed)
 		return false;
 	text_literal(&head, "POST ");
 	text_add(&head, post->url.path.size ? post->url.path : SLICE("/"));
 	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/json\r\nX-Tollgate-Signature: sha256=");
 	text_add(&head, slice_of(signature, sizeof(signature)));
 	text_literal(&head, "\r\n");
+	for (unsigned i = 0; hook && i < hook->header_count; i++) {
+		text_string(&head, hook->headers[i].name);
+		text_literal(&head, ": ");
+		text_string(&head, hook->headers[i].value);
+		text_literal(&head, "\r\n");
+	}
 	post_end_head(post, &head);
 	post->head = text_slice(&head);
 	return !head.full;
@@ -257,7 +274,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 	memcpy(hook->url, target.url, strlen(target.url) + 1);
 	url_split(slice_of_string(hook->url), &hook->post.url);
 	memcpy(hook->body, body.data, body.size);
-	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, hook->head)) {
+	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, NULL, text_over(hook->head, sizeof(hook->head)))) {
 		snapshot_give(&hook->snapshot);
 		free(hook);
 		return false;

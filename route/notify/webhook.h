@@ -30,7 +30,7 @@ struct webhook_shard {
 	bool closed;
 };
 
-enum { WEBHOOK_BODY_BYTES = 1536, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
+enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
 
 enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
 
@@ -54,9 +54,9 @@ bool webhook_shard_close(struct webhook_shard *own);
 bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
 	char signature[static WEBHOOK_SIGNATURE_BYTES]);
 
-/* Sets the signed head of a post that has its URL and body. False: it does not fit. */
+/* Sets the signed head of a post that has its URL and body. `hook` is NULL for a webhook. False: it does not fit. */
 bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
-	char memory[static WEBHOOK_HEAD_BYTES]);
+	const struct hook_settings *hook, struct text head);
 void webhook_trust(struct post *post, const struct snapshot *snapshot); /* the system's issuers; on the courier */
 
 /* How long after the n-th failure, from 1, it is tried again; 0: not any more. */

@@ -137,6 +137,8 @@ static void print_fields(const struct schema *schema, enum use use, struct text 
 {
 	text_char(yaml, '{');
 	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		if (field->file_only)
+			continue;
 		begin_member(
 			slice_of_string(field->name), use == USE_SHOWN || (use == USE_INPUT && field->required), yaml);
 		if (field->type == SCHEMA_ANY)

@@ -282,12 +282,17 @@ void request_set_key(struct request *request, const struct key_settings *key)
 	request->workspace = request->subject->workspace;
 }
 
+enum admin_role request_role(const struct request *request)
+{
+	return request->admin_token ? request->admin_token->role : ROLE_OWNER;
+}
+
 void request_actor(const struct request *request, struct tenancy_actor *actor)
 {
 	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
 	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
 
-	actor->role = token ? token->role : ROLE_OWNER;
+	actor->role = request_role(request);
 	actor->id = slice_of_string(token ? token->id : NULL);
 	actor->name = slice_of_string(token ? token->name : NULL);
 	actor->request_id = request_id(request);

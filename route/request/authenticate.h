@@ -16,6 +16,7 @@ bool same_secret(struct slice a, struct slice b);
 
 /* Fills in a zeroed actor for the audit log, while the client is still there. It lives as long as the request. */
 struct tenancy_actor;
+enum admin_role request_role(const struct request *request); /* of an admin request; the master key is an owner */
 void request_actor(const struct request *request, struct tenancy_actor *actor);
 
 /* Makes it a request of this key, without any check. */

@@ -3,7 +3,9 @@
 
 #include "core/kconfig.h"
 #include "proto/language/language.h"
+#include "proto/pii/pattern_text.h"
 #include "proto/pii/pii.h"
+#include "route/settings/settings_load.h"
 #include "route/settings/webhook_rule.h"
 
 #include <stdio.h>
@@ -38,6 +40,7 @@ static const struct schema_field hook_fields[] = {
 		.max = 1024,
 		.check = check_url,
 		.expected = EXPECTED_URL,
+		FROM_VARIABLE(struct hook_settings, url_from_variable),
 		.meaning = "Where the texts are posted."},
 	{.name = "when",
 		.type = SCHEMA_ENUM,
@@ -59,6 +62,28 @@ static const struct schema_field hook_fields[] = {
 		.names = failure_modes,
 		.fallback = "close",
 		.meaning = "Without a valid answer, `close` fails the call and `open` lets it go on."},
+	{.name = "headers",
+		.type = SCHEMA_PAIRS,
+		.offset = offsetof(struct hook_settings, headers),
+		.count_offset = offsetof(struct hook_settings, header_count),
+		.secret = true,
+		.file_only = true,
+		.meaning = "Headers of every request to the hook, at most 2,048 bytes. Only in the file."},
+	{.name = "secret",
+		.type = SCHEMA_STRING,
+		MEMBER(struct hook_settings, secret),
+		.min = 16,
+		.max = 256,
+		.secret = true,
+		.file_only = true,
+		.meaning = "The key of the signature. Unset: the workspace's, as for webhooks. Only in the file."},
+	{.name = "ca",
+		.type = SCHEMA_STRING,
+		MEMBER(struct hook_settings, ca),
+		.min = 1,
+		.max = 4096,
+		.file_only = true,
+		.meaning = "A PEM file of the trusted issuers. Unset: the system's. Only in the file."},
 };
 static const struct schema hook_schema = SCHEMA(hook_fields);
 
@@ -103,22 +128,80 @@ const struct schema guardrail_schema = SCHEMA(gateway_fields);
 static const struct schema_field override_fields[] = {GUARDRAIL_FIELDS(NULL, NULL, NULL)};
 const struct schema guardrail_override_schema = SCHEMA(override_fields);
 
-static void complain(struct config_report *report, const struct config_node *node, const char *list,
-	const struct pattern_problem *problem)
-{
-	const struct config_entry *entry = config_member(node, list)->first;
+const char *const pattern_list_names[] = {
+	[PATTERN_LIST_CUSTOM] = "pii_custom", [PATTERN_LIST_DENIED] = "deny_patterns"};
 
-	for (unsigned i = 0; i < problem->index && entry->next; i++)
-		entry = entry->next;
-	config_complain(report, entry->value->line, entry->value->column, "%s: pattern %u cannot be used: %s", list,
-		problem->index + 1, problem->message);
+const struct patterns *guardrails_patterns(const struct guardrails *level, enum pattern_list list)
+{
+	if (list == PATTERN_LIST_DENIED)
+		return level->deny_patterns.compiled;
+	return level->custom_count ? level->custom->compiled : NULL;
 }
 
-static void compile_custom(struct schema_walk *walk, struct config_report *report, const struct config_node *node,
+void guardrails_compile_later(const struct guardrails *level)
+{
+	for (unsigned list = 0; list < PATTERN_LISTS; list++)
+		if (guardrails_patterns(level, list))
+			patterns_compile_later(guardrails_patterns(level, list), true);
+}
+
+/* Of a list that is not empty. */
+static const struct config_node *item_of(const struct config_node *list, unsigned index)
+{
+	const struct config_entry *entry = list->first;
+
+	for (unsigned i = 0; i < index && entry->next; i++)
+		entry = entry->next;
+	return entry->value;
+}
+
+struct pattern_source {
+	enum pattern_list list;
+	const char *const *expressions;
+	unsigned count;
+};
+
+static void warn_of_patterns(struct schema_walk *walk, const struct config_node *items, struct pattern_source source)
+{
+	const char *name = pattern_list_names[source.list];
+	struct pattern_problem problem;
+
+	if (pattern_list_is_costly(source.expressions, source.count, &problem))
+		config_complain(walk->warnings, item_of(items, problem.index)->line,
+			item_of(items, problem.index)->column,
+			"%s: pattern %u slows each start, and the admin API would refuse it: %s", name,
+			problem.index + 1, problem.message);
+	for (unsigned i = 0; i < source.count; i++)
+		if (pattern_has_blind_boundary(source.expressions[i]))
+			config_complain(walk->warnings, item_of(items, i)->line, item_of(items, i)->column,
+				"%s: pattern %u has \\b beside a letter beyond ASCII, so it misses that word (expected "
+				"(^|\\P{L}) before the word and ($|\\P{L}) behind it)",
+				name, i + 1);
+}
+
+/* JSON is read by the tenancy's thread, which must not compile. */
+static const struct patterns *read_patterns(struct schema_walk *walk, struct config_report *report,
+	const struct config_node *node, struct pattern_source source)
+{
+	const struct config_node *items = config_member(node, pattern_list_names[source.list]);
+	enum pattern_use use = source.list == PATTERN_LIST_CUSTOM ? PATTERNS_SPANS : PATTERNS_PRESENCE;
+	struct pattern_problem problem;
+	const struct patterns *patterns =
+		walk->typed ? patterns_share(source.expressions, source.count, use, walk->memory, &problem)
+			    : patterns_compile(source.expressions, source.count, use, walk->memory, &problem);
+
+	if (!patterns)
+		config_complain(report, item_of(items, problem.index)->line, item_of(items, problem.index)->column,
+			PATTERN_REFUSAL, pattern_list_names[source.list], problem.index + 1, problem.message);
+	else if (!walk->typed)
+		warn_of_patterns(walk, items, source);
+	return patterns;
+}
+
+static void read_custom(struct schema_walk *walk, struct config_report *report, const struct config_node *node,
 	struct guardrails *level)
 {
 	const char **expressions = config_alloc(walk->memory, level->custom_count, sizeof(*expressions));
-	struct pattern_problem problem;
 
 	if (!expressions)
 		return;
@@ -127,20 +210,25 @@ static void compile_custom(struct schema_walk *walk, struct config_report *repor
 		if (!expressions[i])
 			return; /* which was told */
 	}
-	level->custom->compiled =
-		patterns_compile(expressions, level->custom_count, PATTERNS_SPANS, walk->memory, &problem);
-	if (!level->custom->compiled)
-		complain(report, node, "pii_custom", &problem);
+	level->custom->compiled = read_patterns(
+		walk, report, node, (struct pattern_source){PATTERN_LIST_CUSTOM, expressions, level->custom_count});
 }
 
-static void compile_denied(struct schema_walk *walk, const struct config_node *node, struct strings *denied)
+static void read_denied(struct schema_walk *walk, const struct config_node *node, struct strings *denied)
 {
-	struct pattern_problem problem;
+	denied->compiled = read_patterns(walk, walk->errors, node,
+		(struct pattern_source){PATTERN_LIST_DENIED, (const char *const *)denied->list, denied->count});
+}
 
-	denied->compiled = patterns_compile(
-		(const char *const *)denied->list, denied->count, PATTERNS_PRESENCE, walk->memory, &problem);
-	if (!denied->compiled)
-		complain(walk->errors, node, "deny_patterns", &problem);
+static void finish_hook(struct schema_walk *walk, const struct config_node *node, struct hook_settings *hook)
+{
+	const struct config_node *ca = config_member(node, "ca"), *headers = config_member(node, "headers");
+
+	hook->guarded = walk->typed; /* JSON comes from the admin API, or from the store */
+	settings_check_headers(
+		&(struct settings_load){.walk = *walk}, hook->headers, hook->header_count, false, headers);
+	if (hook->ca && hook->url && !slice_starts_with(slice_of_string(hook->url), SLICE("https:")))
+		config_complain(walk->errors, ca->line, ca->column, "ca has no effect (expected an https:// url)");
 }
 
 static void prepare_search(struct schema_walk *walk, const struct config_node *node, const char *name)
@@ -157,15 +245,15 @@ static void finish(struct schema_walk *walk, struct config_report *of_custom, co
 {
 	level->active = guardrails_are_active(level);
 	for (unsigned i = 0; i < level->hook_count; i++)
-		level->hooks[i].guarded = walk->typed; /* JSON comes from the admin API, or from the store */
+		finish_hook(walk, item_of(config_member(node, "hooks"), i), &level->hooks[i]);
 	if (level->pii_detection > 0)
 		prepare_search(walk, node, "pii_detection_enabled");
 	if (level->pii_responses > 0)
 		prepare_search(walk, node, "pii_responses");
 	if (level->custom_count)
-		compile_custom(walk, of_custom, node, level);
+		read_custom(walk, of_custom, node, level);
 	if (level->deny_patterns.count)
-		compile_denied(walk, node, &level->deny_patterns);
+		read_denied(walk, node, &level->deny_patterns);
 }
 
 /* Release 0.1.0 took any text as a pattern here, and could turn nothing on. Such a file still loads. */

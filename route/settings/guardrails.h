@@ -1,4 +1,4 @@
-/* Reading and checking guardrails. Their patterns are compiled as they are read, into the same memory. */
+/* Reading and checking guardrails. The patterns of the file are compiled as they are read, and no others. */
 #ifndef ROUTE_SETTINGS_GUARDRAILS_H
 #define ROUTE_SETTINGS_GUARDRAILS_H
 
@@ -13,6 +13,16 @@ schema_finish guardrails_finish, guardrail_overrides_finish;
 		.name = "guardrails", .type = SCHEMA_OBJECT, .offset = offsetof(s, guardrails), .restricts = true,     \
 		.object = &guardrail_override_schema, .finish = guardrail_overrides_finish, .meaning = (says)          \
 	}
+
+enum pattern_list { PATTERN_LIST_CUSTOM, PATTERN_LIST_DENIED, PATTERN_LISTS };
+extern const char *const pattern_list_names[PATTERN_LISTS];
+
+#define PATTERN_REFUSAL "%s: pattern %u cannot be used: %s" /* the list's name, a number from 1, and why */
+
+const struct patterns *guardrails_patterns(const struct guardrails *level, enum pattern_list list); /* NULL: none */
+
+/* For a level that comes into force: other threads compile its patterns, and its calls wait for them. */
+void guardrails_compile_later(const struct guardrails *level);
 
 /* False: a hook of the admin API has an address that webhooks.allow forbids. */
 bool guardrails_check_hooks(

@@ -5,8 +5,6 @@
 
 #include <ctype.h>
 
-enum { HEADERS_BYTES_MAX = 2048 };
-
 static const struct {
 	const char *pattern;
 	bool of_credentials; /* a provider without credentials may have it */

@@ -69,7 +69,7 @@ static void finish_budget(struct schema_walk *walk, const struct config_node *no
 #define ROW_URL(n, s, m, says)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_url, .expected = EXPECTED_URL,        \
-		.meaning = (says)                                                                                      \
+		FROM_VARIABLE(s, m##_from_variable), .meaning = (says)                                                                                      \
 	}
 
 static const struct schema_field alert_fields[] = {

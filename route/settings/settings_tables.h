@@ -23,6 +23,7 @@ extern const char *const admin_role_names[];
 /* Where a member lies in its struct. */
 #define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
+#define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
 
 /* Rows that come often. The last argument is the meaning; tables outside docs/configuration.md may omit it. */
 #define ROW_TEXT(n, s, m, ...)                                                                                         \

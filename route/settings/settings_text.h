@@ -53,6 +53,8 @@ void format_address(const struct sockaddr_storage *address, char text[static ADD
 #define EXPECTED_SHA256 "64 hexadecimal digits"
 
 /* The parts of a URL that passed check_url; slices into `text`. */
+enum { HEADERS_BYTES_MAX = 2048 }; /* of an operator's own, as lines */
+
 struct url_parts {
 	bool https;
 	struct slice host; /* without the brackets of an IPv6 address */

@@ -12,11 +12,20 @@
 
 enum { DAY_S = 86400, WARN_DAYS = 30, NAME_BYTES = 32, LINE_BYTES = 4608 };
 
+#define HOOK_TRUST "ca "
+
+struct hook_client {
+	struct hook_client *next;
+	struct tls_client *client;
+	char trust[]; /* HOOK_TRUST and the file's path */
+};
+
 struct snapshot_tls {
 	unsigned listener_count, provider_count;
 	struct tls_server **servers;
 	struct tls_client **clients;
 	struct tls_client *webhook; /* NULL: none */
+	struct hook_client *hooks; /* one for each `ca` */
 };
 
 static int make_server(struct tls_server **server, const struct listener_settings *listener,
@@ -145,6 +154,61 @@ static int make_webhook(struct snapshot_tls *tls, const struct settings *setting
 	return tls_client_make(&tls->webhook, &options, why, why_bytes);
 }
 
+struct tls_client *snapshot_tls_hook(const struct snapshot_tls *tls, const char *ca, struct slice *trust)
+{
+	for (const struct hook_client *hook = tls->hooks; hook; hook = hook->next) {
+		*trust = slice_of_string(hook->trust);
+		if (strcmp(hook->trust + strlen(HOOK_TRUST), ca) == 0)
+			return hook->client;
+	}
+	return NULL;
+}
+
+static int add_hook_client(struct snapshot_tls *tls, const char *ca, char *why, size_t why_bytes)
+{
+	const struct tls_client_options options = {.ca = ca};
+	size_t trust_bytes = sizeof(HOOK_TRUST) + strlen(ca);
+	struct hook_client *hook = calloc(1, sizeof(*hook) + trust_bytes);
+	char reason[512] = "out of memory";
+	int rc = hook ? tls_client_make(&hook->client, &options, reason, sizeof(reason)) : -ENOMEM;
+
+	if (rc) {
+		snprintf(why, why_bytes, "ca of a guardrail's hook: %s", reason);
+		free(hook);
+		return rc;
+	}
+	snprintf(hook->trust, trust_bytes, HOOK_TRUST "%s", ca);
+	hook->next = tls->hooks;
+	tls->hooks = hook;
+	return 0;
+}
+
+static int add_hook_clients(struct snapshot_tls *tls, const struct guardrails *level, char *why, size_t why_bytes)
+{
+	struct slice trust;
+	int rc = 0;
+
+	for (unsigned i = 0; i < level->hook_count && !rc; i++)
+		if (level->hooks[i].ca && !snapshot_tls_hook(tls, level->hooks[i].ca, &trust))
+			rc = add_hook_client(tls, level->hooks[i].ca, why, why_bytes);
+	return rc;
+}
+
+/* Only the file's hooks can have a `ca`. */
+static int make_hook_clients(struct snapshot_tls *tls, const struct settings *settings, char *why, size_t why_bytes)
+{
+	int rc = add_hook_clients(tls, &settings->guardrails, why, why_bytes);
+
+	for (unsigned i = 0; i < settings->workspace_count && !rc; i++)
+		rc = add_hook_clients(tls, &settings->workspaces[i].guardrails, why, why_bytes);
+	for (unsigned i = 0; i < settings->key_count && !rc; i++)
+		rc = add_hook_clients(tls, &settings->keys[i].guardrails, why, why_bytes);
+	for (unsigned p = 0; p < settings->project_count; p++)
+		for (unsigned i = 0; i < settings->projects[p].endpoint_count && !rc; i++)
+			rc = add_hook_clients(tls, &settings->projects[p].endpoints[i].guardrails, why, why_bytes);
+	return rc;
+}
+
 int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
@@ -164,6 +228,8 @@ int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings
 		rc = make_clients(tls, settings, why, why_bytes);
 	if (!rc)
 		rc = make_webhook(tls, settings, why, why_bytes);
+	if (!rc)
+		rc = make_hook_clients(tls, settings, why, why_bytes);
 	if (rc)
 		snapshot_tls_free(tls);
 	else
@@ -181,6 +247,11 @@ void snapshot_tls_free(struct snapshot_tls *tls)
 		tls_client_give(&tls->clients[i]);
 	if (tls->webhook)
 		tls_client_give(&tls->webhook);
+	for (struct hook_client *hook = tls->hooks, *next; hook; hook = next) {
+		next = hook->next;
+		tls_client_give(&hook->client);
+		free(hook);
+	}
 	free(tls->servers);
 	free(tls->clients);
 	free(tls);

@@ -27,6 +27,9 @@ struct tls_client *snapshot_tls_client(const struct snapshot_tls *tls, unsigned 
 /* Whom calls to webhooks trust: the system's issuers. */
 struct tls_client *snapshot_tls_webhook(const struct snapshot_tls *tls);
 
+/* Whom a hook with this `ca` trusts, and a name for that in *trust. */
+struct tls_client *snapshot_tls_hook(const struct snapshot_tls *tls, const char *ca, struct slice *trust);
+
 /* What tells apart whom calls to a provider trust: for http_client_origin(). */
 void snapshot_tls_trust(const struct provider_settings *provider, struct text *trust);
 

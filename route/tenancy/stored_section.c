@@ -2,6 +2,7 @@
 #include "route/tenancy/stored_section.h"
 
 #include "core/config_json.h"
+#include "route/settings/guardrails.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -85,6 +86,8 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 		stored = stored_section_read(section, tree, document);
 	if (report.count || scratch.failed)
 		stored_section_give(&stored);
+	if (stored)
+		guardrails_compile_later(&stored->values.guardrails);
 	config_memory_fini(&scratch);
 	free(document);
 	return stored;
@@ -95,6 +98,11 @@ void stored_section_apply(const struct stored_section *stored, struct settings *
 	if (stored)
 		section_copy(stored->section, stored->given & ~settings->declared[stored->section], &stored->values,
 			settings);
+}
+
+const struct guardrails *stored_section_guardrails(const struct stored_section *stored)
+{
+	return &stored->values.guardrails;
 }
 
 struct stored_section *stored_section_borrow(struct stored_section *stored)

@@ -22,6 +22,8 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 /* Its fields go into settings, but for those that their file gives. The texts stay its own. */
 void stored_section_apply(const struct stored_section *stored, struct settings *settings);
 
+const struct guardrails *stored_section_guardrails(const struct stored_section *stored); /* empty in other sections */
+
 struct stored_section *stored_section_borrow(struct stored_section *stored);
 void stored_section_give(struct stored_section **stored); /* any thread */
 

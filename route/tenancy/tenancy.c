@@ -97,6 +97,7 @@ void tenancy_work_off(struct tenancy *tenancy)
 
 		job->run(job);
 	}
+	tenancy_resume_waiting(tenancy);
 	while (!tenancy->busy && !list_empty(&tenancy->asks)) {
 		struct list *first = tenancy->asks.next;
 
@@ -205,6 +206,11 @@ static void on_tick_timer(struct timer *timer)
 	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + TICK_NS);
 }
 
+static void on_waiting_timer(struct timer *timer)
+{
+	tenancy_work_off(container_of(timer, struct tenancy, waiting_timer));
+}
+
 static void on_start(struct shard *shard)
 {
 	struct tenancy *tenancy = container_of(shard, struct tenancy, shard);
@@ -256,6 +262,8 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	list_init(&made->sweep.asks);
 	list_init(&made->sweep.next_asks);
 	timer_init(&made->tick_timer, on_tick_timer);
+	list_init(&made->waiting);
+	timer_init(&made->waiting_timer, on_waiting_timer);
 	timer_init(&made->watch_timer, on_watch_timer);
 	made->base = settings_ref_borrow(options->base);
 	made->log = log ? log_writer_open(log) : NULL;

@@ -1,6 +1,8 @@
 /* Questions: what is asked by id or as a list, refusals, and memory for answers. */
 #include "route/tenancy/tenancy_internal.h"
 
+#include "route/tenancy/shown_urls.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,30 +76,33 @@ bool tenancy_print_answer(const struct tenancy *tenancy, struct tenancy_ask *ask
 }
 
 struct shown {
-	enum tenant_kind kind;
+	const struct tenancy_ask *ask;
 	const void *item;
 };
 
-static void print_item(const struct tenancy *tenancy, enum tenant_kind kind, const void *item, struct text *text)
+static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, struct text *text)
 {
+	enum tenant_kind kind = ask->kind;
+	size_t from = text->size;
 	struct slice id = slice_of_string(tenant_shapes[kind].id_of(item));
 	const struct tenant *stored = tenancy_stored(tenancy, kind, id);
 
 	text_char(text, '{');
 	tenant_print(kind, item, stored, tenancy_wall_ns(tenancy), text);
 	text_char(text, '}');
+	urls_shorten(text, from, whole_urls_of(ask->actor.role, kind, !stored));
 }
 
 static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
 {
 	const struct shown *shown = context;
 
-	print_item(tenancy, shown->kind, shown->item, text);
+	print_item(tenancy, shown->ask, shown->item, text);
 }
 
 static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {ask->kind, tenancy_item(tenancy, ask->kind, ask->id)};
+	struct shown shown = {ask, tenancy_item(tenancy, ask->kind, ask->id)};
 
 	if (shown.item)
 		tenancy_print_answer(tenancy, ask, 200, print_shown, &shown);
@@ -108,6 +113,7 @@ static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 /* ---- lists ---- */
 
 struct list_query {
+	const struct tenancy_ask *ask;
 	enum tenant_kind kind;
 	struct slice workspace, team, status, cursor; /* NULL data: any */
 	unsigned limit;
@@ -141,7 +147,7 @@ static void print_list(const struct tenancy *tenancy, const void *context, struc
 	for (unsigned i = 0; i < end; i++) {
 		if (i)
 			text_char(text, ',');
-		print_item(tenancy, query->kind, query->items[i], text);
+		print_item(tenancy, query->ask, query->items[i], text);
 	}
 	text_literal(text, "],\"next_cursor\":");
 	if (end < query->count)
@@ -214,7 +220,7 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 
 static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct list_query query = {.kind = ask->kind, .limit = LIST_DEFAULT};
+	struct list_query query = {.ask = ask, .kind = ask->kind, .limit = LIST_DEFAULT};
 	struct tenant_walk walk = {.index = tenancy->config->tenants, .kind = ask->kind};
 	const void *item;
 

@@ -5,7 +5,9 @@
  */
 #include "route/tenancy/tenancy_internal.h"
 
+#include "core/buffer.h"
 #include "core/clock.h"
+#include "route/tenancy/shown_urls.h"
 #include "store/export/csv.h"
 
 #include <errno.h>
@@ -76,6 +78,7 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	text_literal(&json, ",\"after\":");
 	text_add(&json, after.data ? after : SLICE("null"));
 	text_char(&json, '}');
+	urls_shorten(&json, 0, WHOLE_URLS_NONE);
 	if (tenancy_add_record(&tenancy->change, RECORDS_AUDIT, slice_of(audit_id, sizeof(audit_id)), &json))
 		return true;
 	free(json.data);
@@ -162,12 +165,19 @@ static void add_csv(struct audit_page *page)
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
 
-static bool parse_row(struct json_parser *json, struct slice row, char **copy)
+/* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row. */
+static bool parse_row(struct json_parser *json, struct slice *row, char **copy)
 {
+	struct text text = text_over(calloc(1, 2 * row->size + BUFFER_PADDING_BYTES), 2 * row->size);
 	struct json_error error;
 
-	*copy = json_config_pad(row);
-	return *copy && json_parse(json, slice_of(*copy, row.size), &error) == 0;
+	*copy = text.data;
+	if (!text.data)
+		return false;
+	text_add(&text, *row);
+	urls_shorten(&text, 0, WHOLE_URLS_NONE);
+	*row = text_slice(&text);
+	return json_parse(json, *row, &error) == 0;
 }
 
 static bool is_wanted(const struct audit_page *page, struct slice wanted, struct slice member)
@@ -192,7 +202,7 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	progress->looked_at++;
 	page->rows++;
 	page->bytes += row.size;
-	parsed = parse_row(page->tenancy->json, row, &copy);
+	parsed = parse_row(page->tenancy->json, &row, &copy);
 	if (parsed && is_wanted(page, page->action, SLICE("action")) &&
 		is_wanted(page, page->object, SLICE("object")) &&
 		is_wanted(page, page->workspace, SLICE("workspace"))) {
@@ -321,7 +331,7 @@ static bool tell_old(void *context, struct slice id, struct slice row)
 	made_ns = ulid_wall_ns(&ulid);
 	if (made_ns + AUDIT_DAYS_LEAST * NS_PER_DAY > pruning->now_ns)
 		return false; /* nor are those behind it */
-	over = parse_row(tenancy->json, row, &copy) &&
+	over = parse_row(tenancy->json, &row, &copy) &&
 	       made_ns + kept_days(tenancy, member_text(tenancy->json, 0, SLICE("workspace"))) * NS_PER_DAY <=
 		       pruning->now_ns;
 	free(copy);

@@ -17,6 +17,7 @@ struct draft {
 	size_t secret_bytes; /* 0: none was made */
 	const void *item;    /* as it will be, for the answer */
 	const struct tenant *stored;
+	bool waits; /* for its patterns: it seems refused, and is worked off anew later */
 };
 
 void draft_open(struct draft *draft, struct tenancy *tenancy, struct tenancy_ask *ask);
@@ -52,6 +53,10 @@ bool draft_remove_endpoint(struct draft *draft, struct config_node *project);
 bool draft_check(struct draft *draft, const struct tenant *tenant, const void *before);
 bool draft_check_connection(struct draft *draft, const struct connection_settings *connection); /* its secrets, too */
 bool draft_check_unchanged(struct draft *draft, const struct tenant *tenant, const void *before);
+
+/* Whether its patterns are compiled, or in use already. False: refused, or it waits. */
+bool draft_check_patterns(struct draft *draft, struct tenant *tenant);
+bool draft_check_section_patterns(struct draft *draft, struct stored_section *section);
 
 /* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
 bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struct workspace_settings *before);

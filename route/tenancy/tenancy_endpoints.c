@@ -3,6 +3,7 @@
 
 #include "core/schema.h"
 #include "route/settings/settings_tables.h"
+#include "route/tenancy/shown_urls.h"
 
 #include <stdlib.h>
 
@@ -59,21 +60,8 @@ void tenancy_print_endpoint(const struct project_settings *project, struct slice
 		text_literal(json, "{\"object\":\"endpoint\",\"deleted\":true}");
 }
 
-struct shown {
-	const struct project_settings *project;
-	struct slice slug;
-};
-
-static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
+static void print_list(const struct project_settings *project, struct text *text)
 {
-	const struct shown *shown = context;
-	const struct project_settings *project = shown->project;
-
-	(void)tenancy;
-	if (shown->slug.size) {
-		tenancy_print_endpoint(project, shown->slug, text);
-		return;
-	}
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < project->endpoint_count; i++) {
 		if (i)
@@ -83,9 +71,27 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 	text_literal(text, "],\"next_cursor\":null}");
 }
 
+struct shown {
+	const struct project_settings *project;
+	const struct tenancy_ask *ask;
+};
+
+static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
+{
+	const struct shown *shown = context;
+	const struct tenancy_ask *ask = shown->ask;
+
+	if (ask->part.size)
+		tenancy_print_endpoint(shown->project, ask->part, text);
+	else
+		print_list(shown->project, text);
+	urls_shorten(text, 0,
+		whole_urls_of(ask->actor.role, TENANT_PROJECT, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id)));
+}
+
 void tenancy_show_endpoints(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {tenancy_item(tenancy, TENANT_PROJECT, ask->id), ask->part};
+	struct shown shown = {tenancy_item(tenancy, TENANT_PROJECT, ask->id), ask};
 
 	if (!shown.project)
 		tenancy_refuse_unknown(ask);

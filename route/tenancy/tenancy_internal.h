@@ -78,6 +78,8 @@ struct tenancy {
 	struct replicator *replicator;  /* NULL: no cluster */
 	struct list asks, jobs;
 	struct list reloads; /* of struct reload_message; they go first */
+	struct list waiting; /* asks whose patterns are being compiled: tenancy_patterns.c */
+	struct timer waiting_timer;
 	bool busy;
 	struct tenancy_change change; /* while busy */
 	struct records_write write;
@@ -162,6 +164,7 @@ void tenancy_print_endpoint(const struct project_settings *project, struct slice
 
 /* tenancy_update.c: create, update, remove, rotate. */
 void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask);
+void tenancy_resume_waiting(struct tenancy *tenancy); /* tenancy_patterns.c: those whose patterns are compiled */
 
 /* tenancy_audit.c */
 bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *kind, struct slice id,

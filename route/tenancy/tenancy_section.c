@@ -1,6 +1,8 @@
 /* A section of the configuration in the admin API: a patch of what is stored, refused whole or done whole. */
 #include "route/tenancy/tenancy_draft.h"
 
+#include "route/tenancy/shown_urls.h"
+
 #include <stdlib.h>
 
 /* What the file gives is changed there; the rest of what may not change is refused as well. *rows: what is patched. */
@@ -66,7 +68,7 @@ static struct config_node *merge(struct draft *d, const struct config_node *patc
 
 static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
 {
-	section_print(tenancy->change.ask->section, context, text);
+	section_print_for(tenancy->change.ask->actor.role, tenancy->change.ask->section, context, text);
 }
 
 static bool add_records(struct draft *d, const struct stored_section *before, const struct stored_section *after)
@@ -122,7 +124,7 @@ bool draft_change_section(struct draft *d)
 	if (!after)
 		return draft_refuse_memory(d);
 	stored_section_apply(after, &shown);
-	if (!draft_is_sound(d) || !check_references(d, rows, &shown)) {
+	if (!draft_is_sound(d) || !check_references(d, rows, &shown) || !draft_check_section_patterns(d, after)) {
 		stored_section_give(&after);
 		return false;
 	}

@@ -6,6 +6,7 @@
 #include "route/settings/settings_tables.h"
 #include "route/tenancy/connection.h"
 #include "route/tenancy/objects/stored_object.h"
+#include "route/tenancy/shown_urls.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -35,6 +36,7 @@ static void print_changed(const struct tenancy *tenancy, const void *context, st
 	}
 	text_char(text, '{');
 	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
+	urls_shorten(text, 0, whole_urls_of(d->ask->actor.role, d->ask->kind, !d->stored));
 	if (d->secret_bytes) {
 		text_literal(text, ",\"secret\":");
 		text_json(text, slice_of(d->secret, d->secret_bytes));
@@ -220,7 +222,7 @@ static bool create(struct draft *d)
 	tenant = draft_read_tenant(d, tree);
 	if (!tenant)
 		return false;
-	if (!prepare_new(d, tenant)) {
+	if (!prepare_new(d, tenant) || !draft_check_patterns(d, tenant)) {
 		tenant_give(&tenant);
 		return false;
 	}
@@ -319,7 +321,7 @@ static bool store_tree(
 		return false;
 	}
 	touch(d, after, before ? &before->meta : NULL);
-	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item)) {
+	if (!keep_secrets(d, before, after) || !draft_guard_webhooks(d, after, stored_item) || !draft_check_patterns(d, after)) {
 		tenant_give(&after);
 		return false;
 	}
@@ -511,7 +513,7 @@ void tenancy_change(struct tenancy *tenancy, struct tenancy_ask *ask)
 	ask->code = slice_of(NULL, 0);
 	if (d) {
 		draft_open(d, tenancy, ask);
-		begun = work(d);
+		begun = work(d) || d->waits;
 		draft_close(d);
 	} else {
 		tenancy_refuse_memory(ask);

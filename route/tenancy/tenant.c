@@ -4,7 +4,7 @@
 #include "core/buffer.h"
 #include "core/rand.h"
 #include "core/ulid.h"
-#include "route/settings/settings_tables.h"
+#include "route/settings/guardrails.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -196,6 +196,17 @@ struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree
 	return read_settings(kind, tree, document, false);
 }
 
+const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index)
+{
+	const struct project_settings *project = &tenant->item.project;
+
+	if (tenant->kind == TENANT_PROJECT)
+		return index < project->endpoint_count ? &project->endpoints[index].guardrails : NULL;
+	if (tenant->kind == TENANT_KEY && index == 0)
+		return &tenant->item.key.guardrails;
+	return tenant->kind == TENANT_WORKSPACE && index == 0 ? &tenant->item.workspace.guardrails : NULL;
+}
+
 void tenant_settle(struct tenant *tenant)
 {
 	struct key_settings *key = &tenant->item.key;
@@ -203,6 +214,8 @@ void tenant_settle(struct tenant *tenant)
 	struct connection_settings *connection = &tenant->item.connection;
 	struct workspace_settings *workspace = &tenant->item.workspace;
 
+	for (unsigned i = 0; !tenant->meta.revoked_ns && tenant_guardrails(tenant, i); i++)
+		guardrails_compile_later(tenant_guardrails(tenant, i));
 	if (tenant->kind == TENANT_KEY) {
 		assert(strlen(tenant->id) < sizeof(key->id));
 		memcpy(key->id, tenant->id, strlen(tenant->id) + 1);

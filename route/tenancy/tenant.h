@@ -94,7 +94,8 @@ struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t rev
  * caller fills in id and meta, then settles.
  */
 struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document);
-void tenant_settle(struct tenant *tenant); /* what its settings repeat of id and meta */
+void tenant_settle(struct tenant *tenant); /* fills in what its settings repeat of id and meta; has its patterns compiled */
+const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index); /* NULL: it has no more */
 struct tenant *tenant_borrow(struct tenant *tenant);
 void tenant_give(struct tenant **tenant);
 void tenant_release(void *tenant); /* the same for a trie */

@@ -15,7 +15,7 @@ enum hook_moment { HOOK_REQUEST, HOOK_RESPONSE, HOOK_TOOL_CALL };
 
 struct custom_pattern {
 	char *name, *pattern;
-	const struct patterns *compiled; /* the whole list, in its first item; NULL: it cannot be compiled */
+	const struct patterns *compiled; /* the whole list, in its first item; NULL: the file has a wrong one */
 };
 
 struct hook_settings {
@@ -24,6 +24,11 @@ struct hook_settings {
 	uint64_t timeout_ns;
 	bool fails_open;
 	bool guarded; /* it was set through the admin API, so webhooks.allow binds it */
+	bool url_from_variable;
+	unsigned header_count;
+	struct named_value *headers;
+	char *secret; /* NULL: the workspace's key signs */
+	char *ca;     /* NULL: the system's issuers */
 };
 
 struct guardrails {

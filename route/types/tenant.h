@@ -75,6 +75,7 @@ struct workspace_settings {
 	int64_t auto_reload_threshold_nusd, auto_reload_amount_nusd; /* -1: none */
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
+	bool alert_webhook_url_from_variable, auto_reload_webhook_url_from_variable;
 	struct cache_overrides cache;
 	struct routing_preferences routing;
 	struct guardrails guardrails;

@@ -105,6 +105,8 @@ export const suites = [operatorSuite("webhooks", {
     assert.match(world.said(), /open: alerts.webhook_url of workspace old/);
     assert.equal((await world.ask("PATCH", "/admin/alerts", { workspace: "old", threshold_percent: 50 })).status, 200);
     assert.deepEqual(await unrestricted(world), [stored("alerts"), stored("auto_reload")]);
+    const audit = JSON.stringify(await world.ask("GET", "/admin/audit?action=workspace.create"));
+    assert.ok(audit.includes(`${STORED_URL.origin}/…`) && !audit.includes(STORED_URL.href), "the release's audit record shows no path");
     await raiseAlert(world, "old");
     await eventually(() => calls.includes("/old"), "the stored webhook");
     assert.equal((await setAlerts(world, url("/other"), "old")).status, 400);
