@@ -85,3 +85,38 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} loses spans"
+      - alert: TollgateSinkBehind
+        expr: tollgate_sink_lag_seconds > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is over 5 minutes behind at the sink {{ $labels.sink }}"
+      - alert: TollgateSinkFails
+        expr: increase(tollgate_sink_failures_total[5m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has failed at the sink {{ $labels.sink }} for 15 minutes"
+      - alert: TollgateClusterMemberDead
+        expr: tollgate_cluster_members{state="dead"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has lost {{ $value }} members of its cluster"
+      - alert: TollgateClusterAlarm
+        expr: increase(tollgate_cluster_alarms_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has raised the cluster's alarm {{ $labels.alarm }}"
+      - alert: TollgateClusterBudgetUnreachable
+        expr: increase(tollgate_cluster_rights_unreachable_total[5m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach money that other nodes hold"
+      - alert: TollgateCacheStoreFails
+        expr: increase(tollgate_cache_store_failures_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read or write its cache"

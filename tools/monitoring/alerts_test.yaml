@@ -130,3 +130,51 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="TollgateSpansDropped",alertstate="firing"})
         eval_time: 30m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_sink_lag_seconds{instance="bad",sink="s"}', values: 0+60x30 }
+      - { series: 'tollgate_sink_lag_seconds{instance="good",sink="s"}', values: 2x30 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateSinkBehind",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_sink_failures_total{instance="bad",sink="s"}', values: 0+1x30 }
+      - { series: 'tollgate_sink_failures_total{instance="good",sink="s"}', values: 0x25 1x4 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateSinkFails",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_cluster_members{instance="bad",state="dead"}', values: 1x30 }
+      - { series: 'tollgate_cluster_members{instance="good",state="dead"}', values: 0x29 1 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateClusterMemberDead",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_cluster_alarms_total{instance="bad",alarm="a"}', values: 0x25 1x4 }
+      - { series: 'tollgate_cluster_alarms_total{instance="good",alarm="a"}', values: 7x30 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateClusterAlarm",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_cluster_rights_unreachable_total{instance="bad"}', values: 0+1x30 }
+      - { series: 'tollgate_cluster_rights_unreachable_total{instance="good"}', values: 7x30 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateClusterBudgetUnreachable",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_cache_store_failures_total{instance="bad"}', values: 0+1x30 }
+      - { series: 'tollgate_cache_store_failures_total{instance="good"}', values: 0x27 1x2 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateCacheStoreFails",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]

@@ -34,7 +34,10 @@ const metrics = watchedSuite("monitoring, metrics", {
   async "promtool accepts the page, the rules, their tests and the dashboard's queries, which name what is served"(world) {
     issue(world.folder, "server");
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${world.folder}/server.pem, key: ${world.folder}/server.key } }`;
-    await world.start(world.settings().replace("listen: [", `listen: [${secure}, `));
+    const features = `receipt_sinks: { far: { url: "http://127.0.0.1:${await freePort()}/" } }
+cluster: { enabled: true, bind: "127.0.0.1:${await freePort()}", keys: ["${Buffer.alloc(32, 7).toString("base64")}"] }`;
+    await world.start(world.settings(features).replace("listen: [", `listen: [${secure}, `));
+    await eventually(() => world.metric('tollgate_cluster_members{state="alive"}'), "the cluster's metrics");
     await world.logged((await world.call("ok", { stream: true })).id);
     const page = (await world.ask("GET", "/metrics")).text, rules = read(`${monitoring}/alerts.yaml`);
     // The linter wants base units. This name is of release 0.1.0, and stays.
