@@ -179,6 +179,23 @@ static void take_link(struct reader *reader)
 		*reader = name;
 }
 
+/* A stream asks at every word of prose, so the last letters rule most names out first. */
+static bool may_name_a_secret(const struct reader *name)
+{
+	static const char endings[][4] = {
+		"ord", "swd", "ass", "pwd", "ase", "key", "ken", "ret", "rer", "uth", "ial", "als"};
+	char ending[4] = "";
+
+	if (name->at - name->first < 3)
+		return false;
+	for (size_t i = 0; i < 3; i++)
+		ending[i] = (char)to_lower(name->bytes[name->at - 3 + i]);
+	for (size_t i = 0; i < COUNT_OF(endings); i++)
+		if (memcmp(ending, endings[i], sizeof(ending)) == 0)
+			return true;
+	return false;
+}
+
 struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 {
 	struct reader reader = reader_before(probe, begin);
@@ -196,7 +213,8 @@ struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 	}
 	if (take_words(&reader, "^is"))
 		take_one(&reader, " ");
-	assignment.name = classify(reader, has_operator);
+	if (has_operator || may_name_a_secret(&reader))
+		assignment.name = classify(reader, has_operator);
 	return assignment;
 }
 
