@@ -18,6 +18,7 @@ struct call_metrics {
 	metric cost_nusd;
 	metric shadows_compared, shadows_agreed, shadow_agreement_permille, shadows_failed, shadows_left_out;
 	metric receipts_skipped;
+	metric guardrail_values, guardrail_blocks, guardrail_hook_failures;
 	struct histogram latency_ns, overhead_ns, first_token_ns;
 };
 

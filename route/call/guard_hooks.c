@@ -168,6 +168,8 @@ static enum call_step go_on(struct call *call)
 	struct api_error error = api_error_overloaded(
 		SLICE("guardrail_unavailable"), SLICE("A guardrail's check could not be made. Try again in a moment."));
 
+	if (turn->failure)
+		metric_add(&call->shard->metrics.guardrail_hook_failures, 1);
 	if (turn->failure && log)
 		log_event(log, LOG_WARN, "a guardrail hook failed", LOG_TEXT("request_id", request_id(call->request)),
 			LOG_TEXT("host", turn->question.post.url.host),

@@ -2,6 +2,7 @@
 #include "route/call/internal.h"
 
 #include "core/metrics_print.h"
+#include "route/call/guard.h"
 #include "route/telemetry/telemetry.h"
 
 static void count_by_model(const struct call *call, struct model_series *series)
@@ -50,6 +51,14 @@ static void count_attempts(const struct call *call)
 	call_count_usage(call);
 }
 
+static void count_guardrails(const struct guard *guard, struct call_metrics *metrics)
+{
+	for (const struct found_kind *kind = guard->kinds; kind; kind = kind->next)
+		metric_add(&metrics->guardrail_values, kind->count);
+	if (guard->refusal.status == 422)
+		metric_add(&metrics->guardrail_blocks, 1);
+}
+
 void call_count_and_log(const struct call *call)
 {
 	const struct request *request = call->request;
@@ -59,6 +68,8 @@ void call_count_and_log(const struct call *call)
 	histogram_record(&metrics->latency_ns, request_now_ns(request) - request->received_ns);
 	if (call->attempts.latest)
 		count_attempts(call);
+	if (call->guard)
+		count_guardrails(&call->guard->guard, metrics);
 	call_report(call);
 }
 
@@ -112,6 +123,11 @@ static const struct metrics_row rows[] = {
 	{ROW("shadows_failed_total", METRICS_COUNTER, "Better models' answers that did not come.",
 		metrics.shadows_failed)},
 	{ROW("shadows_left_out_total", METRICS_COUNTER, "Comparisons that found no room.", metrics.shadows_left_out)},
+	{ROW("guardrail_values_total", METRICS_COUNTER, "Personal data and secrets that guardrails found.",
+		metrics.guardrail_values)},
+	{ROW("guardrail_blocks_total", METRICS_COUNTER, "Calls that a guardrail blocked.", metrics.guardrail_blocks)},
+	{ROW("guardrail_hook_failures_total", METRICS_COUNTER, "Questions to hooks that got no valid answer.",
+		metrics.guardrail_hook_failures)},
 	{ROW("content_lost_total", METRICS_COUNTER,
 		"Prompts and answers that a workspace keeps, and that found no room.", content.lost)},
 	{ROW("receipts_skipped_total", METRICS_COUNTER, "Refusals beyond the bound, which left no receipt.",

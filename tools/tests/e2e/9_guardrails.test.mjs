@@ -190,6 +190,16 @@ const personal = {
     assert.doesNotMatch(block.raw + world.gateway.child.output(), PERSONAL);
   },
 
+  async "metrics count values, blocks and failures of hooks"(world) {
+    const read = async () => [...(await (await fetch(`${world.base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text())
+      .matchAll(/^tollgate_guardrail_\w+ (\d+)$/gm)].map(([, count]) => Number(count));
+    const before = await read();
+    world.echo.hook = () => ({ status: 500 });
+    await ask(world, await keyWith(world, { ...SEARCH, hooks: [hook(world, { on_failure: "open" })] }), `${MAIL} ${CARD}`);
+    await ask(world, await keyWith(world, { ...SEARCH, pii_action: "block" }), MAIL);
+    await eventually(async () => (await read()).map((now, at) => now - before[at]).join() === "3,1,1", "they are counted");
+  },
+
   async "allowed values pass in requests and answers, and only whole"(world) {
     const token = `sk-test-${"a1B2c3D4".repeat(12)}`, text = `By <noreply@anthropic.com>, bob@example.com and E1234 with ${token}.`;
     const key = await keyWith(world, { ...SEARCH, pii_responses: true, pii_action: "block", pii_custom: [{ name: "staff", pattern: "E\\d{4}" }],
