@@ -13,6 +13,10 @@ enum receipt_verdict attempt_admit(struct attempt *attempt)
 	const struct request *request = attempt->request;
 	bool full;
 
+	if (attempt->candidate->last_resort && /* another call may have taken the probe since the plan */
+		!fleet_may_probe(
+			attempt->candidate->option->of, request->worker->shard->index, request_now_ns(request)))
+		return VERDICT_NO_CREDENTIAL;
 	if (fleet_call_begin(&attempt->fleet_call, request->snapshot->fleet, attempt->candidate->option,
 		    attempt->candidate->last_resort, payload_tokens_by_size(attempt->payload), request->worker->fleet,
 		    &full))
@@ -25,6 +29,8 @@ void deployment_read_head(struct attempt *attempt)
 	const struct shard *shard = attempt->request->worker->shard;
 
 	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
+	if (attempt->fleet_call.probes_credential && attempt->head.status / 100 == 2) /* a stream's end may be far */
+		fleet_call_accepted(&attempt->fleet_call, attempt->request->worker->fleet);
 	if ((attempt->left_out & OPTION_STREAM_OPTIONS) && attempt->head.status == 200) /* so they were the cause */
 		state_of(attempt)->refused_options |= OPTION_STREAM_OPTIONS;
 }
@@ -101,6 +107,7 @@ void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome)
 		.kind = stream ? BALANCE_STREAM : BALANCE_UNARY,
 		.took_ns = until_ns - attempt->started_ns,
 		.tokens = payload_tokens_by_size(attempt->payload),
+		.overloaded = outcome == FLEET_THROTTLED && attempt->failure.kind == FAILURE_OVERLOADED,
 		.wait_ns = attempt->state == ATTEMPT_FAILED ? attempt->failure.retry_after_s * NS_PER_S : 0};
 	enum fleet_change change = deployment ? fleet_call_end(&attempt->fleet_call, &end, worker->fleet) : FLEET_SAME;
 

@@ -81,7 +81,8 @@ enum call_step plan_refuse_for_now(struct call *call)
 	if (given == 1u << VERDICT_NO_CREDENTIAL)
 		return call_refuse(call, failure_error(&(struct failure){.kind = FAILURE_CREDENTIAL}));
 	if (call->plan.again_ns && !(given & ~RATE_LIMITED))
-		error = failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED});
+		error = failure_error(
+			&(struct failure){.kind = call->plan.overloaded ? FAILURE_OVERLOADED : FAILURE_RATE_LIMITED});
 	error.retry_after_s = retry_after_s(call);
 	return call_refuse(call, error);
 }

@@ -86,7 +86,7 @@ struct fact_media { /* the most that it can use */
 /* ---- deployments, as the call's shard saw them ---- */
 
 struct fact_health { /* there is none of one that was well */
-	uint64_t deployment, verdict, ends, last_resort, probe_due;
+	uint64_t deployment, verdict, ends, last_resort, probe_due, overloaded;
 };
 
 struct fact_load {

@@ -43,16 +43,18 @@ struct fleet_provider {
 	char name[];
 };
 
-/* The wait after a 429. */
+/* The wait after a 429, or after a 503 that names a time. */
 struct cooling {
 	uint64_t until_ns;
 	uint64_t stated_until_ns; /* as far as the provider named the time; the rest is a guess */
 	uint32_t guesses;         /* in a row */
+	bool overloaded;          /* it was a 503 */
 };
 
 struct credential_state {
 	struct cooling cooling;     /* of all its models */
 	uint64_t rejected_until_ns; /* it was not accepted */
+	uint64_t probe_ns;          /* from when a call that has no other candidate may try it meanwhile */
 	uint32_t rejections;        /* in a row */
 	metric shown_cooling_until_ns, shown_rejected_until_ns;
 };
@@ -83,6 +85,7 @@ struct deployment_state {
 	struct peak_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns; /* its credential may not use this model */
+	uint64_t forbidden_probe_ns; /* as a credential's probe_ns */
 	uint32_t forbidden, in_flight;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;

@@ -8,10 +8,13 @@
 #include "route/fleet/registry.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define NS_OF_S UINT64_C(1000000000)
 #define COOLING_FIRST_NS NS_OF_S
 #define COOLING_MAX_NS (60 * NS_OF_S)
+#define CREDENTIAL_PROBE_FIRST_NS NS_OF_S
+#define CREDENTIAL_PROBE_MAX_NS (30 * NS_OF_S)
 #define SUCCESS_COUNTS_NS (5 * NS_OF_S) /* against what other nodes report */
 #define PROBE_MAX_NS (10 * NS_OF_S)     /* others wait so long for the end of a probe */
 #define PROBE_TURN_NS (NS_OF_S / 20)    /* after the shard that opened it, each other one in its turn */
@@ -34,7 +37,7 @@ struct news {
 	enum news_kind kind;
 	bool by_rate, of_other_node;
 	uint32_t number; /* doublings, or probes that succeeded, or how many in a row */
-	uint64_t until_ns;
+	uint64_t until_ns, probe_ns;
 	struct cooling cooling;
 };
 
@@ -86,8 +89,10 @@ static void hear_cooling(struct cooling *cooling, const struct news *news)
 		*cooling = news->cooling;
 		return;
 	}
-	if (news->until_ns > cooling->stated_until_ns)
+	if (news->until_ns > cooling->stated_until_ns) {
 		cooling->stated_until_ns = news->until_ns;
+		cooling->overloaded = news->cooling.overloaded;
+	}
 	if (news->until_ns > cooling->until_ns)
 		cooling->until_ns = news->until_ns;
 }
@@ -116,10 +121,12 @@ static void hear(struct news *news)
 		break;
 	case NEWS_REJECTED:
 		c->rejected_until_ns = news->until_ns;
+		c->probe_ns = news->probe_ns;
 		c->rejections = news->number;
 		break;
 	case NEWS_FORBIDDEN:
 		s->forbidden_until_ns = news->until_ns;
+		s->forbidden_probe_ns = news->probe_ns;
 		s->forbidden = news->number;
 		break;
 	case NEWS_RESET:
@@ -156,7 +163,8 @@ void fleet_hear_cooling(struct fleet *fleet, struct fleet_deployment *deployment
 	const struct news news = {.deployment = deployment,
 		.kind = fact == FLEET_FACT_ALL_COOLING ? NEWS_ALL_COOLING : NEWS_COOLING,
 		.of_other_node = true,
-		.until_ns = until_ns};
+		.until_ns = until_ns,
+		.cooling.overloaded = fact == FLEET_FACT_OVERLOADED};
 
 	for (unsigned i = 0; i < fleet->shard_count; i++)
 		post(&news, 0, atomic_load(&fleet->shards[i]), from);
@@ -170,6 +178,8 @@ static void tell_other_nodes(const struct news *news, const struct fleet_shard *
 
 	if (news->cooling.stated_until_ns > now_ns) {
 		fact = news->kind == NEWS_COOLING ? FLEET_FACT_COOLING : FLEET_FACT_ALL_COOLING;
+		if (news->cooling.overloaded)
+			fact = FLEET_FACT_OVERLOADED;
 		for_ns = news->cooling.stated_until_ns - now_ns;
 	} else if (news->kind == NEWS_OPENED) {
 		for_ns = news->until_ns - now_ns;
@@ -216,6 +226,69 @@ static void tell_breaker(
 	tell(&news, own);
 }
 
+static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
+{
+	while (--times > 0 && first_ns < most_ns)
+		first_ns *= 2;
+	return first_ns < most_ns ? first_ns : most_ns;
+}
+
+/* Why a credential is out of use: it was rejected (NEWS_REJECTED), or may not use one model (NEWS_FORBIDDEN). */
+struct exclusion {
+	uint64_t *until_ns, *probe_ns;
+	uint32_t *times; /* in a row */
+};
+
+static struct exclusion exclusion_of(struct fleet_deployment *d, enum news_kind kind, const struct shard *shard)
+{
+	struct credential_state *c = credential_of(d, shard);
+	struct deployment_state *s = state_of(d, shard);
+
+	if (kind == NEWS_REJECTED)
+		return (struct exclusion){&c->rejected_until_ns, &c->probe_ns, &c->rejections};
+	return (struct exclusion){&s->forbidden_until_ns, &s->forbidden_probe_ns, &s->forbidden};
+}
+
+static void tell_exclusion(struct fleet_deployment *d, enum news_kind kind, struct fleet_shard *own)
+{
+	const struct exclusion out = exclusion_of(d, kind, own->shard);
+	const struct news news = {
+		.deployment = d, .kind = kind, .until_ns = *out.until_ns, .probe_ns = *out.probe_ns, .number = *out.times};
+
+	tell(&news, own);
+}
+
+static uint64_t probe_wait_ns(uint32_t times)
+{
+	return doubled_ns(CREDENTIAL_PROBE_FIRST_NS, times ? times : 1, CREDENTIAL_PROBE_MAX_NS);
+}
+
+enum probe_event { PROBE_BEGUN, PROBE_ABANDONED, PROBE_ACCEPTED };
+
+/* While a probe is under way the next one waits. One that learnt nothing makes room for the next at once. */
+static void note_probe(struct fleet_deployment *d, enum probe_event event, struct fleet_shard *own)
+{
+	uint64_t now_ns = shard_now_ns(own->shard);
+
+	for (enum news_kind kind = NEWS_REJECTED; kind <= NEWS_FORBIDDEN; kind++) {
+		const struct exclusion out = exclusion_of(d, kind, own->shard);
+
+		if (*out.until_ns <= now_ns)
+			continue;
+		*out.probe_ns = now_ns + (event == PROBE_BEGUN ? probe_wait_ns(*out.times) : 0);
+		if (event == PROBE_ACCEPTED)
+			*out.until_ns = 0;
+		tell_exclusion(d, kind, own);
+	}
+}
+
+void fleet_call_accepted(struct fleet_call *call, struct fleet_shard *own)
+{
+	call->probes_credential = false;
+	note_probe(call->deployment, PROBE_ACCEPTED, own);
+	show(call->deployment, own->shard);
+}
+
 /* Exact over all shards: who would pass the bound takes its count back. */
 static bool take_place(struct fleet_provider *provider, uint32_t calls_max)
 {
@@ -247,6 +320,10 @@ bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, co
 	call->probe = allowed && breaker_begin(&s->breaker);
 	if (call->probe)
 		tell_breaker(d, BREAKER_PROBED, now_ns + PROBE_MAX_NS, own);
+	if (last_resort && fleet_is_rejected(d, shard->index, now_ns)) {
+		call->probes_credential = true;
+		note_probe(d, PROBE_BEGUN, own);
+	}
 	rate_room_use(&s->room, tokens, now_ns);
 	s->in_flight++;
 	metric_add(&s->attempts, 1);
@@ -287,20 +364,13 @@ static void learn_pool(const struct fleet_call *call, const struct fleet_end *en
 		step_pool(provider, call->pool_max, now_ns);
 }
 
-static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
-{
-	while (--times > 0 && first_ns < most_ns)
-		first_ns *= 2;
-	return first_ns < most_ns ? first_ns : most_ns;
-}
-
 static enum fleet_change cool(
-	struct fleet_deployment *d, enum news_kind kind, uint64_t wait_ns, struct fleet_shard *own)
+	struct fleet_deployment *d, enum news_kind kind, const struct fleet_end *end, struct fleet_shard *own)
 {
 	struct shard *shard = own->shard;
 	struct cooling *cooling =
 		kind == NEWS_COOLING ? &state_of(d, shard)->cooling : &credential_of(d, shard)->cooling;
-	uint64_t now_ns = shard_now_ns(shard);
+	uint64_t now_ns = shard_now_ns(shard), wait_ns = end->wait_ns;
 
 	/* Calls that were under way together share one cooldown, and of two stated times the later one holds. */
 	if (wait_ns ? now_ns + wait_ns <= cooling->stated_until_ns : now_ns < cooling->until_ns)
@@ -312,27 +382,32 @@ static enum fleet_change cool(
 		wait_ns += rand_below(&shard->rand, wait_ns / 10 + 1);
 	}
 	cooling->until_ns = now_ns + wait_ns;
+	cooling->overloaded = end->overloaded;
 	tell(&(struct news){.deployment = d, .kind = kind, .cooling = *cooling}, own);
 	return FLEET_COOLING;
 }
 
-/* The time a credential is left out doubles like a breaker's. `until_ns` and `times` are the credential's, or the
- * deployment's. */
-static enum fleet_change leave_out(struct fleet_deployment *d, const struct fleet_view *view, enum news_kind kind,
-	uint64_t *until_ns, uint32_t *times, struct fleet_shard *own)
+/* The time a credential is left out doubles like a breaker's. Calls that were under way together count once. */
+static enum fleet_change leave_out(const struct fleet_call *call, enum news_kind kind, struct fleet_shard *own)
 {
-	struct shard *shard = own->shard;
-	uint64_t most_ns = view->rules.open_ns > BREAKER_OPEN_MAX_NS ? view->rules.open_ns : BREAKER_OPEN_MAX_NS;
-	uint64_t now_ns = shard_now_ns(shard);
-	struct news news = {.deployment = d, .kind = kind};
+	const struct exclusion out = exclusion_of(call->deployment, kind, own->shard);
+	uint64_t open_ns = call->view->rules.open_ns, now_ns = shard_now_ns(own->shard);
 
-	if (*until_ns > now_ns)
+	if (*out.until_ns > now_ns && !call->probes_credential)
 		return FLEET_SAME;
-	*until_ns = now_ns + doubled_ns(view->rules.open_ns, ++*times, most_ns);
-	news.until_ns = *until_ns;
-	news.number = *times;
-	tell(&news, own);
+	++*out.times;
+	*out.until_ns = now_ns + doubled_ns(open_ns, *out.times, MAX(open_ns, BREAKER_OPEN_MAX_NS));
+	*out.probe_ns = now_ns + probe_wait_ns(*out.times);
+	tell_exclusion(call->deployment, kind, own);
 	return FLEET_CREDENTIAL_OUT;
+}
+
+static void end_probe(struct fleet_call *call, enum fleet_outcome outcome, struct fleet_shard *own)
+{
+	if (outcome == FLEET_SERVED || outcome == FLEET_ANSWERED)
+		fleet_call_accepted(call, own);
+	else if (outcome == FLEET_ABANDONED || outcome == FLEET_OUTRUN)
+		note_probe(call->deployment, PROBE_ABANDONED, own);
 }
 
 static void forgive(struct fleet_deployment *d, const struct shard *shard)
@@ -402,7 +477,6 @@ enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end
 	struct shard *shard = own->shard;
 	struct fleet_deployment *d = call->deployment;
 	struct deployment_state *s = state_of(d, shard);
-	struct credential_state *c = credential_of(d, shard);
 	enum fleet_change result = FLEET_SAME;
 	enum breaker_change change;
 
@@ -423,16 +497,18 @@ enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end
 	} else if (change == BREAKER_RECOVERED) {
 		result = FLEET_BREAKER_CLOSED;
 	}
+	if (call->probes_credential)
+		end_probe(call, end->outcome, own);
 	if (end->outcome == FLEET_SERVED)
 		forgive(d, shard);
 	else if (end->outcome == FLEET_THROTTLED)
-		result = cool(d, NEWS_COOLING, end->wait_ns, own);
+		result = cool(d, NEWS_COOLING, end, own);
 	else if (end->outcome == FLEET_ALL_THROTTLED)
-		result = cool(d, NEWS_ALL_COOLING, end->wait_ns, own);
+		result = cool(d, NEWS_ALL_COOLING, end, own);
 	else if (end->outcome == FLEET_REJECTED)
-		result = leave_out(d, call->view, NEWS_REJECTED, &c->rejected_until_ns, &c->rejections, own);
+		result = leave_out(call, NEWS_REJECTED, own);
 	else if (end->outcome == FLEET_FORBIDDEN)
-		result = leave_out(d, call->view, NEWS_FORBIDDEN, &s->forbidden_until_ns, &s->forbidden, own);
+		result = leave_out(call, NEWS_FORBIDDEN, own);
 	show(d, shard);
 	*call = (struct fleet_call){0};
 	return result;

@@ -5,7 +5,7 @@
 #ifndef ROUTE_FLEET_CALL_H
 #define ROUTE_FLEET_CALL_H
 
-#include "route/fleet/fleet.h"
+#include "route/fleet/rejection.h"
 
 struct fleet_shard {
 	struct shard *shard;
@@ -28,11 +28,15 @@ struct fleet_call { /* zeroed: none */
 	const struct fleet_view *view;
 	uint32_t pool_max; /* the bound of one's own server; 0: it is none, or has none */
 	bool probe, counted;
+	bool probes_credential; /* which is out of use, while the call has no other candidate */
 };
 
 /* False: not now, since the breaker's probe is under way, or the provider's bound is reached (*full). */
 bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
 	bool last_resort, uint64_t tokens, struct fleet_shard *own, bool *full);
+
+/* The provider has accepted the credential of a call that probes it, so it is in use again. */
+void fleet_call_accepted(struct fleet_call *call, struct fleet_shard *own);
 
 enum fleet_outcome {
 	FLEET_SERVED,    /* in `took_ns`, to the first token or the whole answer */
@@ -51,6 +55,7 @@ struct fleet_end {
 	enum balance_kind kind;
 	uint64_t took_ns, wait_ns;
 	uint64_t tokens; /* about, of the prompt */
+	bool overloaded; /* it is throttled by a 503, not by a rate limit */
 };
 
 /* What the end of a call changed for all shards; for the log. */

@@ -5,9 +5,10 @@
 #include "route/fleet/fleet.h"
 
 enum fleet_fact {
-	FLEET_FACT_OPEN,       /* the breaker; for 0 ns: it is closed */
-	FLEET_FACT_COOLING,    /* as long as the provider has stated */
-	FLEET_FACT_ALL_COOLING /* the same for all models of the credential */
+	FLEET_FACT_OPEN,        /* the breaker; for 0 ns: it is closed */
+	FLEET_FACT_COOLING,     /* as long as the provider has stated */
+	FLEET_FACT_ALL_COOLING, /* the same for all models of the credential */
+	FLEET_FACT_OVERLOADED   /* as FLEET_FACT_COOLING, after a 503; older nodes take it for that */
 };
 
 struct fleet_listener {

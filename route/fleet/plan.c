@@ -2,6 +2,7 @@
 #include "route/fleet/plan.h"
 
 #include "route/fleet/affinity.h"
+#include "route/fleet/rejection.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -74,9 +75,9 @@ static enum receipt_verdict judge_settings(
 	return VERDICT_CHOSEN;
 }
 
-/* What does; `until_ns` is when to look again, 0 where nothing says so. */
-static enum receipt_verdict judge_state(
-	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+/* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
+static inline enum receipt_verdict judge_state(
+	const struct plan_request *r, const struct fleet_option *option, bool as_probe, uint64_t *until_ns)
 {
 	const struct fleet_deployment *d = option->of;
 	const struct deployment_state *s = &d->states[r->shard];
@@ -86,7 +87,7 @@ static enum receipt_verdict judge_state(
 	if (atomic_load_explicit(&d->disabled, memory_order_relaxed))
 		return VERDICT_DISABLED;
 	*until_ns = c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns;
-	if (*until_ns > r->now_ns)
+	if (*until_ns > r->now_ns && !as_probe)
 		return VERDICT_NO_CREDENTIAL;
 	*until_ns = MAX(c->cooling.stated_until_ns, s->cooling.stated_until_ns);
 	if (*until_ns > r->now_ns)
@@ -110,6 +111,14 @@ static uint64_t guessed_until_ns(const struct plan_request *r, const struct flee
 	return MAX(d->credential->states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
 }
 
+static bool credential_probe_is_due(const struct plan_request *r, const struct fleet_option *option)
+{
+	uint64_t until_ns;
+
+	return fleet_may_probe(option->of, r->shard, r->now_ns) &&
+	       judge_state(r, option, true, &until_ns) == VERDICT_CHOSEN;
+}
+
 static void offer_last_resort(struct plan *plan, const struct candidate *candidate)
 {
 	if (plan->has_last_resort)
@@ -123,11 +132,17 @@ static struct fact_health read_health(
 	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
 {
 	const struct breaker *breaker = &option->of->states[r->shard].breaker;
-	struct fact_health health = {.verdict = judge_state(r, option, until_ns)};
+	struct fact_health health = {.verdict = judge_state(r, option, false, until_ns)};
 
 	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
 		health = (struct fact_health){.verdict = VERDICT_COOLING, .last_resort = true};
 		*until_ns = guessed_until_ns(r, option->of);
+	} else if (health.verdict == VERDICT_COOLING) {
+		const struct cooling *cooling = &option->of->states[r->shard].cooling;
+
+		health.overloaded = cooling->overloaded && cooling->stated_until_ns > r->now_ns;
+	} else if (health.verdict == VERDICT_NO_CREDENTIAL) {
+		health.last_resort = credential_probe_is_due(r, option);
 	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
 		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
 	} else if (health.verdict == VERDICT_CHOSEN) {
@@ -159,6 +174,8 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 							     : read_health(r, candidate->option, &until_ns);
 
 	candidate->probe_due = health.probe_due;
+	if (health.overloaded)
+		plan->overloaded = true;
 	if (health.ends && (plan->again_ns == 0 || until_ns < plan->again_ns))
 		plan->again_ns = until_ns;
 	if (health.last_resort)

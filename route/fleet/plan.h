@@ -51,6 +51,7 @@ struct plan { /* plan_begin() empties it */
 	uint64_t conversation;          /* route/fleet/sticky.h; 0: there is no choice to remember */
 	struct slice refused_reference; /* the field for which a shared credential was skipped */
 	bool lacks_streaming;           /* a model was skipped for that */
+	bool overloaded;                /* a deployment was skipped that cools down after a 503 */
 	bool has_last_resort;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
@@ -87,7 +88,10 @@ const char *plan_capability(enum api api);
 /* A model that may not be used at all. */
 void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict);
 
-/* After the last model: if nothing is left, one that is out for its error rate or a guessed cooldown is tried. */
+/*
+ * After the last model: if nothing is left, one is tried that is out for its error rate or a guessed cooldown, or whose
+ * rejected credential is due for a probe.
+ */
 void plan_end(struct plan *plan);
 
 /*

@@ -184,6 +184,39 @@ static void rejections_double(void **state)
 	assert_int_equal(w->credential->rejected_until_ns - w->shard.now_ns, 30 * S);
 }
 
+static void begin_probe(struct world *w, struct fleet_call *probe)
+{
+	bool full;
+
+	assert_true(fleet_may_probe(w->x, 0, w->shard.now_ns));
+	assert_true(fleet_call_begin(probe, w->view, &w->view->options[0], true, 10, &w->own, &full));
+	assert_false(fleet_may_probe(w->x, 0, w->shard.now_ns)); /* one at a time */
+}
+
+static void probes_of_a_credential_back_off(void **state)
+{
+	static const uint64_t seconds[] = {1, 2, 4, 8, 16, 30, 30};
+	struct world *w = *state;
+	struct fleet_call probe;
+
+	for (enum fleet_outcome outcome = FLEET_REJECTED; outcome <= FLEET_FORBIDDEN; outcome++) {
+		call(w, outcome, 0);
+		for (size_t i = 0; i < COUNT(seconds); i++) {
+			w->shard.now_ns += seconds[i] * S;
+			assert_false(fleet_may_probe(w->x, 0, w->shard.now_ns - 1));
+			begin_probe(w, &probe);
+			end(w, &probe, FLEET_ABANDONED, 0); /* a client that leaves delays nobody */
+			begin_probe(w, &probe);
+			assert_int_equal(end(w, &probe, outcome, 0), FLEET_CREDENTIAL_OUT);
+		}
+		w->shard.now_ns += 30 * S;
+		begin_probe(w, &probe);
+		assert_true(fleet_is_rejected(w->x, 0, w->shard.now_ns));
+		end(w, &probe, FLEET_SERVED, 0);
+		assert_false(fleet_is_rejected(w->x, 0, w->shard.now_ns));
+	}
+}
+
 static void a_breaker_opens_and_closes(void **state)
 {
 	struct world *w = *state;
@@ -273,6 +306,7 @@ int main(void)
 		TEST(coolings_double),
 		TEST(a_limit_is_one_models_unless_told_otherwise),
 		TEST(rejections_double),
+		TEST(probes_of_a_credential_back_off),
 		TEST(a_breaker_opens_and_closes),
 		TEST(a_provider_has_its_bound),
 		TEST(own_servers_get_what_they_serve),

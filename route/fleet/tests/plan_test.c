@@ -165,8 +165,10 @@ static void verdicts(void **state)
 	expect(w, "m", "a/three/x b/default/x | breaker_open cooling");
 	two->cooling.until_ns = NOW;
 	two->rejected_until_ns = NOW + 3 * S;
+	two->probe_ns = NOW + S;
 	expect(w, "m", "a/three/x b/default/x | breaker_open no_credential");
 	find(w, "a/three/x")->states[1].forbidden_until_ns = NOW + 7 * S;
+	find(w, "a/three/x")->states[1].forbidden_probe_ns = NOW + S;
 	expect(w, "m", "b/default/x | breaker_open no_credential no_credential");
 	b->room.tokens = (struct rate_left){99, NOW + 9 * S};
 	assert_string_equal(

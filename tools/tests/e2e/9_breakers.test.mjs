@@ -244,6 +244,38 @@ const credentials = {
     assert.equal(own.failures, 0);
   },
 
+  async "a fallback that serves is named as one, also when the requested model is skipped"(world) {
+    await fresh(world);
+    assert.equal((await receipt(world, await ask(world, "t/rather-two"))).fallback.used, false);
+    await act(world, "disable", (await deployments(world)).find(({ deployment: name }) => name.startsWith("three/")).deployment);
+    try {
+      for (const stream of [false, true]) {
+        const answer = await ask(world, "t/rather-two", { stream });
+        const { fallback, routing, request_id: id } = await receipt(world, answer);
+        assert.match(answer.text, /"fallback_used":true/);
+        if (stream) assert.match(answer.headers.get("x-llm-gateway"), /"fallback_used":true/);
+        assert.deepEqual(fallback, { used: true, attempts: [] });
+        assert.match(routing.reason, /a fallback served/);
+        assert.equal((await (await fetch(`${world.base}/admin/receipts/${id}/explain`, admin)).json()).fallback_used, true);
+        assert.equal((await (await fetch(`${world.base}/admin/receipts?fallback=true&limit=1`, admin)).json()).data[0].request_id, id);
+      }
+    } finally {
+      await act(world, "enable", (await deployments(world)).find(({ deployment: name }) => name.startsWith("three/")).deployment);
+    }
+  },
+
+  async "while a provider's Retry-After lasts, callers hear the status that it gave"(world) {
+    for (const [status, code] of [[503, "upstream_overloaded"], [429, "upstream_rate_limited"]]) {
+      await fresh(world);
+      world.provider.behave = () => ({ status, headers: { "retry-after": "100" } });
+      for (const answer of await times(3, () => ask(world, "t/one"))) {
+        assert.deepEqual([answer.status, answer.error.code], [status, code]);
+        assert.ok(answer.headers.get("retry-after") > 5);
+      }
+      assert.equal(world.provider.calls.length, 1);
+    }
+  },
+
   async "401 and 403 fail over to the next credential, and leave the first alone"(world) {
     for (const status of [401, 403]) {
       await fresh(world);
@@ -253,7 +285,7 @@ const credentials = {
       const alone = await ask(world, "t/first");
       assert.equal(alone.status, 502);
       assert.equal(alone.error.code, "upstream_auth_error");
-      assert.deepEqual((await receipt(world, alone)).verdicts, ["t/first no_credential"]);
+      assert.equal((await receipt(world, alone)).verdicts[0], "t/first no_credential"); // a probe may follow
       // 401 is about the credential, 403 about this model.
       const [{ key }] = (world.provider.calls.length = 0, await ask(world, "t/other"), world.provider.calls);
       assert.equal(key, status === 401 ? "second" : "first");
@@ -269,6 +301,17 @@ const credentials = {
     assert.equal((await receipt(world, second)).execution.credential, "second");
     assert.deepEqual((await receipt(world, second)).verdicts, ["t/keys limited", "t/keys chosen"]);
     assert.equal((await ask(world, "t/first")).status, 429);
+  },
+
+  // Last, since its refusals use up the ration of receipts.
+  async "the only credential is probed soon after it was rejected"(world) {
+    for (const status of [401, 402, 403]) {
+      await fresh(world);
+      world.provider.behave = () => (world.provider.calls.length === 1 ? { status } : {});
+      assert.equal((await ask(world, "t/one")).error.code, "upstream_auth_error");
+      await eventually(async () => (await ask(world, "t/one")).status === 200, "the probe", 20000); // open_ms is longer
+      for (const answer of await times(3, () => ask(world, "t/one"))) assert.equal(answer.status, 200);
+    }
   },
 };
 
