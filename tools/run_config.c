@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log_format.h"
+#include "route/fleet/allowed.h"
 #include "route/settings/exposure.h"
 #include "route/settings/settings_changes.h"
 #include "route/settings/settings_cluster.h"
@@ -120,6 +121,7 @@ struct settings *run_config_load(struct run_config *config)
 void run_config_review(struct run_config *config, const struct node *node)
 {
 	exposure_list(node_settings(node), run_warn, config);
+	lists_review(node_settings(node), run_warn, config);
 	if (node_lacks_embedder(node))
 		run_warn(config, "cache.semantic finds nothing: no valid embedder.table is installed");
 	if (CONFIG(TLS))

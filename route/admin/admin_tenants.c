@@ -4,6 +4,7 @@
  */
 #include "route/admin/admin.h"
 
+#include "route/fleet/allowed.h"
 #include "route/request/authenticate.h"
 
 #include <stdlib.h>
@@ -25,32 +26,82 @@ void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
 	request_refuse(request, &error);
 }
 
-/* A copy of a JSON object, with `unconfirmed` as its last member. NULL data: memory is out. */
-static struct slice with_unconfirmed(struct request *request, struct slice json, const char *names)
+/* A copy of a JSON object, with a list of `items` as its last member. NULL data: memory is out. */
+static struct slice with_list(struct request *request, struct slice json, const char *name, struct slice items)
 {
-	static const char member[] = ",\"unconfirmed\":[";
 	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
-	struct text text = arena_text(&request->arena, json.size + sizeof(member) + strlen(names));
+	struct text text = arena_text(&request->arena, json.size + strlen(name) + items.size + sizeof(",\"\":[]"));
 
 	if (!end)
 		return SLICE_NONE;
 	text_add(&text, slice_of(json.data, (size_t)(end - json.data)));
-	text_string(&text, member);
-	text_string(&text, names);
+	text_literal(&text, ",\"");
+	text_string(&text, name);
+	text_literal(&text, "\":[");
+	text_add(&text, items);
 	text_literal(&text, "]}");
 	return text_or(&text, SLICE_NONE);
+}
+
+/* Each entry takes a pass over the models on this shard, so only the first ones are checked. */
+static void add_unmatched(const struct request *request, json_ref object, struct slice name, struct text *items)
+{
+	enum { CHECKED_MAX = 64, ENTRY_BYTES = 257 };
+	const struct json_parser *json = request->worker->json;
+	json_ref list = object != JSON_NONE && json_type(json, object) == JSON_OBJECT ? json_member(json, object, name) : JSON_NONE;
+	unsigned count = 0;
+
+	if (list == JSON_NONE || json_type(json, list) != JSON_ARRAY)
+		return;
+	for (json_ref m = json_first(json, list); m != JSON_NONE && count++ < CHECKED_MAX; m = json_next(json, m)) {
+		char entry[ENTRY_BYTES] = "";
+		struct text text = text_over(entry, sizeof(entry) - 1);
+
+		if (json_type(json, m) != JSON_STRING)
+			continue;
+		text_add(&text, json_string(json, m));
+		if (!list_entry_is_idle(request->snapshot->catalog, entry))
+			continue;
+		text_string(items, items->size ? "," : "");
+		text_add(items, json_raw(json, m));
+	}
+}
+
+/* The entries that match no model, of the lists that a change of a key or a workspace has set. */
+static struct slice unmatched_models(struct request *request, const struct tenancy_ask *ask)
+{
+	enum { BODY_BYTES_MAX = 64 * 1024 };
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+	struct text items;
+	json_ref routing;
+
+	if ((ask->verb != TENANCY_CREATE && ask->verb != TENANCY_UPDATE) ||
+		(ask->kind != TENANT_KEY && ask->kind != TENANT_WORKSPACE) || ask->body.size > BODY_BYTES_MAX ||
+		json_parse(json, ask->body, &error) < 0 || json_type(json, 0) != JSON_OBJECT)
+		return SLICE_NONE;
+	items = arena_text(&request->arena, ask->body.size);
+	routing = json_member(json, 0, SLICE("routing"));
+	add_unmatched(request, 0, SLICE("models"), &items);
+	add_unmatched(request, routing, SLICE("allowed_models"), &items);
+	add_unmatched(request, routing, SLICE("blocked_models"), &items);
+	return text_or(&items, SLICE_NONE);
 }
 
 static void answer(struct request *request, const struct tenancy_ask *ask, struct slice noted)
 {
 	struct slice json = noted.data && ask->status == 200 ? noted : slice_of(ask->answer, ask->answer_bytes);
+	struct slice unmatched;
 
 	if (!json.data) {
 		admin_refuse_ask(request, ask);
 		return;
 	}
+	unmatched = unmatched_models(request, ask);
+	if (unmatched.size)
+		json = with_list(request, json, "unmatched_models", unmatched);
 	if (ask->replication.unconfirmed)
-		json = with_unconfirmed(request, json, ask->replication.unconfirmed);
+		json = with_list(request, json, "unconfirmed", slice_of_string(ask->replication.unconfirmed));
 	else if (ask->answer)
 		json = arena_copy(&request->arena, json);
 	request_answer(request, ask->status, MEDIA_JSON, json);

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/call/cache.h"
 #include "route/call/cost.h"
+#include "route/call/outcome.h"
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/replayed.h"

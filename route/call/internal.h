@@ -29,10 +29,9 @@ static inline void call_skip(struct call *call, const struct candidate *candidat
 
 static inline bool call_may_use(const struct call *call, const struct model_settings *model)
 {
-	struct slice id = slice_of_string(model->id);
+	const struct request *request = call->request;
 
-	return key_allows_model(call->request->key, id) && workspace_allows_model(call->request->workspace, id) &&
-	       routing_allows_model(call->request->settings, id);
+	return lists_allow_model(request->snapshot->catalog, request->workspace, request->key, model);
 }
 
 static inline uint32_t call_day(const struct call *call)
@@ -78,20 +77,6 @@ static inline struct api_error call_error_not_stored(const struct call *call, st
 		.message = message,
 		.retry_after_s = call->payload.stream ? 0 : 1,
 		.final = true};
-}
-
-/* The latest attempt went to another model than the one that was named. */
-static inline bool call_is_at_fallback(const struct call *call)
-{
-	const struct attempt *attempt = call->attempts.latest;
-
-	return attempt && attempt->candidate->model != call->choice.named && call->choice.named;
-}
-
-/* As a response's summary tells it. */
-static inline bool call_used_fallback(const struct call *call)
-{
-	return call->receipt.attempt_count || call_is_at_fallback(call);
 }
 
 static inline bool call_has_failover(const struct call *call)
@@ -199,9 +184,6 @@ bool budget_meter_stream(struct call *call, struct attempt *attempt); /* false: 
 /* hedge.c */
 uint64_t hedge_due_ns(struct call *call, const struct attempt *first);                   /* 0: never */
 const struct candidate *hedge_candidate(struct call *call, const struct attempt *first); /* NULL: none now */
-
-/* receipt_error.c: of a call whose status is 400 or above. */
-struct receipt_error receipt_error_of(struct call *call);
 
 /* receipt.c */
 void receipt_add_attempt(struct call *call, const struct attempt *attempt); /* that failed, or was outrun */

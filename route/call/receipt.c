@@ -6,6 +6,7 @@
 #include "route/call/cache.h"
 #include "route/call/cost.h"
 #include "route/call/levels.h"
+#include "route/call/outcome.h"
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/shadow.h"

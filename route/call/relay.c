@@ -4,6 +4,7 @@
  */
 #include "route/call/guard.h"
 #include "route/call/internal.h"
+#include "route/call/outcome.h"
 
 #include "core/clock.h"
 #include "route/attempt/upload.h"

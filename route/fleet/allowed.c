@@ -1,6 +1,8 @@
 /* See allowed.h. */
 #include "route/fleet/allowed.h"
 
+#include <stdio.h>
+
 static bool matches_any(const struct strings *patterns, struct slice text)
 {
 	for (unsigned i = 0; i < patterns->count; i++)
@@ -9,35 +11,150 @@ static bool matches_any(const struct strings *patterns, struct slice text)
 	return false;
 }
 
-static bool preferences_allow_model(const struct routing_preferences *routing, struct slice model_id)
+static bool matches_an_id(const struct catalog *catalog, const char *entry)
 {
-	return (!routing->allowed_models.count || matches_any(&routing->allowed_models, model_id)) &&
-	       !matches_any(&routing->blocked_models, model_id);
+	const struct settings *settings = catalog_settings(catalog);
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (glob_match(entry, slice_of_string(settings->models[i].id)))
+			return true;
+	return false;
 }
 
-bool key_allows_model(const struct key_settings *key, struct slice model_id)
+/*
+ * A glob that matches ids means those alone, so no alias of another model widens it. Finding that out takes a pass over
+ * the models, and a list that needs too many passes for one model does not allow it.
+ */
+static bool allows_by_other_name(
+	const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
 {
-	if (key->routing.given && !preferences_allow_model(&key->routing, model_id))
+	enum { PASSES_MAX = 8 };
+	unsigned passes = 0;
+
+	for (unsigned i = 0; i < list->count; i++) {
+		const char *entry = list->list[i];
+
+		if (!catalog_entry_reaches(catalog, entry, model))
+			continue;
+		if (!strpbrk(entry, "*?") || (passes++ < PASSES_MAX && !matches_an_id(catalog, entry)))
+			return true;
+	}
+	return false;
+}
+
+static bool allows(const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
+{
+	return matches_any(list, slice_of_string(model->id)) || allows_by_other_name(catalog, list, model);
+}
+
+static bool entry_blocks(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+{
+	return glob_match(entry, slice_of_string(model->id)) || catalog_entry_covers(catalog, entry, model);
+}
+
+static bool passes_lists(const struct catalog *catalog, const struct strings *allowed, const struct strings *blocked,
+	const struct model_settings *model)
+{
+	for (unsigned i = 0; i < blocked->count; i++)
+		if (entry_blocks(catalog, blocked->list[i], model))
+			return false;
+	return !allowed->count || allows(catalog, allowed, model);
+}
+
+static inline bool preferences_allow_model(
+	const struct catalog *catalog, const struct routing_preferences *routing, const struct model_settings *model)
+{
+	return !routing->given || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model);
+}
+
+bool key_allows_model(const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model)
+{
+	return preferences_allow_model(catalog, &key->routing, model) && allows(catalog, &key->models, model);
+}
+
+bool lists_allow_model(const struct catalog *catalog, const struct workspace_settings *workspace,
+	const struct key_settings *key, const struct model_settings *model)
+{
+	const struct routing_features *routing = &catalog_settings(catalog)->routing.more;
+
+	return (!key || key_allows_model(catalog, key, model)) &&
+	       (!workspace || preferences_allow_model(catalog, &workspace->routing, model)) &&
+	       passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model);
+}
+
+bool list_entry_is_idle(const struct catalog *catalog, const char *entry)
+{
+	const struct settings *settings = catalog_settings(catalog);
+
+	if (strcmp(entry, "*") == 0 || catalog_find(catalog, slice_of_string(entry)))
 		return false;
-	return matches_any(&key->models, model_id);
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (entry_blocks(catalog, entry, &settings->models[i]))
+			return false;
+	return true;
 }
 
-bool workspace_allows_model(const struct workspace_settings *workspace, struct slice model_id)
+struct review {
+	const struct catalog *catalog;
+	void (*say)(void *context, const char *line);
+	void *context;
+	const char *owner_kind, *owner; /* of the lists that are being read */
+	unsigned warnings;
+};
+
+static void review_list(struct review *review, const char *field, const struct strings *list)
 {
-	return !workspace || !workspace->routing.given || preferences_allow_model(&workspace->routing, model_id);
+	enum { WARNINGS_MAX = 20 };
+	char line[512];
+
+	for (unsigned i = 0; i < list->count && review->warnings < WARNINGS_MAX; i++) {
+		if (!list_entry_is_idle(review->catalog, list->list[i]))
+			continue;
+		snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind,
+			review->owner, list->list[i], field);
+		review->say(review->context, line);
+		review->warnings++;
+	}
+}
+
+static void review_routing(struct review *review, const char *owner_kind, const char *owner,
+	const struct strings *allowed, const struct strings *blocked)
+{
+	review->owner_kind = owner_kind;
+	review->owner = owner;
+	review_list(review, "allowed_models", allowed);
+	review_list(review, "blocked_models", blocked);
+}
+
+void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context)
+{
+	const struct routing_features *routing = &settings->routing.more;
+	struct catalog *catalog = catalog_make(settings);
+	struct review review = {.catalog = catalog, .say = say, .context = context};
+
+	if (!catalog) {
+		say(context, "memory is out, so the lists of models were not checked");
+		return;
+	}
+	review_routing(&review, "routing", "", &routing->allowed_models, &routing->blocked_models);
+	for (unsigned i = 0; i < settings->workspace_count; i++) {
+		const struct workspace_settings *own = &settings->workspaces[i];
+
+		review_routing(
+			&review, "workspace ", own->id, &own->routing.allowed_models, &own->routing.blocked_models);
+	}
+	for (unsigned i = 0; i < settings->key_count; i++) {
+		const struct key_settings *own = &settings->keys[i];
+
+		review_routing(&review, "key ", own->name, &own->routing.allowed_models, &own->routing.blocked_models);
+		review_list(&review, "models", &own->models);
+	}
+	catalog_free(catalog);
 }
 
 bool key_allows_endpoint(const struct key_settings *key, struct slice name)
 {
 	return matches_any(&key->endpoints, name);
-}
-
-bool routing_allows_model(const struct settings *settings, struct slice model_id)
-{
-	const struct routing_features *routing = &settings->routing.more;
-
-	return (!routing->allowed_models.count || matches_any(&routing->allowed_models, model_id)) &&
-	       !matches_any(&routing->blocked_models, model_id);
 }
 
 static bool is_among(const struct strings *names, const char *name)

@@ -4,18 +4,27 @@
 
 #include "core/glob.h"
 #include "core/slice.h"
-#include "route/settings/settings.h"
+#include "route/fleet/catalog.h"
 
-bool key_allows_model(const struct key_settings *key, struct slice model_id); /* by `models` and preferences */
-bool key_allows_endpoint(const struct key_settings *key, struct slice name);  /* project/slug */
+/* By the key's `models` and its preferences. Lists may name a model by any of its names: see catalog.h. */
+bool key_allows_model(
+	const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
+bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
 
-/* Here and below, `workspace` is the key's, or NULL. */
-bool workspace_allows_model(const struct workspace_settings *workspace, struct slice model_id);
+/* By the lists of the key (NULL: none), its workspace and the gateway. Here and below, `workspace` may be NULL. */
+bool lists_allow_model(const struct catalog *catalog, const struct workspace_settings *workspace,
+	const struct key_settings *key, const struct model_settings *model);
+
+/* Whether an entry of such a list matches no model, which is probably a typing error. */
+bool list_entry_is_idle(const struct catalog *catalog, const char *entry);
+
+/* Says a line for each such entry of a configuration, at most 20. */
+void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);
+
 bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name);
 bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider);
 
-/* What routing.allowed_* and routing.blocked_* leave in use; models by globs, providers by name. */
-bool routing_allows_model(const struct settings *settings, struct slice model_id);
+/* What routing.allowed_providers and routing.blocked_providers leave in use. */
 bool routing_allows_provider(const struct settings *settings, const char *name);
 
 /* Whether no list of the key, its workspace or the gateway could keep it from a model. */

@@ -210,6 +210,46 @@ const struct model_settings *catalog_find(const struct catalog *catalog, struct 
 	return catalog->has_patterns ? find_by_pattern(catalog->settings, name) : NULL;
 }
 
+const struct settings *catalog_settings(const struct catalog *catalog)
+{
+	return catalog->settings;
+}
+
+/* Its aliases, then its plain names. NULL: there are no more. */
+static const char *short_name(const struct model_settings *model, unsigned index)
+{
+	if (index < model->aliases.count)
+		return model->aliases.list[index];
+	if (index == model->aliases.count)
+		return after_last_slash(model->id);
+	return index == model->aliases.count + 1 && model->from_wildcard ? model->deployments[0].upstream_model : NULL;
+}
+
+bool catalog_entry_reaches(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+{
+	const char *name;
+
+	if (!strpbrk(entry, "*?"))
+		return catalog_find(catalog, slice_of_string(entry)) == model;
+	for (unsigned i = 0; (name = short_name(model, i)); i++)
+		if (glob_match(entry, slice_of_string(name)) && catalog_find(catalog, slice_of_string(name)) == model)
+			return true;
+	return false;
+}
+
+bool catalog_entry_covers(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+{
+	const struct model_settings *named = catalog_find(catalog, slice_of_string(entry));
+	const char *name;
+
+	if (named && (named == model || strcmp(named->id, entry) == 0))
+		return named == model;
+	for (unsigned i = 0; (name = short_name(model, i)); i++)
+		if (glob_match(entry, slice_of_string(name)))
+			return true;
+	return false;
+}
+
 /* Each letter that one has more than the other is an edit: most names need no closer look. */
 static unsigned distance_within(const struct edit_pattern *wanted, struct slice name, unsigned most)
 {
@@ -350,11 +390,7 @@ void catalog_print_model(const struct catalog *catalog, const struct model_setti
 
 bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, const struct model_settings *model)
 {
-	struct slice id = slice_of_string(model->id);
-
-	if (viewer.key && !key_allows_model(viewer.key, id))
-		return false;
-	return workspace_allows_model(viewer.workspace, id) && routing_allows_model(catalog->settings, id);
+	return lists_allow_model(catalog, viewer.workspace, viewer.key, model);
 }
 
 void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,

@@ -16,6 +16,19 @@ void catalog_free(struct catalog *catalog);
 /* NULL when the name means nothing. */
 const struct model_settings *catalog_find(const struct catalog *catalog, struct slice name);
 
+const struct settings *catalog_settings(const struct catalog *catalog);
+
+/*
+ * How an entry of a list of models is read, where it does not match the model's id. A list that allows is read
+ * narrowly, and one that blocks widely. Only an entry without wildcards means provider/model or pr/slug, so that
+ * a glob on a provider's name does not take in every model that has one deployment there.
+ *
+ * The first is true if a request could reach the model by a name that the entry matches. The second is true also where
+ * another model has taken that name, unless the entry is that model's very id.
+ */
+bool catalog_entry_reaches(const struct catalog *catalog, const char *entry, const struct model_settings *model);
+bool catalog_entry_covers(const struct catalog *catalog, const char *entry, const struct model_settings *model);
+
 /* Up to three names nearest to `name` among the first 512 models, as `"a", "b"` appended to text; false when nothing is
  * near. */
 bool catalog_suggest(const struct catalog *catalog, struct slice name, struct text *text);

@@ -72,12 +72,13 @@ const struct recommendation_rule rule_idle_key = {
 
 /* ---- too wide ---- */
 
-static unsigned count_allowed(const struct settings *settings, const struct key_settings *key)
+static unsigned count_allowed(const struct snapshot *snapshot, const struct key_settings *key)
 {
+	const struct settings *settings = snapshot->settings;
 	unsigned count = 0;
 
 	for (unsigned i = 0; key && i < settings->model_count; i++)
-		count += key_allows_model(key, slice_of_string(settings->models[i].id));
+		count += key_allows_model(snapshot->catalog, key, &settings->models[i]);
 	return count;
 }
 
@@ -110,7 +111,7 @@ static unsigned list_needed(const struct traffic *traffic, const struct key_sett
 		need(traffic, needed, used->models[i]->fallback.list, used->models[i]->fallback.count);
 	}
 	for (unsigned i = 0; i < settings->model_count; i++) {
-		if (!needed[i] || !key_allows_model(key, slice_of_string(settings->models[i].id)))
+		if (!needed[i] || !key_allows_model(traffic->snapshot->catalog, key, &settings->models[i]))
 			continue;
 		member_comma(json);
 		text_json(json, slice_of_string(settings->models[i].id));
@@ -122,7 +123,7 @@ static unsigned list_needed(const struct traffic *traffic, const struct key_sett
 static void judge_wide(struct review *review, const struct key_settings *key, const struct key_traffic *used)
 {
 	const struct snapshot *snapshot = review->traffic.snapshot;
-	unsigned allowed = count_allowed(snapshot->settings, key), needed;
+	unsigned allowed = count_allowed(snapshot, key), needed;
 	struct recommendation draft;
 	char memory[sizeof(draft.description) - 256] = "";
 	struct text list = TEXT_OF(memory), evidence;
@@ -172,7 +173,7 @@ static void find_wide(struct review *review)
 
 static int64_t models_closed(struct review *review, const struct recommendation *applied)
 {
-	return applied->before[0] - count_allowed(review->traffic.snapshot->settings, key_of(review, applied));
+	return applied->before[0] - count_allowed(review->traffic.snapshot, key_of(review, applied));
 }
 
 const struct recommendation_rule rule_wide_key = {

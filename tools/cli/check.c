@@ -3,6 +3,7 @@
  */
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "route/fleet/allowed.h"
 #include "route/snapshot/snapshot_tls.h"
 #include "route/settings/settings.h"
 #include "store/check.h"
@@ -29,7 +30,7 @@ static void print_finding(void *context, bool is_error, const char *line)
 	fprintf(is_error ? stdout : stderr, "%s\n", line);
 }
 
-static void warn_of_certificate(void *context, const char *line)
+static void warn(void *context, const char *line)
 {
 	struct reader *reader = context;
 
@@ -48,7 +49,7 @@ static int check_certificates(struct reader *reader, const struct settings *sett
 		printf("%s: %s\n", reader->path, why);
 		return rc;
 	}
-	snapshot_tls_warn(tls, settings, (int64_t)(clock_wall_ns() / NS_PER_S), warn_of_certificate, reader);
+	snapshot_tls_warn(tls, settings, (int64_t)(clock_wall_ns() / NS_PER_S), warn, reader);
 	snapshot_tls_free(tls);
 	return 0;
 }
@@ -75,6 +76,7 @@ static int check_config(const char *path, bool strict)
 		settings_free(settings);
 		return CLI_FAILED;
 	}
+	lists_review(settings, warn, &reader);
 	exposure_list(settings, warn_of_exposure, &reader);
 	data_dir_review(settings->data_dir, warn_of_exposure, &reader);
 	good = !strict || reader.exposures == 0;

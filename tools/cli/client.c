@@ -102,7 +102,7 @@ static void warn_once(struct client *client, const char *message, struct slice n
 	fputc('\n', stderr);
 }
 
-static void warn_of_nodes(struct client *client, const char *member, const char *message)
+static void warn_of_list(struct client *client, const char *member, const char *message)
 {
 	struct slice list = client_text(client, 0, member);
 
@@ -125,8 +125,9 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
 		return client_fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
-	warn_of_nodes(client, "unanswered", "this lacks the nodes that did not answer");
-	warn_of_nodes(client, "unconfirmed", "the change is stored, but not confirmed by");
+	warn_of_list(client, "unanswered", "this lacks the nodes that did not answer");
+	warn_of_list(client, "unconfirmed", "the change is stored, but not confirmed by");
+	warn_of_list(client, "unmatched_models", "no model matches");
 	return true;
 }
 

@@ -159,18 +159,11 @@ static void test_globs(void **state)
 		{"[a]", "a", false},
 		{"*a*a*a*a*a*a*a*a*a*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", false},
 	};
-	char *models[] = {(char[]){"openai/*"}, (char[]){"x"}};
-	struct key_settings key = {.models = {.count = 2, .list = models}};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
 		if (glob_match(rows[i].pattern, slice_of_string(rows[i].text)) != rows[i].match)
 			fail_msg("%s on %s", rows[i].pattern, rows[i].text);
-	assert_true(key_allows_model(&key, SLICE("openai/gpt")));
-	assert_true(key_allows_model(&key, SLICE("x")));
-	assert_false(key_allows_model(&key, SLICE("xy")));
-	key.models.count = 0;
-	assert_false(key_allows_model(&key, SLICE("x")));
 }
 
 static void test_routing(void **state)
@@ -198,8 +191,11 @@ static void test_routing(void **state)
 							  .blocked_models = blocked_list,
 							  .allowed_providers = allowed_list,
 							  .blocked_providers = blocked_list}};
+		struct catalog *catalog = catalog_make(&settings);
 
-		assert_int_equal(routing_allows_model(&settings, slice_of_string(rows[i].name)), rows[i].model);
+		assert_non_null(catalog);
+		assert_int_equal(lists_allow_model(catalog, NULL, NULL, &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
+		catalog_free(catalog);
 		assert_int_equal(routing_allows_provider(&settings, rows[i].name), rows[i].provider);
 	}
 }

@@ -18,8 +18,10 @@ const pair = (choice: Choice): [string, string] => (typeof choice === "string" ?
 
 function Control({ id, field, text, invalid, onText }: InputProps & { id: string }) {
   const { kind, placeholder, required, hint, choices = [] } = field;
+  // A suggestion replaces the whole text, so in a list it repeats the items before the last comma.
+  const before = kind === "list" ? (/^.*,\s*/.exec(text)?.[0] ?? "") : "";
   const options = choices.map(pair).map(([value, label]) => (
-    <option key={value} value={value}>
+    <option key={value} value={before + value}>
       {label}
     </option>
   ));

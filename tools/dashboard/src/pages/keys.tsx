@@ -21,8 +21,14 @@ const STATUS: Field = {
   kind: "select",
   choices: ["active", "disabled", "expired", "revoked"],
 };
+const MODELS: Field = {
+  path: "models",
+  label: "Models",
+  kind: "list",
+  placeholder: "*",
+  hint: "Names or globs, with commas between",
+};
 const ACCESS_FIELDS: Field[] = [
-  { path: "models", label: "Models", kind: "list", placeholder: "*", hint: "Globs, with commas between" },
   { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
   { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
   { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
@@ -75,11 +81,12 @@ export function Keys() {
   const spend = useMonthSpend("key");
   const workspace = useWorkspaceField();
   const team: Field = { path: "team", label: "Team", choices: useIds("/admin/teams") };
+  const access = [{ ...MODELS, choices: useIds("/admin/models") }, ...ACCESS_FIELDS];
   return (
     <Page
       title="Keys"
       about="What applications call the gateway with."
-      actions={<Create kind="key" fields={[NAME, workspace, team, ...ACCESS_FIELDS]} defaults={{ scopes: SCOPES }} />}
+      actions={<Create kind="key" fields={[NAME, workspace, team, ...access]} defaults={{ scopes: SCOPES }} />}
     >
       <Filters fields={[workspace, team, STATUS].map((field) => ({ ...field, placeholder: "Any" }))} />
       <Card title="Client keys" actions={<Search />}>
@@ -110,9 +117,7 @@ export function Keys() {
             },
             spend.column,
             may("PATCH /admin/keys/{id}") &&
-              actionsColumn(
-                (key) => key.status !== "revoked" && keyActions(key, [NAME, team, ...ACCESS_FIELDS], setSecret),
-              ),
+              actionsColumn((key) => key.status !== "revoked" && keyActions(key, [NAME, team, ...access], setSecret)),
           ]}
         />
       </Card>
