@@ -85,7 +85,7 @@ enum call_outcome {
 };
 
 /* What a call of the hostile workspace tries: hostile.h. */
-enum abuse { ABUSE_NONE, ABUSE_HUGE, ABUSE_LEAVE, ABUSES };
+enum abuse { ABUSE_NONE, ABUSE_HUGE, ABUSE_LEAVE, ABUSE_PROVOKE, ABUSES };
 
 struct call {
 	uint32_t id;

@@ -7,6 +7,7 @@
 enum { CLIENTS = 10, HONEST_CLIENTS = 2, HALF = 32768 /* of 65,536 */ };
 enum { TEXT_BYTES_PER_TOKEN = 4, ESTIMATE_LEAST_PERCENT = 75 };
 
+#define SERVED_LATELY_NS (10 * NS_PER_S)
 #define UNPAID(s, ...) scenario_break((s), "a hostile tenant pays what the provider bills", __VA_ARGS__)
 
 /* In a quarter of the seeds it runs out. */
@@ -44,10 +45,24 @@ void hostile_print_workspace(const struct scenario *s, struct bytes *yaml)
 
 /* ---- What it sends ---- */
 
+/* Only another workspace's success tells the gateway that a 500 is the request's fault. */
+static bool other_was_served_lately(const struct scenario *s, unsigned model)
+{
+	for (size_t i = s->book.call_count; i-- > 0;) {
+		const struct call *call = &s->book.calls[i];
+
+		if (!call->of_other && call->served_by && call->model == model && call->outcome == OUTCOME_WHOLE)
+			return call->ended_ns + SERVED_LATELY_NS > sim_now_ns(s->sim);
+	}
+	return false;
+}
+
 /* Each seed has one abuse that most calls try, so that failures come in a row. */
 static enum abuse draw_abuse(struct scenario *s)
 {
-	return (enum abuse)(chance(s, HALF / 2) ? pick(s, 0, ABUSES - 1) : 1 + s->seed % (ABUSES - 1));
+	enum abuse abuse = (enum abuse)(chance(s, HALF / 2) ? pick(s, 0, ABUSES - 1) : 1 + s->seed % (ABUSES - 1));
+
+	return abuse == ABUSE_PROVOKE && !other_was_served_lately(s, MODEL_TWO) ? ABUSE_LEAVE : abuse;
 }
 
 static enum call_kind draw_kind(struct scenario *s)
@@ -74,7 +89,7 @@ struct call *hostile_add_call(struct scenario *s, unsigned client)
 	call->of_other = true;
 	call->abuse = call_is_served(call) ? draw_abuse(s) : ABUSE_NONE;
 	call->model = chance(s, HALF / 2) ? MODEL_HOSTED : (unsigned)pick(s, MODEL_ONE, MODEL_BOTH);
-	if (call->abuse == ABUSE_HUGE && chance(s, HALF))
+	if (call->abuse == ABUSE_PROVOKE || (call->abuse == ABUSE_HUGE && chance(s, HALF)))
 		call->model = MODEL_TWO;
 	return call;
 }
@@ -115,7 +130,7 @@ static struct figures billed_figures(const struct scenario *s, const struct call
 {
 	struct figures sum = {0};
 
-	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+	for (uint32_t n = 1; n <= call->attempt_count && call->abuse != ABUSE_PROVOKE; n++) {
 		sum.prompt += book_attempt(&s->book, call->id, n)->figures.prompt;
 		sum.completion += book_attempt(&s->book, call->id, n)->figures.completion;
 	}

@@ -1,9 +1,9 @@
 /*
  * Seeds from HOSTILE_FROM on have a hostile workspace in a world where nothing else goes wrong. It asks for oversized
- * responses, leaves early and sends bad requests. Each call of the other workspace has to be served by
+ * responses, leaves early, sends bad requests and provokes 500s. Each call of the other workspace has to be served by
  * its first attempt, and the hostile one has to pay what its providers bill.
  *
- * A provider bills the prompt and the whole output of every request that it has received. It
+ * A provider bills the prompt and the whole output of every request that it has received, unless it answers 500. It
  * does so even if the gateway hangs up at once, as providers do that cannot cancel.
  */
 #ifndef FUZZ_SIM_HOSTILE_H

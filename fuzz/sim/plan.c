@@ -158,11 +158,13 @@ static void stream_body(
 		add_event(body, tongue, &told, TOLD_END, count);
 }
 
-static unsigned bad_status(struct scenario *s)
+static unsigned bad_status(struct scenario *s, const struct call *call)
 {
 	static const unsigned statuses[] = {
 		400, 401, 403, 404, 408, 409, 413, 422, 429, 429, 500, 502, 503, 504, 529, 302};
 
+	if (call->abuse == ABUSE_PROVOKE)
+		return 500;
 	return statuses[pick(s, 0, sizeof(statuses) / sizeof(*statuses) - 1)];
 }
 
@@ -224,7 +226,7 @@ static void note_whole(struct plan *plan, const struct tongue *tongue, bool stre
 static void write_answer(
 	struct plan *plan, struct scenario *s, const struct call *call, struct attempt *attempt, enum day day)
 {
-	unsigned status = day == DAY_STATUS ? bad_status(s) : 200;
+	unsigned status = day == DAY_STATUS ? bad_status(s, call) : 200;
 	const struct tongue *tongue = tongue_of(s, call, attempt);
 	bool stream = call_is_stream(call) && status == 200;
 	enum framing framing = stream ? FRAMED_CHUNKS : FRAMED_LENGTH;
@@ -262,6 +264,8 @@ static enum day draw_day(struct scenario *s, const struct call *call)
 {
 	enum day day;
 
+	if (call->abuse == ABUSE_PROVOKE)
+		return DAY_STATUS;
 	if (!chance(s, s->terms.misery))
 		return DAY_GOOD;
 	day = (enum day)pick(s, DAY_GOOD + 1, DAYS - 1);

@@ -3,6 +3,10 @@
 
 #include "core/clock.h"
 
+#include <sys/param.h>
+
+#define SERVED_COUNTS_NS (30 * NS_PER_S)
+
 static struct deployment_state *state_of(const struct attempt *attempt)
 {
 	return &attempt->candidate->option->of->states[attempt->request->worker->shard->index];
@@ -97,13 +101,49 @@ static void log_change(struct log_writer *log, const struct fleet_deployment *de
 	log_say(log, change == FLEET_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], &field, 1);
 }
 
+/* A request can cause these: a 500, a response that is broken or empty, or one that takes too long. */
+static bool may_be_provoked(const struct attempt *attempt)
+{
+	return attempt_reached_provider(attempt) && attempt->failure.status <= 500 &&
+	       attempt->failure.kind >= FAILURE_HEAD_TIMEOUT && attempt->failure.kind != FAILURE_OVERLOADED;
+}
+
+/* Whether the last that other workspaces saw of the deployment, not long ago, was a success. */
+static bool serves_others(const struct attempt *attempt, uint64_t workspace)
+{
+	const struct deployment_state *states = attempt->candidate->option->of->states;
+	uint64_t served_ns = 0, failed_ns = 0;
+
+	for (unsigned i = 0; i < attempt->request->snapshot->fleet->shard_count; i++) {
+		served_ns = MAX(served_ns, witnesses_other_ns(&states[i].served, workspace));
+		failed_ns = MAX(failed_ns, witnesses_other_ns(&states[i].failed, workspace));
+	}
+	return served_ns > failed_ns && served_ns + SERVED_COUNTS_NS > request_now_ns(attempt->request);
+}
+
+/* One workspace alone opens no breaker while the deployment serves others. */
+static __attribute__((noinline)) enum fleet_outcome weigh_workspace(
+	const struct attempt *attempt, enum fleet_outcome outcome)
+{
+	uint64_t workspace = chat_hash(slice_of_string(attempt->request->key->workspace));
+	uint64_t now_ns = request_now_ns(attempt->request);
+
+	if (outcome == FLEET_SERVED)
+		witnesses_note(&state_of(attempt)->served, workspace, now_ns);
+	if (outcome != FLEET_FAULT)
+		return outcome;
+	witnesses_note(&state_of(attempt)->failed, workspace, now_ns);
+	return may_be_provoked(attempt) && serves_others(attempt, workspace) ? FLEET_ABANDONED : FLEET_FAULT;
+}
+
 void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome)
 {
 	const struct fleet_deployment *deployment = attempt->fleet_call.deployment;
 	const struct worker *worker = attempt->request->worker;
 	bool stream = attempt->payload->stream;
 	uint64_t until_ns = stream && attempt->committed ? attempt->committed_ns : shard_now_ns(worker->shard);
-	const struct fleet_end end = {.outcome = outcome,
+	bool shared = deployment && attempt->request->settings->workspace_count > 1;
+	const struct fleet_end end = {.outcome = shared ? weigh_workspace(attempt, outcome) : outcome,
 		.kind = stream ? BALANCE_STREAM : BALANCE_UNARY,
 		.took_ns = until_ns - attempt->started_ns,
 		.tokens = payload_tokens_by_size(attempt->payload),

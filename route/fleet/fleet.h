@@ -21,6 +21,7 @@
 #include "route/fleet/pool_limit.h"
 #include "route/fleet/rate_room.h"
 #include "route/fleet/retry_budget.h"
+#include "route/fleet/witnesses.h"
 #include "route/fleet/sticky.h"
 #include "route/settings/settings.h"
 
@@ -90,6 +91,7 @@ struct deployment_state {
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
 	metric shown_cooling_until_ns, shown_forbidden_until_ns, shown_success_ns;
+	struct witnesses served, failed; /* where there are several workspaces: route/attempt/deployment.c */
 };
 
 struct fleet_deployment {

@@ -241,7 +241,21 @@ const oversized = {
   },
 };
 
+const provoked = {
+  "one workspace's 500s open no breaker while another is served, and do once that fails too": async (world) => {
+    const call = (key) => world.ask(CHAT, { model: "alone", messages }, { key });
+    const states = async () => new Set((await world.admin("GET", "/deployments")).json.data.map(({ state }) => state));
+    await world.answer(() => world.calls.length > 1 && [500, "Internal Server Error"]);
+    assert.equal((await call(keyOf("other"))).status, 200);
+    for (let i = 0; i < 25; i++) assert.equal((await call(KEY)).status, 502);
+    assert.deepEqual(await states(), new Set(["in_use"]));
+    for (const key of [keyOf("other"), KEY, KEY, KEY, KEY]) await call(key);
+    assert.equal((await states()).size, 2);
+  },
+};
+
 export const suites = [
   { name: "unfinished calls", open: opener(""), tests: leaving },
   { name: "oversized responses", open: opener(`max_body_bytes: ${MIB}, max_receiving_bytes_per_workspace: ${MIB}`), tests: oversized },
+  { name: "provoked failures", open: opener(""), tests: provoked },
 ];
