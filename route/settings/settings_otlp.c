@@ -5,7 +5,9 @@
 #include "route/settings/settings_load.h"
 #include "route/settings/settings_text.h"
 
+#include "core/kconfig.h"
 #include "core/text.h"
+#include "tls/client.h"
 
 enum { SERVICE_NAME_BYTES_MAX = 128 };
 
@@ -22,6 +24,19 @@ static void ignore(const struct settings_load *load, const char *name, const cha
 	settings_warning(load, NULL, NULL, "%s is ignored: %s", name, why);
 }
 
+/* The exporter refuses to start without issuers to trust, and a small container often has none. */
+static bool has_issuers(const struct telemetry_settings *telemetry)
+{
+	const struct tls_client_options options = {.ca = telemetry->otlp_ca};
+	struct tls_client *client;
+	char why[256];
+
+	if (!CONFIG(TLS) || tls_client_make(&client, &options, why, sizeof(why)) < 0)
+		return false;
+	tls_client_give(&client);
+	return true;
+}
+
 static void take_endpoint(struct settings_load *load, struct slice endpoint)
 {
 	if (slice_equal_nocase(variable(load, "OTEL_SDK_DISABLED"), SLICE("true")))
@@ -30,6 +45,10 @@ static void take_endpoint(struct settings_load *load, struct slice endpoint)
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "the protocol is grpc (expected http/protobuf)");
 	else if (!check_url(endpoint) || endpoint.size > OTLP_TEXT_BYTES_MAX)
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "it is no http:// or https:// URL of at most 2048 bytes");
+	else if (slice_starts_with(endpoint, SLICE("https:")) && !has_issuers(&load->settings->telemetry))
+		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT",
+			"its certificate cannot be verified (expected TLS in this build, and ca-certificates or "
+			"telemetry.otlp_ca)");
 	else
 		load->settings->telemetry.otlp_endpoint = config_copy(load->walk.memory, endpoint);
 }
@@ -105,6 +124,18 @@ static void check_attributes(struct settings_load *load, const struct config_nod
 			"resource_attributes has %zu bytes (expected at most %d)", bytes, OTLP_TEXT_BYTES_MAX);
 }
 
+/* The variable's headers may hold a token, which must not go to another receiver than the variables name. */
+static bool variables_name_another_receiver(const struct settings_load *load)
+{
+	struct slice endpoint = variable(load, "OTEL_EXPORTER_OTLP_ENDPOINT");
+
+	if (endpoint.size)
+		return !slice_equal(endpoint, slice_of_string(load->settings->telemetry.otlp_endpoint));
+	return variable(load, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").size ||
+	       variable(load, "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT").size ||
+	       variable(load, "OTEL_EXPORTER_OTLP_LOGS_ENDPOINT").size;
+}
+
 void settings_complete_otlp(struct settings_load *load)
 {
 	struct telemetry_settings *telemetry = &load->settings->telemetry;
@@ -118,9 +149,7 @@ void settings_complete_otlp(struct settings_load *load)
 		take_endpoint(load, endpoint);
 	if (!telemetry->otlp_endpoint)
 		return;
-	/* The variable's headers may hold a token, which must not go to another receiver than the variable's. */
-	if (!telemetry->otlp_header && !config_member(node, "otlp_headers") &&
-		(!endpoint.size || slice_equal(endpoint, slice_of_string(telemetry->otlp_endpoint))))
+	if (!telemetry->otlp_header && !config_member(node, "otlp_headers") && !variables_name_another_receiver(load))
 		take_pairs(load, "OTEL_EXPORTER_OTLP_HEADERS", settings_header_is_valid, &telemetry->otlp_headers,
 			&telemetry->otlp_header_count);
 	if (!config_member(node, "resource_attributes"))

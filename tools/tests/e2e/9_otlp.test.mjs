@@ -151,8 +151,11 @@ export const suites = [watchedSuite("otlp", {
       ["/env/v1/traces", undefined, undefined, "named", "", false]);
     assert.match(world.said(), /OTEL_EXPORTER_OTLP_HEADERS is ignored/);
     assert.doesNotMatch(world.said(), /hidden/);
+    assert.deepEqual(await exported(`otlp_endpoint: "${url}"`, { OTEL_EXPORTER_OTLP_ENDPOINT: "", OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${url}/other` }),
+      ["/v1/traces", undefined, undefined, "named", "prod", true]);
     assert.equal(await exported("otlp_endpoint: null"), null);
-    for (const env of [{ OTEL_SDK_DISABLED: "true" }, { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }, { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4317" }])
+    for (const env of [{ OTEL_SDK_DISABLED: "true" }, { OTEL_EXPORTER_OTLP_PROTOCOL: "grpc" }, { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4317" },
+      { OTEL_EXPORTER_OTLP_ENDPOINT: url.replace("http", "https"), SSL_CERT_FILE: `${world.folder}/missing.pem` }])
       assert.equal(await exported("", env), null);
     assert.match(world.said(), /OTEL_EXPORTER_OTLP_ENDPOINT is ignored/);
   },
