@@ -15,12 +15,13 @@ struct set {
 	unsigned references;
 	bool in_use, compiling;
 	struct list link; /* in a queue, which holds no reference */
+	enum pattern_cost cost;
 	enum pattern_use use;
 	unsigned count;
 	const char *const *expressions; /* behind the struct, like their texts */
 };
 
-/* Each has a thread while it has work. Costly sets have their own queue, so that they hold up no others. */
+/* Each has a thread while it has work. A compile cannot be interrupted, so a set queues only with its like. */
 struct queue {
 	struct list sets;
 	bool has_thread;
@@ -29,21 +30,16 @@ struct queue {
 struct registry {
 	pthread_mutex_t lock; /* guards the rest, and what changes in a set; nobody holds it while compiling */
 	pthread_cond_t compiled;
-	struct queue ordinary, costly;
+	struct queue queues[PATTERN_COSTS];
 	void *sets; /* a tree of tsearch() */
 	bool watches_exit;
 };
 
-/* A process has one, because the file, the store and the admin API are read on threads that share nothing else. */
-static struct registry *registry(void)
-{
-	static struct registry one = {.lock = PTHREAD_MUTEX_INITIALIZER,
-		.compiled = PTHREAD_COND_INITIALIZER,
-		.ordinary.sets = {&one.ordinary.sets, &one.ordinary.sets},
-		.costly.sets = {&one.costly.sets, &one.costly.sets}};
-
-	return &one;
-}
+/*
+ * A process has one, because the file, the store and the admin API are read on threads that share nothing else, and
+ * because a compile may outlast each of them. tools/tidy/rules.py allows it.
+ */
+static struct registry registry = {.lock = PTHREAD_MUTEX_INITIALIZER, .compiled = PTHREAD_COND_INITIALIZER};
 
 static struct set *set_of(const struct patterns *patterns)
 {
@@ -81,8 +77,9 @@ static struct set *add(const struct set *wanted)
 		text = mempcpy(text, wanted->expressions[i], strlen(wanted->expressions[i]) + 1);
 	}
 	*set = (struct set){.use = wanted->use, .count = wanted->count, .expressions = expressions};
+	set->cost = wanted->cost;
 	list_init(&set->link);
-	if (tsearch(set, &registry()->sets, compare))
+	if (tsearch(set, &registry.sets, compare))
 		return set;
 	free(set);
 	return NULL;
@@ -93,16 +90,16 @@ static void release_locked(struct set *set)
 	if (--set->references)
 		return;
 	list_remove(&set->link);
-	tdelete(set, &registry()->sets, compare);
+	tdelete(set, &registry.sets, compare);
 	patterns_unbuild(&set->patterns);
 	free(set);
 }
 
 static void release(void *set)
 {
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	release_locked(set);
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
 }
 
 static const struct patterns *refuse(struct pattern_problem *problem, unsigned index, const char *message)
@@ -115,19 +112,20 @@ static const struct patterns *refuse(struct pattern_problem *problem, unsigned i
 const struct patterns *patterns_share(const char *const *expressions, unsigned count, enum pattern_use use,
 	struct config_memory *memory, struct pattern_problem *problem)
 {
-	const struct set wanted = {.use = use, .count = count, .expressions = expressions};
+	const struct set wanted = {
+		.cost = pattern_list_cost(expressions, count), .use = use, .count = count, .expressions = expressions};
 	struct set *const *found, *set;
 
 	if (!CONFIG(HYPERSCAN))
 		return refuse(problem, 0, PATTERNS_UNAVAILABLE);
 	if (count > PATTERNS_MAX)
 		return refuse(problem, PATTERNS_MAX, "a list has at most 128 patterns");
-	pthread_mutex_lock(&registry()->lock);
-	found = tfind(&wanted, &registry()->sets, compare);
+	pthread_mutex_lock(&registry.lock);
+	found = tfind(&wanted, &registry.sets, compare);
 	set = found ? *found : add(&wanted);
 	if (set)
 		set->references++;
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
 	return set && config_hold(memory, set, release) ? &set->patterns : refuse(problem, 0, "out of memory");
 }
 
@@ -145,12 +143,12 @@ static void compile(struct set *set)
 
 	list_remove(&set->link);
 	set->compiling = true;
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
 	built = patterns_build(&set->patterns, set->expressions, set->count, set->use);
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	set->compiling = false;
 	set->patterns.state = built ? PATTERNS_READY : PATTERNS_FAILED;
-	pthread_cond_broadcast(&registry()->compiled);
+	pthread_cond_broadcast(&registry.compiled);
 }
 
 const struct patterns *patterns_compile(const char *const *expressions, unsigned count, enum pattern_use use,
@@ -160,12 +158,12 @@ const struct patterns *patterns_compile(const char *const *expressions, unsigned
 
 	if (!patterns)
 		return NULL;
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	if (awaits_compiler(set_of(patterns)))
 		compile(set_of(patterns));
 	while (patterns->state == PATTERNS_PENDING)
-		pthread_cond_wait(&registry()->compiled, &registry()->lock);
-	pthread_mutex_unlock(&registry()->lock);
+		pthread_cond_wait(&registry.compiled, &registry.lock);
+	pthread_mutex_unlock(&registry.lock);
 	if (patterns->state == PATTERNS_READY)
 		return patterns;
 	*problem = patterns->problem;
@@ -176,7 +174,7 @@ static void *work_off(void *context)
 {
 	struct queue *queue = context;
 
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	while (!list_empty(&queue->sets)) {
 		struct set *set = container_of(queue->sets.next, struct set, link);
 
@@ -185,19 +183,20 @@ static void *work_off(void *context)
 		release_locked(set);
 	}
 	queue->has_thread = false;
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
 	return NULL;
 }
 
 /* The process does not wait for a compile, and exit() must not destroy Hyperscan's static objects under one. */
 static void end_abruptly_if_compiling(int status, void *context)
 {
-	bool busy;
+	bool busy = false;
 
 	(void)context;
-	pthread_mutex_lock(&registry()->lock);
-	busy = registry()->ordinary.has_thread || registry()->costly.has_thread;
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
+	for (unsigned i = 0; i < PATTERN_COSTS; i++)
+		busy |= registry.queues[i].has_thread;
+	pthread_mutex_unlock(&registry.lock);
 	if (!busy)
 		return;
 	fflush(NULL);
@@ -210,8 +209,8 @@ static bool start_thread(struct queue *queue)
 	pthread_t thread;
 	bool started;
 
-	if (!registry()->watches_exit)
-		registry()->watches_exit = on_exit(end_abruptly_if_compiling, NULL) == 0;
+	if (!registry.watches_exit)
+		registry.watches_exit = on_exit(end_abruptly_if_compiling, NULL) == 0;
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &before);
 	started = pthread_create(&thread, NULL, work_off, queue) == 0;
@@ -223,10 +222,10 @@ static bool start_thread(struct queue *queue)
 
 static void enqueue(struct set *set)
 {
-	struct pattern_problem problem;
-	struct queue *queue =
-		patterns_are_costly(&set->patterns, &problem) ? &registry()->costly : &registry()->ordinary;
+	struct queue *queue = &registry.queues[set->cost];
 
+	if (!queue->sets.next)
+		list_init(&queue->sets);
 	if (set->in_use)
 		list_append(&queue->sets, &set->link);
 	else
@@ -242,21 +241,33 @@ void patterns_compile_later(const struct patterns *patterns, bool in_use)
 	struct set *set = set_of(patterns);
 	bool queued;
 
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	queued = !list_empty(&set->link);
 	set->in_use |= in_use;
 	if (awaits_compiler(set) && !queued)
 		enqueue(set);
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
+}
+
+void patterns_hurry(const struct patterns *patterns)
+{
+	struct set *set = set_of(patterns);
+
+	pthread_mutex_lock(&registry.lock);
+	if (!list_empty(&set->link)) {
+		list_remove(&set->link);
+		list_prepend(&registry.queues[set->cost].sets, &set->link);
+	}
+	pthread_mutex_unlock(&registry.lock);
 }
 
 bool patterns_are_in_use(const struct patterns *patterns)
 {
 	bool in_use;
 
-	pthread_mutex_lock(&registry()->lock);
+	pthread_mutex_lock(&registry.lock);
 	in_use = set_of(patterns)->in_use;
-	pthread_mutex_unlock(&registry()->lock);
+	pthread_mutex_unlock(&registry.lock);
 	return in_use;
 }
 

@@ -21,14 +21,27 @@ static bool is_among(char byte, const char *set)
 }
 
 /* The readers move *at behind what they weigh, and never beyond the text's end. */
+static unsigned read_quoted(const char **at)
+{
+	const char *text = *at + 2, *end = strstr(text, "\\E");
+	size_t bytes = end ? (size_t)(end - text) : strlen(text);
+
+	*at = end ? end + 2 : text + bytes;
+	return (unsigned)MIN(bytes, WEIGHT_TOO_MUCH);
+}
+
 static unsigned read_escape(const char **at)
 {
 	char letter = (*at)[1];
 	const char *brace = is_among(letter, "pPxo") && (*at)[2] == '{' ? strchr(*at, '}') : NULL;
 
+	if (letter == 'Q')
+		return read_quoted(at);
 	*at = brace ? brace + 1 : *at + (letter ? 2 : 1);
-	if (is_among(letter, "pP"))
+	if (is_among(letter, "pP")) {
+		*at += !brace && **at; /* as in \pL */
 		return WEIGHT_PROPERTY;
+	}
 	if (is_among(letter, "DHNSVW"))
 		return WEIGHT_ANY;
 	return brace ? WEIGHT_LISTED : WEIGHT_ASCII;
@@ -97,6 +110,11 @@ unsigned pattern_weight(const char *expression)
 	for (const char *at = expression; *at;) {
 		unsigned weight;
 
+		if (strncmp(at, "(?#", 3) == 0) { /* a comment, which may hold anything but its end */
+			at += strcspn(at, ")");
+			at += *at == ')';
+			continue;
+		}
 		if (*at == '(') {
 			if (++depth == GROUP_DEPTH_MAX)
 				return WEIGHT_TOO_MUCH;
@@ -113,7 +131,9 @@ unsigned pattern_weight(const char *expression)
 		weight *= read_repeat(&at);
 		sums[depth] = MIN(sums[depth] + weight, WEIGHT_TOO_MUCH);
 	}
-	return sums[0];
+	for (; depth; depth--) /* groups that seem open */
+		sums[0] += sums[depth];
+	return MIN(sums[0], WEIGHT_TOO_MUCH);
 }
 
 bool pattern_list_is_costly(const char *const *expressions, unsigned count, struct pattern_problem *problem)
@@ -128,13 +148,27 @@ bool pattern_list_is_costly(const char *const *expressions, unsigned count, stru
 			squares <= (uint64_t)PATTERNS_HEAVIEST_MAX * PATTERN_WEIGHT_MAX * PATTERN_WEIGHT_MAX)
 			continue;
 		snprintf(problem->message, sizeof(problem->message),
-			"%s too costly to compile (expected smaller counts in {}, about 100 for . and 4 for \\p; write "
-			"* "
-			"or + instead, or repeat a class such as [ -~])",
+			"%s too costly to compile (expected smaller counts in {}, about 100 for . and 4 for \\p; "
+			"write * or + instead, or repeat a class such as [ -~])",
 			weight > PATTERN_WEIGHT_MAX ? "it is" : "with those before it, the list is");
 		return true;
 	}
 	return false;
+}
+
+enum pattern_cost pattern_list_cost(const char *const *expressions, unsigned count)
+{
+	struct pattern_problem problem;
+	uint64_t squares = 0;
+
+	if (pattern_list_is_costly(expressions, count, &problem))
+		return PATTERN_COST_COSTLY;
+	for (unsigned i = 0; i < count; i++) {
+		uint64_t weight = pattern_weight(expressions[i]);
+
+		squares += weight * weight;
+	}
+	return squares > PATTERN_WEIGHT_LIGHT * PATTERN_WEIGHT_LIGHT ? PATTERN_COST_HEAVY : PATTERN_COST_LIGHT;
 }
 
 /* Whether some alternative, group or class begins or ends with such a character. */

@@ -52,6 +52,9 @@ const struct patterns *patterns_compile(const char *const *expressions, unsigned
 void patterns_compile_later(const struct patterns *patterns, bool in_use);
 bool patterns_are_in_use(const struct patterns *patterns);
 
+/* A call waits for it, so it goes to the head of its queue. From any thread; it takes a lock for a moment. */
+void patterns_hurry(const struct patterns *patterns);
+
 /* Whether the set is above the limits of pattern_text.h. Then `problem` has advice. */
 bool patterns_are_costly(const struct patterns *patterns, struct pattern_problem *problem);
 

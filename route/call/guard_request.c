@@ -230,6 +230,7 @@ struct patterns_wait {
 	struct timer timer;
 	struct call *call;
 	uint64_t until_ns;
+	const struct patterns *hurried;
 };
 
 /* One that the call needs and that is not READY. NULL: there is none. */
@@ -273,8 +274,10 @@ static enum call_step wait_for_patterns(struct call *call, const struct patterns
 	if (unready->state == PATTERNS_FAILED || request_now_ns(request) >= wait->until_ns)
 		return call_refuse(call, api_error_overloaded(SLICE("guardrail_unavailable"),
 						 SLICE("The patterns of a guardrail are not compiled. Try again in a "
-						       "moment, or tell the "
-						       "gateway's operator.")));
+						       "moment, or tell the gateway's operator.")));
+	if (wait->hurried != unready)
+		patterns_hurry(unready);
+	wait->hurried = unready;
 	request_hold(request);
 	timer_arm(request_timers(request), &wait->timer, request_now_ns(request) + PATTERNS_LOOK_NS);
 	return CALL_WAIT;

@@ -25,6 +25,8 @@ ROOMS = [
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
 WEIGHTS = "route/auto/score_weights.h"
+# Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
+PROCESS_STATE = "proto/pii/pattern_sets.c"
 CALL_DRIVER = "route/call/call.c"
 BANNED = "strcpy|strcat|sprintf|vsprintf|gets|atoi|atol|atoll|strtok|alloca|rand|srand|asctime|ctime|gmtime|localtime"
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL)
@@ -112,7 +114,7 @@ def banned_functions(source: Source) -> Findings:
 
 
 def file_scope_variables(source: Source) -> Findings:
-    if source.is_test or source.path.suffix == ".h":
+    if source.is_test or source.path.suffix == ".h" or source.name == PROCESS_STATE:
         return
     types = r"struct \w+|enum \w+|unsigned|u?int\d*_t|int|long|char|bool|size_t|void"
     for match in re.finditer(rf"^(static )?({types})[ *]+\w+(\[[^]\n]*\])*( = .*|; *)$", source.code, re.MULTILINE):

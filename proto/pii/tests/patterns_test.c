@@ -67,8 +67,8 @@ static void test_weights(void **state)
 		unsigned weight;
 	} rows[] = {{"a.*b|c", 13}, {"a.{0,100}b", 1002}, {".{7}", 70}, {"\\S{7,}", 70}, {"\\.{100}", 100},
 		{"[^]{9}]{2}", 20}, {"[[:alpha:].]{5}", 5}, {"[а-я]{5}я{2}", 21}, {"((ab){3}.){4}", 64},
-		{"\\p{L}{2}", 500}, {"\\x{100}", 3}, {"a{x}", 4},
-		{"(.{99999999999999999999}){9}", PATTERN_WEIGHT_MAX + 1}};
+		{"\\p{L}{2}", 500}, {"\\x{100}", 3}, {"a{x}", 4}, {"\\pL{4}", 1000}, {"\\Q([\\E.{9}", 92},
+		{"(?#([).{9}", 90}, {"(a(.{9}", 91}, {"(.{99999999999999999999}){9}", PATTERN_WEIGHT_MAX + 1}};
 	const char *list[PATTERNS_HEAVIEST_MAX + 1];
 
 	(void)state;
@@ -96,7 +96,7 @@ static void test_boundaries(void **state)
 /* Each lies in memory of its own size, so that a sanitizer sees a read beyond it. */
 static void test_any_text_is_weighed(void **state)
 {
-	static const char letters[] = "\\[]^:(){},19.bpx+\xc3\xa9";
+	static const char letters[] = "\\[]^:(){},19.bpx+QE?#\xc3\xa9";
 	struct rand rand;
 
 	(void)state;
