@@ -196,10 +196,20 @@ static bool may_name_a_secret(const struct reader *name)
 	return false;
 }
 
+/* One, or three of a kind. Two are an empty string. */
+static int take_opening_quote(struct reader *reader)
+{
+	int quote = take_one(reader, QUOTES);
+
+	if (quote && last(reader) == quote && reader->at - reader->first >= 2 && reader->bytes[reader->at - 2] == quote)
+		reader->at -= 2;
+	return quote;
+}
+
 struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 {
 	struct reader reader = reader_before(probe, begin);
-	struct assignment assignment = {.quote = take_one(&reader, QUOTES)};
+	struct assignment assignment = {.quote = take_opening_quote(&reader)};
 	bool spaced = take_all(&reader, " \t"), has_operator = take_operator(&reader, assignment.quote);
 
 	if (!spaced && !has_operator)
@@ -210,6 +220,8 @@ struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 		take_one(&reader, "]");
 		take_one(&reader, QUOTES);
 		take_link(&reader);
+	} else if (assignment.quote) {
+		take_one(&reader, QUOTES); /* set "NAME" "value" */
 	}
 	if (take_words(&reader, "^is"))
 		take_one(&reader, " ");

@@ -212,16 +212,23 @@ static bool looks_secret(struct probe *probe, size_t begin, size_t most_bytes)
 						     : 12);
 }
 
-/* Without quotes, what is assigned to a key's name may be a type or an expression, as ed25519.Ed25519PrivateKey is. */
+/*
+ * Without quotes, what is assigned to a key's name may be a type or an expression, as ed25519.Ed25519PrivateKey is.
+ * But a word that a secret follows is a key's prefix, as sb_secret_ is.
+ */
 static bool is_expression(struct probe *probe, size_t begin)
 {
 	static const char *const words[] = {
 		"Key", "_key", "Token", "_token", "Secret", "_secret", "Credential", "Auth"};
 	size_t end = skip(probe, begin, is_in_secret, HEAD_BYTES);
 
-	for (size_t i = 0; i < COUNT_OF(words); i++)
-		if (memmem(probe->bytes + begin, end - begin, words[i], strlen(words[i])))
+	for (size_t i = 0; i < COUNT_OF(words); i++) {
+		const unsigned char *word = memmem(probe->bytes + begin, end - begin, words[i], strlen(words[i]));
+		size_t rest = word ? (size_t)(word - probe->bytes) + strlen(words[i]) : 0;
+
+		if (word && !looks_secret(probe, rest, end - rest))
 			return true;
+	}
 	return peek(probe, end) == '(';
 }
 

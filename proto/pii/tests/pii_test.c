@@ -199,7 +199,8 @@ static void test_secrets_by_their_names_in_the_usual_formats(void **state)
 		{"{\"", "\": \"", "\"}"}, {"", "        = \"", "\""}, {"", " := `", "`"}, {"['", "' => '", "'];"},
 		{"<", ">", "</a>"}, {"ENV ", " ", "\n"}, {"run --", " ", " -v"}, {"Host=db;", "=", ";Port=1"},
 		{"- name: ", "\n          value: ", "\n"}, {"<add key=\"", "\" value=\"", "\"/>"},
-		{"define('", "', '", "');"}, {"GET /a?", "=", "&b=1"}, {"", ": str = \"", "\""}};
+		{"define('", "', '", "');"}, {"GET /a?", "=", "&b=1"}, {"", ": str = \"", "\""},
+		{"", " = \"\"\"", "\"\"\""}};
 	char text[256], expected[256];
 
 	(void)state;
@@ -213,6 +214,18 @@ static void test_secrets_by_their_names_in_the_usual_formats(void **state)
 			expect_in_every_form(text, expected);
 		}
 	}
+}
+
+static void test_keys_that_resemble_code(void **state)
+{
+	static const char *const cases[][2] = {
+		{"apikey: sb_secret_" RANDOM, "apikey: #4"},
+		{"user-secrets set \"Mail:ApiKey\" \"" RANDOM "\"", "user-secrets set \"Mail:ApiKey\" \"#4\""},
+		{"Authorization: Bearer live_token_" RANDOM " is sent", "Authorization: Bearer #4 is sent"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
 static void test_passwords_need_not_be_random(void **state)
@@ -242,6 +255,7 @@ static void test_code_has_no_secrets(void **state)
 		{"DB_PASSWORD=${DB_PASSWORD} A_PASS=$SECRET1 B_PASS={{ vault_pw1 }} C_PASS=<fill-in-1>"},
 		{"DB_PASSWORD=changeme PWD=/home/ann1/src OLDPWD=/tmp/a1b2c3 BYPASS=always1"},
 		{"{\"password\": \"Enter your password\", \"pass\": \"required\", \"pwd\": \"Must have 8 letters\"}"},
+		{"login(password=\"\",user1=\"ann\")"},
 		{"The password is required. Its password is case-sensitive."},
 		{"PUBLIC_KEY=" RANDOM " cacheKey: " RANDOM " {\"key\": \"" RANDOM "\"}"},
 		{"nextPageToken=" RANDOM " continuation_token: " RANDOM " monkey=" RANDOM},
@@ -379,10 +393,10 @@ int main(void)
 		cmocka_unit_test(test_no_cut_and_no_escape_leaks), cmocka_unit_test(test_edges_and_rare_kinds),
 		cmocka_unit_test(test_passwords_in_urls),
 		cmocka_unit_test(test_secrets_by_their_names_in_the_usual_formats),
-		cmocka_unit_test(test_passwords_need_not_be_random), cmocka_unit_test(test_code_has_no_secrets),
-		cmocka_unit_test(test_code_has_no_addresses), cmocka_unit_test(test_phones_by_form_field_and_column),
-		cmocka_unit_test(test_custom_patterns), cmocka_unit_test(test_little_is_held_back),
-		cmocka_unit_test(test_a_long_key_is_not_held),
+		cmocka_unit_test(test_keys_that_resemble_code), cmocka_unit_test(test_passwords_need_not_be_random),
+		cmocka_unit_test(test_code_has_no_secrets), cmocka_unit_test(test_code_has_no_addresses),
+		cmocka_unit_test(test_phones_by_form_field_and_column), cmocka_unit_test(test_custom_patterns),
+		cmocka_unit_test(test_little_is_held_back), cmocka_unit_test(test_a_long_key_is_not_held),
 		cmocka_unit_test(test_a_key_with_a_doubtful_head_is_found)};
 	int failed;
 
