@@ -153,7 +153,9 @@ SPEC(a_name_of_the_protocol_hides_nothing_in_a_users_object)
 SPEC(a_name_of_the_protocol_counts_at_its_place)
 {
 	const char *request =
-		"{'tools':[{'type':'mcp','headers':{'From':'a@b.example'},'authorization':'a@b.example'}],"
+		"{'tools':[{'type':'mcp','headers':{'From':'a@b.example'},'authorization':'a@b.example'},"
+		"{'type':'image_generation','input_image_mask':{'image_url':'/a@b.example'}},"
+		"{'type':'shell','environment':{'skills':[{'source':{'type':'base64','data':'4111111111111111'}}]}}],"
 		"'mcp_servers':[{'url':'/a@b.example','authorization_token':'a@b.example'}],"
 		"'messages':[{'content':[{'type':'image_url','image_url':{'url':'/a@b.example'}},"
 		"{'type':'image','source':{'type':'base64','data':'4111111111111111'}},"
