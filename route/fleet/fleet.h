@@ -21,8 +21,8 @@
 #include "route/fleet/pool_limit.h"
 #include "route/fleet/rate_room.h"
 #include "route/fleet/retry_budget.h"
-#include "route/fleet/witnesses.h"
 #include "route/fleet/sticky.h"
+#include "route/fleet/witnesses.h"
 #include "route/settings/settings.h"
 
 struct fleet;
@@ -85,8 +85,7 @@ struct deployment_state {
 	struct cooling cooling;
 	struct peak_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
-	uint64_t forbidden_until_ns; /* its credential may not use this model */
-	uint64_t forbidden_probe_ns; /* as a credential's probe_ns */
+	uint64_t forbidden_until_ns, forbidden_probe_ns; /* its credential may not use this model; see probe_ns */
 	uint32_t forbidden, in_flight;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
