@@ -42,10 +42,12 @@ export const suites = [operatorSuite("renewal", {
     }
   },
 
-  async "a patch that does not apply gives way only to Debian's patch for its advisory"({ folder }) {
+  async "a patch that does not apply gives way only to Debian's patches for all its advisories"({ folder }) {
     for (const [offered, CONFLICT, DEBIAN_PATCH, skipped] of [
       ["3", "alpn.patch", "CVE-2026-35470.patch", false], ["3", "chains.patch", "CVE-2026-3547.patch", false],
-      ["3", "alpn.patch", "CVE-2026-3547.patch", true], ["4", "name-constraints.patch", "CVE-2026-7532-1.patch", true],
+      ["3", "alpn.patch", "CVE-2026-3547.patch", true], ["4", "alpn.patch", "# CVE-2026-3547.patch", false],
+      ["4", "name-constraints.patch", "CVE-2026-7532-1.patch", false], ["4", "key-share-missing.patch", "CVE-2026-3230.patch", false],
+      ["4", "name-constraints.patch", "CVE-2026-5263.patch\nCVE-2026-7532-1.patch\nCVE-2026-10592.patch", true],
     ]) {
       const { code, stderr } = await dependencies(folder, "renew", offered, { CONFLICT, DEBIAN_PATCH });
       assert.deepEqual([code, stderr.includes(`SKIP    ${CONFLICT}`)], [Number(!skipped), skipped], stderr);
