@@ -215,9 +215,11 @@ const struct settings *catalog_settings(const struct catalog *catalog)
 	return catalog->settings;
 }
 
-/* Its aliases, then its plain names. NULL: there are no more. */
+/* Its public name, its aliases, then its plain names. NULL: there are no more. */
 static const char *short_name(const struct model_settings *model, unsigned index)
 {
+	if (model->public_name && index-- == 0)
+		return model->public_name;
 	if (index < model->aliases.count)
 		return model->aliases.list[index];
 	if (index == model->aliases.count)

@@ -60,6 +60,23 @@ const tests = {
   },
 };
 
+const PUBLIC = `models:
+  - { id: one, provider: openai, upstream_model: o1, public_name: "claude-*" }
+  - { id: two, provider: openai, upstream_model: o2, public_name: Team chat }
+`;
+
+const publicNames = {
+  async "a glob matches the name that /v1/models lists"(world) {
+    for (const [entry, statuses] of [["claude-*", [200, 403]], ["Team *", [403, 200]]])
+      for (const [list, expected] of [["allowed_models", statuses], ["blocked_models", statuses.toReversed()]]) {
+        const { secret: key, unmatched_models } = await world.admin("POST", "/admin/keys", { name: "k", routing: { [list]: [entry] } });
+        const answers = await Promise.all(["claude-x", "Team chat"].map((name) => post(world, "/v1/chat/completions", chat(name), { key })));
+        assert.deepEqual([answers.map(({ status }) => status), unmatched_models], [expected, undefined], `${entry} in ${list}`);
+      }
+  },
+};
+
 export const suites = [
+  { name: "lists and public names", open: (build) => openWithProvider(build, () => chatAnswer("Hello."), PUBLIC), tests: publicNames },
   { name: "lists of models", open: async (build) => ({ build, ...await openWithProvider(build, () => chatAnswer("Hello."), SETTINGS) }), tests },
 ];
