@@ -17,7 +17,7 @@ enum counters_bounds {
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
 	TAGS_RESERVE = 16384,
 	TAG_OWNER_SLOTS = 65536,
-	ERROR_CODES_MAX = 4096, /* among the totals; rows of days leave memory */
+	ERROR_CODES_MAX = 4096, /* among the totals, and again among the days in memory */
 	SLOTS_FIRST = 4096,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
 	VALUE_BYTES = 41,
@@ -131,7 +131,7 @@ static struct entry *make_entry(struct table *table, uint64_t hash, struct slice
 	entry->next = table->all;
 	table->all = entry;
 	table->count++;
-	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE && !is_of_day(key);
+	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE;
 	count_tag(table, key);
 	return entry;
 }
@@ -145,9 +145,11 @@ static bool has_room_for_tag(struct table *table, struct slice key)
 	return own < WORKSPACE_TAGS_MAX && table->tag_count < COUNTER_TAGS_MAX;
 }
 
-static bool is_full(struct table *table, struct slice key)
+static bool is_full(const struct counters *counters, struct table *table, struct slice key)
 {
-	if (dimension_of(key) == COUNTER_ERROR_CODE && table->error_code_count >= ERROR_CODES_MAX)
+	/* Days are bounded only once the totals are, because a check holds the few usual codes of all days in memory. */
+	if (dimension_of(key) == COUNTER_ERROR_CODE && table->error_code_count >= ERROR_CODES_MAX &&
+		counters->totals.error_code_count >= ERROR_CODES_MAX)
 		return true;
 	return table->count >= table->count_max || (dimension_of(key) == COUNTER_TAG && !has_room_for_tag(table, key));
 }
@@ -188,7 +190,7 @@ static struct entry *entry_of(struct counters *counters, struct slice key)
 		return entry;
 	hash = XXH3_64bits(key.data, key.size);
 	entry = *slot_of(table, hash, key);
-	if (!entry && !is_full(table, key))
+	if (!entry && !is_full(counters, table, key))
 		entry = new_entry(counters, hash, key);
 	if (!entry)
 		entry = table->rest[dimension];
@@ -289,7 +291,7 @@ static void let_days_go(struct counters *counters)
 	memset(table->slots, 0, table->slot_count * sizeof(struct entry *));
 	memset(table->last, 0, sizeof(table->last));
 	table->all = NULL;
-	table->count = table->tag_count = 0;
+	table->count = table->tag_count = table->error_code_count = 0;
 	memset(table->tags_by_owner, 0, sizeof(table->tags_by_owner));
 	for (struct entry *next; entry; entry = next) {
 		struct slice key = slice_of(entry->key, entry->key_bytes);
@@ -303,6 +305,7 @@ static void let_days_go(struct counters *counters)
 		entry->next = table->all;
 		table->all = entry;
 		table->count++;
+		table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE;
 		count_tag(table, key);
 	}
 }

@@ -118,6 +118,32 @@ static void a_bound_on_all_names_loses_no_receipt(void **state)
 	assert_int_equal(counters_total(*state).receipts, 200);
 }
 
+static void invented_error_codes_are_bounded_in_days_too(void **state)
+{
+	static struct receipt receipt;
+	char code[16], key[COUNTER_KEY_BYTES_MAX];
+	unsigned rows = 0;
+
+	for (unsigned i = 0; i < 5000; i++) {
+		receipt.error.code = key_id(code, i);
+		counters_add(*state, &receipt);
+		rows += counters_find(*state, slice_of(key, counters_day_key(key, COUNTER_ERROR_CODE, 0,
+								    receipt.error.code))) != NULL;
+	}
+	assert_in_range(rows, 4095, 4096); /* the rest has a row too */
+}
+
+static void usual_error_codes_of_many_days_leave_no_rest(void **state)
+{
+	static struct receipt receipt = {.error.code = SLICE_INIT("upstream_error")};
+
+	for (uint64_t day = 0; day < 5000; day++) {
+		receipt.wall_ns = day * 86400 * 1000000000;
+		counters_add(*state, &receipt);
+	}
+	assert_false(counters_has_rest(*state));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +152,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_bound_holds_over_a_restart, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(every_key_keeps_its_spend_over_a_restart, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_bound_on_all_names_loses_no_receipt, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(invented_error_codes_are_bounded_in_days_too, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(usual_error_codes_of_many_days_leave_no_rest, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
