@@ -371,6 +371,8 @@ static int run(struct check *check, const char *data_dir)
 		find(check, "kept content is damaged: %s", why);
 	if (damage_check_kek(NULL, check->kv, data_dir, true, why, sizeof(why)) < 0)
 		find(check, "%s", why);
+	if (damage_check_reservations(NULL, check->kv, data_dir, why, sizeof(why)) < 0)
+		find(check, "%s", why);
 	if (journal_list_check(check->kv, data_dir, why, sizeof(why)) < 0)
 		find(check, "%s", why);
 	waiting = recovery_count_pending(check->kv, data_dir);

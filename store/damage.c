@@ -6,9 +6,17 @@
 #include <stdio.h>
 
 #include "store/disk.h"
+#include "store/journal_list.h"
+#include "store/reservations.h"
 #include "store/sealed.h"
 
 #define KEK_HASH_KEY SLICE("kek") /* a row of KV_META */
+
+/*
+ * Another: empty while a process uses the file reservations, and its hash after an orderly stop. Every start removes
+ * it with the positions of old journals before it changes the file, also the start of a release that knows no hash.
+ */
+#define RESERVATIONS_KEY SLICE("journal/reservations")
 
 enum { PATH_BYTES = PATH_MAX + 32, KEK_BYTES = 32 };
 
@@ -195,4 +203,46 @@ int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t w
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot write to the database: is the disk full?");
 	return rc;
+}
+
+/* ---- the file reservations ---- */
+
+int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes)
+{
+	char path[PATH_BYTES];
+	struct kv_row row;
+	uint64_t hash;
+	int rc = kv_get(kv, KV_META, RESERVATIONS_KEY, &row);
+
+	snprintf(path, sizeof(path), "%s/reservations", data_dir);
+	if (rc == -ENOENT)
+		return 0;
+	if (rc == 0) {
+		/* The backup of a running gateway has the empty row, but neither the file nor a list of journals. */
+		if (row.value.size || journal_list_exists(data_dir))
+			rc = reservations_hash_file(path, &hash);
+		if (rc == 0 && row.value.size && !slice_equal(row.value, slice_of((const char *)&hash, sizeof(hash))))
+			rc = -EBADMSG;
+		kv_row_fini(&row);
+	}
+	if (rc == -ENOENT || rc == -EBADMSG) {
+		snprintf(why, why_bytes, "%s is %s, and may have held unaccounted money", path,
+			rc == -ENOENT ? "missing" : "cut or altered");
+		return damage_lose(damage, why);
+	}
+	if (rc < 0)
+		snprintf(why, why_bytes, "cannot check %s: %s", path, strerror(-rc));
+	return rc;
+}
+
+void damage_remember_reservations(struct kv *kv, const uint64_t *hash)
+{
+	struct kv_batch *batch = kv_batch_open();
+
+	if (!batch)
+		return;
+	kv_batch_put(
+		kv, batch, KV_META, RESERVATIONS_KEY, hash ? slice_of((const char *)hash, sizeof(*hash)) : SLICE(""));
+	(void)kv_write(kv, batch, false);
+	kv_batch_close(batch);
 }

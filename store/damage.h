@@ -40,4 +40,11 @@ int damage_check_kek(
 	struct damage *damage, struct kv *kv, const char *data_dir, bool has_secret, char *why, size_t why_bytes);
 int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
+/*
+ * Checking comes before the journals are opened. Remembering comes after the file is opened, with no `hash`, and again
+ * when no process can change it any more. If remembering fails, the next start only checks less.
+ */
+int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
+void damage_remember_reservations(struct kv *kv, const uint64_t *hash);
+
 #endif

@@ -28,6 +28,7 @@ static void path_of(char path[static PATH_BYTES], const char *data_dir)
 	snprintf(path, PATH_BYTES, "%s/journals.mark", data_dir);
 }
 
+/* The sync also makes it final that the start has removed the hash of the reservations (damage.c). */
 static int put_row(struct kv *kv)
 {
 	struct kv_batch *batch = kv_batch_open();
@@ -36,7 +37,7 @@ static int put_row(struct kv *kv)
 	if (!batch)
 		return -ENOMEM;
 	kv_batch_put(kv, batch, KV_META, LISTED_KEY, SLICE(""));
-	rc = kv_write(kv, batch, false);
+	rc = kv_write(kv, batch, true);
 	kv_batch_close(batch);
 	return rc;
 }
@@ -95,6 +96,15 @@ int journal_list_check(struct kv *kv, const char *data_dir, char *why, size_t wh
 	}
 	snprintf(why, why_bytes, "%s is cut or altered, so nothing shows that all journals are there", path);
 	return -EBADMSG;
+}
+
+bool journal_list_exists(const char *data_dir)
+{
+	char path[PATH_BYTES], byte;
+	uint64_t file_bytes;
+
+	path_of(path, data_dir);
+	return disk_read_head(path, &byte, 1, &file_bytes) != -ENOENT;
 }
 
 int journal_list_remove(const char *data_dir)

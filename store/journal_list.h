@@ -13,6 +13,7 @@ int journal_list_write(struct kv *kv, const char *data_dir, const uint16_t *numb
 /* 0, -EBADMSG: a listed journal is missing or the list is damaged, or another -errno; `why` tells. */
 int journal_list_check(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
+bool journal_list_exists(const char *data_dir);
 int journal_list_remove(const char *data_dir); /* durably; 0 or -errno */
 
 #endif

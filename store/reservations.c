@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include "store/disk.h"
 
@@ -35,16 +37,44 @@ struct reservations {
 
 static_assert(sizeof(struct reservation) == 128, "a slot is two lines of its own, and the file's form");
 
-/* Another version's file, or a broken one, is replaced: what it says is money that was refused rather than spent. */
-static int make_file(const char *path, const char *data_dir, bool *replaced)
+/* -EBADMSG: it is broken, or another version's. */
+static int check_file(const char *path)
 {
 	struct header found;
 	uint64_t file_bytes;
 	int rc = disk_read_head(path, &found, sizeof(found), &file_bytes);
 
-	if (rc == 0 && file_bytes == FILE_BYTES && memcmp(&found, &expected, sizeof(found)) == 0)
-		return 0;
-	if (rc < 0 && rc != -ENOENT && rc != -EBADMSG)
+	if (rc < 0)
+		return rc;
+	return file_bytes == FILE_BYTES && memcmp(&found, &expected, sizeof(found)) == 0 ? 0 : -EBADMSG;
+}
+
+int reservations_hash_file(const char *path, uint64_t *hash)
+{
+	char *map;
+	int rc = check_file(path);
+
+	if (rc == 0)
+		rc = disk_map(&map, path, FILE_BYTES);
+	if (rc < 0)
+		return rc;
+	*hash = XXH3_64bits(map, FILE_BYTES);
+	disk_unmap(map, FILE_BYTES);
+	return 0;
+}
+
+int reservations_sync(struct reservations *r, uint64_t *hash)
+{
+	*hash = XXH3_64bits(r->map, FILE_BYTES);
+	return disk_sync_map(r->map, FILE_BYTES);
+}
+
+/* Another version's file, or a broken one, is replaced: what it says is money that was refused rather than spent. */
+static int make_file(const char *path, const char *data_dir, bool *replaced)
+{
+	int rc = check_file(path);
+
+	if (rc != -ENOENT && rc != -EBADMSG)
 		return rc;
 	*replaced = rc != -ENOENT;
 	rc = disk_make(path, FILE_BYTES, &expected, sizeof(expected));

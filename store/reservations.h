@@ -44,6 +44,10 @@ void reservations_close(struct reservations *reservations); /* NULL: nothing */
 /* Whether opening replaced a damaged file, or cleared a slot that cannot be right. Slots have no checksum. */
 bool reservations_damaged(const struct reservations *reservations);
 
+/* The hash of the whole file, which no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
+int reservations_hash_file(const char *path, uint64_t *hash);
+int reservations_sync(struct reservations *reservations, uint64_t *hash); /* likewise, and it is on the disk then */
+
 /* The slot of that name, found or made; NULL: all are taken. */
 struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);
 

@@ -35,6 +35,8 @@ static int open_database(struct store *store, const struct store_options *option
 		rc = damage_open_database(&store->damage, &store->kv, options->data_dir, why, why_bytes);
 	if (rc == 0)
 		rc = damage_check_kek(&store->damage, store->kv, options->data_dir, has_secret, why, why_bytes);
+	if (rc == 0)
+		rc = damage_check_reservations(&store->damage, store->kv, options->data_dir, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	rc = commit_open(&store->commit, store->kv, options->node, why, why_bytes);
@@ -84,6 +86,8 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 	int rc = reservations_open(&store->reservations, store->data_dir,
 		alone ? (uint32_t)(clock_wall_ns() / DAY_NS) : 0, why, why_bytes);
 
+	if (rc == 0)
+		damage_remember_reservations(store->kv, NULL);
 	if (rc == 0 && reservations_damaged(store->reservations))
 		damage_note(&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
 	return rc;
@@ -183,6 +187,17 @@ static int open_threads(struct store *store, const struct store_options *options
 	return rc;
 }
 
+/* A retired process that still runs may change the reservations later, so they get no hash then. */
+static void note_orderly_stop(struct store *store)
+{
+	uint64_t hash;
+
+	if (store->lock && store->journals.count == store->journals.own_count &&
+		reservations_sync(store->reservations, &hash) == 0)
+		damage_remember_reservations(store->kv, &hash);
+	(void)journal_list_remove(store->data_dir); /* if it stays, so do the journals that it names */
+}
+
 /*
  * No shard appends or asks any more. Both threads end before either's ring goes, since they post to each other; a query
  * that is on its way is not answered. The writer commits the rest; what it cannot commit stays in the journals for the
@@ -196,7 +211,7 @@ static void close_threads(struct store *store)
 	}
 	if (store->writer_made && store->writer.shard.running && writer_stop(&store->writer) == 0 &&
 		!store->writer.retired)
-		(void)journal_list_remove(store->data_dir); /* if it stays, so do the journals that it names */
+		note_orderly_stop(store);
 	if (store->reader_made)
 		shard_close(&store->reader);
 	if (store->writer_made)

@@ -37,7 +37,7 @@ async function expectWhole(world, promised) {
 
 // After a kill, the newest receipts are also money: their costs are not yet in the sums.
 function mayStopTheStart(data, name, ending) {
-  if (!name.endsWith(".sst") || !name.startsWith("db/")) return /^(db|kek|journal)/.test(name);
+  if (!name.endsWith(".sst") || !name.startsWith("db/")) return /^(db|kek|journal|reservations)/.test(name);
   const family = familyOf(path.join(data, name));
   return family !== "index" && (family !== "receipts" || ending === "SIGKILL");
 }
@@ -108,12 +108,22 @@ const lostWrites = (ending, pattern, damage) => async (world) => {
   assert.equal((await world.command("backup", `${world.folder}/backups`, "-d", world.data)).code, 1);
 };
 
+const lostReservations = (ending, damage) => async (world) => {
+  await fill(world, ending);
+  damage(`${world.data}/reservations`);
+  await expectRefusal(world.spawn(), /the store is damaged.*reservations.*--accept-data-loss/);
+  assert.equal((await world.command("check", "--receipts", "-d", world.data)).code, 1);
+};
+
 const halve = (file) => fs.truncateSync(file, fs.statSync(file).size >> 1);
 
 const chosen = {
   "a flipped bit in the log stops the start": lostWrites("SIGKILL", /^db\/.*\.log$/, (file) => flipBit(file, 100)),
   "a deleted log stops the start": lostWrites("SIGKILL", /^db\/.*\.log$/, (file) => fs.rmSync(file)),
   "half a manifest stops the start": lostWrites("SIGINT", /^db\/MANIFEST/, halve),
+  "missing reservations stop the start": lostReservations("SIGINT", (file) => fs.rmSync(file)),
+  "missing reservations stop the start after a kill": lostReservations("SIGKILL", (file) => fs.rmSync(file)),
+  "a changed amount in the reservations stops the start": lostReservations("SIGINT", (file) => flipBit(file, 4096 + 56)),
 
   async "after an orderly stop the logs hold nothing"(world) {
     const promised = await fill(world, "SIGINT");
@@ -124,7 +134,7 @@ const chosen = {
 
   async "an accepted loss raises the alarm, and needs the flag once"(world) {
     await fill(world, "SIGKILL");
-    find(world, /^(db\/.*\.log|kek|journal-0)$/).forEach((file) => fs.rmSync(file));
+    find(world, /^(db\/.*\.log|kek|journal-0|reservations)$/).forEach((file) => fs.rmSync(file));
     await expectAlarm(world, await world.start(ACCEPT));
     const promised = await makeChanges(world);
     promised.depositedUsd += 10; // that of the first run was in a table
