@@ -1,6 +1,7 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/attempt/tests/fixture.h"
 #include "route/notify/question.h"
+#include "store/retention.h"
 
 struct client_twin client;
 struct upstream_twin upstreams[UPSTREAMS_MAX];
@@ -277,6 +278,11 @@ uint64_t store_oldest_start_ns(const struct store *store)
 {
 	(void)store;
 	return 0;
+}
+
+void store_trust_time(struct store *store, uint64_t wall_ns)
+{
+	(void)store, (void)wall_ns;
 }
 
 bool store_keeps_content(const struct store *store)
