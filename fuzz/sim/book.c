@@ -96,6 +96,7 @@ const char *call_kind_name(enum call_kind kind)
 		[CALL_RECEIPT] = "receipt",
 		[CALL_RECEIPTS] = "receipts",
 		[CALL_DEPOSIT] = "deposit",
+		[CALL_COSTLY_PATTERN] = "costly pattern",
 	};
 
 	assert(kind < CALL_KINDS);

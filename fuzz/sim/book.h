@@ -39,6 +39,7 @@ enum call_kind {
 	CALL_RECEIPTS,
 	CALL_PAGES_END, /* of those that are drawn */
 	CALL_DEPOSIT = CALL_PAGES_END,
+	CALL_COSTLY_PATTERN, /* a new key with one */
 	CALL_KINDS
 };
 

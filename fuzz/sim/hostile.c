@@ -68,7 +68,7 @@ static enum abuse draw_abuse(struct scenario *s)
 static enum call_kind draw_kind(struct scenario *s)
 {
 	static const enum call_kind bad[] = {CALL_BAD_JSON, CALL_UNKNOWN_PATH, CALL_WRONG_METHOD, CALL_UNKNOWN_MODEL,
-		CALL_NO_MESSAGES, CALL_TOO_LARGE, CALL_WRONG_TYPE, CALL_BAD_HTTP};
+		CALL_NO_MESSAGES, CALL_TOO_LARGE, CALL_WRONG_TYPE, CALL_BAD_HTTP, CALL_COSTLY_PATTERN};
 
 	if (!s->hostile.deposited) {
 		s->hostile.deposited = true;
@@ -94,9 +94,16 @@ struct call *hostile_add_call(struct scenario *s, unsigned client)
 	return call;
 }
 
+/* A pattern that is accepted would be compiled by a real thread, which no seed governs. */
 void hostile_write_admin_body(const struct call *call, struct bytes *json)
 {
-	bytes_print(json, "{\"amount_usd\":900,\"reference\":\"sim-%u\"}", call->id);
+	if (call->kind == CALL_COSTLY_PATTERN)
+		bytes_print(json,
+			"{\"name\":\"sim-%u\",\"workspace\":\"other\","
+			"\"guardrails\":{\"deny_patterns\":[\"ignore.{0,%u}instructions\"]}}",
+			call->id, 200 + call->id % 200);
+	else
+		bytes_print(json, "{\"amount_usd\":900,\"reference\":\"sim-%u\"}", call->id);
 }
 
 /* An oversized response has all the tokens that its request allows. */

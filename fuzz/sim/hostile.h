@@ -1,7 +1,7 @@
 /*
  * Seeds from HOSTILE_FROM on have a hostile workspace in a world where nothing else goes wrong. It asks for oversized
- * responses, leaves early, sends bad requests and provokes 500s. Each call of the other workspace has to be served by
- * its first attempt, and the hostile one has to pay what its providers bill.
+ * responses, leaves early, sends bad requests and costly patterns, and provokes 500s. Each call of the other workspace
+ * has to be served by its first attempt, and the hostile one has to pay what its providers bill.
  *
  * A provider bills the prompt and the whole output of every request that it has received, unless it answers 500. It
  * does so even if the gateway hangs up at once, as providers do that cannot cancel.

@@ -36,6 +36,7 @@ unsigned request_expected_status(enum call_kind kind)
 	case CALL_BAD_JSON:
 	case CALL_NO_MESSAGES:
 	case CALL_BAD_HTTP:
+	case CALL_COSTLY_PATTERN:
 		return 400;
 	case CALL_UNKNOWN_KEY:
 	case CALL_NO_KEY:
@@ -201,7 +202,7 @@ static void write_key(const struct call *call, struct bytes *bytes)
 			call->kind == CALL_NOT_ALLOWED ? KEY_OF_TWO : KEY_OF_ALL);
 }
 
-static void write_deposit(struct scenario *s, const struct call *call, struct bytes *bytes)
+static void write_admin_change(struct scenario *s, const struct call *call, struct bytes *bytes)
 {
 	struct bytes body = {0};
 
@@ -209,10 +210,14 @@ static void write_deposit(struct scenario *s, const struct call *call, struct by
 		hostile_write_admin_body(call, &body);
 	else
 		race_write_deposit(s, call, &body);
+	if (call->kind == CALL_COSTLY_PATTERN)
+		bytes_add(bytes, SLICE("POST /admin/keys"));
+	else
+		bytes_print(bytes, "POST /admin/workspaces/%s/deposits", call->of_other ? "other" : "default");
 	bytes_print(bytes,
-		"POST /admin/workspaces/%s/deposits HTTP/1.1\r\nHost: gate\r\nAuthorization: Bearer %s\r\n"
+		" HTTP/1.1\r\nHost: gate\r\nAuthorization: Bearer %s\r\n"
 		"Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-		call->of_other ? "other" : "default", MASTER_KEY, body.size);
+		MASTER_KEY, body.size);
 	bytes_add(bytes, bytes_slice(&body));
 	bytes_free(&body);
 }
@@ -222,8 +227,8 @@ void request_write(struct scenario *s, struct call *call, const char *about, boo
 	struct bytes body = {0};
 	bool chunked;
 
-	if (call->kind == CALL_DEPOSIT) {
-		write_deposit(s, call, bytes);
+	if (call->kind == CALL_DEPOSIT || call->kind == CALL_COSTLY_PATTERN) {
+		write_admin_change(s, call, bytes);
 		return;
 	}
 	if (call->kind >= CALL_REFUSED) {
