@@ -396,7 +396,7 @@ static enum call_step before_content(struct call *call, struct attempt *attempt)
 	struct limit_use use = {.undone = attempt->unwritten}; /* else a request */
 	struct attempt *other;
 
-	if (attempt_failure_is_billed(attempt)) {
+	if (unfinished_failure_is_charged(call, attempt)) {
 		unfinished_charge_earlier(call, attempt);
 		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
 	}

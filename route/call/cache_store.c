@@ -5,6 +5,7 @@
 #include "route/call/guard.h"
 #include "route/call/internal.h"
 #include "route/call/semantic.h"
+#include "route/call/unfinished.h"
 
 /* The vault's account of whoever has a share of its own. NULL data: nobody has, or memory is out. */
 static struct slice share_account(struct call *call)
@@ -75,7 +76,7 @@ static struct slice answer_of(struct call *call)
 static enum call_step land(struct call *call, enum flight_state state)
 {
 	cache_land(call, state, &call->cache->entry);
-	if (!call->cache->lingers)
+	if (!call->cache->lingers || unfinished_keeps_replay(call))
 		return CALL_NEXT;
 	call->request->status = STATUS_CLIENT_GONE;
 	call->outcome = OUTCOME_ABANDONED;

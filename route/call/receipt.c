@@ -10,6 +10,7 @@
 #include "route/call/output.h"
 #include "route/call/recall.h"
 #include "route/call/shadow.h"
+#include "route/call/unfinished.h"
 #include "route/request/unpriced.h"
 
 #include <assert.h>
@@ -40,7 +41,7 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
 	if (attempt->unwritten)
 		return flags | FAILED_UNWRITTEN;
-	if (attempt_failure_is_billed(attempt))
+	if (unfinished_failure_is_charged(call, attempt))
 		flags |= FAILED_BILLED;
 	return flags | (failure_is_final(failure) ? FAILED_FOR_GOOD : 0);
 }

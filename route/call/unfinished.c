@@ -37,6 +37,40 @@ void unfinished_charge_earlier(struct call *call, struct attempt *attempt)
 	call->bill.earlier = call->bill.total;
 }
 
+static bool is_only_presumed(const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	if (!attempt_may_be_billed(attempt) || attempt->failure.too_large || attempt->notes.items)
+		return false;
+	/* A stream's first event may count the prompt, which is no bill yet. */
+	return !usage->present ||
+	       (attempt->payload->stream && !usage->completion_tokens && attempt->failure.kind != FAILURE_BAD_ANSWER);
+}
+
+/* A receipt has one payer, and its free tokens are of one model: budget.c. */
+static bool charge_bars_fallback(const struct call *call, const struct candidate *failed)
+{
+	const struct allowance *allowance = bill_allowance(call, failed->model);
+
+	if (call->body.usage_wait || !call->limits.key.ask.price_count || !call_next_candidate(call))
+		return false;
+	for (unsigned i = call->attempts.next_candidate; i < call->plan.candidate_count; i++) {
+		const struct candidate *next = &call->plan.candidates[i];
+
+		if (price_is_hosted(call, next) != price_is_hosted(call, failed) ||
+			(allowance && !bill_allowance(call, next->model)))
+			return true;
+	}
+	return false;
+}
+
+bool unfinished_failure_is_charged(const struct call *call, const struct attempt *attempt)
+{
+	return attempt_failure_is_billed(attempt) &&
+	       !(is_only_presumed(attempt) && charge_bars_fallback(call, attempt->candidate));
+}
+
 /* ---- the wait ---- */
 
 /* It pins the request's head and body, which the attempt still reads. */
@@ -44,6 +78,7 @@ struct usage_wait {
 	struct list link; /* in shard->usage_waits */
 	struct timer timer;
 	struct call *call;
+	bool ended; /* the call needs the pin no longer */
 };
 
 /* By a timer, since either may free the call. */
@@ -54,8 +89,9 @@ static void end_wait(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
-	if (call->step == CALL_AWAIT) { /* the shard aborts */
-		call_interrupt(call, CALL_ABANDON);
+	if (!wait->ended) { /* the shard aborts; a call that has its usage ends by itself */
+		if (call->step == CALL_AWAIT)
+			call_interrupt(call, CALL_ABANDON);
 		return;
 	}
 	list_remove(&wait->link);
@@ -69,6 +105,7 @@ static void end_wait_soon(struct usage_wait *wait)
 
 void unfinished_end(struct call *call)
 {
+	call->body.usage_wait->ended = true;
 	end_wait_soon(call->body.usage_wait);
 }
 
@@ -102,7 +139,7 @@ static bool begin_wait(struct call *call)
 
 	if (!wait)
 		return false;
-	wait->call = call;
+	*wait = (struct usage_wait){.call = call};
 	list_init(&wait->link);
 	list_append(&call->shard->usage_waits, &wait->link);
 	timer_init(&wait->timer, end_wait);
@@ -129,9 +166,14 @@ bool unfinished_await_usage(struct call *call)
 	return true;
 }
 
+bool unfinished_keeps_replay(const struct call *call)
+{
+	return call->body.usage_wait && call->idempotency && !call->payload.stream;
+}
+
 enum call_step unfinished_take_usage(struct call *call)
 {
-	if (call->cache)
+	if (call->cache || unfinished_keeps_replay(call))
 		return CALL_NEXT;
 	bill_charge(call, call->attempts.latest);
 	return CALL_ABANDON;

@@ -89,6 +89,27 @@ SPEC(keep_replay_keeps_the_answer_for_a_client_that_left)
 	assert_answer(200, "Hello");
 }
 
+SPEC(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage)
+{
+	post(CHAT_PATH, "rich", IDEMPOTENT, CHAT("solo"));
+	if (storage.sealed)
+		storage_replies(0);
+	owner_replies();
+	provider_head(0, 200, "application/json");
+	client_close();
+	provider_sends(0, ANSWER("Hello"));
+	provider_ends(0);
+	assert_waits(CALL_KEEP_REPLAY);
+	call_shard_abort(&calls);
+	advance_ms(1);
+	calls.aborting = false;
+	assert_int_equal(client.pins, 1);
+	storage_replies(0);
+	advance_ms(1);
+	assert_int_equal(client.pins, 0);
+	assert_int_equal(storage.receipt_count, 1);
+}
+
 SPEC(receipt_holds_the_answer_until_it_is_durable)
 {
 	storage.syncs = true;
@@ -155,6 +176,7 @@ int ending_tests(void)
 		TEST(keep_turn_may_fail_after_the_client_left),
 		TEST(keep_replay_sends_what_it_could_not_keep_and_frees_the_key),
 		TEST(keep_replay_keeps_the_answer_for_a_client_that_left),
+		TEST(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage),
 		TEST(receipt_holds_the_answer_until_it_is_durable),
 		TEST(receipt_does_not_hold_a_refusal),
 		TEST(answer_completes_neither_a_stream_nor_sound_without_a_receipt),

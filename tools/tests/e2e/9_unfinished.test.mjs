@@ -28,6 +28,8 @@ models:
   - { id: batched, provider: gemini, upstream_model: gemini-embedding-001, ${PRICE} }
   - { id: claude, provider: claude, upstream_model: up, ${PRICE} }
   - { id: hasty, provider: hasty, upstream_model: up, ${PRICE} }
+  - { id: hasty-own, provider: hasty, upstream_model: own, fallback: [hosted], ${PRICE} }
+  - { id: hasty-hosted, provider: hasty, upstream_model: late, hosted: true, fallback: [spare], ${PRICE} }
   - { id: closed, provider: closed, upstream_model: up, ${PRICE} }
 workspaces: [{ id: default }, { id: other }]
 keys:
@@ -72,11 +74,11 @@ async function ask(world, target, body, key = KEY) {
 
 // Sends a call, and leaves once the provider has its request number `nth`. Returns when the gateway has seen that, with the
 // provider's open response; or with none, if the gateway answered first.
-async function leave(world, target, body, key, { nth = 1, before = null } = {}) {
+async function leave(world, target, body, key, { nth = 1, before = null, header = "" } = {}) {
   const tag = newTag(), json = JSON.stringify(body), { promise, resolve } = Promise.withResolvers();
   await world.answer((call, response) => (world.calls.length < nth ? before(call) : (resolve(response), response)));
   const socket = net.connect(world.port, "127.0.0.1");
-  socket.write(`POST ${target} HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer ${key}\r\nX-Gateway-Tags: ${tag}\r\n` +
+  socket.write(`POST ${target} HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer ${key}\r\nX-Gateway-Tags: ${tag}\r\n${header}` +
     `Content-Type: application/json\r\nContent-Length: ${json.length}\r\n\r\n${json}`);
   socket.once("data", () => resolve(null));
   const response = await promise;
@@ -138,6 +140,18 @@ const leaving = {
     assert.deepEqual([(await ask(world, CHAT, body, keyOf("cached"))).status, world.calls.length], [200, 0]);
   },
 
+  "its response is replayed to a retry with its Idempotency-Key": async (world) => {
+    for (const key of [keyOf("rich"), keyOf("cached")]) {
+      const body = { model: "alone", temperature: 0, ...TEXT_APIS[CHAT] };
+      const left = await leave(world, CHAT, body, key, { header: "Idempotency-Key: once\r\n" });
+      finish(left.response, completion("Hello"));
+      assert.equal((await left.receipt()).usd, 0.00108);
+      await world.answer();
+      const retry = await world.ask(CHAT, body, { key, headers: { "idempotency-key": "once" } });
+      assert.deepEqual([retry.status, retry.headers["idempotent-replayed"], world.calls.length], [200, "true", 0]);
+    }
+  },
+
   "a hosted stream is read to its end": async (world) => {
     assert.ok((await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).status < 300);
     const left = await leave(world, CHAT, { model: "hosted", stream: true, ...TEXT_APIS[CHAT] }, KEY);
@@ -165,6 +179,15 @@ const leaving = {
       const late = await ask(world, CHAT, { model: "hasty", messages, stream }), unsent = await ask(world, CHAT, { model: "closed", messages, stream });
       assert.deepEqual([late.status, late.receipt.estimated, Math.round(late.receipt.usd * 1e3)], [504, true, 1]);
       assert.deepEqual([unsent.status, unsent.receipt.usd], [502, 0]);
+    }
+  },
+
+  "a timeout does not bar a fallback that has another payer": async (world) => {
+    assert.ok((await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 1, reference: "second" })).status < 300);
+    for (const model of ["hasty-own", "hasty-hosted"]) {
+      await world.answer((_, response) => (world.calls.length === 1 ? response : [200, completion("Hello")]));
+      const { status, receipt } = await ask(world, CHAT, { model, ...TEXT_APIS[CHAT] }, keyOf("rich"));
+      assert.deepEqual([model, status, receipt.usd], [model, 200, 0.00108]);
     }
   },
 
