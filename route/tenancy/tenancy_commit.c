@@ -125,7 +125,8 @@ static void spread(struct tenancy *tenancy)
 		tenancy->base = change->base;
 		change->base = old_base;
 	}
-	if (change->base || change->job || change->kind == TENANT_WORKSPACE)
+	/* It visits every workspace. Indexes that have the same workspaces share that trie. */
+	if (tenancy->config->tenants->by_id[TENANT_WORKSPACE].root != old->tenants->by_id[TENANT_WORKSPACE].root)
 		tenancy_retention_learn(tenancy, false);
 	tenancy->spreading = tenancy->shard_count;
 	for (unsigned i = 0; i < tenancy->shard_count; i++) {
