@@ -58,6 +58,18 @@ static int64_t total_nusd_of(const struct store *store, const struct limit_entry
 	return store_total_nusd(store, COUNTER_WORKSPACE, slice_of_string(limit_entry_workspace(entry)), SLICE(""));
 }
 
+/*
+ * In a cluster, a call may attach an empty account before it is recounted. The escrow then counts the node's earlier
+ * spend from its own record, so the meter must not count it again.
+ */
+static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day)
+{
+	const struct escrow_share *share =
+		meter->shares ? &meter->shares[2 * window + (budget_period(window, day) & 1)] : NULL;
+
+	return share && share->first_day == budget_first_day(window, day) ? MAX(share->offset, 0) : 0;
+}
+
 /* False: calls are under way, so it may still be too low. */
 static bool recount(struct limit_binding *b, const struct limit_table *table, const struct limit_entry *entry)
 {
@@ -68,9 +80,11 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, co
 
 	b->key = &anybody;
 	b->workspace = limit_subject_of(table, &anybody)->workspace;
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		raised |= budget_catch_up(meter, window, day,
-			limit_spend_nusd(b, entry->budget_place, meter->id, budget_first_day(window, day), day));
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		int64_t nusd = limit_spend_nusd(b, entry->budget_place, meter->id, budget_first_day(window, day), day);
+
+		raised |= budget_catch_up(meter, window, day, nusd - counted_by_escrow_nusd(meter, window, day));
+	}
 	b->key = NULL;
 	if (raised && b->book->cluster && b->workspace)
 		limit_notify_spend(b, meter, entry->budget_place, day);

@@ -33,7 +33,7 @@ struct escrow_share { /* zeroed: nothing may be spent */
 	_Atomic int64_t elsewhere;      /* what the cluster has spent beyond this node's meter, at least */
 	_Atomic int64_t lost;           /* the part of the cluster's spend that crashes left without a receipt */
 	_Atomic int64_t used_elsewhere; /* the part of `elsewhere` that has receipts */
-	int64_t offset;                 /* what this node's record counts beyond its meter */
+	_Atomic int64_t offset;         /* what this node's record counts beyond its meter */
 };
 
 /* This node's own count of an account (route/money), and its share. */

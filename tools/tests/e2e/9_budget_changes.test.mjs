@@ -140,6 +140,25 @@ const inCluster = {
       }
     }).finally(clock.close);
   },
+
+  async "a call right after the clock was set back does not make the day's spend count twice"({ build }) {
+    const clock = ownClock(), setDay = (day) => clock.set(Math.round((Date.UTC(2031, 2, 10 + day, 12) - Date.now()) / 1000));
+    setDay(0);
+    await withMoney(build, { nodes: 1, env: clock.env }, async ({ nodes: [node] }) => {
+      const key = await clusterKey(node, { budget: { daily_usd: 1 } });
+      const budget = async () => (await node.admin("GET", "/admin/budgets")).body.data[0];
+      for (let i = 0; i < 10; i++) await served(node, key.secret, 800);
+      setDay(2);
+      await until("the node is in that day", async () => (await budget()).starts_at.startsWith("2031-03-12"));
+      await eventually(async () => (await call(node, key.secret, 100)).ok, "a call on the wrong day");
+      setDay(0);
+      let tokens = 8000;
+      for (const end = Date.now() + 2000; Date.now() < end;) tokens += (await call(node, key.secret, 1)).ok; // across the recount
+      await until("the day's spend is back", async () => (await budget()).spent_usd > 0.05);
+      const { spent_usd } = await budget();
+      assert.ok(Math.round(spent_usd * 1e5) <= tokens, `${tokens} tokens count as ${spent_usd} USD`);
+    }).finally(clock.close);
+  },
 };
 
 export const suites = [
