@@ -145,7 +145,8 @@ const leaving = {
       const body = { model: "alone", temperature: 0, ...TEXT_APIS[CHAT] };
       const left = await leave(world, CHAT, body, key, { header: "Idempotency-Key: once\r\n" });
       finish(left.response, completion("Hello"));
-      assert.equal((await left.receipt()).usd, 0.00108);
+      const receipt = await left.receipt();
+      assert.deepEqual([receipt.status, receipt.usd], [200, 0.00108]);
       await world.answer();
       const retry = await world.ask(CHAT, body, { key, headers: { "idempotency-key": "once" } });
       assert.deepEqual([retry.status, retry.headers["idempotent-replayed"], world.calls.length], [200, "true", 0]);
