@@ -106,14 +106,22 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 	return NULL;
 }
 
+/* Each sign has a g, which is rare in an event. One search for that letter costs far less than one for each sign. */
 bool thoughts_may_be_in(struct slice json)
 {
-	static const struct slice signs[] = {SLICE_INIT("thinking"), SLICE_INIT("signature"),
-		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("reasoning.text")};
+	static const struct {
+		struct slice before_g, after_g;
+	} signs[] = {{SLICE_INIT("thinkin"), SLICE_INIT("")}, {SLICE_INIT("si"), SLICE_INIT("nature")},
+		{SLICE_INIT("\"reasonin"), SLICE_INIT("_content\"")}, {SLICE_INIT("reasonin"), SLICE_INIT(".text")}};
+	struct slice rest = json;
 
-	for (size_t i = 0; json.size && i < sizeof(signs) / sizeof(signs[0]); i++)
-		if (memmem(json.data, json.size, signs[i].data, signs[i].size))
-			return true;
+	for (slice_cut(&rest, 'g'); rest.data; slice_cut(&rest, 'g')) {
+		struct slice before = slice_of(json.data, json.size - rest.size - 1);
+
+		for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+			if (slice_ends_with(before, signs[i].before_g) && slice_starts_with(rest, signs[i].after_g))
+				return true;
+	}
 	return false;
 }
 
