@@ -113,8 +113,9 @@ links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 ifeq ($(CONFIG_SANITIZE),y)
 common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
 links += -fsanitize=address,undefined
-# clang keeps this check's runtime for programs that are linked as C++.
+# clang keeps the runtime of these checks for programs that are linked as C++.
 common += $(if $(findstring clang,$(CC)),-fno-sanitize=vptr)
+cc_only := $(if $(findstring clang,$(CC)),-fno-sanitize=function)
 else ifeq ($(CONFIG_SANITIZE_THREADS),y)
 common += -O1 -fsanitize=thread
 else
@@ -129,7 +130,7 @@ links += -flto=auto -O3
 endif
 
 c_flags := -std=c17 $(warnings_c) $(defines) $(common) $(includes) -include $(autoconf_h) $(CFLAGS)
-cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(includes) -include $(autoconf_h) $(CXXFLAGS)
+cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(cc_only) $(includes) -include $(autoconf_h) $(CXXFLAGS)
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
