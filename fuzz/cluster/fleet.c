@@ -10,9 +10,16 @@ static void configure(struct machine *machine, struct bytes *yaml)
 	bytes_add(yaml, SLICE("keys: [{ name: fleet, secret: " KEY " }]\n"));
 }
 
+/* Pauses and crashes in a row can keep a started node from catching up. docs/cluster-admin.md gives it 10 s. */
+static bool waited_out_a_start(const struct ask *call)
+{
+	return call->status == 503 && sim_now_ns(call->machine->world->sim) - call->sent_ns >= 10 * NS_PER_S &&
+	       memmem(call->body.data, call->body.size, "cluster_stale", strlen("cluster_stale"));
+}
+
 static void on_answer(struct ask *call)
 {
-	if (call->status && call->status != 200 && call->machine->state == MACHINE_UP)
+	if (call->status && call->status != 200 && call->machine->state == MACHINE_UP && !waited_out_a_start(call))
 		broken(call->machine->world->sim, "a call without limits is served", "%s answered %u %.*s",
 			call->machine->name, call->status, (int)call->body.size, call->body.data);
 }
