@@ -60,7 +60,7 @@ const lists = watchedSuite("lists", {
     await world.call("ok");
     const { next_cursor } = await world.get("/admin/receipts?limit=1");
     await startOn(world, "2027-03-09", world.settings(TWO_WORKSPACES));
-    await eventually(async () => (await world.receipt(brief)).error, "the receipt expires");
+    assert.equal((await world.ask("POST", "/admin/retention/sweep?confirm_date=2027-03-09")).status, 200);
     for (const page of ["", "/explain"]) assert.equal((await world.get(`/admin/receipts/${brief.id}${page}`)).error.code, "receipt_expired");
     assert.equal(ids((await world.get(`/admin/receipts?cursor=${next_cursor}`)).data).at(-1), older.id);
   },

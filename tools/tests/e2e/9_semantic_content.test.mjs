@@ -76,6 +76,7 @@ const tests = {
     await Promise.all([world.ask(ASKED, {}, old), world.ask("Count to ten", {}, old), embed(old)]);
     await world.admin("DELETE", `/admin/keys/${old.id}`);
     assert.equal((await world.admin("DELETE", "/admin/workspaces/reused")).error, undefined);
+    await world.admin("POST", "/admin/workspaces?force=true", { id: "reused" });
     const next = await tenant(world, "reused");
     assert.deepEqual([await matches(world, next, ASKED), await world.status(REWORDED, {}, next), await world.status("Count to ten", {}, next), await embed(next)],
       [[], "miss", "miss", "miss"]);

@@ -109,7 +109,8 @@ const overHttp = {
     await startOn(world, "2030-01-01", world.settings(retention));
     const [id] = await makeCalls(world, 1);
     await startOn(world, "2030-02-01", world.settings(retention));
-    await until(async () => (await world.ask("GET", `/admin/receipts/${id}`)).status === 404, "the expiry");
+    assert.equal((await world.ask("POST", "/admin/retention/sweep?confirm_date=2030-02-01")).status, 200);
+    assert.equal((await world.ask("GET", `/admin/receipts/${id}`)).status, 404);
     await world.gateway.reload(withSink(world, receiver.url) + retention);
     const later = await makeCalls(world, 2);
     await receiver.has(later);

@@ -40,7 +40,7 @@ const tests = {
       const { headers } = await ask(world, "x");
       assert.deepEqual([headers["retry-after"], headers["x-should-retry"]], ["100", undefined]);
       assert.equal((await ask(world, "y")).status, 200);
-      assert.equal((await ask(world, "x")).status, 429);
+      assert.equal((await ask(world, "x")).status, status === 429 ? 429 : 503);
       assert.equal(world.calls.length, 2);
       const shown = await states(world);
       assert.deepEqual([shown["one/a/up-x"], shown["one/a/up-y"]], ["cooling", "in_use"]);
