@@ -13,8 +13,9 @@ struct question {
 
 static struct catalog_viewer viewer_of(const struct request *request, const struct key_settings *key)
 {
-	return (struct catalog_viewer){
-		key, tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace))};
+	return (struct catalog_viewer){key,
+		tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace)),
+		&request->settings->routing.more};
 }
 
 static void print_text(const char *opening, const char *value, struct text *json)

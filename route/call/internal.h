@@ -31,7 +31,8 @@ static inline bool call_may_use(const struct call *call, const struct model_sett
 {
 	const struct request *request = call->request;
 
-	return lists_allow_model(request->snapshot->catalog, request->workspace, request->key, model);
+	return lists_allow_model(
+		request->snapshot->catalog, &request->settings->routing.more, request->workspace, request->key, model);
 }
 
 static inline uint32_t call_day(const struct call *call)

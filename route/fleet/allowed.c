@@ -72,14 +72,12 @@ bool key_allows_model(const struct catalog *catalog, const struct key_settings *
 	return preferences_allow_model(catalog, &key->routing, model) && allows(catalog, &key->models, model);
 }
 
-bool lists_allow_model(const struct catalog *catalog, const struct workspace_settings *workspace,
-	const struct key_settings *key, const struct model_settings *model)
+bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model)
 {
-	const struct routing_features *routing = &catalog_settings(catalog)->routing.more;
-
 	return (!key || key_allows_model(catalog, key, model)) &&
 	       (!workspace || preferences_allow_model(catalog, &workspace->routing, model)) &&
-	       passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model);
+	       (!routing || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model));
 }
 
 bool list_entry_is_idle(const struct catalog *catalog, const char *entry)

@@ -11,9 +11,12 @@ bool key_allows_model(
 	const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
 bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
 
-/* By the lists of the key (NULL: none), its workspace and the gateway. Here and below, `workspace` may be NULL. */
-bool lists_allow_model(const struct catalog *catalog, const struct workspace_settings *workspace,
-	const struct key_settings *key, const struct model_settings *model);
+/*
+ * By the lists of the gateway, the workspace and the key; NULL has none. `routing` is that of the settings in force,
+ * since a catalog outlives changes through the admin API. Below too, `workspace` may be NULL.
+ */
+bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model);
 
 /* Whether an entry of such a list matches no model, which is probably a typing error. */
 bool list_entry_is_idle(const struct catalog *catalog, const char *entry);

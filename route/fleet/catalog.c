@@ -392,7 +392,7 @@ void catalog_print_model(const struct catalog *catalog, const struct model_setti
 
 bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, const struct model_settings *model)
 {
-	return lists_allow_model(catalog, viewer.workspace, viewer.key, model);
+	return lists_allow_model(catalog, viewer.routing, viewer.workspace, viewer.key, model);
 }
 
 void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,

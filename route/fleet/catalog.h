@@ -37,6 +37,7 @@ bool catalog_suggest(const struct catalog *catalog, struct slice name, struct te
 struct catalog_viewer {
 	const struct key_settings *key;
 	const struct workspace_settings *workspace;
+	const struct routing_features *routing; /* in force */
 };
 
 /*

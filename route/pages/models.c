@@ -16,7 +16,7 @@ static bool is_anthropic(const struct request *request)
 
 static struct catalog_viewer viewer_of(const struct request *request)
 {
-	return (struct catalog_viewer){request->key, request->workspace};
+	return (struct catalog_viewer){request->key, request->workspace, &request->settings->routing.more};
 }
 
 static bool is_shown(const struct request *request, const struct model_settings *model)

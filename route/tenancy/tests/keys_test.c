@@ -194,7 +194,8 @@ static void test_routing(void **state)
 		struct catalog *catalog = catalog_make(&settings);
 
 		assert_non_null(catalog);
-		assert_int_equal(lists_allow_model(catalog, NULL, NULL, &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
+		assert_int_equal(lists_allow_model(catalog, &settings.routing.more, NULL, NULL,
+			 &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
 		catalog_free(catalog);
 		assert_int_equal(routing_allows_provider(&settings, rows[i].name), rows[i].provider);
 	}

@@ -1,7 +1,7 @@
 // Routing that changes while the gateway runs: each change is in force on every shard before its answer, outlives a kill and a reload,
 // and leaves alone what the configuration file says.
 import assert from "node:assert/strict";
-import { PATIENT, chat, post, startGateway } from "./harness.mjs";
+import { KEY, PATIENT, chat, post, startGateway } from "./harness.mjs";
 import { admin, openToRestart } from "./9_tenancy.test.mjs";
 
 const ROUTING = `routing: { ${PATIENT}, baseline_model: test/mock }\n`;
@@ -41,6 +41,8 @@ const tests = {
       const refused = await ask(world, chat("test/mock"));
       assert.equal(refused.length, 1);
       assert.match(refused[0], /^4/);
+      const listed = await (await fetch(`${world.base}/v1/models`, { headers: { authorization: `Bearer ${KEY}` } })).json();
+      assert.ok(listed.data.length && !listed.data.some(({ id }) => id === "test/mock"));
       assert.deepEqual(await ask(world, unnamed), ["test/unpriced"], "the other one stays");
     }
     await patched(world, { default_model: null, blocked_models: null });
