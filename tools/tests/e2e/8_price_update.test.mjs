@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
-import { KEY, MASTER_KEY, chat, openWorld, post, run, startGateway } from "./harness.mjs";
+import { KEY, MASTER_KEY, chat, openWorld, eventually, post, run, startGateway } from "./harness.mjs";
 
 const model = (id, input, more = {}) => ({ id, match: { equals: id }, prices: { input_mtok: input, output_mtok: input }, ...more });
 const providers = (input) => [
@@ -107,7 +107,7 @@ const tests = {
       assert.match((await response.json()).error.message, /text:/);
     }
     assert.equal(fs.readFileSync(stored(world), "utf8"), before);
-    assert.deepEqual(fs.readdirSync(path.dirname(stored(world))).filter((name) => name.includes("draft")), []);
+    await eventually(() => !fs.readdirSync(path.dirname(stored(world))).some((name) => name.includes("draft")), "the draft is removed");
     assert.equal(await inputOf(world, "openai/gpt-4o-mini"), 5);
   },
 
