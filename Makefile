@@ -1,6 +1,6 @@
 # tollgate's build: one make over all folders. Each folder's Build.mk says what it contains; `make help` says what there is
 # to make. What is built goes below B, with its configuration; libraries built from source go to DEPS. This file compiles and
-# links. tools/tasks.mk runs and checks, and tools/package/package.mk installs and packs.
+# links. tools/build/tasks.mk runs and checks, and tools/dist/package/package.mk installs and packs.
 
 B ?= build
 DEPS ?= build/deps
@@ -28,7 +28,7 @@ Q := @
 say = @printf '  %-8s%s\n' $1 $(patsubst $B/%,%,$2);
 endif
 
-include tools/setup/versions.mk
+include tools/build/setup/versions.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
@@ -45,7 +45,7 @@ all:
 config := $B/.config
 auto_conf := $B/include/config/auto.conf
 autoconf_h := $B/include/generated/autoconf.h
-kconfig := tools/kconfig/kconfig
+kconfig := tools/build/kconfig/kconfig
 kconfig_files := Kconfig $(wildcard */Kconfig)
 
 ifneq ($(building),)
@@ -58,10 +58,10 @@ $(auto_conf): $(kconfig_files) $(wildcard $(config)) $(kconfig) | $B/packages
 	$(Q)touch $@ $(autoconf_h)
 
 defconfig: $B/packages
-	$(Q)$(kconfig) $B use tools/kconfig/default_defconfig
+	$(Q)$(kconfig) $B use tools/build/kconfig/default_defconfig
 
 %_defconfig: $B/packages
-	$(Q)$(kconfig) $B use tools/kconfig/$@
+	$(Q)$(kconfig) $B use tools/build/kconfig/$@
 
 menuconfig olddefconfig: $B/packages
 	$(Q)$(kconfig) $B $@
@@ -76,26 +76,26 @@ wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
 # Our objects wait only for the libraries' headers, so wolfSSL is compiled beside them.
 fetched := $(liburing)/recipe $(wolfssl)/recipe
 libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
-wolfssl_options := tools/setup/wolfssl_options.h
+wolfssl_options := tools/build/setup/wolfssl_options.h
 
 # What a plain build needs is only looked at, never installed.
-$B/packages: tools/setup/packages tools/setup/versions.mk $(wildcard /var/lib/dpkg/status)
-	$(Q)tools/setup/packages check build
+$B/packages: tools/build/setup/packages tools/build/setup/versions.mk $(wildcard /var/lib/dpkg/status)
+	$(Q)tools/build/setup/packages check build
 	$(Q)mkdir -p $B && touch $@
 
 check-packages:
-	$(Q)tools/setup/packages check build
+	$(Q)tools/build/setup/packages check build
 
-$(fetched) &: tools/setup/dependencies tools/setup/versions.mk tools/setup/wolfssl.mk $(wildcard tools/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
-	$(Q)tools/setup/dependencies $(DEPS)
+$(fetched) &: tools/build/setup/dependencies tools/build/setup/versions.mk tools/build/setup/wolfssl.mk $(wildcard tools/build/setup/wolfssl/*.patch) $(wolfssl_options) | $B/packages
+	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
 
 $(wolfssl)/lib/libwolfssl.a: $(wolfssl)/recipe
-	$(call say,BUILD,$@) flock $(wolfssl) $(MAKE) $(if $Q,-s) -C $(wolfssl) -f $(CURDIR)/tools/setup/wolfssl.mk
+	$(call say,BUILD,$@) flock $(wolfssl) $(MAKE) $(if $Q,-s) -C $(wolfssl) -f $(CURDIR)/tools/build/setup/wolfssl.mk
 	$(Q)touch -c $@
 
-$B/embedder.table: tools/embedder/fetch
-	$(Q)tools/embedder/fetch $B
+$B/embedder.table: tools/build/embedder/fetch
+	$(Q)tools/build/embedder/fetch $B
 	$(Q)touch $@
 
 # ---- flags ------------------------------------------------------------------------------------------------------------
@@ -150,8 +150,8 @@ endif
 
 # ---- what the folders contain -----------------------------------------------------------------------------------------
 
-# Whatever folder has a Build.mk, down to the second level.
-rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk))
+# Whatever folder has a Build.mk, down to the third level.
+rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk */*/*/Build.mk))
 
 programs := tollgate mockllm loadgen lookup micro train reference pairs pii backfill
 objs :=
@@ -199,7 +199,7 @@ all_objs := $(sort $(objs) $(extra_objs) $(sim_objs) $(instructions_objs) $(fuzz
 all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 
 # The dependency on the whole configuration becomes one on the options that the file and its headers name.
-option_deps = $(Q)tools/kconfig/option_deps $B $@ $(@:.o=.d)
+option_deps = $(Q)tools/build/kconfig/option_deps $B $@ $(@:.o=.d)
 
 # A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
 $B/%.o: %.c $B/flags $(wolfssl)/recipe | $(auto_conf) $(fetched)
@@ -207,7 +207,7 @@ $B/%.o: %.c $B/flags $(wolfssl)/recipe | $(auto_conf) $(fetched)
 	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
-$B/tools/cli_features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
+$B/tools/tollgate/commands/features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
 
 $B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 	$(call say,CXX,$@) mkdir -p $(@D)
@@ -274,8 +274,8 @@ $(fuzz_programs): %: %.o $(fuzzed_library) $(libraries) $(if $(FUZZER),,$B/fuzz/
 
 -include $(all_objs:.o=.d)
 
-include tools/tasks.mk
-include tools/package/package.mk
+include tools/build/tasks.mk
+include tools/dist/package/package.mk
 
 # One entry an object, by what would compile it.
 compile_commands.json: $(auto_conf)
@@ -294,6 +294,6 @@ distclean: clean
 	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $B/embedder.* $(DEPS)
 
 help:
-	@sed 's/^/  /' tools/setup/help.txt
+	@sed 's/^/  /' tools/build/setup/help.txt
 
 .PHONY: all check-packages menuconfig defconfig olddefconfig savedefconfig plants clean distclean help compile_commands.json

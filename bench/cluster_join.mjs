@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { withCluster } from "../tools/tests/e2e/cluster_world.mjs";
-import { MASTER_KEY } from "../tools/tests/e2e/harness.mjs";
+import { withCluster } from "../tools/tests/e2e/support/cluster_world.mjs";
+import { MASTER_KEY } from "../tools/tests/e2e/support/harness.mjs";
 
 const TICKS_A_SECOND = 100;
 const [build, ...counts] = process.argv.slice(2);

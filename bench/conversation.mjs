@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { openWorld, post } from "../tools/tests/e2e/harness.mjs";
+import { openWorld, post } from "../tools/tests/e2e/support/harness.mjs";
 
 const TURNS = 1000, TURNS_A_LINE = 100;
 const world = await openWorld(path.resolve(process.argv[2]));

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MASTER_KEY } from "../tools/tests/e2e/harness.mjs";
-import { openWeek } from "../tools/tests/e2e/week.mjs";
+import { MASTER_KEY } from "../tools/tests/e2e/support/harness.mjs";
+import { openWeek } from "../tools/tests/e2e/support/week.mjs";
 
 const LIMIT_MS = 300, RUNS = 3, WATCH_S = 10;
 const [build, receipts = "10000000"] = process.argv.slice(2);

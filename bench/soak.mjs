@@ -8,7 +8,7 @@ import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import path from "node:path";
-import { KEY, MASTER_KEY, chat, eventually, openWorld, run } from "../tools/tests/e2e/harness.mjs";
+import { KEY, MASTER_KEY, chat, eventually, openWorld, run } from "../tools/tests/e2e/support/harness.mjs";
 import { metric, quiet, send } from "../tools/tests/faults/world.mjs";
 
 const MB = 1e6, CLIENTS = 32, PAUSE_MS = 100, KEPT_QUOTA_MB = 64;

@@ -1,8 +1,8 @@
 // The processor time of a replay of a week of mixed traffic: node bench/what_if.mjs BUILD [RECEIPTS]
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { admin, mixedConfiguration, sendMixedTraffic } from "../tools/tests/e2e/mixed_traffic.mjs";
-import { openWeek } from "../tools/tests/e2e/week.mjs";
+import { admin, mixedConfiguration, sendMixedTraffic } from "../tools/tests/e2e/support/mixed_traffic.mjs";
+import { openWeek } from "../tools/tests/e2e/support/week.mjs";
 
 const [build, receipts = 1000000] = process.argv.slice(2);
 const TICKS_PER_S = 100;

@@ -1,9 +1,7 @@
-obj-y += glob.o arena.o arena_text.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o heap.o large.o log.o
-obj-y += log_format.o mailbox.o metrics.o metrics_print.o nearest.o offload.o pool.o rand.o rand_system.o resolve.o resolve_known.o
-obj-y += ring_accept.o ring_buffers.o ring_close.o ring_features.o ring_listen.o ring_open.o ring_uring.o ring_wait.o schema.o
-obj-y += schema_print.o schema_value.o shard.o shard_thread.o tally.o text.o timer.o trie.o ulid.o zone.o
-test-y += ring_uring_test timer_test rand_test arena_test large_test pool_test mailbox_test text_test ulid_test
-test-y += metrics_test log_test resolve_test nearest_test config_tree_test schema_test ring_accept_test
-test-y += config_json_test ring_buffers_test ring_close_test zone_test arena_text_test slice_test spares_test trie_test
-obj-y += shard_pause.o tcp_options.o
-test-y += tcp_options_test ring_wait_test
+obj-y += arena.o arena_text.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o
+obj-y += glob.o heap.o large.o log.o log_format.o mailbox.o metrics.o metrics_print.o nearest.o offload.o pool.o rand.o
+obj-y += rand_system.o resolve.o resolve_known.o schema.o schema_print.o schema_value.o shard.o shard_pause.o shard_thread.o
+obj-y += tally.o tcp_options.o text.o timer.o trie.o ulid.o zone.o
+test-y += arena_test arena_text_test config_json_test config_tree_test large_test log_test mailbox_test metrics_test
+test-y += nearest_test pool_test rand_test resolve_test schema_test slice_test spares_test tcp_options_test text_test
+test-y += timer_test trie_test ulid_test zone_test

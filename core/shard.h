@@ -14,7 +14,7 @@
 #include "core/arena.h"
 #include "core/mailbox.h"
 #include "core/rand.h"
-#include "core/ring.h"
+#include "core/ring/ring.h"
 #include "core/timer.h"
 
 #include <pthread.h>

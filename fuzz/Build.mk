@@ -30,15 +30,15 @@ fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
-fuzzed_rooms := types facts dialects providers catalog settings cluster money escrow limits quota fleet tenancy auto semantic guardrails endpoints cache
+fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
+	content/guardrails content/cache
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
-$B/fuzz/cache_remote_fuzz: $B/route/kept/wire.o
-$B/fuzz/editor_fuzz: $B/tools/editor/secrets.o $B/tools/editor/diff.o
-$B/fuzz/genai_prices_fuzz: $(patsubst %,$B/tools/catalog/genai_%.o,match prices rates reader schedule)
-$B/fuzz/what_if_fuzz: $B/route/what_if/posted.o
-$B/fuzz/object_fuzz: $B/route/gather/part_message.o $B/route/gather/sum_row.o
+$B/fuzz/cache_remote_fuzz: $B/route/content/kept/wire.o
+$B/fuzz/editor_fuzz: $B/tools/tollgate/editor/secrets.o $B/tools/tollgate/editor/diff.o
+$B/fuzz/what_if_fuzz: $B/route/admin/what_if/posted.o
+$B/fuzz/object_fuzz: $B/route/admin/fanout/part_message.o $B/route/admin/fanout/sum_row.o
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
-$B/fuzz/http_answer_fuzz: $B/tools/http_answer.o
+$B/fuzz/http_answer_fuzz: $B/tools/tollgate/client/http_answer.o
 $B/fuzz/tls_session_fuzz: $B/tls/tests/authority.o
-$B/fuzz/traceparent_fuzz: $B/route/telemetry/trace_context.o
+$B/fuzz/traceparent_fuzz: $B/route/outputs/telemetry/trace_context.o

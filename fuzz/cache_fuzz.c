@@ -3,9 +3,9 @@
  * to a client of each dialect. An input is a digit that picks a dialect and a form, and then such a text.
  */
 #include "fuzz/document.h"
-#include "route/cache/key.h"
-#include "route/cache/playback.h"
-#include "route/cache/policy.h"
+#include "route/content/cache/key.h"
+#include "route/content/cache/playback.h"
+#include "route/content/cache/policy.h"
 
 enum { DIALECTS = 3, FORMS = 2 * DIALECTS, ARENA_BYTES = 16 << 20 };
 

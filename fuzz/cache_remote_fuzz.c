@@ -1,6 +1,6 @@
 /* Fuzzes a request to another node's cache: what is read from it must fit its bound and read back the same. */
 #include "fuzz/input.h"
-#include "route/cache/remote_message.h"
+#include "route/content/cache/remote_message.h"
 
 static void check_round_trip(const struct remote_head *head, const struct cache_key *key, struct slice entry)
 {

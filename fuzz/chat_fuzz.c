@@ -7,10 +7,10 @@
  * An input: a byte that chooses, a byte of choices, a seed of cuts, then the document.
  */
 #include "fuzz/document.h"
-#include "proto/anthropic/anthropic.h"
-#include "proto/fit/tests/fitted.h"
-#include "proto/json/json_arena.h"
-#include "proto/responses/responses.h"
+#include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/fit/tests/fitted.h"
+#include "proto/json/arena.h"
+#include "proto/llm/responses/responses.h"
 #include "proto/http/sse.h"
 
 enum { ARENA_BYTES = 1 << 23, OUT_BYTES = 1 << 18 };

@@ -1,8 +1,8 @@
 /* Fuzzes the hiding of secrets: a file comes back as it was or is refused, and its diff is empty only if none was
  * hidden. */
 #include "fuzz/input.h"
-#include "tools/editor/diff.h"
-#include "tools/editor/secrets.h"
+#include "tools/tollgate/editor/diff.h"
+#include "tools/tollgate/editor/secrets.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

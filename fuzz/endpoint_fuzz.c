@@ -6,7 +6,7 @@
  * An input: system prompt, user template, schema and call, each up to a NUL.
  */
 #include "fuzz/document.h"
-#include "route/endpoints/endpoint_request.h"
+#include "route/control/endpoints/endpoint_request.h"
 
 #include <errno.h>
 

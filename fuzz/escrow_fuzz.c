@@ -1,6 +1,6 @@
 /* Fuzzes the escrow's messages and records: what is read fits its writer's buffer, and reads the same again. */
 #include "fuzz/input.h"
-#include "route/escrow/formats.h"
+#include "route/metering/escrow/formats.h"
 
 static void check_message(uint8_t type, struct slice body)
 {

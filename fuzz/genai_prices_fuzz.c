@@ -5,8 +5,8 @@
  * An input: the document.
  */
 #include "fuzz/document.h"
-#include "route/settings/settings_catalog.h"
-#include "tools/catalog/genai_prices.h"
+#include "route/settings/catalog.h"
+#include "tools/tollgate/genai_prices/genai_prices.h"
 
 enum { YAML_BYTES = 1 << 16, UNUSED_BYTES = 512 /* so that it fills */, MEMORY_BYTES = 64 << 20 };
 

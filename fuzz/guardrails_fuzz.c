@@ -4,9 +4,9 @@
  */
 #include "fuzz/input.h"
 #include "proto/pii/stream.h"
-#include "route/guardrails/events.h"
-#include "route/guardrails/hook_texts.h"
-#include "route/guardrails/personal.h"
+#include "route/content/guardrails/events.h"
+#include "route/content/guardrails/hook_texts.h"
+#include "route/content/guardrails/personal.h"
 
 enum { INPUT_BYTES_MAX = 4096 };
 

@@ -5,8 +5,8 @@
  * An input: the response.
  */
 #include "fuzz/input.h"
-#include "proto/http/http_parser.h"
-#include "tools/http_get.h"
+#include "proto/http/parser.h"
+#include "tools/tollgate/client/http_get.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* Fuzzes the translation of LiteLLM files: it tells an error, or gives YAML with an origin for each line. */
 #include "fuzz/input.h"
-#include "tools/adapt/adapt.h"
+#include "tools/tollgate/litellm/adapt.h"
 
 #include <errno.h>
 

@@ -6,9 +6,9 @@
  * byte is also read as each message of a query, and as a row of sums.
  */
 #include "fuzz/input.h"
-#include "route/gather/part_message.h"
-#include "route/gather/sum_row.h"
-#include "route/tenancy/objects/object_row.h"
+#include "route/admin/fanout/part_message.h"
+#include "route/admin/fanout/sum_row.h"
+#include "route/control/tenancy/replication/object_row.h"
 
 static void check_objects(struct object_scratch *scratch, const char *name, struct slice first, struct slice second)
 {

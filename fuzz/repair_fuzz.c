@@ -3,8 +3,8 @@
  * that needs no more repair. An input is the document. chat_fuzz.c has the calls of streams.
  */
 #include "fuzz/document.h"
-#include "proto/repair/passing.h"
-#include "proto/repair/surrogates.h"
+#include "proto/llm/repair/passthrough.h"
+#include "proto/llm/repair/surrogates.h"
 
 enum { ARENA_BYTES = 1 << 22 };
 

@@ -1,7 +1,7 @@
 /* Fuzzes tokenizer and guards with two texts, separated by a NUL: each matches itself, and their order is no matter. */
 #include "fuzz/input.h"
-#include "route/semantic/guards.h"
-#include "route/semantic/tests/small_table.h"
+#include "route/content/semantic/vetoes.h"
+#include "route/content/semantic/tests/small_table.h"
 
 static bool read_text(const struct guards *guards, struct slice text, struct terms *terms)
 {

@@ -1,6 +1,6 @@
 /* Fuzzes the reader of `traceparent`: the ids of a header that it takes are printed as they came. */
 #include "fuzz/input.h"
-#include "route/telemetry/trace_context.h"
+#include "route/outputs/telemetry/trace_context.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

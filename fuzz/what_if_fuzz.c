@@ -3,8 +3,8 @@
  * facts, each kind that it is said to have is found.
  */
 #include "fuzz/input.h"
-#include "route/facts/facts.h"
-#include "route/what_if/what_if.h"
+#include "route/routing/facts/facts.h"
+#include "route/admin/what_if/what_if.h"
 
 static void count_complaint(void *context, unsigned line, unsigned column, const char *message)
 {

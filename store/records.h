@@ -12,18 +12,18 @@ enum record_table {
 	RECORDS_AUDIT = 'a',
 	RECORDS_CONNECTIONS = 'c',
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
-	RECORDS_RETENTION = 'e', /* route/tenancy/tenancy_retention.h */
-	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/sinks/sender.c */
-	RECORDS_OBJECTS = 'j',  /* route/tenancy/objects/stored_object.h */
+	RECORDS_RETENTION = 'e', /* route/control/tenancy/retention.h */
+	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/outputs/sinks/sender.c */
+	RECORDS_OBJECTS = 'j',  /* route/control/tenancy/replication/stored_object.h */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
 	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, as ids without a value */
-	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/tenancy/tenancy_watch.c */
+	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/control/tenancy/tenancy_watch.c */
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
 	RECORDS_TOKENS = 'o',
 	RECORDS_PROJECTS = 'p',
 	RECORDS_TEAMS = 't',
-	RECORDS_SECTIONS = 'u', /* route/tenancy/stored_section.h */
+	RECORDS_SECTIONS = 'u', /* route/control/tenancy/stored_section.h */
 	RECORDS_WORKSPACES = 'w',
 	RECORDS_OVERRIDES = 'x', /* of what the configuration declares */
 };

@@ -3,7 +3,7 @@
 // usage: node renewal.mjs BUILD RELEASE_BUILD [CALLS_A_STEP=1000]
 import assert from "node:assert/strict";
 import path from "node:path";
-import { renewUnderLoad } from "../../tools/tests/e2e/cluster_renewal.mjs";
+import { renewUnderLoad } from "../../tools/tests/e2e/support/cluster_renewal.mjs";
 
 const [build, release, callsAStep = 1000] = process.argv.slice(2);
 assert.ok(release, "usage: node renewal.mjs BUILD RELEASE_BUILD [CALLS_A_STEP]");

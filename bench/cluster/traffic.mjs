@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import http from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CHAT, call } from "../../tools/tests/e2e/generations.mjs";
-import { chatAnswer } from "../../tools/tests/e2e/own_provider.mjs";
+import { CHAT, call } from "../../tools/tests/e2e/support/generations.mjs";
+import { chatAnswer } from "../../tools/tests/e2e/support/own_provider.mjs";
 
 export const CALLS_A_USD = 1000;
 const TOKENS = 10;

@@ -4,8 +4,8 @@
  */
 #include "bench/micro/micro.h"
 
-#include "proto/chat/chat.h"
-#include "proto/fit/tests/fitted.h"
+#include "proto/llm/chat/chat.h"
+#include "proto/llm/fit/tests/fitted.h"
 
 enum { REQUEST_KB = 20, DOCUMENT_MAX_BYTES = 1 << 20, OUT_BYTES = 1 << 16, POOL_KEPT = 8, ARENA_BYTES = 1 << 22 };
 

@@ -1,7 +1,7 @@
 /* A call to plan again and again: see planner.h. */
 #include "bench/micro/planner.h"
 
-#include "route/request/authenticate.h"
+#include "route/serve/request/authenticate.h"
 
 #include "bench/micro/micro.h"
 

@@ -2,7 +2,7 @@
 #include "bench/pairs/speed.h"
 #include "core/buffer.h"
 #include "proto/json/json.h"
-#include "route/semantic/index.h"
+#include "route/content/semantic/index.h"
 
 #include <err.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 // usage: tools/tests/node bench/pairs/miss_cost.mjs BUILD [CLIENTS]
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { openWorld, post } from "../../tools/tests/e2e/harness.mjs";
+import { openWorld, post } from "../../tools/tests/e2e/support/harness.mjs";
 
 const [build, clients = 1] = process.argv.slice(2);
 const ROUNDS = 9, CALLS = 400;

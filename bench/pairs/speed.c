@@ -1,7 +1,7 @@
 /* All texts go into one context, in turn, and are repeated where there are too few. */
 #include "bench/pairs/speed.h"
 
-#include "route/semantic/index.h"
+#include "route/content/semantic/index.h"
 
 #include <err.h>
 #include <stdio.h>

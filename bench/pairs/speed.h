@@ -2,7 +2,7 @@
 #ifndef BENCH_PAIRS_SPEED_H
 #define BENCH_PAIRS_SPEED_H
 
-#include "route/semantic/guards.h"
+#include "route/content/semantic/vetoes.h"
 
 void speed_print(const struct guards *guards, char *const *texts, size_t count);
 

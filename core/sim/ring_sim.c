@@ -4,7 +4,7 @@
  */
 #include "core/sim/ring_sim.h"
 
-#include "core/ring_datagram.h"
+#include "core/ring/datagram.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* Datagrams under way, and the kernel's side of the sockets that send and receive them. */
 #include "core/sim/sim_datagram.h"
 
-#include "core/ring_datagram.h"
+#include "core/ring/datagram.h"
 #include "core/sim/ring_sim.h"
 
 #include <arpa/inet.h>

@@ -1,5 +1,5 @@
 /* Both ends of a loopback connection have their options, whether or not the kernel sets them through the ring. */
-#include "core/ring.h"
+#include "core/ring/ring.h"
 #include "core/tests/turns.h"
 
 #include <netinet/tcp.h>

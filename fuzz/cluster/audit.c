@@ -1,7 +1,7 @@
 /* See audit.h. */
 #include "fuzz/cluster/audit.h"
 
-#include "route/limits/limit_terms.h"
+#include "route/metering/limits/terms.h"
 
 #define P2 "P2 no lost money"
 

@@ -6,7 +6,7 @@
 #define FUZZ_CLUSTER_AUDIT_H
 
 #include "fuzz/cluster/world.h"
-#include "route/escrow/formats.h"
+#include "route/metering/escrow/formats.h"
 
 enum { AUDIT_NODES_MAX = 2 * MACHINES_MAX }; /* a machine loses its disk at most once */
 

@@ -1,11 +1,11 @@
 /*
- * P5 on the pure parts of route/quota: up to 5 nodes of up to 64 shards, with more demand than their limit. Without
+ * P5 on the pure parts of route/metering/quota: up to 5 nodes of up to 64 shards, with more demand than their limit. Without
  * HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
  */
 #include "core/rand.h"
 #include "core/timer.h"
 #include "fuzz/cluster/workload.h"
-#include "route/quota/stock.h"
+#include "route/metering/quota/lease_cache.h"
 
 #include <sys/param.h>
 

@@ -4,7 +4,7 @@
  */
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"
-#include "route/tenancy/objects/replicator_internal.h"
+#include "route/control/tenancy/replication/replicator_internal.h"
 
 #include <stdio.h>
 

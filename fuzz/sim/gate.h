@@ -1,6 +1,6 @@
 /*
  * A gateway in the simulated world: a machine with its disk, and the process on it, which is started, reloaded, drained
- * and killed, and lives again. What a process of its own does in tools/run.c for signals is done here for the scenario.
+ * and killed, and lives again. What a process of its own does in tools/tollgate/daemon/run.c for signals is done here for the scenario.
  */
 #ifndef FUZZ_SIM_GATE_H
 #define FUZZ_SIM_GATE_H

@@ -9,7 +9,7 @@
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/request.h"
-#include "route/gateway/gateway_shard.h"
+#include "route/gateway/shard.h"
 
 enum when { AFTER_EVENT, AT_REST, CLOSED, AT_END };
 

@@ -37,7 +37,7 @@ struct registry {
 
 /*
  * A process has one, because the file, the store and the admin API are read on threads that share nothing else, and
- * because a compile may outlast each of them. tools/tidy/rules.py allows it.
+ * because a compile may outlast each of them. tools/build/tidy/rules.py allows it.
  */
 static struct registry registry = {.lock = PTHREAD_MUTEX_INITIALIZER, .compiled = PTHREAD_COND_INITIALIZER};
 

@@ -1,6 +1,6 @@
 /* See lifecycle.h. Other threads set flags, and the cluster's thread moves through its phases towards them. */
 #include "route/cluster/internal.h"
-#include "route/settings/settings_text.h"
+#include "route/settings/text.h"
 #include "store/replica.h"
 #include "tls/server.h"
 

@@ -3,7 +3,7 @@
 
 #include "core/metrics_print.h"
 #include "route/cluster/internal.h"
-#include "route/settings/settings_text.h"
+#include "route/settings/text.h"
 
 #include <endian.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* See cluster_calls.h. */
 #include "route/gateway/cluster_calls.h"
 
-#include "route/hints/hints.h"
-#include "route/quota/quota.h"
-#include "route/residency/residency.h"
+#include "route/outputs/cluster_hints/cluster_hints.h"
+#include "route/metering/quota/quota.h"
+#include "route/serve/residency/residency.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
 #ifndef ROUTE_GATEWAY_CLUSTER_CALLS_H
 #define ROUTE_GATEWAY_CLUSTER_CALLS_H
 
-#include "route/cache/remote.h"
+#include "route/content/cache/remote.h"
 #include "route/gateway/gateway.h"
-#include "route/kept/remote.h"
+#include "route/content/kept/remote.h"
 
 struct cluster_calls {
 	struct kept_service kept;

@@ -2,11 +2,11 @@
 #include "route/gateway/gateway.h"
 
 #include "route/cluster/lifecycle.h"
-#include "route/notify/courier.h"
-#include "route/gateway/gateway_shard.h"
-#include "route/notify/watch.h"
-#include "route/sinks/sinks.h"
-#include "route/tenancy/tenancy.h"
+#include "route/outputs/notify/courier.h"
+#include "route/gateway/shard.h"
+#include "route/outputs/notify/watch.h"
+#include "route/outputs/sinks/sinks.h"
+#include "route/control/tenancy/tenancy.h"
 
 #include <assert.h>
 #include <errno.h>

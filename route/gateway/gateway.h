@@ -12,8 +12,8 @@
 #include "core/resolve.h"
 #include "core/version.h"
 #include "route/gateway/sockets.h"
-#include "route/request/worker.h"
-#include "route/snapshot/snapshot.h"
+#include "route/serve/request/worker.h"
+#include "route/control/snapshot/snapshot.h"
 #include "store/store.h"
 
 #include <stdatomic.h>

@@ -2,14 +2,14 @@
 #include "route/gateway/handover.h"
 
 #include "core/clock.h"
-#include "proto/http/http_server_relay.h"
+#include "proto/http/server_relay.h"
 #include "route/cluster/lifecycle.h"
-#include "route/gateway/gateway_shard.h"
+#include "route/gateway/shard.h"
 #include "route/gateway/meters.h"
-#include "route/residency/residency.h"
-#include "route/limits/limit_accounts.h"
-#include "route/tenancy/objects/replicator.h"
-#include "route/tenancy/tenancy.h"
+#include "route/serve/residency/residency.h"
+#include "route/metering/limits/accounts.h"
+#include "route/control/tenancy/replication/replicator.h"
+#include "route/control/tenancy/tenancy.h"
 #include "store/succession.h"
 
 #include <errno.h>

@@ -2,14 +2,14 @@
 #include "route/gateway/key_lookup.h"
 
 #include "core/clock.h"
-#include "route/gateway/gateway_shard.h"
+#include "route/gateway/shard.h"
 #include "route/gateway/service.h"
-#include "route/request/authenticate.h"
-#include "route/request/offload.h"
-#include "route/request/page_events.h"
-#include "route/request/respond.h"
-#include "route/tenancy/lockout.h"
-#include "route/tenancy/objects/replicator.h"
+#include "route/serve/request/authenticate.h"
+#include "route/serve/request/offload.h"
+#include "route/serve/request/page_events.h"
+#include "route/serve/request/respond.h"
+#include "route/control/tenancy/lockout.h"
+#include "route/control/tenancy/replication/replicator.h"
 
 #define UNKNOWN_KEPT_NS NS_PER_S
 #define CATCH_UP_POLL_NS (10 * NS_PER_MS)

@@ -3,9 +3,9 @@
 
 #include "core/shard_pause.h"
 #include "route/cluster/cluster.h"
-#include "route/gateway/gateway_shard.h"
-#include "route/limits/limit_bind.h"
-#include "route/quota/quota.h"
+#include "route/gateway/shard.h"
+#include "route/metering/limits/bind.h"
+#include "route/metering/quota/quota.h"
 #include "store/handover_file.h"
 
 #include <errno.h>

@@ -4,10 +4,10 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/cluster/lifecycle.h"
-#include "route/semantic/semantic.h"
-#include "route/sinks/sinks.h"
-#include "route/snapshot/snapshot_tls.h"
-#include "route/telemetry/exporter.h"
+#include "route/content/semantic/semantic.h"
+#include "route/outputs/sinks/sinks.h"
+#include "route/control/snapshot/tls.h"
+#include "route/outputs/telemetry/exporter.h"
 #include "tls/ticket.h"
 
 #include <assert.h>

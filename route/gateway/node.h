@@ -21,7 +21,7 @@ struct node_options {
 	const char *secret, *previous_secret;  /* of sealed content (store/sealed.h); NULL: none */
 	struct settings *settings;             /* goes over to the node, also when opening fails */
 	const struct gateway_sockets *sockets; /* filled in before the first shard starts; NULL: see gateway.h */
-	void *accounts;                        /* the region of route/limits/limit_accounts.h; NULL: none */
+	void *accounts;                        /* the region of route/metering/limits/accounts.h; NULL: none */
 	bool inherits_accounts;
 	const struct cluster_sockets *cluster_sockets; /* of the process before; NULL: none */
 	unsigned shard_count;

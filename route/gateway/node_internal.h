@@ -4,7 +4,7 @@
 
 #include "route/gateway/cluster_calls.h"
 #include "route/gateway/node.h"
-#include "route/tenancy/tenancy.h"
+#include "route/control/tenancy/tenancy.h"
 
 struct node_shard {
 	struct shard shard;

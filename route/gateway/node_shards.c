@@ -2,9 +2,9 @@
 #include "route/gateway/node_internal.h"
 
 #include "route/cluster/lifecycle.h"
-#include "route/gateway/gateway_shard.h"
-#include "route/limits/limit_recount.h"
-#include "route/notify/watch.h"
+#include "route/gateway/shard.h"
+#include "route/metering/limits/recount.h"
+#include "route/outputs/notify/watch.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,13 +1,13 @@
 /* From the HTTP server to the handlers: see service.h. */
 #include "route/gateway/service.h"
 
-#include "route/admin/admin.h"
-#include "route/gateway/gateway_shard.h"
+#include "route/admin/api/admin.h"
+#include "route/gateway/shard.h"
 #include "route/gateway/key_lookup.h"
-#include "route/gather/gather.h"
-#include "route/openapi/openapi.h"
-#include "route/request/authenticate.h"
-#include "route/residency/residency.h"
+#include "route/admin/fanout/fanout.h"
+#include "route/admin/openapi/openapi.h"
+#include "route/serve/request/authenticate.h"
+#include "route/serve/residency/residency.h"
 
 static void page_openapi(struct request *request);
 

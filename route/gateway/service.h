@@ -2,7 +2,7 @@
 #ifndef ROUTE_GATEWAY_SERVICE_H
 #define ROUTE_GATEWAY_SERVICE_H
 
-#include "route/request/route.h"
+#include "route/serve/request/route.h"
 
 struct route_match service_find_route(enum http_method method, struct slice path);
 

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <sys/un.h>
 
-/* In place of a listener's number: where retired processes relay requests (proto/http/http_server_relay.h). */
+/* In place of a listener's number: where retired processes relay requests (proto/http/server_relay.h). */
 enum { SOCKET_CLIENT_RELAY = -1, SOCKET_ADMIN_RELAY = -2 };
 
 struct gateway_socket {

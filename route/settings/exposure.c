@@ -1,14 +1,14 @@
 /* See exposure.h. A listener counts as public unless its address is a loopback address. */
 #include "route/settings/exposure.h"
 
-#include "route/settings/settings_text.h"
+#include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* tools/demo/demo.yaml publishes these. */
+/* tools/dist/demo/demo.yaml publishes these. */
 #define DEMO_MASTER_KEY "demo-master-key-0123456789"
 #define DEMO_KEY "gw_virt_demo"
 

@@ -5,7 +5,7 @@
 #include "proto/language/language.h"
 #include "proto/pii/pattern_text.h"
 #include "proto/pii/pii.h"
-#include "route/settings/settings_load.h"
+#include "route/settings/load.h"
 #include "route/settings/webhook_rule.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #ifndef ROUTE_SETTINGS_GUARDRAILS_H
 #define ROUTE_SETTINGS_GUARDRAILS_H
 
-#include "route/settings/settings_tables.h"
+#include "route/settings/tables.h"
 
 extern const struct schema guardrail_schema, guardrail_override_schema;
 schema_finish guardrails_finish, guardrail_overrides_finish;

@@ -2,7 +2,7 @@
 #ifndef ROUTE_SETTINGS_PREFERENCES_H
 #define ROUTE_SETTINGS_PREFERENCES_H
 
-#include "route/settings/settings_tables.h"
+#include "route/settings/tables.h"
 #include "route/types/preferences.h"
 
 extern const struct schema preference_schema;

@@ -2,7 +2,7 @@
 #ifndef ROUTE_RULE_CONDITIONS_H
 #define ROUTE_RULE_CONDITIONS_H
 
-#include "route/settings/settings_features.h"
+#include "route/settings/features.h"
 #include "route/types/tenant.h"
 
 #include <string.h>

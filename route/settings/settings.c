@@ -3,10 +3,10 @@
 #include "route/settings/settings.h"
 
 #include "core/config_tree.h"
-#include "route/settings/settings_changes.h"
-#include "route/settings/settings_fields.h"
-#include "route/settings/settings_load.h"
-#include "route/settings/settings_tables.h"
+#include "route/settings/changes.h"
+#include "route/settings/fields.h"
+#include "route/settings/load.h"
+#include "route/settings/tables.h"
 
 #include <errno.h>
 #include <fcntl.h>

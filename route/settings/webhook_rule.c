@@ -3,7 +3,7 @@
 
 #include "core/resolve.h"
 #include "route/settings/networks.h"
-#include "route/settings/settings_text.h"
+#include "route/settings/text.h"
 
 #include <netinet/in.h>
 

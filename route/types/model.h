@@ -4,7 +4,7 @@
 
 #include "core/config_values.h"
 #include "core/slice.h"
-#include "proto/chat/model_traits.h"
+#include "proto/llm/chat/model_traits.h"
 
 #include <stdbool.h>
 #include <stdint.h>

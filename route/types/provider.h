@@ -41,7 +41,7 @@ struct provider_settings {
 	char *host, *path_prefix; /* prefix without the last "/" */
 	uint16_t port;
 	bool tls;
-	/* Bedrock alone: see route/dialects/aws_region.h. */
+	/* Bedrock alone: see route/providers/dialects/aws_region.h. */
 	const char *aws_region;   /* that of `host`; NULL: unknown */
 	bool host_follows_region; /* there is no base_url in the configuration */
 };

@@ -137,7 +137,7 @@ struct connection_settings {
 	char *name, *workspace, *provider, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
 	char *api_version;                                                /* azure; NULL: the provider's */
-	char *sealed; /* its secrets, as they are kept: route/tenancy/connection.h */
+	char *sealed; /* its secrets, as they are kept: route/control/tenancy/connection.h */
 	bool disabled;
 	char id[5 + 26 + 1]; /* conn_ + ULID */
 };

@@ -465,7 +465,7 @@ static void test_changed_bytes(void **state)
 	world_close(w);
 }
 
-/* ---- what tools/setup/wolfssl/ patches ---- */
+/* ---- what tools/build/setup/wolfssl/ patches ---- */
 
 enum {
 	EXTENSION_ALPN = 16,

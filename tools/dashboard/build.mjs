@@ -1,4 +1,4 @@
-// Bundles the dashboard, checks it, and writes its files as the table that route/pages/dashboard.h declares.
+// Bundles the dashboard, checks it, and writes its files as the table that route/serve/local/dashboard.h declares.
 //
 // usage: node build.mjs OUTPUT.c
 import { createHash } from "node:crypto";
@@ -52,5 +52,5 @@ if (found.length) {
 }
 fs.writeFileSync(
   process.argv[2],
-  `#include "route/pages/dashboard.h"\nconst struct dashboard_file dashboard_files[] = {\n${files.map(row).join("")}{.name = {0}}};\n`,
+  `#include "route/serve/local/dashboard.h"\nconst struct dashboard_file dashboard_files[] = {\n${files.map(row).join("")}{.name = {0}}};\n`,
 );

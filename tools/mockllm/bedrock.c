@@ -1,7 +1,7 @@
 /*
  * AWS Bedrock's Converse and ConverseStream, requests: what the real API refuses is refused here with its error, first
  * of all a signature that is not right. Written from the description of that API, not from the gateway's translation,
- * so that one cannot agree with the other's mistakes; how AWS signs is proto/bedrock/sigv4.h's, which AWS's own vectors
+ * so that one cannot agree with the other's mistakes; how AWS signs is proto/llm/bedrock/sigv4.h's, which AWS's own vectors
  * test.
  *
  * POST /model/NAME/converse, /model/NAME/converse-stream, the name being one segment.
@@ -10,7 +10,7 @@
 #include "tools/mockllm/select.h"
 
 #include "core/clock.h"
-#include "proto/bedrock/sigv4.h"
+#include "proto/llm/bedrock/sigv4.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -20,7 +20,7 @@
 
 #include "core/shard.h"
 #include "core/text.h"
-#include "proto/http/http_parser.h"
+#include "proto/http/parser.h"
 #include "proto/json/json.h"
 #include "tls/secure.h"
 

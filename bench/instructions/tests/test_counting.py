@@ -15,11 +15,11 @@ cfi=msort.c
 cfn=qsort
 calls=1 1
 9 {simulation}
-cfi=/src/route/call/call.c
+cfi=/src/route/serve/call/call.c
 cfn=step
 calls=1 1
 9 9999
-fl=/src/route/call/call.c
+fl=/src/route/serve/call/call.c
 fn=step
 1 {step}
 cfi=msort.c
@@ -33,7 +33,7 @@ fl=msort.c
 fn=qsort
 1 20
 1 {simulation}
-cfi=/src/route/call/call.c
+cfi=/src/route/serve/call/call.c
 cfn=compare
 calls=1 7
 1 10

@@ -1,7 +1,7 @@
 /* The ring's contract in the simulated world: many seeds without faults of the network, with all that a kernel may do.
  */
 #include "core/sim/sim.h"
-#include "core/tests/ring_contract.h"
+#include "core/ring/tests/contract.h"
 
 enum { SEEDS = 40, PORT = 8080 };
 

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "core/clock.h"
-#include "core/ring.h"
+#include "core/ring/ring.h"
 
 #include <cmocka.h>
 

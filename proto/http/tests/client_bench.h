@@ -3,7 +3,7 @@
 #define PROTO_TESTS_CLIENT_BENCH_H
 
 #include "core/clock.h"
-#include "proto/http/http_client.h"
+#include "proto/http/client.h"
 #include "proto/http/tests/fake_stream.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* See server_world.h. */
 #include "proto/http/tests/server_world.h"
 
-#include "proto/http/tests/http_malformed.h"
+#include "proto/http/tests/malformed.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

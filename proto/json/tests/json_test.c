@@ -4,7 +4,7 @@
  */
 #include "core/buffer.h"
 #include "proto/json/json.h"
-#include "proto/json/json_error.h"
+#include "proto/json/error.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Settings: defaults, a whole configuration, the forms that fields take, and what is told without preventing. */
 #include "route/settings/tests/told.h"
 
-#include "route/settings/settings_text.h"
+#include "route/settings/text.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-"""The lines that users of Python's clients write. Prints one JSON line for each use, which 8_python.test.mjs judges.
+"""The lines that users of Python's clients write. Prints one JSON line for each use, which clients/python.test.mjs judges.
 
 usage: ask.py GATEWAY_URL KEY SIMULATOR_URL MODEL...
 """

@@ -1,4 +1,4 @@
-// A user's first calls through the SDK that 9_openapi.test.mjs generates as ./tollgate.mts.
+// A user's first calls through the SDK that operations/openapi.test.mjs generates as ./tollgate.mts.
 import * as tollgate from "./tollgate.mjs";
 
 // @ts-expect-error: the types know the roles

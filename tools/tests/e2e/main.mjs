@@ -5,10 +5,10 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { run } from "./harness.mjs";
+import { run } from "./support/harness.mjs";
 
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
-const ALONE = /_(dashboard|durability|log|race|tls_scan)\.test/;
+const ALONE = /\/(dashboard|durability|log|race|tls_scan)\.test/;
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 
@@ -82,7 +82,7 @@ async function runInChildren(files, width) {
   }));
 }
 
-const files = fs.readdirSync(here).filter((name) => name.endsWith(".test.mjs")).sort();
+const files = fs.readdirSync(here, { recursive: true }).filter((name) => name.endsWith(".test.mjs")).sort();
 if (part) {
   await runHere(files.includes(part) ? [part] : files);
 } else {

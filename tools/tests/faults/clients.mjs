@@ -1,6 +1,6 @@
 // What clients do to a gateway: read too slowly, write too slowly, come in thousands, leave half-way.
 import net from "node:net";
-import { KEY, chat } from "../e2e/harness.mjs";
+import { KEY, chat } from "../e2e/support/harness.mjs";
 import { ask, eventually, inWords, metric, parallel, quiet, residentMb, send, tally } from "./world.mjs";
 
 const EVENT_BYTES = 250; // of a content event, at least

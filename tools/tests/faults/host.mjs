@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { run, start, startMock } from "../e2e/harness.mjs";
+import { run, start, startMock } from "../e2e/support/harness.mjs";
 import { ask, descriptors, eventually, inWords, parallel, quiet, receiptOf, send, tally } from "./world.mjs";
 
 const ready = async (world) => (await send(world, "GET", "/readyz", { agent: false })).status;

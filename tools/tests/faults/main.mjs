@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import * as clients from "./clients.mjs";
 import * as host from "./host.mjs";
-import { freePort, run } from "../e2e/harness.mjs";
+import { freePort, run } from "../e2e/support/harness.mjs";
 import { CASES, HOME, UPSTREAM } from "./table.mjs";
 import { observe, options as upstreamOptions } from "./upstream.mjs";
 import { abandonWorld, closeWorld, openWorld, parallel } from "./world.mjs";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
-import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, run, startGateway, startMock, temporaryFolder } from "../e2e/harness.mjs";
+import { KEY, MASTER_KEY, chat, configuration, eventually, freePort, run, startGateway, startMock, temporaryFolder } from "../e2e/support/harness.mjs";
 
 // Of a provider that is given time, for cases in which many calls at once or a busy machine are not what is tried.
 const PATIENT = ["mock", "mock-events-100-paced-20", "mock-events-400000", "mock-events-3-paced-600", "mock-stall-head", "mock-slow-5000"];

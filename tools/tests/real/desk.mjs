@@ -4,8 +4,8 @@ import "./isolation.mjs";
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { blocks, captures, read } from "../e2e/docs_pages.mjs";
-import { MASTER_KEY, eventually, run, start, startGateway } from "../e2e/harness.mjs";
+import { blocks, captures, read } from "../e2e/docs/pages.mjs";
+import { MASTER_KEY, eventually, run, start, startGateway } from "../e2e/support/harness.mjs";
 
 const GATEWAY = "http://127.0.0.1:8080", PROVIDER = "http://127.0.0.1:8000";
 const AGENT_TIMEOUT_S = 100;

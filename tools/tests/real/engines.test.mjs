@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
-import { KEY, eventually, freePort, run, start } from "../e2e/harness.mjs";
-import { operatorSuite } from "../e2e/operator.mjs";
+import { KEY, eventually, freePort, run, start } from "../e2e/support/harness.mjs";
+import { operatorSuite } from "../e2e/support/operator.mjs";
 
 const QUESTION = [{ role: "user", content: "What is the capital of France?" }];
 const PIXEL = "data:image/png;base64,iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==";

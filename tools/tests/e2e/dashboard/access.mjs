@@ -1,6 +1,6 @@
 // Signing in, what each role sees, and getting around.
 import assert from "node:assert/strict";
-import { MASTER_KEY } from "../harness.mjs";
+import { MASTER_KEY } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
 const COMMON_PAGES = "Live,Receipts,Cost,Recommendations,Providers,Models,Endpoints,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { MASTER_KEY, eventually } from "../harness.mjs";
+import { MASTER_KEY, eventually } from "../support/harness.mjs";
 
 const PATIENCE_MS = Number(process.env.E2E_TIMEOUT_MS ?? 120000) / 2;
 const DESKTOP = { width: 1280, height: 860 };

@@ -1,7 +1,7 @@
 // What the pages change, each checked by what the gateway does afterwards.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { KEY, chat, eventually, post, run } from "../harness.mjs";
+import { KEY, chat, eventually, post, run } from "../support/harness.mjs";
 import { admin, nusd } from "./browser.mjs";
 
 const ODD_TEXT = `=1+1 <b>bold</b> it's "$(echo run)" \`echo run\` \\ é`;

@@ -1,6 +1,6 @@
 // What a page must not lose or leave unsaid: others' changes, unsaved edits, the bounds of a range, the gaps of a replay.
 import assert from "node:assert/strict";
-import { KEY, chat, post, run } from "../harness.mjs";
+import { KEY, chat, post, run } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
 export const details = {

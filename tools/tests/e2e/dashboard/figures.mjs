@@ -1,6 +1,6 @@
 // What the pages show, against sums that the test makes of the receipts themselves.
 import assert from "node:assert/strict";
-import { chat, post } from "../harness.mjs";
+import { chat, post } from "../support/harness.mjs";
 import { admin, nusd } from "./browser.mjs";
 
 const receiptsOf = (world, filter = "") => admin(world, "GET", `receipts?format=jsonl${filter}`);

@@ -1,8 +1,8 @@
 // Gateways in a special state. Most tests start their own.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { openCluster } from "../cluster_world.mjs";
-import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, start, startGateway, temporaryFolder } from "../harness.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 
 const within = (open, test) => async (tab, week) => {
   tab.world = await open(week);

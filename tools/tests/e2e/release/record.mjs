@@ -1,4 +1,4 @@
-// Records what 9_release.test.mjs holds today's build to: stores that a release wrote, its answers about them, and the surface of 0.1.0.
+// Records what release/release.test.mjs holds today's build to: stores that a release wrote, its answers about them, and the surface of 0.1.0.
 // Run it only to record more. The secrets in the recordings open nothing but these stores.
 //
 // usage: node tools/tests/e2e/release/record.mjs RELEASE CHECKOUT
@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { chat, eventually, run } from "../harness.mjs";
+import { chat, eventually, run } from "../support/harness.mjs";
 import { ASKED_AT, WRITTEN_AT, ask, here, openStore, tar } from "./stores.mjs";
 import { SURFACE, openSurface } from "./surface.mjs";
 

@@ -1,10 +1,10 @@
-// A gateway on a recorded store, and the questions that it is asked. record.mjs and 9_release.test.mjs share both.
+// A gateway on a recorded store, and the questions that it is asked. record.mjs and release/release.test.mjs share both.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { ownClock } from "../../faults/host.mjs";
-import { MASTER_KEY, freePort, run, startGateway, startMock, temporaryFolder } from "../harness.mjs";
+import { MASTER_KEY, freePort, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 export const here = path.dirname(fileURLToPath(import.meta.url));
 

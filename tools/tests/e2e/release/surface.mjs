@@ -1,8 +1,8 @@
 // What a build shows its users, as lists of strings: routes, metrics, response headers, commands and flags.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { issue } from "../certificates.mjs";
-import { chat, configuration, freePort, post, run, startGateway, startMock, temporaryFolder } from "../harness.mjs";
+import { issue } from "../support/certificates.mjs";
+import { chat, configuration, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 // Every path in the route table of 0.1.0. The binary is asked which methods each one takes.
 const PATHS = [

@@ -1,1 +1,0 @@
-obj-y += cohere_answer.o cohere_embed.o cohere_write.o

@@ -1,4 +1,0 @@
-obj-y += cache.o conversation.o fit.o json_map.o options.o passing.o passing_messages.o passing_tools.o
-obj-y += restore.o rules.o schema.o thinking.o tools.o words.o
-obj-y += signatures.o
-test-$(CONFIG_ANTHROPIC) += fit_test passing_test

@@ -1,0 +1,63 @@
+/*
+ * The Anthropic dialect (Messages): what the gateway reads of requests and answers where both sides speak it, how it
+ * edits them, and the functions of its row over the form of a chat.
+ */
+#ifndef PROTO_LLM_ANTHROPIC_ANTHROPIC_H
+#define PROTO_LLM_ANTHROPIC_ANTHROPIC_H
+
+#include "proto/llm/chat/chat.h"
+#include "proto/llm/chat/usage_items.h"
+
+/* As openai_read_request(). A stream always tells its usage. */
+int anthropic_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+
+/* Of one that asks how many tokens it has: without a limit of the answer. */
+int anthropic_read_count(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+
+void anthropic_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
+	char *added, struct json_edits *edits);
+
+/* As openai_read_answer(); openai_edit_answer() does the edits. */
+int anthropic_read_figures(const struct json_parser *p, struct api_answer *answer);
+/* {"input_tokens":n} */
+int anthropic_read_counted(const struct json_parser *p, struct api_answer *answer);
+
+/* The model's name in the event that opens a stream. */
+void anthropic_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
+
+/* What usage in an answer or an event says replaces what was known; null and nonsense say nothing. */
+enum anthropic_figure {
+	ANTHROPIC_INPUT,
+	ANTHROPIC_CACHE_WRITE,
+	ANTHROPIC_CACHE_READ,
+	ANTHROPIC_OUTPUT,
+	ANTHROPIC_THINKING,
+	ANTHROPIC_CACHE_WRITE_1H,
+	ANTHROPIC_WEB_SEARCHES,
+	ANTHROPIC_TIER, /* enum usage_tier */
+	ANTHROPIC_UNPRICED,
+	ANTHROPIC_FIGURES
+};
+struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, uint64_t raw[static ANTHROPIC_FIGURES]);
+
+/* Adds what a response or an event says whose usage is `itemized`. `items` begins zeroed. 0; -ENOMEM. */
+int anthropic_read_items(const struct json_parser *p, struct arena *arena, struct usage_items *items);
+
+enum chat_finish anthropic_finish(struct slice stop_reason); /* any that is unknown is a stop */
+struct slice anthropic_stop_reason(enum chat_finish finish);
+
+int anthropic_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
+int anthropic_write_request(
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
+int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
+int anthropic_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
+int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
+void anthropic_write_event(
+	struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame, struct text *out);
+
+void anthropic_write_citation(struct text *t, const struct chat_citation *citation);
+
+/* `"usage":{...}` */
+void anthropic_write_usage(const struct usage *usage, struct text *t);
+
+#endif

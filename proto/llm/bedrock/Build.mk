@@ -1,0 +1,2 @@
+obj-y += answer.o messages.o titan.o write.o event_stream.o sigv4.o
+test-y += sigv4_test event_stream_test

@@ -1,0 +1,393 @@
+/* Answers in Bedrock's dialect, whole and event by event, read into the form of a chat; and the dialect's row. */
+#include "proto/llm/bedrock/bedrock.h"
+
+#include "core/arena_text.h"
+
+static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
+{
+	uint64_t tokens = 0;
+
+	for (json_ref d = chat_first(p, json_member(p, usage, SLICE("cacheDetails"))); d != JSON_NONE;
+		d = json_next(p, d))
+		if (slice_equal(chat_member_text(p, d, SLICE("ttl")), SLICE("1h")))
+			(void)openai_read_figure(p, d, SLICE("inputTokens"), &tokens);
+	return tokens <= written ? (uint32_t)tokens : 0;
+}
+
+/* A price has no rate for any other time. */
+static bool writes_for_longer(const struct json_parser *p, json_ref usage)
+{
+	for (json_ref d = chat_first(p, json_member(p, usage, SLICE("cacheDetails"))); d != JSON_NONE;
+		d = json_next(p, d)) {
+		struct slice ttl = chat_member_text(p, d, SLICE("ttl"));
+
+		if (!slice_equal(ttl, SLICE("5m")) && !slice_equal(ttl, SLICE("1h")))
+			return true;
+	}
+	return false;
+}
+
+/* What a cache gave or took is told beside the input; OpenAI's clients count it within the prompt. */
+static struct usage read_tokens(const struct json_parser *p, json_ref usage)
+{
+	uint64_t input = 0, output = 0, cached = 0, written = 0;
+
+	if (usage == JSON_NONE || json_type(p, usage) != JSON_OBJECT)
+		return (struct usage){0};
+	if (!openai_read_figure(p, usage, SLICE("inputTokens"), &input) ||
+		!openai_read_figure(p, usage, SLICE("outputTokens"), &output) ||
+		!openai_read_figure(p, usage, SLICE("cacheReadInputTokens"), &cached) ||
+		!openai_read_figure(p, usage, SLICE("cacheWriteInputTokens"), &written) ||
+		input + cached + written == 0)
+		return (struct usage){0};
+	return (struct usage){.present = true,
+		.prompt_tokens = input + cached + written,
+		.completion_tokens = output,
+		.cached_tokens = cached,
+		.cache_write_tokens = written,
+		.cache_write_1h_tokens = read_written_for_an_hour(p, usage, written),
+		.unpriced = written && writes_for_longer(p, usage)};
+}
+
+/* Of an answer, or of a stream's metadata. */
+static struct usage read_usage(const struct json_parser *p, json_ref body)
+{
+	struct usage usage = read_tokens(p, json_member(p, body, SLICE("usage")));
+	json_ref performance = json_member(p, body, SLICE("performanceConfig"));
+
+	usage.unpriced |= slice_equal(chat_member_text(p, performance, SLICE("latency")), SLICE("optimized"));
+	openai_set_tier(&usage, chat_member_text(p, json_member(p, body, SLICE("serviceTier")), SLICE("type")));
+	return usage;
+}
+
+/* False for what is no end of an answer but a failure. */
+static bool read_finish(struct slice reason, enum chat_finish *finish)
+{
+	static const struct {
+		struct slice reason;
+		enum chat_finish finish;
+	} table[] = {
+		{{"end_turn", 8}, CHAT_FINISH_STOP},
+		{{"stop_sequence", 13}, CHAT_FINISH_STOP},
+		{{"max_tokens", 10}, CHAT_FINISH_LENGTH},
+		{{"model_context_window_exceeded", 29}, CHAT_FINISH_LENGTH},
+		{{"tool_use", 8}, CHAT_FINISH_TOOLS},
+		{{"content_filtered", 16}, CHAT_FINISH_FILTER},
+		{{"guardrail_intervened", 20}, CHAT_FINISH_FILTER},
+	};
+
+	*finish = CHAT_FINISH_STOP;
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+		if (slice_equal(reason, table[i].reason))
+			*finish = table[i].finish;
+	return !slice_starts_with(reason, SLICE("malformed_"));
+}
+
+/* ---- citations ---------------------------------------------------------------------------------------------- */
+
+/* The texts of a list as one. NULL data: memory is out. */
+static struct slice join_texts(const struct json_parser *p, json_ref list, struct arena *arena)
+{
+	struct text joined;
+
+	if (chat_first(p, list) == JSON_NONE)
+		return SLICE("");
+	joined = arena_text(arena, json_raw(p, list).size);
+	for (json_ref v = json_first(p, list); v != JSON_NONE; v = json_next(p, v))
+		text_add(&joined, chat_member_text(p, v, SLICE("text")));
+	return text_or(&joined, SLICE_NONE);
+}
+
+/* 1; 0: its kind of location is unknown; -ENOMEM. A document has no title: the provider knows only its number. */
+static int read_citation(const struct json_parser *p, json_ref value, struct arena *arena, struct chat_citation *c)
+{
+	static const struct {
+		struct slice name, number;
+		enum chat_source source;
+	} locations[] = {
+		{SLICE_INIT("documentChar"), SLICE_INIT("documentIndex"), CHAT_SOURCE_CHARACTERS},
+		{SLICE_INIT("documentPage"), SLICE_INIT("documentIndex"), CHAT_SOURCE_PAGES},
+		{SLICE_INIT("documentChunk"), SLICE_INIT("documentIndex"), CHAT_SOURCE_BLOCKS},
+		{SLICE_INIT("searchResultLocation"), SLICE_INIT("searchResultIndex"), CHAT_SOURCE_SEARCH_RESULT},
+	};
+
+	for (size_t i = 0; i < sizeof(locations) / sizeof(locations[0]); i++) {
+		json_ref at = json_member(p, json_member(p, value, SLICE("location")), locations[i].name);
+
+		if (!chat_given(p, at))
+			continue;
+		*c = (struct chat_citation){.source = locations[i].source,
+			.address = chat_member_text(p, value, SLICE("source")),
+			.quote = join_texts(p, json_member(p, value, SLICE("sourceContent")), arena)};
+		if (c->source == CHAT_SOURCE_SEARCH_RESULT)
+			c->title = chat_member_text(p, value, SLICE("title"));
+		(void)openai_read_figure(p, at, locations[i].number, &c->number);
+		(void)openai_read_figure(p, at, SLICE("start"), &c->from);
+		(void)openai_read_figure(p, at, SLICE("end"), &c->to);
+		return c->quote.data ? 1 : -ENOMEM;
+	}
+	return 0;
+}
+
+/* ---- whole answers ------------------------------------------------------------------------------------------ */
+
+static int add_call(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref call)
+{
+	struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_TOOL_CALL);
+	json_ref input = json_member(p, call, SLICE("input"));
+
+	if (!part)
+		return chat->err;
+	part->id = chat_member_text(p, call, SLICE("toolUseId"));
+	part->name = chat_member_text(p, call, SLICE("name"));
+	part->arguments = input != JSON_NONE && json_type(p, input) == JSON_OBJECT ? json_raw(p, input) : SLICE("{}");
+	answer->output_bytes += part->name.size + part->arguments.size;
+	return part->name.size ? 0 : -EPROTO;
+}
+
+static int add_reasoning(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref reasoning)
+{
+	json_ref said = json_member(p, reasoning, SLICE("reasoningText"));
+	struct slice text = chat_member_text(p, said, SLICE("text"));
+	struct slice signature = chat_member_text(p, said, SLICE("signature"));
+
+	if (text.size || signature.size) {
+		struct chat_part *part = chat_add_part(chat, &answer->parts, CHAT_THINKING);
+
+		if (!part)
+			return chat->err;
+		part->text = text.data ? text : SLICE("");
+		part->signature = signature;
+		answer->output_bytes += text.size;
+	}
+	return chat_add_text(
+		chat, answer, CHAT_REDACTED_THINKING, chat_member_text(p, reasoning, SLICE("redactedContent")));
+}
+
+static int add_cited(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref cited)
+{
+	struct slice text = join_texts(p, json_member(p, cited, SLICE("content")), chat->arena);
+	json_ref list = json_member(p, cited, SLICE("citations"));
+	int err = text.data ? chat_add_text(chat, answer, CHAT_TEXT, text) : -ENOMEM;
+
+	for (json_ref v = chat_first(p, list); v != JSON_NONE && !err; v = json_next(p, v)) {
+		struct chat_citation citation;
+
+		err = read_citation(p, v, chat->arena, &citation);
+		if (err > 0)
+			err = chat_add_citation(chat, answer, &citation);
+	}
+	return err;
+}
+
+static int add_block(const struct json_parser *p, struct chat *chat, struct chat_answer *answer, json_ref block)
+{
+	json_ref call = json_member(p, block, SLICE("toolUse"));
+	json_ref reasoning = json_member(p, block, SLICE("reasoningContent"));
+	json_ref cited = json_member(p, block, SLICE("citationsContent"));
+
+	if (chat_given(p, cited))
+		return add_cited(p, chat, answer, cited);
+	if (chat_given(p, call))
+		return add_call(p, chat, answer, call);
+	if (chat_given(p, reasoning))
+		return add_reasoning(p, chat, answer, reasoning);
+	return chat_add_text(chat, answer, CHAT_TEXT, chat_member_text(p, block, SLICE("text")));
+}
+
+int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer)
+{
+	json_ref message = json_member(p, json_member(p, 0, SLICE("output")), SLICE("message"));
+	json_ref content = json_member(p, message, SLICE("content"));
+	int err = 0;
+
+	*answer = (struct chat_answer){.usage = read_usage(p, 0)};
+	if (content == JSON_NONE || json_type(p, content) != JSON_ARRAY ||
+		!read_finish(chat_member_text(p, 0, SLICE("stopReason")), &answer->finish))
+		return -EPROTO;
+	for (json_ref b = json_first(p, content); b != JSON_NONE && !err; b = json_next(p, b))
+		err = add_block(p, chat, answer, b);
+	return err;
+}
+
+/* ---- streams ------------------------------------------------------------------------------------------------ */
+
+static void tell(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
+{
+	struct chat_event event = {.kind = kind, .text = text, .error = JSON_NONE};
+
+	if (text.size)
+		sink->event(sink, &event);
+}
+
+static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	struct chat_event event = {.kind = CHAT_EVENT_START, .error = JSON_NONE};
+
+	(void)p;
+	(void)body;
+	if (reader->started)
+		return 0; /* never two beginnings */
+	reader->started = true;
+	sink->event(sink, &event);
+	return 0;
+}
+
+static int read_index(const struct json_parser *p, json_ref body, uint32_t *index)
+{
+	json_ref value = json_member(p, body, SLICE("contentBlockIndex"));
+	int64_t number = 0;
+
+	if (value != JSON_NONE && (!json_integer(p, value, &number) || number < 0 || number > UINT32_MAX))
+		return -EPROTO;
+	*index = (uint32_t)number;
+	return 0;
+}
+
+/* Blocks of text do not begin. */
+static int read_block_start(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	json_ref call = json_member(p, json_member(p, body, SLICE("start")), SLICE("toolUse"));
+	struct chat_event event = {.kind = CHAT_EVENT_TOOL,
+		.id = chat_member_text(p, call, SLICE("toolUseId")),
+		.name = chat_member_text(p, call, SLICE("name")),
+		.error = JSON_NONE};
+
+	reader->in_tool = chat_given(p, call);
+	reader->arguments_seen = false;
+	if (!reader->in_tool)
+		return 0;
+	if (!event.name.size || read_index(p, body, &reader->tool_index) < 0)
+		return -EPROTO;
+	reader->tool_count++;
+	sink->event(sink, &event);
+	return 0;
+}
+
+static int read_arguments(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, json_ref call, struct chat_sink *sink)
+{
+	struct slice piece = chat_member_text(p, call, SLICE("input"));
+	uint32_t index;
+
+	if (!reader->in_tool || read_index(p, body, &index) < 0 || index != reader->tool_index)
+		return -EPROTO;
+	chat_tell_arguments(reader, sink, piece);
+	return 0;
+}
+
+/* A citation belongs to its block's text alone, so the client has to learn where a block begins. */
+static void tell_in_text(struct chat_reader *reader, struct chat_sink *sink, struct chat_event event)
+{
+	event.first_piece = reader->text_ended;
+	event.error = JSON_NONE;
+	reader->text_ended = false;
+	sink->event(sink, &event);
+}
+
+static int tell_citation(struct chat_reader *reader, const struct json_parser *p, json_ref value, struct chat_sink *sink)
+{
+	struct chat_citation citation;
+	int found = value == JSON_NONE ? 0 : read_citation(p, value, reader->arena, &citation);
+
+	if (found > 0)
+		tell_in_text(reader, sink, (struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation});
+	return found < 0 ? found : 0;
+}
+
+static int read_block_delta(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	json_ref delta = json_member(p, body, SLICE("delta")), call = json_member(p, delta, SLICE("toolUse"));
+	json_ref reasoning = json_member(p, delta, SLICE("reasoningContent"));
+	struct slice text = chat_member_text(p, delta, SLICE("text"));
+
+	if (chat_given(p, call))
+		return read_arguments(reader, p, body, call, sink);
+	if (text.size)
+		tell_in_text(reader, sink, (struct chat_event){.kind = CHAT_EVENT_TEXT, .text = text});
+	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, reasoning, SLICE("text")));
+	chat_tell_signature(reader, sink, chat_member_text(p, reasoning, SLICE("signature")));
+	tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, reasoning, SLICE("redactedContent")));
+	return text.size ? 0 : tell_citation(reader, p, json_member(p, delta, SLICE("citation")), sink);
+}
+
+/* A call without arguments is one of an empty object. */
+static int read_block_stop(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	(void)p;
+	(void)body;
+	if (reader->in_tool && !reader->arguments_seen)
+		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+	reader->in_tool = reader->signature_seen = false;
+	reader->text_ended = true;
+	return 0;
+}
+
+static int read_message_stop(
+	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	struct chat_event event = {.kind = CHAT_EVENT_FINISH, .error = JSON_NONE};
+
+	(void)reader;
+	if (!read_finish(chat_member_text(p, body, SLICE("stopReason")), &event.finish))
+		return -EPROTO;
+	sink->event(sink, &event);
+	return 0;
+}
+
+/* The figures come behind the reason, and are the last event. */
+static int read_metadata(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	struct chat_event event = {.kind = CHAT_EVENT_END, .error = JSON_NONE};
+
+	reader->usage = read_usage(p, body);
+	sink->event(sink, &event);
+	return 0;
+}
+
+static int read_error(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
+{
+	struct chat_event event = {.kind = CHAT_EVENT_ERROR, .error = body};
+
+	(void)reader;
+	(void)p;
+	sink->event(sink, &event);
+	return 0;
+}
+
+int bedrock_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	static const struct {
+		struct slice name;
+		int (*read)(
+			struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink);
+	} events[] = {
+		{{"contentBlockDelta", 17}, read_block_delta},
+		{{"contentBlockStart", 17}, read_block_start},
+		{{"contentBlockStop", 16}, read_block_stop},
+		{{"messageStart", 12}, read_start},
+		{{"messageStop", 11}, read_message_stop},
+		{{"metadata", 8}, read_metadata},
+		{{"error", 5}, read_error},
+	};
+	json_ref first;
+
+	if (json_type(p, 0) != JSON_OBJECT)
+		return -EPROTO;
+	first = json_first(p, 0);
+	for (size_t i = 0; first != JSON_NONE && i < sizeof(events) / sizeof(events[0]); i++)
+		if (slice_equal(json_key(p, first), events[i].name))
+			return json_type(p, first) == JSON_OBJECT ? events[i].read(reader, p, first, sink) : -EPROTO;
+	return 0;
+}
+
+const struct chat_dialect chat_bedrock = {
+	.name = "bedrock",
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_SCHEMA | CHAT_PREFILL,
+	.write_request = bedrock_write_request,
+	.read_answer = bedrock_read_answer,
+	.read_event = bedrock_read_event,
+};

@@ -1,0 +1,257 @@
+/*
+ * The one form that a chat has between two dialects: what a client asked in its own, read once, and what a provider is
+ * asked in its own, written from here; answers and the events of streams likewise. A dialect is a row of functions
+ * (struct chat_dialect); where both sides speak the same one, none of this runs: the body is edited, not rebuilt.
+ *
+ * Everything lives in the request's arena, and texts are slices of the JSON view: a form is good until the view's next
+ * parse. Texts are unescaped; what is marked "JSON" is JSON text as it stands in the document. Pure.
+ *
+ * Nothing is lost in silence: what changes an answer's meaning is a need, which a provider has or the call is refused;
+ * what is a mere knob and finds no place is a name in `dropped`.
+ */
+#ifndef PROTO_LLM_CHAT_CHAT_H
+#define PROTO_LLM_CHAT_CHAT_H
+
+#include "core/arena.h"
+#include "core/text.h"
+#include "proto/llm/chat/answer.h"
+#include "proto/llm/chat/model_traits.h"
+
+#include <errno.h>
+
+enum {
+	CHAT_PARTS_MAX = 65536, /* messages, parts and tools together */
+	CHAT_STOPS_MAX = 64,
+	CHAT_DROPPED_MAX = 32,
+};
+
+/* What an answer depends on and not every provider has. The first ones are capabilities of a model (contract, section
+ * 2). */
+enum chat_need {
+	CHAT_TOOLS = 1 << 0,
+	CHAT_FORCED_TOOLS = 1 << 1,
+	CHAT_VISION = 1 << 2,
+	CHAT_AUDIO_INPUT = 1 << 3,
+	CHAT_FILES = 1 << 4,
+	CHAT_JSON_OBJECT = 1 << 5,
+	CHAT_JSON_SCHEMA = 1 << 6,
+	CHAT_LOGPROBS = 1 << 7,
+	CHAT_N = 1 << 8,
+	CHAT_PREFILL = 1 << 9,
+	CHAT_CAPABILITIES = (1 << 10) - 1,
+	/* What only a dialect of its own can say. */
+	CHAT_OWN_TOOLS = 1 << 10, /* tools that the provider itself runs, custom tools, deprecated functions */
+	CHAT_OWN_PARTS = 1 << 11, /* parts of a message that the form does not know, files by id */
+	CHAT_AUDIO_OUTPUT = 1 << 12,
+	CHAT_OWN_OPTIONS = 1 << 13, /* web search, moderation, containers ... */
+	CHAT_IMAGE_OUTPUT = 1 << 14, /* no dialect has it by itself: see makes_images in model_traits.h */
+	CHAT_FILE_URLS = 1 << 15, /* a document or sound that the provider fetches */
+	CHAT_NEEDS = 16,
+	CHAT_PREFIX = 1 << CHAT_NEEDS /* no need: the dialect has CHAT_PREFILL for a chat that says `prefix` */
+};
+
+enum chat_role { CHAT_SYSTEM, CHAT_USER, CHAT_ASSISTANT };
+
+struct chat_message {
+	struct chat_message *next;
+	enum chat_role role;
+	bool in_place; /* a system message that stays among the turns */
+	struct chat_parts parts;
+};
+
+/* Before chat_settle_tools() a list also has tools that wait to be referred to, and references: names alone. */
+enum chat_tool_offer { CHAT_TOOL_OFFERED, CHAT_TOOL_DEFERRED, CHAT_TOOL_REFERENCE };
+
+struct chat_tool {
+	struct chat_tool *next;
+	struct slice name, description;
+	struct slice parameters;               /* JSON of an object; NULL data: none */
+	json_ref parameters_value;             /* in the view; 0: they are not there */
+	const struct chat_tool_origin *origin; /* NULL: a plain function */
+	enum chat_tool_offer offer;
+	bool untyped;                          /* parameters say no "type" */
+	struct slice strict;                   /* JSON true or false; NULL data: not said */
+	struct slice cache_control;            /* JSON */
+};
+
+enum chat_choice { CHAT_CHOICE_UNSAID, CHAT_CHOICE_AUTO, CHAT_CHOICE_NONE, CHAT_CHOICE_REQUIRED, CHAT_CHOICE_TOOL };
+
+/* Knobs that some dialects have and no answer's meaning depends on. */
+enum chat_knob { CHAT_SEED, CHAT_TOP_K, CHAT_FREQUENCY_PENALTY, CHAT_PRESENCE_PENALTY, CHAT_KNOBS };
+
+enum chat_format { CHAT_FORMAT_TEXT, CHAT_FORMAT_JSON_OBJECT, CHAT_FORMAT_JSON_SCHEMA };
+
+enum chat_thinking_mode { CHAT_THINKS_UNSAID, CHAT_THINKS_NOT, CHAT_THINKS_BY_BUDGET, CHAT_THINKS_ADAPTIVELY };
+
+/* Anthropic's `thinking`. */
+struct chat_thinking {
+	struct slice json; /* NULL data: not said */
+	enum chat_thinking_mode mode;
+	int64_t budget_tokens;
+	bool implies_effort; /* the chat's effort was made of this budget */
+};
+
+struct chat {
+	struct arena *arena;
+	const char *provider; /* of an answer's parts, as in struct chat_reader */
+	int err;             /* -ENOMEM, -E2BIG: what was added since is missing */
+	unsigned part_count; /* of CHAT_PARTS_MAX */
+	struct chat_message *messages, *last_message;
+	struct chat_tool *tools, *last_tool;
+	enum chat_choice choice;
+	struct slice choice_name;
+	int parallel_tools; /* -1: not said */
+	enum chat_format format;
+	struct slice schema_name, schema_description, schema, schema_strict; /* schema, strict: JSON */
+	json_ref schema_value;
+	struct slice stops[CHAT_STOPS_MAX];
+	unsigned stop_count;
+	int64_t max_tokens;              /* 0: not said */
+	struct slice max_tokens_param;   /* the client's name of it */
+	unsigned n;                      /* answers asked for, as far as they can be counted; 0: not said */
+	struct slice temperature, top_p; /* JSON numbers; NULL data: not said */
+	double temperature_number;
+	struct slice knobs[CHAT_KNOBS]; /* JSON numbers; NULL data: not said */
+	struct slice effort;            /* none minimal low medium high xhigh max; NULL data: not said */
+	struct chat_thinking thinking;
+	struct slice verbosity, verbosity_param; /* low medium high, and the client's name of it; NULL data: not said */
+	struct slice user;
+	struct slice own_members;   /* `,"name":value` for each field that the provider takes as the client wrote it */
+	struct slice cache_control; /* JSON: a mark for the end of the conversation */
+	bool stream;
+	bool from_messages; /* the client speaks Messages, where an effort alone does not ask for thinking */
+	bool breakpoints;   /* its cache marks came as prompt_cache_breakpoint */
+	bool prefix;        /* Mistral's mark on the last message: the answer repeats and continues it */
+	bool tools_unsettled; /* some are deferred, or may be there twice: see deferred.h */
+	bool compacts;      /* it asks for a summary of itself, which the client gets as a compaction item */
+	struct slice echo;  /* JSON members of the request that its answers repeat, in the arena */
+	uint32_t needs;     /* enum chat_need */
+	struct slice need_params[CHAT_NEEDS]; /* static: the field of each */
+	unsigned dropped_count;
+	struct slice dropped[CHAT_DROPPED_MAX]; /* each once */
+};
+
+void chat_init(struct chat *chat, struct arena *arena);
+
+/* NULL: chat->err is set. What is appended is zeroed. */
+struct chat_message *chat_add_message(struct chat *chat, enum chat_role role);
+struct chat_part *chat_add_part(struct chat *chat, struct chat_parts *parts, enum chat_part_kind kind);
+/* For one more result: results of one turn are one message. */
+struct chat_message *chat_results_message(struct chat *chat);
+struct chat_tool *chat_add_tool(struct chat *chat);
+
+void chat_need(struct chat *chat, enum chat_need need, struct slice param);
+void chat_drop(struct chat *chat, struct slice name);
+
+/* 0, or -EINVAL and *problem when the chat needs what is not in `has` (enum chat_need). */
+int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem);
+
+/* The need of that name in a model's list of capabilities; 0: none of a chat's. */
+uint32_t chat_capability(struct slice name);
+
+/* "a,b,c", as a header can carry it: other characters are "?", and the end is "..." when it does not fit. */
+void chat_print_dropped(const struct chat *chat, struct text *list);
+
+/* What a request is written for. */
+struct chat_target {
+	struct slice model; /* the provider's name of it */
+	int64_t max_tokens_default;
+	bool sampling, reasoning;   /* the model takes such fields */
+	bool max_completion_tokens; /* the name that the limit has there */
+	bool one_limit_name;        /* the other name is refused or ignored */
+	bool old_version;           /* of the API: it knows no effort or cache fields */
+	bool without_stream_options; /* the provider refuses them */
+	uint32_t lacks_formats;     /* CHAT_JSON_OBJECT, CHAT_JSON_SCHEMA: a forced tool stands in */
+	struct model_traits traits;
+};
+
+struct chat_dialect {
+	const char *name;
+	uint32_t has; /* enum chat_need: what it can say */
+	/* Where no provider is spoken to in this dialect through the form, write_request and read_answer are NULL. */
+	/* 0; -EINVAL with *problem; -ENOMEM. */
+	int (*read_request)(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
+	/* Of a chat that is fitted (proto/llm/fit/fit.h). 0; -EINVAL with *problem. The caller looks at body->full. */
+	int (*write_request)(
+		struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
+	/* 0; -EPROTO: no answer; -ENOMEM. `chat` owns the parts. */
+	int (*read_answer)(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
+	/* 0; -EPROTO: the client's dialect cannot say it. */
+	int (*write_answer)(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
+	/* 0; -EPROTO: no event of this dialect. What is unknown is passed over. */
+	int (*read_event)(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
+	void (*write_event)(struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame,
+		struct text *out);
+	/* Bytes that writing the event may take beside its own; NULL: none worth counting. */
+	size_t (*event_room)(
+		const struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame);
+};
+
+extern const struct chat_dialect chat_openai, chat_mistral, chat_cohere, chat_anthropic, chat_gemini, chat_responses,
+	chat_bedrock;
+
+/* For the dialects. */
+
+/* The member's text; NULL data when it is no string. */
+struct slice chat_member_text(const struct json_parser *p, json_ref object, struct slice key);
+/* The member as JSON; NULL data when it is absent or null. */
+struct slice chat_member_json(const struct json_parser *p, json_ref object, struct slice key);
+bool chat_given(const struct json_parser *p, json_ref value);         /* neither absent nor null */
+json_ref chat_first(const struct json_parser *p, json_ref container); /* also of what is absent: JSON_NONE */
+bool chat_is_true(const struct json_parser *p, json_ref value);
+
+/* The knob that a client calls so; CHAT_KNOBS: none. */
+enum chat_knob chat_knob_of(struct slice name);
+/* Those that the provider has, by its names; the others are dropped. `names` NULL: it has none. */
+void chat_write_knobs(struct chat *chat, const char *const *names, struct text *t);
+
+/* For who knows of none: it is dropped by the client's name of it. */
+void chat_drop_verbosity(struct chat *chat);
+
+/* Sets chat->thinking. A budget also gives an effort, unless the chat has one. */
+void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value);
+/* The tokens of thinking that an effort stands for. */
+unsigned chat_effort_budget(struct slice effort);
+
+static inline bool chat_forces_tool(const struct chat *chat)
+{
+	return chat->choice == CHAT_CHOICE_REQUIRED || chat->choice == CHAT_CHOICE_TOOL;
+}
+
+static inline struct slice chat_cache_param(const struct chat *chat)
+{
+	return chat->breakpoints ? SLICE("prompt_cache_breakpoint") : SLICE("cache_control");
+}
+
+/* An event's own `type`, as the line `event:` wants it; NULL data: none that can stand there. */
+struct slice chat_event_name(const struct json_parser *p);
+
+/* Whether this is JSON of an object. Empty text is not. */
+bool chat_is_object(struct slice json);
+
+/* FNV-1a (64 bits): the same on every machine and in every run. */
+uint64_t chat_hash(struct slice text);
+
+/* Takes "data:MEDIA;base64,DATA" apart; false when it is none. */
+bool chat_data_url(struct slice url, struct slice *media_type, struct slice *data);
+
+/* `,"key":` and a value, when there is one. */
+void chat_write_json(struct text *t, struct slice key, struct slice json);
+void chat_write_text(struct text *t, struct slice key, struct slice text);
+
+/* A tool's schema, which has to say that it is of type object. */
+void chat_write_object_schema(const struct chat_tool *tool, struct text *t);
+
+/* Whether so many choices as are asked for can be held. 0; -EINVAL with *problem. */
+int chat_check_choices(const struct chat *chat, struct api_problem *problem);
+
+/* White space alone, or nothing. */
+bool chat_is_blank(struct slice s);
+
+static inline int chat_refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
+{
+	*problem = (struct api_problem){code, message, param};
+	return -EINVAL;
+}
+
+#endif

@@ -1,0 +1,63 @@
+/* What a call used: as a provider reports it, as it is priced, and as clients are told. */
+#ifndef PROTO_LLM_CHAT_USAGE_H
+#define PROTO_LLM_CHAT_USAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { USAGE_BYTES_PER_TOKEN = 4 }; /* of English and code, for estimates */
+
+/* The service tier that the provider says it used. One that is not listed here makes a usage `unpriced`. */
+enum usage_tier { USAGE_TIER_STANDARD, USAGE_TIER_PRIORITY, USAGE_TIER_FLEX, USAGE_TIER_BATCH, USAGE_TIERS };
+
+/* Whether the provider says what the call cost. */
+enum usage_cost { USAGE_COST_UNTOLD, USAGE_COST_REPORTED, USAGE_COST_ABSURD };
+
+/* Tokens of one medium other than text: parts of the usage's prompt, cached and completion tokens. */
+struct usage_medium {
+	uint32_t prompt_tokens; /* cached ones included */
+	uint32_t cached_tokens, completion_tokens;
+};
+
+/* It is copied for every event of a stream, so the rare counts are narrow. */
+struct usage {
+	uint64_t prompt_tokens;     /* cached ones included */
+	uint64_t completion_tokens; /* reasoning ones included */
+	uint64_t cached_tokens, cache_write_tokens, reasoning_tokens;
+	/* What is priced by the piece. */
+	uint64_t images, characters, audio_ms;
+	int64_t reported_nusd; /* with USAGE_COST_REPORTED; it holds even where no tokens are `present` */
+	struct usage_medium audio, image;
+	uint32_t cache_write_1h_tokens; /* the part of cache_write_tokens that is kept for an hour */
+	uint32_t web_searches;
+	uint8_t tier;   /* enum usage_tier */
+	uint8_t cost;   /* enum usage_cost */
+	bool itemized;  /* the response or event that was read has more to say: see usage_items.h */
+	bool unpriced;  /* the provider charges for something that is not counted here, such as fast mode */
+	bool present;   /* the provider reported its tokens, and every figure is credible */
+	bool estimated; /* some figure is the gateway's own */
+};
+
+static inline void usage_add_medium(struct usage_medium *sum, const struct usage_medium *more)
+{
+	sum->prompt_tokens += more->prompt_tokens;
+	sum->cached_tokens += more->cached_tokens;
+	sum->completion_tokens += more->completion_tokens;
+}
+
+/* Adds the tokens of another call. */
+static inline void usage_add_tokens(struct usage *sum, const struct usage *more)
+{
+	sum->prompt_tokens += more->prompt_tokens;
+	sum->completion_tokens += more->completion_tokens;
+	sum->cached_tokens += more->cached_tokens;
+	sum->cache_write_tokens += more->cache_write_tokens;
+	sum->reasoning_tokens += more->reasoning_tokens;
+	usage_add_medium(&sum->audio, &more->audio);
+	usage_add_medium(&sum->image, &more->image);
+	sum->cache_write_1h_tokens += more->cache_write_1h_tokens;
+	sum->web_searches += more->web_searches;
+	sum->estimated |= more->estimated;
+}
+
+#endif

@@ -1,0 +1,31 @@
+/* The runs of models that one call was made of, where its provider lists them and bills each by itself. */
+#ifndef PROTO_LLM_CHAT_USAGE_ITEMS_H
+#define PROTO_LLM_CHAT_USAGE_ITEMS_H
+
+#include "core/slice.h"
+#include "proto/llm/chat/usage.h"
+
+enum usage_item_kind {
+	USAGE_ITEM_ANSWER,     /* a turn of the model that answers, or of one that declined to */
+	USAGE_ITEM_COMPACTION, /* the call's own tokens, which its usage leaves out */
+	USAGE_ITEM_ADVICE,     /* the tokens of another model */
+};
+
+struct usage_item {
+	enum usage_item_kind kind;
+	struct slice model; /* the provider's name; empty: the call's own */
+	struct usage usage;
+	bool waived; /* the provider counts it and does not bill it */
+};
+
+/* All of it lies in the arena that its reader was given. */
+struct usage_items {
+	struct usage_item *list;
+	unsigned count;
+	bool incomplete; /* the provider listed something that is not here */
+	/* The reader's own, from event to event. */
+	unsigned refusal_count;
+	uint32_t free_refusals; /* a bit for each */
+};
+
+#endif

@@ -1,0 +1,1 @@
+obj-y += answer.o embed.o write.o

@@ -1,0 +1,355 @@
+/* A chat's messages: parts that the provider refuses go, and roles come in an order that it takes. */
+#include "proto/llm/fit/internal.h"
+
+static void append(struct chat_parts *parts, struct chat_part *part)
+{
+	part->next = NULL;
+	*(parts->last ? &parts->last->next : &parts->first) = part;
+	parts->last = part;
+}
+
+static bool has_kind(const struct chat_message *message, enum chat_part_kind kind)
+{
+	for (const struct chat_part *part = message->parts.first; part; part = part->next)
+		if (part->kind == kind)
+			return true;
+	return false;
+}
+
+/* ---- parts ---- */
+
+static bool keeps_thought(struct fit *fit, const struct chat_part *part)
+{
+	if (part->kind == CHAT_THINKING && fit_wants_reasoning(fit))
+		return true;
+	if (part->kind == CHAT_THINKING && !part->signature.size && fit->rules->takes_unsigned_thoughts &&
+		fit->target->traits.thinking != THINKING_NEVER)
+		return true;
+	if (fit_takes_signature(fit, part->kind == CHAT_THINKING ? part->signature : part->text))
+		return true;
+	fit_note(fit, part->name.data ? part->name : SLICE("thinking"));
+	return false;
+}
+
+static bool keeps_text(struct fit *fit, struct slice text)
+{
+	if (!text.size)
+		return false;
+	if (!fit->rules->refuses_blank_text || !chat_is_blank(text))
+		return true;
+	fit_note(fit, SLICE("whitespace"));
+	return false;
+}
+
+static void fit_citable(struct fit *fit, struct chat_part *part)
+{
+	enum model_vendor vendor = fit->target->traits.vendor;
+
+	if (!part->citable || (fit->rules->takes_citations && (vendor == VENDOR_ANTHROPIC || vendor == VENDOR_UNKNOWN)))
+		return;
+	part->citable = false;
+	fit_note(fit, SLICE("citations"));
+}
+
+static void fit_output_signature(struct fit *fit, struct chat_part *part)
+{
+	if (fit->without_signatures || fit->rules->signatures != FIT_SIGNATURES_GEMINI)
+		fit_drop(fit, &part->signature, SLICE("thought_signature"));
+}
+
+/* Other models refuse an image in the assistant's turn. */
+static bool keeps_media(struct fit *fit, struct chat_part *part)
+{
+	if (part->generated && (!fit->target->traits.makes_images || fit->rules->signatures != FIT_SIGNATURES_GEMINI)) {
+		fit_note(fit, part->name);
+		return false;
+	}
+	part->media_type = fit_media_type(fit, part->media_type);
+	fit_citable(fit, part);
+	fit_output_signature(fit, part);
+	return true;
+}
+
+static void fit_parts(struct fit *fit, struct chat_parts *parts);
+
+/* False: it is left out. */
+static bool fit_part(struct fit *fit, struct chat_part *part)
+{
+	switch (part->kind) {
+	case CHAT_TEXT:
+	case CHAT_REFUSAL:
+		fit_citable(fit, part);
+		return keeps_text(fit, part->text);
+	case CHAT_THINKING:
+	case CHAT_REDACTED_THINKING:
+		return keeps_thought(fit, part);
+	case CHAT_IMAGE:
+	case CHAT_FILE:
+		return keeps_media(fit, part);
+	case CHAT_TOOL_CALL:
+		part->name = fit_name(fit, part->name, part->origin);
+		part->id = fit_call_id(fit, part->id);
+		fit_output_signature(fit, part);
+		break;
+	case CHAT_TOOL_RESULT:
+		part->id = fit_id(fit, part->id, CHAT_TOOL_RESULT);
+		fit_parts(fit, &part->content);
+		break;
+	}
+	return true;
+}
+
+static void fit_parts(struct fit *fit, struct chat_parts *parts)
+{
+	struct chat_parts kept = {0};
+
+	for (struct chat_part *part = parts->first, *next; part; part = next) {
+		next = part->next;
+		if (fit_part(fit, part))
+			append(&kept, part);
+		else if (part->cache_control.data && kept.last)
+			kept.last->cache_control = part->cache_control;
+		else
+			fit_drop(fit, &part->cache_control, chat_cache_param(fit->chat));
+	}
+	*parts = kept;
+}
+
+/* reasoning_content is one text, and has to be there with a call even if another model made that. */
+static void join_thoughts(struct fit *fit, struct chat_message *message)
+{
+	struct chat_part *thought = fit_alloc(fit, sizeof(*thought));
+	struct chat_parts parts = {0};
+	size_t bytes = 1;
+	struct text joined;
+
+	if (!thought)
+		return;
+	for (const struct chat_part *part = message->parts.first; part; part = part->next)
+		bytes += part->kind == CHAT_THINKING ? part->text.size : 0;
+	joined = arena_text(fit->arena, bytes);
+	fit->out_of_memory |= joined.full;
+	append(&parts, thought);
+	for (struct chat_part *part = message->parts.first, *next; part; part = next) {
+		next = part->next;
+		if (part->kind == CHAT_THINKING)
+			text_add(&joined, part->text);
+		else
+			append(&parts, part);
+	}
+	thought->kind = CHAT_THINKING;
+	thought->text = text_slice(&joined);
+	message->parts = parts;
+}
+
+/* ---- order ---- */
+
+/* NULL: memory is out. */
+static struct chat_message *insert_message(struct fit *fit, struct chat_message **link, enum chat_role role)
+{
+	struct chat_message *message = fit_alloc(fit, sizeof(*message));
+
+	if (!message)
+		return NULL;
+	*message = (struct chat_message){.next = *link, .role = role};
+	*link = message;
+	return message;
+}
+
+static void insert_empty_turn(struct fit *fit, struct chat_message **link, enum chat_role role)
+{
+	struct chat_part *part = fit_alloc(fit, sizeof(*part));
+	struct chat_message *message = part ? insert_message(fit, link, role) : NULL;
+
+	if (!message)
+		return;
+	*part = (struct chat_part){.kind = CHAT_TEXT, .text = SLICE(FIT_EMPTY_TURN)};
+	append(&message->parts, part);
+	fit_note(fit, SLICE("messages.order"));
+}
+
+/* Also sets chat->last_message, which insertions do not keep. */
+static void remove_empty_messages(struct chat *chat)
+{
+	chat->last_message = NULL;
+	for (struct chat_message **link = &chat->messages; *link;) {
+		if ((*link)->parts.first) {
+			chat->last_message = *link;
+			link = &(*link)->next;
+		} else {
+			*link = (*link)->next;
+		}
+	}
+}
+
+/* Every provider wants results directly behind their calls. They become one message that has nothing else. */
+static void gather_results(struct fit *fit, struct chat_message *calls)
+{
+	struct chat_message *results = insert_message(fit, &calls->next, CHAT_USER);
+	bool interrupted = false;
+
+	for (struct chat_message *m = results ? results->next : NULL; m && m->role != CHAT_ASSISTANT; m = m->next) {
+		struct chat_parts rest = {0};
+
+		for (struct chat_part *part = m->parts.first, *next; part; part = next) {
+			next = part->next;
+			if (part->kind == CHAT_TOOL_RESULT && interrupted)
+				fit_note(fit, SLICE("messages.order"));
+			append(part->kind == CHAT_TOOL_RESULT ? &results->parts : &rest, part);
+		}
+		m->parts = rest;
+		interrupted |= rest.first != NULL;
+	}
+}
+
+/* Where tool messages hold only text, the user shows a result's pictures. */
+static void move_media_to_user(struct fit *fit, struct chat_message *results)
+{
+	struct chat_parts media = {0};
+
+	for (struct chat_part *result = results->parts.first; result; result = result->next) {
+		struct chat_parts texts = {0};
+
+		for (struct chat_part *part = result->content.first, *next; part; part = next) {
+			next = part->next;
+			append(part->kind == CHAT_TEXT ? &texts : &media, part);
+		}
+		result->content = texts;
+	}
+	if (!media.first)
+		return;
+	if (results->next && results->next->role == CHAT_USER) {
+		media.last->next = results->next->parts.first;
+		results->next->parts.first = media.first;
+	} else if (insert_message(fit, &results->next, CHAT_USER)) {
+		results->next->parts = media;
+	}
+}
+
+static void fit_results(struct fit *fit, struct chat_message *results)
+{
+	if (!fit->rules->takes_media_results)
+		move_media_to_user(fit, results);
+	if (fit->rules->refuses_user_after_tool && results->next && results->next->role == CHAT_USER)
+		insert_empty_turn(fit, &results->next, CHAT_ASSISTANT);
+}
+
+/* Writers of turns take to the top what is not marked in_place. */
+static void fit_later_system(struct fit *fit, struct chat_message *message)
+{
+	enum fit_later_system rule = fit->rules->later_system;
+
+	message->in_place =
+		rule == FIT_SYSTEM_STAYS || (rule == FIT_SYSTEM_BY_MODEL && fit->target->traits.system_in_place);
+	if (message->in_place)
+		return;
+	fit_note(fit, SLICE("messages.system"));
+	if (rule == FIT_SYSTEM_AS_USER)
+		message->role = CHAT_USER;
+}
+
+/* The texts as paragraphs of one, which has the last of their cache marks. Parts of other kinds stay as they are. */
+static void join_texts(struct fit *fit, struct chat_parts *parts)
+{
+	struct chat_part *first = parts->first;
+	size_t bytes = 0;
+	struct text joined;
+
+	for (const struct chat_part *part = first; part; part = part->next) {
+		if (part->kind != CHAT_TEXT)
+			return;
+		bytes += part->text.size + 2;
+	}
+	joined = arena_text(fit->arena, bytes);
+	for (const struct chat_part *part = first; part; part = part->next) {
+		text_string(&joined, part == first ? "" : "\n\n");
+		text_add(&joined, part->text);
+		if (part->cache_control.data)
+			first->cache_control = part->cache_control;
+	}
+	fit->out_of_memory |= joined.full;
+	first->text = text_slice(&joined);
+	first->next = NULL;
+	parts->last = first;
+}
+
+static void join_leading_system(struct fit *fit, struct chat_message *first)
+{
+	if (!first || first->role != CHAT_SYSTEM)
+		return;
+	for (; first->next && first->next->role == CHAT_SYSTEM; first->next = first->next->next) {
+		first->parts.last->next = first->next->parts.first;
+		first->parts.last = first->next->parts.last;
+	}
+	if (first->parts.first->next)
+		join_texts(fit, &first->parts);
+}
+
+static void fit_roles(struct fit *fit, bool prefill)
+{
+	struct chat_message **first = &fit->chat->messages, *last = NULL;
+
+	while (*first && (*first)->role == CHAT_SYSTEM)
+		first = &(*first)->next;
+	if (*first && (*first)->role == CHAT_ASSISTANT && fit->rules->needs_user_first)
+		insert_empty_turn(fit, first, CHAT_USER);
+	for (struct chat_message *m = *first; m; m = m->next) {
+		if (m->role == CHAT_SYSTEM)
+			fit_later_system(fit, m);
+		if (m->role != CHAT_SYSTEM || m->in_place)
+			last = m;
+	}
+	if (!last || last->role != CHAT_ASSISTANT)
+		return;
+	if (!prefill) /* what followed is gone, and the model would continue its last answer */
+		insert_empty_turn(fit, &last->next, CHAT_USER);
+	else if (fit->rules->refuses_blank_text && last->parts.last->kind == CHAT_TEXT)
+		last->parts.last->text = fit_prefill(fit, last->parts.last->text);
+}
+
+void fit_conversation(struct fit *fit)
+{
+	struct chat *chat = fit->chat;
+	bool prefill = chat->last_message && chat->last_message->role == CHAT_ASSISTANT;
+
+	for (struct chat_message *m = chat->messages; m; m = m->next) {
+		if (m->role == CHAT_ASSISTANT)
+			fit_unwrap_signatures(fit, &m->parts);
+		fit_parts(fit, &m->parts);
+	}
+	for (struct chat_message *m = chat->messages; m && fit_wants_reasoning(fit); m = m->next)
+		if (has_kind(m, CHAT_TOOL_CALL) || has_kind(m, CHAT_THINKING))
+			join_thoughts(fit, m);
+	for (struct chat_message *m = chat->messages; m; m = m->next)
+		if (m->role == CHAT_ASSISTANT && has_kind(m, CHAT_TOOL_CALL))
+			gather_results(fit, m);
+	remove_empty_messages(chat);
+	if (fit->rules->needs_one_system)
+		join_leading_system(fit, chat->messages);
+	fit_roles(fit, prefill);
+	for (struct chat_message *m = chat->messages; m; m = m->next)
+		if (has_kind(m, CHAT_TOOL_RESULT))
+			fit_results(fit, m);
+	remove_empty_messages(chat);
+}
+
+enum fit_ending fit_ending_of(const struct chat *chat)
+{
+	enum chat_role before = CHAT_USER;
+	bool calling = false, thought = false;
+
+	for (const struct chat_message *m = chat->messages; m; m = m->next) {
+		if (m->role == CHAT_ASSISTANT && before != CHAT_ASSISTANT) {
+			enum chat_part_kind first = m->parts.first->kind;
+
+			thought = (calling && thought) || first == CHAT_THINKING || first == CHAT_REDACTED_THINKING;
+			calling = false;
+		}
+		calling |= has_kind(m, CHAT_TOOL_CALL);
+		if (m->role != CHAT_SYSTEM || m->in_place)
+			before = m->role;
+	}
+	if (before == CHAT_ASSISTANT)
+		return FIT_ENDS_IN_PREFILL;
+	return calling && !thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
+}

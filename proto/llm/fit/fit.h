@@ -1,0 +1,42 @@
+/*
+ * Fits a request to the provider and the model that get it: by the rules of the API (rules.h) and the traits of the
+ * model (proto/llm/chat/model_traits.h). A translated request is fitted as a chat, between its reader and its writer. One
+ * that passes in its own dialect is fitted by edits, so that fields unknown to the gateway stay.
+ *
+ * Every change is named in the chat's `dropped`, and restore.h undoes in the answer what a client would notice. The
+ * same request always gives the same result, so that prompt caches hold. Pure.
+ */
+#ifndef PROTO_LLM_FIT_FIT_H
+#define PROTO_LLM_FIT_FIT_H
+
+#include "proto/llm/chat/chat.h"
+#include "proto/llm/fit/restore.h"
+#include "proto/llm/fit/rules.h"
+
+struct fit {
+	const struct fit_rules *rules;
+	const struct chat_target *target;
+	const struct json_parser *json; /* holds the client's request */
+	struct arena *arena;
+	const char *provider;    /* its name; may be NULL */
+	bool without_signatures; /* this credential cannot read the history's signatures */
+	/* Results, zero at first. */
+	struct chat *chat;           /* of a passing request only options and `dropped`; NULL: none was needed */
+	struct fit_changes *changes; /* NULL: the answer needs no restoring */
+	struct fit_seen_id *seen_ids;
+	size_t reference_work; /* members searched and bytes repeated for the references of all its schemas */
+	bool out_of_memory;
+};
+
+/* 0; -EINVAL with *problem; -ENOMEM. */
+int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem);
+
+enum { FIT_NEEDS_TRANSLATION = 1 };
+
+/*
+ * Adds to the edits of a request of chat completions, Messages or Responses, and skips members that are edited already.
+ * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: a tool has to stand in for its response format, which only fit_chat() does.
+ */
+int fit_passing(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits);
+
+#endif

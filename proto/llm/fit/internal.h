@@ -1,0 +1,61 @@
+/* What the steps of fitting share. A step that runs out of memory sets fit->out_of_memory and leaves its part as is. */
+#ifndef PROTO_LLM_FIT_INTERNAL_H
+#define PROTO_LLM_FIT_INTERNAL_H
+
+#include "core/arena_text.h"
+#include "proto/llm/fit/fit.h"
+
+/* Stands where a provider wants a turn that the conversation lacks. */
+#define FIT_EMPTY_TURN "(empty)"
+
+/* fit.c */
+void *fit_alloc(struct fit *fit, size_t size); /* zeroed, or NULL */
+struct slice fit_join(struct fit *fit, struct slice a, struct slice b, struct slice c);
+struct slice fit_quote(struct fit *fit, struct slice text);
+struct slice fit_number(struct fit *fit, int64_t number);
+bool fit_open_chat(struct fit *fit);
+bool fit_open_changes(struct fit *fit);
+void fit_note(struct fit *fit, struct slice name);
+void fit_drop(struct fit *fit, struct slice *value, struct slice name); /* if it is said */
+bool fit_is_listed(const char *const *list, struct slice word);
+
+static inline bool fit_wants_reasoning(const struct fit *fit)
+{
+	return fit->target->traits.wants_reasoning_back && fit->rules->takes_reasoning_content;
+}
+
+/* words.c: each returns its argument where that fits. */
+struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
+struct slice fit_declared_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
+struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind); /* once for each call and result */
+struct slice fit_call_id(struct fit *fit, struct slice id);                      /* and notes the way back */
+struct slice fit_user(struct fit *fit, struct slice user);                       /* NULL data: it is left out */
+struct slice fit_cache_key(struct fit *fit, struct slice key);
+struct slice fit_media_type(struct fit *fit, struct slice type);
+struct slice fit_prefill(struct fit *fit, struct slice text);
+
+/* signatures.c */
+bool fit_takes_signature(const struct fit *fit, struct slice signature); /* of a block of thinking, as it is */
+void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts);   /* of one message */
+
+/* schema.c: the JSON to send; NULL data: the client's own fits. */
+struct slice fit_format_schema(struct fit *fit, json_ref schema);
+struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict);
+bool fit_schema_can_be_strict(const struct fit *fit, json_ref schema);
+
+/* The steps over fit->chat. */
+void fit_conversation(struct fit *fit);
+void fit_cache_marks(struct fit *fit);
+int fit_tools(struct fit *fit, struct api_problem *problem);
+
+/* How a conversation ends, which decides whether Claude may think. */
+enum fit_ending {
+	FIT_ENDS_PLAINLY,
+	FIT_ENDS_IN_PREFILL,
+	FIT_ENDS_IN_UNTHOUGHT_CALL, /* the running loop of tool calls did not begin with thinking */
+};
+enum fit_ending fit_ending_of(const struct chat *chat);
+void fit_options(struct fit *fit, enum fit_ending ending);
+void fit_thinking(struct fit *fit, enum fit_ending ending, bool limit_lowered);
+
+#endif

@@ -1,0 +1,60 @@
+/* A request's limit, sampling, stops and user, the same for translated and passing requests. */
+#include "proto/llm/fit/internal.h"
+
+static bool lower_limit(struct fit *fit)
+{
+	struct chat *chat = fit->chat;
+	int64_t most = fit->target->traits.max_output_tokens;
+
+	if (!most || chat->max_tokens <= most)
+		return false;
+	chat->max_tokens = most;
+	fit_note(fit, chat->max_tokens_param.data ? chat->max_tokens_param : SLICE("max_tokens"));
+	return true;
+}
+
+static bool samples(const struct fit *fit)
+{
+	const struct model_traits *traits = &fit->target->traits;
+	struct slice effort = fit->chat->effort;
+
+	if (traits->sampling == SAMPLING_WITHOUT_REASONING && traits->vendor != VENDOR_ANTHROPIC && effort.data &&
+		!slice_equal(effort, SLICE("none")))
+		return false;
+	return fit->target->sampling;
+}
+
+static void fit_sampling(struct fit *fit)
+{
+	const struct model_traits *traits = &fit->target->traits;
+	struct chat *chat = fit->chat;
+	bool claude_thinks =
+		chat->thinking.mode == CHAT_THINKS_BY_BUDGET || chat->thinking.mode == CHAT_THINKS_ADAPTIVELY;
+	bool refused = !samples(fit);
+
+	if (refused || (claude_thinks && chat->temperature_number != 1))
+		fit_drop(fit, &chat->temperature, SLICE("temperature"));
+	if (refused || claude_thinks || (chat->temperature.data && traits->refuses_temperature_with_top_p))
+		fit_drop(fit, &chat->top_p, SLICE("top_p"));
+	if (refused || claude_thinks)
+		fit_drop(fit, &chat->knobs[CHAT_TOP_K], SLICE("top_k"));
+	if (refused || traits->refuses_penalties) {
+		fit_drop(fit, &chat->knobs[CHAT_PRESENCE_PENALTY], SLICE("presence_penalty"));
+		fit_drop(fit, &chat->knobs[CHAT_FREQUENCY_PENALTY], SLICE("frequency_penalty"));
+	}
+}
+
+void fit_options(struct fit *fit, enum fit_ending ending)
+{
+	struct chat *chat = fit->chat;
+
+	fit_thinking(fit, ending, lower_limit(fit));
+	fit_sampling(fit);
+	if (chat->stop_count && fit->target->traits.refuses_stop) {
+		chat->stop_count = 0;
+		fit_note(fit, SLICE("stop"));
+	}
+	if (fit->rules->fields && !fit_is_listed(fit->rules->fields, SLICE("verbosity")))
+		fit_drop(fit, &chat->verbosity, chat->verbosity_param);
+	chat->user = fit_user(fit, chat->user);
+}

@@ -1,0 +1,397 @@
+/*
+ * The root of a request that passes in its own dialect. One walk finds the members that may need fitting. Options are
+ * read into a chat, fitted as a translated request's are, and edited where they then differ.
+ */
+#include "proto/llm/fit/passthrough.h"
+
+#include "proto/llm/chat/reading.h"
+
+enum field {
+	MESSAGES,
+	MAX_TOKENS,
+	MAX_COMPLETION_TOKENS,
+	MAX_OUTPUT_TOKENS,
+	TOOLS,
+	TOOL_CHOICE,
+	INPUT,
+	SYSTEM,
+	RESPONSE_FORMAT,
+	USER,
+	SAFETY_IDENTIFIER,
+	PROMPT_CACHE_KEY,
+	METADATA,
+	/* Options, in the order of option_of(), and then those of thinking. */
+	TEMPERATURE,
+	TOP_P,
+	TOP_K,
+	PRESENCE_PENALTY,
+	FREQUENCY_PENALTY,
+	STOP,
+	REASONING_EFFORT,
+	REASONING,
+	THINKING,
+	OUTPUT_CONFIG,
+	FIELDS
+};
+
+static const struct slice names[FIELDS] = {
+	[MESSAGES] = SLICE_INIT("messages"),
+	[MAX_TOKENS] = SLICE_INIT("max_tokens"),
+	[MAX_COMPLETION_TOKENS] = SLICE_INIT("max_completion_tokens"),
+	[MAX_OUTPUT_TOKENS] = SLICE_INIT("max_output_tokens"),
+	[TOOLS] = SLICE_INIT("tools"),
+	[TOOL_CHOICE] = SLICE_INIT("tool_choice"),
+	[INPUT] = SLICE_INIT("input"),
+	[SYSTEM] = SLICE_INIT("system"),
+	[RESPONSE_FORMAT] = SLICE_INIT("response_format"),
+	[USER] = SLICE_INIT("user"),
+	[SAFETY_IDENTIFIER] = SLICE_INIT("safety_identifier"),
+	[PROMPT_CACHE_KEY] = SLICE_INIT("prompt_cache_key"),
+	[METADATA] = SLICE_INIT("metadata"),
+	[TEMPERATURE] = SLICE_INIT("temperature"),
+	[TOP_P] = SLICE_INIT("top_p"),
+	[TOP_K] = SLICE_INIT("top_k"),
+	[PRESENCE_PENALTY] = SLICE_INIT("presence_penalty"),
+	[FREQUENCY_PENALTY] = SLICE_INIT("frequency_penalty"),
+	[STOP] = SLICE_INIT("stop"),
+	[REASONING_EFFORT] = SLICE_INIT("reasoning_effort"),
+	[REASONING] = SLICE_INIT("reasoning"),
+	[THINKING] = SLICE_INIT("thinking"),
+	[OUTPUT_CONFIG] = SLICE_INIT("output_config"),
+};
+
+struct root {
+	struct passing passing;
+	struct json_edits *edits;
+	uint32_t found;          /* a bit for each field */
+	json_ref values[FIELDS]; /* set only where found */
+};
+
+static json_ref value_of(const struct root *root, enum field field)
+{
+	return root->found >> field & 1 ? root->values[field] : JSON_NONE;
+}
+
+static struct slice json_of(const struct root *root, enum field field)
+{
+	json_ref value = value_of(root, field);
+
+	return chat_given(root->passing.p, value) ? json_raw(root->passing.p, value) : SLICE_NONE;
+}
+
+static bool is_edited(const struct root *root, json_ref value)
+{
+	size_t at = (size_t)(json_raw(root->passing.p, value).data - json_document(root->passing.p).data);
+
+	for (unsigned i = 0; i < root->edits->count; i++)
+		if (root->edits->list[i].begin <= at && at < root->edits->list[i].end)
+			return true;
+	return false;
+}
+
+static inline void edit(struct root *root, json_ref member, struct slice mapped)
+{
+	if (!mapped.data || member == JSON_NONE || is_edited(root, member))
+		return;
+	if (mapped.size)
+		json_replace(root->edits, root->passing.p, member, mapped);
+	else
+		json_remove(root->edits, root->passing.p, 0, member);
+}
+
+static inline void map_field(struct root *root, enum field field, fit_mapper *map)
+{
+	if (root->found >> field & 1)
+		edit(root, root->values[field], map(&root->passing, root->values[field]));
+}
+
+static void find_fields(struct root *root, const struct api_request *request)
+{
+	const struct json_parser *p = root->passing.p;
+	const char *const *known = root->passing.fit->rules->fields;
+
+	for (json_ref v = json_first(p, 0); v != JSON_NONE; v = json_next(p, v)) {
+		struct slice key;
+		unsigned field = 0;
+
+		if (v == request->model_value || v == request->stream_value || v == request->stream_options)
+			continue;
+		key = json_key(p, v);
+		if (known && !fit_is_listed(known, key) && !is_edited(root, v)) {
+			edit(root, v, fit_map_drop(&root->passing, v));
+			continue;
+		}
+		while (field < FIELDS && !slice_equal(key, names[field]))
+			field++;
+		if (field < FIELDS) {
+			root->found |= 1u << field;
+			root->values[field] = v;
+		}
+	}
+}
+
+/* ---- the answer's limit ---- */
+
+static int64_t tokens_of(const struct root *root, enum field field)
+{
+	json_ref value = value_of(root, field);
+	int64_t tokens;
+
+	return value != JSON_NONE && json_integer(root->passing.p, value, &tokens) && tokens > 0 ? tokens : 0;
+}
+
+/* Of the two names in chat completions the newer wins. */
+static enum field limit_field(const struct root *root)
+{
+	if (root->passing.api == API_RESPONSES)
+		return MAX_OUTPUT_TOKENS;
+	return root->passing.api == API_CHAT_COMPLETIONS && tokens_of(root, MAX_COMPLETION_TOKENS)
+		       ? MAX_COMPLETION_TOKENS
+		       : MAX_TOKENS;
+}
+
+static void name_limit(struct root *root)
+{
+	const struct chat_target *target = root->passing.fit->target;
+	enum field right = target->max_completion_tokens ? MAX_COMPLETION_TOKENS : MAX_TOKENS;
+	enum field wrong = target->max_completion_tokens ? MAX_TOKENS : MAX_COMPLETION_TOKENS;
+
+	if (value_of(root, wrong) == JSON_NONE)
+		return;
+	if (limit_field(root) != wrong || !tokens_of(root, wrong)) {
+		edit(root, root->values[wrong], FIT_REMOVED);
+		return;
+	}
+	edit(root, value_of(root, right), FIT_REMOVED);
+	json_rename(root->edits, root->passing.p, root->values[wrong], fit_quote(root->passing.fit, names[right]));
+}
+
+/* ---- options ---- */
+
+static json_ref effort_value(const struct root *root)
+{
+	enum api api = root->passing.api;
+
+	if (api == API_CHAT_COMPLETIONS)
+		return value_of(root, REASONING_EFFORT);
+	return json_member(
+		root->passing.p, value_of(root, api == API_MESSAGES ? OUTPUT_CONFIG : REASONING), SLICE("effort"));
+}
+
+/* Where a chat has the options that are either kept or dropped. */
+static struct slice *option_of(struct chat *chat, enum field field)
+{
+	struct slice *const options[] = {&chat->temperature, &chat->top_p, &chat->knobs[CHAT_TOP_K],
+		&chat->knobs[CHAT_PRESENCE_PENALTY], &chat->knobs[CHAT_FREQUENCY_PENALTY], &chat->stops[0]};
+
+	return options[field - TEMPERATURE];
+}
+
+static void read_options(const struct root *root, struct chat *chat)
+{
+	const struct json_parser *p = root->passing.p;
+	struct slice choice = chat_member_text(p, value_of(root, TOOL_CHOICE), SLICE("type"));
+	json_ref effort = effort_value(root);
+
+	for (enum field field = TEMPERATURE; field <= STOP; field++)
+		*option_of(chat, field) = json_of(root, field);
+	if (chat->temperature.data)
+		json_number(p, root->values[TEMPERATURE], &chat->temperature_number);
+	chat->stop_count = chat->stops[0].data != NULL;
+	chat->max_tokens = tokens_of(root, limit_field(root));
+	chat->max_tokens_param = names[limit_field(root)];
+	chat->effort = effort == JSON_NONE ? SLICE_NONE : json_string(p, effort);
+	chat->from_messages = root->passing.api == API_MESSAGES;
+	if (chat->from_messages && json_of(root, THINKING).data)
+		chat_read_thinking(chat, p, root->values[THINKING]);
+	if (slice_equal(choice, SLICE("any")) || slice_equal(choice, SLICE("tool")))
+		chat->choice = CHAT_CHOICE_REQUIRED;
+}
+
+static struct slice map_effort(struct passing *passing, json_ref effort)
+{
+	return fit_map_text(passing, effort, passing->fit->chat->effort);
+}
+
+/* Of `output_config`, its `format`, and `reasoning`. */
+static struct slice map_config_member(struct passing *passing, json_ref member)
+{
+	if (fit_key_is(passing, member, "effort"))
+		return map_effort(passing, member);
+	if (fit_key_is(passing, member, "format"))
+		return fit_map(passing, member, map_config_member);
+	return fit_key_is(passing, member, "schema") ? fit_format_schema(passing->fit, member) : FIT_SAME;
+}
+
+static struct slice map_object(struct passing *passing, json_ref object, fit_mapper *map)
+{
+	struct slice mapped = fit_map(passing, object, map);
+
+	return slice_equal(mapped, SLICE("{}")) ? FIT_REMOVED : mapped;
+}
+
+static struct slice map_reasoning(struct passing *passing, json_ref reasoning)
+{
+	if (passing->fit->target->traits.thinking == THINKING_NEVER)
+		return fit_map_drop(passing, reasoning);
+	return map_object(passing, reasoning, map_config_member);
+}
+
+/* A budget of thinking may have become an effort that the request did not have. */
+static void edit_output_config(struct root *root)
+{
+	struct passing *passing = &root->passing;
+	struct fit *fit = passing->fit;
+	json_ref config = value_of(root, OUTPUT_CONFIG);
+	struct slice mapped = config == JSON_NONE ? FIT_SAME : map_object(passing, config, map_config_member), effort;
+
+	if (!fit->chat->effort.data || effort_value(root) != JSON_NONE) {
+		edit(root, config, mapped);
+		return;
+	}
+	effort = fit_join(fit, SLICE("\"effort\":\""), fit->chat->effort, SLICE("\""));
+	if (config == JSON_NONE)
+		json_insert(
+			root->edits, passing->p, 0, fit_join(fit, SLICE("\"output_config\":{"), effort, SLICE("}")));
+	else
+		edit(root, config, fit_map_add(passing, config, mapped, effort));
+}
+
+/* Clearing old thoughts is refused where thinking is off. */
+static struct slice map_context_edit(struct passing *passing, json_ref value)
+{
+	if (!slice_starts_with(chat_member_text(passing->p, value, SLICE("type")), SLICE("clear_thinking")))
+		return FIT_SAME;
+	fit_note(passing->fit, SLICE("context_management"));
+	return FIT_REMOVED;
+}
+
+static void edit_thinking(struct root *root)
+{
+	const struct json_parser *p = root->passing.p;
+	struct slice fitted = root->passing.fit->chat->thinking.json;
+	json_ref context_edits;
+
+	if (fitted.data == json_of(root, THINKING).data)
+		return;
+	edit(root, value_of(root, THINKING), fitted.data ? fitted : FIT_REMOVED);
+	context_edits = json_member(p, json_member(p, 0, SLICE("context_management")), SLICE("edits"));
+	if (!fitted.data && context_edits != JSON_NONE)
+		edit(root, context_edits, fit_map(&root->passing, context_edits, map_context_edit));
+}
+
+static void edit_options(struct root *root, struct chat *chat)
+{
+	enum field limit = limit_field(root);
+
+	if (!chat->stop_count)
+		chat->stops[0] = SLICE_NONE;
+	for (enum field field = TEMPERATURE; field <= STOP; field++)
+		if (!option_of(chat, field)->data)
+			edit(root, value_of(root, field), FIT_REMOVED);
+	if (chat->max_tokens < tokens_of(root, limit))
+		edit(root, root->values[limit], fit_number(root->passing.fit, chat->max_tokens));
+	if (root->passing.api == API_CHAT_COMPLETIONS) {
+		map_field(root, REASONING_EFFORT, map_effort);
+	} else if (root->passing.api == API_RESPONSES) {
+		map_field(root, REASONING, map_reasoning);
+	} else {
+		edit_thinking(root);
+		edit_output_config(root);
+	}
+}
+
+static bool may_change_options(const struct root *root)
+{
+	const struct chat_target *target = root->passing.fit->target;
+	const struct model_traits *traits = &target->traits;
+
+	if (root->found >> REASONING_EFFORT)
+		return true;
+	if (root->found >> TEMPERATURE && (!target->sampling || traits->refuses_stop || traits->refuses_penalties ||
+						  traits->refuses_temperature_with_top_p))
+		return true;
+	return traits->max_output_tokens && tokens_of(root, limit_field(root)) > traits->max_output_tokens;
+}
+
+/* Other vendors' servers speak Messages too, and think by rules of their own. */
+static enum fit_ending ending_of(const struct passing *passing, json_ref messages)
+{
+	if (passing->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passing->fit->without_signatures)
+		return FIT_ENDS_PLAINLY;
+	if (passing->in_prefill && !chat_ends_in_pause(passing->p, messages))
+		return FIT_ENDS_IN_PREFILL;
+	if (passing->in_prefill && passing->fit->without_signatures) /* the paused turn has lost its thoughts */
+		return FIT_ENDS_IN_UNTHOUGHT_CALL;
+	return passing->calling && !passing->thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
+}
+
+/* ---- the rest ---- */
+
+static struct slice map_user(struct passing *passing, json_ref user)
+{
+	return fit_map_text(passing, user, fit_user(passing->fit, json_string(passing->p, user)));
+}
+
+static struct slice map_cache_key(struct passing *passing, json_ref key)
+{
+	return fit_map_text(passing, key, fit_cache_key(passing->fit, json_string(passing->p, key)));
+}
+
+static struct slice map_metadata_member(struct passing *passing, json_ref member)
+{
+	return fit_key_is(passing, member, "user_id") ? map_user(passing, member) : FIT_SAME;
+}
+
+static struct slice map_metadata(struct passing *passing, json_ref metadata)
+{
+	return map_object(passing, metadata, map_metadata_member);
+}
+
+static struct slice map_choice(struct passing *passing, json_ref choice)
+{
+	return fit_map(passing, choice, fit_map_named);
+}
+
+static bool lacks_format(const struct root *root)
+{
+	const struct json_parser *p = root->passing.p;
+	json_ref format = value_of(root, RESPONSE_FORMAT);
+
+	if (root->passing.api == API_MESSAGES)
+		format = json_member(p, value_of(root, OUTPUT_CONFIG), SLICE("format"));
+	else if (root->passing.api == API_RESPONSES)
+		format = json_member(p, json_member(p, 0, SLICE("text")), SLICE("format"));
+	return format != JSON_NONE &&
+	       (chat_capability(chat_member_text(p, format, SLICE("type"))) & root->passing.fit->target->lacks_formats);
+}
+
+int fit_passing(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits)
+{
+	struct root root;
+
+	root.passing = (struct passing){.fit = fit, .p = fit->json, .api = api};
+	root.edits = edits;
+	root.found = 0;
+	find_fields(&root, request);
+	if (fit->target->lacks_formats && lacks_format(&root))
+		return FIT_NEEDS_TRANSLATION;
+	map_field(&root, TOOLS, fit_map_tools);
+	map_field(&root, TOOL_CHOICE, map_choice);
+	if (api == API_MESSAGES) {
+		map_field(&root, SYSTEM, fit_map_content);
+		map_field(&root, METADATA, map_metadata);
+	}
+	map_field(&root, api == API_RESPONSES ? INPUT : MESSAGES, fit_map_messages);
+	map_field(&root, USER, map_user);
+	map_field(&root, SAFETY_IDENTIFIER, map_user);
+	map_field(&root, PROMPT_CACHE_KEY, map_cache_key);
+	if (may_change_options(&root) && fit_open_chat(fit)) {
+		read_options(&root, fit->chat);
+		fit_options(fit, ending_of(&root.passing, value_of(&root, MESSAGES)));
+		edit_options(&root, fit->chat);
+	}
+	if (api == API_CHAT_COMPLETIONS && fit->target->one_limit_name)
+		name_limit(&root);
+	return fit->out_of_memory ? -ENOMEM : 0;
+}

@@ -1,0 +1,42 @@
+/*
+ * The way back from a fitted request (fit.h): an answer gets the names and ids that the client used, and a call of the
+ * tool that stands for a response format becomes text. A fit_changes lives in the request's arena, refers to no JSON
+ * view, and serves one answer or one stream.
+ */
+#ifndef PROTO_LLM_FIT_RESTORE_H
+#define PROTO_LLM_FIT_RESTORE_H
+
+#include "proto/llm/chat/answer.h"
+
+struct fit_rename {
+	struct fit_rename *next;
+	struct slice sent, original;
+	const struct chat_tool_origin *origin; /* of a tool; NULL: a plain function */
+};
+
+struct fit_changes {
+	struct fit_rename *names, *ids;
+	struct slice format_tool; /* its name; NULL data: there is none */
+	/* Of a stream, a bit for each choice. */
+	uint32_t in_format;         /* the call begun last is of the format tool */
+	uint32_t answered, repeats; /* it was called once, and again */
+	uint32_t called;            /* a tool of the client's was called */
+	uint32_t released;          /* its text is no longer held */
+	struct text held[CHAT_CHOICES_MAX];
+};
+
+/* Each choice of the answer. */
+void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *answer);
+
+/* A call's event must have its whole name. False: the client does not get this event. */
+bool fit_restore_event(struct fit_changes *changes, struct chat_event *event);
+
+/*
+ * With a format tool, a stream's first text may be a preamble to its call, and would spoil the JSON. True: this text
+ * event is held or dropped. False: it goes on, behind what fit_release_text() gives, which is also due when a choice
+ * ends.
+ */
+bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event);
+struct slice fit_release_text(struct fit_changes *changes, uint32_t choice);
+
+#endif

@@ -1,0 +1,134 @@
+/* Each API's rules. Sources: the providers' references, the types of their SDKs, and the errors that users report. */
+#include "proto/llm/fit/rules.h"
+
+#include <stddef.h>
+
+static const char *const openai_cache_fields[] = {
+	"prompt_cache_key", "prompt_cache_retention", "prompt_cache_options", NULL};
+
+const struct fit_rules fit_openai = {
+	.name = {64, "_-", false},
+	.id = {.bytes_max = 40},
+	.takes_reasoning_content = true,
+	.user_bytes_max = 64,
+	.cache_marks = FIT_MARKS_BREAKPOINTS,
+	.needs_properties = true,
+	.strict_needs_all = true,
+	.own_fields = openai_cache_fields,
+};
+
+const struct fit_rules fit_responses = {
+	.name = {64, "_-", false},
+	.id = {.bytes_max = 64},
+	.user_bytes_max = 64,
+	.signatures = FIT_SIGNATURES_OPENAI,
+	.takes_media_results = true,
+	.cache_marks = FIT_MARKS_BREAKPOINTS,
+	.needs_properties = true,
+	.strict_needs_all = true,
+	.own_fields = openai_cache_fields,
+};
+
+/*
+ * Such a server may be Ollama, or a proxy in front of OpenAI or Gemini. The chat templates of many open models take
+ * one system message, as the first.
+ */
+const struct fit_rules fit_compatible = {
+	.later_system = FIT_SYSTEM_AS_USER,
+	.needs_one_system = true,
+	.name = {64, "_-", false},
+	.id = {.bytes_max = 64},
+	.user_bytes_max = 64,
+	.signatures = FIT_SIGNATURES_GEMINI,
+	.is_proxy = true,
+	.needs_properties = true,
+	.ignores_max_completion_tokens = true,
+	.takes_reasoning_content = true,
+};
+
+const struct fit_rules fit_together = {
+	.later_system = FIT_SYSTEM_AS_USER,
+	.needs_one_system = true,
+	.name = {64, "_-", false},
+	.needs_properties = true,
+	.ignores_max_completion_tokens = true,
+	.takes_reasoning_content = true,
+};
+
+/* Groq's SDK also lists logit_bias, logprobs, top_logprobs and a message's name, but the service refuses them. */
+static const char *const groq_fields[] = {"model", "messages", "stream", "stream_options", "max_tokens",
+	"max_completion_tokens", "temperature", "top_p", "tools", "tool_choice", "parallel_tool_calls",
+	"response_format", "stop", "seed", "n", "user", "frequency_penalty", "presence_penalty", "reasoning_effort",
+	"reasoning_format", "include_reasoning", "service_tier", "store", "metadata", "functions", "function_call",
+	"documents", "citation_options", "compound_custom", "disable_tool_validation", "search_settings",
+	"include_domains", "exclude_domains", NULL};
+static const char *const groq_message_fields[] = {
+	"role", "content", "tool_calls", "tool_call_id", "function_call", "reasoning", NULL};
+
+const struct fit_rules fit_groq = {
+	.name = {64, "_-", false},
+	.needs_properties = true,
+	.strict_needs_all = true,
+	.fields = groq_fields,
+	.message_fields = groq_message_fields,
+};
+
+static const char *const mistral_fields[] = {
+	"prompt_cache_key", "safe_prompt", "guardrails", "prompt_mode", "prediction", NULL};
+
+/* Its ids have a form of their own: see proto/llm/openai/mistral.c. */
+const struct fit_rules fit_mistral = {
+	.name = {64, "_-", false},
+	.later_system = FIT_SYSTEM_AS_USER,
+	.needs_properties = true,
+	.refuses_user_after_tool = true,
+	.takes_unsigned_thoughts = true,
+	.own_fields = mistral_fields,
+};
+
+const struct fit_rules fit_cohere = {
+	.name = {64, "_", true},
+	.schema = FIT_SCHEMA_COHERE,
+	.strict_for_all = true,
+	.refuses_json_with_tools = true,
+	.refuses_blank_text = true,
+};
+
+const struct fit_rules fit_anthropic = {
+	.name = {128, "_-", false},
+	.id = {.symbols = "_-"},
+	.user_bytes_max = 256,
+	.schema = FIT_SCHEMA_CLAUDE,
+	.later_system = FIT_SYSTEM_BY_MODEL,
+	.signatures = FIT_SIGNATURES_CLAUDE,
+	.cache_marks = FIT_MARKS_BLOCKS,
+	.refuses_blank_text = true,
+	.refuses_email_user = true,
+	.takes_media_results = true,
+	.needs_unique_ids = true,
+	.only_claude = true,
+};
+
+const struct fit_rules fit_bedrock = {
+	.name = {64, "_-", false},
+	.id = {64, "_-", false},
+	.schema = FIT_SCHEMA_CLAUDE,
+	.later_system = FIT_SYSTEM_BY_MODEL,
+	.signatures = FIT_SIGNATURES_CLAUDE,
+	.cache_marks = FIT_MARKS_BY_VENDOR,
+	.refuses_blank_text = true,
+	.needs_user_first = true,
+	.takes_media_results = true,
+	.needs_unique_ids = true,
+	.takes_citations = true,
+	.serves_claude = true,
+};
+
+const struct fit_rules fit_gemini = {
+	.name = {64, "_-.:", true},
+	.schema = FIT_SCHEMA_GEMINI,
+	.later_system = FIT_SYSTEM_TO_TOP,
+	.signatures = FIT_SIGNATURES_GEMINI,
+	.reduces_all_tools = true,
+	.needs_user_first = true,
+};

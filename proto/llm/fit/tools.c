@@ -1,0 +1,131 @@
+/* A chat's tools and its response format. Where the model has no such format, a forced tool stands in for it. */
+#include "proto/llm/fit/internal.h"
+
+#define FORMAT_TOOL SLICE("tollgate_json_answer")
+
+static bool is_true(struct slice json)
+{
+	return slice_equal(json, SLICE("true"));
+}
+
+/* Claude's strict schemas may have optional properties; OpenAI's may not. */
+static void fit_strictness(struct fit *fit, struct slice *strict, json_ref schema)
+{
+	if (!fit->chat->from_messages || !is_true(*strict) || fit_schema_can_be_strict(fit, schema))
+		return;
+	*strict = SLICE("false");
+	fit_note(fit, SLICE("strict"));
+}
+
+static void fit_tool(struct fit *fit, struct chat_tool *tool, bool strict)
+{
+	struct slice schema;
+
+	tool->name = fit_declared_name(fit, tool->name, tool->origin);
+	if (!tool->parameters.data && strict)
+		tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{},\"additionalProperties\":false}");
+	if (!tool->parameters_value)
+		return;
+	fit_strictness(fit, &tool->strict, tool->parameters_value);
+	schema = fit_tool_schema(fit, tool->parameters_value, strict);
+	if (schema.data)
+		tool->parameters = schema;
+	tool->untyped = false;
+}
+
+static bool needs_format_tool(const struct fit *fit)
+{
+	const struct chat *chat = fit->chat;
+
+	if (chat->format == CHAT_FORMAT_TEXT)
+		return false;
+	if (chat->tools && (fit->rules->refuses_json_with_tools || fit->target->traits.refuses_json_with_tools))
+		return true;
+	return chat->needs & fit->target->lacks_formats;
+}
+
+/* A model that may call the client's tools has to call one of those or this one. */
+static void add_format_tool(struct fit *fit)
+{
+	struct chat *chat = fit->chat;
+	bool alone = !chat->tools || chat->choice == CHAT_CHOICE_NONE;
+	struct chat_tool *tool = chat_add_tool(chat);
+
+	if (!tool || !fit_open_changes(fit)) {
+		fit->out_of_memory = true;
+		return;
+	}
+	tool->name = fit->changes->format_tool = chat->choice_name = FORMAT_TOOL;
+	tool->description = fit_join(fit,
+		SLICE("Always give your final answer by calling this tool once. Its input is the answer."),
+		chat->schema_description.size ? SLICE(" ") : SLICE_NONE, chat->schema_description);
+	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{},\"additionalProperties\":true}");
+	if (chat->format == CHAT_FORMAT_JSON_SCHEMA) {
+		tool->parameters = chat->schema;
+		tool->parameters_value = chat->schema_value;
+	}
+	chat->choice = alone ? CHAT_CHOICE_TOOL : CHAT_CHOICE_REQUIRED;
+	if (fit->target->traits.refuses_forced_tools)
+		chat->choice = CHAT_CHOICE_AUTO;
+}
+
+static int replace_format(struct fit *fit, struct api_problem *problem)
+{
+	struct chat *chat = fit->chat;
+	bool schema = chat->format == CHAT_FORMAT_JSON_SCHEMA;
+	struct slice param = chat->need_params[__builtin_ctz(schema ? CHAT_JSON_SCHEMA : CHAT_JSON_OBJECT)];
+	struct slice type = schema ? chat_member_json(fit->json, chat->schema_value, SLICE("type")) : SLICE_NONE;
+
+	if (type.data && !slice_equal(type, SLICE("\"object\"")))
+		return chat_refuse(problem, SLICE("unsupported_feature"),
+			SLICE("This model keeps only to schemas of type object. Wrap the schema in one."), param);
+	fit_note(fit, param);
+	if (!chat_forces_tool(chat)) /* else the answer is a call, which has no format */
+		add_format_tool(fit);
+	chat->format = CHAT_FORMAT_TEXT;
+	return 0;
+}
+
+static void fit_format(struct fit *fit)
+{
+	struct chat *chat = fit->chat;
+	struct slice schema = fit_format_schema(fit, chat->schema_value);
+
+	if (schema.data)
+		chat->schema = schema;
+	fit_strictness(fit, &chat->schema_strict, chat->schema_value);
+}
+
+/* A choice names a tool without its namespace; a tool that has none goes first. */
+static void fit_choice(struct fit *fit)
+{
+	struct chat *chat = fit->chat;
+	const struct chat_tool *chosen = NULL;
+
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+		if (slice_equal(tool->name, chat->choice_name) && (!chosen || !tool->origin))
+			chosen = tool;
+	chat->choice_name = fit_name(fit, chat->choice_name, chosen ? chosen->origin : NULL);
+}
+
+int fit_tools(struct fit *fit, struct api_problem *problem)
+{
+	struct chat *chat = fit->chat;
+	bool all_strict = false;
+
+	if (!chat->tools && chat_forces_tool(chat)) {
+		chat->choice = CHAT_CHOICE_UNSAID;
+		fit_note(fit, SLICE("tool_choice"));
+	}
+	if (needs_format_tool(fit) && replace_format(fit, problem) < 0)
+		return -EINVAL;
+	if (chat->format == CHAT_FORMAT_JSON_SCHEMA)
+		fit_format(fit);
+	if (chat->choice == CHAT_CHOICE_TOOL)
+		fit_choice(fit);
+	for (const struct chat_tool *tool = chat->tools; tool && fit->rules->strict_for_all; tool = tool->next)
+		all_strict |= is_true(tool->strict);
+	for (struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+		fit_tool(fit, tool, all_strict || is_true(tool->strict));
+	return 0;
+}

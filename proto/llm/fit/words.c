@@ -1,0 +1,186 @@
+/* Names, ids and other single values, the same for translated and passing requests. */
+#include "proto/llm/fit/internal.h"
+
+enum { HASH_BYTES = 6, SUFFIX_BYTES = 1 + 2 * HASH_BYTES, MADE_BYTES_MAX = 64 };
+
+static bool is_letter(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
+}
+
+static bool is_allowed(const char *symbols, char c)
+{
+	return is_letter(c) || (c >= '0' && c <= '9') || (c && strchr(symbols, c));
+}
+
+static bool is_taken(const struct fit_word_rule *rule, struct slice word)
+{
+	if (rule->bytes_max && word.size > rule->bytes_max)
+		return false;
+	for (size_t i = 0; rule->symbols && i < word.size; i++)
+		if (!is_allowed(rule->symbols, word.data[i]))
+			return false;
+	return !rule->letter_first || !word.size || is_letter(word.data[0]);
+}
+
+static void add_allowed(struct text *made, const struct fit_word_rule *rule, struct slice piece)
+{
+	for (size_t i = 0; i < piece.size; i++)
+		text_char(made, is_allowed(rule->symbols ? rule->symbols : "-", piece.data[i]) ? piece.data[i] : '_');
+}
+
+/* A long word loses its middle, since an MCP name ends with what the tool does. The hash keeps words apart. */
+static struct slice fit_word(struct fit *fit, const struct fit_word_rule *rule, struct slice word, struct slice param)
+{
+	size_t bytes_max = rule->bytes_max ? rule->bytes_max : MADE_BYTES_MAX, room;
+	unsigned char suffix[HASH_BYTES];
+	struct text made;
+	uint64_t hash;
+
+	if (is_taken(rule, word))
+		return word;
+	hash = chat_hash(word);
+	for (unsigned i = 0; i < HASH_BYTES; i++)
+		suffix[i] = (unsigned char)(hash >> 8 * i);
+	made = arena_text(fit->arena, bytes_max);
+	if (rule->letter_first && !is_letter(word.data[0]))
+		text_char(&made, '_');
+	room = bytes_max - SUFFIX_BYTES - made.size;
+	if (word.size > room) {
+		add_allowed(&made, rule, slice_of(word.data, room / 3));
+		word = slice_after(word, word.size - (room - room / 3));
+	}
+	add_allowed(&made, rule, word);
+	text_char(&made, '_');
+	text_hex(&made, suffix, sizeof(suffix));
+	fit->out_of_memory |= made.full;
+	fit_note(fit, param);
+	return text_or(&made, word);
+}
+
+static struct slice copy(struct fit *fit, struct slice word)
+{
+	return fit_join(fit, word, SLICE_NONE, SLICE_NONE);
+}
+
+static void remember(struct fit *fit, struct fit_rename **list, struct slice sent, struct slice original,
+	const struct chat_tool_origin *origin)
+{
+	struct fit_rename *rename = fit_alloc(fit, sizeof(*rename));
+
+	if (!rename)
+		return;
+	*rename = (struct fit_rename){*list, copy(fit, sent), copy(fit, original), origin};
+	*list = rename;
+}
+
+struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin)
+{
+	if (origin && origin->group.data)
+		name = fit_join(fit, origin->group, chat_group_joint(origin->group), name);
+	return fit_word(fit, &fit->rules->name, name, SLICE("tools.name"));
+}
+
+struct slice fit_declared_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin)
+{
+	struct slice sent = fit_name(fit, name, origin);
+
+	if ((sent.data != name.data || origin) && fit_open_changes(fit))
+		remember(fit, &fit->changes->names, sent, name, origin);
+	return sent;
+}
+
+/* A trie over the bits of the hash, so that no choice of ids makes a look-up long. */
+struct fit_seen_id {
+	struct fit_seen_id *children[2];
+	uint64_t hash;
+	uint32_t calls, results;
+};
+
+/* Some servers say "call_0" in every turn. The n-th result with an id answers the n-th call with it. */
+static struct slice make_unique(struct fit *fit, struct slice id, enum chat_part_kind kind)
+{
+	struct fit_seen_id **link = &fit->seen_ids;
+	uint64_t hash = chat_hash(id);
+	uint32_t count;
+
+	for (uint64_t bits = hash; *link && (*link)->hash != hash; bits >>= 1)
+		link = &(*link)->children[bits & 1];
+	if (!*link)
+		*link = fit_alloc(fit, sizeof(**link));
+	if (!*link)
+		return id;
+	(*link)->hash = hash;
+	count = kind == CHAT_TOOL_CALL ? ++(*link)->calls : ++(*link)->results;
+	if (count == 1)
+		return id;
+	fit_note(fit, SLICE("tool_call_id"));
+	return fit_join(fit, id, SLICE("-repeat-"), fit_number(fit, count));
+}
+
+struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind)
+{
+	if (fit->rules->needs_unique_ids)
+		id = make_unique(fit, id, kind);
+	return fit_word(fit, &fit->rules->id, id, SLICE("tool_call_id"));
+}
+
+struct slice fit_call_id(struct fit *fit, struct slice id)
+{
+	struct slice sent = fit_id(fit, id, CHAT_TOOL_CALL);
+
+	if (sent.data != id.data && fit_open_changes(fit))
+		remember(fit, &fit->changes->ids, sent, id, NULL);
+	return sent;
+}
+
+struct slice fit_user(struct fit *fit, struct slice user)
+{
+	const struct fit_word_rule rule = {.bytes_max = fit->rules->user_bytes_max};
+
+	if (fit->rules->refuses_email_user && user.size && memchr(user.data, '@', user.size))
+		fit_drop(fit, &user, SLICE("user"));
+	return fit_word(fit, &rule, user, SLICE("user"));
+}
+
+struct slice fit_cache_key(struct fit *fit, struct slice key)
+{
+	const struct fit_word_rule rule = {.bytes_max = fit->rules->user_bytes_max};
+
+	return fit_word(fit, &rule, key, SLICE("prompt_cache_key"));
+}
+
+struct slice fit_media_type(struct fit *fit, struct slice type)
+{
+	static const struct {
+		struct slice written, registered;
+	} types[] = {
+		{SLICE_INIT("image/png"), SLICE_INIT("image/png")},
+		{SLICE_INIT("image/x-png"), SLICE_INIT("image/png")},
+		{SLICE_INIT("image/jpeg"), SLICE_INIT("image/jpeg")},
+		{SLICE_INIT("image/jpg"), SLICE_INIT("image/jpeg")},
+		{SLICE_INIT("image/pjpeg"), SLICE_INIT("image/jpeg")},
+		{SLICE_INIT("image/gif"), SLICE_INIT("image/gif")},
+		{SLICE_INIT("image/webp"), SLICE_INIT("image/webp")},
+		{SLICE_INIT("application/pdf"), SLICE_INIT("application/pdf")},
+	};
+
+	for (size_t i = 0; type.size && i < sizeof(types) / sizeof(types[0]); i++) {
+		if (slice_equal_nocase(type, types[i].written) && !slice_equal(type, types[i].registered)) {
+			fit_note(fit, SLICE("media_type"));
+			return types[i].registered;
+		}
+	}
+	return type;
+}
+
+struct slice fit_prefill(struct fit *fit, struct slice text)
+{
+	size_t size = text.size;
+
+	while (size && chat_is_blank(slice_of(text.data + size - 1, 1)))
+		size--;
+	if (size < text.size)
+		fit_note(fit, SLICE("whitespace"));
+	return slice_of(text.data, size);
+}

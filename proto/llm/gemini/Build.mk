@@ -1,0 +1,1 @@
+obj-y += gemini.o answer.o contents.o embeddings.o write.o

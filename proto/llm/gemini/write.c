@@ -1,0 +1,195 @@
+/* Writes a chat as a request in Gemini's dialect: tools and options; the conversation is contents.c's. */
+#include "proto/llm/gemini/gemini.h"
+
+static void write_tools(struct chat *chat, struct text *t)
+{
+	bool first = true;
+
+	if (!chat->tools)
+		return;
+	text_literal(t, ",\"tools\":[{\"functionDeclarations\":[");
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next) {
+		if (tool->strict.data && tool->strict.data[0] == 't')
+			chat_drop(chat, SLICE("strict"));
+		text_string(t, first ? "{\"name\":" : ",{\"name\":");
+		first = false;
+		text_json(t, tool->name);
+		chat_write_text(t, SLICE("description"), tool->description);
+		chat_write_json(t, SLICE("parametersJsonSchema"), tool->parameters);
+		text_char(t, '}');
+	}
+	text_literal(t, "]}]");
+}
+
+static void write_choice(struct chat *chat, struct text *t)
+{
+	static const char *const modes[] = {[CHAT_CHOICE_AUTO] = "AUTO",
+		[CHAT_CHOICE_NONE] = "NONE",
+		[CHAT_CHOICE_REQUIRED] = "ANY",
+		[CHAT_CHOICE_TOOL] = "ANY"};
+
+	if (chat->parallel_tools == 0)
+		chat_drop(chat, SLICE("parallel_tool_calls"));
+	if (chat->choice == CHAT_CHOICE_UNSAID || !chat->tools)
+		return;
+	text_literal(t, ",\"toolConfig\":{\"functionCallingConfig\":{\"mode\":\"");
+	text_string(t, modes[chat->choice]);
+	text_char(t, '"');
+	if (chat->choice == CHAT_CHOICE_TOOL) {
+		text_literal(t, ",\"allowedFunctionNames\":[");
+		text_json(t, chat->choice_name);
+		text_char(t, ']');
+	}
+	text_literal(t, "}}");
+}
+
+/* Members of generationConfig, of which the first opens it. */
+static void open_option(struct text *t, bool *open, struct slice name)
+{
+	text_string(t, *open ? ",\"" : ",\"generationConfig\":{\"");
+	*open = true;
+	text_add(t, name);
+	text_literal(t, "\":");
+}
+
+static void write_sampling(const struct chat *chat, struct text *t, bool *open)
+{
+	static const char *const knobs[CHAT_KNOBS] = {[CHAT_SEED] = "seed",
+		[CHAT_TOP_K] = "topK",
+		[CHAT_FREQUENCY_PENALTY] = "frequencyPenalty",
+		[CHAT_PRESENCE_PENALTY] = "presencePenalty"};
+
+	if (chat->temperature.data) {
+		open_option(t, open, SLICE("temperature"));
+		text_add(t, chat->temperature);
+	}
+	if (chat->top_p.data) {
+		open_option(t, open, SLICE("topP"));
+		text_add(t, chat->top_p);
+	}
+	for (unsigned i = 0; i < CHAT_KNOBS; i++)
+		if (chat->knobs[i].data) {
+			open_option(t, open, slice_of_string(knobs[i]));
+			text_add(t, chat->knobs[i]);
+		}
+}
+
+static void write_stops(const struct chat *chat, struct text *t, bool *open)
+{
+	if (!chat->stop_count)
+		return;
+	open_option(t, open, SLICE("stopSequences"));
+	for (unsigned i = 0; i < chat->stop_count; i++) {
+		text_char(t, i ? ',' : '[');
+		text_json(t, chat->stops[i]);
+	}
+	text_char(t, ']');
+}
+
+static void write_format(struct chat *chat, struct text *t, bool *open)
+{
+	if (chat->format == CHAT_FORMAT_TEXT)
+		return;
+	open_option(t, open, SLICE("responseMimeType"));
+	text_literal(t, "\"application/json\"");
+	if (chat->format != CHAT_FORMAT_JSON_SCHEMA)
+		return;
+	open_option(t, open, SLICE("responseJsonSchema"));
+	text_add(t, chat->schema);
+}
+
+static const struct {
+	const char *effort, *level;
+} efforts[] = {
+	{"none", "MINIMAL"},
+	{"minimal", "MINIMAL"},
+	{"low", "LOW"},
+	{"medium", "MEDIUM"},
+	{"high", "HIGH"},
+	{"xhigh", "HIGH"},
+	{"max", "HIGH"},
+};
+
+/* A budget of 0 turns thinking off, where a model allows that. */
+static unsigned budget_tokens(struct chat *chat, const struct model_traits *traits)
+{
+	unsigned tokens = chat_effort_budget(chat->effort);
+
+	if (tokens || !traits->always_thinks)
+		return tokens;
+	chat_drop(chat, SLICE("reasoning_effort"));
+	return traits->min_budget_tokens;
+}
+
+static void write_thinking(struct chat *chat, const struct chat_target *target, struct text *t, bool *open)
+{
+	bool none = slice_equal(chat->effort, SLICE("none"));
+	size_t i = 0;
+
+	while (i < sizeof(efforts) / sizeof(efforts[0]) &&
+		!slice_equal(chat->effort, slice_of_string(efforts[i].effort)))
+		i++;
+	if (i == sizeof(efforts) / sizeof(efforts[0])) {
+		if (chat->effort.data)
+			chat_drop(chat, SLICE("reasoning_effort"));
+		return;
+	}
+	open_option(t, open, SLICE("thinkingConfig"));
+	if (target->traits.thinking == THINKING_BY_EFFORT) {
+		text_literal(t, "{\"thinkingLevel\":");
+		text_json(t, slice_of_string(efforts[i].level));
+	} else {
+		text_literal(t, "{\"thinkingBudget\":");
+		text_u64(t, budget_tokens(chat, &target->traits));
+	}
+	text_string(t, none ? "}" : ",\"includeThoughts\":true}");
+}
+
+static void write_options(struct chat *chat, const struct chat_target *target, struct text *t)
+{
+	bool open = false;
+
+	if (chat->max_tokens) {
+		open_option(t, &open, SLICE("maxOutputTokens"));
+		text_i64(t, chat->max_tokens);
+	}
+	if (chat->n > 1) {
+		open_option(t, &open, SLICE("candidateCount"));
+		text_u64(t, chat->n);
+	}
+	if (chat->needs & CHAT_IMAGE_OUTPUT) {
+		open_option(t, &open, SLICE("responseModalities"));
+		text_literal(t, "[\"TEXT\",\"IMAGE\"]");
+	}
+	write_sampling(chat, t, &open);
+	write_stops(chat, t, &open);
+	write_format(chat, t, &open);
+	write_thinking(chat, target, t, &open);
+	if (open)
+		text_char(t, '}');
+}
+
+int gemini_write_request(
+	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem)
+{
+	enum { STOPS_MAX = 5 };
+	int err;
+
+	if (chat->stop_count > STOPS_MAX)
+		return chat_refuse(problem, SLICE("unsupported_feature"),
+			SLICE("This model stops at no more than 5 strings. Send fewer."), SLICE("stop"));
+	if (chat_check_choices(chat, problem) < 0)
+		return -EINVAL;
+	text_char(body, '{');
+	err = gemini_write_contents(chat, target, body, problem);
+	if (err)
+		return err;
+	write_tools(chat, body);
+	write_choice(chat, body);
+	write_options(chat, target, body);
+	if (chat->user.data)
+		chat_drop(chat, SLICE("user"));
+	chat_drop_verbosity(chat);
+	text_char(body, '}');
+	return 0;
+}

@@ -1,0 +1,20 @@
+/*
+ * The top-level members of requests that the gateway knows, by API. Somebody has decided for each what it means for
+ * budgets, model lists and workspaces; a provider's `unknown_fields` says what becomes of all others.
+ */
+#ifndef PROTO_LLM_KNOWN_MEMBERS_H
+#define PROTO_LLM_KNOWN_MEMBERS_H
+
+#include "core/slice.h"
+#include "store/api.h"
+
+struct known_member {
+	struct slice name;
+	uint32_t apis; /* 1 << enum api */
+};
+
+extern const struct known_member known_members[]; /* ends with a row of zeros */
+
+bool member_is_known(enum api api, struct slice name);
+
+#endif

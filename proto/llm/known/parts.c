@@ -1,0 +1,101 @@
+/* See parts.h. */
+#include "proto/llm/known/parts.h"
+
+const struct known_part known_parts[] = {
+	/* The most frequent first. */
+	{SLICE_INIT("text"), PART_PLAIN},
+	{SLICE_INIT("message"), PART_PLAIN},
+	{SLICE_INIT("input_text"), PART_PLAIN},
+	{SLICE_INIT("output_text"), PART_PLAIN},
+	{SLICE_INIT("tool_use"), PART_PLAIN},
+	{SLICE_INIT("tool_result"), PART_PLAIN},
+	{SLICE_INIT("function_call"), PART_PLAIN},
+	{SLICE_INIT("function_call_output"), PART_PLAIN},
+	{SLICE_INIT("thinking"), PART_PLAIN},
+	{SLICE_INIT("reasoning"), PART_PLAIN},
+	{SLICE_INIT("custom_tool_call"), PART_PLAIN},
+	{SLICE_INIT("custom_tool_call_output"), PART_PLAIN},
+	/* Media, and what the provider stores. */
+	{SLICE_INIT("image_url"), PART_IMAGE},
+	{SLICE_INIT("image"), PART_IMAGE},
+	{SLICE_INIT("input_image"), PART_IMAGE},
+	{SLICE_INIT("computer_screenshot"), PART_IMAGE},
+	{SLICE_INIT("audio_url"), PART_RECORDING},
+	{SLICE_INIT("video_url"), PART_RECORDING},
+	{SLICE_INIT("file"), PART_FILE},
+	{SLICE_INIT("document"), PART_FILE},
+	{SLICE_INIT("document_url"), PART_FILE}, /* Mistral's */
+	{SLICE_INIT("input_file"), PART_FILE},
+	{SLICE_INIT("container_upload"), PART_FILE},
+	{SLICE_INIT("item_reference"), PART_REFERENCE},
+	/* A compaction block of Messages keeps the tools that were added before it. */
+	{SLICE_INIT("additional_tools"), PART_TOOLS},
+	{SLICE_INIT("tool_search_output"), PART_TOOLS},
+	{SLICE_INIT("configuration_update"), PART_TOOLS},
+	{SLICE_INIT("tool_addition"), PART_TOOLS},
+	{SLICE_INIT("compaction"), PART_TOOLS},
+	/* OpenAI's others. A video that a reference names is read by the tool video_read alone. */
+	{SLICE_INIT("agent_message"), PART_PLAIN},
+	{SLICE_INIT("apply_patch_call"), PART_PLAIN},
+	{SLICE_INIT("apply_patch_call_output"), PART_PLAIN},
+	{SLICE_INIT("clock_call"), PART_PLAIN},
+	{SLICE_INIT("clock_call_output"), PART_PLAIN},
+	{SLICE_INIT("code_interpreter_call"), PART_PLAIN},
+	{SLICE_INIT("compaction_trigger"), PART_TRIGGER},
+	{SLICE_INIT("computer_call"), PART_PLAIN},
+	{SLICE_INIT("computer_call_output"), PART_PLAIN},
+	{SLICE_INIT("current_time_reminder"), PART_PLAIN},
+	{SLICE_INIT("encrypted_content"), PART_PLAIN},
+	{SLICE_INIT("file_search_call"), PART_PLAIN},
+	{SLICE_INIT("image_generation_call"), PART_PLAIN},
+	{SLICE_INIT("input_audio"), PART_PLAIN},
+	{SLICE_INIT("input_video_reference"), PART_PLAIN},
+	{SLICE_INIT("local_shell_call"), PART_PLAIN},
+	{SLICE_INIT("local_shell_call_output"), PART_PLAIN},
+	{SLICE_INIT("mcp_approval_request"), PART_PLAIN},
+	{SLICE_INIT("mcp_approval_response"), PART_PLAIN},
+	{SLICE_INIT("mcp_call"), PART_PLAIN},
+	{SLICE_INIT("mcp_list_tools"), PART_PLAIN},
+	{SLICE_INIT("multi_agent_call"), PART_PLAIN},
+	{SLICE_INIT("multi_agent_call_output"), PART_PLAIN},
+	{SLICE_INIT("program"), PART_PLAIN},
+	{SLICE_INIT("program_output"), PART_PLAIN},
+	{SLICE_INIT("reasoning_deadline"), PART_PLAIN},
+	{SLICE_INIT("reasoning_text"), PART_PLAIN},
+	{SLICE_INIT("refusal"), PART_PLAIN},
+	{SLICE_INIT("shell_call"), PART_PLAIN},
+	{SLICE_INIT("shell_call_output"), PART_PLAIN},
+	{SLICE_INIT("tool_search_call"), PART_PLAIN},
+	{SLICE_INIT("video_metadata_call"), PART_PLAIN},
+	{SLICE_INIT("video_metadata_call_output"), PART_PLAIN},
+	{SLICE_INIT("video_read_call"), PART_PLAIN},
+	{SLICE_INIT("video_read_call_output"), PART_PLAIN},
+	{SLICE_INIT("web_search_call"), PART_PLAIN},
+	/* Anthropic's others. */
+	{SLICE_INIT("advisor_tool_result"), PART_PLAIN},
+	{SLICE_INIT("bash_code_execution_tool_result"), PART_PLAIN},
+	{SLICE_INIT("browser_state"), PART_PLAIN},
+	{SLICE_INIT("code_execution_tool_result"), PART_PLAIN},
+	{SLICE_INIT("fallback"), PART_PLAIN},
+	{SLICE_INIT("mcp_tool_listing"), PART_PLAIN},
+	{SLICE_INIT("mcp_tool_result"), PART_PLAIN},
+	{SLICE_INIT("mcp_tool_use"), PART_PLAIN},
+	{SLICE_INIT("redacted_thinking"), PART_PLAIN},
+	{SLICE_INIT("search_result"), PART_PLAIN},
+	{SLICE_INIT("server_tool_use"), PART_PLAIN},
+	{SLICE_INIT("text_editor_code_execution_tool_result"), PART_PLAIN},
+	{SLICE_INIT("tool_reference"), PART_PLAIN},
+	{SLICE_INIT("tool_removal"), PART_PLAIN},
+	{SLICE_INIT("tool_search_tool_result"), PART_PLAIN},
+	{SLICE_INIT("web_fetch_tool_result"), PART_PLAIN},
+	{SLICE_INIT("web_search_tool_result"), PART_PLAIN},
+	{.type = {0}},
+};
+
+enum part_role part_role_of(struct slice type)
+{
+	for (const struct known_part *row = known_parts; type.size && row->type.size; row++)
+		if (slice_equal(row->type, type))
+			return row->role;
+	return PART_PLAIN;
+}

@@ -1,0 +1,285 @@
+/* Writes a chat's messages as a request in OpenAI's dialect (chat completions) has them. */
+#include "proto/llm/openai/chat.h"
+
+/* Between two elements; the first one opens nothing. */
+static void separate(struct text *t, bool *first)
+{
+	if (!*first)
+		text_char(t, ',');
+	*first = false;
+}
+
+static bool needs_escapes(struct slice bytes)
+{
+	bool found = false;
+
+	for (size_t i = 0; i < bytes.size; i++)
+		found |= (unsigned char)bytes.data[i] < ' ' || bytes.data[i] == '"' || bytes.data[i] == '\\';
+	return found;
+}
+
+void chat_openai_write_data_url(struct text *t, const struct chat_part *part)
+{
+	/* Base64 and a media type need no escapes; what needs some is not base64, and the provider's to refuse. */
+	text_literal(t, "\"data:");
+	for (size_t i = 0; i < part->media_type.size; i++)
+		text_char(t, part->media_type.data[i] >= ' ' && part->media_type.data[i] != '"' &&
+					     part->media_type.data[i] != '\\'
+				     ? part->media_type.data[i]
+				     : '?');
+	text_literal(t, ";base64,");
+	if (needs_escapes(part->data))
+		text_literal(t, "?");
+	else
+		text_add(t, part->data);
+	text_char(t, '"');
+}
+
+static void write_part(struct text *t, const struct chat_part *part)
+{
+	switch (part->kind) {
+	case CHAT_IMAGE:
+		text_literal(t, "{\"type\":\"image_url\",\"image_url\":{\"url\":");
+		if (part->url.data)
+			text_json(t, part->url);
+		else
+			chat_openai_write_data_url(t, part);
+		text_char(t, '}');
+		break;
+	case CHAT_FILE:
+		text_literal(t, "{\"type\":\"file\",\"file\":{\"file_data\":");
+		chat_openai_write_data_url(t, part);
+		chat_write_text(t, SLICE("filename"), part->name.data ? part->name : SLICE("file.pdf"));
+		text_char(t, '}');
+		break;
+	default:
+		text_literal(t, "{\"type\":\"text\",\"text\":");
+		text_json(t, part->text);
+		break;
+	}
+	text_string(t, part->cache_control.data ? ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}}" : "}");
+}
+
+/* An empty text says nothing: other dialects refuse it, so that it would not come back from them. */
+static bool is_content(const struct chat_openai_flavour *flavour, const struct chat_part *part)
+{
+	if (part->kind == CHAT_TEXT || part->kind == CHAT_REFUSAL)
+		return part->text.size > 0;
+	if (part->kind == CHAT_THINKING)
+		return flavour->thinks_in_content && part->text.size > 0;
+	return (part->kind == CHAT_IMAGE && !part->generated) || part->kind == CHAT_FILE;
+}
+
+static bool has_content(const struct chat_openai_flavour *flavour, const struct chat_parts *parts)
+{
+	for (const struct chat_part *part = parts->first; part; part = part->next)
+		if (is_content(flavour, part))
+			return true;
+	return false;
+}
+
+/* A single text as a string, which every server takes; else parts. Returns how many there were. */
+static unsigned write_content(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_parts *parts, bool texts_only)
+{
+	const struct chat_part *only = NULL;
+	unsigned count = 0;
+	bool first = true;
+
+	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		if (!is_content(flavour, part) || (texts_only && part->kind != CHAT_TEXT))
+			continue;
+		only = part;
+		count++;
+	}
+	if (count == 0) {
+		text_literal(t, "\"\"");
+		return 0;
+	}
+	if (count == 1 && only->kind == CHAT_TEXT && !only->cache_control.data) {
+		text_json(t, only->text);
+		return 1;
+	}
+	text_char(t, '[');
+	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		if (!is_content(flavour, part) || (texts_only && part->kind != CHAT_TEXT))
+			continue;
+		separate(t, &first);
+		if (!flavour->write_part || !flavour->write_part(t, part))
+			write_part(t, part);
+	}
+	text_char(t, ']');
+	return count;
+}
+
+struct slice chat_openai_read_signature(const struct json_parser *p, json_ref call)
+{
+	json_ref google = json_member(p, json_member(p, call, SLICE("extra_content")), SLICE("google"));
+
+	return chat_member_text(p, google, SLICE("thought_signature"));
+}
+
+void chat_openai_write_signature(struct text *t, struct slice signature)
+{
+	if (!signature.size)
+		return;
+	text_literal(t, ",\"extra_content\":{\"google\":{\"thought_signature\":");
+	text_json(t, signature);
+	text_literal(t, "}}");
+}
+
+static void write_calls(struct text *t, const struct chat_parts *parts, bool with_indexes)
+{
+	bool first = true;
+
+	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		if (part->kind != CHAT_TOOL_CALL)
+			continue;
+		text_string(t, first ? ",\"tool_calls\":[" : ",");
+		first = false;
+		text_literal(t, "{\"id\":");
+		text_json(t, part->id);
+		text_literal(t, ",\"type\":\"function\",\"function\":{\"name\":");
+		text_json(t, part->name);
+		text_literal(t, ",\"arguments\":");
+		text_json(t, part->arguments);
+		text_char(t, '}');
+		chat_openai_write_signature(t, part->signature);
+		if (with_indexes)
+			chat_write_json(t, SLICE("index"), part->index);
+		text_char(t, '}');
+	}
+	if (!first)
+		text_char(t, ']');
+}
+
+void chat_openai_write_calls(struct text *t, const struct chat_parts *parts)
+{
+	write_calls(t, parts, false);
+}
+
+void chat_openai_write_image(struct text *t, const struct chat_part *image)
+{
+	text_literal(t, "{\"type\":\"image_url\",\"image_url\":{\"url\":");
+	chat_openai_write_data_url(t, image);
+	text_char(t, '}');
+	chat_openai_write_signature(t, image->signature);
+	text_char(t, '}');
+}
+
+void chat_openai_write_images(struct text *t, const struct chat_parts *parts, bool only_generated)
+{
+	bool first = true;
+
+	for (const struct chat_part *part = parts->first; part; part = part->next) {
+		if (part->kind != CHAT_IMAGE || (only_generated && !part->generated))
+			continue;
+		text_string(t, first ? ",\"images\":[" : ",");
+		first = false;
+		chat_openai_write_image(t, part);
+	}
+	text_string(t, first ? "" : "]");
+}
+
+static bool has_kind(const struct chat_parts *parts, enum chat_part_kind kind)
+{
+	for (const struct chat_part *part = parts->first; part; part = part->next)
+		if (part->kind == kind)
+			return true;
+	return false;
+}
+
+/* Fitting leaves a message at most one thought, and only for a model that wants it back. */
+static void write_reasoning(struct text *t, const struct chat_parts *parts)
+{
+	const struct chat_part *part = parts->first;
+
+	while (part && part->kind != CHAT_THINKING)
+		part = part->next;
+	if (part)
+		chat_write_text(t, SLICE("reasoning_content"), part->text);
+}
+
+static void write_assistant(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t,
+	const struct chat_message *message, bool *first)
+{
+	bool content = has_content(flavour, &message->parts);
+
+	if (!content && !has_kind(&message->parts, CHAT_TOOL_CALL) && !has_kind(&message->parts, CHAT_IMAGE))
+		return;
+	separate(t, first);
+	text_literal(t, "{\"role\":\"assistant\"");
+	if (content) {
+		text_literal(t, ",\"content\":");
+		write_content(flavour, t, &message->parts, false);
+	} else if (!flavour->omits_content) {
+		text_literal(t, ",\"content\":null");
+	}
+	if (!flavour->thinks_in_content)
+		write_reasoning(t, &message->parts);
+	chat_openai_write_details(t, &message->parts);
+	chat_openai_write_images(t, &message->parts, true);
+	write_calls(t, &message->parts, flavour->indexes_calls);
+	if (chat->prefix && !message->next)
+		text_literal(t, ",\"prefix\":true");
+	text_char(t, '}');
+}
+
+/* Each result is a message of its own. */
+static void write_results(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+{
+	for (const struct chat_part *part = message->parts.first; part; part = part->next) {
+		if (part->kind != CHAT_TOOL_RESULT)
+			continue;
+		if (part->is_error)
+			chat_drop(chat, SLICE("is_error"));
+		separate(t, first);
+		text_literal(t, "{\"role\":\"tool\",\"tool_call_id\":");
+		text_json(t, part->id);
+		text_literal(t, ",\"content\":");
+		write_content(flavour, t, &part->content, true);
+		text_char(t, '}');
+	}
+}
+
+static void write_user(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t, const struct chat_message *message, bool *first)
+{
+	write_results(flavour, chat, t, message, first);
+	if (!has_content(flavour, &message->parts))
+		return;
+	separate(t, first);
+	text_literal(t, "{\"role\":\"user\",\"content\":");
+	write_content(flavour, t, &message->parts, false);
+	text_char(t, '}');
+}
+
+static void write_system(const struct chat_openai_flavour *flavour, struct text *t, const struct chat_message *message, bool *first)
+{
+	if (!has_content(flavour, &message->parts))
+		return;
+	separate(t, first);
+	text_literal(t, "{\"role\":\"system\",\"content\":");
+	write_content(flavour, t, &message->parts, true);
+	text_char(t, '}');
+}
+
+bool chat_openai_write_messages(const struct chat_openai_flavour *flavour, struct chat *chat, struct text *t)
+{
+	bool first = true;
+
+	text_literal(t, ",\"messages\":[");
+	for (const struct chat_message *message = chat->messages; message; message = message->next) {
+		switch (message->role) {
+		case CHAT_SYSTEM:
+			write_system(flavour, t, message, &first);
+			break;
+		case CHAT_USER:
+			write_user(flavour, chat, t, message, &first);
+			break;
+		case CHAT_ASSISTANT:
+			write_assistant(flavour, chat, t, message, &first);
+			break;
+		}
+	}
+	text_char(t, ']');
+	return !first;
+}

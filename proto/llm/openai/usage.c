@@ -1,0 +1,201 @@
+/* What a call used, as OpenAI and those that speak like it report it. */
+#include "proto/llm/openai/openai.h"
+
+/* Figures beyond this are no count of tokens that one call can have used. */
+#define CREDIBLE_TOKENS_MAX 100000000
+
+bool openai_read_count(const struct json_parser *p, json_ref value, uint64_t *count)
+{
+	int64_t number;
+
+	if (value == JSON_NONE)
+		return true;
+	if (!json_integer(p, value, &number))
+		return json_type(p, value) == JSON_NULL;
+	if (number < 0 || number > CREDIBLE_TOKENS_MAX)
+		return false;
+	*count = (uint64_t)number;
+	return true;
+}
+
+bool openai_read_figure(const struct json_parser *p, json_ref object, struct slice key, uint64_t *figure)
+{
+	return openai_read_count(p, json_member(p, object, key), figure);
+}
+
+/* Parts of the prompt's tokens, or of the answer's. */
+struct details {
+	uint64_t cached, cache_write, reasoning, audio, image, cached_audio, cached_image;
+	bool unpriced;
+};
+
+bool openai_counts_others(const struct json_parser *p, json_ref object, const struct slice *known)
+{
+	if (object == JSON_NONE || json_type(p, object) != JSON_OBJECT)
+		return false;
+	for (json_ref m = json_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
+		const struct slice *name = known;
+		int64_t count;
+
+		while (name->data && !slice_equal(*name, json_key(p, m)))
+			name++;
+		if (!name->data && json_integer(p, m, &count) && count > 0)
+			return true;
+	}
+	return false;
+}
+
+/* A price has no rate for cache writes that are kept longer, such as ttl_12h_tokens. */
+static const struct slice priced_cache_writes[] = {SLICE_INIT("ttl_30m_tokens"), {0}};
+
+static bool read_details(const struct json_parser *p, json_ref object, struct details *details)
+{
+	bool credible = true;
+
+	for (json_ref m = json_first(p, object); m != JSON_NONE && credible; m = json_next(p, m)) {
+		struct slice key = json_key(p, m);
+
+		if (slice_equal(key, SLICE("cached_tokens")))
+			credible = openai_read_count(p, m, &details->cached);
+		else if (slice_equal(key, SLICE("cache_write_tokens")))
+			credible = openai_read_count(p, m, &details->cache_write);
+		else if (slice_equal(key, SLICE("reasoning_tokens")))
+			credible = openai_read_count(p, m, &details->reasoning);
+		else if (slice_equal(key, SLICE("audio_tokens")))
+			credible = openai_read_count(p, m, &details->audio);
+		else if (slice_equal(key, SLICE("image_tokens")))
+			credible = openai_read_count(p, m, &details->image);
+		else if (slice_equal(key, SLICE("cached_tokens_details")))
+			credible = openai_read_figure(p, m, SLICE("audio_tokens"), &details->cached_audio) &&
+				   openai_read_figure(p, m, SLICE("image_tokens"), &details->cached_image);
+		else if (slice_equal(key, SLICE("cache_write_tokens_details")))
+			details->unpriced = openai_counts_others(p, m, priced_cache_writes);
+	}
+	return credible;
+}
+
+struct report {
+	uint64_t input, output;
+	struct details of_input, of_output;
+	uint64_t sources; /* of xAI's searches, which have a price each */
+	bool has_cost;
+};
+
+static bool read_report(const struct json_parser *p, json_ref object, bool responses, struct report *report)
+{
+	static const struct usage_names {
+		struct slice input, output, input_details, output_details;
+	} by_api[] = {
+		{SLICE_INIT("prompt_tokens"), SLICE_INIT("completion_tokens"), SLICE_INIT("prompt_tokens_details"),
+			SLICE_INIT("completion_tokens_details")},
+		{SLICE_INIT("input_tokens"), SLICE_INIT("output_tokens"), SLICE_INIT("input_tokens_details"),
+			SLICE_INIT("output_tokens_details")},
+	};
+	const struct usage_names *names = &by_api[responses];
+	bool credible = true;
+
+	for (json_ref m = json_first(p, object); m != JSON_NONE && credible; m = json_next(p, m)) {
+		struct slice key = json_key(p, m);
+
+		if (slice_equal(key, names->input))
+			credible = openai_read_count(p, m, &report->input);
+		else if (slice_equal(key, names->output))
+			credible = openai_read_count(p, m, &report->output);
+		else if (slice_equal(key, names->input_details))
+			credible = read_details(p, m, &report->of_input);
+		else if (slice_equal(key, names->output_details))
+			credible = read_details(p, m, &report->of_output);
+		else if (slice_equal(key, SLICE("num_sources_used")))
+			credible = openai_read_count(p, m, &report->sources);
+		else if (slice_starts_with(key, SLICE("cost")))
+			report->has_cost = true;
+	}
+	return credible;
+}
+
+/* xAI counts reasoning beside the answer's tokens, which shows in its total. */
+static bool counts_reasoning_apart(const struct json_parser *p, json_ref object, const struct report *report)
+{
+	uint64_t total = 0;
+
+	return report->of_output.reasoning && openai_read_figure(p, object, SLICE("total_tokens"), &total) &&
+	       total == report->input + report->output + report->of_output.reasoning;
+}
+
+/* A part that exceeds its whole was counted beside it. Tokens that were both written to a cache and read are reads. */
+static void take_tokens(const struct json_parser *p, json_ref object, struct report *report, struct usage *usage)
+{
+	const struct details *in = &report->of_input, *out = &report->of_output;
+	uint64_t uncached;
+
+	if (out->reasoning > report->output || counts_reasoning_apart(p, object, report))
+		report->output += out->reasoning;
+	if (in->cached > report->input)
+		report->input += in->cached;
+	if (!report->input)
+		return;
+	uncached = report->input - in->cached;
+	*usage = (struct usage){.present = true,
+		.prompt_tokens = report->input,
+		.completion_tokens = report->output,
+		.cached_tokens = in->cached,
+		.cache_write_tokens = in->cache_write < uncached ? in->cache_write : uncached,
+		.reasoning_tokens = out->reasoning,
+		.unpriced = report->sources > 0 || in->unpriced};
+	if (in->audio | in->image | out->audio | out->image)
+		openai_set_media(usage,
+			(struct usage_medium){(uint32_t)in->audio, (uint32_t)in->cached_audio, (uint32_t)out->audio},
+			(struct usage_medium){(uint32_t)in->image, (uint32_t)in->cached_image, (uint32_t)out->image});
+}
+
+void openai_read_usage(const struct json_parser *p, json_ref value, bool responses, struct usage *usage)
+{
+	struct report report = {0};
+
+	if (value == JSON_NONE || !read_report(p, value, responses, &report))
+		return;
+	take_tokens(p, value, &report, usage);
+	if (report.has_cost)
+		openai_read_cost(p, value, usage);
+}
+
+void openai_set_media(struct usage *usage, struct usage_medium audio, struct usage_medium image)
+{
+	if (audio.prompt_tokens + image.prompt_tokens > usage->prompt_tokens ||
+		audio.cached_tokens + image.cached_tokens > usage->cached_tokens ||
+		audio.completion_tokens + image.completion_tokens > usage->completion_tokens ||
+		audio.cached_tokens > audio.prompt_tokens || image.cached_tokens > image.prompt_tokens) {
+		usage->unpriced = true;
+		return;
+	}
+	usage->audio = audio;
+	usage->image = image;
+}
+
+void openai_set_tier(struct usage *usage, struct slice name)
+{
+	static const struct {
+		struct slice name;
+		enum usage_tier tier;
+	} tiers[] = {
+		{SLICE_INIT("default"), USAGE_TIER_STANDARD},
+		{SLICE_INIT("standard"), USAGE_TIER_STANDARD},
+		{SLICE_INIT("on_demand"), USAGE_TIER_STANDARD},
+		{SLICE_INIT("auto"), USAGE_TIER_STANDARD},
+		{SLICE_INIT("unspecified"), USAGE_TIER_STANDARD},
+		{SLICE_INIT("priority"), USAGE_TIER_PRIORITY},
+		{SLICE_INIT("fast"), USAGE_TIER_PRIORITY},
+		{SLICE_INIT("flex"), USAGE_TIER_FLEX},
+		{SLICE_INIT("batch"), USAGE_TIER_BATCH},
+	};
+
+	if (!name.size)
+		return;
+	for (size_t i = 0; i < sizeof(tiers) / sizeof(tiers[0]); i++) {
+		if (slice_equal_nocase(name, tiers[i].name)) {
+			usage->tier = (uint8_t)tiers[i].tier;
+			return;
+		}
+	}
+	usage->unpriced = true;
+}

@@ -1,0 +1,24 @@
+/*
+ * Puts together the tool calls of a stream of chat completions. Servers leave out the index, the id or both, number
+ * every call 0, send a name late or in pieces, and mix the pieces of several calls. The sink hears one call after the
+ * other: its id and whole name, then its arguments. Whatever cannot be told yet waits in the reader's arena, and
+ * reader->calls_repaired is set once the events differ from the pieces.
+ *
+ * Both functions return 0, -EPROTO (a call without a name, or too many), or -ENOMEM.
+ */
+#ifndef PROTO_LLM_REPAIR_CALL_PIECES_H
+#define PROTO_LLM_REPAIR_CALL_PIECES_H
+
+#include "proto/llm/chat/chat.h"
+
+/* The `tool_calls` of a delta, if it has any. Also -ENOTSUP: it calls a custom tool, which has no function. */
+int call_pieces_take(const struct chat_telling *telling, json_ref delta);
+
+/* The choice has ended: tells all that waits, and then the finish. */
+int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish);
+int call_pieces_complete(const struct chat_telling *telling); /* the same, without telling the finish */
+
+/* For reader->tool_names, where the first call should not wait for this search. NULL data: memory is out. */
+struct slice call_pieces_list_names(struct slice tools, struct arena *arena);
+
+#endif

@@ -1,0 +1,316 @@
+/*
+ * The Responses API, what is common to its parts, and where both sides speak it: reading and editing requests, the
+ * figures of answers, and the events of a provider's stream, of which only what the gateway needs to know is looked at.
+ */
+#include "proto/llm/responses/responses.h"
+
+/* ---- requests ----------------------------------------------------------------------------------------------- */
+
+int responses_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
+{
+	int err = openai_read_request(p, API_RESPONSES, request, problem);
+
+	if (err)
+		return err;
+	/* Its answer comes without usage and is fetched later, past all that counts it. */
+	if (chat_is_true(p, json_member(p, 0, SLICE("background"))))
+		return chat_refuse(problem, SLICE("unsupported_feature"),
+			SLICE("This gateway runs no responses in the background. Leave it out, and stream long ones."),
+			SLICE("background"));
+	return 0;
+}
+
+/* In place where the request says it; else with the other members that it lacks, by one insertion. */
+static void set_member(
+	const struct json_parser *p, struct slice key, struct slice value, struct text *added, struct json_edits *edits)
+{
+	json_ref there = json_member(p, 0, key);
+
+	if (there != JSON_NONE) {
+		json_replace(edits, p, there, value);
+		return;
+	}
+	text_string(added, added->size ? ",\"" : "\"");
+	text_add(added, key);
+	text_literal(added, "\":");
+	text_add(added, value);
+}
+
+void responses_edit_request(const struct json_parser *p, const struct api_request *request, struct slice model_json,
+	char *memory, struct json_edits *edits)
+{
+	enum { DIGITS_MAX = 20 };
+	struct text cap = text_over(memory, DIGITS_MAX);
+	struct text added = text_over(memory + DIGITS_MAX, OPENAI_ADDED_BYTES - DIGITS_MAX);
+
+	json_replace(edits, p, request->model_value, model_json);
+	text_u64(&cap,
+		request->output_cap > RESPONSES_OUTPUT_TOKENS_MIN ? request->output_cap : RESPONSES_OUTPUT_TOKENS_MIN);
+	if (request->output_cap)
+		set_member(p, SLICE("max_output_tokens"), text_slice(&cap), &added, edits);
+	if (request->unstored)
+		set_member(p, SLICE("store"), SLICE("false"), &added, edits);
+	if (added.size)
+		json_insert(edits, p, 0, text_slice(&added));
+	if (request->hints != JSON_NONE)
+		json_remove(edits, p, 0, request->hints);
+	if (request->chain != JSON_NONE)
+		json_remove(edits, p, 0, request->chain);
+}
+
+/* ---- answers ------------------------------------------------------------------------------------------------ */
+
+static bool is_call(struct slice type)
+{
+	return slice_equal(type, SLICE("function_call")) || slice_equal(type, SLICE("custom_tool_call"));
+}
+
+/* Tools that the provider runs have prices beside the tokens. Opening a page that a search found has none. */
+static void read_usage(const struct json_parser *p, json_ref response, struct usage *usage)
+{
+	openai_read_usage(p, json_member(p, response, SLICE("usage")), true, usage);
+	openai_set_tier(usage, chat_member_text(p, response, SLICE("service_tier")));
+	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE;
+		v = json_next(p, v)) {
+		struct slice type = chat_member_text(p, v, SLICE("type"));
+
+		if (slice_equal(type, SLICE("web_search_call"))) {
+			struct slice action = chat_member_text(p, json_member(p, v, SLICE("action")), SLICE("type"));
+
+			usage->web_searches += !action.size || slice_equal(action, SLICE("search"));
+		}
+		usage->unpriced |= slice_equal(type, SLICE("file_search_call")) ||
+				   slice_equal(type, SLICE("code_interpreter_call")) ||
+				   slice_equal(type, SLICE("image_generation_call"));
+	}
+}
+
+static bool calls_functions(const struct json_parser *p, json_ref output)
+{
+	for (json_ref v = chat_first(p, output); v != JSON_NONE; v = json_next(p, v))
+		if (is_call(chat_member_text(p, v, SLICE("type"))))
+			return true;
+	return false;
+}
+
+static enum chat_finish read_finish(const struct json_parser *p, json_ref response)
+{
+	json_ref details = json_member(p, response, SLICE("incomplete_details"));
+
+	if (slice_equal(chat_member_text(p, response, SLICE("status")), SLICE("incomplete")))
+		return slice_equal(chat_member_text(p, details, SLICE("reason")), SLICE("content_filter"))
+			       ? CHAT_FINISH_FILTER
+			       : CHAT_FINISH_LENGTH;
+	return calls_functions(p, json_member(p, response, SLICE("output"))) ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
+}
+
+int responses_read_figures(const struct json_parser *p, struct api_answer *answer)
+{
+	json_ref output = json_member(p, 0, SLICE("output"));
+
+	*answer = (struct api_answer){
+		.model = json_member(p, 0, SLICE("model")), .gateway = json_member(p, 0, SLICE("x-llm-gateway"))};
+	read_usage(p, 0, &answer->usage); /* one that failed is billed for it too */
+	if (json_type(p, 0) != JSON_OBJECT || output == JSON_NONE || json_type(p, output) != JSON_ARRAY ||
+		chat_given(p, json_member(p, 0, SLICE("error"))) ||
+		slice_equal(chat_member_text(p, 0, SLICE("status")), SLICE("failed")))
+		return -EPROTO;
+	answer->finish_reason = chat_finish_name(read_finish(p, 0));
+	answer->calls = calls_functions(p, output);
+	if (json_first(p, output) != JSON_NONE)
+		answer->output_bytes = json_raw(p, output).size;
+	return 0;
+}
+
+/* ---- events ------------------------------------------------------------------------------------------------- */
+
+void responses_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits)
+{
+	json_ref response = json_member(p, 0, SLICE("response"));
+	json_ref model = response == JSON_NONE ? JSON_NONE : json_member(p, response, SLICE("model"));
+
+	if (model != JSON_NONE)
+		json_replace(edits, p, model, model_json);
+}
+
+/* What goes no further leaves its number to what follows: the caller puts back what was there before. */
+static void read_number(struct chat_reader *reader, const struct json_parser *p)
+{
+	json_ref value = json_member(p, 0, SLICE("sequence_number"));
+	int64_t number;
+
+	if (value != JSON_NONE && json_integer(p, value, &number) && number >= 0)
+		reader->sequence = (uint64_t)number + 1;
+}
+
+/* Events whose `delta` a reader sees, and as what. */
+static const struct {
+	const char *type;
+	enum chat_event_kind kind;
+} deltas[] = {
+	{"response.output_text.delta", CHAT_EVENT_TEXT},
+	{"response.function_call_arguments.delta", CHAT_EVENT_ARGUMENTS},
+	{"response.reasoning_summary_text.delta", CHAT_EVENT_THINKING},
+	{"response.reasoning_text.delta", CHAT_EVENT_THINKING},
+	{"response.refusal.delta", CHAT_EVENT_REFUSAL},
+	{"response.custom_tool_call_input.delta", CHAT_EVENT_ARGUMENTS},
+	{"response.code_interpreter_call_code.delta", CHAT_EVENT_TEXT},
+	{"response.mcp_call_arguments.delta", CHAT_EVENT_ARGUMENTS},
+};
+
+static void tell(struct chat_sink *sink, const struct chat_event *event)
+{
+	sink->event(sink, event);
+}
+
+static void read_end(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref response = json_member(p, 0, SLICE("response"));
+
+	read_usage(p, response, &reader->usage);
+	tell(sink, &(struct chat_event){
+			   .kind = CHAT_EVENT_FINISH, .finish = read_finish(p, response), .error = JSON_NONE});
+	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_END, .error = JSON_NONE});
+}
+
+/* An `error` event has its members at its root, or in an object of their own. */
+static void read_error(const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref response = json_member(p, 0, SLICE("response"));
+	json_ref error = json_member(p, response == JSON_NONE ? 0 : response, SLICE("error"));
+
+	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_ERROR, .error = chat_given(p, error) ? error : 0});
+}
+
+static void read_start(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref response = json_member(p, 0, SLICE("response"));
+
+	if (reader->started)
+		return;
+	reader->started = true;
+	tell(sink, &(struct chat_event){.kind = CHAT_EVENT_START,
+			   .id = chat_member_text(p, response, SLICE("id")),
+			   .error = JSON_NONE});
+}
+
+/* What a reasoning item holds for its provider to have back. */
+static int read_sealed(struct chat_reader *reader, const struct json_parser *p, json_ref item, struct chat_sink *sink)
+{
+	struct slice sealed = chat_member_text(p, item, SLICE("encrypted_content"));
+	struct chat_event event = {.kind = CHAT_EVENT_SIGNATURE, .first_piece = true, .error = JSON_NONE};
+
+	if (slice_starts_with(sealed, RESPONSES_REDACTED_MARK)) {
+		event.kind = CHAT_EVENT_REDACTED;
+		event.text = slice_after(sealed, RESPONSES_REDACTED_MARK.size);
+	} else {
+		event.text = responses_signature(p, item, reader->arena);
+	}
+	if (event.text.size)
+		tell(sink, &event);
+	return event.text.data ? 0 : -ENOMEM;
+}
+
+static void read_annotation(const struct json_parser *p, struct chat_sink *sink)
+{
+	struct chat_citation citation;
+
+	if (chat_openai_read_annotation(p, json_member(p, 0, SLICE("annotation")), &citation))
+		tell(sink, &(struct chat_event){.kind = CHAT_EVENT_CITATION, .citation = &citation, .error = JSON_NONE});
+}
+
+/* Some servers send a call's arguments only when it is done. */
+static int read_item_done(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref item = json_member(p, 0, SLICE("item"));
+	struct chat_part image;
+
+	if (!reader->passing && responses_read_image(p, item, &image))
+		chat_tell_image(&(struct chat_telling){.sink = sink}, &image);
+	if (!slice_equal(chat_member_text(p, item, SLICE("type")), SLICE("function_call")))
+		return reader->passing ? 0 : read_sealed(reader, p, item, sink);
+	if (!reader->arguments_seen)
+		chat_tell_arguments(reader, sink, chat_openai_arguments(p, item));
+	if (!reader->arguments_seen)
+		chat_tell_arguments(reader, sink, SLICE("{}"));
+	return 0;
+}
+
+/* The parts of a summary are the paragraphs of one thought. */
+static void read_summary_part(const struct json_parser *p, struct chat_sink *sink)
+{
+	uint64_t index = 0;
+
+	if (openai_read_figure(p, 0, SLICE("summary_index"), &index) && index)
+		tell(sink,
+			&(struct chat_event){.kind = CHAT_EVENT_THINKING, .text = SLICE("\n\n"), .error = JSON_NONE});
+}
+
+/* Of the items only calls are content as they open. */
+static void read_item(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	json_ref item = json_member(p, 0, SLICE("item"));
+	struct chat_event event = {.kind = CHAT_EVENT_TOOL,
+		.id = chat_member_text(p, item, SLICE("call_id")),
+		.name = chat_member_text(p, item, SLICE("name")),
+		.error = JSON_NONE};
+
+	if (!is_call(chat_member_text(p, item, SLICE("type"))))
+		return;
+	reader->arguments_seen = false;
+	reader->tool_count++;
+	tell(sink, &event);
+}
+
+int responses_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
+{
+	struct slice type = chat_member_text(p, 0, SLICE("type"));
+	uint64_t before = reader->sequence;
+
+	if (json_type(p, 0) != JSON_OBJECT)
+		return -EPROTO;
+	read_number(reader, p);
+	for (size_t i = 0; i < sizeof(deltas) / sizeof(deltas[0]); i++) {
+		struct chat_event event = {.kind = deltas[i].kind, .error = JSON_NONE};
+
+		if (!slice_equal(type, slice_of_string(deltas[i].type)))
+			continue;
+		event.text = chat_member_text(p, 0, SLICE("delta"));
+		if (event.kind == CHAT_EVENT_ARGUMENTS)
+			chat_tell_arguments(reader, sink, event.text);
+		else if (event.text.size)
+			tell(sink, &event);
+		return 0;
+	}
+	if (slice_equal(type, SLICE("response.created")))
+		read_start(reader, p, sink);
+	else if (slice_equal(type, SLICE("response.output_item.added")))
+		read_item(reader, p, sink);
+	else if (slice_equal(type, SLICE("response.output_item.done")))
+		return read_item_done(reader, p, sink);
+	else if (slice_equal(type, SLICE("response.reasoning_summary_part.added")))
+		read_summary_part(p, sink);
+	else if (!reader->passing && slice_equal(type, SLICE("response.output_text.annotation.added")))
+		read_annotation(p, sink);
+	else if (slice_equal(type, SLICE("response.completed")) || slice_equal(type, SLICE("response.incomplete")))
+		read_end(reader, p, sink);
+	else if (slice_equal(type, SLICE("response.failed")) || slice_equal(type, SLICE("error")) ||
+		 chat_given(p, json_member(p, 0, SLICE("error")))) {
+		reader->sequence = before;
+		read_usage(p, json_member(p, 0, SLICE("response")), &reader->usage);
+		read_error(p, sink);
+	}
+	return 0;
+}
+
+const struct chat_dialect chat_responses = {
+	.name = "responses",
+	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA,
+	.read_request = responses_read_request,
+	.write_request = responses_write_request,
+	.read_answer = responses_read_answer,
+	.write_answer = responses_write_answer,
+	.read_event = responses_read_event,
+	.write_event = responses_write_event,
+	.event_room = responses_event_room,
+};

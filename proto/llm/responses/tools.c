@@ -1,0 +1,135 @@
+/*
+ * Reads the tools of a request to the Responses API into the form of a chat. They stand in `tools`, in items of type
+ * additional_tools, and in what a search for tools found. To a provider each is a plain function.
+ */
+#include "proto/llm/responses/responses.h"
+
+#include "core/arena_text.h"
+#include "proto/llm/chat/deferred.h"
+
+enum { NAMESPACE_BYTES_MAX = 256 }; /* each of its tools gets a copy of the name */
+
+static int add_description(struct chat_reading *r, struct chat_tool *tool, struct slice heading, struct slice more)
+{
+	struct text description;
+
+	if (!more.size)
+		return 0;
+	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
+	text_add(&description, tool->description);
+	text_string(&description, description.size ? "\n\n" : "");
+	text_add(&description, heading);
+	text_add(&description, more);
+	tool->description = text_slice(&description);
+	return description.full ? -ENOMEM : 0;
+}
+
+/* A custom tool becomes a function of one string. Its grammar is described, and no longer enforced. */
+static int make_function(struct chat_reading *r, struct chat_tool *tool, json_ref value)
+{
+	struct slice grammar = chat_member_text(r->p, json_member(r->p, value, SLICE("format")), SLICE("definition"));
+
+	tool->parameters = SLICE("{\"type\":\"object\",\"properties\":{\"input\":{\"type\":\"string\"}},"
+				 "\"required\":[\"input\"],\"additionalProperties\":false}");
+	tool->parameters_value = 0;
+	tool->untyped = false;
+	if (grammar.size)
+		chat_drop(r->chat, SLICE("tools.format"));
+	return add_description(r, tool, SLICE("The string `input` follows this grammar:\n"), grammar);
+}
+
+bool responses_runs_at_client(const struct json_parser *p, json_ref search)
+{
+	return slice_equal(chat_member_text(p, search, SLICE("execution")), SLICE("client"));
+}
+
+int responses_read_origin(
+	struct chat_reading *r, enum chat_tool_form form, struct slice group, const struct chat_tool_origin **origin)
+{
+	/* "functions" is the namespace of tools that have none. Calls may name it or leave it out. */
+	return chat_read_origin(r, form, slice_equal(group, SLICE("functions")) ? SLICE_NONE : group, origin);
+}
+
+static int read_search(struct chat_reading *r, json_ref value)
+{
+	int err = chat_read_named_tool(r, value, RESPONSES_SEARCH_TOOL, SLICE("parameters"));
+
+	return err ? err : chat_read_origin(r, CHAT_FORM_SEARCH, SLICE_NONE, &r->chat->last_tool->origin);
+}
+
+/* Codex always offers tools that OpenAI runs itself, so these are dropped and not refused. */
+static int read_member_tool(struct chat_reading *r, json_ref value, struct slice group)
+{
+	struct slice type = chat_member_text(r->p, value, SLICE("type"));
+	enum chat_tool_form form = slice_equal(type, SLICE("custom")) ? CHAT_FORM_CUSTOM : CHAT_FORM_FUNCTION;
+	int err;
+
+	if (!type.size)
+		return chat_read_refuse(r, CHAT_INVALID, SLICE("Each of 'tools' needs a type."), SLICE("tools"));
+	if (slice_equal(type, SLICE("tool_search")) && responses_runs_at_client(r->p, value))
+		return read_search(r, value);
+	if (form != CHAT_FORM_CUSTOM && !slice_equal(type, SLICE("function"))) {
+		chat_drop(r->chat, type);
+		return 0;
+	}
+	err = chat_read_tool(r, value, SLICE("parameters"));
+	if (!err && form == CHAT_FORM_CUSTOM)
+		err = make_function(r, r->chat->last_tool, value);
+	if (err)
+		return err;
+	chat_read_deferral(r, value);
+	return responses_read_origin(r, form, group, &r->chat->last_tool->origin);
+}
+
+/* Its description is said once, with its last tool. */
+static int read_namespace(struct chat_reading *r, json_ref value)
+{
+	struct slice group = chat_member_text(r->p, value, SLICE("name"));
+	json_ref tools = json_member(r->p, value, SLICE("tools"));
+	const struct chat_tool *before = r->chat->last_tool;
+	int err = 0;
+
+	if (group.size > NAMESPACE_BYTES_MAX)
+		return chat_read_refuse(
+			r, CHAT_INVALID, SLICE("The name of a namespace may have 256 bytes at most."), SLICE("tools"));
+	for (json_ref v = chat_first(r->p, tools); v != JSON_NONE && !err; v = json_next(r->p, v))
+		err = read_member_tool(r, v, group);
+	if (err || r->chat->last_tool == before)
+		return err;
+	return add_description(r, r->chat->last_tool, SLICE("About all tools with this prefix: "),
+		chat_member_text(r->p, value, SLICE("description")));
+}
+
+static int read_tool(struct chat_reading *r, json_ref value)
+{
+	if (slice_equal(chat_member_text(r->p, value, SLICE("type")), SLICE("namespace")))
+		return read_namespace(r, value);
+	return read_member_tool(r, value, SLICE_NONE);
+}
+
+int responses_read_tools(struct chat_reading *r, json_ref value)
+{
+	return chat_read_tools(r, value, read_tool);
+}
+
+static bool has_search(const struct chat *chat)
+{
+	for (const struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+		if (tool->origin && tool->origin->form == CHAT_FORM_SEARCH)
+			return true;
+	return false;
+}
+
+int responses_settle_tools(struct chat *chat)
+{
+	int err;
+
+	/* OpenAI's own search is dropped, and without the client's nothing would find a deferred tool. */
+	if (chat->tools_unsettled && !has_search(chat))
+		for (struct chat_tool *tool = chat->tools; tool; tool = tool->next)
+			tool->offer = CHAT_TOOL_OFFERED;
+	err = chat_settle_tools(chat);
+	if (!chat->tools)
+		chat->needs &= ~(uint32_t)CHAT_TOOLS;
+	return err;
+}

@@ -1,0 +1,61 @@
+/* The admin API. Each file has one topic and ends with its routes: a new route is a handler and a row there. */
+#ifndef ROUTE_ADMIN_API_ADMIN_H
+#define ROUTE_ADMIN_API_ADMIN_H
+
+#include "route/serve/local/pages.h"
+#include "route/control/tenancy/roles.h"
+#include "route/control/tenancy/tenancy.h"
+
+enum { ADMIN_BODY_BYTES = 65536 };
+
+#define ADMIN_ROUTE(method, path, action, handler)                                                                     \
+	method, SLICE_INIT(path), ACCESS_ADMIN, action,                                                                \
+		.handle = handler,                                                                                     \
+		.body_bytes_max = (method) == HTTP_GET || (method) == HTTP_DELETE ? 0 : ADMIN_BODY_BYTES
+
+extern const struct route *const admin_routes[];
+extern const struct route admin_alerts_routes[];
+extern const struct route admin_balance_routes[];
+extern const struct route admin_budgets_routes[];
+extern const struct route admin_cache_routes[];
+extern const struct route admin_calls_routes[];
+extern const struct route admin_cluster_routes[];
+extern const struct route admin_connections_routes[];
+extern const struct route admin_content_routes[];
+extern const struct route admin_deployments_routes[];
+extern const struct route admin_drain_routes[];
+extern const struct route admin_live_routes[];
+extern const struct route admin_me_routes[];
+extern const struct route admin_models_routes[];
+extern const struct route admin_receipts_routes[];
+extern const struct route admin_rehome_routes[];
+extern const struct route admin_recommendations_routes[];
+extern const struct route admin_reload_routes[];
+extern const struct route admin_retention_routes[];
+extern const struct route admin_routing_routes[];
+extern const struct route admin_sections_routes[];
+extern const struct route admin_semantic_routes[];
+extern const struct route admin_spend_routes[];
+extern const struct route admin_status_routes[];
+extern const struct route admin_tenants_routes[];
+extern const struct route admin_what_if_routes[];
+
+/* Hands the request to the tenancy's thread: its route has an enum tenancy_verb, and an enum tenant_kind as subject. */
+void admin_tenancy(struct request *request);
+
+/* A change of a workspace; `id` lives as long as the request. */
+void admin_workspace_update(struct request *request, struct slice id, struct slice body);
+
+/* Answers 200 once the change is in the audit log. The answer, and what the note points to, live as long as the
+ * request. */
+void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer);
+
+/* The same in two steps, when the client may leave in between. NULL: memory is out. */
+struct admin_ask *admin_ask_make(struct request *request);
+void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer);
+
+void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* as the tenancy refused it */
+bool admin_has_options(struct slice body);                                     /* it is neither empty nor {} */
+void admin_audit(struct request *request);
+
+#endif

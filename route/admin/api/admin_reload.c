@@ -1,0 +1,269 @@
+/* The shard's side of reloading and editing the configuration: see reload.h. */
+#include "route/admin/api/admin.h"
+#include "route/admin/api/reload.h"
+#include "route/serve/request/authenticate.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum {
+	ERRORS_BYTES = 1 << 20, /* holds CONFIG_COMPLAINTS_MAX lines */
+	LIST_BYTES = 32 << 10,
+	FRAME_BYTES = 128, /* the JSON around the lists */
+};
+
+/* It counts all items, and lists those that fit. */
+struct json_items {
+	struct text text;
+	unsigned count;
+};
+
+struct reload_job {
+	struct letter message;
+	struct reload_job *older;
+	struct request *request; /* held */
+	struct reload_order order;
+	enum reload_result result;
+	struct api_error refusal; /* status 0: the configuration has errors */
+	char *json;               /* of RELOAD_ANSWERED, from the heap */
+	size_t json_bytes;
+	struct text errors, answer;
+	struct json_items changes, warnings;
+	struct tenancy_ask audit;
+};
+
+/* With one taker, a job cannot leave the queue and return between the load and the exchange. */
+struct reload_job *reload_queue_take(struct reload_queue *queue)
+{
+	struct reload_job *job = atomic_load(&queue->newest);
+
+	while (job && !atomic_compare_exchange_weak(&queue->newest, &job, job->older))
+		continue;
+	return job;
+}
+
+const struct reload_order *reload_job_order(const struct reload_job *job)
+{
+	return &job->order;
+}
+
+void reload_job_error(struct reload_job *job, const char *line)
+{
+	text_char(&job->errors, '\n');
+	text_string(&job->errors, line);
+}
+
+/* The item is written to the returned copy, which end_item() takes over if all of it fitted. */
+static struct text begin_item(struct json_items *items)
+{
+	struct text text = items->text;
+
+	items->count++;
+	if (text.size)
+		text_char(&text, ',');
+	return text;
+}
+
+static void end_item(struct json_items *items, const struct text *text)
+{
+	if (!text->full)
+		items->text = *text;
+}
+
+void reload_job_warning(struct reload_job *job, const char *line)
+{
+	struct text text = begin_item(&job->warnings);
+
+	text_json(&text, slice_of_string(line));
+	end_item(&job->warnings, &text);
+}
+
+void reload_job_change(struct reload_job *job, const char *path, const char *change)
+{
+	struct text text = begin_item(&job->changes);
+
+	text_literal(&text, "{\"path\":");
+	text_json(&text, slice_of_string(path));
+	text_literal(&text, ",\"change\":");
+	text_json(&text, slice_of_string(change));
+	text_char(&text, '}');
+	end_item(&job->changes, &text);
+}
+
+void reload_job_finish(struct reload_job *job, enum reload_result result)
+{
+	job->result = result;
+	shard_post(job->audit.shard, &job->message, NULL);
+}
+
+void reload_job_answer(struct reload_job *job, struct slice json)
+{
+	job->json = json.data ? strndup(json.data, json.size) : NULL;
+	job->json_bytes = json.size;
+	reload_job_finish(job, RELOAD_ANSWERED);
+}
+
+void reload_job_refuse(
+	struct reload_job *job, unsigned status, struct slice code, const char *message, struct slice param)
+{
+	job->errors.size = 0;
+	text_string(&job->errors, message);
+	text_add(&job->answer, slice_of(param.data, MIN(param.size, LIST_BYTES)));
+	job->refusal =
+		api_error_of(status, code, text_slice(&job->errors), param.data ? text_slice(&job->answer) : param);
+	reload_job_finish(job, RELOAD_REFUSED);
+}
+
+bool is_first_run(const struct settings *settings)
+{
+	const struct provider_settings *provider = settings->providers;
+
+	if (settings->provider_count != 1)
+		return settings->provider_count == 0;
+	return strcmp(provider->name, "demo") == 0 && strcmp(provider->host, "127.0.0.1") == 0 &&
+	       settings->model_count == 1 && strcmp(settings->models->id, "demo") == 0;
+}
+
+/* The reload stands even when the store cannot take its audit record. */
+static void on_audited(struct tenancy_ask *audit)
+{
+	struct reload_job *job = container_of(audit, struct reload_job, audit);
+	struct text *answer = &job->answer;
+
+	answer->size--; /* opens the audited object again */
+	text_literal(answer, ",\"warning_count\":");
+	text_u64(answer, job->warnings.count);
+	text_literal(answer, ",\"warnings\":[");
+	text_add(answer, text_slice(&job->warnings.text));
+	text_string(answer, audit->status == 200 ? "],\"audited\":true}\n" : "],\"audited\":false}\n");
+	if (!job->request->gone)
+		request_answer_json(job->request, answer);
+	request_release(job->request);
+}
+
+/* The tenancy works in order, so every shard has the new configuration when it replies to this note. */
+static void start_audit(struct reload_job *job)
+{
+	static const char *const verbs[RELOAD_TASKS] = {[TASK_RELOAD] = "reload",
+		[TASK_APPLY] = "apply",
+		[TASK_RESTORE] = "restore",
+		[TASK_SET_UP] = "setup",
+		[TASK_UPDATE_PRICES] = "update_prices",
+		[TASK_RESET_PRICES] = "reset_prices"};
+
+	text_literal(&job->answer, "{\"change_count\":");
+	text_u64(&job->answer, job->changes.count);
+	text_literal(&job->answer, ",\"changes\":[");
+	text_add(&job->answer, text_slice(&job->changes.text));
+	text_literal(&job->answer, "]}");
+	job->audit.note = (struct tenancy_note){.kind = "configuration",
+		.verb = verbs[job->order.task],
+		.object = SLICE("file"),
+		.after = text_slice(&job->answer)};
+	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
+}
+
+static void refuse_mistakes(const struct reload_job *job)
+{
+	const struct api_error error = {.status = 400,
+		.code = SLICE("invalid_configuration"),
+		.message = text_slice(&job->errors),
+		.whole = true};
+
+	request_refuse(job->request, job->refusal.status ? &job->refusal : &error);
+}
+
+static void send_answer(const struct reload_job *job)
+{
+	struct request *request = job->request;
+
+	if (job->json)
+		request_answer(
+			request, 200, MEDIA_JSON, arena_copy(&request->arena, slice_of(job->json, job->json_bytes)));
+	else
+		request_refuse_memory(request);
+}
+
+static void on_finished(struct letter *message)
+{
+	struct reload_job *job = container_of(message, struct reload_job, message);
+	struct request *request = job->request;
+
+	explicit_bzero((void *)(uintptr_t)job->order.body.data, job->order.body.size); /* it may hold keys */
+	if (job->result == RELOAD_DONE) {
+		start_audit(job);
+		return;
+	}
+	if (!request->gone && job->result == RELOAD_DRAINING)
+		request_refuse_overloaded(request, SLICE("draining"), SLICE("The gateway is shutting down."));
+	else if (!request->gone && job->result == RELOAD_ANSWERED)
+		send_answer(job);
+	else if (!request->gone)
+		refuse_mistakes(job);
+	free(job->json);
+	request_release(request);
+}
+
+static struct reload_job *make_job(struct request *request)
+{
+	struct reload_job *job = arena_alloc(&request->arena, sizeof(*job));
+
+	if (!job)
+		return NULL;
+	*job = (struct reload_job){.message.open = on_finished,
+		.request = request,
+		.errors = arena_text(&request->arena, ERRORS_BYTES),
+		.answer = arena_text(&request->arena, 2 * LIST_BYTES + FRAME_BYTES),
+		.changes.text = arena_text(&request->arena, LIST_BYTES),
+		.warnings.text = arena_text(&request->arena, LIST_BYTES),
+		.audit = {.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE}};
+	text_literal(&job->errors, "The configuration was not changed:");
+	request_actor(request, &job->audit.actor);
+	job->order = (struct reload_order){.task = request->route->verb,
+		.argument = arena_copy(&request->arena, request->argument),
+		.actor = request->admin_token ? job->audit.actor.name : SLICE("master key"),
+		.body = arena_copy_padded(&request->arena, request->http->body)};
+	if (!job->order.body.data)
+		return NULL;
+	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
+}
+
+static void admin_reload(struct request *request)
+{
+	struct reload_queue *queue = request->worker->services->reloads;
+	struct reload_job *job;
+
+	if (!queue) {
+		request_refuse_invalid(request, SLICE("invalid_configuration"),
+			SLICE("This gateway was not started from a file."), SLICE_NONE);
+		return;
+	}
+	job = make_job(request);
+	if (!job) {
+		request_refuse_memory(request);
+		return;
+	}
+	request_hold(request);
+	while (!atomic_compare_exchange_weak(&queue->newest, &job->older, job))
+		continue;
+}
+
+#define EDITOR_ROUTE(method, path, task)                                                                               \
+	HTTP_##method, SLICE_INIT(path), ACCESS_ADMIN, ACTION_CONFIGURE,                                               \
+		HTTP_##method == HTTP_GET ? 0 : RELOAD_BODY_BYTES, .verb = TASK_##task, .handle = admin_reload
+
+const struct route admin_reload_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/reload", ACTION_OPERATE, admin_reload), .verb = TASK_RELOAD},
+	{EDITOR_ROUTE(GET, "/admin/config", SHOW)},
+	{EDITOR_ROUTE(PUT, "/admin/config", APPLY)},
+	{EDITOR_ROUTE(POST, "/admin/config/check", CHECK)},
+	{EDITOR_ROUTE(GET, "/admin/config/history", LIST_VERSIONS)},
+	{EDITOR_ROUTE(GET, "/admin/config/history/*", SHOW_VERSION)},
+	{EDITOR_ROUTE(POST, "/admin/config/history/*/restore", RESTORE)},
+	{EDITOR_ROUTE(GET, "/admin/setup", SHOW_SETUP)},
+	{EDITOR_ROUTE(POST, "/admin/setup", SET_UP)},
+	{EDITOR_ROUTE(POST, "/admin/setup/test", TEST_SETUP)},
+	{EDITOR_ROUTE(PUT, "/admin/catalog", UPDATE_PRICES)},
+	{EDITOR_ROUTE(DELETE, "/admin/catalog", RESET_PRICES)},
+	{0},
+};

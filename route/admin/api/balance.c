@@ -1,0 +1,257 @@
+/*
+ * Balances: what a workspace has, its transactions, and what is paid in or given back. A row of the ledger is durable
+ * and known to the shard that decides before it is answered, so the next call may use it.
+ */
+#include "route/admin/api/admin.h"
+
+#include "core/schema_value.h"
+#include "route/metering/limits/cluster.h"
+#include "store/ledger.h"
+
+#include <errno.h>
+
+enum { USD_DIGITS = 9, ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
+
+struct admin_post {
+	struct request *request;
+	struct ledger_post post;
+	struct escrow_payment payment;
+	struct limit_credit credit;
+	struct admin_ask *audit;
+	char answer[ANSWER_BYTES];
+};
+
+/* The workspace that the path names; NULL: refused. */
+static const struct workspace_settings *find_workspace(struct request *request)
+{
+	struct slice id = request_unescape(request, request->argument);
+	const struct workspace_settings *workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, id);
+	struct api_error error = {.status = 404,
+		.code = SLICE("workspace_not_found"),
+		.message = SLICE("There is no workspace of this id. GET /admin/workspaces lists them.")};
+
+	if (!workspace)
+		request_refuse(request, &error);
+	return workspace;
+}
+
+/* ---- looking ---- */
+
+static void admin_balance(struct request *request)
+{
+	const struct workspace_settings *workspace = find_workspace(request);
+
+	if (workspace)
+		page_answer_balance(request, workspace->id);
+}
+
+static bool set_parameter(struct store_query *query, struct slice name, struct slice value)
+{
+	uint64_t number;
+
+	if (!parameter_u64(value, &number))
+		return false;
+	if (slice_equal(name, SLICE("cursor")))
+		query->cursor = number;
+	else if (slice_equal(name, SLICE("limit")) && number > 0)
+		query->limit = (uint32_t)(number < TRANSACTIONS_MAX ? number : TRANSACTIONS_MAX);
+	else
+		return false;
+	return true;
+}
+
+static void admin_transactions(struct request *request)
+{
+	const struct workspace_settings *workspace = find_workspace(request);
+	struct store_query query = {.kind = STORE_QUERY_TRANSACTIONS, .limit = TRANSACTIONS_DEFAULT};
+	struct slice rest = request->http->head.query, name, value;
+
+	if (!workspace)
+		return;
+	query.workspace = slice_of_string(workspace->id);
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		if (set_parameter(&query, name, value))
+			continue;
+		request_refuse_invalid(
+			request, SLICE("invalid_query"), SLICE("Parameters are limit (1 to 1000) and cursor."), name);
+		return;
+	}
+	page_ask_ledger(request, &query);
+}
+
+/* ---- paying in ---- */
+
+/* A number or a string that is one: exact, up to nano-USD. */
+static bool read_amount(struct request *request, int64_t *nusd)
+{
+	const struct json_parser *json = request->worker->json;
+	json_ref value = json_member(json, 0, SLICE("amount_usd"));
+	enum json_type type = value == JSON_NONE ? JSON_NULL : json_type(json, value);
+	struct slice text = SLICE_NONE;
+
+	if (type == JSON_STRING)
+		text = json_string(json, value);
+	else if (type == JSON_INTEGER || type == JSON_NUMBER)
+		text = json_raw(json, value);
+	if (text.size && schema_decimal(text, USD_DIGITS, nusd) && *nusd > 0 && *nusd <= LEDGER_SUM_MAX_NUSD)
+		return true;
+	request_refuse_invalid(request, SLICE("invalid_value"),
+		SLICE("'amount_usd' has to be a positive decimal without an exponent, of at most 9 places: 10 or "
+		      "\"12.50\"."),
+		SLICE("amount_usd"));
+	return false;
+}
+
+/* False: refused. *text has NULL data where there is none; else it is in the arena. */
+static bool read_text(struct request *request, struct slice name, size_t bytes_max, struct slice *text)
+{
+	const struct json_parser *json = request->worker->json;
+	json_ref value = json_member(json, 0, name);
+
+	*text = SLICE_NONE;
+	if (value == JSON_NONE || json_type(json, value) == JSON_NULL)
+		return true;
+	if (json_type(json, value) == JSON_STRING && json_string(json, value).size > 0 &&
+		json_string(json, value).size <= bytes_max)
+		*text = arena_copy(&request->arena, json_string(json, value));
+	if (text->data)
+		return true;
+	request_refuse_invalid(request, SLICE("invalid_value"),
+		SLICE("'note' is a text of 1 to 200 bytes, 'reference' one of 1 to 100."), name);
+	return false;
+}
+
+static bool read_body(struct request *request, struct ledger_post *post)
+{
+	struct json_error error;
+
+	if (json_parse(request->worker->json, request->http->body, &error) ||
+		json_type(request->worker->json, 0) != JSON_OBJECT) {
+		request_refuse_invalid(request, SLICE("invalid_json"),
+			SLICE("Send a JSON object: {\"amount_usd\": 10, \"reference\": \"...\"}."), SLICE_NONE);
+		return false;
+	}
+	return read_amount(request, &post->amount_nusd) &&
+	       read_text(request, SLICE("note"), LEDGER_NOTE_BYTES_MAX, &post->note) &&
+	       read_text(request, SLICE("reference"), LEDGER_REFERENCE_BYTES_MAX, &post->reference);
+}
+
+static void print_transaction(const struct ledger_post *post, struct text *json)
+{
+	text_literal(json, "{\"id\":\"txn_");
+	text_u64(json, post->number);
+	text_literal(json, "\",\"type\":\"");
+	text_string(json, ledger_kind_name(post->kind));
+	text_literal(json, "\",\"workspace\":");
+	text_json(json, post->workspace);
+	text_literal(json, ",\"amount_usd\":");
+	text_usd(json, post->amount_nusd);
+	text_literal(json, ",\"note\":");
+	text_json_or_null(json, post->note);
+	text_literal(json, ",\"reference\":");
+	text_json_or_null(json, post->reference);
+	text_literal(json, ",\"credited_usd\":");
+	text_usd(json, post->state.credit_nusd);
+	text_string(json, post->repeated ? ",\"repeated\":true}" : ",\"repeated\":false}");
+}
+
+/* What is new goes to the audit log, also when the client has left. */
+static void finish(struct admin_post *post)
+{
+	struct text json = text_over(post->answer, sizeof(post->answer));
+	struct tenancy_note note = {
+		.kind = "balance", .verb = ledger_kind_name(post->post.kind), .object = post->post.workspace};
+
+	print_transaction(&post->post, &json);
+	note.after = text_slice(&json);
+	if (!post->post.repeated)
+		admin_ask_note(post->audit, &note, note.after);
+	else if (!post->request->gone)
+		request_answer(post->request, 200, MEDIA_JSON, note.after);
+	request_release(post->request);
+}
+
+static void credited(struct limit_credit *credit)
+{
+	finish(container_of(credit, struct admin_post, credit));
+}
+
+static void refuse_post(struct request *request, int result)
+{
+	if (request->gone)
+		; /* nobody waits */
+	else if (result == -ERANGE)
+		request_refuse_invalid(request, SLICE("invalid_value"),
+			SLICE("A workspace can be credited one billion USD in all."), SLICE("amount_usd"));
+	else if (result == -EHOSTUNREACH)
+		request_refuse_overloaded(request, SLICE("home_unreachable"),
+			SLICE("This workspace's home in the cluster has not answered; with a 'reference' it is safe to "
+			      "try again."));
+	else
+		request_refuse_overloaded(request, SLICE("store_not_writable"),
+			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "
+			      "to try again."));
+	request_release(request);
+}
+
+static void posted(struct ledger_post *ledger)
+{
+	struct admin_post *post = container_of(ledger, struct admin_post, post);
+	struct request *request = post->request;
+
+	if (ledger->result < 0) {
+		refuse_post(request, ledger->result);
+		return;
+	}
+	post->credit.shard = request->worker->limits;
+	post->credit.state = ledger->state;
+	post->credit.done = credited;
+	if (limit_credit_start(&post->credit, request->snapshot->limits, ledger->workspace) == 1)
+		finish(post);
+}
+
+static void begin_post(struct request *request, enum ledger_kind kind)
+{
+	const struct workspace_settings *workspace = find_workspace(request);
+	struct admin_post *post = workspace ? arena_zalloc(&request->arena, sizeof(*post)) : NULL;
+
+	if (!workspace)
+		return;
+	if (post)
+		post->audit = admin_ask_make(request);
+	if (!post || !post->audit) {
+		request_refuse_memory(request);
+		return;
+	}
+	post->request = request;
+	post->post.kind = kind;
+	if (!read_body(request, &post->post))
+		return;
+	post->post.workspace = slice_of_string(workspace->id);
+	post->post.wall_ns = request->received_wall_ns;
+	post->post.shard = request->worker->shard;
+	post->post.done = posted;
+	request_hold(request);
+	if (request->worker->services->cluster)
+		escrow_pay(limit_book_escrow(request->worker->limits->book), &post->payment, &post->post);
+	else
+		ledger_post_start(request->worker->services->store, &post->post);
+}
+
+static void admin_deposit(struct request *request)
+{
+	begin_post(request, LEDGER_DEPOSIT);
+}
+
+static void admin_refund(struct request *request)
+{
+	begin_post(request, LEDGER_REFUND);
+}
+
+const struct route admin_balance_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/balance", ACTION_VIEW_BALANCE, admin_balance)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/transactions", ACTION_VIEW_BALANCE, admin_transactions)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/deposits", ACTION_CHANGE_BALANCE, admin_deposit)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/refunds", ACTION_CHANGE_BALANCE, admin_refund)},
+	{0},
+};

@@ -1,0 +1,186 @@
+/* /admin/cache: the settings and figures of the response cache, and the removal of entries. */
+#include "route/admin/api/admin.h"
+
+#include "route/content/cache/purge.h"
+#include "route/serve/call/cache.h"
+#include "route/content/semantic/semantic.h"
+#include "route/settings/tables.h"
+
+/* ---- GET ---- */
+
+struct count {
+	struct request *request;
+	struct vault_usage usage;
+	struct store_sealed sealed;
+};
+
+static void print_size(const struct count *count, struct text *json)
+{
+	if (count->sealed.result < 0) {
+		text_literal(json, ",\"entries\":null,\"bytes\":null");
+		return;
+	}
+	text_literal(json, ",\"entries\":");
+	text_u64(json, count->usage.rows);
+	text_literal(json, ",\"bytes\":");
+	text_u64(json, count->usage.bytes);
+}
+
+static void print_cache(const struct request *request, struct text *json)
+{
+	static const char *const members[CACHE_STATUSES] = {
+		",\"misses\":", ",\"hits\":", ",\"semantic_hits\":", ",\"shared\":"};
+	const void *bases[SETTINGS_SHARDS_MAX];
+	struct metrics_shards shards = cache_shards(request->worker->services, bases);
+
+	text_char(json, '{');
+	schema_print_members(&cache_schema, request->settings, json);
+	print_size(request->handler, json);
+	for (unsigned status = 0; status < CACHE_STATUSES; status++) {
+		text_string(json, members[status]);
+		text_u64(json, metrics_sum(shards, offsetof(struct cache_shard, calls) + status * sizeof(metric)));
+	}
+	text_literal(json, ",\"savings_usd\":");
+	text_usd(json, (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
+	text_literal(json, ",\"semantic_index\":");
+	semantic_print_json(request->worker->services->semantic, SLICE_NONE, json);
+	text_literal(json, "}\n");
+}
+
+static int read_usage(struct store_sealed *sealed, struct vault *vault, uint64_t now_s)
+{
+	(void)now_s;
+	return vault_usage(vault, VAULT_WORKSPACE, CACHE_ACCOUNT, &container_of(sealed, struct count, sealed)->usage);
+}
+
+static void on_counted(struct store_sealed *sealed)
+{
+	struct request *request = container_of(sealed, struct count, sealed)->request;
+
+	if (!request->gone)
+		request_answer_printed(request, MEDIA_JSON, print_cache);
+	request_release(request);
+}
+
+static void admin_cache(struct request *request)
+{
+	struct count *count = arena_alloc(&request->arena, sizeof(*count));
+
+	if (!count) {
+		request_refuse_memory(request);
+		return;
+	}
+	*count = (struct count){.request = request,
+		.sealed = {.kind = STORE_SEALED_WORK,
+			.shard = request->worker->shard,
+			.work = read_usage,
+			.done = on_counted}};
+	request->handler = count;
+	request_hold(request);
+	store_sealed_start(request->worker->services->store, &count->sealed);
+}
+
+/* ---- DELETE ---- */
+
+enum { ANSWER_BYTES = 8192 }; /* holds three filters, however they are escaped */
+
+struct removal {
+	struct request *request;
+	struct admin_ask *audit;
+	struct text answer;
+	struct cache_purge purge;
+};
+
+static struct slice *filter_named(struct cache_filter *filter, struct slice name)
+{
+	if (slice_equal(name, SLICE("workspace")))
+		return &filter->workspace;
+	if (slice_equal(name, SLICE("key")))
+		return &filter->key_id;
+	if (slice_equal(name, SLICE("model")))
+		return &filter->model;
+	return slice_equal(name, SLICE("prefix")) ? &filter->prefix : NULL;
+}
+
+/* A filter that is empty or misspelt must not remove everything. False: refused. */
+static bool read_filter(struct request *request, struct cache_filter *filter)
+{
+	struct slice rest = request->http->head.query, name, value;
+	const struct model_settings *model;
+
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		struct slice *field = filter_named(filter, name);
+
+		if (!field || field->data || !value.size || value.size > CACHE_PREFIX_BYTES) {
+			request_refuse_invalid(request, SLICE("invalid_value"),
+				SLICE("Filters are workspace, key, model and prefix, each once and of 1 to 256 bytes."),
+				name);
+			return false;
+		}
+		*field = arena_copy(&request->arena, value);
+		if (!field->data) {
+			request_refuse_memory(request);
+			return false;
+		}
+	}
+	model = filter->model.data ? catalog_find(request->snapshot->catalog, filter->model) : NULL;
+	if (model)
+		filter->model = slice_of_string(model->id);
+	return true;
+}
+
+/* A prefix is a user's text, so the audit log does not get it. */
+static void answer_removed(struct removal *removal)
+{
+	const struct cache_filter *filter = &removal->purge.filter;
+	struct tenancy_note note = {.kind = "cache", .verb = "purge", .object = SLICE("cache")};
+	struct text *json = &removal->answer;
+
+	text_literal(json, "{\"deleted\":");
+	text_u64(json, removal->purge.sweep.removed);
+	chat_write_text(json, SLICE("workspace"), filter->workspace);
+	chat_write_text(json, SLICE("key"), filter->key_id);
+	chat_write_text(json, SLICE("model"), filter->model);
+	text_char(json, '}');
+	note.after = text_slice(json);
+	admin_ask_note(removal->audit, &note, note.after);
+}
+
+static void on_purged(struct cache_purge *purge, int result)
+{
+	struct removal *removal = container_of(purge, struct removal, purge);
+
+	if (result == 0)
+		answer_removed(removal);
+	else if (!removal->request->gone)
+		request_refuse_overloaded(removal->request, SLICE("store_failed"),
+			SLICE("The store failed, so entries may be left. Try again in a moment."));
+	request_release(removal->request);
+}
+
+static void admin_cache_remove(struct request *request)
+{
+	const struct services *services = request->worker->services;
+	struct removal *removal = arena_alloc(&request->arena, sizeof(*removal));
+
+	if (removal)
+		*removal = (struct removal){request, admin_ask_make(request), arena_text(&request->arena, ANSWER_BYTES),
+			{.versions = services->cache_versions,
+				.store = services->store,
+				.semantic = services->semantic,
+				.done = on_purged}};
+	if (!removal || !removal->audit || removal->answer.full) {
+		request_refuse_memory(request);
+		return;
+	}
+	if (!read_filter(request, &removal->purge.filter))
+		return;
+	request_hold(request);
+	cache_purge_start(&removal->purge, request->worker->shard);
+}
+
+const struct route admin_cache_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/cache", ACTION_VIEW, admin_cache)},
+	{ADMIN_ROUTE(HTTP_DELETE, "/admin/cache", ACTION_CHANGE_ROUTING, admin_cache_remove)},
+	{0},
+};

@@ -1,0 +1,167 @@
+/*
+ * GET /admin/calls: the calls in flight, oldest first. One message visits every shard, which copies what it knows of
+ * its oldest calls into it. So calls pay nothing for being visible.
+ */
+#include "route/admin/api/admin.h"
+
+#include "core/clock.h"
+#include "route/serve/call/call.h"
+
+enum { CALLS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 64 };
+
+struct row {
+	uint64_t received_ns;
+	struct text json;
+};
+
+struct census {
+	struct letter message;
+	struct request *request; /* held; only `home` touches it */
+	const struct services *services;
+	struct shard *home;
+	unsigned shard_index, count;
+	bool has_more;
+	struct row rows[CALLS_MAX];
+};
+
+static const char *phase_of(const struct call *call)
+{
+	if (call->step <= CALL_RECEIVE)
+		return "receiving";
+	if (!call_is_open(call))
+		return "finishing";
+	if (call->relay.first_content_ns)
+		return "streaming";
+	return call->attempts.latest ? "waiting" : "admitting";
+}
+
+static void add_name(struct text *json, const char *before, struct slice name)
+{
+	text_string(json, before);
+	text_json_or_null(json, slice_of(name.data, name.size < NAME_BYTES_MAX ? name.size : NAME_BYTES_MAX));
+}
+
+static void print_progress(const struct call *call, struct text *json)
+{
+	const struct candidate *candidate = call->attempts.latest ? call->attempts.latest->candidate : NULL;
+
+	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : call->model_name);
+	add_name(json, ",\"provider\":", slice_of_string(candidate ? candidate->provider->name : NULL));
+	add_name(json, ",\"phase\":", slice_of_string(phase_of(call)));
+	text_literal(json, ",\"attempts\":");
+	text_u64(json, call->attempts.count);
+}
+
+static void print_call(const struct call *call, struct text *json)
+{
+	const struct request *request = call->request;
+	uint64_t now_ns = request_now_ns(request);
+
+	add_name(json, "{\"request_id\":", request_id(request));
+	add_name(json, ",\"workspace\":", slice_of_string(request->key->workspace));
+	add_name(json, ",\"key_id\":", slice_of_string(request->key->id));
+	add_name(json, ",\"key_name\":", slice_of_string(request->key->name));
+	if (request->offloaded) /* another thread is writing the call */
+		text_literal(json, ",\"model\":null,\"provider\":null,\"phase\":\"parsing\",\"attempts\":null");
+	else
+		print_progress(call, json);
+	text_literal(json, ",\"age_ms\":");
+	text_u64(json, now_ns > request->received_ns ? (now_ns - request->received_ns) / NS_PER_MS : 0);
+	text_char(json, '}');
+}
+
+/* False: the census is full of older ones. */
+static bool insert(struct census *census, const struct call *call)
+{
+	struct row row = {.received_ns = call->request->received_ns};
+	unsigned at;
+
+	if (census->count == CALLS_MAX) {
+		census->has_more = true;
+		if (census->rows[CALLS_MAX - 1].received_ns <= row.received_ns)
+			return false;
+		census->count--;
+	}
+	row.json = text_over(census->rows[census->count].json.data, ROW_BYTES);
+	print_call(call, &row.json);
+	for (at = census->count++; at && census->rows[at - 1].received_ns > row.received_ns; at--)
+		census->rows[at] = census->rows[at - 1];
+	census->rows[at] = row;
+	return true;
+}
+
+static void answer(const struct census *census)
+{
+	struct text json = arena_text(&census->request->arena, census->count * (ROW_BYTES + 1) + FRAME_BYTES);
+
+	text_literal(&json, "{\"object\":\"list\",\"data\":[");
+	for (unsigned i = 0; i < census->count; i++) {
+		text_string(&json, i ? "," : "");
+		text_add(&json, text_slice(&census->rows[i].json));
+		json.full |= census->rows[i].json.full;
+	}
+	text_string(&json, census->has_more ? "],\"has_more\":true}\n" : "],\"has_more\":false}\n");
+	request_answer_json(census->request, &json);
+}
+
+static void on_reply(struct letter *message)
+{
+	struct census *census = container_of(message, struct census, message);
+
+	if (!census->request->gone)
+		answer(census);
+	request_release(census->request);
+}
+
+/* Shards stop only when all have drained, and the held request keeps its own from that. */
+static void send_on(struct census *census, struct shard *from)
+{
+	for (; census->shard_index < census->services->shard_count; census->shard_index++) {
+		const struct worker *worker = atomic_load(&census->services->workers[census->shard_index]);
+
+		if (worker) {
+			shard_post(worker->shard, &census->message, from);
+			return;
+		}
+	}
+	census->message.open = on_reply;
+	shard_post(census->home, &census->message, from);
+}
+
+/* A shard lists its calls in the order of their arrival. */
+static void on_visit(struct letter *message)
+{
+	struct census *census = container_of(message, struct census, message);
+	struct worker *worker = atomic_load(&census->services->workers[census->shard_index]);
+	struct list *calls = &container_of(worker, struct call_shard, worker)->revocation.calls;
+
+	for (struct list *link = calls->next; link != calls; link = link->next)
+		if (!insert(census, container_of(link, struct call, link)))
+			break;
+	census->shard_index++;
+	send_on(census, worker->shard);
+}
+
+static void admin_calls(struct request *request)
+{
+	struct census *census = arena_alloc(&request->arena, sizeof(*census));
+	char *memory = arena_alloc(&request->arena, CALLS_MAX * ROW_BYTES);
+
+	if (!census || !memory) {
+		request_refuse_memory(request);
+		return;
+	}
+	*census = (struct census){.message.open = on_visit,
+		.request = request,
+		.services = request->worker->services,
+		.home = request->worker->shard};
+	for (unsigned i = 0; i < CALLS_MAX; i++)
+		census->rows[i].json = text_over(memory + i * ROW_BYTES, ROW_BYTES);
+	request_hold(request);
+	send_on(census, census->home);
+}
+
+const struct route admin_calls_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/calls", ACTION_VIEW, admin_calls)},
+	{0},
+};

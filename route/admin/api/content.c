@@ -1,0 +1,154 @@
+/* What was kept of one call's request and answer: its receipt tells whose workspace it was, the sealed store has the
+ * rest. */
+#include "route/admin/api/admin.h"
+
+#include "proto/json/arena.h"
+#include "route/content/kept/content.h"
+#include "route/serve/request/offload.h"
+
+#include <errno.h>
+
+enum { FRAME_BYTES = 512, JSON_BYTES_A_BYTE = 6 };
+
+struct page {
+	struct request *request;
+	const struct sealed_name *name;
+	struct content content;
+	struct json_parser *parser;
+	struct slice body; /* NULL data: memory is out */
+};
+
+static void refuse_not_kept(struct request *request)
+{
+	struct api_error error = {.status = 404,
+		.code = SLICE("content_not_kept"),
+		.message = SLICE(
+			"Nothing of this call's content is kept. A workspace keeps it with 'retention.store_prompts' "
+			"and 'retention.store_responses'.")};
+
+	request_refuse(request, &error);
+}
+
+/* JSON that is whole stays as it is; anything else becomes a string. */
+static void print_text(const struct page *page, struct slice text, bool whole, struct text *json)
+{
+	if (text.size && whole && json_parse_copy(page->parser, &page->request->arena, text) == 0)
+		text_add(json, text);
+	else
+		text_json_or_null(json, text);
+}
+
+/* On either thread. */
+static void write_page(void *user)
+{
+	struct page *page = user;
+	const struct sealed_name *name = page->name;
+	const struct content *content = &page->content;
+	size_t bytes = name->owner.size + content->request.size + content->answer.size;
+	struct text json = arena_text(&page->request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
+
+	text_literal(&json, "{\"request_id\":");
+	text_json(&json, name->id);
+	text_literal(&json, ",\"workspace\":");
+	text_json(&json, name->owner);
+	text_literal(&json, ",\"request\":");
+	print_text(page, content->request, !content->request_cut, &json);
+	text_literal(&json, ",\"request_truncated\":");
+	text_string(&json, content->request_cut ? "true" : "false");
+	text_literal(&json, ",\"response\":");
+	print_text(page, content->answer, !content->answer_cut && !content->streamed, &json);
+	text_literal(&json, ",\"response_truncated\":");
+	text_string(&json, content->answer_cut ? "true" : "false");
+	text_literal(&json, "}\n");
+	page->body = text_or(&json, SLICE_NONE);
+}
+
+/* Nothing is shown before the reading is in the audit log. */
+static void send_page(void *user)
+{
+	const struct page *page = user;
+	struct request *request = page->request;
+	struct text workspace = arena_text(&request->arena, page->name->owner.size + 1);
+	const struct tenancy_note note = {
+		.kind = "content", .verb = "read", .object = page->name->id, .workspace = workspace.data};
+
+	if (request->gone)
+		return;
+	text_add(&workspace, page->name->owner);
+	text_char(&workspace, '\0');
+	if (!page->body.data || workspace.full)
+		request_refuse_memory(request);
+	else
+		admin_note(request, &note, page->body);
+}
+
+static void answer_content(struct request *request, const struct sealed_name *name, const struct content *content)
+{
+	struct page *page = arena_alloc(&request->arena, sizeof(*page));
+	bool large = content->request.size + content->answer.size >= OFFLOAD_BYTES;
+	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
+
+	if (!page || !parser) {
+		request_refuse_memory(request);
+		return;
+	}
+	*page = (struct page){.request = request, .name = name, .content = *content, .parser = parser};
+	if (large) {
+		request_offload(request, write_page, send_page, page);
+	} else {
+		write_page(page);
+		send_page(page);
+	}
+}
+
+static void content_found(struct kept *kept)
+{
+	struct request *request = kept->scope.user;
+	struct content content;
+
+	if (request->gone)
+		return;
+	if (kept->result == -ENOENT)
+		refuse_not_kept(request);
+	else if (kept->result < 0)
+		request_refuse_overloaded(request, SLICE("store_failed"),
+			SLICE("The content could not be read. Was it sealed under another TOLLGATE_KEK?"));
+	else if (content_read(kept->found, &content) < 0)
+		request_refuse_overloaded(request, SLICE("store_failed"),
+			SLICE("The content could not be read: it was altered in the store."));
+	else
+		answer_content(request, &kept->name, &content);
+}
+
+/* The id is printed anew, since the path may spell it in another case. */
+static bool name_content(struct kept *kept, const struct store_query *receipt)
+{
+	const struct kept_scope *scope = &kept->scope;
+	char id[REQUEST_ID_BYTES];
+
+	if (json_parse_copy(scope->json, scope->arena, slice_of(receipt->json, receipt->json_size)))
+		return false;
+	request_id_print(&receipt->request_id, id);
+	return kept_name_in_workspace(
+		kept, SEALED_CONTENT, chat_member_text(scope->json, 0, SLICE("workspace")), slice_of(id, sizeof(id)));
+}
+
+static void receipt_found(struct request *request, const struct store_query *receipt)
+{
+	struct kept *kept = request_new_kept(request);
+
+	if (kept && name_content(kept, receipt))
+		kept_get(kept, content_found);
+	else
+		request_refuse_memory(request);
+}
+
+static void admin_content(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.print = receipt_print}, receipt_found);
+}
+
+const struct route admin_content_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/content", ACTION_VIEW_CONTENT, admin_content)},
+	{0},
+};

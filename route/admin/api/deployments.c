@@ -1,0 +1,221 @@
+/*
+ * The admin's view of the deployments: what every shard shows of them, and an operator's word that takes one out of use
+ * or puts it back. That word is stored, so it holds on all shards at once, over reloads and restarts.
+ */
+#include "route/admin/api/admin.h"
+
+#include "core/clock.h"
+#include "route/routing/deployments/deployment_metrics.h"
+#include "route/routing/deployments/call.h"
+#include "route/routing/deployments/parts.h"
+
+static const char *const breaker_names[] = {
+	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
+
+static void add_milliseconds(struct text *text, struct slice name, uint64_t ns)
+{
+	text_add(text, name);
+	if (ns)
+		text_milli(text, ns / NS_PER_US);
+	else
+		text_literal(text, "null");
+}
+
+static void add_number(struct text *text, struct slice name, uint64_t number)
+{
+	text_add(text, name);
+	text_u64(text, number);
+}
+
+static bool is_first_of_its_model(const struct fleet_option *first, const struct fleet_option *use)
+{
+	while (first->model != use->model)
+		first = first->next_use;
+	return first == use;
+}
+
+static void add_models(const struct fleet_option *first, struct text *text)
+{
+	text_literal(text, ",\"models\":[");
+	for (const struct fleet_option *use = first; use; use = use->next_use) {
+		if (!is_first_of_its_model(first, use))
+			continue;
+		if (use != first)
+			text_char(text, ',');
+		text_json(text, slice_of_string(use->model->id));
+	}
+	text_char(text, ']');
+}
+
+static const char *state_name(const struct deployment_figures *f, uint64_t now_ns)
+{
+	if (f->disabled)
+		return "disabled";
+	if (f->rejected_until_ns > now_ns)
+		return "no_credential";
+	if (f->cooling_until_ns > now_ns)
+		return "cooling";
+	return f->breaker == BREAKER_CLOSED ? "in_use" : "breaker_open";
+}
+
+static void print_deployment(const struct request *request, const struct fleet_option *first_use, struct text *text)
+{
+	const struct fleet_deployment *d = first_use->of;
+	uint64_t now_ns = request_now_ns(request);
+	struct deployment_figures f;
+
+	deployment_sum(request->snapshot->fleet, d, &f);
+	text_literal(text, "{\"deployment\":");
+	text_json(text, slice_of_string(d->name));
+	add_models(first_use, text);
+	text_literal(text, ",\"state\":\"");
+	text_string(text, state_name(&f, now_ns));
+	text_literal(text, "\",\"breaker\":\"");
+	text_string(text, breaker_names[f.breaker]);
+	text_literal(text, "\",\"disabled\":");
+	text_add(text, f.disabled ? SLICE("true") : SLICE("false"));
+	add_milliseconds(
+		text, SLICE(",\"cooling_ms\":"), f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
+	add_number(text, SLICE(",\"in_flight\":"), f.in_flight);
+	add_number(text, SLICE(",\"provider_calls_max\":"), fleet_calls_max(first_use));
+	add_milliseconds(text, SLICE(",\"ewma_ms\":{\"unary\":"), f.ewma_ns[BALANCE_UNARY]);
+	add_milliseconds(text, SLICE(",\"first_token\":"), f.ewma_ns[BALANCE_STREAM]);
+	add_number(text, SLICE("},\"attempts\":"), f.attempts);
+	add_number(text, SLICE(",\"failures\":"), f.failures);
+	add_number(text, SLICE(",\"breaker_openings\":"), f.openings);
+	text_char(text, '}');
+}
+
+static void print_deployments(const struct request *request, struct text *text)
+{
+	struct fleet_walk walk = {.view = request->snapshot->fleet};
+	const struct fleet_option *use;
+
+	text_literal(text, "{\"object\":\"list\",\"data\":[");
+	for (unsigned i = 0; (use = fleet_walk_next(&walk)); i++) {
+		if (i)
+			text_char(text, ',');
+		print_deployment(request, use, text);
+	}
+	text_literal(text, "]}\n");
+}
+
+static void admin_deployments(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_deployments);
+}
+
+static bool refuse_deployment(struct request *request, unsigned status, struct slice code, struct slice message)
+{
+	page_refuse(request, status, code, message, SLICE("deployment"));
+	return false;
+}
+
+/* The deployment that the body names. False: refused. */
+static bool read_name(struct request *request, struct fleet_deployment **deployment)
+{
+	struct json_parser *json = request->worker->json;
+	struct json_error json_error;
+	json_ref name;
+
+	if (json_parse(json, request->http->body, &json_error))
+		return refuse_deployment(request, 400, SLICE("invalid_json"), SLICE("The body is not valid JSON."));
+	name = json_member(json, 0, SLICE("deployment"));
+	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)
+		return refuse_deployment(request, 400, SLICE("invalid_type"),
+			SLICE("Name the deployment: {\"deployment\": \"provider/credential/model\"}."));
+	*deployment = fleet_view_find(request->snapshot->fleet, json_string(json, name));
+	if (!*deployment)
+		return refuse_deployment(request, 404, SLICE("deployment_not_found"),
+			SLICE("There is no deployment of this name. GET /admin/deployments lists them."));
+	return true;
+}
+
+/* What could not be stored does not hold: the names stand in the note, and are still the configuration's. */
+static void take_back(void *asker, const struct tenancy_note *note)
+{
+	struct request *request = asker;
+	struct fleet_deployment *deployment = fleet_view_find(request->snapshot->fleet, note->object);
+
+	if (deployment)
+		atomic_store(&deployment->disabled, note->record.value.data == NULL);
+}
+
+/* Answers with the deployment as it is now, once the note is down. */
+static void note_down(
+	struct request *request, const struct fleet_deployment *deployment, const struct tenancy_note *note)
+{
+	struct fleet_walk walk = {.view = request->snapshot->fleet};
+	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * request->settings->model_count;
+	struct text text = arena_text(&request->arena, capacity);
+
+	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));)
+		if (use->of == deployment)
+			print_deployment(request, use, &text);
+	admin_note(request, note, text_slice(&text));
+}
+
+/* What became of a deployment that was in use or not. */
+static void note_use(struct request *request, const struct fleet_deployment *deployment, bool was_disabled)
+{
+	static const struct slice states[] = {{"{\"disabled\":false}", 18}, {"{\"disabled\":true}", 17}};
+	bool disabled = atomic_load(&deployment->disabled);
+	char id[FLEET_ID_BYTES];
+	struct tenancy_note note = {.kind = "deployment",
+		.verb = disabled ? "disable" : "enable",
+		.object = slice_of_string(deployment->name),
+		.before = states[was_disabled],
+		.after = states[disabled],
+		.undo = was_disabled == disabled ? NULL : take_back};
+
+	fleet_deployment_id(deployment->name, id);
+	note.record = (struct record){.table = RECORDS_DISABLED,
+		.id = arena_copy(&request->arena, slice_of(id, sizeof(id))),
+		.value = disabled ? note.object : SLICE_NONE};
+	note_down(request, deployment, &note);
+}
+
+static void admin_deployment_disable(struct request *request)
+{
+	struct fleet_deployment *deployment;
+
+	if (read_name(request, &deployment))
+		note_use(request, deployment, atomic_exchange(&deployment->disabled, true));
+}
+
+static void admin_deployment_enable(struct request *request)
+{
+	struct fleet_deployment *deployment;
+
+	if (!read_name(request, &deployment))
+		return;
+	fleet_reset(deployment, request->worker->fleet);
+	note_use(request, deployment, atomic_exchange(&deployment->disabled, false));
+}
+
+/* Nothing is held against it any more. That is not stored: what a provider does next says more than an old word. */
+static void admin_deployment_reset(struct request *request)
+{
+	static const struct slice states[] = {[BREAKER_CLOSED] = {"{\"breaker\":\"closed\"}", 20},
+		[BREAKER_OPEN] = {"{\"breaker\":\"open\"}", 18},
+		[BREAKER_HALF_OPEN] = {"{\"breaker\":\"half_open\"}", 23}};
+	struct tenancy_note note = {.kind = "deployment", .verb = "reset", .after = states[BREAKER_CLOSED]};
+	struct fleet_deployment *deployment;
+	struct deployment_figures figures;
+
+	if (!read_name(request, &deployment))
+		return;
+	deployment_sum(request->snapshot->fleet, deployment, &figures);
+	note.object = slice_of_string(deployment->name);
+	note.before = states[figures.breaker];
+	fleet_reset(deployment, request->worker->fleet);
+	note_down(request, deployment, &note);
+}
+
+const struct route admin_deployments_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/deployments", ACTION_VIEW, admin_deployments)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/disable", ACTION_OPERATE, admin_deployment_disable)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/enable", ACTION_OPERATE, admin_deployment_enable)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/deployments/reset", ACTION_OPERATE, admin_deployment_reset)},
+	{0},
+};

@@ -1,0 +1,90 @@
+/* GET /admin/live. A shard only copies what live_sampler.c has written, whatever the traffic. */
+#include "route/admin/api/rows.h"
+
+#include "core/clock.h"
+#include "route/serve/request/page_events.h"
+#include "route/outputs/telemetry/live_feed.h"
+#include "route/outputs/telemetry/telemetry.h"
+
+#define POLL_NS (250 * NS_PER_MS)
+
+struct watcher {
+	struct request *request;
+	struct live_feed *feed;
+	struct timer timer;
+	uint64_t last_id;
+	bool waits_for_client;
+};
+
+static void send_events(struct watcher *watcher)
+{
+	uint64_t memory[LIVE_EVENT_BYTES / 8];
+	struct slice event;
+
+	while (!watcher->waits_for_client && (event = live_feed_next(watcher->feed, &watcher->last_id, memory)).size)
+		watcher->waits_for_client = !request_write(watcher->request, event);
+}
+
+static bool is_over(const struct watcher *watcher)
+{
+	const struct request *request = watcher->request;
+
+	return atomic_load(&request->worker->services->draining) || atomic_load(&watcher->feed->ended) ||
+	       request->http->head.method == HTTP_HEAD || !admin_caller_stands(request);
+}
+
+static void on_timer(struct timer *timer)
+{
+	struct watcher *watcher = container_of(timer, struct watcher, timer);
+	struct request *request = watcher->request;
+
+	if (request->gone)
+		return;
+	if (is_over(watcher)) {
+		request_end(request);
+		return;
+	}
+	send_events(watcher);
+	timer_arm(request_timers(request), timer, request_now_ns(request) + POLL_NS);
+}
+
+static void on_drained(struct request *request)
+{
+	struct watcher *watcher = request->handler;
+
+	watcher->waits_for_client = false;
+	if (timer_armed(&watcher->timer))
+		send_events(watcher);
+}
+
+static void on_freed(struct request *request)
+{
+	struct watcher *watcher = request->handler;
+
+	timer_disarm(request_timers(request), &watcher->timer);
+	atomic_fetch_sub(&watcher->feed->watchers, 1);
+}
+
+static void admin_live(struct request *request)
+{
+	static const struct request_events events = {
+		.drained = on_drained, .broken = page_broken, .done = page_done, .freed = on_freed};
+	struct watcher *watcher = arena_alloc(&request->arena, sizeof(*watcher));
+
+	if (!watcher || !admin_stream_begin(request, MEDIA_EVENTS)) {
+		request_refuse_memory(request);
+		return;
+	}
+	*watcher = (struct watcher){.request = request, .feed = request->worker->services->telemetry->live};
+	parameter_u64(request_header(request, SLICE("last-event-id")), &watcher->last_id); /* any other is unknown */
+	atomic_fetch_add(&watcher->feed->watchers, 1);
+	timer_init(&watcher->timer, on_timer);
+	request->handler = watcher;
+	request->events = &events;
+	on_timer(&watcher->timer);
+}
+
+const struct route admin_live_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/live", ACTION_VIEW, admin_live)},
+	{0},
+};

@@ -1,0 +1,236 @@
+/* See live_sampler.h. */
+#include "route/admin/api/live_sampler.h"
+
+#include "core/clock.h"
+#include "route/serve/call/cache.h"
+#include "route/serve/call/shard.h"
+#include "route/routing/deployments/deployment_metrics.h"
+#include "route/routing/deployments/parts.h"
+#include "route/outputs/telemetry/live_feed.h"
+#include "route/outputs/telemetry/telemetry.h"
+#include "store/records.h"
+
+#include <sys/param.h>
+
+enum {
+	CHANGES_A_SAMPLE = 16,  /* a bulk change must not push the samples out of the feed */
+	RECORDS_A_SAMPLE = 256, /* of the audit log, public or not */
+};
+
+/* ---- changes ---- */
+
+static void print_change(uint64_t wall_ns, struct slice action, struct slice object, struct text *json)
+{
+	text_literal(json, "{\"time\":\"");
+	text_rfc3339(json, wall_ns);
+	text_literal(json, "\",\"action\":");
+	text_json(json, action);
+	text_literal(json, ",\"object\":");
+	text_json_or_null(json, object);
+	text_char(json, '}');
+}
+
+static void add_change(const struct services *services, uint64_t wall_ns, struct slice action, struct slice object)
+{
+	char memory[LIVE_EVENT_BYTES];
+	struct text json = text_over(memory, sizeof(memory));
+
+	print_change(wall_ns, action, object, &json);
+	if (!json.full)
+		live_feed_add(services->telemetry->live, "change", text_slice(&json));
+}
+
+/* Every role may watch, so this leaves out what only some may list: tokens, money, failed sign-ins. */
+static bool is_public(struct slice action)
+{
+	static const char *const kinds[] = {"key", "team", "workspace", "project", "endpoint", "connection",
+		"deployment", "routing", "cache", "guardrails", "recommendation"};
+	struct slice kind = slice_cut(&action, '.');
+
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (slice_equal(kind, slice_of_string(kinds[i])))
+			return !slice_equal(action, SLICE("search")); /* audited, but no change */
+	return false;
+}
+
+/* A record may have megabytes. These members come before its nested objects, and ids need no escapes. */
+static struct slice text_after(struct slice record, struct slice opening)
+{
+	const char *at = memmem(record.data, record.size, opening.data, opening.size);
+
+	if (!at)
+		return SLICE_NONE;
+	record = slice_after(record, (size_t)(at - record.data) + opening.size);
+	return slice_cut(&record, '"');
+}
+
+struct audit_reading {
+	const struct services *services;
+	struct ulid after, newest;
+	unsigned records, count;
+	struct slice changes[CHANGES_A_SAMPLE]; /* newest first */
+	char memory[CHANGES_A_SAMPLE][LIVE_EVENT_BYTES];
+};
+
+static bool on_audit_record(void *context, struct slice id, struct slice record)
+{
+	struct slice action = text_after(record, SLICE(",\"action\":\""));
+	struct audit_reading *reading = context;
+	struct text json = text_over(reading->memory[reading->count], LIVE_EVENT_BYTES);
+	struct ulid ulid;
+
+	if (!ulid_parse(id, &ulid) || memcmp(&ulid, &reading->after, sizeof(ulid)) <= 0)
+		return false;
+	if (!reading->records++)
+		reading->newest = ulid;
+	if (ulid_wall_ns(&ulid) < reading->services->started_wall_ns)
+		return false;
+	print_change(ulid_wall_ns(&ulid), action, text_after(record, SLICE(",\"object\":\"")), &json);
+	if (is_public(action) && !json.full)
+		reading->changes[reading->count++] = text_slice(&json);
+	return reading->count < CHANGES_A_SAMPLE && reading->records < RECORDS_A_SAMPLE;
+}
+
+/* A reload by signal is in no audit record, so reloads are counted. */
+static void note_changes(struct live_sampler *sampler, const struct services *services)
+{
+	struct audit_reading reading = {.services = services, .after = sampler->audited, .newest = sampler->audited};
+	const struct telemetry *telemetry = services->telemetry;
+
+	if (records_read(services->store, RECORDS_AUDIT, SLICE(""), true, on_audit_record, &reading) == 0) {
+		sampler->audited = reading.newest;
+		while (reading.count)
+			live_feed_add(telemetry->live, "change", reading.changes[--reading.count]);
+	}
+	if (sampler->reloads != metric_get(&telemetry->reloads))
+		add_change(services, metric_get(&telemetry->loaded_wall_ns), SLICE("configuration.reload"), SLICE_NONE);
+	sampler->reloads = metric_get(&telemetry->reloads);
+}
+
+/* Returns how many are not closed. */
+static unsigned note_breakers(
+	struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet)
+{
+	struct names *before = &sampler->open_breakers[sampler->now], *now = &sampler->open_breakers[!sampler->now];
+	struct fleet_walk walk = {.view = fleet};
+	unsigned changes = 0;
+
+	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));) {
+		struct slice name = slice_of_string(use->of->name);
+		struct deployment_figures figures;
+		bool open;
+
+		deployment_sum(fleet, use->of, &figures);
+		open = figures.breaker != BREAKER_CLOSED && names_add(now, name) > 0;
+		if (open != names_have(before, name) && changes++ < CHANGES_A_SAMPLE)
+			add_change(
+				services, clock_wall_ns(), open ? SLICE("breaker.open") : SLICE("breaker.close"), name);
+	}
+	names_clear(before);
+	sampler->now = !sampler->now;
+	return now->count;
+}
+
+/* ---- samples ---- */
+
+static void add_shard(struct live_totals *totals, const struct call_shard *shard)
+{
+	const struct call_metrics *metrics = &shard->metrics;
+	uint64_t *counters = totals->counters;
+
+	for (unsigned api = 0; api < API_COUNT; api++) {
+		for (unsigned digit = 0; digit < STATUS_CLASSES; digit++) {
+			uint64_t count = metric_get(&metrics->requests[api][digit]);
+
+			counters[LIVE_REQUESTS] += count;
+			counters[LIVE_ERRORS] += digit == status_class(200) ? 0 : count;
+		}
+	}
+	for (unsigned status = 0; status < CACHE_STATUSES; status++)
+		counters[status == CACHE_MISS ? LIVE_CACHE_MISSES : LIVE_CACHE_HITS] +=
+			metric_get(&shard->cache->calls[status]);
+	counters[LIVE_PROMPT_TOKENS] += metric_get(&metrics->tokens[TOKENS_PROMPT]);
+	counters[LIVE_COMPLETION_TOKENS] += metric_get(&metrics->tokens[TOKENS_COMPLETION]);
+	counters[LIVE_SPEND_NUSD] += metric_get(&metrics->cost_nusd);
+	counters[LIVE_CACHE_SAVINGS_NUSD] += metric_get(&shard->cache->savings_nusd);
+	histogram_merge(&totals->latency_ns, &metrics->latency_ns);
+	histogram_merge(&totals->first_token_ns, &metrics->first_token_ns);
+}
+
+static void print_percentiles(const struct histogram *now, const struct histogram *before, struct text *json)
+{
+	static const uint32_t percents[] = {50, 95, 99};
+	struct histogram between;
+
+	if (memcmp(now->buckets, before->buckets, sizeof(now->buckets)) == 0) {
+		text_literal(json, "null");
+		return;
+	}
+	for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++)
+		metric_set(&between.buckets[i], metric_get(&now->buckets[i]) - metric_get(&before->buckets[i]));
+	for (size_t i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
+		text_string(json, i ? ",\"p" : "{\"p");
+		text_u64(json, percents[i]);
+		text_literal(json, "\":");
+		text_milli(json, histogram_percentile(&between, percents[i] * 10000) / NS_PER_US);
+	}
+	text_char(json, '}');
+}
+
+static void print_difference(const struct live_totals *now, const struct live_totals *before, struct text *json)
+{
+	static const char *const members[LIVE_COUNTERS] = {[LIVE_REQUESTS] = ",\"requests\":",
+		[LIVE_ERRORS] = ",\"errors\":",
+		[LIVE_PROMPT_TOKENS] = ",\"prompt_tokens\":",
+		[LIVE_COMPLETION_TOKENS] = ",\"completion_tokens\":",
+		[LIVE_CACHE_HITS] = ",\"cache_hits\":",
+		[LIVE_CACHE_MISSES] = ",\"cache_misses\":",
+		[LIVE_SPEND_NUSD] = ",\"spend_usd\":",
+		[LIVE_CACHE_SAVINGS_NUSD] = ",\"cache_savings_usd\":"};
+
+	for (enum live_counter i = 0; i < LIVE_COUNTERS; i++) {
+		text_string(json, members[i]);
+		(i >= LIVE_SPEND_NUSD ? text_usd : text_i64)(json, (int64_t)(now->counters[i] - before->counters[i]));
+	}
+	text_literal(json, ",\"latency_ms\":");
+	print_percentiles(&now->latency_ns, &before->latency_ns, json);
+	text_literal(json, ",\"ttft_ms\":");
+	print_percentiles(&now->first_token_ns, &before->first_token_ns, json);
+}
+
+void live_sample(struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet)
+{
+	uint64_t before_ns = sampler->sampled_ns, in_flight = 0;
+	struct live_totals totals = {0};
+	char memory[LIVE_EVENT_BYTES];
+	struct text json = text_over(memory, sizeof(memory));
+
+	sampler->sampled_ns = clock_monotonic_ns();
+	if (!before_ns)
+		return;
+	note_changes(sampler, services);
+	for (unsigned i = 0; i < services->shard_count; i++) {
+		const struct worker *worker = atomic_load(&services->workers[i]);
+		const struct call_shard *shard = container_of(worker, struct call_shard, worker);
+
+		add_shard(&totals, shard);
+		in_flight += metric_get(&worker->metrics.in_flight);
+	}
+	text_literal(&json, "{\"time\":\"");
+	text_rfc3339(&json, clock_wall_ns());
+	text_literal(&json, "\",\"interval_ms\":");
+	text_u64(&json, (sampler->sampled_ns - before_ns) / NS_PER_MS);
+	print_difference(&totals, &sampler->totals, &json);
+	text_literal(&json, ",\"in_flight\":");
+	text_u64(&json, in_flight - MIN(in_flight, atomic_load(&services->telemetry->live->watchers)));
+	text_literal(&json, ",\"breakers_open\":");
+	text_u64(&json, note_breakers(sampler, services, fleet));
+	text_char(&json, '}');
+	live_feed_add(services->telemetry->live, "sample", text_slice(&json));
+	sampler->totals = totals;
+}
+
+void live_sampler_fini(struct live_sampler *sampler)
+{
+	names_clear(&sampler->open_breakers[sampler->now]);
+}

@@ -1,0 +1,38 @@
+/* Makes the events of GET /admin/live on the control thread, from the counters that shards keep anyway. */
+#ifndef ROUTE_ADMIN_API_LIVE_SAMPLER_H
+#define ROUTE_ADMIN_API_LIVE_SAMPLER_H
+
+#include "route/routing/deployments/fleet.h"
+#include "route/serve/request/worker.h"
+#include "store/search/names.h"
+
+enum live_counter {
+	LIVE_REQUESTS,
+	LIVE_ERRORS,
+	LIVE_PROMPT_TOKENS,
+	LIVE_COMPLETION_TOKENS,
+	LIVE_CACHE_HITS,
+	LIVE_CACHE_MISSES,
+	LIVE_SPEND_NUSD,
+	LIVE_CACHE_SAVINGS_NUSD,
+	LIVE_COUNTERS
+};
+
+struct live_totals {
+	uint64_t counters[LIVE_COUNTERS];
+	struct histogram latency_ns, first_token_ns;
+};
+
+/* What the last sample saw. It begins zeroed. */
+struct live_sampler {
+	uint64_t sampled_ns, reloads;
+	struct live_totals totals;
+	struct ulid audited;
+	struct names open_breakers[2]; /* then, and now */
+	bool now;
+};
+
+void live_sample(struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet);
+void live_sampler_fini(struct live_sampler *sampler);
+
+#endif

@@ -1,0 +1,196 @@
+/* See receipt_query.h. */
+#include "route/admin/api/receipt_query.h"
+
+#include "core/clock.h"
+#include "core/schema_value.h"
+#include "route/admin/api/rows.h"
+
+#include <sys/param.h>
+
+enum {
+	LIST = 1 << STORE_QUERY_LIST,
+	FOLLOW = 1 << STORE_QUERY_FOLLOW,
+	HISTOGRAM = 1 << STORE_QUERY_HISTOGRAM,
+	BREAKDOWN = 1 << STORE_QUERY_BREAKDOWN,
+	ALL = LIST | FOLLOW | HISTOGRAM | BREAKDOWN,
+};
+enum { MESSAGE_BYTES = 1024, USD_DIGITS = 9 };
+
+static int index_of(const char *const *names, struct slice name)
+{
+	for (int i = 0; names[i]; i++)
+		if (slice_equal(name, slice_of_string(names[i])))
+			return i;
+	return -1;
+}
+
+static bool read_text(struct slice value, void *member)
+{
+	*(struct slice *)member = value;
+	return true;
+}
+
+static bool read_status(struct slice value, void *member)
+{
+	static const char *const classes[] = {"1xx", "2xx", "3xx", "4xx", "5xx", NULL};
+	struct receipt_filter *filter = member;
+	uint64_t status;
+
+	if (index_of(classes, value) >= 0)
+		return read_text(value, &filter->equals[DIMENSION_STATUS_CLASS]);
+	if (!parameter_u64(value, &status) || status < 100 || status > 599)
+		return false;
+	return read_text(slice_after(value, value.size - 3), &filter->equals[DIMENSION_STATUS]); /* no leading zeros */
+}
+
+static bool read_number(struct slice value, void *member)
+{
+	return parameter_u64(value, member);
+}
+
+static bool read_usd(struct slice value, void *member)
+{
+	return schema_decimal(value, USD_DIGITS, member) && *(int64_t *)member >= 0;
+}
+
+static bool read_until(struct slice value, void *member)
+{
+	return parameter_time(value, member);
+}
+
+/* 0 is left to mean that none was given. */
+static bool read_since(struct slice value, void *member)
+{
+	uint64_t *since_ns = member;
+	bool valid = parameter_time(value, since_ns);
+
+	*since_ns = MAX(*since_ns, 1);
+	return valid;
+}
+
+static bool read_limit(struct slice value, void *member)
+{
+	uint64_t limit;
+
+	if (!parameter_u64(value, &limit))
+		return false;
+	*(uint32_t *)member = (uint32_t)MIN(limit, UINT32_MAX);
+	return limit > 0;
+}
+
+static bool read_step(struct slice value, void *member)
+{
+	uint64_t seconds;
+
+	return parameter_u64(value, &seconds) && seconds &&
+	       !__builtin_mul_overflow(seconds, NS_PER_S, (uint64_t *)member);
+}
+
+static bool read_format(struct slice value, void *member)
+{
+	return admin_read_format(value, member);
+}
+
+static bool read_dimension(struct slice value, void *member)
+{
+	*(enum dimension *)member = (enum dimension)index_of(dimension_names, value);
+	return true;
+}
+
+#define AT(member) .offset = offsetof(struct store_query, member)
+#define EQUALS(dimension) ALL, read_text, AT(filter.equals[DIMENSION_##dimension])
+#define ONE_OF(...) .names = ((const char *const[]){__VA_ARGS__, NULL})
+
+const struct receipt_parameter receipt_parameters[] = {
+	{"key", "string", "A key's id.", EQUALS(KEY)},
+	{"workspace", "string", "A workspace's id.", EQUALS(WORKSPACE)},
+	{"team", "string", "A team's id.", EQUALS(TEAM)},
+	{"user", "string", "An end user.", EQUALS(USER)},
+	{"project", "string", "A project's id.", EQUALS(PROJECT)},
+	{"endpoint", "string", "An endpoint, as PROJECT/SLUG.", EQUALS(ENDPOINT)},
+	{"model", "string", "The model that served or was tried last.", EQUALS(MODEL)},
+	{"provider", "string", "That model's provider.", EQUALS(PROVIDER)},
+	{"api", "string", "The API that was called, such as chat.completions.", EQUALS(API)},
+	{"tag", "string", "A tag, as NAME=VALUE.", EQUALS(TAG)},
+	{"cache", "string", "What the cache did.", EQUALS(CACHE),
+		ONE_OF("hit", "semantic", "shared", "miss", "bypass")},
+	{"fallback", "string", "Whether a fallback served, or an attempt followed a failed one.", EQUALS(FALLBACK),
+		ONE_OF("true", "false")},
+	{"status", "string", "An HTTP status, or a class such as 5xx.", ALL, read_status, AT(filter)},
+	{"error_code", "string", "Why the call failed, such as budget_exceeded.", EQUALS(ERROR_CODE)},
+	{"min_latency_ms", "integer", "The least latency, in whole milliseconds.", ALL, read_number,
+		AT(filter.min_latency_ms)},
+	{"min_cost_usd", "string", "The least total cost, as a decimal such as 0.05.", ALL, read_usd,
+		AT(filter.min_cost_nusd)},
+	{"since", "string", "The first time: RFC 3339, a day or Unix seconds.", ALL, read_since, AT(filter.since_ns)},
+	{"until", "string", "The end, which is excluded: RFC 3339, a day or Unix seconds.", ALL, read_until,
+		AT(filter.until_ns)},
+	{"limit", "integer", "The most rows, at least 1.", LIST | FOLLOW | BREAKDOWN, read_limit, AT(limit)},
+	{"cursor", "string", "Where the last answer ended.", LIST | FOLLOW, read_number, AT(cursor)},
+	{"format", "string", "The answer's format.", LIST, read_format, AT(format), ONE_OF("json", "jsonl", "csv")},
+	{"format", "string", "The answer's format.", BREAKDOWN, read_format, AT(format), ONE_OF("json", "csv")},
+	{"step_seconds", "integer", "The width of a bucket, at least 1.", HISTOGRAM, read_step, AT(step_ns)},
+	{"by", "string", "The first dimension.", BREAKDOWN, read_dimension, AT(by), .names = dimension_names},
+	{"then", "string", "The second dimension.", BREAKDOWN, read_dimension, AT(then), .names = dimension_names},
+	{0},
+};
+
+static const struct receipt_parameter *find_parameter(enum store_query_kind kind, struct slice name)
+{
+	for (const struct receipt_parameter *row = receipt_parameters; row->name; row++)
+		if (row->kinds >> kind & 1 && slice_equal(name, slice_of_string(row->name)))
+			return row;
+	return NULL;
+}
+
+static void refuse_name(struct request *request, enum store_query_kind kind, struct slice name)
+{
+	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
+
+	for (const struct receipt_parameter *row = receipt_parameters; row->name; row++) {
+		if (!(row->kinds >> kind & 1))
+			continue;
+		text_string(&message, message.size ? ", " : "This parameter is unknown. The parameters are ");
+		text_string(&message, row->name);
+	}
+	text_char(&message, '.');
+	request_refuse_invalid(request, SLICE("invalid_query"), text_slice(&message), name);
+}
+
+static void refuse_value(struct request *request, const struct receipt_parameter *row)
+{
+	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "The value of '");
+	text_string(&message, row->name);
+	text_literal(&message, "' is not valid. Expected: ");
+	text_string(&message, row->names ? "one of " : row->meaning);
+	for (const char *const *name = row->names; name && *name; name++) {
+		text_string(&message, *name);
+		text_string(&message, name[1] ? ", " : ".");
+	}
+	request_refuse_invalid(request, SLICE("invalid_query"), text_slice(&message), slice_of_string(row->name));
+}
+
+static bool read_value(const struct receipt_parameter *row, struct slice value, struct store_query *query)
+{
+	return (!row->names || index_of(row->names, value) >= 0) && row->read(value, (char *)query + row->offset);
+}
+
+bool receipt_query_read(struct request *request, struct store_query *query)
+{
+	struct slice rest = request->http->head.query, name, value;
+
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		const struct receipt_parameter *row = find_parameter(query->kind, name);
+
+		if (row && read_value(row, value, query))
+			continue;
+		if (row)
+			refuse_value(request, row);
+		else
+			refuse_name(request, query->kind, name);
+		return false;
+	}
+	return true;
+}

@@ -1,0 +1,127 @@
+/* Receipts of all workspaces: one, the decision behind one, lists, exports, sums and the live stream. */
+#include "route/admin/api/rows.h"
+
+#include "core/clock.h"
+#include "route/admin/api/receipt_query.h"
+#include "route/routing/auto/decision.h"
+
+#include <sys/param.h>
+
+enum { RECEIPTS_DEFAULT = 100, GROUPS_DEFAULT = 1000, HISTOGRAM_DAYS = 7, BUCKETS_WANTED = 200 };
+
+static void admin_receipt(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.print = receipt_print}, page_answer_found);
+}
+
+static void admin_receipt_explain(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.print = decision_print}, page_answer_found);
+}
+
+static void answer_list(struct request *request, const struct store_query *query)
+{
+	enum { FRAME_BYTES = 64 };
+	struct text json = arena_text(&request->arena, query->json_size + FRAME_BYTES);
+
+	text_literal(&json, "{\"data\":");
+	text_add(&json, slice_of(query->json, query->json_size));
+	if (query->next_cursor) {
+		text_literal(&json, ",\"next_cursor\":\"");
+		text_u64(&json, query->next_cursor);
+		text_literal(&json, "\"}");
+	} else {
+		text_literal(&json, ",\"next_cursor\":null}");
+	}
+	request_answer_json(request, &json);
+}
+
+static void admin_receipts(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_LIST};
+
+	if (!receipt_query_read(request, &query))
+		return;
+	if (query.format != STORE_FORMAT_JSON) {
+		admin_send_rows(request, &query, query.limit ? query.limit : ROWS_ALL);
+		return;
+	}
+	query.limit = query.limit ? MIN(query.limit, STORE_LIST_MAX) : RECEIPTS_DEFAULT;
+	page_ask_store(request, &query, answer_list);
+}
+
+static void admin_receipts_stream(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_FOLLOW, .format = STORE_FORMAT_EVENTS};
+	struct slice last_id = request_header(request, SLICE("last-event-id"));
+
+	if (!receipt_query_read(request, &query))
+		return;
+	if (last_id.size && !parameter_u64(last_id, &query.cursor))
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("Last-Event-ID has to be the id of an event of this stream."), SLICE("Last-Event-ID"));
+	else
+		admin_send_rows(request, &query, query.limit ? query.limit : ROWS_ALL);
+}
+
+/* The step follows from the span alone, so every node of a cluster takes the same. */
+static uint64_t step_for(uint64_t span_ns)
+{
+	static const uint32_t steps_s[] = {1, 5, 15, 30, 60, 300, 900, 1800, 3600, 10800, 21600, 43200};
+
+	for (size_t i = 0; i < sizeof(steps_s) / sizeof(steps_s[0]); i++)
+		if (span_ns / NS_PER_S / steps_s[i] < BUCKETS_WANTED)
+			return steps_s[i] * NS_PER_S;
+	return (span_ns / BUCKETS_WANTED / NS_PER_DAY + 1) * NS_PER_DAY;
+}
+
+static void admin_receipts_histogram(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_HISTOGRAM};
+	struct receipt_filter *filter = &query.filter;
+
+	if (!receipt_query_read(request, &query))
+		return;
+	if (!filter->until_ns)
+		filter->until_ns = MAX(request->received_wall_ns, filter->since_ns) + 1;
+	if (!filter->since_ns)
+		filter->since_ns = filter->until_ns - MIN(filter->until_ns, HISTOGRAM_DAYS * NS_PER_DAY);
+	if (!query.step_ns)
+		query.step_ns = step_for(filter->until_ns - filter->since_ns);
+	if (filter->since_ns >= filter->until_ns)
+		request_refuse_invalid(
+			request, SLICE("invalid_query"), SLICE("'since' has to be before 'until'."), SLICE("since"));
+	else if (store_bucket_count(&query) > STORE_BUCKETS_MAX)
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("A histogram has at most 2,000 buckets. Ask for a longer step, or for none."),
+			SLICE("step_seconds"));
+	else
+		page_ask_store(request, &query, page_answer_found);
+}
+
+static void answer_csv(struct request *request, const struct store_query *query)
+{
+	request_answer(request, 200, SLICE("text/csv; charset=utf-8"),
+		arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+}
+
+static void admin_spend_breakdown(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_BREAKDOWN, .by = DIMENSION_WORKSPACE, .then = DIMENSION_NONE};
+
+	if (!receipt_query_read(request, &query))
+		return;
+	if (!query.limit)
+		query.limit = query.format == STORE_FORMAT_CSV ? STORE_GROUPS_MAX : GROUPS_DEFAULT;
+	page_ask_store(request, &query, query.format == STORE_FORMAT_CSV ? answer_csv : page_answer_found);
+}
+
+const struct route admin_receipts_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/stream", ACTION_VIEW_RECEIPTS, admin_receipts_stream)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/histogram", ACTION_VIEW_RECEIPTS, admin_receipts_histogram)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/spend/breakdown", ACTION_VIEW_SPEND, admin_spend_breakdown)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt)},
+	{0},
+};

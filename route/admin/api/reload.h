@@ -1,0 +1,60 @@
+/*
+ * /admin/reload, /admin/config, /admin/catalog and /admin/setup between two threads. A shard queues a job. The control
+ * thread, which alone reads files, takes it, reports into it and finishes it. The shard then answers.
+ */
+#ifndef ROUTE_ADMIN_API_RELOAD_H
+#define ROUTE_ADMIN_API_RELOAD_H
+
+#include "route/settings/settings.h"
+
+#include <stdatomic.h>
+
+struct reload_job;
+
+struct reload_queue {
+	_Atomic(struct reload_job *) newest;
+};
+
+enum reload_result { RELOAD_DONE, RELOAD_REFUSED, RELOAD_DRAINING, RELOAD_ANSWERED };
+
+enum reload_task {
+	TASK_RELOAD,
+	TASK_SHOW,
+	TASK_CHECK,
+	TASK_APPLY,
+	TASK_LIST_VERSIONS,
+	TASK_SHOW_VERSION,
+	TASK_RESTORE,
+	TASK_SHOW_SETUP,
+	TASK_TEST_SETUP,
+	TASK_SET_UP,
+	TASK_UPDATE_PRICES,
+	TASK_RESET_PRICES,
+	RELOAD_TASKS
+};
+
+enum { RELOAD_BODY_BYTES = 2 << 20 };
+
+struct reload_order {
+	enum reload_task task;
+	struct slice argument, actor;
+	struct slice body; /* padded for the JSON parser */
+};
+
+/* These are the control thread's. NULL: no job waits. A finished job is the shard's again. */
+struct reload_job *reload_queue_take(struct reload_queue *queue);
+const struct reload_order *reload_job_order(const struct reload_job *job);
+void reload_job_error(struct reload_job *job, const char *line);
+void reload_job_warning(struct reload_job *job, const char *line);
+void reload_job_change(struct reload_job *job, const char *path, const char *change);
+void reload_job_finish(struct reload_job *job, enum reload_result result);
+
+/* These finish a job without a reload, and copy all but `code`. NULL data for `json`: memory is out. */
+void reload_job_answer(struct reload_job *job, struct slice json);
+void reload_job_refuse(
+	struct reload_job *job, unsigned status, struct slice code, const char *message, struct slice param);
+
+/* There is no provider yet, or only the built-in demo. */
+bool is_first_run(const struct settings *settings);
+
+#endif

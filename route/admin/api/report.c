@@ -1,0 +1,117 @@
+/* See report.h. */
+#include "route/admin/api/report.h"
+
+#include "core/clock.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { REPORTS_MAX = 4 };
+#define WATCH_NS (100 * NS_PER_MS)
+
+static void watch(struct timer *timer)
+{
+	struct report *report = container_of(timer, struct report, timer);
+
+	report->cancelled = report->request->gone || report->services->draining;
+	timer_arm(request_timers(report->request), timer, request_now_ns(report->request) + WATCH_NS);
+}
+
+static void answer(struct report *report)
+{
+	struct request *request = report->request;
+
+	if (report->err == -ECANCELED)
+		request_refuse_overloaded(request, SLICE("draining"), SLICE("The gateway is shutting down."));
+	else if (report->err == -ENOMEM)
+		request_refuse_memory(request);
+	else if (report->err)
+		page_refuse_store(request);
+	else if (report->refusal.status)
+		request_refuse(request, &report->refusal);
+	else if (report->done)
+		report->done(report);
+	else
+		request_answer(request, 200, MEDIA_JSON, arena_copy(&request->arena, text_slice(&report->json)));
+}
+
+static void on_reply(struct letter *message)
+{
+	struct report *report = container_of(message, struct report, message);
+
+	timer_disarm(request_timers(report->request), &report->timer);
+	report->services->report_count--;
+	if (!report->request->gone)
+		answer(report);
+	free(report->json.data);
+	request_release(report->request);
+}
+
+static void reply(struct report *report)
+{
+	tenant_tables_fini(&report->stored);
+	report->message.open = on_reply;
+	shard_post(report->request->worker->shard, &report->message, report->services->tenancy_thread);
+}
+
+static void join(struct letter *message)
+{
+	struct report *report = container_of(message, struct report, message);
+
+	pthread_join(report->thread, NULL);
+	reply(report);
+}
+
+static void *run(void *context)
+{
+	struct report *report = context;
+
+	report->err = report->work(report);
+	report->message.open = join;
+	shard_post(report->services->tenancy_thread, &report->message, NULL);
+	return NULL;
+}
+
+static void spawn(struct letter *message)
+{
+	struct report *report = container_of(message, struct report, message);
+
+	tenancy_share_tables(report->services->tenancy, &report->stored);
+	if (pthread_create(&report->thread, NULL, run, report) == 0)
+		return;
+	report->err = -ENOMEM;
+	reply(report);
+}
+
+/* A query passes the store's writer, so every call that was answered before is committed. The scan meets any error. */
+static void on_committed(struct store_query *barrier)
+{
+	struct report *report = container_of(barrier, struct report, barrier);
+
+	store_query_fini(barrier);
+	report->message.open = spawn;
+	shard_post(report->services->tenancy_thread, &report->message, report->request->worker->shard);
+}
+
+void report_start(struct report *report)
+{
+	struct request *request = report->request;
+	struct services *services = request->worker->services;
+
+	if (services->report_count++ >= REPORTS_MAX) {
+		services->report_count--;
+		request_refuse_overloaded(
+			request, SLICE("busy"), SLICE("Four reports are under way. Try again in a moment."));
+		return;
+	}
+	report->services = services;
+	report->coverage = (struct coverage){.node = services->node,
+		.whole = !request->settings->cluster.enabled,
+		.until_ns = request->received_wall_ns};
+	timer_init(&report->timer, watch);
+	watch(&report->timer);
+	request_hold(request);
+	report->barrier = (struct store_query){
+		.shard = request->worker->shard, .done = on_committed, .kind = STORE_QUERY_FOLLOW, .limit = 1};
+	store_query_start(services->store, &report->barrier);
+}

@@ -1,0 +1,100 @@
+/* /admin/routing: what shadows have found, and where a request would go. */
+#include "route/admin/api/admin.h"
+
+#include "route/serve/call/shard.h"
+#include "route/serve/request/authenticate.h"
+
+/* ---- shadows, since the start ---- */
+
+#define SUM(request, member) CALL_SHARDS_SUM((request)->worker->services, metrics.member)
+
+static void add(struct text *t, struct slice name, uint64_t value)
+{
+	text_add(t, name);
+	text_u64(t, value);
+}
+
+static void print_shadows(const struct request *request, struct text *t)
+{
+	uint64_t compared = SUM(request, shadows_compared);
+
+	add(t, SLICE("{\"shadow_percent\":"), request->settings->routing.more.shadow_percent);
+	add(t, SLICE(",\"compared\":"), compared);
+	add(t, SLICE(",\"agreed\":"), SUM(request, shadows_agreed));
+	text_literal(t, ",\"agreement\":");
+	if (compared)
+		text_milli(t, SUM(request, shadow_agreement_permille) / compared);
+	else
+		text_literal(t, "null");
+	add(t, SLICE(",\"failed\":"), SUM(request, shadows_failed));
+	add(t, SLICE(",\"left_out\":"), SUM(request, shadows_left_out));
+	text_literal(t, "}\n");
+}
+
+static void admin_shadow(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_shadows);
+}
+
+/* ---- explain?key=ID&api=NAME, with a request of that key as its body ---- */
+
+enum { EXPLAIN_BODY_BYTES = 4 << 20 };
+
+static bool find_api(struct slice name, enum api *api)
+{
+	static const enum api apis[] = {
+		API_CHAT_COMPLETIONS, API_MESSAGES, API_RESPONSES, API_COMPLETIONS, API_EMBEDDINGS, API_MODERATIONS};
+
+	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++)
+		if (slice_equal(name, receipt_api_name(apis[i]))) {
+			*api = apis[i];
+			return true;
+		}
+	return false;
+}
+
+/* Who would ask, and by which API. False: refused. */
+static bool read_query(struct request *request, enum api *api)
+{
+	struct slice rest = request->http->head.query, name, value;
+
+	while (request_next_parameter(request, &rest, &name, &value)) {
+		if (slice_equal(name, SLICE("key"))) {
+			request->key = key_find_by_id(request->snapshot->keys, value);
+			if (request->key)
+				continue;
+			page_refuse(request, 404, SLICE("key_not_found"),
+				SLICE("There is no key of this id. GET /admin/keys lists them."), SLICE("key"));
+			return false;
+		}
+		if (slice_equal(name, SLICE("api")) && find_api(value, api))
+			continue;
+		page_refuse(request, 400, SLICE("invalid_value"),
+			SLICE("Ask with key=ID and, for another API than chat.completions, api=NAME as receipts call "
+			      "it."),
+			name);
+		return false;
+	}
+	if (request->key)
+		return true;
+	page_refuse(request, 400, SLICE("missing_required_parameter"), SLICE("Say whose request it is: key=ID."),
+		SLICE("key"));
+	return false;
+}
+
+static void admin_explain(struct request *request)
+{
+	enum api api = API_CHAT_COMPLETIONS;
+
+	if (!read_query(request, &api))
+		return;
+	request_set_key(request, request->key);
+	call_explain(request, api);
+}
+
+const struct route admin_routing_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/routing/shadow", ACTION_VIEW, admin_shadow)},
+	{HTTP_POST, SLICE_INIT("/admin/routing/explain"), ACCESS_ADMIN, ACTION_VIEW, EXPLAIN_BODY_BYTES,
+		.handle = admin_explain},
+	{0},
+};

@@ -1,0 +1,247 @@
+/*
+ * The admin API of keys, teams, workspaces, tokens and the audit log: what of a request the tenancy's thread needs,
+ * copied since the client may leave, and its answer.
+ */
+#include "route/admin/api/admin.h"
+
+#include "route/routing/deployments/allowed.h"
+#include "route/serve/request/authenticate.h"
+
+#include <stdlib.h>
+
+struct admin_ask {
+	struct tenancy_ask ask;
+	struct request *request;
+	struct slice noted; /* of a note that is stored: the answer */
+};
+
+void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
+{
+	struct api_error error = {.status = ask->status,
+		.code = ask->code,
+		.message = slice_of_string(ask->message),
+		.param = ask->param[0] ? slice_of_string(ask->param) : SLICE_NONE,
+		.retry_after_s = ask->status == 503};
+
+	request_refuse(request, &error);
+}
+
+/* A copy of a JSON object, with a list of `items` as its last member. NULL data: memory is out. */
+static struct slice with_list(struct request *request, struct slice json, const char *name, struct slice items)
+{
+	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
+	struct text text = arena_text(&request->arena, json.size + strlen(name) + items.size + sizeof(",\"\":[]"));
+
+	if (!end)
+		return SLICE_NONE;
+	text_add(&text, slice_of(json.data, (size_t)(end - json.data)));
+	text_literal(&text, ",\"");
+	text_string(&text, name);
+	text_literal(&text, "\":[");
+	text_add(&text, items);
+	text_literal(&text, "]}");
+	return text_or(&text, SLICE_NONE);
+}
+
+/* Each entry takes a pass over the models on this shard, so only the first ones are checked. */
+static void add_unmatched(const struct request *request, json_ref object, struct slice name, struct text *items)
+{
+	enum { CHECKED_MAX = 64, ENTRY_BYTES = 257 };
+	const struct json_parser *json = request->worker->json;
+	json_ref list = object != JSON_NONE && json_type(json, object) == JSON_OBJECT ? json_member(json, object, name) : JSON_NONE;
+	unsigned count = 0;
+
+	if (list == JSON_NONE || json_type(json, list) != JSON_ARRAY)
+		return;
+	for (json_ref m = json_first(json, list); m != JSON_NONE && count++ < CHECKED_MAX; m = json_next(json, m)) {
+		char entry[ENTRY_BYTES] = "";
+		struct text text = text_over(entry, sizeof(entry) - 1);
+
+		if (json_type(json, m) != JSON_STRING)
+			continue;
+		text_add(&text, json_string(json, m));
+		if (!list_entry_is_idle(request->snapshot->catalog, entry))
+			continue;
+		text_string(items, items->size ? "," : "");
+		text_add(items, json_raw(json, m));
+	}
+}
+
+/* The entries that match no model, of the lists that a change of a key or a workspace has set. */
+static struct slice unmatched_models(struct request *request, const struct tenancy_ask *ask)
+{
+	enum { BODY_BYTES_MAX = 64 * 1024 };
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+	struct text items;
+	json_ref routing;
+
+	if ((ask->verb != TENANCY_CREATE && ask->verb != TENANCY_UPDATE) ||
+		(ask->kind != TENANT_KEY && ask->kind != TENANT_WORKSPACE) || ask->body.size > BODY_BYTES_MAX ||
+		json_parse(json, ask->body, &error) < 0 || json_type(json, 0) != JSON_OBJECT)
+		return SLICE_NONE;
+	items = arena_text(&request->arena, ask->body.size);
+	routing = json_member(json, 0, SLICE("routing"));
+	add_unmatched(request, 0, SLICE("models"), &items);
+	add_unmatched(request, routing, SLICE("allowed_models"), &items);
+	add_unmatched(request, routing, SLICE("blocked_models"), &items);
+	return text_or(&items, SLICE_NONE);
+}
+
+static void answer(struct request *request, const struct tenancy_ask *ask, struct slice noted)
+{
+	struct slice json = noted.data && ask->status == 200 ? noted : slice_of(ask->answer, ask->answer_bytes);
+	struct slice unmatched;
+
+	if (!json.data) {
+		admin_refuse_ask(request, ask);
+		return;
+	}
+	unmatched = unmatched_models(request, ask);
+	if (unmatched.size)
+		json = with_list(request, json, "unmatched_models", unmatched);
+	if (ask->replication.unconfirmed)
+		json = with_list(request, json, "unconfirmed", slice_of_string(ask->replication.unconfirmed));
+	else if (ask->answer)
+		json = arena_copy(&request->arena, json);
+	request_answer(request, ask->status, MEDIA_JSON, json);
+}
+
+static void answered(struct tenancy_ask *ask)
+{
+	const struct admin_ask *whole = container_of(ask, struct admin_ask, ask);
+	struct request *request = whole->request;
+
+	if (ask->status != 200 && ask->verb == TENANCY_NOTE && ask->note.undo)
+		ask->note.undo(request, &ask->note);
+	if (!request->gone)
+		answer(request, ask, whole->noted);
+	if (ask->answer)
+		explicit_bzero(ask->answer, ask->answer_bytes);
+	free(ask->answer);
+	free(ask->replication.unconfirmed);
+	request_release(request);
+}
+
+struct admin_ask *admin_ask_make(struct request *request)
+{
+	struct admin_ask *ask = arena_zalloc(&request->arena, sizeof(*ask));
+
+	if (!ask)
+		return NULL;
+	ask->request = request;
+	ask->ask.shard = request->worker->shard;
+	ask->ask.done = answered;
+	request_actor(request, &ask->ask.actor);
+	return ask;
+}
+
+static void start(struct request *request, struct admin_ask *ask)
+{
+	request_hold(request);
+	tenancy_ask_start(request->worker->services->tenancy, &ask->ask);
+}
+
+void admin_tenancy(struct request *request)
+{
+	struct admin_ask *ask = admin_ask_make(request);
+
+	if (!ask) {
+		request_refuse_memory(request);
+		return;
+	}
+	ask->ask.verb = request->route->verb;
+	if (ask->ask.verb == TENANCY_SECTION)
+		ask->ask.section = request->route->subject;
+	else
+		ask->ask.kind = request->route->subject;
+	ask->ask.id = request_unescape(request, request->argument);
+	if (ask->ask.kind == TENANT_PROJECT)
+		tenancy_split_endpoint(&ask->ask);
+	ask->ask.query = arena_copy(&request->arena, request->http->head.query);
+	ask->ask.body = arena_copy_padded(&request->arena, request->http->body);
+	if (ask->ask.query.data && ask->ask.body.data)
+		start(request, ask);
+	else
+		request_refuse_memory(request);
+}
+
+void admin_workspace_update(struct request *request, struct slice id, struct slice body)
+{
+	struct admin_ask *ask = admin_ask_make(request);
+
+	if (!ask) {
+		request_refuse_memory(request);
+		return;
+	}
+	ask->ask.verb = TENANCY_UPDATE;
+	ask->ask.kind = TENANT_WORKSPACE;
+	ask->ask.id = id;
+	ask->ask.query = SLICE("");
+	ask->ask.body = arena_copy_padded(&request->arena, body);
+	if (ask->ask.body.data)
+		start(request, ask);
+	else
+		request_refuse_memory(request);
+}
+
+void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer)
+{
+	ask->noted = answer;
+	ask->ask.verb = TENANCY_NOTE;
+	ask->ask.note = *note;
+	start(ask->request, ask);
+}
+
+void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer)
+{
+	struct admin_ask *ask = admin_ask_make(request);
+
+	if (ask) {
+		admin_ask_note(ask, note, answer);
+		return;
+	}
+	if (note->undo)
+		note->undo(request, note);
+	request_refuse_memory(request);
+}
+
+#define TENANT_ROUTE(method, path, kind, what, action)                                                                 \
+	ADMIN_ROUTE(HTTP_##method, path, ACTION_##action, admin_tenancy), .subject = TENANT_##kind,                    \
+									  .verb = TENANCY_##what
+
+const struct route admin_tenants_routes[] = {
+	{TENANT_ROUTE(GET, "/admin/keys", KEY, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(POST, "/admin/keys", KEY, CREATE, CHANGE_KEYS)},
+	{TENANT_ROUTE(GET, "/admin/keys/*", KEY, SHOW, VIEW_TENANTS)},
+	{TENANT_ROUTE(PATCH, "/admin/keys/*", KEY, UPDATE, CHANGE_KEYS)},
+	{TENANT_ROUTE(DELETE, "/admin/keys/*", KEY, REMOVE, CHANGE_KEYS)},
+	{TENANT_ROUTE(POST, "/admin/keys/*/rotate", KEY, ROTATE, CHANGE_KEYS)},
+	{TENANT_ROUTE(GET, "/admin/teams", TEAM, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(POST, "/admin/teams", TEAM, CREATE, CHANGE_TEAMS)},
+	{TENANT_ROUTE(GET, "/admin/teams/*", TEAM, SHOW, VIEW_TENANTS)},
+	{TENANT_ROUTE(PATCH, "/admin/teams/*", TEAM, UPDATE, CHANGE_TEAMS)},
+	{TENANT_ROUTE(DELETE, "/admin/teams/*", TEAM, REMOVE, CHANGE_TEAMS)},
+	{TENANT_ROUTE(GET, "/admin/workspaces", WORKSPACE, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(POST, "/admin/workspaces", WORKSPACE, CREATE, CHANGE_WORKSPACES)},
+	{TENANT_ROUTE(GET, "/admin/workspaces/*", WORKSPACE, SHOW, VIEW_TENANTS)},
+	{TENANT_ROUTE(PATCH, "/admin/workspaces/*", WORKSPACE, UPDATE, CHANGE_WORKSPACES)},
+	{TENANT_ROUTE(DELETE, "/admin/workspaces/*", WORKSPACE, REMOVE, CHANGE_WORKSPACES)},
+	{TENANT_ROUTE(GET, "/admin/connections", CONNECTION, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(POST, "/admin/connections", CONNECTION, CREATE, CHANGE_CONNECTIONS)},
+	{TENANT_ROUTE(GET, "/admin/connections/*", CONNECTION, SHOW, VIEW_TENANTS)},
+	{TENANT_ROUTE(PATCH, "/admin/connections/*", CONNECTION, UPDATE, CHANGE_CONNECTIONS)},
+	{TENANT_ROUTE(DELETE, "/admin/connections/*", CONNECTION, REMOVE, CHANGE_CONNECTIONS)},
+	{TENANT_ROUTE(GET, "/admin/projects", PROJECT, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(POST, "/admin/projects", PROJECT, CREATE, CHANGE_PROJECTS)},
+	{TENANT_ROUTE(GET, "/admin/projects/**", PROJECT, SHOW, VIEW_TENANTS)},
+	{TENANT_ROUTE(PUT, "/admin/projects/**", PROJECT, PUT, CHANGE_PROJECTS)},
+	{TENANT_ROUTE(PATCH, "/admin/projects/**", PROJECT, UPDATE, CHANGE_PROJECTS)},
+	{TENANT_ROUTE(DELETE, "/admin/projects/**", PROJECT, REMOVE, CHANGE_PROJECTS)},
+	{TENANT_ROUTE(GET, "/admin/tokens", TOKEN, LIST, VIEW_TOKENS)},
+	{TENANT_ROUTE(POST, "/admin/tokens", TOKEN, CREATE, CHANGE_TOKENS)},
+	{TENANT_ROUTE(GET, "/admin/tokens/*", TOKEN, SHOW, VIEW_TOKENS)},
+	{TENANT_ROUTE(DELETE, "/admin/tokens/*", TOKEN, REMOVE, CHANGE_TOKENS)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit)},
+	{0},
+};

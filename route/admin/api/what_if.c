@@ -1,0 +1,141 @@
+/* POST /admin/what-if. Its body is read on the report's thread. */
+#include "route/admin/api/report.h"
+
+#include "core/clock.h"
+#include "route/admin/what_if/what_if.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
+#define SPAN_DEFAULT_NS (7 * 86400 * NS_PER_S)
+
+struct job {
+	struct report report;
+	struct slice body, config; /* config NULL data: the running one */
+	struct what_if question;
+	struct text errors, ignored;
+};
+
+static bool read_member(struct job *job, const struct json_parser *json, json_ref value)
+{
+	struct slice name = json_key(json, value);
+	bool is_text = json_type(json, value) == JSON_STRING;
+	struct slice text = is_text ? json_string(json, value) : json_raw(json, value);
+	uint64_t limit;
+
+	if (slice_equal(name, SLICE("config"))) {
+		job->config = text;
+		return is_text;
+	}
+	if (slice_equal(name, SLICE("since")))
+		return parameter_time(text, &job->question.coverage.since_ns);
+	if (slice_equal(name, SLICE("until")))
+		return parameter_time(text, &job->question.coverage.until_ns);
+	if (!slice_equal(name, SLICE("limit")) || !parameter_u64(text, &limit))
+		return false;
+	job->question.differences_max = (unsigned)limit;
+	return limit <= LIMIT_MAX;
+}
+
+static bool refuse(struct job *job, struct slice param)
+{
+	text_add(&job->errors, api_error_excerpt(param, API_ERROR_NAME_BYTES_MAX));
+	job->report.refusal = api_error_of(400, SLICE("invalid_value"),
+		SLICE("Send a JSON object with any of: config (YAML as a string), since and until (RFC 3339 or Unix "
+		      "seconds, "
+		      "since being the earlier and in the past), limit (0 to 1000)."),
+		param.size ? text_slice(&job->errors) : SLICE_NONE);
+	return false;
+}
+
+static bool read_body(struct job *job, struct json_parser *json)
+{
+	struct coverage *coverage = &job->question.coverage;
+	struct json_error error;
+
+	coverage->since_ns = coverage->until_ns - SPAN_DEFAULT_NS;
+	if (json_parse(json, job->body, &error) || json_type(json, 0) != JSON_OBJECT)
+		return refuse(job, SLICE(""));
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value))
+		if (json_type(json, value) != JSON_NULL && !read_member(job, json, value))
+			return refuse(job, json_key(json, value));
+	coverage->until_ns = MIN(coverage->until_ns, job->report.coverage.until_ns);
+	return coverage->since_ns <= coverage->until_ns ? true : refuse(job, SLICE("since"));
+}
+
+static void complain(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct text *errors = context;
+
+	text_char(errors, '\n');
+	text_u64(errors, line);
+	text_char(errors, ':');
+	text_u64(errors, column);
+	text_literal(errors, ": ");
+	text_string(errors, message);
+}
+
+static int replay(struct job *job)
+{
+	struct what_if *question = &job->question;
+	const struct settings *running = question->settings;
+	int err;
+
+	if (!job->config.data)
+		return what_if_run(question, &job->report.json);
+	text_literal(&job->errors, "The configuration cannot be replayed:");
+	question->settings = what_if_parse(job->config, running, complain, &job->errors);
+	if (!question->settings) {
+		job->report.refusal = (struct api_error){.status = 400,
+			.code = SLICE("invalid_configuration"),
+			.message = text_slice(&job->errors),
+			.whole = true};
+		return 0;
+	}
+	what_if_print_ignored(running, question->settings, &job->ignored);
+	question->ignored = text_slice(&job->ignored);
+	err = job->ignored.full ? -ENOMEM : what_if_run(question, &job->report.json);
+	settings_free(question->settings);
+	return err;
+}
+
+static int work(struct report *report)
+{
+	struct job *job = container_of(report, struct job, report);
+	struct json_parser *json = json_parser_open(BODY_BYTES);
+	int err;
+
+	if (!json)
+		return -ENOMEM;
+	job->question = (struct what_if){.store = report->services->store,
+		.settings = report->request->snapshot->base->settings,
+		.stored = &report->stored,
+		.coverage = report->coverage,
+		.ignored = SLICE(""),
+		.differences_max = LIMIT_DEFAULT,
+		.cancelled = &report->cancelled};
+	err = read_body(job, json) ? replay(job) : 0;
+	json_parser_close(json);
+	return err;
+}
+
+static void admin_what_if(struct request *request)
+{
+	struct job *job = arena_alloc(&request->arena, sizeof(*job));
+
+	if (job)
+		*job = (struct job){.report = {request, .work = work},
+			.body = arena_copy_padded(&request->arena, request->http->body),
+			.errors = arena_text(&request->arena, ERRORS_BYTES),
+			.ignored = arena_text(&request->arena, WHAT_IF_IGNORED_BYTES)};
+	if (job && job->body.data && !job->errors.full && !job->ignored.full)
+		report_start(&job->report);
+	else
+		request_refuse_memory(request);
+}
+
+const struct route admin_what_if_routes[] = {
+	{HTTP_POST, SLICE_INIT("/admin/what-if"), ACCESS_ADMIN, ACTION_OPERATE, BODY_BYTES, .handle = admin_what_if},
+	{0},
+};

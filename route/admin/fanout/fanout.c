@@ -1,0 +1,380 @@
+/* Pulling the members' answers, no faster than the merge takes them, and answering the client. */
+#include "route/admin/fanout/internal.h"
+
+#include "route/serve/call/shard.h"
+#include "route/serve/request/authenticate.h"
+#include "route/serve/request/offload.h"
+#include "route/serve/request/page_events.h"
+
+#include <netinet/in.h>
+
+enum { DOCUMENTS_BYTES_MAX = 64 << 20, FRAME_BYTES = 2048, CURSOR_PARAMETER_BYTES = 32 };
+
+#define KEEP_NS (3 * NS_PER_S)
+#define STATUS_WAIT_NS (30 * NS_PER_S) /* for a member that replies, but whose store does not */
+
+static void advance(struct gather *gather);
+
+/* ---- the members ---- */
+
+static bool take_reply(struct source *source, struct slice bytes)
+{
+	struct request *request = source->gather->request;
+	struct part_reply reply;
+
+	if (!part_reply_decode(bytes, &reply))
+		return false;
+	source->open = !reply.ended;
+	if (!reply.status)
+		return request_now_ns(request) < request->received_ns + STATUS_WAIT_NS;
+	if (!source->status) {
+		source->status = reply.status;
+		source->media_type = arena_copy(&request->arena, reply.media_type);
+	}
+	source->starved = false;
+	return source->media_type.data && byte_queue_add(&source->queue, reply.bytes);
+}
+
+static void on_reply(struct cluster_call *call)
+{
+	struct source *source = container_of(call, struct source, call);
+	struct gather *gather = source->gather;
+
+	if (call->result < 0) {
+		source->failed = true;
+		source->open = false;
+	} else if (source->asking <= PART_NEXT && !take_reply(source, slice_of(call->reply, call->reply_bytes))) {
+		source->failed = true;
+	}
+	source->asking = 0;
+	free(call->reply);
+	free((void *)(uintptr_t)call->body.data);
+	advance(gather);
+	request_release(gather->request);
+}
+
+static void ask(struct source *source, struct part_message message)
+{
+	struct request *request = source->gather->request;
+	struct slice body = SLICE_NONE;
+
+	message.session = source->gather->session;
+	body.data = part_message_encode(&message, &body.size);
+	source->open = body.data && message.verb != PART_CLOSE;
+	source->failed |= !body.data;
+	if (!body.data)
+		return;
+	source->asking = message.verb;
+	source->asked_ns = request_now_ns(request);
+	source->call = (struct cluster_call){.shard = request->worker->shard,
+		.done = on_reply,
+		.node = source->member->id,
+		.service = CLUSTER_SERVICE_QUERY,
+		.body = body,
+		.timeout_ns = PART_TIMEOUT_S * NS_PER_S};
+	request_hold(request);
+	cluster_call_start(request->worker->services->cluster, &source->call);
+}
+
+static void pull(struct source *source)
+{
+	if (!source->open || source->asking)
+		return;
+	if (source->failed || source->gather->finished)
+		ask(source, (struct part_message){.verb = PART_CLOSE});
+	else if (source->starved || source->queue.bytes.size < PART_PIECE_BYTES)
+		ask(source, (struct part_message){.verb = PART_NEXT});
+	else if (request_now_ns(source->gather->request) >= source->asked_ns + KEEP_NS)
+		ask(source, (struct part_message){.verb = PART_KEEP});
+}
+
+static struct slice address_bytes(const struct sockaddr_storage *address)
+{
+	if (address->ss_family == AF_INET)
+		return slice_of(&((const struct sockaddr_in *)address)->sin_addr, sizeof(struct in_addr));
+	if (address->ss_family == AF_INET6)
+		return slice_of(&((const struct sockaddr_in6 *)address)->sin6_addr, sizeof(struct in6_addr));
+	return SLICE_NONE;
+}
+
+static void open_source(struct source *source)
+{
+	const struct request *request = source->gather->request;
+	const struct admin_token_settings *token = request->admin_token;
+	struct text query = source->gather->query;
+	struct part_message message = {.verb = PART_OPEN,
+		.texts = {[PART_METHOD] = request->route->method == HTTP_DELETE ? SLICE("DELETE") : SLICE("GET"),
+			[PART_PATH] = request->http->head.path,
+			[PART_REQUEST_ID] = request_id(request),
+			[PART_ADDRESS] = address_bytes(request->client),
+			[PART_CERTIFICATE] = request->client_certificate}};
+
+	if (source->position) {
+		text_literal(&query, "&cursor=");
+		text_u64(&query, source->position);
+	}
+	message.texts[PART_QUERY] = text_slice(&query);
+	if (request->key) {
+		message.texts[PART_WORKSPACE] = slice_of_string(request->key->workspace);
+		message.texts[PART_CALLER_ID] = slice_of_string(request->key->id);
+	} else {
+		message.texts[PART_ROLE] = slice_of_string(role_name(token ? token->role : ROLE_OWNER));
+		message.texts[PART_CALLER_ID] = slice_of_string(token ? token->id : NULL);
+		message.texts[PART_CALLER_NAME] = slice_of_string(token ? token->name : NULL);
+	}
+	source->failed = !cluster_member_is_up(source->member);
+	if (!source->failed)
+		ask(source, message);
+}
+
+bool gather_has_all(struct gather *gather)
+{
+	bool whole = true;
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		struct source *source = &gather->sources[i];
+
+		source->starved = true;
+		bytes += source->queue.bytes.size;
+		whole &= !source->open && !source->asking;
+	}
+	if (bytes <= DOCUMENTS_BYTES_MAX)
+		return whole;
+	gather->finished = true;
+	request_refuse_overloaded(gather->request, SLICE("range_too_large"),
+		SLICE("The members' answers are too large to merge. Ask for less at a time, or for an export."));
+	return false;
+}
+
+void gather_take(struct source *source, size_t bytes)
+{
+	byte_queue_drop(&source->queue, bytes);
+	source->line_bytes = 0;
+	source->lines++;
+	source->gather->step_bytes += bytes;
+}
+
+/* ---- the client ---- */
+
+static void list_unanswered(const struct gather *gather, struct text *text, void (*add)(struct text *, struct slice))
+{
+	size_t start = text->size;
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		if (!gather->sources[i].failed)
+			continue;
+		text_string(text, text->size > start ? "," : "");
+		add(text, gather->sources[i].member->name);
+	}
+}
+
+void gather_print_unanswered(const struct gather *gather, struct text *json)
+{
+	text_literal(json, ",\"unanswered\":[");
+	list_unanswered(gather, json, text_json);
+	text_char(json, ']');
+}
+
+size_t gather_frame_bytes(const struct gather *gather)
+{
+	return FRAME_BYTES + (size_t)gather->count * 6 * GOSSIP_NAME_BYTES;
+}
+
+static void add_header_name(struct text *header, struct slice name)
+{
+	for (size_t i = 0; i < name.size; i++)
+		text_add(header, name.data[i] > ' ' && name.data[i] <= '~' ? slice_of(&name.data[i], 1) : SLICE("?"));
+}
+
+static void add_unanswered_header(const struct gather *gather, struct text *headers)
+{
+	bool any = false;
+
+	for (unsigned i = 0; i < gather->count; i++)
+		any |= gather->sources[i].failed;
+	if (!any || headers->full)
+		return;
+	headers->full = !arena_text_reserve(&gather->request->arena, headers, gather_frame_bytes(gather));
+	text_literal(headers, "x-gateway-unanswered: ");
+	list_unanswered(gather, headers, add_header_name);
+	text_literal(headers, "\r\n");
+}
+
+void gather_answer(struct gather *gather, unsigned status, struct slice media_type, struct slice body)
+{
+	struct response response;
+
+	gather->finished = true;
+	response_init(&response, gather->request, status, media_type);
+	add_unanswered_header(gather, &response.headers);
+	if (status == 503)
+		text_literal(&response.headers, "Retry-After: 1\r\n");
+	response_set_body(&response, gather->request, body);
+	request_send(gather->request, &response);
+}
+
+void gather_refuse_unanswered(struct gather *gather)
+{
+	const struct api_error error = api_error_overloaded(
+		SLICE("node_unanswered"), SLICE("A node that may have this did not answer. Try again in a moment."));
+	struct request *request = gather->request;
+	struct response response;
+
+	gather->finished = true;
+	if (request->head_sent) {
+		request->cause = error.code;
+		request_break(request);
+		return;
+	}
+	response_init_error(&response, request, &error);
+	add_unanswered_header(gather, &response.headers);
+	request_send(request, &response);
+}
+
+void gather_end(struct gather *gather)
+{
+	gather->finished = true;
+	request_end(gather->request);
+}
+
+bool gather_send_head(struct gather *gather, struct slice media_type)
+{
+	struct request *request = gather->request;
+	struct response response;
+
+	if (request->head_sent)
+		return true;
+	response_init(&response, request, 200, media_type);
+	text_literal(&response.headers, "Cache-Control: no-store\r\nX-Accel-Buffering: no\r\n");
+	add_unanswered_header(gather, &response.headers);
+	if (response.headers.full) {
+		gather->finished = true;
+		request_refuse_memory(request);
+		return false;
+	}
+	request_send_head(request, &response);
+	for (unsigned i = 0; i < gather->count; i++)
+		gather->sources[i].named = gather->sources[i].failed;
+	gather_write(gather, gather->csv_head);
+	if (request->http->head.method == HTTP_HEAD)
+		gather_end(gather);
+	return !gather->finished;
+}
+
+void gather_write(struct gather *gather, struct slice bytes)
+{
+	gather->waits_for_client |= !request_write(gather->request, bytes);
+}
+
+bool gather_goes_on(struct gather *gather)
+{
+	return !gather->finished && !gather->waits_for_client && gather->step_bytes < PART_PIECE_BYTES;
+}
+
+/* ---- steps ---- */
+
+/* The first member judges the query for all. Another's refusal, as of an older version, makes it unanswered. */
+static bool has_statuses(struct gather *gather)
+{
+	const struct source *first = &gather->sources[0];
+	bool all = true, any = false;
+
+	if (!first->failed && first->status && first->status != 200) {
+		if (!first->open)
+			gather_answer(gather, first->status, first->media_type, first->queue.bytes);
+		return false;
+	}
+	for (unsigned i = 0; i < gather->count; i++)
+		all &= gather->sources[i].failed || gather->sources[i].status;
+	for (unsigned i = 0; all && i < gather->count; i++) {
+		gather->sources[i].failed |= gather->sources[i].status != 200;
+		any |= !gather->sources[i].failed;
+	}
+	if (all && !any)
+		gather_refuse_unanswered(gather);
+	return any;
+}
+
+static bool caller_stands(const struct request *request)
+{
+	const struct snapshot *current = container_of(request->worker, struct call_shard, worker)->revocation.current;
+
+	return request->key || request_admin_stands(request, current ? current->settings : request->settings);
+}
+
+static void merge(struct gather *gather)
+{
+	struct request *request = gather->request;
+
+	if (request->head_sent && !caller_stands(request)) {
+		gather->finished = true;
+		request->cause = SLICE("invalid_api_key");
+		request_break(request);
+	} else if (gather->eager || request->head_sent || has_statuses(gather)) {
+		gather->merge(gather);
+	}
+}
+
+static void advance(struct gather *gather)
+{
+	struct request *request = gather->request;
+
+	gather->finished |= request->gone;
+	gather->step_bytes = 0;
+	if (!gather->finished)
+		merge(gather);
+	for (unsigned i = 0; i < gather->count; i++)
+		pull(&gather->sources[i]);
+	if (gather->finished)
+		timer_disarm(request_timers(request), &gather->timer);
+	else
+		timer_arm(request_timers(request), &gather->timer,
+			request_now_ns(request) + (gather->step_bytes >= PART_PIECE_BYTES ? 1 : NS_PER_S));
+}
+
+static void on_timer(struct timer *timer)
+{
+	advance(container_of(timer, struct gather, timer));
+}
+
+static void on_drained(struct request *request)
+{
+	struct gather *gather = request->handler;
+
+	gather->waits_for_client = false;
+	advance(gather);
+}
+
+static void on_done(struct request *request)
+{
+	page_done(request);
+	advance(request->handler); /* closes the sources */
+}
+
+static void on_freed(struct request *request)
+{
+	struct gather *gather = request->handler;
+
+	for (unsigned i = 0; i < gather->count; i++)
+		free(gather->sources[i].queue.memory);
+}
+
+void gather_start(struct gather *gather)
+{
+	static const struct request_events events = {
+		.drained = on_drained, .broken = page_broken, .done = on_done, .freed = on_freed};
+	struct request *request = gather->request;
+
+	if (gather->query.full || !arena_text_reserve(&request->arena, &gather->query, CURSOR_PARAMETER_BYTES)) {
+		request_refuse_memory(request);
+		return;
+	}
+	request->handler = gather;
+	request->events = &events;
+	gather->session = rand_u64(&request->worker->shard->rand);
+	timer_init(&gather->timer, on_timer);
+	for (unsigned i = 0; i < gather->count; i++)
+		open_source(&gather->sources[i]);
+	advance(gather);
+}

@@ -1,0 +1,355 @@
+/* Merges of whole answers: the one that was found, sums, and a page of the audit log. The last two are offloaded. */
+#include "route/admin/fanout/internal.h"
+
+#include "route/serve/request/offload.h"
+
+enum { FIGURES_BYTES_MAX = 256, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
+
+/* ---- one receipt ---- */
+
+/* Only the member that has the receipt says anything else, such as that its content is not kept. */
+static bool lacks_receipt(const struct source *source)
+{
+	static const struct slice code = SLICE_INIT("\"code\":\"receipt_");
+	struct slice body = source->queue.bytes;
+
+	return source->status == 404 && body.size && memmem(body.data, body.size, code.data, code.size);
+}
+
+void merge_found(struct gather *gather)
+{
+	bool whole = gather_has_all(gather), silent = false;
+	const struct source *best = NULL;
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		const struct source *source = &gather->sources[i];
+
+		silent |= source->failed;
+		if (!source->failed && !source->open && !lacks_receipt(source) &&
+			(!best || source->status < best->status))
+			best = source;
+	}
+	if (gather->finished || (!whole && (!best || best->status != 200)))
+		return;
+	if (!best && silent) {
+		gather_refuse_unanswered(gather);
+		return;
+	}
+	if (!best)
+		best = &gather->sources[0];
+	gather_answer(gather, best->status, best->media_type, best->queue.bytes);
+}
+
+/* ---- on the offload thread ---- */
+
+struct merging {
+	struct gather *gather;
+	struct json_parser *json;
+	struct sum_row *rows;
+	size_t count;
+	struct text texts;
+	struct sum_row total;
+	bool has_more;
+	struct slice horizon; /* of the audit log: some member has not looked behind this id */
+};
+
+typedef bool document_reader(struct merging *merging, const struct source *source, json_ref data);
+
+static bool read_document(struct merging *merging, const struct source *source, document_reader *read)
+{
+	struct json_error error;
+	struct sum_row *rows;
+	json_ref data;
+
+	if (!source->queue.bytes.size || json_parse(merging->json, source->queue.bytes, &error) < 0)
+		return false;
+	data = json_member(merging->json, 0, SLICE("data"));
+	if (data == JSON_NONE)
+		return read(merging, source, data);
+	if (json_type(merging->json, data) != JSON_ARRAY)
+		return false;
+	rows = reallocarray(merging->rows, merging->count + json_count(merging->json, data) + 1, sizeof(*rows));
+	if (rows)
+		merging->rows = rows;
+	return rows && read(merging, source, data);
+}
+
+/* The first member that answered is read last, so its document stays in the view. */
+static void merge_documents(struct gather *gather, document_reader *read, void (*print)(struct merging *merging))
+{
+	struct merging merging = {.gather = gather};
+	size_t bytes = 1;
+	bool good;
+
+	for (unsigned i = 0; i < gather->count; i++)
+		bytes += sum_row_bytes(gather->sources[i].queue.bytes);
+	merging.json = json_parser_open(bytes);
+	merging.texts = text_over(malloc(bytes), bytes);
+	good = merging.json && merging.texts.data;
+	for (unsigned i = gather->count; good && i-- > 0;)
+		good = gather->sources[i].failed || read_document(&merging, &gather->sources[i], read);
+	if (good)
+		print(&merging);
+	if (merging.json)
+		json_parser_close(merging.json);
+	free(merging.texts.data);
+	free(merging.rows);
+}
+
+static struct text *open_output(const struct merging *merging, size_t from, size_t to, size_t row_bytes)
+{
+	struct gather *gather = merging->gather;
+	size_t bytes = gather_frame_bytes(gather) + merging->total.names.size;
+
+	for (size_t i = from; i < to; i++)
+		bytes += merging->rows[i].names.size + row_bytes;
+	gather->out = arena_text(&gather->request->arena, bytes);
+	return &gather->out;
+}
+
+static void send_output(void *user)
+{
+	struct gather *gather = user;
+
+	if (!gather->request->gone)
+		gather_answer(gather, 200, gather->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_JSON,
+			text_or(&gather->out, SLICE_NONE));
+}
+
+static void offload(struct gather *gather, request_work *work)
+{
+	if (!gather_has_all(gather))
+		return;
+	gather->finished = true;
+	if (request_open_parser(gather->request))
+		request_offload(gather->request, work, send_output, gather);
+	else
+		request_refuse_memory(gather->request);
+}
+
+/* ---- sums ---- */
+
+static bool member_is(const struct json_parser *json, struct slice name, enum json_type type)
+{
+	json_ref value = json_member(json, 0, name);
+
+	return value != JSON_NONE && json_type(json, value) == type;
+}
+
+/* An answer without rows is its own total. */
+static bool read_sums(struct merging *merging, const struct source *source, json_ref data)
+{
+	const struct json_parser *json = merging->json;
+	json_ref total = data == JSON_NONE ? 0 : json_member(json, 0, SLICE("total"));
+	bool csv = source->gather->format == STORE_FORMAT_CSV;
+	struct sum_row row = {0};
+
+	if (total != JSON_NONE && !sum_row_read(&row, json, total, false, &merging->texts))
+		return false;
+	sum_row_add(&row, &merging->total);
+	merging->total = row;
+	merging->has_more |= member_is(json, SLICE("has_more"), JSON_TRUE);
+	for (json_ref at = data == JSON_NONE ? data : json_first(json, data); at != JSON_NONE; at = json_next(json, at))
+		if (!sum_row_read(&merging->rows[merging->count++], json, at, csv, &merging->texts))
+			return false;
+	return true;
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return sum_row_compare(a, b);
+}
+
+static int dearest_first(const void *a, const void *b)
+{
+	int64_t x = ((const struct sum_row *)a)->figures[FIGURE_SPEND],
+		y = ((const struct sum_row *)b)->figures[FIGURE_SPEND];
+
+	return x == y ? sum_row_compare(a, b) : (x < y) - (x > y);
+}
+
+static void add_up(struct merging *merging)
+{
+	struct sum_row *rows = merging->rows;
+	size_t count = 1;
+
+	if (!merging->count)
+		return;
+	qsort(rows, merging->count, sizeof(*rows), by_name);
+	for (size_t i = 1; i < merging->count; i++) {
+		if (sum_row_compare(&rows[count - 1], &rows[i]) == 0)
+			sum_row_add(&rows[count - 1], &rows[i]);
+		else
+			rows[count++] = rows[i];
+	}
+	merging->count = count;
+	if (!merging->gather->by_name)
+		qsort(rows, count, sizeof(*rows), dearest_first);
+}
+
+static void print_object(const struct sum_row *row, struct text *out)
+{
+	text_char(out, '{');
+	sum_row_print(row, false, out);
+	text_char(out, '}');
+}
+
+static void print_member(const struct merging *merging, json_ref member, size_t from, size_t to, struct text *out)
+{
+	struct slice name = json_key(merging->json, member);
+
+	text_json(out, name);
+	text_char(out, ':');
+	if (slice_equal(name, SLICE("data"))) {
+		text_char(out, '[');
+		for (size_t i = from; i < to; i++) {
+			text_string(out, i > from ? "," : "");
+			print_object(&merging->rows[i], out);
+		}
+		text_char(out, ']');
+	} else if (slice_equal(name, SLICE("total"))) {
+		print_object(&merging->total, out);
+	} else if (slice_equal(name, SLICE("has_more"))) {
+		text_string(out, merging->has_more || to < merging->count ? "true" : "false");
+	} else if (slice_equal(name, SLICE("next_cursor")) && to < merging->count) {
+		text_char(out, '"');
+		text_u64(out, to);
+		text_char(out, '"');
+	} else {
+		text_add(out, json_raw(merging->json, member));
+	}
+}
+
+/* Without a second dimension, its empty cell is left out. */
+static void print_breakdown_csv(const struct merging *merging, size_t to, struct text *out)
+{
+	const struct slice dimensions[] = {SLICE("by"), SLICE("then")}, empty_cell = SLICE("\"\",");
+	const struct json_parser *json = merging->json;
+
+	for (size_t i = 0; i < 2 && member_is(json, dimensions[i], JSON_STRING); i++) {
+		text_add(out, json_string(json, json_member(json, 0, dimensions[i])));
+		text_char(out, ',');
+	}
+	text_literal(out, "requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd\r\n");
+	for (size_t i = 0; i < to; i++) {
+		struct sum_row row = merging->rows[i];
+
+		if (!member_is(json, SLICE("then"), JSON_STRING) && slice_ends_with(row.names, empty_cell))
+			row.names.size -= empty_cell.size;
+		sum_row_print(&row, true, out);
+		text_literal(out, "\r\n");
+	}
+}
+
+static void print_sums(struct merging *merging)
+{
+	const struct gather *gather = merging->gather;
+	const struct json_parser *json = merging->json;
+	struct text *out;
+	size_t from, to;
+
+	add_up(merging);
+	from = MIN(gather->offset, merging->count);
+	to = from + MIN(gather->limit, merging->count - from);
+	out = open_output(merging, from, to, FIGURES_BYTES_MAX);
+	if (gather->format == STORE_FORMAT_CSV) {
+		print_breakdown_csv(merging, to, out);
+		return;
+	}
+	text_char(out, '{');
+	if (!merging->rows)
+		sum_row_print(&merging->total, false, out);
+	for (json_ref at = json_first(json, 0); merging->rows && at != JSON_NONE; at = json_next(json, at)) {
+		text_string(out, out->size > 1 ? "," : "");
+		print_member(merging, at, from, to, out);
+	}
+	gather_print_unanswered(gather, out);
+	text_literal(out, "}\n");
+}
+
+static void work_sums(void *gather)
+{
+	merge_documents(gather, read_sums, print_sums);
+}
+
+void merge_sums(struct gather *gather)
+{
+	offload(gather, work_sums);
+}
+
+/* ---- the audit log: a row's order is its ULID, its names are the record, and its first figure is its source ---- */
+
+/* The ULID at the end of a string. NULL data: there is none. */
+static struct slice ulid_of(const struct json_parser *json, json_ref object, struct slice name)
+{
+	json_ref value = json_member(json, object, name);
+	struct slice raw = value == JSON_NONE ? SLICE_NONE : json_raw(json, value);
+
+	return raw.size > ULID_TEXT_BYTES ? slice_of(raw.data + raw.size - 1 - ULID_TEXT_BYTES, ULID_TEXT_BYTES)
+					  : SLICE_NONE;
+}
+
+static bool is_older(struct slice id, struct slice other)
+{
+	return other.data && memcmp(id.data, other.data, ULID_TEXT_BYTES) < 0;
+}
+
+static bool read_audit(struct merging *merging, const struct source *source, json_ref data)
+{
+	const struct json_parser *json = merging->json;
+	struct slice cursor = ulid_of(json, 0, SLICE("next_cursor"));
+
+	if (data == JSON_NONE)
+		return false;
+	if (cursor.data && !is_older(cursor, merging->horizon))
+		merging->horizon = cursor;
+	for (json_ref at = json_first(json, data); at != JSON_NONE; at = json_next(json, at)) {
+		struct slice id = ulid_of(json, at, SLICE("id"));
+
+		if (!id.data)
+			return false;
+		merging->rows[merging->count++] = (struct sum_row){
+			.order = id, .names = json_raw(json, at), .figures = {source - source->gather->sources}};
+	}
+	return true;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+	return -sum_row_compare(a, b);
+}
+
+static void print_audit(struct merging *merging)
+{
+	const struct gather *gather = merging->gather;
+	const struct sum_row *rows = merging->rows;
+	struct text *out;
+	size_t to = 0;
+
+	qsort(merging->rows, merging->count, sizeof(*rows), newest_first);
+	while (to < MIN(merging->count, gather->limit) && !is_older(rows[to].order, merging->horizon))
+		to++;
+	out = open_output(merging, 0, to, AUDIT_NODE_BYTES);
+	text_literal(out, "{\"object\":\"list\",\"data\":[");
+	for (size_t i = 0; i < to; i++) {
+		text_string(out, i ? "," : "");
+		text_add(out, slice_of(rows[i].names.data, rows[i].names.size - 1));
+		text_literal(out, ",\"node\":");
+		text_json(out, gather->sources[rows[i].figures[0]].member->name);
+		text_char(out, '}');
+	}
+	text_literal(out, "],\"next_cursor\":");
+	text_json_or_null(out, to == gather->limit && to < merging->count ? rows[to - 1].order : merging->horizon);
+	gather_print_unanswered(gather, out);
+	text_char(out, '}');
+}
+
+static void work_audit(void *gather)
+{
+	merge_documents(gather, read_audit, print_audit);
+}
+
+void merge_audit(struct gather *gather)
+{
+	offload(gather, work_audit);
+}

@@ -1,0 +1,116 @@
+/*
+ * The live stream of all members' receipts. An event's id holds each member's own cursor, as NODE-CURSOR with dots
+ * between. The stream ends when a member drops out or comes up, and its client resumes from the last id.
+ */
+#include "route/admin/fanout/internal.h"
+
+enum { EVENT_BYTES_MAX = 8 << 20, CURSOR_BYTES = 40 };
+
+#define RETRY_SILENT_NS (10 * NS_PER_S)
+
+static uint64_t short_id(const struct source *source)
+{
+	return source->member->id & ((UINT64_C(1) << 48) - 1);
+}
+
+/* A plain number is from before the cluster, or from a stream of one node. */
+bool events_cursor_read(struct gather *gather)
+{
+	struct slice rest = gather->cursor;
+
+	if (parameter_u64(rest, &gather->sources[0].position))
+		return true;
+	while (rest.data) {
+		struct slice cursor = slice_cut(&rest, '.');
+		uint64_t node, position;
+
+		if (!parameter_u64(slice_cut(&cursor, '-'), &node) || !parameter_u64(cursor, &position))
+			return false;
+		for (unsigned i = 0; i < gather->count; i++)
+			if (short_id(&gather->sources[i]) == node)
+				gather->sources[i].position = position;
+	}
+	return true;
+}
+
+static void write_id(struct gather *gather)
+{
+	char memory[CURSOR_BYTES * (CONFIG_CLUSTER_MAX_NODES + 1)];
+	struct text id = text_over(memory, sizeof(memory));
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		text_string(&id, i ? "." : "id: ");
+		text_u64(&id, short_id(&gather->sources[i]));
+		text_char(&id, '-');
+		text_u64(&id, gather->sources[i].position);
+	}
+	text_char(&id, '\n');
+	gather_write(gather, text_slice(&id));
+}
+
+/* Takes the source's next event, and returns what follows its id. NULL data: it has none. */
+static struct slice take_event(struct source *source)
+{
+	struct slice event = source->queue.bytes;
+	const char *end = event.size && !source->failed ? memmem(event.data, event.size, "\n\n", 2) : NULL;
+
+	event.size = end ? (size_t)(end - event.data) + 2 : 0;
+	if (!event.size) {
+		source->starved = true;
+		source->failed |= !source->open || source->queue.bytes.size > EVENT_BYTES_MAX;
+		return SLICE_NONE;
+	}
+	gather_take(source, event.size);
+	source->failed = !parameter_u64(slice_after(slice_cut(&event, '\n'), strlen("id: ")), &source->position);
+	return source->failed ? SLICE_NONE : event;
+}
+
+static bool members_changed(const struct gather *gather)
+{
+	const struct request *request = gather->request;
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(request->worker->services->cluster, members), up = 0, streaming = 0;
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		if (gather->sources[i].failed && !gather->sources[i].named)
+			return true;
+		streaming += !gather->sources[i].failed;
+	}
+	for (unsigned i = 0; i < count; i++)
+		up += cluster_member_is_up(members[i]);
+	return up > streaming && request_now_ns(request) > request->received_ns + RETRY_SILENT_NS;
+}
+
+/* A stream without a cursor begins with a bare id. All of these are taken first, so that the first id is complete. */
+static bool begin(struct gather *gather)
+{
+	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+		if (!at->position && !take_event(at).data && !at->failed)
+			return false;
+	if (!gather_send_head(gather, MEDIA_EVENTS))
+		return false;
+	write_id(gather);
+	gather_write(gather, SLICE("\n"));
+	return true;
+}
+
+void merge_events(struct gather *gather)
+{
+	bool any = gather->request->head_sent || begin(gather);
+
+	while (any && gather_goes_on(gather)) {
+		any = false;
+		for (unsigned i = 0; i < gather->count && gather->rows < gather->limit; i++) {
+			struct slice event = take_event(&gather->sources[i]);
+
+			if (!event.data)
+				continue;
+			write_id(gather);
+			gather_write(gather, event);
+			gather->rows += event.size > 1;
+			any = true;
+		}
+		if (gather->rows == gather->limit || members_changed(gather))
+			gather_end(gather);
+	}
+}

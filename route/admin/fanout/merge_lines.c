@@ -1,0 +1,300 @@
+/* Merges of sorted lines, in constant memory: receipts and audit records by time, and sums by name. */
+#include "route/admin/fanout/internal.h"
+
+enum { LINE_BYTES_MAX = 8 << 20 };
+
+/* One member's answer as it is. */
+void merge_alone(struct gather *gather)
+{
+	struct source *source = &gather->sources[0];
+
+	if (source->failed) {
+		gather_refuse_unanswered(gather);
+		return;
+	}
+	if (!gather_send_head(gather, source->media_type) || !gather_goes_on(gather))
+		return;
+	gather_write(gather, source->queue.bytes);
+	gather_take(source, source->queue.bytes.size);
+	if (!source->open)
+		gather_end(gather);
+}
+
+/* ---- lines ---- */
+
+/* With its end; 0: it is not whole. A quoted cell of CSV may hold line ends. */
+static size_t measure_line(struct slice bytes, bool csv)
+{
+	const char *end = bytes.size ? memchr(bytes.data, '\n', bytes.size) : NULL;
+	bool quoted = false;
+
+	if (!csv || !end)
+		return end ? (size_t)(end - bytes.data) + 1 : 0;
+	for (size_t i = 0; i < bytes.size; i++) {
+		quoted ^= bytes.data[i] == '"';
+		if (bytes.data[i] == '\n' && !quoted)
+			return i + 1;
+	}
+	return 0;
+}
+
+static struct slice line_of(const struct source *source)
+{
+	return slice_of(source->queue.bytes.data, source->line_bytes);
+}
+
+static bool has_line(const struct source *source)
+{
+	return !source->failed && source->line_bytes;
+}
+
+typedef bool line_reader(struct source *source); /* may take the line instead; false: it is malformed */
+
+static void read_line(struct source *source, bool csv, line_reader *read)
+{
+	while (!source->failed && !source->line_bytes) {
+		source->line_bytes = measure_line(source->queue.bytes, csv);
+		if (!source->line_bytes) {
+			source->starved = true;
+			source->failed = source->queue.bytes.size > (source->open ? LINE_BYTES_MAX : 0);
+			return;
+		}
+		source->failed = !read(source);
+	}
+}
+
+/* True when every source has its next line or has ended. An export that loses a member midway is broken off. */
+static bool read_lines(struct gather *gather, bool csv, line_reader *read)
+{
+	bool all = true;
+
+	for (unsigned i = 0; i < gather->count; i++) {
+		struct source *source = &gather->sources[i];
+
+		read_line(source, csv, read);
+		if (gather->request->head_sent && source->failed && !source->named) {
+			gather_refuse_unanswered(gather);
+			return false;
+		}
+		all &= source->failed || source->line_bytes || !source->open;
+	}
+	return all;
+}
+
+static bool send_export_head(struct gather *gather)
+{
+	return gather_send_head(gather, gather->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_LINES);
+}
+
+/* ---- newest first ---- */
+
+static struct slice behind(struct slice text, struct slice mark)
+{
+	const char *at = memmem(text.data, text.size, mark.data, mark.size);
+
+	return at ? slice_after(text, (size_t)(at - text.data) + mark.size) : SLICE("");
+}
+
+/* A row begins with its id and its time, so no user's text comes before them. */
+static bool read_time_of_line(struct source *source)
+{
+	struct gather *gather = source->gather;
+	bool csv = gather->format == STORE_FORMAT_CSV;
+	struct slice rest = behind(line_of(source), csv ? SLICE(",") : SLICE("\"timestamp\":")), time;
+	uint64_t wall_ns;
+
+	if (csv && !source->lines) {
+		if (!gather->csv_head.data)
+			gather->csv_head = arena_copy(&gather->request->arena, line_of(source));
+		gather_take(source, source->line_bytes);
+		return gather->csv_head.data != NULL;
+	}
+	time = slice_cut(&rest, ',');
+	if (time.size >= 2 && time.data[0] == '"')
+		time = slice_of(time.data + 1, time.size - 2);
+	if (!parameter_time(time, &wall_ns))
+		return false;
+	source->position = wall_ns / NS_PER_US;
+	return true;
+}
+
+static struct source *find_newest(struct gather *gather)
+{
+	struct source *newest = NULL;
+
+	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+		if (has_line(at) && (!newest || at->position > newest->position ||
+					    (at->position == newest->position && at->member->id > newest->member->id)))
+			newest = at;
+	return newest;
+}
+
+/* A member that gave all the lines it was asked for may have newer ones than the others' next. */
+static bool may_skip_a_line(const struct gather *gather)
+{
+	for (const struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+		if (!at->failed && !at->line_bytes && at->lines == gather->lines_asked)
+			return true;
+	return false;
+}
+
+bool list_cursor_read(struct slice text, struct list_cursor *cursor)
+{
+	uint64_t high, low;
+
+	if (!parameter_u64(slice_cut(&text, '-'), &cursor->time_us) || !parameter_u64(slice_cut(&text, '-'), &high) ||
+		!parameter_u64(slice_cut(&text, '-'), &low) || !parameter_u64(slice_cut(&text, '-'), &cursor->ties) ||
+		text.size != ULID_TEXT_BYTES)
+		return false;
+	cursor->node = high << 32 | low;
+	memcpy(cursor->id, text.data, text.size);
+	return cursor->time_us < INT64_MAX / NS_PER_US && cursor->ties <= INT32_MAX &&
+	       ulid_parse(text, &(struct ulid){0});
+}
+
+static void print_cursor(const struct list_cursor *cursor, struct text *json)
+{
+	const uint64_t numbers[] = {cursor->time_us, cursor->node >> 32, cursor->node & UINT32_MAX, cursor->ties};
+
+	text_char(json, '"');
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+		text_u64(json, numbers[i]);
+		text_char(json, '-');
+	}
+	text_add(json, slice_of(cursor->id, sizeof(cursor->id)));
+	text_char(json, '"');
+}
+
+/* Moves the cursor to the source's line. False: an earlier page had that line. */
+static bool move_cursor(struct gather *gather, const struct source *source)
+{
+	struct slice id = behind(line_of(source), SLICE("req_"));
+	struct list_cursor *last = &gather->last;
+	bool tie = source->position == last->time_us;
+
+	last->ties = tie ? last->ties + 1 : 1;
+	if (gather->resuming && tie && source->member->id >= last->node) {
+		gather->resuming = !slice_starts_with(id, slice_of(last->id, sizeof(last->id)));
+		return false;
+	}
+	gather->resuming = false;
+	last->time_us = source->position;
+	last->node = source->member->id;
+	memcpy(last->id, id.data, MIN(id.size, sizeof(last->id)));
+	return true;
+}
+
+static struct text *page_with_room(struct gather *gather, size_t bytes)
+{
+	struct text *page = &gather->out;
+
+	if (!page->full && !arena_text_reserve(&gather->request->arena, page, bytes + gather_frame_bytes(gather)))
+		page->full = true;
+	if (!page->size)
+		text_literal(page, "{\"data\":[");
+	return page;
+}
+
+static void end_page(struct gather *gather, bool more)
+{
+	struct text *page = page_with_room(gather, 0);
+
+	text_literal(page, "],\"next_cursor\":");
+	if (more)
+		print_cursor(&gather->last, page);
+	else
+		text_literal(page, "null");
+	gather_print_unanswered(gather, page);
+	text_char(page, '}');
+	gather_answer(gather, 200, MEDIA_JSON, text_or(page, SLICE_NONE));
+}
+
+static void add_line(struct gather *gather, struct slice line)
+{
+	if (gather->format == STORE_FORMAT_JSON) {
+		text_string(page_with_room(gather, line.size), gather->rows ? "," : "");
+		text_add(&gather->out, slice_of(line.data, line.size - 1));
+	} else {
+		gather_write(gather, line);
+	}
+	gather->rows++;
+}
+
+void merge_newest(struct gather *gather)
+{
+	bool is_page = gather->format == STORE_FORMAT_JSON;
+
+	while (gather_goes_on(gather) && read_lines(gather, gather->format == STORE_FORMAT_CSV, read_time_of_line)) {
+		struct source *newest = find_newest(gather);
+		bool cut = is_page && may_skip_a_line(gather);
+
+		if (!is_page && !send_export_head(gather))
+			return;
+		if (newest && !cut && gather->rows < gather->limit) {
+			if (move_cursor(gather, newest))
+				add_line(gather, line_of(newest));
+			gather_take(newest, newest->line_bytes);
+		} else if (is_page) {
+			end_page(gather, newest || cut);
+		} else {
+			gather_end(gather);
+		}
+	}
+}
+
+/* ---- sums by name ---- */
+
+static bool read_sum_of_line(struct source *source)
+{
+	struct gather *gather = source->gather;
+	struct request *request = gather->request;
+	size_t bytes = sum_row_bytes(line_of(source));
+	struct json_error error;
+
+	source->row_texts.size = gather->out.size = 0;
+	return arena_text_reserve(&request->arena, &source->row_texts, bytes) &&
+	       arena_text_reserve(&request->arena, &gather->out, bytes) &&
+	       json_parse(request->worker->json, line_of(source), &error) == 0 &&
+	       sum_row_read(
+		       &source->row, request->worker->json, 0, gather->format == STORE_FORMAT_CSV, &source->row_texts);
+}
+
+static const struct sum_row *find_first_name(const struct gather *gather)
+{
+	const struct sum_row *first = NULL;
+
+	for (const struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+		if (has_line(at) && (!first || sum_row_compare(&at->row, first) < 0))
+			first = &at->row;
+	return first;
+}
+
+static void write_sum(struct gather *gather, const struct sum_row *first)
+{
+	struct sum_row sum = {.order = first->order, .names = first->names};
+	bool csv = gather->format == STORE_FORMAT_CSV;
+
+	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++) {
+		if (!has_line(at) || sum_row_compare(&at->row, &sum) != 0)
+			continue;
+		sum_row_add(&sum, &at->row);
+		gather_take(at, at->line_bytes);
+	}
+	gather->out.size = 0;
+	text_string(&gather->out, csv ? "" : "{");
+	sum_row_print(&sum, csv, &gather->out);
+	text_string(&gather->out, csv ? "\r\n" : "}\n");
+	add_line(gather, text_slice(&gather->out));
+}
+
+void merge_sum_lines(struct gather *gather)
+{
+	while (gather_goes_on(gather) && read_lines(gather, false, read_sum_of_line) && send_export_head(gather)) {
+		const struct sum_row *first = find_first_name(gather);
+
+		if (first && gather->rows < gather->limit)
+			write_sum(gather, first);
+		else
+			gather_end(gather);
+	}
+}

@@ -1,0 +1,135 @@
+/* See sum_row.h. */
+#include "route/admin/fanout/sum_row.h"
+
+#include "store/export/csv.h"
+
+#include <sys/param.h>
+
+enum { USD_DIGITS = 9 };
+
+static const char *const figure_names[FIGURES] = {
+	"requests", "prompt_tokens", "completion_tokens", "spend_usd", "cache_savings_usd", "errors", "deleted"};
+
+static bool is_usd(unsigned figure)
+{
+	return figure == FIGURE_SPEND || figure == FIGURE_CACHE_SAVINGS;
+}
+
+/* From the digits, since a double loses nano-USD above 9 million USD. */
+static bool read_scaled(struct slice text, size_t scale, int64_t *value)
+{
+	bool negative = slice_starts_with(text, SLICE("-"));
+	struct slice fraction = slice_after(text, negative), whole = slice_cut(&fraction, '.');
+
+	if (!fraction.data)
+		fraction = SLICE("");
+	*value = 0;
+	for (size_t i = 0; i < whole.size + scale; i++) {
+		struct slice rest = i < whole.size ? slice_after(whole, i) : slice_after(fraction, i - whole.size);
+		int digit = rest.size ? rest.data[0] - '0' : 0;
+
+		if (digit < 0 || digit > 9 || __builtin_mul_overflow(*value, 10, value) ||
+			__builtin_add_overflow(*value, negative ? -digit : digit, value))
+			return false;
+	}
+	return fraction.size <= scale;
+}
+
+static bool read_figure(struct sum_row *row, struct slice name, struct slice number)
+{
+	for (unsigned i = 0; i < FIGURES; i++) {
+		if (!slice_equal(name, slice_of_string(figure_names[i])))
+			continue;
+		row->present |= 1u << i;
+		return read_scaled(number, is_usd(i) ? USD_DIGITS : 0, &row->figures[i]);
+	}
+	return true;
+}
+
+static bool is_number(const struct json_parser *json, json_ref value)
+{
+	return json_type(json, value) == JSON_INTEGER || json_type(json, value) == JSON_NUMBER;
+}
+
+static struct slice name_text(const struct json_parser *json, json_ref value)
+{
+	if (json_type(json, value) == JSON_NULL)
+		return SLICE_NONE;
+	return json_type(json, value) == JSON_STRING ? json_string(json, value) : json_raw(json, value);
+}
+
+static void print_name(const struct json_parser *json, json_ref value, bool csv, struct text *text)
+{
+	if (csv) {
+		csv_text(text, name_text(json, value));
+	} else {
+		text_add(text, json_key_raw(json, value));
+		text_char(text, ':');
+		text_add(text, json_raw(json, value));
+	}
+	text_char(text, ',');
+}
+
+bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts)
+{
+	size_t start = texts->size;
+
+	*row = (struct sum_row){0};
+	if (json_type(json, object) != JSON_OBJECT)
+		return false;
+	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
+		if (!is_number(json, at))
+			print_name(json, at, csv, texts);
+		else if (!read_figure(row, json_key(json, at), json_raw(json, at)))
+			return false;
+	}
+	row->names = slice_after(text_slice(texts), start);
+	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
+		if (is_number(json, at))
+			continue;
+		text_add(texts, name_text(json, at));
+		text_char(texts, '\0');
+	}
+	row->order = slice_after(text_slice(texts), start + row->names.size);
+	return row->present && !texts->full;
+}
+
+static int compare(struct slice a, struct slice b)
+{
+	int order = a.size && b.size ? memcmp(a.data, b.data, MIN(a.size, b.size)) : 0;
+
+	return order ? order : (a.size > b.size) - (a.size < b.size);
+}
+
+int sum_row_compare(const struct sum_row *a, const struct sum_row *b)
+{
+	int order = compare(a->order, b->order);
+
+	return order ? order : compare(b->names, a->names); /* null before "" */
+}
+
+void sum_row_add(struct sum_row *sum, const struct sum_row *row)
+{
+	sum->present |= row->present;
+	for (unsigned i = 0; i < FIGURES; i++)
+		if (__builtin_add_overflow(sum->figures[i], row->figures[i], &sum->figures[i]))
+			sum->figures[i] = row->figures[i] < 0 ? INT64_MIN : INT64_MAX;
+}
+
+void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
+{
+	const char *comma = "";
+
+	text_add(text, row->names);
+	for (unsigned i = 0; i < FIGURES; i++) {
+		if (csv ? i > FIGURE_CACHE_SAVINGS : !(row->present >> i & 1))
+			continue;
+		text_string(text, comma);
+		comma = ",";
+		if (!csv) {
+			text_json(text, slice_of_string(figure_names[i]));
+			text_char(text, ':');
+		}
+		(is_usd(i) ? text_usd : text_i64)(text, row->figures[i]);
+	}
+}

@@ -1,0 +1,210 @@
+/* See recommendations.h. */
+#include "route/admin/recommendations/rules.h"
+
+#include <errno.h>
+#include <math.h>
+
+enum { RECEIPTS_MAX = 2000000, OPEN_MAX = 100 /* of a kind */, MONTH_DAYS = 30 };
+
+const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KINDS] = {
+	[RECOMMEND_CHEAPER_MODEL] = &rule_cheaper_model,
+	[RECOMMEND_IDLE_KEY] = &rule_idle_key,
+	[RECOMMEND_WIDE_KEY] = &rule_wide_key,
+	[RECOMMEND_PROMPT_CACHE] = &rule_prompt_cache,
+	[RECOMMEND_SLOW_HOURS] = &rule_slow_hours,
+	[RECOMMEND_BUDGET] = &rule_budget,
+	[RECOMMEND_GPU] = &rule_gpu,
+};
+
+static void fail(struct review *review, int err)
+{
+	if (!review->err)
+		review->err = err;
+}
+
+static struct recommendation *keep(struct review *review, const struct recommendation *recommendation)
+{
+	struct recommendation *kept = row_of(&review->all, slice_of_string(recommendation->id), sizeof(*kept));
+
+	if (kept)
+		*kept = *recommendation;
+	else
+		fail(review, -ENOMEM);
+	return kept;
+}
+
+/* ---- for rules ---- */
+
+void review_offer(struct review *review, const struct recommendation *draft)
+{
+	struct slice id = slice_of_string(draft->id);
+
+	if (trie_find(&review->all, id) || (review->wanted.data && !slice_equal(id, review->wanted)))
+		return;
+	if (review->open_count++ < OPEN_MAX)
+		keep(review, draft);
+	else
+		review->has_more = true;
+}
+
+bool review_goes_on(struct review *review)
+{
+	if (review->cancelled && *review->cancelled)
+		fail(review, -ECANCELED);
+	return !review->err && review->open_count <= (review->wanted.data ? 0 : OPEN_MAX);
+}
+
+/* Where the receipts were cut short, a short time says nothing against their being usual. */
+int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns)
+{
+	const struct coverage *coverage = &review->coverage;
+	double span_ns = (double)coverage->until_ns - (double)MAX(since_ns, coverage->since_ns);
+
+	return llround(amount * MONTH_DAYS * LIMIT_DAY_NS / fmax(span_ns, review->cut_short ? NS_PER_S : LIMIT_DAY_NS));
+}
+
+/* ---- the parts of a review ---- */
+
+void review_add_decided(struct review *review, struct slice record)
+{
+	struct recommendation decided, *kept;
+	char memory[ROW_NAME_BYTES];
+
+	if (!recommendation_decode(record, &decided)) {
+		fail(review, -EBADMSG);
+		return;
+	}
+	kept = keep(review, &decided);
+	if (kept && kept->status == RECOMMENDATION_APPLIED &&
+		!trie_put(&review->applied, row_name(memory, recommendation_word(kept, 0), slice_of_string(kept->id)),
+			kept, NULL))
+		fail(review, -ENOMEM);
+}
+
+static void count_for(const struct review *review, struct slice word, const struct receipt *receipt)
+{
+	char memory[ROW_NAME_BYTES];
+	struct slice prefix = row_name(memory, word, SLICE(""));
+	const struct trie_entry *at = trie_after(&review->applied, prefix);
+
+	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&review->applied, at->name)) {
+		struct recommendation *applied = at->value;
+
+		if (receipt->wall_ns >= applied->decided_ns)
+			applied->requests += recommendation_rules[applied->kind]->count(review, applied, receipt);
+	}
+}
+
+void review_add_receipt(struct review *review, const struct receipt *receipt)
+{
+	const struct slice words[] = {receipt->key_id, receipt->team, receipt->workspace, receipt->provider,
+		receipt->model, receipt->requested_model};
+
+	if (!traffic_add(&review->traffic, receipt))
+		fail(review, -ENOMEM);
+	for (size_t i = 0; review->applied.count && i < sizeof(words) / sizeof(words[0]); i++) {
+		bool is_new = words[i].size > 0;
+
+		for (size_t k = 0; k < i; k++)
+			is_new &= !slice_equal(words[k], words[i]);
+		if (is_new)
+			count_for(review, words[i], receipt);
+	}
+}
+
+void review_conclude(struct review *review)
+{
+	review->coverage.receipts = review->traffic.receipts;
+	if (review->cut_short)
+		review->coverage.since_ns = review->traffic.first_ns;
+	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS && review->traffic.receipts; kind++) {
+		review->open_count = 0;
+		if (review->coverage.whole || !recommendation_rules[kind]->needs_all_nodes)
+			recommendation_rules[kind]->find(review);
+	}
+	for (const struct trie_entry *at = NULL; row_next(&review->applied, &at);) {
+		struct recommendation *applied = at->value;
+
+		applied->outcome = recommendation_rules[applied->kind]->outcome(review, applied);
+	}
+}
+
+int review_print(const struct review *review, enum recommendation_status status, struct text *json)
+{
+	size_t bytes = (review->all.count + 1) * RECOMMENDATION_BYTES_MAX;
+
+	*json = text_over(malloc(bytes), bytes);
+	if (!json->data)
+		return -ENOMEM;
+	text_literal(json, "{\"object\":\"list\"");
+	member_coverage(json, &review->coverage);
+	text_char(member(json, "data"), '[');
+	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS; kind++) {
+		for (const struct trie_entry *at = NULL; row_next(&review->all, &at);) {
+			const struct recommendation *one = at->value;
+
+			if (one->kind != kind || (status != RECOMMENDATION_STATUSES && one->status != status))
+				continue;
+			member_comma(json);
+			recommendation_print(one, true, json);
+		}
+	}
+	text_char(json, ']');
+	member_flag(json, "has_more",
+		review->has_more && (status == RECOMMENDATION_OPEN || status == RECOMMENDATION_STATUSES));
+	text_literal(json, "}\n");
+	return json->full ? -ENOMEM : 0;
+}
+
+void review_fini(struct review *review)
+{
+	traffic_fini(&review->traffic);
+	trie_fini(&review->applied);
+	trie_fini(&review->all);
+}
+
+/* ---- from the store ---- */
+
+static struct counter read_total(struct review *review, struct scan_counter name, uint32_t first_day, uint32_t end_day)
+{
+	struct counter sum;
+
+	fail(review, end_day ? scan_days(review->store, name, first_day, end_day, &sum)
+			     : scan_total(review->store, name, &sum));
+	return sum;
+}
+
+static bool read_decided(void *context, struct slice id, struct slice record)
+{
+	(void)id;
+	review_add_decided(context, record);
+	return review_goes_on(context);
+}
+
+static int read_receipt(void *context, uint64_t block, struct slice record, const struct receipt *receipt)
+{
+	struct review *review = context;
+
+	(void)block;
+	(void)record;
+	if (receipt->wall_ns >= review->coverage.since_ns)
+		review_add_receipt(review, receipt);
+	review->cut_short = review->traffic.receipts == RECEIPTS_MAX;
+	return review_goes_on(review) ? review->cut_short : review->err;
+}
+
+int review_run(struct review *review)
+{
+	struct scan scan;
+	int result;
+
+	review->total = read_total;
+	review->coverage.since_ns = review->coverage.until_ns - TRAFFIC_DAYS * LIMIT_DAY_NS;
+	fail(review, records_read(review->store, RECORDS_RECOMMENDATIONS, SLICE_NONE, false, read_decided, review));
+	fail(review, scan_open(&scan, review->store, review->coverage.since_ns, UINT64_MAX));
+	result = review->err ? review->err : scan_run(&scan, true, read_receipt, review);
+	if (result < 0)
+		return result;
+	review_conclude(review);
+	return review->err;
+}

@@ -1,0 +1,38 @@
+/* A rule finds recommendations of one kind, and measures those that were applied. A new one is a row of this table. */
+#ifndef ROUTE_ADMIN_RECOMMENDATIONS_RULES_H
+#define ROUTE_ADMIN_RECOMMENDATIONS_RULES_H
+
+#include "route/metering/limits/window.h"
+#include "route/admin/recommendations/recommendations.h"
+#include "route/admin/what_if/rows.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+struct recommendation_rule {
+	const char *name, *category, *metric;
+	void (*print)(struct text *json, int64_t value);
+	bool needs_all_nodes; /* one node's receipts would mislead it */
+	void (*find)(struct review *review);
+	/* A receipt since it was applied, which has the subject's first word. False: it does not concern it. */
+	bool (*count)(const struct review *review, struct recommendation *applied, const struct receipt *receipt);
+	int64_t (*outcome)(struct review *review, const struct recommendation *applied);
+};
+
+extern const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KINDS];
+extern const struct recommendation_rule rule_cheaper_model, rule_idle_key, rule_wide_key, rule_prompt_cache,
+	rule_slow_hours, rule_budget, rule_gpu;
+
+void review_offer(struct review *review, const struct recommendation *draft); /* copies it */
+bool review_goes_on(struct review *review); /* false: the rule has found enough, or something failed */
+
+bool review_key_is_active(const struct review *review, const struct key_settings *key); /* false for NULL */
+
+/* An amount since then, for 30 days. Less than a day counts as a day. */
+int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns);
+
+/* Into the texts of a draft. */
+#define WRITE(field, ...) snprintf(field, sizeof(field), __VA_ARGS__)
+#define TEXT_OF(field) text_over(field, sizeof(field) - 1)
+
+#endif

@@ -1,0 +1,332 @@
+/* Each rule on traffic at its thresholds: what it finds, what it must not, and what it measures afterwards. */
+#include "route/admin/recommendations/rules.h"
+
+#include "route/admin/what_if/world.h"
+#include "route/control/tenancy/tables.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { TODAY = 20898 }; /* 2027-03-21, with 11 days of its month to go */
+#define NOW_NS (TODAY * LIMIT_DAY_NS)
+#define USD INT64_C(1000000000)
+#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
+
+static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
+			   "providers:\n"
+			   "  - { name: api, kind: openai_compatible, base_url: 'http://api.invalid' }\n"
+			   "  - { name: rack, kind: openai_compatible, base_url: 'http://rack.invalid',\n"
+			   "      gpu: { price_per_hour_usd: 1, max_concurrency: 2 } }\n"
+			   "models:\n"
+			   "  - { id: small, provider: api, price: { input: 1, cached_input: 0, output: 1 } }\n"
+			   "  - { id: large, provider: api, fallback: [small], price: { input: 11, output: 11 } }\n"
+			   "  - { id: own, provider: rack, fallback: [small, large] }\n"
+			   "  - { id: other, provider: rack }\n"
+			   "keys: [{ name: app, secret: app, budget: { monthly_usd: 300 } }]\n";
+
+static struct settings *settings;
+static struct world *world;
+static struct review review;
+static struct facts facts;
+static struct spending {
+	uint32_t first_day, end_day;
+	int64_t daily_nusd;
+} spending;
+
+static struct counter total(struct review *unused, struct scan_counter name, uint32_t first_day, uint32_t end_day)
+{
+	int64_t days =
+		(int64_t)MIN(end_day ? end_day : UINT32_MAX, spending.end_day) - MAX(first_day, spending.first_day);
+
+	(void)unused;
+	assert_int_equal(name.dimension, COUNTER_KEY);
+	return (struct counter){.receipts = MAX(days, 0), .spend_nusd = MAX(days, 0) * spending.daily_nusd};
+}
+
+static void begin(bool in_cluster)
+{
+	review_fini(&review);
+	review = (struct review){.traffic.snapshot = world->snapshot,
+		.coverage = {.whole = !in_cluster,
+			.since_ns = NOW_NS - TRAFFIC_DAYS * LIMIT_DAY_NS,
+			.until_ns = NOW_NS},
+		.total = total};
+}
+
+/* Three days ago, so that a month is ten times as much. */
+static struct receipt served(const char *model)
+{
+	struct slice id = slice_of_string(model);
+
+	return (struct receipt){.wall_ns = NOW_NS - 3 * LIMIT_DAY_NS,
+		.key_id = slice_of_string(settings->keys[0].id),
+		.status = 200,
+		.provider = slice_of_string(traffic_model(&review.traffic, id)->provider_name),
+		.requested_model = id,
+		.model = id,
+		.winner = id,
+		.prompt_tokens = 1000000};
+}
+
+static struct slice one_fact(enum fact_kind kind, uint64_t first, uint64_t second)
+{
+	facts_begin(&facts);
+	facts_note(&facts, kind, (uint64_t[]){first, second}, 2 * sizeof(uint64_t));
+	return slice_of(facts.bytes, facts.size);
+}
+
+/* Its estimate is 0 where there is none. */
+static struct recommendation conclude(enum recommendation_kind kind)
+{
+	review_conclude(&review);
+	assert_int_equal(review.err, 0);
+	for (const struct trie_entry *at = NULL; row_next(&review.all, &at);)
+		if (((struct recommendation *)at->value)->kind == kind)
+			return *(struct recommendation *)at->value;
+	return (struct recommendation){0};
+}
+
+/* It was applied three days ago. An equal receipt before that must not count. */
+static int64_t outcome_after(struct recommendation found, struct receipt receipt)
+{
+	static char record[RECOMMENDATION_BYTES_MAX];
+
+	found.status = RECOMMENDATION_APPLIED;
+	found.decided_ns = NOW_NS - 3 * LIMIT_DAY_NS;
+	begin(false);
+	review_add_decided(&review, slice_of(record, recommendation_encode(&found, record)));
+	review_add_receipt(&review, &receipt);
+	receipt.wall_ns -= LIMIT_DAY_NS;
+	review_add_receipt(&review, &receipt);
+	found = conclude(found.kind);
+	assert_int_equal(found.requests, 1);
+	return found.outcome;
+}
+
+static struct recommendation cheaper(unsigned shadows, unsigned agreed, const char *bucket)
+{
+	struct receipt receipt;
+
+	begin(false);
+	receipt = served("large");
+	for (unsigned i = 0; i < shadows; i++) {
+		receipt.facts = one_fact(FACT_AGREEMENT, facts_name(SLICE("small")), i < agreed ? 800 : 799);
+		review_add_receipt(&review, &receipt);
+	}
+	receipt = served("large");
+	receipt.strategy = SLICE("direct");
+	receipt.bucket = slice_of_string(bucket);
+	receipt.provider_cost_nusd = 11 * USD;
+	review_add_receipt(&review, &receipt);
+	return conclude(RECOMMEND_CHEAPER_MODEL);
+}
+
+static void cheaper_model(void **state)
+{
+	const struct recommendation found = cheaper(20, 18, "simple");
+	struct receipt ruled = served("small");
+
+	(void)state;
+	assert_int_equal(found.estimate, 100 * USD);
+	assert_int_equal(cheaper(20, 17, "simple").estimate, 0);
+	assert_int_equal(cheaper(19, 19, "simple").estimate, 0);
+	assert_int_equal(cheaper(20, 20, "complex").estimate, 0);
+	ruled.requested_model = SLICE("large");
+	ruled.decision.rule = 1;
+	ruled.provider_cost_nusd = 2 * USD;
+	assert_int_equal(outcome_after(found, ruled), 90 * USD);
+}
+
+static struct recommendation by_totals(enum recommendation_kind kind, struct spending spent, bool in_cluster)
+{
+	struct receipt receipt;
+
+	begin(in_cluster);
+	spending = spent;
+	receipt = served("small");
+	if (kind == RECOMMEND_IDLE_KEY)
+		receipt.key_id = SLICE("another");
+	review_add_receipt(&review, &receipt);
+	return conclude(kind);
+}
+
+static void idle_key(void **state)
+{
+	(void)state;
+	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 14, 0}, false).estimate, 1);
+	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 14, 0}, true).estimate, 0);
+	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){1, TODAY - 13, 0}, false).estimate, 0);
+	assert_int_equal(by_totals(RECOMMEND_IDLE_KEY, (struct spending){0}, false).estimate, 0);
+}
+
+static void budget(void **state)
+{
+	const struct recommendation found = by_totals(RECOMMEND_BUDGET, (struct spending){1, TODAY, 12 * USD}, false);
+
+	(void)state;
+	assert_int_equal(found.estimate, (31 * 12 - 300) * USD);
+	assert_non_null(strstr(found.title, "runs out on 2027-03-26"));
+	assert_string_equal(found.patch, ""); /* the file declares it */
+	assert_int_equal(by_totals(RECOMMEND_BUDGET, spending, true).estimate, 0);
+	assert_int_equal(by_totals(RECOMMEND_BUDGET, (struct spending){1, TODAY, 9 * USD}, false).estimate, 0);
+	assert_int_equal(by_totals(RECOMMEND_BUDGET, (struct spending){1, TODAY - 7, 23 * USD}, false).estimate, 0);
+}
+
+static void wide_key(void **state)
+{
+	static const struct {
+		const char *model;
+		unsigned calls, closed;
+		bool automatic, in_cluster, cut_short;
+	} cases[] = {
+		{"small", 100, .closed = 3},
+		{"large", 100, .closed = 2},
+		{"own", 100, .closed = 0},
+		{"small", 99, .closed = 0},
+		{"small", 100, .automatic = true},
+		{"small", 100, .in_cluster = true},
+		{"small", 100, .cut_short = true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct receipt receipt;
+
+		begin(cases[i].in_cluster);
+		review.cut_short = cases[i].cut_short;
+		receipt = served(cases[i].model);
+		receipt.decision.automatic = cases[i].automatic;
+		for (unsigned n = 0; n < cases[i].calls; n++)
+			review_add_receipt(&review, &receipt);
+		assert_int_equal(conclude(RECOMMEND_WIDE_KEY).estimate, cases[i].closed);
+	}
+}
+
+static struct recommendation prefixes(const char *model, unsigned distinct, unsigned gap_hours, uint64_t cached_tokens)
+{
+	begin(false);
+	for (unsigned i = 6; i-- > 0;) {
+		struct receipt receipt = served(model);
+
+		receipt.wall_ns += i * gap_hours * LIMIT_HOUR_NS;
+		receipt.cached_tokens = cached_tokens;
+		receipt.facts = one_fact(FACT_PREFIX, i % distinct, 0);
+		review_add_receipt(&review, &receipt);
+	}
+	return conclude(RECOMMEND_PROMPT_CACHE);
+}
+
+static void prompt_cache(void **state)
+{
+	const struct recommendation found = prefixes("small", 1, 1, 0);
+	struct receipt cached = served("small");
+
+	(void)state;
+	assert_int_equal(found.estimate, 10 * 16 * 5 * 1024 * USD / 1000000);
+	assert_int_equal(prefixes("small", 2, 0, 0).estimate, 0);
+	assert_int_equal(prefixes("small", 1, 2, 0).estimate, 0);
+	assert_int_equal(prefixes("small", 1, 1, 1024).estimate, 0);
+	assert_int_equal(prefixes("large", 1, 1, 0).estimate, 0); /* which has no lower price for it */
+	cached.cached_tokens = 500000;
+	assert_int_equal(outcome_after(found, cached), 5 * USD);
+}
+
+/* Other hours take a second for 100 tokens. */
+static struct recommendation nights(unsigned days, uint64_t night_ms, uint64_t night_tokens)
+{
+	begin(false);
+	for (unsigned i = 0; i < 20 * DAY_HOURS; i++) {
+		struct receipt receipt = served("small");
+		bool night = (i + 1) % DAY_HOURS < 3;
+
+		receipt.wall_ns += i % (days * DAY_HOURS) * LIMIT_HOUR_NS;
+		receipt.latency_ns = (night ? night_ms : 1000) * NS_PER_MS;
+		receipt.completion_tokens = night ? night_tokens : 100;
+		review_add_receipt(&review, &receipt);
+	}
+	return conclude(RECOMMEND_SLOW_HOURS);
+}
+
+static void slow_hours(void **state)
+{
+	const struct recommendation found = nights(3, 2500, 100);
+	struct receipt moved = served("large");
+
+	(void)state;
+	assert_int_equal(found.estimate, 1500000);
+	assert_string_equal(found.title, "api is slow with small at 23:00-02:00 UTC");
+	assert_int_equal(nights(3, 1900, 100).estimate, 0);
+	assert_int_equal(nights(2, 2500, 100).estimate, 0);
+	assert_int_equal(nights(3, 2500, 250).estimate, 0);
+	moved.requested_model = SLICE("small");
+	moved.latency_ns = 1200 * NS_PER_MS;
+	assert_int_equal(outcome_after(found, moved), 1300000);
+}
+
+/* Each call takes an hour, and would cost 1 USD. */
+static struct recommendation rack(const char *model, unsigned calls, bool in_cluster)
+{
+	begin(in_cluster);
+	for (unsigned i = 0; i < calls; i++) {
+		struct receipt receipt = served(model);
+
+		receipt.latency_ns = LIMIT_HOUR_NS;
+		review_add_receipt(&review, &receipt);
+	}
+	return conclude(RECOMMEND_GPU);
+}
+
+static void gpu_break_even(void **state)
+{
+	const struct recommendation found = rack("own", 36, false);
+	struct receipt busier = served("own");
+
+	(void)state;
+	assert_int_equal(found.estimate, 360 * USD);
+	assert_non_null(strstr(found.description, "utilisation is 25.0 %, and it breaks even at 50.0 %"));
+	assert_int_equal(rack("own", 73, false).estimate, 0);
+	assert_int_equal(rack("own", 36, true).estimate, 0);
+	assert_int_equal(rack("other", 36, false).estimate, 0); /* which no API has */
+	busier.prompt_tokens *= 50;
+	assert_int_equal(outcome_after(found, busier), 140 * USD);
+}
+
+static void complain(void *context, unsigned line, unsigned column, const char *message)
+{
+	(void)context;
+	print_error("%u:%u: %s\n", line, column, message);
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	settings = settings_parse(slice_of_string(yaml), complain, NULL, NULL);
+	world = settings ? world_open(settings, &(struct tenant_tables){0}) : NULL;
+	return world ? 0 : -1;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	review_fini(&review);
+	world_close(world);
+	settings_free(settings);
+	return 0;
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(cheaper_model),
+		cmocka_unit_test(idle_key),
+		cmocka_unit_test(budget),
+		cmocka_unit_test(wide_key),
+		cmocka_unit_test(prompt_cache),
+		cmocka_unit_test(slow_hours),
+		cmocka_unit_test(gpu_break_even),
+	};
+
+	return cmocka_run_group_tests(tests, set_up, tear_down);
+}

@@ -1,0 +1,263 @@
+/* A replay's attempts: a deployment fails where it failed that call, and otherwise serves. */
+#include "route/admin/what_if/replay.h"
+
+#include "route/serve/call/cost.h"
+#include "route/serve/call/recall.h"
+#include "route/serve/call/replayed.h"
+#include "route/metering/limits/book.h"
+
+#include <sys/param.h>
+
+enum { FAILURES_MAX = 2 * PLAN_CANDIDATES_MAX };
+
+struct trial {
+	struct replay *replay;
+	struct call *call;
+	const struct receipt *receipt;
+	struct replay_result *result;
+	struct fact_failure failures[FAILURES_MAX]; /* one that was met has no deployment any more */
+	unsigned failure_count;
+	bool unanswered;                /* it was refused, or providers failed it */
+	uint64_t past_lost_ns, lost_ns; /* to failures */
+	const struct candidate *latest;
+};
+
+struct fact_charge replay_charge_of(const struct receipt *receipt)
+{
+	return (struct fact_charge){.prompt_tokens = receipt->prompt_tokens,
+		.completion_tokens = receipt->completion_tokens,
+		.cached_tokens = receipt->cached_tokens,
+		.reasoning_tokens = receipt->reasoning_tokens,
+		.took_ns = receipt->latency_ns};
+}
+
+static struct attempt *make_attempt(struct call *call, const struct candidate *candidate)
+{
+	struct attempt *attempt = &call->first_attempt;
+
+	memset(attempt, 0, offsetof(struct attempt, failure));
+	attempt->candidate = candidate;
+	call->attempts.latest = attempt;
+	return attempt;
+}
+
+void replay_charge(struct call *call, const struct candidate *candidate, const struct fact_charge *charge)
+{
+	struct attempt *attempt = make_attempt(call, candidate);
+
+	attempt->usage = recall_usage(charge);
+	attempt->whole.begun_ns = request_now_ns(call->request);
+	attempt->whole.ended_ns = attempt->whole.begun_ns + charge->took_ns;
+	budget_draw_replayed(call, candidate, charge->completion_tokens);
+	bill_add(call, attempt, cost_recall(call, candidate, charge, bill_cost(call, attempt)));
+}
+
+void replay_guess_output(const struct call *call, const struct limit_subject *subject, uint64_t deployment)
+{
+	struct fact_guess guess = {.deployment = deployment};
+
+	if (subject && subject->debtors && FACTS_FIND(&call->facts, FACT_GUESS, &guess))
+		subject->debtors[0].learned_output = guess.tokens;
+}
+
+/* ---- failures ---- */
+
+/* One that was outrun ran beside the other. */
+static uint64_t lost_ns(const struct fact_failure *failure)
+{
+	return failure->flags & FAILED_OUTRUN ? 0 : failure->took_ns;
+}
+
+static void read_failures(struct trial *trial)
+{
+	unsigned status = trial->receipt->status;
+	struct fact_failure failure;
+	size_t at = 0;
+
+	trial->unanswered = !trial->result->past.admitted || receipt_is_cached(trial->receipt);
+	while (trial->failure_count < FAILURES_MAX && FACTS_NEXT(&trial->call->facts, FACT_FAILURE, &failure, &at)) {
+		if (failure.flags & FAILED_OUTRUN && !trial->call->request->settings->routing.more.hedge)
+			continue;
+		trial->failures[trial->failure_count++] = failure;
+		trial->past_lost_ns += lost_ns(&failure);
+		trial->unanswered |= failure.status == status && (status >= 500 || status == 429);
+	}
+}
+
+/* NULL: it did not fail so. */
+static const struct fact_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
+{
+	struct fact_charge charge = {.deployment = plan_attempt_name(candidate)};
+	struct call *call = trial->call;
+
+	for (unsigned i = 0; i < trial->failure_count; i++) {
+		struct fact_failure *failure = &trial->failures[i];
+
+		if (failure->deployment != charge.deployment || (failure->flags & flags) != flags)
+			continue;
+		failure->deployment = 0;
+		trial->lost_ns += lost_ns(failure);
+		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
+			FACTS_FIND(&call->facts, FACT_EARLIER_CHARGE, &charge)) {
+			replay_charge(call, candidate, &charge);
+			call->bill.earlier = call->bill.total;
+		} else if (FACTS_FIND(&call->facts, FACT_CHARGE, &charge)) {
+			replay_charge(call, candidate, &charge);
+		}
+		return failure;
+	}
+	return NULL;
+}
+
+/* A hedge that won or failed is met as the next attempt. */
+static void hedge(struct trial *trial)
+{
+	struct call *call = trial->call;
+	uint64_t name = plan_attempt_name(trial->latest);
+	const struct candidate *second;
+
+	if (!call->request->settings->routing.more.hedge || !FACTS_FIND(&call->facts, FACT_HEDGED, &name))
+		return;
+	plan_other_provider_first(&call->plan, call->attempts.next_candidate - 1, call->attempts.next_candidate);
+	second = call_next_candidate(call);
+	if (second && meet_failure(trial, second, FAILED_OUTRUN)) {
+		call->attempts.next_candidate++;
+		call->attempts.count++;
+	}
+}
+
+/* False: no other attempt follows. */
+static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
+{
+	const struct failure failure = {
+		.provider_fault = fact->flags & FAILED_BY_PROVIDER, .try_same_again = fact->flags & FAILED_TRY_SAME};
+	struct call *call = trial->call;
+	uint64_t count = call->attempts.count;
+
+	if (fact->flags & FAILED_FOR_GOOD)
+		return false;
+	limits_settle_credential(call, &(struct limit_use){.undone = fact->flags & FAILED_UNWRITTEN});
+	attempts_reorder(call, trial->latest, &failure);
+	if (fact->flags & FAILED_MIDSTREAM &&
+		!(call->request->settings->routing.more.stream_recovery_continue && attempts_keep_prefill(call)))
+		return false;
+	return !FACTS_FIND(&call->facts, FACT_NO_RETRY, &count);
+}
+
+/* ---- answers ---- */
+
+static struct fact_charge guess_charge(struct trial *trial, const struct speeds_sums *sums)
+{
+	struct call *call = trial->call;
+	const struct usage media = recall_media_most(call);
+	uint64_t usual = speeds_answer_tokens(sums ? sums : &trial->replay->speeds.all);
+	uint64_t most = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
+	struct fact_charge charge = {
+		.prompt_tokens = recall_prompt_tokens(call), .images = media.images, .characters = media.characters};
+
+	if (payload_wants_text(&call->payload))
+		charge.completion_tokens = most ? MIN(most, usual) : usual;
+	call->facts.assumed = true;
+	return charge;
+}
+
+/* A call that its client ended, or whose request no provider takes, ends so anywhere. */
+static void serve(struct trial *trial)
+{
+	const struct speeds_sums *sums = speeds_of(&trial->replay->speeds, trial->latest->option);
+	const struct outcome *past = &trial->result->past;
+	struct outcome *outcome = &trial->result->what_if;
+	struct fact_charge charge = replay_charge_of(trial->receipt);
+	bool noted = FACTS_FIRST(&trial->call->facts, FACT_CHARGE, &charge);
+	bool moved = trial->unanswered || (past->status == 200 && !outcome_same_place(past, outcome));
+
+	if (trial->unanswered)
+		charge = guess_charge(trial, sums);
+	else if (!noted)
+		charge.took_ns -= MIN(trial->past_lost_ns, charge.took_ns);
+	if (moved && sums)
+		charge.took_ns = speeds_took_ns(sums, charge.completion_tokens);
+	if (noted || trial->unanswered || trial->receipt->winner.data)
+		replay_charge(trial->call, trial->latest, &charge);
+	outcome->status = trial->unanswered ? 200 : past->status;
+	trial->result->without_history = moved && !sums;
+	if (moved)
+		outcome->latency_ns = trial->lost_ns + charge.took_ns;
+	else if (facts_have(&trial->call->facts, FACT_HEDGED))
+		outcome->latency_ns = past->latency_ns;
+	else
+		outcome->latency_ns = past->latency_ns - MIN(trial->past_lost_ns - trial->lost_ns, past->latency_ns);
+}
+
+/* ---- one after the other ---- */
+
+static bool ask(struct trial *trial, const struct candidate *candidate, const struct limit_subject *subject,
+	enum admission (*decide)(struct call *call, const struct candidate *candidate))
+{
+	const struct lines lines = lines_of(&trial->replay->meters, trial->call, subject, plan_attempt_name(candidate));
+	enum admission admission;
+
+	lines_shift(&lines);
+	admission = decide(trial->call, candidate);
+	lines_shift_back(&lines);
+	return admission == ADMITTED;
+}
+
+static bool admit(struct trial *trial, const struct candidate *candidate)
+{
+	struct call *call = trial->call;
+	const struct limit_subject *subject = credential_subject(call, candidate);
+	struct fact_skip skip = {.deployment = plan_attempt_name(candidate)};
+
+	if (FACTS_FIND(&call->facts, FACT_SKIP, &skip)) {
+		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
+		return false;
+	}
+	/* The first candidate has its money already. */
+	if (candidate != call->plan.candidates && !ask(trial, candidate, call->limits.key.subject, budget_admit))
+		return false;
+	replay_guess_output(call, subject, skip.deployment);
+	return ask(trial, candidate, subject, credential_admit);
+}
+
+static void launch(struct trial *trial, const struct candidate *candidate)
+{
+	trial->latest = candidate;
+	trial->result->what_if = (struct outcome){.admitted = true,
+		.hosted = candidate->model->hosted,
+		.model = outcome_name(candidate->model->id),
+		.provider = outcome_name(candidate->provider->name),
+		.credential = outcome_name(candidate->credential ? candidate->credential->name : NULL)};
+	if (trial->call->attempts.count++ == 0)
+		hedge(trial);
+	make_attempt(trial->call, candidate);
+}
+
+enum call_step replay_attempts(
+	struct replay *replay, struct call *call, const struct receipt *receipt, struct replay_result *result)
+{
+	struct trial trial = {.replay = replay, .call = call, .receipt = receipt, .result = result};
+	const struct fact_failure *failure = NULL;
+	const struct candidate *candidate;
+
+	read_failures(&trial);
+	while ((candidate = call_next_candidate(call))) {
+		call->attempts.next_candidate++;
+		if (!admit(&trial, candidate))
+			continue;
+		launch(&trial, candidate);
+		failure = meet_failure(&trial, candidate, 0);
+		if (!failure || (failure->flags & FAILED_OUTRUN && !call_next_candidate(call))) {
+			serve(&trial);
+			return CALL_NEXT;
+		}
+		if (!go_on_after(&trial, failure))
+			break;
+	}
+	if (!failure)
+		return plan_refuse_for_now(call);
+	/* The client is not always told of the last failure. */
+	result->what_if.status = receipt->status != 200 ? receipt->status : (unsigned)failure->status;
+	result->what_if.latency_ns = receipt->status != 200 ? receipt->latency_ns : trial.lost_ns;
+	return CALL_NEXT;
+}

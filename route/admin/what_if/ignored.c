@@ -1,0 +1,74 @@
+/* The changes in a posted configuration whose effect a replay does not show, or not all of it. */
+#include "route/admin/what_if/what_if.h"
+
+#include "route/settings/fields.h"
+
+#include <fnmatch.h>
+
+#define GLOBS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static const char unread[] = "A replay does not read it.";
+
+/* The first row that matches holds. */
+static const struct {
+	const char *reason;
+	const char *const *paths;
+} gaps[] = {
+	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "log.*",
+			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
+			 "providers.api_version", "providers.tls.*", "providers.credentials.organization", "*.alerts.*",
+			 "*.retention.*", "*.auto_reload.*")},
+	{"What comes before routing stays as it was.",
+		GLOBS("http.*", "lockout.*", "*guardrails.*", "*.allow_ips", "keys.scopes", "keys.expires_at",
+			"*.users.header", "*.users.required", "*routing.default_model", "*.input_schema",
+			"*.streaming_enabled")},
+	{"Prompts and answers stay as they were.",
+		GLOBS("models.defaults", "providers.unknown_fields", "*.system_prompt", "*.user_template",
+			"*.output_schema", "*.sessions.*", "*.max_tokens_per_request")},
+	{"Providers fail and are skipped where they were.",
+		GLOBS("providers.timeouts.*", "providers.*max_concurrency", "routing.breaker.*",
+			"routing.retries.budget_percent")},
+	{"No new hedge is sent.", GLOBS("routing.hedge.*")},
+	{"A stream that broke off is not continued.", GLOBS("routing.stream_recovery")},
+	{"Shadow calls stay as they were.", GLOBS("routing.shadow_percent", "routing.baseline_model")},
+	{"A hit can become a miss, but a miss never becomes a hit.",
+		GLOBS("*cache.cache_enabled", "*cache.exclude_models")},
+	{"Hits and misses stay as they were.", GLOBS("*cache.*")},
+	{"A call that was refused before routing stays refused.", GLOBS("keys.endpoints", "*.users.max")},
+	{"A call also keeps the tags that it had.", GLOBS("keys.tags")},
+	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional")},
+};
+
+/* NULL: the field is replayed. */
+static const char *gap_of(const char *path)
+{
+	for (size_t i = 0; i < sizeof(gaps) / sizeof(gaps[0]); i++)
+		for (const char *const *glob = gaps[i].paths; *glob; glob++)
+			if (fnmatch(*glob, path, 0) == 0)
+				return gaps[i].reason;
+	return NULL;
+}
+
+static void print_item(struct text *json, const char *path, const char *reason)
+{
+	member_comma(json);
+	text_char(json, '{');
+	member_string(json, "field", path);
+	member_string(json, "reason", reason);
+	text_char(json, '}');
+}
+
+static void print_field(void *json, const char *path, bool changed, bool has_variable)
+{
+	const char *gap = gap_of(path);
+
+	if (changed && gap)
+		print_item(json, path, gap);
+	else if (has_variable && gap != unread)
+		print_item(json, path, "Its variable is not looked up, so it has its default.");
+}
+
+void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json)
+{
+	settings_compare_fields(running, posted, print_field, json);
+}

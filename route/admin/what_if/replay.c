@@ -1,0 +1,416 @@
+/* See replay.h. */
+#include "route/admin/what_if/replay.h"
+
+#include "route/serve/call/cache.h"
+#include "route/serve/call/levels.h"
+#include "route/serve/call/recall.h"
+#include "route/serve/call/replayed.h"
+#include "route/serve/call/shadow.h"
+#include "route/serve/call/user.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { ENDINGS_MAX = 4096 }; /* beyond this, calls end early: each takes tens of kilobytes */
+
+/* A call of the replay. It lives until it has ended, and until its past has where that differs. */
+struct rerun {
+	struct request request;
+	struct call *call;
+	struct lines lines;
+	bool drifts;
+	struct ending {
+		struct rerun *rerun;
+		struct outcome outcome; /* whose names are not valid any more */
+		int sign;
+	} own, past;
+	struct shadow shadow;
+	struct shadow_kind shadow_kind;
+};
+
+/* ---- a call's life ---- */
+
+static void release(struct rerun *rerun)
+{
+	if (--rerun->request.holds)
+		return;
+	if (rerun->call)
+		spares_give(&rerun->call->shard->spare_calls, rerun->call);
+	arena_fini(&rerun->request.arena);
+	free(rerun);
+}
+
+static void end(void *item)
+{
+	const struct ending *ending = item;
+	struct rerun *rerun = ending->rerun;
+
+	if (ending == &rerun->own)
+		limits_settle(rerun->call);
+	if (rerun->drifts)
+		lines_drift_ended(&rerun->lines, &ending->outcome, ending->sign);
+	release(rerun);
+}
+
+static void end_later(struct replay *replay, struct ending *ending)
+{
+	struct request *request = &ending->rerun->request;
+
+	if (timeline_add(&replay->endings, request->received_ns + ending->outcome.latency_ns, ending))
+		request_hold(request);
+	else
+		replay->meters.err = -ENOMEM;
+}
+
+static void advance(struct replay *replay, uint64_t wall_ns)
+{
+	struct timeline *endings = &replay->endings;
+	struct shard *shard = &replay->world->shard;
+
+	while (endings->count > ENDINGS_MAX || (endings->count && endings->moments[0].at_ns <= wall_ns)) {
+		shard->now_ns = MAX(shard->now_ns, MIN(endings->moments[0].at_ns, wall_ns));
+		end(timeline_take(endings, UINT64_MAX));
+	}
+	shard->now_ns = MAX(shard->now_ns, wall_ns);
+}
+
+/* NULL: memory is out. */
+static struct rerun *begin(struct replay *replay, const struct receipt *receipt)
+{
+	struct world *world = replay->world;
+	struct rerun *rerun = calloc(1, sizeof(*rerun));
+
+	if (!rerun)
+		return NULL;
+	advance(replay, receipt->wall_ns);
+	rerun->request = (struct request){.worker = &world->calls.worker,
+		.snapshot = world->snapshot,
+		.settings = world->snapshot->settings,
+		.holds = 1,
+		.id = receipt->request_id,
+		.received_ns = receipt->wall_ns,
+		.received_wall_ns = receipt->wall_ns,
+		.workspace = tenant_index_item(world->snapshot->keys, TENANT_WORKSPACE, receipt->workspace)};
+	arena_init(&rerun->request.arena, &world->shard.arenas, REQUEST_ARENA_BYTES_MAX);
+	rerun->call = call_make(&rerun->request, receipt->api == API_ENDPOINT ? API_CHAT_COMPLETIONS : receipt->api);
+	if (rerun->call)
+		return rerun;
+	release(rerun);
+	return NULL;
+}
+
+/* ---- who calls ---- */
+
+/* Those that have a budget, as a header would name them. NULL data: memory is out. */
+static struct slice budgeted_tags(struct request *request, const struct receipt *receipt)
+{
+	struct text header =
+		arena_text(&request->arena, request->workspace->tag_budget_count * (size_t)OUTCOME_NAME_BYTES);
+
+	for (unsigned t = 0; t < request->workspace->tag_budget_count; t++) {
+		const char *tag = request->workspace->tag_budgets[t].tag;
+		struct slice value = slice_of_string(tag), name = slice_cut(&value, '=');
+		bool found = false;
+
+		for (unsigned i = 0; i < receipt->tag_count; i++)
+			found |= slice_equal(receipt->tags[i].name, name) && slice_equal(receipt->tags[i].value, value);
+		text_string(&header, found ? tag : "");
+		text_char(&header, ',');
+	}
+	return text_or(&header, SLICE_NONE);
+}
+
+/* Returns the status of a refusal, 0 or -ENOMEM. A key is good for as long as the configuration knows it. */
+static int find_caller(struct replay *replay, struct rerun *rerun, const struct receipt *receipt)
+{
+	struct request *request = &rerun->request;
+	const struct key_settings *key = key_find_by_id(request->snapshot->keys, receipt->key_id);
+	struct call *call = rerun->call;
+	const struct limit_subject *subject;
+	int err = 0;
+
+	if (!key)
+		return 401;
+	request_set_key(request, key);
+	if (receipt->endpoint.data) {
+		call->endpoint = endpoint_find(request->snapshot->endpoints, receipt->endpoint);
+		if (!call->endpoint || !endpoint_is_of(call->endpoint, key))
+			return 404;
+	}
+	if (receipt->user.size && call_names_users(call))
+		err = call_bind_user(call, slice_of(receipt->user.data, MIN(receipt->user.size, OUTCOME_NAME_BYTES)));
+	if (err)
+		return err == -EDQUOT ? 403 : err;
+	call->tags_header = request->workspace && request->workspace->tag_budget_count ? budgeted_tags(request, receipt)
+										       : SLICE("");
+	subject = price_subject(call);
+	if (!subject || !call->tags_header.data)
+		return -ENOMEM;
+	rerun->lines = lines_of(&replay->meters, call, subject, 0);
+	return call->endpoint && !endpoint_is_allowed(call->endpoint, key) ? 403 : 0;
+}
+
+/* Where an outcome was, in the replay's configuration. False: it has no such place. */
+static bool find_place(const struct call *call, const struct outcome *outcome, struct candidate *place)
+{
+	const struct snapshot *snapshot = call->request->snapshot;
+	const struct model_settings *model =
+		outcome->model.data ? catalog_find(snapshot->catalog, outcome->model) : NULL;
+
+	*place = (struct candidate){.model = model};
+	for (unsigned i = 0; model && i < model->deployment_count; i++) {
+		const struct provider_settings *provider =
+			&snapshot->settings->providers[model->deployments[i].provider];
+
+		if (!slice_equal(outcome->provider, slice_of_string(provider->name)))
+			continue;
+		place->deployment = &model->deployments[i];
+		place->provider = provider;
+		for (unsigned k = 0; k < provider->credential_count; k++)
+			if (slice_equal(outcome->credential, slice_of_string(provider->credentials[k].name)))
+				place->credential = &provider->credentials[k];
+	}
+	return place->provider != NULL;
+}
+
+static struct lines credential_lines(struct replay *replay, const struct call *call, const struct outcome *outcome)
+{
+	struct candidate place;
+
+	return lines_of(
+		&replay->meters, call, find_place(call, outcome, &place) ? credential_subject(call, &place) : NULL, 0);
+}
+
+/* ---- the steps ---- */
+
+/* An answer that the cache had is there again, if the cache is on for the call and the key may use its model. */
+static bool serve_from_cache(struct call *call)
+{
+	struct request *request = call->request;
+	const struct model_settings *model = catalog_find(request->snapshot->catalog, call->choice.model);
+	struct cache_policy policy = {.settings = request->settings->cache,
+		.overrides = {[CACHE_OF_WORKSPACE] = request->workspace ? &request->workspace->cache : NULL,
+			[CACHE_OF_ENDPOINT] = call->endpoint ? &call->endpoint->settings->cache : NULL,
+			[CACHE_OF_KEY] = &request->key->cache}};
+
+	cache_policy_resolve(&policy);
+	if (!policy.settings.enabled)
+		return false;
+	if (!call->choice.automatic && !(model && call_may_use(call, model) && !cache_policy_excludes(&policy, model)))
+		return false;
+	call->cache = arena_zalloc(&request->arena, sizeof(*call->cache));
+	if (call->cache)
+		call->cache->status = CACHE_HIT;
+	return call->cache != NULL;
+}
+
+/* Asks for so many of the prices, and leaves no trace. */
+static enum call_step probe(struct call *call, unsigned price_count)
+{
+	const struct limit_ask whole = call->limits.key.ask;
+	enum call_step next;
+
+	call->limits.key.ask = (struct limit_ask){.prices = whole.prices, .price_count = price_count};
+	next = step_limit_key(call);
+	limits_settle(call);
+	call->limits.key.ask = whole;
+	return next;
+}
+
+/* Where the past skipped candidates, each meets the budgets as they were at its turn. */
+static void skip_too_dear(struct replay *replay, struct call *call)
+{
+	struct limit_request *key = &call->limits.key;
+	struct plan *plan = &call->plan;
+
+	for (unsigned turn = 0; key->ask.price_count > 1 && facts_have(&call->facts, FACT_LEVEL); turn++) {
+		const struct lines lines = lines_of(&replay->meters, call, key->subject, level_turn(turn));
+		bool too_dear;
+
+		if (!lines_are_noted(&lines))
+			return;
+		lines_shift(&lines);
+		too_dear = probe(call, 1) == CALL_REFUSE && key->answer.over_budget;
+		lines_shift_back(&lines);
+		if (!too_dear)
+			return;
+		memmove(plan->candidates, plan->candidates + 1, --plan->candidate_count * sizeof(plan->candidates[0]));
+		key->ask.prices++;
+		key->ask.price_count--;
+	}
+}
+
+static enum call_step plan_and_reserve(struct replay *replay, struct call *call)
+{
+	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(call) == CALL_NEXT && serve_from_cache(call);
+	enum call_step next = hit ? CALL_NEXT : step_plan(call);
+
+	if (next == CALL_NEXT)
+		next = step_price(call);
+	if (next != CALL_NEXT)
+		return next;
+	replay_guess_output(call, call->limits.key.subject, 0);
+	if (facts_have(&call->facts, FACT_RATES_FIRST) && probe(call, 0) == CALL_REFUSE)
+		return CALL_REFUSE;
+	skip_too_dear(replay, call);
+	return step_limit_key(call);
+}
+
+static void run_steps(
+	struct replay *replay, struct call *call, const struct receipt *receipt, struct replay_result *result)
+{
+	const struct charge *total = &call->bill.total;
+	struct outcome *outcome = &result->what_if;
+	enum call_step next = plan_and_reserve(replay, call);
+
+	if (next == CALL_NEXT && (call->cache || (receipt_is_cached(receipt) && serve_from_cache(call)))) {
+		*outcome = result->past;
+		outcome->status = outcome->admitted ? outcome->status : 200;
+		outcome->admitted = true;
+		return;
+	}
+	if (next == CALL_NEXT)
+		next = replay_attempts(replay, call, receipt, result);
+	if (next != CALL_NEXT) {
+		*outcome = (struct outcome){.status = call->outcome == OUTCOME_ESTIMATED ? 200 : call->error.status,
+			.latency_ns = result->past.admitted ? 0 : receipt->latency_ns};
+		return;
+	}
+	call->outcome = outcome->status == 200 ? OUTCOME_SERVED : OUTCOME_FAILED;
+	outcome->cost_nusd = total->cost.total_nusd;
+	outcome->tokens = total->usage.prompt_tokens + total->usage.completion_tokens;
+	outcome->free_tokens = total->free_tokens;
+}
+
+static int run(struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
+{
+	struct call *call = rerun->call;
+	struct fact_request request = {0};
+
+	FACTS_FIRST(&call->facts, FACT_REQUEST, &request);
+	if (request.flags & REQUEST_SHADOW) {
+		rerun->shadow.kind = &rerun->shadow_kind; /* without a name: its tag is among the receipt's */
+		call->shadow = &rerun->shadow;
+		call->payload.api = (enum api)(request.shadow_api % API_COUNT);
+		call->request->dialect = dialect_of_api(call->payload.api);
+	}
+	call->payload.stream = receipt->stream;
+	call->model_name = call->endpoint && call->endpoint->settings->model
+				   ? slice_of_string(call->endpoint->settings->model)
+				   : receipt->requested_model;
+	if (!recall_request(call, &request))
+		return -ENOMEM;
+	lines_shift(&rerun->lines);
+	run_steps(replay, call, receipt, result);
+	lines_shift_back(&rerun->lines);
+	result->assumed = call->facts.assumed;
+	return 0;
+}
+
+/* ---- receipts that keep their decision ---- */
+
+/* Of images and sound, such a receipt does not tell how much was bought. */
+static void price_anew(struct call *call, const struct receipt *receipt, struct outcome *outcome)
+{
+	const struct fact_charge charge = replay_charge_of(receipt);
+	struct candidate place;
+
+	if (!outcome->tokens || payload_is_media(&call->payload) || !find_place(call, outcome, &place))
+		return;
+	call->limits.key.ask.price_count = 0;
+	replay_charge(call, &place, &charge);
+	call->attempts.latest = NULL;
+	outcome->cost_nusd =
+		allowance_rest_nusd(call->bill.total.cost.total_nusd, outcome->tokens, outcome->free_tokens);
+}
+
+static void book(struct replay *replay, const struct rerun *rerun, const struct outcome *outcome)
+{
+	const struct lines credential = credential_lines(replay, rerun->call, outcome);
+
+	lines_book(&rerun->lines, outcome);
+	lines_book(&credential, outcome);
+}
+
+/* ---- a receipt ---- */
+
+static void drift(struct replay *replay, const struct ending *ending)
+{
+	const struct lines credential = credential_lines(replay, ending->rerun->call, &ending->outcome);
+
+	lines_drift(&ending->rerun->lines, &ending->outcome, ending->sign);
+	lines_drift(&credential, &ending->outcome, ending->sign);
+}
+
+static void schedule_endings(struct replay *replay, struct rerun *rerun, const struct replay_result *result)
+{
+	const struct call_limits *limits = &rerun->call->limits;
+
+	rerun->own = (struct ending){rerun, result->what_if, 1};
+	rerun->past = (struct ending){rerun, result->past, -1};
+	rerun->drifts = outcome_differs(&result->past, &result->what_if);
+	if (rerun->drifts) {
+		drift(replay, &rerun->own);
+		drift(replay, &rerun->past);
+		end_later(replay, &rerun->past);
+	}
+	if (rerun->drifts || limits->key.admitted || limits->credential.admitted)
+		end_later(replay, &rerun->own);
+}
+
+static int decide(
+	struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
+{
+	struct call *call = rerun->call;
+	int refusal = find_caller(replay, rerun, receipt);
+
+	if (refusal < 0)
+		return refusal;
+	result->replayed = facts_load(&call->facts, receipt->facts);
+	if (!result->replayed)
+		price_anew(call, receipt, &result->what_if);
+	if (!facts_have(&call->facts, FACT_REQUEST) || receipt->requested_model.size >= OUTCOME_NAME_BYTES)
+		book(replay, rerun, &result->what_if);
+	else if (refusal)
+		result->what_if = (struct outcome){.status = refusal};
+	else if (run(replay, rerun, receipt, result) < 0)
+		return -ENOMEM;
+	schedule_endings(replay, rerun, result);
+	return replay->meters.err;
+}
+
+int replay_receipt(struct replay *replay, const struct receipt *receipt, struct replay_result *result)
+{
+	struct rerun *rerun = begin(replay, receipt);
+	int err;
+
+	if (!rerun)
+		return -ENOMEM;
+	*result = (struct replay_result){.past = outcome_of(receipt), .what_if = outcome_of(receipt)};
+	err = decide(replay, rerun, receipt, result);
+	release(rerun);
+	return err;
+}
+
+int replay_book(struct replay *replay, const struct receipt *receipt)
+{
+	const struct outcome past = outcome_of(receipt);
+	struct rerun *rerun = begin(replay, receipt);
+	int refusal;
+
+	if (!rerun)
+		return -ENOMEM;
+	refusal = find_caller(replay, rerun, receipt);
+	book(replay, rerun, &past);
+	release(rerun);
+	return refusal < 0 ? refusal : replay->meters.err;
+}
+
+void replay_fini(struct replay *replay)
+{
+	timeline_fini(&replay->endings, end);
+	trie_fini(&replay->meters.drifts);
+	trie_fini(&replay->speeds.rows);
+	world_close(replay->world);
+}

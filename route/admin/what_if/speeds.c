@@ -1,0 +1,78 @@
+/* See speeds.h. */
+#include "route/admin/what_if/speeds.h"
+
+#include "route/routing/deployments/parts.h"
+#include "route/admin/what_if/outcome.h"
+#include "route/admin/what_if/rows.h"
+
+#include <math.h>
+
+static bool add(struct speeds_sums *sums, const struct receipt *receipt)
+{
+	enum balance_kind kind = receipt->stream ? BALANCE_STREAM : BALANCE_UNARY;
+	double tokens = (double)receipt->completion_tokens, took_ns = (double)receipt->latency_ns;
+
+	if (!sums)
+		return false;
+	sums->count++;
+	sums->tokens += tokens;
+	sums->tokens_squared += tokens * tokens;
+	sums->took_ns += took_ns;
+	sums->tokens_by_took_ns += tokens * took_ns;
+	sums->counts[kind]++;
+	sums->first_ns[kind] += receipt->stream ? (double)receipt->ttft_ns : took_ns;
+	return true;
+}
+
+bool speeds_add(struct speeds *speeds, const struct receipt *receipt)
+{
+	char memory[ROW_NAME_BYTES];
+
+	if (!receipt_was_bought(receipt) || receipt->attempt_count)
+		return true;
+	return add(&speeds->all, receipt) &&
+	       add(row_of(&speeds->rows, receipt->provider, sizeof(speeds->all)), receipt) &&
+	       add(row_of(&speeds->rows, row_name(memory, receipt->provider, receipt->model), sizeof(speeds->all)),
+		       receipt);
+}
+
+const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct fleet_option *option)
+{
+	char memory[ROW_NAME_BYTES];
+	struct slice provider = slice_of_string(option->provider->name);
+	const struct speeds_sums *sums =
+		trie_get(&speeds->rows, row_name(memory, provider, slice_of_string(option->model->id)));
+
+	return sums ? sums : trie_get(&speeds->rows, provider);
+}
+
+uint64_t speeds_answer_tokens(const struct speeds_sums *sums)
+{
+	return (uint64_t)llround(sums->tokens / fmax(sums->count, 1));
+}
+
+/* Neither a token nor the wait for the first one takes less than no time. */
+uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens)
+{
+	double tokens = sums->tokens / sums->count, took_ns = sums->took_ns / sums->count;
+	double variance = sums->tokens_squared / sums->count - tokens * tokens;
+	double covariance = sums->tokens_by_took_ns / sums->count - tokens * took_ns;
+	double token_ns = variance < 1 ? 0 : fmin(fmax(covariance / variance, 0), took_ns / tokens);
+
+	return (uint64_t)llround(fmax(took_ns + token_ns * ((double)answer_tokens - tokens), 0));
+}
+
+void speeds_teach(const struct speeds *speeds, const struct fleet_view *view)
+{
+	struct fleet_walk walk = {.view = view};
+	const struct fleet_option *option;
+
+	while ((option = fleet_walk_next(&walk))) {
+		const struct speeds_sums *sums = speeds_of(speeds, option);
+
+		for (unsigned kind = 0; sums && kind < BALANCE_KINDS; kind++)
+			option->of->states[0].ewma[kind][0] = (struct peak_ewma){
+				.value_ns = (uint64_t)llround(sums->first_ns[kind] / fmax(sums->counts[kind], 1)),
+				.sampled_ns = UINT64_MAX}; /* it never ages */
+	}
+}

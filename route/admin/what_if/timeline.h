@@ -1,0 +1,20 @@
+/* Items in the order of their times, and those of one time in the order in which they were added: a binary heap. */
+#ifndef ROUTE_ADMIN_WHAT_IF_TIMELINE_H
+#define ROUTE_ADMIN_WHAT_IF_TIMELINE_H
+
+#include "core/slice.h"
+
+struct timeline { /* zeroed: empty */
+	struct moment {
+		uint64_t at_ns, number;
+		void *item;
+	} * moments;
+	size_t count, capacity;
+	uint64_t added;
+};
+
+bool timeline_add(struct timeline *timeline, uint64_t at_ns, void *item); /* false: memory is out */
+void *timeline_take(struct timeline *timeline, uint64_t until_ns);        /* NULL: none is that early */
+void timeline_fini(struct timeline *timeline, void (*release)(void *item));
+
+#endif

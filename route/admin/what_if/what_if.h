@@ -1,0 +1,32 @@
+/*
+ * What stored calls would have come to under another configuration: docs/what-if.md. Start reading at replay.c.
+ * These functions block, and belong on a thread of their own.
+ */
+#ifndef ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
+#define ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
+
+#include "route/control/tenancy/tables.h"
+#include "route/admin/what_if/members.h"
+
+/* posted.c: as settings_parse(), of a text that gets at no variable and at no file that `running` has not read. */
+struct settings *what_if_parse(
+	struct slice yaml, const struct settings *running, settings_complain *complain, void *context);
+
+/* ignored.c: prints the items of `ignored`, at most one for each field of the schema. Both settings are of files. */
+enum { WHAT_IF_IGNORED_BYTES = 64 << 10 };
+void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json);
+
+struct what_if {
+	const struct store *store;
+	struct settings *settings; /* of a file */
+	const struct tenant_tables *stored;
+	struct coverage coverage;
+	struct slice ignored;
+	unsigned differences_max;
+	const atomic_bool *cancelled;
+};
+
+/* 0, -ECANCELED, or as store/scan/scan.h. The caller frees json->data. */
+int what_if_run(const struct what_if *question, struct text *json);
+
+#endif

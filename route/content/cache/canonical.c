@@ -1,0 +1,198 @@
+/* Tokens, values and objects of the canonical form: see canonical.h. */
+#include "route/content/cache/canonical.h"
+
+#include "core/text.h"
+
+#include <math.h>
+
+enum { SORTED_MAX = 32 }; /* further unknown members count in the order in which they stand */
+
+void canonical_begin(struct canonical *form, const struct json_parser *json, enum api api)
+{
+	form->json = json;
+	form->api = api;
+	form->verbatim = form->wants_json = false;
+	form->question = SLICE_NONE;
+	form->size = 0;
+	form->uncached = wc_InitSha256(&form->hash) != 0;
+}
+
+static void hash(struct canonical *form, const void *bytes, size_t size)
+{
+	if (!form->uncached)
+		form->uncached = wc_Sha256Update(&form->hash, bytes, (word32)size) != 0;
+}
+
+static void flush(struct canonical *form)
+{
+	hash(form, form->pending, form->size);
+	form->size = 0;
+}
+
+bool canonical_end(struct canonical *form, struct cache_key *key)
+{
+	flush(form);
+	if (!form->uncached)
+		form->uncached = wc_Sha256Final(&form->hash, key->bytes) != 0;
+	wc_Sha256Free(&form->hash);
+	return !form->uncached;
+}
+
+void canonical_bytes(struct canonical *form, struct slice bytes)
+{
+	if (bytes.size > sizeof(form->pending) - form->size) {
+		flush(form);
+		hash(form, bytes.data, bytes.size);
+	} else if (bytes.size) {
+		memcpy(form->pending + form->size, bytes.data, bytes.size);
+		form->size += bytes.size;
+	}
+}
+
+static void add_byte(struct canonical *form, uint8_t value)
+{
+	if (form->size == sizeof(form->pending))
+		flush(form);
+	form->pending[form->size++] = value;
+}
+
+void canonical_open(struct canonical *form, enum canonical_tag tag)
+{
+	add_byte(form, (uint8_t)tag);
+}
+
+void canonical_close(struct canonical *form)
+{
+	add_byte(form, 0xff);
+}
+
+void canonical_token(struct canonical *form, enum canonical_tag tag, struct slice text)
+{
+	canonical_open(form, tag);
+	canonical_bytes(form, text);
+	canonical_close(form);
+}
+
+/* Beyond 2^53 a double does not tell neighbouring seeds apart, so those count as they are written. */
+static void write_number(struct canonical *form, json_ref value)
+{
+	char memory[2 * sizeof(double)];
+	struct text bits = text_over(memory, sizeof(memory));
+	double number;
+
+	if (!json_number(form->json, value, &number) || fabs(number) >= 0x1p53) {
+		canonical_token(form, TAG_LITERAL, json_raw(form->json, value));
+		return;
+	}
+	text_hex(&bits, &number, sizeof(number));
+	canonical_token(form, TAG_NUMBER, text_slice(&bits));
+}
+
+/* JSON_DEPTH_MAX bounds the recursion. */
+static void write_container(struct canonical *form, json_ref container, enum canonical_tag tag)
+{
+	canonical_token(form, tag, SLICE_NONE);
+	for (json_ref v = json_first(form->json, container); v != JSON_NONE; v = json_next(form->json, v)) {
+		if (tag == TAG_OBJECT)
+			canonical_token(form, TAG_NAME, json_key(form->json, v));
+		canonical_value(form, v);
+	}
+	canonical_token(form, TAG_END, SLICE_NONE);
+}
+
+void canonical_value(struct canonical *form, json_ref value)
+{
+	enum json_type type = value == JSON_NONE ? JSON_NULL : json_type(form->json, value);
+
+	if (type == JSON_STRING)
+		canonical_token(form, TAG_STRING, json_string(form->json, value));
+	else if (type == JSON_INTEGER || type == JSON_NUMBER)
+		write_number(form, value);
+	else if (type == JSON_ARRAY || type == JSON_OBJECT)
+		write_container(form, value, type == JSON_ARRAY ? TAG_ARRAY : TAG_OBJECT);
+	else
+		canonical_token(form, TAG_LITERAL, type == JSON_NULL ? SLICE_NONE : json_raw(form->json, value));
+}
+
+void canonical_field(struct canonical *form, struct slice name, json_ref value)
+{
+	if (value == JSON_NONE)
+		return;
+	canonical_token(form, TAG_NAME, name);
+	canonical_value(form, value);
+}
+
+void canonical_dialect(struct canonical *form)
+{
+	const char api = (char)form->api;
+
+	canonical_token(form, TAG_DIALECT, slice_of(&api, 1));
+}
+
+void canonical_foreign(struct canonical *form, json_ref value)
+{
+	canonical_dialect(form);
+	canonical_value(form, value);
+}
+
+static bool take_member(
+	const struct canonical *form, json_ref value, const struct canonical_member *members, size_t count)
+{
+	struct slice name = json_key(form->json, value);
+
+	for (const struct canonical_member *member = members; count > 0; member++, count--) {
+		if (!slice_equal(member->name, name) || (member->apis && !(member->apis >> form->api & 1)))
+			continue;
+		if (member->value)
+			*member->value = value;
+		return true;
+	}
+	return false;
+}
+
+static bool precedes(struct slice a, struct slice b)
+{
+	return a.size != b.size ? a.size < b.size : memcmp(a.data, b.data, a.size) < 0;
+}
+
+static void insert_sorted(const struct json_parser *json, json_ref *sorted, unsigned count, json_ref value)
+{
+	for (; count && precedes(json_key(json, value), json_key(json, sorted[count - 1])); count--)
+		sorted[count] = sorted[count - 1];
+	sorted[count] = value;
+}
+
+/* The first known name tells the kind of object, so that a member of a part is not taken for one of its message. */
+static void write_unknown(struct canonical *form, json_ref value, struct slice kind)
+{
+	canonical_dialect(form);
+	canonical_token(form, TAG_NAME, kind);
+	canonical_field(form, json_key(form->json, value), value);
+}
+
+void canonical_split(struct canonical *form, json_ref object, const struct canonical_member *members, size_t count)
+{
+	struct slice kind = count ? members[0].name : SLICE_NONE;
+	json_ref unknown[SORTED_MAX];
+	unsigned unknown_count = 0;
+
+	for (size_t i = 0; i < count; i++)
+		if (members[i].value)
+			*members[i].value = JSON_NONE;
+	if (object == JSON_NONE)
+		return;
+	if (!canonical_is(form, object, JSON_OBJECT)) {
+		form->uncached = true; /* it is malformed */
+		return;
+	}
+	for (json_ref v = json_first(form->json, object); v != JSON_NONE; v = json_next(form->json, v)) {
+		if (canonical_is(form, v, JSON_NULL) || take_member(form, v, members, count))
+			continue;
+		if (unknown_count < SORTED_MAX)
+			insert_sorted(form->json, unknown, unknown_count++, v);
+		else
+			write_unknown(form, v, kind);
+	}
+	for (unsigned i = 0; i < unknown_count; i++)
+		write_unknown(form, unknown[i], kind);
+}

@@ -1,0 +1,79 @@
+/* An entry's bytes: version, API, flags and finish, then numbers as varints, texts with their sizes, and the answer. */
+#include "route/content/cache/entry.h"
+
+#include "store/pack.h"
+
+enum { ENTRY_VERSION = 2, FIXED_BYTES_MAX = 208 }; /* version 1 lacks the last number */
+
+#define AT(member) offsetof(struct cache_entry, member)
+
+static const size_t numbers[] = {AT(stored_ns), AT(expires_ns), AT(cost_nusd), AT(usage.prompt_tokens),
+	AT(usage.completion_tokens), AT(usage.cached_tokens), AT(usage.cache_write_tokens), AT(usage.reasoning_tokens),
+	AT(survey.bytes), AT(survey.marks), AT(server)};
+static const size_t texts[] = {
+	AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question), AT(indexing)};
+
+enum { NUMBERS = sizeof(numbers) / sizeof(numbers[0]), TEXTS = sizeof(texts) / sizeof(texts[0]) };
+
+static struct slice text_at(const struct cache_entry *entry, size_t offset)
+{
+	return *(const struct slice *)(const void *)((const char *)entry + offset);
+}
+
+struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena)
+{
+	size_t capacity = FIXED_BYTES_MAX + entry->answer.size;
+	struct packer p;
+	char *bytes;
+
+	for (size_t i = 0; i < TEXTS; i++)
+		capacity += text_at(entry, texts[i]).size;
+	bytes = arena_alloc(arena, capacity);
+	if (!bytes)
+		return SLICE_NONE;
+	p = (struct packer){bytes, bytes + capacity, false};
+	pack_u8(&p, ENTRY_VERSION);
+	pack_u8(&p, (uint8_t)entry->api);
+	pack_u8(&p, entry->streamed);
+	pack_u8(&p, (uint8_t)entry->finish);
+	for (size_t i = 0; i < NUMBERS; i++) {
+		uint64_t number;
+
+		memcpy(&number, (const char *)entry + numbers[i], sizeof(number));
+		pack_varint(&p, number);
+	}
+	for (size_t i = 0; i < TEXTS; i++) {
+		struct slice text = text_at(entry, texts[i]);
+
+		pack_varint(&p, text.size);
+		pack_bytes(&p, text.data, text.size);
+	}
+	pack_bytes(&p, entry->answer.data, entry->answer.size);
+	return slice_of(bytes, (size_t)(p.at - bytes));
+}
+
+bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
+{
+	struct unpacker u;
+
+	if (!bytes.size || (bytes.data[0] != 1 && bytes.data[0] != ENTRY_VERSION))
+		return false;
+	u = (struct unpacker){bytes.data + 1, bytes.data + bytes.size, false};
+	entry->usage = (struct usage){.present = true};
+	entry->api = unpack_u8(&u);
+	entry->streamed = unpack_u8(&u);
+	entry->finish = unpack_u8(&u);
+	for (size_t i = 0; i < NUMBERS; i++) {
+		uint64_t number = bytes.data[0] == 1 && i == NUMBERS - 1 ? 0 : unpack_varint(&u);
+
+		memcpy((char *)entry + numbers[i], &number, sizeof(number));
+	}
+	for (size_t i = 0; i < TEXTS; i++) {
+		size_t size = unpack_varint(&u);
+		struct slice text = {unpack_bytes(&u, size), size};
+
+		memcpy((char *)entry + texts[i], &text, sizeof(text));
+	}
+	entry->answer = slice_of(u.at, (size_t)(u.end - u.at));
+	return !u.bad && entry->api < API_COUNT && entry->finish <= CHAT_FINISH_FILTER;
+}

@@ -1,0 +1,169 @@
+/* The messages of single-flight: see flight.h. Each section runs on another shard. */
+#include "route/content/cache/flight.h"
+
+#include <assert.h>
+
+static void on_reply(struct letter *message);
+static void on_left(struct letter *message);
+
+static void post(struct letter *message, struct shard *from, struct shard *to, void (*open)(struct letter *message))
+{
+	message->open = open;
+	shard_post(to, message, from);
+}
+
+static struct shard *shard_of(const struct flight *flight)
+{
+	return flight->scope->shard;
+}
+
+/* ---- the leader's shard ---- */
+
+static void reply(struct flight *follower)
+{
+	list_remove(&follower->link);
+	follower->news = follower->leader->news;
+	post(&follower->message, shard_of(follower->leader), shard_of(follower), on_reply);
+}
+
+static bool has_news(const struct flight *follower)
+{
+	const struct flight_news *news = &follower->leader->news;
+
+	return news->state != FLIGHT_RUNNING || news->entry.answer.size > follower->seen_bytes;
+}
+
+void flight_publish(struct flight *leader)
+{
+	for (struct list *link = leader->polls.next, *next; link != &leader->polls; link = next) {
+		struct flight *follower = container_of(link, struct flight, link);
+
+		next = link->next;
+		if (has_news(follower))
+			reply(follower);
+	}
+}
+
+static void on_follow(struct letter *message)
+{
+	struct flight *follower = container_of(message, struct flight, message), *leader = follower->leader;
+
+	leader->scope->hold(leader->scope->user);
+	reply(follower);
+	if (leader->follower_count++ == 0 && !leader->left)
+		leader->followers_changed(leader->scope->user);
+}
+
+static void on_poll(struct letter *message)
+{
+	struct flight *follower = container_of(message, struct flight, message);
+
+	if (has_news(follower))
+		reply(follower);
+	else
+		list_append(&follower->leader->polls, &follower->link);
+}
+
+static void on_unfollow(struct letter *message)
+{
+	struct flight *follower = container_of(message, struct flight, leaving), *leader = follower->leader;
+
+	list_remove(&follower->link);
+	post(message, shard_of(leader), shard_of(follower), on_left);
+	if (--leader->follower_count == 0 && !leader->left)
+		leader->followers_changed(leader->scope->user);
+	leader->scope->release(leader->scope->user);
+}
+
+/* ---- the owner's shard ---- */
+
+void flight_table_init(struct flight_table *table)
+{
+	for (unsigned i = 0; i < FLIGHT_BUCKETS; i++)
+		list_init(&table->buckets[i]);
+}
+
+static void on_join(struct letter *message)
+{
+	struct flight *flight = container_of(message, struct flight, message);
+	struct list *bucket = &flight->table->buckets[cache_key_word(&flight->key, KEY_WORD_FLIGHT) % FLIGHT_BUCKETS];
+
+	for (struct list *link = bucket->next; link != bucket; link = link->next) {
+		struct flight *leader = container_of(link, struct flight, link);
+
+		if (cache_key_equal(&leader->key, &flight->key)) {
+			flight->leader = leader;
+			post(message, flight->owner, shard_of(leader), on_follow);
+			return;
+		}
+	}
+	list_append(bucket, &flight->link);
+	post(message, flight->owner, shard_of(flight), on_reply);
+}
+
+static void on_forget(struct letter *message)
+{
+	struct flight *leader = container_of(message, struct flight, leaving);
+
+	list_remove(&leader->link);
+	post(message, leader->owner, shard_of(leader), on_left);
+}
+
+/* ---- the call's own shard ---- */
+
+void flight_join(struct flight *flight)
+{
+	list_init(&flight->polls);
+	list_init(&flight->link);
+	flight->scope->hold(flight->scope->user);
+	post(&flight->message, shard_of(flight), flight->owner, on_join);
+}
+
+void flight_poll(struct flight *follower, size_t seen_bytes)
+{
+	assert(follower->joined && !follower->leads && !follower->polling && !follower->left);
+	follower->polling = true;
+	follower->seen_bytes = seen_bytes;
+	post(&follower->message, shard_of(follower), shard_of(follower->leader), on_poll);
+}
+
+/* The owner hears first, so that followers who try again do not find this leader. */
+static void send_leaving(struct flight *flight)
+{
+	if (!flight->leads) {
+		post(&flight->leaving, shard_of(flight), shard_of(flight->leader), on_unfollow);
+		return;
+	}
+	post(&flight->leaving, shard_of(flight), flight->owner, on_forget);
+	if (flight->news.state == FLIGHT_RUNNING)
+		flight->news.state = FLIGHT_FAILED;
+	flight_publish(flight);
+}
+
+void flight_leave(struct flight *flight)
+{
+	if (flight->joined && !flight->left)
+		send_leaving(flight);
+	flight->left = true;
+}
+
+static void on_reply(struct letter *message)
+{
+	struct flight *flight = container_of(message, struct flight, message);
+	bool first = !flight->joined;
+
+	flight->joined = true;
+	flight->leads = !flight->leader;
+	flight->polling = false;
+	if (!flight->left)
+		flight->changed(flight->scope->user);
+	else if (first)
+		send_leaving(flight);
+}
+
+static void on_left(struct letter *message)
+{
+	const struct kept_scope *scope = container_of(message, struct flight, leaving)->scope;
+
+	scope->release(scope->user);
+}

@@ -1,0 +1,70 @@
+/*
+ * Single-flight over all shards. Equal calls ask the shard that owns their key; the first one leads, and the others
+ * follow it. A follower polls the leader's shard, and reads the answer so far where it lies, in the leader's arena.
+ *
+ *   flight_join() -> changed() -> leader: flight_publish() ...  follower: flight_poll() -> changed() ... ->
+ * flight_leave()
+ *
+ * A leader's scope is held until the owner has forgotten it and its last follower has left. That is enough because
+ * messages between two shards keep their order: a join that the owner passed on arrives before the owner's last reply.
+ */
+#ifndef ROUTE_CONTENT_CACHE_FLIGHT_H
+#define ROUTE_CONTENT_CACHE_FLIGHT_H
+
+#include "route/content/cache/entry.h"
+#include "route/content/cache/key.h"
+#include "route/content/kept/kept.h"
+
+enum { FLIGHT_BUCKETS = 1024 };
+
+/* The leaders whose keys one shard owns. */
+struct flight_table {
+	struct list buckets[FLIGHT_BUCKETS];
+};
+
+enum flight_state {
+	FLIGHT_RUNNING,
+	FLIGHT_DONE,
+	FLIGHT_FAILED,   /* another call may do better */
+	FLIGHT_UNSHARED, /* its answer is too large, as that of an equal call will be */
+};
+
+/* Bytes that were published never change. A running flight's entry lacks finish, usage and cost. */
+struct flight_news {
+	enum flight_state state;
+	struct cache_entry entry;
+};
+
+/* One call's part in a flight; used once. */
+struct flight {
+	/* The caller's, with zeros in the rest. */
+	const struct kept_scope *scope;
+	struct cache_key key;
+	struct shard *owner;
+	struct flight_table *table;            /* the owner's */
+	void (*changed)(void *user);           /* a reply has come; never after flight_leave() */
+	void (*followers_changed)(void *user); /* of a leader: the first has come, or the last has left */
+	/* Of its own shard. */
+	bool joined, leads, polling, left;
+	unsigned follower_count;
+	struct list polls;
+	/* A follower lends these to the leader's shard with its message. */
+	struct flight_news news;
+	size_t seen_bytes;
+	struct flight *leader;
+	struct list link; /* in the owner's table, or in the leader's polls */
+	struct letter message, leaving;
+};
+
+void flight_table_init(struct flight_table *table);
+
+void flight_join(struct flight *flight);
+void flight_publish(struct flight *leader); /* after a change of its news */
+
+/* The reply comes when the flight has ended, or has more than `seen_bytes`. */
+void flight_poll(struct flight *follower, size_t seen_bytes);
+
+/* At any time, also again. A leader that is still running fails. */
+void flight_leave(struct flight *flight);
+
+#endif

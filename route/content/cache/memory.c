@@ -1,0 +1,61 @@
+/* The ring of copies: see memory.h. */
+#include "route/content/cache/memory.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct record {
+	struct cache_key key;
+	uint32_t version, size;
+};
+
+int cache_memory_init(struct cache_memory *memory)
+{
+	*memory = (struct cache_memory){
+		.ring = malloc(CACHE_MEMORY_BYTES), .slots = calloc(CACHE_MEMORY_SLOTS, sizeof(*memory->slots))};
+	return memory->ring && memory->slots ? 0 : -ENOMEM;
+}
+
+void cache_memory_fini(struct cache_memory *memory)
+{
+	free(memory->ring);
+	free(memory->slots);
+}
+
+static uint64_t *slot_of(const struct cache_memory *memory, const struct cache_key *key)
+{
+	return &memory->slots[cache_key_word(key, KEY_WORD_MEMORY) % CACHE_MEMORY_SLOTS];
+}
+
+void cache_memory_put(struct cache_memory *memory, const struct cache_key *key, uint32_t version, struct slice value)
+{
+	const struct record record = {*key, version, (uint32_t)value.size};
+	size_t room = CACHE_MEMORY_BYTES - memory->head % CACHE_MEMORY_BYTES;
+	char *at;
+
+	if (value.size > CACHE_MEMORY_ENTRY_BYTES_MAX)
+		return;
+	if (room < sizeof(record) + value.size)
+		memory->head += room;
+	at = memory->ring + memory->head % CACHE_MEMORY_BYTES;
+	memcpy(at, &record, sizeof(record));
+	memcpy(at + sizeof(record), value.data, value.size);
+	*slot_of(memory, key) = 1 + memory->head;
+	memory->head += sizeof(record) + value.size;
+}
+
+struct slice cache_memory_get(
+	const struct cache_memory *memory, const struct cache_key *key, uint32_t version, uint64_t window_bytes)
+{
+	uint64_t slot = *slot_of(memory, key), since_bytes = memory->head + 1 - slot;
+	struct record record;
+	const char *at;
+
+	if (!slot || since_bytes > CACHE_MEMORY_BYTES || since_bytes > window_bytes)
+		return SLICE_NONE;
+	at = memory->ring + (slot - 1) % CACHE_MEMORY_BYTES;
+	memcpy(&record, at, sizeof(record));
+	if (!cache_key_equal(&record.key, key) || record.version != version)
+		return SLICE_NONE;
+	return slice_of(at + sizeof(record), record.size);
+}

@@ -1,0 +1,27 @@
+/*
+ * One shard's copies of entries, in front of the vault. They are written one behind the other into a ring, so the
+ * oldest are overwritten and nothing is allocated after the start. One that was lost here is read from the vault again.
+ */
+#ifndef ROUTE_CONTENT_CACHE_MEMORY_H
+#define ROUTE_CONTENT_CACHE_MEMORY_H
+
+#include "route/content/cache/key.h"
+
+enum { CACHE_MEMORY_BYTES = 16 << 20, CACHE_MEMORY_ENTRY_BYTES_MAX = 512 * 1024, CACHE_MEMORY_SLOTS = 32768 };
+
+struct cache_memory {
+	char *ring;
+	uint64_t *slots; /* 1 + the position of a record; 0: none */
+	uint64_t head;   /* the next record's position, which never wraps */
+};
+
+int cache_memory_init(struct cache_memory *memory); /* -ENOMEM, and it has to be finished all the same */
+void cache_memory_fini(struct cache_memory *memory);
+
+void cache_memory_put(struct cache_memory *memory, const struct cache_key *key, uint32_t version, struct slice value);
+
+/* Among the last `window_bytes` that were written. Valid until the next put; NULL data: none of this version. */
+struct slice cache_memory_get(
+	const struct cache_memory *memory, const struct cache_key *key, uint32_t version, uint64_t window_bytes);
+
+#endif

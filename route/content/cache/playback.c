@@ -1,0 +1,435 @@
+/* An entry's answer for another client: see playback.h. */
+#include "route/content/cache/playback.h"
+
+#include "core/arena_text.h"
+#include "core/buffer.h"
+#include "core/list.h"
+#include "proto/json/arena.h"
+#include "proto/llm/openai/chat.h"
+#include "route/providers/dialects/dialect.h"
+
+enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
+
+static bool is_edited(const struct cache_entry *entry, enum api api, bool stream)
+{
+	return entry->api == api && entry->streamed == stream && api != API_RESPONSES;
+}
+
+/* What an answer may hold that the neutral form loses. */
+enum mark {
+	MARK_UNREAD = 1,
+	MARK_REASONING = 2,
+	MARK_STOP_SEQUENCE = 4,
+	MARK_CITED = 8,             /* the citations of Messages, which are not read */
+	MARK_IMAGE = 16,            /* Messages has none */
+	MARK_GEMINI_SIGNATURE = 32, /* a client of chat completions looks for it in the call */
+};
+
+/* A text cannot be taken for a name, since its quotes are escaped. */
+static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
+{
+	static const struct {
+		struct slice text;
+		enum mark mark;
+	} signs[] = {
+		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD},
+		{SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
+		{SLICE_INIT("\"url_citation\""), MARK_UNREAD},
+		{SLICE_INIT("\"search_results\""), MARK_UNREAD},
+		{SLICE_INIT("\"reasoning_content\""), MARK_REASONING},
+		{SLICE_INIT("\"stop_reason\":\"stop_sequence\""), MARK_STOP_SEQUENCE},
+		{SLICE_INIT("\"cited_text\""), MARK_CITED},
+		{SLICE_INIT("\"image_url\""), MARK_IMAGE},
+		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
+		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE},
+	};
+	uint64_t marks = survey->marks;
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+		struct slice sign = signs[i].text;
+		struct slice rest = slice_after(answer, survey->bytes > sign.size ? survey->bytes - sign.size : 0);
+
+		if (memmem(rest.data, rest.size, sign.data, sign.size))
+			marks |= signs[i].mark;
+	}
+	return marks;
+}
+
+void playback_survey(struct cache_survey *survey, struct slice events)
+{
+	if (events.size >= survey->bytes + PLAYBACK_SURVEY_BYTES)
+		*survey = (struct cache_survey){events.size, find_marks(survey, events)};
+}
+
+bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream)
+{
+	uint64_t lost = 0;
+
+	if (is_edited(entry, api, stream))
+		return true;
+	if (entry->api == API_MESSAGES && api == API_MESSAGES)
+		lost = MARK_STOP_SEQUENCE;
+	else if (entry->api == API_CHAT_COMPLETIONS)
+		lost = complete ? MARK_UNREAD : MARK_UNREAD | MARK_REASONING; /* its signature may follow */
+	if (entry->api == API_MESSAGES)
+		lost |= MARK_CITED;
+	if (api == API_MESSAGES)
+		lost |= MARK_IMAGE;
+	if (api == API_CHAT_COMPLETIONS)
+		lost |= MARK_GEMINI_SIGNATURE;
+	return !lost || !(find_marks(&entry->survey, entry->answer) & lost);
+}
+
+static void make_room(struct playback *playback, size_t bytes)
+{
+	if (!playback->out.full && !arena_text_reserve(playback->arena, &playback->out, bytes))
+		playback->out.full = true;
+}
+
+static void add(struct playback *playback, struct slice bytes)
+{
+	make_room(playback, bytes.size);
+	text_add(&playback->out, bytes);
+}
+
+/* A copy, since the parser reads behind the end, where a leader on another thread may be writing. */
+static int parse(struct playback *playback, struct slice document)
+{
+	struct text *line = &playback->line;
+	struct json_error error;
+	int err;
+
+	line->size = 0;
+	if (!arena_text_reserve(playback->arena, line, document.size + BUFFER_PADDING_BYTES))
+		return -ENOMEM;
+	text_add(line, document);
+	memset(line->data + line->size, 0, BUFFER_PADDING_BYTES);
+	err = json_parse(playback->json, text_slice(line), &error);
+	if (err)
+		return err == -ENOMEM ? err : -EPROTO;
+	return json_type(playback->json, 0) == JSON_OBJECT ? 0 : -EPROTO;
+}
+
+static struct slice own_id(const struct playback *playback)
+{
+	return slice_of(playback->id_json.data + 1, playback->id_json.size - 2);
+}
+
+/* ---- editing ---- */
+
+static void begin_edits(const struct playback *playback, json_ref object, struct json_edits *edits)
+{
+	const struct json_parser *json = playback->json;
+	json_ref id = json_member(json, object, SLICE("id")), created = json_member(json, object, SLICE("created"));
+
+	json_edits_init(edits);
+	if (id != JSON_NONE)
+		json_replace(edits, json, id, playback->id_json);
+	if (created != JSON_NONE)
+		json_replace(edits, json, created, playback->created_json);
+}
+
+static void add_edited(struct playback *playback, struct json_edits *edits)
+{
+	struct iovec pieces[JSON_PIECES_MAX];
+	size_t size;
+	unsigned count = json_edited(edits, json_document(playback->json), pieces, &size);
+
+	make_room(playback, size);
+	text_add_pieces(&playback->out, pieces, count);
+}
+
+static void edit_whole(struct playback *playback, struct slice summary)
+{
+	json_ref old = json_member(playback->json, 0, SLICE("x-llm-gateway"));
+	struct json_edits edits;
+
+	begin_edits(playback, 0, &edits);
+	slice_cut(&summary, ':');
+	if (old != JSON_NONE)
+		json_replace(&edits, playback->json, old, summary);
+	add_edited(playback, &edits);
+}
+
+/* The chunk of usage is written anew at the end, for a client that wants it. False: this is the old one. */
+static bool edit_chunk(struct playback *playback, struct json_edits *edits)
+{
+	const struct json_parser *json = playback->json;
+	json_ref usage = json_member(json, 0, SLICE("usage"));
+
+	begin_edits(playback, 0, edits);
+	if (usage != JSON_NONE && playback->frame.include_usage)
+		json_replace(edits, json, usage, SLICE("null"));
+	else if (usage != JSON_NONE)
+		json_remove(edits, json, 0, usage);
+	else if (playback->frame.include_usage)
+		json_insert(edits, json, 0, SLICE("\"usage\":null"));
+	return chat_first(json, json_member(json, 0, SLICE("choices"))) != JSON_NONE;
+}
+
+/* `lead` is all of the event before its data. */
+static void edit_event(struct playback *playback, struct slice lead)
+{
+	struct json_edits edits;
+	bool told;
+
+	if (playback->api == API_MESSAGES) {
+		begin_edits(playback, json_member(playback->json, 0, SLICE("message")), &edits);
+		told = !slice_equal(chat_event_name(playback->json), SLICE("message_stop"));
+	} else {
+		told = edit_chunk(playback, &edits);
+	}
+	if (!told)
+		return;
+	add(playback, lead);
+	add_edited(playback, &edits);
+	add(playback, SLICE("\n\n"));
+}
+
+static void write_usage_chunk(struct playback *playback)
+{
+	const struct chat_frame *frame = &playback->frame;
+	struct text *out = &playback->out;
+
+	make_room(playback, FRAME_BYTES + frame->members.size);
+	text_literal(out, "data: {\"id\":");
+	text_add(out, playback->id_json);
+	chat_write_text(out, SLICE("object"),
+		playback->api == API_COMPLETIONS ? SLICE("text_completion") : SLICE("chat.completion.chunk"));
+	chat_write_json(out, SLICE("created"), playback->created_json);
+	chat_write_json(out, SLICE("model"), frame->model_json);
+	text_literal(out, ",\"choices\":[],");
+	chat_openai_write_usage(&frame->usage, out);
+	text_char(out, ',');
+	text_add(out, frame->members);
+	text_literal(out, "}\n\n");
+}
+
+/* ---- writing from the neutral form ---- */
+
+static void write_event(struct playback *playback, const struct chat_event *event)
+{
+	const struct chat_dialect *dialect = dialect_of_api(playback->api)->chat;
+	size_t own_bytes = event->text.size + event->id.size + 2 * event->name.size + chat_event_extra_bytes(event);
+	size_t repeated_bytes =
+		dialect->event_room ? dialect->event_room(&playback->writer, event, &playback->frame) : 0;
+
+	make_room(playback, FRAME_BYTES + JSON_BYTES_A_BYTE * own_bytes + repeated_bytes);
+	if (!playback->out.full)
+		dialect->write_event(&playback->writer, event, &playback->frame, &playback->out);
+}
+
+static void on_event(struct chat_sink *sink, const struct chat_event *told)
+{
+	struct playback *playback = container_of(sink, struct playback, sink);
+	struct chat_event event = *told;
+
+	if (event.kind == CHAT_EVENT_START)
+		event.id = own_id(playback);
+	if (event.kind != CHAT_EVENT_END)
+		write_event(playback, &event);
+}
+
+static int write_whole(struct playback *playback, struct chat_answer *answer, size_t capacity)
+{
+	answer->id = own_id(playback);
+	capacity += FRAME_BYTES + playback->frame.echo.size;
+	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
+		int err;
+
+		playback->out = arena_text(playback->arena, capacity);
+		if (playback->out.full)
+			break;
+		err = dialect_of_api(playback->api)->chat->write_answer(answer, &playback->frame, &playback->out);
+		if (err || !playback->out.full)
+			return err;
+	}
+	return -ENOMEM;
+}
+
+/* ---- reading ---- */
+
+int playback_begin(struct playback *playback)
+{
+	static const char *const prefixes[API_COUNT] = {[API_CHAT_COMPLETIONS] = "\"chatcmpl-",
+		[API_COMPLETIONS] = "\"cmpl-",
+		[API_MESSAGES] = "\"msg_",
+		[API_RESPONSES] = "\"resp_"};
+	struct text own = arena_text(playback->arena, OWN_BYTES);
+
+	text_string(&own, prefixes[playback->api]);
+	text_add(&own, playback->frame.id);
+	text_char(&own, '"');
+	playback->id_json = text_slice(&own);
+	text_u64(&own, playback->frame.created_s);
+	if (own.full)
+		return -ENOMEM;
+	playback->created_json = slice_after(text_slice(&own), playback->id_json.size);
+	playback->sink.event = on_event;
+	playback->reader.arena = playback->writer.kept.arena = playback->arena;
+	playback->writer.open = -1;
+	return 0;
+}
+
+/* Without its blank line. NULL data: no whole event is left. */
+static struct slice next_event(struct playback *playback, const struct cache_entry *entry)
+{
+	struct slice rest = slice_after(entry->answer, playback->read_bytes);
+	const char *end = memmem(rest.data, rest.size, "\n\n", 2);
+
+	if (!end)
+		return SLICE_NONE;
+	playback->read_bytes += (size_t)(end + 2 - rest.data);
+	return slice_of(rest.data, (size_t)(end - rest.data));
+}
+
+/* The gateway wrote the event, so its data is its last line. NULL data: it has no JSON. */
+static struct slice data_of(struct slice event)
+{
+	const char *line_end = memrchr(event.data, '\n', event.size);
+	struct slice line = slice_after(event, line_end ? (size_t)(line_end + 1 - event.data) : 0);
+
+	if (!slice_starts_with(line, SLICE("data: ")) || slice_equal(line, SLICE("data: [DONE]")))
+		return SLICE_NONE;
+	return slice_after(line, strlen("data: "));
+}
+
+static int read_event(struct playback *playback, const struct cache_entry *entry, struct slice event)
+{
+	struct slice data = data_of(event);
+	int err = data.data ? parse(playback, data) : 0;
+
+	if (err || !data.data)
+		return err;
+	if (!is_edited(entry, playback->api, playback->stream))
+		return dialect_of_api(entry->api)
+			->chat->read_event(&playback->reader, playback->json,
+				playback->stream ? &playback->sink : &playback->collector->sink);
+	edit_event(playback, slice_of(event.data, event.size - data.size));
+	return 0;
+}
+
+int playback_parse_next(struct playback *playback, const struct cache_entry *entry)
+{
+	struct slice document = SLICE_NONE, event;
+	int err;
+
+	if (!entry->streamed && !playback->read_bytes) {
+		document = entry->answer;
+		playback->read_bytes = document.size;
+	}
+	while (!document.data && (event = next_event(playback, entry)).data)
+		document = data_of(event);
+	if (!document.data)
+		return 0;
+	err = parse(playback, document);
+	return err ? err : 1;
+}
+
+int playback_read(struct playback *playback, const struct cache_entry *entry, size_t bytes)
+{
+	size_t from = playback->read_bytes;
+	int err = 0;
+
+	if (!playback->stream && !playback->collector)
+		playback->collector = collector_make(playback->arena);
+	if (!playback->stream && !playback->collector)
+		return -ENOMEM;
+	while (!err && playback->read_bytes - from < bytes) {
+		struct slice event = next_event(playback, entry);
+
+		if (!event.data)
+			break;
+		err = read_event(playback, entry, event);
+	}
+	return playback->out.full ? -ENOMEM : err;
+}
+
+/* Of a whole entry, or of a streamed one that was collected. */
+static int read_answer(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer)
+{
+	const struct chat_answer *collected;
+	struct chat parts;
+	int err;
+
+	if (entry->streamed) {
+		collected = collector_answer(playback->collector);
+		if (!collected)
+			return playback->collector->chat.err == -ENOMEM ? -ENOMEM : -EPROTO;
+		*answer = *collected;
+		return 0;
+	}
+	chat_init(&parts, playback->arena);
+	err = parse(playback, entry->answer);
+	return err ? err : dialect_of_api(entry->api)->chat->read_answer(playback->json, &parts, answer);
+}
+
+static int end_whole(struct playback *playback, const struct cache_entry *entry)
+{
+	struct chat_answer answer;
+	int err;
+
+	if (is_edited(entry, playback->api, false)) {
+		err = parse(playback, entry->answer);
+		if (!err)
+			edit_whole(playback, playback->frame.members);
+		return err;
+	}
+	err = read_answer(playback, entry, &answer);
+	return err ? err : write_whole(playback, &answer, entry->answer.size);
+}
+
+static int end_stream(struct playback *playback, const struct cache_entry *entry, struct slice *last)
+{
+	struct chat_answer answer;
+	int err = entry->streamed ? 0 : read_answer(playback, entry, &answer);
+
+	if (err)
+		return err;
+	if (!entry->streamed)
+		convert_to_events(&answer, &playback->sink);
+	if (!is_edited(entry, playback->api, true))
+		write_event(playback, &(struct chat_event){.kind = CHAT_EVENT_END});
+	else if (playback->api != API_MESSAGES && playback->frame.include_usage)
+		write_usage_chunk(playback);
+	*last = dialect_of_api(playback->api)->end_event;
+	if (playback->writer.last_bytes) {
+		playback->out.size -= playback->writer.last_bytes;
+		*last = slice_of(playback->out.data + playback->out.size, playback->writer.last_bytes);
+	}
+	return 0;
+}
+
+int playback_end(struct playback *playback, const struct cache_entry *entry, struct slice summary, struct slice *last)
+{
+	int err;
+
+	playback->frame.usage = entry->usage;
+	playback->frame.members = summary;
+	err = playback->stream ? end_stream(playback, entry, last) : end_whole(playback, entry);
+	return playback->out.full ? -ENOMEM : err;
+}
+
+int playback_collect(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer)
+{
+	int err = entry->streamed ? playback_read(playback, entry, entry->answer.size) : 0;
+
+	return err ? err : read_answer(playback, entry, answer);
+}
+
+struct slice playback_text(struct playback *playback, const struct chat_answer *answer)
+{
+	playback->out.size = 0;
+	for (const struct chat_part *part = answer->parts.first; part; part = part->next)
+		if (part->kind == CHAT_TEXT)
+			add(playback, part->text);
+	return text_or(&playback->out, SLICE_NONE);
+}
+
+struct slice cache_entry_text(const struct cache_entry *entry, struct arena *arena, struct json_parser *json)
+{
+	struct playback playback = {.arena = arena, .json = json, .api = entry->api, .reader.arena = arena};
+	struct chat_answer answer;
+
+	return playback_collect(&playback, entry, &answer) < 0 ? SLICE_NONE : playback_text(&playback, &answer);
+}

@@ -1,0 +1,53 @@
+/* The ring of copies gives the last value of a key or nothing, however often it wraps. */
+#include "route/content/cache/memory.h"
+
+#include "core/rand.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+
+enum { SEED = 3, KEYS = 256, STEPS = 2000, VALUE_BYTES_MAX = 200000 };
+
+/* Some share a slot. */
+static struct cache_key key_of(unsigned number)
+{
+	return (struct cache_key){.bytes = {[0] = (uint8_t)(number % 200), [31] = (uint8_t)number}};
+}
+
+static void a_copy_is_whole_or_gone(void **state)
+{
+	static uint64_t noise[VALUE_BYTES_MAX / sizeof(uint64_t) + STEPS];
+	struct slice values[KEYS] = {0};
+	struct cache_memory memory;
+	unsigned found = 0;
+	struct rand rand;
+
+	(void)state;
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (size_t i = 0; i < sizeof(noise) / sizeof(noise[0]); i++)
+		noise[i] = rand_u64(&rand);
+	assert_int_equal(cache_memory_init(&memory), 0);
+	for (unsigned step = 0; step < STEPS; step++) {
+		unsigned number = (unsigned)rand_below(&rand, KEYS);
+		struct cache_key key = key_of(number);
+		struct slice copy = cache_memory_get(&memory, &key, 1, UINT64_MAX);
+
+		found += copy.data != NULL;
+		assert_true(!copy.data || slice_equal(copy, values[number]));
+		values[number] = slice_of(noise + step, 1 + rand_below(&rand, VALUE_BYTES_MAX));
+		cache_memory_put(&memory, &key, 1, values[number]);
+		assert_null(cache_memory_get(&memory, &key, 2, UINT64_MAX).data);
+		assert_null(cache_memory_get(&memory, &key, 1, values[number].size).data);
+	}
+	assert_in_range(found, STEPS / 4, STEPS * 3 / 4);
+	cache_memory_fini(&memory);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_copy_is_whole_or_gone)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,151 @@
+/* The guardrails that only allow or block: size, language, deny patterns and tools. Every level has to agree. */
+#include "route/content/guardrails/guard.h"
+
+#include "proto/llm/chat/chat.h"
+#include "proto/llm/known/tools.h"
+#include "proto/language/language.h"
+#include "route/routing/deployments/allowed.h"
+
+enum { SAMPLE_BYTES = 2048 };
+
+static bool is_allowed(const struct strings *globs, struct slice name)
+{
+	for (unsigned i = 0; i < globs->count; i++)
+		if (glob_match(globs->list[i], name))
+			return true;
+	return globs->count == 0;
+}
+
+void guard_check_size(struct guard *guard, size_t body_bytes)
+{
+	for (unsigned i = 0; i < guard->policy.level_count; i++) {
+		uint32_t most = guard->policy.levels[i]->max_input_bytes;
+		char memory[sizeof("4294967295")];
+		struct text number = text_over(memory, sizeof(memory));
+
+		if (!most || body_bytes <= most)
+			continue;
+		text_u64(&number, most);
+		guard_block(guard, "size", "The body may have ", text_slice(&number), " bytes here. Send less.");
+	}
+}
+
+/* ---- language ---- */
+
+/* Strings without a space or a character beyond ASCII are names, URLs or base64. */
+static void add_words(struct text *sample, struct slice string)
+{
+	size_t room = sample->capacity - sample->size, size = string.size < room ? string.size : room;
+	bool has_words = false;
+
+	while (size && size < string.size && (string.data[size] & 0xc0) == 0x80)
+		size--;
+	for (size_t i = 0; i < size && !has_words; i++)
+		has_words = string.data[i] == ' ' || string.data[i] & 0x80;
+	if (!has_words)
+		return;
+	text_add(sample, slice_of(string.data, size));
+	text_char(sample, ' ');
+}
+
+static void add_strings(struct text *sample, const struct json_parser *json, json_ref value)
+{
+	if (slice_equal(chat_member_text(json, value, SLICE("type")), SLICE("tool_result")))
+		return;
+	if (json_type(json, value) == JSON_STRING)
+		add_words(sample, json_string(json, value));
+	for (json_ref inner = json_first(json, value); inner != JSON_NONE && !sample->full;
+		inner = json_next(json, inner))
+		add_strings(sample, json, inner);
+}
+
+/* The last message of the user, or all of a value that has none. */
+static json_ref latest_words(const struct json_parser *json, json_ref value)
+{
+	json_ref latest = value;
+
+	for (json_ref message = json_first(json, value); message != JSON_NONE; message = json_next(json, message))
+		if (slice_equal(chat_member_text(json, message, SLICE("role")), SLICE("user")))
+			latest = message;
+	return latest;
+}
+
+void guard_check_language(struct guard *guard, const struct json_parser *body)
+{
+	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("prompt")};
+	char memory[SAMPLE_BYTES + 8] = ""; /* CLD2 looks at the character behind the end */
+	struct text sample = text_over(memory, SAMPLE_BYTES);
+	struct slice code;
+
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		json_ref value = json_member(body, 0, members[i]);
+
+		if (value != JSON_NONE)
+			add_strings(&sample, body, latest_words(body, value));
+	}
+	code = slice_of_string(language_of(memory, sample.size));
+	for (unsigned i = 0; code.data && i < guard->policy.level_count; i++)
+		if (!is_allowed(&guard->policy.levels[i]->languages, code))
+			guard_block(
+				guard, "language", "The language '", code, "' is not accepted here. Write in another.");
+}
+
+/* ---- deny patterns and tools ---- */
+
+void guard_check_denied(struct guard *guard, struct slice text)
+{
+	for (unsigned i = 0; i < guard->policy.level_count; i++) {
+		const struct patterns *denied = guard->policy.levels[i]->deny_patterns.compiled;
+		int result = denied ? pii_contains(&guard->tools->scanner, denied, text) : 0;
+
+		if (result < 0)
+			guard_refuse(guard, api_error_no_memory());
+		if (result > 0)
+			guard_block(guard, "deny_pattern", "The request has text that is not allowed here.", SLICE_NONE,
+				"");
+	}
+}
+
+void guard_check_tool(struct guard *guard, struct slice name)
+{
+	for (unsigned i = 0; i < guard->policy.level_count; i++)
+		if (!is_allowed(&guard->policy.levels[i]->allowed_tools, name))
+			guard_block(guard, "tool", "The tool '", name, "' is not allowed here.");
+}
+
+/* Providers differ in which name they read, so each counts. A provider's own tool may have only a type. */
+static void check_offered(void *context, const struct json_parser *json, json_ref tool)
+{
+	struct guard *guard = context;
+	const json_ref holders[] = {
+		tool, json_member(json, tool, SLICE("function")), json_member(json, tool, SLICE("custom"))};
+	bool named = false;
+
+	for (size_t i = 0; i < sizeof(holders) / sizeof(holders[0]); i++) {
+		struct slice name =
+			holders[i] == JSON_NONE ? SLICE_NONE : chat_member_text(json, holders[i], SLICE("name"));
+
+		if (name.data)
+			guard_check_tool(guard, name);
+		named |= name.data != NULL;
+	}
+	if (!named)
+		guard_check_tool(guard, chat_member_text(json, tool, SLICE("type")));
+}
+
+void guard_check_offered_tools(struct guard *guard, const struct json_parser *request)
+{
+	static const struct slice lists[] = {SLICE_INIT("functions"), SLICE_INIT("mcp_servers")};
+	json_ref search = json_member(request, 0, SLICE("web_search_options"));
+
+	if (search != JSON_NONE && json_type(request, search) != JSON_NULL)
+		guard_check_tool(guard, SLICE("web_search"));
+	tools_walk(&(struct tool_walk){request, check_offered, guard});
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		json_ref list = json_member(request, 0, lists[i]);
+
+		for (json_ref tool = list == JSON_NONE ? list : json_first(request, list); tool != JSON_NONE;
+			tool = json_next(request, tool))
+			check_offered(guard, request, tool);
+	}
+}

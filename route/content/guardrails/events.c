@@ -1,0 +1,323 @@
+/* See events.h. */
+#include "route/content/guardrails/events.h"
+
+#include "proto/llm/chat/chat.h"
+
+enum { CHANNELS_MAX = 1024, PATH_BYTES_MAX = 160, EVERY_GROUP = -1 };
+
+struct channel {
+	struct channel *next;
+	struct slice path;
+	int64_t group; /* the index of its choice, block or item, with which it ends */
+	unsigned traits;
+	void *state;
+	struct json_position position;
+	struct text opening, closing; /* of an event that has one delta of it, without the last brace */
+	bool in_event;                /* the current event has a delta of it */
+};
+
+struct event {
+	struct walk walk;
+	struct event_filter *filter;
+	struct guard *guard;
+	struct slice lead; /* the lines before the JSON, with "data:" */
+	struct slice type;
+};
+
+static int64_t integer_member(const struct json_parser *json, json_ref object, struct slice name, int64_t absent)
+{
+	json_ref value = json_member(json, object, name);
+	int64_t integer;
+
+	return value != JSON_NONE && json_integer(json, value, &integer) && integer >= 0 && integer <= INT32_MAX
+		       ? integer
+		       : absent;
+}
+
+static int64_t group_of(const struct json_parser *json, json_ref object)
+{
+	return integer_member(json, object, SLICE("index"), integer_member(json, object, SLICE("output_index"), 0));
+}
+
+static bool is_finished(const struct json_parser *json, json_ref choice)
+{
+	return chat_member_text(json, choice, SLICE("finish_reason")).size > 0;
+}
+
+static void add_sequence(struct event_filter *filter)
+{
+	if (guard_reserve(filter->editor->guard, &filter->out, sizeof("-9223372036854775808")))
+		text_i64(&filter->out, filter->next_sequence++);
+}
+
+/* ---- the end of a channel ---- */
+
+static void flush(struct event_filter *filter, struct channel *channel)
+{
+	const struct piece nothing = {SLICE(""), channel->traits, &channel->state, true};
+	struct slice rest = filter->editor->edit(filter->editor, &nothing);
+	struct guard *guard = filter->editor->guard;
+
+	if (!rest.size)
+		return;
+	guard_add(guard, &filter->out, text_slice(&channel->opening));
+	guard_add_quoted(guard, &filter->out, rest);
+	guard_add(guard, &filter->out, text_slice(&channel->closing));
+	if (filter->numbered) {
+		guard_add(guard, &filter->out, SLICE(",\"sequence_number\":"));
+		add_sequence(filter);
+		filter->added_events++;
+	}
+	guard_add(guard, &filter->out, SLICE("}\n\n"));
+}
+
+static void close_group(struct event_filter *filter, int64_t group)
+{
+	for (struct channel **link = &filter->channels; *link;) {
+		if (group != EVERY_GROUP && (*link)->group != group) {
+			link = &(*link)->next;
+			continue;
+		}
+		flush(filter, *link);
+		*link = (*link)->next;
+		filter->channel_count--;
+	}
+}
+
+static void close_ended(struct event *event)
+{
+	const struct json_parser *json = event->walk.json;
+	json_ref choices = json_member(json, 0, SLICE("choices")), delta = json_member(json, 0, SLICE("delta"));
+
+	for (json_ref choice = choices == JSON_NONE ? choices : json_first(json, choices); choice != JSON_NONE;
+		choice = json_next(json, choice))
+		if (is_finished(json, choice))
+			close_group(event->filter, group_of(json, choice));
+	if (slice_ends_with(event->type, SLICE(".done")) || slice_equal(event->type, SLICE("content_block_stop")) ||
+		(delta != JSON_NONE && json_member(json, delta, SLICE("signature")) != JSON_NONE))
+		close_group(event->filter, group_of(json, 0));
+}
+
+/* ---- finding a delta's channel ---- */
+
+static bool is_choice(const struct place *place)
+{
+	return place->element && slice_equal(place->key, SLICE("choices"));
+}
+
+/* Whether a member says where a delta belongs. */
+static bool is_address(struct slice key, bool of_root)
+{
+	if (slice_ends_with(key, SLICE("index")) || slice_equal(key, SLICE("type")))
+		return true;
+	return of_root && (slice_ends_with(key, SLICE("id")) || slice_equal(key, SLICE("object")) ||
+				  slice_equal(key, SLICE("created")) || slice_equal(key, SLICE("model")));
+}
+
+static void open_object(struct event *event, const struct place *object, struct text *opening)
+{
+	const struct json_parser *json = event->walk.json;
+
+	guard_add(event->guard, opening, is_choice(object) ? SLICE("{\"finish_reason\":null,") : SLICE("{"));
+	for (json_ref member = json_first(json, object->value); member != JSON_NONE; member = json_next(json, member)) {
+		bool logprobs = !object->up && slice_equal(json_key(json, member), SLICE("logprobs"));
+
+		if (!logprobs && !is_address(json_key(json, member), !object->up))
+			continue;
+		guard_add(event->guard, opening, json_key_raw(json, member));
+		guard_add(event->guard, opening, SLICE(":"));
+		guard_add(event->guard, opening, logprobs ? SLICE("[]") : json_raw(json, member));
+		guard_add(event->guard, opening, SLICE(","));
+	}
+}
+
+static void write_frame(struct event *event, const struct place *place, struct channel *channel)
+{
+	if (place->up->up) {
+		guard_add(event->guard, &channel->closing, place->element ? SLICE("]") : SLICE("}"));
+		write_frame(event, place->up, channel);
+	}
+	if (!place->element) {
+		open_object(event, place->up, &channel->opening);
+		guard_add_quoted(event->guard, &channel->opening, place->key);
+	}
+	guard_add(event->guard, &channel->opening, place->element ? SLICE("[") : SLICE(":"));
+}
+
+/* Clients take a choice's text as complete once its next part begins. Tool calls may take turns. */
+static struct channel *open_channel(struct event *event, const struct place *place, struct channel wanted)
+{
+	struct event_filter *filter = event->filter;
+	struct channel *channel =
+		filter->channel_count < CHANNELS_MAX ? arena_alloc(event->guard->arena, sizeof(*channel)) : NULL;
+
+	wanted.path = arena_copy(event->guard->arena, wanted.path);
+	if (!channel || !wanted.path.data) {
+		guard_refuse(event->guard, api_error_no_memory());
+		return NULL;
+	}
+	for (struct channel *other = filter->channels; other; other = other->next)
+		if (other->group == wanted.group && !(other->traits & TEXT_OF_TOOL) && !other->in_event)
+			flush(filter, other);
+	*channel = wanted;
+	channel->next = filter->channels;
+	filter->channels = channel;
+	filter->channel_count++;
+	guard_add(event->guard, &channel->opening, event->lead);
+	write_frame(event, place, channel);
+	return channel;
+}
+
+/* Returns the choice or the event that the delta belongs to. JSON_NONE: the text is no delta. */
+static json_ref trace_delta(const struct event *event, const struct place *place, struct text *path)
+{
+	const struct json_parser *json = event->walk.json;
+	bool delta = is_choice(place->up); /* of a completion */
+	json_ref owner = 0;
+
+	for (; place->up; place = place->up) {
+		if (slice_equal(place->key, SLICE("annotations")))
+			return JSON_NONE;
+		delta |= slice_equal(place->key, SLICE("delta"));
+		owner = is_choice(place) ? place->value : owner;
+		if (place->element)
+			text_i64(path, integer_member(json, place->value, SLICE("index"), 0));
+		else
+			text_add(path, place->key);
+	}
+	text_add(path, event->type);
+	if (event->type.size)
+		text_i64(path, integer_member(json, 0, SLICE("content_index"),
+				       integer_member(json, 0, SLICE("summary_index"), 0)));
+	return delta ? owner : JSON_NONE;
+}
+
+/* The Responses API tells by an event's type what its `delta` is. */
+static unsigned traits_of_delta(struct slice type, unsigned traits)
+{
+	if (slice_ends_with(type, SLICE("arguments.delta")))
+		return TEXT_JSON | TEXT_OF_TOOL;
+	return slice_ends_with(type, SLICE("input.delta")) ? TEXT_OF_TOOL : traits;
+}
+
+static bool locate(struct walk *walk, const struct place *place, struct piece *piece)
+{
+	struct event *event = (struct event *)walk;
+	struct channel *channel = event->filter->channels;
+	char memory[PATH_BYTES_MAX];
+	struct text path = text_over(memory, sizeof(memory));
+	bool is_summary = slice_equal(place->key, SLICE("summary")); /* of reasoning; in a request it is no prose */
+	bool may_be_delta = (piece->traits || is_summary) && json_type(walk->json, place->value) == JSON_STRING;
+	json_ref owner = may_be_delta ? trace_delta(event, place, &path) : JSON_NONE;
+	int64_t group;
+
+	if (owner == JSON_NONE) {
+		piece->traits |= TEXT_REPEATED;
+		return true;
+	}
+	piece->traits = traits_of_delta(event->type, piece->traits);
+	if (slice_ends_with(event->type, SLICE("audio.delta")) ||
+		(!piece->bytes.size && !(piece->traits & TEXT_OF_TOOL)))
+		return false;
+	group = group_of(walk->json, owner);
+	while (channel && !(channel->group == group && slice_equal(channel->path, text_slice(&path))))
+		channel = channel->next;
+	if (!channel)
+		channel = open_channel(event, place,
+			(struct channel){.path = text_slice(&path), .group = group, .traits = piece->traits});
+	if (!channel)
+		return false;
+	if (piece->traits & TEXT_JSON)
+		json_position_advance(&channel->position, piece->bytes);
+	channel->in_event = true;
+	piece->state = &channel->state;
+	piece->last = is_finished(walk->json, owner) || (channel->position.previous == '}' && !channel->position.depth);
+	return true;
+}
+
+/* ---- events ---- */
+
+/* Events that were added move the numbers of those that follow. */
+static void add_renumbered(struct event *event, struct slice document)
+{
+	struct event_filter *filter = event->filter;
+	struct json_parser *json = event->guard->tools->json;
+	struct slice number;
+
+	if (document.data != json_document(json).data && !guard_parse(event->guard, json, document))
+		return;
+	number = json_raw(json, json_member(json, 0, SLICE("sequence_number")));
+	guard_add(event->guard, &filter->out, slice_of(document.data, (size_t)(number.data - document.data)));
+	add_sequence(filter);
+	guard_add(
+		event->guard, &filter->out, slice_after(document, (size_t)(number.data - document.data) + number.size));
+}
+
+static void edit_event(struct event_filter *filter, struct slice lead)
+{
+	struct guard *guard = filter->editor->guard;
+	const struct json_parser *json = guard->tools->json;
+	struct event event = {
+		.walk = {.editor = filter->editor, .json = json, .out = &filter->edited, .locate = locate},
+		.filter = filter,
+		.guard = guard,
+		.lead = lead,
+		.type = chat_member_text(json, 0, SLICE("type"))};
+	int64_t sequence = integer_member(json, 0, SLICE("sequence_number"), -1);
+	struct slice document;
+
+	filter->numbered = sequence >= 0;
+	filter->next_sequence = sequence + filter->added_events;
+	filter->edited.size = 0;
+	for (struct channel *channel = filter->channels; channel; channel = channel->next)
+		channel->in_event = false;
+	document = walk_all(&event.walk);
+	close_ended(&event);
+	guard_add(guard, &filter->out, lead);
+	if (filter->numbered && filter->added_events) {
+		add_renumbered(&event, document);
+	} else {
+		guard_add(guard, &filter->out, document);
+		filter->next_sequence++;
+	}
+}
+
+/* Its last line has the data. */
+static void pass_event(struct event_filter *filter, struct slice event)
+{
+	struct guard *guard = filter->editor->guard;
+	const char *line_end = memrchr(event.data, '\n', event.size);
+	struct slice line = slice_after(event, line_end ? (size_t)(line_end - event.data) + 1 : 0);
+	struct slice data = slice_after(line, strlen("data: "));
+	bool is_end = slice_starts_with(line, SLICE(SUMMARY_COMMENT)) || slice_equal(line, SLICE("data: [DONE]"));
+	size_t size_before = filter->out.size;
+
+	if (is_end)
+		close_group(filter, EVERY_GROUP);
+	if (is_end || slice_starts_with(line, SLICE(":")))
+		guard_add(guard, &filter->out, event);
+	else if (guard_parse(guard, guard->tools->json, data))
+		edit_event(filter, slice_of(event.data, event.size - data.size));
+	guard_add(guard, &filter->out, SLICE("\n\n"));
+	if (guard_refuses(guard))
+		filter->out.size = size_before;
+}
+
+struct slice event_filter_add(struct event_filter *filter, struct slice bytes)
+{
+	struct guard *guard = filter->editor->guard;
+	struct text *input = &filter->unfinished;
+	size_t begin = 0, searched = input->size ? input->size - 1 : 0;
+	const char *end;
+
+	filter->out.size = 0;
+	guard_add(guard, input, bytes);
+	while (!guard_refuses(guard) && (end = memmem(input->data + searched, input->size - searched, "\n\n", 2))) {
+		pass_event(filter, slice_of(input->data + begin, (size_t)(end - input->data) - begin));
+		begin = searched = (size_t)(end - input->data) + 2;
+	}
+	input->size -= begin;
+	if (begin)
+		memmove(input->data, input->data + begin, input->size);
+	return text_slice(&filter->out);
+}

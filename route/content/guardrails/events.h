@@ -1,0 +1,31 @@
+/*
+ * Edits a stream of server-sent events in a client's dialect. The deltas of one text form a channel, which the editor
+ * sees as pieces. What it holds back at a channel's end leaves in an event of its own, before the one that ends it.
+ */
+#ifndef ROUTE_CONTENT_GUARDRAILS_EVENTS_H
+#define ROUTE_CONTENT_GUARDRAILS_EVENTS_H
+
+#include "route/content/guardrails/walk.h"
+
+#define SUMMARY_COMMENT ": x-llm-gateway " /* no delta follows it */
+
+struct event_filter { /* zeroed but for the first */
+	struct editor *editor;
+	struct text unfinished; /* the beginning of an event */
+	struct text edited, out;
+	struct channel *channels;
+	unsigned channel_count;
+	int64_t next_sequence, added_events; /* the Responses API numbers its events */
+	bool numbered;
+};
+
+/* Takes bytes as the gateway writes them, cut anywhere. Returns whole events, valid until the next call. */
+struct slice event_filter_add(struct event_filter *filter, struct slice bytes);
+
+/* Whether these bytes may go past the filter, if its editor has no interest in them. */
+static inline bool event_filter_may_skip(const struct event_filter *filter, struct slice bytes)
+{
+	return !filter->unfinished.size && !filter->added_events && slice_ends_with(bytes, SLICE("\n\n"));
+}
+
+#endif

@@ -1,0 +1,81 @@
+/*
+ * The guardrails of one call: its policy, what was found, and its refusal. Nothing in this room does I/O. A refusal,
+ * for want of memory too, stays in the guard, and what was written after it must not be used.
+ */
+#ifndef ROUTE_CONTENT_GUARDRAILS_GUARD_H
+#define ROUTE_CONTENT_GUARDRAILS_GUARD_H
+
+#include "proto/json/json.h"
+#include "proto/pii/pii.h"
+#include "route/providers/dialects/api_error.h"
+#include "route/content/guardrails/placeholders.h"
+#include "route/types/guardrails.h"
+
+/* Of one thread. The parser is not the shard's view, which an attempt is using while its events pass. */
+struct guard_tools {
+	struct pii_scanner scanner;
+	struct json_parser *json;
+};
+
+struct guard_tools *guard_tools_open(const struct json_parser *like); /* NULL: memory is out */
+void guard_tools_close(struct guard_tools *tools);                    /* NULL is nothing */
+
+struct guard_policy {
+	unsigned level_count;
+	const struct guardrails *levels[PII_CUSTOM_SETS_MAX];
+	bool searches_requests, searches_answers, limits_tools, limits_languages, denies;
+	uint8_t hook_moments; /* 1 << enum hook_moment */
+	enum guard_action action;
+	struct pii_rules rules;
+	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* as rules.custom */
+};
+
+struct found_kind {
+	struct found_kind *next;
+	const char *name;
+	uint32_t count, last_number;
+	uint32_t count_before; /* a search that may have to begin again */
+};
+
+struct guard { /* zeroed but for the first four */
+	struct arena *arena;
+	struct guard_tools *tools;
+	const char *master_key, *workspace; /* under which thoughts are sealed */
+	struct guard_policy policy;
+	struct placeholders placeholders;
+	struct found_kind *kinds;
+	struct text edited; /* an editor's result, until its next one */
+	bool answer_is_json, answer_calls_tools, answer_altered;
+	struct api_error refusal; /* status 0: none */
+};
+
+/* `levels` begins with the gateway's; others may be NULL. They outlive the guard. */
+void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed);
+
+/* The first refusal stays. The message is `before`, `name` and `after` in a row. */
+void guard_block(struct guard *guard, const char *kind, const char *before, struct slice name, const char *after);
+void guard_refuse(struct guard *guard, struct api_error error);
+
+static inline bool guard_refuses(const struct guard *guard)
+{
+	return guard->refusal.status != 0;
+}
+
+/* These refuse when memory is out. */
+void *guard_alloc(struct guard *guard, size_t bytes);                          /* zeroed */
+bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes); /* and the parser's padding */
+void guard_add(struct guard *guard, struct text *text, struct slice bytes);
+void guard_add_quoted(struct guard *guard, struct text *text, struct slice string);
+bool guard_parse(struct guard *guard, struct json_parser *json, struct slice padded); /* refuses bad JSON too */
+struct found_kind *guard_kind(struct guard *guard, const char *name);
+
+struct slice guard_counts(struct guard *guard); /* "email=2,phone=1", for the receipt; NULL data: none */
+
+/* admission.c */
+void guard_check_size(struct guard *guard, size_t body_bytes);
+void guard_check_language(struct guard *guard, const struct json_parser *body);
+void guard_check_denied(struct guard *guard, struct slice text);
+void guard_check_offered_tools(struct guard *guard, const struct json_parser *request);
+void guard_check_tool(struct guard *guard, struct slice name);
+
+#endif

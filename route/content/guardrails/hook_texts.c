@@ -1,0 +1,218 @@
+/* See hook_texts.h. */
+#include "route/content/guardrails/hook_texts.h"
+
+#include "proto/llm/chat/chat.h"
+
+/* One for each whole text and each channel, in the order of the walk. */
+struct hook_text {
+	struct hook_text *next;
+	struct hook_text *shown_as; /* itself, the text that it repeats, or NULL */
+	unsigned traits;
+	struct slice tool;
+	struct text text;
+	struct slice replacement; /* NULL data: none */
+};
+
+static bool concerns(const struct hook_texts *texts, const struct piece *piece)
+{
+	return (piece->traits & TEXT_OF_TOOL) || ((piece->traits & TEXT_PROSE) && texts->when != HOOK_TOOL_CALL);
+}
+
+static bool is_shown(const struct hook_text *text, unsigned trait)
+{
+	return text->shown_as == text && (text->traits & trait) && (text->text.size || trait == TEXT_OF_TOOL);
+}
+
+/* A stream announces a tool call with empty arguments, which its deltas then give. */
+static bool is_announcement(const struct hook_text *text)
+{
+	return text && (text->traits & TEXT_REPEATED) && (text->traits & TEXT_OF_TOOL) &&
+	       text->text.size <= strlen("{}");
+}
+
+static struct hook_text *find_original(const struct hook_texts *texts, struct hook_text *text)
+{
+	unsigned trait = text->traits & (TEXT_PROSE | TEXT_OF_TOOL);
+
+	for (struct hook_text *other = texts->first; other != text; other = other->next)
+		if (is_shown(other, trait) && slice_equal(other->tool, text->tool) &&
+			slice_equal(text_slice(&other->text), text_slice(&text->text)))
+			return other;
+	return text;
+}
+
+static struct hook_text *append(struct hook_texts *texts, const struct piece *piece)
+{
+	struct hook_text *text = guard_alloc(texts->editor.guard, sizeof(*text));
+	bool of_tool = piece->traits & TEXT_OF_TOOL;
+
+	if (!text)
+		return NULL;
+	*text = (struct hook_text){
+		.shown_as = text, .traits = piece->traits, .tool = of_tool ? texts->tool : SLICE_NONE};
+	if (piece->state && of_tool && is_announcement(texts->latest))
+		texts->latest->shown_as = NULL;
+	if (piece->state)
+		*piece->state = text;
+	*(texts->latest ? &texts->latest->next : &texts->first) = text;
+	texts->latest = text;
+	return text;
+}
+
+static struct slice gather(struct editor *editor, const struct piece *piece)
+{
+	struct hook_texts *texts = (struct hook_texts *)editor;
+	struct hook_text *text = piece->state ? *piece->state : NULL;
+
+	if (!text && concerns(texts, piece))
+		text = append(texts, piece);
+	if (text)
+		guard_add(editor->guard, &text->text, piece->bytes);
+	if (text && (piece->traits & TEXT_REPEATED))
+		text->shown_as = find_original(texts, text);
+	return piece->bytes;
+}
+
+static void note_tool(struct editor *editor, struct slice name)
+{
+	struct hook_texts *texts = (struct hook_texts *)editor;
+
+	texts->tool = arena_copy(editor->guard->arena, name);
+	if (!texts->tool.data)
+		guard_refuse(editor->guard, api_error_no_memory());
+}
+
+void hook_texts_init(struct hook_texts *texts, struct guard *guard, enum hook_moment when)
+{
+	*texts = (struct hook_texts){.editor = {.guard = guard,
+					     .edit = gather,
+					     .tool_called = note_tool,
+					     .skips_echo = when != HOOK_REQUEST},
+		.when = when};
+}
+
+static void print_list(const struct hook_texts *texts, unsigned trait, struct text *json)
+{
+	struct guard *guard = texts->editor.guard;
+	struct slice separator = SLICE("");
+
+	for (const struct hook_text *text = texts->first; text; text = text->next) {
+		if (!is_shown(text, trait))
+			continue;
+		guard_add(guard, json, separator);
+		separator = SLICE(",");
+		if (trait == TEXT_OF_TOOL) {
+			guard_add(guard, json, SLICE("{\"name\":"));
+			guard_add_quoted(guard, json, text->tool);
+			guard_add(guard, json, SLICE(",\"arguments\":"));
+		}
+		guard_add_quoted(guard, json, text_slice(&text->text));
+		guard_add(guard, json, trait == TEXT_OF_TOOL ? SLICE("}") : SLICE(""));
+	}
+}
+
+void hook_texts_print(const struct hook_texts *texts, struct text *json)
+{
+	guard_add(texts->editor.guard, json, SLICE("\"texts\":["));
+	print_list(texts, TEXT_PROSE, json);
+	guard_add(texts->editor.guard, json, SLICE("],\"tool_calls\":["));
+	print_list(texts, TEXT_OF_TOOL, json);
+	guard_add(texts->editor.guard, json, SLICE("]"));
+}
+
+/* ---- the reply ---- */
+
+/* A channel's first delta gets all of the new text. */
+static struct slice replace(struct editor *editor, const struct piece *piece)
+{
+	struct hook_texts *texts = (struct hook_texts *)editor;
+	bool continues = piece->state && *piece->state;
+	struct hook_text *text = continues ? *piece->state : texts->next_to_replace;
+
+	if (!concerns(texts, piece))
+		return piece->bytes;
+	if (!continues)
+		texts->next_to_replace = text->next;
+	if (piece->state)
+		*piece->state = text;
+	if (!text->shown_as || !text->shown_as->replacement.data)
+		return piece->bytes;
+	return continues ? SLICE("") : text->shown_as->replacement;
+}
+
+/* Arguments may go into an event as they are, so they lose their line ends. */
+static bool take_replacement(struct guard *guard, struct hook_text *text, struct slice with)
+{
+	struct text copy = {0};
+	struct json_error error;
+
+	if (slice_equal(with, text_slice(&text->text)))
+		return true;
+	guard_add(guard, &copy, with);
+	text->replacement = text_slice(&copy);
+	if (!copy.data || !(text->traits & TEXT_JSON))
+		return copy.data;
+	if (json_parse(guard->tools->json, text->replacement, &error) ||
+		json_type(guard->tools->json, 0) != JSON_OBJECT)
+		return false;
+	for (size_t i = 0; i < copy.size; i++)
+		if (copy.data[i] == '\n' || copy.data[i] == '\r')
+			copy.data[i] = ' ';
+	return true;
+}
+
+static bool read_list(struct hook_texts *texts, const struct json_parser *json, json_ref list, unsigned trait)
+{
+	json_ref item;
+
+	if (list == JSON_NONE || json_type(json, list) != JSON_ARRAY)
+		return list == JSON_NONE;
+	item = json_first(json, list);
+	for (struct hook_text *text = texts->first; text; text = text->next) {
+		json_ref value =
+			item != JSON_NONE && trait == TEXT_OF_TOOL ? json_member(json, item, SLICE("arguments")) : item;
+
+		if (!is_shown(text, trait))
+			continue;
+		if (value == JSON_NONE || json_type(json, value) != JSON_STRING)
+			return false;
+		if (!take_replacement(texts->editor.guard, text, json_string(json, value)))
+			return false;
+		item = json_next(json, item);
+	}
+	return item == JSON_NONE;
+}
+
+static enum hook_verdict read_replacements(struct hook_texts *texts, const struct json_parser *json)
+{
+	json_ref prose = json_member(json, 0, SLICE("texts")), calls = json_member(json, 0, SLICE("tool_calls"));
+
+	if (prose == JSON_NONE && calls == JSON_NONE)
+		return HOOK_FAILS;
+	if (!read_list(texts, json, prose, TEXT_PROSE) || !read_list(texts, json, calls, TEXT_OF_TOOL))
+		return HOOK_FAILS;
+	texts->editor.edit = replace;
+	texts->editor.drops_logprobs = texts->when == HOOK_RESPONSE;
+	texts->next_to_replace = texts->first;
+	return HOOK_REPLACES;
+}
+
+enum hook_verdict hook_texts_judge(struct hook_texts *texts, struct json_parser *json, struct slice padded_reply)
+{
+	struct slice action, reason;
+	struct json_error error;
+
+	if (!padded_reply.size || json_parse(json, padded_reply, &error))
+		return HOOK_FAILS;
+	action = chat_member_text(json, 0, SLICE("action"));
+	reason = chat_member_text(json, 0, SLICE("reason"));
+	if (slice_equal(action, SLICE("allow")))
+		return HOOK_ALLOWS;
+	if (slice_equal(action, SLICE("replace")))
+		return read_replacements(texts, json);
+	if (!slice_equal(action, SLICE("deny")))
+		return HOOK_FAILS;
+	guard_block(texts->editor.guard, "hook",
+		reason.size ? "A guardrail denied this call: " : "A guardrail denied this call.", reason, "");
+	return HOOK_DENIES;
+}

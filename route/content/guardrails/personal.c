@@ -1,0 +1,536 @@
+/* See personal.h. */
+#include "route/content/guardrails/personal.h"
+
+#include "proto/llm/chat/chat.h"
+#include "proto/pii/stream.h"
+
+#include <ctype.h>
+
+enum { NAME_BYTES_MAX = 96 }; /* of a placeholder: a kind's name has at most 64 */
+
+/* ---- replacing matches in a text ---- */
+
+struct text_state {
+	struct pii_stream stream;
+	struct json_position position;
+};
+
+struct edit {
+	struct pii_editor *editor;
+	struct guard *guard;
+	struct json_position *position;
+	unsigned traits;
+};
+
+static void keep(struct edit *edit, struct slice bytes)
+{
+	guard_add(edit->guard, &edit->guard->edited, bytes);
+	if (edit->traits & TEXT_JSON)
+		json_position_advance(edit->position, bytes);
+}
+
+static void add_escaped(struct guard *guard, struct slice string)
+{
+	struct text *out = &guard->edited;
+	size_t quote = out->size;
+
+	guard_add_quoted(guard, out, string);
+	if (guard_refuses(guard))
+		return;
+	out->size -= 2;
+	memmove(out->data + quote, out->data + quote + 1, out->size - quote);
+}
+
+static bool is_in_number(char c)
+{
+	return c && strchr("0123456789+-.eE", c);
+}
+
+/* In JSON a number becomes a string. Digits that are only a part of a number become a 1, which keeps it a number. */
+static void replace_value(struct edit *edit, const struct pii_match *match, struct slice value, char next)
+{
+	struct slice with = edit->editor->substitute(edit->editor, match, value, edit->traits);
+	const struct json_position *position = edit->position;
+	struct guard *guard = edit->guard;
+
+	if (!with.data)
+		keep(edit, value);
+	else if (position->in_string)
+		add_escaped(guard, with);
+	else if (position->depth <= 0 || match->kind == PII_KIND_PLACEHOLDER)
+		guard_add(guard, &guard->edited, with);
+	else if (match->kind != PII_KIND_API_KEY && (is_in_number(position->previous) || is_in_number(next)))
+		keep(edit, SLICE("1"));
+	else
+		guard_add_quoted(guard, &guard->edited, with);
+}
+
+/* What is left of the string, or the word outside one, at the beginning of `bytes`. */
+static size_t token_bytes(const struct json_position *position, struct slice bytes)
+{
+	const char *ends = position->in_string ? "\"" : "\"{}[]:, \t\r\n";
+	size_t size = 0;
+
+	while (size < bytes.size && !strchr(ends, bytes.data[size]))
+		size += bytes.data[size] == '\\' && size + 1 < bytes.size ? 2 : 1;
+	return size;
+}
+
+static bool is_in_literal(struct slice word)
+{
+	return memmem("true false null", strlen("true false null"), word.data, word.size);
+}
+
+/* A match may reach across the structure of JSON, which has to stay. The token that it continues is replaced already.
+ */
+static void replace_match(struct edit *edit, const struct pii_match *match, struct slice value, char next)
+{
+	if (match->continues)
+		value = slice_after(value, edit->position->depth > 0 ? token_bytes(edit->position, value) : value.size);
+	while (value.size) {
+		bool in_json = edit->position->depth > 0;
+		struct slice token = slice_of(value.data, in_json ? token_bytes(edit->position, value) : value.size);
+
+		if (!token.size || (in_json && !edit->position->in_string && is_in_literal(token))) {
+			token.size = 1;
+			keep(edit, token);
+		} else {
+			replace_value(edit, match, token, token.size < value.size ? value.data[token.size] : next);
+		}
+		value = slice_after(value, token.size);
+	}
+}
+
+static struct slice write_release(struct edit *edit, const struct pii_release *release, size_t known_bytes)
+{
+	const char *bytes = release->bytes;
+	size_t at = release->from;
+
+	edit->guard->edited.size = 0;
+	guard_reserve(edit->guard, &edit->guard->edited, known_bytes + known_bytes / 8);
+	for (size_t i = 0; i < release->found.count && !guard_refuses(edit->guard); i++) {
+		const struct pii_match *match = &release->found.matches[i];
+
+		keep(edit, slice_of(bytes + at, match->begin - at));
+		at = match->end;
+		replace_match(edit, match, slice_of(bytes + match->begin, at - match->begin),
+			at < known_bytes ? bytes[at] : '\0');
+	}
+	keep(edit, slice_of(bytes + at, release->found.decided - at));
+	return text_slice(&edit->guard->edited);
+}
+
+static struct slice edit_whole(struct edit *edit, struct slice text)
+{
+	struct pii_release release = {.bytes = text.data};
+
+	if (pii_find(&edit->guard->tools->scanner, &edit->editor->rules, (struct pii_text){.bytes = text},
+		    &release.found) < 0)
+		guard_refuse(edit->guard, api_error_no_memory());
+	return release.found.count ? write_release(edit, &release, text.size) : text;
+}
+
+static struct slice edit_piece(struct edit *edit, const struct piece *piece)
+{
+	struct guard *guard = edit->guard;
+	struct text_state *state = *piece->state ? *piece->state : guard_alloc(guard, sizeof(*state));
+	struct pii_release release;
+
+	*piece->state = state;
+	if (!state || pii_stream_add(&state->stream, guard->arena, &guard->tools->scanner, &edit->editor->rules,
+			      piece->bytes, piece->last, &release) < 0) {
+		guard_refuse(guard, api_error_no_memory());
+		return piece->bytes;
+	}
+	edit->editor->held_bytes += piece->bytes.size - (release.found.decided - release.from);
+	edit->position = &state->position;
+	return write_release(edit, &release, state->stream.window.size);
+}
+
+static struct slice edit_text(struct editor *editor, const struct piece *piece)
+{
+	struct json_position position = {.depth = piece->traits & TEXT_IN_JSON ? 1 : 0};
+	struct edit edit = {(struct pii_editor *)editor, editor->guard, &position, piece->traits};
+
+	if (edit.editor->of_answer && edit.guard->answer_is_json && (piece->traits & TEXT_PROSE))
+		edit.traits |= TEXT_JSON;
+	return piece->state ? edit_piece(&edit, piece) : edit_whole(&edit, piece->bytes);
+}
+
+/* ---- what stands for a value ---- */
+
+static const char *kind_name(const struct guard *guard, const struct pii_match *match)
+{
+	if (match->kind == PII_KIND_PLACEHOLDER)
+		return "text";
+	return match->kind == PII_KIND_CUSTOM ? guard->policy.custom[match->set][match->pattern].name
+					      : pii_kind_names[match->kind];
+}
+
+static void count(struct guard *guard, const struct pii_match *match)
+{
+	struct found_kind *kind = guard_kind(guard, kind_name(guard, match));
+
+	if (kind && match->kind != PII_KIND_PLACEHOLDER)
+		kind->count++;
+}
+
+static void add_label(struct text *text, const char *name)
+{
+	for (; *name; name++)
+		text_char(text, isalnum(*name) ? (char)toupper(*name) : '_');
+}
+
+static struct slice redaction(struct pii_editor *editor, const struct pii_match *match)
+{
+	editor->scratch.size = 0;
+	guard_reserve(editor->editor.guard, &editor->scratch, NAME_BYTES_MAX);
+	text_literal(&editor->scratch, "[REDACTED_");
+	add_label(&editor->scratch, kind_name(editor->editor.guard, match));
+	text_char(&editor->scratch, ']');
+	return text_slice(&editor->scratch);
+}
+
+/* A value is kept as its reader sees it: without the escapes of JSON, and with those of any other text. */
+static struct slice as_read(struct pii_editor *editor, struct slice value, unsigned traits)
+{
+	editor->scratch.size = 0;
+	if (!(traits & TEXT_JSON) || !guard_reserve(editor->editor.guard, &editor->scratch, value.size))
+		return value;
+	return slice_of(editor->scratch.data, pii_unescape_once(value, editor->scratch.data));
+}
+
+static const struct placeholder *add_numbered(struct guard *guard, const struct pii_match *match, struct slice value)
+{
+	struct found_kind *kind = guard_kind(guard, kind_name(guard, match));
+	char memory[NAME_BYTES_MAX];
+	struct text name;
+
+	if (!kind)
+		return NULL;
+	do {
+		name = text_over(memory, sizeof(memory));
+		text_char(&name, '<');
+		add_label(&name, kind->name);
+		text_char(&name, '_');
+		text_u64(&name, ++kind->last_number);
+		text_char(&name, '>');
+	} while (placeholder_find(&guard->placeholders, PLACEHOLDER_NAME, text_slice(&name)));
+	return placeholder_add(&guard->placeholders, text_slice(&name), value);
+}
+
+/* Without the escapes of HTML and Markdown. */
+static struct slice plain_name(struct slice written, char memory[static NAME_BYTES_MAX])
+{
+	struct text name = text_over(memory, NAME_BYTES_MAX);
+
+	text_char(&name, '<');
+	for (size_t i = 0; i < written.size; i++)
+		if (isupper((unsigned char)written.data[i]) || isdigit((unsigned char)written.data[i]) ||
+			written.data[i] == '_')
+			text_char(&name, written.data[i]);
+	text_char(&name, '>');
+	return text_slice(&name);
+}
+
+static bool stands_for_itself(const struct placeholder *entry)
+{
+	return slice_equal(entry->text[PLACEHOLDER_NAME], entry->text[PLACEHOLDER_VALUE]);
+}
+
+/* A placeholder that the user wrote stands for itself, and stays. If it is taken, it is masked like a value. */
+static struct slice placeholder_for(struct guard *guard, const struct pii_match *match, struct slice value)
+{
+	struct placeholders *map = &guard->placeholders;
+	const struct placeholder *entry = placeholder_find(map, PLACEHOLDER_VALUE, value);
+	char memory[NAME_BYTES_MAX];
+
+	if (!entry && match->kind == PII_KIND_PLACEHOLDER) {
+		struct slice name = plain_name(value, memory);
+
+		entry = placeholder_find(map, PLACEHOLDER_NAME, name);
+		if (!entry)
+			entry = placeholder_add(map, name, name);
+		else if (!stands_for_itself(entry))
+			entry = NULL;
+	}
+	if (!entry)
+		entry = add_numbered(guard, match, value);
+	if (!entry)
+		guard_refuse(guard, api_error_no_memory());
+	return entry && !stands_for_itself(entry) ? entry->text[PLACEHOLDER_NAME] : SLICE_NONE;
+}
+
+/* ---- requests: a survey, and a second walk if there is something to hide ---- */
+
+struct request_survey {
+	struct pii_editor pii;
+	bool by_words;
+	struct thought_opener opener;
+};
+
+static struct slice note_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+{
+	struct guard *guard = editor->editor.guard;
+	const char *name = kind_name(guard, match);
+
+	((struct request_survey *)editor)->by_words |= match->by_words;
+	if (guard->policy.action == GUARD_MASK || guard->policy.action == GUARD_REDACT)
+		placeholder_for(guard, match, as_read(editor, value, traits));
+	else
+		count(guard, match);
+	if (guard->policy.action == GUARD_BLOCK)
+		guard_block(guard, name, "The request has data of the kind '", slice_of_string(name),
+			"', which may not leave. Send it without.");
+	return SLICE_NONE;
+}
+
+static struct slice survey_text(struct editor *editor, const struct piece *piece)
+{
+	if (editor->guard->policy.denies)
+		guard_check_denied(editor->guard, piece->bytes);
+	if (editor->guard->policy.searches_requests)
+		edit_text(editor, piece);
+	return piece->bytes;
+}
+
+/* The part that grows from turn to turn comes last, so that numbers stay the same, and providers' caches valid. */
+static void survey_request(struct editor *editor, const struct json_parser *json)
+{
+	struct walk walk = {.editor = editor, .json = json};
+	json_ref turns = json_member(json, 0, SLICE("messages"));
+
+	if (turns == JSON_NONE)
+		turns = json_member(json, 0, SLICE("input"));
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
+		if (member != turns)
+			walk_member(&walk, member);
+	if (turns != JSON_NONE)
+		walk_member(&walk, turns);
+}
+
+static struct slice hide_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+{
+	struct guard *guard = editor->editor.guard;
+
+	if (editor->counts)
+		count(guard, match);
+	return guard->policy.action == GUARD_MASK ? placeholder_for(guard, match, as_read(editor, value, traits))
+						  : redaction(editor, match);
+}
+
+/* Any word may be a password, so a value of another kind must not pass for one. */
+static bool is_known(const void *placeholders, enum pii_kind kind, struct slice value)
+{
+	const struct placeholder *entry = placeholder_find(placeholders, PLACEHOLDER_VALUE, value);
+
+	return entry &&
+	       (kind != PII_KIND_API_KEY || slice_starts_with(entry->text[PLACEHOLDER_NAME], SLICE("<API_KEY_")));
+}
+
+static struct pii_rules request_rules(const struct guard *guard)
+{
+	struct pii_rules rules = guard->policy.rules;
+
+	rules.context = &guard->placeholders;
+	if (guard->policy.action == GUARD_MASK)
+		rules.kinds |= 1 << PII_KIND_PLACEHOLDER;
+	return rules;
+}
+
+/* Values that are put into an answer of JSON have to be escaped. */
+static bool asks_for_json(const struct json_parser *json)
+{
+	static const struct slice members[] = {SLICE_INIT("response_format"), SLICE_INIT("text"),
+		SLICE_INIT("output_config"), SLICE_INIT("output_format")};
+
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		json_ref outer = json_member(json, 0, members[i]), inner;
+
+		if (outer == JSON_NONE)
+			continue;
+		inner = json_member(json, outer, SLICE("format"));
+		if (slice_starts_with(
+			    chat_member_text(json, inner == JSON_NONE ? outer : inner, SLICE("type")), SLICE("json")))
+			return true;
+	}
+	return false;
+}
+
+/* The gateway does not see its earlier turns, so <EMAIL_1> would stand for another value in each. */
+static void block_provider_conversation(struct guard *guard, const struct json_parser *request)
+{
+	if (chat_given(request, json_member(request, 0, SLICE("conversation"))))
+		guard_block(guard, "conversation",
+			"Personal data cannot be masked in a 'conversation' that the provider keeps. "
+			"Use 'previous_response_id'.",
+			SLICE_NONE, "");
+}
+
+static bool open_thought(struct walk *walk, const struct place *place)
+{
+	return thought_open(&((struct request_survey *)walk->editor)->opener, walk, place);
+}
+
+static struct slice leave_text(struct editor *editor, const struct piece *piece)
+{
+	(void)editor;
+	return piece->bytes;
+}
+
+static bool has_sealed_thoughts(const struct json_parser *request)
+{
+	struct slice document = json_document(request);
+
+	return memmem(document.data, document.size, SEALED_THOUGHT_MARK.data, SEALED_THOUGHT_MARK.size);
+}
+
+/* A value that was found by the words around it is hidden wherever else it stands, as in an earlier answer. */
+struct slice personal_hide(struct guard *guard, const struct json_parser *request)
+{
+	struct request_survey survey = {.pii = {.editor = {.guard = guard, .edit = survey_text, .of_request = true},
+						.rules = request_rules(guard),
+						.substitute = note_value},
+		.by_words = guard->placeholders.count > 0};
+	struct pii_editor *hider = &survey.pii;
+	bool opens = has_sealed_thoughts(request);
+
+	hider->editor.takes = opens ? thought_is_sealed : NULL;
+	if (guard->policy.searches_requests || guard->policy.denies)
+		survey_request(&survey.pii.editor, request);
+	if (guard->placeholders.count || guard->policy.searches_answers)
+		guard->answer_is_json = asks_for_json(request);
+	if (!guard->placeholders.count && !opens)
+		return json_document(request);
+	if (guard_restores(guard))
+		block_provider_conversation(guard, request);
+	hider->editor.edit = guard->placeholders.count ? edit_text : leave_text;
+	hider->editor.takes = opens ? open_thought : NULL;
+	hider->substitute = hide_value;
+	hider->counts = true;
+	hider->rules.is_known = survey.by_words ? is_known : NULL;
+	return edit_document(&hider->editor, request);
+}
+
+struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy)
+{
+	struct pii_editor hider = {.editor = {.guard = guard, .edit = edit_text, .of_request = true},
+		.rules = request_rules(guard),
+		.substitute = hide_value};
+
+	hider.rules.is_known = is_known;
+	return edit_document(&hider.editor, copy);
+}
+
+/* ---- answers ---- */
+
+/* `mask` redacts here: the client never had what the model says by itself. */
+static struct slice screen_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+{
+	struct guard *guard = editor->editor.guard;
+	const char *name = kind_name(guard, match);
+
+	(void)value;
+	if (!(traits & TEXT_REPEATED))
+		count(guard, match);
+	if (guard->policy.action == GUARD_FLAG)
+		return SLICE_NONE;
+	guard->answer_altered = true;
+	if (guard->policy.action == GUARD_BLOCK)
+		guard_block(guard, name, "The answer has data of the kind '", slice_of_string(name),
+			"', so it was withheld.");
+	return redaction(editor, match);
+}
+
+static struct slice screen_text(struct editor *editor, const struct piece *piece)
+{
+	const struct guard_policy *policy = &editor->guard->policy;
+	struct slice edited = policy->searches_answers ? edit_text(editor, piece) : piece->bytes;
+
+	return policy->action == GUARD_FLAG ? piece->bytes : edited;
+}
+
+static void screen_tool(struct editor *editor, struct slice name)
+{
+	editor->guard->answer_calls_tools = true;
+	guard_check_tool(editor->guard, name);
+}
+
+/* The next request is searched for placeholders too, and its thoughts have their values by then. */
+static bool seal_thought(struct walk *walk, const struct place *place)
+{
+	struct pii_editor *editor = (struct pii_editor *)walk->editor;
+	const struct pii_rules rules = request_rules(walk->editor->guard);
+
+	return thought_seal(&editor->sealer, &rules, walk, place);
+}
+
+void personal_screen_init(struct pii_editor *editor, struct guard *guard)
+{
+	const struct guard_policy *policy = &guard->policy;
+	bool watches_tools = policy->limits_tools || policy->hook_moments >> HOOK_TOOL_CALL & 1;
+
+	*editor = (struct pii_editor){.rules = policy->rules, .substitute = screen_value, .of_answer = true};
+	editor->editor = (struct editor){.guard = guard,
+		.edit = screen_text,
+		.tool_called = watches_tools ? screen_tool : NULL,
+		.takes = guard_seals_thoughts(guard) ? seal_thought : NULL,
+		.skips_echo = true,
+		.drops_logprobs = policy->searches_answers && policy->action != GUARD_FLAG};
+}
+
+static struct slice redact_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
+{
+	(void)value, (void)traits;
+	return redaction(editor, match);
+}
+
+/* `block` redacts here, since the client is to learn why its call failed. */
+struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits)
+{
+	struct pii_editor editor = {.editor.guard = guard, .rules = guard->policy.rules, .substitute = redact_value};
+	const struct api_error refusal = guard->refusal;
+
+	if (!text.size || !guard->policy.searches_answers || guard->policy.action == GUARD_FLAG)
+		return text;
+	guard->refusal = (struct api_error){0};
+	text = edit_text(&editor.editor, &(struct piece){.bytes = text, .traits = traits, .last = true});
+	text = guard_refuses(guard) ? SLICE_NONE : arena_copy(guard->arena, text);
+	guard->refusal = refusal;
+	return text;
+}
+
+static struct slice restore_value(
+	struct pii_editor *editor, const struct pii_match *match, struct slice name, unsigned traits)
+{
+	char memory[NAME_BYTES_MAX];
+	const struct placeholder *entry = placeholder_find(&editor->editor.guard->placeholders, PLACEHOLDER_NAME,
+		plain_name(as_read(editor, name, traits), memory));
+
+	(void)match;
+	return entry && !stands_for_itself(entry) ? entry->text[PLACEHOLDER_VALUE] : SLICE_NONE;
+}
+
+void personal_restore_init(struct pii_editor *editor, struct guard *guard)
+{
+	*editor = (struct pii_editor){.editor = {.guard = guard, .edit = edit_text},
+		.rules.kinds = 1 << PII_KIND_PLACEHOLDER,
+		.substitute = restore_value,
+		.of_answer = true};
+}
+
+/* A placeholder begins with <, & or an escape. Texts of JSON are followed from their first byte. */
+bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json)
+{
+	static const struct slice signs[] = {SLICE_INIT("<"), SLICE_INIT("&"), SLICE_INIT("\\"),
+		SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+		if (memmem(json.data, json.size, signs[i].data, signs[i].size))
+			return true;
+	return restorer->held_bytes || restorer->editor.guard->answer_is_json;
+}

@@ -1,0 +1,114 @@
+/* See placeholders.h. */
+#include "route/content/guardrails/placeholders.h"
+
+#include "core/seeded_hash.h"
+
+#include <errno.h>
+
+enum { ROW_BYTES_MAX = 65535, SIZE_BYTES = 2 };
+
+static struct placeholder **bucket_of(const struct placeholders *map, enum placeholder_side side, struct slice text)
+{
+	return &map->buckets[seeded_hash(map->seed, text) & (map->bucket_count - 1)][side];
+}
+
+const struct placeholder *placeholder_find(
+	const struct placeholders *map, enum placeholder_side side, struct slice text)
+{
+	const struct placeholder *entry = map->count ? *bucket_of(map, side, text) : NULL;
+
+	while (entry && !slice_equal(entry->text[side], text))
+		entry = entry->in_bucket[side];
+	return entry;
+}
+
+static void enter(struct placeholders *map, struct placeholder *entry)
+{
+	for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++) {
+		struct placeholder **bucket = bucket_of(map, side, entry->text[side]);
+
+		entry->in_bucket[side] = *bucket;
+		*bucket = entry;
+	}
+}
+
+static bool grow(struct placeholders *map)
+{
+	size_t count = map->count ? 4 * map->count : 8;
+	void *buckets = arena_zalloc(map->arena, count * sizeof(*map->buckets));
+
+	if (!buckets)
+		return false;
+	map->buckets = buckets;
+	map->bucket_count = count;
+	for (struct placeholder *entry = map->latest; entry; entry = entry->earlier)
+		enter(map, entry);
+	return true;
+}
+
+const struct placeholder *placeholder_add(struct placeholders *map, struct slice name, struct slice value)
+{
+	struct placeholder *entry = arena_alloc(map->arena, sizeof(*entry));
+
+	name = arena_copy(map->arena, name);
+	value = arena_copy(map->arena, value);
+	if (!entry || !name.data || !value.data || (map->count == map->bucket_count && !grow(map)))
+		return NULL;
+	*entry = (struct placeholder){.text = {name, value}, .earlier = map->latest};
+	enter(map, entry);
+	map->latest = entry;
+	map->count++;
+	return entry;
+}
+
+static size_t row_bytes(const struct placeholder *entry)
+{
+	return 2 * SIZE_BYTES + entry->text[PLACEHOLDER_NAME].size + entry->text[PLACEHOLDER_VALUE].size;
+}
+
+/* The row is filled from its end, so that the oldest entry comes first. */
+struct slice placeholders_write(const struct placeholders *map)
+{
+	const struct placeholder *entry;
+	size_t size = 0;
+	char *row;
+
+	for (entry = map->latest; entry && size + row_bytes(entry) <= ROW_BYTES_MAX; entry = entry->earlier)
+		size += row_bytes(entry);
+	row = arena_alloc(map->arena, size + 1);
+	entry = map->latest;
+	for (size_t at = size; row && at; at -= row_bytes(entry), entry = entry->earlier) {
+		struct text text = text_over(row + at - row_bytes(entry), row_bytes(entry));
+
+		for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++) {
+			text_char(&text, (char)(entry->text[side].size >> 8));
+			text_char(&text, (char)entry->text[side].size);
+			text_add(&text, entry->text[side]);
+		}
+	}
+	return slice_of(row, size);
+}
+
+static bool take_text(struct slice *row, struct slice *text)
+{
+	if (row->size < SIZE_BYTES)
+		return false;
+	*text = slice_of(row->data + SIZE_BYTES, (size_t)(uint8_t)row->data[0] << 8 | (uint8_t)row->data[1]);
+	if (text->size > row->size - SIZE_BYTES)
+		return false;
+	*row = slice_after(*row, SIZE_BYTES + text->size);
+	return true;
+}
+
+int placeholders_read(struct placeholders *map, struct slice row)
+{
+	while (row.size) {
+		struct slice name, value;
+
+		if (!take_text(&row, &name) || !take_text(&row, &value))
+			return -EBADMSG;
+		if (!placeholder_add(map, name, value))
+			return -ENOMEM;
+	}
+	return 0;
+}

@@ -1,0 +1,31 @@
+/* The values that a conversation's placeholders stand for. All of it lies in an arena. */
+#ifndef ROUTE_CONTENT_GUARDRAILS_PLACEHOLDERS_H
+#define ROUTE_CONTENT_GUARDRAILS_PLACEHOLDERS_H
+
+#include "core/arena_text.h"
+
+enum placeholder_side { PLACEHOLDER_NAME /* <EMAIL_1> */, PLACEHOLDER_VALUE, PLACEHOLDER_SIDES };
+
+struct placeholder {
+	struct slice text[PLACEHOLDER_SIDES];
+	struct placeholder *in_bucket[PLACEHOLDER_SIDES], *earlier;
+};
+
+struct placeholders { /* zeroed but for the first two */
+	struct arena *arena;
+	uint64_t seed;
+	size_t count, bucket_count;
+	struct placeholder *(*buckets)[PLACEHOLDER_SIDES], *latest;
+};
+
+const struct placeholder *placeholder_find(
+	const struct placeholders *map, enum placeholder_side side, struct slice text);
+
+/* Copies both. NULL: memory is out. */
+const struct placeholder *placeholder_add(struct placeholders *map, struct slice name, struct slice value);
+
+/* A session's row: the newest 64 KiB of names and values, each behind its size. NULL data: memory is out. */
+struct slice placeholders_write(const struct placeholders *map);
+int placeholders_read(struct placeholders *map, struct slice row); /* 0; -EBADMSG; -ENOMEM */
+
+#endif

@@ -1,0 +1,293 @@
+/* Masking and restoring in the corners of requests and streams. JSON is written here with ' for ". */
+#include "route/content/guardrails/events.h"
+#include "route/content/guardrails/personal.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <cmocka.h>
+
+#define SPEC(test) static void test(void **state __attribute__((unused)))
+#define TEST(test) cmocka_unit_test_setup_teardown(test, open_guard, close_guard)
+#define CHOICE(members) "data: {'choices':[{" members "}]}\n\n"
+#define SUMMARY(text) CHOICE("'delta':{'reasoning_details':[{'summary':'" text "'}]}")
+#define CALL(index, text) CHOICE("'delta':{'tool_calls':[{'index':" #index ",'function':{'arguments':'" text "'}}]}")
+
+static struct guard guard;
+static struct guard_tools tools;
+static struct arena_pool pool;
+static struct arena arena;
+static struct custom_pattern custom = {.name = "pin", .pattern = "pin\"?:\\s?\\d\\d"};
+
+static int open_guard(void **state)
+{
+	static const struct guardrails level = {.pii_detection = 1,
+		.pii_responses = 1,
+		.pii_action = GUARD_MASK,
+		.pii_types = PII_BUILT_IN,
+		.custom_count = 1,
+		.custom = &custom};
+
+	(void)state;
+	arena_init(&arena, &pool, 16 << 20);
+	guard = (struct guard){
+		.arena = &arena, .tools = &tools, .master_key = "0123456789abcdef", .workspace = "default"};
+	guard_init(&guard, (const struct guardrails *[PII_CUSTOM_SETS_MAX]){&level}, 1);
+	return 0;
+}
+
+static int close_guard(void **state)
+{
+	(void)state;
+	arena_fini(&arena);
+	return 0;
+}
+
+static struct slice json_of(const char *text)
+{
+	struct text json = {0};
+
+	for (; *text; text++)
+		guard_add(&guard, &json, slice_of(*text == '\'' ? "\"" : text, 1));
+	return text_slice(&json);
+}
+
+static void expect_hidden(const char *request, const char *expected)
+{
+	assert_true(guard_parse(&guard, tools.json, json_of(request)));
+	assert_string_equal(personal_hide(&guard, tools.json).data, json_of(expected).data);
+}
+
+/* They come byte by byte. */
+static void expect_events(
+	void (*init)(struct pii_editor *editor, struct guard *guard), const char *events, const char *expected)
+{
+	struct pii_editor editor;
+	struct event_filter filter = {.editor = &editor.editor};
+	struct text out = {0};
+
+	init(&editor, &guard);
+	for (const char *at = json_of(events).data; *at; at++)
+		guard_add(&guard, &out, event_filter_add(&filter, slice_of(at, 1)));
+	assert_string_equal(out.data, json_of(expected).data);
+}
+
+SPEC(the_rest_of_a_key_is_dropped_and_its_json_stays)
+{
+	guard.policy.rules.custom_count = 0;
+	expect_events(personal_screen_init,
+		CALL(0, "[\\'-----BEGIN X PRIVATE KEY----- AAAAAAAAAAAAAAAA") CALL(0, "AA")
+			CALL(0, "A\\',\\'-----END X PRIVATE KEY-----\\']"),
+		CALL(0, "[\\'[REDACTED_API_KEY]") CALL(0, "") CALL(0, "\\',\\'[REDACTED_API_KEY]\\']"));
+}
+
+SPEC(the_turns_are_numbered_last)
+{
+	expect_hidden("{'messages':['a@b.example'],'system':'c@d.example'}",
+		"{'messages':['<EMAIL_2>'],'system':'<EMAIL_1>'}");
+}
+
+SPEC(a_value_is_hidden_before_the_words_that_reveal_it)
+{
+	expect_hidden("{'input':['555-0132 or 555-0133','Call 555-0132']}",
+		"{'input':['<PHONE_1> or 555-0133','Call <PHONE_1>']}");
+	assert_true(slice_equal(guard_counts(&guard), SLICE("phone=2")));
+}
+
+SPEC(a_password_is_hidden_where_it_is_repeated)
+{
+	expect_hidden("{'input':['Log in with **Summer2024!**, or (Summer2024!).','DB_PASSWORD=Summer2024! pin:12']}",
+		"{'input':['Log in with **<API_KEY_1>**, or (<API_KEY_1>).','DB_PASSWORD=<API_KEY_1> <PIN_1>']}");
+}
+
+SPEC(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it)
+{
+	expect_hidden("{'input':'&lt;EMAIL_1&gt; a@b.example &lt;EMAIL_2&gt;'}",
+		"{'input':'&lt;EMAIL_1&gt; <EMAIL_2> <TEXT_1>'}");
+	expect_events(personal_restore_init,
+		CHOICE("'text':'&l'") CHOICE("'text':'t;EMAIL_2&gt; <EMAIL\\\\_2> &lt;EMAIL_1&gt; EMAIL_2 <TEXT_1>'"),
+		CHOICE("'text':''") CHOICE("'text':'a@b.example a@b.example &lt;EMAIL_1&gt; EMAIL_2 &lt;EMAIL_2&gt;'"));
+}
+
+SPEC(what_is_no_text_stays)
+{
+	const char *request =
+		"{'model':'a@b.example','seed':4111111111111111,'input':[{'type':'base64','data':'4111111111111111'}]}";
+
+	expect_hidden(request, request);
+}
+
+/* Each place has an object of the user's at the %s. */
+SPEC(a_name_of_the_protocol_hides_nothing_in_a_users_object)
+{
+	static const char *const places[] = {"{'documents':[%s]}", "{'documents':[{'data':%s}]}", "{'novel':%s}",
+		"{'tools':[{'name':'f','input_examples':[%s]}]}", "{'messages':[{'role':'tool','content':%s}]}",
+		"{'messages':[{'role':'tool','content':[%s]}]}",
+		"{'messages':[{'content':[{'type':'tool_result','content':%s}]}]}",
+		"{'input':[{'type':'function_call_output','output':%s}]}",
+		"{'input':[{'type':'function_call_output','output':[%s]}]}"};
+	static const char *const members[] = {"'headers':{'From':'a@b.example'}", "'usage':['a@b.example']",
+		"'url':'mailto:a@b.example'", "'model':'a@b.example'", "'role':'a@b.example'",
+		"'logprobs':'a@b.example'", "'authorization':'a@b.example'", "'a@b.example':'customer'",
+		"'a@b.example':true", "'card':4111111111111111", "'cards':[4111111111111111]",
+		"'id':'4111111111111111'", "'data':'4111111111111111'", "'seed':4111111111111111"};
+	char object[128], request[256];
+
+	for (size_t p = 0; p < sizeof(places) / sizeof(places[0]); p++) {
+		for (size_t m = 0; m < 2 * sizeof(members) / sizeof(members[0]); m++) {
+			const char *slot = strstr(places[p], "%s");
+			struct slice hidden;
+
+			snprintf(object, sizeof(object), "{%s%s}", m % 2 ? "'type':'customer'," : "", members[m / 2]);
+			snprintf(request, sizeof(request), "%.*s%s%s", (int)(slot - places[p]), places[p], object,
+				slot + 2);
+			assert_true(guard_parse(&guard, tools.json, json_of(request)));
+			hidden = personal_hide(&guard, tools.json);
+			if (strstr(hidden.data, "a@b") || strstr(hidden.data, "4111"))
+				fail_msg("%s", hidden.data);
+			assert_true(guard_parse(&guard, tools.json, hidden));
+		}
+	}
+}
+
+SPEC(a_name_of_the_protocol_counts_at_its_place)
+{
+	const char *request =
+		"{'tools':[{'type':'mcp','headers':{'From':'a@b.example'},'authorization':'a@b.example'},"
+		"{'type':'image_generation','input_image_mask':{'image_url':'/a@b.example'}},"
+		"{'type':'shell','environment':{'skills':[{'source':{'type':'base64','data':'4111111111111111'}}]}}],"
+		"'mcp_servers':[{'url':'/a@b.example','authorization_token':'a@b.example'}],"
+		"'messages':[{'content':[{'type':'image_url','image_url':{'url':'/a@b.example'}},"
+		"{'type':'image','source':{'type':'base64','data':'4111111111111111'}},"
+		"{'type':'web_fetch_tool_result','content':{'type':'web_fetch_result','url':'/a@b.example'}}]}],"
+		"'input':[{'type':'computer_call_output','output':{'type':'x','image_url':'/a@b.example'}}]}";
+
+	expect_hidden(request, request);
+}
+
+SPEC(text_under_a_name_of_the_protocol_is_searched)
+{
+	expect_hidden("{'documents':[{'id':'a@b.example','data':'SSN 219-09-9999','result':'a@b.example'}]}",
+		"{'documents':[{'id':'<EMAIL_1>','data':'SSN <SSN_1>','result':'<EMAIL_1>'}]}");
+}
+
+SPEC(a_label_does_not_hide_what_its_clause_names)
+{
+	expect_hidden("{'input':['The card for this order is 4111 1111 1111 1111','SSN for the case: 219-09-9999']}",
+		"{'input':['The card for this order is <CREDIT_CARD_1>','SSN for the case: <SSN_1>']}");
+	expect_hidden("{'input':['Paid by card, order 4012888888881881','Call about order 415-555-0132']}",
+		"{'input':['Paid by card, order 4012888888881881','Call about order 415-555-0132']}");
+}
+
+/* As a private key does in a file of JSON that a tool writes. */
+SPEC(a_value_in_json_within_json_keeps_its_own_escapes)
+{
+	expect_hidden("{'metadata':{'a':'pin:\\\\n42'},'input':'pin:\\\\n42'}",
+		"{'metadata':{'a':'<PIN_1>'},'input':'<PIN_1>'}");
+	expect_events(personal_restore_init, CHOICE("'text':'<PIN_1>'"), CHOICE("'text':'pin:\\\\n42'"));
+}
+
+SPEC(a_summary_of_reasoning_comes_in_deltas)
+{
+	expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
+	expect_events(personal_restore_init, SUMMARY("<EM") SUMMARY("AIL_1>"), SUMMARY("") SUMMARY("a@b.example"));
+}
+
+SPEC(no_placeholder_enters_a_conversation_that_the_provider_keeps)
+{
+	expect_hidden("{'conversation':'c','input':'Hi'}", "{'conversation':'c','input':'Hi'}");
+	expect_hidden("{'conversation':null,'input':'a@b.example'}", "{'conversation':null,'input':'<EMAIL_1>'}");
+	assert_true(guard_parse(&guard, tools.json, json_of("{'conversation':'c','input':'a@b.example'}")));
+	personal_hide(&guard, tools.json);
+	assert_int_equal(guard.refusal.status, 422);
+}
+
+SPEC(a_match_across_json_leaves_json)
+{
+	expect_hidden(
+		"{'metadata':{'a':{'pin':42},'pin':42.5}}", "{'metadata':{'a':{'<PIN_1>':'<PIN_2>'},'<PIN_1>':1.5}}");
+}
+
+SPEC(a_value_is_escaped_for_an_answer_of_json)
+{
+	expect_hidden("{'input':'pin:\\n42','text':{'format':{'type':'json_object'}}}",
+		"{'input':'<PIN_1>','text':{'format':{'type':'json_object'}}}");
+	expect_events(
+		personal_restore_init, CHOICE("'text':'[\\'<PIN_1>\\']'"), CHOICE("'text':'[\\'pin:\\\\n42\\']'"));
+}
+
+SPEC(choices_and_tool_calls_may_take_turns)
+{
+	expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
+	expect_events(personal_restore_init, CALL(0, "<EM") CALL(1, "<EMAIL") CALL(0, "AIL_1>") CALL(1, "_2>"),
+		CALL(0, "") CALL(1, "") CALL(0, "a@b.example") CALL(1, "<EMAIL_2>"));
+	expect_events(personal_restore_init,
+		CHOICE("'text':'<E'") CHOICE("'index':1,'text':'<E','finish_reason':'length'")
+			CHOICE("'text':'MAIL_1>'"),
+		CHOICE("'text':''") CHOICE("'index':1,'text':'<E','finish_reason':'length'")
+			CHOICE("'text':'a@b.example'"));
+}
+
+SPEC(what_is_held_leaves_before_the_end_and_logprobs_never)
+{
+	expect_events(personal_screen_init,
+		CHOICE("'delta':{'role':'assistant','content':'a@b.example'},'logprobs':{'content':['a@']}") "data: "
+													     "[DONE]"
+													     "\n\n",
+		CHOICE("'delta':{'role':'assistant','content':''},'logprobs':null")
+			CHOICE("'finish_reason':null,'delta':{'content':'[REDACTED_EMAIL]'}") "data: [DONE]\n\n");
+}
+
+SPEC(nothing_passes_from_an_unreadable_event_on)
+{
+	expect_events(personal_screen_init, ": ping\n\ndata: a@b.example\n\n: ping\n\n", ": ping\n\n");
+	assert_int_equal(guard.refusal.status, 503);
+}
+
+SPEC(a_row_keeps_the_newest_placeholders)
+{
+	struct placeholders read = {.arena = &arena};
+	struct slice row;
+	char text[16];
+
+	for (int i = 0; i < 10000; i++) {
+		snprintf(text, sizeof(text), "<A_%d>", i);
+		assert_non_null(placeholder_add(&guard.placeholders, slice_of_string(text), slice_of_string(text + 1)));
+	}
+	row = placeholders_write(&guard.placeholders);
+	assert_int_equal(placeholders_read(&read, row), 0);
+	assert_ptr_equal(placeholder_find(&read, PLACEHOLDER_VALUE, SLICE("A_9999>")), read.latest);
+	assert_null(placeholder_find(&read, PLACEHOLDER_NAME, SLICE("<A_0>")));
+	assert_true(placeholders_read(&read, slice_of(row.data, row.size - 1)) < 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {TEST(the_turns_are_numbered_last),
+		TEST(a_value_is_hidden_before_the_words_that_reveal_it), TEST(what_is_no_text_stays),
+		TEST(a_name_of_the_protocol_hides_nothing_in_a_users_object),
+		TEST(a_name_of_the_protocol_counts_at_its_place), TEST(a_password_is_hidden_where_it_is_repeated),
+		TEST(a_placeholder_is_restored_in_html_and_markdown_unless_the_user_wrote_it),
+		TEST(text_under_a_name_of_the_protocol_is_searched), TEST(a_label_does_not_hide_what_its_clause_names),
+		TEST(a_value_in_json_within_json_keeps_its_own_escapes), TEST(a_summary_of_reasoning_comes_in_deltas),
+		TEST(no_placeholder_enters_a_conversation_that_the_provider_keeps),
+		TEST(a_match_across_json_leaves_json), TEST(a_value_is_escaped_for_an_answer_of_json),
+		TEST(choices_and_tool_calls_may_take_turns),
+		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),
+		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders),
+		TEST(the_rest_of_a_key_is_dropped_and_its_json_stays)};
+	struct pattern_problem problem;
+	struct config_memory memory;
+	int failed;
+
+	config_memory_init(&memory, SIZE_MAX);
+	custom.compiled = patterns_compile((const char *[]){custom.pattern}, 1, PATTERNS_SPANS, &memory, &problem);
+	tools.json = json_parser_open(1 << 20);
+	arena_pool_init(&pool, 0);
+	failed = pii_prepare() ? cmocka_run_group_tests(tests, NULL, NULL) : 1;
+	arena_pool_fini(&pool);
+	json_parser_close(tools.json);
+	pii_scanner_fini(&tools.scanner);
+	config_memory_fini(&memory);
+	return failed;
+}

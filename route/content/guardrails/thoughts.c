@@ -1,0 +1,288 @@
+/* See thoughts.h. Behind the mark stand, in base64: a nonce, a tag, and the encrypted signature, a NUL and the thought.
+ */
+#include "route/content/guardrails/thoughts.h"
+
+#include "proto/llm/chat/chat.h"
+#include "proto/llm/responses/responses.h"
+
+#include <wolfssl/options.h>
+
+#include <wolfssl/wolfcrypt/chacha20_poly1305.h>
+#include <wolfssl/wolfcrypt/coding.h>
+#include <wolfssl/wolfcrypt/hmac.h>
+
+enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, HEAD_BYTES = NONCE_BYTES + TAG_BYTES };
+enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is sealed unseen */
+
+/* ---- the seal ---- */
+
+struct keys {
+	byte cipher[KEY_BYTES], nonce[KEY_BYTES];
+};
+
+static bool derive_keys(const struct guard *guard, struct keys *keys)
+{
+	static const byte purpose[] = "sealed thought";
+
+	return wc_HKDF(WC_SHA256, (const byte *)guard->master_key, (word32)strlen(guard->master_key), purpose,
+		       sizeof(purpose), (const byte *)guard->workspace, (word32)strlen(guard->workspace), (byte *)keys,
+		       sizeof(*keys)) == 0;
+}
+
+/* The nonce is a keyed hash of the text, so that a stream that repeats a thought repeats its seal. */
+static bool encrypt(const struct guard *guard, struct slice plain, byte *sealed)
+{
+	const byte *text = (const byte *)plain.data;
+	struct keys keys;
+	bool good = derive_keys(guard, &keys) &&
+		    wc_HKDF(WC_SHA256, text, (word32)plain.size, keys.nonce, KEY_BYTES, NULL, 0, sealed, NONCE_BYTES) ==
+			    0 &&
+		    wc_ChaCha20Poly1305_Encrypt(keys.cipher, sealed, NULL, 0, text, (word32)plain.size,
+			    sealed + HEAD_BYTES, sealed + NONCE_BYTES) == 0;
+
+	explicit_bzero(&keys, sizeof(keys));
+	return good;
+}
+
+/* NULL data: the guard refuses. */
+static struct slice seal(struct guard *guard, struct slice signature, struct slice thought)
+{
+	const size_t plain_bytes = signature.size + 1 + thought.size, mark_bytes = SEALED_THOUGHT_MARK.size;
+	word32 code_bytes = (word32)((HEAD_BYTES + plain_bytes + 2) / 3 * 4 + 1);
+	byte *sealed = guard_alloc(guard, HEAD_BYTES + plain_bytes), *out = guard_alloc(guard, mark_bytes + code_bytes);
+	struct text plain;
+
+	if (!sealed || !out)
+		return SLICE_NONE;
+	plain = text_over((char *)sealed + HEAD_BYTES, plain_bytes);
+	text_add(&plain, signature);
+	text_char(&plain, '\0');
+	text_add(&plain, thought);
+	memcpy(out, SEALED_THOUGHT_MARK.data, mark_bytes);
+	if (encrypt(guard, text_slice(&plain), sealed) &&
+		Base64_Encode_NoNl(sealed, (word32)(HEAD_BYTES + plain_bytes), out + mark_bytes, &code_bytes) == 0)
+		return slice_of(out, mark_bytes + code_bytes);
+	guard_refuse(guard, api_error_no_memory());
+	return SLICE_NONE;
+}
+
+/* NULL data: it was altered, or is of another workspace or master key. */
+static struct slice unseal(struct guard *guard, struct slice code)
+{
+	word32 size = (word32)code.size;
+	byte *sealed = guard_alloc(guard, size + 1);
+	struct keys keys;
+	bool good;
+
+	if (!sealed || Base64_Decode((const byte *)code.data, size, sealed, &size) != 0 || size <= HEAD_BYTES)
+		return SLICE_NONE;
+	good = derive_keys(guard, &keys) &&
+	       wc_ChaCha20Poly1305_Decrypt(keys.cipher, sealed, NULL, 0, sealed + HEAD_BYTES, size - HEAD_BYTES,
+		       sealed + NONCE_BYTES, sealed + HEAD_BYTES) == 0;
+	explicit_bzero(&keys, sizeof(keys));
+	return good ? slice_of(sealed + HEAD_BYTES, size - HEAD_BYTES) : SLICE_NONE;
+}
+
+/* ---- where the dialects have a thought ---- */
+
+static const struct shape {
+	struct slice type, text_key, signature_key;
+} shapes[] = {
+	{SLICE_INIT("thinking"), SLICE_INIT("thinking"), SLICE_INIT("signature")}, /* Messages, `thinking_blocks` */
+	{SLICE_INIT("signature_delta"), SLICE_INIT("thinking"), SLICE_INIT("signature")},
+	{SLICE_INIT("reasoning"), SLICE_INIT("summary"), SLICE_INIT("encrypted_content")}, /* Responses */
+	{SLICE_INIT("reasoning.text"), SLICE_INIT("text"), SLICE_INIT("signature")},       /* `reasoning_details` */
+};
+static const struct shape *const item_shape = &shapes[2], *const detail_shape = &shapes[3];
+
+/* Of the object that has this member. NULL: it is no thought. */
+static const struct shape *shape_around(const struct walk *walk, const struct place *place)
+{
+	struct slice type = chat_member_text(walk->json, place->up->value, SLICE("type"));
+
+	for (size_t i = 0; i < sizeof(shapes) / sizeof(shapes[0]); i++)
+		if (slice_equal(type, shapes[i].type))
+			return &shapes[i];
+	return NULL;
+}
+
+/* Each sign has a g, which is rare in an event. One search for that letter costs far less than one for each sign. */
+bool thoughts_may_be_in(struct slice json)
+{
+	static const struct {
+		struct slice before_g, after_g;
+	} signs[] = {{SLICE_INIT("thinkin"), SLICE_INIT("")}, {SLICE_INIT("si"), SLICE_INIT("nature")},
+		{SLICE_INIT("\"reasonin"), SLICE_INIT("_content\"")}, {SLICE_INIT("reasonin"), SLICE_INIT(".text")}};
+	struct slice rest = json;
+
+	for (slice_cut(&rest, 'g'); rest.data; slice_cut(&rest, 'g')) {
+		struct slice before = slice_of(json.data, json.size - rest.size - 1);
+
+		for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+			if (slice_ends_with(before, signs[i].before_g) && slice_starts_with(rest, signs[i].after_g))
+				return true;
+	}
+	return false;
+}
+
+/* ---- answers ---- */
+
+static void follow_detail(struct thought_sealer *sealer, struct walk *walk, json_ref detail)
+{
+	json_ref member = json_member(walk->json, detail, SLICE("index"));
+	int64_t index;
+
+	if (member != JSON_NONE && json_integer(walk->json, member, &index) && index != sealer->detail_index) {
+		sealer->detail_index = index;
+		sealer->detail.size = 0;
+	}
+	guard_add(walk->editor->guard, &sealer->detail, chat_member_text(walk->json, detail, SLICE("text")));
+}
+
+static void follow_delta(
+	struct thought_sealer *sealer, struct walk *walk, const struct place *place, const struct shape *shape)
+{
+	if (shape == detail_shape) {
+		if (slice_equal(place->key, shape->text_key) &&
+			!chat_member_text(walk->json, place->up->value, shape->signature_key).size)
+			follow_detail(sealer, walk, place->up->value);
+	} else if (slice_equal(place->key, SLICE("thinking")) || slice_equal(place->key, SLICE("reasoning_content"))) {
+		if (slice_equal(place->up->key, SLICE("content_block")))
+			sealer->thinking.size = 0;
+		else if (!slice_equal(place->up->key, SLICE("delta")))
+			return;
+		guard_add(walk->editor->guard, &sealer->thinking, json_string(walk->json, place->value));
+	}
+}
+
+/* What the object's signature covers. It is valid until the next delta. */
+static struct slice take_thought(
+	struct thought_sealer *sealer, struct walk *walk, json_ref object, const struct shape *shape)
+{
+	const struct json_parser *json = walk->json;
+	struct text *gathered = shape == detail_shape ? &sealer->detail : &sealer->thinking;
+	struct slice own = chat_member_text(json, object, shape->text_key), thought;
+
+	if (!walk->locate || shape == item_shape)
+		gathered->size = 0;
+	if (shape == detail_shape)
+		follow_detail(sealer, walk, object);
+	if (shape == item_shape)
+		for (json_ref part = chat_first(json, json_member(json, object, shape->text_key)); part != JSON_NONE;
+			part = json_next(json, part))
+			guard_add(walk->editor->guard, gathered, chat_member_text(json, part, SLICE("text")));
+	thought = own.size && shape != detail_shape ? own : text_slice(gathered);
+	gathered->size = 0;
+	return thought;
+}
+
+static bool has_value(struct guard *guard, const struct pii_rules *rules, struct slice text)
+{
+	struct pii_scanner *scanner = &guard->tools->scanner;
+	const size_t decided_bytes = scanner->decided_bytes, decided_bytes_max = scanner->decided_bytes_max;
+	struct pii_found found;
+	int err;
+
+	if (!text.size)
+		return false;
+	scanner->decided_bytes = 0;
+	scanner->decided_bytes_max = DECIDED_BYTES_MAX;
+	err = pii_find(scanner, rules, (struct pii_text){.bytes = text}, &found);
+	scanner->decided_bytes = decided_bytes;
+	scanner->decided_bytes_max = decided_bytes_max;
+	return err || found.count;
+}
+
+/* In a chat stream a block finds its text by an offset, which an edit before it moves. So all later ones are sealed. */
+bool thought_seal(
+	struct thought_sealer *sealer, const struct pii_rules *rules, struct walk *walk, const struct place *place)
+{
+	struct guard *guard = walk->editor->guard;
+	const struct shape *shape = shape_around(walk, place);
+	struct slice signature, thought, carried;
+
+	if (json_type(walk->json, place->value) != JSON_STRING)
+		return false;
+	if (!shape || !slice_equal(place->key, shape->signature_key)) {
+		if (walk->locate)
+			follow_delta(sealer, walk, place, shape);
+		return false;
+	}
+	carried = signature = json_string(walk->json, place->value);
+	if (!signature.size || (shape == item_shape && !slice_starts_with(signature, RESPONSES_SIGNATURE_MARK)))
+		return false;
+	thought = take_thought(sealer, walk, place->up->value, shape);
+	slice_cut(&carried, ' '); /* see SIGNATURE_DETAIL_MARK */
+	if (!(sealer->has_sealed && slice_equal(place->up->key, SLICE("thinking_blocks"))) &&
+		!has_value(guard, rules, thought) && !has_value(guard, rules, carried))
+		return false;
+	sealer->has_sealed = true;
+	walk_replace(walk, place->value, seal(guard, signature, thought));
+	return true;
+}
+
+/* ---- requests ---- */
+
+/* NULL: this is neither the text nor the signature of a sealed thought. */
+static const struct shape *sealed_shape(const struct walk *walk, const struct place *place)
+{
+	const struct shape *shape = shape_around(walk, place);
+
+	if (!shape || !(slice_equal(place->key, shape->text_key) || slice_equal(place->key, shape->signature_key)))
+		return NULL;
+	return slice_starts_with(
+		       chat_member_text(walk->json, place->up->value, shape->signature_key), SEALED_THOUGHT_MARK)
+		       ? shape
+		       : NULL;
+}
+
+bool thought_is_sealed(struct walk *walk, const struct place *place)
+{
+	return sealed_shape(walk, place);
+}
+
+/* One that does not open keeps only the mark, by which it is left out as another provider's would be. */
+static void open_object(struct thought_opener *opener, struct walk *walk, json_ref object, const struct shape *shape)
+{
+	struct slice sealed = chat_member_text(walk->json, object, shape->signature_key);
+	struct slice plain = unseal(walk->editor->guard, slice_after(sealed, SEALED_THOUGHT_MARK.size));
+
+	opener->object = object;
+	opener->signature = plain.data ? slice_cut(&plain, '\0') : SEALED_THOUGHT_MARK;
+	opener->thought = plain.data ? plain : SLICE("");
+}
+
+static void add_thought(struct guard *guard, struct text *json, const struct shape *shape, struct slice thought)
+{
+	guard_add(guard, json, shape == item_shape ? SLICE("[{\"type\":\"summary_text\",\"text\":") : SLICE(""));
+	guard_add_quoted(guard, json, thought);
+	guard_add(guard, json, shape == item_shape ? SLICE("}]") : SLICE(""));
+}
+
+/* A member that is repeated becomes null, so that a request cannot multiply a thought. */
+bool thought_open(struct thought_opener *opener, struct walk *walk, const struct place *place)
+{
+	const struct shape *shape = sealed_shape(walk, place);
+	struct guard *guard = walk->editor->guard;
+	json_ref object = place->up->value, text;
+	struct text json = {0};
+
+	if (!shape)
+		return false;
+	if (!opener->signature.data || opener->object != object)
+		open_object(opener, walk, object, shape);
+	text = json_member(walk->json, object, shape->text_key);
+	if (place->value == text) {
+		add_thought(guard, &json, shape, opener->thought);
+	} else if (place->value == json_member(walk->json, object, shape->signature_key)) {
+		guard_add_quoted(guard, &json, opener->signature);
+		if (text == JSON_NONE) {
+			guard_add(guard, &json, SLICE(","));
+			guard_add_quoted(guard, &json, shape->text_key);
+			guard_add(guard, &json, SLICE(":"));
+			add_thought(guard, &json, shape, opener->thought);
+		}
+	}
+	walk_replace_json(walk, json_raw(walk->json, place->value), json.size ? text_slice(&json) : SLICE("null"));
+	return true;
+}

@@ -1,0 +1,428 @@
+/* See walk.h. */
+#include "route/content/guardrails/walk.h"
+
+#include "core/glob.h"
+#include "proto/llm/chat/signature.h"
+#include "proto/llm/responses/responses.h"
+
+enum member_trait {
+	MEMBER_TEXT_TRAITS = TEXT_PROSE | TEXT_JSON | TEXT_OF_TOOL | TEXT_IN_JSON,
+	MEMBER_NO_TEXT = 1 << 5,   /* as a string: an id, an address, or encoded bytes */
+	MEMBER_SKIPPED = 1 << 6,   /* with all that is in it */
+	MEMBER_FREE_FORM = 1 << 7, /* as an object: names and numbers are the user's too, so it is one text of JSON */
+	MEMBER_ECHO = 1 << 8,
+	MEMBER_LOGPROBS = 1 << 9,
+	MEMBER_MOSTLY_CODE = 1 << 10, /* an id or encoded bytes in the protocols, but a usual name in documents too */
+	MEMBER_ENCRYPTED = 1 << 11,   /* encrypted, but for what responses_is_plain() knows */
+	MEMBER_WORD = 1 << 12,        /* as a string: a word of the protocol */
+	MEMBER_OF_THOUGHT = 1 << 13,  /* see struct editor */
+	MEMBER_PARTS = 1 << 14,       /* its objects are the protocol's */
+	MEMBER_RESULT = 1 << 15,      /* or, in a tool's result, the user's */
+	MEMBER_UNKNOWN = 1 << 16,
+};
+
+enum { NUMBER_DIGITS_MIN = 9 }; /* shorter numbers beside the protocol's members are taken for parameters */
+
+#define ROOT "/"
+
+/* clang-format off */
+#define MEMBER(name, traits) {SLICE_INIT(name), traits, NULL}
+#define PLACED(name, traits, ...) {SLICE_INIT(name), traits, (const char *const[]){__VA_ARGS__, NULL}}
+/* clang-format on */
+
+/* The most frequent first. */
+static const struct member {
+	struct slice name;
+	unsigned traits;
+	const char *const *owners; /* in a request: globs of the name or type of the objects that have it. NULL: all */
+} members[] = {
+	MEMBER("role", MEMBER_WORD),
+	MEMBER("content", TEXT_PROSE | MEMBER_PARTS | MEMBER_RESULT),
+	PLACED("model", MEMBER_NO_TEXT, ROOT, "tools"),
+	MEMBER("messages", MEMBER_PARTS),
+	MEMBER("type", MEMBER_WORD),
+	MEMBER("text", TEXT_PROSE | MEMBER_PARTS | MEMBER_OF_THOUGHT),
+	PLACED("id", MEMBER_MOSTLY_CODE, "input", "messages", "tool_calls", "*tool_use", "reasoning*", "audio",
+		"prompt", "container", "conversation"),
+	MEMBER("object", MEMBER_WORD),
+	MEMBER("choices", 0),
+	MEMBER("delta", TEXT_PROSE),
+	MEMBER("input", TEXT_PROSE | MEMBER_PARTS | MEMBER_FREE_FORM),
+	MEMBER("output", TEXT_PROSE | MEMBER_PARTS | MEMBER_RESULT),
+	MEMBER("system", TEXT_PROSE | MEMBER_PARTS),
+	MEMBER("instructions", TEXT_PROSE | MEMBER_PARTS | MEMBER_ECHO),
+	MEMBER("prompt", TEXT_PROSE | MEMBER_PARTS | MEMBER_ECHO),
+	MEMBER("suffix", TEXT_PROSE),
+	MEMBER("revised_prompt", TEXT_PROSE),
+	MEMBER("refusal", TEXT_PROSE),
+	MEMBER("thinking", TEXT_PROSE | MEMBER_PARTS | MEMBER_OF_THOUGHT),
+	MEMBER("reasoning", TEXT_PROSE | MEMBER_PARTS),
+	MEMBER("reasoning_content", TEXT_PROSE | MEMBER_OF_THOUGHT),
+	MEMBER("summary", MEMBER_PARTS | MEMBER_OF_THOUGHT),
+	MEMBER("transcript", TEXT_PROSE),
+	MEMBER("arguments", TEXT_JSON | TEXT_OF_TOOL | MEMBER_FREE_FORM),
+	MEMBER("partial_json", TEXT_JSON | TEXT_OF_TOOL),
+	MEMBER("parameters", MEMBER_FREE_FORM),
+	MEMBER("input_schema", MEMBER_FREE_FORM),
+	MEMBER("schema", MEMBER_FREE_FORM | MEMBER_ECHO),
+	MEMBER("variables", MEMBER_FREE_FORM),
+	MEMBER("metadata", MEMBER_FREE_FORM | MEMBER_ECHO),
+	MEMBER("tools", MEMBER_PARTS | MEMBER_ECHO),
+	MEMBER("tool_choice", MEMBER_PARTS | MEMBER_ECHO),
+	MEMBER("user", MEMBER_ECHO),
+	MEMBER("safety_identifier", MEMBER_ECHO),
+	MEMBER("prompt_cache_key", MEMBER_ECHO),
+	MEMBER("call_id", MEMBER_NO_TEXT),
+	MEMBER("tool_call_id", MEMBER_NO_TEXT),
+	MEMBER("tool_use_id", MEMBER_NO_TEXT),
+	MEMBER("item_id", MEMBER_NO_TEXT),
+	MEMBER("file_id", MEMBER_NO_TEXT),
+	MEMBER("previous_message_id", MEMBER_NO_TEXT),
+	PLACED("signature", MEMBER_MOSTLY_CODE | MEMBER_OF_THOUGHT, "thinking*", "reasoning*", "compaction"),
+	MEMBER("thought_signature", MEMBER_NO_TEXT),
+	MEMBER("encrypted_content", TEXT_PROSE | MEMBER_ENCRYPTED | MEMBER_OF_THOUGHT),
+	PLACED("url", MEMBER_NO_TEXT, ROOT, "*_url", "source", "sources", "mcp_servers", "citations", "annotations",
+		"url_citation", "web_search_result", "web_fetch_result", "action", "outputs", "results"),
+	MEMBER("image_url", MEMBER_NO_TEXT | MEMBER_PARTS),
+	MEMBER("file_url", MEMBER_NO_TEXT),
+	MEMBER("document_url", MEMBER_NO_TEXT),
+	MEMBER("input_audio", MEMBER_NO_TEXT | MEMBER_PARTS),
+	MEMBER("server_url", MEMBER_NO_TEXT),
+	MEMBER("file_data", MEMBER_NO_TEXT),
+	MEMBER("b64_json", MEMBER_NO_TEXT),
+	MEMBER("partial_image_b64", MEMBER_NO_TEXT),
+	PLACED("data", TEXT_PROSE | MEMBER_MOSTLY_CODE, "source", "base64", "*audio", "image", "redacted_thinking",
+		"reasoning*"),
+	PLACED("result", MEMBER_MOSTLY_CODE, "image_generation_call"),
+	/* Credentials that a provider needs for an MCP server. */
+	PLACED("authorization", MEMBER_NO_TEXT, "tools", "definition"),
+	PLACED("authorization_token", MEMBER_NO_TEXT, "mcp_servers"),
+	PLACED("headers", MEMBER_SKIPPED, "tools", "definition", "mcp_servers"),
+	/* Tokens that a provider handed out, and wants back as they were. */
+	MEMBER("resumption", MEMBER_SKIPPED),
+	MEMBER("fallback_credit_token", MEMBER_SKIPPED),
+	PLACED("logprobs", MEMBER_SKIPPED | MEMBER_LOGPROBS, "output_text"),
+	PLACED("usage", MEMBER_SKIPPED, ROOT),
+	PLACED("seed", MEMBER_SKIPPED, ROOT),
+	PLACED("random_seed", MEMBER_SKIPPED, ROOT),
+	PLACED("logit_bias", MEMBER_SKIPPED, ROOT),
+	PLACED("x-llm-gateway", MEMBER_SKIPPED, ROOT, "messages"),
+	PLACED("x-routing-hints", MEMBER_SKIPPED, ROOT),
+	PLACED("x-fallback-chain", MEMBER_SKIPPED, ROOT),
+};
+
+/* The other members whose objects are the protocol's. They are apart, since only an object or an array is looked up. */
+static const struct slice containers[] = {SLICE_INIT("function"), SLICE_INIT("tool_calls"), SLICE_INIT("cache_control"),
+	SLICE_INIT("stream_options"), SLICE_INIT("source"), SLICE_INIT("file"), SLICE_INIT("response_format"),
+	SLICE_INIT("json_schema"), SLICE_INIT("format"), SLICE_INIT("output_config"), SLICE_INIT("output_format"),
+	SLICE_INIT("function_call"), SLICE_INIT("functions"), SLICE_INIT("custom"), SLICE_INIT("audio"),
+	SLICE_INIT("video_url"), SLICE_INIT("audio_url"), SLICE_INIT("citations"), SLICE_INIT("annotations"),
+	SLICE_INIT("url_citation"), SLICE_INIT("thinking_blocks"), SLICE_INIT("reasoning_details"),
+	SLICE_INIT("extra_content"), SLICE_INIT("google"), SLICE_INIT("images"), SLICE_INIT("prediction"),
+	SLICE_INIT("mcp_servers"), SLICE_INIT("context_management"), SLICE_INIT("edits"), SLICE_INIT("trigger"),
+	SLICE_INIT("keep"), SLICE_INIT("clear_at_least"), SLICE_INIT("task_budget"), SLICE_INIT("container"),
+	SLICE_INIT("conversation"), SLICE_INIT("action"), SLICE_INIT("actions"), SLICE_INIT("sources"),
+	SLICE_INIT("outputs"), SLICE_INIT("results"), SLICE_INIT("tool"), SLICE_INIT("definition"),
+	SLICE_INIT("tool_changes"), SLICE_INIT("add"), SLICE_INIT("replace"), SLICE_INIT("input_image_mask"),
+	SLICE_INIT("environment"), SLICE_INIT("skills")};
+
+static bool is_container(struct slice key)
+{
+	for (size_t i = 0; i < sizeof(containers) / sizeof(containers[0]); i++)
+		if (slice_equal(containers[i], key))
+			return true;
+	return false;
+}
+
+static struct slice type_of(const struct walk *walk, const struct place *object)
+{
+	return chat_member_text(walk->json, object->value, SLICE("type"));
+}
+
+static bool is_tool_call(const struct walk *walk, const struct place *object)
+{
+	struct slice type = type_of(walk, object);
+
+	return slice_ends_with(type, SLICE("tool_use")) || slice_ends_with(type, SLICE("_call")) ||
+	       slice_equal(object->key, SLICE("function")) || slice_equal(object->key, SLICE("function_call")) ||
+	       slice_equal(object->key, SLICE("custom"));
+}
+
+static bool is_owner(const struct walk *walk, const struct place *object, const char *const *owners)
+{
+	struct slice type;
+
+	for (const char *const *owner = owners; *owner; owner++)
+		if (glob_match(*owner, object->key))
+			return true;
+	type = type_of(walk, object);
+	for (const char *const *owner = owners; type.size && *owner; owner++)
+		if (glob_match(*owner, type))
+			return true;
+	return false;
+}
+
+/* Out of its place in a request, a member is text like any other. */
+static unsigned traits_of(const struct walk *walk, const struct place *place)
+{
+	for (const struct member *member = members; member < members + sizeof(members) / sizeof(members[0]); member++) {
+		if (!slice_equal(member->name, place->key))
+			continue;
+		if (member->owners && walk->editor->of_request && !is_owner(walk, place->up, member->owners))
+			return member->traits & TEXT_PROSE;
+		return member->traits;
+	}
+	return MEMBER_UNKNOWN;
+}
+
+/* Copies the document up to `old`, and passes over that. */
+static void cut_out(struct walk *walk, struct slice old)
+{
+	struct slice document = json_document(walk->json);
+	struct guard *guard = walk->editor->guard;
+	size_t begin = (size_t)(old.data - document.data);
+
+	if (!walk->copied_bytes)
+		guard_reserve(guard, walk->out, document.size + document.size / 4);
+	guard_add(guard, walk->out, slice_of(document.data + walk->copied_bytes, begin - walk->copied_bytes));
+	walk->copied_bytes = begin + old.size;
+}
+
+void walk_replace_json(struct walk *walk, struct slice old, struct slice json)
+{
+	cut_out(walk, old);
+	guard_add(walk->editor->guard, walk->out, json);
+}
+
+void walk_replace(struct walk *walk, json_ref value, struct slice with)
+{
+	cut_out(walk, json_raw(walk->json, value));
+	if (json_type(walk->json, value) == JSON_STRING)
+		guard_add_quoted(walk->editor->guard, walk->out, with);
+	else
+		guard_add(walk->editor->guard, walk->out, with);
+}
+
+/* As the protocols write their names, types and roles. */
+static bool is_word(struct slice text)
+{
+	for (size_t i = 0; i < text.size; i++) {
+		char c = text.data[i];
+
+		if ((c < 'a' || c > 'z') && (!i || ((c < '0' || c > '9') && c != '_' && c != '.')))
+			return false;
+	}
+	return true;
+}
+
+static bool is_code(const struct walk *walk, const struct place *place, struct slice string)
+{
+	if (string.size && (memchr(string.data, ' ', string.size) || memchr(string.data, '@', string.size)))
+		return false;
+	return !slice_equal(place->key, SLICE("data")) || !slice_equal(type_of(walk, place->up), SLICE("text"));
+}
+
+/* Whether the string is a signature that wraps one of `reasoning_details`, and so has plain text behind its first
+ * space. */
+static bool is_detail(const struct walk *walk, const struct place *place, struct slice string)
+{
+	if (slice_starts_with(string, RESPONSES_SIGNATURE_MARK) &&
+		slice_equal(type_of(walk, place->up), SLICE("reasoning")))
+		string = slice_after(string, RESPONSES_SIGNATURE_MARK.size);
+	else if (!slice_equal(place->key, SLICE("signature")))
+		return false;
+	return slice_starts_with(string, SIGNATURE_DETAIL_MARK) && memchr(string.data, ' ', string.size);
+}
+
+/* The ids and the provider's signature before that text stay as they are. An answer has the text as thinking, too. */
+static void visit_detail(struct walk *walk, const struct place *place, struct slice signature)
+{
+	struct slice rest = signature, ids = slice_cut(&rest, ' ');
+	struct slice head = slice_of(signature.data, is_code(walk, place, ids) ? ids.size + 1 : 0);
+	struct piece piece = {.bytes = slice_after(signature, head.size),
+		.traits = TEXT_PROSE | (walk->editor->skips_echo ? TEXT_REPEATED : 0),
+		.last = true};
+	struct slice edited = walk->editor->edit(walk->editor, &piece);
+	struct text joined = {0};
+
+	if (slice_equal(edited, piece.bytes))
+		return;
+	guard_add(walk->editor->guard, &joined, head);
+	guard_add(walk->editor->guard, &joined, edited);
+	walk_replace(walk, place->value, text_slice(&joined));
+}
+
+static void visit_text(struct walk *walk, const struct place *place, struct slice bytes, unsigned traits)
+{
+	struct piece piece = {.bytes = bytes, .traits = traits & MEMBER_TEXT_TRAITS, .last = true};
+	struct slice edited;
+
+	if ((traits & (MEMBER_MOSTLY_CODE | MEMBER_ENCRYPTED)) && is_detail(walk, place, bytes)) {
+		visit_detail(walk, place, bytes);
+		return;
+	}
+	if ((traits & MEMBER_MOSTLY_CODE) && is_code(walk, place, bytes))
+		return;
+	if ((traits & MEMBER_ENCRYPTED) && !responses_is_plain(type_of(walk, place->up), bytes))
+		return;
+	if (slice_equal(place->key, SLICE("input")) && is_tool_call(walk, place->up))
+		piece.traits = (traits & TEXT_JSON) | TEXT_OF_TOOL;
+	if (walk->locate && !walk->locate(walk, place, &piece))
+		return;
+	edited = walk->editor->edit(walk->editor, &piece);
+	if (edited.size != bytes.size || (edited.data != bytes.data && !slice_equal(edited, bytes)))
+		walk_replace(walk, place->value, edited);
+}
+
+static void tell_tool(struct walk *walk, const struct place *object)
+{
+	struct slice name = chat_member_text(walk->json, object->value, SLICE("name"));
+
+	if (name.size && is_tool_call(walk, object))
+		walk->editor->tool_called(walk->editor, name);
+}
+
+/* `json` is a name, a number, or both, as the document has them. */
+static void visit_fragment(struct walk *walk, struct slice json)
+{
+	const struct piece piece = {.bytes = json, .traits = TEXT_JSON | TEXT_IN_JSON, .last = true};
+	struct slice edited = walk->editor->edit(walk->editor, &piece);
+
+	if (!slice_equal(edited, json))
+		walk_replace_json(walk, json, edited);
+}
+
+/* A number is searched with its name, which may say what it is. */
+static void visit_name_and_number(struct walk *walk, const struct place *place, enum json_type type, unsigned traits)
+{
+	bool has_own_name = !place->element && (traits & MEMBER_UNKNOWN) && !is_word(place->key);
+	struct slice value = type < JSON_STRING ? json_raw(walk->json, place->value) : SLICE_NONE;
+	bool has_number = value.size >= NUMBER_DIGITS_MIN && !memchr(value.data, '.', value.size);
+	struct slice name;
+
+	if (!has_own_name && !has_number)
+		return;
+	name = place->element ? value : json_key_raw(walk->json, place->value);
+	visit_fragment(walk, has_number ? slice_of(name.data, (size_t)(value.data - name.data) + value.size) : name);
+}
+
+/* A part has a type, and stands in an array unless a provider's own tool gave it. */
+static bool is_result_of_user(const struct walk *walk, const struct place *place)
+{
+	struct slice holder;
+
+	if (!type_of(walk, place).size)
+		return true;
+	if (place->element)
+		return false;
+	holder = type_of(walk, place->up);
+	return !slice_ends_with(holder, SLICE("_tool_result")) && !slice_equal(holder, SLICE("web_fetch_result")) &&
+	       !slice_equal(holder, SLICE("computer_call_output"));
+}
+
+static bool is_free_form(const struct walk *walk, const struct place *place, unsigned traits)
+{
+	if ((traits & MEMBER_FREE_FORM) && !place->element)
+		return true;
+	if (!walk->editor->of_request)
+		return false;
+	if (!(traits & MEMBER_PARTS))
+		return !is_container(place->key);
+	return (traits & MEMBER_RESULT) && is_result_of_user(walk, place);
+}
+
+static void visit(struct walk *walk, const struct place *place, enum json_type type, unsigned traits);
+
+/* Most numbers are parameters, and are passed over before their names are looked up. */
+static bool is_passed_over(const struct walk *walk, const struct place *place)
+{
+	const struct editor *editor = walk->editor;
+
+	if (!editor->of_request)
+		return true;
+	if (place->element)
+		return json_raw(walk->json, place->value).size < NUMBER_DIGITS_MIN;
+	return !editor->takes && json_raw(walk->json, place->value).size < NUMBER_DIGITS_MIN &&
+	       is_word(json_key(walk->json, place->value));
+}
+
+/* An element has the traits of its array. */
+static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
+{
+	enum json_type type = json_type(walk->json, place->value);
+
+	if (type < JSON_STRING && is_passed_over(walk, place))
+		return;
+	if (!place->element) {
+		place->key = json_key(walk->json, place->value);
+		traits = traits_of(walk, place);
+		if ((traits & MEMBER_OF_THOUGHT) && walk->editor->takes && walk->editor->takes(walk, place))
+			return;
+	}
+	if (walk->editor->of_request && (type < JSON_STRING || (traits & MEMBER_UNKNOWN)) && !(traits & MEMBER_SKIPPED))
+		visit_name_and_number(walk, place, type, traits);
+	if (type >= JSON_STRING)
+		visit(walk, place, type, traits);
+}
+
+/* The parser bounds the depth. */
+static void visit(struct walk *walk, const struct place *place, enum json_type type, unsigned traits)
+{
+	const struct json_parser *json = walk->json;
+	const struct editor *editor = walk->editor;
+
+	if ((traits & MEMBER_LOGPROBS) && editor->drops_logprobs && json_count(json, place->value))
+		walk_replace(walk, place->value, type == JSON_ARRAY ? SLICE("[]") : SLICE("null"));
+	if ((traits & MEMBER_SKIPPED) || ((traits & MEMBER_ECHO) && editor->skips_echo))
+		return;
+	if (type == JSON_STRING) {
+		struct slice string = traits & MEMBER_NO_TEXT ? SLICE_NONE : json_string(json, place->value);
+
+		if (string.data && !((traits & MEMBER_WORD) && (!editor->of_request || is_word(string))))
+			visit_text(walk, place, string, traits);
+		return;
+	}
+	if (type == JSON_OBJECT && is_free_form(walk, place, traits)) {
+		visit_text(walk, place, json_raw(json, place->value), (traits & TEXT_OF_TOOL) | TEXT_JSON);
+		return;
+	}
+	if (type == JSON_OBJECT && editor->tool_called)
+		tell_tool(walk, place);
+	for (json_ref value = json_first(json, place->value); value != JSON_NONE && !guard_refuses(editor->guard);
+		value = json_next(json, value))
+		visit_inner(walk, &(struct place){place, value, place->key, type == JSON_ARRAY}, traits);
+}
+
+/* A document that is an array holds the turns of a conversation. */
+static const struct place root = {.key = SLICE_INIT(ROOT)}, turns = {.key = SLICE_INIT("input")};
+
+void walk_member(struct walk *walk, json_ref member)
+{
+	visit_inner(walk, &(struct place){.up = &root, .value = member}, 0);
+}
+
+struct slice walk_all(struct walk *walk)
+{
+	struct slice document = json_document(walk->json);
+	enum json_type type = json_type(walk->json, 0);
+
+	visit(walk, type == JSON_ARRAY ? &turns : &root, type, MEMBER_PARTS);
+	if (!walk->copied_bytes)
+		return document;
+	guard_add(walk->editor->guard, walk->out, slice_after(document, walk->copied_bytes));
+	return text_slice(walk->out);
+}
+
+void json_position_advance(struct json_position *position, struct slice bytes)
+{
+	for (size_t i = 0; i < bytes.size; i++) {
+		char c = bytes.data[i];
+
+		if (c == '"' && !position->escaped)
+			position->in_string = !position->in_string;
+		if (!position->in_string)
+			position->depth += (c == '{' || c == '[') - (c == '}' || c == ']');
+		position->escaped = position->in_string && c == '\\' && !position->escaped;
+		position->previous = c;
+	}
+}

@@ -1,0 +1,100 @@
+/* What a workspace wants kept of its calls: see content.h. */
+#include "route/content/kept/content.h"
+
+#include "core/arena_text.h"
+#include "core/clock.h"
+
+#include <endian.h>
+#include <errno.h>
+
+enum { VERSION = 1, HEAD_BYTES = 6 };
+enum flags { HAS_REQUEST = 1, HAS_ANSWER = 2, REQUEST_CUT = 4, ANSWER_CUT = 8, STREAMED = 16, FLAGS_ALL = 31 };
+
+struct content_write {
+	struct kept kept;
+	struct content_shard *shard;
+};
+
+static unsigned flags_of(const struct content *content)
+{
+	return (content->request.data ? HAS_REQUEST : 0) | (content->answer.data ? HAS_ANSWER : 0) |
+	       (content->request_cut || content->request.size > CONTENT_BYTES_MAX ? REQUEST_CUT : 0) |
+	       (content->answer_cut || content->answer.size > CONTENT_BYTES_MAX ? ANSWER_CUT : 0) |
+	       (content->streamed ? STREAMED : 0);
+}
+
+static struct slice bounded(struct slice text)
+{
+	return slice_of(text.data, text.size < CONTENT_BYTES_MAX ? text.size : CONTENT_BYTES_MAX);
+}
+
+static struct slice write_row(struct arena *arena, const struct content *content)
+{
+	struct slice request = bounded(content->request), answer = bounded(content->answer);
+	struct text row = arena_text(arena, HEAD_BYTES + request.size + answer.size);
+	uint32_t request_bytes = htole32((uint32_t)request.size);
+
+	text_char(&row, VERSION);
+	text_char(&row, (char)flags_of(content));
+	text_add(&row, slice_of(&request_bytes, sizeof(request_bytes)));
+	text_add(&row, request);
+	text_add(&row, answer);
+	return text_or(&row, SLICE_NONE);
+}
+
+static void written(struct kept *kept)
+{
+	struct content_shard *shard = container_of(kept, struct content_write, kept)->shard;
+
+	shard->waiting--;
+	if (kept->result < 0)
+		metric_add(&shard->lost, 1);
+}
+
+static bool start(
+	struct content_shard *shard, const struct kept_scope *scope, struct slice request_id, struct slice row)
+{
+	struct content_write *write = arena_alloc(scope->arena, sizeof(*write));
+
+	if (!write || !row.data)
+		return false;
+	*write = (struct content_write){.kept.scope = *scope, .shard = shard};
+	if (!kept_name_in_workspace(&write->kept, SEALED_CONTENT, slice_of_string(scope->key->workspace), request_id))
+		return false;
+	kept_put(&write->kept, row, scope->workspace->receipts_days * (uint32_t)(NS_PER_DAY / NS_PER_S), written);
+	return true;
+}
+
+void content_keep(struct content_shard *shard, const struct kept_scope *scope, struct slice request_id,
+	const struct content *content)
+{
+	if (!content->request.data && !content->answer.data)
+		return;
+	if (shard->waiting < CONTENT_WAITING_MAX && start(shard, scope, request_id, write_row(scope->arena, content)))
+		shard->waiting++;
+	else
+		metric_add(&shard->lost, 1);
+}
+
+int content_read(struct slice row, struct content *content)
+{
+	uint32_t request_bytes;
+	unsigned flags;
+
+	*content = (struct content){.streamed = false};
+	if (row.size < HEAD_BYTES || row.data[0] != VERSION)
+		return -EBADMSG;
+	flags = (unsigned char)row.data[1];
+	memcpy(&request_bytes, row.data + 2, sizeof(request_bytes));
+	request_bytes = le32toh(request_bytes);
+	if (flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size - HEAD_BYTES)
+		return -EBADMSG;
+	if (flags & HAS_REQUEST)
+		content->request = slice_of(row.data + HEAD_BYTES, request_bytes);
+	if (flags & HAS_ANSWER)
+		content->answer = slice_after(row, HEAD_BYTES + request_bytes);
+	content->request_cut = flags & REQUEST_CUT;
+	content->answer_cut = flags & ANSWER_CUT;
+	content->streamed = flags & STREAMED;
+	return 0;
+}

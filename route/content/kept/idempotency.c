@@ -1,0 +1,268 @@
+/* Claims and kept answers: see idempotency.h. */
+#include "route/content/kept/idempotency.h"
+
+#include "core/arena_text.h"
+#include "core/clock.h"
+#include "proto/http/multipart.h"
+#include "route/content/kept/remote.h"
+
+#include <errno.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/sha256.h>
+
+enum { KEY_BYTES_MAX = 255, STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
+enum { ROUNDS_MAX = 12 }; /* their pauses double from 1 ms on */
+enum state { TENTATIVE = 't', CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
+
+static void free_key_if_due(struct idempotency *idempotency)
+{
+	if (!idempotency->closed || !idempotency->claimed || idempotency->kept.busy || timer_armed(&idempotency->pause))
+		return;
+	idempotency->claimed = false;
+	kept_remove(&idempotency->kept, NULL);
+}
+
+static void replied(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	if (kept->result == 0)
+		idempotency->claimed = idempotency->head[0] == CLAIMED;
+	idempotency->done(kept);
+	free_key_if_due(idempotency);
+}
+
+bool idempotency_is_tentative(struct slice row)
+{
+	return row.size && row.data[0] == TENTATIVE;
+}
+
+static bool is_claim(struct slice row)
+{
+	return row.data[0] == CLAIMED || row.data[0] == TENTATIVE;
+}
+
+bool idempotency_is_abandoned(struct slice row, uint64_t own_ns, uint64_t oldest_ns)
+{
+	uint64_t writer_ns;
+
+	if (row.size < IDEMPOTENCY_HEAD_BYTES)
+		return true;
+	memcpy(&writer_ns, row.data + STARTED_AT, sizeof(writer_ns));
+	if (oldest_ns && oldest_ns <= writer_ns && writer_ns < own_ns)
+		return false;
+	return is_claim(row) && writer_ns != own_ns;
+}
+
+/* Runs on the store's thread. */
+static bool may_replace(struct slice found, struct slice claim)
+{
+	uint64_t own_ns, oldest_ns;
+
+	memcpy(&own_ns, claim.data + STARTED_AT, sizeof(own_ns));
+	memcpy(&oldest_ns, claim.data + IDEMPOTENCY_HEAD_BYTES, sizeof(oldest_ns));
+	return idempotency_is_abandoned(found, own_ns, oldest_ns);
+}
+
+/* ---- a claim in a cluster ---- */
+
+static void on_withdrawn(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	kept->result = -EEXIST;
+	kept->found = idempotency->rival;
+	replied(kept);
+}
+
+static bool outranks_rival(const struct kept *kept)
+{
+	return idempotency_is_tentative(kept->found) && cluster_self(kept->scope.cluster)->id < kept->owner;
+}
+
+static void on_peers_asked(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+	struct shard *shard = kept->scope.shard;
+
+	if (kept->result == 0 && kept->found.size < IDEMPOTENCY_HEAD_BYTES)
+		kept->result = -EBADMSG;
+	if (kept->result == 0)
+		idempotency->rival = kept->found;
+	if (!idempotency->claimed) {
+		on_withdrawn(kept);
+	} else if (kept->result == -ENOENT) {
+		idempotency->head[0] = CLAIMED;
+		kept_put(kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, replied);
+	} else if (kept->result < 0) {
+		replied(kept);
+	} else if (outranks_rival(kept) && idempotency->rounds < ROUNDS_MAX) {
+		kept->scope.hold(kept->scope.user);
+		timer_arm(&shard->timers, &idempotency->pause,
+			shard_now_ns(shard) + (NS_PER_MS << idempotency->rounds++));
+	} else {
+		idempotency->claimed = false;
+		kept_remove(kept, on_withdrawn);
+	}
+}
+
+static void ask_peers(struct kept *kept)
+{
+	if (!kept_get_nearby(kept, on_peers_asked))
+		on_peers_asked(kept);
+}
+
+static void ask_peers_again(struct timer *pause)
+{
+	struct kept *kept = &container_of(pause, struct idempotency, pause)->kept;
+
+	ask_peers(kept);
+	kept->scope.release(kept->scope.user);
+}
+
+/* Behind another request's tentative claim on this node, the answer may lie on another node. */
+static void on_claimed_tentatively(struct kept *kept)
+{
+	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+
+	idempotency->claimed = kept->result == 0;
+	idempotency->rival = kept->found;
+	timer_init(&idempotency->pause, ask_peers_again);
+	if (idempotency->claimed || (kept->result == -EEXIST && idempotency_is_tentative(kept->found)))
+		ask_peers(kept);
+	else
+		replied(kept);
+}
+
+/* ---- a request ---- */
+
+/* A form's boundary is drawn anew each time that the same form is sent. */
+static void hash_body(wc_Sha256 *sha, const struct http_request *request)
+{
+	struct slice rest = request->body, boundary;
+	const char *at;
+
+	if (multipart_boundary(http_header(&request->head, SLICE("content-type")), &boundary))
+		while (rest.size && (at = memmem(rest.data, rest.size, boundary.data, boundary.size))) {
+			wc_Sha256Update(sha, (const byte *)rest.data, (word32)(at - rest.data));
+			rest = slice_after(rest, (size_t)(at - rest.data) + boundary.size);
+		}
+	wc_Sha256Update(sha, (const byte *)rest.data, (word32)rest.size);
+}
+
+void idempotency_hash(struct idempotency *idempotency, const struct http_request *request, uint64_t started_ns)
+{
+	char *head = idempotency->head;
+	wc_Sha256 sha;
+
+	head[0] = CLAIMED;
+	memcpy(head + STARTED_AT, &started_ns, sizeof(started_ns));
+	wc_InitSha256(&sha);
+	wc_Sha256Update(&sha, (const byte *)request->head.path.data, (word32)request->head.path.size);
+	wc_Sha256Update(&sha, (const byte *)"", 1);
+	hash_body(&sha, request);
+	wc_Sha256Final(&sha, (byte *)head + HASH_AT);
+	wc_Sha256Free(&sha);
+}
+
+static enum kept_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+{
+	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("Idempotency-Key")));
+}
+
+enum kept_progress idempotency_claim(
+	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal)
+{
+	uint64_t oldest_ns = store_oldest_start_ns(idempotency->kept.scope.store);
+
+	if (key.size == 0 || key.size > KEY_BYTES_MAX)
+		return refuse(
+			refusal, 400, SLICE("invalid_value"), SLICE("An Idempotency-Key has 1 to 255 characters."));
+	if (!kept_name(&idempotency->kept, SEALED_IDEMPOTENCY, key))
+		return kept_refuse(refusal, api_error_no_memory());
+	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
+	idempotency->done = done;
+	memcpy(idempotency->head + IDEMPOTENCY_HEAD_BYTES, &oldest_ns, sizeof(oldest_ns));
+	if (idempotency->kept.scope.cluster)
+		idempotency->head[0] = TENTATIVE;
+	kept_claim(&idempotency->kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
+		idempotency->kept.scope.cluster ? on_claimed_tentatively : replied);
+	return KEPT_WAITING;
+}
+
+static enum kept_progress judge_row(
+	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
+{
+	struct slice row = idempotency->kept.found;
+
+	if (memcmp(row.data + HASH_AT, idempotency->head + HASH_AT, WC_SHA256_DIGEST_SIZE) != 0)
+		return refuse(refusal, 409, SLICE("idempotency_conflict"),
+			SLICE("This Idempotency-Key came with another request before. Send each request with a key of "
+			      "its own."));
+	if (is_claim(row)) {
+		refuse(refusal, 409, SLICE("idempotency_in_progress"),
+			SLICE("The first request with this Idempotency-Key is still under way. Try again in a "
+			      "moment."));
+		refusal->retry_after_s = 1;
+		return KEPT_REFUSED;
+	}
+	*replay = (struct replay){slice_after(row, IDEMPOTENCY_HEAD_BYTES), row.data[0] == STREAMED};
+	return KEPT_READY;
+}
+
+enum kept_progress idempotency_judge(
+	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
+{
+	int result = idempotency->kept.result;
+
+	*replay = (struct replay){.body = SLICE_NONE};
+	if (result == 0)
+		return KEPT_READY;
+	if (result == -EEXIST)
+		return judge_row(idempotency, replay, refusal);
+	if (result == -ENOMEM)
+		return kept_refuse(refusal, api_error_no_memory());
+	return kept_refuse(refusal,
+		api_error_overloaded(SLICE("store_not_writable"),
+			SLICE("The gateway cannot keep an Idempotency-Key at the moment. Try again in a moment.")));
+}
+
+void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed)
+{
+	struct slice sent = text_slice(&idempotency->sent.events);
+	struct text row;
+
+	if (!idempotency->claimed || idempotency->sent.cut)
+		return;
+	row = arena_text(
+		idempotency->kept.scope.arena, IDEMPOTENCY_HEAD_BYTES + sent.size + iovec_bytes(pieces, count));
+	if (row.full)
+		return;
+	idempotency->head[0] = streamed ? STREAMED : ANSWERED;
+	text_add(&row, slice_of(idempotency->head, IDEMPOTENCY_HEAD_BYTES));
+	text_add(&row, sent);
+	text_add_pieces(&row, pieces, count);
+	idempotency->row = text_slice(&row);
+}
+
+static void on_answer_kept(struct kept *kept)
+{
+	if (kept->result == 0 && kept->scope.cluster)
+		kept_remote_copy(kept);
+	replied(kept);
+}
+
+bool idempotency_keep(struct idempotency *idempotency, kept_done *done)
+{
+	if (!idempotency->row.data)
+		return false;
+	idempotency->done = done;
+	kept_put(&idempotency->kept, idempotency->row, TTL_S, on_answer_kept);
+	return true;
+}
+
+void idempotency_close(struct idempotency *idempotency)
+{
+	idempotency->closed = true;
+	free_key_if_due(idempotency);
+}

@@ -1,0 +1,75 @@
+/*
+ * What is kept for later, sealed, in the store: one operation that asks for a row or keeps one. Its users are
+ * conversations, sessions, idempotent answers and stored content; each knows its own rows' format, and no more.
+ *
+ * An operation runs on a store thread and replies on the shard that started it, never from inside its start. It holds
+ * its scope until done() has returned, and done() may start it again.
+ */
+#ifndef ROUTE_CONTENT_KEPT_KEPT_H
+#define ROUTE_CONTENT_KEPT_KEPT_H
+
+#include "route/providers/dialects/api_error.h"
+#include "route/settings/settings.h"
+#include "store/store.h"
+
+/* The request that an operation works for. */
+struct kept_scope {
+	struct store *store;
+	struct cluster *cluster; /* NULL: there is none; else see remote.h */
+	struct shard *shard;
+	struct arena *arena;
+	struct json_parser *json;
+	const struct key_settings *key;             /* NULL: an administrator asks */
+	const struct workspace_settings *workspace; /* NULL: unknown */
+	void *user;
+	void (*hold)(void *user); /* the arena lives until release() */
+	void (*release)(void *user);
+	bool (*adopt)(void *user, char *block, size_t bytes); /* NULL, or false: a found row is copied instead */
+};
+
+struct kept;
+typedef void kept_done(struct kept *kept);
+
+struct kept {
+	struct kept_scope scope;
+	struct sealed_name name;
+	struct store_sealed sealed;
+	kept_done *done;
+	bool busy;
+	/* The reply. */
+	int result;             /* as store/vault/vault.h has it */
+	struct slice found;     /* the row, padded, in the arena */
+	struct slice inherited; /* by kept_get_chain(); it lies right before `found` */
+	uint64_t serial;        /* for a link to the row */
+	uint64_t owner;         /* the other node that has the row; 0: this one */
+};
+
+/* What a user of the operation tells its caller. */
+enum kept_progress { KEPT_READY, KEPT_WAITING /* done() follows */, KEPT_REFUSED };
+
+/* Names a row of the scope's key, or of a workspace. The id is copied. False: memory is out. */
+bool kept_name(struct kept *kept, enum sealed_purpose purpose, struct slice id);
+bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, struct slice workspace, struct slice id);
+
+/* Each works on the row that was named last. A value lives until done(), which may be NULL. */
+void kept_get(struct kept *kept, kept_done *done);
+void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done);
+void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done);
+void kept_get_chain(struct kept *kept, kept_done *done); /* with what it inherits: store/vault/vault.h */
+void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done);
+void kept_remove(struct kept *kept, kept_done *done);
+/* Asks only the other nodes of the region. False: done() does not follow, and `result` is set. */
+bool kept_get_nearby(struct kept *kept, kept_done *done);
+
+static inline bool kept_allows_conversations(const struct workspace_settings *workspace)
+{
+	return !workspace || workspace->conversation_store;
+}
+
+static inline enum kept_progress kept_refuse(struct api_error *refusal, struct api_error error)
+{
+	*refusal = error;
+	return KEPT_REFUSED;
+}
+
+#endif

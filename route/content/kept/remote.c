@@ -1,0 +1,240 @@
+/* See remote.h. */
+#include "route/content/kept/remote.h"
+
+#include "core/clock.h"
+#include "route/cluster/cluster.h"
+#include "route/content/kept/idempotency.h"
+#include "route/content/kept/wire.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { TRAILER_BYTES = 16 };
+
+#define TIMEOUT_NS (10 * NS_PER_S)
+
+/* ---- asking ---- */
+
+struct search {
+	struct peers_call peers;
+	struct kept *kept;
+	char head[KEPT_FIELDS_BYTES];
+};
+
+/* Several members may claim one idempotency key at once. Of those, the lowest counts. */
+static bool is_final(const struct kept *kept, struct slice row)
+{
+	return kept->name.purpose != SEALED_IDEMPOTENCY || !idempotency_is_tentative(row);
+}
+
+static int take_row(struct search *search, struct cluster_call *reply)
+{
+	struct kept *kept = search->kept;
+	size_t bytes = reply->reply_bytes - TRAILER_BYTES;
+	struct unpacker u = {reply->reply + bytes, reply->reply + reply->reply_bytes, false};
+	uint64_t serial = unpack_u64(&u), inherited_bytes = unpack_u64(&u);
+	struct slice row = slice_of(reply->reply, bytes);
+
+	if (inherited_bytes > bytes)
+		return -EBADMSG;
+	if (kept->owner && kept->owner < reply->node && !is_final(kept, row))
+		return 0;
+	row = peers_take_reply(&search->peers, reply, bytes);
+	if (!row.data)
+		return -ENOMEM;
+	kept->inherited = slice_of(row.data, inherited_bytes);
+	kept->found = slice_after(row, inherited_bytes);
+	kept->serial = serial;
+	kept->owner = reply->node;
+	return 0;
+}
+
+static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
+{
+	struct search *search = container_of(peers, struct search, peers);
+	struct kept *kept = search->kept;
+	int result = reply->result;
+
+	if (result == 0 && kept->sealed.kind == STORE_SEALED_GET)
+		result = reply->reply_bytes < TRAILER_BYTES ? -EBADMSG : take_row(search, reply);
+	if (result != -ENOENT && kept->result != 0)
+		kept->result = result;
+	return result == 0 && is_final(kept, kept->found);
+}
+
+/* Whatever kept a turn from its parent's owner, the whole conversation can be kept here instead. */
+static void conclude(const struct search *search)
+{
+	struct kept *kept = search->kept;
+
+	if (kept->result == -ENOENT && search->peers.some_dead && search->peers.reach != PEERS_REGION)
+		kept->result = -EHOSTUNREACH;
+	if (kept->result < 0 && kept->sealed.row.link.parent_serial)
+		kept->result = -ESTALE;
+}
+
+static void on_done(struct peers_call *peers)
+{
+	struct search *search = container_of(peers, struct search, peers);
+
+	conclude(search);
+	kept_finish(search->kept);
+}
+
+/* NULL: memory is out. The head has NULL data if the name is longer than any row's. */
+static struct search *make_search(struct kept *kept, enum peers_reach reach, uint64_t node)
+{
+	struct search *search = arena_alloc(kept->scope.arena, sizeof(*search));
+	struct store_sealed operation = kept->sealed;
+	struct packer p;
+
+	if (!search)
+		return NULL;
+	p = (struct packer){search->head, search->head + sizeof(search->head), false};
+	operation.row.value = SLICE_NONE;
+	kept_pack(&p, &operation);
+	search->kept = kept;
+	search->peers = (struct peers_call){.scope = &kept->scope,
+		.service = CLUSTER_SERVICE_KEPT,
+		.reach = reach,
+		.node = node,
+		.head = p.full ? SLICE_NONE : slice_of(search->head, (size_t)(p.at - search->head)),
+		.body = kept->sealed.row.value,
+		.timeout_ns = TIMEOUT_NS,
+		.insists = true};
+	return search;
+}
+
+bool kept_remote_start(struct kept *kept, enum peers_reach reach)
+{
+	struct search *search = make_search(kept, reach, kept->owner);
+	int started;
+
+	kept->result = -ENOMEM;
+	if (!search)
+		return false;
+	search->peers.replied = on_reply;
+	search->peers.done = on_done;
+	started = search->peers.head.data ? peers_call_start(&search->peers) : 0;
+	kept->result = started < 0 ? started : -ENOENT;
+	if (started <= 0)
+		conclude(search);
+	return started > 0;
+}
+
+void kept_node_tag(const struct cluster_member *member, char tag[static KEPT_TAG_BYTES])
+{
+	for (unsigned i = 0; i < KEPT_TAG_BYTES; i++)
+		tag[KEPT_TAG_BYTES - 1 - i] = "0123456789abcdef"[member->id >> 4 * i & 15];
+}
+
+/* 0: the id is from before the cluster, or its owner is gone, and that store may serve under a new id. */
+static uint64_t session_owner(const struct kept *kept)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(kept->scope.cluster, members);
+	char tag[KEPT_TAG_BYTES];
+
+	for (unsigned i = 0; i < count; i++) {
+		kept_node_tag(members[i], tag);
+		if (slice_ends_with(kept->name.id, slice_of(tag, sizeof(tag))) && cluster_member_is_up(members[i]))
+			return members[i]->id;
+	}
+	return 0;
+}
+
+/* The owner stays set when it lacks the row, so a session's further rows are first written there too. */
+bool kept_remote_find(struct kept *kept)
+{
+	uint64_t owner = kept->name.purpose == SEALED_SESSION ? session_owner(kept) : 0;
+
+	if (owner == cluster_self(kept->scope.cluster)->id)
+		return false;
+	kept->owner = owner;
+	return kept_remote_start(kept, owner ? PEERS_ONE : PEERS_ALL);
+}
+
+/* Any will do, since a lookup asks all. 0: there is none. */
+static uint64_t draw_neighbour(const struct kept_scope *scope)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(scope->cluster, members), fit = 0;
+
+	for (unsigned i = 1; i < count; i++)
+		if (peers_are_near(scope, members[i]) && cluster_member_is_up(members[i]) && !members[i]->draining)
+			members[fit++] = members[i];
+	return fit ? members[rand_below(&scope->shard->rand, fit)]->id : 0;
+}
+
+void kept_remote_copy(struct kept *kept)
+{
+	uint64_t node = draw_neighbour(&kept->scope);
+	struct search *search = node ? make_search(kept, PEERS_ONE, node) : NULL;
+
+	if (search && search->peers.head.data)
+		peers_call_start(&search->peers);
+}
+
+/* ---- serving, on the cluster's thread ---- */
+
+struct served {
+	struct store_sealed sealed;
+	const struct kept_service *service;
+	struct cluster_request *request;
+};
+
+static void reply_row(struct served *served)
+{
+	struct vault_found *found = &served->sealed.found;
+	char *body = realloc(found->bytes, found->size + TRAILER_BYTES);
+	struct packer p;
+
+	if (!body) {
+		cluster_reply(served->request, served->sealed.shard, -ENOMEM, NULL, 0);
+		return;
+	}
+	p = (struct packer){body + found->size, body + found->size + TRAILER_BYTES, false};
+	pack_u64(&p, found->serial);
+	pack_u64(&p, found->inherited_size);
+	found->bytes = NULL;
+	cluster_reply(served->request, served->sealed.shard, 0, body, found->size + TRAILER_BYTES);
+}
+
+static void on_performed(struct store_sealed *sealed)
+{
+	struct served *served = container_of(sealed, struct served, sealed);
+	const struct kept_service *service = served->service;
+	struct slice row = slice_of(sealed->found.bytes, sealed->found.size);
+
+	if (row.data && sealed->row.name.purpose == SEALED_IDEMPOTENCY &&
+		idempotency_is_abandoned(row, service->started_wall_ns, store_oldest_start_ns(service->store)))
+		sealed->result = -ENOENT;
+	if (row.data && sealed->result == 0)
+		reply_row(served);
+	else
+		cluster_reply(served->request, sealed->shard, sealed->result, NULL, 0);
+	store_sealed_fini(sealed);
+	free(served);
+}
+
+static void serve(void *context, struct cluster_request *request)
+{
+	const struct kept_service *service = context;
+	struct unpacker u = {request->body.data, request->body.data + request->body.size, false};
+	struct store_sealed sealed = {.shard = cluster_thread(service->cluster), .done = on_performed};
+	bool valid = kept_unpack(&u, &sealed) && sealed.kind != STORE_SEALED_CLAIM;
+	struct served *served = valid ? malloc(sizeof(*served)) : NULL;
+
+	if (!served) {
+		cluster_reply(request, sealed.shard, valid ? -ENOMEM : -EBADMSG, NULL, 0);
+		return;
+	}
+	sealed.row.value = slice_of(u.at, (size_t)(u.end - u.at));
+	*served = (struct served){sealed, service, request};
+	store_sealed_start(service->store, &served->sealed);
+}
+
+void kept_service_register(struct kept_service *service)
+{
+	cluster_serve(service->cluster, CLUSTER_SERVICE_KEPT, serve, service);
+}

@@ -1,0 +1,201 @@
+/* Sessions of endpoints: see session.h. */
+#include "route/content/kept/session.h"
+
+#include "proto/llm/chat/chat.h"
+#include "proto/json/arena.h"
+#include "route/content/kept/remote.h"
+
+#include <errno.h>
+
+enum { FRAME_BYTES = 64 };
+
+/* RFC 9562, version 4. It need not be hard to guess: only the key that opened the session finds it. */
+static void make_id(const struct kept_scope *scope, char id[static SESSION_ID_BYTES])
+{
+	static const char hex[] = "0123456789abcdef";
+	uint64_t bits[2] = {rand_u64(&scope->shard->rand), rand_u64(&scope->shard->rand)};
+	unsigned at = 0;
+
+	bits[0] = (bits[0] & ~UINT64_C(0xf000)) | 0x4000;
+	bits[1] = (bits[1] & ~(UINT64_C(3) << 62)) | UINT64_C(1) << 63;
+	for (unsigned i = 0; i < 32; i++) {
+		if (i == 8 || i == 12 || i == 16 || i == 20)
+			id[at++] = '-';
+		id[at++] = hex[bits[i / 16] >> (60 - 4 * (i % 16)) & 15];
+	}
+	if (scope->cluster)
+		kept_node_tag(cluster_self(scope->cluster), id + SESSION_ID_BYTES - KEPT_TAG_BYTES);
+}
+
+static bool is_id(struct slice text)
+{
+	if (text.size != SESSION_ID_BYTES)
+		return false;
+	for (size_t i = 0; i < text.size; i++) {
+		bool dash = i == 8 || i == 13 || i == 18 || i == 23;
+		char c = text.data[i];
+
+		if (dash ? c != '-' : !((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')))
+			return false;
+	}
+	return true;
+}
+
+static bool name_row(struct session *session)
+{
+	struct text id = arena_text(session->kept.scope.arena, session->endpoint->name.size + 1 + SESSION_ID_BYTES);
+
+	text_add(&id, session->endpoint->name);
+	text_char(&id, '\0');
+	text_add(&id, slice_of(session->id, SESSION_ID_BYTES));
+	return !id.full && kept_name(&session->kept, SEALED_SESSION, text_slice(&id));
+}
+
+static enum kept_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+{
+	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("X-Session-ID")));
+}
+
+enum kept_progress session_open(struct session *session, struct slice id, kept_done *done, struct api_error *refusal)
+{
+	if (!kept_allows_conversations(session->kept.scope.workspace))
+		return refuse(refusal, 400, SLICE("conversation_store"),
+			SLICE("This workspace keeps no conversations ('retention.conversation_store' is false). Leave "
+			      "X-Session-ID out."));
+	if (id.data && !is_id(id))
+		return refuse(refusal, 400, SLICE("invalid_value"),
+			SLICE("X-Session-ID has to be one that an answer of this endpoint had."));
+	if (!store_keeps_content(session->kept.scope.store))
+		return kept_refuse(
+			refusal, api_error_overloaded(SLICE("store_not_writable"),
+					 SLICE("The gateway cannot keep sessions at the moment. Try again later.")));
+	if (id.data)
+		memcpy(session->id, id.data, SESSION_ID_BYTES);
+	else
+		make_id(&session->kept.scope, session->id);
+	if (!name_row(session))
+		return kept_refuse(refusal, api_error_no_memory());
+	if (!id.data)
+		return KEPT_READY;
+	kept_get(&session->kept, done);
+	return KEPT_WAITING;
+}
+
+enum kept_progress session_take_history(struct session *session, struct api_error *refusal)
+{
+	const struct kept *kept = &session->kept;
+
+	if (kept->result == -ENOENT)
+		return refuse(refusal, 404, SLICE("session_not_found"),
+			SLICE("There is no session of this id, or its time is over. Leave X-Session-ID out to open "
+			      "one."));
+	if (kept->result == -ENOMEM)
+		return kept_refuse(refusal, api_error_no_memory());
+	if (kept->result < 0 || kept->found.size < strlen("[]"))
+		return kept_refuse(refusal, api_error_overloaded(SLICE("store_failed"),
+						    SLICE("The session could not be read. Try again in a moment.")));
+	session->history = slice_of(kept->found.data + 1, kept->found.size - 2);
+	return KEPT_READY;
+}
+
+/* The newest messages that the endpoint's bounds leave, from one of the user's on. The view holds the list. */
+static struct slice newest(const struct json_parser *json, const struct endpoint_settings *bounds)
+{
+	uint64_t bytes_max = (uint64_t)bounds->session_tokens_max * USAGE_BYTES_PER_TOKEN;
+	struct slice list = json_raw(json, 0);
+	uint32_t count = json_count(json, 0);
+
+	for (json_ref m = json_first(json, 0); m != JSON_NONE; m = json_next(json, m), count--) {
+		const char *begin = json_raw(json, m).data;
+		size_t bytes = (size_t)(list.data + list.size - 1 - begin);
+
+		if (count <= bounds->session_messages_max && bytes <= bytes_max &&
+			slice_equal(chat_member_text(json, m, SLICE("role")), SLICE("user")))
+			return slice_of(begin, bytes);
+	}
+	return SLICE_NONE;
+}
+
+static void add_earlier(struct text *list, struct slice messages)
+{
+	text_add(list, messages);
+	if (messages.size)
+		text_char(list, ',');
+}
+
+/* `content` and `tool_calls` are JSON; the second may be empty. */
+static struct text list_all(const struct session *session, struct slice content, struct slice tool_calls)
+{
+	struct text list = arena_text(session->kept.scope.arena,
+		session->history.size + session->said.size + content.size + tool_calls.size + FRAME_BYTES);
+
+	text_char(&list, '[');
+	add_earlier(&list, session->history);
+	add_earlier(&list, session->said);
+	text_literal(&list, "{\"role\":\"assistant\",\"content\":");
+	text_add(&list, content);
+	if (tool_calls.size) {
+		text_literal(&list, ",\"tool_calls\":");
+		text_add(&list, tool_calls);
+	}
+	text_literal(&list, "}]");
+	return list;
+}
+
+static int write_row(struct session *session, struct slice content, struct slice tool_calls)
+{
+	const struct kept_scope *scope = &session->kept.scope;
+	const struct endpoint_settings *bounds = session->endpoint->settings;
+	struct text row = list_all(session, content, tool_calls);
+	int err = row.full ? -ENOMEM : json_parse_copy(scope->json, scope->arena, text_slice(&row));
+
+	if (err)
+		return err;
+	row.size = 0; /* the view has its own copy */
+	text_char(&row, '[');
+	text_add(&row, newest(scope->json, bounds));
+	text_char(&row, ']');
+	session->row = text_slice(&row);
+	return 0;
+}
+
+static json_ref first_message(const struct json_parser *json)
+{
+	json_ref choices = json_member(json, 0, SLICE("choices"));
+	json_ref first = choices == JSON_NONE ? JSON_NONE : json_first(json, choices);
+
+	return first == JSON_NONE ? JSON_NONE : json_member(json, first, SLICE("message"));
+}
+
+int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count)
+{
+	struct json_parser *json = session->kept.scope.json;
+	int err = json_parse_pieces(json, session->kept.scope.arena, pieces, count);
+	json_ref message = err ? JSON_NONE : first_message(json), content, calls;
+	bool has_calls;
+
+	if (message == JSON_NONE)
+		return err;
+	content = json_member(json, message, SLICE("content"));
+	calls = json_member(json, message, SLICE("tool_calls"));
+	has_calls = calls != JSON_NONE && json_type(json, calls) == JSON_ARRAY && json_count(json, calls);
+	return write_row(session, content == JSON_NONE ? SLICE("null") : json_raw(json, content),
+		has_calls ? json_raw(json, calls) : SLICE_NONE);
+}
+
+int session_write_text(struct session *session, struct slice text)
+{
+	struct slice content;
+
+	if (!text.size)
+		return 0;
+	content = arena_quote(session->kept.scope.arena, text);
+	return content.data ? write_row(session, content, SLICE_NONE) : -ENOMEM;
+}
+
+bool session_keep(struct session *session, kept_done *done)
+{
+	if (session->row.data)
+		kept_put(&session->kept, session->row, (uint32_t)session->endpoint->settings->session_ttl_s, done);
+	return session->row.data != NULL;
+}

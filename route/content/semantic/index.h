@@ -1,0 +1,81 @@
+/*
+ * The questions of one workspace, each with the cache key of its answer. A search scans the sign bits of all, takes
+ * exact cosines of the nearest few, and puts those to the guards. For one thread; it uses the heap.
+ */
+#ifndef ROUTE_CONTENT_SEMANTIC_INDEX_H
+#define ROUTE_CONTENT_SEMANTIC_INDEX_H
+
+#include "core/ulid.h"
+#include "route/content/semantic/vetoes.h"
+
+enum { SEMANTIC_KEY_BYTES = 32, SEMANTIC_LESSONS_MAX = 1024, SEMANTIC_NEAREST_MAX = 10 };
+
+struct question {
+	uint8_t context[SEMANTIC_KEY_BYTES]; /* a digest of the rest of the request, which must be equal */
+	uint64_t embedder_id;                /* vectors of different embedders are not comparable */
+	struct slice text;
+	struct vector vector;
+	struct slice key_id, model; /* who asked and what answered, for a purge */
+};
+
+struct semantic_answer {
+	uint8_t key[SEMANTIC_KEY_BYTES];
+	struct ulid request_id; /* of the call that stored it */
+	uint64_t expires_ns;
+};
+
+struct semantic_search {
+	const struct question *question;
+	const struct terms *terms; /* of its text */
+	struct guards guards;
+	float threshold;
+	uint64_t now_ns;
+};
+
+struct semantic_match {
+	struct semantic_answer answer;
+	float similarity;
+	const char *objection; /* "threshold", "learned" or a guard's name; NULL: it matches */
+};
+
+/* Zeroed, it is empty. */
+struct semantic_index {
+	/* These hold [first, end) in the order of arrival. A forgotten entry is NULL until they are compacted. */
+	struct signs *signs;
+	uint8_t *tags; /* in the same block */
+	struct semantic_entry **entries;
+	size_t first, end, capacity;
+	size_t count, bytes;
+	struct semantic_entry **lessons; /* a ring of the questions that got a false hit */
+	size_t lessons_learned;
+};
+
+void semantic_index_clear(struct semantic_index *index);
+
+/* Copies the question. False: memory is out. */
+bool semantic_index_add(
+	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
+
+/* Drops the oldest entries while they are expired or too many. */
+void semantic_index_trim(struct semantic_index *index, size_t count_max, uint64_t now_ns);
+
+bool semantic_index_find(
+	const struct semantic_index *index, const struct semantic_search *search, struct semantic_match *match);
+
+/* Of the entries that this search can find, drops those that lead to `answer`. */
+void semantic_index_forget(
+	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
+
+struct semantic_filter {
+	bool (*matches)(const struct semantic_filter *filter, const struct question *question);
+};
+void semantic_index_purge(struct semantic_index *index, const struct semantic_filter *filter);
+
+/* A hit at this similarity was false, so questions near this one need more from now on. False: memory is out. */
+bool semantic_index_learn(struct semantic_index *index, const struct question *question, float similarity);
+
+/* The nearest entries of any context, best first. It takes every cosine, so it is not for calls. */
+unsigned semantic_index_nearest(const struct semantic_index *index, const struct semantic_search *search,
+	struct semantic_match matches[static SEMANTIC_NEAREST_MAX]);
+
+#endif

@@ -1,0 +1,33 @@
+/* What semantic.c keeps and report.c prints. */
+#ifndef ROUTE_CONTENT_SEMANTIC_INTERNAL_H
+#define ROUTE_CONTENT_SEMANTIC_INTERNAL_H
+
+#include "core/metrics.h"
+#include "route/content/semantic/semantic.h"
+
+enum { SEMANTIC_BUCKETS = 256 };
+
+/* It stays until the end. Any thread may read `next`, `figures` and `id`. */
+struct semantic_workspace {
+	struct semantic_workspace *next, *next_in_bucket;
+	metric figures[SEMANTIC_FIGURES];
+	struct semantic_index index;
+	char id[];
+};
+
+/* The workspaces of one offload thread. */
+struct semantic_thread {
+	_Atomic(struct semantic_workspace *) workspaces;
+	struct semantic_workspace *buckets[SEMANTIC_BUCKETS], *swept;
+	size_t bytes;
+};
+
+struct semantic {
+	const struct offload *offload;
+	const struct embedder *embedder;
+	struct lexicon *lexicon;
+	unsigned thread_count;
+	struct semantic_thread threads[];
+};
+
+#endif

@@ -1,0 +1,65 @@
+/* The figures of each workspace, for the admin API and for Prometheus. */
+#include "route/content/semantic/internal.h"
+
+#include "core/metrics_print.h"
+
+#define GAUGE(name) name, "tollgate_cache_semantic_" name, METRICS_GAUGE
+#define COUNTER(name) name, "tollgate_cache_semantic_" name "_total", METRICS_COUNTER
+
+static const struct figure {
+	const char *member, *metric;
+	enum metrics_type type;
+	const char *help;
+} figures[SEMANTIC_FIGURES] = {
+	[SEMANTIC_ENTRIES] = {GAUGE("entries"), "Questions in the semantic index."},
+	[SEMANTIC_BYTES] = {GAUGE("bytes"), "Their size in memory."},
+	[SEMANTIC_LOOKUPS] = {COUNTER("lookups"), "Searches of the semantic index."},
+	[SEMANTIC_EMBEDDING_FAILURES] = {COUNTER("embedding_failures"), "Searches skipped for want of a vector."},
+	[SEMANTIC_VERIFIED] = {COUNTER("verified"), "Semantic hits compared with a fresh answer."},
+	[SEMANTIC_FALSE_HITS] = {COUNTER("false_hits"), "Verified hits whose answers disagreed."},
+};
+
+static uint64_t sum(const struct semantic *semantic, struct slice id, enum semantic_figure figure)
+{
+	uint64_t total = 0;
+
+	for (unsigned i = 0; i < semantic->thread_count; i++)
+		for (const struct semantic_workspace *at = semantic->threads[i].workspaces; at; at = at->next)
+			if (!id.data || slice_equal(slice_of_string(at->id), id))
+				total += metric_get(&at->figures[figure]);
+	return total;
+}
+
+void semantic_print_json(const struct semantic *semantic, struct slice workspace, struct text *text)
+{
+	uint64_t sums[SEMANTIC_FIGURES];
+
+	text_literal(text, "{\"builtin_embedder\":");
+	text_string(text, semantic->embedder ? "true" : "false");
+	for (unsigned figure = 0; figure < SEMANTIC_FIGURES; figure++) {
+		sums[figure] = sum(semantic, workspace, figure);
+		text_char(text, ',');
+		text_json(text, slice_of_string(figures[figure].member));
+		text_char(text, ':');
+		text_u64(text, sums[figure]);
+	}
+	text_literal(text, ",\"false_hit_rate\":");
+	if (sums[SEMANTIC_VERIFIED])
+		text_milli(text, 1000 * sums[SEMANTIC_FALSE_HITS] / sums[SEMANTIC_VERIFIED]);
+	else
+		text_literal(text, "null");
+	text_char(text, '}');
+}
+
+void semantic_print_metrics(const struct semantic *semantic, struct text *text)
+{
+	for (unsigned figure = 0; figure < SEMANTIC_FIGURES; figure++) {
+		const struct figure *row = &figures[figure];
+
+		metrics_print_head(text, row->metric, row->type, row->help);
+		for (unsigned i = 0; i < semantic->thread_count; i++)
+			for (const struct semantic_workspace *at = semantic->threads[i].workspaces; at; at = at->next)
+				metrics_print_labelled(
+					text, row->metric, "workspace", at->id, metric_get(&at->figures[figure]));
+	}
+}

@@ -1,0 +1,344 @@
+/* A text is split into words and literals, its words vote for a language, and that language's lexicon sorts them. */
+#include "route/content/semantic/terms.h"
+
+#include "core/seeded_hash.h"
+#include "route/content/semantic/letters.h"
+
+enum { UNIT_SYMBOL_BYTES_MAX = 4 };
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static const struct quotation {
+	struct slice open, close;
+	enum term_kind kind;
+} quotations[] = {
+	{SLICE_INIT("```"), SLICE_INIT("```"), TERM_CODE},
+	{SLICE_INIT("`"), SLICE_INIT("`"), TERM_CODE},
+	{SLICE_INIT("\"\"\""), SLICE_INIT("\"\"\""), TERM_QUOTE},
+	{SLICE_INIT("\""), SLICE_INIT("\""), TERM_QUOTE},
+	{SLICE_INIT("'"), SLICE_INIT("'"), TERM_QUOTE},
+	{SLICE_INIT("“"), SLICE_INIT("”"), TERM_QUOTE},
+	{SLICE_INIT("‘"), SLICE_INIT("’"), TERM_QUOTE},
+	{SLICE_INIT("„"), SLICE_INIT("“"), TERM_QUOTE},
+	{SLICE_INIT("«"), SLICE_INIT("»"), TERM_QUOTE},
+	{SLICE_INIT("»"), SLICE_INIT("«"), TERM_QUOTE},
+};
+
+struct splitter {
+	struct terms *terms;
+	bool in_sentence;
+};
+
+static bool is_one_of(char c, const char *set)
+{
+	return c && strchr(set, c);
+}
+
+static bool has_one_of(struct slice text, const char *set)
+{
+	for (; *set; set++)
+		if (memchr(text.data, *set, text.size))
+			return true;
+	return false;
+}
+
+static struct term literal(enum term_kind kind, struct slice text)
+{
+	return (struct term){.text = text, .meaning = seeded_hash(1, text), .kind = kind};
+}
+
+static void add(struct splitter *splitter, struct term term)
+{
+	if (splitter->terms->count < TERMS_MAX)
+		splitter->terms->list[splitter->terms->count++] = term;
+	splitter->in_sentence = true;
+}
+
+static void add_word(struct splitter *splitter, struct slice word)
+{
+	struct term term = {.text = word, .meaning = lexicon_hash(0, word), .kind = TERM_WORD};
+	size_t capitals = 0;
+
+	for (size_t i = 0; i < word.size; i++)
+		capitals += lower_byte(word, i) != word.data[i];
+	term.name = capitals > (splitter->in_sentence ? 0 : 1) && !slice_equal(word, SLICE("I"));
+	term.acronym = term.name && capitals == word.size;
+	add(splitter, term);
+}
+
+/* Takes a word off `rest`, with an apostrophe or hyphen that joins it to the next. Empty: no letter comes. */
+static struct slice cut_word(struct slice *rest)
+{
+	struct slice word = slice_of(rest->data, 0);
+	size_t joint;
+
+	for (size_t bytes; (bytes = letter_bytes(*rest, word.size));)
+		word.size += bytes;
+	*rest = slice_after(*rest, word.size);
+	joint = slice_starts_with(*rest, SLICE("’")) ? SLICE("’").size : rest->size && is_one_of(rest->data[0], "'-");
+	if (letter_bytes(*rest, joint))
+		*rest = slice_after(*rest, joint);
+	return word;
+}
+
+static enum term_kind kind_of_chunk(struct slice chunk)
+{
+	for (struct slice rest = chunk; cut_word(&rest).size;)
+		if (!rest.size)
+			return TERM_WORD;
+	if (memmem(chunk.data, chunk.size, "://", 3) || slice_starts_with(chunk, SLICE("www.")) ||
+		has_one_of(chunk, "@"))
+		return TERM_URL;
+	return has_one_of(chunk, "0123456789") ? TERM_NUMBER : TERM_CODE;
+}
+
+/* The mark counts in a factorial, in "cd ..", and behind "no": "No, quiero" is the opposite of "No quiero". */
+static bool ends_in_punctuation(struct slice chunk)
+{
+	const char *last = chunk.data + chunk.size - 1;
+
+	if (chunk.size > 1 && ((*last == '!' && is_digit(last[-1])) || (*last == '.' && last[-1] == '.')))
+		return false;
+	return is_one_of(*last, ".,;:!?") && !slice_equal_nocase(slice_of(chunk.data, chunk.size - 1), SLICE("no"));
+}
+
+/* Each take_ function returns the bytes that it took; 0: something else begins here. */
+static size_t take_chunk(struct splitter *splitter, struct slice rest)
+{
+	struct slice chunk = slice_of(rest.data, 1);
+	enum term_kind kind;
+	size_t taken;
+
+	while (chunk.size < rest.size && (unsigned char)rest.data[chunk.size] > ' ' && rest.data[chunk.size] != '"')
+		chunk.size++;
+	taken = chunk.size;
+	while (chunk.size && ends_in_punctuation(chunk))
+		chunk.size--;
+	kind = chunk.size ? kind_of_chunk(chunk) : TERM_WORD;
+	if (kind != TERM_WORD)
+		add(splitter, literal(kind, chunk));
+	while (kind == TERM_WORD && chunk.size)
+		add_word(splitter, cut_word(&chunk));
+	if (is_one_of(rest.data[taken - 1], ".!?"))
+		splitter->in_sentence = false;
+	return taken;
+}
+
+/* One that is never closed runs to the end. A mark before a letter is an apostrophe. */
+static size_t take_quotation(struct splitter *splitter, struct slice rest)
+{
+	for (const struct quotation *marks = quotations; marks < quotations + COUNT(quotations); marks++) {
+		size_t end = marks->open.size;
+
+		if (!slice_starts_with(rest, marks->open))
+			continue;
+		while (end < rest.size && (!slice_starts_with(slice_after(rest, end), marks->close) ||
+						  letter_bytes(rest, end + marks->close.size)))
+			end++;
+		add(splitter, literal(marks->kind, slice_after(slice_of(rest.data, end), marks->open.size)));
+		return end + marks->close.size;
+	}
+	return 0;
+}
+
+/* As guardrails write them: <EMAIL_1>, [REDACTED_EMAIL]. 0: none begins here. */
+static size_t placeholder_bytes(struct slice rest)
+{
+	size_t end = 1;
+
+	if (!is_one_of(rest.data[0], "<["))
+		return 0;
+	while (end < rest.size && is_one_of(rest.data[end], "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"))
+		end++;
+	return end < rest.size && is_one_of(rest.data[end], ">]") && memchr(rest.data, '_', end) ? end + 1 : 0;
+}
+
+static bool has_code_symbol(struct slice line)
+{
+	for (size_t at = 0, taken; at < line.size; at += taken ? taken : 1) {
+		taken = placeholder_bytes(slice_after(line, at));
+		if (!taken && is_one_of(line.data[at], "[]<>"))
+			return true;
+	}
+	return has_one_of(line, "={}|\\*^");
+}
+
+/* In a formula or a line of a program every byte counts. */
+static size_t take_code_line(struct splitter *splitter, struct slice rest)
+{
+	struct slice line = slice_cut(&rest, '\n');
+	bool indented = slice_starts_with(line, SLICE("  ")) || slice_starts_with(line, SLICE("\t"));
+
+	if (has_one_of(line, "`") || (!indented && !has_code_symbol(line)))
+		return 0;
+	add(splitter, literal(TERM_CODE, line));
+	return line.size;
+}
+
+static size_t take_space(struct slice rest)
+{
+	if (slice_starts_with(rest, SLICE("¿")) || slice_starts_with(rest, SLICE("¡")))
+		return SLICE("¿").size;
+	return (unsigned char)rest.data[0] <= ' ';
+}
+
+static void split(struct terms *terms, struct slice text)
+{
+	struct splitter splitter = {.terms = terms};
+
+	for (size_t at = 0; at < text.size;) {
+		struct slice rest = slice_after(text, at);
+		size_t taken = !at || text.data[at - 1] == '\n' ? take_code_line(&splitter, rest) : 0;
+
+		if (!taken)
+			taken = take_space(rest);
+		if (!taken && !letter_bytes(rest, 0))
+			taken = take_quotation(&splitter, rest);
+		at += taken ? taken : take_chunk(&splitter, rest);
+	}
+}
+
+static enum language vote(const struct terms *terms, const struct lexicon *lexicon)
+{
+	unsigned votes[LANGUAGES] = {0}, winner = LANGUAGE_ENGLISH;
+
+	for (unsigned i = 0; i < terms->count; i++) {
+		const struct lexeme *lexeme = lexicon_find(lexicon, terms->list[i].meaning);
+
+		for (unsigned language = 0; language < LANGUAGES; language++)
+			votes[language] += lexeme->groups[language] != NULL;
+	}
+	for (unsigned language = 0; language < LANGUAGES; language++)
+		winner = votes[language] > votes[winner] ? language : winner;
+	return winner;
+}
+
+/* Gives `term` the sense of the longest phrase at `at`, and returns its words. 0: the language has none. */
+static unsigned look_up(const struct terms *terms, const struct lexicon *lexicon, unsigned at, struct term *term)
+{
+	unsigned words = 0;
+	uint64_t hash = 0;
+
+	for (unsigned i = at; i < terms->count && terms->list[i].kind == TERM_WORD && !terms->list[i].acronym; i++) {
+		const struct lexeme *lexeme;
+		const char *group;
+
+		hash = lexicon_hash(hash, terms->list[i].text);
+		lexeme = lexicon_find(lexicon, hash);
+		group = lexeme->groups[terms->language];
+		if (group) {
+			term->text = slice_of(group, strcspn(group, "= "));
+			term->meaning = seeded_hash(0, term->text);
+			term->kind = lexeme->kinds[terms->language];
+			words = i - at + 1;
+		}
+		if (!lexeme->begins_phrase)
+			break;
+	}
+	return words;
+}
+
+/* Texts mix languages and the vote can be wrong, so a word that is strict in any language stays strict. */
+static enum term_kind strictest_kind(const struct lexeme *lexeme)
+{
+	enum term_kind kind = TERM_WORD;
+
+	for (unsigned language = 0; language < LANGUAGES; language++)
+		if (lexeme->groups[language] && lexeme->kinds[language] < kind)
+			kind = lexeme->kinds[language];
+	return kind;
+}
+
+static unsigned classify_word(const struct terms *terms, const struct lexicon *lexicon, unsigned at, struct term *term)
+{
+	unsigned words = look_up(terms, lexicon, at, term);
+
+	if (!words)
+		term->kind = strictest_kind(lexicon_find(lexicon, term->meaning));
+	return words ? words : 1;
+}
+
+static bool spells(const struct term *term, struct slice word)
+{
+	return slice_equal_nocase(term->text, word);
+}
+
+/* Instructions are the same for "my router" as for "a router". "What is my PIN" is not "What is a PIN". */
+static bool is_filler(const struct terms *terms, const struct term *term)
+{
+	return term->kind == TERM_FILLER ||
+	       (term->kind == TERM_CONTRAST && spells(term, SLICE("my")) && spells(terms->list, SLICE("how_to")));
+}
+
+/* False: the text is about its own wording. */
+static bool classify(struct terms *terms, const struct lexicon *lexicon)
+{
+	bool after_number = false;
+	unsigned kept = 0;
+
+	for (unsigned at = 0; at < terms->count;) {
+		struct term term = terms->list[at];
+		bool is_word = term.kind == TERM_WORD;
+
+		at += is_word ? classify_word(terms, lexicon, at, &term) : 1;
+		if (is_word && term.kind == TERM_QUOTE)
+			return false;
+		if (after_number && term.kind == TERM_WORD && term.text.size <= UNIT_SYMBOL_BYTES_MAX)
+			term = literal(TERM_UNIT, term.text); /* with its case: 5 Mb are not 5 MB */
+		after_number = !is_word && term.kind == TERM_NUMBER;
+		if (!is_filler(terms, &term))
+			terms->list[kept++] = term;
+	}
+	terms->count = kept;
+	return true;
+}
+
+static void reverse(struct term *begin, struct term *end)
+{
+	for (; end - begin > 1; begin++) {
+		struct term last = *--end;
+
+		*end = *begin;
+		*begin = last;
+	}
+}
+
+/* "... difference between A and B" asks the same in either order, where A and B are plain words. */
+static void sort_comparison(struct terms *terms)
+{
+	struct term *end = terms->list + terms->count, *conjunction = NULL, *first = end;
+
+	for (; first > terms->list + 1 && !spells(first - 1, SLICE("between")); first--) {
+		if (!conjunction && spells(first - 1, SLICE("and")))
+			conjunction = first - 1;
+		else if (first[-1].kind != TERM_WORD)
+			return;
+	}
+	if (!conjunction || conjunction + 1 == end || first < terms->list + 2 ||
+		!slice_starts_with(first[-2].text, SLICE("difference")) || first->meaning <= conjunction[1].meaning)
+		return;
+	reverse(first, conjunction);
+	reverse(conjunction + 1, end);
+	reverse(first, end);
+}
+
+bool terms_read(struct terms *terms, const struct lexicon *lexicon, struct slice text)
+{
+	memset(terms, 0, offsetof(struct terms, list));
+	if (text.size > TERMS_TEXT_BYTES_MAX)
+		return false;
+	split(terms, text);
+	if (terms->count == TERMS_MAX)
+		return false;
+	terms->language = vote(terms, lexicon);
+	if (!classify(terms, lexicon)) {
+		terms->list[0] = literal(TERM_QUOTE, text);
+		terms->count = 1;
+	}
+	sort_comparison(terms);
+	for (const struct term *term = terms->list; term < terms->list + terms->count; term++)
+		if (term->kind < TERM_WORD)
+			terms->digests[term->kind] = seeded_hash(
+				terms->digests[term->kind], slice_of(&term->meaning, sizeof(term->meaning)));
+	return terms->count > 0;
+}

@@ -1,0 +1,27 @@
+/* A text as the guards see it: its language, and its terms without fillers and punctuation. Pure. */
+#ifndef ROUTE_CONTENT_SEMANTIC_TERMS_H
+#define ROUTE_CONTENT_SEMANTIC_TERMS_H
+
+#include "route/content/semantic/lexicon.h"
+
+enum { TERMS_TEXT_BYTES_MAX = 2048, TERMS_MAX = 512 };
+
+struct term {
+	struct slice text; /* borrowed; of a word of the lexicon its first synonym */
+	uint64_t meaning;
+	enum term_kind kind;
+	bool name;    /* it has a capital that the start of a sentence does not explain */
+	bool acronym; /* "US", "vitamin A": not the word of the lexicon */
+};
+
+struct terms {
+	enum language language;
+	unsigned count;
+	uint64_t digests[TERM_WORD]; /* of the terms of each strict kind */
+	struct term list[TERMS_MAX];
+};
+
+/* False: the text is too long, or has nothing but fillers. */
+bool terms_read(struct terms *terms, const struct lexicon *lexicon, struct slice text);
+
+#endif

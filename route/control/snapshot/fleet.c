@@ -1,0 +1,82 @@
+/* See fleet.h. */
+#include "route/control/snapshot/fleet.h"
+
+#include "route/providers/dialects/aws_region.h"
+#include "route/routing/deployments/parts.h"
+#include "route/control/snapshot/snapshot.h"
+#include "route/control/tenancy/connection.h"
+#include "route/control/tenancy/tenant_index.h"
+
+#include <stdlib.h>
+
+/* Those that are in use: a reload may have removed a provider or a region. With a NULL list they are only counted. */
+static unsigned list_connections(
+	const struct tenancy_version *version, const char *workspace, struct fleet_connection *list)
+{
+	struct tenant_walk walk =
+		tenant_members(version->tenants, TENANT_CONNECTION, TENANT_WORKSPACE, slice_of_string(workspace));
+	const struct connection_settings *connection;
+	unsigned count = 0;
+
+	while ((connection = tenant_walk_next(&walk))) {
+		const struct credential_settings credential = connection_credential(connection);
+
+		for (unsigned i = 0; !connection->disabled && i < version->settings->provider_count; i++) {
+			const struct provider_settings *provider = &version->settings->providers[i];
+
+			if (strcmp(provider->name, connection->provider) != 0 ||
+				aws_region_signing_objection(provider, &credential))
+				continue;
+			if (list)
+				list[count] = (struct fleet_connection){i, credential};
+			count++;
+		}
+	}
+	return count;
+}
+
+static bool connect_workspace(
+	struct fleet *fleet, struct fleet_view *view, const struct tenancy_version *version, const char *workspace)
+{
+	struct fleet_connection *list = calloc(list_connections(version, workspace, NULL) + 1, sizeof(*list));
+	bool good =
+		list && fleet_view_connect(fleet, view, workspace, list, list_connections(version, workspace, list));
+
+	free(list);
+	return good;
+}
+
+static bool connect_all(struct fleet *fleet, struct fleet_view *view, const struct tenancy_version *version)
+{
+	struct tenant_walk walk = {.index = version->tenants, .kind = TENANT_CONNECTION};
+	const struct connection_settings *connection;
+
+	while ((connection = tenant_walk_next(&walk)))
+		if (!trie_find(&view->parts, slice_of_string(connection->workspace)) &&
+			!connect_workspace(fleet, view, version, connection->workspace))
+			return false;
+	return true;
+}
+
+static bool connect_changed(struct fleet *fleet, struct fleet_view *view, const struct tenancy_version *version)
+{
+	const struct connection_settings *before, *after;
+
+	view->parts = trie_share(&snapshot_of(version->previous)->fleet->parts);
+	if (version->kind != TENANT_CONNECTION)
+		return true;
+	before = tenant_index_item(version->previous->tenants, TENANT_CONNECTION, version->id);
+	after = tenant_index_item(version->tenants, TENANT_CONNECTION, version->id);
+	return (!before || connect_workspace(fleet, view, version, before->workspace)) &&
+	       (!after || connect_workspace(fleet, view, version, after->workspace));
+}
+
+struct fleet_view *snapshot_fleet_make(struct fleet *fleet, const struct tenancy_version *version)
+{
+	struct fleet_view *view = fleet_view_make(fleet, version->settings);
+
+	if (view && (version->previous ? connect_changed : connect_all)(fleet, view, version))
+		return view;
+	fleet_view_free(view);
+	return NULL;
+}

@@ -1,0 +1,281 @@
+/* See shard_snapshot.h. */
+#include "route/control/snapshot/shard_snapshot.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "route/control/snapshot/tls.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+enum { RESOLVE_AGAIN_MIN_S = 5, RESOLVE_AGAIN_MAX_S = 300 };
+
+struct regional_origin {
+	struct shard_origin origin;
+	char host[AWS_HOST_BYTES];
+};
+
+static void stop_resolving(struct shard_snapshot *snapshot)
+{
+	for (unsigned i = 0; i < snapshot->origin_count; i++)
+		for (struct shard_origin *origin = &snapshot->origins[i]; origin; origin = origin->next)
+			timer_disarm(&snapshot->owner->shard->timers, &origin->again);
+}
+
+static void free_origins(struct shard_snapshot *snapshot)
+{
+	stop_resolving(snapshot);
+	for (unsigned i = 0; i < snapshot->origin_count; i++) {
+		for (struct shard_origin *origin = snapshot->origins[i].next, *next; origin; origin = next) {
+			next = origin->next;
+			free(container_of(origin, struct regional_origin, origin));
+		}
+	}
+	free(snapshot->origins);
+}
+
+static void local_free(struct shard_snapshot *snapshot)
+{
+	struct shard_snapshot *root = snapshot->root;
+
+	if (!root)
+		free_origins(snapshot);
+	list_remove(&snapshot->link);
+	snapshot_give(&snapshot->shared);
+	free(snapshot);
+	if (root)
+		shard_snapshot_give(root);
+}
+
+static bool local_is_resolving(const struct shard_snapshot *snapshot)
+{
+	for (unsigned i = 0; !snapshot->root && i < snapshot->origin_count; i++)
+		for (const struct shard_origin *origin = &snapshot->origins[i]; origin; origin = origin->next)
+			if (origin->resolving)
+				return true;
+	return false;
+}
+
+bool shard_snapshots_resolving(const struct shard_snapshots *owner)
+{
+	for (struct list *l = owner->all.next; l != &owner->all; l = l->next)
+		if (local_is_resolving(container_of(l, struct shard_snapshot, link)))
+			return true;
+	return false;
+}
+
+/* A retired configuration goes with its last user and its last question to the resolver. */
+static void local_free_if_unused(struct shard_snapshot *snapshot)
+{
+	if (snapshot->retired && snapshot->users == 0 && !local_is_resolving(snapshot))
+		local_free(snapshot);
+}
+
+void shard_snapshot_give(struct shard_snapshot *snapshot)
+{
+	assert(snapshot->users > 0);
+	snapshot->users--;
+	local_free_if_unused(snapshot);
+}
+
+static void resolved(struct resolve_query *query)
+{
+	struct shard_origin *origin = container_of(query, struct shard_origin, query);
+	struct shard_snapshot *snapshot = origin->snapshot;
+	struct shard_snapshots *owner = snapshot->owner;
+	uint64_t again_s = query->ttl_s;
+
+	origin->resolving = false;
+	/* Calls that began before a drain or a reload may wait for it. */
+	http_origin_set_addresses(origin->origin, query->addresses, query->result == 0 ? query->count : 0);
+	if (snapshot->retired || owner->draining) {
+		local_free_if_unused(snapshot);
+		return;
+	}
+	if (query->result != 0 || again_s < RESOLVE_AGAIN_MIN_S)
+		again_s = RESOLVE_AGAIN_MIN_S;
+	if (again_s > RESOLVE_AGAIN_MAX_S)
+		again_s = RESOLVE_AGAIN_MAX_S;
+	timer_arm(&owner->shard->timers, &origin->again, shard_now_ns(owner->shard) + again_s * NS_PER_S);
+}
+
+static void ask_resolver(struct shard_origin *origin)
+{
+	struct resolve_query *query = &origin->query;
+	size_t size = strlen(origin->host);
+
+	if (size > RESOLVE_NAME_MAX || !origin->snapshot->owner->resolver) {
+		http_origin_set_addresses(origin->origin, NULL, 0); /* calls to it fail as unresolved */
+		return;
+	}
+	memset(query, 0, sizeof(*query));
+	query->shard = origin->snapshot->owner->shard;
+	query->done = resolved;
+	query->port = origin->provider->port;
+	memcpy(query->name, origin->host, size + 1);
+	origin->resolving = true;
+	resolve_start(origin->snapshot->owner->resolver, query);
+}
+
+static void again_expired(struct timer *timer)
+{
+	ask_resolver(container_of(timer, struct shard_origin, again));
+}
+
+static int find_origin(
+	struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot, struct slice host)
+{
+	const struct provider_settings *provider = origin->provider;
+	struct slice name = provider->tls_server_name ? slice_of_string(provider->tls_server_name) : host;
+	char memory[SNAPSHOT_TRUST_BYTES];
+	struct text trust = text_over(memory, sizeof(memory));
+
+	if (CONFIG(TLS) && provider->tls)
+		snapshot_tls_trust(provider, &trust);
+	origin->origin = http_client_origin(owner->client, host, provider->port, text_slice(&trust));
+	if (!origin->origin)
+		return -ENOMEM;
+	if (CONFIG(TLS) && provider->tls)
+		return http_origin_set_tls(origin->origin, owner->tls,
+			snapshot_tls_client(snapshot->tls, (unsigned)(provider - snapshot->settings->providers)), name);
+	return 0;
+}
+
+static int origin_open(struct shard_snapshots *owner, struct shard_origin *origin, const struct snapshot *snapshot,
+	const struct provider_settings *provider, const char *name)
+{
+	struct slice host = slice_of_string(name);
+	struct sockaddr_storage address;
+	int err;
+
+	origin->provider = provider;
+	origin->host = name;
+	timer_init(&origin->again, again_expired);
+	err = find_origin(owner, origin, snapshot, host);
+	if (err)
+		return err;
+	if (resolve_literal(host, provider->port, &address))
+		http_origin_set_addresses(origin->origin, &address, 1);
+	else
+		ask_resolver(origin);
+	return 0;
+}
+
+static struct http_origin *add_regional_origin(struct shard_origin *first, const char host[static AWS_HOST_BYTES])
+{
+	struct shard_snapshot *root = first->snapshot;
+	struct regional_origin *added = calloc(1, sizeof(*added));
+
+	if (!added)
+		return NULL;
+	memcpy(added->host, host, AWS_HOST_BYTES);
+	added->origin.snapshot = root;
+	if (origin_open(root->owner, &added->origin, root->shared, first->provider, added->host) < 0) {
+		free(added);
+		return NULL;
+	}
+	added->origin.next = first->next;
+	first->next = &added->origin;
+	return added->origin.origin;
+}
+
+struct http_origin *shard_snapshot_regional_origin(
+	struct shard_origin *first, const struct credential_settings *credential)
+{
+	char host[AWS_HOST_BYTES] = "";
+	struct text text = text_over(host, sizeof(host) - 1);
+
+	aws_region_add_host(first->provider, credential, &text);
+	assert(!text.full);
+	for (struct shard_origin *origin = first->next; origin; origin = origin->next)
+		if (strcmp(origin->host, host) == 0)
+			return origin->origin;
+	return add_regional_origin(first, host);
+}
+
+/* `c` is zeroed memory. */
+static struct shard_snapshot *local_open(
+	struct shard_snapshots *owner, struct snapshot *snapshot, struct shard_snapshot *c)
+{
+	const struct settings *settings = snapshot->settings;
+
+	if (!c)
+		return NULL;
+	c->owner = owner;
+	c->shared = snapshot_borrow(snapshot);
+	list_init(&c->link);
+	list_append(&owner->all, &c->link);
+	c->origins = calloc(settings->provider_count ? settings->provider_count : 1, sizeof(*c->origins));
+	while (c->origins && c->origin_count < settings->provider_count) {
+		unsigned i = c->origin_count++;
+
+		c->origins[i].snapshot = c;
+		if (origin_open(owner, &c->origins[i], snapshot, &settings->providers[i], settings->providers[i].host) <
+			0)
+			break;
+	}
+	if (!c->origins || c->origin_count < settings->provider_count ||
+		(c->origin_count && !c->origins[c->origin_count - 1].origin)) {
+		c->retired = true;
+		local_free_if_unused(c);
+		return NULL;
+	}
+	return c;
+}
+
+/* Other keys alone: origins, certificates and bounds stay. */
+static struct shard_snapshot *local_open_over(
+	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *c)
+{
+	struct shard_snapshot *root = current->root ? current->root : current;
+	struct shard_snapshots *owner = current->owner;
+
+	*c = (struct shard_snapshot){.shared = snapshot_borrow(snapshot),
+		.root = root,
+		.origins = root->origins,
+		.origin_count = root->origin_count,
+		.owner = owner};
+	root->users++;
+	list_init(&c->link);
+	list_append(&owner->all, &c->link);
+	return c;
+}
+
+static void retire(struct shard_snapshot *snapshot, bool with_root)
+{
+	struct shard_snapshot *root = snapshot->root;
+
+	if (root && with_root)
+		root->retired = true; /* it goes with the last that uses its origins */
+	snapshot->retired = root || with_root;
+	local_free_if_unused(snapshot);
+}
+
+struct shard_snapshot *shard_snapshot_open(struct shard_snapshots *owner, struct snapshot *snapshot)
+{
+	return local_open(owner, snapshot, calloc(1, sizeof(struct shard_snapshot)));
+}
+
+struct shard_snapshot *shard_snapshot_replace(
+	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *spare)
+{
+	bool same_base = snapshot_same_base(current->shared, snapshot);
+	struct shard_snapshot *next =
+		same_base ? local_open_over(current, snapshot, spare) : local_open(current->owner, snapshot, spare);
+
+	if (next)
+		retire(current, !same_base);
+	return next;
+}
+
+void shard_snapshot_drain(struct shard_snapshot *current)
+{
+	current->owner->draining = true;
+	stop_resolving(current);
+}
+
+void shard_snapshot_close(struct shard_snapshot *current)
+{
+	retire(current, true);
+}

@@ -1,0 +1,206 @@
+/* See snapshot.h. */
+#include "route/control/snapshot/snapshot.h"
+
+#include "core/kconfig.h"
+#include "route/control/endpoints/endpoint_table.h"
+#include "route/metering/limits/limits.h"
+#include "route/control/snapshot/fleet.h"
+#include "route/control/snapshot/tls.h"
+#include "route/control/tenancy/tenancy.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void free_own(struct snapshot *snapshot)
+{
+	fleet_view_free(snapshot->fleet);
+	if (snapshot->catalog)
+		catalog_free(snapshot->catalog);
+	if (CONFIG(TLS))
+		snapshot_tls_free(snapshot->tls);
+}
+
+static void destroy(struct settings_ref *ref)
+{
+	struct snapshot *c = snapshot_of(ref);
+
+	if (!c->base)
+		free_own(c);
+	else if (!c->upstream && c->fleet != c->base->fleet)
+		fleet_view_free(c->fleet);
+	if (!c->upstream)
+		endpoint_table_free(c->endpoints);
+	limit_table_free(c->limits);
+	tenant_index_free(c->keys);
+	c->settings_free(c->settings);
+	snapshot_give(&c->upstream);
+	snapshot_give(&c->base);
+	free(c);
+}
+
+struct snapshot *snapshot_make(
+	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes)
+{
+	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
+
+	snprintf(why, why_bytes, "out of memory");
+	if (!snapshot) {
+		settings_free(settings);
+		return NULL;
+	}
+	snapshot->settings = settings;
+	snapshot->settings_free = settings_free;
+	snapshot->ref = (struct settings_ref){.settings = settings, .destroy = destroy, .count = 1};
+	snapshot->endpoints = endpoint_table_make(settings);
+	snapshot->catalog = catalog_make(settings);
+	snapshot->fleet = fleet_view_make(fleet, settings);
+	if (!snapshot->endpoints || !snapshot->catalog || !snapshot->fleet ||
+		(CONFIG(TLS) && snapshot_tls_make(&snapshot->tls, settings, tickets, why, why_bytes) < 0))
+		snapshot_give(&snapshot);
+	return snapshot;
+}
+
+/* ---- limits ---- */
+
+static bool bind_tenant(
+	const struct limit_binder *binder, const struct tenant_index *index, enum tenant_kind kind, const void *item)
+{
+	const struct key_settings *key = item;
+
+	if (kind == TENANT_WORKSPACE)
+		return limit_bind_workspace(binder, item);
+	if (kind == TENANT_TEAM)
+		return limit_bind_team(binder, item);
+	return limit_bind_key(binder, key, tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team)));
+}
+
+static bool bind_each(const struct limit_binder *binder, struct tenant_walk walk)
+{
+	const void *item;
+
+	while ((item = tenant_walk_next(&walk)))
+		if (!bind_tenant(binder, walk.index, walk.kind, item))
+			return false;
+	return true;
+}
+
+static bool bind_all(const struct limit_binder *binder, const struct tenant_index *index)
+{
+	return bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_WORKSPACE}) &&
+	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_TEAM}) &&
+	       bind_each(binder, (struct tenant_walk){.index = index, .kind = TENANT_KEY}) &&
+	       limit_bind_upstream(binder);
+}
+
+/* A workspace or a team, and its members. */
+static bool bind_group(const struct limit_binder *binder, const struct tenancy_version *version)
+{
+	const void *before = tenant_index_item(version->previous->tenants, version->kind, version->id);
+	const void *after = tenant_index_item(version->tenants, version->kind, version->id);
+	bool good;
+
+	if (after)
+		good = bind_tenant(binder, version->tenants, version->kind, after);
+	else if (version->kind == TENANT_TEAM)
+		good = limit_unbind_team(binder->table, before);
+	else
+		good = limit_unbind_workspace(binder->table, before);
+	return good && bind_each(binder, tenant_members(version->tenants, TENANT_TEAM, version->kind, version->id)) &&
+	       bind_each(binder, tenant_members(version->tenants, TENANT_KEY, version->kind, version->id));
+}
+
+static bool bind_limits(struct snapshot *snapshot, const struct tenancy_version *version, struct limit_book *book,
+	const struct store *store)
+{
+	const struct limit_binder binder = {book, snapshot->settings, store,
+		limit_table_make(version->previous ? snapshot_of(version->previous)->limits : NULL)};
+
+	snapshot->limits = binder.table;
+	if (!binder.table)
+		return false;
+	if (!version->previous)
+		return bind_all(&binder, version->tenants);
+	if (!version->same_upstream)
+		return limit_bind_upstream(&binder);
+	if (version->kind == TENANT_KEY)
+		return bind_tenant(
+			&binder, version->tenants, TENANT_KEY, key_find_by_id(version->tenants, version->id));
+	return version->kind == TENANT_TOKEN || bind_group(&binder, version);
+}
+
+/* ---- snapshots that serve ---- */
+
+static void take_tenants(struct snapshot *snapshot, struct tenant_index *tenants)
+{
+	struct tenant_walk keys = tenant_members(tenants, TENANT_KEY, TENANT_WORKSPACE, SLICE("default"));
+
+	snapshot->ref.tenants = snapshot->keys = tenants;
+	snapshot->default_has_keys = tenant_walk_next(&keys) != NULL;
+}
+
+static void share_upstream(struct snapshot *snapshot, struct snapshot *previous)
+{
+	snapshot->upstream = snapshot_borrow(previous->upstream ? previous->upstream : previous);
+	snapshot->endpoints = previous->endpoints;
+	snapshot->fleet = previous->fleet;
+}
+
+static void make_upstream(struct snapshot *snapshot, const struct tenancy_version *version, struct fleet *fleet)
+{
+	const struct settings *settings = snapshot->settings;
+	bool own_fleet = version->tenants->by_id[TENANT_CONNECTION].count || settings->project_count;
+
+	snapshot->endpoints = endpoint_table_make(settings);
+	snapshot->fleet = own_fleet ? snapshot_fleet_make(fleet, version) : snapshot->base->fleet;
+}
+
+struct settings_ref *snapshot_make_version(
+	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store)
+{
+	struct snapshot *snapshot = malloc(sizeof(*snapshot)), *base = snapshot_of(version->base);
+
+	if (!snapshot) {
+		tenant_index_free(version->tenants);
+		version->free_settings(version->settings);
+		return NULL;
+	}
+	*snapshot = (struct snapshot){.settings = version->settings,
+		.settings_free = version->free_settings,
+		.base = snapshot_borrow(base),
+		.ref = {.settings = version->settings, .destroy = destroy, .count = 1},
+		.catalog = base->catalog,
+		.tls = base->tls};
+	take_tenants(snapshot, version->tenants);
+	if (version->same_upstream)
+		share_upstream(snapshot, snapshot_of(version->previous));
+	else
+		make_upstream(snapshot, version, fleet);
+	if (snapshot->endpoints && snapshot->fleet && bind_limits(snapshot, version, book, store))
+		return &snapshot->ref;
+	destroy(&snapshot->ref);
+	return NULL;
+}
+
+bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book)
+{
+	const struct tenancy_version version = {.tenants = tenant_index_make(snapshot->settings, NULL)};
+
+	if (!version.tenants)
+		return false;
+	take_tenants(snapshot, version.tenants);
+	return bind_limits(snapshot, &version, book, NULL);
+}
+
+struct snapshot *snapshot_borrow(struct snapshot *snapshot)
+{
+	settings_ref_borrow(&snapshot->ref);
+	return snapshot;
+}
+
+void snapshot_give(struct snapshot **snapshot)
+{
+	struct settings_ref *ref = *snapshot ? &(*snapshot)->ref : NULL;
+
+	*snapshot = NULL;
+	settings_ref_give(&ref);
+}

@@ -1,0 +1,67 @@
+/*
+ * A snapshot is one read-only version of the configuration, shared by all shards. A request keeps the snapshot that it
+ * began with; a reload or a change through the admin API makes a new one.
+ */
+#ifndef ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
+#define ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
+
+#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/fleet.h"
+#include "route/control/tenancy/keys.h"
+#include "route/control/tenancy/settings_ref.h"
+
+struct endpoint_table;
+struct limit_book;
+struct limit_table;
+struct snapshot_tls;
+struct tenancy_version;
+struct tls_tickets;
+
+/*
+ * Settings and what is derived from them. Each shard that uses it holds one reference. Catalog and certificates are
+ * those of `base`. Look tenants up in `keys`: the settings list only the keys and teams that the file declares.
+ */
+struct snapshot {
+	struct settings *settings;
+	struct snapshot *base;     /* NULL: all of it is its own */
+	struct snapshot *upstream; /* whose providers, routing, fleet and endpoints it has; NULL: its own */
+	void (*settings_free)(struct settings *settings);
+	struct tenant_index *keys; /* and all other tenants; NULL in a base */
+	struct catalog *catalog;
+	struct endpoint_table *endpoints;
+	struct fleet_view *fleet;
+	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
+	struct limit_table *limits; /* every snapshot that serves requests has one */
+	bool default_has_keys;      /* some key belongs to the workspace `default` */
+	struct settings_ref ref;
+};
+
+/*
+ * Takes over `settings` (also when it fails), and reads the certificates that they name. The caller holds the first
+ * reference. NULL and `why`: memory is out, or a certificate cannot be used.
+ */
+struct snapshot *snapshot_make(
+	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
+
+/* A snapshot that serves requests. Takes over what `version` owns, also on failure. NULL: memory is out. */
+struct settings_ref *snapshot_make_version(
+	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store);
+
+/* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: memory is out. */
+bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book);
+
+struct snapshot *snapshot_borrow(struct snapshot *snapshot);
+void snapshot_give(struct snapshot **snapshot);
+
+static inline struct snapshot *snapshot_of(struct settings_ref *ref)
+{
+	return container_of(ref, struct snapshot, ref);
+}
+
+/* Snapshots with the same base have the same providers' addresses, certificates and HTTP bounds. */
+static inline bool snapshot_same_base(const struct snapshot *a, const struct snapshot *b)
+{
+	return (a->base ? a->base : a) == (b->base ? b->base : b);
+}
+
+#endif

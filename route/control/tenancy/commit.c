@@ -1,0 +1,298 @@
+/* The way of a change that was checked: into the tables, to the store, and to every shard. */
+#include "route/control/tenancy/internal.h"
+
+#include "route/routing/deployments/fleet.h"
+#include "route/control/tenancy/replication/stored_object.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+static bool remember_secrets(struct tenancy *tenancy)
+{
+	const struct tenant *before = tenancy->change.before, *after = tenancy->change.after;
+
+	if (tenancy->change.base)
+		return tenancy_remember_declared(tenancy, tenancy->change.base->settings);
+	if (!before || (after && memcmp(before->meta.secret_sha256, after->meta.secret_sha256, SECRET_HASH_BYTES) == 0))
+		return true;
+	return tenancy_remember_secret(tenancy, before->meta.secret_sha256);
+}
+
+static bool apply(struct tenancy_change *change, struct tenant_tables *tables)
+{
+	if (change->after)
+		return tenant_tables_put(tables, change->after);
+	if (change->before)
+		return trie_remove(&tables->of[change->kind], slice_of_string(change->before->id));
+	if (change->overridden)
+		return tenant_tables_set_override(tables, &change->override);
+	if (change->section_after) {
+		stored_section_give(&tables->sections[change->section]);
+		tables->sections[change->section] = stored_section_borrow(change->section_after);
+	}
+	return true;
+}
+
+void tenancy_drop_records(struct tenancy_change *change)
+{
+	for (unsigned i = 0; i < change->record_count; i++) {
+		if (change->memory[i])
+			explicit_bzero(change->memory[i], change->records[i].value.size);
+		free(change->memory[i]);
+	}
+	memset(change, 0, sizeof(*change));
+}
+
+static void forget(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+
+	tenant_tables_fini(&change->tables_before);
+	tenant_give(&change->after);
+	stored_section_give(&change->section_after);
+	settings_ref_give(&change->config);
+	settings_ref_give(&change->base);
+	tenancy_drop_records(change);
+	tenancy->busy = false;
+}
+
+static void undo(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+
+	tenant_tables_fini(&tenancy->tables);
+	tenancy->tables = tenant_tables_share(&change->tables_before);
+}
+
+static void finish(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	struct tenancy_ask *ask = change->ask;
+	struct tenancy_job *job = change->job;
+	bool reload = change->base != NULL;
+
+	if (job)
+		job->result = change->result;
+	if (change->result < 0 && ask)
+		tenancy_refuse_not_everywhere(ask);
+	forget(tenancy);
+	tenancy_store_secrets(tenancy);
+	if (reload)
+		atomic_fetch_sub(&tenancy->unsettled, 1);
+	if (job)
+		tenancy_job_reply(job);
+	if (ask)
+		tenancy_answer(tenancy, ask);
+	tenancy_work_off(tenancy);
+}
+
+static void on_spread_reply(struct letter *message)
+{
+	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
+	struct tenancy *tenancy = spread->tenancy;
+
+	if (spread->result < 0)
+		tenancy->change.result = spread->result;
+	if (--tenancy->spreading == 0)
+		finish(tenancy);
+}
+
+static void on_spread(struct letter *message)
+{
+	struct tenancy_spread *spread = container_of(message, struct tenancy_spread, message);
+	struct tenancy *tenancy = spread->tenancy;
+
+	spread->result =
+		tenancy->hooks->configure(tenancy->context, spread->shard->index, tenancy->config, spread->spare);
+	spread->spare = NULL;
+	message->open = on_spread_reply;
+	shard_post(&spread->tenancy->shard, message, spread->shard);
+}
+
+/* From here on nothing can be refused: new requests see the change. Shards read `config` until they reply.
+ */
+static void spread(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	struct settings_ref *old = tenancy->config;
+
+	tenancy->config = change->config;
+	change->config = old; /* given when it is over */
+	if (change->base) {
+		struct settings_ref *old_base = tenancy->base;
+
+		tenancy->base = change->base;
+		change->base = old_base;
+	}
+	/* It visits every workspace. Indexes that have the same workspaces share that trie. */
+	if (tenancy->config->tenants->by_id[TENANT_WORKSPACE].root != old->tenants->by_id[TENANT_WORKSPACE].root)
+		tenancy_retention_learn(tenancy, false);
+	tenancy->spreading = tenancy->shard_count;
+	for (unsigned i = 0; i < tenancy->shard_count; i++) {
+		struct tenancy_spread *one = &tenancy->spreads[i];
+
+		one->shard = tenancy->hooks->shard(tenancy->context, i);
+		one->message.open = on_spread;
+		shard_post(one->shard, &one->message, &tenancy->shard);
+	}
+}
+
+void tenancy_disable_deployment(struct tenancy *tenancy, struct slice name, bool disabled)
+{
+	if (fleet_set_disabled(tenancy->fleet, name, disabled) < 0)
+		tenancy->change.result = -ENOMEM;
+}
+
+static void abandon(struct tenancy *tenancy)
+{
+	struct tenancy_ask *ask = tenancy->change.ask;
+	struct tenancy_job *job = tenancy->change.job;
+
+	if (!tenancy->change.note)
+		undo(tenancy);
+	forget(tenancy);
+	if (job) {
+		job->result = -EIO;
+		tenancy_job_reply(job);
+	} else {
+		ask->replication.name[0] = '\0';
+		tenancy_refuse(ask, 503, SLICE("store_not_writable"), NULL,
+			"The gateway cannot store the change at the moment; nothing was changed. Try again in a "
+			"moment.");
+		tenancy_answer(tenancy, ask);
+	}
+	tenancy_work_off(tenancy);
+}
+
+static void on_written(struct records_write *write)
+{
+	struct tenancy *tenancy = container_of(write, struct tenancy, write);
+	const struct tenancy_change *change = &tenancy->change;
+
+	if (write->result < 0) {
+		abandon(tenancy);
+		return;
+	}
+	if (change->job)
+		change->job->written(change->job);
+	else if (tenancy->replicator &&
+		 change->ask->note.record.table == RECORDS_DISABLED) /* a job may have come between */
+		tenancy_disable_deployment(
+			tenancy, change->ask->note.object, change->ask->note.record.value.data != NULL);
+	if (change->config)
+		spread(tenancy);
+	else
+		finish(tenancy);
+}
+
+static void on_write_skipped(struct letter *message)
+{
+	on_written(container_of(message, struct records_write, letter));
+}
+
+/* After a `result` below 0, or without records, the change ends in a later turn all the same. */
+static void start_write(struct tenancy *tenancy, const struct record *records, unsigned count, int result)
+{
+	tenancy->busy = true;
+	tenancy->write = (struct records_write){.letter.open = on_write_skipped,
+		.shard = &tenancy->shard,
+		.done = on_written,
+		.records = records,
+		.count = count,
+		.result = result};
+	if (result == 0 && count)
+		records_write_start(tenancy->store, &tenancy->write);
+	else
+		shard_post(&tenancy->shard, &tenancy->write.letter, &tenancy->shard);
+}
+
+void tenancy_write(struct tenancy *tenancy)
+{
+	int rc = tenancy->objects ? stored_object_add_to_change(tenancy) : 0;
+
+	start_write(tenancy, tenancy->change.records, tenancy->change.record_count, rc);
+}
+
+static bool take_spares(struct tenancy *tenancy)
+{
+	bool good = true;
+
+	for (unsigned i = 0; i < tenancy->shard_count; i++) {
+		if (!tenancy->spreads[i].spare)
+			tenancy->spreads[i].spare = calloc(1, tenancy->hooks->spare_bytes);
+		good = good && tenancy->spreads[i].spare;
+	}
+	return good;
+}
+
+bool tenancy_step(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	struct settings_ref *next = NULL;
+
+	if (remember_secrets(tenancy) && apply(change, &tenancy->tables))
+		next = tenancy_make_config(tenancy);
+	settings_ref_give(&change->config);
+	change->config = next;
+	return next && take_spares(tenancy);
+}
+
+bool tenancy_begin(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+
+	assert(!tenancy->busy);
+	tenancy->busy = true;
+	change->tables_before = tenant_tables_share(&tenancy->tables);
+	if (!tenancy_step(tenancy)) {
+		undo(tenancy);
+		forget(tenancy);
+		return false;
+	}
+	if (change->record_count)
+		tenancy_write(tenancy);
+	else
+		spread(tenancy);
+	return true;
+}
+
+bool tenancy_add_record(struct tenancy_change *change, enum record_table table, struct slice id, struct text *value)
+{
+	unsigned i = change->record_count;
+
+	assert(i < CHANGE_RECORDS && id.size <= RECORD_ID_BYTES_MAX);
+	if (value && (!value->data || value->full))
+		return false;
+	memcpy(change->record_ids[i], id.data, id.size);
+	change->memory[i] = value ? value->data : NULL;
+	change->records[i] = (struct record){.table = table,
+		.id = slice_of(change->record_ids[i], id.size),
+		.value = value ? text_slice(value) : slice_of(NULL, 0)};
+	change->record_count++;
+	return true;
+}
+
+bool tenancy_add_sealed(struct tenancy_change *change, const char *owner, struct slice id, struct slice value)
+{
+	struct text text = text_over(value.data ? malloc(value.size + 1) : NULL, value.size);
+
+	if (text.data)
+		text_add(&text, value);
+	if ((value.data && !text.data) ||
+		!tenancy_add_record(change, RECORDS_CONNECTIONS, id, value.data ? &text : NULL))
+		return false;
+	change->records[change->record_count - 1].owner = slice_of_string(owner);
+	return true;
+}
+
+void tenancy_job_begin(struct tenancy_job *job)
+{
+	job->tenancy->change =
+		(struct tenancy_change){.job = job, .tables_before = tenant_tables_share(&job->tenancy->tables)};
+}
+
+void tenancy_job_commit(struct tenancy_job *job, const struct record *records, unsigned count)
+{
+	start_write(job->tenancy, records, count, job->result);
+}

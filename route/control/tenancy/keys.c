@@ -1,0 +1,134 @@
+/*
+ * The cache is direct-mapped by a fast hash of the secret. Secrets are compared without branching on their bytes: a
+ * caller can time only whether that hash matched, and how far the SHA-256 of a guess leads into the index.
+ */
+#include "route/control/tenancy/keys.h"
+
+#include "proto/http/http.h"
+
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hash.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static bool equal_in_constant_time(const void *a, const void *b, size_t size)
+{
+	const volatile uint8_t *x = a, *y = b;
+	uint8_t difference = 0;
+
+	for (size_t i = 0; i < size; i++)
+		difference |= x[i] ^ y[i];
+	return difference == 0;
+}
+
+bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES])
+{
+	return secret.size <= UINT32_MAX && wc_Sha256Hash((const byte *)secret.data, (word32)secret.size, sha256) == 0;
+}
+
+/* *until_ns is when the secret ends; 0: not by itself. */
+static struct caller find_in_index(
+	const struct tenant_index *index, const struct limit_table *limits, struct slice secret, uint64_t *until_ns)
+{
+	uint8_t sha256[SECRET_HASH_BYTES];
+	const struct tenant *tenant =
+		secret_hash(secret, sha256) ? trie_get(&index->keys_by_secret, secret_hash_slice(sha256)) : NULL;
+	const struct key_settings *key;
+
+	*until_ns = 0;
+	if (!tenant)
+		return (struct caller){0};
+	key = &tenant->item.key;
+	if (memcmp(sha256, key->secret_sha256, sizeof(sha256)) != 0)
+		*until_ns = key->previous_until_ns;
+	return (struct caller){key, limit_subject_of(limits, key)};
+}
+
+static struct caller unless_ended(struct caller caller, uint64_t until_ns, uint64_t wall_ns)
+{
+	return until_ns && until_ns <= wall_ns ? (struct caller){0} : caller;
+}
+
+/* Only secrets that are a key's are remembered, so that guessing evicts nobody. */
+struct caller key_find(const struct tenant_index *index, const struct limit_table *limits, struct key_cache *cache,
+	struct slice secret, uint64_t wall_ns)
+{
+	struct key_cache_slot *slot;
+	struct caller found;
+	uint64_t hash, until_ns;
+
+	if (!secret.size)
+		return (struct caller){0};
+	hash = XXH3_64bits(secret.data, secret.size);
+	slot = &cache->slots[hash % KEY_CACHE_SLOTS];
+	if (slot->index_id == index->id && slot->hash == hash && slot->secret_bytes == secret.size &&
+		equal_in_constant_time(slot->secret, secret.data, secret.size))
+		return unless_ended(slot->caller, slot->until_ns, wall_ns);
+	found = find_in_index(index, limits, secret, &until_ns);
+	if (found.key && secret.size <= KEY_SECRET_BYTES_MAX) {
+		slot->index_id = index->id;
+		slot->hash = hash;
+		slot->secret_bytes = (uint16_t)secret.size;
+		memcpy(slot->secret, secret.data, secret.size);
+		slot->caller = found;
+		slot->until_ns = until_ns;
+	}
+	return unless_ended(found, until_ns, wall_ns);
+}
+
+bool key_seems_cached(const struct tenant_index *index, const struct key_cache *cache, struct slice secret)
+{
+	uint64_t hash = XXH3_64bits(secret.data, secret.size);
+	const struct key_cache_slot *slot = &cache->slots[hash % KEY_CACHE_SLOTS];
+
+	return slot->index_id == index->id && slot->hash == hash;
+}
+
+const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id)
+{
+	return tenant_index_item(index, TENANT_KEY, id);
+}
+
+bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret)
+{
+	uint8_t sha256[SECRET_HASH_BYTES];
+
+	if (!secret_hash(secret, sha256))
+		return false;
+	return trie_find(&index->known_secrets, secret_hash_slice(sha256)) ||
+	       trie_find(&index->keys_by_secret, secret_hash_slice(sha256)) || admin_token_find(settings, secret);
+}
+
+/* Looks at each of them, and at all of each, so that time tells nothing. */
+const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret)
+{
+	const struct admin_token_settings *found = NULL;
+	uint8_t sha256[SECRET_HASH_BYTES];
+
+	if (secret.size > KEY_SECRET_BYTES_MAX || !secret_hash(secret, sha256))
+		return NULL;
+	for (unsigned i = 0; i < settings->admin_token_count; i++)
+		if (equal_in_constant_time(settings->admin_tokens[i].secret_sha256, sha256, sizeof(sha256)))
+			found = &settings->admin_tokens[i];
+	return found;
+}
+
+void key_cache_wipe(struct key_cache *cache)
+{
+	explicit_bzero(cache, sizeof(*cache));
+}
+
+/* The scheme's name compares without case, and one or more spaces follow it (RFC 9110 section 11.4). */
+struct slice key_presented(const struct http_head *head)
+{
+	static const struct slice scheme = {"bearer ", 7};
+	struct slice value = http_header(head, SLICE("authorization"));
+
+	if (value.size > scheme.size && slice_equal_nocase(slice_of(value.data, scheme.size), scheme)) {
+		value = slice_after(value, scheme.size);
+		while (value.size && value.data[0] == ' ')
+			value = slice_after(value, 1);
+		return value;
+	}
+	return http_header(head, SLICE("x-api-key"));
+}

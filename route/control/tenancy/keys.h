@@ -1,0 +1,58 @@
+/*
+ * Virtual keys: who calls. The SHA-256 of a presented secret is looked up in the snapshot's index. A shard remembers
+ * what it found (struct key_cache), so that a busy key is hashed and looked up once.
+ */
+#ifndef ROUTE_CONTROL_TENANCY_KEYS_H
+#define ROUTE_CONTROL_TENANCY_KEYS_H
+
+#include "core/shard.h"
+#include "route/routing/deployments/allowed.h"
+#include "route/metering/limits/table.h"
+#include "route/settings/networks.h"
+#include "route/control/tenancy/tenant_index.h"
+
+struct caller {
+	const struct key_settings *key;      /* NULL: nobody */
+	const struct limit_subject *subject; /* which also names its workspace */
+};
+
+enum { KEY_CACHE_SLOTS = 256, KEY_SECRET_BYTES_MAX = 256 };
+
+struct key_cache { /* zero-initialised; one a shard; wiped on close */
+	struct key_cache_slot {
+		uint64_t hash;
+		uint16_t secret_bytes;
+		char secret[KEY_SECRET_BYTES_MAX];
+		struct caller caller;
+		uint64_t until_ns; /* wall; 0: as long as the key */
+		uint64_t index_id; /* of the index that found it: a reload makes every slot stale */
+	} slots[KEY_CACHE_SLOTS];
+};
+
+/*
+ * The key with that secret; of a rotated key also with the one before, until it ends. Whether the key is
+ * disabled, revoked or expired is the caller's to see.
+ */
+struct caller key_find(const struct tenant_index *index, const struct limit_table *limits, struct key_cache *cache,
+	struct slice secret, uint64_t wall_ns);
+const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id);              /* or NULL */
+const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
+/* By the fast hash alone: it spares a lookup, and authenticates nobody. */
+bool key_seems_cached(const struct tenant_index *index, const struct key_cache *cache, struct slice secret);
+void key_cache_wipe(struct key_cache *cache);
+
+/* Whether it is or was the secret of a key or an admin token, or the master key. */
+bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret);
+bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]); /* false: it could not be hashed */
+
+/* The secret that a request presents: "Authorization: Bearer K" or "x-api-key: K"; NULL data when none. */
+struct http_head;
+struct slice key_presented(const struct http_head *head);
+
+/* An empty list allows all. */
+static inline bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address)
+{
+	return !allow->count || networks_contain(allow, address);
+}
+
+#endif

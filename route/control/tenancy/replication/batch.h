@@ -1,0 +1,63 @@
+/* Objects that pass between the cluster's thread and the tenancy's, and what the tenancy does with them. */
+#ifndef ROUTE_CONTROL_TENANCY_REPLICATION_BATCH_H
+#define ROUTE_CONTROL_TENANCY_REPLICATION_BATCH_H
+
+#include "route/control/tenancy/replication/stored_object.h"
+
+enum { BATCH_ITEMS_MAX = 256, BATCH_BYTES = 4 << 20, RECORDS_AN_ITEM = 3 };
+
+struct batch_item {
+	char name[OBJECT_NAME_BYTES];
+	struct object object;
+	struct object override_before; /* what the store had, which may be in no record yet */
+	char *secret; /* of a connection, in the version that the object names; NULL: it is not known */
+	enum object_state state;
+	bool adopted;
+	bool store_had_more; /* than what was applied; `object` now holds both */
+	char *deployment;    /* its name, if it is to be disabled or enabled */
+	bool disabled;
+};
+
+/* A scan reads each kind's rows, and then the objects, which include the deleted ones. */
+struct batch_cursor {
+	unsigned kind; /* OBJECT_KINDS: the objects; above that the scan is over */
+	char last[OBJECT_NAME_BYTES];
+};
+
+struct batch {
+	struct tenancy_job job;
+	struct batch_cursor cursor;
+	struct slice wanted; /* an object's name, or a zero byte and the SHA-256 of a secret */
+	void *user;
+	unsigned count;
+	size_t bytes;
+	struct batch_item items[BATCH_ITEMS_MAX];
+	unsigned record_count;
+	struct record records[RECORDS_AN_ITEM * BATCH_ITEMS_MAX];
+};
+
+static inline struct batch *batch_of(struct tenancy_job *job)
+{
+	return container_of(job, struct batch, job);
+}
+
+static inline bool batch_is_full(const struct batch *batch)
+{
+	return batch->count == BATCH_ITEMS_MAX || batch->bytes >= BATCH_BYTES;
+}
+
+struct batch_item *batch_add(struct batch *batch, const char *name, struct object object); /* takes the object over */
+void batch_free(struct batch *batch);                                                      /* NULL is nothing */
+
+/* For a reply to another node. The bytes are from malloc(); NULL: memory is out. */
+char *batch_encode(const struct batch *batch, size_t *size);
+int batch_decode(struct batch *batch, struct slice bytes);
+
+/* Merges the items, which have distinct names, into the store and makes them current on every shard. */
+tenancy_job_run batch_apply;
+/* Fills the batch with this node's objects behind the cursor. */
+tenancy_job_run batch_scan;
+/* Fills the batch with what is wanted: a connection with its secret, a token, or a key with its team and workspace. */
+tenancy_job_run batch_find;
+
+#endif

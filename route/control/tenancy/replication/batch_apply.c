@@ -1,0 +1,289 @@
+/*
+ * Other nodes' objects become rows and a configuration. Each takes one step in memory, and all share one write and one
+ * message to each shard. A row is stored only after it was read as a start reads it, so no object can fail a start.
+ * What a row refers to is not checked: as after a reload, the rooms above cope with whatever is missing.
+ */
+#include "route/control/tenancy/replication/batch.h"
+
+#include "core/schema.h"
+#include "route/control/tenancy/connection.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* The functions that take it return 0, -ENOMEM, -EIO, or another -errno when the object cannot be read. */
+struct applying {
+	struct tenancy *tenancy;
+	struct batch *batch;
+	struct batch_item *item;
+	struct slice id;
+	struct stored_object stored;
+	struct object_row row;
+};
+
+static void add_record(struct batch *batch, struct record record)
+{
+	assert(batch->record_count < RECORDS_AN_ITEM * BATCH_ITEMS_MAX);
+	batch->records[batch->record_count++] = record;
+}
+
+static int add_row(const struct applying *a)
+{
+	char *copy = a->row.bytes.data ? json_config_pad(a->row.bytes) : NULL;
+
+	if (a->row.bytes.data && !copy)
+		return -ENOMEM;
+	add_record(a->batch, (struct record){.table = object_shape_of(a->item->name)->table,
+				     .id = a->id,
+				     .value = slice_of(copy, a->row.bytes.size)});
+	return 0;
+}
+
+/* Takes the step that tenancy->change describes, and clears it for the next. */
+static int step(struct tenancy *tenancy)
+{
+	struct tenancy_change *change = &tenancy->change;
+	bool good = tenancy_step(tenancy);
+
+	change->kind = TENANT_KEY;
+	change->before = change->after = NULL;
+	change->overridden = NULL;
+	stored_section_give(&change->section_after);
+	return good ? 0 : -ENOMEM;
+}
+
+static int step_tenant(struct tenancy *tenancy, struct tenant *before, struct tenant *after)
+{
+	tenancy->change.kind = (after ? after : before)->kind;
+	tenancy->change.before = before;
+	tenancy->change.after = after;
+	return step(tenancy);
+}
+
+/* ---- tenants ---- */
+
+static void add_secret(const struct applying *a, const struct tenant *connection, const char *secret)
+{
+	add_record(a->batch, (struct record){.table = RECORDS_CONNECTIONS,
+				     .id = a->id,
+				     .value = slice_of_string(secret),
+				     .owner = slice_of_string(connection->item.connection.workspace)});
+}
+
+static int remove_tenant(const struct applying *a, struct tenant *before)
+{
+	if (!before)
+		return 0;
+	if (before->kind == TENANT_KEY)
+		return -EBADMSG; /* keys are revoked, never deleted */
+	if (before->kind == TENANT_CONNECTION)
+		add_secret(a, before, NULL);
+	return step_tenant(a->tenancy, before, NULL) < 0 ? -ENOMEM : add_row(a);
+}
+
+/* Until its new secret is here, a connection takes all other changes and keeps the old secret. */
+static int give_secret(struct applying *a, const struct tenant *before, struct tenant *after)
+{
+	uint64_t version = object_credential_version(object_bytes(&a->stored.object));
+	const char *secret = before ? before->item.connection.sealed : NULL;
+
+	if (a->item->secret && object_credential_version(object_bytes(&a->item->object)) == version) {
+		secret = a->item->secret;
+		a->stored.credential_version = version;
+		add_secret(a, after, secret);
+	}
+	if (!secret || a->stored.credential_version != version)
+		a->stored.state = OBJECT_LACKS_SECRET;
+	return secret ? connection_unseal(&after->item.connection, slice_of_string(secret), &after->memory) : 0;
+}
+
+static int put_tenant(struct applying *a, struct tenant *before, struct tenant *after)
+{
+	const struct tenant_shape *shape = &tenant_shapes[after->kind];
+	bool moves = before && shape->workspace_of &&
+		     strcmp(shape->workspace_of(&before->item), shape->workspace_of(&after->item)) != 0;
+
+	if (strcmp(shape->id_of(&after->item), after->id) != 0 || (moves && !shape->param_id))
+		return -EBADMSG;
+	if (after->kind == TENANT_CONNECTION) {
+		int rc = give_secret(a, before, after);
+
+		if (rc < 0 || !after->item.connection.sealed)
+			return rc;
+	}
+	/* The name was made again in another workspace. */
+	if (moves && step_tenant(a->tenancy, before, NULL) < 0)
+		return -ENOMEM;
+	return step_tenant(a->tenancy, moves ? NULL : before, after) < 0 ? -ENOMEM : add_row(a);
+}
+
+/* A key with unreadable settings keeps its old ones and is disabled. Revocations and rotations still reach it. */
+static struct tenant *read_disabled_key(struct applying *a, const struct tenant *before)
+{
+	struct text row = text_over(a->tenancy->objects->row, OBJECT_BYTES_MAX);
+	struct key_settings key = before->item.key;
+
+	key.disabled = true;
+	text_add(&row, slice_of(a->row.bytes.data, a->row.meta_bytes));
+	text_char(&row, '{');
+	schema_print_members(tenant_shapes[TENANT_KEY].schema, &key, &row);
+	text_literal(&row, "}}");
+	a->row.bytes = text_slice(&row);
+	a->stored.state = OBJECT_UNREADABLE;
+	return tenant_read_row(TENANT_KEY, a->id, a->tenancy->json, a->row.bytes);
+}
+
+static int apply_tenant(struct applying *a)
+{
+	enum tenant_kind kind = object_shape_of(a->item->name)->tenant;
+	struct tenant *before = trie_get(&a->tenancy->change.tables_before.of[kind], a->id), *after;
+	int rc;
+
+	if (!a->row.bytes.data)
+		return remove_tenant(a, before);
+	after = tenant_read_row(kind, a->id, a->tenancy->json, a->row.bytes);
+	if (!after && before && kind == TENANT_KEY)
+		after = read_disabled_key(a, before);
+	rc = after ? put_tenant(a, before, after) : -EBADMSG;
+	tenant_give(&after);
+	return rc;
+}
+
+/* ---- the other kinds ---- */
+
+static int apply_section(const struct applying *a)
+{
+	struct tenancy_change *change = &a->tenancy->change;
+
+	if (!a->row.bytes.data)
+		return -EBADMSG;
+	change->section = section_named(a->id);
+	change->section_after = stored_section_read_row(change->section, a->tenancy->json, a->row.bytes);
+	if (!change->section_after)
+		return -EBADMSG;
+	return step(a->tenancy) < 0 ? -ENOMEM : add_row(a);
+}
+
+/* This node's file may declare the key under another name, or with another secret, or not yet. */
+static int apply_override(const struct applying *a)
+{
+	struct tenancy *tenancy = a->tenancy;
+	struct tenant_override *override = &tenancy->change.override;
+	const struct tenant_index *index = tenancy->config->tenants;
+	const struct tenant *keys[2];
+
+	if (!a->row.bytes.data || !tenant_override_read(override, a->id, tenancy->json, a->row.bytes))
+		return -EBADMSG;
+	if (!tenant_tables_set_override(&tenancy->tables, override))
+		return -ENOMEM;
+	keys[0] = trie_get(&index->by_id[TENANT_KEY], a->id);
+	keys[1] = trie_get(&index->keys_by_secret, secret_hash_slice(override->secret_sha256));
+	for (unsigned i = 0; i < 2; i++) {
+		tenancy->change.overridden = keys[i] ? &keys[i]->item.key : NULL;
+		if (keys[i] && step(tenancy) < 0)
+			return -ENOMEM;
+	}
+	return add_row(a);
+}
+
+static int apply_deployment(const struct applying *a)
+{
+	struct slice name = a->row.bytes;
+	int rc = name.data ? 0 : stored_deployment_read(a->tenancy, a->id, &name);
+
+	if (rc < 0 || !name.data)
+		return rc;
+	a->item->disabled = a->row.bytes.data != NULL;
+	a->item->deployment = strndup(name.data, name.size);
+	return a->item->deployment ? add_row(a) : -ENOMEM;
+}
+
+static void switch_deployments(struct tenancy_job *job)
+{
+	const struct batch *batch = batch_of(job);
+
+	for (unsigned i = 0; i < batch->count; i++)
+		if (batch->items[i].deployment)
+			tenancy_disable_deployment(
+				job->tenancy, slice_of_string(batch->items[i].deployment), batch->items[i].disabled);
+}
+
+/* ---- a batch ---- */
+
+static int apply_row(struct applying *a)
+{
+	const char *name = a->item->name;
+	int rc = object_to_row(name, object_bytes(&a->stored.object), &a->tenancy->objects->scratch, &a->row);
+
+	if (rc < 0)
+		return rc;
+	a->stored.state = a->row.partial ? OBJECT_PARTIAL : OBJECT_APPLIED;
+	if (name[0] == OBJECT_SECTION)
+		return apply_section(a);
+	if (name[0] == OBJECT_OVERRIDE)
+		return apply_override(a);
+	return name[0] == OBJECT_DEPLOYMENT ? apply_deployment(a) : apply_tenant(a);
+}
+
+/* What is not applied whole is tried again whenever it comes, and all objects come at each start. */
+static int merge_and_apply(struct applying *a)
+{
+	int rc = object_merge(&a->stored.object, object_bytes(&a->item->object));
+	struct text value;
+
+	if (rc > 0 || (rc == 0 && a->stored.state != OBJECT_APPLIED))
+		rc = apply_row(a);
+	else if (rc == 0 && !a->stored.adopted)
+		return 0;
+	if (rc == -ENOMEM || rc == -EIO)
+		return rc;
+	if (rc < 0)
+		a->stored.state = OBJECT_UNREADABLE;
+	if (!a->stored.object.data)
+		return 0;
+	value = stored_object_print(&a->stored);
+	add_record(a->batch,
+		(struct record){
+			.table = RECORDS_OBJECTS, .id = slice_of_string(a->item->name), .value = text_slice(&value)});
+	return value.data ? 0 : -ENOMEM;
+}
+
+static int copy_override(const struct applying *a)
+{
+	if (a->item->name[0] != OBJECT_OVERRIDE || !a->stored.object.data)
+		return 0;
+	return object_merge(&a->item->override_before, object_bytes(&a->stored.object)) < 0 ? -ENOMEM : 0;
+}
+
+/* Takes the stored object over. */
+static void note_outcome(struct batch_item *item, struct stored_object *stored)
+{
+	item->state = stored->state;
+	item->store_had_more =
+		stored->object.data && !slice_equal(object_bytes(&stored->object), object_bytes(&item->object));
+	object_free(item->store_had_more ? &item->object : &stored->object);
+	if (item->store_had_more)
+		item->object = stored->object;
+}
+
+void batch_apply(struct tenancy_job *job)
+{
+	struct tenancy *tenancy = job->tenancy;
+	struct batch *batch = batch_of(job);
+
+	tenancy_job_begin(job);
+	for (unsigned i = 0; i < batch->count && job->result == 0; i++) {
+		struct batch_item *item = &batch->items[i];
+		struct applying a = {
+			.tenancy = tenancy, .batch = batch, .item = item, .id = slice_of_string(item->name + 1)};
+
+		job->result = stored_object_read(tenancy, &tenancy->tables, item->name, &a.stored);
+		if (job->result == 0)
+			job->result = copy_override(&a);
+		if (job->result == 0)
+			job->result = merge_and_apply(&a);
+		note_outcome(item, &a.stored);
+	}
+	job->written = switch_deployments;
+	tenancy_job_commit(job, batch->records, batch->record_count);
+}

@@ -1,0 +1,458 @@
+/*
+ * The fields of an object, by the first letter of their names, and their stamps:
+ *
+ *   s NAME  a top-level setting           the time of its change in ms; 0 as created
+ *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
+ *   k       the hashes of its secrets     the number of rotations, then the time
+ *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
+ *   c       a connection's secret         the time in ns; it has no value
+ *   r       the whole row                 the time in ms; of an override that revokes, the highest
+ */
+#include "route/control/tenancy/replication/object_row.h"
+
+#include "core/clock.h"
+#include "route/control/tenancy/tables.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+enum { CHANGED_FIELDS_MAX = 96, ROTATIONS_SHIFT = 42 };
+
+#define REVOKED_STAMP UINT64_MAX
+#define ROTATED_MS_MAX ((UINT64_C(1) << ROTATIONS_SHIFT) - 1) /* in the year 2109 */
+#define ID_BYTES(type) (sizeof(((struct type *)NULL)->id) - 1)
+
+const struct object_shape object_shapes[OBJECT_KINDS] = {
+	[OBJECT_WORKSPACE] = {"workspace", RECORDS_WORKSPACES, TENANT_WORKSPACE, TENANT_ID_BYTES_MAX},
+	[OBJECT_TEAM] = {"team", RECORDS_TEAMS, TENANT_TEAM, TENANT_ID_BYTES_MAX},
+	[OBJECT_SECTION] = {"section", RECORDS_SECTIONS, TENANT_KINDS, TENANT_ID_BYTES_MAX},
+	[OBJECT_DEPLOYMENT] = {"deployment", RECORDS_DISABLED, TENANT_KINDS, TENANT_ID_BYTES_MAX},
+	[OBJECT_OVERRIDE] = {"override", RECORDS_OVERRIDES, TENANT_KINDS, ID_BYTES(tenant_override)},
+	[OBJECT_TOKEN] = {"token", RECORDS_TOKENS, TENANT_TOKEN, ID_BYTES(admin_token_settings)},
+	[OBJECT_CONNECTION] = {"connection", RECORDS_CONNECTIONS, TENANT_CONNECTION, ID_BYTES(connection_settings)},
+	[OBJECT_PROJECT] = {"project", RECORDS_PROJECTS, TENANT_PROJECT, TENANT_ID_BYTES_MAX},
+	[OBJECT_KEY] = {"key", RECORDS_KEYS, TENANT_KEY, ID_BYTES(key_settings)},
+};
+
+static bool make_name(char name[static OBJECT_NAME_BYTES], unsigned kind, struct slice id)
+{
+	if (kind >= OBJECT_KINDS || !id.size || id.size > object_shapes[kind].id_bytes_max ||
+		memchr(id.data, 0, id.size) || (kind == OBJECT_SECTION && section_named(id) < 0))
+		return false;
+	name[0] = (char)kind;
+	memcpy(name + 1, id.data, id.size);
+	name[1 + id.size] = '\0';
+	return true;
+}
+
+bool object_name_read(char name[static OBJECT_NAME_BYTES], struct slice bytes)
+{
+	return bytes.size && make_name(name, (unsigned char)bytes.data[0], slice_after(bytes, 1));
+}
+
+bool object_name_of_row(char name[static OBJECT_NAME_BYTES], enum record_table table, struct slice id)
+{
+	unsigned kind = OBJECT_WORKSPACE;
+
+	while (kind < OBJECT_KINDS && object_shapes[kind].table != table)
+		kind++;
+	return make_name(name, kind, id);
+}
+
+/* It is the id that tenant_override_identify() gives to a later secret. */
+bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object)
+{
+	const struct slice label = SLICE("\"secret_sha256\":\"");
+	const size_t id_bytes = ID_BYTES(tenant_override) / 2 * 2;
+	struct object_field row;
+	struct slice hash;
+	const char *found;
+
+	if (name[0] != OBJECT_OVERRIDE)
+		return false;
+	row = object_field(object, SLICE("r"));
+	found = row.stamp == REVOKED_STAMP && row.value.size
+			? memmem(row.value.data, row.value.size, label.data, label.size)
+			: NULL;
+	if (!found)
+		return false;
+	hash = slice_after(row.value, (size_t)(found - row.value.data) + label.size);
+	return hash.size >= id_bytes && make_name(by_secret, OBJECT_OVERRIDE, slice_of(hash.data, id_bytes));
+}
+
+uint64_t object_credential_version(struct slice object)
+{
+	return object_field(object, SLICE("c")).stamp;
+}
+
+static const struct schema *settings_schema_of(const char *name)
+{
+	if (name[0] == OBJECT_SECTION)
+		return section_row(section_named(slice_of_string(name + 1)))->object;
+	if (name[0] == OBJECT_OVERRIDE)
+		return &tenant_override_schema;
+	return tenant_shapes[object_shape_of(name)->tenant].schema;
+}
+
+/* ---- JSON ---- */
+
+static json_ref member(const struct json_parser *json, json_ref object, struct slice name)
+{
+	json_ref value = object == JSON_NONE ? JSON_NONE : json_member(json, object, name);
+
+	return value == JSON_NONE || json_type(json, value) == JSON_NULL ? JSON_NONE : value;
+}
+
+static struct slice member_raw(const struct json_parser *json, json_ref object, struct slice name)
+{
+	json_ref value = member(json, object, name);
+
+	return value == JSON_NONE ? SLICE_NONE : json_raw(json, value);
+}
+
+static uint64_t member_number(const struct json_parser *json, json_ref object, struct slice name)
+{
+	json_ref value = member(json, object, name);
+	int64_t number;
+
+	return value != JSON_NONE && json_integer(json, value, &number) ? (uint64_t)number : 0;
+}
+
+static void separate(struct text *out)
+{
+	if (!slice_ends_with(text_slice(out), SLICE("{")) && !slice_ends_with(text_slice(out), SLICE("[")))
+		text_char(out, ',');
+}
+
+static void print_name(struct text *out, struct slice name)
+{
+	separate(out);
+	text_json(out, name);
+	text_char(out, ':');
+}
+
+static const struct schema_field *find_field(const struct schema *schema, struct slice name)
+{
+	for (unsigned i = 0; i < schema->count; i++)
+		if (slice_equal(slice_of_string(schema->fields[i].name), name))
+			return &schema->fields[i];
+	return NULL;
+}
+
+struct copy {
+	const struct json_parser *json;
+	struct text out;
+	bool skipped_unknown;
+};
+
+static void copy_value(struct copy *copy, const struct schema_field *field, json_ref value, json_ref old);
+
+/* Copies the known members of `map` that are not null, and the unknown members of `old`. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static void copy_map(struct copy *copy, const struct schema *schema, json_ref map, json_ref old)
+{
+	const struct json_parser *json = copy->json;
+	bool has_old = old != JSON_NONE && json_type(json, old) == JSON_OBJECT;
+
+	if (json_type(json, map) != JSON_OBJECT) {
+		text_add(&copy->out, json_raw(json, map));
+		return;
+	}
+	text_char(&copy->out, '{');
+	for (json_ref at = json_first(json, map); at != JSON_NONE; at = json_next(json, at)) {
+		const struct schema_field *field = find_field(schema, json_key(json, at));
+
+		copy->skipped_unknown |= !field;
+		if (!field || json_type(json, at) == JSON_NULL)
+			continue;
+		print_name(&copy->out, json_key(json, at));
+		copy_value(copy, field, at, member(json, old, json_key(json, at)));
+	}
+	for (json_ref at = has_old ? json_first(json, old) : JSON_NONE; at != JSON_NONE; at = json_next(json, at)) {
+		if (find_field(schema, json_key(json, at)))
+			continue;
+		print_name(&copy->out, json_key(json, at));
+		text_add(&copy->out, json_raw(json, at));
+	}
+	text_char(&copy->out, '}');
+}
+
+/* The first field of a list's items tells them apart, as an endpoint's slug does. */
+static json_ref same_item(const struct json_parser *json, const struct schema *schema, json_ref item, json_ref list)
+{
+	struct slice name = slice_of_string(schema->fields[0].name);
+	json_ref at = list != JSON_NONE && json_type(json, list) == JSON_ARRAY ? json_first(json, list) : JSON_NONE;
+
+	while (at != JSON_NONE && !slice_equal(member_raw(json, at, name), member_raw(json, item, name)))
+		at = json_next(json, at);
+	return at;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static void copy_value(struct copy *copy, const struct schema_field *field, json_ref value, json_ref old)
+{
+	const struct json_parser *json = copy->json;
+
+	if (field->type == SCHEMA_OBJECT) {
+		copy_map(copy, field->object, value, old);
+	} else if (field->type == SCHEMA_LIST && json_type(json, value) == JSON_ARRAY) {
+		text_char(&copy->out, '[');
+		for (json_ref at = json_first(json, value); at != JSON_NONE; at = json_next(json, at)) {
+			separate(&copy->out);
+			copy_map(copy, field->object, at, same_item(json, field->object, at, old));
+		}
+		text_char(&copy->out, ']');
+	} else {
+		text_add(&copy->out, json_raw(json, value));
+	}
+}
+
+/* Prints the fields of one letter as a map. */
+static void print_fields(struct text *out, struct slice object, char letter)
+{
+	struct object_view view = object_view(object);
+	struct object_field field;
+
+	text_char(out, '{');
+	if (letter == 'm')
+		text_add(out, object_field(object, SLICE("k")).value);
+	while (object_next_field(&view, &field)) {
+		if (field.name.data[0] != letter || !field.value.size)
+			continue;
+		print_name(out, slice_after(field.name, 1));
+		text_add(out, field.value);
+	}
+	text_char(out, '}');
+}
+
+static struct text input_of(struct object_scratch *scratch)
+{
+	return text_over(scratch->input, sizeof(scratch->input) - BUFFER_PADDING_BYTES);
+}
+
+static int parse(struct object_scratch *scratch, const struct text *input)
+{
+	struct json_error error;
+
+	return input->full ? -E2BIG : json_parse(scratch->json, text_slice(input), &error);
+}
+
+/* ---- from an object to its row ---- */
+
+static int parse_object(const char *name, struct slice object, struct object_scratch *scratch)
+{
+	struct text input = input_of(scratch);
+
+	text_char(&input, '[');
+	print_fields(&input, object, 'm');
+	text_char(&input, ',');
+	if (name[0] == OBJECT_OVERRIDE)
+		text_add(&input, object_field(object, SLICE("r")).value);
+	else
+		print_fields(&input, object, 's');
+	text_char(&input, ']');
+	return parse(scratch, &input);
+}
+
+static int print_row(const char *name, struct copy *copy, struct object_row *row)
+{
+	bool is_tenant = object_shape_of(name)->tenant != TENANT_KINDS;
+	json_ref meta = json_first(copy->json, 0);
+
+	if (json_count(copy->json, 0) != 2)
+		return -EBADMSG;
+	if (is_tenant) {
+		text_literal(&copy->out, "{\"meta\":");
+		copy_map(copy, &tenant_meta_schema, meta, JSON_NONE);
+		text_literal(&copy->out, ",\"settings\":");
+		row->meta_bytes = copy->out.size;
+	}
+	copy_map(copy, settings_schema_of(name), json_next(copy->json, meta), JSON_NONE);
+	text_string(&copy->out, is_tenant ? "}" : "");
+	return 0;
+}
+
+int object_to_row(const char *name, struct slice object, struct object_scratch *scratch, struct object_row *row)
+{
+	struct copy copy = {.json = scratch->json, .out = text_over(scratch->output, OBJECT_BYTES_MAX)};
+	int rc = 0;
+
+	*row = (struct object_row){0};
+	if (object_view(object).deleted)
+		return 0;
+	if (name[0] == OBJECT_DEPLOYMENT) {
+		text_add(&copy.out, object_field(object, SLICE("r")).value);
+	} else {
+		rc = parse_object(name, object, scratch);
+		if (rc == 0)
+			rc = print_row(name, &copy, row);
+	}
+	if (copy.out.size)
+		row->bytes = text_slice(&copy.out);
+	row->partial = copy.skipped_unknown;
+	return copy.out.full ? -E2BIG : rc;
+}
+
+/* ---- from a change to its object ---- */
+
+struct edit {
+	struct copy copy;
+	const struct row_change *change;
+	struct slice old; /* the object so far */
+	size_t count;
+	struct object_field fields[CHANGED_FIELDS_MAX];
+};
+
+/* The result has the field's stamp so far. */
+static struct object_field *add_field(struct edit *edit, char letter, struct slice name)
+{
+	struct text *out = &edit->copy.out;
+	size_t start = out->size;
+
+	assert(edit->count < CHANGED_FIELDS_MAX);
+	text_char(out, letter);
+	text_add(out, name);
+	edit->fields[edit->count] = object_field(edit->old, slice_after(text_slice(out), start));
+	return &edit->fields[edit->count++];
+}
+
+/* A change beats all that its node has seen, whatever the clocks say. */
+static void stamp_now(const struct edit *edit, struct object_field *field)
+{
+	field->stamp = MAX(field->stamp + 1, edit->change->now_ns / NS_PER_MS);
+}
+
+static void edit_settings(struct edit *edit, json_ref before, json_ref after, json_ref old)
+{
+	const struct schema *schema = settings_schema_of(edit->change->name);
+	const struct json_parser *json = edit->copy.json;
+
+	for (unsigned i = 0; i < schema->count; i++) {
+		struct slice name = slice_of_string(schema->fields[i].name), value = member_raw(json, after, name);
+		struct object_field *field;
+		size_t start;
+
+		if (slice_equal(member_raw(json, before, name), value))
+			continue;
+		field = add_field(edit, 's', name);
+		start = edit->copy.out.size;
+		if (value.data)
+			copy_value(&edit->copy, &schema->fields[i], member(json, after, name), member(json, old, name));
+		field->value = slice_after(text_slice(&edit->copy.out), start);
+		if (edit->change->now_ns != edit->change->created_ns)
+			stamp_now(edit, field);
+	}
+}
+
+static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
+{
+	const struct slice names[] = {SLICE("secret_sha256"), SLICE("previous_sha256"), SLICE("secret_prefix")};
+	const struct json_parser *json = edit->copy.json;
+	struct object_field *until = add_field(edit, 'm', SLICE("previous_until_ns")), *hashes;
+	struct text *out = &edit->copy.out;
+	size_t start;
+
+	until->value = member_raw(json, after, SLICE("previous_until_ns"));
+	if (slice_equal(member_raw(json, before, names[0]), member_raw(json, after, names[0])))
+		return;
+	until->stamp++;
+	hashes = add_field(edit, 'k', SLICE(""));
+	hashes->stamp = until->stamp << ROTATIONS_SHIFT | MIN(edit->change->now_ns / NS_PER_MS, ROTATED_MS_MAX);
+	start = out->size + 1; /* behind the first comma */
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (member(json, after, names[i]) == JSON_NONE)
+			continue;
+		print_name(out, names[i]);
+		text_add(out, member_raw(json, after, names[i]));
+	}
+	hashes->value = slice_after(text_slice(out), start);
+}
+
+static void edit_meta(struct edit *edit, json_ref before, json_ref after)
+{
+	const struct slice names[] = {SLICE("updated_ns"), SLICE("created_ns"), SLICE("revoked_ns"),
+		SLICE("alert_guarded"), SLICE("auto_reload_guarded")};
+	const struct row_change *change = edit->change;
+	const struct json_parser *json = edit->copy.json;
+	struct object_field *field;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		struct slice value = member_raw(json, after, names[i]);
+
+		if (!value.data || slice_equal(value, SLICE("0")) || slice_equal(value, SLICE("false")))
+			continue;
+		field = add_field(edit, 'm', names[i]);
+		field->value = value;
+		field->stamp = i == 0 ? MAX(field->stamp + 1, member_number(json, after, names[i])) : 1;
+	}
+	if (change->name[0] == OBJECT_KEY || change->name[0] == OBJECT_TOKEN)
+		edit_secrets(edit, before, after);
+	if (change->new_credential) {
+		field = add_field(edit, 'c', SLICE(""));
+		field->stamp = MAX(field->stamp + 1, change->now_ns);
+	}
+}
+
+static void edit_whole_row(struct edit *edit, bool revokes)
+{
+	struct object_field *field = add_field(edit, 'r', SLICE(""));
+
+	field->value = edit->change->after;
+	stamp_now(edit, field);
+	if (revokes)
+		field->stamp = REVOKED_STAMP;
+}
+
+static int edit_json_row(struct edit *edit, struct object_scratch *scratch)
+{
+	const struct row_change *change = edit->change;
+	const struct json_parser *json = scratch->json;
+	struct text input = input_of(scratch);
+	json_ref before, after, old;
+	int rc;
+
+	text_char(&input, '[');
+	text_add(&input, change->before.data ? change->before : SLICE("{}"));
+	text_char(&input, ',');
+	text_add(&input, change->after);
+	text_char(&input, ',');
+	print_fields(&input, edit->old, 's');
+	text_char(&input, ']');
+	rc = parse(scratch, &input);
+	if (rc < 0)
+		return rc;
+	before = json_first(json, 0);
+	after = json_next(json, before);
+	old = json_next(json, after);
+	if (change->name[0] == OBJECT_OVERRIDE) {
+		edit_whole_row(edit, member_number(json, after, SLICE("revoked_ns")) != 0);
+	} else if (change->name[0] == OBJECT_SECTION) {
+		edit_settings(edit, before, after, old);
+	} else {
+		edit_meta(edit, member(json, before, SLICE("meta")), member(json, after, SLICE("meta")));
+		edit_settings(
+			edit, member(json, before, SLICE("settings")), member(json, after, SLICE("settings")), old);
+	}
+	return edit->copy.out.full ? -E2BIG : 0;
+}
+
+int object_take_change(struct object *object, const struct row_change *change, struct object_scratch *scratch)
+{
+	enum tenant_kind kind = object_shape_of(change->name)->tenant;
+	uint64_t birth = object_view(object_bytes(object)).birth;
+	struct edit edit = {.copy = {.json = scratch->json, .out = text_over(scratch->output, OBJECT_BYTES_MAX)},
+		.change = change,
+		.old = object_bytes(object)};
+	bool deleted = kind != TENANT_KINDS && !change->after.data;
+	int rc = 0;
+
+	if (kind != TENANT_KINDS && tenant_shapes[kind].param_id && !change->before.data) { /* only names come again */
+		birth = MAX(birth + 1, change->created_ns);
+		edit.old = SLICE_NONE;
+	}
+	if (change->name[0] == OBJECT_DEPLOYMENT)
+		edit_whole_row(&edit, false);
+	else if (!deleted)
+		rc = edit_json_row(&edit, scratch);
+	return rc < 0 ? rc : object_merge_fields(object, birth, deleted, edit.fields, edit.count);
+}

@@ -1,0 +1,78 @@
+/* The kinds of objects, and the way from a change of a stored row to its object and back. Pure. */
+#ifndef ROUTE_CONTROL_TENANCY_REPLICATION_OBJECT_ROW_H
+#define ROUTE_CONTROL_TENANCY_REPLICATION_OBJECT_ROW_H
+
+#include "core/buffer.h"
+#include "route/control/tenancy/replication/object.h"
+#include "route/control/tenancy/tenant.h"
+
+/*
+ * An object's name is a byte for its kind, and the id of its row. The numbers travel. Objects are applied in the order
+ * of their names, so a workspace comes before its keys.
+ */
+enum object_kind {
+	OBJECT_WORKSPACE = 1,
+	OBJECT_TEAM,
+	OBJECT_SECTION,
+	OBJECT_DEPLOYMENT,
+	OBJECT_OVERRIDE,
+	OBJECT_TOKEN,
+	OBJECT_CONNECTION,
+	OBJECT_PROJECT,
+	OBJECT_KEY,
+	OBJECT_KINDS
+};
+
+enum { OBJECT_NAME_BYTES = 1 + TENANT_ID_BYTES_MAX + 1 }; /* with a NUL */
+
+struct object_shape {
+	const char *name;
+	enum record_table table;
+	enum tenant_kind tenant; /* TENANT_KINDS: it is none */
+	size_t id_bytes_max;
+};
+
+extern const struct object_shape object_shapes[OBJECT_KINDS];
+
+static inline const struct object_shape *object_shape_of(const char *name)
+{
+	return &object_shapes[(unsigned char)name[0]];
+}
+
+/* False: this version has no such objects. */
+bool object_name_read(char name[static OBJECT_NAME_BYTES], struct slice bytes);
+bool object_name_of_row(char name[static OBJECT_NAME_BYTES], enum record_table table, struct slice id);
+
+struct object_scratch {
+	struct json_parser *json;
+	char input[3 * OBJECT_BYTES_MAX + BUFFER_PADDING_BYTES];
+	char output[OBJECT_BYTES_MAX + BUFFER_PADDING_BYTES];
+};
+
+struct row_change {
+	const char *name;
+	struct slice before, after; /* NULL data: there is no row */
+	uint64_t now_ns;            /* the cluster's time */
+	uint64_t created_ns;        /* of a tenant without `before` */
+	bool new_credential;        /* of a connection */
+};
+
+/* Stamps what differs between the two rows. Returns as object_merge(). */
+int object_take_change(struct object *object, const struct row_change *change, struct object_scratch *scratch);
+
+struct object_row {
+	struct slice bytes; /* padded, in the scratch memory; NULL data: there is no row */
+	size_t meta_bytes;  /* of a tenant's row, up to the value of its "settings" */
+	bool partial;       /* the object has fields that this version does not know */
+};
+
+int object_to_row(const char *name, struct slice object, struct object_scratch *scratch, struct object_row *row);
+
+/* The name under which a declared key's revocation holds to its secret alone. False: the object is no such revocation.
+ */
+bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object);
+
+/* A connection's object holds no secret, but this number, which changes with the secret. 0: it has none. */
+uint64_t object_credential_version(struct slice object);
+
+#endif

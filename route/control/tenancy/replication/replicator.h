@@ -1,0 +1,41 @@
+/*
+ * The tenancy's part in a cluster (docs/cluster-admin.md), as the shards see it. In this folder:
+ *
+ *   object, object_row         what is replicated, and how it merges; pure
+ *   stored_object, batch*      the store's side, on the tenancy's thread
+ *   replicator*                the gossip's side, on the cluster's thread
+ */
+#ifndef ROUTE_CONTROL_TENANCY_REPLICATION_REPLICATOR_H
+#define ROUTE_CONTROL_TENANCY_REPLICATION_REPLICATOR_H
+
+#include "route/control/tenancy/tenancy.h"
+
+/* Any thread. Both are false without a cluster. */
+bool replicator_is_joining(const struct tenancy *tenancy); /* it is new or behind, and has not caught up */
+bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns);
+
+/* Any thread, in a cluster: the node has started, and may lack revocations that a reachable member has. */
+bool replicator_is_behind(const struct tenancy *tenancy);
+
+enum lookup_outcome { LOOKUP_FOUND, LOOKUP_DENIED /* by every member */, LOOKUP_UNSURE };
+
+/* Asks the other members for the key or token of a secret. What they have is current on every shard at done(). */
+struct replicator_lookup {
+	struct letter message;
+	struct shard *shard;
+	void (*done)(struct replicator_lookup *lookup);
+	const uint8_t *sha256;
+	enum lookup_outcome outcome;
+	struct replicator *replicator;
+};
+
+void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *lookup);
+
+/* For the tenancy. It opens before cluster_start(), and closes after both threads have ended. NULL: memory is out. */
+struct replicator *replicator_open(struct tenancy *tenancy, struct cluster *cluster);
+void replicator_close(struct replicator *replicator);
+
+/* Sends the object that the question names to all members, and answers once they confirm it, or after a second. */
+void replicator_confirm(struct replicator *replicator, struct tenancy_ask *ask);
+
+#endif

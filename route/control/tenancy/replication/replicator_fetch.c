@@ -1,0 +1,248 @@
+/*
+ * Requests for single objects: the key of an unknown secret, and a connection with its secret. That secret is in no
+ * record. It travels only here, over TLS, and each node seals it under its own key.
+ */
+#include "route/control/tenancy/replication/replicator_internal.h"
+
+#include "core/clock.h"
+#include "store/sealed.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define FETCH_TIMEOUT_NS (2 * NS_PER_S)
+#define SECRETS_RETRY_NS NS_PER_S
+
+enum { SECRET_FETCHES_MAX = 32 };
+
+struct fetch_call {
+	struct cluster_call call;
+	struct fetch *fetch;
+};
+
+struct fetch {
+	struct replicator *replicator;
+	struct replicator_lookup *lookup; /* until it is answered */
+	char wanted[OBJECT_NAME_BYTES];
+	bool first;       /* the first attempt at a connection's secret */
+	bool found, done; /* a reply is being applied; it gave what was wanted */
+	unsigned silent;  /* members that may have it */
+	unsigned holds, count;
+	struct fetch_call calls[];
+};
+
+/* ---- serving ---- */
+
+static void on_found(struct tenancy_job *job)
+{
+	struct batch *batch = batch_of(job);
+	size_t size = 0;
+	char *reply = job->result == 0 ? batch_encode(batch, &size) : NULL;
+
+	cluster_reply(batch->user, job->shard, reply ? 0 : -EIO, reply, size);
+	replicator_end_job(job->tenancy->replicator, batch);
+}
+
+void replicator_serve(void *context, struct cluster_request *request)
+{
+	struct replicator *replicator = context;
+	struct batch *batch = replicator->running ? calloc(1, sizeof(*batch)) : NULL;
+
+	if (!batch) {
+		cluster_reply(request, cluster_thread(replicator->cluster), -EAGAIN, NULL, 0);
+		return;
+	}
+	batch->wanted = request->body;
+	batch->user = request;
+	replicator_start_job(replicator, batch, batch_find, on_found);
+}
+
+/* ---- asking ---- */
+
+static void on_lookup_reply(struct letter *message)
+{
+	struct replicator_lookup *lookup = container_of(message, struct replicator_lookup, message);
+
+	lookup->done(lookup);
+}
+
+static void reply_to_lookup(struct replicator_lookup *lookup, enum lookup_outcome outcome)
+{
+	lookup->outcome = outcome;
+	lookup->message.open = on_lookup_reply;
+	shard_post(lookup->shard, &lookup->message, cluster_thread(lookup->replicator->cluster));
+}
+
+static void release(struct fetch *fetch)
+{
+	struct replicator *replicator = fetch->replicator;
+
+	if (--fetch->holds)
+		return;
+	if (fetch->lookup)
+		reply_to_lookup(fetch->lookup, fetch->silent ? LOOKUP_UNSURE : LOOKUP_DENIED);
+	if (fetch->wanted[0] == OBJECT_CONNECTION) {
+		replicator->secret_fetches--;
+		replicator->first_fetches -= fetch->first;
+		if (!fetch->done)
+			replicator_add_name(replicator, &replicator->secrets_later, slice_of_string(fetch->wanted));
+	} else {
+		replicator->lookups--;
+	}
+	free(fetch);
+}
+
+/* What was fetched is published too, in case its only other holder is lost before it has gossiped it. */
+static void on_applied(struct tenancy_job *job)
+{
+	struct batch *batch = batch_of(job);
+	struct fetch *fetch = batch->user;
+	enum object_state state = batch->items[batch->count - 1].state; /* of what was wanted */
+
+	for (unsigned i = 0; i < batch->count; i++)
+		replicator_publish(
+			fetch->replicator, batch->items[i].name, object_bytes(&batch->items[i].object), NULL);
+	fetch->done = job->result == 0 && state != OBJECT_LACKS_SECRET;
+	if (fetch->lookup)
+		reply_to_lookup(
+			fetch->lookup, fetch->done && state != OBJECT_UNREADABLE ? LOOKUP_FOUND : LOOKUP_UNSURE);
+	fetch->lookup = NULL;
+	release(fetch);
+	replicator_end_job(job->tenancy->replicator, batch);
+}
+
+static bool apply_reply(struct fetch *fetch, struct slice reply)
+{
+	struct batch *batch = fetch->replicator->running ? calloc(1, sizeof(*batch)) : NULL;
+
+	if (!batch || batch_decode(batch, reply) < 0 || !batch->count) {
+		batch_free(batch);
+		return false;
+	}
+	batch->user = fetch;
+	fetch->holds++;
+	replicator_start_job(fetch->replicator, batch, batch_apply, on_applied);
+	return true;
+}
+
+static void on_reply(struct cluster_call *call)
+{
+	struct fetch *fetch = container_of(call, struct fetch_call, call)->fetch;
+	struct replicator *replicator = fetch->replicator;
+
+	if (call->result == 0 && !call->reply_bytes)
+		fetch->silent--;
+	else if (call->result == 0 && !fetch->found)
+		fetch->found = apply_reply(fetch, slice_of(call->reply, call->reply_bytes));
+	if (call->reply)
+		sealed_free(call->reply, call->reply_bytes);
+	release(fetch);
+	replicator_work(replicator);
+}
+
+static struct fetch *make_fetch(struct replicator *replicator, size_t call_count)
+{
+	struct fetch *fetch = calloc(1, sizeof(*fetch) + call_count * sizeof(fetch->calls[0]));
+
+	if (fetch) {
+		fetch->replicator = replicator;
+		fetch->holds = 1;
+	}
+	return fetch;
+}
+
+static void ask(struct fetch *fetch, const struct gossip_member *member, size_t wanted_bytes)
+{
+	struct fetch_call *own = &fetch->calls[fetch->count++];
+
+	fetch->silent += member->state != GOSSIP_LEFT;
+	if (!gossip_is_live(member))
+		return;
+	own->fetch = fetch;
+	own->call = (struct cluster_call){.shard = cluster_thread(fetch->replicator->cluster),
+		.done = on_reply,
+		.node = member->is.id,
+		.service = CLUSTER_SERVICE_OBJECTS,
+		.body = slice_of(fetch->wanted, wanted_bytes),
+		.timeout_ns = FETCH_TIMEOUT_NS};
+	fetch->holds++;
+	cluster_call_start(fetch->replicator->cluster, &own->call);
+}
+
+static void on_lookup(struct letter *message)
+{
+	struct replicator_lookup *lookup = container_of(message, struct replicator_lookup, message);
+	struct replicator *replicator = lookup->replicator;
+	const struct gossip *gossip = cluster_gossip(replicator->cluster);
+	struct fetch *fetch = replicator->running ? make_fetch(replicator, gossip_member_count(gossip)) : NULL;
+
+	if (!fetch) {
+		reply_to_lookup(lookup, LOOKUP_UNSURE);
+		return;
+	}
+	replicator->lookups++;
+	fetch->lookup = lookup;
+	fetch->silent = atomic_load(&replicator->joining); /* it may not know all members */
+	memcpy(fetch->wanted + 1, lookup->sha256, SECRET_HASH_BYTES);
+	for (size_t i = 1; i < gossip_member_count(gossip); i++)
+		ask(fetch, gossip_member_at(gossip, i), 1 + SECRET_HASH_BYTES);
+	release(fetch);
+}
+
+void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *lookup)
+{
+	lookup->replicator = tenancy->replicator;
+	lookup->message.open = on_lookup;
+	shard_post(cluster_thread(tenancy->replicator->cluster), &lookup->message, lookup->shard);
+}
+
+/* At first the connection's last writer, then any live member. NULL: there is none. */
+static const struct gossip_member *choose_member(struct replicator *replicator, struct slice name, bool first)
+{
+	const struct gossip *gossip = cluster_gossip(replicator->cluster);
+	const struct gossip_record *latest = first ? gossip_latest(gossip, CLASS_OBJECT, name) : NULL;
+	const struct gossip_member *member = latest ? gossip_member(gossip, latest->origin) : NULL;
+	size_t count = gossip_member_count(gossip),
+	       start = rand_u64(&cluster_thread(replicator->cluster)->rand) % count;
+
+	for (size_t i = 0; i <= count; i++) {
+		if (member && !member->self && gossip_is_live(member))
+			return member;
+		member = gossip_member_at(gossip, (start + i) % count);
+	}
+	return NULL;
+}
+
+static bool fetch_next_secret(struct replicator *replicator)
+{
+	bool first = replicator->secrets_new.count > 0;
+	struct trie *names = first ? &replicator->secrets_new : &replicator->secrets_due;
+	struct fetch *fetch = names->count ? make_fetch(replicator, 1) : NULL;
+	const struct gossip_member *member;
+
+	if (!fetch || !object_name_read(fetch->wanted, trie_first(names)->name) ||
+		!trie_remove(names, slice_of_string(fetch->wanted))) {
+		free(fetch);
+		return false;
+	}
+	fetch->first = first;
+	replicator->first_fetches += first;
+	replicator->secret_fetches++;
+	member = choose_member(replicator, slice_of_string(fetch->wanted), first);
+	if (member)
+		ask(fetch, member, strlen(fetch->wanted));
+	release(fetch);
+	return true;
+}
+
+void replicator_fetch_secrets(struct replicator *replicator)
+{
+	if (!replicator->secrets_due.count && replicator_now_ns(replicator) >= replicator->secrets_due_at_ns) {
+		trie_fini(&replicator->secrets_due);
+		replicator->secrets_due = replicator->secrets_later;
+		replicator->secrets_later = (struct trie){0};
+		replicator->secrets_due_at_ns = replicator_now_ns(replicator) + SECRETS_RETRY_NS;
+	}
+	for (bool more = true; more && replicator->secret_fetches < SECRET_FETCHES_MAX;)
+		more = fetch_next_secret(replicator);
+}

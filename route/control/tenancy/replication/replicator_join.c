@@ -1,0 +1,178 @@
+/* Whether this node knows enough to serve: it has caught up, and hears the others. */
+#include "route/control/tenancy/replication/replicator_internal.h"
+
+#include "route/cluster/lifecycle.h"
+
+#include <sys/param.h>
+
+/* Each node writes these two records once. Their ids are no object's name. */
+static const struct slice mark_published = SLICE_INIT("published"); /* all that its store had is in its log */
+static const struct slice mark_joined = SLICE_INIT("joined");       /* it has been ready */
+
+/* A store that has served without a cluster goes on serving. */
+static bool must_join(const struct tenancy *tenancy)
+{
+	bool has_served = store_counts(tenancy->store).receipts > 0;
+
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
+		has_served |= tenancy->tables.of[kind].count > 0;
+	return tenancy->base->settings->cluster.join.count && (tenancy->objects->existed || !has_served);
+}
+
+void replicator_open_join(struct replicator *replicator)
+{
+	replicator->joining = must_join(replicator->tenancy);
+	replicator->may_be_behind = cluster_sockets(replicator->cluster).listener < 0; /* it has inherited none */
+	replicator->behind = replicator->may_be_behind && replicator->joining;
+	replicator->fresh_ns = cluster_last_heard_ns(replicator->cluster);
+}
+
+/* Stored marks are loaded before any request comes. Another node's mark shows that this one was not always alone. */
+void replicator_note_mark(struct replicator *replicator, const struct gossip_record *record)
+{
+	bool own = record->origin == cluster_self(replicator->cluster)->id;
+
+	if (own && slice_equal(record->id, mark_joined))
+		atomic_store(&replicator->joining, false);
+	if (!own && replicator->may_be_behind)
+		atomic_store(&replicator->behind, true);
+}
+
+static void catch_up(struct replicator *replicator)
+{
+	replicator->catching_up = true;
+	replicator->rounds_to_catch_up = 0;
+	gossip_catch_up(cluster_gossip(replicator->cluster));
+}
+
+void replicator_start_join(struct replicator *replicator)
+{
+	replicator->may_be_behind = false;
+	atomic_store(&replicator->fresh_ns, replicator_now_ns(replicator));
+	if (atomic_load(&replicator->behind))
+		catch_up(replicator);
+}
+
+static void note_heard(struct replicator *replicator)
+{
+	uint64_t heard_ns = cluster_last_heard_ns(replicator->cluster), fresh_ns = atomic_load(&replicator->fresh_ns);
+
+	atomic_store(&replicator->fresh_ns, MAX(fresh_ns, heard_ns));
+}
+
+void replicator_note_round(struct replicator *replicator)
+{
+	if (replicator->rounds_to_join && --replicator->rounds_to_join == 0)
+		atomic_store(&replicator->joining, false);
+	if (replicator->rounds_to_catch_up && --replicator->rounds_to_catch_up == 0) {
+		replicator->catching_up = false;
+		note_heard(replicator);
+		atomic_store(&replicator->behind, false);
+	}
+}
+
+/* A stale node that hears a member again stays stale until it has caught up. */
+static void follow_freshness(struct replicator *replicator)
+{
+	uint64_t now_ns = replicator_now_ns(replicator), max_ns = cluster_settings(replicator->cluster)->max_stale_ns;
+
+	if (replicator->catching_up) {
+		if (!replicator->rounds_to_catch_up && !gossip_catching_up(cluster_gossip(replicator->cluster)))
+			replicator->rounds_to_catch_up = 2;
+	} else if (!atomic_load(&replicator->has_peers)) {
+		atomic_store(&replicator->fresh_ns, now_ns);
+	} else if (!max_ns || now_ns <= atomic_load(&replicator->fresh_ns) + max_ns) {
+		note_heard(replicator);
+	} else if (now_ns <= cluster_last_heard_ns(replicator->cluster) + max_ns) {
+		catch_up(replicator);
+	}
+}
+
+/* If it fails, the next tick tries again. */
+static void set_mark(struct replicator *replicator, struct slice mark)
+{
+	struct gossip *gossip = cluster_gossip(replicator->cluster);
+
+	if (!gossip_get(gossip, CLASS_OBJECT, mark, cluster_self(replicator->cluster)->id))
+		gossip_write(gossip, &(struct gossip_record){.class = CLASS_OBJECT, .urgent = true, .id = mark}, NULL);
+}
+
+static bool has_published(const struct gossip *gossip, uint64_t node)
+{
+	const struct gossip_record *mark = gossip_get(gossip, CLASS_OBJECT, mark_published, node);
+
+	for (size_t i = 0; mark && i < gossip_head_count(gossip); i++) {
+		struct gossip_head head = gossip_head_at(gossip, i);
+
+		if (head.origin == node && head.kind == GOSSIP_DURABLE)
+			return head.have >= mark->seq;
+	}
+	return false;
+}
+
+/* A node that is alone begins the cluster if it is one of the seeds. */
+static bool is_founder(struct replicator *replicator)
+{
+	uint64_t seeds[GOSSIP_SEEDS_MAX];
+	unsigned count = cluster_seeds(replicator->cluster, seeds);
+	bool is_seed = false;
+
+	for (unsigned i = 0; i < count; i++) {
+		if (seeds[i] && seeds[i] != cluster_self(replicator->cluster)->id)
+			return false;
+		is_seed |= seeds[i] != 0;
+	}
+	return is_seed && (count == 1 || gossip_recovered(cluster_gossip(replicator->cluster)));
+}
+
+/* A member that is still publishing the rows of its store has more to come than its log shows. */
+static bool has_all_records(struct replicator *replicator)
+{
+	const struct gossip *gossip = cluster_gossip(replicator->cluster);
+
+	if (!atomic_load(&replicator->has_peers))
+		return is_founder(replicator);
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (gossip_is_live(member) && !has_published(gossip, member->is.id))
+			return false;
+	}
+	return gossip_caught_up(gossip);
+}
+
+void replicator_follow_join(struct replicator *replicator)
+{
+	const struct gossip *gossip = cluster_gossip(replicator->cluster);
+	bool has_peers = false;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++)
+		has_peers |= gossip_member_at(gossip, i)->state != GOSSIP_LEFT;
+	atomic_store(&replicator->has_peers, has_peers);
+	follow_freshness(replicator);
+	if (replicator->scan.kind > OBJECT_KINDS)
+		set_mark(replicator, mark_published);
+	if (!atomic_load(&replicator->joining))
+		set_mark(replicator, mark_joined);
+	else if (!replicator->rounds_to_join && has_all_records(replicator))
+		replicator->rounds_to_join = 2;
+}
+
+bool replicator_is_behind(const struct tenancy *tenancy)
+{
+	return tenancy->replicator && atomic_load(&tenancy->replicator->behind);
+}
+
+bool replicator_is_joining(const struct tenancy *tenancy)
+{
+	return tenancy && tenancy->replicator &&
+	       (atomic_load(&tenancy->replicator->joining) || replicator_is_behind(tenancy));
+}
+
+bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns)
+{
+	const struct replicator *replicator = tenancy ? tenancy->replicator : NULL;
+
+	return settings->cluster.max_stale_ns && replicator && atomic_load(&replicator->has_peers) &&
+	       now_ns > atomic_load(&replicator->fresh_ns) + settings->cluster.max_stale_ns;
+}

@@ -1,0 +1,44 @@
+/*
+ * Objects in this node's store; for the tenancy's thread. An object is written in one batch with its row, so no crash
+ * separates them. A store that has objects keeps them current even while cluster.enabled is off.
+ */
+#ifndef ROUTE_CONTROL_TENANCY_REPLICATION_STORED_OBJECT_H
+#define ROUTE_CONTROL_TENANCY_REPLICATION_STORED_OBJECT_H
+
+#include "route/control/tenancy/replication/object_row.h"
+#include "route/control/tenancy/internal.h"
+
+/* How much of an object its row has. These numbers are stored. */
+enum object_state { OBJECT_APPLIED, OBJECT_PARTIAL, OBJECT_LACKS_SECRET, OBJECT_UNREADABLE };
+
+struct stored_object {
+	struct object object;
+	enum object_state state;
+	uint64_t credential_version; /* of the secret that this node has */
+	bool adopted;                /* it was just made from a row that had none */
+};
+
+struct stored_objects {
+	bool existed;                    /* the store had some at the start */
+	_Atomic int64_t clock_offset_ms; /* the cluster's time less ours */
+	struct object_scratch scratch;
+	char row[OBJECT_BYTES_MAX + BUFFER_PADDING_BYTES];
+};
+
+/* Sets tenancy->objects if the store has objects, or if `needed`. */
+int stored_objects_open(struct tenancy *tenancy, bool needed);
+
+uint64_t stored_objects_now_ns(const struct tenancy *tenancy); /* the cluster's time, or else the wall clock */
+
+/* The object is none if it never had a row here. The caller frees it, also after -errno. */
+int stored_object_read(
+	struct tenancy *tenancy, const struct tenant_tables *tables, const char *name, struct stored_object *stored);
+struct text stored_object_print(const struct stored_object *stored); /* from malloc(); NULL data: memory is out */
+
+/* The name that a disabled deployment's row holds, in objects->row; NULL data: it is enabled. */
+int stored_deployment_read(struct tenancy *tenancy, struct slice id, struct slice *deployment);
+
+/* Adds its object to the records of tenancy->change, and names it in the question. 0 or -errno. */
+int stored_object_add_to_change(struct tenancy *tenancy);
+
+#endif

@@ -1,0 +1,27 @@
+/*
+ * The path and the query of a webhook's or a hook's URL may hold a token. Whoever may not change the URL sees
+ * "https://host/…", which is no valid URL, so it cannot be stored in place of the real one. Pure.
+ */
+#ifndef ROUTE_CONTROL_TENANCY_SHOWN_URLS_H
+#define ROUTE_CONTROL_TENANCY_SHOWN_URLS_H
+
+#include "core/text.h"
+#include "route/settings/sections.h"
+#include "route/control/tenancy/roles.h"
+#include "route/control/tenancy/tenant.h"
+
+enum whole_urls { WHOLE_URLS_NONE, WHOLE_URLS_OF_ALERTS, WHOLE_URLS_ALL };
+
+/* What a role sees of a tenant. What the file declares is changed by the owner alone. */
+enum whole_urls whole_urls_of(enum admin_role role, enum tenant_kind kind, bool declared);
+
+/* Shortens the others in the settings that stand in `json` from byte `from` on. They are JSON without white space. */
+void urls_shorten(struct text *json, size_t from, enum whole_urls whole);
+
+/* Shortens the one URL whose JSON string opens at byte `from`. */
+void url_shorten(struct text *json, size_t from);
+
+/* section_print(), as the role may see it. */
+void section_print_for(enum admin_role role, enum section section, const struct settings *settings, struct text *json);
+
+#endif

@@ -1,0 +1,124 @@
+/* See stored_section.h. */
+#include "route/control/tenancy/stored_section.h"
+
+#include "core/config_json.h"
+#include "route/settings/guardrails.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+enum { MEMORY_BYTES_MAX = 16 << 20 }; /* twice a draft's: what was stored is read again */
+
+struct stored_section {
+	_Atomic uint32_t references;
+	struct config_memory memory;
+	enum section section;
+	uint32_t given; /* rows */
+	const char *json;
+	struct settings values; /* of which the rows given are filled in */
+};
+
+static void read_values(struct stored_section *stored, const struct config_node *tree, struct json_config *document)
+{
+	struct config_report warnings;
+	struct schema_walk walk = {
+		.memory = &stored->memory, .errors = document->report, .warnings = &warnings, .typed = true};
+	struct schema_field fields[SECTION_FIELDS_MAX];
+	const struct schema_field *row = section_row(stored->section);
+	void *target = (char *)&stored->values + row->offset;
+	struct schema schema = {.fields = fields};
+
+	config_report_init(&warnings, document->memory);
+	for (unsigned i = 0; i < row->object->count; i++) {
+		const struct schema_field *field = &row->object->fields[i];
+
+		if (!section_field_may_change(stored->section, i))
+			continue;
+		fields[schema.count++] = *field;
+		if (!config_is_null(config_member(tree, field->name)))
+			stored->given |= UINT32_C(1) << i;
+	}
+	schema_read(&walk, &schema, tree, tree, target);
+	if (row->finish)
+		row->finish(&walk, tree, target);
+}
+
+struct stored_section *stored_section_read(
+	enum section section, const struct config_node *tree, struct json_config *document)
+{
+	struct stored_section *stored = calloc(1, sizeof(*stored));
+
+	if (!stored)
+		return NULL;
+	stored->references = 1;
+	stored->section = section;
+	config_memory_init(&stored->memory, MEMORY_BYTES_MAX);
+	read_values(stored, tree, document);
+	stored->json = config_print_json(tree, &stored->memory);
+	if (stored->memory.failed)
+		stored_section_give(&stored);
+	return stored;
+}
+
+struct slice stored_section_row_of(const struct stored_section *stored)
+{
+	return stored ? slice_of_string(stored->json) : SLICE("{}");
+}
+
+struct stored_section *stored_section_read_row(enum section section, struct json_parser *json, struct slice row)
+{
+	struct json_config *document = calloc(1, sizeof(*document));
+	struct stored_section *stored = NULL;
+	struct config_node *tree = NULL;
+	struct config_memory scratch;
+	struct config_report report;
+	struct json_error error;
+
+	if (!document)
+		return NULL;
+	config_memory_init(&scratch, MEMORY_BYTES_MAX);
+	config_report_init(&report, &scratch);
+	document->memory = &scratch;
+	document->report = &report;
+	if (json_parse(json, row, &error) == 0)
+		tree = json_config_read(document, json, 0);
+	if (tree)
+		stored = stored_section_read(section, tree, document);
+	if (report.count || scratch.failed)
+		stored_section_give(&stored);
+	if (stored)
+		guardrails_compile_later(&stored->values.guardrails);
+	config_memory_fini(&scratch);
+	free(document);
+	return stored;
+}
+
+void stored_section_apply(const struct stored_section *stored, struct settings *settings)
+{
+	if (stored)
+		section_copy(stored->section, stored->given & ~settings->declared[stored->section], &stored->values,
+			settings);
+}
+
+const struct guardrails *stored_section_guardrails(const struct stored_section *stored)
+{
+	return &stored->values.guardrails;
+}
+
+struct stored_section *stored_section_borrow(struct stored_section *stored)
+{
+	if (stored)
+		atomic_fetch_add_explicit(&stored->references, 1, memory_order_relaxed);
+	return stored;
+}
+
+void stored_section_give(struct stored_section **stored)
+{
+	struct stored_section *r = *stored;
+
+	*stored = NULL;
+	if (!r || atomic_fetch_sub_explicit(&r->references, 1, memory_order_acq_rel) != 1)
+		return;
+	config_memory_fini(&r->memory);
+	free(r);
+}

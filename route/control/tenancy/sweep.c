@@ -1,0 +1,132 @@
+/*
+ * After each hour of running, and when an operator asks: the audit records and then the receipts whose retention is
+ * over by the trusted clock are erased, a few at a time on the store's thread (store/retention.h).
+ */
+#include "route/control/tenancy/internal.h"
+
+#include "core/log.h"
+
+#include <stdlib.h>
+
+enum { RECEIPTS_DAYS_MOST = 3650 }; /* of a workspace whose retention the store has never seen */
+
+#define SWEEP_NS (3600 * NS_PER_S)
+
+static void print_state(const struct tenancy *tenancy, const void *context, struct text *json)
+{
+	const struct trusted_clock *clock = &tenancy->retention.clock;
+	const struct tenancy_sweep *sweep = context;
+
+	text_literal(json, "{\"trusted_time\":\"");
+	text_rfc3339(json, trusted_clock_ns(clock, tenancy_wall_ns(tenancy)));
+	text_literal(json, "\",\"clock_ahead_s\":");
+	text_u64(json, tenancy_clock_ahead_s(tenancy));
+	text_literal(json, ",\"trusts_clock_in_s\":");
+	if (tenancy->retention.ahead)
+		text_u64(json, (TRUSTED_CLOCK_PATIENCE_NS - clock->doubted_for_ns) / NS_PER_S);
+	else
+		text_literal(json, "null");
+	if (sweep) {
+		text_literal(json, ",\"erased\":{\"receipts\":");
+		text_u64(json, sweep->receipts);
+		text_literal(json, ",\"audit_records\":");
+		text_u64(json, sweep->audit_records);
+		text_char(json, '}');
+	}
+	text_char(json, '}');
+}
+
+void tenancy_sweep_show(struct tenancy *tenancy, struct tenancy_ask *ask)
+{
+	tenancy_print_answer(tenancy, ask, 200, print_state, NULL);
+}
+
+static void answer_asks(struct tenancy *tenancy, bool whole)
+{
+	struct list *first;
+
+	while ((first = list_take_first(&tenancy->sweep.asks))) {
+		struct tenancy_ask *ask = container_of(first, struct tenancy_ask, link);
+
+		if (whole)
+			tenancy_print_answer(tenancy, ask, 200, print_state, &tenancy->sweep);
+		else
+			tenancy_refuse(ask, 503, SLICE("store_not_writable"), NULL,
+				"The gateway could not finish the sweep. Try again in a moment.");
+		tenancy_answer(tenancy, ask);
+	}
+}
+
+static void finish(struct tenancy *tenancy, bool whole)
+{
+	struct tenancy_sweep *sweep = &tenancy->sweep;
+	const struct log_field fields[] = {
+		LOG_INT("receipts", sweep->receipts), LOG_INT("audit_records", sweep->audit_records)};
+
+	if (tenancy->log && (sweep->receipts || sweep->audit_records))
+		log_say(tenancy->log, LOG_INFO, "retention erased what had expired", fields,
+			sizeof(fields) / sizeof(fields[0]));
+	sweep->running = false;
+	tenancy->retention.since_sweep_ns = 0;
+	tenancy_retention_learn(tenancy, true);
+	tenancy_retention_save(tenancy);
+	answer_asks(tenancy, whole);
+}
+
+static void on_step(struct store_retention *step)
+{
+	struct tenancy *tenancy = container_of(step, struct tenancy, sweep.blanking);
+
+	tenancy->sweep.receipts += step->blanked;
+	if (step->result > 0)
+		store_retention_start(tenancy->store, step);
+	else
+		finish(tenancy, step->result == 0);
+}
+
+static void sweep_receipts(struct tenancy *tenancy)
+{
+	const struct trie *known = &tenancy->retention.workspaces;
+	struct tenancy_sweep *sweep = &tenancy->sweep;
+	struct retention_rule *list = reallocarray(sweep->list, known->count + 1, sizeof(*list));
+	unsigned count = 0;
+
+	sweep->list = list ? list : sweep->list;
+	if (!list || !tenancy->retention.all_known) {
+		finish(tenancy, false);
+		return;
+	}
+	for (const struct trie_entry *at = trie_first(known); at; at = trie_after(known, at->name))
+		list[count++] =
+			(struct retention_rule){at->name, ((const struct known_workspace *)at->value)->receipts_days};
+	retention_rules_sort(list, count);
+	sweep->rules = (struct retention_rules){list, count, RECEIPTS_DAYS_MOST};
+	sweep->blanking = (struct store_retention){
+		.shard = &tenancy->shard, .done = on_step, .rules = &sweep->rules, .now_ns = sweep->now_ns};
+	store_retention_start(tenancy->store, &sweep->blanking);
+}
+
+/* An operator who asks vouches for the configuration, so a shorter retention counts at once. */
+void tenancy_sweep_if_due(struct tenancy *tenancy)
+{
+	struct tenancy_sweep *sweep = &tenancy->sweep;
+	struct list *first;
+
+	if (sweep->running || (list_empty(&sweep->next_asks) && tenancy->retention.since_sweep_ns < SWEEP_NS))
+		return;
+	while ((first = list_take_first(&sweep->next_asks)))
+		list_append(&sweep->asks, first);
+	tenancy_retention_learn(tenancy, !list_empty(&sweep->asks));
+	sweep->running = true;
+	sweep->now_ns = trusted_clock_ns(&tenancy->retention.clock, tenancy_wall_ns(tenancy));
+	sweep->receipts = sweep->audit_records = 0;
+	tenancy_prune(tenancy, sweep_receipts);
+}
+
+void tenancy_sweep_ask(struct tenancy *tenancy, struct tenancy_ask *ask)
+{
+	if (ask->verb == TENANCY_CONFIRM_AND_SWEEP)
+		tenancy_retention_confirm(tenancy);
+	list_append(&tenancy->sweep.next_asks, &ask->link);
+	tenancy_sweep_if_due(tenancy);
+}

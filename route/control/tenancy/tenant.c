@@ -1,0 +1,510 @@
+/* Keys, teams, workspaces and tokens as rows and as JSON: see tenant.h. */
+#include "route/control/tenancy/tenant.h"
+
+#include "core/buffer.h"
+#include "core/rand.h"
+#include "core/ulid.h"
+#include "route/settings/guardrails.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hash.h>
+
+enum {
+	MEMORY_BYTES_MAX = 16 << 20, /* twice that of a draft: what was stored can be read again */
+	SECRET_RANDOM_BYTES = 43,    /* as text */
+	SECRET_SHOWN_BYTES = 4
+};
+
+static const char *key_id(const void *item)
+{
+	return ((const struct key_settings *)item)->id;
+}
+
+static const char *key_workspace(const void *item)
+{
+	return ((const struct key_settings *)item)->workspace;
+}
+
+static const char *team_id(const void *item)
+{
+	return ((const struct team_settings *)item)->id;
+}
+
+static const char *team_workspace(const void *item)
+{
+	return ((const struct team_settings *)item)->workspace;
+}
+
+static const char *workspace_id(const void *item)
+{
+	return ((const struct workspace_settings *)item)->id;
+}
+
+static const char *connection_id(const void *item)
+{
+	return ((const struct connection_settings *)item)->id;
+}
+
+static const char *connection_workspace(const void *item)
+{
+	return ((const struct connection_settings *)item)->workspace;
+}
+
+static const char *token_id(const void *item)
+{
+	return ((const struct admin_token_settings *)item)->id;
+}
+
+static const char *project_id(const void *item)
+{
+	return ((const struct project_settings *)item)->id;
+}
+
+static const char *project_workspace(const void *item)
+{
+	return ((const struct project_settings *)item)->workspace;
+}
+
+const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
+	[TENANT_KEY] = {.name = "key",
+		.id_prefix = "vk_",
+		.table = RECORDS_KEYS,
+		.schema = &key_admin_schema,
+		.input = &key_admin_schema,
+		.item_bytes = sizeof(struct key_settings),
+		.list_at = offsetof(struct settings, keys),
+		.count_at = offsetof(struct settings, key_count),
+		.id_of = key_id,
+		.workspace_of = key_workspace},
+	[TENANT_TEAM] = {.name = "team",
+		.param_id = "id",
+		.table = RECORDS_TEAMS,
+		.schema = &team_schema,
+		.input = &team_schema,
+		.item_bytes = sizeof(struct team_settings),
+		.list_at = offsetof(struct settings, teams),
+		.count_at = offsetof(struct settings, team_count),
+		.id_of = team_id,
+		.workspace_of = team_workspace},
+	[TENANT_WORKSPACE] = {.name = "workspace",
+		.param_id = "id",
+		.table = RECORDS_WORKSPACES,
+		.schema = &workspace_schema,
+		.input = &workspace_schema,
+		.item_bytes = sizeof(struct workspace_settings),
+		.list_at = offsetof(struct settings, workspaces),
+		.count_at = offsetof(struct settings, workspace_count),
+		.id_of = workspace_id,
+		.workspace_of = workspace_id},
+	[TENANT_TOKEN] = {.name = "token",
+		.id_prefix = "tok_",
+		.table = RECORDS_TOKENS,
+		.schema = &token_schema,
+		.input = &token_schema,
+		.item_bytes = sizeof(struct admin_token_settings),
+		.list_at = offsetof(struct settings, admin_tokens),
+		.count_at = offsetof(struct settings, admin_token_count),
+		.id_of = token_id},
+	[TENANT_CONNECTION] = {.name = "connection",
+		.id_prefix = "conn_",
+		.table = RECORDS_CONNECTIONS,
+		.schema = &connection_schema,
+		.input = &connection_input_schema,
+		.item_bytes = sizeof(struct connection_settings),
+		.list_at = offsetof(struct settings, connections),
+		.count_at = offsetof(struct settings, connection_count),
+		.id_of = connection_id,
+		.workspace_of = connection_workspace},
+	[TENANT_PROJECT] = {.name = "project",
+		.param_id = "id",
+		.table = RECORDS_PROJECTS,
+		.schema = &project_schema,
+		.input = &project_schema,
+		.item_bytes = sizeof(struct project_settings),
+		.list_at = offsetof(struct settings, projects),
+		.count_at = offsetof(struct settings, project_count),
+		.id_of = project_id,
+		.workspace_of = project_workspace},
+};
+
+static struct tenant *wrap(enum tenant_kind kind, const void *item)
+{
+	struct tenant *tenant = calloc(1, sizeof(*tenant));
+	const char *id = tenant_shapes[kind].id_of(item);
+
+	if (!tenant)
+		return NULL;
+	assert(strlen(id) <= TENANT_ID_BYTES_MAX);
+	tenant->kind = kind;
+	tenant->references = 1;
+	memcpy(tenant->id, id, strlen(id) + 1);
+	memcpy(&tenant->item, item, tenant_shapes[kind].item_bytes);
+	return tenant;
+}
+
+struct tenant *tenant_of_declared(enum tenant_kind kind, const void *item)
+{
+	struct tenant *tenant = wrap(kind, item);
+
+	if (tenant)
+		tenant->declared = true;
+	return tenant;
+}
+
+struct tenant *tenant_with_state(struct tenant *key, bool disabled, uint64_t revoked_ns)
+{
+	struct tenant *tenant;
+
+	if (key->item.key.disabled == disabled && key->item.key.revoked_at_ns == revoked_ns)
+		return tenant_borrow(key);
+	tenant = wrap(TENANT_KEY, &key->item);
+	if (!tenant)
+		return NULL;
+	tenant->declared = key->declared;
+	tenant->original = tenant_borrow(key);
+	tenant->item.key.disabled = disabled;
+	tenant->item.key.revoked_at_ns = revoked_ns;
+	return tenant;
+}
+
+static struct tenant *read_settings(
+	enum tenant_kind kind, const struct config_node *tree, struct json_config *document, bool stored)
+{
+	struct tenant *tenant = calloc(1, sizeof(*tenant));
+	struct config_report warnings;
+	struct schema_walk walk = {.errors = document->report, .warnings = &warnings, .typed = true, .stored = stored};
+
+	if (!tenant)
+		return NULL;
+	config_report_init(&warnings, document->memory);
+	config_memory_init(&tenant->memory, MEMORY_BYTES_MAX);
+	tenant->kind = kind;
+	tenant->references = 1;
+	walk.memory = &tenant->memory;
+	schema_read(&walk, tenant_shapes[kind].input, tree, tree, &tenant->item);
+	if (tenant->memory.failed)
+		tenant_give(&tenant);
+	return tenant;
+}
+
+struct tenant *tenant_read(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
+{
+	return read_settings(kind, tree, document, false);
+}
+
+const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned index)
+{
+	const struct project_settings *project = &tenant->item.project;
+
+	if (tenant->kind == TENANT_PROJECT)
+		return index < project->endpoint_count ? &project->endpoints[index].guardrails : NULL;
+	if (tenant->kind == TENANT_KEY && index == 0)
+		return &tenant->item.key.guardrails;
+	return tenant->kind == TENANT_WORKSPACE && index == 0 ? &tenant->item.workspace.guardrails : NULL;
+}
+
+void tenant_settle(struct tenant *tenant)
+{
+	struct key_settings *key = &tenant->item.key;
+	struct admin_token_settings *token = &tenant->item.token;
+	struct connection_settings *connection = &tenant->item.connection;
+	struct workspace_settings *workspace = &tenant->item.workspace;
+
+	for (unsigned i = 0; !tenant->meta.revoked_ns && tenant_guardrails(tenant, i); i++)
+		guardrails_compile_later(tenant_guardrails(tenant, i));
+	if (tenant->kind == TENANT_KEY) {
+		assert(strlen(tenant->id) < sizeof(key->id));
+		memcpy(key->id, tenant->id, strlen(tenant->id) + 1);
+		memcpy(key->secret_sha256, tenant->meta.secret_sha256, sizeof(key->secret_sha256));
+		memcpy(key->previous_sha256, tenant->meta.previous_sha256, sizeof(key->previous_sha256));
+		key->previous_until_ns = tenant->meta.previous_until_ns;
+		key->revoked_at_ns = tenant->meta.revoked_ns;
+	} else if (tenant->kind == TENANT_WORKSPACE) {
+		workspace->alert_webhook_source = tenant->meta.alert_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
+		workspace->auto_reload_webhook_source =
+			tenant->meta.auto_reload_guarded ? WEBHOOK_GUARDED : WEBHOOK_LEGACY;
+	} else if (tenant->kind == TENANT_TOKEN) {
+		assert(strlen(tenant->id) < sizeof(token->id));
+		memcpy(token->id, tenant->id, strlen(tenant->id) + 1);
+		memcpy(token->secret_sha256, tenant->meta.secret_sha256, sizeof(token->secret_sha256));
+	} else if (tenant->kind == TENANT_CONNECTION) {
+		assert(strlen(tenant->id) < sizeof(connection->id));
+		memcpy(connection->id, tenant->id, strlen(tenant->id) + 1);
+	}
+}
+
+struct tenant *tenant_borrow(struct tenant *tenant)
+{
+	atomic_fetch_add_explicit(&tenant->references, 1, memory_order_relaxed);
+	return tenant;
+}
+
+void tenant_release(void *tenant)
+{
+	struct tenant *t = tenant;
+
+	while (t && atomic_fetch_sub_explicit(&t->references, 1, memory_order_acq_rel) == 1) {
+		struct tenant *original = t->original;
+
+		config_memory_fini(&t->memory);
+		explicit_bzero(t, sizeof(*t));
+		free(t);
+		t = original;
+	}
+}
+
+void tenant_give(struct tenant **tenant)
+{
+	tenant_release(*tenant);
+	*tenant = NULL;
+}
+
+/* ---- rows ---- */
+
+#define ROW_TIME(n, m)                                                                                                 \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct tenant_meta, m), .max = INT64_MAX, .fallback = "0"  \
+	}
+#define ROW_SHA256(n, m)                                                                                               \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_PARSED, MEMBER(struct tenant_meta, m), .parse = parse_sha256_hex,          \
+		.print = print_sha256, .expected = EXPECTED_SHA256, .secret = true                                     \
+	}
+
+static const struct schema_field meta_fields[] = {
+	ROW_TIME("created_ns", created_ns),
+	ROW_TIME("updated_ns", updated_ns),
+	ROW_TIME("revoked_ns", revoked_ns),
+	ROW_TIME("previous_until_ns", previous_until_ns),
+	ROW_SHA256("secret_sha256", secret_sha256),
+	ROW_SHA256("previous_sha256", previous_sha256),
+	ROW_TEXT("secret_prefix", struct tenant_meta, secret_prefix),
+	ROW_BOOL("alert_guarded", struct tenant_meta, alert_guarded, "false"),
+	ROW_BOOL("auto_reload_guarded", struct tenant_meta, auto_reload_guarded, "false"),
+};
+const struct schema tenant_meta_schema = SCHEMA(meta_fields);
+
+void tenant_print_row(const struct tenant *tenant, struct text *json)
+{
+	text_literal(json, "{\"meta\":{");
+	schema_print_members(&tenant_meta_schema, &tenant->meta, json);
+	text_literal(json, "},\"settings\":{");
+	schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
+	text_literal(json, "}}");
+}
+
+bool tenant_fits(const struct tenant *tenant)
+{
+	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
+	bool fits;
+
+	if (row.data)
+		tenant_print_row(tenant, &row);
+	fits = row.data && !row.full;
+	free(row.data);
+	return fits;
+}
+
+static struct tenant *read_row(enum tenant_kind kind, const struct config_node *tree, struct json_config *document)
+{
+	const struct config_node *settings = config_member(tree, "settings"), *meta = config_member(tree, "meta");
+	struct tenant *tenant = settings && meta ? read_settings(kind, settings, document, true) : NULL;
+	struct schema_walk walk = {.errors = document->report, .warnings = document->report, .typed = true};
+
+	if (!tenant)
+		return NULL;
+	walk.memory = &tenant->memory;
+	schema_read(&walk, &tenant_meta_schema, meta, tree, &tenant->meta);
+	if (document->report->count || document->memory->failed || tenant->memory.failed)
+		tenant_give(&tenant);
+	return tenant;
+}
+
+/* A row has BUFFER_PADDING_BYTES behind it, as the parser wants. */
+static struct config_node *parse(struct json_parser *json, struct slice row, struct json_config *document)
+{
+	struct json_error error;
+
+	return json_parse(json, row, &error) == 0 ? json_config_read(document, json, 0) : NULL;
+}
+
+struct tenant *tenant_read_row(enum tenant_kind kind, struct slice id, struct json_parser *json, struct slice row)
+{
+	struct json_config *document = malloc(sizeof(*document)); /* its paths are written before they are read */
+	struct config_memory scratch;
+	struct config_report report;
+	struct config_node *tree;
+	struct tenant *tenant = NULL;
+
+	if (!document || id.size > TENANT_ID_BYTES_MAX) {
+		free(document);
+		return NULL;
+	}
+	config_memory_init(&scratch, MEMORY_BYTES_MAX);
+	scratch.packed = true;
+	config_report_init(&report, &scratch);
+	document->count = 0;
+	document->paths[0] = "";
+	document->memory = &scratch;
+	document->report = &report;
+	tree = parse(json, row, document);
+	if (tree)
+		tenant = read_row(kind, tree, document);
+	if (tenant) {
+		memcpy(tenant->id, id.data, id.size);
+		tenant_settle(tenant);
+	}
+	config_memory_fini(&scratch);
+	free(document);
+	return tenant;
+}
+
+struct config_node *tenant_tree(
+	enum tenant_kind kind, const void *item, struct json_parser *json, struct json_config *document)
+{
+	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX + BUFFER_PADDING_BYTES), TENANT_ROW_BYTES_MAX);
+	struct config_node *tree = NULL;
+
+	if (!row.data)
+		return NULL;
+	text_char(&row, '{');
+	schema_print_members(tenant_shapes[kind].schema, item, &row);
+	text_char(&row, '}');
+	memset(row.data + row.size, 0, BUFFER_PADDING_BYTES);
+	if (!row.full)
+		tree = parse(json, text_slice(&row), document);
+	free(row.data);
+	return tree;
+}
+
+struct tenant *tenant_copy(const struct tenant *tenant, struct json_parser *json)
+{
+	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX + BUFFER_PADDING_BYTES), TENANT_ROW_BYTES_MAX);
+	struct tenant *copy = NULL;
+
+	if (!row.data)
+		return NULL;
+	tenant_print_row(tenant, &row);
+	memset(row.data + row.size, 0, BUFFER_PADDING_BYTES);
+	if (!row.full)
+		copy = tenant_read_row(tenant->kind, slice_of_string(tenant->id), json, text_slice(&row));
+	free(row.data);
+	return copy;
+}
+
+/* ---- as people see them ---- */
+
+static void print_time(struct text *json, struct slice name, uint64_t wall_ns)
+{
+	text_add(json, name);
+	print_time_or_null(&wall_ns, json);
+}
+
+const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns)
+{
+	if (key->revoked_at_ns)
+		return "revoked";
+	if (key->disabled)
+		return "disabled";
+	return key->expires_at_ns && key->expires_at_ns <= wall_ns ? "expired" : "active";
+}
+
+static void print_key(const struct key_settings *key, const struct tenant *tenant, uint64_t wall_ns, struct text *json)
+{
+	text_literal(json, "\"status\":\"");
+	text_string(json, tenant_key_status(key, wall_ns));
+	text_literal(json, "\",\"secret_prefix\":");
+	text_json_or_null(json, slice_of_string(tenant ? tenant->meta.secret_prefix : NULL));
+	print_time(json, SLICE(",\"previous_secret_until\":"), key->revoked_at_ns ? 0 : key->previous_until_ns);
+	print_time(json, SLICE(",\"revoked_at\":"), key->revoked_at_ns);
+	text_char(json, ',');
+}
+
+void tenant_print(
+	enum tenant_kind kind, const void *item, const struct tenant *tenant, uint64_t wall_ns, struct text *json)
+{
+	const struct tenant_shape *shape = &tenant_shapes[kind];
+
+	if (!shape->param_id) {
+		text_literal(json, "\"id\":");
+		text_json(json, slice_of_string(shape->id_of(item)));
+		text_char(json, ',');
+	}
+	text_literal(json, "\"object\":\"");
+	text_string(json, shape->name);
+	text_literal(json, "\",\"declared\":");
+	text_add(json, tenant ? SLICE("false") : SLICE("true"));
+	print_time(json, SLICE(",\"created_at\":"), tenant ? tenant->meta.created_ns : 0);
+	print_time(json, SLICE(",\"updated_at\":"), tenant ? tenant->meta.updated_ns : 0);
+	text_char(json, ',');
+	if (kind == TENANT_KEY)
+		print_key(item, tenant, wall_ns, json);
+	if (kind == TENANT_TOKEN) {
+		text_literal(json, "\"secret_prefix\":");
+		text_json_or_null(json, slice_of_string(tenant ? tenant->meta.secret_prefix : NULL));
+		text_char(json, ',');
+	}
+	schema_print_members(shape->schema, item, json);
+}
+
+/* ---- secrets ---- */
+
+enum { PREFIX_TOKEN, PREFIX_ENDPOINTS, PREFIX_PLAIN, PREFIX_PROD, PREFIX_DEV, PREFIXES };
+static const char *const prefixes[PREFIXES] = {"gw_admin_", "pg_live_", "gw_virt_", "llm_gw_prod_", "llm_gw_dev_"};
+
+static const char *prefix_of(const struct tenant *tenant)
+{
+	const struct key_settings *key = &tenant->item.key;
+
+	if (tenant->kind == TENANT_TOKEN)
+		return prefixes[PREFIX_TOKEN];
+	if (key->scopes == SCOPE_ENDPOINTS)
+		return prefixes[PREFIX_ENDPOINTS];
+	if (!key->environment)
+		return prefixes[PREFIX_PLAIN];
+	return prefixes[strcmp(key->environment, "prod") == 0 ? PREFIX_PROD : PREFIX_DEV];
+}
+
+/* RFC 4648, base64url: 32 bytes are 43 characters, and the last two bits of the last are 0. */
+size_t tenant_make_secret(const struct tenant *tenant, char secret[static TENANT_SECRET_BYTES_MAX])
+{
+	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+	struct text text = text_over(secret, TENANT_SECRET_BYTES_MAX);
+	uint8_t bytes[33] = {0};
+
+	rand_system(bytes, 32);
+	text_string(&text, prefix_of(tenant));
+	for (unsigned i = 0; i < 33; i += 3) {
+		unsigned group = (unsigned)bytes[i] << 16 | (unsigned)bytes[i + 1] << 8 | bytes[i + 2];
+
+		for (unsigned j = 0; j < (i == 30 ? 3u : 4u); j++)
+			text_char(&text, letters[group >> (18 - 6 * j) & 63]);
+	}
+	explicit_bzero(bytes, sizeof(bytes));
+	assert(!text.full);
+	return text.size;
+}
+
+bool tenant_secret_is_well_formed(struct slice secret)
+{
+	for (unsigned i = 0; i < PREFIXES; i++)
+		if (secret.size == strlen(prefixes[i]) + SECRET_RANDOM_BYTES &&
+			slice_starts_with(secret, slice_of_string(prefixes[i])))
+			return true;
+	return false;
+}
+
+int tenant_set_secret(struct tenant *tenant, struct slice secret)
+{
+	size_t shown = strlen(prefix_of(tenant)) + SECRET_SHOWN_BYTES;
+
+	tenant->meta.secret_prefix = config_copy(&tenant->memory, slice_of(secret.data, shown));
+	if (!tenant->meta.secret_prefix ||
+		wc_Sha256Hash((const uint8_t *)secret.data, (word32)secret.size, tenant->meta.secret_sha256) != 0)
+		return -ENOMEM;
+	return 0;
+}

@@ -1,0 +1,278 @@
+/* See tenant_index.h. */
+#include "route/control/tenancy/tenant_index.h"
+
+#include "core/rand.h"
+#include "route/control/tenancy/tables.h"
+
+#include <stdlib.h>
+
+enum { GROUP_NAME_BYTES = 2 * TENANT_ID_BYTES_MAX + 3 };
+
+static struct slice group_name(char memory[static GROUP_NAME_BYTES], enum tenant_kind kind, enum tenant_group group,
+	struct slice owner, struct slice id)
+{
+	struct text name = text_over(memory, GROUP_NAME_BYTES);
+
+	text_char(&name, (char)kind);
+	text_char(&name, (char)group);
+	text_add(&name, owner);
+	text_char(&name, '\0');
+	text_add(&name, id);
+	return text_slice(&name);
+}
+
+const void *tenant_index_item(const struct tenant_index *index, enum tenant_kind kind, struct slice id)
+{
+	const struct trie_entry *entry = trie_find(&index->by_id[kind], id);
+
+	return entry && entry->name.size == id.size ? &((const struct tenant *)entry->value)->item : NULL;
+}
+
+bool tenant_index_declares(const struct tenant_index *index, enum tenant_kind kind, const char *id)
+{
+	const struct tenant *tenant = trie_get(&index->by_id[kind], slice_of_string(id));
+
+	return tenant && tenant->declared;
+}
+
+static const struct trie_entry *next_in_group(const struct tenant_walk *walk)
+{
+	struct slice after = walk->after, name;
+	char memory[GROUP_NAME_BYTES];
+	const struct trie_entry *entry;
+
+	if (walk->owner.size > TENANT_ID_BYTES_MAX)
+		return NULL;
+	if (after.size > TENANT_ID_BYTES_MAX)
+		after.size = TENANT_ID_BYTES_MAX;
+	name = group_name(memory, walk->kind, walk->group, walk->owner, after);
+	entry = trie_after(&walk->index->groups, name);
+	return entry && slice_starts_with(entry->name, slice_of(name.data, name.size - after.size)) ? entry : NULL;
+}
+
+const void *tenant_walk_next(struct tenant_walk *walk)
+{
+	const struct trie_entry *entry = walk->group == GROUP_ALL
+						 ? trie_after(&walk->index->by_id[walk->kind], walk->after)
+						 : next_in_group(walk);
+	const struct tenant *tenant;
+
+	if (!entry)
+		return NULL;
+	tenant = entry->value;
+	walk->after = slice_of_string(tenant->id);
+	return &tenant->item;
+}
+
+/* ---- entering a tenant, and taking it out ---- */
+
+/* `owner` is NULL when it is in no such group. */
+static bool link_group(
+	struct tenant_index *index, struct tenant *tenant, enum tenant_group group, const char *owner, bool in)
+{
+	char memory[GROUP_NAME_BYTES];
+	struct slice name;
+
+	if (!owner)
+		return true;
+	name = group_name(memory, tenant->kind, group, slice_of_string(owner), slice_of_string(tenant->id));
+	return in ? trie_put(&index->groups, name, tenant, NULL) : trie_remove(&index->groups, name);
+}
+
+/* The file may declare the secret of a stored key. A revoked key then answers for it, or else the declared one. */
+static unsigned precedence(const struct tenant *key)
+{
+	return key->item.key.revoked_at_ns ? 2 : key->declared;
+}
+
+static bool link_secret(struct tenant_index *index, struct tenant *key, const uint8_t *sha256, bool in)
+{
+	struct slice name = secret_hash_slice(sha256);
+	const struct tenant *holder = trie_get(&index->keys_by_secret, name);
+
+	if (!in && holder == key)
+		return trie_remove(&index->keys_by_secret, name);
+	if (in && (!holder || precedence(key) > precedence(holder)))
+		return trie_put(&index->keys_by_secret, name, key, NULL);
+	return true;
+}
+
+static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool in)
+{
+	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
+	const struct key_settings *key = &tenant->item.key;
+
+	if (shape->workspace_of && !link_group(index, tenant, GROUP_WORKSPACE, shape->workspace_of(&tenant->item), in))
+		return false;
+	if (tenant->kind != TENANT_KEY)
+		return true;
+	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
+		return false;
+	return link_secret(index, tenant, key->secret_sha256, in) &&
+	       link_group(index, tenant, GROUP_TEAM, key->team, in) &&
+	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
+}
+
+/* A key whose workspace or team has left the configuration is disabled until that is back. NULL: memory is out. */
+static struct tenant *settle_key(
+	const struct tenant_index *index, const struct tenant_tables *tables, struct tenant *tenant)
+{
+	const struct key_settings *key = &tenant->item.key;
+	const struct tenant_override *override = tenant_tables_override(tables, key);
+	const struct tenant *twin = trie_get(&index->keys_by_secret, secret_hash_slice(key->secret_sha256));
+	bool disabled = override && tenant->declared ? override->disabled : key->disabled;
+	uint64_t revoked_ns = key->revoked_at_ns;
+
+	if (!revoked_ns && override)
+		revoked_ns = override->revoked_ns;
+	if (!revoked_ns && twin)
+		revoked_ns = twin->item.key.revoked_at_ns;
+	if (!tenant_index_item(index, TENANT_WORKSPACE, slice_of_string(key->workspace)) ||
+		(key->team && !tenant_index_item(index, TENANT_TEAM, slice_of_string(key->team))))
+		disabled = true;
+	return tenant_with_state(tenant, disabled, revoked_ns);
+}
+
+/* Borrows `source`, which replaces the tenant of its id. */
+static bool enter(struct tenant_index *index, const struct tenant_tables *tables, struct tenant *source)
+{
+	struct trie *by_id = &index->by_id[source->kind];
+	struct slice id = slice_of_string(source->id);
+	struct tenant *old = trie_get(by_id, id), *tenant;
+
+	if (old && !link_tenant(index, old, false))
+		return false;
+	tenant = source->kind == TENANT_KEY ? settle_key(index, tables, source) : tenant_borrow(source);
+	return tenant && trie_put(by_id, id, tenant, tenant_release) && link_tenant(index, tenant, true);
+}
+
+static bool enter_again(struct tenant_index *index, const struct tenant_tables *tables, struct tenant *current)
+{
+	return enter(index, tables, current->original ? current->original : current);
+}
+
+static bool enter_declared(
+	struct tenant_index *index, const struct tenant_tables *tables, enum tenant_kind kind, const void *item)
+{
+	struct tenant *tenant = tenant_of_declared(kind, item);
+	bool good = tenant && enter(index, tables, tenant);
+
+	tenant_give(&tenant);
+	return good;
+}
+
+/* ---- versions ---- */
+
+/* The one workspace that exists without being declared gives way to a stored one; what is declared does not. */
+static bool gives_way(enum tenant_kind kind, const void *declared)
+{
+	return kind == TENANT_WORKSPACE && ((const struct workspace_settings *)declared)->built_in;
+}
+
+static bool enter_kind(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
+	enum tenant_kind kind)
+{
+	const struct trie *stored = &tables->of[kind];
+
+	for (const struct trie_entry *at = trie_first(stored); at; at = trie_after(stored, at->name))
+		if (!enter(index, tables, at->value))
+			return false;
+	for (unsigned i = 0; i < tenant_count_of(base, kind); i++) {
+		const void *item = tenant_item_of(base, kind, i);
+
+		if (gives_way(kind, item) && trie_find(stored, slice_of_string(tenant_shapes[kind].id_of(item))))
+			continue;
+		if (!enter_declared(index, tables, kind, item))
+			return false;
+	}
+	return true;
+}
+
+struct tenant_index *tenant_index_share(const struct tenant_index *previous)
+{
+	struct tenant_index *index = calloc(1, sizeof(*index));
+
+	if (!index)
+		return NULL;
+	rand_system(&index->id, sizeof(index->id));
+	index->id |= 1;
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
+		index->by_id[kind] = trie_share(&previous->by_id[kind]);
+	index->keys_by_secret = trie_share(&previous->keys_by_secret);
+	index->groups = trie_share(&previous->groups);
+	return index;
+}
+
+struct tenant_index *tenant_index_make(const struct settings *base, const struct tenant_tables *tables)
+{
+	static const struct tenant_tables nothing;
+	struct tenant_index *index = tenant_index_share(&(struct tenant_index){0});
+
+	_Static_assert(TENANT_KEY == 0, "keys come last, since they look for their teams and workspaces");
+	for (int kind = TENANT_KINDS - 1; index && kind >= 0; kind--) {
+		if (!enter_kind(index, base, tables ? tables : &nothing, kind)) {
+			tenant_index_free(index);
+			return NULL;
+		}
+	}
+	return index;
+}
+
+void tenant_index_free(struct tenant_index *index)
+{
+	if (!index)
+		return;
+	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
+		trie_fini(&index->by_id[kind]);
+	trie_fini(&index->keys_by_secret);
+	trie_fini(&index->groups);
+	trie_fini(&index->known_secrets);
+	free(index);
+}
+
+/* After a tenant came or went. The walk is over a version of its own, since entering changes the index. */
+static bool settle_members(
+	struct tenant_index *index, const struct tenant_tables *tables, enum tenant_kind kind, struct slice id)
+{
+	struct tenant_index *before;
+	struct tenant_walk keys;
+	bool good;
+
+	if (kind != TENANT_WORKSPACE && kind != TENANT_TEAM)
+		return true;
+	before = tenant_index_share(index);
+	keys = tenant_members(before, TENANT_KEY, kind, id);
+	good = before != NULL;
+	while (good && tenant_walk_next(&keys))
+		good = enter_again(index, tables, trie_get(&index->by_id[TENANT_KEY], keys.after));
+	tenant_index_free(before);
+	return good;
+}
+
+/* NULL: the file declares `default`, or this is another tenant. */
+static const struct workspace_settings *built_in(const struct settings *base, enum tenant_kind kind, struct slice id)
+{
+	if (kind != TENANT_WORKSPACE || !slice_equal(id, SLICE("default")))
+		return NULL;
+	for (unsigned i = 0; i < base->workspace_count; i++)
+		if (base->workspaces[i].built_in)
+			return &base->workspaces[i];
+	return NULL;
+}
+
+bool tenant_index_update(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
+	enum tenant_kind kind, struct slice id)
+{
+	struct tenant *current = trie_get(&index->by_id[kind], id), *stored = trie_get(&tables->of[kind], id);
+
+	if (!current)
+		return !stored || (enter(index, tables, stored) && settle_members(index, tables, kind, id));
+	if (current->declared && !gives_way(kind, &current->item))
+		return enter_again(index, tables, current);
+	if (stored)
+		return enter(index, tables, stored);
+	if (built_in(base, kind, id))
+		return enter_declared(index, tables, kind, built_in(base, kind, id));
+	return link_tenant(index, current, false) && trie_remove(&index->by_id[kind], id) &&
+	       settle_members(index, tables, kind, id);
+}

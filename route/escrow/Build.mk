@@ -1,5 +1,0 @@
-obj-y += account.o alerts.o block.o borrow.o escrow.o formats.o homes.o lend.o rehome.o requests.o sums.o
-obj-y += payments.o service.o status.o usage.o
-
-test-y += escrow_test
-$B/route/escrow/tests/escrow_test: $B/proto/gossip/tests/network.o $(patsubst %.c,$B/%.o,$(wildcard core/sim/*.c))

@@ -1,0 +1,218 @@
+/* The shards' counters, added up and written as Prometheus text. */
+#include "route/gateway/metrics.h"
+
+#include "core/kconfig.h"
+#include "route/routing/deployments/deployment_metrics.h"
+#include "route/cluster/status.h"
+#include "route/gateway/shard.h"
+#include "route/content/semantic/semantic.h"
+#include "route/serve/request/authenticate.h"
+#include "route/serve/request/respond.h"
+#include "route/metering/limits/gauges.h"
+#include "route/outputs/sinks/sinks.h"
+#include "route/outputs/telemetry/telemetry.h"
+#include "route/control/tenancy/tenancy.h"
+
+#include <stddef.h>
+#include <stdlib.h>
+
+enum { DAY_S = 86400 };
+
+static struct metrics_shards open_shards(const struct gateway *gateway, const void *bases[static SETTINGS_SHARDS_MAX])
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < gateway->services.shard_count; i++) {
+		const struct gateway_shard *gs = gateway_shard_at(gateway, i);
+
+		if (gs)
+			bases[count++] = gs;
+	}
+	return (struct metrics_shards){.bases = bases, .count = count};
+}
+
+static uint64_t gateway_sum(const struct gateway *gateway, size_t offset)
+{
+	const void *bases[SETTINGS_SHARDS_MAX];
+
+	return metrics_sum(open_shards(gateway, bases), offsetof(struct gateway_shard, metrics) + offset);
+}
+
+static void print_plain(struct metrics_shards shards, struct text *text)
+{
+	static const struct metrics_row rows[] = {
+#define ROW(n, t, h, f) {"tollgate_" n, t, h, .offset = offsetof(struct gateway_metrics, f)}
+		ROW("connections_accepted_total", METRICS_COUNTER, "Client connections accepted.", accepted),
+		ROW("bad_requests_total", METRICS_COUNTER, "Messages that were not valid HTTP.", bad_requests),
+		ROW("connections_refused_total", METRICS_COUNTER, "Client connections refused at a bound.",
+			refused_connections),
+		ROW("received_bytes_total", METRICS_COUNTER, "Bytes received from clients.", bytes_in),
+		ROW("sent_bytes_total", METRICS_COUNTER, "Bytes sent to clients.", bytes_out),
+		ROW("upstream_connects_total", METRICS_COUNTER, "Connections opened to providers.", upstream_connects),
+		ROW("upstream_reused_total", METRICS_COUNTER, "Calls on a pooled connection.", upstream_reused),
+		ROW("upstream_resent_total", METRICS_COUNTER,
+			"Calls sent again because a pooled connection was closed.", upstream_retried),
+		ROW("ring_enters_total", METRICS_COUNTER, "System calls of the shards' rings.", ring_enters),
+		ROW("ring_completions_total", METRICS_COUNTER, "Completions of the shards' rings.", ring_completions),
+		ROW("ring_starved_total", METRICS_COUNTER,
+			"Turns in which receives waited because all buffers were in use.", ring_starved),
+#undef ROW
+	};
+
+	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+static void print_store(const struct gateway *gateway, struct text *text)
+{
+	struct store_counts counts = store_counts(gateway->services.store);
+
+	metrics_print_head(text, "tollgate_store_receipts_total", METRICS_COUNTER, "Receipts committed.");
+	metrics_print_sample(text, "tollgate_store_receipts_total", counts.receipts);
+	metrics_print_head(text, "tollgate_store_receipts_expired_total", METRICS_COUNTER,
+		"Receipts blanked since the start, their retention over.");
+	metrics_print_sample(text, "tollgate_store_receipts_expired_total", counts.expired);
+	metrics_print_head(text, "tollgate_retention_clock_ahead_seconds", METRICS_GAUGE,
+		"How far the clock is ahead of the time by which things are erased.");
+	metrics_print_sample(text, "tollgate_retention_clock_ahead_seconds", tenancy_clock_ahead_s(gateway->services.tenancy));
+	metrics_print_head(text, "tollgate_store_groups_total", METRICS_COUNTER, "Groups committed.");
+	metrics_print_sample(text, "tollgate_store_groups_total", counts.groups);
+	metrics_print_head(text, "tollgate_store_failed_commits_total", METRICS_COUNTER, "Commits that failed.");
+	metrics_print_sample(text, "tollgate_store_failed_commits_total", counts.failed_commits);
+	metrics_print_head(text, "tollgate_store_damaged", METRICS_GAUGE, "1 once this process has met damage in data_dir.");
+	metrics_print_sample(text, "tollgate_store_damaged", counts.damaged);
+	metrics_print_head(text, "tollgate_store_journal_bytes", METRICS_GAUGE,
+		"Receipts appended and not yet committed, in bytes.");
+	metrics_print_sample(text, "tollgate_store_journal_bytes", counts.journal_used_bytes);
+	metrics_print_head(text, "tollgate_sealed_rows", METRICS_GAUGE, "Rows of kept content.");
+	metrics_print_sample(text, "tollgate_sealed_rows", counts.sealed_rows);
+	metrics_print_head(text, "tollgate_sealed_bytes", METRICS_GAUGE, "Their size, as quotas count it.");
+	metrics_print_sample(text, "tollgate_sealed_bytes", counts.sealed_bytes);
+	metrics_print_head(text, "tollgate_sealed_expired_total", METRICS_COUNTER,
+		"Sealed rows whose time was over, since the start.");
+	metrics_print_sample(text, "tollgate_sealed_expired_total", counts.sealed_expired);
+	metrics_print_head(text, "tollgate_sealed_evicted_total", METRICS_COUNTER, "Rows that a quota pushed out.");
+	metrics_print_sample(text, "tollgate_sealed_evicted_total", counts.sealed_evicted);
+	metrics_print_head(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.");
+	metrics_print_sample(text, "tollgate_store_writable", store_writable(gateway->services.store));
+}
+
+static const char *const side_names[TLS_SIDE_COUNT] = {"server", "client"};
+
+static void add_sample(
+	struct text *text, const char *name, const char *side, const char *label, const char *value, uint64_t number)
+{
+	text_string(text, name);
+	text_literal(text, "{side=\"");
+	text_string(text, side);
+	text_literal(text, "\",");
+	text_string(text, label);
+	text_literal(text, "=\"");
+	text_string(text, value);
+	text_literal(text, "\"} ");
+	text_u64(text, number);
+	text_char(text, '\n');
+}
+
+static void print_expiry(const struct gateway *gateway, struct text *text)
+{
+	int64_t not_after_s = atomic_load(&gateway->tls_not_after_s), now_s = (int64_t)(clock_wall_ns() / NS_PER_S);
+
+	if (not_after_s == INT64_MAX)
+		return;
+	text_literal(text,
+		"# HELP tollgate_tls_certificate_days_left Until the first of the listeners' certificates ends.\n"
+		"# TYPE tollgate_tls_certificate_days_left gauge\n"
+		"tollgate_tls_certificate_days_left ");
+	if (not_after_s < now_s)
+		text_char(text, '-');
+	text_u64(text, (uint64_t)llabs(not_after_s - now_s) / DAY_S);
+	text_char(text, '\n');
+}
+
+static void print_tls(const struct gateway *gateway, struct text *text)
+{
+	text_literal(text, "# HELP tollgate_tls_handshakes_total TLS handshakes that ended well.\n"
+			   "# TYPE tollgate_tls_handshakes_total counter\n");
+	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++) {
+		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "full",
+			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_full) + side * sizeof(metric)));
+		add_sample(text, "tollgate_tls_handshakes_total", side_names[side], "kind", "resumed",
+			gateway_sum(gateway, offsetof(struct gateway_metrics, tls_resumed) + side * sizeof(metric)));
+	}
+	text_literal(text, "# HELP tollgate_tls_failures_total TLS connections that failed, by cause.\n"
+			   "# TYPE tollgate_tls_failures_total counter\n");
+	for (unsigned side = 0; side < TLS_SIDE_COUNT; side++)
+		for (unsigned cause = 1; cause < TLS_CAUSE_COUNT; cause++)
+			add_sample(text, "tollgate_tls_failures_total", side_names[side], "cause",
+				tls_cause_name(cause),
+				gateway_sum(gateway, offsetof(struct gateway_metrics, tls_failed) +
+							     (side * TLS_CAUSE_COUNT + cause) * sizeof(metric)));
+	text_literal(text,
+		"# HELP tollgate_tls_handshakes_delayed_total Steps of TLS handshakes that waited for their turn.\n"
+		"# TYPE tollgate_tls_handshakes_delayed_total counter\n"
+		"tollgate_tls_handshakes_delayed_total ");
+	text_u64(text, gateway_sum(gateway, offsetof(struct gateway_metrics, tls_delayed)));
+	text_char(text, '\n');
+	print_expiry(gateway, text);
+}
+
+static void print_metrics(const struct request *request, struct text *text)
+{
+	const struct gateway *gateway = container_of(request->worker->services, struct gateway, services);
+	const void *bases[SETTINGS_SHARDS_MAX];
+	struct metrics_shards shards = open_shards(gateway, bases);
+
+	call_metrics_print(&gateway->services, text);
+	call_cache_metrics_print(&gateway->services, text);
+	semantic_print_metrics(gateway->services.semantic, text);
+	deployment_metrics_print(request->snapshot->fleet, text);
+	limit_metrics_print(
+		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
+	limit_gauges_print(request->snapshot->limits, (uint32_t)(request->received_wall_ns / NS_PER_DAY), text);
+	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
+	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
+	print_store(gateway, text);
+	if (gateway->services.cluster)
+		cluster_metrics_print(gateway->services.cluster, text);
+	sinks_print_metrics(gateway->services.sinks, request->settings, text);
+	telemetry_print(gateway->services.telemetry, text);
+	if (CONFIG(TLS))
+		print_tls(gateway, text);
+	if (gateway->log) {
+		metrics_print_head(text, "tollgate_log_records_dropped_total", METRICS_COUNTER,
+			"Log records lost: too many at once, or not writable.");
+		metrics_print_sample(text, "tollgate_log_records_dropped_total", log_dropped(gateway->log));
+	}
+}
+
+static void refuse(struct request *request, unsigned status, struct slice code, struct slice message)
+{
+	const struct api_error error = api_error_of(status, code, message, SLICE_NONE);
+
+	request_refuse(request, &error);
+}
+
+static void page_metrics(struct request *request)
+{
+	const struct telemetry_settings *telemetry = &request->settings->telemetry;
+	struct slice token = slice_of_string(telemetry->metrics_token);
+
+	if (!telemetry->metrics)
+		refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are turned off in the configuration (telemetry.metrics)."));
+	else if (telemetry->metrics_on == METRICS_ON_ADMIN && !request->on_admin_listener)
+		refuse(request, 404, SLICE("metrics_off"),
+			SLICE("Metrics are served on admin.address alone (telemetry.metrics_on)."));
+	else if (token.size && !same_secret(key_presented(&request->http->head), token))
+		refuse(request, 401, SLICE("invalid_api_key"),
+			SLICE("Send telemetry.metrics_token as 'Authorization: Bearer TOKEN'."));
+	else
+		request_answer_printed(request, SLICE("text/plain; version=0.0.4; charset=utf-8"), print_metrics);
+}
+
+static const struct route routes[] = {
+	{HTTP_GET, SLICE_INIT("/metrics"), ACCESS_OPEN, .handle = page_metrics},
+	{0},
+};
+
+const struct route *const metrics_routes[] = {routes, NULL};

@@ -1,0 +1,19 @@
+/* GET /metrics: every room's metrics, and those of the floors below. */
+#ifndef ROUTE_GATEWAY_METRICS_H
+#define ROUTE_GATEWAY_METRICS_H
+
+#include "route/serve/request/route.h"
+#include "tls/worker.h"
+
+/* What a shard's server, client, ring and TLS count; copied once a second, since only their thread may read them. */
+struct gateway_metrics {
+	metric accepted, bad_requests, refused_connections, bytes_in, bytes_out;
+	metric upstream_connects, upstream_reused, upstream_retried;
+	metric ring_enters, ring_completions, ring_starved;
+	metric tls_full[TLS_SIDE_COUNT], tls_resumed[TLS_SIDE_COUNT], tls_failed[TLS_SIDE_COUNT][TLS_CAUSE_COUNT];
+	metric tls_delayed;
+};
+
+extern const struct route *const metrics_routes[];
+
+#endif

@@ -1,1 +1,0 @@
-obj-y += gather.o merge_documents.o merge_events.o merge_lines.o part.o part_message.o routes.o sum_row.o

@@ -1,0 +1,405 @@
+/* An account and its records: see account.h. */
+#include "route/metering/escrow/internal.h"
+
+#include <stdlib.h>
+
+enum { KEPT_DAYS = 2, DAY_S = 86400 };
+
+struct escrow_holder *escrow_holder_of(struct escrow_account *account, uint64_t node)
+{
+	struct escrow_holder *made;
+
+	FOR_EACH_HOLDER (holder, account)
+		if (holder->node == node)
+			return holder;
+	made = calloc(1, sizeof(*made));
+	if (!made)
+		return NULL;
+	made->node = node;
+	list_append(&account->holders, &made->link);
+	return made;
+}
+
+static struct escrow_loan *find_loan(const struct escrow_holder *lender, uint64_t node)
+{
+	struct escrow_loan *loan = lender->loans;
+
+	while (loan && loan->entry.node != node)
+		loan = loan->next;
+	return loan;
+}
+
+int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node)
+{
+	const struct escrow_loan *loan = find_loan(lender, node);
+
+	return loan ? loan->entry.lent : 0;
+}
+
+static bool merge_loan(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry)
+{
+	struct escrow_holder *borrower = escrow_holder_of(account, entry->node);
+	struct escrow_loan *loan = find_loan(writer, entry->node);
+	int64_t more;
+
+	if (!borrower)
+		return false;
+	if (!loan) {
+		loan = malloc(sizeof(*loan));
+		if (!loan)
+			return false;
+		*loan = (struct escrow_loan){writer->loans, {.node = entry->node}};
+		writer->loans = loan;
+		writer->row.entry_count++;
+	}
+	more = escrow_max(0, entry->lent - loan->entry.lent);
+	loan->entry.lent += more;
+	loan->entry.forfeited = escrow_max(loan->entry.forfeited, entry->forfeited);
+	writer->lent = escrow_add(writer->lent, more);
+	borrower->borrowed = escrow_add(borrower->borrowed, more);
+	borrower->forfeited = escrow_max(borrower->forfeited, entry->forfeited);
+	if (more && borrower == &account->own) {
+		writer->chosen_ns = 0;
+		if (writer->node == account->workspace->term.holder)
+			account->borrow.silent_ns = 0;
+	}
+	return true;
+}
+
+/* Both sides have an entry for a loan, so it is known as long as either's record is. */
+bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry)
+{
+	const struct escrow_entry reverse = {.node = writer->node, .lent = entry->borrowed};
+	struct escrow_holder *other = escrow_holder_of(account, entry->node);
+
+	return other && merge_loan(account, other, &reverse) && merge_loan(account, writer, entry);
+}
+
+static void merge_row(struct escrow_row *row, const struct escrow_row *other)
+{
+	row->limit = other->limit;
+	row->minted = escrow_max(row->minted, other->minted);
+	row->burnt = escrow_max(row->burnt, other->burnt);
+	row->received = escrow_max(row->received, other->received);
+	row->charged = escrow_max(row->charged, other->charged);
+	row->released = escrow_max(row->released, other->released);
+	row->spent = escrow_max(row->spent, other->spent);
+	row->lost = escrow_max(row->lost, other->lost);
+	row->inherited = escrow_max(row->inherited, other->inherited);
+	row->told |= other->told;
+	for (unsigned i = 0; i < BUDGET_MARKS; i++)
+		row->next_alert[i] = escrow_max(row->next_alert[i], other->next_alert[i]);
+}
+
+/* A RETURN is left out, since only the home hears it, and forgets it when the account closes. */
+static void note_recorded(struct escrow_holder *holder, const struct escrow_row *row)
+{
+	holder->recorded = escrow_max(holder->recorded, row->burnt + row->charged + row->spent);
+}
+
+static bool merge_record(struct escrow_account *account, const struct gossip_record *record)
+{
+	struct escrow_holder *writer = escrow_holder_of(account, record->origin);
+	struct gossip_reader entries;
+	struct escrow_entry entry;
+	struct escrow_row row;
+
+	if (!writer || !escrow_row_read(record->value, &row, &entries))
+		return writer != NULL;
+	merge_row(&writer->row, &row);
+	note_recorded(writer, &row);
+	while (escrow_entry_read(&entries, &entry))
+		if (!escrow_merge_entry(account, writer, &entry))
+			return false;
+	account->check_limit |= escrow_block(writer) > escrow_held(writer) || writer->forfeited;
+	/* Loans under a higher limit leave too many rights out for this node's. A balance's limit only rises. */
+	account->highest_limit = escrow_max(account->highest_limit, row.limit);
+	account->check_limit |=
+		account->highest_limit > account->terms.limit && account->terms.id.kind != ESCROW_BALANCE;
+	return true;
+}
+
+/* It rises with every sign of life, so a node that comes back after a forfeit counts again. */
+int64_t escrow_version(const struct escrow_holder *holder)
+{
+	return escrow_add(1, holder->recorded + escrow_max(holder->row.received, holder->borrowed));
+}
+
+int64_t escrow_exposure(const struct escrow_holder *holder)
+{
+	if (holder->forfeited == escrow_version(holder))
+		return holder->row.spent;
+	return escrow_max(escrow_held(holder), escrow_max(escrow_block(holder), holder->row.spent));
+}
+
+int64_t escrow_outstanding(const struct escrow_account *account)
+{
+	int64_t sum = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		sum = escrow_add(sum, escrow_exposure(holder));
+	return sum;
+}
+
+int64_t escrow_spent(const struct escrow_account *account)
+{
+	int64_t sum = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		sum = escrow_add(sum, holder->row.spent);
+	return escrow_max(sum, account->own.row.spent + account->spent_elsewhere);
+}
+
+int64_t escrow_lost(const struct escrow_account *account)
+{
+	int64_t sum = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		sum = escrow_add(sum, holder->row.lost);
+	return sum;
+}
+
+/* ---- opening and closing ---- */
+
+static void free_account(void *value)
+{
+	struct escrow_account *account = value;
+	struct list *first;
+
+	while ((first = list_take_first(&account->holders))) {
+		struct escrow_holder *holder = container_of(first, struct escrow_holder, link);
+
+		for (struct escrow_loan *loan = holder->loans, *next; loan; loan = next) {
+			next = loan->next;
+			free(loan);
+		}
+		if (holder != &account->own)
+			free(holder);
+	}
+	list_remove(&account->link);
+	list_remove(&account->due);
+	list_remove(&account->waiting);
+	free(account);
+}
+
+static bool load(struct escrow_account *account, struct slice name)
+{
+	const struct escrow *escrow = account->escrow;
+	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_RIGHTS, name);
+	struct escrow_meter meter;
+
+	for (; record; record = gossip_next(record))
+		if (!merge_record(account, record))
+			return false;
+	account->durable_charged = account->own.row.charged;
+	account->terms.limit = account->own.row.limit;
+	account->last_borrowed = account->own.row.received;
+	account->alert.spent = escrow_spent(account);
+	account->paced_spent = account->last_taken = account->own.row.spent;
+	if (escrow->host.find_meter(escrow->host.context, &account->terms.id, &meter) &&
+		meter.share->first_day == account->terms.id.first_day && meter.share->attached) {
+		account->terms.meter = meter;
+		account->terms.limit = meter.share->limit;
+	}
+	return true;
+}
+
+struct escrow_account *escrow_account_open(struct escrow *escrow, const struct escrow_id *id, uint64_t workspace)
+{
+	uint8_t bytes[ESCROW_ID_BYTES];
+	struct slice name = escrow_id_write(id, bytes);
+	struct escrow_account *account = trie_get(&escrow->accounts, name);
+
+	if (escrow_is_over(escrow, escrow_end_day(id)) || id->first_day > escrow_today(escrow) + 1)
+		return NULL;
+	if (account)
+		return account;
+	account = calloc(1, sizeof(*account));
+	if (!account)
+		return NULL;
+	account->escrow = escrow;
+	account->workspace = escrow_workspace_of(escrow, workspace);
+	account->terms = (struct escrow_terms){.id = *id, .workspace = workspace};
+	account->own = (struct escrow_holder){.node = escrow->self, .row.workspace = workspace};
+	list_init(&account->due);
+	list_init(&account->waiting);
+	list_init(&account->claims);
+	list_init(&account->holders);
+	list_append(&account->holders, &account->own.link);
+	list_append(&escrow->all, &account->link);
+	if (!account->workspace || !load(account, name)) {
+		free_account(account);
+		return NULL;
+	}
+	return trie_put(&escrow->accounts, name, account, free_account) ? account : NULL;
+}
+
+/* Without memory it stays until its next look. */
+void escrow_account_close(struct escrow_account *account)
+{
+	uint8_t bytes[ESCROW_ID_BYTES];
+
+	trie_remove(&account->escrow->accounts, escrow_id_write(&account->terms.id, bytes));
+}
+
+void escrow_account_wake(struct escrow_account *account)
+{
+	if (list_empty(&account->due))
+		list_append(&account->escrow->due, &account->due);
+	escrow_wake(account->escrow);
+}
+
+/* ---- records ---- */
+
+static void count_own(struct escrow *escrow, const struct escrow_id *id, struct slice name, int sign)
+{
+	const struct gossip_record *record = gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, name, escrow->self);
+
+	if (record)
+		escrow_count(escrow, id, escrow->self, record->value, sign);
+}
+
+static bool write_row(struct escrow_account *account, struct slice value)
+{
+	struct escrow *escrow = account->escrow;
+	const struct escrow_id *id = &account->terms.id;
+	uint8_t bytes[ESCROW_ID_BYTES];
+	const struct gossip_record record = {.class = ESCROW_CLASS_RIGHTS,
+		.urgent = account->urgent,
+		.expires_s = id->kind == ESCROW_BALANCE ? 0 : (escrow_end_day(id) + KEPT_DAYS) * DAY_S,
+		.id = escrow_id_write(id, bytes),
+		.value = value};
+	int rc;
+
+	count_own(escrow, id, record.id, -1);
+	rc = gossip_write(escrow->gossip, &record, &escrow->seq);
+	count_own(escrow, id, record.id, 1);
+	return rc == 0;
+}
+
+static void write_entries(const struct escrow_account *account, struct gossip_writer *writer)
+{
+	FOR_EACH_HOLDER (holder, account) {
+		struct escrow_loan *loan = find_loan(&account->own, holder->node);
+
+		if (!loan)
+			continue;
+		loan->entry.borrowed = escrow_lent(holder, account->own.node);
+		escrow_entry_write(writer, &loan->entry);
+	}
+}
+
+bool escrow_account_save(struct escrow_account *account)
+{
+	struct escrow_row *row = &account->own.row;
+	struct gossip_writer writer = {.capacity = ESCROW_ROW_BYTES_MAX + row->entry_count * ESCROW_ENTRY_BYTES_MAX};
+
+	if (!account->dirty)
+		return true;
+	writer.data = malloc(writer.capacity);
+	if (writer.data) {
+		row->limit = escrow_add(account->terms.limit, 0);
+		row->received = escrow_max(row->received, account->own.borrowed);
+		escrow_row_write(&writer, row);
+		write_entries(account, &writer);
+		escrow_row_write_end(&writer, row);
+		account->dirty = !write_row(account, gossip_written(&writer));
+		free(writer.data);
+	}
+	account->escrow->broken |= account->dirty;
+	if (account->dirty)
+		return false;
+	note_recorded(&account->own, row);
+	account->seq = account->escrow->seq;
+	account->saved_ns = account->escrow->now_ns;
+	account->saved_charged = row->charged;
+	account->urgent = account->spent_dirty = false;
+	return true;
+}
+
+/* What an idle account's records say, without opening it. */
+struct summary {
+	struct escrow_holder own;
+	uint64_t workspace;
+	int64_t spent_elsewhere, lost_elsewhere;
+};
+
+static void summarize(struct summary *summary, const struct gossip_record *record)
+{
+	struct escrow_holder *own = &summary->own;
+	struct gossip_reader entries;
+	struct escrow_entry entry;
+	struct escrow_row row;
+
+	if (!escrow_row_read(record->value, &row, &entries))
+		return;
+	summary->workspace = row.workspace;
+	if (record->origin == own->node) {
+		own->row = row;
+	} else {
+		summary->spent_elsewhere = escrow_add(summary->spent_elsewhere, row.spent);
+		summary->lost_elsewhere = escrow_add(summary->lost_elsewhere, row.lost);
+	}
+	while (escrow_entry_read(&entries, &entry)) {
+		own->lent = escrow_add(own->lent, record->origin == own->node ? entry.lent : 0);
+		own->borrowed = escrow_add(own->borrowed, entry.node == own->node ? entry.lent : 0);
+	}
+}
+
+/* Opens an idle account if this node has rights in it, which have to go back some time. Else tells its share. */
+void escrow_rights_review(void *context, const struct gossip_record *record)
+{
+	struct escrow *escrow = context;
+	struct summary sum = {.own.node = escrow->self};
+	struct escrow_account *account;
+	struct escrow_id id;
+
+	if (!escrow_id_read(record->id, &id) || trie_get(&escrow->accounts, record->id) ||
+		id.first_day > escrow_today(escrow) + 1)
+		return;
+	for (record = gossip_first(escrow->gossip, record->class, record->id); record; record = gossip_next(record))
+		summarize(&sum, record);
+	if (escrow_exposure(&sum.own) > sum.own.row.spent) {
+		account = escrow_account_open(escrow, &id, sum.workspace);
+		if (account) {
+			account->used_ns = escrow->now_ns;
+			escrow_account_wake(account);
+		}
+	} else {
+		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, sum.own.row.lost);
+	}
+}
+
+/* A peer knows of blocks that this node's disk has forgotten. They count as spent. */
+static void write_off(struct escrow_account *account, int64_t amount)
+{
+	struct escrow_share *share = account->terms.meter.share;
+
+	if (amount <= 0 || !share)
+		return;
+	share->offset = escrow_min(share->offset + amount, ESCROW_AMOUNT_MAX);
+	account->dirty = true;
+}
+
+void escrow_rights_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct escrow *escrow = context;
+	struct escrow_account *account;
+	struct escrow_id id;
+
+	if (!escrow_id_read(record->id, &id))
+		return;
+	if (before)
+		escrow_count(escrow, &id, before->origin, before->value, -1);
+	escrow_count(escrow, &id, record->origin, record->value, 1);
+	account = trie_get(&escrow->accounts, record->id);
+	if (account) {
+		int64_t block = escrow_block(&account->own);
+
+		escrow->broken |= !merge_record(account, record);
+		write_off(account, escrow_block(&account->own) - block);
+		escrow_account_wake(account);
+	} else if (escrow_may_write(escrow)) {
+		escrow_rights_review(escrow, record);
+	}
+}

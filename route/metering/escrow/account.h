@@ -1,0 +1,163 @@
+/*
+ * An account while it is in use: all nodes' rows, merged with what messages have told since. An idle account is only
+ * its records. For each node:
+ *
+ *   held = minted - burnt + received - lent          used + lost + reserved <= block <= held
+ *
+ * A node knows its own numbers exactly, and what it has received was durable at the lender first. The home counts each
+ * node's `held` or more, since a burn is durable before it is told. So all blocks together stay within the limit.
+ * Only spend that no rights covered makes a block larger than `held`. The home then counts the block.
+ */
+#ifndef ROUTE_METERING_ESCROW_ACCOUNT_H
+#define ROUTE_METERING_ESCROW_ACCOUNT_H
+
+#include "route/metering/escrow/formats.h"
+
+struct escrow_loan {
+	struct escrow_loan *next;
+	struct escrow_entry entry;
+};
+
+/* A BORROW at its lender. */
+struct escrow_ask {
+	uint64_t number; /* 0: none waits */
+	uint64_t heard_ns;
+	uint64_t recall; /* the latest that began after it came */
+	uint8_t flags;
+	int64_t seen, limit, need, least;
+};
+
+struct escrow_holder {
+	struct list link;
+	uint64_t node;
+	struct escrow_row row;
+	struct escrow_loan *loans; /* that it gave */
+	int64_t lent, borrowed;    /* the sums of the known loans from it and to it */
+	int64_t recorded;          /* what its last record adds to its version */
+	int64_t forfeited;
+	struct escrow_ask ask;
+	uint64_t served_ns, recalled_ns;
+	uint64_t answer_seq; /* of the row that the last LEND to it waits for */
+	uint64_t chosen_ns;  /* when it was chosen as a peer to ask; 0: it has lent since */
+	bool recalled;       /* its RETURN is awaited */
+};
+
+struct escrow_account {
+	struct escrow *escrow;
+	struct escrow_workspace *workspace;
+	struct escrow_terms terms; /* without a share until the meter is attached */
+	struct list link, due, waiting;
+	struct list holders;
+	struct escrow_holder own;
+	struct list claims;   /* not yet promised, the oldest first */
+	unsigned claim_count; /* the promised ones too */
+
+	bool dirty, urgent, spent_dirty;
+	uint64_t seq, saved_ns;
+	int64_t saved_charged, pending_charged, durable_charged;
+	uint64_t pending_seq;
+
+	uint64_t used_ns, heard_ns; /* the last call and message; 0: none */
+	uint64_t paced_ns;
+	int64_t paced_spent, pace; /* what was spent between the last two looks */
+	int64_t last_taken, last_amount, last_borrowed, last_loan;
+	int64_t spent_elsewhere; /* as the home told it */
+	int64_t highest_limit;   /* that any node was seen to have */
+	bool prelent, check_limit;
+
+	struct {
+		uint64_t number; /* 0: none is under way */
+		uint64_t begun_ns, sent_ns;
+		uint64_t silent_ns;            /* since when the home has not answered; 0: it has */
+		uint64_t progress_ns;          /* the last loan or LEND */
+		uint64_t chosen_ns, choose_ns; /* the last and the next choice of peers */
+		bool ahead;
+	} borrow;
+	struct {
+		uint64_t number; /* 0: none is under way */
+		uint64_t begun_ns;
+		bool lent_since;
+	} recall;
+	struct {
+		uint64_t by, number; /* 0: no RECALL waits for its answer */
+	} recalled;
+	struct {
+		bool refused, pending;
+		uint64_t sent_ns;
+		int64_t refused_limit;
+		int64_t spent; /* of a balance, at the last look */
+	} alert;
+};
+
+#define FOR_EACH_HOLDER(holder, account)                                                                               \
+	for (struct escrow_holder *holder = escrow_holder_at(account, (account)->holders.next); holder;                \
+		holder = escrow_holder_at(account, holder->link.next))
+
+static inline struct escrow_holder *escrow_holder_at(const struct escrow_account *account, struct list *link)
+{
+	return link == &account->holders ? NULL : container_of(link, struct escrow_holder, link);
+}
+
+static inline int64_t escrow_held(const struct escrow_holder *holder)
+{
+	const struct escrow_row *row = &holder->row;
+
+	return row->minted - row->burnt + escrow_max(row->received, holder->borrowed) - holder->lent;
+}
+
+static inline int64_t escrow_block(const struct escrow_holder *holder)
+{
+	return holder->row.charged - holder->row.released;
+}
+
+/* account.c. What returns NULL or false has run out of memory; an account whose window is over does not open either. */
+struct escrow_account *escrow_account_open(struct escrow *escrow, const struct escrow_id *id, uint64_t workspace);
+void escrow_account_close(struct escrow_account *account);
+void escrow_account_wake(struct escrow_account *account);
+bool escrow_account_save(struct escrow_account *account); /* if it is dirty */
+struct escrow_holder *escrow_holder_of(struct escrow_account *account, uint64_t node);
+bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry);
+int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node);
+int64_t escrow_version(const struct escrow_holder *holder);
+int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that it can have spent */
+int64_t escrow_outstanding(const struct escrow_account *account);
+int64_t escrow_spent(const struct escrow_account *account); /* by all nodes */
+int64_t escrow_lost(const struct escrow_account *account);
+void escrow_rights_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
+void escrow_rights_review(void *escrow, const struct gossip_record *record);
+
+/* block.c: between this node's rights and its meter. */
+bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* likewise */
+int64_t escrow_own_taken(const struct escrow_account *account);
+int64_t escrow_allowed(const struct escrow_account *account);                  /* the largest block */
+int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit); /* of a node without its home */
+bool escrow_observes(const struct escrow_account *account);
+void escrow_read_meter(struct escrow_account *account);
+void escrow_serve_claims(struct escrow_account *account);
+void escrow_charge_ahead(struct escrow_account *account);
+void escrow_shrink_block(struct escrow_account *account);
+void escrow_give_back(struct escrow_account *account);
+void escrow_publish(struct escrow_account *account);
+/* Tells the share of an account without calls here what the other nodes have spent and lost. */
+void escrow_show_spend(
+	struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost);
+
+/* borrow.c, lend.c and alerts.c: a step each, and the handlers of their messages. */
+typedef void escrow_handler(
+	struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message);
+escrow_handler escrow_on_borrow, escrow_on_lend, escrow_on_recall, escrow_on_return, escrow_on_alert;
+bool escrow_home_is_silent(const struct escrow_account *account);
+void escrow_take_loans(struct escrow_account *account);
+void escrow_answer_recall(struct escrow_account *account);
+void escrow_borrow(struct escrow_account *account);
+void escrow_lend(struct escrow_account *account);
+void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t limit);
+void escrow_raise_alerts(struct escrow_account *account);
+void escrow_fire_alert(struct escrow *escrow, const struct escrow_message *message);
+
+/* escrow.c. Both fill in the account. The second holds the message until the account's row is durable. */
+enum { ESCROW_TO_HOST = 0 }; /* in place of a node: the alert fires */
+void escrow_tell(struct escrow_account *account, uint64_t node, struct escrow_message *message);
+void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct escrow_message *message);
+
+#endif

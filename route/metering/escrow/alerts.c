@@ -1,0 +1,123 @@
+/*
+ * A node that spends sees when a budget reaches a mark, and tells the home until a row says that the alert was sent.
+ * The home makes that note durable first, so an alert fires at most once in a window and under one limit.
+ */
+#include "route/metering/escrow/internal.h"
+
+#define REPEAT_NS NS_PER_S
+
+/* Those that were told under this limit or a higher one. */
+static unsigned told_marks(const struct escrow_account *account, int64_t limit)
+{
+	unsigned marks = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		for (unsigned i = 0; i < BUDGET_MARKS; i++)
+			if (!holder->row.next_alert[i] || limit < holder->row.next_alert[i])
+				marks |= holder->row.told & 1u << i;
+	return marks;
+}
+
+void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t limit)
+{
+	struct escrow_row *row = &account->own.row;
+
+	row->told |= (uint8_t)marks;
+	for (unsigned i = 0; i < BUDGET_MARKS; i++)
+		if (marks & 1u << i)
+			row->next_alert[i] = escrow_max(row->next_alert[i], escrow_add(limit, 1));
+}
+
+static unsigned reached_marks(const struct escrow_account *account)
+{
+	const struct escrow_terms *terms = &account->terms;
+	int64_t used = escrow_spent(account) - escrow_lost(account);
+	bool refused = account->alert.refused && terms->limit <= account->alert.refused_limit;
+	unsigned marks = refused || used >= terms->limit ? BUDGET_FULL : 0;
+
+	return (__int128)used * 100 >= (__int128)terms->limit * terms->alert_percent ? marks | BUDGET_NEAR : marks;
+}
+
+static void report(struct escrow_account *account, enum budget_mark mark)
+{
+	const struct escrow_terms *terms = &account->terms;
+	struct escrow_message message = {.type = ESCROW_ALERT,
+		.number = terms->place,
+		.flags = (uint8_t)mark,
+		.limit = terms->limit,
+		.spent = escrow_spent(account),
+		.reserved = *terms->meter.reserved,
+		.lost = escrow_lost(account),
+		.scope_id = slice_of(terms->scope_id, strnlen(terms->scope_id, ESCROW_SCOPE_ID_BYTES_MAX))};
+
+	account->alert.sent_ns = account->escrow->now_ns;
+	escrow_tell(account, account->workspace->term.holder, &message);
+}
+
+/* The home considers a reload whenever the balance has fallen, or has refused a call. */
+static void watch_balance(struct escrow_account *account, bool may_repeat)
+{
+	if (account->alert.refused && may_repeat) {
+		account->alert.refused = false;
+		account->terms.meter.share->refused = false;
+		report(account, BUDGET_FULL);
+	} else if (escrow_spent(account) > account->alert.spent &&
+		   escrow_is_home(account->escrow, account->workspace)) {
+		account->alert.spent = escrow_spent(account);
+		report(account, BUDGET_NEAR);
+	}
+}
+
+void escrow_raise_alerts(struct escrow_account *account)
+{
+	const struct escrow_terms *terms = &account->terms;
+	bool may_repeat = account->escrow->now_ns - account->alert.sent_ns >= REPEAT_NS;
+	unsigned marks;
+
+	if (!terms->scope_id || !terms->meter.share || terms->limit < 0 || terms->id.kind == ESCROW_ALLOWANCE) {
+		account->alert.pending = false;
+		return;
+	}
+	if (terms->id.kind == ESCROW_BALANCE) {
+		watch_balance(account, may_repeat);
+		return;
+	}
+	if (!account->used_ns && !account->alert.refused && !account->alert.pending)
+		return;
+	marks = reached_marks(account) & ~told_marks(account, terms->limit);
+	account->alert.pending = marks != 0;
+	if (may_repeat && marks & BUDGET_NEAR)
+		report(account, BUDGET_NEAR);
+	if (may_repeat && marks & BUDGET_FULL)
+		report(account, BUDGET_FULL);
+}
+
+void escrow_on_alert(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+{
+	struct escrow_message alert = *message;
+
+	(void)from;
+	if (!escrow_is_home(account->escrow, account->workspace) ||
+		told_marks(account, message->limit) & message->flags)
+		return;
+	if (account->terms.id.kind != ESCROW_BALANCE) {
+		escrow_note_told(account, message->flags, message->limit);
+		account->dirty = account->urgent = true;
+	}
+	escrow_tell_durably(account, ESCROW_TO_HOST, &alert);
+}
+
+void escrow_fire_alert(struct escrow *escrow, const struct escrow_message *message)
+{
+	const struct escrow_alert alert = {.id = message->id,
+		.workspace = message->workspace,
+		.scope_id = message->scope_id,
+		.place = (enum budget_place)message->number,
+		.mark = message->flags,
+		.limit_nusd = message->limit,
+		.used_nusd = message->spent - message->lost,
+		.reserved_nusd = message->reserved,
+		.lost_nusd = message->lost};
+
+	escrow->host.alert(escrow->host.context, &alert);
+}

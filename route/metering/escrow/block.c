@@ -1,0 +1,301 @@
+/*
+ * Between a node's rights and its meter. Shards spend within the block, which is durable before they may. After a crash
+ * the whole block counts as spent, so it is kept only a little ahead of the calls.
+ */
+#include "route/metering/escrow/internal.h"
+
+#define STEP_MAX_NUSD INT64_C(50000000)
+enum { STEP_PART = 8, STEP_LOOKS = 4 };
+
+/* False: the share is another window's. A window that only a wrong clock can have begun is void. */
+static bool begin_share(const struct escrow *escrow, struct escrow_share *share, uint32_t first_day)
+{
+	uint32_t tomorrow = escrow_today(escrow) + 1;
+
+	if (first_day > tomorrow)
+		return false;
+	if (share->first_day >= first_day && share->first_day <= tomorrow)
+		return share->first_day == first_day;
+	share->cap = 0;
+	share->attached = false;
+	share->refused = false;
+	share->elsewhere = 0;
+	share->lost = 0;
+	share->used_elsewhere = 0;
+	share->offset = 0;
+	share->first_day = first_day;
+	return true;
+}
+
+int64_t escrow_own_taken(const struct escrow_account *account)
+{
+	const struct escrow_meter *meter = &account->terms.meter;
+
+	return meter->share ? escrow_add(escrow_taken(meter), meter->share->offset) : escrow_block(&account->own);
+}
+
+static bool charge(struct escrow_account *account, int64_t block)
+{
+	int64_t more = block - escrow_block(&account->own);
+
+	if (more > 0)
+		account->own.row.charged = escrow_add(account->own.row.charged, more);
+	return more > 0;
+}
+
+/* A restored store has receipts that the old node's row counts already. */
+static void inherit(struct escrow_account *account, int64_t settled)
+{
+	struct escrow_row *row = &account->own.row;
+
+	if (row->charged || row->inherited)
+		return;
+	FOR_EACH_HOLDER (holder, account)
+		if (holder->node == account->escrow->settings.restored_from)
+			row->inherited = escrow_min(settled, holder->row.spent + holder->row.inherited);
+	account->dirty |= row->inherited > 0;
+}
+
+/* The meter was read from the receipts. A clean stop left a block that equals them, and a crash a larger one. */
+static void attach_anew(struct escrow_account *account)
+{
+	const struct escrow_meter *meter = &account->terms.meter;
+	struct escrow_row *row = &account->own.row;
+	int64_t used = escrow_add(*meter->used, 0), settled = escrow_add(used, meter->lost);
+	int64_t block = escrow_block(&account->own), lost;
+
+	inherit(account, settled);
+	meter->share->offset = escrow_max(block - settled, -row->inherited);
+	meter->share->attached = true;
+	lost = settled + meter->share->offset - escrow_max(row->spent, used - row->inherited + row->lost);
+	if (lost > 0) {
+		row->lost = escrow_add(row->lost, lost);
+		account->dirty = true;
+	}
+}
+
+bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms)
+{
+	struct escrow_share *share = terms->meter.share;
+	bool lower = terms->limit < account->terms.limit, new_terms;
+
+	if (!begin_share(account->escrow, share, terms->id.first_day))
+		return false;
+	new_terms = !share->attached || share->limit != terms->limit;
+	if (terms->limit > share->limit && terms->id.kind < ESCROW_BALANCE)
+		share->refused = false; /* a refusal under this limit is news */
+	account->terms.meter = terms->meter;
+	if (lower || list_empty(&account->claims)) /* an old stream must not raise it for the calls that wait */
+		account->terms.limit = terms->limit;
+	account->check_limit |= lower;
+	account->highest_limit = escrow_max(account->highest_limit, terms->limit);
+	if (terms->scope_id) {
+		account->terms.scope_id = terms->scope_id;
+		account->terms.place = terms->place;
+		account->terms.alert_percent = terms->alert_percent;
+	}
+	if (!share->attached)
+		attach_anew(account);
+	/* What was spent without rights, before the limit or the cluster began, concerns all nodes at once. */
+	if (new_terms && charge(account, escrow_own_taken(account)))
+		account->dirty = account->urgent = account->check_limit = true;
+	return true;
+}
+
+static enum cluster_budget mode_of(const struct escrow_account *account)
+{
+	return account->terms.id.kind < ESCROW_BALANCE ? account->escrow->settings.mode : CLUSTER_BUDGET_STRICT;
+}
+
+bool escrow_observes(const struct escrow_account *account)
+{
+	return mode_of(account) == CLUSTER_BUDGET_OBSERVE;
+}
+
+int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit)
+{
+	const struct escrow_settings *settings = &account->escrow->settings;
+
+	return mode_of(account) == CLUSTER_BUDGET_BOUNDED
+		       ? limit / 100 * settings->epsilon_percent / settings->max_nodes
+		       : 0;
+}
+
+int64_t escrow_allowed(const struct escrow_account *account)
+{
+	int64_t limit = escrow_add(account->terms.limit, 0), held = escrow_held(&account->own);
+	int64_t left = limit - (escrow_spent(account) - account->own.row.spent);
+
+	if (escrow_observes(account))
+		return left;
+	if (gossip_cloned(account->escrow->gossip))
+		return 0;
+	if (mode_of(account) == CLUSTER_BUDGET_BOUNDED && escrow_home_is_silent(account))
+		held += escrow_overdraft(account, limit);
+	return escrow_min(held, left); /* it may hold rights from a higher limit */
+}
+
+void escrow_read_meter(struct escrow_account *account)
+{
+	struct escrow_meter *meter = &account->terms.meter;
+	struct escrow_row *row = &account->own.row;
+	uint64_t now_ns = account->escrow->now_ns;
+	int64_t spent, taken;
+
+	if (meter->share && meter->share->first_day != account->terms.id.first_day)
+		meter->share = NULL;
+	if (!meter->share)
+		return;
+	spent = escrow_add(add_nusd(*meter->used, meter->lost), meter->share->offset);
+	taken = escrow_own_taken(account);
+	if (account->used_ns && (spent > row->spent || taken != account->last_taken))
+		account->used_ns = now_ns;
+	account->last_taken = taken;
+	account->spent_dirty |= spent > row->spent;
+	row->spent = escrow_max(row->spent, spent);
+	charge(account, row->spent);
+	if (now_ns - account->paced_ns < ESCROW_TICK_NS)
+		return;
+	account->pace = account->paced_ns ? row->spent - account->paced_spent : 0;
+	account->paced_spent = row->spent;
+	account->paced_ns = now_ns;
+}
+
+static bool promise(struct escrow_account *account, struct escrow_claim *claim, int64_t allowed)
+{
+	int64_t taken;
+
+	if (escrow_own_taken(account) + claim->amount > allowed)
+		return false;
+	claim->terms.meter.share->promised += claim->amount;
+	taken = escrow_own_taken(account);
+	if (taken > allowed) { /* a shard was quicker */
+		escrow_end_promise(&claim->terms.meter, claim->amount);
+		return false;
+	}
+	if (!escrow_observes(account) && taken > account->durable_charged - account->own.row.released) {
+		account->dirty |= charge(account, taken) || account->spent_dirty;
+		claim->charged = account->own.row.charged;
+	}
+	claim->promised = true;
+	list_remove(&claim->link);
+	return true;
+}
+
+/* A higher limit counts once no call of a lower one waits. */
+static void raise_limit(struct escrow_account *account)
+{
+	int64_t lowest = INT64_MAX;
+
+	for (const struct list *at = account->claims.next; at != &account->claims; at = at->next)
+		lowest = escrow_min(lowest, container_of(at, struct escrow_claim, link)->terms.limit);
+	if (!list_empty(&account->claims))
+		account->terms.limit = escrow_max(account->terms.limit, lowest);
+}
+
+void escrow_serve_claims(struct escrow_account *account)
+{
+	int64_t allowed;
+
+	raise_limit(account);
+	allowed = escrow_allowed(account);
+	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
+		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
+
+		next = at->next;
+		if (!account->terms.meter.share)
+			escrow_refuse(claim, ESCROW_ELSEWHERE, 0);
+		else if (!promise(account, claim, allowed) && escrow_observes(account))
+			escrow_refuse(claim, ESCROW_EXHAUSTED, allowed - escrow_own_taken(account));
+	}
+}
+
+/* The next step is charged when half of the last is left, so that calls seldom wait for the disk. */
+void escrow_charge_ahead(struct escrow_account *account)
+{
+	int64_t taken = escrow_own_taken(account), spare = escrow_allowed(account) - taken;
+	int64_t step = escrow_min(spare / STEP_PART, STEP_MAX_NUSD);
+
+	if (!account->terms.meter.share || escrow_observes(account))
+		return;
+	step = escrow_min(spare, escrow_max(step, escrow_max(account->last_amount, STEP_LOOKS * account->pace)));
+	if (step > 0 && escrow_block(&account->own) - taken <= step / 2)
+		account->dirty |= charge(account, taken + step);
+}
+
+void escrow_shrink_block(struct escrow_account *account)
+{
+	int64_t unused;
+
+	if (account->terms.meter.share)
+		account->terms.meter.share->cap = 0; /* until escrow_publish() */
+	unused = escrow_block(&account->own) - escrow_max(escrow_own_taken(account), account->own.row.spent);
+	if (unused <= 0)
+		return;
+	account->own.row.released += unused;
+	account->dirty = true;
+}
+
+void escrow_give_back(struct escrow_account *account)
+{
+	int64_t spare;
+
+	escrow_shrink_block(account);
+	spare = escrow_held(&account->own) - escrow_block(&account->own);
+	if (spare <= 0 || gossip_cloned(account->escrow->gossip))
+		return;
+	account->own.row.burnt = escrow_add(account->own.row.burnt, spare);
+	account->dirty = true;
+}
+
+/* One charge is awaited at a time, so that a row that is written all the time still becomes usable. */
+static void follow_sync(struct escrow_account *account)
+{
+	for (;;) {
+		if (account->pending_seq && !gossip_durable(account->escrow->gossip, account->pending_seq))
+			return;
+		if (account->pending_seq)
+			account->durable_charged = account->pending_charged;
+		account->pending_seq = 0;
+		if (account->saved_charged <= account->durable_charged)
+			return;
+		account->pending_charged = account->saved_charged;
+		account->pending_seq = account->seq;
+	}
+}
+
+static void show(const struct escrow_meter *meter, int64_t spent_by_others, int64_t lost)
+{
+	struct escrow_share *share = meter->share;
+
+	share->elsewhere = spent_by_others + share->offset;
+	share->lost = lost;
+	share->used_elsewhere = add_nusd(share->elsewhere - lost, share->attached ? meter->lost : 0);
+}
+
+void escrow_show_spend(struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost)
+{
+	struct escrow_meter meter;
+
+	if (escrow->host.find_meter(escrow->host.context, id, &meter) &&
+		begin_share(escrow, meter.share, id->first_day))
+		show(&meter, spent, lost + (meter.share->attached ? own_lost : 0));
+}
+
+void escrow_publish(struct escrow_account *account)
+{
+	struct escrow_share *share = account->terms.meter.share;
+	int64_t cap = escrow_allowed(account);
+
+	follow_sync(account);
+	if (!share) {
+		escrow_show_spend(account->escrow, &account->terms.id, escrow_spent(account) - account->own.row.spent,
+			escrow_lost(account) - account->own.row.lost, 0);
+		return;
+	}
+	if (!escrow_observes(account))
+		cap = escrow_min(cap, account->durable_charged - account->own.row.released);
+	share->cap = account->used_ns ? cap - share->offset : 0; /* a call has to wake an idle account */
+	share->limit = account->terms.limit;
+	show(&account->terms.meter, escrow_spent(account) - account->own.row.spent, escrow_lost(account));
+}

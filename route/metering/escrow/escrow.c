@@ -1,0 +1,443 @@
+/* The escrow's loop and its messages. Events only mark accounts as due; step() does the work, in a fixed order. */
+#include "route/metering/escrow/internal.h"
+
+#include <stdlib.h>
+
+enum { SLICE_ITEMS = 2048, FEW_ACCOUNTS = 32 };
+#define LINGER_NS (5 * NS_PER_S)
+#define EAGER_NS (500 * NS_PER_MS)
+#define FLUSH_NS (5 * NS_PER_S)
+
+struct queued_notice {
+	struct list link;
+	struct escrow_notice notice;
+};
+
+/* A message that waits until the record with this seq is durable. */
+struct held_message {
+	struct list link;
+	uint64_t node, seq;
+	struct escrow_message message;
+	char scope_id[];
+};
+
+static void read_clock(struct escrow *escrow)
+{
+	escrow->now_ns = escrow->host.monotonic_ns(escrow->host.context);
+}
+
+bool escrow_may_write(const struct escrow *escrow)
+{
+	return escrow->phase != ESCROW_SILENT && gossip_recovered(escrow->gossip);
+}
+
+void escrow_wake(struct escrow *escrow)
+{
+	if (!escrow->running && escrow->phase != ESCROW_SILENT)
+		escrow->host.wake(escrow->host.context);
+}
+
+/* ---- messages ---- */
+
+static void handle(struct escrow *escrow, uint64_t from, const struct escrow_message *message)
+{
+	static escrow_handler *const handlers[] = {[ESCROW_BORROW] = escrow_on_borrow,
+		[ESCROW_LEND] = escrow_on_lend,
+		[ESCROW_RECALL] = escrow_on_recall,
+		[ESCROW_RETURN] = escrow_on_return,
+		[ESCROW_ALERT] = escrow_on_alert};
+	struct escrow_account *account;
+	struct escrow_holder *sender;
+
+	if (message->type == ESCROW_MOVE) {
+		escrow_on_move(escrow, message);
+		return;
+	}
+	account = escrow_account_open(escrow, &message->id, message->workspace);
+	sender = account ? escrow_holder_of(account, from) : NULL;
+	if (!sender)
+		return;
+	account->heard_ns = escrow->now_ns;
+	handlers[message->type](account, sender, message);
+	escrow_account_wake(account);
+}
+
+void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct slice body)
+{
+	struct escrow_message message;
+
+	read_clock(escrow);
+	if (!escrow_message_read(type, body, &message))
+		metric_add(&escrow->metrics.malformed, 1);
+	else if (escrow_may_write(escrow) && from != escrow->self)
+		handle(escrow, from, &message);
+}
+
+/* A message that cannot be sent is lost, as any may be. */
+void escrow_send(struct escrow *escrow, uint64_t node, const struct escrow_message *message)
+{
+	uint8_t bytes[ESCROW_MESSAGE_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	if (node == escrow->self) {
+		handle(escrow, node, message);
+		return;
+	}
+	escrow_message_write(&writer, message);
+	gossip_send(escrow->gossip, node, (uint8_t)message->type, gossip_written(&writer));
+}
+
+void escrow_tell(struct escrow_account *account, uint64_t node, struct escrow_message *message)
+{
+	message->id = account->terms.id;
+	message->workspace = account->terms.workspace;
+	escrow_send(account->escrow, node, message);
+}
+
+/* What a node tells itself need not wait: cause and effect are in one row. */
+void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct escrow_message *message)
+{
+	struct held_message *held;
+
+	if (node == account->own.node) {
+		escrow_tell(account, node, message);
+		return;
+	}
+	held = escrow_account_save(account) ? malloc(sizeof(*held) + message->scope_id.size) : NULL;
+	if (!held)
+		return;
+	*held = (struct held_message){.node = node, .seq = account->seq, .message = *message};
+	held->message.id = account->terms.id;
+	held->message.workspace = account->terms.workspace;
+	held->message.scope_id.data = held->scope_id;
+	if (message->scope_id.size)
+		memcpy(held->scope_id, message->scope_id.data, message->scope_id.size);
+	list_append(&account->escrow->outbox, &held->link);
+}
+
+static void send_durable(struct escrow *escrow)
+{
+	for (struct list *at = escrow->outbox.next, *next; at != &escrow->outbox; at = next) {
+		struct held_message *held = container_of(at, struct held_message, link);
+
+		next = at->next;
+		if (!gossip_durable(escrow->gossip, held->seq))
+			continue;
+		if (held->node == ESCROW_TO_HOST)
+			escrow_fire_alert(escrow, &held->message);
+		else
+			escrow_send(escrow, held->node, &held->message);
+		list_remove(at);
+		free(held);
+	}
+}
+
+/*
+ * A far node is asked again before its answer can be back, since a call has time for few round trips. Repeats fall on a
+ * grid of times, so that those of many accounts share a datagram.
+ */
+bool escrow_should_repeat(const struct escrow *escrow, uint64_t begun_ns, uint64_t sent_ns)
+{
+	uint64_t age_ns = escrow->now_ns - begun_ns;
+	uint64_t step_ns = age_ns < EAGER_NS ? ESCROW_RETRY_NS : ESCROW_TICK_NS;
+
+	return age_ns >= ESCROW_RETRY_NS / 2 && escrow->now_ns / step_ns > sent_ns / step_ns;
+}
+
+/* ---- an account's step ---- */
+
+static bool is_idle(const struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	uint64_t idle_ns = escrow->phase == ESCROW_DRAINING ? NS_PER_S : ESCROW_IDLE_NS;
+
+	return !account->claim_count && (!account->used_ns || account->used_ns + idle_ns <= escrow->now_ns ||
+						escrow->phase >= ESCROW_STOPPING || account->terms.limit < 0);
+}
+
+/* The sum of all loans has a cap, which a balance would reach in years if idle rights went back and forth for ever. */
+static bool is_worn(const struct escrow_account *account)
+{
+	int64_t minted = 0;
+
+	FOR_EACH_HOLDER (holder, account)
+		minted = escrow_add(minted, holder->row.minted);
+	return minted > ESCROW_AMOUNT_MAX / 16;
+}
+
+/* While no home can mint them again, burnt rights would be of use to nobody. */
+static void rest(struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	bool returns = escrow_is_live(escrow, account->workspace->term.holder) && !is_worn(account);
+
+	account->used_ns = 0;
+	if (!escrow_is_frozen(account) && (returns || escrow->phase >= ESCROW_STOPPING))
+		escrow_give_back(account);
+	else
+		escrow_shrink_block(account);
+}
+
+static bool should_flush(const struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	uint64_t flush_ns = escrow->accounts.count > FEW_ACCOUNTS ? FLUSH_NS : NS_PER_S;
+
+	return account->spent_dirty && (!account->used_ns || escrow->now_ns - account->saved_ns >= flush_ns);
+}
+
+static bool may_close(const struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	const struct escrow_terms *terms = &account->terms;
+	int64_t taken = escrow_own_taken(account);
+
+	if (account->claim_count || account->dirty || !gossip_durable(escrow->gossip, account->seq))
+		return false;
+	if (escrow_is_over(escrow, escrow_end_day(&terms->id)))
+		return true;
+	if (account->used_ns || account->alert.pending || (terms->id.kind == ESCROW_BALANCE && terms->scope_id))
+		return false;
+	if (account->heard_ns && escrow->now_ns - account->heard_ns < LINGER_NS)
+		return false;
+	return escrow_held(&account->own) <= taken && (!terms->meter.share || taken <= account->own.row.spent);
+}
+
+/* An overdraft is not given back: it would be charged again at once, and that row would set off the other nodes. */
+static bool holds_too_much(const struct escrow_account *account)
+{
+	return escrow_outstanding(account) > account->terms.limit &&
+	       escrow_held(&account->own) > escrow_own_taken(account);
+}
+
+static void step(struct escrow_account *account)
+{
+	struct escrow *escrow = account->escrow;
+
+	escrow_read_meter(account);
+	escrow_take_loans(account);
+	if (account->check_limit && holds_too_much(account))
+		escrow_give_back(account);
+	account->check_limit = false;
+	if (escrow_block(&account->own) > escrow_allowed(account))
+		escrow_shrink_block(account);
+	escrow_serve_claims(account);
+	escrow_answer_recall(account);
+	escrow_borrow(account);
+	escrow_lend(account);
+	escrow_raise_alerts(account);
+	if (is_idle(account))
+		rest(account);
+	else
+		escrow_charge_ahead(account);
+	account->dirty |= should_flush(account);
+	escrow_account_save(account);
+	escrow_publish(account);
+	list_remove(&account->waiting);
+	if (account->pending_seq || account->recall.number || !list_empty(&account->claims))
+		list_append(&escrow->waiting, &account->waiting);
+	if (may_close(account))
+		escrow_account_close(account);
+}
+
+/* ---- the loop ---- */
+
+bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice)
+{
+	struct queued_notice *queued = malloc(sizeof(*queued));
+
+	if (!queued)
+		return false;
+	queued->notice = *notice;
+	list_append(&escrow->notices, &queued->link);
+	escrow_wake(escrow);
+	return true;
+}
+
+static void take_notices(struct escrow *escrow)
+{
+	struct list *first;
+
+	for (unsigned i = 0; i < SLICE_ITEMS && (first = list_take_first(&escrow->notices)); i++) {
+		struct queued_notice *queued = container_of(first, struct queued_notice, link);
+		const struct escrow_terms *terms = &queued->notice.terms;
+		struct escrow_account *account = escrow_account_open(escrow, &terms->id, terms->workspace);
+
+		if (account && escrow_attach(account, terms)) {
+			escrow_note_told(account, queued->notice.told, terms->limit);
+			account->alert.refused |= queued->notice.refused;
+			if (queued->notice.refused)
+				account->alert.refused_limit = terms->limit;
+			escrow_account_wake(account);
+		}
+		free(queued);
+	}
+}
+
+/* Shards spend without a message, so the open accounts are looked at in turn. */
+static void wake_some(struct escrow *escrow, size_t count)
+{
+	for (size_t i = 0; i < count && i < escrow->accounts.count; i++) {
+		struct list *first = list_take_first(&escrow->all);
+
+		list_append(&escrow->all, first);
+		escrow_account_wake(container_of(first, struct escrow_account, link));
+	}
+}
+
+static void tick(struct escrow *escrow)
+{
+	struct escrow_sums sums = escrow_sums(escrow);
+
+	escrow->tick_ns = escrow->now_ns + ESCROW_TICK_NS;
+	escrow->homes_due = true;
+	wake_some(escrow, SLICE_ITEMS);
+	metric_set(&escrow->metrics.held_nusd, (uint64_t)sums.held_nusd);
+	metric_set(&escrow->metrics.lent_nusd, (uint64_t)sums.lent_nusd);
+	metric_set(&escrow->metrics.lost_nusd, (uint64_t)sums.lost_nusd);
+	metric_set(&escrow->metrics.accounts, escrow->accounts.count);
+}
+
+static void work(struct escrow *escrow)
+{
+	struct list *first;
+
+	if (!escrow->reviewed) {
+		escrow->review_cursor = gossip_walk(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow->review_cursor,
+			SLICE_ITEMS, escrow_rights_review, escrow);
+		escrow->reviewed = escrow->review_cursor == 0;
+	}
+	take_notices(escrow);
+	if (!escrow->lends && list_empty(&escrow->notices)) {
+		escrow->lends = true;
+		escrow->lends_ns = escrow->now_ns;
+	}
+	if (escrow->now_ns >= escrow->tick_ns)
+		tick(escrow);
+	escrow_queue_requests(escrow);
+	if (escrow->homes_due)
+		escrow_settle_homes(escrow);
+	while ((first = list_take_first(&escrow->waiting)))
+		escrow_account_wake(container_of(first, struct escrow_account, waiting));
+	for (unsigned i = 0; i < 4 * SLICE_ITEMS && (first = list_take_first(&escrow->due)); i++)
+		step(container_of(first, struct escrow_account, due));
+	send_durable(escrow);
+}
+
+static bool has_backlog(const struct escrow *escrow)
+{
+	return !escrow->reviewed || !list_empty(&escrow->notices) || !list_empty(&escrow->due);
+}
+
+uint64_t escrow_run(struct escrow *escrow)
+{
+	bool works = escrow_may_write(escrow);
+
+	read_clock(escrow);
+	escrow->running = true;
+	if (works)
+		work(escrow);
+	escrow->running = false;
+	escrow_finish_requests(escrow);
+	if (works && has_backlog(escrow))
+		return escrow->now_ns + NS_PER_MS;
+	if (works && list_empty(&escrow->waiting) && list_empty(&escrow->requests))
+		return escrow->tick_ns;
+	return (escrow->now_ns / ESCROW_RETRY_NS + 1) * ESCROW_RETRY_NS;
+}
+
+void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase)
+{
+	const struct trie *workspaces = &escrow->workspaces;
+
+	if (escrow->phase == phase)
+		return;
+	read_clock(escrow);
+	escrow->phase = phase;
+	escrow->barrier = 0;
+	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+		escrow_unsettle(escrow, at->value);
+	wake_some(escrow, SIZE_MAX);
+	escrow_wake(escrow);
+	if (phase == ESCROW_SILENT)
+		escrow_finish_requests(escrow);
+}
+
+/* One member that stays is enough: it forwards the records. */
+static bool is_heard(const struct escrow *escrow)
+{
+	bool alone = true;
+
+	for (size_t i = 1; i < gossip_member_count(escrow->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(escrow->gossip, i);
+
+		if (member->state != GOSSIP_ALIVE || member->draining)
+			continue;
+		if (gossip_confirmed(escrow->gossip, member->is.id, escrow->barrier))
+			return true;
+		alone = false;
+	}
+	return alone;
+}
+
+bool escrow_settled(struct escrow *escrow)
+{
+	if (!escrow_may_write(escrow))
+		return true;
+	if (has_backlog(escrow) || escrow->homes_due || escrow_homes_are_moving(escrow))
+		return false;
+	if (!escrow->barrier)
+		escrow->barrier = escrow_barrier(escrow);
+	return is_heard(escrow);
+}
+
+void escrow_configure(struct escrow *escrow, const struct escrow_settings *settings)
+{
+	escrow->settings = *settings;
+}
+
+const struct escrow_metrics *escrow_metrics(const struct escrow *escrow)
+{
+	return &escrow->metrics;
+}
+
+struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host)
+{
+	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
+	struct escrow *escrow = calloc(1, sizeof(*escrow));
+	struct gossip_class class = {.kind = GOSSIP_DURABLE, .context = escrow};
+
+	if (!escrow)
+		return NULL;
+	escrow->gossip = gossip;
+	escrow->host = *host;
+	escrow->self = self->id;
+	escrow->number = (uint32_t)self->instance; /* an answer to an earlier process matches nothing */
+	list_init(&escrow->all);
+	list_init(&escrow->due);
+	list_init(&escrow->waiting);
+	list_init(&escrow->unsettled);
+	list_init(&escrow->requests);
+	list_init(&escrow->notices);
+	list_init(&escrow->outbox);
+	class.class = ESCROW_CLASS_RIGHTS;
+	class.changed = escrow_rights_changed;
+	gossip_register(gossip, &class);
+	class.class = ESCROW_CLASS_HOME;
+	class.changed = escrow_home_changed;
+	gossip_register(gossip, &class);
+	return escrow;
+}
+
+void escrow_close(struct escrow *escrow)
+{
+	struct list *first;
+
+	while ((first = list_take_first(&escrow->notices)))
+		free(container_of(first, struct queued_notice, link));
+	while ((first = list_take_first(&escrow->outbox)))
+		free(container_of(first, struct held_message, link));
+	trie_fini(&escrow->accounts);
+	trie_fini(&escrow->workspaces);
+	free(escrow);
+}

@@ -1,0 +1,147 @@
+/*
+ * Budgets, balances and allowances over all nodes of a cluster (docs/cluster-budgets.md). A node spends only rights
+ * that it holds. A workspace's home mints them, up to the limit, and lends them. A node returns rights by burning them,
+ * which lets the home mint them again.
+ *
+ * The code is pure, as proto/gossip is, and runs on gossip's thread. service.h puts it into a gateway.
+ */
+#ifndef ROUTE_METERING_ESCROW_ESCROW_H
+#define ROUTE_METERING_ESCROW_ESCROW_H
+
+#include "core/list.h"
+#include "core/metrics.h"
+#include "proto/gossip/records.h"
+#include "route/metering/money/share.h"
+#include "route/metering/money/budget.h"
+
+struct escrow;
+
+/* These numbers travel. */
+enum { ESCROW_CLASS_USAGE = 3, ESCROW_CLASS_RIGHTS = 4, ESCROW_CLASS_HOME = 6, ESCROW_CLASS_PAYMENT = 7 };
+enum escrow_message_type {
+	ESCROW_BORROW = 0x20,
+	ESCROW_LEND = 0x21,
+	ESCROW_RECALL = 0x24,
+	ESCROW_RETURN = 0x25,
+	ESCROW_ALERT = 0x26,
+	ESCROW_MOVE = 0x27,
+};
+
+/* An account as this node's configuration has it. */
+struct escrow_terms {
+	struct escrow_id id;
+	uint64_t workspace; /* a hash of its id */
+	int64_t limit;      /* -1: there is none any more */
+	struct escrow_meter meter;
+	/* For alerts. The name outlives the escrow; NULL: as before. */
+	const char *scope_id;
+	enum budget_place place;
+	uint32_t alert_percent;
+};
+
+/* A budget has reached a mark; or a balance has fallen, or refused a call. */
+struct escrow_alert {
+	struct escrow_id id;
+	uint64_t workspace;
+	struct slice scope_id;
+	enum budget_place place;
+	enum budget_mark mark;
+	int64_t limit_nusd, used_nusd, reserved_nusd, lost_nusd;
+};
+
+struct escrow_host {
+	void *context;
+	uint64_t (*monotonic_ns)(void *context);
+	void (*wake)(void *context); /* asks for escrow_run() soon */
+	/* False: this node does not count that account. */
+	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
+	void (*alert)(void *context, const struct escrow_alert *alert); /* at the workspace's home only */
+};
+
+struct escrow_settings {
+	enum cluster_budget mode;
+	uint32_t epsilon_percent, max_nodes;
+	uint64_t wait_ns;
+	uint64_t restored_from;           /* the node whose receipts this one has inherited; 0: none */
+	char home[GOSSIP_NAME_BYTES];     /* of new workspaces; empty: a seed */
+	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* 0: that one has not answered yet */
+	unsigned seed_count;
+};
+
+/* Registers its classes, so it comes before gossip_load(). NULL: memory is out. */
+struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host);
+void escrow_close(struct escrow *escrow); /* no request is under way */
+void escrow_configure(struct escrow *escrow, const struct escrow_settings *settings);
+
+/* Does what is due, and returns when it wants to run again. Call it also after gossip's `progress`. */
+uint64_t escrow_run(struct escrow *escrow);
+void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct slice body);
+
+enum escrow_phase {
+	ESCROW_SILENT, /* at first, and from a hand-over on: the next process has its rights and homes */
+	ESCROW_SERVING,
+	ESCROW_DRAINING, /* its homes go to a deputy */
+	ESCROW_STOPPING, /* and its rights go back */
+	ESCROW_LEAVING,  /* the same, for good */
+};
+void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase);
+bool escrow_settled(struct escrow *escrow); /* stopping or leaving has done its work */
+
+/* A request for rights in several accounts: all of them, or none. */
+
+enum escrow_verdict {
+	ESCROW_GRANTED,   /* each amount is promised (share.h) */
+	ESCROW_EXHAUSTED, /* the cluster has no more than `spare` */
+	ESCROW_ELSEWHERE, /* the rights, or the home, are out of reach */
+	ESCROW_HOMELESS,  /* the workspace has no home yet */
+	ESCROW_NOT_HERE,  /* this process does not speak for the node */
+};
+
+struct escrow_claim {
+	struct escrow_terms terms;
+	int64_t amount; /* above 0 */
+	/* The escrow's own. */
+	struct list link;
+	struct escrow_request *request;
+	struct escrow_account *account;
+	uint64_t ask;    /* the BORROW that includes it */
+	int64_t charged; /* once promised: the charge that has to be durable */
+	bool promised;
+};
+
+struct escrow_request {
+	void (*done)(struct escrow_request *request); /* always runs, perhaps before escrow_request_start() returns */
+	struct escrow_claim *claims;
+	unsigned count;
+	uint64_t deadline_ns; /* for other nodes' answers */
+	enum escrow_verdict verdict;
+	unsigned refused; /* the claim */
+	int64_t spare;    /* what that claim could have had */
+	struct list link; /* the escrow's own */
+};
+
+void escrow_request_start(struct escrow *escrow, struct escrow_request *request);
+
+/* A limit was set or changed after this node spent, or it has refused a call. */
+struct escrow_notice {
+	struct escrow_terms terms;
+	bool refused;
+	uint8_t told; /* enum budget_mark: needs no alert any more */
+};
+bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice); /* false: memory is out */
+
+/* Sums over the money accounts whose windows have not ended. A call under two budgets counts in both. */
+struct escrow_sums {
+	int64_t held_nusd, held_elsewhere_nusd, lent_nusd, lost_nusd;
+};
+
+struct escrow_metrics { /* any thread may read them */
+	metric held_nusd, lent_nusd, lost_nusd;
+	metric accounts, borrows, recalls, refused_elsewhere, malformed;
+	struct histogram borrow_ns;
+};
+
+struct escrow_sums escrow_sums(const struct escrow *escrow);
+const struct escrow_metrics *escrow_metrics(const struct escrow *escrow);
+
+#endif

@@ -1,0 +1,113 @@
+/* The escrow's records and messages as bytes. Readers ignore what follows their last field, so a format can grow. */
+#ifndef ROUTE_METERING_ESCROW_FORMATS_H
+#define ROUTE_METERING_ESCROW_FORMATS_H
+
+#include "proto/gossip/wire.h"
+#include "route/metering/escrow/escrow.h"
+
+/* A few amounts can be added without a check. */
+#define ESCROW_AMOUNT_MAX (INT64_C(1) << 60)
+
+enum {
+	ESCROW_ID_BYTES = 13,
+	ESCROW_ROW_BYTES_MAX = 148, /* without its entries */
+	ESCROW_ENTRY_BYTES_MAX = 38,
+	ESCROW_SCOPE_ID_BYTES_MAX = 300,
+	ESCROW_MESSAGE_BYTES_MAX = 440,
+	ESCROW_WINDOWS_MAX = 12, /* that are open or just over, told apart by their last day */
+	ESCROW_HOME_BYTES_MAX = 96 + ESCROW_WINDOWS_MAX * 15,
+};
+
+/* RIGHTS: one node's part of one account. All but `limit` only grow, so copies merge by their maximum. */
+struct escrow_row {
+	uint64_t workspace;
+	int64_t limit;
+	int64_t minted, burnt;
+	int64_t received;          /* the sum of the loans that the node has heard of */
+	int64_t charged, released; /* the difference is its block: all that it may have spent */
+	int64_t spent, lost;       /* `lost` is a part of `spent` */
+	int64_t inherited;         /* what its meter counts of another node's spend, after a restore */
+	uint8_t told;              /* enum budget_mark */
+	uint64_t entry_count;
+	/* Behind the entries, if `told`: from which limit on each mark is news again. 0: never. */
+	int64_t next_alert[BUDGET_MARKS];
+};
+
+/* Entries follow a row: what its writer says about another node, or about itself as a borrower. */
+struct escrow_entry {
+	uint64_t node;
+	int64_t lent;      /* in all */
+	int64_t borrowed;  /* from the node in all, whose own record of it may be lost */
+	int64_t forfeited; /* the node's rights are void while its row has this version; 0: never */
+};
+
+/* HOME: the newest term that the writer knew. */
+struct escrow_term {
+	uint64_t generation, since_ms, owner, holder;
+	uint64_t owner_generation; /* in which the owner became it */
+	bool accepted;
+	uint64_t lost;       /* a home that was declared lost, */
+	uint32_t frozen_day; /* and the last day on which it may have begun a window; 0: none */
+	unsigned count;
+	struct {
+		uint32_t end_day;
+		uint64_t amount;      /* modulo 2^64 */
+	} minted[ESCROW_WINDOWS_MAX]; /* by all earlier homes, in all of the workspace's accounts */
+};
+
+enum escrow_flag {
+	ESCROW_FROM_PEER = 1,  /* BORROW, LEND: out of the lender's own rights */
+	ESCROW_AHEAD = 2,      /* BORROW: no call waits, so nothing is recalled for it */
+	ESCROW_DENIED = 4,     /* LEND */
+	ESCROW_INCOMPLETE = 8, /* LEND: a holder could not be asked */
+	ESCROW_FOR_GOOD = 16,  /* MOVE: the owner changes too */
+	ESCROW_THAW = 32,      /* MOVE */
+};
+
+struct escrow_message {
+	enum escrow_message_type type;
+	struct escrow_id id;
+	uint64_t workspace;
+	uint64_t number; /* of a BORROW or RECALL, which its answer repeats. MOVE: the generation. ALERT: the place. */
+	uint8_t flags;   /* ALERT: the mark */
+	int64_t lent;    /* by the lender to the borrower in all, as the sender knows it */
+	int64_t limit, need, least, spare, burnt, released, spent, reserved, lost;
+	uint64_t node;
+	struct slice scope_id;
+};
+
+uint32_t escrow_end_day(const struct escrow_id *id); /* the first day after the window; UINT32_MAX: it has no end */
+
+struct slice escrow_id_write(const struct escrow_id *id, uint8_t bytes[static ESCROW_ID_BYTES]);
+void escrow_row_write(struct gossip_writer *writer, const struct escrow_row *row);
+void escrow_entry_write(struct gossip_writer *writer, const struct escrow_entry *entry);
+void escrow_home_write(struct gossip_writer *writer, uint64_t consent, const struct escrow_term *term);
+void escrow_message_write(struct gossip_writer *writer, const struct escrow_message *message);
+
+/* These return false for bytes that no writer makes. */
+bool escrow_id_read(struct slice bytes, struct escrow_id *id);
+void escrow_row_write_end(struct gossip_writer *writer, const struct escrow_row *row); /* after its entries */
+bool escrow_row_read(struct slice value, struct escrow_row *row, struct gossip_reader *entries);
+bool escrow_entry_read(struct gossip_reader *entries, struct escrow_entry *entry); /* false also behind the last */
+bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term);
+bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message *message);
+
+int64_t escrow_take_amount(struct gossip_reader *reader);
+
+static inline int64_t escrow_min(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static inline int64_t escrow_max(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* Stays within 0 and ESCROW_AMOUNT_MAX. */
+static inline int64_t escrow_add(int64_t a, int64_t b)
+{
+	return escrow_max(0, escrow_min(add_nusd(a, b), ESCROW_AMOUNT_MAX));
+}
+
+#endif

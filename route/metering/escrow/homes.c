@@ -1,0 +1,352 @@
+/* See homes.h. */
+#include "route/metering/escrow/internal.h"
+
+#include <endian.h>
+#include <stdlib.h>
+
+/* Under this id, each node's record names its lowest seed in place of a consent. */
+enum { SEED_RECORD = 0, SLICE_WORKSPACES = 1024 };
+
+#define NAME_OF(id) slice_of(&(uint64_t){htole64(id)}, sizeof(uint64_t))
+
+struct escrow_workspace *escrow_workspace_find(const struct escrow *escrow, uint64_t id)
+{
+	return trie_get(&escrow->workspaces, NAME_OF(id));
+}
+
+struct escrow_workspace *escrow_workspace_of(struct escrow *escrow, uint64_t id)
+{
+	struct escrow_workspace *workspace = escrow_workspace_find(escrow, id);
+
+	if (workspace)
+		return workspace;
+	workspace = calloc(1, sizeof(*workspace));
+	if (!workspace)
+		return NULL;
+	workspace->id = id;
+	list_init(&workspace->unsettled);
+	if (!trie_put(&escrow->workspaces, NAME_OF(id), workspace, free))
+		return NULL;
+	escrow_unsettle(escrow, workspace);
+	return workspace;
+}
+
+void escrow_unsettle(struct escrow *escrow, struct escrow_workspace *workspace)
+{
+	if (list_empty(&workspace->unsettled))
+		list_append(&escrow->unsettled, &workspace->unsettled);
+	escrow->homes_due = true;
+	escrow_wake(escrow);
+}
+
+bool escrow_is_home(const struct escrow *escrow, const struct escrow_workspace *workspace)
+{
+	return workspace->term.holder == escrow->self && workspace->term.accepted && !escrow->broken;
+}
+
+bool escrow_is_frozen(const struct escrow_account *account)
+{
+	uint32_t frozen_day = account->workspace->term.frozen_day;
+
+	return frozen_day && account->terms.id.first_day <= frozen_day;
+}
+
+struct escrow_home escrow_home(struct escrow *escrow, uint64_t id)
+{
+	struct escrow_workspace *workspace = escrow_workspace_of(escrow, id);
+	const struct escrow_term *term;
+
+	if (!workspace)
+		return (struct escrow_home){0};
+	term = &workspace->term;
+	return (struct escrow_home){term->owner_generation, term->owner, term->holder, term->accepted,
+		term->frozen_day != 0, term->generation};
+}
+
+/* ---- records ---- */
+
+static bool write_record(struct escrow *escrow, uint64_t id, uint64_t consent, const struct escrow_term *term)
+{
+	uint8_t bytes[ESCROW_HOME_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct gossip_record record = {.class = ESCROW_CLASS_HOME, .urgent = true, .id = NAME_OF(id)};
+
+	escrow_home_write(&writer, consent, term);
+	record.value = gossip_written(&writer);
+	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
+}
+
+static void write_term(struct escrow *escrow, struct escrow_workspace *workspace, const struct escrow_term *term)
+{
+	if (!write_record(escrow, workspace->id, workspace->consent, term))
+		return;
+	workspace->term = *term;
+	workspace->moved_ns = escrow->now_ns;
+	workspace->giving = !term->accepted;
+}
+
+static uint64_t consent_in(const struct gossip_record *record)
+{
+	struct escrow_term term;
+	uint64_t consent;
+
+	return record && escrow_home_read(record->value, &consent, &term) ? consent : 0;
+}
+
+static const struct gossip_record *record_of(const struct escrow *escrow, uint64_t id, uint64_t node)
+{
+	return gossip_get(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(id), node);
+}
+
+bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node)
+{
+	const struct gossip_record *record = record_of(escrow, workspace->id, node);
+	struct escrow_term named;
+	uint64_t consent;
+
+	return !workspace->term.accepted && record && escrow_home_read(record->value, &consent, &named) &&
+	       named.generation && named.generation == workspace->term.generation;
+}
+
+/* Two terms of one generation come from clusters that began apart, or from two operators. The older one stays. */
+static bool replaces(const struct escrow_term *term, const struct escrow_term *known)
+{
+	if (term->generation != known->generation)
+		return term->generation > known->generation;
+	if (term->since_ms != known->since_ms)
+		return term->since_ms < known->since_ms;
+	return term->holder != known->holder ? term->holder < known->holder : term->accepted && !known->accepted;
+}
+
+void escrow_home_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct escrow *escrow = context;
+	uint64_t id = gossip_take_fixed(&(struct gossip_reader){.rest = record->id}, 8), consent;
+	struct escrow_workspace *workspace;
+	struct escrow_term term;
+
+	(void)before;
+	if (id == SEED_RECORD || !escrow_home_read(record->value, &consent, &term))
+		return;
+	workspace = escrow_workspace_of(escrow, id);
+	if (!workspace) {
+		escrow->broken = true;
+		return;
+	}
+	if (record->origin == escrow->self)
+		workspace->consent = consent;
+	if (replaces(&term, &workspace->term)) {
+		workspace->term = term;
+		workspace->moved_ns = escrow->now_ns;
+		workspace->giving = false;
+	}
+	escrow_unsettle(escrow, workspace);
+}
+
+/* ---- the first home ---- */
+
+/* A node without seeds is its own. 0: a seed has not answered yet. */
+static uint64_t lowest_seed(const struct escrow *escrow)
+{
+	const struct escrow_settings *settings = &escrow->settings;
+	uint64_t lowest = settings->seed_count ? UINT64_MAX : escrow->self;
+
+	for (unsigned i = 0; i < settings->seed_count; i++)
+		lowest = settings->seeds[i] < lowest ? settings->seeds[i] : lowest;
+	return lowest;
+}
+
+uint64_t escrow_barrier(struct escrow *escrow)
+{
+	return write_record(escrow, SEED_RECORD, lowest_seed(escrow), &(struct escrow_term){0}) ? escrow->seq : 0;
+}
+
+/*
+ * One node proposes, so that consents do not split. Going from each node to its lowest seed ends in a cycle, however
+ * the `join` lists are written. The proposer is the lowest node of that cycle.
+ */
+static bool proposes(const struct escrow *escrow)
+{
+	uint64_t node = lowest_seed(escrow);
+
+	for (unsigned i = 0; i < GOSSIP_MEMBERS_MAX && node > escrow->self; i++)
+		node = consent_in(record_of(escrow, SEED_RECORD, node));
+	return node == escrow->self;
+}
+
+/* 0: none yet. */
+static uint64_t candidate_for(const struct escrow *escrow, const struct escrow_workspace *workspace)
+{
+	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(workspace->id));
+
+	for (; record; record = gossip_next(record))
+		if (consent_in(record))
+			return consent_in(record);
+	if (!proposes(escrow) || !gossip_caught_up(escrow->gossip))
+		return 0;
+	if (!escrow->settings.home[0])
+		return escrow->self;
+	for (size_t i = 0; i < gossip_member_count(escrow->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(escrow->gossip, i);
+
+		if (gossip_is_live(member) && strcmp(member->is.name, escrow->settings.home) == 0)
+			return member->is.id;
+	}
+	return 0;
+}
+
+static bool all_seeds_consent(const struct escrow *escrow, const struct escrow_workspace *workspace)
+{
+	for (unsigned i = 0; i < escrow->settings.seed_count; i++)
+		if (consent_in(record_of(escrow, workspace->id, escrow->settings.seeds[i])) != escrow->self)
+			return false;
+	return workspace->consent == escrow->self;
+}
+
+/* A record without a consent tells the proposer of a workspace that its own file may lack. */
+static void claim(struct escrow *escrow, struct escrow_workspace *workspace)
+{
+	uint64_t candidate = workspace->consent ? 0 : candidate_for(escrow, workspace);
+
+	if ((candidate || !record_of(escrow, workspace->id, escrow->self)) &&
+		write_record(escrow, workspace->id, candidate, &workspace->term))
+		workspace->consent = candidate;
+	if (all_seeds_consent(escrow, workspace))
+		escrow_name_home(
+			escrow, workspace, (struct escrow_term){.owner = escrow->self, .holder = escrow->self});
+}
+
+/* ---- moves ---- */
+
+void escrow_name_home(struct escrow *escrow, struct escrow_workspace *workspace, struct escrow_term term)
+{
+	term.generation++;
+	if (term.owner != workspace->term.owner)
+		term.owner_generation = term.generation;
+	term.since_ms = gossip_time_ms(escrow->gossip);
+	term.accepted = term.holder == escrow->self;
+	term.count = 0;
+	for (unsigned i = 0; i < ESCROW_WINDOWS_MAX; i++) {
+		if (!workspace->windows[i].minted)
+			continue;
+		term.minted[term.count].end_day = workspace->windows[i].end_day;
+		term.minted[term.count++].amount = workspace->windows[i].minted;
+	}
+	write_term(escrow, workspace, &term);
+	escrow_unsettle(escrow, workspace);
+}
+
+/* Records arrive in any order. Nobody mints during a move, so equal sums mean that every mint is here. */
+static void accept_home(struct escrow *escrow, struct escrow_workspace *workspace)
+{
+	struct escrow_term term = workspace->term;
+
+	for (unsigned i = 0; i < term.count; i++) {
+		uint64_t missing = term.minted[i].amount - escrow_minted(workspace, term.minted[i].end_day);
+
+		if ((int64_t)missing > 0 && !escrow_is_over(escrow, term.minted[i].end_day))
+			return;
+	}
+	term.accepted = true;
+	write_term(escrow, workspace, &term);
+}
+
+static bool stays(const struct gossip_member *member)
+{
+	return member && member->state == GOSSIP_ALIVE && !member->draining;
+}
+
+/* A near member, and of those the one that was heard last. 0: there is none. */
+static uint64_t find_deputy(const struct escrow *escrow)
+{
+	const struct gossip_member *best = NULL;
+
+	for (size_t i = 1; i < gossip_member_count(escrow->gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(escrow->gossip, i);
+
+		if (stays(member) &&
+			(!best || (member->wan != best->wan ? best->wan : member->heard_ns > best->heard_ns)))
+			best = member;
+	}
+	return best ? best->is.id : 0;
+}
+
+void escrow_ask_move(struct escrow *escrow, struct escrow_workspace *workspace, uint64_t node, uint8_t flags)
+{
+	const struct escrow_message move = {.type = ESCROW_MOVE,
+		.workspace = workspace->id,
+		.number = workspace->term.generation,
+		.flags = flags,
+		.node = node};
+
+	if (workspace->term.holder != escrow->self && escrow->now_ns - workspace->asked_ns < ESCROW_TICK_NS)
+		return;
+	workspace->asked_ns = escrow->now_ns;
+	if (escrow_is_live(escrow, workspace->term.holder))
+		escrow_send(escrow, workspace->term.holder, &move);
+}
+
+void escrow_on_move(struct escrow *escrow, const struct escrow_message *message)
+{
+	struct escrow_workspace *workspace = escrow_workspace_find(escrow, message->workspace);
+	struct escrow_term term;
+
+	if (!workspace || !escrow_is_home(escrow, workspace) || workspace->term.generation != message->number ||
+		!stays(gossip_member(escrow->gossip, message->node)) || gossip_cloned(escrow->gossip))
+		return;
+	term = workspace->term;
+	term.holder = message->node;
+	if (message->flags & ESCROW_FOR_GOOD)
+		term.owner = message->node;
+	if (message->flags & ESCROW_THAW)
+		term.lost = term.frozen_day = 0;
+	escrow_name_home(escrow, workspace, term);
+}
+
+/* Returns whether anything is left to do. */
+static bool settle(struct escrow *escrow, struct escrow_workspace *workspace)
+{
+	const struct escrow_term *term = &workspace->term;
+	bool owns = term->owner == escrow->self, holds = term->holder == escrow->self;
+
+	if (!term->generation)
+		claim(escrow, workspace);
+	else if (holds && !term->accepted)
+		accept_home(escrow, workspace);
+	else if (holds && escrow->phase >= ESCROW_DRAINING)
+		escrow_ask_move(escrow, workspace, find_deputy(escrow), 0);
+	else if (owns && !holds && escrow->phase == ESCROW_SERVING && escrow->lends)
+		escrow_ask_move(escrow, workspace, escrow->self, 0);
+	else if (owns && !holds && escrow->phase == ESCROW_LEAVING)
+		escrow_ask_move(escrow, workspace, term->holder, ESCROW_FOR_GOOD);
+	else
+		return workspace->giving || !escrow->lends;
+	return true;
+}
+
+void escrow_settle_homes(struct escrow *escrow)
+{
+	struct list *last = escrow->unsettled.prev, *first = NULL;
+
+	if (lowest_seed(escrow) && lowest_seed(escrow) != consent_in(record_of(escrow, SEED_RECORD, escrow->self)))
+		escrow_barrier(escrow);
+	for (unsigned i = 0; i < SLICE_WORKSPACES && first != last && (first = list_take_first(&escrow->unsettled));
+		i++) {
+		struct escrow_workspace *workspace = container_of(first, struct escrow_workspace, unsettled);
+
+		if (settle(escrow, workspace))
+			escrow_unsettle(escrow, workspace);
+	}
+	escrow->homes_due = false;
+}
+
+bool escrow_homes_are_moving(const struct escrow *escrow)
+{
+	for (const struct list *at = escrow->unsettled.next; at != &escrow->unsettled; at = at->next) {
+		uint64_t holder = container_of(at, struct escrow_workspace, unsettled)->term.holder;
+
+		if (holder == escrow->self ? find_deputy(escrow) != 0 : stays(gossip_member(escrow->gossip, holder)))
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,46 @@
+/*
+ * Each workspace has one home, the only node that mints its rights. A home is never elected. The first needs the
+ * consent of its seeds, each of which consents once. After that the home names its successor, or an operator declares
+ * it lost. A home that restarts names a deputy, and takes its place back afterwards.
+ */
+#ifndef ROUTE_METERING_ESCROW_HOMES_H
+#define ROUTE_METERING_ESCROW_HOMES_H
+
+#include "route/metering/escrow/escrow.h"
+
+struct escrow_home {
+	uint64_t generation; /* since which the owner is the same; 0: there is no home yet */
+	uint64_t owner;
+	uint64_t holder;            /* the owner or its deputy */
+	bool accepted;              /* the holder knows all that its predecessors minted */
+	bool frozen;                /* a lost home may have spent the windows that had begun */
+	uint64_t holder_generation; /* rises with every change of the holder */
+};
+
+/* Asking starts the first claim. */
+struct escrow_home escrow_home(struct escrow *escrow, uint64_t workspace);
+struct escrow_sums escrow_workspace_sums(const struct escrow *escrow, uint64_t workspace);
+
+struct escrow_rehome {
+	uint64_t workspace; /* 0: all */
+	uint64_t to;        /* the new home */
+	uint64_t lost;      /* 0: a planned move. Else only that node's workspaces move. */
+	bool forfeit;       /* what the lost node held is minted again */
+	bool dry_run;
+	/* Zeroed at first. With `forfeit`: what the node may have spent unseen, summed over the known money accounts.
+	 */
+	int64_t at_risk_nusd;
+	size_t cursor;
+	bool walked;
+};
+
+/* A live node is not lost. If it was declared so and came back, a forfeit only thaws what that froze. */
+bool escrow_may_rehome(const struct escrow *escrow, const struct escrow_rehome *rehome);
+
+/* Does a part of the move, and is called again until it returns true. */
+bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome);
+
+/* Writes an urgent record. Whoever has confirmed its seq has all that this node wrote before. 0: memory is out. */
+uint64_t escrow_barrier(struct escrow *escrow);
+
+#endif

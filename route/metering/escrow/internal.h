@@ -1,0 +1,100 @@
+/* What the files of the pure escrow share. */
+#ifndef ROUTE_METERING_ESCROW_INTERNAL_H
+#define ROUTE_METERING_ESCROW_INTERNAL_H
+
+#include "core/clock.h"
+#include "core/trie.h"
+#include "route/metering/escrow/account.h"
+#include "route/metering/escrow/homes.h"
+
+#define ESCROW_DAY_MS UINT64_C(86400000)
+#define ESCROW_TICK_NS (100 * NS_PER_MS)
+#define ESCROW_RETRY_NS (25 * NS_PER_MS)
+#define ESCROW_IDLE_NS (60 * NS_PER_S)
+
+/* Sums over the records of all accounts whose windows end on one day, modulo 2^64. */
+struct escrow_window {
+	uint32_t end_day;
+	uint64_t minted, held, held_elsewhere, lent, lost;
+};
+
+struct escrow_workspace {
+	uint64_t id;
+	struct list unsettled; /* link of those whose home needs work */
+	struct escrow_term term;
+	uint64_t consent; /* whom this node has accepted as the first home */
+	bool giving;      /* this node has named the holder, which has not accepted yet */
+	uint64_t asked_ns, moved_ns;
+	struct escrow_window windows[ESCROW_WINDOWS_MAX];
+};
+
+struct escrow {
+	struct gossip *gossip;
+	struct escrow_host host;
+	struct escrow_settings settings;
+	enum escrow_phase phase;
+	uint64_t self, now_ns, tick_ns, lends_ns;
+	uint64_t number; /* of the last BORROW or RECALL */
+	uint64_t seq;    /* of the last write */
+	uint64_t barrier;
+	bool running, homes_due;
+	bool lends;  /* what this node spent before its start is in its rows */
+	bool broken; /* a record could not be counted for want of memory, so nothing is minted until a restart */
+	bool reviewed;
+	size_t review_cursor;
+	struct trie workspaces, accounts;
+	struct list all, due, waiting; /* accounts; the waiting ones await a sync or an answer */
+	struct list unsettled, requests, notices, outbox;
+	struct escrow_window windows[ESCROW_WINDOWS_MAX];
+	struct escrow_metrics metrics;
+};
+
+static inline uint32_t escrow_today(const struct escrow *escrow)
+{
+	return (uint32_t)(gossip_time_ms(escrow->gossip) / ESCROW_DAY_MS);
+}
+
+/* A call belongs to the window in which it began, so an account stays open for a day longer. */
+static inline bool escrow_is_over(const struct escrow *escrow, uint32_t end_day)
+{
+	return escrow_today(escrow) > end_day;
+}
+
+static inline bool escrow_is_live(const struct escrow *escrow, uint64_t node)
+{
+	const struct gossip_member *member = gossip_member(escrow->gossip, node);
+
+	return member && gossip_is_live(member);
+}
+
+/* escrow.c */
+bool escrow_may_write(const struct escrow *escrow);
+void escrow_wake(struct escrow *escrow);
+void escrow_send(struct escrow *escrow, uint64_t node, const struct escrow_message *message);
+bool escrow_should_repeat(const struct escrow *escrow, uint64_t begun_ns, uint64_t sent_ns);
+
+/* requests.c */
+void escrow_refuse(struct escrow_claim *claim, enum escrow_verdict verdict, int64_t spare);
+void escrow_queue_requests(struct escrow *escrow);
+void escrow_finish_requests(struct escrow *escrow);
+
+/* sums.c: adds a record to the sums, or with a sign of -1 takes it out. */
+void escrow_count(struct escrow *escrow, const struct escrow_id *id, uint64_t origin, struct slice value, int sign);
+uint64_t escrow_minted(const struct escrow_workspace *workspace, uint32_t end_day);
+
+/* homes.c */
+struct escrow_workspace *escrow_workspace_find(const struct escrow *escrow, uint64_t id);
+struct escrow_workspace *escrow_workspace_of(struct escrow *escrow, uint64_t id); /* NULL: memory is out */
+void escrow_unsettle(struct escrow *escrow, struct escrow_workspace *workspace);
+bool escrow_is_home(const struct escrow *escrow, const struct escrow_workspace *workspace);
+bool escrow_is_frozen(const struct escrow_account *account);
+/* That node has named a successor, which has not accepted yet. */
+bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node);
+void escrow_name_home(struct escrow *escrow, struct escrow_workspace *workspace, struct escrow_term term);
+void escrow_ask_move(struct escrow *escrow, struct escrow_workspace *workspace, uint64_t node, uint8_t flags);
+void escrow_on_move(struct escrow *escrow, const struct escrow_message *message);
+void escrow_home_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
+void escrow_settle_homes(struct escrow *escrow);
+bool escrow_homes_are_moving(const struct escrow *escrow); /* away from this node */
+
+#endif

@@ -1,0 +1,251 @@
+/*
+ * The lender's side. The home mints each loan when it is asked, within the limit that the borrower names. If too little
+ * is left, it recalls what all nodes have to spare. It denies only after a recall during which it lent nothing.
+ */
+#include "route/metering/escrow/internal.h"
+
+enum { LOANS_A_MEMBER = 4 };
+#define LOAN_MAX INT64_C(100000000000) /* beyond the need; it bounds what a lost node strands */
+#define PATIENCE_NS (2 * NS_PER_S)     /* with a silent borrower or holder */
+
+static bool awaits_disk(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	return !gossip_durable(account->escrow->gossip, borrower->answer_seq);
+}
+
+/* An empty LEND says that the answer is on its way, so the calls wait on. As a peer's, it answers no BORROW. */
+static void ask_for_patience(struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	const struct escrow *escrow = account->escrow;
+	bool recalls = account->recall.number && escrow->now_ns - account->recall.begun_ns < escrow->settings.wait_ns;
+
+	if (recalls || awaits_disk(account, borrower))
+		escrow_tell(account, borrower->node,
+			&(struct escrow_message){.type = ESCROW_LEND, .flags = ESCROW_FROM_PEER});
+}
+
+void escrow_on_borrow(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+{
+	struct escrow_ask *ask = &from->ask;
+	uint8_t flags = message->flags;
+
+	ask_for_patience(account, from);
+	if (awaits_disk(account, from) && message->lent < escrow_lent(&account->own, from->node))
+		return;
+	if (escrow_is_home(account->escrow, account->workspace) && !escrow_is_frozen(account))
+		flags &= (uint8_t)~ESCROW_FROM_PEER;
+	*ask = (struct escrow_ask){.number = message->number,
+		.heard_ns = account->escrow->now_ns,
+		.recall = ask->number == message->number ? ask->recall : 0,
+		.flags = flags,
+		.seen = message->lent,
+		.limit = message->limit,
+		.need = escrow_max(message->need, message->least),
+		.least = escrow_max(message->least, 1)};
+}
+
+void escrow_on_return(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+{
+	from->row.burnt = escrow_max(from->row.burnt, message->burnt);
+	from->row.released = escrow_max(from->row.released, message->released);
+	from->row.spent = escrow_max(from->row.spent, message->spent);
+	if (message->number == account->recall.number)
+		from->recalled = false;
+}
+
+/* The borrower asks for its debt too, so only what it holds counts here. */
+static int64_t pool_for(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	int64_t others = escrow_outstanding(account) - escrow_exposure(borrower);
+
+	return escrow_min(borrower->ask.limit - others - escrow_held(borrower), ESCROW_AMOUNT_MAX - account->own.lent);
+}
+
+static void answer(struct escrow_account *account, struct escrow_holder *borrower, uint8_t flags)
+{
+	struct escrow_message message = {.type = ESCROW_LEND,
+		.number = borrower->ask.number,
+		.flags = flags | (borrower->ask.flags & ESCROW_FROM_PEER),
+		.lent = escrow_lent(&account->own, borrower->node),
+		.spare = escrow_max(0, pool_for(account, borrower))};
+
+	FOR_EACH_HOLDER (holder, account)
+		message.spent = escrow_add(message.spent, holder == borrower ? 0 : holder->row.spent);
+	borrower->ask.number = 0;
+	escrow_tell_durably(account, borrower->node, &message);
+	borrower->answer_seq = account->seq;
+}
+
+static bool lend(struct escrow_account *account, const struct escrow_holder *borrower, int64_t amount)
+{
+	struct escrow_holder *own = &account->own;
+	const struct escrow_entry loan = {.node = borrower->node, .lent = escrow_lent(own, borrower->node) + amount};
+
+	if (own->lent + amount > ESCROW_AMOUNT_MAX || !escrow_merge_entry(account, own, &loan))
+		return false;
+	account->dirty = true;
+	return true;
+}
+
+/* Rights that were lent under a higher limit would carry the borrower beyond its own. */
+static void lend_own(struct escrow_account *account, struct escrow_holder *borrower)
+{
+	struct escrow_ask *ask = &borrower->ask;
+	int64_t spare = escrow_held(&account->own) - escrow_own_taken(account);
+
+	/* Two nodes that both gather rights would pass them back and forth, so the lower id keeps its own. */
+	if (!list_empty(&account->claims) && account->own.node < borrower->node)
+		ask->least = escrow_max(ask->least, ask->need);
+	if (spare >= ask->least && (ask->limit >= account->own.row.limit || pool_for(account, borrower) >= 0)) {
+		escrow_shrink_block(account);
+		spare = escrow_held(&account->own) - escrow_block(&account->own);
+		if (spare >= ask->least && lend(account, borrower, escrow_min(spare, escrow_max(ask->need, spare / 2))))
+			answer(account, borrower, 0);
+	}
+	ask->number = 0;
+}
+
+static int64_t usual_loan(const struct escrow *escrow, int64_t pool)
+{
+	int64_t members = 1;
+
+	for (size_t i = 1; i < gossip_member_count(escrow->gossip); i++)
+		members += gossip_is_live(gossip_member_at(escrow->gossip, i));
+	return escrow_min(pool / (LOANS_A_MEMBER * members), LOAN_MAX);
+}
+
+static void mint(struct escrow_account *account, struct escrow_holder *borrower)
+{
+	const struct escrow_ask *ask = &borrower->ask;
+	int64_t pool = pool_for(account, borrower), more = usual_loan(account->escrow, pool - ask->need);
+	int64_t amount = escrow_min(pool, ask->need + escrow_max(more, 0));
+
+	if (ask->flags & ESCROW_AHEAD && (account->recall.number || more < ask->need)) {
+		answer(account, borrower, 0);
+		return;
+	}
+	if (amount < ask->least || !lend(account, borrower, amount))
+		return;
+	account->own.row.minted += amount;
+	account->recall.lent_since = true;
+	borrower->served_ns = account->escrow->now_ns;
+	answer(account, borrower, 0);
+}
+
+/* ---- recalls ---- */
+
+static bool may_have_spare(const struct escrow_holder *holder)
+{
+	return escrow_exposure(holder) > holder->row.spent;
+}
+
+static void begin_recall(struct escrow_account *account)
+{
+	struct escrow *escrow = account->escrow;
+
+	account->recall.number = ++escrow->number;
+	account->recall.begun_ns = escrow->now_ns;
+	account->recall.lent_since = false;
+	FOR_EACH_HOLDER (holder, account) {
+		holder->ask.recall = account->recall.number;
+		holder->recalled = may_have_spare(holder);
+		holder->recalled_ns = 0;
+	}
+	metric_add(&escrow->metrics.recalls, 1);
+}
+
+/* True while an answer is awaited. */
+static bool send_recalls(struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	bool awaited = false;
+
+	FOR_EACH_HOLDER (holder, account) {
+		struct escrow_message recall = {.type = ESCROW_RECALL, .number = account->recall.number};
+
+		if (!holder->recalled || !escrow_is_live(escrow, holder->node))
+			continue;
+		awaited = true;
+		if (holder->recalled_ns && !escrow_should_repeat(escrow, account->recall.begun_ns, holder->recalled_ns))
+			continue;
+		holder->recalled_ns = escrow->now_ns;
+		recall.lent = escrow_lent(&account->own, holder->node);
+		escrow_tell_durably(account, holder->node, &recall);
+	}
+	return awaited;
+}
+
+static void deny_all(struct escrow_account *account)
+{
+	uint8_t flags = ESCROW_DENIED;
+
+	FOR_EACH_HOLDER (holder, account)
+		flags |= holder->recalled ? ESCROW_INCOMPLETE : 0;
+	FOR_EACH_HOLDER (holder, account)
+		if (holder->ask.number && holder->ask.recall == account->recall.number)
+			answer(account, holder, flags);
+}
+
+static void recall(struct escrow_account *account)
+{
+	if (!account->recall.number || account->escrow->now_ns - account->recall.begun_ns > PATIENCE_NS)
+		begin_recall(account);
+	if (send_recalls(account))
+		return;
+	if (!account->recall.lent_since)
+		deny_all(account);
+	account->recall.number = 0;
+	escrow_account_wake(account);
+}
+
+/* ---- the step ---- */
+
+/* A loan to it would be stranded, even after a forfeit. */
+static bool is_gone(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	return borrower != &account->own && !escrow_is_live(account->escrow, borrower->node);
+}
+
+static void serve(struct escrow_account *account, struct escrow_holder *borrower, bool mints)
+{
+	struct escrow_ask *ask = &borrower->ask;
+
+	if (!ask->number)
+		return;
+	if (account->escrow->now_ns - ask->heard_ns > PATIENCE_NS || is_gone(account, borrower))
+		ask->number = 0;
+	else if (ask->seen < escrow_lent(&account->own, borrower->node)) /* the last loan has not arrived */
+		answer(account, borrower, 0);
+	else if (ask->flags & ESCROW_FROM_PEER)
+		lend_own(account, borrower);
+	else if (mints)
+		mint(account, borrower);
+}
+
+static struct escrow_holder *longest_unserved(const struct escrow_account *account)
+{
+	struct escrow_holder *first = NULL;
+
+	FOR_EACH_HOLDER (holder, account)
+		if (holder->ask.number && (!first || holder->served_ns < first->served_ns))
+			first = holder;
+	return first;
+}
+
+void escrow_lend(struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	bool mints = escrow_is_home(escrow, account->workspace) && !escrow_is_frozen(account);
+	struct escrow_holder *first = longest_unserved(account);
+
+	if (!escrow->lends || gossip_cloned(escrow->gossip))
+		return;
+	if (first)
+		serve(account, first, mints);
+	FOR_EACH_HOLDER (holder, account)
+		serve(account, holder, mints);
+	if (mints && longest_unserved(account))
+		recall(account);
+	else
+		account->recall.number = 0;
+}

@@ -1,0 +1,380 @@
+/*
+ * Every node's ledger holds all payments. The workspace's home takes a new one, so a reference is decided in one place.
+ * Each node publishes the rows of its ledger that no record has, and copies the records that its ledger lacks. So
+ * ledgers that began apart, or whose home was lost, still come to the same sum.
+ *
+ *   id:    u64 workspace, u64 identity
+ *   value: number at its origin, u8 kind, wall time, amount, workspace, note, reference
+ */
+#include "route/metering/escrow/service_internal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { REPLY_BYTES_MAX = 32, TWINS_MAX = 4096 };
+#define GAP_NS NS_PER_S /* a copy waits for those before it, so that all ledgers number them alike */
+#define CONFIRM_NS (2 * NS_PER_S)
+#define FORWARD_NS (10 * NS_PER_S)
+
+/* A payment on its way into this node's ledger: a copy, or a new one at the home. */
+struct payment {
+	struct list link;
+	struct escrow_service *service;
+	struct escrow_tenant *tenant;
+	struct ledger_post post;
+	uint64_t until_ns;
+	uint64_t identity, number; /* of a copy */
+	struct gossip_hold hold;
+	bool holds;
+	struct cluster_request *request; /* of a new one */
+	uint64_t barrier;
+	char value[];
+};
+
+static void write_value(
+	struct gossip_writer *writer, struct slice workspace, uint64_t number, const struct ledger_row *row)
+{
+	gossip_put_varint(writer, number);
+	gossip_put_fixed(writer, row->kind, 1);
+	gossip_put_varint(writer, row->wall_ns);
+	gossip_put_varint(writer, (uint64_t)row->amount_nusd);
+	gossip_put_string(writer, workspace);
+	gossip_put_string(writer, row->note);
+	gossip_put_string(writer, row->reference);
+}
+
+static struct ledger_row row_of(const struct ledger_post *post)
+{
+	return (struct ledger_row){post->kind, post->wall_ns, post->amount_nusd, 0, post->note, post->reference};
+}
+
+/* NULL: it is malformed, or memory is out. */
+static struct payment *read_payment(struct escrow_service *service, struct slice value)
+{
+	struct payment *payment = value.size ? calloc(1, sizeof(*payment) + value.size) : NULL;
+	struct gossip_reader reader = {0};
+	struct ledger_post *post;
+
+	if (!payment)
+		return NULL;
+	reader.rest = slice_of(memcpy(payment->value, value.data, value.size), value.size);
+	payment->service = service;
+	payment->number = gossip_take_varint(&reader);
+	post = &payment->post;
+	post->shard = service->thread;
+	post->kind = (enum ledger_kind)gossip_take_fixed(&reader, 1);
+	post->wall_ns = gossip_take_varint(&reader);
+	post->amount_nusd = escrow_take_amount(&reader);
+	post->workspace = gossip_take_string(&reader);
+	post->note = gossip_take_string(&reader);
+	post->reference = gossip_take_string(&reader);
+	if (!post->reference.size)
+		post->reference = SLICE_NONE;
+	if (!reader.failed && post->kind < LEDGER_KINDS && post->amount_nusd > 0 &&
+		post->note.size <= LEDGER_NOTE_BYTES_MAX && post->reference.size <= LEDGER_REFERENCE_BYTES_MAX)
+		payment->tenant = escrow_tenant_of(service, post->workspace);
+	if (payment->tenant)
+		return payment;
+	free(payment);
+	return NULL;
+}
+
+/* Rows without a reference may be equal in all else. Such twins take the identities that follow this one. */
+static uint64_t identity_of(const struct ledger_row *row)
+{
+	uint8_t bytes[ESCROW_PAYMENT_BYTES_MAX];
+	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+
+	if (row->reference.size)
+		return XXH3_64bits(row->reference.data, row->reference.size);
+	write_value(&writer, SLICE(""), 0, row);
+	return XXH3_64bits_withSeed(bytes, writer.size, 1);
+}
+
+static bool has_row(const struct escrow_tenant *tenant, uint64_t identity)
+{
+	return trie_find(&tenant->payments, slice_of(&identity, sizeof(identity))) != NULL;
+}
+
+/* ---- from the ledger to records ---- */
+
+struct scan {
+	struct escrow_service *service;
+	struct escrow_tenant *tenant;
+};
+
+static int publish_row(void *context, uint64_t number, const struct ledger_row *row)
+{
+	struct escrow_tenant *tenant = ((struct scan *)context)->tenant;
+	struct gossip *gossip = escrow_gossip(((struct scan *)context)->service);
+	uint8_t id_bytes[16], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
+	struct gossip_writer id = GOSSIP_WRITER(id_bytes), value = GOSSIP_WRITER(value_bytes);
+	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
+	uint64_t identity = identity_of(row);
+
+	while (has_row(tenant, identity))
+		identity++;
+	gossip_put_fixed(&id, tenant->hash, 8);
+	gossip_put_fixed(&id, identity, 8);
+	write_value(&value, slice_of_string(tenant->id), number, row);
+	record.id = gossip_written(&id);
+	record.value = gossip_written(&value);
+	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, NULL) < 0)
+		return -ENOMEM;
+	if (!trie_put(&tenant->payments, slice_of(&identity, sizeof(identity)), tenant, NULL))
+		return -ENOMEM;
+	tenant->ledger = (struct ledger_state){number, row->credit_nusd};
+	return 0;
+}
+
+/* An automatic reload writes to the ledger directly, which the balance's number shows. A failure is tried again. */
+static void publish(struct escrow_service *service, struct escrow_tenant *tenant)
+{
+	struct balance_meter *balance = tenant->balance;
+
+	if (!tenant->published || (balance && balance->number > tenant->ledger.number))
+		tenant->published = ledger_each_row(service->options.store, slice_of_string(tenant->id),
+					    tenant->ledger.number, publish_row, &(struct scan){service, tenant}) == 0;
+	if (balance)
+		balance_credit(balance, tenant->ledger.number, tenant->ledger.credit_nusd);
+}
+
+/* ---- from records to the ledger ---- */
+
+static void start_post(struct payment *payment, void (*done)(struct ledger_post *post))
+{
+	payment->post.done = done;
+	payment->service->posting++;
+	ledger_post_start(payment->service->options.store, &payment->post);
+}
+
+static struct payment *end_post(struct ledger_post *post)
+{
+	struct payment *payment = container_of(post, struct payment, post);
+
+	payment->service->posting--;
+	payment->tenant->published = false;
+	return payment;
+}
+
+static void drop_copy(struct payment *copy)
+{
+	if (copy->holds)
+		gossip_release(escrow_gossip(copy->service), &copy->hold);
+	list_remove(&copy->link);
+	free(copy);
+}
+
+static void on_copied(struct ledger_post *post)
+{
+	struct payment *copy = end_post(post);
+
+	copy->tenant->copying = false;
+	if (post->result == -ERANGE || post->repeated)
+		drop_copy(copy);
+	else if (post->result == 0)
+		escrow_payments_look(copy->service, copy->tenant);
+}
+
+void escrow_payments_look(struct escrow_service *service, struct escrow_tenant *tenant)
+{
+	if (!service->speaks || tenant->copying)
+		return;
+	publish(service, tenant);
+	for (struct list *at = tenant->copies.next, *next; tenant->published && at != &tenant->copies; at = next) {
+		struct payment *copy = container_of(at, struct payment, link);
+		bool early = copy->number > tenant->ledger.number + 1 && shard_now_ns(service->thread) < copy->until_ns;
+
+		next = at->next;
+		if (has_row(tenant, copy->identity)) {
+			drop_copy(copy);
+			continue;
+		}
+		tenant->copying = !early && !service->stopping;
+		if (tenant->copying)
+			start_post(copy, on_copied);
+		return;
+	}
+}
+
+/* Its sender hears that it arrived only once it can be spent here. */
+static void changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct escrow_service *service = context;
+	struct payment *copy = before ? NULL : read_payment(service, record->value);
+	struct gossip_reader id = {.rest = record->id};
+	struct ledger_row row;
+	struct list *after;
+
+	if (!copy)
+		return;
+	row = row_of(&copy->post);
+	gossip_take_fixed(&id, 8);
+	copy->identity = gossip_take_fixed(&id, 8);
+	if (copy->identity - identity_of(&row) >= TWINS_MAX) {
+		free(copy);
+		return;
+	}
+	after = copy->tenant->copies.prev;
+	while (after != &copy->tenant->copies && container_of(after, struct payment, link)->number > copy->number)
+		after = after->prev;
+	list_prepend(after, &copy->link);
+	if (!service->speaks)
+		return;
+	copy->until_ns = shard_now_ns(service->thread) + GAP_NS;
+	copy->holds = true;
+	gossip_hold(escrow_gossip(service), &copy->hold);
+	escrow_payments_look(service, copy->tenant);
+}
+
+void escrow_payments_free(struct escrow_tenant *tenant)
+{
+	struct list *first;
+
+	while ((first = list_take_first(&tenant->copies)))
+		free(container_of(first, struct payment, link));
+	trie_fini(&tenant->payments);
+}
+
+/* ---- a new payment, at the home ---- */
+
+static bool is_confirmed(const struct gossip *gossip, uint64_t seq)
+{
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (gossip_is_live(member) && !gossip_confirmed(gossip, member->is.id, seq))
+			return false;
+	}
+	return true;
+}
+
+static void reply(struct payment *payment)
+{
+	const struct ledger_post *post = &payment->post;
+	struct gossip_writer writer = {.data = malloc(REPLY_BYTES_MAX), .capacity = REPLY_BYTES_MAX};
+
+	if (writer.data) {
+		gossip_put_fixed(&writer, post->repeated, 1);
+		gossip_put_varint(&writer, post->number);
+		gossip_put_varint(&writer, post->state.number);
+		gossip_put_varint(&writer, (uint64_t)post->state.credit_nusd);
+	}
+	cluster_reply(payment->request, payment->service->thread, post->result, (char *)writer.data, writer.size);
+	free(payment);
+}
+
+void escrow_payments_answer(struct escrow_service *service)
+{
+	for (struct list *at = service->payments.next, *next; at != &service->payments; at = next) {
+		struct payment *payment = container_of(at, struct payment, link);
+
+		next = at->next;
+		if (service->speaks && shard_now_ns(service->thread) < payment->until_ns &&
+			!is_confirmed(escrow_gossip(service), payment->barrier))
+			continue;
+		list_remove(at);
+		reply(payment);
+	}
+}
+
+static void on_posted(struct ledger_post *post)
+{
+	struct payment *payment = end_post(post);
+	struct escrow_service *service = payment->service;
+
+	if (post->result < 0 || !service->speaks) {
+		reply(payment);
+		return;
+	}
+	publish(service, payment->tenant);
+	payment->barrier = escrow_barrier(service->escrow);
+	payment->until_ns = shard_now_ns(service->thread) + CONFIRM_NS;
+	list_append(&service->payments, &payment->link);
+}
+
+static void serve(void *context, struct cluster_request *request)
+{
+	struct escrow_service *service = context;
+	struct payment *payment = service->speaks && !service->stopping ? read_payment(service, request->body) : NULL;
+
+	if (!payment) {
+		cluster_reply(request, service->thread, -EHOSTUNREACH, NULL, 0);
+		return;
+	}
+	payment->request = request;
+	start_post(payment, on_posted);
+}
+
+void escrow_payments_open(struct escrow_service *service)
+{
+	gossip_register(escrow_gossip(service),
+		&(struct gossip_class){
+			.class = ESCROW_CLASS_PAYMENT, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
+	cluster_serve(service->options.cluster, CLUSTER_SERVICE_ESCROW, serve, service);
+}
+
+/* ---- a new payment, at the node that was asked ---- */
+
+static void on_forwarded(struct cluster_call *call)
+{
+	struct ledger_post *post = container_of(call, struct escrow_payment, call)->post;
+	struct gossip_reader reader = {.rest = call->reply ? slice_of(call->reply, call->reply_bytes) : SLICE("")};
+
+	post->repeated = gossip_take_fixed(&reader, 1) != 0;
+	post->number = gossip_take_varint(&reader);
+	post->state.number = gossip_take_varint(&reader);
+	post->state.credit_nusd = escrow_take_amount(&reader);
+	post->result = reader.failed ? -EHOSTUNREACH : call->result;
+	free(call->reply);
+	post->done(post);
+}
+
+static void forward(struct letter *message)
+{
+	struct escrow_payment *payment = container_of(message, struct escrow_payment, message);
+	struct gossip_writer writer = GOSSIP_WRITER(payment->value);
+	struct ledger_row row = row_of(payment->post);
+
+	write_value(&writer, payment->post->workspace, 0, &row);
+	payment->call = (struct cluster_call){.shard = payment->post->shard,
+		.done = on_forwarded,
+		.node = payment->home,
+		.service = CLUSTER_SERVICE_ESCROW,
+		.body = gossip_written(&writer),
+		.timeout_ns = FORWARD_NS};
+	cluster_call_start(payment->service->options.cluster, &payment->call);
+}
+
+/* A workspace that was made a moment ago is about to get its home. */
+static void find_home(struct timer *timer)
+{
+	struct escrow_payment *payment = container_of(timer, struct escrow_payment, timer);
+	struct escrow_service *service = payment->service;
+	uint64_t now_ns = shard_now_ns(service->thread);
+
+	payment->home = escrow_home(service->escrow, escrow_workspace_hash(payment->post->workspace)).holder;
+	if (!payment->home && now_ns < payment->until_ns) {
+		timer_arm(&service->thread->timers, timer, now_ns + CLUSTER_TICK_MS * NS_PER_MS);
+		return;
+	}
+	payment->message.open = forward;
+	shard_post(payment->post->shard, &payment->message, service->thread);
+}
+
+static void on_pay(struct letter *message)
+{
+	find_home(&container_of(message, struct escrow_payment, message)->timer);
+}
+
+void escrow_pay(struct escrow_service *service, struct escrow_payment *payment, struct ledger_post *post)
+{
+	payment->service = service;
+	payment->post = post;
+	payment->until_ns = shard_now_ns(post->shard) + FORWARD_NS / 2;
+	payment->message.open = on_pay;
+	timer_init(&payment->timer, find_home);
+	shard_post(service->thread, &payment->message, post->shard);
+}

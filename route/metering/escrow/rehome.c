@@ -1,0 +1,127 @@
+/* An operator moves homes, declares a node lost, or forfeits its rights: see homes.h. */
+#include "route/metering/escrow/internal.h"
+
+enum {
+	SLICE_RECORDS = 65536,
+	UNSEEN_GENERATIONS = 100, /* the lost node may have named successors that nobody here has heard of */
+	AHEAD_MS = 600000,        /* it lends before a window begins, and by its own clock */
+};
+
+struct visit {
+	struct escrow *escrow;
+	struct escrow_rehome *rehome;
+};
+
+/* A lost home could also mint all that it had not lent yet. */
+static int64_t risk_in(const struct escrow_account *account, const struct escrow_holder *lost)
+{
+	const struct escrow_term *term = &account->workspace->term;
+	int64_t limit = 0, risk = escrow_exposure(lost) - lost->row.spent;
+
+	FOR_EACH_HOLDER (holder, account)
+		limit = escrow_max(limit, holder->row.limit);
+	if (escrow_observes(account))
+		return escrow_max(0, limit - lost->row.spent);
+	if (term->holder == lost->node || escrow_awaits_mints_of(account->escrow, account->workspace, lost->node) ||
+		(term->lost == lost->node && escrow_is_frozen(account)))
+		risk += escrow_max(0, limit - escrow_outstanding(account));
+	return risk + escrow_overdraft(account, limit);
+}
+
+static void forfeit(void *context, const struct gossip_record *record)
+{
+	struct escrow *escrow = ((struct visit *)context)->escrow;
+	struct escrow_rehome *rehome = ((struct visit *)context)->rehome;
+	struct escrow_account *account;
+	struct escrow_holder *lost;
+	struct gossip_reader entries;
+	struct escrow_row row;
+	struct escrow_id id;
+
+	if (record != gossip_first(escrow->gossip, record->class, record->id) || !escrow_id_read(record->id, &id) ||
+		!escrow_row_read(record->value, &row, &entries))
+		return;
+	if ((rehome->workspace && row.workspace != rehome->workspace) || escrow_end_day(&id) <= escrow_today(escrow))
+		return;
+	account = escrow_account_open(escrow, &id, row.workspace);
+	lost = account ? escrow_holder_of(account, rehome->lost) : NULL;
+	if (!lost)
+		return;
+	escrow_account_wake(account);
+	if (id.kind != ESCROW_ALLOWANCE)
+		rehome->at_risk_nusd = escrow_add(rehome->at_risk_nusd, risk_in(account, lost));
+	/* Also if a RETURN has left it nothing, since its record may lack that. */
+	if (!rehome->dry_run && escrow_version(lost) > escrow_max(1, lost->forfeited))
+		account->dirty |= escrow_merge_entry(account, &account->own,
+			&(struct escrow_entry){.node = lost->node, .forfeited = escrow_version(lost)});
+}
+
+static void take_over(struct escrow *escrow, struct escrow_workspace *workspace, const struct escrow_rehome *rehome)
+{
+	struct escrow_term term = workspace->term;
+
+	term.generation += UNSEEN_GENERATIONS;
+	if (!term.holder || term.holder == rehome->lost) /* a named successor may have begun to mint, so it stays */
+		term.holder = rehome->to;
+	if (!term.owner || term.owner == rehome->lost)
+		term.owner = rehome->to;
+	if (!rehome->forfeit) {
+		term.lost = rehome->lost;
+		term.frozen_day = (uint32_t)((gossip_time_ms(escrow->gossip) + AHEAD_MS) / ESCROW_DAY_MS);
+	}
+	escrow_name_home(escrow, workspace, term);
+}
+
+/* Returns whether the workspace is as the operator wants it. */
+static bool move(struct escrow *escrow, struct escrow_workspace *workspace, const struct escrow_rehome *rehome)
+{
+	const struct escrow_term *term = &workspace->term;
+	bool gone = rehome->lost && !escrow_is_live(escrow, rehome->lost);
+	bool was_home = (term->generation ? term->holder : workspace->consent) == rehome->lost;
+
+	if (gone && (was_home || escrow_awaits_mints_of(escrow, workspace, rehome->lost)))
+		take_over(escrow, workspace, rehome);
+	else if (rehome->lost ? gone && term->owner == rehome->lost : term->owner != rehome->to)
+		escrow_ask_move(escrow, workspace, rehome->to, ESCROW_FOR_GOOD);
+	else if (rehome->forfeit && term->lost == rehome->lost)
+		escrow_ask_move(escrow, workspace, term->holder, ESCROW_THAW);
+	else
+		return term->accepted || !term->generation;
+	return false;
+}
+
+bool escrow_may_rehome(const struct escrow *escrow, const struct escrow_rehome *rehome)
+{
+	const struct trie *workspaces = &escrow->workspaces;
+
+	if (!escrow_is_live(escrow, rehome->lost))
+		return true;
+	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+		if (((const struct escrow_workspace *)at->value)->term.lost == rehome->lost)
+			return rehome->forfeit;
+	return false;
+}
+
+bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome)
+{
+	const struct trie *workspaces = &escrow->workspaces;
+	bool done = true;
+
+	if (!escrow_may_write(escrow))
+		return false;
+	if (rehome->forfeit && !rehome->walked && !escrow_is_live(escrow, rehome->lost)) {
+		rehome->cursor = gossip_walk(escrow->gossip, ESCROW_CLASS_RIGHTS, rehome->cursor, SLICE_RECORDS,
+			forfeit, &(struct visit){escrow, rehome});
+		rehome->walked = rehome->cursor == 0;
+		return false;
+	}
+	if (rehome->dry_run)
+		return true;
+	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name)) {
+		struct escrow_workspace *workspace = at->value;
+
+		if (!rehome->workspace || workspace->id == rehome->workspace)
+			done &= move(escrow, workspace, rehome);
+	}
+	return done;
+}

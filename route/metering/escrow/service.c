@@ -1,0 +1,377 @@
+/* See service.h. */
+#include "route/metering/escrow/service_internal.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { TENANTS_A_TICK = 256, WORKSPACE_ID_BYTES_MAX = 128 };
+#define MOVE_NS (15 * NS_PER_S)
+#define CONFIRM_NS (2 * NS_PER_S)
+
+/* ---- workspaces ---- */
+
+uint64_t escrow_workspace_hash(struct slice id)
+{
+	return XXH3_64bits(id.data, id.size);
+}
+
+static void free_tenant(void *value)
+{
+	struct escrow_tenant *tenant = value;
+
+	escrow_payments_free(tenant);
+	free(tenant->days);
+	free(tenant);
+}
+
+static struct escrow_tenant *make_tenant(struct escrow_service *service, struct slice id, uint64_t hash)
+{
+	struct escrow_tenant *tenant = calloc(1, sizeof(*tenant) + id.size + 1);
+
+	if (!tenant)
+		return NULL;
+	tenant->hash = hash;
+	memcpy(tenant->id, id.data, id.size);
+	list_init(&tenant->copies);
+	if (!trie_put(&service->tenants, slice_of(&hash, sizeof(hash)), tenant, free_tenant))
+		return NULL;
+	list_prepend(&service->turns, &tenant->link);
+	return tenant;
+}
+
+struct escrow_tenant *escrow_tenant_find(struct escrow_service *service, uint64_t hash)
+{
+	struct escrow_tenant *tenant;
+
+	pthread_mutex_lock(&service->lock);
+	tenant = trie_get(&service->tenants, slice_of(&hash, sizeof(hash)));
+	pthread_mutex_unlock(&service->lock);
+	return tenant;
+}
+
+struct escrow_tenant *escrow_tenant_of(struct escrow_service *service, struct slice id)
+{
+	uint64_t hash = escrow_workspace_hash(id);
+	struct escrow_tenant *tenant;
+
+	if (id.size == 0 || id.size > WORKSPACE_ID_BYTES_MAX || memchr(id.data, '\0', id.size))
+		return NULL;
+	pthread_mutex_lock(&service->lock);
+	tenant = trie_get(&service->tenants, slice_of(&hash, sizeof(hash)));
+	if (!tenant)
+		tenant = make_tenant(service, id, hash);
+	pthread_mutex_unlock(&service->lock);
+	return tenant;
+}
+
+bool escrow_add_workspace(struct escrow_service *service, const char *id, struct balance_meter *balance)
+{
+	struct escrow_tenant *tenant = escrow_tenant_of(service, slice_of_string(id));
+
+	if (tenant && balance)
+		tenant->balance = balance;
+	return tenant != NULL;
+}
+
+bool escrow_owns(struct escrow_service *service, const char *workspace)
+{
+	const struct escrow_tenant *tenant =
+		escrow_tenant_find(service, escrow_workspace_hash(slice_of_string(workspace)));
+
+	return tenant && tenant->owned;
+}
+
+struct escrow *escrow_of(struct escrow_service *service)
+{
+	return service->escrow;
+}
+
+/* NULL: all have had their turn. */
+static struct escrow_tenant *next_tenant(struct escrow_service *service, size_t done)
+{
+	struct list *first;
+
+	pthread_mutex_lock(&service->lock);
+	first = done < service->tenants.count ? list_take_first(&service->turns) : NULL;
+	if (first)
+		list_append(&service->turns, first);
+	pthread_mutex_unlock(&service->lock);
+	return first ? container_of(first, struct escrow_tenant, link) : NULL;
+}
+
+static void look_at_tenants(struct escrow_service *service, size_t count)
+{
+	struct escrow_tenant *tenant;
+
+	if (!gossip_recovered(escrow_gossip(service)))
+		return;
+	for (size_t i = 0; i < count && (tenant = next_tenant(service, i)); i++) {
+		tenant->owned =
+			escrow_home(service->escrow, tenant->hash).owner == cluster_self(service->options.cluster)->id;
+		escrow_payments_look(service, tenant);
+		escrow_usage_look(service, tenant);
+	}
+}
+
+/* ---- an operator's moves ---- */
+
+static void on_move_reply(struct letter *message)
+{
+	struct escrow_move *move = container_of(message, struct escrow_move, message);
+
+	move->done(move);
+}
+
+/* Lists those that have not confirmed. True: a live one is among them. */
+static bool awaits_members(struct escrow_move *move)
+{
+	const struct gossip *gossip = escrow_gossip(move->service);
+	bool awaits = !gossip_durable(gossip, move->barrier);
+
+	move->unconfirmed_count = 0;
+	for (size_t i = 1; i < gossip_member_count(gossip) && move->unconfirmed_count < GOSSIP_MEMBERS_MAX; i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member->state == GOSSIP_LEFT || member->is.id == move->rehome.lost ||
+			gossip_confirmed(gossip, member->is.id, move->barrier))
+			continue;
+		move->unconfirmed[move->unconfirmed_count++] = member->is.id;
+		awaits |= gossip_is_live(member);
+	}
+	return awaits;
+}
+
+/* True: it is over. */
+static bool advance_move(struct escrow_move *move)
+{
+	struct escrow_service *service = move->service;
+	uint64_t now_ns = shard_now_ns(service->thread);
+
+	if (!service->speaks || now_ns >= move->deadline_ns)
+		return true;
+	if (!move->begun && !escrow_may_rehome(service->escrow, &move->rehome)) {
+		move->result = -EBUSY;
+		return true;
+	}
+	move->begun = true;
+	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome)) {
+		move->result = 0;
+		if (move->rehome.dry_run)
+			return true;
+		move->barrier = escrow_barrier(service->escrow);
+		move->deadline_ns = now_ns + CONFIRM_NS;
+	}
+	return move->barrier && !awaits_members(move);
+}
+
+static void advance_moves(struct escrow_service *service)
+{
+	for (struct list *at = service->moves.next, *next; at != &service->moves; at = next) {
+		struct escrow_move *move = container_of(at, struct escrow_move, link);
+
+		next = at->next;
+		if (!advance_move(move))
+			continue;
+		if (move->rehome.workspace)
+			move->home = escrow_home(service->escrow, move->rehome.workspace);
+		list_remove(at);
+		move->message.open = on_move_reply;
+		shard_post(move->shard, &move->message, service->thread);
+	}
+}
+
+static void on_move(struct letter *message)
+{
+	struct escrow_move *move = container_of(message, struct escrow_move, message);
+	struct escrow_service *service = move->service;
+
+	if (move->rehome.workspace)
+		move->home = escrow_home(service->escrow, move->rehome.workspace);
+	move->result = -ETIMEDOUT;
+	move->deadline_ns = shard_now_ns(service->thread) + MOVE_NS;
+	list_append(&service->moves, &move->link);
+	advance_moves(service);
+}
+
+void escrow_move_start(struct escrow_service *service, struct escrow_move *move)
+{
+	move->service = service;
+	move->barrier = 0;
+	move->begun = false;
+	move->message.open = on_move;
+	shard_post(service->thread, &move->message, move->shard);
+}
+
+/* ---- the escrow's host ---- */
+
+static uint64_t monotonic_ns(void *context)
+{
+	return shard_now_ns(((struct escrow_service *)context)->thread);
+}
+
+static void wake(void *context)
+{
+	struct escrow_service *service = context;
+
+	if (service->speaks)
+		shard_at_turn_end(service->thread, &service->run);
+}
+
+static bool find_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
+{
+	const struct escrow_service *service = context;
+
+	return service->options.find_meter(service->options.context, id, meter);
+}
+
+static void alert(void *context, const struct escrow_alert *alert)
+{
+	struct escrow_service *service = context;
+	const struct escrow_tenant *tenant = escrow_tenant_find(service, alert->workspace);
+
+	if (!tenant || service->stopping)
+		return;
+	/* A balance looks low while payments are still on their way into this node's ledger. */
+	if (alert->id.kind != ESCROW_BALANCE ||
+		(gossip_caught_up(escrow_gossip(service)) && list_empty(&tenant->copies)))
+		service->options.alert(service->options.context, tenant->id, alert);
+}
+
+static void fall_silent(struct escrow_service *service)
+{
+	service->speaks = false;
+	timer_disarm(&service->thread->timers, &service->timer);
+	turn_hook_withdraw(&service->run);
+	escrow_set_phase(service->escrow, ESCROW_SILENT);
+	advance_moves(service);
+	escrow_payments_answer(service);
+}
+
+static void run(struct turn_hook *hook)
+{
+	struct escrow_service *service = container_of(hook, struct escrow_service, run);
+
+	if (service->stopping && !cluster_speaks(service->options.cluster)) { /* the stop took too long */
+		fall_silent(service);
+		return;
+	}
+	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
+	escrow_payments_answer(service);
+	escrow_gossip(service); /* has it send and sync */
+}
+
+static void on_timer(struct timer *timer)
+{
+	wake(container_of(timer, struct escrow_service, timer));
+}
+
+/* ---- the cluster's user ---- */
+
+static void configure(struct escrow_service *service)
+{
+	const struct cluster *cluster = service->options.cluster;
+	const struct cluster_settings *current = cluster_settings(cluster);
+	struct escrow_settings settings = {.mode = current->budget_mode,
+		.epsilon_percent = current->epsilon_percent,
+		.max_nodes = current->max_nodes,
+		.wait_ns = current->lease_wait_ms * NS_PER_MS,
+		.restored_from = cluster_restored_from(cluster)};
+
+	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");
+	settings.seed_count = cluster_seeds(cluster, settings.seeds);
+	escrow_configure(service->escrow, &settings);
+}
+
+static void on_tick(void *context)
+{
+	struct escrow_service *service = context;
+
+	if (!service->speaks)
+		return;
+	configure(service);
+	look_at_tenants(service, TENANTS_A_TICK);
+	advance_moves(service);
+}
+
+static void on_start(void *context)
+{
+	struct escrow_service *service = context;
+
+	service->speaks = true;
+	service->stopping = false;
+	escrow_set_phase(service->escrow, ESCROW_SERVING);
+	on_tick(service);
+}
+
+static void on_message(void *context, const struct gossip_member *from, uint8_t type, struct slice body)
+{
+	escrow_receive(escrow_of(context), from->is.id, type, body);
+}
+
+static void on_drain(void *context)
+{
+	struct escrow_service *service = context;
+
+	if (service->speaks && !service->stopping)
+		escrow_set_phase(service->escrow, ESCROW_DRAINING);
+}
+
+static bool on_stop(void *context, enum cluster_stop why)
+{
+	struct escrow_service *service = context;
+	bool exits = service->speaks && why != CLUSTER_STOP_HANDOVER, first = !service->stopping;
+
+	service->stopping = true;
+	if (exits && first) {
+		look_at_tenants(service, SIZE_MAX);
+		escrow_set_phase(service->escrow, why == CLUSTER_STOP_LEAVE ? ESCROW_LEAVING : ESCROW_STOPPING);
+	}
+	if (service->posting || (exits && !escrow_settled(service->escrow))) {
+		wake(service);
+		return false;
+	}
+	fall_silent(service);
+	return true;
+}
+
+struct escrow_service *escrow_service_open(const struct escrow_service_options *options)
+{
+	struct escrow_service *service = calloc(1, sizeof(*service));
+	const struct escrow_host host = {service, monotonic_ns, wake, find_meter, alert};
+	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
+	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_MOVE, .message = on_message, .start = on_start,
+		.tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop, .status = escrow_print_status,
+		.metrics = escrow_print_metrics};
+
+	if (!service)
+		return NULL;
+	service->options = *options;
+	service->escrow = escrow_open(escrow_gossip(service), &host);
+	if (!service->escrow) {
+		free(service);
+		return NULL;
+	}
+	service->thread = cluster_thread(options->cluster);
+	pthread_mutex_init(&service->lock, NULL);
+	turn_hook_init(&service->run, run);
+	timer_init(&service->timer, on_timer);
+	list_init(&service->turns);
+	list_init(&service->moves);
+	list_init(&service->payments);
+	cluster_add_user(options->cluster, &loans);
+	cluster_add_user(options->cluster, &rest);
+	escrow_payments_open(service);
+	escrow_usage_open(service);
+	return service;
+}
+
+void escrow_service_close(struct escrow_service *service)
+{
+	escrow_close(service->escrow);
+	trie_fini(&service->tenants);
+	pthread_mutex_destroy(&service->lock);
+	free(service);
+}

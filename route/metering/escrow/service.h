@@ -1,0 +1,75 @@
+/* The escrow in a gateway: on the cluster's thread, together with the workspaces' payments and their spend by day. */
+#ifndef ROUTE_METERING_ESCROW_SERVICE_H
+#define ROUTE_METERING_ESCROW_SERVICE_H
+
+#include "route/cluster/rpc.h"
+#include "route/metering/escrow/homes.h"
+#include "store/ledger.h"
+
+struct cluster;
+struct escrow_service;
+
+struct escrow_service_options {
+	struct cluster *cluster;
+	struct store *store;
+	void *context;
+	/* As in struct escrow_host. The workspace's id lives as long as the service. */
+	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
+	void (*alert)(void *context, const char *workspace, const struct escrow_alert *alert);
+};
+
+/* Before cluster_start(), and after cluster_stop(). NULL: memory is out. */
+struct escrow_service *escrow_service_open(const struct escrow_service_options *options);
+void escrow_service_close(struct escrow_service *service);
+
+uint64_t escrow_workspace_hash(struct slice id);
+void escrow_print_node(const struct cluster *cluster, uint64_t id, struct text *json); /* its name, its id, or null */
+
+/* For the cluster's thread. */
+struct escrow *escrow_of(struct escrow_service *service);
+
+/* These take a lock, so they are for any thread but a shard's. */
+
+/* This node serves the workspace. `balance` may be NULL, and outlives the service. False: memory is out. */
+bool escrow_add_workspace(struct escrow_service *service, const char *id, struct balance_meter *balance);
+bool escrow_owns(struct escrow_service *service, const char *workspace);
+/* What the other nodes have spent on that day. With day 0: a total that grows as they spend. */
+int64_t escrow_spent_elsewhere_nusd(struct escrow_service *service, const char *workspace, uint32_t day);
+ledger_each_day escrow_each_day_elsewhere; /* its context is the service */
+
+/* These are for shards. */
+
+enum { ESCROW_PAYMENT_BYTES_MAX = 512 };
+
+struct escrow_payment { /* the service's own, until the post is done */
+	struct escrow_service *service;
+	struct ledger_post *post;
+	uint64_t home, until_ns;
+	struct letter message;
+	struct timer timer;
+	struct cluster_call call;
+	uint8_t value[ESCROW_PAYMENT_BYTES_MAX];
+};
+
+/* As ledger_post_start(), but at the workspace's home. The result may also be -EHOSTUNREACH. */
+void escrow_pay(struct escrow_service *service, struct escrow_payment *payment, struct ledger_post *post);
+
+struct escrow_move {
+	struct shard *shard;
+	void (*done)(struct escrow_move *move);
+	struct escrow_rehome rehome;
+	/* Out: 0; -EBUSY: the lost node is live; -ETIMEDOUT: a home has not answered, and may still move. */
+	int result;
+	struct escrow_home home; /* of the workspace, if one was named */
+	uint64_t unconfirmed[GOSSIP_MEMBERS_MAX];
+	unsigned unconfirmed_count;
+	/* The service's own. */
+	struct letter message;
+	struct list link;
+	struct escrow_service *service;
+	uint64_t deadline_ns, barrier;
+	bool begun;
+};
+void escrow_move_start(struct escrow_service *service, struct escrow_move *move);
+
+#endif

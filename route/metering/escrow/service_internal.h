@@ -1,0 +1,67 @@
+/* What the files of the service share. All of it belongs to the cluster's thread, unless it says otherwise. */
+#ifndef ROUTE_METERING_ESCROW_SERVICE_INTERNAL_H
+#define ROUTE_METERING_ESCROW_SERVICE_INTERNAL_H
+
+#include "core/clock.h"
+#include "core/trie.h"
+#include "route/cluster/cluster.h"
+#include "route/metering/escrow/formats.h"
+#include "route/metering/escrow/service.h"
+
+/* A workspace that the configuration or a record has named. It lives as long as the service. */
+struct escrow_tenant {
+	uint64_t hash;
+	_Atomic(struct balance_meter *) balance; /* NULL: no model is hosted */
+	atomic_bool owned;
+
+	/* Under the service's lock. */
+	struct list link;
+	struct ledger_day *days; /* the other nodes' sums, in the order of the days */
+	size_t day_count;
+	int64_t elsewhere_nusd;
+
+	uint64_t usage_ns;               /* of the last look; 0: none yet */
+	int64_t total_nusd, hosted_nusd; /* at that look; in this node's records */
+
+	struct ledger_state ledger; /* as far as its rows are published */
+	struct trie payments;       /* the identities of those rows */
+	struct list copies;         /* other nodes' payments that may be missing here, by their number */
+	bool published, copying;
+	char id[];
+};
+
+struct escrow_service {
+	struct escrow_service_options options;
+	struct escrow *escrow;
+	struct shard *thread;
+	struct turn_hook run;
+	struct timer timer;
+	bool speaks, stopping;
+	pthread_mutex_t lock; /* of the next two */
+	struct trie tenants;
+	struct list turns; /* the tenants, the next to be looked at first */
+	struct list moves, payments;
+	unsigned posting; /* rows that the store is writing */
+};
+
+static inline struct gossip *escrow_gossip(const struct escrow_service *service)
+{
+	return cluster_gossip(service->options.cluster);
+}
+
+/* service.c, for any thread but a shard's. NULL: there is none; or memory is out. */
+struct escrow_tenant *escrow_tenant_find(struct escrow_service *service, uint64_t hash);
+struct escrow_tenant *escrow_tenant_of(struct escrow_service *service, struct slice id);
+
+void escrow_payments_open(struct escrow_service *service);
+void escrow_payments_look(struct escrow_service *service, struct escrow_tenant *tenant);
+void escrow_payments_answer(struct escrow_service *service);
+void escrow_payments_free(struct escrow_tenant *tenant);
+
+void escrow_usage_open(struct escrow_service *service);
+void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant);
+
+void escrow_print_status(void *service, struct text *json);
+void escrow_print_metrics(void *service, struct text *text);
+
+#endif

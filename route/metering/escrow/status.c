@@ -1,0 +1,103 @@
+/* `rights` in GET /admin/cluster, and the escrow's metrics. */
+#include "core/metrics_print.h"
+#include "route/metering/escrow/service_internal.h"
+
+#include <endian.h>
+
+enum { WORKSPACES_SHOWN = 100 };
+
+void escrow_print_node(const struct cluster *cluster, uint64_t id, struct text *json)
+{
+	const struct cluster_member *member = cluster_member_by_id(cluster, id);
+
+	if (member || !id) {
+		text_json_or_null(json, member ? member->name : SLICE_NONE);
+		return;
+	}
+	text_char(json, '"');
+	text_hex(json, &(uint64_t){htobe64(id)}, sizeof(id));
+	text_char(json, '"');
+}
+
+static void print_sums(struct escrow_sums sums, struct text *json)
+{
+	text_literal(json, ",\"held_usd\":");
+	text_usd(json, sums.held_nusd);
+	text_literal(json, ",\"held_elsewhere_usd\":");
+	text_usd(json, sums.held_elsewhere_nusd);
+	text_literal(json, ",\"lent_usd\":");
+	text_usd(json, sums.lent_nusd);
+	text_literal(json, ",\"unaccounted_usd\":");
+	text_usd(json, sums.lost_nusd);
+}
+
+static void print_workspace(struct escrow_service *service, const struct escrow_tenant *tenant, struct text *json)
+{
+	struct escrow_home home = escrow_home(service->escrow, tenant->hash);
+
+	text_literal(json, "{\"workspace\":");
+	text_json(json, slice_of_string(tenant->id));
+	text_literal(json, ",\"home\":");
+	escrow_print_node(service->options.cluster, home.owner, json);
+	text_literal(json, ",\"deputy\":");
+	escrow_print_node(service->options.cluster, home.holder == home.owner ? 0 : home.holder, json);
+	text_literal(json, ",\"generation\":");
+	text_u64(json, home.generation);
+	text_literal(json, ",\"state\":\"");
+	text_string(json, !home.generation ? "unclaimed"
+			  : !home.accepted ? "moving"
+			  : home.frozen    ? "frozen"
+					   : "ready");
+	text_char(json, '"');
+	print_sums(escrow_workspace_sums(service->escrow, tenant->hash), json);
+	text_char(json, '}');
+}
+
+void escrow_print_status(void *context, struct text *json)
+{
+	static const char *const modes[] = {"strict", "bounded", "observe"};
+	struct escrow_service *service = context;
+	const struct trie_entry *at;
+
+	text_literal(json, ",\"rights\":{\"mode\":");
+	text_json(json, slice_of_string(modes[cluster_settings(service->options.cluster)->budget_mode]));
+	print_sums(escrow_sums(service->escrow), json);
+	pthread_mutex_lock(&service->lock);
+	text_literal(json, ",\"workspace_count\":");
+	text_u64(json, service->tenants.count);
+	text_literal(json, ",\"workspaces\":[");
+	at = trie_first(&service->tenants);
+	for (unsigned i = 0; at && i < WORKSPACES_SHOWN; i++, at = trie_after(&service->tenants, at->name)) {
+		text_string(json, i ? "," : "");
+		print_workspace(service, at->value, json);
+	}
+	pthread_mutex_unlock(&service->lock);
+	text_literal(json, "]}");
+}
+
+#define AT(member) .offset = offsetof(struct escrow_metrics, member)
+
+/* Nano-USD print as USD in the way that nanoseconds print as seconds. */
+static const struct metrics_row rows[] = {
+	{"tollgate_cluster_rights_held_usd", METRICS_GAUGE_NS, "Unspent rights at this node.", AT(held_nusd)},
+	{"tollgate_cluster_rights_lent_usd", METRICS_GAUGE_NS, "Loans to other nodes in the current windows.",
+		AT(lent_nusd)},
+	{"tollgate_cluster_rights_lost_usd", METRICS_GAUGE_NS, "Rights that this node's crashes left unaccounted.",
+		AT(lost_nusd)},
+	{"tollgate_cluster_accounts", METRICS_GAUGE, "Budgets, balances and allowances in use at this node.",
+		AT(accounts)},
+	{"tollgate_cluster_borrows_total", METRICS_COUNTER, "Times that this node asked for rights.", AT(borrows)},
+	{"tollgate_cluster_recalls_total", METRICS_COUNTER, "Times that this home called rights back.", AT(recalls)},
+	{"tollgate_cluster_rights_unreachable_total", METRICS_COUNTER, "Requests for rights that were out of reach.",
+		AT(refused_elsewhere)},
+	{"tollgate_cluster_rights_malformed_total", METRICS_COUNTER, "Messages about rights that could not be read.",
+		AT(malformed)},
+	{"tollgate_cluster_borrow_seconds", METRICS_HISTOGRAM, "From asking for rights to the answer.", AT(borrow_ns)},
+};
+
+void escrow_print_metrics(void *context, struct text *text)
+{
+	const void *base = escrow_metrics(escrow_of(context));
+
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+}

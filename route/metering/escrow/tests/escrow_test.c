@@ -1,0 +1,526 @@
+/* One account on bare nodes: moments that fuzz/cluster seldom meets, and clusters that are too large for it. */
+#include "proto/gossip/tests/network.h"
+#include "route/metering/escrow/internal.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+enum { NODES_MAX = 20, WORKSPACE = 7, LIMIT = 12000 };
+
+static struct network *network;
+static struct node {
+	struct core *core;
+	struct escrow *escrow; /* NULL: it is lost */
+	struct escrow_share share;
+	_Atomic int64_t used, reserved;
+	uint8_t last_message; /* it is cut off as soon as one of this type has arrived */
+	unsigned alerts;
+	uint64_t due_ns;
+	size_t synced;
+} nodes[NODES_MAX];
+static struct escrow_id account;
+static const uint64_t wait_ns = 300 * NS_PER_MS; /* the default */
+
+struct call {
+	struct escrow_request request;
+	struct escrow_claim claim;
+	struct node *node;
+	bool ended;
+};
+
+static uint64_t monotonic_ns(void *context)
+{
+	(void)context;
+	return sim_now_ns(network->sim);
+}
+
+static void wake(void *node)
+{
+	((struct node *)node)->due_ns = 0;
+}
+
+static bool find_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
+{
+	struct node *node = context;
+
+	(void)id;
+	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0};
+	return true;
+}
+
+static void on_alert(void *node, const struct escrow_alert *alert)
+{
+	((struct node *)node)->alerts += alert->mark == BUDGET_NEAR;
+}
+
+static void on_message(struct core *to, uint64_t from, uint8_t type, struct slice body)
+{
+	for (struct node *node = nodes; node < nodes + network->count; node++)
+		if (node->core->identity.id == from && node->last_message == type)
+			core_isolate(node->core, 3600 * NS_PER_S);
+	escrow_receive(nodes[to->index].escrow, from, type, body);
+}
+
+static void run_ms(unsigned duration_ms)
+{
+	for (unsigned ms = 0; ms < duration_ms; ms += 2) {
+		for (struct node *node = nodes; node < nodes + network->count; node++) {
+			if (node->escrow &&
+				(node->due_ns <= monotonic_ns(NULL) || node->synced != node->core->synced_count)) {
+				node->synced = node->core->synced_count;
+				node->due_ns = escrow_run(node->escrow);
+				core_wake(node->core);
+			}
+		}
+		network_run(network, 2 * NS_PER_MS);
+	}
+}
+
+/* The first node is the home. Nodes are dealt to the regions in turn, which are 80 ms apart. */
+static void open_cluster(unsigned count, unsigned regions, enum cluster_budget mode)
+{
+	network = network_open(1, count, regions);
+	network->message = on_message;
+	network_start(network);
+	account = (struct escrow_id){.kind = ESCROW_BALANCE};
+	for (unsigned i = 0; i < count; i++) {
+		const struct escrow_host host = {&nodes[i], monotonic_ns, wake, find_meter, on_alert};
+		const struct escrow_settings settings = {.mode = mode,
+			.epsilon_percent = 20,
+			.max_nodes = count,
+			.wait_ns = wait_ns,
+			.seeds = {network->cores[0].identity.id},
+			.seed_count = 1};
+
+		nodes[i] = (struct node){.core = &network->cores[i]};
+		nodes[i].escrow = escrow_open(nodes[i].core->gossip, &host);
+		assert_non_null(nodes[i].escrow);
+		escrow_configure(nodes[i].escrow, &settings);
+		escrow_set_phase(nodes[i].escrow, ESCROW_SERVING);
+		escrow_home(nodes[i].escrow, WORKSPACE);
+	}
+	do
+		run_ms(5000);
+	while (network_disagreement(network));
+	if (mode != CLUSTER_BUDGET_STRICT) /* a balance is always strict */
+		account = (struct escrow_id){.kind = ESCROW_WEEKLY, .first_day = escrow_today(nodes[0].escrow)};
+}
+
+static int open_nodes(void **state)
+{
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_STRICT);
+	return 0;
+}
+
+static int close_nodes(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < network->count; i++)
+		if (nodes[i].escrow)
+			escrow_close(nodes[i].escrow);
+	network_close(network);
+	return 0;
+}
+
+static void on_verdict(struct escrow_request *request)
+{
+	struct call *call = container_of(request, struct call, request);
+
+	call->ended = true;
+	if (request->verdict != ESCROW_GRANTED)
+		return;
+	call->node->used += call->claim.amount;
+	escrow_end_promise(&call->claim.terms.meter, call->claim.amount);
+}
+
+static void start(struct call *call, struct node *node, int64_t amount, int64_t limit)
+{
+	*call = (struct call){.node = node,
+		.claim = {.terms = {.id = account,
+				  .workspace = WORKSPACE,
+				  .limit = limit,
+				  .scope_id = account.first_day ? "key" : NULL,
+				  .alert_percent = 80},
+			.amount = amount},
+		.request = {.done = on_verdict, .claims = &call->claim, .count = 1}};
+	call->request.deadline_ns = monotonic_ns(NULL) + wait_ns;
+	find_meter(node, NULL, &call->claim.terms.meter);
+	escrow_request_start(node->escrow, &call->request);
+}
+
+static bool is_granted(const struct call *call)
+{
+	while (!call->ended)
+		run_ms(2);
+	return call->request.verdict == ESCROW_GRANTED;
+}
+
+static bool spends(struct node *node, int64_t amount, int64_t limit)
+{
+	struct call call;
+
+	start(&call, node, amount, limit);
+	return is_granted(&call);
+}
+
+static void lose(struct node *node)
+{
+	escrow_close(node->escrow);
+	node->escrow = NULL;
+	core_crash(node->core, 0);
+	run_ms(30000);
+}
+
+/* Returns what was at risk. */
+static int64_t forfeit(struct node *asked, const struct node *lost)
+{
+	struct escrow_rehome rehome = {
+		.to = asked->core->identity.id, .lost = lost->core->identity.id, .forfeit = true};
+
+	assert_true(escrow_may_rehome(asked->escrow, &rehome));
+	for (unsigned ticks = 0; !escrow_rehome(asked->escrow, &rehome); ticks++) {
+		assert_true(ticks < 100);
+		run_ms(100);
+	}
+	run_ms(2000);
+	return rehome.at_risk_nusd;
+}
+
+static void a_deposit_counts_while_older_calls_wait(void **state)
+{
+	struct call before, after;
+
+	(void)state;
+	assert_true(spends(&nodes[0], LIMIT, LIMIT));
+	start(&before, &nodes[1], 100, LIMIT);
+	start(&after, &nodes[1], 100, LIMIT + 100);
+	assert_false(is_granted(&before));
+	assert_true(is_granted(&after));
+}
+
+static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	core_isolate(nodes[1].core, 2 * NS_PER_S);
+	assert_true(spends(&nodes[0], 4900, LIMIT));
+	assert_true(spends(&nodes[1], 1, 5000));
+	run_ms(30000);
+	assert_true(spends(&nodes[1], 98, 5000));
+	assert_false(spends(&nodes[1], 1, 5000));
+}
+
+static void nodes_with_a_lower_limit_do_not_each_spend_its_rest(void **state)
+{
+	(void)state;
+	account = (struct escrow_id){.kind = ESCROW_WEEKLY, .first_day = escrow_today(nodes[0].escrow)};
+	assert_true(spends(&nodes[1], 1, 5000) && spends(&nodes[2], 1, 5000));
+	assert_true(spends(&nodes[0], 4800, LIMIT));
+	run_ms(3000);
+	assert_true(spends(&nodes[1], 150, 5000));
+	assert_false(spends(&nodes[2], 150, 5000));
+}
+
+static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
+{
+	const struct escrow_message borrow = {.number = 1, .limit = LIMIT, .need = 100, .least = 100};
+	struct escrow_account *at_home;
+
+	(void)state;
+	lose(&nodes[1]);
+	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+	escrow_on_borrow(at_home, escrow_holder_of(at_home, nodes[1].core->identity.id), &borrow);
+	escrow_account_wake(at_home);
+	run_ms(100);
+	assert_true(spends(&nodes[2], LIMIT, LIMIT));
+}
+
+/* The home has heard a RETURN, but nobody has the record behind it. */
+static void lose_a_borrower_after_its_return(void)
+{
+	assert_true(spends(&nodes[1], 100, LIMIT));
+	nodes[1].reserved = 50;
+	run_ms(3000);
+	nodes[1].last_message = ESCROW_RETURN;
+	assert_false(spends(&nodes[0], LIMIT - 100, LIMIT));
+	lose(&nodes[1]);
+}
+
+static void a_forfeit_outlasts_the_open_account(void **state)
+{
+	(void)state;
+	lose_a_borrower_after_its_return();
+	forfeit(&nodes[0], &nodes[1]);
+	run_ms(70000);
+	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
+}
+
+static void a_forfeit_at_another_node_counts_at_the_home(void **state)
+{
+	(void)state;
+	lose_a_borrower_after_its_return();
+	forfeit(&nodes[2], &nodes[1]);
+	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
+}
+
+static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 100, LIMIT));
+	run_ms(3000);
+	nodes[1].last_message = ESCROW_RETURN;
+	assert_false(spends(&nodes[0], LIMIT, LIMIT));
+	lose(&nodes[1]);
+	forfeit(&nodes[0], &nodes[1]);
+	run_ms(70000);
+	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
+}
+
+static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
+{
+	(void)state;
+	nodes[0].last_message = ESCROW_LEND;
+	assert_true(spends(&nodes[1], 6000, LIMIT));
+	lose(&nodes[0]);
+	forfeit(&nodes[2], &nodes[0]);
+	assert_true(spends(&nodes[1], 4000, LIMIT));
+	assert_false(spends(&nodes[2], 4000, LIMIT));
+	assert_true(spends(&nodes[2], 2000, LIMIT));
+}
+
+static void a_home_is_lost_before_its_successor_has_its_mints(void **state)
+{
+	struct escrow_workspace *workspace = escrow_workspace_find(nodes[0].escrow, WORKSPACE);
+
+	(void)state;
+	workspace->windows[0] = (struct escrow_window){.end_day = UINT32_MAX, .minted = 1}; /* in no record that left */
+	escrow_set_phase(nodes[0].escrow, ESCROW_DRAINING);
+	run_ms(1000);
+	lose(&nodes[0]);
+	assert_false(escrow_home(nodes[1].escrow, WORKSPACE).accepted);
+	forfeit(&nodes[1], &nodes[0]);
+	assert_true(spends(&nodes[2], LIMIT, LIMIT));
+}
+
+static void the_risk_of_a_forfeit_includes_an_overdraft(void **state)
+{
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
+	assert_true(spends(&nodes[0], 1, LIMIT));
+	core_isolate(nodes[1].core, 3600 * NS_PER_S);
+	while (spends(&nodes[1], 100, LIMIT))
+		;
+	assert_int_equal(nodes[1].used, LIMIT / 5 / 3);
+	lose(&nodes[1]);
+	assert_int_equal(forfeit(&nodes[0], &nodes[1]), nodes[1].used);
+}
+
+static void nodes_that_overdraw_write_nothing_between_calls(void **state)
+{
+	uint64_t seq;
+
+	(void)state;
+	open_cluster(3, 1, CLUSTER_BUDGET_BOUNDED);
+	assert_true(spends(&nodes[0], LIMIT - 300, LIMIT));
+	run_ms(3000);
+	lose(&nodes[0]);
+	assert_true(spends(&nodes[1], 100, LIMIT) && spends(&nodes[2], 100, LIMIT));
+	run_ms(3000);
+	seq = nodes[1].escrow->seq;
+	run_ms(3000);
+	assert_int_equal(nodes[1].escrow->seq, seq);
+}
+
+/* ---- a balance never ends, so its sums only grow ---- */
+
+static void lend_and_burn(int64_t amount)
+{
+	struct escrow_account *open = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+
+	open->own.row.minted = open->own.row.burnt = amount;
+	open->dirty =
+		escrow_merge_entry(open, &open->own, &(struct escrow_entry){.node = open->own.node, .lent = amount});
+	run_ms(1000);
+}
+
+static void an_old_balance_is_not_worn_out_by_idle_rights(void **state)
+{
+	(void)state;
+	lend_and_burn(ESCROW_AMOUNT_MAX - LIMIT / 8);
+	for (int i = 0; i < 4; i++) {
+		assert_true(spends(&nodes[1], 1, LIMIT));
+		run_ms(70000);
+	}
+	assert_int_equal(nodes[1].escrow->metrics.borrows, 1);
+}
+
+static void a_worn_out_balance_refuses_at_once(void **state)
+{
+	(void)state;
+	lend_and_burn(ESCROW_AMOUNT_MAX - 10);
+	assert_true(spends(&nodes[1], 10, LIMIT));
+	assert_false(spends(&nodes[1], 1, LIMIT));
+	assert_int_equal(nodes[0].escrow->metrics.recalls, 1);
+}
+
+/* ---- far nodes ---- */
+
+/* Each call finds the node without rights. */
+static unsigned count_cold_refusals(unsigned calls)
+{
+	unsigned refused = 0;
+
+	for (unsigned i = 0; i < calls; i++) {
+		refused += !spends(&nodes[1], 1, LIMIT);
+		run_ms(1000);
+		escrow_give_back(escrow_account_open(nodes[1].escrow, &account, WORKSPACE));
+	}
+	return refused;
+}
+
+static void cold_calls_outlast_loss_and_a_slow_disk_at_the_home(void **state)
+{
+	unsigned refused = 0;
+
+	(void)state;
+	open_cluster(2, 2, CLUSTER_BUDGET_STRICT);
+	network->loss = SIM_ALWAYS / 20;
+	for (uint64_t sync_ms = 2; sync_ms < 250; sync_ms += 60) {
+		nodes[0].core->sync_ns = sync_ms * NS_PER_MS;
+		refused += count_cold_refusals(200);
+	}
+	assert_int_equal(refused, 0);
+}
+
+static void a_call_outlasts_a_recall_between_regions(void **state)
+{
+	(void)state;
+	open_cluster(3, 3, CLUSTER_BUDGET_STRICT);
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	assert_true(spends(&nodes[2], LIMIT - 1, LIMIT));
+}
+
+static void expect_refusal_within(uint64_t most_ns, int64_t amount)
+{
+	uint64_t begun_ns = monotonic_ns(NULL);
+	struct call call;
+
+	start(&call, &nodes[2], amount, LIMIT);
+	assert_false(is_granted(&call));
+	assert_int_equal(call.request.verdict, ESCROW_ELSEWHERE);
+	assert_in_range(monotonic_ns(NULL) - begun_ns, wait_ns, most_ns + 2 * ESCROW_RETRY_NS);
+}
+
+static void a_call_does_not_wait_long_for_silent_nodes(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	core_isolate(nodes[1].core, 3600 * NS_PER_S);
+	expect_refusal_within(2 * wait_ns, LIMIT - 1);
+	core_isolate(nodes[0].core, 3600 * NS_PER_S);
+	expect_refusal_within(wait_ns, 1);
+}
+
+/* ---- more than 16 nodes ---- */
+
+static void spend_everywhere(int64_t amount)
+{
+	for (unsigned i = 0; i < network->count; i++) {
+		assert_true(gossip_bridged(nodes[i].core->gossip));
+		assert_true(spends(&nodes[i], amount, LIMIT));
+	}
+	run_ms(3000);
+}
+
+static void all_regions_count_in_spend_alerts_and_observe(void **state)
+{
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_OBSERVE);
+	spend_everywhere(LIMIT / NODES_MAX);
+	for (unsigned i = 0; i < NODES_MAX; i++) {
+		assert_int_equal(nodes[i].used + nodes[i].share.used_elsewhere, LIMIT);
+		assert_int_equal(nodes[i].alerts, i == 0);
+		assert_false(spends(&nodes[i], 1, LIMIT));
+	}
+}
+
+static int64_t held_by(const struct node *node)
+{
+	return escrow_sums(node->escrow).held_nusd;
+}
+
+static void without_a_home_one_node_can_spend_what_all_hold(void **state)
+{
+	int64_t held = 0;
+
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
+	spend_everywhere(1);
+	lose(&nodes[0]);
+	for (unsigned i = 1; i < NODES_MAX; i++)
+		held += held_by(&nodes[i]);
+	assert_true(held > LIMIT / 10);
+	for (; held >= 100; held -= 100)
+		assert_true(spends(&nodes[1], 100, LIMIT));
+	assert_false(spends(&nodes[1], 100, LIMIT));
+}
+
+static void a_peer_is_found_among_many_that_only_seem_live(void **state)
+{
+	(void)state;
+	open_cluster(NODES_MAX, 4, CLUSTER_BUDGET_STRICT);
+	spend_everywhere(1);
+	for (unsigned i = 0; i < NODES_MAX; i++)
+		if (i != 1 && i != 17)
+			core_isolate(nodes[i].core, 3600 * NS_PER_S);
+	assert_true(spends(&nodes[1], held_by(&nodes[1]), LIMIT));
+	assert_true(spends(&nodes[1], held_by(&nodes[17]), LIMIT));
+}
+
+static void of_two_peers_that_need_each_others_rights_one_is_served(void **state)
+{
+	struct call calls[2];
+	int64_t amount;
+
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
+	lose(&nodes[0]);
+	amount = held_by(&nodes[1]) + held_by(&nodes[2]);
+	start(&calls[0], &nodes[1], amount, LIMIT);
+	start(&calls[1], &nodes[2], amount, LIMIT);
+	assert_int_equal(is_granted(&calls[0]) + is_granted(&calls[1]), 1);
+}
+
+#define TEST_OWN_CLUSTER(name) cmocka_unit_test_teardown(name, close_nodes)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_nodes, close_nodes)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_deposit_counts_while_older_calls_wait),
+		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
+		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
+		TEST(a_forfeit_outlasts_the_open_account),
+		TEST(a_forfeit_at_another_node_counts_at_the_home),
+		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
+		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
+		TEST(a_home_is_lost_before_its_successor_has_its_mints),
+		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
+		TEST_OWN_CLUSTER(nodes_that_overdraw_write_nothing_between_calls),
+		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
+		TEST(an_ask_that_outlives_its_node_gets_no_loan),
+		TEST(a_worn_out_balance_refuses_at_once),
+		TEST_OWN_CLUSTER(cold_calls_outlast_loss_and_a_slow_disk_at_the_home),
+		TEST_OWN_CLUSTER(a_call_outlasts_a_recall_between_regions),
+		TEST(a_call_does_not_wait_long_for_silent_nodes),
+		TEST_OWN_CLUSTER(all_regions_count_in_spend_alerts_and_observe),
+		TEST_OWN_CLUSTER(without_a_home_one_node_can_spend_what_all_hold),
+		TEST_OWN_CLUSTER(a_peer_is_found_among_many_that_only_seem_live),
+		TEST(of_two_peers_that_need_each_others_rights_one_is_served),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,207 @@
+/*
+ * USAGE: what each node's receipts of a workspace come to in a day, for the ledger's lines and the watch over spending.
+ *
+ *   id:    u32 day, the workspace's id
+ *   value: spend, hosted spend and hosted calls; then the same of a restored store's old receipts, which do not count
+ */
+#include "route/metering/escrow/service_internal.h"
+
+#include <stdlib.h>
+
+enum { WATCHED_DAYS = 9, HISTORY_DAYS = 3660, DAY_S = 86400 };
+#define LOOK_NS (2 * NS_PER_S)
+
+struct day_record {
+	struct ledger_day counted, inherited;
+};
+
+static void take_day(struct gossip_reader *reader, struct ledger_day *day)
+{
+	day->spend_nusd = escrow_take_amount(reader);
+	day->hosted_nusd = escrow_take_amount(reader);
+	day->hosted_calls = escrow_take_amount(reader);
+}
+
+static void put_day(struct gossip_writer *writer, const struct ledger_day *day)
+{
+	gossip_put_varint(writer, (uint64_t)escrow_add(day->spend_nusd, 0));
+	gossip_put_varint(writer, (uint64_t)escrow_add(day->hosted_nusd, 0));
+	gossip_put_varint(writer, (uint64_t)day->hosted_calls);
+}
+
+static struct day_record read_record(const struct gossip_record *record)
+{
+	struct gossip_reader reader = {.rest = record ? record->value : SLICE("")};
+	struct day_record read = {0};
+
+	take_day(&reader, &read.counted);
+	take_day(&reader, &read.inherited);
+	return read;
+}
+
+static uint32_t current_day(void)
+{
+	return (uint32_t)(clock_wall_ns() / NS_PER_S / DAY_S);
+}
+
+/* ---- the other nodes' ---- */
+
+/* Under the lock. NULL: memory is out, and the day is missing from the display. */
+static struct ledger_day *day_of(struct escrow_tenant *tenant, uint32_t day)
+{
+	size_t at = tenant->day_count;
+	struct ledger_day *days;
+
+	while (at > 0 && tenant->days[at - 1].day > day)
+		at--;
+	if (at > 0 && tenant->days[at - 1].day == day)
+		return &tenant->days[at - 1];
+	days = reallocarray(tenant->days, tenant->day_count + 1, sizeof(*days));
+	if (!days)
+		return NULL;
+	memmove(&days[at + 1], &days[at], (tenant->day_count++ - at) * sizeof(*days));
+	days[at] = (struct ledger_day){.day = day};
+	tenant->days = days;
+	return &days[at];
+}
+
+static void add_change(struct ledger_day *sum, const struct ledger_day *plus, const struct ledger_day *minus)
+{
+	sum->spend_nusd = add_nusd(sum->spend_nusd, plus->spend_nusd - minus->spend_nusd);
+	sum->hosted_nusd = add_nusd(sum->hosted_nusd, plus->hosted_nusd - minus->hosted_nusd);
+	sum->hosted_calls = add_nusd(sum->hosted_calls, plus->hosted_calls - minus->hosted_calls);
+}
+
+static void count(struct escrow_service *service, const struct gossip_record *record, const struct day_record *before)
+{
+	struct gossip_reader id = {.rest = record->id};
+	uint32_t day = (uint32_t)gossip_take_fixed(&id, 4);
+	struct escrow_tenant *tenant = id.failed ? NULL : escrow_tenant_of(service, id.rest);
+	struct day_record now = read_record(record);
+	struct ledger_day change = {0}, *sum;
+
+	if (!tenant)
+		return;
+	add_change(&change, &before->inherited, &now.inherited);
+	if (record->origin == cluster_self(service->options.cluster)->id)
+		tenant->hosted_nusd =
+			add_nusd(tenant->hosted_nusd, now.counted.hosted_nusd - before->counted.hosted_nusd);
+	else
+		add_change(&change, &now.counted, &before->counted);
+	pthread_mutex_lock(&service->lock);
+	sum = day_of(tenant, day);
+	if (sum)
+		add_change(sum, &change, &(struct ledger_day){0});
+	/* What a node catches up on at its start was not spent in this hour. */
+	if (day >= current_day() && service->speaks && gossip_caught_up(escrow_gossip(service)))
+		tenant->elsewhere_nusd = add_nusd(tenant->elsewhere_nusd, change.spend_nusd);
+	pthread_mutex_unlock(&service->lock);
+}
+
+static void changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct day_record earlier = read_record(before);
+
+	count(context, record, &earlier);
+}
+
+int64_t escrow_spent_elsewhere_nusd(struct escrow_service *service, const char *workspace, uint32_t day)
+{
+	const struct escrow_tenant *tenant =
+		escrow_tenant_find(service, escrow_workspace_hash(slice_of_string(workspace)));
+	int64_t nusd;
+
+	if (!tenant)
+		return 0;
+	pthread_mutex_lock(&service->lock);
+	nusd = day ? 0 : tenant->elsewhere_nusd;
+	for (size_t i = tenant->day_count; day && i > 0 && tenant->days[i - 1].day >= day; i--)
+		if (tenant->days[i - 1].day == day)
+			nusd = tenant->days[i - 1].spend_nusd;
+	pthread_mutex_unlock(&service->lock);
+	return nusd;
+}
+
+int escrow_each_day_elsewhere(void *context, struct slice workspace, ledger_visit_day *visit, void *visitor)
+{
+	struct escrow_service *service = context;
+	const struct escrow_tenant *tenant = escrow_tenant_find(service, escrow_workspace_hash(workspace));
+	int rc = 0;
+
+	pthread_mutex_lock(&service->lock);
+	for (size_t i = 0; tenant && rc == 0 && i < tenant->day_count; i++)
+		rc = visit(visitor, &tenant->days[i]);
+	pthread_mutex_unlock(&service->lock);
+	return rc;
+}
+
+/* ---- this node's ---- */
+
+static struct ledger_day least_of(const struct ledger_day *a, const struct ledger_day *b)
+{
+	return (struct ledger_day){.spend_nusd = escrow_min(a->spend_nusd, b->spend_nusd),
+		.hosted_nusd = escrow_min(a->hosted_nusd, b->hosted_nusd),
+		.hosted_calls = escrow_min(a->hosted_calls, b->hosted_calls)};
+}
+
+static void publish_day(struct escrow_service *service, struct escrow_tenant *tenant, const struct ledger_day *day)
+{
+	const struct cluster *cluster = service->options.cluster;
+	struct gossip *gossip = escrow_gossip(service);
+	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[6 * GOSSIP_VARINT_BYTES_MAX];
+	struct gossip_writer id = GOSSIP_WRITER(id_bytes), value = GOSSIP_WRITER(value_bytes);
+	struct gossip_record record = {.class = ESCROW_CLASS_USAGE,
+		.origin = cluster_self(cluster)->id,
+		.expires_s = day->hosted_calls ? 0 : (day->day + WATCHED_DAYS) * DAY_S};
+	const struct gossip_record *own;
+	struct day_record before, restored;
+	struct ledger_day inherited;
+
+	gossip_put_fixed(&id, day->day, 4);
+	gossip_put_bytes(&id, slice_of_string(tenant->id));
+	record.id = gossip_written(&id);
+	own = gossip_get(gossip, record.class, record.id, record.origin);
+	before = read_record(own);
+	if (day->spend_nusd <= before.counted.spend_nusd && day->hosted_calls <= before.counted.hosted_calls)
+		return;
+	restored = read_record(gossip_get(gossip, record.class, record.id, cluster_restored_from(cluster)));
+	inherited = own || tenant->usage_ns ? before.inherited : least_of(day, &restored.counted);
+	put_day(&value, day);
+	put_day(&value, &inherited);
+	record.value = gossip_written(&value);
+	if (gossip_write(gossip, &record, NULL) == 0)
+		count(service, &record, &before);
+}
+
+/* The first look goes back until all hosted spend is in records, since the node may have served alone before. */
+void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant)
+{
+	const struct store *store = service->options.store;
+	struct slice id = slice_of_string(tenant->id);
+	uint64_t now_ns = shard_now_ns(service->thread);
+	uint32_t today = current_day(), recent_days = tenant->usage_ns ? 2 : WATCHED_DAYS - 1;
+	int64_t total_nusd, hosted_nusd;
+
+	if (tenant->usage_ns && now_ns - tenant->usage_ns < LOOK_NS && !service->stopping)
+		return;
+	total_nusd = store_total_nusd(store, COUNTER_WORKSPACE, id, SLICE(""));
+	hosted_nusd = tenant->usage_ns ? 0 : store_total_nusd(store, COUNTER_HOSTED, id, SLICE(""));
+	for (uint32_t age = 0; total_nusd != tenant->total_nusd && age < HISTORY_DAYS && age < today; age++) {
+		struct ledger_day day;
+
+		if (age >= recent_days && tenant->hosted_nusd >= hosted_nusd)
+			break;
+		day = ledger_day(store, id, today - age);
+		if (age < recent_days || day.hosted_calls)
+			publish_day(service, tenant, &day);
+	}
+	tenant->total_nusd = total_nusd;
+	tenant->usage_ns = now_ns;
+}
+
+void escrow_usage_open(struct escrow_service *service)
+{
+	gossip_register(escrow_gossip(service),
+		&(struct gossip_class){
+			.class = ESCROW_CLASS_USAGE, .kind = GOSSIP_DURABLE, .context = service, .changed = changed});
+}

@@ -1,0 +1,107 @@
+/* What binds a configuration's names to the book's meters: of route/metering/limits alone, and of the control thread. */
+#ifndef ROUTE_METERING_LIMITS_BIND_H
+#define ROUTE_METERING_LIMITS_BIND_H
+
+#include "route/metering/limits/accounts.h"
+#include "route/metering/limits/book.h"
+#include "route/metering/limits/history.h"
+
+enum { NAME_BYTES_MAX = 512, LIMIT_USER_SLOTS = 1 << 17 };
+
+/* One name that was ever limited. */
+struct limit_entry {
+	struct limit_meter meter;
+	struct limit_debtor *debtors;      /* NULL: nobody asks for it by itself */
+	struct balance_meter *balance;     /* of a workspace, once there was a hosted model; NULL: none */
+	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
+	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
+	uint32_t user_count;               /* of a workspace, in its user without a name */
+	enum budget_place budget_place;
+	struct {
+		struct list link;
+		uint64_t until_ns;  /* monotonic; 0: it is not in the book's list */
+		int64_t total_nusd; /* the store's, when the budget was last known to have missed nothing */
+	} recount;
+	uint64_t hash;
+	char name[]; /* as limit_name() writes it */
+};
+
+static inline const char *limit_entry_workspace(const struct limit_entry *entry)
+{
+	return entry->name + 1;
+}
+
+static inline const char *limit_entry_id(const struct limit_entry *entry)
+{
+	return strchr(limit_entry_workspace(entry), '\0') + 1;
+}
+
+struct limit_book {
+	struct limit_accounts accounts;
+	struct cluster *cluster; /* NULL: none */
+	struct escrow_service *escrow;
+	unsigned shard_count;
+	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
+	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
+	struct trie entries;
+	struct {
+		struct list entries;
+		unsigned count;
+		struct limit_time time; /* of the last turn */
+	} recounts; /* recount.h */
+	struct limit_history history;         /* filled before anything is bound */
+	struct limit_addresses **addresses;   /* by the owner shard; NULL: addresses were never limited */
+	struct limit_debtor *address_debtors; /* LIMIT_ADDRESS_DEBTORS of each shard */
+	_Atomic(struct limit_entry *) users[LIMIT_USER_SLOTS]; /* by hash; of two that collide, the later */
+};
+
+struct limit_binding {
+	struct limit_book *book;
+	const struct settings *settings;
+	const struct store *store;
+	struct limit_subject *subject;
+	const struct key_settings *key;             /* without an id: any key of the workspace or team */
+	const struct workspace_settings *workspace; /* NULL: it is gone */
+	const struct team_settings *team;           /* NULL: none */
+};
+
+static inline struct limit_binding limit_binding_of(const struct limit_binder *binder)
+{
+	return (struct limit_binding){.book = binder->book, .settings = binder->settings, .store = binder->store};
+}
+
+/* book.c */
+struct slice limit_name(
+	char memory[static NAME_BYTES_MAX], enum limit_place place, struct slice workspace, const char *id);
+bool limit_hash_name(enum limit_place place, struct slice name, uint64_t *hash);
+/* NULL: it was never limited. */
+struct limit_entry *limit_entry_find(
+	const struct limit_book *book, enum limit_place place, const char *workspace, const char *id);
+/* Found or made, with what `store` counted before the start (NULL: nothing); NULL: memory is out. */
+struct limit_entry *limit_entry_of(struct limit_book *book, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id);
+/* Any thread: merges into a meter what the store counted of this hour and day before the start. */
+void limit_meter_restore(struct limit_meter *meter, const struct store *store, enum limit_place place,
+	const char *workspace, const char *id, const struct limit_time *time);
+unsigned limit_owner_of_entry(const struct limit_book *book, const struct limit_entry *entry);
+unsigned limit_owner_of_workspace(const struct limit_book *book, const char *workspace);
+bool limit_book_open_addresses(struct limit_book *book); /* false: memory is out */
+
+/* bind_key.c: into binding->subject; false: memory is out. */
+bool limit_bind_scope(
+	struct limit_binding *binding, enum limit_place place, const char *id, const struct limit_settings *limits);
+bool limit_bind_budget(
+	struct limit_binding *binding, enum budget_place place, const char *id, const struct budget_settings *budget);
+bool limit_bind_caller(struct limit_binding *binding); /* the subject has its workspace's balance and tags already */
+bool limit_key_has_own(
+	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace);
+
+/* What the committed receipts of a budget in the workspace of binding->key come to. */
+int64_t limit_spend_nusd(
+	const struct limit_binding *binding, enum budget_place place, const char *id, uint32_t from_day, uint32_t day);
+
+/* bind.c: these fill in a workspace's parts, and point binding->subject to them if there are any. */
+bool limit_bind_balance(struct limit_binding *binding, struct limit_balance *balance);
+bool limit_bind_tags(struct limit_binding *binding, struct limit_subject *tags);
+
+#endif

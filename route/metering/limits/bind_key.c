@@ -1,0 +1,278 @@
+/* A key's subject: the scopes that limit it, the budgets that hold it, its tags' among them. */
+#include "route/metering/limits/bind.h"
+
+#include "core/text.h"
+#include "route/metering/limits/recount.h"
+#include "route/metering/limits/terms.h"
+#include "store/store.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+bool limit_bind_scope(
+	struct limit_binding *b, enum limit_place place, const char *id, const struct limit_settings *limits)
+{
+	struct limit_subject *subject = b->subject;
+	struct limit_entry *entry;
+	uint64_t tokens;
+
+	if (!limit_settings_any(limits))
+		return true;
+	entry = limit_entry_of(b->book, b->store, place, b->key->workspace, id);
+	if (!entry)
+		return false;
+	subject->scopes[subject->scope_count++] = (struct limit_scope){&entry->meter, *limits, place};
+	tokens = limit_settings_tokens(limits);
+	if (tokens && (!subject->tokens_least || tokens < subject->tokens_least))
+		subject->tokens_least = tokens;
+	return true;
+}
+
+static const struct limit_settings *plan_limits(const struct limit_binding *b)
+{
+	for (unsigned i = 0; i < b->settings->plan_count; i++)
+		if (strcmp(b->settings->plans[i].id, b->workspace->plan) == 0)
+			return &b->settings->plans[i].limits;
+	return NULL;
+}
+
+/* ---- budgets ---- */
+
+/* Its counter is called by the workspace, the tag's name and its value. */
+static int64_t tag_spend_nusd(const struct limit_binding *b, const char *tag, uint32_t from_day, uint32_t day)
+{
+	char memory[NAME_BYTES_MAX];
+	struct text name = text_over(memory, sizeof(memory));
+	char *equals;
+
+	text_string(&name, tag);
+	equals = name.full ? NULL : memchr(memory, '=', name.size);
+	assert(equals); /* tags are checked to have one, and to be short */
+	*equals = '\0';
+	return store_spend_nusd(
+		b->store, COUNTER_TAG, slice_of_string(b->key->workspace), text_slice(&name), from_day, day);
+}
+
+int64_t limit_spend_nusd(
+	const struct limit_binding *b, enum budget_place place, const char *id, uint32_t from_day, uint32_t day)
+{
+	struct slice workspace = slice_of_string(b->key->workspace);
+
+	switch (place) {
+	case BUDGET_KEY:
+		return store_spend_nusd(b->store, COUNTER_KEY, slice_of_string(id), SLICE(""), from_day, day);
+	case BUDGET_ENDPOINT:
+		return store_spend_nusd(b->store, COUNTER_ENDPOINT, slice_of_string(id), SLICE(""), from_day, day);
+	case BUDGET_TAG:
+		return tag_spend_nusd(b, id, from_day, day);
+	case BUDGET_USER:
+		return store_spend_nusd(b->store, COUNTER_USER, workspace, slice_of_string(id), from_day, day);
+	case BUDGET_TEAM:
+		return store_spend_nusd(b->store, COUNTER_TEAM, workspace, slice_of_string(id), from_day, day);
+	case BUDGET_WORKSPACE:
+		return store_spend_nusd(b->store, COUNTER_WORKSPACE, workspace, SLICE(""), from_day, day);
+	case BUDGET_BALANCE:
+	case BUDGET_PLACES:
+		break;
+	}
+	assert(false); /* a balance is read from the ledger */
+	return 0;
+}
+
+/* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
+static int64_t bring_back_lost(
+	struct budget_meter *meter, enum account_state found, struct reservation *kept, uint32_t day)
+{
+	uint32_t month = budget_period(BUDGET_MONTHLY, day);
+
+	if (found == ACCOUNT_NEW)
+		return budget_keep(meter, kept, day);
+	meter->kept = kept;
+	return kept->lost[BUDGET_MONTHLY].period == month ? kept->lost[BUDGET_MONTHLY].nusd : 0;
+}
+
+/* `id` lives as long as the meter. */
+static struct budget_meter *make_budget(
+	const struct limit_binding *b, enum budget_place place, const char *id, uint64_t name)
+{
+	enum account_state found;
+	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, name, &found);
+	struct budget_meter *meter = accounts ? calloc(1, sizeof(*meter)) : NULL;
+	uint32_t day = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS);
+	struct reservation *kept;
+
+	if (!meter)
+		return NULL;
+	meter->accounts = accounts;
+	meter->id = id;
+	meter->shares = b->book->cluster ? limit_accounts_shares(&b->book->accounts, accounts) : NULL;
+	if (!b->store)
+		return meter;
+	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
+		budget_bring_back(meter, window, day, limit_spend_nusd(b, place, id, budget_first_day(window, day), day));
+	/* There are few slots, and clients must not use them up by naming users. */
+	kept = place == BUDGET_USER ? NULL : store_reservation(b->store, name, day);
+	if (kept)
+		b->book->lost_nusd[place] += bring_back_lost(meter, found, kept, day);
+	return meter;
+}
+
+/* What was reached before the start was told before it. */
+static void take_for_told(const struct limit_binding *b, const struct budget_scope *scope)
+{
+	const struct workspace_settings *workspace = b->workspace;
+	uint32_t percent = workspace ? workspace->alert_threshold_percent : 100;
+	const struct budget_account *account;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		budget_reached(scope, window, (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS), percent, false, &account);
+}
+
+static void note_per_request(struct limit_subject *subject, enum budget_place place, int64_t nusd)
+{
+	if (nusd < 0 || (subject->per_request_nusd >= 0 && subject->per_request_nusd <= nusd))
+		return;
+	subject->per_request_nusd = nusd;
+	subject->per_request_place = place;
+}
+
+/* The first of key, team and workspace that has a budget says how much output is reserved where a request does not. */
+static void note_budget(struct limit_subject *subject, enum budget_place place, const struct budget_settings *budget)
+{
+	if (!subject->has_budget)
+		subject->reserve_output_tokens = budget_set_output_tokens(budget);
+	subject->has_budget = true;
+	note_per_request(subject, place, budget->per_request_nusd);
+}
+
+/* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
+static bool may_miss_calls(const struct limit_binding *b, enum budget_place place)
+{
+	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
+}
+
+bool limit_bind_budget(
+	struct limit_binding *b, enum budget_place place, const char *id, const struct budget_settings *budget)
+{
+	static const enum limit_place places[BUDGET_PLACES] = {
+		LIMIT_KEY, LIMIT_TEAM, LIMIT_PLAN, LIMIT_ENDPOINT, LIMIT_TAG, LIMIT_USER};
+	struct limit_subject *subject = b->subject;
+	/* A user is bound once, so its spend is counted for a budget that may come later. */
+	bool limits = budget && (budget_limits(budget) || place == BUDGET_USER), is_new;
+	struct limit_entry *entry;
+
+	if (budget && (limits || budget->per_request_nusd >= 0))
+		note_budget(subject, place, budget);
+	if (!budget)
+		return true;
+	entry = limits ? limit_entry_of(b->book, b->store, places[place], b->key->workspace, id)
+		       : limit_entry_find(b->book, places[place], b->key->workspace, id);
+	if (!entry)
+		return !limits;
+	is_new = limits && !entry->budget;
+	if (is_new)
+		entry->budget = make_budget(b, place, limit_entry_id(entry), entry->hash);
+	if (!entry->budget)
+		return !limits;
+	entry->budget_place = place;
+	if (is_new && may_miss_calls(b, place))
+		limit_recount_add(b->book, b->settings, entry);
+	subject->budgets[subject->budget_count] = (struct budget_scope){.meter = entry->budget,
+		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
+		.place = place,
+		.name = place == BUDGET_TAG ? entry->budget->id : NULL};
+	if (is_new)
+		take_for_told(b, &subject->budgets[subject->budget_count]);
+	if (b->book->cluster && !limit_notify_budget(b, &subject->budgets[subject->budget_count], is_new))
+		return false;
+	subject->budget_count++;
+	return true;
+}
+
+static bool add_budgets(struct limit_binding *b)
+{
+	b->subject->per_request_nusd = -1;
+	return limit_bind_budget(b, BUDGET_KEY, b->key->id, b->key->id[0] ? &b->key->budget : NULL) &&
+	       limit_bind_budget(b, BUDGET_TEAM, b->key->team, b->team ? &b->team->budget : NULL) &&
+	       limit_bind_budget(b, BUDGET_WORKSPACE, "", &b->workspace->budget);
+}
+
+/* ---- the key ---- */
+
+static bool has_tag(const struct key_settings *key, const char *tag)
+{
+	for (unsigned i = 0; i < key->tag_count; i++) {
+		size_t bytes = strlen(key->tags[i].name);
+
+		if (strncmp(tag, key->tags[i].name, bytes) == 0 && tag[bytes] == '=' &&
+			strcmp(tag + bytes + 1, key->tags[i].value) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Which of the workspace's tag budgets hold all requests of the key, as bits. */
+static uint32_t own_tags(const struct key_settings *key, const struct workspace_settings *workspace)
+{
+	uint32_t tags = 0;
+
+	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
+		if (has_tag(key, workspace->tag_budgets[t].tag))
+			tags |= 1u << t;
+	return tags;
+}
+
+bool limit_key_has_own(
+	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace)
+{
+	const struct limit_entry *entry;
+
+	if (limit_settings_any(&key->limits) || budget_limits(&key->budget) || key->budget.per_request_nusd >= 0 ||
+		own_tags(key, workspace))
+		return true;
+	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
+	return entry && entry->budget; /* which goes on counting, since the budget may come back */
+}
+
+/* Keys that share a subject share its leases, under a name that no key has. */
+static bool add_debtors(struct limit_binding *b)
+{
+	char group[NAME_BYTES_MAX];
+	struct limit_entry *entry;
+
+	snprintf(group, sizeof(group), "*%s", b->team ? b->team->id : "");
+	entry = limit_entry_of(b->book, b->store, LIMIT_KEY, b->key->workspace, b->key->id[0] ? b->key->id : group);
+	if (entry)
+		b->subject->debtors = entry->debtors;
+	return entry != NULL;
+}
+
+bool limit_bind_caller(struct limit_binding *b)
+{
+	struct limit_subject *subject = b->subject;
+
+	if (!limit_bind_scope(b, LIMIT_KEY, b->key->id, &b->key->limits) ||
+		!limit_bind_scope(b, LIMIT_TEAM, b->key->team, b->team ? &b->team->limits : NULL) ||
+		!limit_bind_scope(b, LIMIT_WORKSPACE, "", &b->workspace->limits) ||
+		!limit_bind_scope(b, LIMIT_PLAN, "", plan_limits(b)) || !add_budgets(b))
+		return false;
+	subject->own_tags = own_tags(b->key, b->workspace);
+	for (unsigned t = 0; t < b->workspace->tag_budget_count; t++)
+		if (subject->own_tags & 1u << t)
+			limit_subject_add(subject, &subject->tags[t]);
+	subject->has_balance = subject->balance != NULL;
+	if (subject->balance) /* behind the budgets, where a request for a hosted model finds it */
+		subject->budgets[subject->budget_count] =
+			(struct budget_scope){.place = BUDGET_BALANCE, .balance = subject->balance->meter};
+	if (!subject->has_budget)
+		subject->reserve_output_tokens = budget_set_output_tokens(&b->workspace->budget);
+	subject->key = b->key;
+	subject->workspace = b->workspace;
+	subject->owner = limit_owner_of_workspace(b->book, b->key->workspace);
+	subject->counts_tokens = limit_counts_tokens(subject->scopes, subject->scope_count);
+	subject->counts_concurrency = limit_counts_concurrency(subject->scopes, subject->scope_count);
+	if (!subject->scope_count && !subject->budget_count && !subject->has_balance)
+		return true;
+	return add_debtors(b);
+}

@@ -1,0 +1,325 @@
+/* Between the book and the escrow: what runs on the cluster's thread, and the notices that are sent there. */
+#include "route/cluster/cluster.h"
+#include "route/metering/limits/terms.h"
+
+#include <stdlib.h>
+
+static void name_workspace(struct escrow_terms *terms, const struct workspace_settings *workspace)
+{
+	terms->workspace = escrow_workspace_hash(slice_of_string(workspace ? workspace->id : ""));
+	terms->alert_percent = workspace ? workspace->alert_threshold_percent : 100;
+}
+
+static bool find_meter(void *context, const struct escrow_id *id, struct escrow_meter *meter)
+{
+	static const enum account_kind kinds[ESCROW_KINDS] = {
+		ACCOUNT_BUDGET, ACCOUNT_BUDGET, ACCOUNT_BUDGET, ACCOUNT_BALANCE, ACCOUNT_ALLOWANCE};
+	struct limit_book *book = context;
+	void *memory = limit_accounts_find(&book->accounts, kinds[id->kind], id->name);
+	struct escrow_terms terms;
+
+	if (!memory)
+		return false;
+	limit_terms_find(book, memory, id->kind, id->first_day, &terms);
+	*meter = terms.meter;
+	return true;
+}
+
+/* ---- borrowing for a call ---- */
+
+struct borrowing {
+	struct escrow_request request;
+	struct limit_rights *rights; /* NULL: a retired process asked */
+	struct escrow_claim claims[];
+};
+
+static void reply(struct limit_rights *rights, const struct escrow_request *request)
+{
+	rights->verdict = (uint8_t)request->verdict;
+	rights->refused = (uint8_t)request->refused;
+	rights->spare = request->spare;
+	rights->message.open = limit_rights_answered;
+	shard_post(rights->owner->shard, &rights->message, cluster_thread(rights->owner->book->cluster));
+}
+
+static void ask_successor(struct limit_book *book, const struct escrow_request *request)
+{
+	for (const struct escrow_claim *claim = request->claims; claim < request->claims + request->count; claim++)
+		limit_accounts_want(&book->accounts, &(struct account_want){claim->terms.id, claim->terms.workspace,
+							     claim->terms.limit, claim->amount});
+}
+
+/* What was promised for a retired process stays in the block, where that finds it. */
+static void on_verdict(struct escrow_request *request)
+{
+	struct borrowing *borrowing = container_of(request, struct borrowing, request);
+	struct limit_rights *rights = borrowing->rights;
+
+	if (rights && request->verdict == ESCROW_NOT_HERE)
+		ask_successor(rights->owner->book, request);
+	if (rights)
+		reply(rights, request);
+	else if (request->verdict == ESCROW_GRANTED)
+		escrow_end_promise(&request->claims[0].terms.meter, request->claims[0].amount);
+	free(borrowing);
+}
+
+static bool start(
+	struct limit_book *book, struct limit_rights *rights, const struct escrow_claim *claims, unsigned count)
+{
+	struct borrowing *borrowing = malloc(sizeof(*borrowing) + count * sizeof(*claims));
+	uint64_t begun_ns = rights ? rights->begun_ns : shard_now_ns(cluster_thread(book->cluster));
+
+	if (!borrowing)
+		return false;
+	borrowing->rights = rights;
+	borrowing->request = (struct escrow_request){.done = on_verdict,
+		.claims = memcpy(borrowing->claims, claims, count * sizeof(*claims)),
+		.count = count,
+		.deadline_ns = begun_ns + cluster_settings(book->cluster)->lease_wait_ms * NS_PER_MS};
+	escrow_request_start(escrow_of(book->escrow), &borrowing->request);
+	return true;
+}
+
+void limit_rights_borrow(struct letter *message)
+{
+	struct limit_rights *rights = container_of(message, struct limit_rights, message);
+	struct escrow_claim claims[LIMIT_CLAIMS_MAX];
+	unsigned count = limit_rights_claims(rights, claims);
+
+	for (unsigned i = 0; i < count; i++)
+		name_workspace(&claims[i].terms, rights->subject->workspace);
+	if (!start(rights->owner->book, rights, claims, count))
+		reply(rights, &(struct escrow_request){.verdict = ESCROW_ELSEWHERE});
+}
+
+/* If this fails, the retired process asks again. */
+static void serve_want(void *context, const struct account_want *want)
+{
+	struct escrow_claim claim = {
+		.terms = {.id = want->id, .workspace = want->workspace, .limit = want->limit}, .amount = want->amount};
+
+	if (find_meter(context, &want->id, &claim.terms.meter))
+		start(context, NULL, &claim, 1);
+}
+
+static void on_tick(void *context)
+{
+	limit_accounts_serve_wants(limit_book_accounts(context), serve_want, context);
+}
+
+/* ---- notices ---- */
+
+struct notice {
+	struct letter message;
+	struct limit_book *book;
+	struct escrow_notice notice;
+};
+
+/* Without memory, the account's next call tells the same. */
+static void on_notice(struct letter *message)
+{
+	struct notice *notice = container_of(message, struct notice, message);
+
+	escrow_notify(escrow_of(notice->book->escrow), &notice->notice);
+	free(notice);
+}
+
+static bool notify(struct limit_book *book, const struct workspace_settings *workspace,
+	const struct escrow_notice *content, struct shard *from)
+{
+	struct notice *notice = malloc(sizeof(*notice));
+
+	if (!notice)
+		return false;
+	*notice = (struct notice){.message.open = on_notice, .book = book, .notice = *content};
+	name_workspace(&notice->notice.terms, workspace);
+	shard_post(cluster_thread(book->cluster), &notice->message, from);
+	return true;
+}
+
+/* An account that has taken nothing needs no notice, and its share's memory stays untouched. */
+static bool is_news(const struct escrow_terms *terms, bool is_new)
+{
+	const struct escrow_share *share = terms->meter.share;
+
+	if (!*terms->meter.used && !*terms->meter.reserved && !terms->meter.lost)
+		return false;
+	if (share->first_day != terms->id.first_day || !share->attached)
+		return terms->limit >= 0;
+	return share->limit != terms->limit || (is_new && share->cap > 0);
+}
+
+static uint32_t current_day(void)
+{
+	return (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS);
+}
+
+bool limit_notify_budget(const struct limit_binding *b, const struct budget_scope *scope, bool is_new)
+{
+	uint32_t day = current_day();
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint32_t period = budget_period(window, day);
+		const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
+		struct escrow_notice notice = {.terms = {.limit = scope->limits_nusd[window],
+						       .scope_id = scope->meter->id,
+						       .place = scope->place}};
+
+		if (account->period != period || (!is_new && scope->meter->notified_nusd[window] == notice.terms.limit))
+			continue;
+		notice.told = is_new ? account->told : 0;
+		limit_terms_find(b->book, scope->meter->accounts, (enum escrow_kind)window, day, &notice.terms);
+		if (is_news(&notice.terms, is_new) && !notify(b->book, b->workspace, &notice, NULL))
+			return false;
+	}
+	memcpy(scope->meter->notified_nusd, scope->limits_nusd, sizeof(scope->limits_nusd));
+	return true;
+}
+
+/* Without memory, the account's next call tells the same. */
+void limit_notify_spend(
+	const struct limit_binding *b, const struct budget_meter *meter, enum budget_place place, uint32_t day)
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		struct escrow_notice notice = {
+			.terms = {.limit = meter->notified_nusd[window], .scope_id = meter->id, .place = place}};
+
+		limit_terms_find(b->book, meter->accounts, (enum escrow_kind)window, day, &notice.terms);
+		if (notice.terms.limit >= 0)
+			notify(b->book, b->workspace, &notice, NULL);
+	}
+}
+
+static bool notify_balance(const struct limit_binding *b, const struct limit_balance *balance)
+{
+	uint32_t day = current_day(), month = budget_period(BUDGET_MONTHLY, day);
+	struct escrow_notice notice = {.terms = {.scope_id = "", .place = BUDGET_BALANCE}};
+
+	for (unsigned i = 0; i < balance->allowance_count; i++) {
+		const struct allowance *allowance = &balance->allowances[i];
+
+		notice.terms.limit = limit_allowance_tokens(allowance);
+		limit_terms_find(b->book, allowance->meter, ESCROW_ALLOWANCE, day, &notice.terms);
+		if (allowance->meter->accounts[month & 1].month == month && is_news(&notice.terms, false) &&
+			!notify(b->book, b->workspace, &notice, NULL))
+			return false;
+	}
+	notice.terms.limit = balance->meter->credit_nusd;
+	limit_terms_find(b->book, balance->meter, ESCROW_BALANCE, day, &notice.terms);
+	return notify(b->book, b->workspace, &notice, NULL);
+}
+
+/* Users are bound once, so a change of their budget is told from here. */
+static bool notify_users(const struct limit_binding *b)
+{
+	const struct budget_settings *budget = &b->workspace->users.budget;
+	struct budget_scope scope = {
+		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd}, .place = BUDGET_USER};
+	char memory[NAME_BYTES_MAX];
+	struct slice prefix = limit_name(memory, LIMIT_USER, slice_of_string(b->workspace->id), "");
+	const struct trie_entry *at = trie_after(&b->book->entries, prefix);
+
+	for (; at && slice_starts_with(at->name, prefix); at = trie_after(&b->book->entries, at->name)) {
+		scope.meter = ((const struct limit_entry *)at->value)->budget;
+		if (scope.meter && !limit_notify_budget(b, &scope, false))
+			return false;
+	}
+	return true;
+}
+
+bool limit_notify_workspace(const struct limit_binding *b)
+{
+	const struct limit_balance *balance = b->subject->balance;
+
+	return escrow_add_workspace(b->book->escrow, b->workspace->id, balance ? balance->meter : NULL) &&
+	       (!balance || notify_balance(b, balance)) && notify_users(b);
+}
+
+/* This allocates on a shard, as an alert does: once in a budget's window, and once a second for a balance. */
+void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal)
+{
+	struct limit_book *book = owner->book;
+	struct escrow_notice notice = {.refused = true,
+		.terms = {.limit = refusal->limit_nusd,
+			.scope_id = refusal->meter ? refusal->meter->id : "",
+			.place = refusal->place}};
+	struct escrow_terms *terms = &notice.terms;
+
+	if (refusal->cause != BUDGET_SPENT)
+		return;
+	if (refusal->meter)
+		limit_terms_find(book, refusal->meter->accounts, (enum escrow_kind)refusal->window, day, terms);
+	else
+		limit_terms_find(book, subject->balance->meter, ESCROW_BALANCE, day, terms);
+	if (terms->meter.share->first_day != terms->id.first_day ||
+		!atomic_exchange(&terms->meter.share->refused, true))
+		notify(book, subject->workspace, &notice, owner->shard);
+}
+
+/* ---- alerts, at the home ---- */
+
+struct alert {
+	struct letter message;
+	struct limit_shard *owner;
+	const char *workspace;
+	struct escrow_alert alert;
+	char scope_id[];
+};
+
+static void alert_at_owner(struct letter *message)
+{
+	struct alert *alert = container_of(message, struct alert, message);
+
+	alert->owner->hooks->cluster_alert(alert->owner, alert->workspace, &alert->alert);
+	free(alert);
+}
+
+static void on_alert(void *context, const char *workspace, const struct escrow_alert *content)
+{
+	struct limit_book *book = context;
+	struct limit_shard *owner = book->shards[limit_owner_of_workspace(book, workspace)];
+	struct alert *alert = owner ? calloc(1, sizeof(*alert) + content->scope_id.size + 1) : NULL;
+
+	if (!alert)
+		return;
+	*alert = (struct alert){
+		.message.open = alert_at_owner, .owner = owner, .workspace = workspace, .alert = *content};
+	alert->alert.scope_id.data = memcpy(alert->scope_id, content->scope_id.data, content->scope_id.size);
+	shard_post(owner->shard, &alert->message, cluster_thread(book->cluster));
+}
+
+/* ---- for the rooms above ---- */
+
+bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct store *store)
+{
+	book->cluster = cluster;
+	book->accounts.with_shares = true;
+	book->escrow =
+		escrow_service_open(&(struct escrow_service_options){cluster, store, book, find_meter, on_alert});
+	if (book->escrow)
+		cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
+	return book->escrow != NULL;
+}
+
+struct escrow_service *limit_book_escrow(const struct limit_book *book)
+{
+	return book->escrow;
+}
+
+int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance, int64_t *lost_nusd)
+{
+	const struct escrow_share *share = limit_accounts_shares(&book->accounts, balance);
+
+	*lost_nusd = share->lost;
+	return share->elsewhere;
+}
+
+int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day)
+{
+	struct escrow_terms terms;
+
+	limit_terms_find(book, allowance->meter, ESCROW_ALLOWANCE, day, &terms);
+	return limit_terms_elsewhere(&terms);
+}

@@ -1,0 +1,95 @@
+/* See gauges.h. */
+#include "route/metering/limits/gauges.h"
+
+#include "route/metering/limits/bind.h"
+
+/* They bound the series, and the time for which a scrape holds its shard. */
+enum { SERIES_MAX = 1000, OWNERS_MAX = 10000 };
+
+struct gauge {
+	const char *name, *help;
+	int64_t (*value_nusd)(const struct budget_scope *scope, enum budget_window window, uint32_t day);
+};
+
+struct printing {
+	const struct gauge *gauge;
+	struct text *text;
+	uint32_t day;
+	unsigned series, owners;
+	bool truncated;
+};
+
+static int64_t limit_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+{
+	(void)day;
+	return scope->limits_nusd[window];
+}
+
+static int64_t spent_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+{
+	return budget_spent_nusd(scope->meter, window, day);
+}
+
+/* Ids need no escapes. */
+static void print_scope(struct printing *printing, const struct budget_scope *scope, const char *workspace)
+{
+	struct text *text = printing->text;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		if (scope->limits_nusd[window] < 0)
+			continue;
+		if (printing->series++ >= SERIES_MAX) {
+			printing->truncated = true;
+			return;
+		}
+		text_string(text, printing->gauge->name);
+		text_literal(text, "{scope=\"");
+		text_string(text, budget_scope_name(scope->place));
+		text_literal(text, "\",id=\"");
+		text_string(text, scope->place == BUDGET_WORKSPACE ? workspace : scope->meter->id);
+		text_literal(text, "\",workspace=\"");
+		text_string(text, workspace);
+		text_literal(text, "\",window=\"");
+		text_string(text, budget_window_name(window));
+		text_literal(text, "\"} ");
+		text_usd(text, printing->gauge->value_nusd(scope, window, printing->day));
+		text_char(text, '\n');
+	}
+}
+
+static void print_owners(
+	struct printing *printing, const struct trie *subjects, enum limit_place owner, enum budget_place place)
+{
+	char memory[NAME_BYTES_MAX];
+	struct slice prefix = slice_of(limit_name(memory, owner, SLICE(""), "").data, 1);
+
+	for (const struct trie_entry *at = trie_after(subjects, prefix); at && slice_starts_with(at->name, prefix);
+		at = trie_after(subjects, at->name)) {
+		const struct limit_subject *subject = at->value;
+
+		printing->truncated |= printing->owners++ >= OWNERS_MAX;
+		if (printing->truncated)
+			return;
+		for (unsigned i = 0; i < subject->budget_count; i++)
+			if (subject->budgets[i].place == place)
+				print_scope(printing, &subject->budgets[i], subject->workspace->id);
+	}
+}
+
+void limit_gauges_print(const struct limit_table *table, uint32_t day, struct text *text)
+{
+	static const struct gauge gauges[] = {
+		{"tollgate_budget_limit_usd", "The budget of a workspace or a team.", limit_nusd},
+		{"tollgate_budget_spent_usd", "What is spent of it in the current window.", spent_nusd}};
+	struct printing printing;
+
+	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
+		printing = (struct printing){.gauge = &gauges[i], .text = text, .day = day};
+		metrics_print_head(text, gauges[i].name, METRICS_GAUGE, gauges[i].help);
+		print_owners(&printing, &table->subjects, LIMIT_WORKSPACE, BUDGET_WORKSPACE);
+		print_owners(&printing, &table->subjects, LIMIT_TEAM, BUDGET_TEAM);
+	}
+	metrics_print_head(text, "tollgate_budget_series_truncated", METRICS_GAUGE,
+		"1 when there are too many workspaces and teams for all budgets to have a series.");
+	metrics_print_sample(text, "tollgate_budget_series_truncated", printing.truncated);
+}

@@ -1,0 +1,46 @@
+/*
+ * What meters held before this process started: from its predecessor in a hand-over, or else from the last minute's
+ * receipts. One thread fills and sorts it. After that, any thread may read it.
+ */
+#ifndef ROUTE_METERING_LIMITS_HISTORY_H
+#define ROUTE_METERING_LIMITS_HISTORY_H
+
+#include "route/metering/limits/meter.h"
+
+struct store;
+
+enum { LIMIT_HISTORY_METER_ROWS = LIMIT_KINDS * (LIMIT_SLOTS + 1) }; /* the most that one meter gives */
+
+/* It passes between the processes of a host as it is. */
+struct limit_history_row {
+	uint64_t meter; /* the hash of its name */
+	uint64_t kind;
+	uint64_t at;     /* monotonic nanoseconds; of LIMIT_RPD, the day */
+	uint64_t amount; /* 0: the pace is busy until `at` */
+};
+
+struct limit_history { /* zeroed: empty */
+	struct limit_history_row *rows;
+	size_t count, capacity;
+};
+
+void limit_history_fini(struct limit_history *history);
+bool limit_history_reserve(struct limit_history *history, size_t rows); /* so many more; false: memory is out */
+
+/* Needs room for LIMIT_HISTORY_METER_ROWS. */
+void limit_history_add(
+	struct limit_history *history, uint64_t id, struct limit_meter *meter, const struct limit_time *time);
+
+/* Adds the meters that only `earlier` has, such as a user's who has not called since, and sorts. False: no memory. */
+bool limit_history_complete(
+	struct limit_history *history, const struct limit_history *earlier, const struct limit_time *time);
+
+/* Fills and sorts an empty one. After an error of store/scan/scan.h, it holds what was read until then. */
+int limit_history_read_receipts(
+	struct limit_history *history, const struct store *store, const struct limit_time *time);
+
+/* Merges what it knows into `meter`. */
+void limit_history_restore(
+	const struct limit_history *history, uint64_t id, struct limit_meter *meter, const struct limit_time *time);
+
+#endif

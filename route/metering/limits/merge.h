@@ -1,0 +1,19 @@
+/* Two counts of the same calls, each of which may lack some, made into one. Pure. */
+#ifndef ROUTE_METERING_LIMITS_MERGE_H
+#define ROUTE_METERING_LIMITS_MERGE_H
+
+#include "route/metering/limits/meter.h"
+
+/* NULL: that kind has no window. */
+struct limit_sliding *limit_meter_sliding(struct limit_meter *meter, enum limit_kind kind);
+
+/* Drops what no longer counts. Returns whether a window or the day still holds anything. */
+bool limit_meter_advance(struct limit_meter *meter, const struct limit_time *time);
+
+/*
+ * From now on, `meter` holds at each moment the greater of what the two would have held. So a call that both know
+ * counts once, even if they disagree on its time. Requests in flight stay as they are.
+ */
+void limit_meter_merge(struct limit_meter *meter, struct limit_meter *other, const struct limit_time *time);
+
+#endif

@@ -1,0 +1,54 @@
+/* The metrics of limits and budgets as Prometheus text. */
+#include "route/metering/limits/limits.h"
+
+static const char *kind_label(unsigned kind)
+{
+	return limit_kind_name(kind);
+}
+
+static const char *window_label(unsigned window)
+{
+	return budget_window_name(window);
+}
+
+static const struct metrics_row rows[] = {
+	{"tollgate_limit_refusals_total", METRICS_COUNTER, "Calls refused with 429, by the limit that was reached.",
+		offsetof(struct limit_metrics, refusals), "kind", kind_label, LIMIT_KINDS},
+	{"tollgate_budget_refusals_total", METRICS_COUNTER, "Calls refused with 402, by the budget that had no room.",
+		offsetof(struct limit_metrics, budget_refusals), "window", window_label, BUDGET_WINDOWS},
+	{"tollgate_balance_refusals_total", METRICS_COUNTER,
+		"Calls refused with 402 for want of a workspace's balance.",
+		.offset = offsetof(struct limit_metrics, balance_refusals)},
+	{"tollgate_budget_overruns_total", METRICS_COUNTER, "Calls that cost more than was reserved for them.",
+		.offset = offsetof(struct limit_metrics, budget_overruns)},
+	{"tollgate_limit_letters_total", METRICS_COUNTER, "Messages to other shards about limits.",
+		.offset = offsetof(struct limit_metrics, messages)},
+	{"tollgate_limit_leased_total", METRICS_COUNTER, "Calls admitted from a lease, without a message.",
+		.offset = offsetof(struct limit_metrics, leased)},
+	{"tollgate_credentials_limited_total", METRICS_COUNTER,
+		"Candidates skipped because their credential's own limit is reached.",
+		.offset = offsetof(struct limit_metrics, credentials_limited)},
+	{"tollgate_addresses_shared_total", METRICS_COUNTER,
+		"Calls of addresses that are counted together since the table of addresses is full.",
+		.offset = offsetof(struct limit_metrics, addresses_shared)},
+};
+
+/* What calls had reserved when a process died: no receipt says what became of it. */
+static void print_unaccounted(const struct limit_book *book, struct text *text)
+{
+	metrics_print_head(text, "tollgate_budget_unaccounted_usd", METRICS_GAUGE,
+		"Held back in this month's budgets for calls that were under way when the gateway died.");
+	for (enum budget_place place = 0; place < BUDGET_BALANCE; place++) {
+		text_literal(text, "tollgate_budget_unaccounted_usd{scope=\"");
+		text_string(text, budget_scope_name(place));
+		text_literal(text, "\"} ");
+		text_usd(text, limit_book_lost_nusd(book, place));
+		text_char(text, '\n');
+	}
+}
+
+void limit_metrics_print(struct metrics_shards shards, const struct limit_book *book, struct text *text)
+{
+	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	print_unaccounted(book, text);
+}

@@ -1,0 +1,273 @@
+/* Money between shards besides a request's own: more for a longer answer or another model, and what was paid in. */
+#include "route/metering/limits/book.h"
+
+#include <sys/param.h>
+
+/* ---- a portion of what is wanted ---- */
+
+/* Lowers the amounts to so many of the tokens. The price is a difference of rounded ones, so it may be 1 too low. */
+static void keep_tokens(struct limit_extension *extension, uint64_t tokens)
+{
+	if (tokens < extension->priced_tokens) {
+		int64_t nusd = allowance_rest_nusd(
+			extension->price_nusd + 1, extension->priced_tokens, extension->priced_tokens - tokens);
+
+		extension->price_nusd = MIN(nusd, extension->price_nusd);
+		extension->priced_tokens = tokens;
+	}
+	extension->nusd = extension->price_nusd;
+	extension->balance_nusd = extension->balance_nusd ? extension->nusd : 0;
+	extension->allowance_tokens = extension->priced_tokens;
+}
+
+static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t nusd)
+{
+	return (uint64_t)((unsigned __int128)extension->priced_tokens * (uint64_t)MAX(nusd, 0) /
+			  (uint64_t)(extension->price_nusd + 1));
+}
+
+static uint64_t free_portion(const struct limit_extension *extension)
+{
+	const struct portion_ask ask = {extension->portion, (int64_t)extension->priced_tokens, 0};
+	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->day) : 0;
+
+	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
+}
+
+static void take_portion(struct limit_extension *extension)
+{
+	const struct limit_subject *subject = extension->subject;
+	struct portion_ask ask = {.portion = extension->portion, .held = extension->held_nusd};
+	uint64_t free_tokens;
+	int64_t nusd;
+
+	extension->priced_tokens = extension->allowance_tokens;
+	free_tokens = free_portion(extension);
+	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens) +
+		     extension->counted_nusd;
+	nusd = portion_of_budgets(
+		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->day, &ask);
+	if (nusd < ask.wanted && free_tokens < extension->priced_tokens)
+		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd - extension->counted_nusd));
+}
+
+/* The cluster could not give what this node took to be left. The portion is then one of what it has offered. */
+static void take_portion_of_spare(struct limit_extension *extension)
+{
+	const struct portion_ask ask = {extension->portion, INT64_MAX, 0};
+	int64_t nusd = portion_of((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
+
+	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, nusd));
+	extension->flexible = false;
+}
+
+/* ---- more money for a request ---- */
+
+static struct limit_shard *extension_owner(const struct limit_extension *extension)
+{
+	return limit_owner(extension->shard, extension->subject->owner);
+}
+
+static void reserve(struct limit_extension *extension)
+{
+	const struct limit_subject *subject = extension->subject;
+	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
+	unsigned balances = extension->balance_nusd > 0 && subject->has_balance;
+	struct budget_refusal refusal;
+
+	if (extension->allowance && balances)
+		extension->balance_nusd = extension->nusd;
+	extension->granted =
+		budget_fits(subject->budgets, subject->budget_count, extension->day, extension->nusd, &refusal) &&
+		budget_fits(balance, balances, extension->day, extension->balance_nusd, &refusal);
+	if (!extension->granted)
+		return;
+	extension->granted =
+		budget_claim(subject->budgets, subject->budget_count, extension->day, extension->nusd, &refusal);
+	if (!extension->granted)
+		return;
+	extension->granted = budget_claim(balance, balances, extension->day, extension->balance_nusd, &refusal);
+	if (!extension->granted)
+		budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
+	else if (extension->allowance)
+		allowance_reserve(extension->allowance, extension->day, extension->allowance_tokens);
+}
+
+static void shrink(const struct limit_extension *extension)
+{
+	const struct limit_subject *subject = extension->subject;
+
+	budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
+	if (subject->has_balance)
+		budget_settle(&subject->budgets[subject->budget_count], 1, extension->day, extension->balance_nusd, 0);
+	if (extension->allowance)
+		allowance_settle(extension->allowance, extension->day, extension->allowance_tokens, 0);
+}
+
+static void on_extension_reply(struct letter *message)
+{
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
+
+	extension->decided(extension);
+}
+
+static void reply_extension(struct limit_extension *extension)
+{
+	extension->message.open = on_extension_reply;
+	shard_post(extension->shard->shard, &extension->message, extension_owner(extension)->shard);
+}
+
+static void use_rights(struct limit_extension *extension)
+{
+	extension->granted = extension->rights.granted;
+	if (!extension->granted)
+		return;
+	extension->nusd = extension->rights.nusd;
+	extension->allowance_tokens = extension->rights.tokens;
+	reserve(extension);
+	limit_rights_end(&extension->rights);
+}
+
+/* 1: rights.granted says; 0: rights.done() follows. */
+static int take_rights(struct limit_extension *extension)
+{
+	struct limit_rights *rights = &extension->rights;
+
+	rights->nusd = extension->nusd;
+	rights->balance_nusd = extension->subject->has_balance ? extension->balance_nusd : 0;
+	rights->allowance = extension->allowance;
+	rights->tokens = extension->allowance ? extension->allowance_tokens : 0;
+	rights->lease = 0;
+	rights->refusal = NULL;
+	return limit_rights_take(rights);
+}
+
+/* Goes on from the cluster's verdict. False: it waits for another. */
+static bool conclude(struct limit_extension *extension)
+{
+	if (!extension->rights.granted && extension->flexible) {
+		take_portion_of_spare(extension);
+		if (extension->priced_tokens && take_rights(extension) == 0)
+			return false;
+	}
+	use_rights(extension);
+	return true;
+}
+
+static void on_rights(struct limit_rights *rights)
+{
+	struct limit_extension *extension = container_of(rights, struct limit_extension, rights);
+
+	if (conclude(extension))
+		reply_extension(extension);
+}
+
+/* False: it waits for another node, and is then answered by a message. */
+static bool extend(struct limit_extension *extension)
+{
+	struct limit_shard *owner = extension_owner(extension);
+
+	if (extension->flexible) {
+		take_portion(extension);
+		extension->granted = false;
+		if (!extension->priced_tokens)
+			return true;
+	}
+	if (owner->clustered) {
+		limit_rights_init(&extension->rights, owner, extension->subject, extension->day, on_rights);
+		return take_rights(extension) && conclude(extension);
+	}
+	if (extension->allowance)
+		limit_allowance_draw(
+			extension->allowance, extension->day, &extension->allowance_tokens, &extension->nusd);
+	reserve(extension);
+	return true;
+}
+
+static void extend_at_owner(struct letter *message)
+{
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
+
+	if (extend(extension))
+		reply_extension(extension);
+}
+
+static void on_extension_back_reply(struct letter *message)
+{
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
+
+	extension->returned(extension);
+}
+
+static void shrink_at_owner(struct letter *message)
+{
+	struct limit_extension *extension = container_of(message, struct limit_extension, message);
+
+	shrink(extension);
+	message->open = on_extension_back_reply;
+	shard_post(extension->shard->shard, message, extension_owner(extension)->shard);
+}
+
+/* 1: done here; 0: `open` does it on the owner shard. */
+static int run_at_owner(struct limit_extension *extension, void (*open)(struct letter *message))
+{
+	struct limit_shard *own = extension->shard, *owner = extension_owner(extension);
+
+	if (owner == own)
+		return 1;
+	metric_add(&own->metrics.messages, 1);
+	extension->message.open = open;
+	shard_post(owner->shard, &extension->message, own->shard);
+	return 0;
+}
+
+int limit_extension_start(struct limit_extension *extension)
+{
+	if (run_at_owner(extension, extend_at_owner) == 0)
+		return 0;
+	return extend(extension);
+}
+
+int limit_extension_give_back(struct limit_extension *extension)
+{
+	if (run_at_owner(extension, shrink_at_owner) == 0)
+		return 0;
+	shrink(extension);
+	return 1;
+}
+
+/* ---- what was paid in ---- */
+
+static void on_credit_reply(struct letter *message)
+{
+	struct limit_credit *credit = container_of(message, struct limit_credit, message);
+
+	credit->done(credit);
+}
+
+static void credit_at_owner(struct letter *message)
+{
+	struct limit_credit *credit = container_of(message, struct limit_credit, message);
+	struct limit_shard *owner = limit_owner(credit->shard, credit->balance->owner);
+
+	balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
+	message->open = on_credit_reply;
+	shard_post(credit->shard->shard, message, owner->shard);
+}
+
+int limit_credit_start(struct limit_credit *credit, const struct limit_table *table, struct slice workspace)
+{
+	struct limit_shard *owner;
+
+	credit->balance = table ? limit_balance_of(table, workspace) : NULL;
+	if (!credit->balance)
+		return 1;
+	owner = limit_owner(credit->shard, credit->balance->owner);
+	if (!owner || owner == credit->shard) {
+		balance_credit(credit->balance->meter, credit->state.number, credit->state.credit_nusd);
+		return 1;
+	}
+	credit->message.open = credit_at_owner;
+	shard_post(owner->shard, &credit->message, credit->shard->shard);
+	return 0;
+}

@@ -1,0 +1,120 @@
+/* See recount.h. */
+#include "route/metering/limits/recount.h"
+
+#include "route/metering/limits/terms.h"
+#include "store/store.h"
+
+#include <sys/param.h>
+
+/* Of one turn. A look finds one total in memory; a recount reads up to 39 days. */
+enum { LOOKS_MAX = 4096, RECOUNTS_MAX = 256 };
+
+#define CLOCK_STEP_NS (10 * NS_PER_S)
+#define COMMIT_WAIT_NS (60 * NS_PER_S)
+
+void limit_recount_add(struct limit_book *book, const struct settings *settings, struct limit_entry *entry)
+{
+	uint64_t longest_ns = 0;
+
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		longest_ns = MAX(longest_ns, settings->providers[i].total_ns);
+	if (!entry->recount.until_ns) {
+		list_append(&book->recounts.entries, &entry->recount.link);
+		book->recounts.count++;
+	}
+	entry->recount.until_ns = clock_monotonic_ns() + longest_ns + COMMIT_WAIT_NS;
+	entry->recount.total_nusd = 0;
+}
+
+/* The accounts may now be those of another day, or empty where they should not be. */
+static void follow_clock(struct limit_book *book, const struct settings *settings, const struct store *store)
+{
+	const struct limit_time now = {clock_monotonic_ns(), clock_wall_ns()}, last = book->recounts.time;
+	uint64_t expected_ns = last.wall_ns + (now.now_ns - last.now_ns);
+	uint32_t day = (uint32_t)(now.wall_ns / LIMIT_DAY_NS);
+
+	book->recounts.time = now;
+	if (expected_ns / LIMIT_DAY_NS == day ||
+		MAX(expected_ns, now.wall_ns) - MIN(expected_ns, now.wall_ns) < CLOCK_STEP_NS)
+		return;
+	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+		struct limit_entry *entry = at->value;
+
+		if (entry->budget)
+			limit_recount_add(book, settings, entry);
+		if (entry->allowance)
+			allowance_bring_back(entry->allowance, day,
+				store_free_tokens(store, slice_of_string(limit_entry_workspace(entry)),
+					slice_of_string(limit_entry_id(entry)), budget_first_day(BUDGET_MONTHLY, day),
+					day));
+	}
+}
+
+/* It grows whenever the budget's spend does. */
+static int64_t total_nusd_of(const struct store *store, const struct limit_entry *entry)
+{
+	if (entry->budget_place == BUDGET_KEY)
+		return store_total_nusd(store, COUNTER_KEY, slice_of_string(entry->budget->id), SLICE(""));
+	return store_total_nusd(store, COUNTER_WORKSPACE, slice_of_string(limit_entry_workspace(entry)), SLICE(""));
+}
+
+/*
+ * In a cluster, a call may attach an empty account before it is recounted. The escrow then counts the node's earlier
+ * spend from its own record, so the meter must not count it again.
+ */
+static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day)
+{
+	const struct escrow_share *share =
+		meter->shares ? &meter->shares[2 * window + (budget_period(window, day) & 1)] : NULL;
+
+	return share && share->first_day == budget_first_day(window, day) ? MAX(share->offset, 0) : 0;
+}
+
+/* False: calls are under way, so it may still be too low. */
+static bool recount(struct limit_binding *b, const struct limit_table *table, const struct limit_entry *entry)
+{
+	const struct key_settings anybody = {.workspace = (char *)(uintptr_t)limit_entry_workspace(entry)};
+	uint32_t day = (uint32_t)(b->book->recounts.time.wall_ns / LIMIT_DAY_NS);
+	struct budget_meter *meter = entry->budget;
+	bool raised = false;
+
+	b->key = &anybody;
+	b->workspace = limit_subject_of(table, &anybody)->workspace;
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		int64_t nusd = limit_spend_nusd(b, entry->budget_place, meter->id, budget_first_day(window, day), day);
+
+		raised |= budget_catch_up(meter, window, day, nusd - counted_by_escrow_nusd(meter, window, day));
+	}
+	b->key = NULL;
+	if (raised && b->book->cluster && b->workspace)
+		limit_notify_spend(b, meter, entry->budget_place, day);
+	return budget_meter_reserved(meter) == 0;
+}
+
+void limit_recount(struct limit_book *book, const struct settings *settings, const struct store *store,
+	const struct limit_table *table)
+{
+	struct limit_binding binding = {.book = book, .settings = settings, .store = store};
+	unsigned recounts = 0;
+
+	follow_clock(book, settings, store);
+	for (unsigned looks = MIN(book->recounts.count, LOOKS_MAX); looks && recounts < RECOUNTS_MAX; looks--) {
+		struct limit_entry *entry =
+			container_of(list_take_first(&book->recounts.entries), struct limit_entry, recount.link);
+		int64_t total_nusd = total_nusd_of(store, entry);
+
+		if (total_nusd != entry->recount.total_nusd) {
+			bool was_idle = budget_meter_reserved(entry->budget) == 0;
+
+			recounts++;
+			if (recount(&binding, table, entry) && was_idle)
+				entry->recount.total_nusd = total_nusd;
+		}
+		if (book->recounts.time.now_ns < entry->recount.until_ns) {
+			list_append(&book->recounts.entries, &entry->recount.link);
+		} else {
+			entry->recount.until_ns = 0;
+			book->recounts.count--;
+		}
+	}
+}

@@ -1,0 +1,20 @@
+/*
+ * Raises accounts to what their receipts say, where they may have missed some: after a budget was first set, since the
+ * calls that were under way do not know it, and after the clock has stepped into another day. For the thread that
+ * binds limits; a call's path has no part in it.
+ */
+#ifndef ROUTE_METERING_LIMITS_RECOUNT_H
+#define ROUTE_METERING_LIMITS_RECOUNT_H
+
+#include "route/metering/limits/table.h"
+
+struct limit_entry;
+
+/* Looks at the entry's budget from now on, for as long as a call can take. */
+void limit_recount_add(struct limit_book *book, const struct settings *settings, struct limit_entry *entry);
+
+/* Does a bounded part of the work. Call it several times a second, with the current table. */
+void limit_recount(struct limit_book *book, const struct settings *settings, const struct store *store,
+	const struct limit_table *table);
+
+#endif

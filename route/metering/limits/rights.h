@@ -1,0 +1,52 @@
+/*
+ * In a cluster, money has to fit this node's rights too (route/metering/escrow). The owner shard has them promised before it
+ * reserves, and ends the promise afterwards. Where a share has no room, the call waits for the cluster's thread.
+ */
+#ifndef ROUTE_METERING_LIMITS_RIGHTS_H
+#define ROUTE_METERING_LIMITS_RIGHTS_H
+
+#include "route/metering/limits/shard.h"
+
+/* Embedded in a request or an extension. */
+struct limit_rights {
+	struct limit_shard *owner;
+	const struct limit_subject *subject;
+	void (*done)(struct limit_rights *rights); /* when take() returned 0 */
+	uint32_t day;
+	/* In: the most that is wanted. Out: what is promised. Free tokens lower both amounts. */
+	uint32_t lease; /* further calls of the same price, as far as they need no wait */
+	int64_t nusd, balance_nusd;
+	const struct allowance *allowance;
+	uint64_t tokens;
+	uint64_t begun_ns;              /* 0 until the first wait: a call's candidates share one deadline */
+	struct budget_refusal *refusal; /* gets the reason; may be NULL */
+	bool granted;
+	/* Between the owner shard and the cluster's thread. */
+	bool drawing;    /* free tokens come first */
+	uint8_t verdict; /* enum escrow_verdict */
+	uint8_t refused; /* the claim */
+	int64_t spare;
+	uint64_t wanted_tokens;
+	struct letter message;
+	struct timer retry;
+};
+
+static inline void limit_rights_init(struct limit_rights *rights, struct limit_shard *owner,
+	const struct limit_subject *subject, uint32_t day, void (*done)(struct limit_rights *rights))
+{
+	rights->owner = owner;
+	rights->subject = subject;
+	rights->day = day;
+	rights->done = done;
+	rights->begun_ns = 0;
+}
+
+/* On the owner shard. 1: ->granted says; 0: done() follows. */
+int limit_rights_take(struct limit_rights *rights);
+void limit_rights_end(struct limit_rights *rights); /* of those that were granted */
+
+/* Has the home told of a refusal, for its alerts and reloads. */
+void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal);
+
+#endif

@@ -1,0 +1,163 @@
+/* See table.h. */
+#include "route/metering/limits/terms.h"
+
+#include <stdlib.h>
+
+/* The subject that the keys of a workspace or a team share. */
+struct group {
+	struct limit_subject subject; /* first: the table's entries point to it */
+	struct key_settings anybody;
+	/* A workspace's alone. */
+	struct limit_balance balance;
+	struct limit_subject tags[]; /* the allowances follow */
+};
+
+struct limit_table *limit_table_make(const struct limit_table *previous)
+{
+	struct limit_table *table = calloc(1, sizeof(*table));
+
+	if (table && previous) {
+		*table = *previous;
+		table->subjects = trie_share(&previous->subjects);
+		table->memory = NULL;
+	}
+	return table;
+}
+
+void limit_table_free(struct limit_table *table)
+{
+	if (!table)
+		return;
+	trie_fini(&table->subjects);
+	free(table->memory);
+	free(table);
+}
+
+static const struct limit_subject *find(
+	const struct limit_table *table, enum limit_place place, const char *workspace, const char *id)
+{
+	char memory[NAME_BYTES_MAX];
+
+	return trie_get(&table->subjects, limit_name(memory, place, slice_of_string(workspace), id));
+}
+
+static bool unbind(struct limit_table *table, enum limit_place place, const char *workspace, const char *id)
+{
+	char memory[NAME_BYTES_MAX];
+
+	return trie_remove(&table->subjects, limit_name(memory, place, slice_of_string(workspace), id));
+}
+
+/* Takes binding->subject over. */
+static bool bind_subject(struct limit_table *table, struct limit_binding *b, enum limit_place place, const char *id)
+{
+	char memory[NAME_BYTES_MAX];
+
+	if (limit_bind_caller(b))
+		return trie_put(&table->subjects, limit_name(memory, place, slice_of_string(b->workspace->id), id),
+			b->subject, free);
+	free(b->subject);
+	return false;
+}
+
+bool limit_bind_workspace(const struct limit_binder *binder, const struct workspace_settings *workspace)
+{
+	struct group *group = calloc(1, sizeof(*group) + workspace->tag_budget_count * sizeof(group->tags[0]) +
+						limit_allowances_each(binder->settings) * sizeof(struct allowance));
+	struct limit_binding b = limit_binding_of(binder);
+
+	if (!group)
+		return false;
+	binder->table->has_residency |= workspace->residency != NULL;
+	group->anybody.workspace = workspace->id;
+	group->balance.allowances = (struct allowance *)(void *)&group->tags[workspace->tag_budget_count];
+	b.subject = &group->subject;
+	b.key = &group->anybody;
+	b.workspace = workspace;
+	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) &&
+		(!b.book->cluster || limit_notify_workspace(&b)))
+		return bind_subject(binder->table, &b, LIMIT_WORKSPACE, "");
+	free(group);
+	return false;
+}
+
+static void inherit(struct limit_binding *b, const struct limit_subject *workspace)
+{
+	b->workspace = workspace->workspace;
+	b->subject->balance = workspace->balance;
+	b->subject->tags = workspace->tags;
+}
+
+bool limit_bind_team(const struct limit_binder *binder, const struct team_settings *team)
+{
+	const struct limit_subject *workspace = find(binder->table, LIMIT_WORKSPACE, team->workspace, "");
+	struct limit_binding b = limit_binding_of(binder);
+	struct group *group;
+
+	if (!workspace)
+		return limit_unbind_team(binder->table, team);
+	group = calloc(1, sizeof(*group));
+	if (!group)
+		return false;
+	group->anybody = (struct key_settings){.workspace = team->workspace, .team = team->id};
+	b.subject = &group->subject;
+	b.key = &group->anybody;
+	b.team = team;
+	inherit(&b, workspace);
+	return bind_subject(binder->table, &b, LIMIT_TEAM, team->id);
+}
+
+bool limit_bind_key(const struct limit_binder *binder, const struct key_settings *key, const struct team_settings *team)
+{
+	const struct limit_subject *workspace = find(binder->table, LIMIT_WORKSPACE, key->workspace, "");
+	struct limit_binding b = limit_binding_of(binder);
+
+	if (!workspace || !limit_key_has_own(binder->book, key, workspace->workspace))
+		return unbind(binder->table, LIMIT_KEY, key->workspace, key->id);
+	b.subject = calloc(1, sizeof(*b.subject));
+	if (!b.subject)
+		return false;
+	b.key = key;
+	b.team = team && strcmp(team->workspace, key->workspace) == 0 ? team : NULL;
+	inherit(&b, workspace);
+	return bind_subject(binder->table, &b, LIMIT_KEY, key->id);
+}
+
+bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace)
+{
+	return unbind(table, LIMIT_WORKSPACE, workspace->id, "");
+}
+
+bool limit_unbind_team(struct limit_table *table, const struct team_settings *team)
+{
+	return unbind(table, LIMIT_TEAM, team->workspace, team->id);
+}
+
+const struct limit_subject *limit_subject_of(const struct limit_table *table, const struct key_settings *key)
+{
+	static const struct limit_subject without_workspace = {.per_request_nusd = -1};
+	const struct limit_subject *subject = find(table, LIMIT_KEY, key->workspace, key->id);
+
+	if (!subject && key->team)
+		subject = find(table, LIMIT_TEAM, key->workspace, key->team);
+	if (!subject)
+		subject = find(table, LIMIT_WORKSPACE, key->workspace, "");
+	return subject ? subject : &without_workspace;
+}
+
+const struct limit_balance *limit_balance_of(const struct limit_table *table, struct slice workspace)
+{
+	char memory[NAME_BYTES_MAX];
+	const struct limit_subject *subject =
+		trie_get(&table->subjects, limit_name(memory, LIMIT_WORKSPACE, workspace, ""));
+
+	return subject ? subject->balance : NULL;
+}
+
+bool limit_table_has(const struct limit_table *table, const struct limit_subject *subject)
+{
+	if (subject->key)
+		return subject == limit_subject_of(table, subject->key);
+	return subject == table->addresses ||
+	       (subject >= table->credentials && subject < table->credentials + table->credential_count);
+}

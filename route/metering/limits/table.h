@@ -1,0 +1,50 @@
+/*
+ * What one configuration limits, and how. Each workspace and team has a subject, which its keys share; only a key with
+ * limits or budgets of its own has one to itself. A table shares what did not change with the previous one.
+ * One thread makes and binds it; it is read-only once a shard sees it.
+ */
+#ifndef ROUTE_METERING_LIMITS_TABLE_H
+#define ROUTE_METERING_LIMITS_TABLE_H
+
+#include "core/trie.h"
+#include "route/settings/settings.h"
+
+struct limit_table {
+	struct trie subjects; /* of workspaces, teams and keys */
+	const struct limit_subject *credentials;
+	const struct limit_subject *endpoints, *addresses; /* NULL: none is limited. Endpoints are by their number. */
+	unsigned *first_credential;                        /* by the provider's index */
+	unsigned credential_count;
+	bool has_residency; /* a workspace has one, or had one in an earlier table */
+	void *memory;       /* of all but `subjects`; NULL: an earlier table's, which outlives this one */
+};
+
+struct limit_binder {
+	struct limit_book *book;
+	const struct settings *settings;
+	const struct store *store; /* what it counted before the start is brought back; NULL: nothing */
+	struct limit_table *table;
+};
+
+/* A table with the content of `previous`, or an empty one for NULL. NULL: memory is out. */
+struct limit_table *limit_table_make(const struct limit_table *previous);
+void limit_table_free(struct limit_table *table); /* NULL is nothing */
+
+/*
+ * These return false when memory is out. What is bound must live as long as a table has it. Whoever binds or unbinds a
+ * workspace or a team then binds its teams and keys again. `team` is NULL when the key has none.
+ */
+bool limit_bind_upstream(const struct limit_binder *binder); /* credentials, endpoints and addresses */
+bool limit_bind_workspace(const struct limit_binder *binder, const struct workspace_settings *workspace);
+bool limit_bind_team(const struct limit_binder *binder, const struct team_settings *team);
+bool limit_bind_key(
+	const struct limit_binder *binder, const struct key_settings *key, const struct team_settings *team);
+bool limit_unbind_workspace(struct limit_table *table, const struct workspace_settings *workspace);
+bool limit_unbind_team(struct limit_table *table, const struct team_settings *team);
+
+const struct limit_subject *limit_subject_of(
+	const struct limit_table *table, const struct key_settings *key);                              /* never NULL */
+const struct limit_balance *limit_balance_of(const struct limit_table *table, struct slice workspace); /* or NULL */
+bool limit_table_has(const struct limit_table *table, const struct limit_subject *subject);
+
+#endif

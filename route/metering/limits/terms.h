@@ -1,0 +1,67 @@
+/* The accounts of route/metering/money as the escrow knows them: of route/metering/limits alone. */
+#ifndef ROUTE_METERING_LIMITS_TERMS_H
+#define ROUTE_METERING_LIMITS_TERMS_H
+
+#include "route/metering/limits/bind.h"
+#include "route/metering/limits/cluster.h"
+
+enum { LIMIT_CLAIMS_MAX = LIMIT_BUDGETS_MAX * BUDGET_WINDOWS };
+
+/* Sets the id and the meter, for the window of `day`. `memory` is from limit_accounts_take(). */
+static inline void limit_terms_find(
+	const struct limit_book *book, void *memory, enum escrow_kind kind, uint32_t day, struct escrow_terms *terms)
+{
+	struct escrow_share *shares = limit_accounts_shares(&book->accounts, memory);
+	enum budget_window window = kind < ESCROW_BALANCE ? (enum budget_window)kind : BUDGET_MONTHLY;
+	unsigned slot;
+
+	terms->id = (struct escrow_id){limit_accounts_name(memory), 0, kind};
+	if (kind == ESCROW_BALANCE) {
+		struct balance_meter *balance = memory;
+
+		terms->meter = (struct escrow_meter){shares, &balance->used_nusd, &balance->reserved_nusd, 0};
+		return;
+	}
+	slot = budget_period(window, day) & 1;
+	terms->id.first_day = budget_first_day(window, day);
+	if (kind == ESCROW_ALLOWANCE) {
+		struct allowance_meter *meter = memory;
+
+		terms->meter =
+			(struct escrow_meter){&shares[slot], (_Atomic int64_t *)&meter->accounts[slot].used_tokens,
+				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, 0};
+	} else {
+		struct budget_account *account = &((struct budget_accounts *)memory)->of[window][slot];
+
+		terms->meter = (struct escrow_meter){
+			&shares[2 * window + slot], &account->used_nusd, &account->reserved_nusd, account->lost_nusd};
+	}
+}
+
+static inline int64_t limit_terms_elsewhere(const struct escrow_terms *terms)
+{
+	return terms->meter.share->first_day == terms->id.first_day ? terms->meter.share->elsewhere : 0;
+}
+
+static inline int64_t limit_terms_lost(const struct escrow_terms *terms)
+{
+	return terms->meter.share->first_day == terms->id.first_day ? terms->meter.share->lost : 0;
+}
+
+static inline int64_t limit_allowance_tokens(const struct allowance *allowance)
+{
+	return allowance->tokens_a_month < INT64_MAX ? (int64_t)allowance->tokens_a_month : INT64_MAX;
+}
+
+/* rights.c: what the rights need now, without the workspace. Returns how many. */
+unsigned limit_rights_claims(const struct limit_rights *rights, struct escrow_claim claims[static LIMIT_CLAIMS_MAX]);
+void limit_rights_answered(struct letter *message);
+
+/* cluster.c. False: memory is out. */
+void limit_rights_borrow(struct letter *message); /* on the cluster's thread */
+bool limit_notify_budget(const struct limit_binding *binding, const struct budget_scope *scope, bool is_new);
+void limit_notify_spend(
+	const struct limit_binding *binding, const struct budget_meter *meter, enum budget_place place, uint32_t day);
+bool limit_notify_workspace(const struct limit_binding *binding);
+
+#endif

@@ -1,0 +1,20 @@
+/*
+ * End users. Clients name them, so their meters are made on first sight, by the thread that binds limits. A user then
+ * lives as long as the book, and shards find it without a message. A workspace has at most `users.max` of them.
+ */
+#ifndef ROUTE_METERING_LIMITS_USER_H
+#define ROUTE_METERING_LIMITS_USER_H
+
+#include "route/metering/limits/limits.h"
+
+/* Any thread. NULL: not among those seen lately, so limit_user_bind() has to be asked. */
+struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name);
+
+/* The binding thread. Finds or makes the user, with what `store` has counted. 0; -EDQUOT: too many; -ENOMEM. */
+int limit_user_bind(struct limit_book *book, const struct store *store, const struct workspace_settings *workspace,
+	const char *name, struct limit_entry **user);
+
+/* Holds the requests of `subject` against the user's limits and budget too. */
+void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings);
+
+#endif

@@ -1,0 +1,251 @@
+/* Upper bounds of prompts: see budget_bound.h. */
+#include "route/metering/money/budget_bound.h"
+
+#include "proto/llm/chat/media_type.h"
+#include "proto/llm/known/parts.h"
+#include "proto/llm/known/tools.h"
+
+enum {
+	MESSAGE_TOKENS = 16, /* around each message: roles and separators, and the priming of the answer */
+	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
+	TOOL_SET_BYTES = 16384, /* allowed for the definitions that a provider writes for a set of its tools */
+	TRIGGER_BYTES = 512, /* allowed for the words that ask for a summary */
+	RESULT_DEPTH = 2,    /* parts within a tool's result */
+};
+
+static struct slice member_text(const struct json_parser *json, json_ref object, struct slice key)
+{
+	json_ref value = json_member(json, object, key);
+
+	return value != JSON_NONE && json_type(json, value) == JSON_STRING ? json_string(json, value)
+									   : slice_of(NULL, 0);
+}
+
+static bool is_given(const struct json_parser *json, json_ref object, struct slice key)
+{
+	json_ref value = json_member(json, object, key);
+
+	return value != JSON_NONE && json_type(json, value) != JSON_NULL;
+}
+
+static void leave_out(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
+{
+	uint64_t size = json_raw(json, part).size;
+
+	bound->bytes -= size < bound->bytes ? size : bound->bytes;
+}
+
+/* A file that is only named is as large as its owner made it; so is one that the provider fetches. */
+static void read_file(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
+{
+	json_ref source = json_member(json, part, SLICE("source")), file = json_member(json, part, SLICE("file"));
+	struct slice kind = member_text(json, source, SLICE("type"));
+	struct slice document = member_text(json, part, SLICE("document_url"));
+
+	if (slice_equal(kind, SLICE("text")) || slice_equal(kind, SLICE("content")))
+		return; /* its bytes are its text */
+	if (is_given(json, part, SLICE("file_id")) || is_given(json, file, SLICE("file_id")) ||
+		slice_equal(kind, SLICE("file")))
+		bound->unbounded = SLICE("file_id");
+	else if (is_given(json, part, SLICE("file_url")) || slice_equal(kind, SLICE("url")))
+		bound->unbounded = SLICE("file_url");
+	else if (document.data && !slice_starts_with(document, SLICE("data:")))
+		bound->unbounded = SLICE("document_url");
+	leave_out(json, part, bound);
+	bound->files++;
+}
+
+/* The URL stands in a member that is named like the part's type, in an object of that name, or in `source`. */
+static struct slice url_of(const struct json_parser *json, json_ref part, struct slice name)
+{
+	struct slice url = member_text(json, part, name);
+
+	if (!url.data)
+		url = member_text(json, json_member(json, part, name), SLICE("url"));
+	return url.data ? url : member_text(json, json_member(json, part, SLICE("source")), SLICE("url"));
+}
+
+static bool is_surely_image(const struct json_parser *json, json_ref part)
+{
+	struct slice url = url_of(json, part, SLICE("image_url"));
+	struct slice type = member_text(json, json_member(json, part, SLICE("source")), SLICE("media_type"));
+
+	if (url.data)
+		type = slice_starts_with(url, SLICE("data:")) ? slice_after(url, strlen("data:"))
+							      : media_type_of_url(url);
+	return slice_starts_with(type, SLICE("image/"));
+}
+
+/* Base64 has no colon. */
+static bool is_address(struct slice text)
+{
+	return text.size && memchr(text.data, ':', text.size) && !slice_starts_with(text, SLICE("data:"));
+}
+
+static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound);
+
+static void read_part(const struct json_parser *json, json_ref part, unsigned depth, struct prompt_bound *bound)
+{
+	struct slice type = member_text(json, part, SLICE("type"));
+
+	if (slice_equal(type, SLICE("input_audio")) && is_address(member_text(json, part, type)))
+		bound->unbounded = SLICE("input_audio"); /* Mistral fetches it */
+	switch (part_role_of(type)) {
+	case PART_IMAGE:
+		leave_out(json, part, bound);
+		bound->images++;
+		bound->has_unsure_image |= !is_surely_image(json, part);
+		return;
+	case PART_RECORDING:
+		bound->files += !slice_starts_with(url_of(json, part, type), SLICE("data:"));
+		bound->has_recording = true;
+		return;
+	case PART_FILE:
+		read_file(json, part, bound);
+		return;
+	case PART_TOOLS:
+		bound->has_tools = true;
+		return;
+	case PART_REFERENCE:
+	case PART_TRIGGER:
+	case PART_PLAIN:
+		break;
+	}
+	if (depth > 0)
+		read_parts(json, json_member(json, part, SLICE("content")), depth - 1, bound);
+}
+
+/* A list of parts, or a single one as a screenshot is. */
+static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound)
+{
+	enum json_type type = parts == JSON_NONE ? JSON_NULL : json_type(json, parts);
+
+	if (type == JSON_OBJECT)
+		read_part(json, parts, depth, bound);
+	if (type != JSON_ARRAY)
+		return;
+	for (json_ref m = json_first(json, parts); m != JSON_NONE; m = json_next(json, m))
+		read_part(json, m, depth, bound);
+}
+
+/* Messages, or what stands for them: items with parts. */
+static void read_items(const struct json_parser *json, json_ref items, struct prompt_bound *bound)
+{
+	if (json_type(json, items) != JSON_ARRAY)
+		return;
+	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
+		enum part_role role = part_role_of(member_text(json, m, SLICE("type")));
+
+		bound->messages++;
+		bound->files += is_given(json, m, SLICE("audio")); /* an earlier answer's sound, named by its id */
+		bound->has_tools |= role == PART_TOOLS;
+		bound->bytes += role == PART_TRIGGER ? TRIGGER_BYTES : 0;
+		read_parts(json, json_member(json, m, SLICE("content")), RESULT_DEPTH, bound);
+		read_parts(json, json_member(json, m, SLICE("output")), RESULT_DEPTH, bound);
+		if (role == PART_REFERENCE)
+			bound->unbounded = SLICE("input");
+	}
+}
+
+/* Tools that the caller runs send back what the caller sends; what a provider runs reads what it likes. */
+static void read_tool(void *context, const struct json_parser *json, json_ref tool)
+{
+	struct prompt_bound *bound = context;
+	enum tool_runner runner = tool_runner_of(json, tool);
+
+	bound->has_provider_tool |= runner == TOOL_PROVIDER;
+	bound->has_advisor |= runner == TOOL_ADVISOR;
+	bound->bytes += runner == TOOL_CALLER_SET ? TOOL_SET_BYTES : 0;
+}
+
+enum member_use {
+	USE_ITEMS,
+	USE_TOOLS,
+	USE_PREDICTION,
+	USE_SPEED,
+	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
+	USE_UNBOUNDED,
+	USE_UNBOUNDED_LIST, /* unless it is empty */
+	USE_UNBOUNDED_ID,   /* if it has an `id`: a template that the provider keeps */
+};
+
+static const struct member {
+	struct slice name;
+	enum member_use use;
+} members[] = {
+	{SLICE_INIT("messages"), USE_ITEMS},
+	{SLICE_INIT("input"), USE_ITEMS},
+	{SLICE_INIT("tools"), USE_TOOLS},
+	{SLICE_INIT("functions"), USE_TOOLS},
+	{SLICE_INIT("prediction"), USE_PREDICTION},
+	{SLICE_INIT("speed"), USE_SPEED},
+	{SLICE_INIT("resumption"), USE_RESUMPTION},
+	{SLICE_INIT("conversation"), USE_UNBOUNDED},
+	{SLICE_INIT("previous_response_id"), USE_UNBOUNDED},
+	{SLICE_INIT("container"), USE_UNBOUNDED},
+	{SLICE_INIT("web_search_options"), USE_UNBOUNDED},
+	{SLICE_INIT("mcp_servers"), USE_UNBOUNDED_LIST},
+	{SLICE_INIT("prompt"), USE_UNBOUNDED_ID},
+};
+
+static void read_member(
+	const struct json_parser *json, const struct member *member, json_ref value, struct prompt_bound *bound)
+{
+	switch (member->use) {
+	case USE_ITEMS:
+		read_items(json, value, bound);
+		break;
+	case USE_TOOLS:
+		bound->has_tools |= json_count(json, value) > 0;
+		break;
+	case USE_PREDICTION:
+		bound->prediction_bytes = json_count(json, value) ? json_raw(json, value).size : 0;
+		break;
+	case USE_SPEED:
+		bound->fast = json_type(json, value) == JSON_STRING && slice_equal(json_string(json, value), SLICE("fast"));
+		break;
+	case USE_RESUMPTION:
+		bound->files += is_given(json, value, SLICE("token"));
+		break;
+	case USE_UNBOUNDED:
+		bound->unbounded = member->name;
+		break;
+	case USE_UNBOUNDED_LIST:
+		if (json_count(json, value))
+			bound->unbounded = member->name;
+		break;
+	case USE_UNBOUNDED_ID:
+		if (is_given(json, value, SLICE("id")))
+			bound->unbounded = member->name;
+		break;
+	}
+}
+
+void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound)
+{
+	*bound = (struct prompt_bound){.bytes = body_bytes, .messages = 1, .prompts = 1};
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; value = json_next(json, value)) {
+		struct slice name = json_key(json, value);
+
+		for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+			if (slice_equal(name, members[i].name) && json_type(json, value) != JSON_NULL)
+				read_member(json, &members[i], value, bound);
+	}
+	if (bound->has_tools)
+		tools_walk(&(struct tool_walk){json, read_tool, bound});
+}
+
+bool prompt_bound_tokens(
+	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens)
+{
+	bool has_file = bound->files || (bound->has_unsure_image && kind->image_may_be_recording);
+
+	*tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + bound->images * kind->image_tokens +
+		  (bound->has_tools ? TOOLS_TOKENS : 0);
+	if (bound->unbounded.data || (has_file && !context_window))
+		return false;
+	/* What a model cannot read it cannot be paid for; how many tokens a file has nothing else tells. */
+	if (context_window && (has_file || *tokens > context_window * bound->prompts))
+		*tokens = context_window * bound->prompts;
+	return true;
+}

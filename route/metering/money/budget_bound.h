@@ -1,0 +1,31 @@
+/*
+ * How many tokens a request's prompt can have at most, without a tokenizer: a token of a byte-level vocabulary spends
+ * at least one byte, and what does not lie in the body as text (images, files) is taken from a table, or has no bound.
+ * Pure.
+ */
+#ifndef ROUTE_METERING_MONEY_BUDGET_BOUND_H
+#define ROUTE_METERING_MONEY_BUDGET_BOUND_H
+
+#include "proto/json/json.h"
+#include "route/providers/kinds/provider_kind.h"
+
+struct prompt_bound {
+	uint64_t bytes; /* of the body, without its images and files */
+	uint64_t messages, images, files;
+	uint64_t prompts; /* each may fill a context window; 1, until the caller knows better */
+	uint64_t prediction_bytes;
+	bool has_tools, has_advisor, has_recording;
+	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
+	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */
+	bool fast;              /* Anthropic's fast mode, which no price covers */
+	struct slice unbounded; /* static: the field whose size nothing tells; NULL data: there is none */
+};
+
+/* Of the document that the view holds; `body_bytes` is its size. */
+void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct prompt_bound *bound);
+
+/* At a provider of that kind, whose model reads `context_window` tokens (0: not known). False: there is no bound. */
+bool prompt_bound_tokens(
+	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens);
+
+#endif

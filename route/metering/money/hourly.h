@@ -1,0 +1,20 @@
+/* Calls on one's own server cost time: each holds one of `gpu.max_concurrency` places of an hourly price. Pure. */
+#ifndef ROUTE_METERING_MONEY_HOURLY_H
+#define ROUTE_METERING_MONEY_HOURLY_H
+
+#include "route/metering/money/price.h"
+
+/* The operator's price of a model stands, also one of 0. A catalog's price is that of somebody else's service. */
+static inline bool hourly_applies(const struct provider_settings *provider, const struct model_settings *model)
+{
+	return provider->gpu_price_per_hour_nusd && !model->hosted &&
+	       (!model->price.known || model->price.from_catalog);
+}
+
+/* No more than the provider's total_ms is charged, so UINT64_MAX gives the most that a call can cost. */
+struct cost hourly_cost(const struct provider_settings *provider, uint64_t took_ns, uint32_t fee_ppm);
+
+/* A client cannot ask for less time, so a limit per request that is above 0 bounds the charge and refuses nothing. */
+struct cost hourly_cap(struct cost cost, int64_t per_request_nusd);
+
+#endif

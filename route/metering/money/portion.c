@@ -1,0 +1,71 @@
+/* See portion.h. */
+#include "route/metering/money/portion.h"
+
+#include <sys/param.h>
+
+enum { TINY_PARTS = 1024, SMALL_PARTS = 32, LARGE_PARTS = 4 };
+
+int64_t portion_of(struct portion_room room, const struct portion_ask *ask)
+{
+	int64_t others = MAX(room.reserved - ask->held, 0), most = room.left / TINY_PARTS;
+
+	if (ask->portion == PORTION_MATCHED) /* which takes the place of one such call at most */
+		most = MAX(most, MIN(ask->held - others, room.left / LARGE_PARTS));
+	if (ask->portion == PORTION_SMALL ||
+		ask->portion == PORTION_MATCHED) /* each takes half of what the others have left of a 16th */
+		most = MAX(most, room.left / SMALL_PARTS - others / 2);
+	else if (ask->portion == PORTION_LARGE)
+		most = ask->wanted <= room.left ? ask->wanted : room.left / LARGE_PARTS;
+	else if (ask->portion == PORTION_UNSPENT)
+		most = add_nusd(room.left, room.reserved);
+	return MIN(most, ask->wanted);
+}
+
+static struct portion_room room_of(int64_t limit_nusd, int64_t spent_nusd, int64_t reserved_nusd)
+{
+	int64_t unspent_nusd = limit_nusd - MIN(MAX(spent_nusd, 0), limit_nusd);
+
+	reserved_nusd = MIN(reserved_nusd, unspent_nusd);
+	return (struct portion_room){unspent_nusd - reserved_nusd, reserved_nusd};
+}
+
+/* Unlike budget_left(), it begins no period: an account of an earlier or a void one counts as empty. */
+static struct portion_room window_room(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+{
+	uint32_t period = budget_period(window, day);
+	const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
+	int64_t spent_nusd = budget_used_elsewhere_nusd(scope->meter, window, period);
+
+	if (account->period != period && (account->period < period || budget_is_future(window, account->period)))
+		return room_of(scope->limits_nusd[window], spent_nusd, 0);
+	spent_nusd = add_nusd(spent_nusd, add_nusd(account->used_nusd, account->lost_nusd));
+	return room_of(scope->limits_nusd[window], spent_nusd, account->reserved_nusd);
+}
+
+static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t day, const struct portion_ask *ask)
+{
+	const struct balance_meter *balance = scope->balance;
+	int64_t least = ask->wanted;
+
+	if (balance)
+		return portion_of(room_of(balance->credit_nusd, balance->used_nusd, balance->reserved_nusd), ask);
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		int64_t own = scope->limits_nusd[window] < 0 ? least : portion_of(window_room(scope, window, day), ask);
+
+		least = MIN(least, own);
+	}
+	return least;
+}
+
+int64_t portion_of_budgets(
+	const struct budget_scope *scopes, unsigned count, uint32_t day, const struct portion_ask *ask)
+{
+	int64_t least = ask->wanted;
+
+	for (unsigned i = 0; i < count; i++) {
+		int64_t own = portion_of_scope(&scopes[i], day, ask);
+
+		least = MIN(least, own);
+	}
+	return least;
+}

@@ -1,0 +1,36 @@
+/*
+ * How much of what is left one call may set aside for an answer that will probably be far shorter. What it holds, other
+ * calls cannot have meanwhile, so it gets a portion. Pure. Any thread may ask; only the owner shard's answer is exact.
+ */
+#ifndef ROUTE_METERING_MONEY_PORTION_H
+#define ROUTE_METERING_MONEY_PORTION_H
+
+#include "route/metering/money/budget.h"
+
+enum portion {
+	PORTION_TINY,    /* a 1024th: so little that nobody has to weigh it against other calls */
+	PORTION_SMALL,   /* a 32nd, less half of what other calls hold; a tiny one at least */
+	PORTION_MATCHED, /* a small one, or up to a quarter: as much as the asker holds beyond all other calls */
+	PORTION_LARGE,   /* all that is wanted if it fits, and else a quarter */
+	PORTION_UNSPENT, /* all that would be left if no call were under way */
+};
+
+/* Of one account, in nano-USD or in tokens. */
+struct portion_room {
+	int64_t left, reserved;
+};
+
+struct portion_ask {
+	enum portion portion;
+	int64_t wanted;
+	int64_t held; /* of what is reserved, the asker's own part */
+};
+
+/* At most ask->wanted. */
+int64_t portion_of(struct portion_room room, const struct portion_ask *ask);
+
+/* The least over all accounts. */
+int64_t portion_of_budgets(
+	const struct budget_scope *scopes, unsigned count, uint32_t day, const struct portion_ask *ask);
+
+#endif

@@ -1,0 +1,273 @@
+/*
+ * What a request cost. Terms are products of 64-bit numbers, each cut at what a cost can be at all, so that no sum
+ * wraps. Usage is a provider's word: parts that exceed their whole are cut to it, and never make the rest negative.
+ */
+#include "route/metering/money/price.h"
+
+#include "core/clock.h"
+
+enum { PUSD_PER_NUSD = 1000, FEE_WHOLE_PPM = 1000000, MINUTES_PER_DAY = 24 * 60 };
+
+static const unsigned __int128 pusd_max = (unsigned __int128)INT64_MAX * PUSD_PER_NUSD;
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static unsigned __int128 cut(unsigned __int128 pusd)
+{
+	return pusd < pusd_max ? pusd : pusd_max;
+}
+
+static unsigned __int128 term(uint64_t tokens, int64_t pusd_each)
+{
+	return pusd_each > 0 ? cut((unsigned __int128)tokens * (uint64_t)pusd_each) : 0;
+}
+
+static int64_t rate_or(int64_t own_pusd, int64_t otherwise_pusd)
+{
+	return own_pusd ? own_pusd : otherwise_pusd;
+}
+
+/* The rates of text for a prompt of some length. */
+struct rates {
+	int64_t input_pusd, cached_pusd, cache_write_pusd, output_pusd, reasoning_pusd;
+	int64_t cache_write_1h_pusd; /* 0: cache_write_pusd */
+};
+
+static struct rates rates_for(const struct price_settings *price, uint64_t prompt_tokens)
+{
+	struct rates rates = {.input_pusd = price->input_pusd, .output_pusd = price->output_pusd};
+	bool above = price->above_tokens && prompt_tokens > price->above_tokens;
+
+	rates.cached_pusd = price->has_cached_input ? price->cached_input_pusd : rates.input_pusd;
+	if (above) {
+		if (price->above_input_pusd)
+			rates.cached_pusd = rates.input_pusd = price->above_input_pusd;
+		if (price->above_cached_input_pusd)
+			rates.cached_pusd = price->above_cached_input_pusd;
+		if (price->above_output_pusd)
+			rates.output_pusd = price->above_output_pusd;
+	}
+	rates.cache_write_pusd = price->has_cache_write ? price->cache_write_pusd : rates.input_pusd;
+	rates.cache_write_1h_pusd = price->cache_write_1h_pusd;
+	if (above) {
+		rates.cache_write_pusd = rate_or(price->above_cache_write_pusd, rates.cache_write_pusd);
+		rates.cache_write_1h_pusd = rate_or(price->above_cache_write_1h_pusd, rates.cache_write_1h_pusd);
+	}
+	rates.reasoning_pusd = price->has_reasoning ? price->reasoning_pusd : rates.output_pusd;
+	return rates;
+}
+
+static unsigned __int128 divide_up(unsigned __int128 value, unsigned divisor)
+{
+	return (value + divisor - 1) / divisor;
+}
+
+static uint64_t charged_audio_ms(const struct price_settings *price, uint64_t audio_ms)
+{
+	uint64_t min_ms = price->min_audio_s * UINT64_C(1000);
+
+	return audio_ms && audio_ms < min_ms ? min_ms : audio_ms;
+}
+
+static unsigned __int128 pieces_pusd(const struct price_settings *price, const struct usage *usage)
+{
+	enum { MS_PER_MINUTE = 60000, MILLION = 1000000 };
+	uint64_t audio_ms = charged_audio_ms(price, usage->audio_ms);
+	unsigned __int128 nusd =
+		term(usage->images, price->image_nusd) + term(usage->web_searches, price->web_search_nusd);
+
+	/* A sum of four that are cut has room for the factor. */
+	return cut(nusd * PUSD_PER_NUSD +
+		   divide_up(term(audio_ms, price->per_minute_nusd) * PUSD_PER_NUSD, MS_PER_MINUTE) +
+		   divide_up(term(usage->characters, price->per_million_chars_nusd) * PUSD_PER_NUSD, MILLION));
+}
+
+/* The tokens that have not been priced yet. Each has one rate, and belongs to one of these. */
+struct tokens {
+	uint64_t input, cached, cache_write, output, reasoning;
+};
+
+static uint64_t take(uint64_t *left, uint64_t wanted)
+{
+	uint64_t taken = least(wanted, *left);
+
+	*left -= taken;
+	return taken;
+}
+
+/* Tokens without a rate of their own are left to be priced as text. */
+static unsigned __int128 take_at(uint64_t *left, uint64_t wanted, int64_t pusd_each)
+{
+	return pusd_each ? term(take(left, wanted), pusd_each) : 0;
+}
+
+static unsigned __int128 take_medium(
+	struct tokens *left, const struct usage_medium *used, const struct medium_price *price, bool has_cached_input)
+{
+	uint64_t cached = least(used->cached_tokens, used->prompt_tokens);
+	int64_t cached_pusd = rate_or(price->cached_input_pusd, has_cached_input ? 0 : price->input_pusd);
+
+	return take_at(&left->input, used->prompt_tokens - cached, price->input_pusd) +
+	       take_at(&left->cached, cached, cached_pusd) +
+	       take_at(&left->output, used->completion_tokens, price->output_pusd);
+}
+
+static bool is_text_only(const struct usage *usage)
+{
+	return !(usage->images | usage->characters | usage->audio_ms | usage->web_searches |
+		 usage->cache_write_1h_tokens | usage->audio.prompt_tokens | usage->audio.completion_tokens |
+		 usage->image.prompt_tokens | usage->image.completion_tokens);
+}
+
+static bool lacks_rate(const struct price_settings *price, const struct usage *usage)
+{
+	bool lacks_audio = (usage->audio.prompt_tokens && !price->audio.input_pusd) ||
+			   (usage->audio.completion_tokens && !price->audio.output_pusd);
+
+	if (lacks_audio && !price->from_catalog && !usage->audio_ms && !usage->characters)
+		return true;
+	if (usage->cache_write_1h_tokens && !price->cache_write_1h_pusd)
+		return true;
+	return usage->web_searches && !price->has_web_search;
+}
+
+static unsigned __int128 provider_pusd(const struct price_settings *price, const struct usage *usage, bool *incomplete)
+{
+	struct rates rates = rates_for(price, usage->prompt_tokens);
+	struct tokens left = {.input = usage->prompt_tokens, .output = usage->completion_tokens};
+	unsigned __int128 pusd = 0;
+
+	left.cached = take(&left.input, usage->cached_tokens);
+	left.cache_write = take(&left.input, usage->cache_write_tokens);
+	left.reasoning = take(&left.output, usage->reasoning_tokens);
+	if (!is_text_only(usage)) {
+		pusd += pieces_pusd(price, usage);
+		pusd += take_at(&left.cache_write, usage->cache_write_1h_tokens, rates.cache_write_1h_pusd);
+		pusd += take_medium(&left, &usage->audio, &price->audio, price->has_cached_input);
+		pusd += take_medium(&left, &usage->image, &price->image, price->has_cached_input);
+		*incomplete |= lacks_rate(price, usage);
+	}
+	pusd += term(left.input, rates.input_pusd) + term(left.cached, rates.cached_pusd);
+	pusd += term(left.cache_write, rates.cache_write_pusd);
+	return cut(pusd + term(left.output, rates.output_pusd) + term(left.reasoning, rates.reasoning_pusd));
+}
+
+static int64_t total_nusd(unsigned __int128 provider_pusd, uint32_t fee_ppm)
+{
+	unsigned __int128 total =
+		divide_up(provider_pusd * ((uint64_t)FEE_WHOLE_PPM + fee_ppm), FEE_WHOLE_PPM * PUSD_PER_NUSD);
+
+	return total < INT64_MAX ? (int64_t)total : INT64_MAX;
+}
+
+/* The fee is what is left of the total, which is rounded once: so the parts add up, and neither is negative. */
+struct cost price_cost(const struct price_settings *price, const struct usage *usage, uint32_t fee_ppm)
+{
+	unsigned __int128 provider;
+	struct cost cost = {.incomplete = !price->known || price->incomplete || usage->unpriced};
+
+	if (!price->known)
+		return cost;
+	cost.source = price->from_catalog ? COST_SOURCE_CATALOG : COST_SOURCE_CONFIGURED;
+	provider = provider_pusd(price, usage, &cost.incomplete);
+	cost.total_nusd = total_nusd(provider, fee_ppm);
+	cost.provider_nusd = (int64_t)divide_up(provider, PUSD_PER_NUSD);
+	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
+	return cost;
+}
+
+struct cost price_with_fee(int64_t provider_nusd, uint32_t fee_ppm)
+{
+	int64_t total = total_nusd(term(PUSD_PER_NUSD, provider_nusd), fee_ppm);
+
+	return (struct cost){.provider_nusd = provider_nusd, .fee_nusd = total - provider_nusd, .total_nusd = total};
+}
+
+static bool applies_at(const struct price_variant *variant, uint64_t wall_s)
+{
+	uint64_t minute = wall_s / 60 % MINUTES_PER_DAY;
+	bool begun = minute >= variant->hours.from_minute, ended = minute >= variant->hours.until_minute;
+
+	if (wall_s < variant->since_s)
+		return false;
+	return variant->hours.from_minute < variant->hours.until_minute ? begun && !ended : begun || !ended;
+}
+
+/* NULL: none applies. */
+static const struct price_settings *find_variant(
+	const struct price_settings *price, enum usage_tier tier, uint64_t wall_ns)
+{
+	for (unsigned i = price->variant_count; i-- > 0;)
+		if (price->variants[i].tier == tier && applies_at(&price->variants[i], wall_ns / NS_PER_S))
+			return &price->variants[i].price;
+	return NULL;
+}
+
+const struct price_settings *price_at(const struct price_settings *price, uint64_t wall_ns)
+{
+	const struct price_settings *variant = find_variant(price, USAGE_TIER_STANDARD, wall_ns);
+
+	return variant ? variant : price;
+}
+
+struct cost price_charge(
+	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm)
+{
+	bool standard = usage->tier == USAGE_TIER_STANDARD;
+	const struct price_settings *of_tier = standard ? NULL : find_variant(price, usage->tier, wall_ns);
+	struct cost cost = price_cost(of_tier ? of_tier : price_at(price, wall_ns), usage, fee_ppm);
+
+	cost.incomplete |= !standard && !of_tier;
+	return cost;
+}
+
+static int64_t most(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
+struct dearest {
+	int64_t input_pusd, output_pusd;
+};
+
+static void cover_text(struct dearest *dearest, struct rates rates, uint32_t extras)
+{
+	dearest->input_pusd =
+		most(most(dearest->input_pusd, rates.input_pusd), most(rates.cached_pusd, rates.cache_write_pusd));
+	dearest->output_pusd = most(dearest->output_pusd, most(rates.output_pusd, rates.reasoning_pusd));
+	if (extras & PRICE_EXTRA_CACHE_1H)
+		dearest->input_pusd = most(dearest->input_pusd, rates.cache_write_1h_pusd);
+}
+
+static void cover_medium(struct dearest *dearest, const struct medium_price *price)
+{
+	dearest->input_pusd = most(dearest->input_pusd, most(price->input_pusd, price->cached_input_pusd));
+	dearest->output_pusd = most(dearest->output_pusd, price->output_pusd);
+}
+
+static void cover(struct dearest *dearest, const struct price_settings *price, const struct price_bound *bound)
+{
+	cover_text(dearest, rates_for(price, 0), bound->extras);
+	if (price->above_tokens)
+		cover_text(dearest, rates_for(price, bound->prompt_tokens), bound->extras);
+	cover_medium(dearest, &price->image); /* a model that has these rates may draw without being asked to */
+	if (bound->extras & PRICE_EXTRA_AUDIO)
+		cover_medium(dearest, &price->audio);
+}
+
+int64_t price_bound_nusd(const struct price_settings *price, const struct price_bound *bound, uint32_t fee_ppm)
+{
+	const struct price_settings *priority =
+		bound->extras & PRICE_EXTRA_PRIORITY ? find_variant(price, USAGE_TIER_PRIORITY, bound->wall_ns) : NULL;
+	struct dearest dearest = {0};
+
+	cover(&dearest, price_at(price, bound->wall_ns), bound);
+	if (priority)
+		cover(&dearest, priority, bound);
+	return total_nusd(cut(term(bound->prompt_tokens, dearest.input_pusd) +
+				  term(bound->completion_tokens, dearest.output_pusd)),
+		fee_ppm);
+}

@@ -1,0 +1,79 @@
+/* See price_extras.h. A key that occurs twice counts both times, because providers differ in which one they read. */
+#include "route/metering/money/price_extras.h"
+
+#include "route/metering/money/price.h"
+
+/* A member with this key is a sign if it is a text that begins so or, without a prefix, an object. */
+static const struct sign {
+	struct slice key, prefix;
+	enum price_extra extra;
+} signs[] = {
+	{SLICE_INIT("ttl"), SLICE_INIT("1h"), PRICE_EXTRA_CACHE_1H},
+	{SLICE_INIT("audio"), {0}, PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("input_audio"), {0}, PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("file_data"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("file_data"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("url"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("url"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("image_url"), SLICE_INIT("data:audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("image_url"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("media_type"), SLICE_INIT("audio/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("media_type"), SLICE_INIT("video/"), PRICE_EXTRA_AUDIO},
+};
+
+/* Priority is the dearest tier that a price can have, so it stands for those that are not known. */
+static bool may_be_dearer(struct slice tier)
+{
+	static const struct slice usual[] = {SLICE_INIT("auto"), SLICE_INIT("default"), SLICE_INIT("standard"),
+		SLICE_INIT("standard_only"), SLICE_INIT("on_demand"), SLICE_INIT("unspecified"), SLICE_INIT("flex"),
+		SLICE_INIT("batch")};
+
+	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
+		if (slice_equal_nocase(tier, usual[i]))
+			return false;
+	return tier.size > 0;
+}
+
+static uint32_t read_signs(const struct json_parser *json, struct slice key, json_ref value)
+{
+	uint32_t extras = 0;
+
+	if (slice_equal(key, SLICE("service_tier")))
+		return may_be_dearer(json_string(json, value)) ? PRICE_EXTRA_PRIORITY : 0;
+	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {
+		if (!slice_equal(key, sign->key) ||
+			json_type(json, value) != (sign->prefix.size ? JSON_STRING : JSON_OBJECT))
+			continue;
+		if (!sign->prefix.size || slice_starts_with(json_string(json, value), sign->prefix))
+			extras |= sign->extra;
+	}
+	return extras;
+}
+
+/* The keys in these are the client's own. */
+static bool is_free_form(struct slice key)
+{
+	return slice_equal(key, SLICE("properties")) || slice_equal(key, SLICE("metadata"));
+}
+
+/* JSON_DEPTH_MAX bounds the recursion. */
+static uint32_t read_value(const struct json_parser *json, json_ref value)
+{
+	enum json_type type = json_type(json, value);
+	uint32_t extras = 0;
+
+	if (type != JSON_OBJECT && type != JSON_ARRAY)
+		return 0;
+	for (json_ref item = json_first(json, value); item != JSON_NONE; item = json_next(json, item)) {
+		struct slice key = type == JSON_OBJECT ? json_key(json, item) : SLICE_NONE;
+
+		if (!is_free_form(key))
+			extras |= read_signs(json, key, item) | read_value(json, item);
+	}
+	return extras;
+}
+
+uint32_t price_extras_read(const struct json_parser *json)
+{
+	return read_value(json, 0);
+}

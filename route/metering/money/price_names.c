@@ -1,0 +1,85 @@
+/* See price_names.h. */
+#include "route/metering/money/price_names.h"
+
+#include "route/providers/catalog/model_names.h"
+
+static const struct price_settings *find_configured(
+	const struct settings *settings, unsigned provider, const char *name)
+{
+	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++)
+		for (unsigned d = 0; m->price.known && d < m->deployment_count; d++)
+			if (m->deployments[d].provider == provider &&
+				strcmp(m->deployments[d].upstream_model, name) == 0)
+				return &m->price;
+	return NULL;
+}
+
+/* As in catalog_match(), an earlier source wins, and within a source the more exact spelling. */
+static const struct price_settings *find_listed(const struct price_list *list, const struct model_spellings *spellings)
+{
+	const struct listed_price *best = NULL;
+	unsigned better_count = spellings->count;
+
+	for (const struct listed_price *row = list->first; row && better_count; row = row->next) {
+		if (best && row->source != best->source)
+			break;
+		for (unsigned i = 0; i < better_count; i++) {
+			if (model_patterns_match(row->names, spellings->list[i])) {
+				best = row;
+				better_count = i;
+			}
+		}
+	}
+	return best ? &best->price : NULL;
+}
+
+static const struct price_list *list_of(const struct settings *settings, const struct deployment_settings *deployment)
+{
+	const char *provider = deployment->catalog.provider;
+	const struct price_list *list = settings->price_lists;
+
+	if (!provider) /* a deployment that a failover chain made */
+		provider = catalog_provider_of(&settings->providers[deployment->provider]);
+	while (list && strcmp(list->provider, provider) != 0)
+		list = list->next;
+	return list;
+}
+
+const struct price_settings *price_of_name(
+	const struct settings *settings, const struct deployment_settings *deployment, struct slice name)
+{
+	const struct price_list *list = list_of(settings, deployment);
+	char whole[MODEL_NAME_BYTES_MAX + 1];
+	struct model_spellings spellings;
+	const struct price_settings *price;
+
+	if (name.size == 0 || name.size > MODEL_NAME_BYTES_MAX || memchr(name.data, '\0', name.size))
+		return NULL;
+	memcpy(whole, name.data, name.size);
+	whole[name.size] = '\0';
+	price = find_configured(settings, deployment->provider, whole);
+	if (price)
+		return price;
+	model_spellings_of(whole, &spellings);
+	/* An operator's own price also holds for the model's dated names. The catalog has its own rows for those. */
+	for (unsigned i = 0; i < spellings.count; i++) {
+		price = find_configured(settings, deployment->provider, spellings.list[i]);
+		if (price && !price->from_catalog)
+			return price;
+	}
+	return list ? find_listed(list, &spellings) : NULL;
+}
+
+bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
+{
+	struct slice own = slice_of_string(deployment->upstream_model);
+	struct model_spellings spellings;
+
+	if (slice_equal(name, own) || slice_equal(model_name_without_date(name), own))
+		return true;
+	model_spellings_of(deployment->upstream_model, &spellings);
+	for (unsigned i = 0; i < spellings.count; i++)
+		if (slice_equal(name, slice_of_string(spellings.list[i])))
+			return true;
+	return false;
+}

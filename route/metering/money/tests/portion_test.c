@@ -1,0 +1,95 @@
+/* Portions of what is left: their sizes, the accounts that they are taken of, and the room that they leave to others.
+ */
+#include "route/metering/money/portion.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { DAY = 20454 /* 2026-01-01 */ };
+
+static void test_sizes(void **state)
+{
+	static const struct {
+		struct portion_room room;
+		struct portion_ask ask;
+		int64_t expected;
+	} table[] = {
+		{{102400, 0}, {PORTION_TINY, 5000, 0}, 100},
+		{{102400, 0}, {PORTION_TINY, 7, 0}, 7},
+		{{102400, 900}, {PORTION_SMALL, 5000, 900}, 3200},
+		{{102400, 2900}, {PORTION_SMALL, 5000, 900}, 2200},
+		{{102400, 90000}, {PORTION_SMALL, 5000, 900}, 100},
+		{{102400, 900}, {PORTION_MATCHED, 5000, 900}, 3200},
+		{{10000, 900}, {PORTION_MATCHED, 5000, 900}, 900},
+		{{2000, 900}, {PORTION_MATCHED, 5000, 900}, 500},
+		{{10240, 2700}, {PORTION_MATCHED, 5000, 900}, 10},
+		{{5000, 0}, {PORTION_LARGE, 5000, 0}, 5000},
+		{{4000, 0}, {PORTION_LARGE, 5000, 0}, 1000},
+		{{10, 30}, {PORTION_UNSPENT, 5000, 0}, 40},
+		{{0, 0}, {PORTION_LARGE, 5000, 0}, 0},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++)
+		assert_int_equal(portion_of(table[i].room, &table[i].ask), table[i].expected);
+}
+
+static void test_the_tightest_account_counts(void **state)
+{
+	struct budget_accounts accounts = {0};
+	struct budget_meter meter = {.accounts = &accounts};
+	struct balance_meter balance = {.credit_nusd = 700, .used_nusd = 500};
+	const struct budget_scope scopes[] = {
+		{.meter = &meter, .limits_nusd = {1000, -1, 1500}}, {.balance = &balance}};
+	const struct portion_ask ask = {PORTION_UNSPENT, 5000, 0};
+
+	(void)state;
+	budget_settle(scopes, 1, DAY, 0, 400);
+	assert_int_equal(portion_of_budgets(scopes, 1, DAY, &ask), 600);
+	assert_int_equal(portion_of_budgets(scopes, 2, DAY, &ask), 200);
+	assert_int_equal(portion_of_budgets(scopes, 1, DAY + 2, &ask), 1000); /* the same slot, of a new day */
+	budget_settle(scopes, 1, DAY, 0, 2000);
+	assert_int_equal(portion_of_budgets(scopes, 1, DAY + 2, &ask), 0);
+}
+
+static int64_t calls_at_once(int64_t budget, int64_t least)
+{
+	const struct portion_ask ask = {PORTION_SMALL, INT64_MAX, least};
+	struct portion_room room = {budget, 0};
+	int64_t calls = 0;
+
+	for (; room.left >= least; calls++) {
+		int64_t portion = portion_of((struct portion_room){room.left - least, room.reserved + least}, &ask);
+		int64_t taken = portion > least ? portion : least;
+
+		room = (struct portion_room){room.left - taken, room.reserved + taken};
+	}
+	return calls;
+}
+
+static void test_small_portions_leave_room(void **state)
+{
+	enum { LEAST = 25600000 };
+
+	(void)state;
+	for (int64_t calls = 1; calls <= 33; calls++)
+		assert_int_equal(calls_at_once(calls * LEAST, LEAST), calls);
+	for (int64_t calls = 34; calls <= 1024; calls++)
+		assert_in_range(calls_at_once(calls * LEAST, LEAST), calls * 15 / 16, calls);
+	for (int64_t calls = 1100; calls < 10000000; calls *= 2)
+		assert_in_range(calls_at_once(calls * LEAST, LEAST), 1024, calls);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_sizes),
+		cmocka_unit_test(test_the_tightest_account_counts),
+		cmocka_unit_test(test_small_portions_leave_room),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,235 @@
+/* Costs at the catalog's rates: against the package that they come from, and against what a budget reserves. */
+#include "core/clock.h"
+#include "route/metering/money/price.h"
+#include "route/metering/money/price_extras.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static void refuse(void *context, unsigned line, unsigned column, const char *message)
+{
+	fail_msg("%s: %u:%u: %s", (const char *)context, line, column, message);
+}
+
+static struct settings *load_model(const char *provider, const char *model, const char *more)
+{
+	char yaml[1024];
+
+	snprintf(yaml, sizeof(yaml),
+		"admin: { master_key: 0123456789abcdef }\n"
+		"providers: [{ name: p, kind: openai_compatible, base_url: 'http://h/v1' }]\n"
+		"models: [{ id: m, provider: p, catalog_provider: %s, upstream_model: '%s', %s }]\n",
+		provider, model, more);
+	return settings_parse(slice_of_string(yaml), refuse, NULL, yaml);
+}
+
+static uint32_t next_count(char **line)
+{
+	return (uint32_t)strtoul(*line, line, 10);
+}
+
+static void read_medium(char **line, struct usage_medium *medium)
+{
+	medium->prompt_tokens = next_count(line);
+	medium->cached_tokens = next_count(line);
+	medium->completion_tokens = next_count(line);
+}
+
+static struct usage read_usage(char **line)
+{
+	struct usage usage = {.tier = (uint8_t)next_count(line)};
+
+	usage.prompt_tokens = next_count(line);
+	usage.cached_tokens = next_count(line);
+	usage.completion_tokens = next_count(line);
+	read_medium(line, &usage.audio);
+	read_medium(line, &usage.image);
+	usage.cache_write_tokens = next_count(line);
+	usage.cache_write_1h_tokens = next_count(line);
+	usage.reasoning_tokens = next_count(line);
+	usage.web_searches = next_count(line);
+	usage.audio_ms = next_count(line) * UINT64_C(1000);
+	usage.characters = next_count(line);
+	return usage;
+}
+
+static void assert_bounded(const struct price_settings *price, struct usage usage, uint64_t wall_ns)
+{
+	struct price_bound bound = {usage.prompt_tokens, usage.completion_tokens, wall_ns, 0};
+
+	if (price_has_extras(price))
+		bound.extras = (usage.cache_write_1h_tokens ? PRICE_EXTRA_CACHE_1H : 0) |
+			       (usage.tier == USAGE_TIER_PRIORITY ? PRICE_EXTRA_PRIORITY : 0) |
+			       (usage.audio.prompt_tokens || usage.audio.completion_tokens ? PRICE_EXTRA_AUDIO : 0);
+	usage.audio_ms = usage.characters = usage.web_searches = 0; /* the bound is that of tokens */
+	assert_true(price_charge(price, &usage, wall_ns, 20000).total_nusd <= price_bound_nusd(price, &bound, 20000));
+}
+
+static void check_line(char *line)
+{
+	const char *provider = strsep(&line, " "), *model = strsep(&line, " ");
+	struct settings *settings = load_model(provider, model, "");
+	const struct price_settings *price = &settings->models[0].price;
+	uint64_t wall_ns = next_count(&line) * NS_PER_S;
+	struct usage usage = read_usage(&line);
+	struct cost cost = price_charge(price, &usage, wall_ns, 0);
+	long long expected_nusd = strtoll(line, NULL, 10), missing_nusd = expected_nusd - cost.total_nusd;
+	/* The catalog rounds a rate to a pico-USD a token and to a nano-USD a minute. */
+	long long rounding_nusd =
+		1 + (long long)((usage.prompt_tokens + usage.completion_tokens) / 2000 + usage.audio_ms / 60000);
+
+	assert_true(price->known);
+	if (missing_nusd < -rounding_nusd || (missing_nusd > rounding_nusd && !price->incomplete))
+		fail_msg("%s/%s: %lld nano-USD, expected %lld", provider, model, (long long)cost.total_nusd,
+			expected_nusd);
+	assert_true(cost.incomplete || !price->incomplete);
+	assert_bounded(price, usage, wall_ns);
+	settings_free(settings);
+}
+
+static void a_thousand_usages_cost_what_calc_price_says(void **state)
+{
+	FILE *file = fopen("route/metering/money/tests/usages.txt", "r");
+	unsigned count = 0;
+	char line[1024];
+
+	(void)state;
+	assert_non_null(file);
+	while (fgets(line, sizeof(line), file)) {
+		if (line[0] == '#')
+			continue;
+		check_line(line);
+		count++;
+	}
+	fclose(file);
+	assert_int_equal(count, 1000);
+}
+
+static const char every_rate[] =
+	"price: { input: 1, output: 2, cache_write_1h: 3, audio_input: 4, audio_output: 5, web_search: 0 },"
+	"price_variants: [{ service_tier: priority, price: { input: 6, output: 7 } }]";
+
+static void what_has_no_rate_is_incomplete(void **state)
+{
+	static const struct usage usages[] = {
+		{.prompt_tokens = 9, .cache_write_tokens = 9, .cache_write_1h_tokens = 9},
+		{.prompt_tokens = 9, .audio.prompt_tokens = 9},
+		{.prompt_tokens = 9, .web_searches = 1},
+		{.prompt_tokens = 9, .tier = USAGE_TIER_PRIORITY},
+	};
+	struct settings *plain = load_model("openai", "m", "price: { input: 1 }"),
+			*full = load_model("openai", "m", every_rate);
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(usages); i++) {
+		struct cost cost = price_charge(&plain->models[0].price, &usages[i], 0, 0);
+
+		assert_true(cost.incomplete);
+		assert_int_equal(cost.total_nusd, 9000);
+		assert_false(price_charge(&full->models[0].price, &usages[i], 0, 0).incomplete);
+	}
+	assert_true(price_charge(&full->models[0].price, &(struct usage){.unpriced = true}, 0, 0).incomplete);
+	settings_free(plain);
+	settings_free(full);
+}
+
+static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
+{
+	static const struct {
+		char request[256]; /* with the parser's padding */
+		int64_t input, output;
+	} rows[] = {
+		{"{\"service_tier\":\"auto\",\"audio\":null,\"messages\":[{\"content\":\"1h priority\"}]}", 1, 2},
+		{"{\"tools\":[{\"input_schema\":{\"properties\":{\"audio\":{}}},\"cache_control\":{\"ttl\":\"5m\"}}]}",
+			1, 2},
+		{"{\"system\":[{\"cache_control\":{\"ttl\":\"\\u0031h\"}}]}", 3, 2},
+		{"{\"messages\":[{\"content\":[{\"input_audio\":{}}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"image_url\":{\"url\":\"data:audio/wav;base64,\"}}]}]}", 4, 5},
+		{"{\"input\":[{\"content\":[{\"image_url\":\"data:video/mp4;base64,\"}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"source\":{\"media_type\":\"audio/wav\"}}]}]}", 4, 5},
+		{"{\"messages\":[{\"content\":[{\"source\":{\"media_type\":\"image/png\"}}]}]}", 1, 2},
+		{"{\"audio\":{\"voice\":\"alloy\"}}", 4, 5},
+		{"{\"service_tier\":\"flex\",\"service_tier\":\"priority\"}", 6, 7},
+		{"{\"service_tier\":\"ultrafast\"}", 6, 7},
+		{"{\"service_tier\":\"standard_only\",\"service_tier\":null}", 1, 2},
+	};
+	struct settings *settings = load_model("openai", "m", every_rate);
+	struct json_parser *json = json_parser_open(1024);
+	struct json_error error;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct price_bound bound = {.prompt_tokens = 10, .completion_tokens = 1};
+
+		assert_int_equal(json_parse(json, slice_of_string(rows[i].request), &error), 0);
+		bound.extras = price_extras_read(json);
+		assert_int_equal(price_bound_nusd(&settings->models[0].price, &bound, 0),
+			(10 * rows[i].input + rows[i].output) * 1000);
+	}
+	json_parser_close(json);
+	settings_free(settings);
+}
+
+static void days_and_hours_begin_and_end_to_the_second(void **state)
+{
+	enum { HOUR = 3600, DAY = 24 * HOUR };
+	static const uint64_t rows[][2] = {{6 * HOUR - 1, 2}, {6 * HOUR, 1}, {22 * HOUR + 1799, 1},
+		{22 * HOUR + 1800, 2}, {2 * DAY - 1, 2}, {2 * DAY, 3}};
+	struct settings *settings = load_model("openai", "m",
+		"price: { input: 1 }, price_variants: [{ hours: 22:30-06:00, price: { input: 2 } },"
+		"{ since: 1970-01-03, price: { input: 3 } }]");
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++)
+		assert_int_equal(
+			price_at(&settings->models[0].price, rows[i][0] * NS_PER_S)->input_pusd, rows[i][1] * 1000000);
+	settings_free(settings);
+}
+
+static int64_t charge_nusd(const char *provider, const char *model, struct usage usage)
+{
+	struct settings *settings = load_model(provider, model, "");
+	struct cost cost = price_charge(&settings->models[0].price, &usage, 0, 0);
+
+	settings_free(settings);
+	assert_false(cost.incomplete);
+	return cost.total_nusd;
+}
+
+static void groq_charges_ten_seconds_at_least(void **state)
+{
+	(void)state;
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 1000}), 308334);
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){.audio_ms = 12000}), 370000);
+	assert_int_equal(charge_nusd("groq", "whisper-large-v3", (struct usage){0}), 0);
+	assert_int_equal(charge_nusd("openai", "whisper-1", (struct usage){.audio_ms = 1000}), 100000);
+}
+
+static void the_latest_mistral_large_costs_what_its_dated_name_does(void **state)
+{
+	const struct usage usage = {.prompt_tokens = 100, .cached_tokens = 10, .completion_tokens = 7};
+
+	(void)state;
+	assert_int_equal(charge_nusd("mistral", "mistral-large-latest", usage),
+		charge_nusd("mistral", "mistral-large-4", usage));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_thousand_usages_cost_what_calc_price_says),
+		cmocka_unit_test(what_has_no_rate_is_incomplete),
+		cmocka_unit_test(only_a_request_that_asks_for_a_dearer_rate_reserves_it),
+		cmocka_unit_test(days_and_hours_begin_and_end_to_the_second),
+		cmocka_unit_test(groq_charges_ten_seconds_at_least),
+		cmocka_unit_test(the_latest_mistral_large_costs_what_its_dated_name_does),
+	};
+
+	return cmocka_run_group_tests_name("price_catalog", tests, NULL, NULL);
+}

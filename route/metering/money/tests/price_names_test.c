@@ -1,0 +1,98 @@
+/* Prices by a name that only a call brings. */
+#include "route/providers/catalog/model_catalog.h"
+#include "route/metering/money/price_names.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+static void refuse(void *context, unsigned line, unsigned column, const char *message)
+{
+	(void)context;
+	fail_msg("%u:%u: %s", line, column, message);
+}
+
+static struct settings *load(const char *models)
+{
+	char yaml[1024];
+
+	snprintf(yaml, sizeof(yaml),
+		"admin: { master_key: 0123456789abcdef }\n"
+		"providers:\n"
+		"- { name: p, kind: openai_compatible, base_url: 'http://h/v1' }\n"
+		"- { name: q, kind: openai_compatible, base_url: 'http://h/v1' }\n"
+		"models: [%s]\n",
+		models);
+	return settings_parse(slice_of_string(yaml), refuse, NULL, NULL);
+}
+
+static const struct price_settings *find(const struct settings *settings, struct slice name)
+{
+	return price_of_name(settings, &settings->models[0].deployments[0], name);
+}
+
+static void a_configured_model_of_the_provider_comes_first(void **state)
+{
+	struct settings *settings =
+		load("{ id: m, provider: p, catalog_provider: anthropic },"
+		     "{ id: elsewhere, provider: q, upstream_model: claude-haiku-4-5, price: { input: 77 } },"
+		     "{ id: own, provider: p, upstream_model: claude-opus-4-6, price: { input: 99 } }");
+	char too_long[400];
+
+	(void)state;
+	assert_ptr_equal(find(settings, SLICE("claude-opus-4-6")), &settings->models[2].price);
+	assert_ptr_equal(find(settings, SLICE("claude-opus-4-6-20260205")), &settings->models[2].price);
+	assert_true(find(settings, SLICE("claude-haiku-4-5"))->from_catalog);
+	assert_null(find(settings, SLICE("m")));
+	assert_null(find(settings, SLICE("")));
+	assert_null(find(settings, SLICE("claude-opus-4-6\0x")));
+	memset(too_long, 'x', sizeof(too_long));
+	assert_null(find(settings, slice_of(too_long, sizeof(too_long))));
+	settings_free(settings);
+}
+
+static void compare_with_configured(void *listing, struct slice name)
+{
+	const struct price_settings *found = find(listing, name), *expected;
+	struct settings *settings;
+	char model[512];
+
+	snprintf(model, sizeof(model), "{ id: m, provider: p, catalog_provider: %s, upstream_model: '%.*s' }",
+		((struct settings *)listing)->models[0].catalog.provider, (int)name.size, name.data);
+	settings = load(model);
+	expected = &settings->models[0].price;
+	if (expected->known != (found != NULL) ||
+		(found && (found->input_pusd != expected->input_pusd || found->output_pusd != expected->output_pusd ||
+				  found->above_output_pusd != expected->above_output_pusd ||
+				  found->variant_count != expected->variant_count)))
+		fail_msg("%s has another price by name", model);
+	settings_free(settings);
+}
+
+static void the_catalog_gives_what_a_configured_model_would_get(void **state)
+{
+	static const char *const providers[] = {"anthropic", "mistral", "bedrock"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(providers) / sizeof(*providers); i++) {
+		struct settings *settings;
+		char model[128];
+
+		snprintf(model, sizeof(model), "{ id: m, provider: p, catalog_provider: %s }", providers[i]);
+		settings = load(model);
+		catalog_each_name(catalog_built_in, providers[i], compare_with_configured, settings);
+		settings_free(settings);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_configured_model_of_the_provider_comes_first),
+		cmocka_unit_test(the_catalog_gives_what_a_configured_model_would_get),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,233 @@
+/* A node as the home of workspaces: it grants loans from its meters, and takes back what is unused. */
+#include "route/metering/quota/home_meter.h"
+
+#include <stdlib.h>
+
+enum { LEASE_PART = 4, LEASE_REQUESTS_MIN = 4 };
+
+/* It is kept while its borrower speaks of it, so that an ask that comes again gets the same reply. */
+struct home_grant {
+	struct quota_node *node;
+	struct grant_key {
+		uint64_t borrower, loan;
+	} key;
+	struct quota_ask ask; /* without names */
+	struct quota_grant reply;
+	struct quota_use use;
+	struct limit_time debited;
+	struct list link;
+	struct timer timer;
+};
+
+/* NULL: the grant's term is over. */
+static struct home_meter *find_meter(const struct home_grant *grant, unsigned index, struct limit_scope *bound)
+{
+	const struct quota_scope *scope = &grant->ask.scopes[index];
+	struct home_meter *meter = trie_get(&grant->node->home_meters, QUOTA_KEY(scope->id));
+
+	if (!meter || meter->term != grant->reply.term)
+		return NULL;
+	*bound = (struct limit_scope){&meter->total, scope->limits, scope->place};
+	return meter;
+}
+
+static void reply(const struct home_grant *grant)
+{
+	uint8_t memory[QUOTA_MESSAGE_BYTES];
+	struct gossip_writer out = GOSSIP_WRITER(memory);
+
+	gossip_put_fixed(&out, grant->key.loan, 8);
+	quota_put_grant(&out, &grant->reply, grant->node->time.now_ns);
+	quota_send(grant->node, grant->key.borrower, QUOTA_GRANT, &out);
+}
+
+/* All leases of one key together hold at most a quarter of what is left. None reaches into the next day. */
+static struct quota_amount size_lease(const struct home_grant *grant, const struct limit_scope *scopes)
+{
+	const struct quota_ask *ask = &grant->ask;
+	const struct limit_answer *left = &grant->reply.answer;
+	uint64_t parts = (uint64_t)LEASE_PART * grant->node->member_count * ask->holders;
+	uint64_t requests = ask->lease_requests, slots = UINT64_MAX;
+	bool day_ends = limit_day_left_ns(grant->debited.wall_ns) < QUOTA_LEASE_NS;
+
+	if (left->requests.limit)
+		requests = quota_min(requests, left->requests.remaining / parts);
+	if (left->tokens.limit && ask->tokens)
+		requests = quota_min(requests, left->tokens.remaining / parts / ask->tokens);
+	for (unsigned i = 0; i < ask->scope_count; i++) {
+		uint64_t limit = scopes[i].limits.concurrency;
+
+		if (scopes[i].limits.smooth || (scopes[i].limits.rpd && day_ends))
+			requests = 0;
+		if (limit)
+			slots = quota_min(slots, (limit - quota_min(limit, scopes[i].meter->concurrency)) / parts);
+	}
+	if (requests < LEASE_REQUESTS_MIN || !slots)
+		return (struct quota_amount){0};
+	return (struct quota_amount){
+		requests, requests * ask->tokens, slots == UINT64_MAX ? 0 : quota_min(slots, requests)};
+}
+
+static void debit(struct home_grant *grant, const struct limit_scope *scopes)
+{
+	const struct quota_ask *ask = &grant->ask;
+	struct quota_amount *amount = &grant->reply.amount;
+	struct limit_answer *answer = &grant->reply.answer;
+
+	grant->debited = grant->node->time;
+	if (ask->lease_requests) {
+		limit_look(scopes, ask->scope_count, &grant->debited, answer);
+		*amount = size_lease(grant, scopes);
+		limit_debit(scopes, ask->scope_count, &grant->debited, amount->requests, amount->tokens, amount->slots);
+	} else {
+		limit_decide(scopes, ask->scope_count, 1, &grant->debited, &(struct limit_ask){.tokens = ask->tokens},
+			answer);
+		if (answer->admitted)
+			*amount = quota_amount_of_one(ask);
+	}
+	grant->reply.verdict = amount->requests ? QUOTA_GRANTED : QUOTA_REFUSED;
+}
+
+static void debit_sums(const struct home_grant *grant, struct limit_scope *scopes)
+{
+	const struct quota_amount *amount = &grant->reply.amount;
+
+	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
+		scopes[i].meter = container_of(scopes[i].meter, struct home_meter, total)->sum;
+		if (scopes[i].meter)
+			limit_debit(&scopes[i], 1, &grant->debited, amount->requests, amount->tokens, 0);
+	}
+}
+
+static void decide(struct home_grant *grant)
+{
+	struct limit_scope scopes[QUOTA_SCOPES_MAX] = {0};
+
+	if (!grant->node->member_count || quota_term_of(grant->node, grant->ask.workspace) != grant->reply.term)
+		return;
+	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
+		struct home_meter *meter = find_meter(grant, i, &scopes[i]);
+
+		if (!meter)
+			return;
+		if (home_meter_is_counting(meter)) {
+			list_append(&meter->waiting, &grant->link);
+			reply(grant);
+			return;
+		}
+	}
+	debit(grant, scopes);
+	debit_sums(grant, scopes);
+	reply(grant);
+}
+
+void quota_decide_waiting(struct home_meter *meter)
+{
+	while (!list_empty(&meter->waiting) && !home_meter_is_counting(meter))
+		decide(container_of(list_take_first(&meter->waiting), struct home_grant, link));
+}
+
+static void credit(struct home_grant *grant, const struct quota_use *reported)
+{
+	struct quota_use change = quota_use_merge(&grant->use, reported, &grant->reply.amount);
+	struct limit_scope scope;
+
+	list_remove(&grant->link); /* if it still waits, its borrower has given up */
+	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
+		const struct home_meter *meter = find_meter(grant, i, &scope);
+
+		if (!meter)
+			continue;
+		quota_credit(grant->node, &scope, &grant->debited, &change);
+		scope.meter = meter->sum;
+		if (scope.meter)
+			quota_credit(grant->node, &scope, &grant->debited, &change);
+	}
+}
+
+static void forget_grant(struct timer *timer)
+{
+	struct home_grant *grant = container_of(timer, struct home_grant, timer);
+	struct grant_key key = grant->key;
+
+	credit(grant, &(struct quota_use){.unused.slots = UINT64_MAX});
+	timer_disarm(&grant->node->timers, timer);
+	trie_remove(&grant->node->grants, QUOTA_KEY(key));
+}
+
+static void keep(struct home_grant *grant)
+{
+	timer_arm(&grant->node->timers, &grant->timer, grant->node->time.now_ns + QUOTA_SILENCE_NS);
+}
+
+static struct home_grant *make_grant(struct quota_node *node, struct grant_key key, struct quota_ask *ask)
+{
+	uint64_t term = quota_term_of(node, ask->workspace);
+	struct home_grant *grant;
+
+	if (!term)
+		return NULL;
+	for (unsigned i = 0; i < ask->scope_count; i++) {
+		if (!home_meter_prepare(node, &ask->scopes[i], ask->workspace, term))
+			return NULL;
+		ask->scopes[i].name = SLICE_NONE;
+	}
+	grant = malloc(sizeof(*grant));
+	if (!grant)
+		return NULL;
+	*grant = (struct home_grant){
+		.node = node, .key = key, .ask = *ask, .reply = {.verdict = QUOTA_COUNTING, .term = term}};
+	list_init(&grant->link);
+	timer_init(&grant->timer, forget_grant);
+	return trie_put(&node->grants, QUOTA_KEY(key), grant, free) ? grant : NULL;
+}
+
+/* Its term ended while it waited for the count, so nothing would ever decide it. */
+static bool is_stranded(const struct home_grant *grant)
+{
+	return grant->reply.verdict == QUOTA_COUNTING &&
+	       quota_term_of(grant->node, grant->ask.workspace) != grant->reply.term;
+}
+
+/* A node that is not the home, or has no memory, stays silent. The borrower asks again. */
+void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+{
+	const struct grant_key key = {from, id};
+	struct home_grant *grant = trie_get(&node->grants, QUOTA_KEY(key));
+	struct quota_ask ask = {0};
+
+	if (grant && is_stranded(grant)) {
+		forget_grant(&grant->timer);
+	} else if (grant) {
+		keep(grant);
+		reply(grant);
+		return;
+	}
+	quota_take_ask(in, &ask);
+	grant = in->failed ? NULL : make_grant(node, key, &ask);
+	if (grant) {
+		keep(grant);
+		decide(grant);
+	}
+}
+
+void quota_on_report(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+{
+	const struct grant_key key = {from, id};
+	struct home_grant *grant = trie_get(&node->grants, QUOTA_KEY(key));
+	uint64_t version = gossip_take_varint(in);
+	uint8_t memory[QUOTA_MESSAGE_BYTES];
+	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct quota_use use;
+
+	quota_take_use(in, &use);
+	if (in->failed)
+		return;
+	if (grant) {
+		keep(grant);
+		credit(grant, &use);
+	}
+	gossip_put_fixed(&out, id, 8);
+	gossip_put_varint(&out, version);
+	quota_send(node, from, QUOTA_NOTED, &out);
+}

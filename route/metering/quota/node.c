@@ -1,0 +1,163 @@
+/* A node's life, its messages, and the arithmetic that both of its roles use. */
+#include "route/metering/quota/node_internal.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+struct own_message {
+	struct list link;
+	enum quota_message type;
+	size_t size;
+	char body[];
+};
+
+void quota_read_time(struct quota_node *node)
+{
+	node->time = node->host.time(node->host.context);
+}
+
+uint64_t quota_wait_ns(const struct quota_node *node)
+{
+	return node->host.settings(node->host.context)->lease_wait_ms * NS_PER_MS;
+}
+
+struct quota_node *quota_node_open(const struct quota_host *host, uint64_t id, uint64_t instance)
+{
+	struct quota_node *node = calloc(1, sizeof(*node));
+
+	if (!node)
+		return NULL;
+	node->host = *host;
+	node->id = id;
+	node->instance = instance;
+	node->last_loan = instance >> 1; /* unlike an earlier process's, and never wraps */
+	quota_read_time(node);
+	timers_init(&node->timers, node->time.now_ns);
+	list_init(&node->to_self);
+	return node;
+}
+
+void quota_node_close(struct quota_node *node)
+{
+	struct list *link;
+
+	while ((link = list_take_first(&node->to_self)))
+		free(container_of(link, struct own_message, link));
+	trie_fini(&node->loans);
+	trie_fini(&node->own_meters);
+	trie_fini(&node->grants);
+	trie_fini(&node->home_meters);
+	free(node);
+}
+
+void quota_node_set_members(struct quota_node *node, const uint64_t *ids, unsigned count)
+{
+	assert(count <= CONFIG_CLUSTER_MAX_NODES);
+	memcpy(node->members, ids, count * sizeof(*ids));
+	node->member_count = count;
+}
+
+bool quota_is_live(const struct quota_node *node, uint64_t id)
+{
+	for (unsigned i = 0; i < node->member_count; i++)
+		if (node->members[i] == id)
+			return true;
+	return false;
+}
+
+/* A message to this node waits for quota_node_run(), so that no role is entered twice. Any message may be lost. */
+void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, const struct gossip_writer *out)
+{
+	struct own_message *message;
+
+	assert(!out->failed);
+	if (to != node->id) {
+		node->host.send(node->host.context, to, type, gossip_written(out));
+		return;
+	}
+	message = malloc(sizeof(*message) + out->size);
+	if (!message)
+		return;
+	message->type = type;
+	message->size = out->size;
+	memcpy(message->body, out->data, out->size);
+	list_append(&node->to_self, &message->link);
+}
+
+void quota_node_receive(struct quota_node *node, uint64_t from, uint8_t type, struct slice body)
+{
+	static quota_receiver *const receivers[] = {quota_on_ask, quota_on_grant, quota_on_report, quota_on_noted,
+		quota_on_count, quota_on_counted, quota_on_transfer, quota_on_transferred};
+	struct gossip_reader in = {.rest = body};
+	uint64_t id = gossip_take_fixed(&in, 8);
+
+	if (in.failed || type < QUOTA_ASK || type > QUOTA_TRANSFERRED || body.size > QUOTA_MESSAGE_BYTES)
+		return;
+	quota_read_time(node);
+	receivers[type - QUOTA_ASK](node, from, id, &in);
+}
+
+uint64_t quota_node_run(struct quota_node *node)
+{
+	struct list *link;
+
+	quota_read_time(node);
+	timers_run(&node->timers, node->time.now_ns);
+	while ((link = list_take_first(&node->to_self))) {
+		struct own_message *message = container_of(link, struct own_message, link);
+
+		quota_node_receive(node, node->id, (uint8_t)message->type, slice_of(message->body, message->size));
+		free(message);
+	}
+	return timers_next_ns(&node->timers);
+}
+
+void quota_meter_init(struct limit_meter *meter)
+{
+	limit_meter_init(meter);
+	limit_meter_set_lease(meter, QUOTA_LEASE_NS);
+}
+
+struct quota_amount quota_amount_of_one(const struct quota_ask *ask)
+{
+	struct quota_amount amount = {.requests = 1, .tokens = ask->tokens};
+
+	for (unsigned i = 0; i < ask->scope_count; i++)
+		if (ask->scopes[i].limits.concurrency)
+			amount.slots = 1;
+	return amount;
+}
+
+static uint64_t raise_to(uint64_t *known, uint64_t reported)
+{
+	uint64_t rise = reported > *known ? reported - *known : 0;
+
+	*known += rise;
+	return rise;
+}
+
+struct quota_use quota_use_merge(
+	struct quota_use *known, const struct quota_use *reported, const struct quota_amount *granted)
+{
+	const struct quota_amount *unused = &reported->unused;
+
+	return (struct quota_use){
+		.unused.requests = raise_to(&known->unused.requests, quota_min(unused->requests, granted->requests)),
+		.unused.tokens = raise_to(&known->unused.tokens, quota_min(unused->tokens, granted->tokens)),
+		.unused.slots = raise_to(&known->unused.slots, quota_min(unused->slots, granted->slots)),
+		.excess_tokens = raise_to(&known->excess_tokens, reported->excess_tokens)};
+}
+
+void quota_credit(struct quota_node *node, const struct limit_scope *scope, const struct limit_time *debited,
+	const struct quota_use *change)
+{
+	const struct limit_return back = {.debited_ns = debited->now_ns,
+		.day = debited->wall_ns / LIMIT_DAY_NS,
+		.requests = change->unused.requests,
+		.tokens = change->unused.tokens,
+		.excess_tokens = change->excess_tokens};
+
+	limit_give_back(scope, 1, &node->time, &back);
+	if (scope->limits.concurrency)
+		scope->meter->concurrency -= quota_min(change->unused.slots, scope->meter->concurrency);
+}

@@ -1,0 +1,436 @@
+/* Gives the pure parts of quotas their threads, their time and the cluster's messages. */
+#include "route/metering/quota/quota.h"
+
+#include "route/cluster/cluster.h"
+#include "route/metering/escrow/homes.h"
+#include "route/metering/escrow/service.h"
+#include "route/metering/limits/bind.h"
+
+#include <assert.h>
+#include <errno.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { DEPUTIES_SCHEMA = 2 }; /* older nodes ask the owner even while it has a deputy, and take no totals */
+
+struct quota_shard {
+	struct quota *quota;
+	struct shard *shard; /* NULL until its first call */
+	struct timer tick;
+	struct quota_stocks stocks;
+};
+
+struct quota {
+	struct cluster *cluster;
+	struct escrow_service *homes;
+	const struct store *store;
+	const struct limit_history *history;
+	uint64_t multiplier; /* of stocks' ids: odd, and secret so that no tenant can choose another's id */
+	/* The cluster thread's. */
+	struct quota_node *node;
+	struct turn_hook run;
+	struct timer timer;
+	unsigned waiting_calls;
+	bool stopped;
+	metric asks, leases, cut_off;
+	unsigned shard_count;
+	struct quota_shard shards[];
+};
+
+static struct quota_shard *shard_of(const struct quota_lease *lease)
+{
+	return container_of(lease->stocks, struct quota_shard, stocks);
+}
+
+/* ---- on the cluster's thread ---- */
+
+static void run(struct turn_hook *hook)
+{
+	struct quota *quota = container_of(hook, struct quota, run);
+	uint64_t next_ns = quota_node_run(quota->node);
+
+	if (next_ns != UINT64_MAX)
+		timer_arm(&cluster_thread(quota->cluster)->timers, &quota->timer, next_ns);
+}
+
+static void read_members(struct quota *quota)
+{
+	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
+	uint64_t ids[CONFIG_CLUSTER_MAX_NODES];
+	unsigned count = cluster_members(quota->cluster, members), live = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (cluster_member_is_up(members[i]))
+			ids[live++] = members[i]->id;
+	if (quota->stopped && !cluster_speaks(quota->cluster)) /* a retired process would wait in vain */
+		live = 0;
+	quota_node_set_members(quota->node, ids, live);
+}
+
+/* Before anything enters the node. */
+static void wake(struct quota *quota)
+{
+	read_members(quota);
+	shard_at_turn_end(cluster_thread(quota->cluster), &quota->run);
+}
+
+static void on_timer(struct timer *timer)
+{
+	wake(container_of(timer, struct quota, timer));
+}
+
+static void on_message(void *context, const struct gossip_member *from, uint8_t type, struct slice body)
+{
+	struct quota *quota = context;
+
+	wake(quota);
+	quota_node_receive(quota->node, from->is.id, type, body);
+}
+
+static void on_start(void *context)
+{
+	((struct quota *)context)->stopped = false;
+}
+
+static bool has_heir(const struct gossip *gossip)
+{
+	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (!member->self && member->state == GOSSIP_ALIVE && !member->draining)
+			return gossip_schema(gossip) >= DEPUTIES_SCHEMA;
+	}
+	return false;
+}
+
+static bool on_stop(void *context, enum cluster_stop why)
+{
+	struct quota *quota = context;
+
+	quota->stopped = true;
+	if (quota->waiting_calls)
+		return false;
+	if (why == CLUSTER_STOP_HANDOVER || !has_heir(cluster_gossip(quota->cluster)))
+		return true;
+	wake(quota);
+	return quota_node_transfer(quota->node);
+}
+
+static void on_lease_back(struct letter *message)
+{
+	struct quota_lease *lease = container_of(message, struct quota_lease, message);
+
+	quota_lease_returned(lease, shard_now_ns(shard_of(lease)->shard));
+}
+
+static void send_back(struct quota *quota, struct quota_lease *lease)
+{
+	lease->message.open = on_lease_back;
+	shard_post(shard_of(lease)->shard, &lease->message, cluster_thread(quota->cluster));
+}
+
+static void on_lease(struct letter *message)
+{
+	struct quota_lease *lease = container_of(message, struct quota_lease, message);
+	struct quota *quota = shard_of(lease)->quota;
+
+	wake(quota);
+	quota->waiting_calls += !lease->order.loan && !lease->order.ask.lease_requests;
+	if (quota_lease_serve(lease, quota->node))
+		send_back(quota, lease);
+}
+
+static void host_decided(void *context, struct quota_order *order)
+{
+	struct quota *quota = context;
+
+	quota->waiting_calls -= !order->ask.lease_requests;
+	if (!order->ask.lease_requests)
+		metric_add(order->answer.cut_off ? &quota->cut_off : &quota->asks, 1);
+	else if (order->loan)
+		metric_add(&quota->leases, 1);
+	send_back(quota, container_of(order, struct quota_lease, order));
+}
+
+static struct limit_time host_time(void *context)
+{
+	const struct shard *thread = cluster_thread(((struct quota *)context)->cluster);
+
+	return (struct limit_time){shard_now_ns(thread), shard_wall_ns(thread)};
+}
+
+static const struct cluster_settings *host_settings(void *context)
+{
+	return cluster_settings(((struct quota *)context)->cluster);
+}
+
+static bool deputy_decides(const struct gossip *gossip, uint64_t owner_id)
+{
+	const struct gossip_member *owner = gossip_member(gossip, owner_id);
+
+	return gossip_schema(gossip) >= DEPUTIES_SCHEMA && (!owner || owner->is.schema >= DEPUTIES_SCHEMA);
+}
+
+static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
+{
+	struct quota *quota = context;
+	struct escrow_home home;
+
+	if (!cluster_speaks(quota->cluster))
+		return 0;
+	home = escrow_home(escrow_of(quota->homes), workspace);
+	*generation = (uint32_t)home.holder_generation;
+	if (home.holder != home.owner && !deputy_decides(cluster_gossip(quota->cluster), home.owner))
+		home.holder = home.owner;
+	/* A home that has just started does not know yet whom to count. */
+	if (home.holder == cluster_self(quota->cluster)->id && !gossip_recovered(cluster_gossip(quota->cluster)))
+		return 0;
+	return home.holder;
+}
+
+static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
+{
+	struct quota *quota = context;
+
+	if (cluster_speaks(quota->cluster)) /* a failure is a loss like any other */
+		gossip_send(cluster_gossip(quota->cluster), to, (uint8_t)type, body);
+}
+
+/* A name is as limit_name() writes it, and may come from another node. */
+static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
+{
+	const struct quota *quota = context;
+	char copy[NAME_BYTES_MAX + 2] = {0};
+	const struct limit_time time = host_time(context);
+	unsigned place = name.size ? (unsigned)(name.data[0] - '0') : LIMIT_PLACES;
+
+	limit_history_restore(quota->history, id, meter, &time);
+	if (name.size > NAME_BYTES_MAX || place >= LIMIT_PLACES)
+		return;
+	memcpy(copy, name.data, name.size);
+	limit_meter_restore(meter, quota->store, place, copy + 1, strchr(copy, '\0') + 1, &time);
+}
+
+/* ---- on a shard ---- */
+
+static const struct limit_entry *entry_of(const struct limit_scope *scope)
+{
+	return container_of(scope->meter, struct limit_entry, meter);
+}
+
+static struct slice name_of(const struct limit_entry *entry)
+{
+	const char *id = strchr(entry->name, '\0') + 1;
+
+	return slice_of(entry->name, (size_t)(id - entry->name) + strlen(id));
+}
+
+/* Providers' credentials have the home of the workspace without a name. */
+static void describe(const struct quota_ticket *ticket, struct quota_ask *ask)
+{
+	const struct limit_subject *subject = ((const struct quota_claim *)ticket)->request->subject;
+	const char *workspace = subject->key ? subject->key->workspace : "";
+
+	assert(subject->scope_count <= QUOTA_SCOPES_MAX);
+	ask->workspace = XXH3_64bits(workspace, strlen(workspace));
+	ask->scope_count = subject->scope_count;
+	for (unsigned i = 0; i < subject->scope_count; i++) {
+		const struct limit_scope *scope = &subject->scopes[i];
+
+		ask->scopes[i] = (struct quota_scope){
+			entry_of(scope)->hash, name_of(entry_of(scope)), scope->limits, scope->place};
+	}
+}
+
+static uint64_t stock_id_of(const struct quota *quota, const struct limit_subject *subject)
+{
+	uint64_t id = 0;
+
+	for (unsigned i = 0; i < subject->scope_count; i++) {
+		const struct limit_scope *scope = &subject->scopes[i];
+
+		id = (id + entry_of(scope)->hash) * quota->multiplier;
+		id ^= id >> 32;
+		for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++)
+			id = (id + limit_setting(&scope->limits, kind)) * quota->multiplier;
+	}
+	return id;
+}
+
+static void plan_tick(struct quota_shard *own)
+{
+	if (!list_empty(&own->stocks.leases) && !timer_armed(&own->tick))
+		timer_arm(&own->shard->timers, &own->tick, shard_now_ns(own->shard) + QUOTA_TICK_NS);
+}
+
+static void tick(struct timer *timer)
+{
+	struct quota_shard *own = container_of(timer, struct quota_shard, tick);
+
+	quota_stocks_tick(&own->stocks, shard_now_ns(own->shard));
+	plan_tick(own);
+}
+
+static void post(struct quota_lease *lease)
+{
+	struct quota_shard *own = shard_of(lease);
+
+	lease->message.open = on_lease;
+	shard_post(cluster_thread(own->quota->cluster), &lease->message, own->shard);
+	plan_tick(own);
+}
+
+void quota_claim_conclude(struct quota_claim *claim)
+{
+	struct limit_answer *own = &claim->request->answer;
+	const struct limit_answer *shared = &claim->ticket.answer;
+
+	if (!claim->pending)
+		return;
+	claim->pending = false;
+	if (!own->admitted) {
+		quota_ticket_settle(&claim->ticket, 0, true);
+	} else if (shared->requests.limit || shared->tokens.limit) {
+		own->requests = shared->requests;
+		own->tokens = shared->tokens;
+	}
+}
+
+static int ask_own_limits(struct quota_claim *claim)
+{
+	struct limit_request *request = claim->request;
+	struct limit_metrics *metrics = &request->shard->metrics;
+	const struct limit_answer *shared = &claim->ticket.answer;
+	const struct limit_ask ask = request->ask;
+	int result;
+
+	if (!shared->admitted) {
+		request->answer = *shared;
+		request->asked = true;
+		metric_add(shared->place == LIMIT_CREDENTIAL ? &metrics->credentials_limited
+							     : &metrics->refusals[shared->kind],
+			1);
+		return 1;
+	}
+	claim->pending = true;
+	result = limit_request_start(request, &ask);
+	assert(result >= 0); /* its owner shard ran when the claim began */
+	if (result == 1)
+		quota_claim_conclude(claim);
+	return result;
+}
+
+static void on_decided(struct quota_ticket *ticket)
+{
+	struct quota_claim *claim = container_of(ticket, struct quota_claim, ticket);
+
+	if (ask_own_limits(claim) == 1)
+		claim->request->decided(claim->request);
+}
+
+int quota_claim_start(
+	struct quota *quota, struct quota_claim *claim, struct limit_request *request, const struct limit_ask *ask)
+{
+	struct shard *shard = request->shard->shard;
+	struct quota_shard *own = &quota->shards[shard->index];
+	int result;
+
+	claim->request = request;
+	claim->pending = false;
+	if (!limit_owner(request->shard, request->owner))
+		return -EAGAIN;
+	if (!own->shard)
+		own->shard = shard;
+	request->ask = *ask;
+	claim->ticket.stock_id = stock_id_of(quota, request->subject);
+	claim->ticket.tokens = ask->tokens;
+	result = quota_ticket_start(&own->stocks, &claim->ticket, shard_now_ns(shard));
+	return result == 1 ? ask_own_limits(claim) : result;
+}
+
+void quota_claim_settle(struct quota_claim *claim, const struct limit_use *use)
+{
+	quota_ticket_settle(&claim->ticket, claim->request->subject->counts_tokens ? use->tokens : 0, use->undone);
+}
+
+bool quota_shard_drain(struct quota *quota, struct shard *shard)
+{
+	struct quota_stocks *stocks = &quota->shards[shard->index].stocks;
+
+	quota_stocks_tick(stocks, UINT64_MAX);
+	return list_empty(&stocks->leases) && list_empty(&stocks->singles);
+}
+
+/* ---- opening and closing ---- */
+
+static void print_metrics(void *context, struct text *text)
+{
+	static const struct metrics_row rows[] = {
+		{"tollgate_cluster_limit_asks_total", METRICS_COUNTER,
+			"Calls that waited for the home of their limits to decide.",
+			.offset = offsetof(struct quota, asks)},
+		{"tollgate_cluster_limit_leases_total", METRICS_COUNTER, "Leases of limits that homes gave this node.",
+			.offset = offsetof(struct quota, leases)},
+		{"tollgate_cluster_limit_cut_off_total", METRICS_COUNTER,
+			"Calls decided by cluster.limits_cut_off, because the home did not answer.",
+			.offset = offsetof(struct quota, cut_off)},
+	};
+	const void *base = context;
+
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+struct quota *quota_open(
+	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count)
+{
+	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
+	struct quota *quota = calloc(1, sizeof(*quota) + shard_count * sizeof(quota->shards[0]));
+	const struct quota_host host = {
+		quota, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
+	uint64_t random[2];
+
+	if (!quota)
+		return NULL;
+	rand_system(random, sizeof(random));
+	*quota = (struct quota){.cluster = cluster,
+		.homes = book->escrow,
+		.history = &book->history,
+		.store = store,
+		.multiplier = random[0] | 1,
+		.shard_count = shard_count};
+	quota->node = quota_node_open(&host, cluster_self(cluster)->id, random[1]);
+	if (!quota->node) {
+		free(quota);
+		return NULL;
+	}
+	turn_hook_init(&quota->run, run);
+	timer_init(&quota->timer, on_timer);
+	for (unsigned i = 0; i < shard_count; i++) {
+		quota->shards[i].quota = quota;
+		timer_init(&quota->shards[i].tick, tick);
+		quota_stocks_init(&quota->shards[i].stocks, &hooks, shard_count);
+	}
+	cluster_add_user(cluster, &(struct cluster_user){.context = quota,
+					  .first_message = QUOTA_ASK,
+					  .last_message = QUOTA_TRANSFERRED,
+					  .message = on_message,
+					  .start = on_start,
+					  .stop = on_stop,
+					  .metrics = print_metrics});
+	return quota;
+}
+
+struct quota_node *quota_node_of(struct quota *quota)
+{
+	return quota->node;
+}
+
+void quota_close(struct quota *quota)
+{
+	if (!quota)
+		return;
+	quota_node_close(quota->node);
+	for (unsigned i = 0; i < quota->shard_count; i++)
+		quota_stocks_fini(&quota->shards[i].stocks);
+	free(quota);
+}

@@ -1,0 +1,39 @@
+/*
+ * Rate limits over a cluster, as calls meet them. A request passes the cluster's limits first, and then this node's
+ * own limits and budgets (route/metering/limits/limits.h). lease_cache.h runs on the shards, and node.h on the cluster's thread.
+ */
+#ifndef ROUTE_METERING_QUOTA_QUOTA_H
+#define ROUTE_METERING_QUOTA_QUOTA_H
+
+#include "route/metering/limits/limits.h"
+#include "route/metering/quota/lease_cache.h"
+
+struct cluster;
+
+/* Before cluster_start(). NULL: memory is out. */
+struct quota *quota_open(
+	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count);
+void quota_close(struct quota *quota); /* after the shards and the cluster's thread have stopped; NULL is nothing */
+
+struct quota_node *quota_node_of(struct quota *quota); /* for the cluster's thread, or before that starts */
+
+/* For a shard that drains: gives its leases back. True: it holds nothing any more. */
+bool quota_shard_drain(struct quota *quota, struct shard *shard);
+
+struct quota_claim {
+	struct quota_ticket ticket;
+	struct limit_request *request;
+	bool pending; /* this node's own limits are deciding */
+};
+
+/*
+ * Like limit_request_start(), for a subject with limits that is not an address's; also -ENOMEM. The claim lives until
+ * it is settled. The request's decided() begins with quota_claim_conclude().
+ */
+int quota_claim_start(
+	struct quota *quota, struct quota_claim *claim, struct limit_request *request, const struct limit_ask *ask);
+void quota_claim_conclude(struct quota_claim *claim);
+
+void quota_claim_settle(struct quota_claim *claim, const struct limit_use *use); /* of an admitted request */
+
+#endif

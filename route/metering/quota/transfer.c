@@ -1,0 +1,139 @@
+/* The totals of a process that ends: they go to the next homes by messages, or to the next process as bytes. */
+#include "route/metering/limits/merge.h"
+#include "route/metering/quota/home_meter.h"
+
+#include <stdlib.h>
+
+enum { SAVED_METER_BYTES = 2048 }; /* holds every slot */
+
+static void put_meter(struct gossip_writer *out, struct home_meter *meter)
+{
+	gossip_put_fixed(out, meter->id, 8);
+	gossip_put_fixed(out, meter->workspace, 8);
+	quota_put_total(out, &meter->total, &meter->node->time);
+}
+
+static bool take_meter(struct quota_node *node, uint64_t id, struct gossip_reader *in, const struct limit_time *written)
+{
+	uint64_t workspace = gossip_take_fixed(in, 8);
+	struct limit_meter total;
+
+	quota_take_total(in, &total, written);
+	return !in->failed && home_meter_inherit(node, id, workspace, &total);
+}
+
+/* ---- to the next homes ---- */
+
+static void take_next(struct quota_node *node, struct quota_transfer *transfer)
+{
+	struct quota_transfers *all = &node->transfers;
+	const struct trie_entry *next = all->begun ? trie_after(&node->home_meters, QUOTA_KEY(all->last_meter))
+						   : trie_first(&node->home_meters);
+
+	all->begun = true;
+	all->walked = !next;
+	if (!next)
+		return;
+	all->last_meter = ((const struct home_meter *)next->value)->id;
+	*transfer = (struct quota_transfer){.meter = all->last_meter, .open = true};
+}
+
+/* It waits while this node is still the home. False: there is nothing to send, or nobody to take it. */
+static bool send_total(struct quota_node *node, struct quota_transfer *transfer)
+{
+	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(transfer->meter));
+	uint8_t memory[QUOTA_MESSAGE_BYTES];
+	struct gossip_writer out = GOSSIP_WRITER(memory);
+	uint32_t generation;
+	uint64_t home;
+
+	if (!meter || !limit_meter_advance(&meter->total, &node->time))
+		return false;
+	home = node->host.home_of(node->host.context, meter->workspace, &generation);
+	if (!home || home == node->id)
+		return true;
+	if (!quota_is_live(node, home))
+		return false;
+	put_meter(&out, meter);
+	quota_send(node, home, QUOTA_TRANSFER, &out);
+	transfer->resend_ns = node->time.now_ns + QUOTA_RESEND_NS;
+	return true;
+}
+
+bool quota_node_transfer(struct quota_node *node)
+{
+	struct quota_transfers *all = &node->transfers;
+	bool waits = false;
+
+	quota_read_time(node);
+	for (struct quota_transfer *transfer = all->slots; transfer < all->slots + QUOTA_TRANSFERS; transfer++) {
+		if (!transfer->open && !all->walked)
+			take_next(node, transfer);
+		if (transfer->open && node->time.now_ns >= transfer->resend_ns)
+			transfer->open = send_total(node, transfer);
+		waits |= transfer->open;
+	}
+	return all->walked && !waits;
+}
+
+/* A node that is stopping too stays silent, so the sender turns to the home after it. */
+void quota_on_transfer(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+{
+	uint8_t memory[sizeof(id)];
+	struct gossip_writer out = GOSSIP_WRITER(memory);
+
+	if (node->transfers.begun || !take_meter(node, id, in, &node->time))
+		return;
+	gossip_put_fixed(&out, id, 8);
+	quota_send(node, from, QUOTA_TRANSFERRED, &out);
+}
+
+void quota_on_transferred(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+{
+	(void)from;
+	(void)in;
+	for (unsigned i = 0; i < QUOTA_TRANSFERS; i++)
+		if (node->transfers.slots[i].meter == id)
+			node->transfers.slots[i].open = false;
+}
+
+/* ---- to the next process: the monotonic time, then each meter as a string ---- */
+
+char *quota_node_save(struct quota_node *node, size_t *bytes)
+{
+	const struct trie *meters = &node->home_meters;
+	size_t capacity = (meters->count + 1) * (SAVED_METER_BYTES + GOSSIP_VARINT_BYTES_MAX);
+	struct gossip_writer all = {.data = malloc(capacity), .capacity = capacity};
+
+	if (!all.data)
+		return NULL;
+	quota_read_time(node);
+	gossip_put_fixed(&all, node->time.now_ns, 8);
+	for (const struct trie_entry *at = trie_first(meters); at; at = trie_after(meters, at->name)) {
+		struct home_meter *meter = at->value;
+		uint8_t memory[SAVED_METER_BYTES];
+		struct gossip_writer out = GOSSIP_WRITER(memory);
+
+		if (!limit_meter_advance(&meter->total, &node->time))
+			continue;
+		put_meter(&out, meter);
+		gossip_put_string(&all, gossip_written(&out));
+	}
+	*bytes = all.size;
+	return (char *)all.data;
+}
+
+/* A meter that finds no memory is left to the members' counts, as after a crash. */
+void quota_node_load(struct quota_node *node, struct slice saved)
+{
+	struct gossip_reader all = {.rest = saved};
+	struct limit_time written;
+
+	quota_read_time(node);
+	written = (struct limit_time){quota_min(gossip_take_fixed(&all, 8), node->time.now_ns), node->time.wall_ns};
+	while (all.rest.size && !all.failed) {
+		struct gossip_reader in = {.rest = gossip_take_string(&all)};
+
+		take_meter(node, gossip_take_fixed(&in, 8), &in, &written);
+	}
+}

@@ -1,2 +1,0 @@
-obj-y += alert.o anomaly.o auto_reload.o courier.o post.o question.o watch.o webhook.o
-test-y += alert_test anomaly_test

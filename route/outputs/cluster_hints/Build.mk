@@ -1,0 +1,1 @@
+obj-y += cluster_hints.o

@@ -1,0 +1,238 @@
+/* See cluster_hints.h. A record's value is an enum fleet_fact (1 byte), and until when it holds (the cluster's ms, 8 bytes). */
+#include "route/outputs/cluster_hints/cluster_hints.h"
+
+#include "core/clock.h"
+#include "core/metrics_print.h"
+#include "proto/gossip/wire.h"
+#include "route/cluster/cluster.h"
+#include "route/routing/deployments/peers.h"
+#include "route/control/tenancy/lockout.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum hint_kind { HEALTH, COOLDOWN, LOCK, HINT_KINDS };
+
+enum {
+	FIRST_CLASS = 16,
+	VALUE_BYTES = 9,
+	LIFETIME_MS = 10000, /* for an open breaker, beyond its next probe; the others take effect when they arrive */
+	HOLDS_MS_MAX = GOSSIP_SOFT_LIFETIME_MS_MAX - LIFETIME_MS,
+	OPEN_PEERS_MIN = 2,
+	HINTS_PER_TICK = 20, /* of each kind: strangers cause lockouts, and must not fill the network with them */
+};
+
+struct hints {
+	struct cluster *cluster;
+	struct fleet *fleet;
+	struct lockout *lockout;
+	unsigned written[HINT_KINDS]; /* in this tick */
+	metric heard[HINT_KINDS], dropped;
+};
+
+/* ---- telling ---- */
+
+struct hint {
+	struct letter message;
+	struct hints *hints;
+	enum hint_kind kind;
+	enum fleet_fact fact;
+	uint32_t for_ms;
+	size_t name_bytes;
+	char name[];
+};
+
+static bool write_record(const struct hint *hint)
+{
+	struct gossip *gossip = cluster_gossip(hint->hints->cluster);
+	uint8_t memory[VALUE_BYTES];
+	struct gossip_writer value = GOSSIP_WRITER(memory);
+	struct gossip_record record = {.class = (uint8_t)(FIRST_CLASS + hint->kind),
+		.urgent = true,
+		.lifetime_ms = LIFETIME_MS + (hint->kind == HEALTH ? hint->for_ms : 0),
+		.id = slice_of(hint->name, hint->name_bytes)};
+
+	gossip_put_fixed(&value, hint->fact, 1);
+	gossip_put_fixed(&value, hint->for_ms ? gossip_time_ms(gossip) + hint->for_ms : 0, 8);
+	record.value = gossip_written(&value);
+	return gossip_write(gossip, &record, NULL) == 0;
+}
+
+static void on_hint(struct letter *message)
+{
+	struct hint *hint = container_of(message, struct hint, message);
+	struct hints *hints = hint->hints;
+	bool allowed = cluster_speaks(hints->cluster) && hints->written[hint->kind]++ < HINTS_PER_TICK;
+
+	if (!allowed || !write_record(hint))
+		metric_add(&hints->dropped, 1);
+	free(hint);
+}
+
+static void on_tick(void *context)
+{
+	struct hints *hints = context;
+
+	memset(hints->written, 0, sizeof(hints->written));
+}
+
+/* A hint follows a change of state, never a call that went well, so it comes from malloc(). */
+static void post(struct hints *hints, enum hint_kind kind, enum fleet_fact fact, struct slice name, uint64_t for_ns,
+	struct shard *from)
+{
+	struct hint *hint = malloc(sizeof(*hint) + name.size);
+
+	if (!hint)
+		return;
+	*hint = (struct hint){.message.open = on_hint,
+		.hints = hints,
+		.kind = kind,
+		.fact = fact,
+		.for_ms = (uint32_t)MIN(for_ns / NS_PER_MS, HOLDS_MS_MAX),
+		.name_bytes = name.size};
+	memcpy(hint->name, name.data, name.size);
+	shard_post(cluster_thread(hints->cluster), &hint->message, from);
+}
+
+static void tell(void *hints, const char *deployment, enum fleet_fact fact, uint64_t for_ns, struct shard *from)
+{
+	post(hints, fact == FLEET_FACT_OPEN ? HEALTH : COOLDOWN, fact, slice_of_string(deployment), for_ns, from);
+}
+
+void hints_lock_address(
+	struct hints *hints, const struct sockaddr_storage *address, uint64_t for_ns, struct shard *from)
+{
+	post(hints, LOCK, 0, lockout_name_of_address(address), for_ns, from);
+}
+
+void hints_lock_secret(struct hints *hints, struct slice secret, uint64_t for_ns, struct shard *from)
+{
+	uint8_t name[LOCKOUT_NAME_BYTES];
+
+	post(hints, LOCK, 0, lockout_name_of_secret(secret, name), for_ns, from);
+}
+
+/* ---- hearing ---- */
+
+/* 0: it does not hold, or is malformed. */
+static uint64_t until_ms_of(const struct gossip_record *record)
+{
+	struct gossip_reader in = {.rest = record->value};
+	uint64_t until_ms;
+
+	gossip_take_fixed(&in, 1);
+	until_ms = gossip_take_fixed(&in, 8);
+	return in.failed ? 0 : until_ms;
+}
+
+/* Monotonic; 0: it is over. */
+static uint64_t until_ns_of(struct hints *hints, const struct gossip_record *record)
+{
+	uint64_t until_ms = until_ms_of(record), now_ms = gossip_time_ms(cluster_gossip(hints->cluster));
+
+	if (until_ms <= now_ms)
+		return 0;
+	return shard_now_ns(cluster_thread(hints->cluster)) + MIN(until_ms - now_ms, HOLDS_MS_MAX) * NS_PER_MS;
+}
+
+/* At least two peers, and half of the region's live members. */
+static void count_open(struct hints *hints, struct slice name, uint64_t expired_origin)
+{
+	struct gossip *gossip = cluster_gossip(hints->cluster);
+	struct fleet_deployment *deployment = fleet_find(hints->fleet, name);
+	unsigned members = 1, open = 0;
+
+	if (!deployment)
+		return;
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+		const struct gossip_record *record = gossip_get(gossip, FIRST_CLASS + HEALTH, name, member->is.id);
+
+		if (member->wan || !gossip_is_live(member))
+			continue;
+		members++;
+		open += record && record->origin != expired_origin && until_ms_of(record);
+	}
+	atomic_store(&deployment->open_at_peers, open >= OPEN_PEERS_MIN && 2 * open >= members);
+}
+
+static void hear_cooldown(struct hints *hints, const struct gossip_record *record, uint64_t until_ns)
+{
+	struct fleet_deployment *deployment = fleet_find(hints->fleet, record->id);
+
+	if (deployment)
+		fleet_hear_cooling(hints->fleet, deployment, (uint8_t)record->value.data[0], until_ns,
+			cluster_thread(hints->cluster));
+}
+
+static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct hints *hints = context;
+	enum hint_kind kind = record->class - FIRST_CLASS;
+	uint64_t until_ns = until_ns_of(hints, record);
+
+	if (before && slice_equal(before->value, record->value))
+		return;
+	if (kind == HEALTH)
+		count_open(hints, record->id, 0);
+	else if (kind == COOLDOWN && until_ns)
+		hear_cooldown(hints, record, until_ns);
+	else if (until_ns)
+		lockout_impose(hints->lockout, record->id, until_ns, shard_now_ns(cluster_thread(hints->cluster)));
+	metric_add(&hints->heard[kind], 1);
+}
+
+static void on_health_expired(void *hints, const struct gossip_record *record)
+{
+	count_open(hints, record->id, record->origin);
+}
+
+/* ---- opening and closing ---- */
+
+static const char *kind_name(unsigned kind)
+{
+	static const char *const names[HINT_KINDS] = {"health", "cooldown", "lock"};
+
+	return names[kind];
+}
+
+static void print_metrics(void *context, struct text *text)
+{
+	static const struct metrics_row rows[] = {
+		{"tollgate_cluster_hints_heard_total", METRICS_COUNTER, "Hints that came from other nodes.",
+			offsetof(struct hints, heard), "kind", kind_name, HINT_KINDS},
+		{"tollgate_cluster_hints_dropped_total", METRICS_COUNTER,
+			"Hints that were not sent, since they came too fast or their name is too long.",
+			.offset = offsetof(struct hints, dropped)},
+	};
+	const void *base = context;
+
+	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+struct hints *hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout)
+{
+	struct hints *hints = malloc(sizeof(*hints));
+
+	if (!hints)
+		return NULL;
+	*hints = (struct hints){.cluster = cluster, .fleet = fleet, .lockout = lockout};
+	for (enum hint_kind kind = 0; kind < HINT_KINDS; kind++) {
+		const struct gossip_class class = {.class = (uint8_t)(FIRST_CLASS + kind),
+			.kind = GOSSIP_SOFT,
+			.regional = kind == HEALTH,
+			.context = hints,
+			.changed = on_changed,
+			.expired = kind == HEALTH ? on_health_expired : NULL};
+
+		gossip_register(cluster_gossip(cluster), &class);
+	}
+	cluster_add_user(cluster, &(struct cluster_user){.context = hints, .tick = on_tick, .metrics = print_metrics});
+	fleet_listen(fleet, (struct fleet_listener){tell, hints});
+	return hints;
+}
+
+void hints_close(struct hints *hints)
+{
+	free(hints);
+}

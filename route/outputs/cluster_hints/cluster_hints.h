@@ -1,0 +1,24 @@
+/*
+ * What nodes tell each other about third parties: open breakers, the cooldowns that providers state, and lockouts.
+ * Hints are soft records. One that is lost costs a node the call by which it finds out for itself.
+ */
+#ifndef ROUTE_OUTPUTS_CLUSTER_HINTS_CLUSTER_HINTS_H
+#define ROUTE_OUTPUTS_CLUSTER_HINTS_CLUSTER_HINTS_H
+
+#include "core/shard.h"
+#include "core/slice.h"
+
+struct cluster;
+struct fleet;
+struct lockout;
+
+/* Before cluster_start() and before the first shard opens. NULL: memory is out. */
+struct hints *hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout);
+void hints_close(struct hints *hints); /* after the cluster's thread has stopped; NULL is nothing */
+
+/* On a shard that has just locked one out. */
+void hints_lock_address(
+	struct hints *hints, const struct sockaddr_storage *address, uint64_t for_ns, struct shard *from);
+void hints_lock_secret(struct hints *hints, struct slice secret, uint64_t for_ns, struct shard *from);
+
+#endif

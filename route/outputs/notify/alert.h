@@ -1,0 +1,25 @@
+/*
+ * Alerts: the log, and a workspace's webhook, are told when a budget comes near its end and when it has got there; each
+ * once in the budget's window, by the shard that counts it.
+ */
+#ifndef ROUTE_OUTPUTS_NOTIFY_ALERT_H
+#define ROUTE_OUTPUTS_NOTIFY_ALERT_H
+
+#include "route/metering/limits/limits.h"
+#include "route/outputs/notify/webhook.h"
+
+/* Runs on the owner shard after money was booked or refused: reports new marks, and reloads a low balance. */
+void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t day,
+	const struct budget_refusal *refusal);
+
+/* The same in a cluster, at the workspace's home. */
+void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
+	const struct escrow_alert *alert);
+
+/*
+ * Appends the member `text`, which chat services show, without its closing quote. They read markup in it, so the id
+ * keeps only harmless characters. `kind` is "key" or the like; with a NULL id the workspace alone is named.
+ */
+void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id);
+
+#endif

@@ -1,0 +1,54 @@
+/*
+ * The courier: a thread, a shard without listeners, whose HTTP client makes the calls that no request waits for
+ * (webhooks), so that these cost the shards of requests one message each way. Jobs come as messages to its shard and
+ * run in its thread.
+ *
+ *   courier_open() -> messages to courier->shard -> courier_drain(), courier_drained() -> courier_stop() ->
+ * courier_close()
+ */
+#ifndef ROUTE_OUTPUTS_NOTIFY_COURIER_H
+#define ROUTE_OUTPUTS_NOTIFY_COURIER_H
+
+#include "core/shard.h"
+#include "proto/http/client.h"
+
+#include <stdatomic.h>
+
+struct log;
+struct log_writer;
+struct resolver;
+
+struct courier_options {
+	const char *name;          /* of the thread; static */
+	struct log *log;           /* NULL: no log */
+	struct resolver *resolver; /* NULL: only literal addresses work */
+	uint32_t ring_without;
+	bool (*senders_drained)(void *context); /* runs in the courier's thread */
+	void *context;
+};
+
+struct courier {
+	struct shard shard;
+	struct courier_options options;
+	struct http_client *client;
+	struct tls_worker *tls;     /* NULL without CONFIG_TLS */
+	struct tls_client *issuers; /* the system's; NULL until a webhook needs them */
+	struct log_writer *log;     /* NULL: no log */
+	struct list webhooks;       /* under way: route/outputs/notify/webhook.h */
+	struct timer drain_timer;
+	struct letter drain_message;
+	bool client_closed;
+	atomic_bool drained;
+};
+
+/* Starts the thread. The log and the resolver outlive it. */
+int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes);
+
+/* Ends its connections once every gateway shard has drained. Any thread, once. */
+void courier_drain(struct courier *courier);
+bool courier_drained(const struct courier *courier); /* any thread */
+
+void courier_stop(struct courier *courier);  /* after the shards' threads; drained */
+void courier_close(struct courier *courier); /* NULL is nothing */
+
+#endif

@@ -1,0 +1,327 @@
+/* Webhooks, from a text to its delivery: see webhook.h. */
+#include "route/outputs/notify/webhook.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "route/outputs/notify/post.h"
+#include "route/control/snapshot/tls.h"
+#include "route/settings/text.h"
+#include "tls/client.h"
+#include "route/control/tenancy/tenant_index.h"
+
+#include <stdlib.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hmac.h>
+
+enum {
+	PENDING_MAX = 256, /* of a shard; more at once are refused */
+	TIMEOUT_S = 20,
+	PAUSES = 5,
+};
+
+/* The shard's, then the courier's thread's, then the shard's again. */
+struct webhook {
+	struct letter message;
+	struct list link;
+	struct snapshot *snapshot; /* that it was sent under, and whose issuers it trusts; a reference */
+	struct webhook_shard *own;
+	webhook_done *done;
+	void *context;
+	bool taken;
+	struct timer timer;
+	struct post post;
+	unsigned failures;
+	bool given_up;
+	char body[WEBHOOK_BODY_BYTES], head[WEBHOOK_HEAD_BYTES], url[];
+};
+
+struct target {
+	const char *field, *url;
+	enum webhook_source source;
+};
+
+static struct target target_of(const struct workspace_settings *workspace, enum webhook_kind kind)
+{
+	if (kind == WEBHOOK_ALERTS)
+		return (struct target){
+			"alerts.webhook_url", workspace->alert_webhook_url, workspace->alert_webhook_source};
+	return (struct target){
+		"auto_reload.webhook_url", workspace->auto_reload_webhook_url, workspace->auto_reload_webhook_source};
+}
+
+void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context)
+{
+	struct tenant_walk workspaces = tenant_workspaces(tenants);
+	const struct workspace_settings *workspace;
+
+	while ((workspace = tenant_walk_next(&workspaces))) {
+		for (unsigned kind = 0; kind < WEBHOOK_KINDS; kind++) {
+			struct target target = target_of(workspace, kind);
+			struct url_parts url;
+
+			if (target.url && target.source == WEBHOOK_LEGACY &&
+				url_split(slice_of_string(target.url), &url))
+				tell(context, workspace->id, target.field, url.host);
+		}
+	}
+}
+
+uint64_t webhook_pause_ns(unsigned failures)
+{
+	static const unsigned seconds[PAUSES] = {1, 5, 30, 120, 600};
+
+	return failures >= 1 && failures <= PAUSES ? seconds[failures - 1] * NS_PER_S : 0;
+}
+
+/* ---- the signature ---- */
+
+static bool hmac(const void *key, size_t key_bytes, const struct slice *parts, unsigned count,
+	uint8_t digest[static WC_SHA256_DIGEST_SIZE])
+{
+	Hmac state;
+	int rc = wc_HmacInit(&state, NULL, INVALID_DEVID);
+
+	if (rc == 0)
+		rc = wc_HmacSetKey(&state, WC_SHA256, key, (word32)key_bytes);
+	for (unsigned i = 0; rc == 0 && i < count; i++)
+		rc = wc_HmacUpdate(&state, (const byte *)parts[i].data, (word32)parts[i].size);
+	if (rc == 0)
+		rc = wc_HmacFinal(&state, digest);
+	wc_HmacFree(&state);
+	return rc == 0;
+}
+
+static bool sign(struct slice key, struct slice body, char signature[static WEBHOOK_SIGNATURE_BYTES])
+{
+	uint8_t digest[WC_SHA256_DIGEST_SIZE];
+	struct text hex = text_over(signature, WEBHOOK_SIGNATURE_BYTES);
+
+	if (!hmac(key.data, key.size, &body, 1, digest))
+		return false;
+	text_hex(&hex, digest, sizeof(digest));
+	return !hex.full;
+}
+
+bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
+	char signature[static WEBHOOK_SIGNATURE_BYTES])
+{
+	const struct slice name[] = {slice_of("webhook", sizeof("webhook")), workspace};
+	uint8_t key[WC_SHA256_DIGEST_SIZE];
+	bool good = hmac(master_key.data, master_key.size, name, 2, key) &&
+		    sign(slice_of(key, sizeof(key)), body, signature);
+
+	explicit_bzero(key, sizeof(key));
+	return good;
+}
+
+bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
+	const struct hook_settings *hook, struct text head)
+{
+	struct slice master_key = slice_of_string(snapshot->settings->admin.master_key);
+	char signature[WEBHOOK_SIGNATURE_BYTES];
+	bool is_signed = hook && hook->secret ? sign(slice_of_string(hook->secret), post->body, signature)
+		: webhook_sign(master_key, slice_of_string(workspace), post->body, signature);
+
+	if (!is_signed)
+		return false;
+	text_literal(&head, "POST ");
+	text_add(&head, post->url.path.size ? post->url.path : SLICE("/"));
+	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/json\r\nX-Tollgate-Signature: sha256=");
+	text_add(&head, slice_of(signature, sizeof(signature)));
+	text_literal(&head, "\r\n");
+	for (unsigned i = 0; hook && i < hook->header_count; i++) {
+		text_string(&head, hook->headers[i].name);
+		text_literal(&head, ": ");
+		text_string(&head, hook->headers[i].value);
+		text_literal(&head, "\r\n");
+	}
+	post_end_head(post, &head);
+	post->head = text_slice(&head);
+	return !head.full;
+}
+
+/* ---- the call, and the next ---- */
+
+static void say(const struct webhook *hook, enum log_level level, const char *what)
+{
+	struct log_writer *log = hook->post.courier->log;
+	struct log_field fields[] = {LOG_TEXT("host", hook->post.url.host), LOG_INT("status", hook->post.status),
+		LOG_INT("failures", hook->failures)};
+
+	if (log)
+		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]));
+}
+
+static void on_returned(struct letter *message)
+{
+	struct webhook *hook = container_of(message, struct webhook, message);
+
+	hook->own->count--;
+	if (hook->done)
+		hook->done(hook->own, hook->context, hook->taken);
+	free(hook);
+}
+
+/* Its owner is told once, whatever became of it. */
+static void give_back(struct webhook *hook, bool taken)
+{
+	struct courier *courier = hook->post.courier;
+
+	timer_disarm(&courier->shard.timers, &hook->timer);
+	list_remove(&hook->link);
+	snapshot_give(&hook->snapshot);
+	hook->taken = taken;
+	hook->message.open = on_returned;
+	shard_post(hook->own->shard, &hook->message, &courier->shard);
+}
+
+static void failed(struct webhook *hook)
+{
+	struct shard *shard = &hook->post.courier->shard;
+	uint64_t pause_ns = webhook_pause_ns(++hook->failures);
+
+	if (pause_ns && !hook->given_up) {
+		timer_arm(&shard->timers, &hook->timer, shard_now_ns(shard) + pause_ns);
+		return;
+	}
+	say(hook, LOG_WARN, "a webhook was not delivered");
+	give_back(hook, false);
+}
+
+static void on_posted(struct post *post)
+{
+	struct webhook *hook = container_of(post, struct webhook, post);
+
+	if (post->forbidden)
+		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
+	if (post->forbidden || post->status / 100 == 2)
+		give_back(hook, !post->forbidden);
+	else
+		failed(hook);
+}
+
+static void attempt(struct webhook *hook)
+{
+	if (post_start(&hook->post))
+		return;
+	say(hook, LOG_WARN, "a webhook could not be called");
+	give_back(hook, false);
+}
+
+static void again(struct timer *timer)
+{
+	attempt(container_of(timer, struct webhook, timer));
+}
+
+/* The snapshot has the system's issuers only when the file needs them. NULL: they cannot be read. */
+static struct tls_client *find_issuers(struct courier *courier, const struct snapshot *snapshot)
+{
+	static const struct tls_client_options options = {.ca = NULL};
+	struct tls_client *client = CONFIG(TLS) ? snapshot_tls_webhook(snapshot->tls) : NULL;
+	char why[256];
+
+	if (client)
+		return client;
+	if (CONFIG(TLS) && !courier->issuers && tls_client_make(&courier->issuers, &options, why, sizeof(why)) < 0 &&
+		courier->log)
+		log_event(courier->log, LOG_WARN, "the system's issuers cannot be read",
+			LOG_TEXT("why", slice_of_string(why)));
+	return courier->issuers;
+}
+
+void webhook_trust(struct post *post, const struct snapshot *snapshot)
+{
+	post->issuers = post->url.https ? find_issuers(post->courier, snapshot) : NULL;
+	post->trust = SLICE("system");
+}
+
+/* In the courier's thread. */
+static void on_sent(struct letter *message)
+{
+	struct webhook *hook = container_of(message, struct webhook, message);
+
+	list_append(&hook->post.courier->webhooks, &hook->link);
+	webhook_trust(&hook->post, hook->snapshot);
+	attempt(hook);
+}
+
+bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
+	struct slice body, webhook_done *done, void *context)
+{
+	struct courier *courier = own->courier;
+	struct target target = target_of(workspace, kind);
+	struct url_parts url;
+	struct webhook *hook;
+
+	if (!courier || own->closed || own->count == PENDING_MAX || body.size > WEBHOOK_BODY_BYTES ||
+		!url_split(slice_of_string(target.url), &url) || url.host.size > RESOLVE_NAME_MAX)
+		return false;
+	hook = calloc(1, sizeof(*hook) + strlen(target.url) + 1);
+	if (!hook)
+		return false;
+	*hook = (struct webhook){.message.open = on_sent,
+		.snapshot = snapshot_borrow(own->snapshot),
+		.own = own,
+		.done = done,
+		.context = context,
+		.post = {.courier = courier,
+			.body = slice_of(hook->body, body.size),
+			.timeout_ns = TIMEOUT_S * NS_PER_S,
+			.allow = target.source == WEBHOOK_GUARDED ? &own->snapshot->settings->webhooks_allow : NULL,
+			.done = on_posted}};
+	list_init(&hook->link);
+	timer_init(&hook->timer, again);
+	memcpy(hook->url, target.url, strlen(target.url) + 1);
+	url_split(slice_of_string(hook->url), &hook->post.url);
+	memcpy(hook->body, body.data, body.size);
+	if (!webhook_write_head(&hook->post, hook->snapshot, workspace->id, NULL, text_over(hook->head, sizeof(hook->head)))) {
+		snapshot_give(&hook->snapshot);
+		free(hook);
+		return false;
+	}
+	own->count++;
+	shard_post(&courier->shard, &hook->message, own->shard);
+	return true;
+}
+
+/* ---- the end ---- */
+
+static void on_given_up(struct letter *message)
+{
+	container_of(message, struct webhook_shard, give_up)->giving_up = false;
+}
+
+/* In the courier's thread: those of one shard. One whose name is being looked up comes back when that is over. */
+static void on_give_up(struct letter *message)
+{
+	struct webhook_shard *own = container_of(message, struct webhook_shard, give_up);
+	struct courier *courier = own->courier;
+
+	for (struct list *l = courier->webhooks.next, *next; l != &courier->webhooks; l = next) {
+		struct webhook *hook = container_of(l, struct webhook, link);
+
+		next = l->next;
+		if (hook->own != own)
+			continue;
+		hook->given_up = true;
+		if (timer_armed(&hook->timer))
+			failed(hook);
+		else
+			post_cancel(&hook->post);
+	}
+	message->open = on_given_up;
+	shard_post(own->shard, message, &courier->shard);
+}
+
+bool webhook_shard_close(struct webhook_shard *own)
+{
+	struct courier *courier = own->courier;
+
+	if (!own->closed && own->count) {
+		own->giving_up = true;
+		own->give_up.open = on_give_up;
+		shard_post(&courier->shard, &own->give_up, own->shard);
+	}
+	own->closed = true;
+	return own->count == 0 && own->storing == 0 && !own->giving_up;
+}

@@ -1,0 +1,65 @@
+/*
+ * Webhooks: a POST of JSON to an address that a workspace names, signed, tried again with growing pauses. They are
+ * called from the courier's thread, and what becomes of them is told to the shard that sent them: nothing waits for
+ * them, and what is not delivered when the gateway ends is in the log alone.
+ */
+#ifndef ROUTE_OUTPUTS_NOTIFY_WEBHOOK_H
+#define ROUTE_OUTPUTS_NOTIFY_WEBHOOK_H
+
+#include "core/log.h"
+#include "core/shard.h"
+#include "route/control/snapshot/snapshot.h"
+
+struct courier;
+struct post;
+struct store;
+
+/* What a shard needs to send notifications. The shard sets the members up to `snapshot` and zeroes the rest. */
+struct webhook_shard {
+	struct shard *shard;
+	struct log_writer *log;  /* NULL: no log */
+	struct courier *courier; /* NULL: no webhook is called */
+	struct store *store;
+	struct slice node;
+	struct snapshot *snapshot; /* the current snapshot */
+	unsigned count;            /* webhooks that await the courier's reply */
+	struct letter give_up;     /* to the courier's thread, once, while closing */
+	bool giving_up;
+	unsigned storing; /* messages to the store that follow from one */
+	bool retired;     /* the ledger is another process's */
+	bool closed;
+};
+
+enum { WEBHOOK_BODY_BYTES = 2048, WEBHOOK_HEAD_BYTES = 1536, WEBHOOK_SIGNATURE_BYTES = 64 };
+
+enum webhook_kind { WEBHOOK_ALERTS, WEBHOOK_AUTO_RELOAD, WEBHOOK_KINDS };
+
+/* Tells each webhook that release 0.1.0 stored: `webhooks.allow` does not bind it. A URL's path may be a secret. */
+typedef void webhook_tell(void *context, const char *workspace, const char *field, struct slice host);
+struct tenant_index;
+void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context);
+
+/* Once for each that was sent. taken: the answer was 2xx. */
+typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);
+
+/* The body is copied. False: it is not sent, and done() is not called. With a NULL `done` nobody wants to know. */
+bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,
+	struct slice body, webhook_done *done, void *context);
+
+/* Gives up what is pending. True when no reply is outstanding. */
+bool webhook_shard_close(struct webhook_shard *own);
+
+/* hex(HMAC-SHA256(body)) under the workspace's key, which is HMAC-SHA256("webhook" NUL workspace) under the master key.
+ */
+bool webhook_sign(struct slice master_key, struct slice workspace, struct slice body,
+	char signature[static WEBHOOK_SIGNATURE_BYTES]);
+
+/* Sets the signed head of a post that has its URL and body. `hook` is NULL for a webhook. False: it does not fit. */
+bool webhook_write_head(struct post *post, const struct snapshot *snapshot, const char *workspace,
+	const struct hook_settings *hook, struct text head);
+void webhook_trust(struct post *post, const struct snapshot *snapshot); /* the system's issuers; on the courier */
+
+/* How long after the n-th failure, from 1, it is tried again; 0: not any more. */
+uint64_t webhook_pause_ns(unsigned failures);
+
+#endif

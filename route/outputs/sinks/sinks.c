@@ -1,0 +1,215 @@
+/* See sinks.h. */
+#include "route/outputs/sinks/sinks.h"
+
+#include "core/clock.h"
+#include "core/metrics_print.h"
+#include "route/outputs/sinks/sender.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define PATIENCE_NS (5 * NS_PER_S) /* with the far side, at a reload and at the end */
+#define LOOK_NS (5 * NS_PER_MS)
+
+struct sink_set {
+	struct letter message;
+	struct sinks *sinks;
+	unsigned count;
+	struct sender *list[SINKS_MAX];
+};
+
+struct sinks {
+	struct store *store;
+	struct courier *courier;
+	struct courier_options options;
+	struct sink_set *current, *next; /* the next starts from the positions at which the current one has stopped */
+	struct timer change;
+	uint64_t change_until_ns, flush_until_ns;
+	struct sender_metrics metrics[SINKS_MAX];
+};
+
+struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *settings, char *why, size_t why_bytes)
+{
+	struct sink_set *set = calloc(1, sizeof(*set));
+	char cause[256];
+
+	snprintf(why, why_bytes, "out of memory");
+	if (!set)
+		return NULL;
+	set->sinks = sinks;
+	for (; set->count < settings->telemetry.sink_count; set->count++) {
+		const struct sink_settings *sink = &settings->telemetry.sinks[set->count];
+
+		set->list[set->count] = sender_make(sink, sinks->store, sinks->courier, cause, sizeof(cause));
+		if (!set->list[set->count]) {
+			snprintf(why, why_bytes, "receipt_sinks.%s: %s", sink->name, cause);
+			sink_set_free(set);
+			return NULL;
+		}
+	}
+	return set;
+}
+
+void sink_set_free(struct sink_set *set)
+{
+	for (unsigned i = 0; set && i < set->count; i++)
+		sender_free(set->list[i]);
+	free(set);
+}
+
+static bool stop_all(const struct sink_set *set, bool patiently)
+{
+	bool stopped = true;
+
+	for (unsigned i = 0; set && i < set->count; i++)
+		stopped &= sender_stop(set->list[i], patiently);
+	return stopped;
+}
+
+static void try_change(struct timer *timer)
+{
+	struct sinks *sinks = container_of(timer, struct sinks, change);
+	struct shard *shard = &sinks->courier->shard;
+
+	if (!stop_all(sinks->current, shard_now_ns(shard) < sinks->change_until_ns)) {
+		timer_arm(&shard->timers, timer, shard_now_ns(shard) + LOOK_NS);
+		return;
+	}
+	timer_disarm(&shard->timers, timer);
+	sink_set_free(sinks->current);
+	sinks->current = sinks->next;
+	sinks->next = NULL;
+	for (unsigned i = 0; i < sinks->current->count; i++)
+		sender_start(sinks->current->list[i], &sinks->metrics[i]);
+}
+
+static void on_set(struct letter *message)
+{
+	struct sink_set *set = container_of(message, struct sink_set, message);
+	struct sinks *sinks = set->sinks;
+
+	sink_set_free(sinks->next);
+	sinks->next = set;
+	sinks->change_until_ns = shard_now_ns(&sinks->courier->shard) + PATIENCE_NS;
+	try_change(&sinks->change);
+}
+
+void sinks_configure(struct sink_set *set)
+{
+	set->message.open = on_set;
+	shard_post(&set->sinks->courier->shard, &set->message, NULL);
+}
+
+static bool flush_all(const struct sinks *sinks)
+{
+	bool committed = store_counts(sinks->store).journal_used_bytes == 0, flushed = true;
+
+	for (unsigned i = 0; sinks->current && i < sinks->current->count; i++)
+		flushed &= sender_flush(sinks->current->list[i]) && committed;
+	return flushed;
+}
+
+static bool finish(void *context)
+{
+	struct sinks *sinks = context;
+	uint64_t now_ns = shard_now_ns(&sinks->courier->shard);
+
+	if (sinks->next || !sinks->options.senders_drained(sinks->options.context))
+		return false;
+	if (!sinks->flush_until_ns)
+		sinks->flush_until_ns = now_ns + PATIENCE_NS;
+	if (now_ns < sinks->flush_until_ns && !flush_all(sinks))
+		return false;
+	return stop_all(sinks->current, false);
+}
+
+int sinks_open(
+	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes)
+{
+	struct sinks *made = malloc(sizeof(*made));
+	struct courier_options own = *options;
+	int rc;
+
+	snprintf(why, why_bytes, "out of memory");
+	if (!made)
+		return -ENOMEM;
+	*made = (struct sinks){.store = store, .options = *options};
+	timer_init(&made->change, try_change);
+	own.senders_drained = finish;
+	own.context = made;
+	rc = courier_open(&made->courier, &own, why, why_bytes);
+	if (rc < 0)
+		sinks_close(made);
+	else
+		*sinks = made;
+	return rc;
+}
+
+void sinks_drain(struct sinks *sinks)
+{
+	if (sinks)
+		courier_drain(sinks->courier);
+}
+
+bool sinks_drained(const struct sinks *sinks)
+{
+	return !sinks || courier_drained(sinks->courier);
+}
+
+void sinks_stop(struct sinks *sinks)
+{
+	if (sinks)
+		courier_stop(sinks->courier);
+}
+
+void sinks_close(struct sinks *sinks)
+{
+	if (!sinks)
+		return;
+	courier_close(sinks->courier);
+	sink_set_free(sinks->current);
+	sink_set_free(sinks->next);
+	free(sinks);
+}
+
+/* ---- metrics ---- */
+
+static uint64_t receipts_of(const struct sender_metrics *metrics)
+{
+	return metric_get(&metrics->receipts);
+}
+
+static uint64_t failures_of(const struct sender_metrics *metrics)
+{
+	return metric_get(&metrics->failures);
+}
+
+static uint64_t lag_s_of(const struct sender_metrics *metrics)
+{
+	uint64_t oldest_ns = metric_get(&metrics->oldest_ns), wall_ns = clock_wall_ns();
+
+	return oldest_ns && oldest_ns < wall_ns ? (wall_ns - oldest_ns) / NS_PER_S : 0;
+}
+
+void sinks_print_metrics(const struct sinks *sinks, const struct settings *current, struct text *text)
+{
+	static const struct {
+		const char *name;
+		enum metrics_type type;
+		const char *help;
+		uint64_t (*read)(const struct sender_metrics *metrics);
+	} rows[] = {
+		{"tollgate_sink_receipts_total", METRICS_COUNTER, "Receipts that a sink has confirmed.", receipts_of},
+		{"tollgate_sink_failures_total", METRICS_COUNTER, "Batches that have to be sent again.", failures_of},
+		{"tollgate_sink_lag_seconds", METRICS_GAUGE, "The age of the oldest unconfirmed receipt.", lag_s_of},
+	};
+	const struct telemetry_settings *settings = &current->telemetry;
+
+	for (size_t r = 0; settings->sink_count && r < sizeof(rows) / sizeof(rows[0]); r++) {
+		metrics_print_head(text, rows[r].name, rows[r].type, rows[r].help);
+		for (unsigned i = 0; i < settings->sink_count; i++)
+			metrics_print_labelled(
+				text, rows[r].name, "sink", settings->sinks[i].name, rows[r].read(&sinks->metrics[i]));
+	}
+}

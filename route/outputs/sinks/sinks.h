@@ -1,0 +1,35 @@
+/*
+ * Receipt sinks: every receipt goes at least once to each Kafka topic or HTTP receiver of the configuration. They have
+ * a courier of their own, since reading the store and ending a producer block, and calls wait for the other's hooks.
+ *
+ *   sinks_open() -> sinks_configure(), any number of times -> sinks_drain(), sinks_drained() -> sinks_stop()
+ *   -> the store closes -> sinks_close()
+ */
+#ifndef ROUTE_OUTPUTS_SINKS_SINKS_H
+#define ROUTE_OUTPUTS_SINKS_SINKS_H
+
+#include "core/text.h"
+#include "route/outputs/notify/courier.h"
+#include "route/settings/settings.h"
+
+struct sinks;
+struct sink_set; /* the sinks of one configuration */
+
+/* options->senders_drained() tells that no more receipts are made. */
+int sinks_open(
+	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes);
+
+/* Nothing is sent before sinks_configure(), which takes the set over. */
+struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *settings, char *why, size_t why_bytes);
+void sinks_configure(struct sink_set *set);
+
+/* These accept NULL. A drain sends for a few seconds; what is left goes after the next start. */
+void sink_set_free(struct sink_set *set);
+void sinks_drain(struct sinks *sinks);
+bool sinks_drained(const struct sinks *sinks);
+void sinks_stop(struct sinks *sinks);
+void sinks_close(struct sinks *sinks);
+
+void sinks_print_metrics(const struct sinks *sinks, const struct settings *current, struct text *text); /* any thread */
+
+#endif

@@ -1,0 +1,12 @@
+/* For programs without librdkafka. Debian's build of it cannot be linked statically, because of Kerberos. */
+#include "route/outputs/sinks/transport.h"
+
+#include <stdio.h>
+
+struct transport *transport_kafka_make(
+	const struct sink_settings *settings, struct courier *courier, char *why, size_t why_bytes)
+{
+	(void)settings, (void)courier;
+	snprintf(why, why_bytes, "Kafka is not in the static program: use the Debian package or a build from source");
+	return NULL;
+}

@@ -1,0 +1,61 @@
+/* Azure's dialects: OpenAI's bodies, with other paths and another header for the key. */
+#include "proto/llm/responses/responses.h"
+#include "route/providers/dialects/errors.h"
+#include "route/providers/dialects/upstream.h"
+
+static void authorize_azure(const struct upstream_request *request, struct text *head)
+{
+	if (!request->credential || !request->credential->api_key)
+		return;
+	text_literal(head, "api-key: ");
+	text_string(head, request->credential->api_key);
+	text_literal(head, "\r\n");
+}
+
+/*
+ * The deployment stands in the path, under a dated version:
+ * RESOURCE/openai/deployments/NAME/chat/completions?api-version=DATE; of Responses, RESOURCE/openai/responses, in the
+ * body. A base URL that ends in /openai/v1 is the other surface, whose paths are OpenAI's and which needs no version.
+ */
+static void write_azure_path(const struct upstream_request *request, struct text *head)
+{
+	struct slice prefix = slice_of_string(request->provider->path_prefix);
+	const char *own = request->credential ? request->credential->api_version : NULL;
+	const char *version = own ? own : request->provider->api_version;
+
+	if (!slice_ends_with(prefix, SLICE("/v1"))) {
+		text_string(head, slice_ends_with(prefix, SLICE("/openai")) ? "" : "/openai");
+		if (request->dialect == &dialect_azure) {
+			text_literal(head, "/deployments/");
+			upstream_add_segment(head, request->model);
+		}
+	}
+	text_string(head, dialect_path(request->dialect, request->api));
+	if (!version)
+		return;
+	text_literal(head, "?api-version=");
+	upstream_add_segment(head, slice_of_string(version));
+}
+
+const struct dialect dialect_azure = {
+	.name = "azure",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_COMMON_PATHS},
+	.write_path = write_azure_path,
+	.authorize = authorize_azure,
+	.errors = dialect_errors_openai,
+};
+
+const struct dialect dialect_azure_responses = {
+	.name = "azure",
+	.chat = &chat_responses,
+	.paths = {[API_RESPONSES] = "/responses", [API_CHAT_COMPLETIONS] = "/responses", [API_MESSAGES] = "/responses"},
+	.edit_request = responses_edit_request,
+	.read_answer = responses_read_figures,
+	.edit_event = responses_edit_event,
+	.event_name = chat_event_name,
+	.read_error = openai_read_error,
+	.errors = dialect_errors_openai,
+	.write_path = write_azure_path,
+	.authorize = authorize_azure,
+};

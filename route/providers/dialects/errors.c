@@ -1,0 +1,297 @@
+/*
+ * What errors of providers mean. A row says it where the status alone would be misread: a quota that is used up is a
+ * matter of the credential and passes with no wait (402), a key that is called invalid is one (401), a server that
+ * still loads its model is busy and no broken one (503). What no row names means its status.
+ */
+#include "route/providers/dialects/errors.h"
+
+#include <ctype.h>
+
+#define NOTHING                                                                                                        \
+	{                                                                                                              \
+		0                                                                                                      \
+	}
+
+enum { LOADING_S = 2 };
+
+/* OpenAI, Azure, Together, and the servers that speak as they do (llama.cpp loads models while it listens). */
+const struct dialect_error dialect_errors_openai[] = {
+	{429, "insufficient_quota", NULL, 402, 0},
+	{429, "billing_hard_limit_reached", NULL, 402, 0},
+	{400, "invalid_api_key", NULL, 401, 0},
+	{400, NULL, "Incorrect API key provided", 401, 0}, /* xAI */
+	{503, NULL, "oading model", 503, LOADING_S},
+	NOTHING,
+};
+
+/* A spending limit is told as a rate limit. */
+const struct dialect_error dialect_errors_anthropic[] = {
+	{429, "enforced_spend_limit_reached", NULL, 402, 0},
+	{0, "overloaded_error", NULL, 529, 0},
+	NOTHING,
+};
+
+const struct dialect_error dialect_errors_mistral[] = {
+	NOTHING,
+};
+
+/* 498: the token is no good; 499: the provider's own cancellation; 501: not by this deployment. */
+const struct dialect_error dialect_errors_cohere[] = {
+	{498, NULL, NULL, 401, 0},
+	{499, NULL, NULL, 500, 0},
+	NOTHING,
+};
+
+static bool is_word(const char *word, const struct provider_error *error)
+{
+	struct slice s = slice_of_string(word);
+
+	return !word || slice_equal(error->code, s) || slice_equal(error->type, s);
+}
+
+static bool has_part(const char *part, struct slice message)
+{
+	return !part || (message.size && memmem(message.data, message.size, part, strlen(part)));
+}
+
+/* A 400 may quote the request, so only its first words can take a credential out of use. */
+static bool has_words_of(const struct dialect_error *rule, struct slice message)
+{
+	return rule->status == 400 ? slice_starts_with(message, slice_of_string(rule->part))
+				   : has_part(rule->part, message);
+}
+
+static const struct wording {
+	enum error_cause cause;
+	unsigned status;                 /* 0: any that providers use for a request's own faults, 500 too */
+	const char *word, *part, *start; /* its code or type, a part of its message, its first words; NULL: any */
+	const char *json_start; /* the first bytes of the error's object; NULL: any */
+} wordings[] = {
+	{CAUSE_ACCOUNT_SPENT, 400, .start = "You have reached your specified"}, /* Anthropic's usage limits */
+	{CAUSE_ACCOUNT_SPENT, 400, .start = "Your credit balance is too low"},  /* Anthropic */
+	{CAUSE_ACCOUNT_SPENT, 400, .word = "billing_hard_limit_reached"},       /* OpenAI's images */
+
+	{CAUSE_CREDENTIAL_LIMITED, 429, .start = "You are using a Trial key"},       /* Cohere */
+	{CAUSE_CREDENTIAL_LIMITED, 429, .start = "Rate limit exceeded for api_key"}, /* LiteLLM */
+
+	{CAUSE_OVER_QUOTA, 413, .part = "tokens per min"},                /* Groq */
+	{CAUSE_OVER_QUOTA, 413, .word = "rate_limit_exceeded"},           /* Groq */
+	{CAUSE_OVER_QUOTA, 429, .start = "Request too large for"},        /* OpenAI */
+	{CAUSE_OVER_QUOTA, 402, .part = "requires more credits"},         /* OpenRouter */
+	{CAUSE_OVER_QUOTA, 402, .start = "Prompt tokens limit exceeded"}, /* OpenRouter */
+
+	{CAUSE_FLAGGED, 403, .part = "input was flagged"},                  /* OpenRouter */
+	{CAUSE_FLAGGED, 403, .start = "Content violates usage guidelines"}, /* xAI */
+
+	{CAUSE_TOO_LONG, .word = "context_length_exceeded"},
+	{CAUSE_TOO_LONG, .word = "too_many_prompt_tokens"}, /* Perplexity */
+	{CAUSE_TOO_LONG, .part = "is too large to process"}, /* llama.cpp's embeddings */
+	{CAUSE_TOO_LONG, .part = "context length"},                       /* OpenAI, Mistral, Together, vLLM */
+	{CAUSE_TOO_LONG, .part = "exceeds the context window"},           /* OpenAI's Responses */
+	{CAUSE_TOO_LONG, .part = "prompt is too long"},                   /* Anthropic */
+	{CAUSE_TOO_LONG, .part = "exceed context limit"},                 /* Anthropic */
+	{CAUSE_TOO_LONG, .part = "Input is too long"},                    /* Bedrock */
+	{CAUSE_TOO_LONG, .part = "Too many input tokens"},                /* Bedrock */
+	{CAUSE_TOO_LONG, .part = "exceeds the maximum number of tokens"}, /* Gemini */
+	{CAUSE_TOO_LONG, .part = "too many tokens"},                      /* Cohere */
+	{CAUSE_TOO_LONG, .part = "reduce the length of the messages"},    /* Groq */
+	{CAUSE_TOO_LONG, .part = "maximum model length"},                 /* vLLM */
+	{CAUSE_TOO_LONG, .part = "maximum prompt length"},                /* xAI */
+	{CAUSE_TOO_LONG, .part = "`inputs` tokens + `max_new_tokens`"},   /* TGI, Together */
+	{CAUSE_TOO_LONG, .part = "`inputs` must have less than"},         /* TGI */
+	{CAUSE_TOO_LONG, .part = "exceeds the available context size"},   /* llama.cpp */
+
+	{CAUSE_OBJECT_GONE, 404, .word = "thread_not_found"}, /* Anthropic, whose SDK then sends the history */
+	{CAUSE_OBJECT_GONE, 404, .start = "File not found"}, /* Anthropic */
+	{CAUSE_OBJECT_GONE, 404, .word = "previous_response_not_found"}, /* OpenAI */
+
+	{CAUSE_MODEL_GONE, 404, .word = "model_not_found"},
+	{CAUSE_MODEL_GONE, 404, .word = "DeploymentNotFound"},      /* Azure */
+	{CAUSE_MODEL_GONE, 404, .start = "model"},                  /* Anthropic, Gemini, Cohere, Ollama */
+	{CAUSE_MODEL_GONE, 404, .part = " model "},                 /* vLLM, Together, Bedrock */
+	{CAUSE_MODEL_GONE, 404, .start = "No endpoints found for"}, /* OpenRouter */
+	{CAUSE_MODEL_GONE, 400, .word = "model_not_found"},         /* OpenAI's Responses */
+	{CAUSE_MODEL_GONE, 400, .word = "model_decommissioned"},    /* Groq */
+	{CAUSE_MODEL_GONE, 400, .word = "invalid_model"},           /* Mistral */
+	{CAUSE_MODEL_GONE, 400, .start = "The provided model identifier is invalid"}, /* Bedrock */
+
+	{CAUSE_FOREIGN_SEAL, 400, .word = "invalid_encrypted_content"},             /* OpenAI */
+	{CAUSE_FOREIGN_SEAL, 404, .start = "Item with id 'rs_"}, /* OpenAI */
+	{CAUSE_FOREIGN_SEAL, 400, .start = "Item with id 'rs_"}, /* Azure */
+	{CAUSE_FOREIGN_SEAL, 400, .start = "The encrypted content"},                /* OpenAI */
+	{CAUSE_FOREIGN_SEAL, 400, .part = "Invalid `signature` in `thinking`"},     /* Anthropic */
+	{CAUSE_FOREIGN_SEAL, 400, .part = "Invalid `data` in `redacted_thinking`"}, /* Anthropic */
+	{CAUSE_FOREIGN_SEAL, 400, .part = "Corrupted thought signature"},           /* Gemini */
+	{CAUSE_FOREIGN_SEAL, 400, .part = "Thought signature is not valid"},        /* Gemini */
+
+	{CAUSE_OBJECT_GONE, 404, .word = "invalid_request_error", .part = " with id '"}, /* its items and conversations */
+
+	/* Engines answer 500 for any exception. */
+	{CAUSE_UNSUPPORTED, 500, .part = " input is not supported"}, /* llama.cpp: images, audio */
+	{CAUSE_UNSUPPORTED, 500, .part = " requires --jinja flag"}, /* llama.cpp: tools */
+	{CAUSE_UNSUPPORTED, 500, .part = "missing data required for image input"}, /* Ollama */
+	{CAUSE_UNSUPPORTED, 500, .part = "only supports one image"}, /* Ollama */
+	{CAUSE_UNSUPPORTED, 501, .word = "not_supported_error"}, /* llama.cpp: embeddings */
+	{CAUSE_UNSUPPORTED, 501, .part = "does not support embeddings"}, /* Ollama */
+
+	{CAUSE_MISTAKE, 500, .word = "BadRequestError"}, /* vLLM */
+	{CAUSE_MISTAKE, 500, .word = "validationException"}, /* Bedrock's streams */
+	{CAUSE_MISTAKE, 500, .part = "Jinja Exception"}, /* a chat template, at llama.cpp and Ollama */
+	{CAUSE_MISTAKE, 500, .part = "raise_exception("}, /* the same at an older llama.cpp */
+	{CAUSE_MISTAKE, 500, .part = "roles must alternate"}, /* the templates of Gemma and Mistral, at any engine */
+	{CAUSE_MISTAKE, 500, .part = "System message must be at the beginning"}, /* Qwen's */
+	{CAUSE_MISTAKE, 500, .start = "Failed to parse tool"}, /* llama.cpp: tools, and calls in the history */
+	{CAUSE_MISTAKE, 500, .start = "Failed to parse messages"}, /* llama.cpp */
+	{CAUSE_MISTAKE, 500, .start = "Failed to load image"}, /* llama.cpp */
+	{CAUSE_MISTAKE, 500, .start = "Cannot use "}, /* llama.cpp: fields that exclude each other */
+	{CAUSE_MISTAKE, 500, .start = "\"prompt\" "}, /* llama.cpp: the input of embeddings */
+	{CAUSE_MISTAKE, 500, .start = "invalid JSON schema in format"}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .start = "invalid format: "}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .part = "no input provided"}, /* Ollama */
+	{CAUSE_MISTAKE, 500, .part = "image: unknown format"}, /* Ollama */
+
+	{CAUSE_THIS_CALL, 500, .start = "error parsing tool call"}, /* Ollama, of what its model wrote */
+	{CAUSE_THIS_CALL, 500, .start = "failed to parse JSON"}, /* the same */
+
+	/*
+	 * llama.cpp has many more such exceptions than faults of its own, so here the faults are listed. It alone begins
+	 * a server_error with a numeric code.
+	 */
+	{CAUSE_UNKNOWN, 500, .start = "Compute error"},
+	{CAUSE_UNKNOWN, 500, .start = "Invalid input batch"},
+	{CAUSE_UNKNOWN, 500, .start = "std::bad_alloc"},
+	{CAUSE_UNKNOWN, 500, .start = "vk::"},
+	{CAUSE_UNKNOWN, 500, .start = "proxy error"}, /* its router cannot reach a model, */
+	{CAUSE_UNKNOWN, 500, .start = "model name="}, /* or load it */
+	{CAUSE_THIS_CALL, 500, .word = "server_error", .json_start = "{\"code\":500,"},
+};
+
+enum error_cause dialect_error_cause(unsigned status, const struct provider_error *error)
+{
+	bool of_request = status == 400 || status == 403 || status == 413 || status == 422 || status == 500;
+
+	for (const struct wording *w = wordings; w < wordings + sizeof(wordings) / sizeof(wordings[0]); w++)
+		if ((w->status ? w->status == status : of_request) && is_word(w->word, error) &&
+			has_part(w->part, error->message) && slice_starts_with(error->raw, slice_of_string(w->json_start)) &&
+			slice_starts_with(error->message, slice_of_string(w->start)))
+			return w->cause;
+	return CAUSE_UNKNOWN;
+}
+
+unsigned dialect_error_means(
+	const struct dialect *dialect, unsigned status, const struct provider_error *error, uint32_t *retry_after_s)
+{
+	const struct dialect_error *rule = dialect->errors;
+
+	*retry_after_s = 0;
+	for (; rule && rule->means; rule++) {
+		if ((rule->status && rule->status != status) || !is_word(rule->word, error) ||
+			!has_words_of(rule, error->message))
+			continue;
+		*retry_after_s = rule->retry_after_s;
+		return rule->means;
+	}
+	return dialect_error_cause(status, error) == CAUSE_ACCOUNT_SPENT ? 402 : status;
+}
+
+struct slice dialect_error_code(const struct provider_error *error)
+{
+	return dialect_error_cause(400, error) == CAUSE_TOO_LONG ? SLICE("context_length_exceeded") : error->code;
+}
+
+#define SAMPLING_FIELD(name)                                                                                           \
+	{                                                                                                              \
+		name, name ": Extra inputs are not permitted", "`" name "` is deprecated for this model"               \
+	}
+
+/* Anthropic has two wordings, and Bedrock puts its own words before them. OpenAI has a code, and names the field. */
+bool dialect_refuses_sampling(const struct provider_error *error)
+{
+	static const struct {
+		const char *name, *unknown, *deprecated;
+	} fields[] = {SAMPLING_FIELD("temperature"), SAMPLING_FIELD("top_p"), SAMPLING_FIELD("top_k")};
+	const struct slice wrapper = SLICE("The model returned the following errors: ");
+	struct slice message =
+		slice_starts_with(error->message, wrapper) ? slice_after(error->message, wrapper.size) : error->message;
+	bool unsupported = is_word("unsupported_value", error) || is_word("unsupported_parameter", error);
+
+	if (slice_ends_with(message, SLICE(".")))
+		message.size--;
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+		if (unsupported && slice_equal(error->param, slice_of_string(fields[i].name)))
+			return true;
+		if (slice_equal(message, slice_of_string(fields[i].unknown)) ||
+			slice_equal(message, slice_of_string(fields[i].deprecated)))
+			return true;
+	}
+	return false;
+}
+
+/* The model's name stands before these words, and nothing else may: an error can quote the request. */
+bool dialect_refuses_thinking(const struct provider_error *error)
+{
+	struct slice words = error->message;
+
+	slice_cut(&words, ' ');
+	return slice_equal(words, SLICE("does not support thinking"));
+}
+
+bool dialect_refuses_effort(const struct provider_error *error)
+{
+	return slice_starts_with(error->message, SLICE("invalid reasoning value: "));
+}
+
+/* ---- bodies of other shapes ---- */
+
+/* The member or item that leads to an error's text; JSON_NONE: there is none. */
+static json_ref toward_message(const struct json_parser *json, json_ref value)
+{
+	static const struct slice names[] = {SLICE_INIT("message"), SLICE_INIT("msg"), SLICE_INIT("error"),
+		SLICE_INIT("detail"), SLICE_INIT("errors")};
+
+	if (json_type(json, value) == JSON_ARRAY)
+		return json_first(json, value);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		json_ref member = json_member(json, value, names[i]);
+
+		if (chat_given(json, member))
+			return member;
+	}
+	return JSON_NONE;
+}
+
+static struct slice find_message(const struct json_parser *json)
+{
+	json_ref value = 0;
+
+	while (value != JSON_NONE && json_type(json, value) != JSON_STRING)
+		value = toward_message(json, value);
+	return value == JSON_NONE ? SLICE_NONE : json_string(json, value);
+}
+
+/* The first line. A web page and broken JSON are no messages. */
+static struct slice plain_message(struct slice body)
+{
+	struct slice line = slice_cut(&body, '\n');
+
+	if (slice_ends_with(line, SLICE("\r")))
+		line.size--;
+	return line.size && isalnum((unsigned char)line.data[0]) ? line : SLICE_NONE;
+}
+
+void dialect_read_error(
+	const struct dialect *dialect, struct json_parser *json, struct slice body, struct provider_error *error)
+{
+	struct json_error json_error;
+
+	*error = (struct provider_error){0};
+	if (!body.size || json_parse(json, body, &json_error) < 0) {
+		error->message = plain_message(body);
+		return;
+	}
+	dialect->read_error(json, error);
+	if (!error->message.size)
+		error->message = find_message(json);
+	if (!error->raw.data && error->message.size)
+		error->raw = json_raw(json, 0);
+}

@@ -1,0 +1,185 @@
+/*
+ * The table of kinds. A new kind that speaks OpenAI needs a row here and a line in tests/kinds_test.c. If it refuses
+ * fields or lacks APIs, it states them above the table, as Together does. A new wire format goes to route/providers/dialects/.
+ */
+#include "core/kconfig.h"
+#include "proto/llm/fit/rules.h"
+#include "route/providers/dialects/errors.h"
+#include "route/providers/kinds/provider_kind.h"
+
+#define CHAT (1u << API_CHAT_COMPLETIONS)
+
+/*
+ * An image at its largest. OpenAI's dearest count is gpt-4o-mini's, 2,833 and 5,667 for each of at most 8 tiles (2048 x
+ * 768 in squares of 512); Anthropic's is width x height / 750 of at most 2,576 x 2,576 in 28-pixel patches: 4,784.
+ * Servers of one's own count as many tokens as OpenAI, or fewer.
+ */
+enum { IMAGE_TOKENS_OPENAI = 2833 + 8 * 5667, IMAGE_TOKENS_ANTHROPIC = 4784 };
+
+/* 498: the tier's capacity is used up for now. */
+static const struct dialect_error groq_errors[] = {
+	{498, NULL, NULL, 503, 0},
+	{429, "insufficient_quota", NULL, 402, 0},
+	{400, "invalid_api_key", NULL, 401, 0},
+	{0},
+};
+
+static const struct dialect groq = {
+	.name = "groq",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_CHAT_PATHS, DIALECT_AUDIO_PATHS},
+	.lacks = CHAT_N | CHAT_LOGPROBS,
+	.authorize = dialect_authorize_bearer,
+	.errors = groq_errors,
+};
+
+/* Together takes a number for log probabilities, and answers in a shape that OpenAI's clients cannot read. */
+static const struct dialect_field together_fields[] = {
+	{SLICE_INIT("stop"), DIALECT_FIELD_LISTED, {0}, CHAT | 1u << API_COMPLETIONS},
+	{SLICE_INIT("logprobs"), DIALECT_FIELD_DROPPED, {0}, CHAT},
+	{SLICE_INIT("top_logprobs"), DIALECT_FIELD_DROPPED, {0}, CHAT},
+	{.name = {0}},
+};
+
+static const struct dialect_finish together_finishes[] = {
+	{SLICE_INIT("eos"), SLICE_INIT("stop")},
+	{{0}, {0}},
+};
+
+static const struct dialect together = {
+	.name = "together",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_COMMON_PATHS},
+	.lacks = CHAT_LOGPROBS,
+	.fields = together_fields,
+	.finishes = together_finishes,
+	.authorize = dialect_authorize_bearer,
+	.errors = dialect_errors_openai,
+};
+
+/* Cohere serves chats under /v2 and lists models under /v1. */
+static void write_cohere_list_prefix(const struct provider_settings *provider, struct text *path)
+{
+	struct slice prefix = slice_of_string(provider->path_prefix), v2 = SLICE("/v2");
+
+	if (slice_ends_with(prefix, v2)) {
+		text_add(path, slice_of(prefix.data, prefix.size - v2.size));
+		text_literal(path, "/v1");
+	} else {
+		text_add(path, prefix);
+	}
+}
+
+/* Azure's base_url may name the bare resource. */
+static void write_azure_list_prefix(const struct provider_settings *provider, struct text *path)
+{
+	struct slice prefix = slice_of_string(provider->path_prefix);
+
+	text_add(path, prefix);
+	if (!slice_ends_with(prefix, SLICE("/v1")) && !slice_ends_with(prefix, SLICE("/openai")))
+		text_literal(path, "/openai");
+}
+
+const struct provider_kind provider_kinds[] = {
+	{
+		.name = "openai",
+		.rules = &fit_openai,
+		.url = "https://api.openai.com/v1",
+		.dialect = &dialect_openai,
+		.responses_dialect = &dialect_responses,
+		.output_cap_name = CAP_MAX_COMPLETION_TOKENS,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{
+		.name = "anthropic",
+		.rules = &fit_anthropic,
+		.url = "https://api.anthropic.com/v1",
+		.version_path = "/v1",
+		.dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic : NULL,
+		.count_dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic_count : NULL,
+		.sampling_before_version = "2026-10-21",
+		.image_tokens = IMAGE_TOKENS_ANTHROPIC,
+		.list_path = "/models",
+	},
+	{
+		.name = "gemini",
+		.rules = &fit_gemini,
+		.image_may_be_recording = true,
+		.url = "https://generativelanguage.googleapis.com/v1beta",
+		.version_path = "/v1beta",
+		.dialect = &dialect_gemini,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{
+		.name = "mistral",
+		.rules = &fit_mistral,
+		.url = "https://api.mistral.ai/v1",
+		.dialect = &dialect_mistral,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{
+		.name = "cohere",
+		.rules = &fit_cohere,
+		.url = "https://api.cohere.com/v2",
+		.version_path = "/v2",
+		.dialect = &dialect_cohere,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+		.write_list_prefix = write_cohere_list_prefix,
+	},
+	{
+		.name = "groq",
+		.rules = &fit_groq,
+		.url = "https://api.groq.com/openai/v1",
+		.dialect = &groq,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{
+		.name = "together",
+		.rules = &fit_together,
+		.url = "https://api.together.ai/v1",
+		.dialect = &together,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{
+		.name = "bedrock",
+		.rules = &fit_bedrock,
+		.url = "https://bedrock-runtime.{region}",
+		.dialect = &dialect_bedrock,
+		.default_region = "us-east-1",
+		.credential_fields = CREDENTIAL_AWS,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		/* Another host lists its models, so a test asks for one token. */
+		.test_body = "{\"messages\":[{\"role\":\"user\",\"content\":[{\"text\":\"Hi\"}]}],"
+			     "\"inferenceConfig\":{\"maxTokens\":1}}",
+	},
+	{
+		.name = "azure",
+		.rules = &fit_openai,
+		.dialect = &dialect_azure,
+		.responses_dialect = &dialect_azure_responses,
+		.credential_fields = CREDENTIAL_API_VERSION,
+		.output_cap_name = CAP_BY_MODEL, /* its older versions know only max_tokens */
+		.default_version = "2024-10-21",
+		.effort_since_version = "2024-12-01",
+		.responses_since_version = "2025-03-01",
+		.unversioned_suffix = "/v1",
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+		.write_list_prefix = write_azure_list_prefix,
+	},
+	{
+		.name = "openai_compatible",
+		.rules = &fit_compatible,
+		.dialect = &dialect_openai,
+		.credentials_optional = true,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.list_path = "/models",
+	},
+	{.name = NULL},
+};

@@ -1,0 +1,163 @@
+/* What follows from a provider's settings and the row of its kind. */
+#include "route/providers/kinds/provider_kind.h"
+
+#include "proto/llm/fit/rules.h"
+#include "route/providers/dialects/aws_region.h"
+#include "route/providers/dialects/upstream.h"
+
+#include <assert.h>
+
+const struct provider_kind *provider_kind_find(const char *name)
+{
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++)
+		if (strcmp(kind->name, name) == 0)
+			return kind;
+	return NULL;
+}
+
+const char *provider_aws_region(const struct provider_settings *provider)
+{
+	const char *usual = provider->kind->default_region;
+
+	for (unsigned i = 0; usual && i < provider->credential_count; i++) {
+		const struct credential_settings *credential = &provider->credentials[i];
+
+		if (!provider->base_url || (!credential->disabled && (credential->region || credential->access_key_id)))
+			return credential->region ? credential->region : usual;
+	}
+	return provider->base_url ? NULL : usual;
+}
+
+void provider_default_url(const struct provider_settings *provider, struct text *url)
+{
+	const struct provider_kind *kind = provider->kind;
+	const char *region = provider_aws_region(provider);
+
+	if (region) {
+		text_add(url, slice_of(kind->url, strlen(kind->url) - strlen("{region}")));
+		text_string(url, region);
+		text_char(url, '.');
+		text_string(url, aws_region_domain(region));
+	} else if (kind->url) {
+		text_string(url, kind->url);
+	}
+}
+
+bool provider_is_unversioned(const struct provider_settings *provider)
+{
+	const char *suffix = provider->kind->unversioned_suffix;
+
+	return suffix && slice_ends_with(slice_of_string(provider->path_prefix), slice_of_string(suffix));
+}
+
+void provider_list_path(
+	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path)
+{
+	const struct provider_kind *kind = provider->kind;
+	const char *version = credential->api_version ? credential->api_version : provider->api_version;
+
+	assert(kind->list_path);
+	if (kind->write_list_prefix)
+		kind->write_list_prefix(provider, path);
+	else
+		text_add(path, slice_of_string(provider->path_prefix));
+	text_string(path, kind->list_path);
+	if (version && (kind->credential_fields & CREDENTIAL_API_VERSION)) {
+		text_literal(path, "?api-version=");
+		upstream_add_segment(path, slice_of_string(version));
+	}
+}
+
+static bool serves_responses(const struct provider_settings *provider)
+{
+	const char *since = provider->kind->responses_since_version;
+
+	if (!provider->kind->responses_dialect)
+		return false;
+	if (!since || provider_is_unversioned(provider))
+		return true;
+	return provider->api_version && strcmp(provider->api_version, since) >= 0;
+}
+
+const struct dialect *dialect_of_call(
+	const struct provider_settings *provider, const struct model_settings *model, enum api api)
+{
+	const struct provider_kind *kind = provider->kind;
+
+	if (api == API_RESPONSES && serves_responses(provider) && dialect_model_lists(model, "responses"))
+		return kind->responses_dialect;
+	if (api == API_COUNT_TOKENS && kind->count_dialect)
+		return kind->count_dialect;
+	return kind->dialect;
+}
+
+static bool wants_responses(const struct model_traits *traits, const struct chat *chat)
+{
+	if (traits->responses_api == RESPONSES_API_FOR_TOOLS_WITH_EFFORT)
+		return chat->tools && chat->effort.data && !slice_equal(chat->effort, SLICE("none"));
+	if (traits->responses_api == RESPONSES_API_FOR_TOOLS)
+		return chat->tools;
+	return traits->responses_api == RESPONSES_API_ALWAYS;
+}
+
+const struct dialect *dialect_of_chat(
+	const struct provider_settings *provider, const struct deployment_settings *deployment, const struct chat *chat)
+{
+	if (serves_responses(provider) && wants_responses(&deployment->traits, chat))
+		return provider->kind->responses_dialect;
+	return provider->kind->dialect;
+}
+
+static bool version_samples(const struct provider_settings *provider)
+{
+	const char *before = provider->kind->sampling_before_version;
+
+	return !before || !provider->api_version || strcmp(provider->api_version, before) < 0;
+}
+
+struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
+	const struct provider_settings *provider)
+{
+	enum { OUTPUT_TOKENS_DEFAULT = 4096 };
+	enum output_cap_name cap = provider->kind->output_cap_name;
+	const struct model_traits *traits = &deployment->traits;
+	bool sampling = dialect_samples(model) && version_samples(provider) && traits->sampling != SAMPLING_NEVER;
+	bool reasons = traits->vendor == VENDOR_OPENAI &&
+		       (traits->thinking == THINKING_BY_EFFORT || traits->reasons_for_minutes);
+	struct chat_target target = {
+		.model = slice_of_string(deployment->upstream_model),
+		.max_tokens_default = model->max_output_tokens ? model->max_output_tokens : OUTPUT_TOKENS_DEFAULT,
+		.sampling = sampling,
+		.reasoning = dialect_model_lists(model, "reasoning"),
+		.max_completion_tokens =
+			cap == CAP_MAX_COMPLETION_TOKENS || (cap == CAP_BY_MODEL && (reasons || !sampling)),
+		.traits = *traits,
+	};
+
+	/* OpenAI's reasoning models refuse max_tokens, also behind a proxy. Its open ones, which always sample, do not.
+	 */
+	if (target.max_completion_tokens)
+		target.one_limit_name = reasons || !sampling;
+	else
+		target.one_limit_name = provider->kind->rules->ignores_max_completion_tokens &&
+					(!reasons || traits->sampling == SAMPLING_ALWAYS);
+	if (!traits->max_output_tokens)
+		target.traits.max_output_tokens = model->max_output_tokens;
+	return target;
+}
+
+bool provider_lacks_effort(const struct provider_settings *provider, const struct credential_settings *credential)
+{
+	const char *since = provider->kind->effort_since_version, *version;
+
+	if (!since || provider_is_unversioned(provider))
+		return false;
+	version = credential && credential->api_version ? credential->api_version : provider->api_version;
+	return version && strcmp(version, since) < 0;
+}
+
+struct slice dialect_output_cap_name(const struct chat_target *target, enum api api)
+{
+	return api == API_CHAT_COMPLETIONS && target->max_completion_tokens ? SLICE("max_completion_tokens")
+									    : SLICE("max_tokens");
+}

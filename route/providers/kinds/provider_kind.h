@@ -1,0 +1,106 @@
+/*
+ * Kinds of providers. Everything that depends on a provider's `kind` is a member of its row in kinds.c; other code
+ * reads the row and never asks which kind it is. Pure.
+ */
+#ifndef ROUTE_PROVIDERS_KINDS_PROVIDER_KIND_H
+#define ROUTE_PROVIDERS_KINDS_PROVIDER_KIND_H
+
+#include "core/text.h"
+#include "route/types/model.h"
+#include "route/types/provider.h"
+#include "store/api.h"
+
+struct chat;
+struct chat_target;
+struct dialect;
+struct fit_rules;
+
+/* What a credential may hold besides an api_key. */
+enum credential_field {
+	CREDENTIAL_AWS = 1,         /* access_key_id, secret_access_key, session_token and region */
+	CREDENTIAL_API_VERSION = 2, /* a connection may have its own */
+};
+
+/* The name of the cap on an answer's tokens in a chat completion. */
+enum output_cap_name {
+	CAP_MAX_TOKENS,
+	CAP_MAX_COMPLETION_TOKENS,
+	CAP_BY_MODEL, /* max_completion_tokens for models that reason, max_tokens for the others */
+};
+
+struct provider_kind {
+	const char *name; /* first, as SCHEMA_ROW requires */
+	const char *url;  /* the default base_url; NULL: none. "{region}" at its end: one of AWS, and its domain */
+	const char *default_region; /* for `url`, where the first credential names none */
+	const char *version_path;   /* taken where base_url is a bare host; NULL: none */
+	uint32_t credential_fields; /* enum credential_field */
+	bool credentials_optional;
+
+	const struct dialect *dialect;           /* with its paths and refused fields; NULL: not in this build */
+	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
+	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
+	const struct fit_rules *rules;           /* for chats in `dialect` */
+	enum output_cap_name output_cap_name;
+	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
+	bool image_may_be_recording; /* it reads whatever an image part holds or names */
+
+	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
+	const char *default_version;
+	const char *effort_since_version;
+	const char *responses_since_version;
+	const char *sampling_before_version;
+	const char *unversioned_suffix; /* a base_url that ends so needs no version, also for Responses */
+
+	/* A credential is tested by listing the models or, where list_path is NULL, by posting test_body as a chat. */
+	const char *list_path;
+	void (*write_list_prefix)(const struct provider_settings *provider, struct text *path); /* NULL: base_url's */
+	const char *test_body;
+};
+
+/* A row without a name ends the table. */
+extern const struct provider_kind provider_kinds[];
+
+/* NULL: there is none of that name. */
+const struct provider_kind *provider_kind_find(const char *name);
+
+/*
+ * The AWS region of the provider's own host: its first credential's. Behind a base_url a disabled credential and an API
+ * key without a region tell nothing, and are passed over. NULL: it is unknown, or the kind has no regions.
+ */
+const char *provider_aws_region(const struct provider_settings *provider);
+
+/* Appends the default base_url, or nothing where the kind has none. */
+void provider_default_url(const struct provider_settings *provider, struct text *url);
+
+/* Whether its base_url selects an API that needs no api_version. */
+bool provider_is_unversioned(const struct provider_settings *provider);
+
+/* Appends the whole path and query that list the provider's models. Its kind must have a list_path. */
+void provider_list_path(
+	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path);
+
+/* NULL for a kind that this build cannot speak to. */
+static inline const struct dialect *dialect_of(const struct provider_kind *kind)
+{
+	return kind->dialect;
+}
+
+/* The dialect of one call: that of the API where provider and model serve it themselves, otherwise the kind's. */
+const struct dialect *dialect_of_call(
+	const struct provider_settings *provider, const struct model_settings *model, enum api api);
+
+/* The dialect of a chat or of Messages: the Responses API where the model refuses this request elsewhere. */
+const struct dialect *dialect_of_chat(const struct provider_settings *provider,
+	const struct deployment_settings *deployment, const struct chat *chat);
+
+/* What a request is fitted to and written for, but for `lacks_formats`, which depends on the call's dialect. */
+struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
+	const struct provider_settings *provider);
+
+/* Whether the API version in use predates reasoning_effort. `credential` may be NULL. */
+bool provider_lacks_effort(const struct provider_settings *provider, const struct credential_settings *credential);
+
+/* The name under which a cap on the answer is added to a request that passes untranslated. */
+struct slice dialect_output_cap_name(const struct chat_target *target, enum api api);
+
+#endif

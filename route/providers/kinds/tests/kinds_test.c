@@ -1,0 +1,138 @@
+/* The table of kinds: every row is complete, and says what its provider documents. */
+#include "core/kconfig.h"
+#include "route/providers/dialects/dialect.h"
+#include "route/providers/kinds/provider_kind.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* One line for each kind, in the table's order. */
+static const struct {
+	const char *name, *url, *cap_name, *edited_fields;
+} expected[] = {
+	{"openai", "https://api.openai.com/v1", "max_completion_tokens", ""},
+	{"anthropic", "https://api.anthropic.com/v1", "max_tokens", ""},
+	{"gemini", "https://generativelanguage.googleapis.com/v1beta", "max_tokens", ""},
+	{"mistral", "https://api.mistral.ai/v1", "max_tokens", "dimensions user"},
+	{"cohere", "https://api.cohere.com/v2", "max_tokens", ""},
+	{"groq", "https://api.groq.com/openai/v1", "max_tokens", ""},
+	{"together", "https://api.together.ai/v1", "max_tokens", "stop logprobs top_logprobs"},
+	{"bedrock", "https://bedrock-runtime.us-east-1.amazonaws.com", "max_tokens", ""},
+	{"azure", "", "max_tokens", ""},
+	{"openai_compatible", "", "max_tokens", ""},
+};
+
+static void expect(struct slice found, const char *wanted)
+{
+	if (!slice_equal(found, slice_of_string(wanted)))
+		fail_msg("\"%.*s\", expected \"%s\"", (int)found.size, found.data, wanted);
+}
+
+static void expect_url(const struct provider_settings *provider, const char *wanted)
+{
+	char memory[256];
+	struct text url = text_over(memory, sizeof(memory));
+
+	provider_default_url(provider, &url);
+	expect(text_slice(&url), wanted);
+}
+
+static void expect_fields(const struct dialect_field *field, const char *wanted)
+{
+	char memory[256];
+	struct text names = text_over(memory, sizeof(memory));
+
+	for (; field && field->name.size; field++) {
+		text_string(&names, names.size ? " " : "");
+		text_add(&names, field->name);
+	}
+	expect(text_slice(&names), wanted);
+}
+
+static void each_kind(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < COUNT(expected); i++) {
+		const struct provider_settings provider = {.kind = provider_kind_find(expected[i].name)};
+		const struct chat_target target =
+			dialect_target(&(struct model_settings){0}, &(struct deployment_settings){0}, &provider);
+
+		assert_ptr_equal(provider.kind, &provider_kinds[i]);
+		expect_url(&provider, expected[i].url);
+		expect(dialect_output_cap_name(&target, API_CHAT_COMPLETIONS), expected[i].cap_name);
+		expect(dialect_output_cap_name(&target, API_COMPLETIONS), "max_tokens");
+		if (provider.kind->dialect)
+			expect_fields(provider.kind->dialect->fields, expected[i].edited_fields);
+	}
+	assert_null(provider_kinds[COUNT(expected)].name);
+	assert_null(provider_kind_find("open"));
+}
+
+static void rows_are_complete(void **state)
+{
+	(void)state;
+	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
+		assert_true(kind->image_tokens > 0);
+		assert_true(!kind->list_path != !kind->test_body);
+		assert_int_equal(kind->url && strchr(kind->url, '{'), kind->default_region != NULL);
+		if (!CONFIG(ANTHROPIC) && strcmp(kind->name, "anthropic") == 0)
+			continue;
+		assert_non_null(kind->dialect);
+		assert_true(kind->dialect->chat && kind->dialect->authorize && kind->dialect->read_error);
+		assert_non_null(dialect_path(kind->dialect, API_CHAT_COMPLETIONS));
+	}
+}
+
+static void url_has_the_first_credentials_region(void **state)
+{
+	struct credential_settings credentials[] = {{.region = "eu-west-3"}, {.region = "us-west-2"}};
+	const struct provider_settings provider = {
+		.kind = provider_kind_find("bedrock"), .credential_count = 2, .credentials = credentials};
+
+	(void)state;
+	expect_url(&provider, "https://bedrock-runtime.eu-west-3.amazonaws.com");
+	credentials[0].region = "cn-northwest-1";
+	expect_url(&provider, "https://bedrock-runtime.cn-northwest-1.amazonaws.com.cn");
+	credentials[0].region = "eusc-de-east-1";
+	expect_url(&provider, "https://bedrock-runtime.eusc-de-east-1.amazonaws.eu");
+}
+
+static void list_paths(void **state)
+{
+	static const struct {
+		char *kind, *prefix, *version, *own_version, *path;
+	} table[] = {
+		{"openai", "/v1", NULL, NULL, "/v1/models"},
+		{"anthropic", "/v1", "2023-06-01", NULL, "/v1/models"},
+		{"cohere", "/proxy/v2", NULL, NULL, "/proxy/v1/models"},
+		{"cohere", "/proxy", NULL, NULL, "/proxy/models"},
+		{"azure", "", "2024-10-21", NULL, "/openai/models?api-version=2024-10-21"},
+		{"azure", "/openai", "2024-10-21", "a b", "/openai/models?api-version=a%20b"},
+		{"azure", "/openai/v1", NULL, NULL, "/openai/v1/models"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		const struct provider_settings provider = {.kind = provider_kind_find(table[i].kind),
+			.path_prefix = table[i].prefix,
+			.api_version = table[i].version};
+		const struct credential_settings credential = {.api_version = table[i].own_version};
+		char memory[256];
+		struct text path = text_over(memory, sizeof(memory));
+
+		provider_list_path(&provider, &credential, &path);
+		expect(text_slice(&path), table[i].path);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(each_kind), cmocka_unit_test(rows_are_complete),
+		cmocka_unit_test(url_has_the_first_credentials_region), cmocka_unit_test(list_paths)};
+
+	return cmocka_run_group_tests_name("kinds", tests, NULL, NULL);
+}

@@ -1,0 +1,251 @@
+/* See allowed.h. */
+#include "route/routing/deployments/allowed.h"
+
+#include <stdio.h>
+
+static bool matches_any(const struct strings *patterns, struct slice text)
+{
+	for (unsigned i = 0; i < patterns->count; i++)
+		if (glob_match(patterns->list[i], text))
+			return true;
+	return false;
+}
+
+static bool matches_an_id(const struct catalog *catalog, const char *entry)
+{
+	const struct settings *settings = catalog_settings(catalog);
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (glob_match(entry, slice_of_string(settings->models[i].id)))
+			return true;
+	return false;
+}
+
+/*
+ * A glob that matches ids means those alone, so no alias of another model widens it. Finding that out takes a pass over
+ * the models, and a list that needs too many passes for one model does not allow it.
+ */
+static bool allows_by_other_name(
+	const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
+{
+	enum { PASSES_MAX = 8 };
+	unsigned passes = 0;
+
+	for (unsigned i = 0; i < list->count; i++) {
+		const char *entry = list->list[i];
+
+		if (!catalog_entry_reaches(catalog, entry, model))
+			continue;
+		if (!strpbrk(entry, "*?") || (passes++ < PASSES_MAX && !matches_an_id(catalog, entry)))
+			return true;
+	}
+	return false;
+}
+
+static bool allows(const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
+{
+	return matches_any(list, slice_of_string(model->id)) || allows_by_other_name(catalog, list, model);
+}
+
+static bool entry_blocks(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+{
+	return glob_match(entry, slice_of_string(model->id)) || catalog_entry_covers(catalog, entry, model);
+}
+
+static bool passes_lists(const struct catalog *catalog, const struct strings *allowed, const struct strings *blocked,
+	const struct model_settings *model)
+{
+	for (unsigned i = 0; i < blocked->count; i++)
+		if (entry_blocks(catalog, blocked->list[i], model))
+			return false;
+	return !allowed->count || allows(catalog, allowed, model);
+}
+
+static inline bool preferences_allow_model(
+	const struct catalog *catalog, const struct routing_preferences *routing, const struct model_settings *model)
+{
+	return !routing->given || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model);
+}
+
+bool key_allows_model(const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model)
+{
+	return preferences_allow_model(catalog, &key->routing, model) && allows(catalog, &key->models, model);
+}
+
+bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model)
+{
+	return (!key || key_allows_model(catalog, key, model)) &&
+	       (!workspace || preferences_allow_model(catalog, &workspace->routing, model)) &&
+	       (!routing || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model));
+}
+
+bool list_entry_is_idle(const struct catalog *catalog, const char *entry)
+{
+	const struct settings *settings = catalog_settings(catalog);
+
+	if (strcmp(entry, "*") == 0 || catalog_find(catalog, slice_of_string(entry)))
+		return false;
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (entry_blocks(catalog, entry, &settings->models[i]))
+			return false;
+	return true;
+}
+
+struct review {
+	const struct catalog *catalog;
+	void (*say)(void *context, const char *line);
+	void *context;
+	const char *owner_kind, *owner; /* of the lists that are being read */
+	unsigned warnings;
+};
+
+static void review_list(struct review *review, const char *field, const struct strings *list)
+{
+	enum { WARNINGS_MAX = 20 };
+	char line[512];
+
+	for (unsigned i = 0; i < list->count && review->warnings < WARNINGS_MAX; i++) {
+		if (!list_entry_is_idle(review->catalog, list->list[i]))
+			continue;
+		snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind,
+			review->owner, list->list[i], field);
+		review->say(review->context, line);
+		review->warnings++;
+	}
+}
+
+static void review_routing(struct review *review, const char *owner_kind, const char *owner,
+	const struct strings *allowed, const struct strings *blocked)
+{
+	review->owner_kind = owner_kind;
+	review->owner = owner;
+	review_list(review, "allowed_models", allowed);
+	review_list(review, "blocked_models", blocked);
+}
+
+void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context)
+{
+	const struct routing_features *routing = &settings->routing.more;
+	struct catalog *catalog = catalog_make(settings);
+	struct review review = {.catalog = catalog, .say = say, .context = context};
+
+	if (!catalog) {
+		say(context, "memory is out, so the lists of models were not checked");
+		return;
+	}
+	review_routing(&review, "routing", "", &routing->allowed_models, &routing->blocked_models);
+	for (unsigned i = 0; i < settings->workspace_count; i++) {
+		const struct workspace_settings *own = &settings->workspaces[i];
+
+		review_routing(
+			&review, "workspace ", own->id, &own->routing.allowed_models, &own->routing.blocked_models);
+	}
+	for (unsigned i = 0; i < settings->key_count; i++) {
+		const struct key_settings *own = &settings->keys[i];
+
+		review_routing(&review, "key ", own->name, &own->routing.allowed_models, &own->routing.blocked_models);
+		review_list(&review, "models", &own->models);
+	}
+	catalog_free(catalog);
+}
+
+bool key_allows_endpoint(const struct key_settings *key, struct slice name)
+{
+	return matches_any(&key->endpoints, name);
+}
+
+static bool is_among(const struct strings *names, const char *name)
+{
+	for (unsigned i = 0; i < names->count; i++)
+		if (strcmp(names->list[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool lists_none(const struct strings *allowed, const struct strings *blocked)
+{
+	return !blocked->count && (!allowed->count || is_among(allowed, "*"));
+}
+
+bool lists_allow_every_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return is_among(&key->models, "*") && lists_none(&key->routing.allowed_models, &key->routing.blocked_models) &&
+	       (!workspace || lists_none(&workspace->routing.allowed_models, &workspace->routing.blocked_models)) &&
+	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
+}
+
+bool routing_allows_provider(const struct settings *settings, const char *name)
+{
+	const struct routing_features *routing = &settings->routing.more;
+
+	return (!routing->allowed_providers.count || is_among(&routing->allowed_providers, name)) &&
+	       !is_among(&routing->blocked_providers, name);
+}
+
+static bool preferences_allow_provider(const struct routing_preferences *routing, const char *name)
+{
+	return (!routing->allowed_providers.count || is_among(&routing->allowed_providers, name)) &&
+	       !is_among(&routing->blocked_providers, name);
+}
+
+bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name)
+{
+	return preferences_allow_provider(&key->routing, name) &&
+	       (!workspace || preferences_allow_provider(&workspace->routing, name));
+}
+
+bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider)
+{
+	if (!workspace)
+		return true;
+	if (workspace->residency && (!provider->region || strcmp(workspace->residency, provider->region) != 0))
+		return false;
+	return preferences_allow_provider(&workspace->routing, provider->name);
+}
+
+static void override(struct routing_defaults *defaults, const struct routing_preferences *own)
+{
+	if (own->default_model)
+		defaults->model = own->default_model;
+	if (own->default_priority >= 0)
+		defaults->priority = (enum route_priority)own->default_priority;
+	if (own->quality_threshold_milli >= 0)
+		defaults->quality_threshold_milli = (uint32_t)own->quality_threshold_milli;
+	if (own->max_latency_ms >= 0)
+		defaults->max_latency_ms = (uint32_t)own->max_latency_ms;
+	if (own->fallback_enabled >= 0)
+		defaults->fallback_enabled = own->fallback_enabled;
+	if (own->fallback_chain.count)
+		defaults->fallback_chain = &own->fallback_chain;
+}
+
+struct routing_defaults routing_defaults(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	const struct routing_settings *routing = &settings->routing;
+	struct routing_defaults defaults = {.model = routing->default_model,
+		.priority = routing->more.default_priority,
+		.quality_threshold_milli = routing->more.quality_threshold_milli,
+		.max_latency_ms = routing->more.max_latency_ms,
+		.fallback_enabled = routing->fallback_enabled,
+		.fallback_chain = &routing->fallback_chain};
+
+	if (workspace && workspace->routing.given)
+		override(&defaults, &workspace->routing);
+	if (key->routing.given)
+		override(&defaults, &key->routing);
+	return defaults;
+}
+
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment)
+{
+	bool listed = credential->models.count == 0;
+
+	for (unsigned i = 0; i < credential->models.count && !listed; i++)
+		listed = glob_match(credential->models.list[i], slice_of_string(model->id)) ||
+			 glob_match(credential->models.list[i], slice_of_string(deployment->upstream_model));
+	return listed && !credential->disabled;
+}

@@ -1,0 +1,63 @@
+/* What a key may call, and the routing settings that hold for it: its own, its workspace's and the gateway's. */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_ALLOWED_H
+#define ROUTE_ROUTING_DEPLOYMENTS_ALLOWED_H
+
+#include "core/glob.h"
+#include "core/slice.h"
+#include "route/routing/deployments/catalog.h"
+
+/* By the key's `models` and its preferences. Lists may name a model by any of its names: see catalog.h. */
+bool key_allows_model(
+	const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
+bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
+
+/*
+ * By the lists of the gateway, the workspace and the key; NULL has none. `routing` is that of the settings in force,
+ * since a catalog outlives changes through the admin API. Below too, `workspace` may be NULL.
+ */
+bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model);
+
+/* Whether an entry of such a list matches no model, which is probably a typing error. */
+bool list_entry_is_idle(const struct catalog *catalog, const char *entry);
+
+/* Says a line for each such entry of a configuration, at most 20. */
+void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);
+
+bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name);
+bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider);
+
+/* What routing.allowed_providers and routing.blocked_providers leave in use. */
+bool routing_allows_provider(const struct settings *settings, const char *name);
+
+/* Whether no list of the key, its workspace or the gateway could keep it from a model. */
+bool lists_allow_every_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key);
+
+static inline bool key_has_preferences(const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return key->routing.given || (workspace && workspace->routing.given);
+}
+
+/* The values that preferences can replace. */
+struct routing_defaults {
+	const char *model;
+	enum route_priority priority;
+	uint32_t quality_threshold_milli, max_latency_ms;
+	bool fallback_enabled;
+	const struct strings *fallback_chain;
+};
+struct routing_defaults routing_defaults(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key);
+
+static inline const char *routing_default_model(
+	const struct settings *settings, const struct workspace_settings *workspace, const struct key_settings *key)
+{
+	return routing_defaults(settings, workspace, key).model;
+}
+
+/* Whether it is switched on, and its `models` have this one. */
+bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
+	const struct deployment_settings *deployment);
+
+#endif

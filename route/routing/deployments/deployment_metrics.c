@@ -1,0 +1,81 @@
+/* See deployment_metrics.h. */
+#include "route/routing/deployments/deployment_metrics.h"
+
+#include "core/metrics_print.h"
+#include "route/routing/deployments/parts.h"
+
+#include <sys/param.h>
+
+/* The worst state has the highest number; the metric shows these numbers. */
+static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
+
+void deployment_sum(const struct fleet_view *view, const struct fleet_deployment *d, struct deployment_figures *f)
+{
+	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
+	for (unsigned i = 0; i < view->shard_count; i++) {
+		const struct deployment_state *s = &d->states[i];
+		const struct credential_state *c = &d->credential->states[i];
+		enum breaker_state breaker = (enum breaker_state)metric_get(&s->shown_breaker);
+		uint64_t cooling_ns =
+			MAX(metric_get(&c->shown_cooling_until_ns), metric_get(&s->shown_cooling_until_ns));
+		uint64_t rejected_ns =
+			MAX(metric_get(&c->shown_rejected_until_ns), metric_get(&s->shown_forbidden_until_ns));
+
+		if (gravity[breaker] > gravity[f->breaker])
+			f->breaker = breaker;
+		f->in_flight += metric_get(&s->shown_in_flight);
+		f->attempts += metric_get(&s->attempts);
+		f->failures += metric_get(&s->failures);
+		f->openings += metric_get(&s->openings);
+		f->cooling_until_ns = cooling_ns > f->cooling_until_ns ? cooling_ns : f->cooling_until_ns;
+		f->rejected_until_ns = rejected_ns > f->rejected_until_ns ? rejected_ns : f->rejected_until_ns;
+		for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {
+			uint64_t ewma_ns = metric_get(&s->shown_ewma_ns[kind]);
+
+			f->ewma_ns[kind] = ewma_ns > f->ewma_ns[kind] ? ewma_ns : f->ewma_ns[kind];
+		}
+	}
+}
+
+struct samples {
+	uint64_t breaker, disabled, in_flight, attempts, failures, openings;
+};
+
+static const struct metrics_row rows[] = {
+	{"tollgate_deployment_breaker", METRICS_GAUGE, "0 closed, 1 half open, 2 open, on the shard where it is worst.",
+		.offset = offsetof(struct samples, breaker)},
+	{"tollgate_deployment_disabled", METRICS_GAUGE, "1 when an operator took the deployment out of use.",
+		.offset = offsetof(struct samples, disabled)},
+	{"tollgate_deployment_in_flight", METRICS_GAUGE, "Calls under way.",
+		.offset = offsetof(struct samples, in_flight)},
+	{"tollgate_deployment_attempts_total", METRICS_COUNTER, "Calls made.",
+		.offset = offsetof(struct samples, attempts)},
+	{"tollgate_deployment_failures_total", METRICS_COUNTER, "Calls that failed by the provider's fault.",
+		.offset = offsetof(struct samples, failures)},
+	{"tollgate_deployment_breaker_openings_total", METRICS_COUNTER, "How often a shard's breaker opened.",
+		.offset = offsetof(struct samples, openings)},
+};
+
+static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
+{
+	const struct samples samples = {
+		gravity[f->breaker], f->disabled, f->in_flight, f->attempts, f->failures, f->openings};
+
+	return *(const uint64_t *)(const void *)((const char *)&samples + offset);
+}
+
+void deployment_metrics_print(const struct fleet_view *view, struct text *text)
+{
+	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
+		struct fleet_walk walk = {.view = view};
+
+		metrics_print_head(text, row->name, row->type, row->help);
+		for (const struct fleet_option *use; (use = fleet_walk_next(&walk));) {
+			struct deployment_figures figures;
+
+			deployment_sum(view, use->of, &figures);
+			metrics_print_labelled(
+				text, row->name, "deployment", use->of->name, sample_at(&figures, row->offset));
+		}
+	}
+}

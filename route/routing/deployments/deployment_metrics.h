@@ -1,0 +1,18 @@
+/* The deployments' counters and breakers over all shards, as figures and as Prometheus text. */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_DEPLOYMENT_METRICS_H
+#define ROUTE_ROUTING_DEPLOYMENTS_DEPLOYMENT_METRICS_H
+
+#include "core/text.h"
+#include "route/routing/deployments/fleet.h"
+
+/* A deployment over all shards: counts are sums, the rest is the worst of them. Any thread of the gateway. */
+struct deployment_figures {
+	bool disabled;
+	enum breaker_state breaker;
+	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
+};
+void deployment_sum(
+	const struct fleet_view *view, const struct fleet_deployment *deployment, struct deployment_figures *figures);
+void deployment_metrics_print(const struct fleet_view *view, struct text *text);
+
+#endif

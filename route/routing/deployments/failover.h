@@ -1,0 +1,34 @@
+/*
+ * The deployments that endpoints' `failover` lists add to those of their models. An entry is PROVIDER/CREDENTIAL, which
+ * is asked for the same upstream model, or PROVIDER/CREDENTIAL:UPSTREAM_MODEL.
+ */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_FAILOVER_H
+#define ROUTE_ROUTING_DEPLOYMENTS_FAILOVER_H
+
+#include "core/config_memory.h"
+#include "route/routing/deployments/fleet.h"
+
+struct failover {
+	const char *entry;
+	const struct model_settings *replaces; /* NULL: `auto` */
+	const struct model_settings *model;    /* that it is named, allowed and billed as */
+	struct deployment_settings deployment;
+	const struct credential_settings *credential;
+	const struct fleet_option *option;
+	struct config_memory memory; /* of `model`, where that is not configured */
+};
+
+/* Sets view->failovers from view->settings, all but their options. False: memory is out. */
+bool failover_list(struct fleet_view *view);
+void failover_free(struct fleet_view *view);
+
+/* Whether the entry names no model, or one that a configured model has at that provider. */
+bool failover_is_configured(const struct settings *settings, const char *entry);
+
+/* What `entry` adds to a call of `model`, which is NULL for `auto`. NULL: nothing. */
+const struct fleet_option *failover_find(
+	const struct fleet_view *view, const char *entry, const struct model_settings *model);
+
+bool failover_names(const char *entry, const struct fleet_option *option);
+
+#endif

@@ -1,0 +1,440 @@
+/* Verdicts and order: see plan.h. */
+#include "route/routing/deployments/plan.h"
+
+#include "route/routing/deployments/affinity.h"
+#include "route/routing/deployments/rejection.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* One model's options that may serve. */
+struct choice {
+	const struct model_settings *model;
+	unsigned count;
+	struct candidate candidates[PLAN_CANDIDATES_MAX];
+};
+
+void plan_begin(struct plan *plan)
+{
+	memset(plan, 0, offsetof(struct plan, candidates)); /* the lists have counts */
+}
+
+void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict)
+{
+	plan->verdicts_given |= 1u << verdict;
+	if (plan->verdict_count < RECEIPT_CANDIDATES_MAX)
+		plan->verdicts[plan->verdict_count++] = (struct receipt_candidate){slice_of_string(model->id), verdict};
+}
+
+const char *plan_capability(enum api api)
+{
+	switch (api) {
+	case API_COMPLETIONS:
+		return "completions";
+	case API_EMBEDDINGS:
+		return "embeddings";
+	case API_MODERATIONS:
+		return "moderations";
+	case API_IMAGES:
+		return "images";
+	case API_SPEECH:
+		return "speech";
+	case API_TRANSCRIPTIONS:
+		return "transcription";
+	default:
+		return "chat";
+	}
+}
+
+/* A model that says nothing of its capabilities has all that its provider's kind has. */
+static bool model_can(const struct model_settings *model, const char *capability)
+{
+	if (model->capabilities.count == 0)
+		return true;
+	for (unsigned i = 0; i < model->capabilities.count; i++)
+		if (strcmp(model->capabilities.list[i], capability) == 0)
+			return true;
+	return false;
+}
+
+/* What does not change with time. */
+static enum receipt_verdict judge_settings(
+	const struct plan_request *r, const struct fleet_option *option, const struct dialect *dialect)
+{
+	const struct provider_settings *provider = option->provider;
+
+	if (!dialect || !dialect_path(dialect, r->api))
+		return VERDICT_NO_CAPABILITY;
+	if (r->residency && (!provider->region || strcmp(r->residency, provider->region) != 0))
+		return VERDICT_RESIDENCY;
+	if (r->provider_ranks && r->provider_ranks[option->deployment->provider] == PLAN_PROVIDER_EXCLUDED)
+		return VERDICT_EXCLUDED;
+	return VERDICT_CHOSEN;
+}
+
+/* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
+static inline enum receipt_verdict judge_state(
+	const struct plan_request *r, const struct fleet_option *option, bool as_probe, uint64_t *until_ns)
+{
+	const struct fleet_deployment *d = option->of;
+	const struct deployment_state *s = &d->states[r->shard];
+	const struct credential_state *c = &d->credential->states[r->shard];
+
+	*until_ns = 0;
+	if (atomic_load_explicit(&d->disabled, memory_order_relaxed))
+		return VERDICT_DISABLED;
+	*until_ns = c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns;
+	if (*until_ns > r->now_ns && !as_probe)
+		return VERDICT_NO_CREDENTIAL;
+	*until_ns = MAX(c->cooling.stated_until_ns, s->cooling.stated_until_ns);
+	if (*until_ns > r->now_ns)
+		return VERDICT_COOLING;
+	*until_ns = rate_room_full_until_ns(&s->room, r->tokens, r->now_ns);
+	if (*until_ns)
+		return VERDICT_LIMITED;
+	*until_ns = s->breaker.until_ns;
+	if (!breaker_allows(&s->breaker, r->now_ns))
+		return VERDICT_BREAKER_OPEN;
+	*until_ns = 0;
+	if (option->calls_max &&
+		atomic_load_explicit(&d->provider->in_flight, memory_order_relaxed) >= fleet_calls_max(option))
+		return VERDICT_LIMITED;
+	return VERDICT_CHOSEN;
+}
+
+/* When the cooldown ends that the gateway chose itself, after a 429 without a time. */
+static uint64_t guessed_until_ns(const struct plan_request *r, const struct fleet_deployment *d)
+{
+	return MAX(d->credential->states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
+}
+
+static bool credential_probe_is_due(const struct plan_request *r, const struct fleet_option *option)
+{
+	uint64_t until_ns;
+
+	return fleet_may_probe(option->of, r->shard, r->now_ns) &&
+	       judge_state(r, option, true, &until_ns) == VERDICT_CHOSEN;
+}
+
+static void offer_last_resort(struct plan *plan, const struct candidate *candidate)
+{
+	if (plan->has_last_resort)
+		return;
+	plan->has_last_resort = true;
+	plan->last_resort = *candidate;
+	plan->last_resort.last_resort = true;
+}
+
+static struct fact_health read_health(
+	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+{
+	const struct breaker *breaker = &option->of->states[r->shard].breaker;
+	struct fact_health health = {.verdict = judge_state(r, option, false, until_ns)};
+
+	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
+		health = (struct fact_health){.verdict = VERDICT_COOLING, .last_resort = true};
+		*until_ns = guessed_until_ns(r, option->of);
+	} else if (health.verdict == VERDICT_COOLING) {
+		const struct cooling *cooling = &option->of->states[r->shard].cooling;
+
+		health.overloaded = cooling->overloaded && cooling->stated_until_ns > r->now_ns;
+	} else if (health.verdict == VERDICT_NO_CREDENTIAL) {
+		health.last_resort = credential_probe_is_due(r, option);
+	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
+		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
+	} else if (health.verdict == VERDICT_CHOSEN) {
+		health.probe_due = breaker->state != BREAKER_CLOSED;
+	}
+	if (health.verdict == VERDICT_CHOSEN && !health.probe_due)
+		return health;
+	health.ends = *until_ns > r->now_ns;
+	health.deployment = plan_fact_name(option);
+	FACTS_NOTE(r->facts, FACT_HEALTH, &health);
+	return health;
+}
+
+static struct fact_health recall_health(
+	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+{
+	struct fact_health health = {.deployment = plan_fact_name(option)};
+
+	FACTS_FIND(r->facts, FACT_HEALTH, &health);
+	health.verdict %= VERDICT_COUNT;
+	*until_ns = r->now_ns + health.ends;
+	return health;
+}
+
+static enum receipt_verdict judge_health(struct plan *plan, const struct plan_request *r, struct candidate *candidate)
+{
+	uint64_t until_ns;
+	const struct fact_health health = r->facts->replayed ? recall_health(r, candidate->option, &until_ns)
+							     : read_health(r, candidate->option, &until_ns);
+
+	candidate->probe_due = health.probe_due;
+	if (health.overloaded)
+		plan->overloaded = true;
+	if (health.ends && (plan->again_ns == 0 || until_ns < plan->again_ns))
+		plan->again_ns = until_ns;
+	if (health.last_resort)
+		offer_last_resort(plan, candidate);
+	return (enum receipt_verdict)health.verdict;
+}
+
+static void judge_option(
+	struct plan *plan, const struct plan_request *r, struct choice *choice, const struct fleet_option *option)
+{
+	struct candidate candidate = {.model = choice->model,
+		.deployment = option->deployment,
+		.provider = option->provider,
+		.credential = option->credential,
+		.dialect = dialect_of_call(option->provider, choice->model, r->api),
+		.option = option};
+	enum receipt_verdict verdict = judge_settings(r, option, candidate.dialect);
+
+	if (verdict == VERDICT_CHOSEN && r->judge)
+		verdict = r->judge(r->context, &candidate);
+	if (verdict == VERDICT_CHOSEN)
+		verdict = judge_health(plan, r, &candidate);
+	if (verdict != VERDICT_CHOSEN)
+		plan_verdict(plan, candidate.model, verdict);
+	else if (choice->count < PLAN_CANDIDATES_MAX)
+		choice->candidates[choice->count++] = candidate;
+}
+
+/* Moves candidate `from` up to place `to`; those between go one down. */
+static void move_up(struct candidate *candidates, unsigned from, unsigned to)
+{
+	struct candidate moved = candidates[from];
+
+	assert(to <= from);
+	for (; from > to; from--)
+		candidates[from] = candidates[from - 1];
+	candidates[to] = moved;
+}
+
+/* A replay reads its own states of a deployment that the call did not weigh. */
+static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
+{
+	const struct deployment_state *s = &candidate->option->of->states[r->shard];
+	const struct peak_ewma *ewma =
+		balance_ewma(s->ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
+	struct fact_load load = {.deployment = plan_fact_name(candidate->option),
+		.latency_ns = ewma->value_ns,
+		.age_ns = ewma->value_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
+		.in_flight = s->in_flight,
+		.cold_percent = 100 - balance_warm_percent(s->breaker.closed_ns, r->now_ns)};
+
+	if (r->facts->replayed)
+		FACTS_FIND(r->facts, FACT_LOAD, &load);
+	else
+		FACTS_NOTE(r->facts, FACT_LOAD, &load);
+	return (struct balance_option){.weight = candidate->option->weight,
+		.ewma = {load.latency_ns, r->now_ns - load.age_ns},
+		.in_flight = (uint32_t)load.in_flight,
+		.warm_percent = 100 - (uint32_t)MIN(load.cold_percent, 100)};
+}
+
+/* Of the first `count`: the balance's choice before the others, which stay as declared. */
+static void balance(const struct plan_request *r, struct choice *choice, unsigned count)
+{
+	struct balance_option options[PLAN_CANDIDATES_MAX];
+	struct rand rand;
+
+	_Static_assert((int)PLAN_CANDIDATES_MAX <= (int)BALANCE_OPTIONS_MAX, "room for all");
+	if (count < 2)
+		return;
+	for (unsigned i = 0; i < count; i++)
+		options[i] = balance_option_of(r, &choice->candidates[i]);
+	rand_seed(&rand, r->seed ^ facts_name(slice_of_string(choice->model->id)));
+	move_up(choice->candidates, balance_choose(options, count, &rand, r->now_ns), 0);
+}
+
+/* Own hardware first, as far as it has room. Returns how many there are. */
+static unsigned fill_first(struct choice *choice)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < choice->count; i++)
+		if (choice->candidates[i].option->filled_first)
+			move_up(choice->candidates, i, count++);
+	return count;
+}
+
+/* Few bits, so that a receipt cannot confirm a guess at its prompt. */
+static uint64_t affinity_of(const struct plan_request *r)
+{
+	uint64_t hash = XXH3_64bits(r->conversation.data, r->conversation.size) & UINT16_MAX;
+
+	if (!FACTS_FIRST(r->facts, FACT_AFFINITY, &hash))
+		FACTS_NOTE(r->facts, FACT_AFFINITY, &hash);
+	return XXH3_64bits(&hash, sizeof(hash));
+}
+
+/* Of one's own replicas, the first `count`, the one that may still have the conversation's beginning. */
+static void keep_together(const struct plan_request *r, struct choice *choice, unsigned count)
+{
+	uint64_t replicas[PLAN_CANDIDATES_MAX];
+	uint32_t in_flight[PLAN_CANDIDATES_MAX];
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct fleet_deployment *d = choice->candidates[i].option->of;
+
+		replicas[i] = XXH3_64bits(d->name, strlen(d->name));
+		in_flight[i] = balance_option_of(r, &choice->candidates[i]).in_flight;
+	}
+	move_up(choice->candidates, affinity_choose(replicas, in_flight, count, affinity_of(r)), 0);
+}
+
+/* Who is due for a probe gets it: what is not tried is never known to be well again. One that fails costs a retry. */
+static void probe_first(struct choice *choice)
+{
+	for (unsigned i = 0; i < choice->count; i++)
+		if (choice->candidates[i].probe_due) {
+			move_up(choice->candidates, i, 0);
+			return;
+		}
+}
+
+/* Stable: what is preferred alike, or not at all, stays in its order. */
+static void prefer(const struct plan_request *r, struct choice *choice)
+{
+	const uint8_t *ranks = r->provider_ranks;
+
+	if (!ranks)
+		return;
+	for (unsigned i = 1; i < choice->count; i++) {
+		uint8_t rank = ranks[choice->candidates[i].deployment->provider];
+		unsigned at = i;
+
+		while (at > 0 && ranks[choice->candidates[at - 1].deployment->provider] > rank)
+			at--;
+		move_up(choice->candidates, i, at);
+	}
+}
+
+static bool is_connection(const struct candidate *candidate)
+{
+	return candidate->credential && candidate->credential->workspace;
+}
+
+/* The workspace's own credentials before all others; stable. */
+static void put_own_first(struct choice *choice)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < choice->count; i++)
+		if (is_connection(&choice->candidates[i]))
+			move_up(choice->candidates, i, count++);
+}
+
+static bool judge_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
+{
+	bool has_api = model_can(model, plan_capability(r->api));
+
+	if (has_api && (!r->stream || model_can(model, "streaming")))
+		return true;
+	plan->lacks_streaming |= has_api;
+	plan_verdict(plan, model, VERDICT_NO_CAPABILITY);
+	return false;
+}
+
+static void judge_span(struct plan *plan, const struct plan_request *r, struct choice *choice, struct fleet_span span)
+{
+	for (const struct fleet_option *option = span.first; option < span.end; option++)
+		judge_option(plan, r, choice, option);
+}
+
+void plan_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
+{
+	unsigned index = fleet_model_index(r->view, model), own;
+	struct choice choice;
+
+	choice.model = model;
+	choice.count = 0;
+	if (!judge_model(plan, r, model))
+		return;
+	judge_span(plan, r, &choice, fleet_connections(r->view, index, r->workspace));
+	judge_span(plan, r, &choice, fleet_common(r->view, index));
+	own = fill_first(&choice);
+	if (own > 1 && (r->conversation.size || facts_have(r->facts, FACT_AFFINITY)))
+		keep_together(r, &choice, own);
+	else
+		balance(r, &choice, own ? own : choice.count);
+	probe_first(&choice);
+	prefer(r, &choice);
+	put_own_first(&choice);
+	for (unsigned i = 0; i < choice.count && plan->candidate_count < PLAN_CANDIDATES_MAX; i++)
+		plan->candidates[plan->candidate_count++] = choice.candidates[i];
+}
+
+void plan_option(struct plan *plan, const struct plan_request *r, const struct fleet_option *option)
+{
+	struct choice choice = {.model = option->model};
+
+	if (judge_model(plan, r, option->model))
+		judge_option(plan, r, &choice, option);
+	if (choice.count && plan->candidate_count < PLAN_CANDIDATES_MAX)
+		plan->candidates[plan->candidate_count++] = choice.candidates[0];
+}
+
+static bool ranks_alike(const struct plan_request *r, const struct candidate *a, const struct candidate *b)
+{
+	const uint8_t *ranks = r->provider_ranks;
+
+	return a->model == b->model && is_connection(a) == is_connection(b) &&
+	       (!ranks || ranks[a->deployment->provider] == ranks[b->deployment->provider]);
+}
+
+void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credential)
+{
+	struct candidate *candidates = plan->candidates;
+
+	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++)
+		if (candidates[i].option->of->credential->number == credential) {
+			uint64_t name = plan_fact_name(candidates[i].option);
+
+			FACTS_NOTE(r->facts, FACT_STAYED, &name);
+			move_up(candidates, i, 0);
+			return;
+		}
+}
+
+void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t conversation)
+{
+	struct candidate *candidates = plan->candidates;
+	unsigned best = 0;
+	double best_rank = 0;
+
+	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++) {
+		const struct fleet_option *option = candidates[i].option;
+		const char *name = option->of->name;
+		double rank = affinity_rank(XXH3_64bits(name, strlen(name)), option->weight, conversation);
+
+		if (rank > best_rank) {
+			best = i;
+			best_rank = rank;
+		}
+	}
+	move_up(candidates, best, 0);
+	plan_stay(plan, r, candidates[0].option->of->credential->number); /* which notes the fact */
+}
+
+void plan_end(struct plan *plan)
+{
+	if (plan->candidate_count == 0 && plan->has_last_resort)
+		plan->candidates[plan->candidate_count++] = plan->last_resort;
+}
+
+void plan_other_provider_first(struct plan *plan, unsigned failed, unsigned next)
+{
+	const struct candidate *f = &plan->candidates[failed];
+
+	for (unsigned i = next; i < plan->candidate_count && plan->candidates[i].model == f->model; i++)
+		if (plan->candidates[i].provider != f->provider) {
+			move_up(plan->candidates, i, next);
+			return;
+		}
+}

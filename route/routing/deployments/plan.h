@@ -1,0 +1,103 @@
+/*
+ * The plan of a request: which deployments may serve the models that it names, in the order in which they are tried,
+ * and why the others may not. Pure: it reads a configuration's deployments and one shard's states of them as they are
+ * now, and notes those states in the call's facts. A replay takes them from there.
+ */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
+#define ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
+
+#include "route/routing/facts/facts.h"
+#include "route/routing/deployments/fleet.h"
+#include "store/receipt.h"
+
+enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 255, PLAN_PROVIDER_UNRANKED = 254 };
+
+struct candidate {
+	const struct model_settings *model;
+	const struct deployment_settings *deployment;
+	const struct provider_settings *provider;
+	const struct credential_settings *credential; /* NULL: none needed */
+	const struct dialect *dialect;
+	const struct fleet_option *option;
+	bool last_resort;  /* it would be skipped, but nothing else is left */
+	bool probe_due;    /* its breaker is not closed */
+	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
+};
+
+struct plan_request {
+	const struct fleet_view *view;
+	unsigned shard; /* whose states */
+	uint64_t now_ns;
+	uint64_t seed; /* of all that is drawn */
+	struct facts *facts;
+	enum api api;
+	bool stream;
+	uint64_t tokens;       /* about what it takes */
+	const char *residency; /* NULL: anywhere */
+	const char *workspace; /* whose own credentials go first; NULL: nobody's */
+	/* What tells one conversation from others (route/routing/deployments/affinity.h); NULL data: nothing does. */
+	struct slice conversation;
+	/* VERDICT_CHOSEN, or why what the request holds cannot go there. May change the dialect. NULL: none. */
+	enum receipt_verdict (*judge)(void *context, struct candidate *candidate);
+	void *context;
+	const uint8_t
+		*provider_ranks; /* by index: the least first, PLAN_PROVIDER_EXCLUDED: not at all; NULL: all alike */
+};
+
+struct plan { /* plan_begin() empties it */
+	unsigned candidate_count, verdict_count;
+	uint32_t verdicts_given;        /* 1 << enum receipt_verdict, of all that were skipped */
+	uint64_t again_ns;              /* when the first that is skipped for a time is back; 0: none is */
+	uint64_t conversation;          /* route/routing/deployments/sticky.h; 0: there is no choice to remember */
+	struct slice refused_reference; /* the field for which a shared credential was skipped */
+	bool lacks_streaming;           /* a model was skipped for that */
+	bool overloaded;                /* a deployment was skipped that cools down after a 503 */
+	bool has_last_resort;
+	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
+	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];
+};
+
+/* Of the deployment, for its state. */
+static inline uint64_t plan_fact_name(const struct fleet_option *option)
+{
+	return facts_name(slice_of_string(option->of->name));
+}
+
+/* For an attempt: two models of a plan may share a deployment. */
+static inline uint64_t plan_attempt_name(const struct candidate *candidate)
+{
+	return (plan_fact_name(candidate->option) ^ facts_name(slice_of_string(candidate->model->id))) | 1;
+}
+
+void plan_begin(struct plan *plan);
+
+/* Appends a model's candidates behind those that are there. */
+void plan_model(struct plan *plan, const struct plan_request *request, const struct model_settings *model);
+
+/* Appends one option, if it can serve. */
+void plan_option(struct plan *plan, const struct plan_request *request, const struct fleet_option *option);
+
+/* Of the first model's candidates, the one at this credential goes first, unless more than balance put it behind. */
+void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);
+/* The same without a memory, so that all nodes of a cluster choose alike. */
+void plan_stay_by_hash(struct plan *plan, const struct plan_request *request, uint64_t conversation);
+
+/* The capability that an API needs, as the configuration names it. */
+const char *plan_capability(enum api api);
+
+/* A model that may not be used at all. */
+void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict);
+
+/*
+ * After the last model: if nothing is left, one is tried that is out for its error rate or a guessed cooldown, or whose
+ * rejected credential is due for a probe.
+ */
+void plan_end(struct plan *plan);
+
+/*
+ * After a failure of candidate `failed`: of those from `next` on, for the same model, one at another provider goes
+ * first, since what ails a provider seldom ails one credential alone.
+ */
+void plan_other_provider_first(struct plan *plan, unsigned failed, unsigned next);
+
+#endif

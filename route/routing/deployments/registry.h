@@ -1,0 +1,29 @@
+/* The fleet's providers, credentials and deployments by name: what fleet.c offers to view.c. */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_REGISTRY_H
+#define ROUTE_ROUTING_DEPLOYMENTS_REGISTRY_H
+
+#include "route/routing/deployments/peers.h"
+
+#include <pthread.h>
+
+/* A hash table that owns its items and only grows. Each item ends in its name. */
+struct registry {
+	void **slots;
+	size_t count, capacity; /* a power of two, at least twice the count */
+	size_t name_offset, item_bytes;
+};
+
+struct fleet {
+	pthread_mutex_t making; /* of views: by the control thread, and by the tenancy's */
+	unsigned shard_count;
+	struct registry providers, credentials, deployments;
+	_Atomic(struct fleet_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
+	struct sticky_table sticky;
+	struct fleet_listener listener;
+};
+
+/* Finds or makes one, under the lock. NULL: memory is out. */
+struct fleet_deployment *fleet_register(
+	struct fleet *fleet, const char *provider, const char *credential, const char *model);
+
+#endif

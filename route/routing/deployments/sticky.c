@@ -1,0 +1,103 @@
+/* See sticky.h. */
+#include "route/routing/deployments/sticky.h"
+
+#include "proto/llm/chat/chat.h"
+
+#include <sys/param.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { CACHED_BYTES_MIN = 4096 /* providers cache from about 1,024 tokens */, HASHED_BYTES_MAX = 1024 };
+
+static json_ref first_of_user(const struct json_parser *json, json_ref messages)
+{
+	json_ref message = chat_first(json, messages);
+
+	while (message != JSON_NONE && !slice_equal(chat_member_text(json, message, SLICE("role")), SLICE("user")))
+		message = json_next(json, message);
+	return message;
+}
+
+static bool is_string(const struct json_parser *json, json_ref value)
+{
+	return value != JSON_NONE && json_type(json, value) == JSON_STRING;
+}
+
+static struct slice tail(struct slice text, size_t bytes)
+{
+	return slice_after(text, text.size - MIN(text.size, bytes));
+}
+
+/* Its end counts, since questions follow the instructions and documents that they share. */
+static uint64_t hash_text(const struct json_parser *json, json_ref value, uint64_t seed)
+{
+	struct slice text;
+
+	if (!is_string(json, value))
+		return seed;
+	text = tail(json_raw(json, value), HASHED_BYTES_MAX);
+	return XXH64(text.data, text.size, seed);
+}
+
+/* Only texts count: clients move cache marks from turn to turn, and turn a string into a list of one part for them. */
+uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, const char *key_id)
+{
+	json_ref content = is_string(json, messages)
+				   ? messages
+				   : json_member(json, first_of_user(json, messages), SLICE("content"));
+	uint64_t hash = hash_text(json, content, XXH3_64bits(key_id, strlen(key_id)));
+
+	for (json_ref part = chat_first(json, content); part != JSON_NONE; part = json_next(json, part))
+		hash = hash_text(json, json_member(json, part, SLICE("text")), hash);
+	return hash ? hash : 1;
+}
+
+static bool has_mark(struct slice body)
+{
+	static const struct slice marks[] = {SLICE_INIT("\"cache_control\""), SLICE_INIT("\"prompt_cache_"),
+		SLICE_INIT("encrypted_content\""), SLICE_INIT("signature\""), SLICE_INIT("\"redacted_thinking\""),
+		SLICE_INIT("\"rs_")};
+
+	for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
+		if (memmem(body.data, body.size, marks[i].data, marks[i].size))
+			return true;
+	return false;
+}
+
+bool sticky_is_needed(const struct json_parser *json, json_ref messages)
+{
+	struct slice body = json_document(json);
+	json_ref first = first_of_user(json, messages);
+	bool has_history = first != JSON_NONE && json_next(json, first) != JSON_NONE;
+
+	if (body.size < CACHED_BYTES_MIN)
+		return has_history && has_mark(body);
+	return has_history || has_mark(tail(body, CACHED_BYTES_MIN));
+}
+
+bool sticky_is_foreseen(const struct json_parser *json, json_ref messages)
+{
+	static const struct slice fields[] = {
+		SLICE_INIT("tools"), SLICE_INIT("thinking"), SLICE_INIT("reasoning"), SLICE_INIT("reasoning_effort")};
+
+	if (json_document(json).size >= CACHED_BYTES_MIN)
+		return true;
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+		if (json_member(json, 0, fields[i]) != JSON_NONE)
+			return true;
+	return sticky_is_needed(json, messages);
+}
+
+void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential)
+{
+	atomic_store_explicit(&table->slots[conversation % STICKY_SLOTS], conversation >> 32 << 32 | credential,
+		memory_order_relaxed);
+}
+
+uint32_t sticky_recall(const struct sticky_table *table, uint64_t conversation)
+{
+	uint64_t slot = atomic_load_explicit(&table->slots[conversation % STICKY_SLOTS], memory_order_relaxed);
+
+	return slot >> 32 == conversation >> 32 ? (uint32_t)slot : 0;
+}

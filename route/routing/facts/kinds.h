@@ -1,0 +1,147 @@
+/*
+ * The kinds of fact. Each is a struct of numbers, with those last that are usually 0. None holds text: names are
+ * facts_name() hashes. Stores keep facts for ever, so kinds, members and flags are only ever appended.
+ */
+#ifndef ROUTE_ROUTING_FACTS_KINDS_H
+#define ROUTE_ROUTING_FACTS_KINDS_H
+
+#include <stdint.h>
+
+enum fact_kind {
+	/* These have no numbers. */
+	FACT_OVERFLOW, /* some facts did not fit */
+	FACT_CACHED,   /* the cache had the answer before the plan */
+	FACT_RANKED,   /* so a deployment without FACT_LATENCY had none */
+	FACT_CHAINED,  /* the request has a fallback chain, which may be empty */
+	FACT_REFUSED,  /* by its plan or its price */
+	/* These have one. */
+	FACT_CHAIN,         /* the next model of that chain */
+	FACT_BUCKET,        /* enum route_bucket */
+	FACT_PROMPT_TOKENS, /* as limits count them, where the size does not tell */
+	FACT_AFFINITY,      /* 16 bits of a hash of the prompt's beginning */
+	FACT_PREFIX,        /* likewise, of as much as a provider would cache */
+	FACT_STAYED,        /* the deployment whose credential had the conversation */
+	FACT_CREDIT,        /* of the workspace's balance, in nano-USD */
+	FACT_HEDGED,        /* the deployment that took so long */
+	FACT_NO_RETRY,      /* the retry budget was used up after so many attempts */
+	/* These have the struct of their name. */
+	FACT_REQUEST,
+	FACT_CHAT,
+	FACT_HINTS,
+	FACT_PROVIDER_HINT,
+	FACT_BOUND,
+	FACT_MEDIA,
+	FACT_HEALTH,
+	FACT_LOAD,
+	FACT_LATENCY,
+	FACT_LEVEL,
+	FACT_GUESS,
+	FACT_SKIP,
+	FACT_FAILURE,
+	FACT_CHARGE,
+	FACT_EARLIER_CHARGE, /* struct fact_charge */
+	FACT_AGREEMENT,
+	FACT_RATES_FIRST, /* without numbers: a cluster asks limits before budgets, and they refused */
+	FACT_KINDS
+};
+
+/* ---- the request ---- */
+
+enum { REQUEST_UNBOUNDED = 1, REQUEST_REFERS = 2, REQUEST_SHADOW = 4 };
+struct fact_request {
+	uint64_t bytes, output_tokens, flags, more_answers, more_prompts, output_cap_tokens;
+	uint64_t shadow_api; /* its receipt names the original's */
+};
+
+enum { SHAPE_TOOLS = 1, SHAPE_IMAGES = 2, SHAPE_SCHEMA = 4, SHAPE_PREFIX = 8, SHAPE_EFFORT = 16, SHAPE_INVALID = 32 };
+struct fact_chat {
+	uint64_t max_tokens, needs, shape;
+};
+
+enum { HINT_PRIORITY = 1, HINT_LATENCY = 2, HINT_QUALITY = 4 };
+struct fact_hints {
+	uint64_t given, priority, quality_milli, latency_ns;
+};
+
+struct fact_provider_hint {
+	uint64_t provider, rank;
+};
+
+enum {
+	BOUND_TOOLS = 1,
+	BOUND_RECORDING = 2,
+	BOUND_UNSURE_IMAGE = 4,
+	BOUND_FAST = 8,
+	BOUND_NONE = 16,
+	BOUND_NO_SIDE = 32 /* what its provider may do besides has no bound */
+};
+struct fact_bound {
+	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
+};
+
+struct fact_media { /* the most that it can use */
+	uint64_t completion_tokens, images, characters, audio_ms, prompt_tokens;
+};
+
+/* ---- deployments, as the call's shard saw them ---- */
+
+struct fact_health { /* there is none of one that was well */
+	uint64_t deployment, verdict, ends, last_resort, probe_due, overloaded;
+};
+
+struct fact_load {
+	uint64_t deployment, latency_ns, age_ns, in_flight, cold_percent;
+};
+
+struct fact_latency {
+	uint64_t deployment, latency_ns;
+};
+
+/* ---- limits and budgets ---- */
+
+/* How much of a limit other calls had taken: route/serve/call/levels.h. */
+struct fact_level {
+	uint64_t line, below /* 0: no bound */, least;
+};
+
+struct fact_guess { /* at the tokens of an answer without a bound */
+	uint64_t deployment /* 0: for the key's limits */, tokens;
+};
+
+/* ---- what providers did ---- */
+
+struct fact_skip {
+	uint64_t deployment, verdict; /* VERDICT_CHOSEN: its time was over */
+};
+
+enum {
+	FAILED_BY_PROVIDER = 1,
+	FAILED_TRY_SAME = 2,
+	FAILED_UNWRITTEN = 4,
+	FAILED_FOR_GOOD = 8,
+	FAILED_MIDSTREAM = 16,
+	FAILED_OUTRUN = 32,
+	FAILED_BILLED = 64 /* before any content */
+};
+struct fact_failure {
+	uint64_t deployment, flags, took_ns, status /* that a client would get */;
+};
+
+/* A call that was served has none if its receipt tells all of this. */
+struct fact_charge {
+	uint64_t deployment, prompt_tokens, completion_tokens, took_ns, cached_tokens, cache_write_tokens;
+	uint64_t reasoning_tokens, cache_write_1h_tokens, tier, web_searches, images, characters, audio_ms;
+	struct fact_medium {
+		uint64_t prompt_tokens, cached_tokens, completion_tokens;
+	} audio, image;
+	/* Where the tokens at the model's price were not the cost, before the fee: */
+	uint64_t model;
+	uint64_t told_nusd;                  /* plus 1: the reported cost, or that of the model that answered */
+	uint64_t items_nusd, by_tokens_nusd; /* plus 1: the cost of its items; what its tokens alone came to */
+};
+
+struct fact_agreement { /* of a shadow's answer with the one that the client got */
+	uint64_t model, permille;
+};
+
+#endif

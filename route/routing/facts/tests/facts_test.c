@@ -1,0 +1,70 @@
+/* Facts come back as they were noted, keep their coding, and stay within their room. */
+#include "route/routing/facts/facts.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static struct facts noted, loaded;
+
+static void keeps_its_coding(void **state)
+{
+	const struct fact_load first = {.deployment = 5, .latency_ns = 300}, second = {.deployment = 7, .age_ns = 1};
+	struct fact_load found = {.deployment = 7, .latency_ns = 9, .in_flight = 9}, absent = {.deployment = 6};
+	const struct slice bytes = SLICE("\x55\x05\xac\x02\x02\x75\x07\x00\x01");
+
+	(void)state;
+	facts_begin(&noted);
+	FACTS_NOTE(&noted, FACT_LOAD, &first);
+	facts_mark(&noted, FACT_RANKED);
+	FACTS_NOTE(&noted, FACT_LOAD, &second);
+	assert_true(slice_equal(slice_of(noted.bytes, noted.size), bytes));
+	assert_true(facts_load(&loaded, bytes));
+	assert_true(FACTS_FIND(&loaded, FACT_LOAD, &found));
+	assert_memory_equal(&found, &second, sizeof(found));
+	assert_false(FACTS_FIND(&loaded, FACT_LOAD, &absent));
+	facts_mark(&loaded, FACT_CACHED);
+	assert_int_equal(loaded.kinds, noted.kinds);
+}
+
+static void a_large_plan_leaves_room_for_the_charge(void **state)
+{
+	struct fact_charge charge, found;
+
+	(void)state;
+	memset(&charge, 0xff, sizeof(charge));
+	facts_begin(&noted);
+	for (uint64_t i = 0; i < 4096; i++)
+		FACTS_NOTE(&noted, FACT_LATENCY, (&(struct fact_latency){i, UINT64_MAX}));
+	for (unsigned i = 0; i < 100; i++)
+		FACTS_NOTE(&noted, FACT_CHARGE, &charge);
+	assert_true(facts_load(&loaded, slice_of(noted.bytes, noted.size)));
+	assert_true(loaded.assumed);
+	assert_true(FACTS_FIRST(&loaded, FACT_CHARGE, &found));
+	assert_memory_equal(&found, &charge, sizeof(found));
+}
+
+static void refuses_what_no_call_wrote(void **state)
+{
+	static const char zeros[RECEIPT_FACTS_BYTES_MAX + 1], many[200] = "\x80\x10";
+
+	(void)state;
+	assert_true(facts_load(&loaded, SLICE("")));
+	assert_false(facts_load(&loaded, SLICE_NONE));
+	assert_false(facts_load(&loaded, slice_of(zeros, sizeof(zeros))));
+	assert_false(facts_load(&loaded, slice_of(many, sizeof(many))));
+	assert_false(facts_load(&loaded, SLICE("\x02\x55\x05\xac")));
+	assert_int_equal(loaded.kinds, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(keeps_its_coding),
+		cmocka_unit_test(a_large_plan_leaves_room_for_the_charge),
+		cmocka_unit_test(refuses_what_no_call_wrote),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,518 @@
+/* The life of an attempt: its HTTP call, which part reads the answer, and its one report to the sink. */
+#include "route/serve/attempt/internal.h"
+
+#include "core/kconfig.h"
+#include "route/serve/attempt/trace.h"
+#include "route/serve/attempt/upload.h"
+#include "route/providers/dialects/upstream.h"
+
+#include <assert.h>
+#include <errno.h>
+
+enum { ANSWER_HEAD_BYTES_MAX = 65536 };
+
+static const struct http_call_handler http_handler;
+static void catch_up(struct attempt *attempt);
+
+/* ---- the end ---- */
+
+static void disconnect(struct attempt *attempt)
+{
+	if (!attempt->connected)
+		return;
+	attempt->connected = false;
+	http_call_cancel(&attempt->http);
+	request_release(attempt->request);
+}
+
+static void stop(struct attempt *attempt, enum fleet_outcome outcome)
+{
+	disconnect(attempt);
+	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	if (attempt->inflation)
+		body_stop_inflation(attempt);
+	deployment_leave(attempt, outcome);
+	attempt_forget_answer(attempt);
+}
+
+static void report_failed(struct attempt *attempt)
+{
+	enum fleet_outcome outcome = attempt->unwritten ? FLEET_ABANDONED : deployment_outcome(attempt);
+
+	attempt->failure.provider_fault = outcome == FLEET_FAULT;
+	stop(attempt, outcome);
+	if (!attempt->unwritten)
+		metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
+	attempt->options.sink->failed(attempt);
+}
+
+/* What follows a stream's end marker is read and dropped, so that the connection gets back to its pool. */
+static void report_served(struct attempt *attempt)
+{
+	if (attempt->inflation)
+		body_stop_inflation(attempt);
+	if (attempt->cut)
+		disconnect(attempt);
+	if (attempt->connected && attempt->pauses)
+		http_call_resume(&attempt->http);
+	deployment_leave(attempt, deployment_outcome(attempt));
+	attempt->options.sink->served(attempt);
+}
+
+/* Whatever happens to a running attempt ends here. */
+static void report(struct attempt *attempt)
+{
+	sink_flush(attempt);
+	if (attempt->state == ATTEMPT_SERVED)
+		report_served(attempt);
+	else if (attempt->state == ATTEMPT_FAILED)
+		report_failed(attempt);
+}
+
+void attempt_report(struct attempt *attempt)
+{
+	report(attempt);
+}
+
+void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome)
+{
+	assert(attempt_is_running(attempt));
+	attempt->state = ATTEMPT_CANCELLED;
+	stop(attempt, outcome);
+}
+
+void attempt_cut(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_STREAMING);
+	events_cut(attempt);
+	report(attempt);
+}
+
+/* ---- large work ---- */
+
+/* work() runs on the offload thread. then() follows on the shard, unless the client has left. */
+struct job {
+	struct attempt *attempt;
+	void (*work)(struct attempt *attempt, struct reading *reading);
+	void (*then)(struct job *job);
+	struct reading reading; /* of a request that is written, only the result */
+};
+
+static struct job *new_job(struct attempt *attempt)
+{
+	struct job *job = arena_alloc(&attempt->request->arena, sizeof(*job));
+
+	if (job)
+		job->attempt = attempt;
+	return job;
+}
+
+static void run_job(void *user)
+{
+	struct job *job = user;
+
+	job->work(job->attempt, &job->reading);
+}
+
+static void finish_job(void *user)
+{
+	struct job *job = user;
+	struct payload *payload = job->attempt->payload;
+
+	if (attempt_is_running(job->attempt)) {
+		job->then(job);
+		report(job->attempt);
+	}
+	payload_close_parser(payload);
+	for (struct attempt *other = payload->attempts; other && !payload->request->offloaded; other = other->earlier)
+		catch_up(other);
+}
+
+/* An attempt beside this one waits meanwhile. False: the shard does the work. */
+static bool offload(struct job *job, void (*work)(struct attempt *, struct reading *), void (*then)(struct job *))
+{
+	if (!job || !payload_offload(job->attempt->payload, run_job, finish_job, job))
+		return false;
+	job->work = work;
+	job->then = then;
+	for (struct attempt *other = job->attempt->payload->attempts; other; other = other->earlier)
+		attempt_pause(other, PAUSE_OFFLOAD);
+	return true;
+}
+
+/* ---- the start ---- */
+
+static void first_token_expired(struct timer *timer)
+{
+	struct attempt *attempt = container_of(timer, struct attempt, first_token_timer);
+
+	if (request_postpones(attempt->request, timer))
+		return;
+	attempt_fail(attempt, FAILURE_FIRST_TOKEN_TIMEOUT, SLICE_NONE);
+	attempt->failure.status = 0; /* a head alone is no answer */
+	report(attempt);
+}
+
+/* Of a model that the catalog does not know, its `capabilities` tell. */
+static bool reasons_for_minutes(const struct candidate *candidate)
+{
+	const struct model_traits *traits = &candidate->deployment->traits;
+
+	if (traits->reasons_for_minutes)
+		return true;
+	return traits->thinking == THINKING_UNKNOWN && candidate->model->capabilities.count &&
+	       dialect_model_lists(candidate->model, "reasoning");
+}
+
+/* A wait that the operator wrote holds for every model. */
+static bool may_be_silent(const struct candidate *candidate)
+{
+	return !candidate->provider->has_first_token && reasons_for_minutes(candidate);
+}
+
+static void await_first_token(struct attempt *attempt)
+{
+	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
+
+	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload) &&
+		!may_be_silent(attempt->candidate))
+		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
+			request_now_ns(attempt->request) + wait_ns);
+}
+
+void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct payload *payload,
+	const struct candidate *candidate, const struct attempt_options *options)
+{
+	assert(!options->continues || (options->recoverable && options->continues->recovery.possible));
+	memset(attempt, 0, offsetof(struct attempt, failure));
+	attempt->shard = shard;
+	attempt->request = payload->request;
+	attempt->payload = payload;
+	attempt->candidate = candidate;
+	attempt->options = *options;
+	timer_init(&attempt->first_token_timer, first_token_expired);
+}
+
+static struct http_timeouts timeouts_of(const struct attempt *attempt)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
+	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
+
+	if (attempt->payload->stream && may_be_silent(attempt->candidate)) /* on_data() adds the idle timeout */
+		return (struct http_timeouts){.connect_ns = provider->connect_ns, .total_ns = left_ns};
+	return (struct http_timeouts){.connect_ns = provider->connect_ns,
+		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,
+		.idle_ns = provider->idle_ns,
+		.total_ns = left_ns};
+}
+
+static bool send_written(struct attempt *attempt, int err)
+{
+	if (err) {
+		send_fail(attempt, err);
+		attempt->unwritten = !vectors_kept_bytes(attempt);
+		return false;
+	}
+	await_first_token(attempt);
+	attempt->connected = true;
+	request_hold(attempt->request);
+	metric_add(&attempt->shard->metrics.attempts, 1);
+	http_call_start(attempt->request->worker->client, &attempt->http);
+	return true;
+}
+
+/* An attempt that breaks off, is outrun or loses its client is charged by an estimate, which cannot wait then. */
+static void write_large_request(struct attempt *attempt, struct reading *reading)
+{
+	reading->result = send_write_request(attempt);
+	attempt_estimate_prompt(attempt);
+}
+
+static void send_large_request(struct job *job)
+{
+	send_written(job->attempt, job->reading.result);
+}
+
+static bool send_request(struct attempt *attempt)
+{
+	struct request *request = attempt->request;
+
+	attempt->started_ns = request_now_ns(request);
+	attempt->whole.ended_ns = 0;
+	attempt->http = (struct http_call){.handler = &http_handler,
+		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
+			attempt->candidate->credential),
+		.timeouts = timeouts_of(attempt),
+		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, UINT64_MAX}, /* collect.c bounds a whole body */
+		.head = &attempt->head,
+		.user = attempt};
+	if (!attempt->http.origin)
+		return send_written(attempt, -ENOMEM);
+	attempt->left_out = deployment_refused_options(attempt);
+	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
+		offload(new_job(attempt), write_large_request, send_large_request))
+		return true;
+	return send_written(attempt, send_write_request(attempt));
+}
+
+bool attempt_start(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_NEW && attempt->fleet_call.deployment);
+	attempt->whole.begun_ns = request_now_ns(attempt->request);
+	if (request_is_traced(attempt->request))
+		trace_add_attempt(attempt);
+	attempt->state = ATTEMPT_SENDING;
+	attempt->earlier = attempt->payload->attempts;
+	attempt->payload->attempts = attempt;
+	if (send_request(attempt))
+		return true;
+	deployment_leave(attempt, FLEET_ABANDONED);
+	return false;
+}
+
+/* To the fleet each batch of embeddings is a call of its own. */
+static void send_next_batch(struct attempt *attempt)
+{
+	enum receipt_verdict verdict;
+
+	assert(attempt->state == ATTEMPT_COLLECTING && attempt->vectors);
+	stop(attempt, FLEET_SERVED);
+	attempt->state = ATTEMPT_SENDING;
+	if (attempt_time_left_ns(attempt->payload, attempt->candidate->provider) == 0) {
+		attempt_fail(attempt, FAILURE_TOTAL_TIMEOUT,
+			SLICE("The provider took too long for all the texts of the request. Send fewer."));
+		return;
+	}
+	verdict = attempt_admit(attempt);
+	if (verdict == VERDICT_CHOSEN) {
+		send_request(attempt);
+		return;
+	}
+	attempt_fail(attempt, FAILURE_RATE_LIMITED,
+		SLICE("The provider's limit is reached before all texts of the request were sent. Send fewer."));
+	attempt->failure.skipped = verdict;
+}
+
+void attempt_pause(struct attempt *attempt, enum attempt_pause why)
+{
+	if (!attempt_is_running(attempt) || !attempt->connected)
+		return;
+	if (!attempt->pauses)
+		http_call_pause(&attempt->http);
+	attempt->pauses |= why;
+}
+
+void attempt_resume(struct attempt *attempt, enum attempt_pause why)
+{
+	if (!attempt_is_running(attempt) || !(attempt->pauses & why))
+		return;
+	attempt->pauses &= ~(unsigned)why;
+	if (!attempt->pauses)
+		http_call_resume(&attempt->http);
+}
+
+/* ---- the answer ---- */
+
+static void choose_reader(struct attempt *attempt)
+{
+	struct payload *payload = attempt->payload;
+
+	if (payload_wants_binary(payload)) {
+		attempt->state = ATTEMPT_STREAMING;
+		binary_begin(attempt);
+	} else if (!payload->stream) {
+		return;
+	} else if (http_has_media_type(&attempt->head, upstream_stream_type(attempt->candidate->dialect))) {
+		attempt->state = ATTEMPT_STREAMING;
+		events_begin(attempt);
+	} else if (payload->form && !attempt->request->head_sent) {
+		/* Some transcription models ignore the wish for a stream: the call is a unary one from here on. */
+		payload->stream = false;
+		timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	} else {
+		attempt_fail(attempt, FAILURE_BAD_ANSWER,
+			SLICE("The provider answered a streaming call with something else than a stream."));
+	}
+}
+
+static void take_head(struct attempt *attempt)
+{
+	assert(attempt->state == ATTEMPT_SENDING);
+	attempt->state = ATTEMPT_COLLECTING;
+	deployment_read_head(attempt);
+	if (body_begin(attempt) && attempt->head.status / 100 == 2)
+		choose_reader(attempt);
+	report(attempt);
+}
+
+void attempt_upload_grew(struct attempt *attempt)
+{
+	if (!attempt_is_running(attempt))
+		return;
+	http_call_push(&attempt->http);
+	if (upload_is_open(attempt->payload->upload))
+		return;
+	await_first_token(attempt); /* a field behind the recording may have asked for a stream */
+	if (!(attempt->pauses & PAUSE_UPLOAD))
+		return;
+	attempt_resume(attempt, PAUSE_UPLOAD);
+	take_head(attempt);
+}
+
+static void on_head(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	if (attempt->pauses & PAUSE_OFFLOAD)
+		attempt->postponed.head = true;
+	else if (attempt->head.status / 100 == 2 && upload_is_open(attempt->payload->upload))
+		attempt_pause(attempt, PAUSE_UPLOAD);
+	else
+		take_head(attempt);
+}
+
+static void on_data(struct http_call *http, struct slice data, struct buffer *buffer)
+{
+	struct attempt *attempt = http->user;
+
+	if (!attempt_is_receiving(attempt))
+		return;
+	body_data(attempt, data, buffer);
+	if (!http->timeouts.idle_ns && attempt->committed)
+		http_call_set_idle(http, attempt->candidate->provider->idle_ns);
+	report(attempt);
+}
+
+static void serve_large_answer(struct job *job)
+{
+	collect_serve(job->attempt, &job->reading);
+}
+
+/* `large` is the job that has `reading`, where the writing is to be offloaded too. */
+static void take_reading(struct attempt *attempt, struct reading *reading, struct job *large)
+{
+	if (!collect_commit(attempt, reading)) {
+		if (attempt_is_running(attempt))
+			send_next_batch(attempt);
+	} else if (!offload(large, collect_write, serve_large_answer)) {
+		collect_write(attempt, reading);
+		collect_serve(attempt, reading);
+	}
+}
+
+static void take_large_reading(struct job *job)
+{
+	take_reading(job->attempt, &job->reading, collect_bytes(job->attempt) >= OFFLOAD_BYTES ? job : NULL);
+}
+
+/* The request's size counts too, since its tokens may have to be estimated. */
+static void take_whole_answer(struct attempt *attempt)
+{
+	bool compressed = attempt->inflation && !inflate_small_answer(attempt);
+	bool large = compressed || collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
+	struct reading reading;
+
+	if (large && collect_detach(attempt) && offload(new_job(attempt), collect_read, take_large_reading))
+		return;
+	collect_read(attempt, &reading);
+	take_reading(attempt, &reading, NULL);
+}
+
+static void take_end(struct attempt *attempt)
+{
+	assert(!attempt->request->offloaded); /* a paused call does not end */
+	if (attempt->state == ATTEMPT_SENDING)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER,
+			SLICE("The provider ended its answer before it had the whole request."));
+	else
+		body_ended(attempt);
+	if (attempt_is_running(attempt))
+		take_whole_answer(attempt);
+	report(attempt);
+}
+
+static void on_end(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	attempt->connected = false;
+	if (attempt_is_running(attempt))
+		take_end(attempt);
+	request_release(attempt->request);
+}
+
+static void fail_tls(struct attempt *attempt, enum tls_cause cause)
+{
+	enum { NAME_BYTES = 64, MESSAGE_BYTES = 256 };
+	struct text name = arena_text(&attempt->request->arena, NAME_BYTES);
+	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+
+	text_literal(&name, "tls_");
+	text_string(&name, tls_cause_name(cause));
+	text_literal(&message, "No secure connection to the provider: ");
+	text_string(&message, tls_cause_text(cause));
+	text_char(&message, '.');
+	attempt_fail(attempt, FAILURE_TLS, text_or(&message, SLICE_NONE));
+	attempt->failure.name = text_or(&name, SLICE_NONE);
+}
+
+static bool is_out_of_sockets(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
+}
+
+static void take_failure(struct attempt *attempt, enum http_failure failure, int error)
+{
+	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
+		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
+	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
+		fail_tls(attempt, attempt->http.tls_cause);
+	else
+		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
+	report(attempt);
+}
+
+static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+{
+	struct attempt *attempt = http->user;
+
+	(void)detail;
+	attempt->connected = false;
+	if (attempt->pauses & PAUSE_OFFLOAD)
+		attempt->postponed = (struct postponed){.failed = true, .failure = failure, .error = error};
+	else if (attempt_is_running(attempt))
+		take_failure(attempt, failure, error);
+	request_release(attempt->request);
+}
+
+static void catch_up(struct attempt *attempt)
+{
+	const struct postponed postponed = attempt->postponed;
+
+	if (!attempt_is_running(attempt))
+		return;
+	attempt->postponed = (struct postponed){0};
+	if (postponed.failed) {
+		take_failure(attempt, postponed.failure, postponed.error);
+		return;
+	}
+	attempt_resume(attempt, PAUSE_OFFLOAD);
+	if (postponed.head)
+		take_head(attempt);
+}
+
+static void on_room(struct http_call *http)
+{
+	struct attempt *attempt = http->user;
+
+	upload_resume_client(attempt->payload->upload);
+}
+
+static const struct http_call_handler http_handler = {
+	.on_head = on_head,
+	.on_data = on_data,
+	.on_end = on_end,
+	.on_room = on_room,
+	.on_failed = on_failed,
+};

@@ -1,0 +1,200 @@
+/*
+ * One call to one provider: it sends a payload in the provider's dialect, judges what comes back, and hands it to its
+ * sink in the client's. It knows nothing of other attempts, limits, money or receipts.
+ *
+ *   attempt_init() -> attempt_admit() -> attempt_start() -> sink->served(), sink->failed() or attempt_cancel()
+ *
+ * An attempt is used once, and lives as long as its request, which it holds while its connection is in use.
+ */
+#ifndef ROUTE_SERVE_ATTEMPT_ATTEMPT_H
+#define ROUTE_SERVE_ATTEMPT_ATTEMPT_H
+
+#include "proto/llm/bedrock/event_stream.h"
+#include "proto/http/client.h"
+#include "proto/http/sse.h"
+#include "proto/json/arena.h"
+#include "route/serve/attempt/shard.h"
+#include "route/serve/attempt/payload.h"
+#include "route/serve/attempt/usage.h"
+#include "route/routing/deployments/call.h"
+#include "route/routing/deployments/plan.h"
+
+struct attempt;
+
+/* All that an attempt tells. served() or failed() comes once and last, when the attempt has nothing left to do. */
+struct attempt_sink {
+	/* It has content, or its whole answer. Once, before any bytes. False: memory is out, and it fails. */
+	bool (*commit)(struct attempt *attempt);
+	/* Whole events in the client's dialect, or sound; valid during the call. */
+	void (*bytes)(struct attempt *attempt, struct slice bytes);
+	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
+	/* After each event from options.meter_from_bytes of output on. False: the stream ends with reason "length". */
+	bool (*may_go_on)(struct attempt *attempt);
+	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* of one large event. False: it fails */
+	void (*served)(struct attempt *attempt);                 /* attempt->answer has what bytes() did not get */
+	void (*failed)(struct attempt *attempt);                 /* attempt->failure says why */
+};
+
+struct attempt_options {
+	const struct attempt_sink *sink;
+	void *user;
+	bool first;                       /* of its request */
+	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
+	uint64_t meter_from_bytes;        /* 0: never; its owner may raise it while the attempt runs */
+	uint32_t answer_count;            /* with meter_from_bytes */
+	bool recoverable;                 /* another attempt is to continue its stream, should it break */
+	const struct attempt *continues;  /* whose stream broke; NULL: none */
+	const struct usage *usage_before; /* with that: what the client is told of besides this attempt's */
+};
+
+enum attempt_state {
+	ATTEMPT_NEW,
+	ATTEMPT_SENDING,    /* until the answer's head is there */
+	ATTEMPT_COLLECTING, /* a whole answer, or an error */
+	ATTEMPT_STREAMING,  /* events, or sound */
+	ATTEMPT_SERVED,
+	ATTEMPT_FAILED,
+	ATTEMPT_CANCELLED
+};
+
+/* Why nothing is read from the provider. */
+enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8, PAUSE_INFLATION = 16 };
+
+struct attempt_answer {
+	struct slice media_type; /* of a whole answer or sound, from commit() on */
+	unsigned piece_count;    /* of a whole answer, in attempt->pieces */
+	struct slice last;       /* a stream's last event, or the end of sound; valid during served() */
+};
+
+/* A provider's whole body. It stays in its receive buffer where it came in one piece. */
+struct collected {
+	struct slice body;
+	struct buffer *buffer;
+	size_t capacity;          /* 0: the body is not in the arena */
+	struct collected *before; /* a large body of unknown length lies in parts, which are joined at its end */
+	size_t before_bytes;
+};
+
+struct attempt_stream {
+	struct sse_parser sse;
+	struct event_stream messages; /* instead, of a provider whose streams are such */
+	struct chat_reader reader;
+	struct chat_writer writer;
+	struct text written;        /* memory for translated events: the shard's scratch, until one needs more */
+	struct held_member *report; /* members that wait for the next chunk: see reports.c */
+	struct text held;           /* opening events that wait for the first content; the end of sound */
+	uint32_t called, finished;  /* choices, a bit for each */
+	bool usage_sent, cut_deferred;
+	bool calls_verbatim; /* they are of a kind that is not repaired */
+};
+
+/* What the next attempt needs to continue this one's stream: see continuation.c. */
+struct recovery {
+	bool possible;
+	struct text said;      /* by this attempt and those that it continues */
+	unsigned unsent_bytes; /* white space at the end of that, which this provider was not sent */
+};
+
+/* What its connection reported while the request was offloaded for another attempt. */
+struct postponed {
+	bool head, failed;
+	enum http_failure failure;
+	int error;
+};
+
+struct attempt {
+	struct attempt *earlier; /* in payload->attempts */
+	struct attempt_shard *shard;
+	struct request *request;
+	struct payload *payload;
+	const struct candidate *candidate;
+	struct attempt_options options;
+	enum attempt_state state;
+	unsigned pauses;  /* enum attempt_pause */
+	bool connected;   /* the HTTP client has `http` */
+	bool translates;  /* the gateway writes the answer, and does not just edit it */
+	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
+	bool unwritten;   /* it failed because its request could not be written */
+	struct postponed postponed;
+	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
+	struct slice model_json;     /* the model's id, quoted */
+	struct slice dropped;        /* names of fields that the provider did not get */
+	struct fit_changes *changes; /* what its answer has to undo; NULL: nothing */
+	struct fleet_call fleet_call;
+	struct timer first_token_timer;
+	uint64_t started_ns, committed_ns;
+	struct {
+		uint64_t begun_ns, ended_ns;
+	} whole;                     /* over all batches of embeddings */
+	struct inflation *inflation; /* NULL: the answer is not compressed */
+	struct collected collected;
+	struct vectors *vectors; /* of embeddings */
+	struct recovery recovery;
+	/* What it came to. */
+	struct usage usage;
+	struct usage_notes notes;
+	struct openai_media media;
+	uint64_t output_bytes;
+	char finish_reason[32];
+	unsigned finish_reason_size;
+	struct attempt_answer answer;
+	/* Large, and written before they are read: attempt_init() does not clear these. */
+	struct failure failure;
+	struct http_call http;
+	struct http_head head;
+	struct attempt_stream stream;
+	struct iovec body[JSON_PIECES_MAX], pieces[JSON_PIECES_MAX];
+};
+
+void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct payload *payload,
+	const struct candidate *candidate, const struct attempt_options *options);
+
+/* Takes a place at the deployment: VERDICT_CHOSEN, or why there is none now. */
+enum receipt_verdict attempt_admit(struct attempt *attempt);
+
+/* False: the request could not be written; attempt->failure says why, and the sink hears nothing. A large
+ * request is written later, on the offload thread; the sink hears of that failure, with `unwritten`. */
+bool attempt_start(struct attempt *attempt);
+
+/* Breaks off one that runs; the sink hears nothing more. The caller holds the request. */
+void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome);
+
+/* Ends a stream with reason "length"; one that has finished, only if more output comes. Not from inside the sink. */
+void attempt_cut(struct attempt *attempt);
+
+/* These do nothing to an attempt that does not run. */
+void attempt_pause(struct attempt *attempt, enum attempt_pause why);
+void attempt_resume(struct attempt *attempt, enum attempt_pause why);
+void attempt_upload_grew(struct attempt *attempt); /* or is complete */
+
+/* Gives back the receive buffer that a served answer lies in, once the client has it. */
+void attempt_forget_answer(struct attempt *attempt);
+
+static inline bool attempt_is_receiving(const struct attempt *attempt)
+{
+	return attempt->state == ATTEMPT_COLLECTING || attempt->state == ATTEMPT_STREAMING;
+}
+
+static inline bool attempt_is_running(const struct attempt *attempt)
+{
+	return attempt->state == ATTEMPT_SENDING || attempt_is_receiving(attempt);
+}
+
+/* An answer may begin before the ring has reported the send. */
+static inline bool attempt_reached_provider(const struct attempt *attempt)
+{
+	return attempt->http.sent_ns || attempt->http.head_received_ns;
+}
+
+/* A provider's total_ms counts over all attempts. 0: nothing of it is left. */
+static inline uint64_t attempt_time_left_ns(const struct payload *payload, const struct provider_settings *provider)
+{
+	uint64_t spent_ns = request_now_ns(payload->request) - payload->complete_ns;
+
+	return spent_ns < provider->total_ns ? provider->total_ns - spent_ns : 0;
+}
+
+/* events_end.c: the event that ends a stream with an error, behind what `attempt` sent (NULL: none was made). */
+struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error);
+
+#endif

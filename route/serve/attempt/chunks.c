@@ -1,0 +1,193 @@
+/*
+ * Chunks of OpenAI's dialect that pass to a client of the same. The usual one is scanned without a view; the others are
+ * parsed and edited. Tool calls that clients would misread are taken out, and follow in chunks of the gateway's own.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/openai/chat.h"
+#include "proto/llm/repair/surrogates.h"
+
+static int parse(struct attempt *attempt, struct slice data)
+{
+	struct json_error error;
+
+	return data.size > STREAM_EVENT_BYTES ? collect_parse(attempt, data)
+					      : json_parse(attempt->payload->json, data, &error);
+}
+
+int events_parse(struct attempt *attempt, struct slice *data)
+{
+	struct sse_parser *sse = &attempt->stream.sse;
+	int err = parse(attempt, *data);
+
+	if (err != -EINVAL)
+		return err;
+	if (!sse_reserve_joined(sse, data->size))
+		return -ENOMEM;
+	memmove(sse->joined.data, data->data, data->size);
+	repair_surrogates(sse->joined.data, data->size);
+	data->data = sse->joined.data;
+	return parse(attempt, *data);
+}
+
+static void forward_scanned(struct attempt *attempt, struct slice data, const struct openai_scan *scan)
+{
+	struct iovec pieces[OPENAI_SCAN_PIECES];
+	struct event_out event = {.lead = SLICE("data: "), .pieces = pieces, .content = scan->output_bytes > 0};
+	size_t size;
+
+	attempt->output_bytes += scan->output_bytes;
+	attempt->stream.reader.text_seen |= scan->has_text;
+	event.count =
+		openai_scan_edit(scan, data, attempt->model_json, attempt->payload->asked.include_usage, pieces, &size);
+	sink_event(attempt, &event);
+}
+
+/* A metered stream may be ended by a chunk of the gateway's own, which has to have the others' id. */
+static bool needs_id(const struct attempt *attempt)
+{
+	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
+}
+
+static int take_usage(struct attempt *attempt, const struct api_chunk *chunk)
+{
+	chat_openai_take_usage(&attempt->stream.reader, attempt->payload->json, chunk);
+	if (!chunk->usage.present)
+		return 0;
+	attempt->usage = attempt->stream.reader.usage;
+	attempt->notes.with_error = chunk->error != JSON_NONE;
+	return attempt_read_billing(attempt);
+}
+
+static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct attempt_stream *stream = &attempt->stream;
+
+	attempt->output_bytes += chunk->output_bytes;
+	stream->reader.text_seen |= chunk->has_text;
+	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
+	if (!stream->writer.id_size &&
+		(needs_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report))
+		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
+	if (!chunk->empty && chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
+		stream->usage_sent = true;
+}
+
+/* What the usage chunk gains: the summary, and the empty list of choices that clients index. */
+static struct slice complete_usage_chunk(
+	struct attempt *attempt, const struct api_chunk *chunk, struct json_edits *edits)
+{
+	struct slice members = sink_summary(attempt);
+	const struct iovec pieces[] = {iovec_of(SLICE("\"choices\":[],")), iovec_of(members)};
+
+	if (chunk->choices != JSON_NONE) {
+		json_replace(edits, attempt->payload->json, chunk->choices, SLICE("[]"));
+	} else if (members.data) {
+		members = arena_join_padded(&attempt->request->arena, pieces, 2);
+		if (!members.data)
+			attempt_fail_memory(attempt);
+	}
+	return members;
+}
+
+static void remove_calls(const struct attempt *attempt, const struct api_chunk *chunk, struct json_edits *edits)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct chat_choices walk = chat_choices_of(json, chunk->choices, true);
+
+	for (json_ref c = chat_next_choice(json, &walk); c != JSON_NONE; c = chat_next_choice(json, &walk)) {
+		json_ref delta = json_member(json, c, SLICE("delta")),
+			 finish = json_member(json, c, SLICE("finish_reason"));
+		json_ref calls = json_member(json, delta, SLICE("tool_calls"));
+
+		if (calls != JSON_NONE)
+			json_remove(edits, json, delta, calls);
+		if (chat_given(json, finish) && attempt->stream.called >> walk.number & 1)
+			json_replace(edits, json, finish, SLICE("null"));
+	}
+}
+
+static void forward_edited(struct attempt *attempt, const struct api_chunk *chunk, bool without_calls)
+{
+	const struct payload *payload = attempt->payload;
+	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->pieces, .content = chunk->content};
+	struct json_edits edits;
+	struct slice members;
+	size_t size;
+
+	json_edits_init(&edits);
+	members = chunk->usage_only ? complete_usage_chunk(attempt, chunk, &edits) : SLICE_NONE;
+	if (!attempt_is_running(attempt))
+		return;
+	openai_edit_chunk(payload->json, chunk, attempt->model_json, payload->asked.include_usage, members, &edits);
+	if (attempt->stream.report)
+		reports_add_held(attempt, &edits);
+	if (without_calls)
+		remove_calls(attempt, chunk, &edits);
+	else
+		dialect_edit_finish(attempt->candidate->dialect, payload->json, &edits);
+	if (edits.full) {
+		events_fail(attempt, -E2BIG);
+		return;
+	}
+	event.count = json_edited(&edits, json_document(payload->json), attempt->pieces, &size);
+	sink_event(attempt, &event);
+}
+
+/* A chunk with pieces of calls, or with a finish. */
+static void forward_followed(struct attempt *attempt, const struct api_chunk *chunk)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct translated calls = {.error = JSON_NONE};
+	int err = translate_calls(attempt, chunk->choices, &calls);
+
+	stream->calls_verbatim |= err == -ENOTSUP;
+	if (stream->calls_verbatim || (!err && !stream->reader.calls_repaired)) {
+		forward_edited(attempt, chunk, false);
+	} else if (err) {
+		events_fail(attempt, err);
+	} else {
+		forward_edited(attempt, chunk, true);
+		events_pass(attempt, &calls);
+	}
+}
+
+static void forward_parsed(struct attempt *attempt, struct slice data)
+{
+	const struct payload *payload = attempt->payload;
+	struct api_chunk chunk;
+	int err = events_parse(attempt, &data);
+
+	if (!err)
+		err = attempt->candidate->dialect->read_chunk(payload->json, &chunk);
+	if (!err)
+		err = take_usage(attempt, &chunk);
+	if (err) {
+		attempt_fail(attempt, err == -ENOMEM ? FAILURE_NO_MEMORY : FAILURE_BROKEN_STREAM, SLICE_NONE);
+		return;
+	}
+	if (chunk.error != JSON_NONE) {
+		provider_error_in_stream(attempt, chunk.error);
+		return;
+	}
+	/* The summary charges the call, so usage that comes before any content waits for the end. */
+	chunk.empty |= chunk.usage_only && !attempt->committed;
+	take_figures(attempt, &chunk);
+	if (chunk.calls || chunk.finish_reason.size)
+		forward_followed(attempt, &chunk);
+	else if (!chunk.empty && (!chunk.usage_only || payload->asked.include_usage))
+		forward_edited(attempt, &chunk, false);
+	else if (!chunk.usage_only)
+		reports_forward(attempt, chunk.choices);
+}
+
+void chunks_forward(struct attempt *attempt, struct slice data)
+{
+	struct openai_scan scan;
+
+	if (!needs_id(attempt) && !attempt->stream.report && attempt->candidate->dialect->scan_chunk(data, &scan))
+		forward_scanned(attempt, data, &scan);
+	else
+		forward_parsed(attempt, data);
+}

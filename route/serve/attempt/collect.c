@@ -1,0 +1,400 @@
+/* A provider's whole body: collected, judged, and then edited in place or translated into the client's answer. */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/fit/restore.h"
+#include "proto/llm/repair/judge.h"
+#include "proto/llm/repair/passthrough.h"
+#include "proto/llm/repair/surrogates.h"
+#include "route/serve/attempt/media.h"
+#include "route/content/kept/conversation.h"
+
+#include <errno.h>
+
+enum { COLLECT_FIRST_BYTES = 16384, GROWTHS_MAX = 5 };
+
+void attempt_forget_answer(struct attempt *attempt)
+{
+	attempt->shard->borrowed_buffers -= attempt->collected.buffer != NULL;
+	buffer_give(&attempt->collected.buffer);
+	attempt->collected = (struct collected){.capacity = 0};
+}
+
+static size_t capacity_for(const struct http_head *head, size_t wanted_bytes)
+{
+	size_t capacity = COLLECT_FIRST_BYTES;
+
+	if (head->has_length && head->content_length >= wanted_bytes)
+		return (size_t)head->content_length;
+	while (capacity < wanted_bytes)
+		capacity *= 2;
+	return capacity;
+}
+
+static bool move_to_arena(struct attempt *attempt, size_t capacity)
+{
+	char *memory = arena_alloc(&attempt->request->arena, capacity + BUFFER_PADDING_BYTES);
+	size_t size = attempt->collected.body.size;
+
+	if (!memory)
+		return false;
+	memset(memory + capacity, 0, BUFFER_PADDING_BYTES);
+	if (size)
+		memcpy(memory, attempt->collected.body.data, size);
+	attempt_forget_answer(attempt);
+	attempt->collected = (struct collected){.body = slice_of(memory, size), .capacity = capacity};
+	return true;
+}
+
+/* Where the length is unknown, growing would copy a large body on the shard. */
+static bool begin_part(struct attempt *attempt, size_t least_bytes)
+{
+	struct collected *collected = &attempt->collected;
+	size_t capacity = collected->before_bytes + collected->body.size + least_bytes;
+	struct collected *before =
+		arena_alloc(&attempt->request->arena, sizeof(*before) + capacity + BUFFER_PADDING_BYTES);
+
+	if (!before)
+		return false;
+	*before = *collected;
+	*collected = (struct collected){.body = slice_of(before + 1, 0),
+		.capacity = capacity,
+		.before = before,
+		.before_bytes = before->before_bytes + before->body.size};
+	return true;
+}
+
+static bool make_room(struct attempt *attempt, size_t more_bytes)
+{
+	if (attempt->collected.capacity >= OFFLOAD_BYTES)
+		return begin_part(attempt, more_bytes);
+	return move_to_arena(attempt, capacity_for(&attempt->head, attempt->collected.body.size + more_bytes));
+}
+
+static void fail_size(struct attempt *attempt)
+{
+	attempt_fail_size(
+		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large: see http.max_body_bytes."));
+}
+
+void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
+{
+	struct collected *collected = &attempt->collected;
+	size_t size = collected->body.size + data.size;
+	uint64_t whole_bytes = attempt->head.has_length ? attempt->head.content_length : collected->before_bytes + size;
+
+	if (whole_bytes > attempt->request->settings->http.max_body_bytes) {
+		fail_size(attempt);
+	} else if (collected->body.size == 0 && buffer && attempt->shard->borrowed_buffers < BUFFERS_KEPT_MAX) {
+		attempt->shard->borrowed_buffers++;
+		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
+	} else if (size > collected->capacity && !make_room(attempt, data.size)) {
+		attempt_fail_memory(attempt);
+	} else {
+		memcpy((char *)(uintptr_t)collected->body.data + collected->body.size, data.data, data.size);
+		collected->body.size += data.size;
+	}
+}
+
+size_t collect_bytes(const struct attempt *attempt)
+{
+	return attempt->collected.before_bytes + attempt->collected.body.size + vectors_kept_bytes(attempt);
+}
+
+bool collect_detach(struct attempt *attempt)
+{
+	struct arena *arena = &attempt->request->arena;
+
+	for (unsigned i = 0; i < attempt->head.header_count; i++) {
+		struct http_header *header = &attempt->head.headers[i];
+		struct http_header copy = {arena_copy(arena, header->name), arena_copy(arena, header->value)};
+
+		if (!copy.name.data || !copy.value.data)
+			return false;
+		*header = copy;
+	}
+	return !attempt->collected.buffer || move_to_arena(attempt, attempt->collected.body.size);
+}
+
+/* ---- reading: results as in struct reading ---- */
+
+static int join_parts(struct attempt *attempt)
+{
+	struct collected *collected = &attempt->collected;
+	size_t size = collected->before_bytes + collected->body.size;
+	char *whole = arena_alloc(&attempt->request->arena, size + BUFFER_PADDING_BYTES);
+
+	if (!whole)
+		return -ENOMEM;
+	for (const struct collected *part = collected; part; part = part->before)
+		memcpy(whole + part->before_bytes, part->body.data, part->body.size);
+	memset(whole + size, 0, BUFFER_PADDING_BYTES);
+	*collected = (struct collected){.body = slice_of(whole, size), .capacity = size};
+	return 0;
+}
+
+static int read_chat(struct attempt *attempt, struct reading *reading)
+{
+	struct chat *parts = arena_alloc(&attempt->request->arena, sizeof(*parts));
+	int err;
+
+	if (!parts)
+		return -ENOMEM;
+	chat_init(parts, &attempt->request->arena);
+	parts->provider = attempt->candidate->provider->name;
+	reading->chat.usage = (struct usage){0};
+	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
+	reading->figures.usage = reading->chat.usage;
+	if (!err)
+		err = judge_answer(&reading->chat, &attempt->request->arena, attempt_id_seed(attempt));
+	if (err)
+		return err;
+	if (attempt->changes)
+		fit_restore_answer(attempt->changes, &reading->chat);
+	if (!reading->chat.id.size)
+		reading->chat.id = request_id(attempt->request);
+	attempt->notes.interrupted = chat_is_interrupted(&reading->chat);
+	reading->figures.finish_reason = chat_finish_name(reading->chat.finish);
+	reading->figures.output_bytes = reading->chat.output_bytes;
+	return 0;
+}
+
+static int repair_calls(struct attempt *attempt, struct api_answer *figures)
+{
+	struct json_parser *json = attempt->payload->json;
+	int repaired =
+		repair_passing_calls(json, attempt->payload->api, &attempt->request->arena, attempt_id_seed(attempt));
+
+	if (repaired <= 0)
+		return repaired;
+	if (attempt->collected.buffer) /* never on the offload thread */
+		attempt_forget_answer(attempt);
+	attempt->collected.body = json_document(json);
+	attempt->collected.capacity = attempt->collected.body.size;
+	return attempt->candidate->dialect->read_answer(json, figures);
+}
+
+/* The older API completes a text, which may need nothing more. */
+static bool is_empty(const struct payload *payload, const struct api_answer *figures)
+{
+	if (figures->output_bytes || !payload_wants_text(payload))
+		return false;
+	if (payload->api == API_COMPLETIONS && !figures->hollow)
+		return false;
+	return judge_silence_fails(chat_finish_of(figures->finish_reason), &figures->usage, figures->hollow);
+}
+
+static int read_passing(struct attempt *attempt, struct api_answer *figures)
+{
+	const struct dialect *dialect = attempt->candidate->dialect;
+	int err = dialect->read_answer(attempt->payload->json, figures);
+
+	if (!err && figures->calls)
+		err = repair_calls(attempt, figures);
+	if (err)
+		return err;
+	if (is_empty(attempt->payload, figures))
+		return -ENODATA;
+	figures->finish_reason = dialect_finish(dialect, figures->finish_reason);
+	if (payload_is_media(attempt->payload))
+		media_read_answer(attempt->payload, &attempt->media, &figures->usage);
+	if (attempt->vectors)
+		attempt->translates = vectors_need_encoding(attempt);
+	return 0;
+}
+
+static int repair_body(struct attempt *attempt)
+{
+	struct collected *collected = &attempt->collected;
+
+	if (!collected->capacity && !move_to_arena(attempt, collected->body.size))
+		return -ENOMEM;
+	repair_surrogates((char *)(uintptr_t)collected->body.data, collected->body.size);
+	return 0;
+}
+
+/* Embeddings are the richest answers: "-12," for each dimension of a quantised vector. */
+int collect_parse(struct attempt *attempt, struct slice document)
+{
+	enum { BYTES_PER_VALUE = 4 };
+	const struct settings *settings = attempt->request->settings;
+	uint32_t values_max = (uint32_t)(settings->http.max_body_bytes / BYTES_PER_VALUE);
+	struct json_error error;
+
+	if (values_max < settings->http.max_json_values)
+		values_max = settings->http.max_json_values;
+	return json_parse_bounded(attempt->payload->json, document, values_max, &error);
+}
+
+static int parse_body(struct attempt *attempt)
+{
+	int err;
+
+	if (!attempt->collected.body.size)
+		return -EPROTO;
+	err = collect_parse(attempt, attempt->collected.body);
+	if (err == -EINVAL)
+		err = repair_body(attempt) < 0 ? -ENOMEM : collect_parse(attempt, attempt->collected.body);
+	if (err == -E2BIG || err == -ERANGE)
+		return -EFBIG;
+	return err && err != -ENOMEM ? -EPROTO : err;
+}
+
+static int read_parsed(struct attempt *attempt, struct reading *reading)
+{
+	if (!attempt->translates)
+		return read_passing(attempt, &reading->figures);
+	return attempt->vectors ? vectors_read_batch(attempt, &reading->figures.usage) : read_chat(attempt, reading);
+}
+
+static int read_answer(struct attempt *attempt, struct reading *reading)
+{
+	int err;
+
+	reading->figures = (struct api_answer){.model = JSON_NONE, .gateway = JSON_NONE};
+	if (attempt->payload->media.plain) /* a web page is no transcript */
+		return http_has_media_type(&attempt->head, SLICE("text/html")) ? -EPROTO : 0;
+	err = parse_body(attempt);
+	if (err)
+		return err;
+	err = read_parsed(attempt, reading);
+	if (err < 0)
+		attempt->notes.error_body = chat_member_json(attempt->payload->json, 0, SLICE("error")).data != NULL;
+	return err;
+}
+
+static void take_usage(struct attempt *attempt, struct reading *reading)
+{
+	attempt->usage = reading->figures.usage;
+	if (!attempt->payload->media.plain && attempt_read_billing(attempt) < 0)
+		reading->result = -ENOMEM;
+}
+
+void collect_read(struct attempt *attempt, struct reading *reading)
+{
+	reading->result = attempt->collected.before ? join_parts(attempt) : 0;
+	if (attempt->inflation && !reading->result)
+		reading->result = inflate_answer(attempt);
+	if (reading->result)
+		return;
+	if (attempt->head.status / 100 != 2) {
+		(void)parse_body(attempt); /* for its repairs: an error may quote half an emoji, and need not be JSON */
+		provider_error_read(attempt, &reading->error);
+		return;
+	}
+	reading->result = read_answer(attempt, reading);
+	if (!reading->result || reading->figures.usage.present) /* an answer that is of no use is billed too */
+		take_usage(attempt, reading);
+	if (reading->result)
+		return;
+	attempt->output_bytes = reading->figures.output_bytes;
+	if (!attempt->usage.present)
+		attempt_estimate_prompt(attempt);
+}
+
+/* ---- writing ---- */
+
+/* The transcript of silence is empty. */
+static int set_answer(struct attempt *attempt, struct slice body)
+{
+	attempt->pieces[0] = iovec_of(body);
+	attempt->answer.piece_count = body.size > 0;
+	return 0;
+}
+
+static int write_translated(struct attempt *attempt, const struct chat_answer *chat, struct slice summary)
+{
+	size_t size = attempt->collected.body.size;
+	size_t capacity = size + size / 4 + vectors_kept_bytes(attempt) + summary.size + 2048;
+	struct chat_frame frame;
+	int err;
+
+	attempt_count_usage(attempt);
+	attempt_frame(attempt, summary, &frame);
+	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
+		struct text body = arena_text(&attempt->request->arena, capacity);
+
+		if (body.full)
+			break;
+		if (attempt->vectors)
+			err = vectors_write_answer(attempt, &frame, &body);
+		else
+			err = attempt->request->dialect->chat->write_answer(chat, &frame, &body);
+		if (err)
+			return err;
+		if (!body.full)
+			return set_answer(attempt, text_slice(&body));
+	}
+	return -ENOMEM;
+}
+
+static int write_edited(struct attempt *attempt, const struct api_answer *figures, struct slice summary)
+{
+	const struct payload *payload = attempt->payload;
+	char *added =
+		arena_alloc(&attempt->request->arena, summary.size + attempt->model_json.size + OPENAI_ADDED_BYTES);
+	struct json_edits edits;
+	size_t size;
+
+	if (!added)
+		return -ENOMEM;
+	json_edits_init(&edits);
+	openai_edit_answer(payload->json, figures, attempt->model_json, summary, strlen(SUMMARY_MEMBER), added, &edits);
+	dialect_edit_finish(attempt->candidate->dialect, payload->json, &edits);
+	if (payload->conversation)
+		conversation_edit_answer(payload->conversation, 0, &edits);
+	if (edits.full)
+		return -E2BIG;
+	attempt->answer.piece_count = json_edited(&edits, attempt->collected.body, attempt->pieces, &size);
+	return 0;
+}
+
+void collect_write(struct attempt *attempt, struct reading *reading)
+{
+	if (attempt->payload->media.plain)
+		reading->result = set_answer(attempt, attempt->collected.body);
+	else if (attempt->translates)
+		reading->result = write_translated(attempt, &reading->chat, reading->summary);
+	else
+		reading->result = write_edited(attempt, &reading->figures, reading->summary);
+}
+
+/* ---- on the shard ---- */
+
+static void fail(struct attempt *attempt, int err)
+{
+	if (err == -ENODATA)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+	else if (err == -EFBIG)
+		fail_size(attempt);
+	else if (err == -EILSEQ)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
+	else
+		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
+}
+
+bool collect_commit(struct attempt *attempt, struct reading *reading)
+{
+	if (reading->result < 0)
+		fail(attempt, reading->result);
+	if (reading->result)
+		return false;
+	if (attempt->head.status / 100 != 2) {
+		provider_error_take(attempt, &reading->error);
+		return false;
+	}
+	attempt_set_finish_reason(attempt, reading->figures.finish_reason);
+	attempt->answer.media_type =
+		attempt->payload->media.plain ? SLICE("text/plain; charset=utf-8") : SLICE("application/json");
+	if (!sink_commit(attempt))
+		return false;
+	reading->summary = sink_summary(attempt);
+	return reading->summary.data != NULL;
+}
+
+void collect_serve(struct attempt *attempt, const struct reading *reading)
+{
+	if (reading->result)
+		fail(attempt, reading->result);
+	else
+		attempt_serve(attempt);
+}

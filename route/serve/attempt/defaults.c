@@ -1,0 +1,114 @@
+/* See defaults.h. Common fields go in before translation and fitting, the provider's own afterwards. */
+#include "route/serve/attempt/defaults.h"
+
+#include "route/serve/attempt/internal.h"
+
+#include <errno.h>
+
+static void add_key(struct text *out, const struct json_parser *json, json_ref member, size_t first_at)
+{
+	text_string(out, out->size > first_at ? "," : "");
+	text_add(out, json_key_raw(json, member));
+	text_char(out, ':');
+}
+
+/* What is given wins, but for null. The configuration bounds the depth. */
+static void add_merged(struct text *out, const struct json_parser *json, json_ref given, json_ref defaults)
+{
+	size_t first_at = out->size + 1;
+
+	if (defaults == JSON_NONE || json_type(json, given) != JSON_OBJECT ||
+		json_type(json, defaults) != JSON_OBJECT) {
+		text_add(out, json_raw(json,
+				      defaults != JSON_NONE && json_type(json, given) == JSON_NULL ? defaults : given));
+		return;
+	}
+	text_char(out, '{');
+	for (json_ref m = json_first(json, given); m != JSON_NONE; m = json_next(json, m)) {
+		add_key(out, json, m, first_at);
+		add_merged(out, json, m, json_member(json, defaults, json_key(json, m)));
+	}
+	for (json_ref m = json_first(json, defaults); m != JSON_NONE; m = json_next(json, m)) {
+		if (json_member(json, given, json_key(json, m)) != JSON_NONE)
+			continue;
+		add_key(out, json, m, first_at);
+		text_add(out, json_raw(json, m));
+	}
+	text_char(out, '}');
+}
+
+static struct slice padded(struct text *text)
+{
+	static const char padding[BUFFER_PADDING_BYTES];
+	struct slice content = text_slice(text);
+
+	text_add(text, slice_of(padding, sizeof(padding)));
+	return text->full ? SLICE_NONE : content;
+}
+
+/* There is one view, so both documents are parsed as one list. NULL data: too large. */
+static struct slice merge(const struct payload *payload, const struct iovec *body, unsigned count, const char *defaults)
+{
+	size_t bytes = iovec_bytes(body, count) + strlen(defaults) + strlen("[,]") + BUFFER_PADDING_BYTES;
+	struct text both = arena_text(&payload->request->arena, bytes),
+		    out = arena_text(&payload->request->arena, bytes);
+	struct json_parser *json = payload->json;
+	struct json_error error;
+	struct slice list;
+
+	text_char(&both, '[');
+	for (unsigned i = 0; i < count; i++)
+		text_add(&both, slice_of(body[i].iov_base, body[i].iov_len));
+	text_char(&both, ',');
+	text_string(&both, defaults);
+	text_char(&both, ']');
+	list = padded(&both);
+	if (!list.data || json_parse(json, list, &error) < 0)
+		return SLICE_NONE;
+	add_merged(&out, json, json_first(json, 0), json_next(json, json_first(json, 0)));
+	return padded(&out);
+}
+
+static const char *common_of(const struct model_defaults *defaults, enum api api)
+{
+	if (api == API_CHAT_COMPLETIONS || api == API_COMPLETIONS)
+		return defaults->chat;
+	return api == API_RESPONSES ? defaults->responses : api == API_MESSAGES ? defaults->messages : NULL;
+}
+
+static int add_native(struct attempt *attempt, const char *native)
+{
+	struct slice body = merge(attempt->payload, attempt->body, attempt->http.body_count, native);
+
+	attempt->body[0] = iovec_of(body);
+	attempt->http.body_count = 1;
+	return body.data ? 0 : -ENOMEM;
+}
+
+static __attribute__((noinline)) int write_with_defaults(
+	struct attempt *attempt, int (*write_body)(struct attempt *attempt))
+{
+	const struct model_defaults *defaults = &attempt->candidate->model->defaults;
+	struct payload *payload = attempt->payload;
+	const char *common = common_of(defaults, payload->api);
+	const struct slice clients = payload->body;
+	const struct iovec whole = iovec_of(clients);
+	int err;
+
+	if (common)
+		payload->body = merge(payload, &whole, 1, common);
+	err = payload->body.data ? write_body(attempt) : -ENOMEM;
+	if (!err && defaults->native)
+		err = add_native(attempt, defaults->native);
+	payload->body = clients;
+	payload->generation = 0;
+	return err ? err : payload_view(payload);
+}
+
+int defaults_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt))
+{
+	if (!attempt->candidate->model->defaults.written || attempt->payload->form ||
+		attempt->payload->api == API_COUNT_TOKENS)
+		return write_body(attempt);
+	return write_with_defaults(attempt, write_body);
+}

@@ -1,0 +1,230 @@
+/*
+ * Embeddings that cannot pass as they are. A provider that takes only so many texts at once gets them in batches, one
+ * after the other. A batch that fails makes the attempt fail, and the next candidate begins anew, since its vectors may
+ * be another model's.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "route/serve/request/parameters.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+enum { BATCHES_MAX = 256, BATCH_TOKENS_MAX = 999999999 };
+
+struct vectors {
+	const struct embeddings_dialect *dialect; /* NULL: OpenAI's */
+	struct embeddings batch;
+	/* Of the batches before. */
+	uint32_t count;
+	uint32_t answered; /* texts whose response was read: `count`, and the last batch's */
+	struct text text;  /* as the client's answer lists them */
+	uint64_t prompt_tokens;
+	bool usage_missing;
+};
+
+static struct slice model_of(const struct attempt *attempt)
+{
+	return slice_of_string(attempt->candidate->deployment->upstream_model);
+}
+
+int vectors_open(struct attempt *attempt)
+{
+	if (!attempt->vectors)
+		attempt->vectors = arena_zalloc(&attempt->request->arena, sizeof(*attempt->vectors));
+	if (!attempt->vectors)
+		return -ENOMEM;
+	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, model_of(attempt));
+	attempt->vectors->batch.base64 = embeddings_want_base64(attempt->payload->json);
+	return attempt->vectors->dialect != NULL;
+}
+
+/* Of the models whose documented batch, 2,048 texts, can pass the default bound. 0: it is none of them. */
+static uint64_t full_dimensions(struct slice model)
+{
+	static const struct {
+		struct slice name;
+		uint64_t dimensions;
+	} models[] = {{SLICE_INIT("text-embedding-3-large"), 3072}, {SLICE_INIT("text-embedding-3-small"), 1536},
+		{SLICE_INIT("text-embedding-ada-002"), 1536}};
+
+	for (size_t i = 0; i < sizeof(models) / sizeof(models[0]); i++)
+		if (slice_ends_with(model, models[i].name))
+			return models[i].dimensions;
+	return 0;
+}
+
+/* A list of numbers is the tokens of one text. */
+static uint64_t count_inputs(const struct json_parser *json)
+{
+	json_ref input = json_member(json, 0, SLICE("input"));
+
+	if (input == JSON_NONE || json_type(json, input) != JSON_ARRAY || !json_count(json, input))
+		return 1;
+	return json_type(json, json_first(json, input)) == JSON_NUMBER ? 1 : json_count(json, input);
+}
+
+/* The least that a vector takes of the response, so that nothing is refused that could be served. 0: unknown. */
+static uint64_t vector_bytes(const struct attempt *attempt)
+{
+	enum { ENTRY_BYTES = 46, NUMBER_BYTES = 11 }; /* {"object":"embedding","index":0,"embedding":""} 0.01234567, */
+	const struct json_parser *json = attempt->payload->json;
+	json_ref asked = json_member(json, 0, SLICE("dimensions"));
+	uint64_t dimensions = full_dimensions(model_of(attempt));
+	int64_t fewer;
+
+	if (!dimensions)
+		return 0;
+	if (chat_given(json, asked) && json_integer(json, asked, &fewer) && fewer > 0)
+		dimensions = MIN(dimensions, (uint64_t)fewer);
+	return ENTRY_BYTES +
+	       (attempt->vectors->batch.base64 ? dimensions * sizeof(float) * 4 / 3 : dimensions * NUMBER_BYTES);
+}
+
+int vectors_check_size(struct attempt *attempt)
+{
+	enum { MESSAGE_BYTES = 256 };
+	uint64_t each_bytes = vector_bytes(attempt), inputs = count_inputs(attempt->payload->json);
+	uint64_t max_bytes = attempt->request->settings->http.max_body_bytes;
+	struct text message;
+
+	if (inputs * each_bytes <= max_bytes)
+		return 0;
+	message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+	text_literal(&message, "The response would have at least ");
+	text_u64(&message, inputs * each_bytes);
+	text_literal(&message, " bytes, and http.max_body_bytes allows ");
+	text_u64(&message, max_bytes);
+	text_literal(&message, ". Send fewer texts in 'input', or ask the gateway's operator to raise that setting.");
+	if (message.full)
+		return -ENOMEM;
+	return chat_refuse(&attempt->payload->problem, SLICE("body_too_large"), text_slice(&message), SLICE("input"));
+}
+
+static int choose_batch(struct vectors *vectors, struct api_problem *problem)
+{
+	struct embeddings *batch = &vectors->batch;
+	uint32_t rest = batch->input_count - vectors->count, most = vectors->dialect->inputs_max;
+
+	batch->first = vectors->count;
+	batch->count = most && rest > most ? most : rest;
+	if (!most || batch->input_count <= most * BATCHES_MAX)
+		return 0;
+	return chat_refuse(problem, SLICE("unsupported_feature"),
+		most == 1 ? SLICE("This model takes one text a call, and 256 at most of one request. Send fewer in "
+				  "'input'.")
+			  : SLICE("This model takes so many texts in more than 256 calls. Send fewer in 'input'."),
+		SLICE("input"));
+}
+
+int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct text *body)
+{
+	struct vectors *vectors = attempt->vectors;
+	struct payload *payload = attempt->payload;
+	int err;
+
+	chat_init(dropped, &attempt->request->arena);
+	err = embeddings_read_request(payload->json, &vectors->batch, dropped, &payload->problem);
+	if (!err)
+		err = choose_batch(vectors, &payload->problem);
+	if (err)
+		return err;
+	if (vectors->batch.input_type.data && !vectors->dialect->takes_input_type)
+		chat_drop(dropped, SLICE("input_type"));
+	return vectors->dialect->write_request(
+		payload->json, &vectors->batch, model_of(attempt), body, &payload->problem);
+}
+
+static struct usage usage_of_batch(const struct attempt *attempt)
+{
+	const struct embeddings_dialect *dialect = attempt->vectors->dialect;
+	struct usage usage = {0};
+	uint64_t tokens;
+
+	if (dialect->read_usage(attempt->payload->json, &usage) || !dialect->tokens_header.data)
+		return usage;
+	if (parameter_u64(http_header(&attempt->head, dialect->tokens_header), &tokens) && tokens &&
+		tokens <= BATCH_TOKENS_MAX)
+		return (struct usage){.present = true, .prompt_tokens = tokens};
+	return usage;
+}
+
+static int write_batch(struct attempt *attempt, struct text *text)
+{
+	const struct vectors *vectors = attempt->vectors;
+
+	return embeddings_write_vectors(attempt->payload->json,
+		vectors->dialect ? vectors->dialect : &embeddings_numbers, &vectors->batch, text);
+}
+
+static int keep_batch(struct attempt *attempt)
+{
+	enum { ENTRY_BYTES = 64 }; /* around a vector, whose own text does not grow */
+	struct vectors *vectors = attempt->vectors;
+	size_t most_bytes = attempt->collected.body.size + (size_t)ENTRY_BYTES * vectors->batch.count;
+	int err;
+
+	if (!arena_text_reserve(&attempt->request->arena, &vectors->text, most_bytes))
+		return -ENOMEM;
+	err = write_batch(attempt, &vectors->text);
+	if (err)
+		return err;
+	vectors->count += vectors->batch.count;
+	return vectors->text.full ? -ENOMEM : 1;
+}
+
+int vectors_read_batch(struct attempt *attempt, struct usage *usage)
+{
+	struct vectors *vectors = attempt->vectors;
+
+	*usage = usage_of_batch(attempt);
+	vectors->answered = vectors->count + vectors->batch.count;
+	vectors->usage_missing |= !usage->present;
+	vectors->prompt_tokens += usage->prompt_tokens;
+	usage->present = !vectors->usage_missing;
+	usage->prompt_tokens = vectors->prompt_tokens;
+	return vectors->count + vectors->batch.count < vectors->batch.input_count ? keep_batch(attempt) : 0;
+}
+
+void vectors_estimate_usage(struct attempt *attempt)
+{
+	const struct vectors *vectors = attempt->vectors;
+	const struct embeddings *batch = &vectors->batch;
+	uint64_t sent = attempt_may_be_billed(attempt) ? batch->first + batch->count : vectors->answered;
+	uint64_t untold = vectors->usage_missing ? sent : sent - vectors->answered, tokens;
+
+	if (!untold)
+		return;
+	attempt_estimate_prompt(attempt);
+	tokens = howmany(attempt->notes.prompt_estimate * untold, batch->input_count);
+	attempt->usage = (struct usage){.present = true,
+		.estimated = true,
+		.prompt_tokens = tokens + (vectors->usage_missing ? 0 : vectors->prompt_tokens)};
+}
+
+/* Many servers give numbers whatever was asked: clients that want base64 would take them for something else. */
+bool vectors_need_encoding(struct attempt *attempt)
+{
+	struct embeddings *batch = &attempt->vectors->batch;
+
+	if (!batch->base64)
+		return false;
+	batch->count = embeddings_count_numbers(attempt->payload->json);
+	return batch->count > 0;
+}
+
+size_t vectors_kept_bytes(const struct attempt *attempt)
+{
+	return attempt->vectors ? attempt->vectors->text.size : 0;
+}
+
+int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body)
+{
+	int err;
+
+	embeddings_open_answer(body);
+	text_add(body, text_slice(&attempt->vectors->text));
+	err = write_batch(attempt, body);
+	embeddings_close_answer(frame, body);
+	return err;
+}

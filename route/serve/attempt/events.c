@@ -1,0 +1,280 @@
+/*
+ * A provider's stream, event by event. OpenAI's chunks pass with edits (chunks.c); events of named or foreign dialects
+ * are taken apart (translate.c).
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/repair/judge.h"
+#include "route/content/kept/conversation.h"
+
+#include <errno.h>
+
+enum { LEAD_BYTES = 128 };
+
+/* One event may hold all that a whole answer does: an image, or what the end of a Responses stream repeats. */
+static size_t event_bytes_max(const struct attempt *attempt)
+{
+	size_t body_bytes = attempt->request->settings->http.max_body_bytes;
+
+	return body_bytes > STREAM_EVENT_BYTES ? body_bytes : STREAM_EVENT_BYTES;
+}
+
+void events_begin(struct attempt *attempt)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct arena *arena = &attempt->request->arena;
+
+	sse_init_growing(&stream->sse, arena, attempt->shard->event_joined, STREAM_EVENT_BYTES);
+	stream->sse.event_max = event_bytes_max(attempt);
+	event_stream_init(&stream->messages, arena, stream->sse.event_max);
+	stream->written = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
+	stream->reader = (struct chat_reader){.arena = arena,
+		.id_seed = attempt_id_seed(attempt),
+		.tools = attempt->payload->tools,
+		.tool_names = attempt->payload->tool_names,
+		.provider = attempt->candidate->provider->name,
+		.passing = !attempt->translates,
+		.asked = attempt->translates ? attempt->payload->chat->n : 1};
+	stream->writer = events_writer_behind(attempt->options.continues, arena);
+	stream->writer.kept.bytes_max = stream->sse.event_max;
+	stream->held = text_over(NULL, 0);
+	stream->report = NULL;
+	stream->called = stream->finished = 0;
+	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
+}
+
+static void fail(struct attempt *attempt, struct slice message)
+{
+	attempt_fail(attempt, FAILURE_BROKEN_STREAM, message);
+}
+
+/* ---- events that are taken apart ---- */
+
+static void edit_stop_reason(const struct json_parser *json, struct json_edits *edits)
+{
+	json_ref reason = json_member(json, json_member(json, 0, SLICE("delta")), SLICE("stop_reason"));
+
+	if (reason != JSON_NONE && slice_equal(json_string(json, reason), SLICE("end_turn")))
+		json_replace(edits, json, reason, SLICE("\"tool_use\""));
+}
+
+/* An event that passes leaves the scratch of written ones free. */
+static void edit_call_id(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct json_parser *json = attempt->payload->json;
+	json_ref block = json_member(json, 0, SLICE("content_block")), empty = json_member(json, block, SLICE("id"));
+	struct text member = text_over(attempt->shard->event_written, STREAM_WRITTEN_BYTES);
+
+	text_literal(&member, "\"id\":\"");
+	judge_make_call_id(attempt->stream.reader.id_seed, attempt->stream.reader.tool_count, &member);
+	text_char(&member, '"');
+	if (empty != JSON_NONE)
+		json_remove(edits, json, block, empty);
+	json_insert(edits, json, block, text_slice(&member));
+}
+
+static unsigned edit_named(struct attempt *attempt, struct slice data, const struct translated *read)
+{
+	const struct payload *payload = attempt->payload;
+	struct json_edits edits;
+	size_t size;
+
+	json_edits_init(&edits);
+	attempt->candidate->dialect->edit_event(payload->json, attempt->model_json, &edits);
+	if (read->lacks_call_id && payload->api == API_MESSAGES)
+		edit_call_id(attempt, &edits);
+	if (read->stops_for_tools)
+		edit_stop_reason(payload->json, &edits);
+	if (payload->conversation)
+		conversation_edit_answer(
+			payload->conversation, json_member(payload->json, 0, SLICE("response")), &edits);
+	return json_edited(&edits, data, attempt->pieces, &size);
+}
+
+/* Clients of these dialects go by an event's name, and skip one that has none. */
+static void forward_named(struct attempt *attempt, struct slice data, const struct translated *read)
+{
+	struct slice name = attempt->candidate->dialect->event_name(attempt->payload->json);
+	char memory[LEAD_BYTES];
+	struct text lead = text_over(memory, sizeof(memory));
+	struct event_out event;
+
+	text_literal(&lead, "event: ");
+	text_add(&lead, name);
+	text_literal(&lead, "\ndata: ");
+	if (!name.size || lead.full)
+		return;
+	event = (struct event_out){text_slice(&lead), attempt->pieces, edit_named(attempt, data, read), read->content};
+	if (!read->ended)
+		sink_event(attempt, &event);
+	else if (events_check_content(attempt))
+		events_end_with(attempt, sink_copy_event(attempt, &event));
+}
+
+/* What an event said before its error reaches a client that has the beginning; any other can still be served anew. */
+static void forward_read(struct attempt *attempt, struct slice data)
+{
+	struct translated read = {.error = JSON_NONE};
+	int err = events_parse(attempt, &data);
+
+	if (!err)
+		err = translate_event(attempt, &read);
+	if (attempt->committed || (!err && read.error == JSON_NONE))
+		events_pass(attempt, &read);
+	if (!attempt_is_running(attempt))
+		return;
+	if (err)
+		events_fail(attempt, err);
+	else if (read.error != JSON_NONE)
+		provider_error_in_stream(attempt, read.error);
+	else if (read.ended && (attempt->translates || attempt->request->dialect->end_event.data))
+		events_end(attempt);
+	else if (!attempt->translates)
+		forward_named(attempt, data, &read);
+}
+
+/* ---- framing ---- */
+
+/* An event of several `data:` lines goes on as one. To JSON a tab is what a line feed is, in strings too. */
+static void join_lines(char *data, size_t size)
+{
+	for (char *at = data; (at = memchr(at, '\n', size - (size_t)(at - data)));)
+		*at = '\t';
+}
+
+static void forward(struct attempt *attempt, struct slice data)
+{
+	const struct dialect *dialect = attempt->candidate->dialect;
+
+	if (data.data == attempt->stream.sse.joined.data)
+		join_lines(attempt->stream.sse.joined.data, data.size);
+	while (data.size && (data.data[data.size - 1] == ' ' || data.data[data.size - 1] == '\t'))
+		data.size--;
+	if (!data.size)
+		return;
+	if (attempt->payload->form)
+		transcript_event(attempt, data);
+	else if (dialect->end_marker.data && slice_equal(data, dialect->end_marker))
+		events_end(attempt);
+	else if (attempt->translates || !dialect->read_chunk)
+		forward_read(attempt, data);
+	else
+		chunks_forward(attempt, data);
+}
+
+static void meter(struct attempt *attempt)
+{
+	uint64_t from_bytes = attempt->options.meter_from_bytes;
+
+	if (!from_bytes || attempt->output_bytes < from_bytes || attempt->state != ATTEMPT_STREAMING)
+		return;
+	if (!attempt->options.sink->may_go_on(attempt))
+		events_cut(attempt);
+}
+
+/* A message as JSON, in the memory that events are joined in. */
+static enum sse_result print_message(
+	struct sse_parser *sse, const struct event_stream_message *message, struct sse_event *event)
+{
+	enum { FRAME_BYTES = 128, ESCAPE_BYTES = 6 };
+	size_t quoted_bytes = ESCAPE_BYTES * (message->name.size + message->error_message.size);
+	struct text json;
+
+	if (!sse_reserve_joined(sse, FRAME_BYTES + quoted_bytes + message->payload.size))
+		return SSE_NO_MEMORY;
+	json = text_over(sse->joined.data, sse->joined.capacity);
+	event_stream_print(message, &json);
+	*event = (struct sse_event){.data = text_slice(&json)};
+	return json.full ? SSE_TOO_LARGE : SSE_EVENT;
+}
+
+static enum sse_result next_message(struct attempt *attempt, struct slice *data, struct sse_event *event)
+{
+	static const enum sse_result results[] = {[EVENT_STREAM_MORE] = SSE_MORE,
+		[EVENT_STREAM_BROKEN] = SSE_BROKEN,
+		[EVENT_STREAM_TOO_LARGE] = SSE_TOO_LARGE,
+		[EVENT_STREAM_NO_MEMORY] = SSE_NO_MEMORY};
+	struct event_stream_message message;
+	enum event_stream_result result = event_stream_next(&attempt->stream.messages, data, &message);
+
+	return result == EVENT_STREAM_MESSAGE ? print_message(&attempt->stream.sse, &message, event) : results[result];
+}
+
+static void fail_framing(struct attempt *attempt, enum sse_result result)
+{
+	if (result == SSE_NO_MEMORY)
+		attempt_fail_memory(attempt);
+	else if (result == SSE_BROKEN)
+		fail(attempt, SLICE("The provider's stream holds a message whose checksum is wrong."));
+	else
+		events_fail_size(
+			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
+}
+
+/* The memory of an event that is joined from many reads stays until the stream ends, so the sink has a say. */
+static void hold_pending(struct attempt *attempt, size_t bytes)
+{
+	if (attempt->options.sink->may_hold(attempt, bytes))
+		return;
+	attempt_fail_size(attempt, FAILURE_NO_MEMORY,
+		SLICE("Too many streams hold large events at once: see http.max_receiving_bytes and its shares. Try "
+		      "again in a moment."));
+}
+
+void events_data(struct attempt *attempt, struct slice data)
+{
+	bool messages = attempt->candidate->dialect->event_stream;
+	struct sse_event event;
+
+	while (attempt->state == ATTEMPT_STREAMING) {
+		enum sse_result result =
+			messages ? next_message(attempt, &data, &event) : sse_next(&attempt->stream.sse, &data, &event);
+
+		if (result == SSE_MORE) {
+			size_t pending_bytes = attempt->stream.sse.pending.size + attempt->stream.messages.pending.size;
+
+			if (pending_bytes > STREAM_EVENT_BYTES)
+				hold_pending(attempt, pending_bytes);
+			return;
+		}
+		if (result != SSE_EVENT)
+			fail_framing(attempt, result);
+		else if (event.error)
+			provider_error_line(attempt, event.data);
+		else if (!event.comment && event.data.size)
+			forward(attempt, event.data);
+		meter(attempt);
+	}
+}
+
+/* A provider may give fewer choices than were asked for, but of chunks that pass it is not known which began. */
+static bool all_finished(struct attempt *attempt)
+{
+	const struct attempt_stream *stream = &attempt->stream;
+
+	if (!stream->finished || stream->reader.begun & ~stream->finished)
+		return false;
+	if (attempt->translates || !attempt->candidate->dialect->read_chunk)
+		return true;
+	return payload_view(attempt->payload) == 0 &&
+	       (uint64_t)__builtin_popcount(stream->finished) >= payload_answer_count(attempt->payload);
+}
+
+/* Some servers leave out the empty line behind their end marker. */
+static bool ended_between_events(const struct attempt *attempt)
+{
+	const struct attempt_stream *stream = &attempt->stream;
+
+	if (attempt->candidate->dialect->event_stream)
+		return stream->messages.yielded || !stream->messages.pending.size;
+	return sse_at_boundary(&stream->sse) ||
+	       slice_starts_with(text_slice(&stream->sse.pending), SLICE("data: [DONE]"));
+}
+
+void events_body_ended(struct attempt *attempt)
+{
+	if (ended_between_events(attempt) && all_finished(attempt))
+		events_end(attempt);
+	else
+		fail(attempt, SLICE("The provider's stream ended before its end marker."));
+}

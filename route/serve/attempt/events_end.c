@@ -1,0 +1,176 @@
+/* How a stream ends: in order, cut short, or with an error. Its last event is left to the sink, which stores first. */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/repair/judge.h"
+
+/* A caller can ask for an answer beyond the gateway's bounds, so that must not open a breaker. */
+void events_fail_size(struct attempt *attempt, struct slice message)
+{
+	attempt_fail_size(attempt, FAILURE_BROKEN_STREAM, message);
+}
+
+void events_fail(struct attempt *attempt, int err)
+{
+	if (err == -ENOMEM)
+		attempt_fail_memory(attempt);
+	else if (err == -E2BIG)
+		events_fail_size(attempt,
+			SLICE("The provider's stream says more than its end can repeat, or than one event can hold."));
+	else
+		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
+			SLICE("The provider's stream holds an event that is not its own."));
+}
+
+void events_pass(struct attempt *attempt, const struct translated *event)
+{
+	const struct iovec piece = iovec_of(event->written);
+
+	if (event->written.size && attempt_is_running(attempt))
+		sink_event(attempt, &(struct event_out){.pieces = &piece, .count = 1, .content = event->content});
+}
+
+/* The older API, and a continuation, complete a text that may need nothing more. */
+static bool is_empty(const struct attempt *attempt)
+{
+	enum chat_finish finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
+	bool in_chunks = attempt->candidate->dialect->chat->read_event == chat_openai.read_event;
+
+	if (attempt->output_bytes || attempt->committed)
+		return false;
+	if (attempt->payload->api == API_COMPLETIONS || attempt->options.continues)
+		return finish == CHAT_FINISH_NONE;
+	return judge_silence_fails(finish, &attempt->usage, in_chunks && !attempt->stream.reader.text_seen);
+}
+
+bool events_check_content(struct attempt *attempt)
+{
+	struct translated rest = {.error = JSON_NONE};
+	int err = attempt->stream.calls_verbatim ? 0 : translate_rest(attempt, &rest);
+
+	if (err)
+		events_fail(attempt, err);
+	else if (is_empty(attempt))
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+	else
+		events_pass(attempt, &rest);
+	return attempt_is_running(attempt);
+}
+
+void events_end_with(struct attempt *attempt, struct slice last)
+{
+	if (!attempt_is_running(attempt) || !sink_commit_stream(attempt))
+		return;
+	attempt->answer.last = last;
+	attempt_serve(attempt);
+}
+
+/* Of a compaction that the gateway writes. A client would take an empty summary for its whole history. */
+static bool lacks_summary(const struct attempt *attempt)
+{
+	const struct chat *chat = attempt->payload->chat;
+
+	return attempt->translates && chat && chat->compacts && !attempt->stream.writer.block_count;
+}
+
+/* What the client's dialect wants at the end: usage, and for some all that was said. */
+static void write_end(struct attempt *attempt)
+{
+	struct slice summary = SLICE_NONE, written, last;
+
+	attempt_count_usage(attempt);
+	if (sink_commit_stream(attempt) && attempt->payload->asked.include_usage)
+		summary = sink_summary(attempt);
+	if (!attempt_is_running(attempt))
+		return;
+	if (translate_end(attempt, summary, &written, &last) < 0) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	sink_bytes(attempt, written);
+	if (!lacks_summary(attempt)) {
+		events_end_with(attempt, last.size ? last : attempt->request->dialect->end_event);
+	} else if (attempt_is_running(attempt)) {
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The model wrote no summary. Try again."));
+		attempt->failure.only_this_call = true;
+	}
+}
+
+/* The provider reported usage in another place than where OpenAI's clients look. */
+static bool owes_usage(const struct attempt *attempt)
+{
+	return attempt->payload->api == API_CHAT_COMPLETIONS && attempt->payload->asked.include_usage &&
+	       attempt->usage.present && !attempt->stream.usage_sent;
+}
+
+void events_end(struct attempt *attempt)
+{
+	if (!attempt->payload->form && !events_check_content(attempt))
+		return;
+	if (attempt->translates || owes_usage(attempt))
+		write_end(attempt);
+	else
+		events_end_with(attempt, attempt->request->dialect->end_event);
+}
+
+void events_cut(struct attempt *attempt)
+{
+	uint32_t finished = (uint32_t)__builtin_popcount(attempt->stream.finished);
+	struct slice written;
+
+	/* Behind the last finish reason only the usage should follow, which a cut would replace by an estimate. */
+	if (finished && finished >= attempt->options.answer_count && !attempt->stream.cut_deferred) {
+		attempt->stream.cut_deferred = true;
+		attempt->options.meter_from_bytes = attempt->output_bytes + 1;
+		attempt_resume(attempt, PAUSE_BUDGET);
+		return;
+	}
+	attempt->cut = true;
+	attempt_count_partial_usage(attempt);
+	attempt_set_finish_reason(attempt, SLICE("length"));
+	if (!sink_commit_stream(attempt))
+		return;
+	if (translate_length(attempt, &written) < 0) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	sink_bytes(attempt, written);
+	write_end(attempt);
+}
+
+struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena)
+{
+	while (attempt && !attempt->committed)
+		attempt = attempt->options.continues;
+	return attempt ? attempt->stream.writer : (struct chat_writer){.open = -1, .kept.arena = arena};
+}
+
+struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error)
+{
+	struct request *request = payload->request;
+	struct chat_writer writer = events_writer_behind(attempt, &request->arena);
+	struct chat_frame frame;
+	struct text event;
+
+	if (attempt)
+		attempt_frame(attempt, SLICE_NONE, &frame);
+	else
+		payload_frame(payload, &frame);
+	if (!frame.model_json.data)
+		frame.model_json = SLICE("null");
+	if (!error.type.data)
+		error.type = api_error_type(error.status);
+	if (attempt && attempt->state == ATTEMPT_SERVED && writer.kept.sequence)
+		writer.kept.sequence--; /* it takes the last event's place */
+	event = arena_text(&request->arena,
+		4096 + 6 * error.message.size + error.upstream.size + error.members.size + 3 * frame.echo.size);
+	if (event.full)
+		return SLICE_NONE;
+	if (request->dialect->print_stream_error) {
+		request->dialect->print_stream_error(&error, request_id(request), &frame, &writer, &event);
+	} else {
+		text_add(&event, request->dialect->error_event);
+		request->dialect->print_error(&error, request_id(request), &event);
+		text_literal(&event, "\n\n");
+	}
+	return text_or(&event, SLICE_NONE);
+}

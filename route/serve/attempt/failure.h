@@ -1,0 +1,70 @@
+/* Why an attempt failed: one row for each kind, with its name in receipts and metrics and what the client is told. */
+#ifndef ROUTE_SERVE_ATTEMPT_FAILURE_H
+#define ROUTE_SERVE_ATTEMPT_FAILURE_H
+
+#include "route/providers/dialects/api_error.h"
+#include "store/receipt.h"
+
+enum failure_kind {
+	/* These ten are enum http_failure's. */
+	FAILURE_RESOLVE,
+	FAILURE_CONNECT,
+	FAILURE_CONNECT_TIMEOUT,
+	FAILURE_TLS,
+	FAILURE_SEND,
+	FAILURE_HEAD_TIMEOUT,
+	FAILURE_PROTOCOL,
+	FAILURE_IDLE_TIMEOUT,
+	FAILURE_TRUNCATED,
+	FAILURE_TOTAL_TIMEOUT,
+
+	FAILURE_FIRST_TOKEN_TIMEOUT,
+	FAILURE_REFUSED_REQUEST,
+	FAILURE_CREDENTIAL,
+	FAILURE_RATE_LIMITED,
+	FAILURE_OVER_QUOTA, /* too large for this credential, which serves smaller requests */
+	FAILURE_MODEL_GONE,
+	FAILURE_OVERLOADED,
+	FAILURE_STATUS_TIMEOUT,
+	FAILURE_STATUS,
+	FAILURE_BAD_ANSWER,
+	FAILURE_BROKEN_STREAM,
+	FAILURE_STREAM_ERROR,
+	FAILURE_NO_MEMORY,
+	FAILURE_NO_SOCKET, /* descriptors or ports are out: no fault of the provider's */
+	FAILURE_KINDS
+};
+
+/* Its texts are static, or lie in the request's arena. */
+struct failure {
+	enum failure_kind kind;
+	unsigned status;            /* the provider's; 0: it did not answer */
+	struct slice name, message; /* NULL data: those of its kind */
+	struct slice code, param;   /* of a refused request */
+	struct slice members;       /* of a refused request: see struct api_error */
+	struct slice upstream;      /* the provider's own error as JSON */
+	struct slice words;         /* the message of that error; `message` may be this very text */
+	uint32_t retry_after_s;
+	bool provider_fault;          /* it counts against the deployment's breaker */
+	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
+	bool too_large;               /* the response passed a bound of the gateway's */
+	bool all_models;              /* a rate limit is the whole credential's */
+	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
+	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
+};
+
+const char *failure_kind_name(enum failure_kind kind);
+enum failure_kind failure_kind_of_status(unsigned status);
+
+/* Other candidates would refuse the request too, or send as large a response and bill it. */
+static inline bool failure_is_final(const struct failure *failure)
+{
+	return failure->too_large || (failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call);
+}
+
+struct slice failure_name(const struct failure *failure);
+
+/* The gateway's own words; a provider's only where it speaks of the request. */
+struct api_error failure_error(const struct failure *failure);
+
+#endif

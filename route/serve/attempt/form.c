@@ -1,0 +1,213 @@
+/* Requests that come as a form: see form.h. */
+#include "route/serve/attempt/form.h"
+
+#include "core/buffer.h"
+#include "proto/json/arena.h"
+#include "route/serve/request/offload.h"
+
+#include <errno.h>
+
+bool form_refuse(struct api_error *refusal, struct slice code, struct slice message, struct slice param)
+{
+	*refusal = api_error_of(400, code, message, param);
+	return false;
+}
+
+bool form_refuse_memory(struct api_error *refusal)
+{
+	*refusal = api_error_no_memory();
+	return false;
+}
+
+bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader)
+{
+	enum { MESSAGE_BYTES = 256 };
+	struct text message = arena_text(arena, MESSAGE_BYTES);
+
+	text_literal(&message, "The form is malformed at byte ");
+	text_u64(&message, reader->at);
+	text_literal(&message, ": expected ");
+	text_string(&message, reader->problem);
+	text_literal(&message, ".");
+	return form_refuse(
+		refusal, SLICE("invalid_multipart"), text_or(&message, SLICE("The form is malformed.")), SLICE_NONE);
+}
+
+bool form_refuse_second_recording(struct api_error *refusal)
+{
+	return form_refuse(refusal, SLICE("duplicate_field"), SLICE("The field 'file' is there twice. Send it once."),
+		SLICE("file"));
+}
+
+bool form_refuse_too_large(struct api_error *refusal)
+{
+	return form_refuse(refusal, SLICE("body_too_large"),
+		SLICE("The form's fields have more than 65536 bytes beside 'file'."), SLICE_NONE);
+}
+
+bool form_part_is_recording(const struct multipart_part *part)
+{
+	return slice_equal(part->name, SLICE("file"));
+}
+
+bool form_part_is_ours(const struct multipart_part *part)
+{
+	return slice_equal(part->name, SLICE("x-routing-hints")) || slice_equal(part->name, SLICE("x-fallback-chain"));
+}
+
+static bool find_recording(struct form *form, struct api_error *refusal)
+{
+	const struct multipart_part *recording = NULL;
+
+	for (unsigned i = 0; i < form->count; i++) {
+		if (!form_part_is_recording(&form->parts[i]))
+			continue;
+		if (recording)
+			return form_refuse_second_recording(refusal);
+		recording = &form->parts[i];
+	}
+	if (!recording || !recording->content.size)
+		return form_refuse(refusal, SLICE("missing_required_parameter"), SLICE("Send the recording in 'file'."),
+			SLICE("file"));
+	if (!recording->filename.data)
+		return form_refuse(refusal, SLICE("invalid_type"), SLICE("'file' has to be a file, with a filename."),
+			SLICE("file"));
+	form->recording_bytes = recording->content.size;
+	return true;
+}
+
+static bool read_parts(struct form *form, struct request *request, struct slice body, struct api_error *refusal)
+{
+	struct multipart reader;
+	int more;
+
+	if (!multipart_boundary(request_header(request, SLICE("content-type")), &form->boundary))
+		return form_refuse(refusal, SLICE("invalid_multipart"),
+			SLICE("Send a form, with Content-Type: multipart/form-data and its boundary."), SLICE_NONE);
+	multipart_init(&reader, form->boundary, body);
+	while ((more = multipart_next(&reader, &form->parts[form->count])) == 1)
+		form->count++;
+	if (more < 0)
+		return form_refuse_malformed(refusal, &request->arena, &reader);
+	return find_recording(form, refusal);
+}
+
+static bool is_stream_flag(const struct multipart_part *part)
+{
+	return slice_equal(part->name, SLICE("stream")) &&
+	       (slice_equal(part->content, SLICE("true")) || slice_equal(part->content, SLICE("false")));
+}
+
+/* A form has texts alone: a field's name says where the gateway wants something else. */
+static bool write_value(
+	struct request *request, const struct multipart_part *part, struct text *json, struct api_error *refusal)
+{
+	bool ours = form_part_is_ours(part);
+	struct json_parser *parser = request->offloaded ? request_open_parser(request) : request->worker->json;
+	int err = ours ? json_parse_copy(parser, &request->arena, part->content) : 0;
+
+	if (err == -ENOMEM)
+		return form_refuse_memory(refusal);
+	if (err)
+		return form_refuse(refusal, SLICE("invalid_json"), SLICE("This field has to be JSON."), part->name);
+	if (ours || is_stream_flag(part))
+		text_add(json, part->content);
+	else
+		text_json(json, part->content);
+	return true;
+}
+
+static size_t fields_bytes(const struct form *form)
+{
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < form->count; i++)
+		if (!form_part_is_recording(&form->parts[i]))
+			bytes += form->parts[i].name.size + form->parts[i].content.size;
+	return bytes;
+}
+
+bool form_write_document(struct form *form, struct request *request, struct api_error *refusal)
+{
+	size_t bytes = fields_bytes(form),
+	       capacity = 6 * bytes + 8 * (size_t)MULTIPART_PARTS_MAX + BUFFER_PADDING_BYTES;
+	struct text json;
+
+	if (bytes > FORM_FIELDS_BYTES_MAX)
+		return form_refuse_too_large(refusal);
+	json = text_over(arena_zalloc(&request->arena, capacity), capacity);
+	if (!json.data)
+		return form_refuse_memory(refusal);
+	text_char(&json, '{');
+	for (unsigned i = 0; i < form->count; i++) {
+		if (form_part_is_recording(&form->parts[i]))
+			continue;
+		if (memchr(form->parts[i].name.data, '\\', form->parts[i].name.size)) /* some readers drop it */
+			return form_refuse(refusal, SLICE("invalid_multipart"),
+				SLICE("A field's name has a backslash. Send it without escapes."), SLICE_NONE);
+		text_string(&json, json.size > 1 ? "," : "");
+		text_json(&json, form->parts[i].name);
+		text_char(&json, ':');
+		if (!write_value(request, &form->parts[i], &json, refusal))
+			return false;
+	}
+	text_char(&json, '}');
+	form->document = text_slice(&json);
+	return true;
+}
+
+struct form *form_read(struct request *request, struct slice body, struct api_error *refusal)
+{
+	struct form *form = arena_zalloc(&request->arena, sizeof(*form));
+
+	if (!form) {
+		form_refuse_memory(refusal);
+		return NULL;
+	}
+	if (!read_parts(form, request, body, refusal))
+		return NULL;
+	return form_write_document(form, request, refusal) ? form : NULL;
+}
+
+static size_t heads_bytes(const struct form *form)
+{
+	enum { FRAME_BYTES = 128 };
+	size_t bytes = (form->count + 1) * (FRAME_BYTES + form->boundary.size);
+
+	for (unsigned i = 0; i < form->count; i++)
+		bytes += form->parts[i].name.size + form->parts[i].filename.size + form->parts[i].type.size;
+	return bytes;
+}
+
+int form_write(const struct form *form, struct arena *arena, struct slice model, bool open,
+	struct iovec pieces[static FORM_PIECES_MAX])
+{
+	struct text heads = arena_text(arena, heads_bytes(form));
+	size_t from = 0;
+	int count = 0;
+
+	if (heads.full)
+		return -ENOMEM;
+	for (unsigned i = 0; i < form->count; i++) {
+		const struct multipart_part *part = &form->parts[i];
+
+		if (form_part_is_ours(part))
+			continue;
+		multipart_write_head(&heads, form->boundary, part, count == 0);
+		pieces[count++] = iovec_of(slice_after(text_slice(&heads), from));
+		pieces[count++] = iovec_of(slice_equal(part->name, SLICE("model")) ? model : part->content);
+		from = heads.size;
+	}
+	if (!open)
+		multipart_write_end(&heads, form->boundary);
+	pieces[count++] = iovec_of(slice_after(text_slice(&heads), from));
+	return heads.full ? -ENOMEM : count;
+}
+
+struct slice form_content_type(const struct form *form, struct arena *arena)
+{
+	struct text type = arena_text(arena, 64 + MULTIPART_BOUNDARY_BYTES_MAX);
+
+	multipart_write_type(&type, form->boundary);
+	return text_or(&type, SLICE_NONE);
+}

@@ -1,0 +1,43 @@
+/*
+ * Requests that come as a form: transcriptions. The fields become a JSON document, which is read, routed and priced as
+ * any other. For the provider the form is written anew with its own name of the model; the recording is never copied.
+ * What the gateway alone is told (routing hints, a fallback chain) is JSON in a field, and goes no further.
+ */
+#ifndef ROUTE_SERVE_ATTEMPT_FORM_H
+#define ROUTE_SERVE_ATTEMPT_FORM_H
+
+#include "proto/http/multipart.h"
+#include "route/serve/request/request.h"
+
+enum { FORM_FIELDS_BYTES_MAX = 65536, FORM_PIECES_MAX = 2 * MULTIPART_PARTS_MAX + 1 };
+
+struct form {
+	struct slice boundary;
+	struct slice document;    /* padded */
+	uint64_t recording_bytes; /* of one that is still coming, at most */
+	unsigned count;
+	struct multipart_part parts[MULTIPART_PARTS_MAX + 1]; /* the last has room for one that is refused */
+};
+
+/* Of a whole body; in the arena. Takes the view. NULL: refused. */
+struct form *form_read(struct request *request, struct slice body, struct api_error *refusal);
+
+/* Sets form->document from the parts that there are. Takes the view. */
+bool form_write_document(struct form *form, struct request *request, struct api_error *refusal);
+
+/* The provider's body, without its closing boundary where it is `open`. The number of pieces, or -ENOMEM. */
+int form_write(const struct form *form, struct arena *arena, struct slice model, bool open,
+	struct iovec pieces[static FORM_PIECES_MAX]);
+struct slice form_content_type(const struct form *form, struct arena *arena); /* NULL data: memory is out */
+
+bool form_part_is_recording(const struct multipart_part *part);
+bool form_part_is_ours(const struct multipart_part *part);
+
+/* Each sets the refusal and is false. */
+bool form_refuse(struct api_error *refusal, struct slice code, struct slice message, struct slice param);
+bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader);
+bool form_refuse_second_recording(struct api_error *refusal);
+bool form_refuse_too_large(struct api_error *refusal);
+bool form_refuse_memory(struct api_error *refusal);
+
+#endif

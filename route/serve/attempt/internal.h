@@ -1,0 +1,159 @@
+/*
+ * The parts of an attempt, for each other; each file calls only those listed before it. A part ends the attempt by
+ * attempt_fail() or attempt_serve() and returns: attempt.c alone cleans up and tells the sink, when no part runs any
+ * more. What is marked "either thread" may run on the offload thread (route/serve/request/offload.h).
+ */
+#ifndef ROUTE_SERVE_ATTEMPT_INTERNAL_H
+#define ROUTE_SERVE_ATTEMPT_INTERNAL_H
+
+#include "route/serve/attempt/attempt.h"
+#include "route/providers/dialects/errors.h"
+
+#define SUMMARY_MEMBER "\"x-llm-gateway\":"
+
+/* usage.c */
+int attempt_read_billing(struct attempt *attempt);     /* from the document that its usage came from: 0; -ENOMEM */
+void attempt_estimate_prompt(struct attempt *attempt); /* either thread */
+void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
+uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */
+void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
+
+/* sink.c: the way to the sink. Where these give false or NULL data, the attempt has failed. */
+void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
+void attempt_fail_memory(struct attempt *attempt);
+void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
+void attempt_serve(struct attempt *attempt);
+bool sink_commit(struct attempt *attempt);
+bool sink_commit_stream(struct attempt *attempt);   /* and lets the opening events go */
+struct slice sink_summary(struct attempt *attempt); /* SUMMARY_MEMBER and its value */
+void sink_bytes(struct attempt *attempt, struct slice bytes);
+void sink_flush(struct attempt *attempt);
+
+struct event_out {
+	struct slice lead; /* what stands before the data; empty: the pieces are whole events */
+	const struct iovec *pieces;
+	unsigned count;
+	bool content; /* else it may be held back */
+};
+void sink_event(struct attempt *attempt, const struct event_out *event);
+struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */
+
+/* deployment.c: what the fleet knows and learns. */
+void deployment_read_head(struct attempt *attempt);
+enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2, OPTION_STREAM_OPTIONS = 4 };
+uint8_t deployment_refused_options(const struct attempt *attempt);
+/* For the next attempt of this call, and if `lasting` for all calls. False: this attempt was made without it. */
+bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);
+enum fleet_outcome deployment_outcome(const struct attempt *attempt);
+void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
+
+/* provider_error.c: the first runs on either thread, the others fail the attempt. */
+struct error_reading {
+	struct provider_error error;
+	unsigned means; /* as a status */
+	uint32_t usual_wait_s;
+	enum error_cause cause;
+	struct slice members; /* an object; NULL data: none */
+};
+void provider_error_read(struct attempt *attempt, struct error_reading *reading);
+void provider_error_take(struct attempt *attempt, const struct error_reading *reading);
+void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */
+void provider_error_line(struct attempt *attempt, struct slice line);   /* what follows `error:` in a stream */
+
+/* continuation.c */
+void continuation_prepare(struct attempt *attempt); /* the view holds the payload */
+int continuation_edit_chat(struct attempt *attempt, struct chat *chat);
+bool continuation_take_event(struct attempt *attempt, struct chat_event *event); /* false: the client has it */
+
+/* embeddings.c: the view holds the payload for the first two, and an answer for the others. */
+int vectors_open(struct attempt *attempt);       /* 1: the provider has a dialect of its own; 0; -ENOMEM */
+int vectors_check_size(struct attempt *attempt); /* 0; -EINVAL with payload->problem; -ENOMEM */
+int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct text *body);
+int vectors_read_batch(struct attempt *attempt, struct usage *usage); /* 1: more texts are left; 0; -errno */
+bool vectors_need_encoding(struct attempt *attempt);
+void vectors_estimate_usage(struct attempt *attempt); /* adds the batches whose usage is not known */
+size_t vectors_kept_bytes(const struct attempt *attempt);
+int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame, struct text *body);
+
+/* send.c */
+int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */
+void send_fail(struct attempt *attempt, int err);
+
+void attempt_report(struct attempt *attempt); /* attempt.c, for the end of a timer's function */
+void body_stop_inflation(struct attempt *attempt);
+
+/* inflate.c: the collected body becomes plain, and attempt->inflation NULL. */
+bool inflate_small_answer(struct attempt *attempt); /* false: it is left as it was, for the next function */
+int inflate_answer(struct attempt *attempt);        /* either thread, with the parts joined; -EILSEQ, -EFBIG, -ENOMEM */
+
+/* collect.c: whole answers. At its end one is read, committed, written and served. */
+struct reading {
+	int result; /* 0; 1: another batch is due; -EPROTO; -ENODATA: the answer is empty; as inflate_answer() */
+	struct api_answer figures;
+	struct chat_answer chat;    /* where a chat is translated */
+	struct error_reading error; /* instead, where the status is no success */
+	struct slice summary;
+};
+void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
+int collect_parse(struct attempt *attempt, struct slice document); /* as json_parse(), with the bound of values */
+size_t collect_bytes(const struct attempt *attempt);               /* with earlier batches */
+bool collect_detach(struct attempt *attempt); /* from the connection's memory, before a wait; false: memory is out */
+void collect_read(struct attempt *attempt, struct reading *reading);   /* either thread */
+bool collect_commit(struct attempt *attempt, struct reading *reading); /* false: it has failed, or a batch is due */
+void collect_write(struct attempt *attempt, struct reading *reading);  /* either thread */
+void collect_serve(struct attempt *attempt, const struct reading *reading);
+
+/* binary.c: sound. */
+void binary_begin(struct attempt *attempt);
+void binary_data(struct attempt *attempt, struct slice data);
+void binary_ended(struct attempt *attempt);
+
+/* translate.c: events that are taken apart. What is written is valid until the next of these calls.
+ * -E2BIG, -ENOMEM; those that fill a struct translated also -EPROTO. */
+struct translated {
+	struct slice written;
+	bool content, ended;
+	bool lacks_call_id;
+	bool stops_for_tools; /* although the provider gave another reason */
+	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
+};
+int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data */
+/* The calls of a chunk that passes, and their finish: they stand in for the chunk's own if reader.calls_repaired. */
+int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
+int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
+int translate_length(struct attempt *attempt, struct slice *written);
+int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
+
+/* events_end.c */
+void events_fail(struct attempt *attempt, int err); /* of translate.c or events_parse() */
+void events_fail_size(struct attempt *attempt, struct slice message);
+void events_pass(struct attempt *attempt, const struct translated *event);
+bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
+void events_end_with(struct attempt *attempt, struct slice last);
+void events_end(struct attempt *attempt); /* with what the client's dialect wants last */
+void events_cut(struct attempt *attempt);
+/* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
+struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
+
+/* reports.c: a chunk that says nothing of the answer. The view holds it. */
+void reports_forward(struct attempt *attempt, json_ref choices);
+void reports_add_held(struct attempt *attempt, struct json_edits *edits); /* to the answer's first chunk, in the view */
+
+/* chunks.c: OpenAI's chunks that pass. */
+int events_parse(struct attempt *attempt, struct slice *data); /* any event's; a repaired one lies elsewhere */
+void chunks_forward(struct attempt *attempt, struct slice data);
+
+/* transcript.c */
+void transcript_event(struct attempt *attempt, struct slice data);
+
+/* events.c */
+void events_begin(struct attempt *attempt);
+void events_data(struct attempt *attempt, struct slice data);
+void events_body_ended(struct attempt *attempt);
+
+/* body.c: hands the answer's body to one of the parts above, and inflates a stream where need be. */
+bool body_begin(struct attempt *attempt); /* false: the attempt has failed */
+void body_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
+void body_ended(struct attempt *attempt); /* if the attempt runs on, its whole answer is to be read */
+
+#endif

@@ -1,0 +1,126 @@
+/* What images and sound use: see media.h. */
+#include "route/serve/attempt/media.h"
+
+#include "route/serve/attempt/form.h"
+
+enum {
+	/* gpt-image-1's tokens of an image: the dearest (high quality, 1536 x 1024), a usual one (medium, square). */
+	IMAGE_TOKENS_MAX = 6240,
+	IMAGE_TOKENS_USUAL = 1056,
+	/* Of speech as gpt-4o-mini-tts makes it: 1,250 tokens a minute, in which 900 characters are spoken. */
+	SPEECH_TOKENS_PER_100_CHARACTERS = 140,
+	CHARACTERS_PER_TOKEN = 4,
+	/* Of sound: what gpt-4o-transcribe hears in a second, and the most that can be said in one. */
+	HEARD_TOKENS_PER_S = 10,
+	SAID_TOKENS_PER_S = 5,
+	/* Of a recording: Opus at 6 kbit/s; between voice messages of 16 and MP3 of 64 kbit/s. */
+	SOUND_BYTES_PER_S_MIN = 750,
+	SOUND_BYTES_PER_S_USUAL = 4000,
+	MS_PER_S = 1000,
+};
+
+static uint64_t sound_ms(const struct form *form, unsigned bytes_per_s)
+{
+	return form->recording_bytes * MS_PER_S / bytes_per_s + 1;
+}
+
+/* Providers tell whole seconds, rounded up. */
+static uint64_t longest_ms(const struct form *form)
+{
+	return sound_ms(form, SOUND_BYTES_PER_S_MIN) + MS_PER_S;
+}
+
+struct usage media_usage_most(const struct payload *payload)
+{
+	struct usage most = {.images = payload->media.images, .characters = payload->media.characters};
+
+	if (payload->form) {
+		most.audio_ms = longest_ms(payload->form);
+		most.prompt_tokens = most.audio_ms * HEARD_TOKENS_PER_S / MS_PER_S;
+		most.completion_tokens = most.audio_ms * SAID_TOKENS_PER_S / MS_PER_S + 1;
+	} else {
+		most.completion_tokens =
+			most.images * IMAGE_TOKENS_MAX + most.characters * 2 * SPEECH_TOKENS_PER_100_CHARACTERS / 100;
+	}
+	return most;
+}
+
+/* No more images are paid than were asked for, and a recording that is longer than it can be is not believed. */
+void media_read_answer(const struct payload *payload, struct openai_media *made, struct usage *usage)
+{
+	struct openai_media told = {0};
+
+	openai_read_media_answer(payload->json, &told, usage);
+	if (told.images < payload->media.images)
+		made->images = told.images;
+	if (!told.measured || !payload->form || told.audio_ms > longest_ms(payload->form))
+		return;
+	made->audio_ms = told.audio_ms;
+	made->measured = true;
+}
+
+static int64_t piece_nusd(enum api api, const struct price_settings *price)
+{
+	if (api == API_IMAGES)
+		return price->image_nusd;
+	return api == API_SPEECH ? price->per_million_chars_nusd : price->per_minute_nusd;
+}
+
+static struct usage pieces_of(const struct payload *payload, const struct openai_media *made)
+{
+	struct usage pieces = {.images = made->images ? made->images : payload->media.images,
+		.characters = payload->media.characters,
+		.audio_ms = made->audio_ms};
+
+	if (payload->form && !made->measured) {
+		pieces.audio_ms = sound_ms(payload->form, SOUND_BYTES_PER_S_USUAL);
+		pieces.estimated = true;
+	}
+	return pieces;
+}
+
+static struct usage guess_tokens(const struct usage *pieces)
+{
+	return (struct usage){.estimated = true,
+		.prompt_tokens = pieces->characters / CHARACTERS_PER_TOKEN +
+				 pieces->audio_ms * HEARD_TOKENS_PER_S / MS_PER_S + 1,
+		.completion_tokens = pieces->images * IMAGE_TOKENS_USUAL +
+				     pieces->characters * SPEECH_TOKENS_PER_100_CHARACTERS / 100 +
+				     pieces->audio_ms * SAID_TOKENS_PER_S / MS_PER_S};
+}
+
+static uint32_t narrow(uint64_t tokens)
+{
+	return tokens < UINT32_MAX ? (uint32_t)tokens : UINT32_MAX;
+}
+
+/* Where the usage does not say which tokens are images or sound, the API does: they must not pass as cheaper text. */
+static void assume_medium(enum api api, const struct price_settings *price, struct usage *usage)
+{
+	if (api == API_IMAGES) {
+		if (price->image.output_pusd && !usage->image.completion_tokens)
+			usage->image.completion_tokens = narrow(usage->completion_tokens);
+	} else if (api == API_SPEECH) {
+		if (price->audio.output_pusd && !usage->audio.completion_tokens)
+			usage->audio.completion_tokens = narrow(usage->completion_tokens);
+	} else if (price->audio.input_pusd && !usage->audio.prompt_tokens) {
+		usage->audio.prompt_tokens = narrow(usage->prompt_tokens);
+	}
+}
+
+/* Tokens that have no price of their own stand on the receipt, and the pieces are paid. */
+void media_count_usage(const struct payload *payload, const struct openai_media *made,
+	const struct price_settings *price, struct usage *usage)
+{
+	struct usage pieces = pieces_of(payload, made);
+	bool by_piece = piece_nusd(payload->api, price) > 0;
+
+	if (!usage->present) {
+		*usage = by_piece ? pieces : guess_tokens(&pieces);
+	} else if (by_piece && price->input_pusd <= 0 && price->output_pusd <= 0) {
+		usage_add_tokens(&pieces, usage);
+		pieces.present = true;
+		*usage = pieces;
+	}
+	assume_medium(payload->api, price, usage);
+}

@@ -1,0 +1,253 @@
+/* Reading what a client asks of a model: see payload.h. */
+#include "route/serve/attempt/payload.h"
+
+#include "core/clock.h"
+#include "proto/json/arena.h"
+#include "route/serve/attempt/form.h"
+#include "route/serve/attempt/upload.h"
+#include "route/routing/deployments/allowed.h"
+#include "route/content/kept/conversation.h"
+
+#include <assert.h>
+#include <errno.h>
+
+struct slice payload_document(const struct payload *payload)
+{
+	return payload->form ? payload->form->document : payload->body;
+}
+
+static struct api_error error_of_parse(struct request *request, int err, const struct json_error *error)
+{
+	enum { MESSAGE_BYTES = 512 };
+	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
+
+	if (err == -E2BIG)
+		return api_error_of(413, SLICE("body_too_large"),
+			SLICE("The JSON document is larger than the gateway reads."), SLICE_NONE);
+	if (err == -ENOMEM || message.full)
+		return api_error_no_memory();
+	if (err == -ERANGE) {
+		text_literal(&message, "The body has more than ");
+		text_u64(&message, request->settings->http.max_json_values);
+		text_literal(&message, " JSON values. Send fewer in one request.");
+		return api_error_of(413, SLICE("too_many_values"), text_slice(&message), SLICE_NONE);
+	}
+	text_literal(&message, "The body is not valid JSON, at byte ");
+	text_u64(&message, error->offset);
+	text_literal(&message, ": ");
+	text_string(&message, error->message);
+	return api_error_of(400, SLICE("invalid_json"), text_slice(&message), SLICE_NONE);
+}
+
+static bool parse(struct payload *payload, struct api_error *refusal)
+{
+	struct request *request = payload->request;
+	struct json_error error;
+	int err = json_parse_bounded(
+		payload->json, payload_document(payload), request->settings->http.max_json_values, &error);
+
+	if (err)
+		*refusal = error_of_parse(request, err, &error);
+	return err == 0;
+}
+
+static bool refuse_memory(struct api_error *refusal)
+{
+	*refusal = api_error_no_memory();
+	return false;
+}
+
+static bool drop_repeats(struct payload *payload, struct api_error *refusal)
+{
+	char *copy = arena_alloc(&payload->request->arena, payload->body.size + BUFFER_PADDING_BYTES);
+
+	if (!copy)
+		return refuse_memory(refusal);
+	payload->body = slice_of(copy, json_copy_without_repeats(payload->json, copy));
+	memset(copy + payload->body.size, 0, BUFFER_PADDING_BYTES);
+	return parse(payload, refusal);
+}
+
+bool payload_parse(struct payload *payload, struct api_error *refusal)
+{
+	int repeats;
+
+	if (!parse(payload, refusal))
+		return false;
+	repeats = json_find_repeats(payload->json);
+	if (repeats == 0)
+		return true;
+	if (repeats < 0)
+		return refuse_memory(refusal);
+	if (!payload_check_repeats(payload, refusal))
+		return false;
+	return payload->form ? true : drop_repeats(payload, refusal); /* a form writes a list by repeating its name */
+}
+
+static bool lacks_model(const struct json_parser *json)
+{
+	json_ref model = json_member(json, 0, SLICE("model"));
+
+	return model == JSON_NONE ? json_type(json, 0) == JSON_OBJECT : json_type(json, model) == JSON_NULL;
+}
+
+static const char *default_model(const struct request *request)
+{
+	return routing_default_model(request->settings, request->workspace, request->key);
+}
+
+/* `auto` chooses among chat models alone: each model of another API serves a purpose of its own. */
+static bool takes_default_model(const struct payload *payload)
+{
+	if (payload->form || payload->api == API_MODERATIONS)
+		return false;
+	return payload_is_chat(payload) || strcmp(default_model(payload->request), "auto") != 0;
+}
+
+/* NULL data: memory is out. */
+static struct slice body_with_model(const struct payload *payload, const char *model)
+{
+	struct arena *arena = &payload->request->arena;
+	struct text member = arena_text(arena, 16 + 6 * strlen(model));
+	json_ref null_model = json_member(payload->json, 0, SLICE("model"));
+	struct json_edits edits;
+
+	text_literal(&member, "\"model\":");
+	text_json(&member, slice_of_string(model));
+	if (member.full)
+		return SLICE_NONE;
+	json_edits_init(&edits);
+	if (null_model != JSON_NONE)
+		json_remove(&edits, payload->json, 0, null_model);
+	json_insert(&edits, payload->json, 0, text_slice(&member));
+	return json_edited_copy(&edits, payload->body, arena);
+}
+
+static bool name_default_model(struct payload *payload, struct api_error *refusal)
+{
+	struct slice named = body_with_model(payload, default_model(payload->request));
+
+	if (!named.data)
+		return refuse_memory(refusal);
+	payload->body = named;
+	return parse(payload, refusal);
+}
+
+static int read_view(struct payload *payload, struct api_problem *problem)
+{
+	payload->generation = json_generation(payload->json);
+	payload->chat_current = false;
+	return payload->request->dialect->read_request(payload->json, payload->api, &payload->asked, problem);
+}
+
+bool payload_read(struct payload *payload, struct api_error *refusal)
+{
+	struct api_problem problem;
+	int err;
+
+	if (!payload_parse(payload, refusal))
+		return false;
+	err = read_view(payload, &problem);
+	if (err && takes_default_model(payload) && lacks_model(payload->json)) {
+		if (!name_default_model(payload, refusal))
+			return false;
+		err = read_view(payload, &problem);
+	}
+	if (!err && payload_is_media(payload))
+		err = openai_read_media_request(payload->json, payload->api, &payload->media, &problem);
+	if (err) {
+		*refusal = api_error_invalid(&problem);
+		return false;
+	}
+	payload->stream = payload->asked.stream;
+	return payload_read_counts(payload, refusal);
+}
+
+/* It was read before, so nothing but memory can be lacking. */
+int payload_view(struct payload *payload)
+{
+	struct api_problem problem;
+	struct json_error error;
+
+	if (payload->generation == json_generation(payload->json))
+		return 0;
+	return json_parse(payload->json, payload_document(payload), &error) || read_view(payload, &problem) ? -ENOMEM
+													    : 0;
+}
+
+static void use_parser(struct payload *payload, struct json_parser *parser)
+{
+	if (parser == payload->json)
+		return;
+	payload->json = parser;
+	payload->generation = UINT64_MAX;
+	if (payload->conversation)
+		payload->conversation->kept.scope.json = parser;
+}
+
+bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user)
+{
+	struct json_parser *parser = upload_is_open(payload->upload) ? NULL : request_open_parser(payload->request);
+
+	if (!parser)
+		return false;
+	use_parser(payload, parser);
+	request_offload(payload->request, work, done, user);
+	return true;
+}
+
+void payload_close_parser(struct payload *payload)
+{
+	if (payload->request->offloaded)
+		return;
+	use_parser(payload, payload->request->worker->json);
+	request_close_parser(payload->request);
+}
+
+static int read_chat(struct payload *payload)
+{
+	struct request *request = payload->request;
+
+	if (!payload->chat)
+		payload->chat = arena_alloc(&request->arena, sizeof(*payload->chat));
+	if (!payload->chat)
+		return -ENOMEM;
+	chat_init(payload->chat, &request->arena);
+	return request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
+}
+
+const struct chat *payload_chat(struct payload *payload)
+{
+	assert(payload->generation == json_generation(payload->json));
+	if (!payload->chat_current)
+		payload->chat_error = read_chat(payload);
+	payload->chat_current = true;
+	return payload->chat_error ? NULL : payload->chat;
+}
+
+struct chat *payload_take_chat(struct payload *payload)
+{
+	if (!payload_chat(payload))
+		return NULL;
+	payload->chat_current = false;
+	return payload->chat;
+}
+
+void payload_frame(const struct payload *payload, struct chat_frame *frame)
+{
+	const struct request *request = payload->request;
+
+	*frame = (struct chat_frame){
+		.created_s = request->received_wall_ns / NS_PER_S,
+		.prompt_tokens_estimate = payload->body.size / USAGE_BYTES_PER_TOKEN + 1,
+		.include_usage = payload->asked.include_usage,
+		.usage.present = true,
+		.id = slice_after(request_id(request), REQUEST_ID_BYTES - ULID_TEXT_BYTES),
+		.echo = payload->chat ? payload->chat->echo : SLICE_NONE,
+		.compacts = payload->chat && payload->chat->compacts,
+	};
+	if (!payload->conversation)
+		return;
+	frame->previous_id = payload->conversation->previous_id;
+	frame->kept = payload->conversation->store;
+}

@@ -1,0 +1,111 @@
+/*
+ * What a client asks of a model: the body of its request, and what was read of it. A call has one payload, and each of
+ * its attempts sends it in the words of its provider.
+ *
+ * The shard has one JSON view. "The view holds the payload" from payload_read() or payload_view() until anybody's next
+ * parse, so never across a wait; the references in `asked` and the texts in `chat` are valid for that long.
+ */
+#ifndef ROUTE_SERVE_ATTEMPT_PAYLOAD_H
+#define ROUTE_SERVE_ATTEMPT_PAYLOAD_H
+
+#include "proto/llm/openai/media.h"
+#include "route/serve/request/offload.h"
+
+/* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
+struct payload_counts {
+	uint32_t prompts, answers; /* the answers to all prompts together */
+	uint32_t output_tokens;    /* of one answer */
+	bool output_bounded;       /* under a name that the API has */
+};
+
+struct payload {
+	struct request *request;
+	struct json_parser *json;
+	enum api api;
+	struct slice body;    /* padded; an endpoint's template or a conversation may have replaced the client's */
+	uint64_t complete_ns; /* when enough of it was there to begin: a provider's total_ms counts from here */
+	uint64_t generation;  /* of the view that held it last */
+	struct api_request asked;
+	struct payload_counts counts;
+	struct slice tools, tool_names; /* as struct chat_reader has them */
+	bool stream;
+	bool without_signatures; /* a provider could not read its signatures: they are left out */
+	struct openai_media media;
+	struct form *form;                 /* NULL: the body is JSON */
+	struct upload *upload;             /* NULL: the form was gathered whole */
+	struct conversation *conversation; /* NULL: it is no request of the Responses API */
+	struct attempt *attempts;          /* that were started, the latest first */
+	struct chat *chat;                 /* NULL: nobody needed it so far */
+	bool chat_current;                 /* it was read from this view, and nobody has changed it */
+	int chat_error;
+	struct api_problem problem; /* why it cannot be read as a chat, or why a candidate cannot serve it */
+};
+
+static inline bool payload_is_chat(const struct payload *payload)
+{
+	return payload->api == API_CHAT_COMPLETIONS || payload->api == API_MESSAGES || payload->api == API_RESPONSES;
+}
+
+/* Images and sound, which are priced by the piece. */
+static inline bool payload_is_media(const struct payload *payload)
+{
+	return payload->api == API_IMAGES || payload->api == API_SPEECH || payload->api == API_TRANSCRIPTIONS;
+}
+
+static inline bool payload_wants_text(const struct payload *payload)
+{
+	return payload_is_chat(payload) || payload->api == API_COMPLETIONS;
+}
+
+static inline bool payload_wants_binary(const struct payload *payload)
+{
+	return payload->api == API_SPEECH;
+}
+
+/* The request as JSON: the body, or the fields of a form. */
+struct slice payload_document(const struct payload *payload);
+
+/* Parses the document. A name that a body repeats is refused, or is there once afterwards. */
+bool payload_parse(struct payload *payload, struct api_error *refusal);
+
+/* Parses and checks it in the client's dialect. A body that names no model names the default one afterwards. */
+bool payload_read(struct payload *payload, struct api_error *refusal);
+
+/* Brings a payload that was read back into the view, if the view has gone to another document. 0; -ENOMEM. */
+int payload_view(struct payload *payload);
+
+/*
+ * As request_offload(), and `json` becomes the request's own parser. False: the caller does the work itself, since
+ * memory is out or the client still sends.
+ */
+bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user);
+
+/* Back to the shard's parser, unless the request is offloaded again. A view can be larger than its document. */
+void payload_close_parser(struct payload *payload);
+
+/* The view holds the payload. NULL: chat_error is -ENOMEM, or -EINVAL with `problem`. */
+const struct chat *payload_chat(struct payload *payload);
+
+/* The same for a caller that changes it: the next one gets it read anew. */
+struct chat *payload_take_chat(struct payload *payload);
+
+/* What a writer of answers repeats of the request. */
+void payload_frame(const struct payload *payload, struct chat_frame *frame);
+
+/* payload_fields.c, for payload.c: the view holds the payload, and its repeats were found. */
+bool payload_check_repeats(const struct payload *payload, struct api_error *refusal);
+bool payload_read_counts(struct payload *payload, struct api_error *refusal);
+
+/* Lowers each token limit above `tokens` that has no edit yet. The view holds the payload. 0; -ENOMEM. */
+int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits);
+
+/* payload_tokens.c. By its size alone: */
+uint64_t payload_tokens_by_size(const struct payload *payload);
+
+/* The view holds the payload for these. */
+json_ref payload_messages(const struct payload *payload);      /* JSON_NONE: it has none */
+uint64_t payload_prompt_tokens(const struct payload *payload); /* an estimate that knows images from text */
+uint64_t payload_output_tokens(const struct payload *payload); /* of one answer, at most; 0: it does not say */
+uint64_t payload_answer_count(const struct payload *payload);
+
+#endif

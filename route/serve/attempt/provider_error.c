@@ -1,0 +1,315 @@
+/* Errors that a provider reports itself, as a status and a body or inside a stream: what they mean, and what is quoted.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "route/providers/dialects/aws_region.h"
+#include "route/providers/dialects/errors.h"
+#include "route/routing/deployments/retry_after.h"
+#include "route/routing/deployments/secrets.h"
+
+enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
+
+/* A provider's words reach the client through these three alone. NULL data: there is nothing, or too much. */
+static struct slice quote(struct attempt *attempt, struct slice words)
+{
+	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+
+	return words.size <= QUOTED_BYTES_MAX ? secrets_remove(&secrets, words, &attempt->request->arena) : SLICE_NONE;
+}
+
+static struct slice quote_json(struct attempt *attempt, struct slice json)
+{
+	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+
+	return json.size <= QUOTED_BYTES_MAX ? secrets_remove_from_json(&secrets, json, &attempt->request->arena)
+					     : SLICE_NONE;
+}
+
+/* Without the braces around them. */
+static struct slice quote_members(struct attempt *attempt, struct slice object)
+{
+	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+	struct slice clean =
+		object.size ? secrets_remove_from_json(&secrets, object, &attempt->request->arena) : SLICE_NONE;
+
+	return clean.size ? slice_of(clean.data + 1, clean.size - 2) : SLICE_NONE;
+}
+
+/*
+ * An object of the members that a client of the provider's dialect may act on, such as Groq's failed_generation, and
+ * that the gateway does not write itself. NULL data: there are none.
+ */
+static struct slice own_members(struct attempt *attempt, json_ref error)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct text object;
+
+	if (dialect_translates(attempt->request->dialect, attempt->candidate->dialect) || error == JSON_NONE ||
+		json_type(json, error) != JSON_OBJECT || json_raw(json, error).size > MEMBERS_BYTES_MAX)
+		return SLICE_NONE;
+	object = arena_text(&attempt->request->arena, json_raw(json, error).size);
+	for (json_ref member = json_first(json, error); member != JSON_NONE; member = json_next(json, member)) {
+		if (!chat_given(json, member) || api_error_has_member(json_key(json, member)))
+			continue;
+		text_char(&object, object.size ? ',' : '{');
+		text_add(&object, json_key_raw(json, member));
+		text_char(&object, ':');
+		text_add(&object, json_raw(json, member));
+	}
+	if (!object.size)
+		return SLICE_NONE;
+	text_char(&object, '}');
+	return text_or(&object, SLICE_NONE);
+}
+
+/* A header that names the error's type goes before the body. */
+static void read_error(struct attempt *attempt, struct provider_error *error)
+{
+	const struct dialect *dialect = attempt->candidate->dialect;
+	struct slice type =
+		dialect->error_type_header.data ? http_header(&attempt->head, dialect->error_type_header) : SLICE_NONE;
+
+	dialect_read_error(dialect, attempt->payload->json, attempt->collected.body, error);
+	if (type.size)
+		error->type = slice_cut(&type, ':');
+}
+
+static bool mentions(struct slice text, struct slice word)
+{
+	return text.size && memmem(text.data, text.size, word.data, word.size);
+}
+
+/*
+ * Without these options, every caller's streams may lose their usage. So a caller's words must not teach that: its own
+ * options have to be no more than the gateway's, and the deployment learns only when the second request is served.
+ */
+static bool refuses_stream_options(const struct attempt *attempt, const struct provider_error *error)
+{
+	const struct slice name = SLICE("stream_options");
+
+	return attempt->payload->stream && attempt->candidate->dialect->chat == &chat_openai &&
+	       !attempt->payload->asked.more_stream_options &&
+	       (mentions(error->message, name) || mentions(error->param, name));
+}
+
+/* Whether the refusal taught the gateway something to leave out of the next attempt. */
+static bool learn(struct attempt *attempt, const struct provider_error *error, enum error_cause cause)
+{
+	struct payload *payload = attempt->payload;
+
+	if (cause == CAUSE_FOREIGN_SEAL && payload_is_chat(payload) && !payload->without_signatures) {
+		payload->without_signatures = true;
+		return true;
+	}
+	if (payload->form)
+		return false;
+	if (dialect_refuses_sampling(error))
+		return deployment_leave_out(attempt, OPTION_SAMPLING, true);
+	if (dialect_refuses_thinking(error))
+		return deployment_leave_out(attempt, OPTION_EFFORT, true);
+	if (dialect_refuses_effort(error))
+		return deployment_leave_out(attempt, OPTION_EFFORT, false);
+	/* Last, because the refusals above may quote the caller, and their cure would pass for this one's. */
+	return refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false);
+}
+
+static void take_refusal(struct attempt *attempt, const struct error_reading *reading)
+{
+	const struct provider_error *error = &reading->error;
+	struct failure *failure = &attempt->failure;
+
+	if (error->message.size)
+		failure->message = failure->words;
+	if (reading->cause == CAUSE_FLAGGED)
+		failure->code = SLICE("content_filter");
+	else if (reading->cause == CAUSE_UNSUPPORTED)
+		failure->code = SLICE("unsupported_feature");
+	else
+		failure->code = quote(attempt, dialect_error_code(error));
+	failure->param = quote(attempt, error->param);
+	failure->members = quote_members(attempt, reading->members);
+	if (!attempt->committed && learn(attempt, error, reading->cause)) {
+		failure->kind = FAILURE_STATUS;
+		failure->try_same_again = true;
+	}
+}
+
+static void name_model(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "The provider ");
+	text_string(&message, candidate->provider->name);
+	text_literal(&message, " has no model \"");
+	text_string(&message, candidate->deployment->upstream_model);
+	text_literal(&message, "\", which serves ");
+	text_string(&message, candidate->model->id);
+	text_literal(&message, " here. Use another model, and tell the gateway's operator.");
+	attempt->failure.message = text_or(&message, SLICE_NONE);
+}
+
+/* Without its query. */
+static void print_address(const struct attempt *attempt, struct text *message)
+{
+	const struct provider_settings *provider = attempt->candidate->provider;
+	struct slice line = attempt->http.request_head, url = slice_of_string(provider->base_url), target;
+
+	slice_cut(&line, ' ');
+	target = slice_cut(&line, ' ');
+	text_add(message, slice_cut(&url, '/'));
+	text_literal(message, "//");
+	slice_cut(&url, '/');
+	if (provider->host_follows_region)
+		aws_region_add_host(provider, attempt->candidate->credential, message);
+	else
+		text_add(message, slice_cut(&url, '/'));
+	text_add(message, slice_cut(&target, '?'));
+}
+
+static void name_address(struct attempt *attempt)
+{
+	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "The provider ");
+	text_string(&message, attempt->candidate->provider->name);
+	text_literal(&message, " answered ");
+	text_u64(&message, attempt->head.status);
+	text_literal(&message, " at ");
+	print_address(attempt, &message);
+	text_literal(
+		&message, ". Ask the gateway's operator to check its base_url, which has to include the version path.");
+	attempt->failure.message = quote(attempt, text_or(&message, SLICE_NONE));
+}
+
+static enum failure_kind kind_of(enum error_cause cause, unsigned status)
+{
+	switch (cause) {
+	case CAUSE_TOO_LONG:
+	case CAUSE_FLAGGED:
+	case CAUSE_UNSUPPORTED:
+	case CAUSE_MISTAKE:
+	case CAUSE_OBJECT_GONE:
+	case CAUSE_FOREIGN_SEAL:
+		return FAILURE_REFUSED_REQUEST;
+	case CAUSE_OVER_QUOTA:
+		return FAILURE_OVER_QUOTA;
+	case CAUSE_MODEL_GONE:
+		return FAILURE_MODEL_GONE;
+	default:
+		return failure_kind_of_status(status);
+	}
+}
+
+void provider_error_read(struct attempt *attempt, struct error_reading *reading)
+{
+	read_error(attempt, &reading->error);
+	reading->means = dialect_error_means(
+		attempt->candidate->dialect, attempt->head.status, &reading->error, &reading->usual_wait_s);
+	reading->cause = dialect_error_cause(reading->means, &reading->error);
+	reading->members = reading->error.raw.data
+				   ? own_members(attempt, json_member(attempt->payload->json, 0, SLICE("error")))
+				   : SLICE_NONE;
+}
+
+void provider_error_take(struct attempt *attempt, const struct error_reading *reading)
+{
+	const struct provider_error *error = &reading->error;
+	struct failure *failure = &attempt->failure;
+	unsigned means = reading->means;
+
+	attempt_fail(attempt, kind_of(reading->cause, means), SLICE_NONE);
+	failure->all_models = reading->cause == CAUSE_CREDENTIAL_LIMITED;
+	failure->only_this_call = means >= 500 && reading->cause != CAUSE_UNKNOWN;
+	failure->upstream = quote_json(attempt, error->raw);
+	failure->words = quote(attempt, error->message);
+	failure->retry_after_s = retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
+	if (!failure->retry_after_s)
+		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
+	if (failure->kind == FAILURE_REFUSED_REQUEST)
+		take_refusal(attempt, reading);
+	else if (failure->kind == FAILURE_MODEL_GONE)
+		name_model(attempt);
+	else if (means == 404 || means == 405 || means / 100 == 3)
+		name_address(attempt);
+}
+
+/* What an error in a stream means, where its kind is told by name: Anthropic's and Bedrock's as its type,
+ * Google's as its status, OpenAI's as its code. */
+static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref error)
+{
+	static const struct {
+		const char *name;
+		enum failure_kind failure;
+	} kinds[] = {
+		{"overloaded_error", FAILURE_OVERLOADED},
+		{"UNAVAILABLE", FAILURE_OVERLOADED},
+		{"rate_limit_error", FAILURE_RATE_LIMITED},
+		{"rate_limit_exceeded", FAILURE_RATE_LIMITED},
+		{"RESOURCE_EXHAUSTED", FAILURE_RATE_LIMITED},
+		{"timeout_error", FAILURE_STATUS_TIMEOUT},
+		{"DEADLINE_EXCEEDED", FAILURE_STATUS_TIMEOUT},
+		{"throttlingException", FAILURE_RATE_LIMITED},
+		{"serviceUnavailableException", FAILURE_OVERLOADED},
+		{"modelTimeoutException", FAILURE_STATUS_TIMEOUT},
+	};
+	struct slice type = chat_member_text(json, error, SLICE("type"));
+	struct slice status = chat_member_text(json, error, SLICE("status"));
+	struct slice code = chat_member_text(json, error, SLICE("code"));
+
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (slice_equal(type, slice_of_string(kinds[i].name)) ||
+			slice_equal(status, slice_of_string(kinds[i].name)) ||
+			slice_equal(code, slice_of_string(kinds[i].name)))
+			return kinds[i].failure;
+	return FAILURE_STREAM_ERROR;
+}
+
+/* A stream has no status for its errors, so their words count as those of a 500. */
+static struct error_reading read_in_stream(struct attempt *attempt, json_ref error)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct error_reading reading = {.error = {.message = chat_member_text(json, error, SLICE("message")),
+						.type = chat_member_text(json, error, SLICE("type")),
+						.code = chat_member_text(json, error, SLICE("code")),
+						.param = chat_member_text(json, error, SLICE("param")),
+						.raw = json_raw(json, error)}};
+
+	if (kind_in_stream(json, error) == FAILURE_STREAM_ERROR)
+		reading.cause = dialect_error_cause(500, &reading.error);
+	/* Only here does this type decide. Beside a real 500 it may be a server's type for all errors. */
+	if (reading.cause == CAUSE_UNKNOWN && slice_equal(reading.error.type, SLICE("invalid_request_error")))
+		reading.cause = CAUSE_MISTAKE;
+	if (error != 0) /* the event's own members are not the error's */
+		reading.members = own_members(attempt, error);
+	return reading;
+}
+
+void provider_error_in_stream(struct attempt *attempt, json_ref error)
+{
+	const struct error_reading reading = read_in_stream(attempt, error);
+	/* A continuation is the gateway's request, so its refusal is not the client's mistake. */
+	bool refused = kind_of(reading.cause, 500) == FAILURE_REFUSED_REQUEST && !attempt->options.continues;
+
+	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
+		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
+	attempt->failure.words = quote(attempt, reading.error.message);
+	if (refused)
+		take_refusal(attempt, &reading);
+	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */
+	attempt->failure.only_this_call =
+		reading.cause != CAUSE_UNKNOWN && !(refused && reading.cause == CAUSE_TOO_LONG);
+	attempt->failure.upstream = quote_json(attempt, reading.error.raw);
+}
+
+void provider_error_line(struct attempt *attempt, struct slice line)
+{
+	json_ref inner;
+
+	if (events_parse(attempt, &line) < 0) {
+		attempt_fail(attempt, FAILURE_STREAM_ERROR, SLICE_NONE);
+		return;
+	}
+	inner = json_member(attempt->payload->json, 0, SLICE("error"));
+	provider_error_in_stream(attempt, inner == JSON_NONE ? 0 : inner);
+}

@@ -1,0 +1,428 @@
+/*
+ * The request to the provider. Where it speaks the client's dialect, the body is edited and never rebuilt: untouched
+ * slices and small patches. Else it is read as a chat and written anew. Either way a chat is fitted to its model.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/chat/signature.h"
+#include "proto/llm/fit/fit.h"
+#include "route/serve/attempt/defaults.h"
+#include "route/serve/attempt/trace.h"
+#include "route/serve/attempt/unknown_fields.h"
+#include "route/serve/attempt/upload.h"
+#include "route/providers/dialects/upstream.h"
+
+#include <assert.h>
+#include <errno.h>
+
+enum { DROPPED_BYTES = 256, GROWTHS_MAX = 5 };
+
+static_assert((int)FORM_PIECES_MAX <= (int)JSON_PIECES_MAX, "a form fits attempt->body");
+
+static struct slice upstream_model(const struct attempt *attempt)
+{
+	return slice_of_string(attempt->candidate->deployment->upstream_model);
+}
+
+static struct slice quoted(const struct attempt *attempt, const char *name, struct slice prepared)
+{
+	return prepared.data ? prepared : arena_quote(&attempt->request->arena, slice_of_string(name));
+}
+
+static uint32_t lowest_limit(const struct attempt *attempt, uint32_t model_most)
+{
+	uint64_t cap = attempt->options.output_cap_tokens;
+
+	return model_most && model_most < cap ? model_most : (uint32_t)cap;
+}
+
+static inline struct chat_target target_of(const struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
+
+	target.without_stream_options = attempt->left_out & OPTION_STREAM_OPTIONS;
+	if (attempt->left_out & OPTION_EFFORT)
+		target.traits.thinking = THINKING_NEVER;
+	if (attempt->left_out & OPTION_SAMPLING) {
+		target.sampling = false;
+		target.one_limit_name |= target.max_completion_tokens;
+	}
+	if (attempt->options.output_cap_tokens) /* fitting lowers a limit to it, and a budget of thinking below that */
+		target.traits.max_output_tokens = lowest_limit(attempt, target.traits.max_output_tokens);
+	if (candidate->provider->kind->effort_since_version)
+		target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
+	return target;
+}
+
+/* A chat has been read wherever a model lists its capabilities or the dialect is foreign. */
+static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct payload *payload = attempt->payload;
+
+	if (payload->chat && payload->chat->format != CHAT_FORMAT_TEXT)
+		target->lacks_formats = dialect_lacks_formats(candidate->dialect, candidate->model);
+	if (target->traits.lacks_native_schema)
+		target->lacks_formats |= CHAT_JSON_SCHEMA;
+	return (struct fit){
+		.rules =
+			candidate->dialect->chat == &chat_responses ? &fit_responses : candidate->provider->kind->rules,
+		.target = target,
+		.json = payload->json,
+		.arena = &attempt->request->arena,
+		.provider = candidate->provider->name,
+		.without_signatures = payload->without_signatures,
+	};
+}
+
+/* Only an answer that the gateway writes can be restored. */
+static void keep_changes(struct attempt *attempt, const struct fit *fit)
+{
+	attempt->changes = fit->changes;
+	attempt->translates |= fit->changes != NULL;
+}
+
+/* No more than the model writes, which its provider might refuse. */
+static uint64_t output_cap_tokens(const struct attempt *attempt)
+{
+	uint64_t cap = defaults_output_cap_tokens(attempt), most = attempt->candidate->model->max_output_tokens;
+
+	return most && cap > most ? most : cap;
+}
+
+/* ---- written anew ---- */
+
+/* Few requests grow by more than a quarter: many tiny parts, arguments that are escaped. */
+static int write_growing(
+	struct attempt *attempt, struct chat *chat, const struct chat_target *target, struct text *body)
+{
+	struct payload *payload = attempt->payload;
+	size_t capacity = payload->body.size + payload->body.size / 4 + 4096;
+	int err;
+
+	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
+		*body = arena_text(&attempt->request->arena, capacity);
+		if (body->full)
+			break;
+		if (attempt->vectors)
+			err = vectors_write_request(attempt, chat, body);
+		else
+			err = attempt->candidate->dialect->chat->write_request(chat, target, body, &payload->problem);
+		if (err || !body->full)
+			return err;
+	}
+	return -ENOMEM;
+}
+
+/* `target` is NULL for embeddings. */
+static int write_anew(struct attempt *attempt, struct chat *chat, const struct chat_target *target)
+{
+	struct text dropped = arena_text(&attempt->request->arena, DROPPED_BYTES), body;
+	int err = write_growing(attempt, chat, target, &body);
+
+	if (err)
+		return err;
+	chat_print_dropped(chat, &dropped);
+	attempt->dropped = text_slice(&dropped);
+	attempt->body[0] = iovec_of(text_slice(&body));
+	attempt->http.body_count = 1;
+	return 0;
+}
+
+static int translate_chat(struct attempt *attempt)
+{
+	struct chat *chat = payload_take_chat(attempt->payload);
+	struct chat_target target = target_of(attempt);
+	struct fit fit = fit_of(attempt, &target);
+	int err;
+
+	if (!chat)
+		return attempt->payload->chat_error;
+	if (attempt->options.continues && continuation_edit_chat(attempt, chat) < 0)
+		return -ENOMEM;
+	if (!chat->max_tokens)
+		chat->max_tokens = (int64_t)output_cap_tokens(attempt);
+	err = fit_chat(&fit, chat, &attempt->payload->problem);
+	if (err)
+		return err;
+	keep_changes(attempt, &fit);
+	return write_anew(attempt, chat, &target);
+}
+
+/* ---- edited ---- */
+
+/* What this provider knows otherwise than the client. */
+static int edit_fields(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct payload *payload = attempt->payload;
+	struct arena *arena = &attempt->request->arena;
+	struct text dropped = arena_text(arena, DROPPED_BYTES);
+	int err;
+
+	if (dropped.full)
+		return -ENOMEM;
+	err = dialect_edit_fields(
+		attempt->candidate->dialect->fields, payload->api, payload->json, arena, edits, &dropped);
+	attempt->dropped = text_slice(&dropped);
+	return err;
+}
+
+static int add_dropped(struct attempt *attempt, const struct chat *chat)
+{
+	struct text dropped = arena_text(&attempt->request->arena, attempt->dropped.size + DROPPED_BYTES);
+
+	text_add(&dropped, attempt->dropped);
+	text_string(&dropped, dropped.size ? "," : "");
+	chat_print_dropped(chat, &dropped);
+	attempt->dropped = text_slice(&dropped);
+	return dropped.full ? -ENOMEM : 0;
+}
+
+/* As fit_passing(). */
+static int fit_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
+{
+	struct payload *payload = attempt->payload;
+	struct fit fit = fit_of(attempt, target);
+	int err;
+
+	/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
+	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
+		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
+	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
+	err = fit_passing(&fit, payload->api, &payload->asked, edits);
+	if (err || !fit.chat || !fit.chat->dropped_count)
+		return err;
+	if (fit.changes && !payload_chat(payload)) /* a written answer repeats some of it */
+		return payload->chat_error;
+	keep_changes(attempt, &fit);
+	return add_dropped(attempt, fit.chat);
+}
+
+/* A count is fitted only if its history has signatures of the gateway's, and then as the call itself would be. */
+static int fit_count_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
+{
+	struct payload *payload = attempt->payload;
+	struct fit fit;
+	int err;
+
+	if (payload->api != API_COUNT_TOKENS || !signature_mark_is_in(payload->body))
+		return 0;
+	fit = fit_of(attempt, target);
+	target->lacks_formats = 0;
+	target->reasoning = true;
+	err = fit_passing(&fit, API_MESSAGES, &payload->asked, edits);
+	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);
+}
+
+static int list_edits(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct payload *payload = attempt->payload;
+	struct request *request = attempt->request;
+	const struct deployment_settings *deployment = attempt->candidate->deployment;
+	struct slice model_json = quoted(attempt, deployment->upstream_model, deployment->upstream_json);
+	char *added = arena_alloc(&request->arena, model_json.size + OPENAI_ADDED_BYTES);
+	struct api_request asked = payload->asked;
+	struct chat_target target = target_of(attempt);
+
+	if (!model_json.data || !added)
+		return -ENOMEM;
+	asked.output_cap = payload->counts.output_bounded ? 0 : output_cap_tokens(attempt);
+	if (asked.output_cap)
+		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
+	/* A workspace that keeps nothing here has nothing kept at the provider. */
+	asked.unstored = payload->conversation && !kept_allows_conversations(request->workspace);
+	asked.without_stream_options = target.without_stream_options;
+	json_edits_init(edits);
+	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
+	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)
+		return -ENOMEM;
+	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : fit_count_edits(attempt, &target, edits);
+}
+
+/* Planning has not asked whether the neutral form holds all of a request in the provider's own dialect. */
+static int translate_own_chat(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	struct payload *payload = attempt->payload;
+
+	if (!payload_is_chat(payload) || !candidate->dialect->chat->write_request)
+		return -E2BIG;
+	if (!payload_chat(payload))
+		return payload->chat_error;
+	if (chat_check(payload->chat, dialect_has(candidate->dialect, candidate->model, true), &payload->problem) < 0)
+		return -EINVAL;
+	return translate_chat(attempt);
+}
+
+static int edit_body(struct attempt *attempt)
+{
+	struct json_edits edits;
+	size_t size;
+	int err = list_edits(attempt, &edits);
+
+	if (!err && attempt->options.output_cap_tokens && attempt->payload->counts.output_tokens)
+		err = payload_lower_limits(attempt->payload, attempt->options.output_cap_tokens, &edits);
+	if (err < 0)
+		return err;
+	if (err == FIT_NEEDS_TRANSLATION || edits.full)
+		return translate_own_chat(attempt);
+	attempt->http.body_count = json_edited(&edits, attempt->payload->body, attempt->body, &size);
+	return 0;
+}
+
+/* ---- by API ---- */
+
+static int write_chat(struct attempt *attempt)
+{
+	bool foreign = dialect_translates(attempt->request->dialect, attempt->candidate->dialect);
+
+	if (attempt->options.recoverable)
+		continuation_prepare(attempt);
+	attempt->translates = foreign || attempt->recovery.possible;
+	return foreign || attempt->options.continues ? translate_chat(attempt) : edit_body(attempt);
+}
+
+static int write_embeddings(struct attempt *attempt)
+{
+	int foreign = vectors_open(attempt), err;
+	struct chat dropped;
+
+	if (foreign < 0)
+		return foreign;
+	attempt->translates = foreign;
+	if (foreign)
+		return write_anew(attempt, &dropped, NULL);
+	err = vectors_check_size(attempt);
+	return err ? err : edit_body(attempt);
+}
+
+static int write_form(struct attempt *attempt)
+{
+	struct upload *upload = attempt->payload->upload;
+	int count = form_write(attempt->payload->form, &attempt->request->arena, upstream_model(attempt),
+		upload != NULL, attempt->body);
+
+	if (count < 0)
+		return count;
+	attempt->http.body_count = (unsigned)count;
+	attempt->http.upload = upload ? &upload->body : NULL;
+	return 0;
+}
+
+/* 0; -EINVAL with payload->problem; another for want of memory. */
+static int write_body(struct attempt *attempt)
+{
+	struct payload *payload = attempt->payload;
+
+	attempt->http.body = attempt->body;
+	if (payload->form)
+		return write_form(attempt);
+	if (payload_view(payload) < 0)
+		return -ENOMEM;
+	if (payload_is_chat(payload))
+		return write_chat(attempt);
+	return payload->api == API_EMBEDDINGS ? write_embeddings(attempt) : edit_body(attempt);
+}
+
+static int write_with_defaults(struct attempt *attempt)
+{
+	return defaults_write_body(attempt, write_body);
+}
+
+/* ---- the head ---- */
+
+/* Of the lines that show a credential, at most. */
+static size_t credential_bytes(const struct credential_settings *credential)
+{
+	enum { SIGNATURE_BYTES = 512 }; /* the hash, the time, and all that stands around them and the signature */
+	size_t bytes = 0;
+
+	if (credential && credential->api_key)
+		bytes += strlen(credential->api_key);
+	if (credential && credential->access_key_id)
+		bytes += SIGNATURE_BYTES + strlen(credential->access_key_id);
+	if (credential && credential->region)
+		bytes += strlen(credential->region);
+	if (credential && credential->session_token)
+		bytes += strlen(credential->session_token);
+	return bytes;
+}
+
+static size_t head_bytes(const struct upstream_request *upstream)
+{
+	enum { FIXED_BYTES = 448 };
+	const struct provider_settings *provider = upstream->provider;
+
+	return FIXED_BYTES + upstream_configured_bytes(upstream) + 3 * upstream->model.size + strlen(provider->host) +
+	       credential_bytes(upstream->credential) + slice_of_string(provider->path_prefix).size +
+	       slice_of_string(provider->api_version).size + upstream->traceparent.size + upstream->tracestate.size +
+	       upstream->anthropic_version.size + upstream->anthropic_beta.size + upstream->content_type.size;
+}
+
+static int write_head(struct attempt *attempt)
+{
+	const struct payload *payload = attempt->payload;
+	struct request *request = attempt->request;
+	struct upstream_request upstream = {
+		.provider = attempt->candidate->provider,
+		.credential = attempt->candidate->credential,
+		.dialect = attempt->candidate->dialect,
+		.api = payload->api,
+		.model = upstream_model(attempt),
+		.stream = payload->stream,
+		.body_bytes = iovec_bytes(attempt->body, attempt->http.body_count) +
+			      (payload->upload ? payload->upload->announced_bytes : 0),
+		.content_type =
+			payload->form ? form_content_type(payload->form, &request->arena) : SLICE("application/json"),
+		.body = attempt->body,
+		.body_count = attempt->http.body_count,
+		.wall_ns = request->received_wall_ns + (attempt->started_ns - request->received_ns),
+		.traceparent = request_header(request, SLICE("traceparent")),
+		.tracestate = request_header(request, SLICE("tracestate")),
+	};
+	struct text head;
+
+	if ((payload->api == API_MESSAGES || payload->api == API_COUNT_TOKENS) &&
+		!dialect_translates(request->dialect, upstream.dialect)) {
+		upstream.anthropic_version = request_header(request, SLICE("anthropic-version"));
+		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta"));
+	}
+	if (request->trace)
+		trace_set_headers(attempt, &upstream);
+	head = arena_text(&request->arena, head_bytes(&upstream));
+	if (head.full || !upstream.content_type.data)
+		return -ENOMEM;
+	upstream_head(&upstream, &head);
+	attempt->http.request_head = text_slice(&head);
+	return head.full ? -E2BIG : 0;
+}
+
+int send_write_request(struct attempt *attempt)
+{
+	int err;
+
+	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
+	if (!attempt->model_json.data)
+		return -ENOMEM;
+	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS)
+		err = write_with_defaults(attempt);
+	else
+		err = unknown_fields_write_body(attempt, write_with_defaults);
+	return err ? err : write_head(attempt);
+}
+
+/* A request that the provider's dialect cannot express is refused in the provider's place. */
+void send_fail(struct attempt *attempt, int err)
+{
+	const struct api_problem *problem = &attempt->payload->problem;
+
+	if (err != -EINVAL) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	attempt_fail(attempt, FAILURE_REFUSED_REQUEST, problem->message);
+	attempt->failure.status = 400;
+	attempt->failure.code = problem->code;
+	attempt->failure.param = problem->param;
+}

@@ -1,0 +1,161 @@
+/*
+ * The way to the sink. A stream's opening events are held until there is content, so that until then another attempt
+ * can take over unseen. What one read brings is gathered, and reaches the sink as one piece.
+ */
+#include "route/serve/attempt/internal.h"
+
+#include <assert.h>
+
+enum { HELD_BYTES_MAX = 262144, SUMMARY_BYTES = 768 };
+
+static const struct slice event_end = SLICE_INIT("\n\n");
+
+void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message)
+{
+	assert(attempt_is_running(attempt));
+	attempt->failure = (struct failure){
+		.kind = kind, .status = attempt_is_receiving(attempt) ? attempt->head.status : 0, .message = message};
+	attempt->state = ATTEMPT_FAILED;
+}
+
+void attempt_fail_memory(struct attempt *attempt)
+{
+	attempt_fail(attempt, FAILURE_NO_MEMORY, SLICE_NONE);
+}
+
+/*
+ * The caller chooses the size of a response, so this says nothing about the provider. The provider has written all of
+ * it: the estimate takes the most text that the gateway would have read, which the output's limit then bounds.
+ */
+void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message)
+{
+	enum { UNREAD_BYTES_MAX = 1 << 20 }; /* more than any model writes; the rest would be images */
+	uint64_t unread_bytes = attempt->request->settings->http.max_body_bytes;
+
+	attempt_fail(attempt, kind, message);
+	if (attempt->head.status / 100 != 2)
+		return;
+	attempt->failure.only_this_call = attempt->failure.too_large = true;
+	attempt->recovery.possible = false;
+	if (payload_wants_text(attempt->payload))
+		attempt->output_bytes += unread_bytes < UNREAD_BYTES_MAX ? unread_bytes : UNREAD_BYTES_MAX;
+}
+
+void attempt_serve(struct attempt *attempt)
+{
+	assert(attempt_is_receiving(attempt) && attempt->committed);
+	attempt->state = ATTEMPT_SERVED;
+}
+
+bool sink_commit(struct attempt *attempt)
+{
+	assert(attempt_is_receiving(attempt) && !attempt->committed);
+	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	attempt->committed_ns = request_now_ns(attempt->request);
+	attempt->committed = attempt->options.sink->commit(attempt);
+	if (!attempt->committed)
+		attempt_fail_memory(attempt);
+	return attempt->committed;
+}
+
+struct slice sink_summary(struct attempt *attempt)
+{
+	struct text member = arena_text(&attempt->request->arena, SUMMARY_BYTES + attempt->model_json.size);
+
+	text_literal(&member, SUMMARY_MEMBER);
+	attempt->options.sink->summarize(attempt, &member);
+	if (member.full)
+		attempt_fail_memory(attempt);
+	return text_or(&member, SLICE_NONE);
+}
+
+void sink_flush(struct attempt *attempt)
+{
+	struct attempt_shard *shard = attempt->shard;
+
+	if (shard->gathered_size)
+		attempt->options.sink->bytes(attempt, slice_of(shard->gathered, shard->gathered_size));
+	shard->gathered_size = 0;
+}
+
+static inline void gather(struct attempt *attempt, struct slice bytes)
+{
+	struct attempt_shard *shard = attempt->shard;
+
+	if (bytes.size > sizeof(shard->gathered) - shard->gathered_size) {
+		sink_flush(attempt);
+		if (bytes.size > sizeof(shard->gathered)) {
+			attempt->options.sink->bytes(attempt, bytes);
+			return;
+		}
+	}
+	if (bytes.size)
+		memcpy(shard->gathered + shard->gathered_size, bytes.data, bytes.size);
+	shard->gathered_size += bytes.size;
+}
+
+void sink_bytes(struct attempt *attempt, struct slice bytes)
+{
+	assert(attempt->committed);
+	gather(attempt, bytes);
+}
+
+bool sink_commit_stream(struct attempt *attempt)
+{
+	if (attempt->committed)
+		return true;
+	if (!sink_commit(attempt))
+		return false;
+	sink_bytes(attempt, text_slice(&attempt->stream.held));
+	return true;
+}
+
+static size_t event_bytes(const struct event_out *event)
+{
+	return event->lead.size + iovec_bytes(event->pieces, event->count) + event_end.size;
+}
+
+static void print_event(const struct event_out *event, struct text *text)
+{
+	text_add(text, event->lead);
+	text_add_pieces(text, event->pieces, event->count);
+	if (event->lead.size)
+		text_add(text, event_end);
+}
+
+/* False: it is time to let the events go. */
+static bool hold_back(struct attempt *attempt, const struct event_out *event)
+{
+	struct text *held = &attempt->stream.held;
+	size_t bytes = event_bytes(event);
+
+	if (event->content || attempt->options.continues || held->size + bytes > HELD_BYTES_MAX ||
+		!arena_text_reserve(&attempt->request->arena, held, bytes))
+		return false;
+	print_event(event, held);
+	return true;
+}
+
+void sink_event(struct attempt *attempt, const struct event_out *event)
+{
+	if (!attempt->committed && hold_back(attempt, event))
+		return;
+	if (!sink_commit_stream(attempt))
+		return;
+	gather(attempt, event->lead);
+	for (unsigned i = 0; i < event->count; i++)
+		gather(attempt, slice_of(event->pieces[i].iov_base, event->pieces[i].iov_len));
+	if (event->lead.size)
+		gather(attempt, event_end);
+	metric_add(&attempt->shard->metrics.stream_events, 1);
+}
+
+struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event)
+{
+	struct text copy = arena_text(&attempt->request->arena, event_bytes(event));
+
+	print_event(event, &copy);
+	if (copy.full)
+		attempt_fail_memory(attempt);
+	return text_or(&copy, SLICE_NONE);
+}

@@ -1,0 +1,408 @@
+/* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
+#include "route/serve/attempt/tests/fixture.h"
+#include "route/outputs/notify/hook_call.h"
+#include "store/retention.h"
+
+struct client_twin client;
+struct upstream_twin upstreams[UPSTREAMS_MAX];
+unsigned upstream_count;
+struct store_twin storage;
+
+void capture(char into[static CAPTURE_BYTES], struct slice bytes)
+{
+	size_t used = strlen(into);
+	struct text rest = text_over(into + used, CAPTURE_BYTES - used);
+
+	text_add(&rest, bytes);
+	text_char(&rest, '\0');
+	assert_false(rest.full);
+}
+
+unsigned occurrences(const char *text, const char *part)
+{
+	unsigned count = 0;
+
+	for (; (text = strstr(text, part)); text++)
+		count++;
+	return count;
+}
+
+/* ---- the HTTP server ---- */
+
+static void check_listening(const struct http_request *request)
+{
+	assert_true(client.request && client.request->http == request);
+	assert_false(client.ended);
+}
+
+void http_begin(struct http_request *request, unsigned status, struct slice headers)
+{
+	check_listening(request);
+	assert_int_equal(client.status, 0);
+	client.status = status;
+	capture(client.headers, headers);
+}
+
+bool http_write(struct http_request *request, struct slice bytes)
+{
+	check_listening(request);
+	assert_int_not_equal(client.status, 0);
+	capture(client.body, bytes);
+	return !client.slow;
+}
+
+void http_end(struct http_request *request)
+{
+	check_listening(request);
+	assert_int_not_equal(client.status, 0);
+	client.ended = true;
+}
+
+void http_break(struct http_request *request)
+{
+	http_end(request);
+	client.broken = true;
+}
+
+void http_respond_borrowed(
+	struct http_request *request, unsigned status, struct slice headers, const struct iovec *body, unsigned count)
+{
+	http_begin(request, status, headers);
+	for (unsigned i = 0; i < count; i++)
+		http_write(request, slice_of(body[i].iov_base, body[i].iov_len));
+	http_end(request);
+}
+
+void http_respond(struct http_request *request, unsigned status, struct slice headers, struct slice body)
+{
+	http_begin(request, status, headers);
+	http_write(request, body);
+	http_end(request);
+}
+
+void http_pin(struct http_request *request)
+{
+	assert_ptr_equal(client.request->http, request);
+	client.pins++;
+}
+
+void http_unpin(struct http_request *request)
+{
+	if (--client.pins == 0 && request->gone)
+		client_close();
+}
+
+void http_pause_body(struct http_request *request)
+{
+	assert_true(request->passing);
+	client.paused = true;
+}
+
+void http_resume_body(struct http_request *request)
+{
+	assert_true(request->passing);
+	client.paused = false;
+}
+
+struct slice http_client_certificate(const struct http_request *request)
+{
+	(void)request;
+	return SLICE_NONE;
+}
+
+/* ---- the HTTP client ---- */
+
+static struct upstream_twin *upstream_of(const struct http_call *call)
+{
+	unsigned i = 0;
+
+	while (i < upstream_count && upstreams[i].http != call)
+		i++;
+	assert_true(i < upstream_count);
+	return &upstreams[i];
+}
+
+void http_call_start(struct http_client *http_client, struct http_call *call)
+{
+	struct upstream_twin *upstream = &upstreams[upstream_count++];
+
+	(void)http_client;
+	assert_true(upstream_count <= UPSTREAMS_MAX);
+	*upstream = (struct upstream_twin){.http = call};
+	call->started_ns = call->sent_ns = clock_monotonic_ns();
+	capture(upstream->request, call->request_head);
+	for (unsigned i = 0; i < call->body_count; i++)
+		capture(upstream->request, slice_of(call->body[i].iov_base, call->body[i].iov_len));
+}
+
+void http_call_cancel(struct http_call *call)
+{
+	upstream_of(call)->cancelled = true;
+	upstream_of(call)->http = NULL;
+}
+
+void http_call_pause(struct http_call *call)
+{
+	upstream_of(call)->paused = true;
+}
+
+void http_call_set_idle(struct http_call *call, uint64_t idle_ns)
+{
+	call->timeouts.idle_ns = idle_ns;
+}
+
+void http_call_resume(struct http_call *call)
+{
+	upstream_of(call)->paused = false;
+}
+
+void http_call_push(struct http_call *call)
+{
+	assert_non_null(upstream_of(call)->http->upload);
+}
+
+void http_upload_add(struct http_upload *upload, struct slice bytes)
+{
+	assert_true(bytes.size <= upload->left);
+	text_add(&upload->filling, bytes);
+	assert_false(upload->filling.full);
+	upload->left -= bytes.size;
+}
+
+/* NULL: the gateway has hung up, and hears nothing more. */
+static struct http_call *connection(unsigned upstream)
+{
+	assert_true(upstream < upstream_count);
+	assert_true(upstreams[upstream].http || upstreams[upstream].cancelled);
+	return upstreams[upstream].http;
+}
+
+void provider_head(unsigned upstream, unsigned status, const char *type)
+{
+	struct http_call *call = connection(upstream);
+
+	assert_non_null(call);
+	*call->head = (struct http_head){.status = (uint16_t)status,
+		.chunked = true,
+		.header_count = 1,
+		.headers = {{SLICE("content-type"), slice_of_string(type)}}};
+	call->head_received_ns = clock_monotonic_ns();
+	call->handler->on_head(call);
+}
+
+void provider_bytes(unsigned upstream, struct slice bytes)
+{
+	struct http_call *call = connection(upstream);
+	char *read;
+
+	if (!call)
+		return;
+	assert_false(upstreams[upstream].paused);
+	read = calloc(1, bytes.size + BUFFER_PADDING_BYTES);
+	memcpy(read, bytes.data, bytes.size);
+	call->handler->on_data(call, slice_of(read, bytes.size), NULL);
+	explicit_bzero(read, bytes.size);
+	free(read);
+}
+
+void provider_sends(unsigned upstream, const char *text)
+{
+	provider_bytes(upstream, slice_of(text, strlen(text)));
+}
+
+void provider_ends(unsigned upstream)
+{
+	struct http_call *call = connection(upstream);
+
+	upstreams[upstream].http = NULL;
+	if (call)
+		call->handler->on_end(call);
+}
+
+void provider_fails(unsigned upstream, enum http_failure failure, int error)
+{
+	struct http_call *call = connection(upstream);
+
+	assert_non_null(call);
+	upstreams[upstream].http = NULL;
+	call->handler->on_failed(call, failure, error, SLICE_NONE);
+}
+
+void provider_answers(unsigned upstream, unsigned status, const char *json)
+{
+	provider_head(upstream, status, "application/json");
+	provider_sends(upstream, json);
+	provider_ends(upstream);
+}
+
+void provider_streams(unsigned upstream, const char *events)
+{
+	provider_head(upstream, 200, "text/event-stream");
+	provider_sends(upstream, events);
+}
+
+/* ---- the store ---- */
+
+bool store_writable(const struct store *store)
+{
+	(void)store;
+	return !storage.unwritable;
+}
+
+int store_append(struct store *store, struct shard *shard, const struct receipt *receipt, struct store_ticket *ticket)
+{
+	struct text json = text_over(storage.receipt_json, CAPTURE_BYTES);
+
+	(void)store, (void)shard;
+	if (storage.unwritable)
+		return -EAGAIN;
+	storage.receipt_count++;
+	storage.receipt = *receipt;
+	receipt_print(receipt, &json);
+	text_char(&json, '\0');
+	assert_null(storage.ticket);
+	storage.ticket = storage.syncs ? ticket : NULL;
+	return !storage.syncs;
+}
+
+void storage_syncs(int error)
+{
+	struct store_ticket *ticket = storage.ticket;
+
+	assert_non_null(ticket);
+	storage.ticket = NULL;
+	ticket->done(ticket, error);
+}
+
+uint64_t store_oldest_start_ns(const struct store *store)
+{
+	(void)store;
+	return 0;
+}
+
+void store_trust_time(struct store *store, uint64_t wall_ns)
+{
+	(void)store, (void)wall_ns;
+}
+
+bool store_keeps_content(const struct store *store)
+{
+	return store_writable(store);
+}
+
+bool store_lacks_cached(const struct store *store, struct slice id)
+{
+	(void)store, (void)id;
+	return storage.lacks_cached;
+}
+
+void store_sealed_start(struct store *store, struct store_sealed *sealed)
+{
+	(void)store;
+	assert_null(storage.sealed);
+	storage.sealed = sealed;
+}
+
+void store_sealed_fini(struct store_sealed *sealed)
+{
+	sealed->found.bytes = NULL;
+}
+
+static int put_row(const struct store_sealed *sealed)
+{
+	assert_true(sealed->row.value.size <= CAPTURE_BYTES);
+	storage.row_bytes = sealed->row.value.size;
+	storage.row_id_bytes = sealed->row.name.id.size;
+	memcpy(storage.row, sealed->row.value.data, storage.row_bytes);
+	memcpy(storage.row_id, sealed->row.name.id.data, storage.row_id_bytes);
+	return 0;
+}
+
+static int carry_out(struct store_sealed *sealed)
+{
+	bool exists =
+		storage.row_bytes && slice_equal(sealed->row.name.id, slice_of(storage.row_id, storage.row_id_bytes));
+
+	if (sealed->kind == STORE_SEALED_PUT || (sealed->kind == STORE_SEALED_CLAIM && !exists))
+		return put_row(sealed);
+	if (!exists)
+		return -ENOENT;
+	if (sealed->kind == STORE_SEALED_REMOVE) {
+		storage.row_bytes = 0;
+		return 0;
+	}
+	sealed->found.bytes = storage.row;
+	sealed->found.size = storage.row_bytes;
+	return sealed->kind == STORE_SEALED_CLAIM ? -EEXIST : 0;
+}
+
+void storage_replies(int error)
+{
+	struct store_sealed *sealed = storage.sealed;
+
+	assert_non_null(sealed);
+	storage.sealed = NULL;
+	sealed->result = error ? error : carry_out(sealed);
+	sealed->done(sealed);
+}
+
+/* Limits link these, and call none of them when they are bound without a store. */
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+
+const struct recent *store_recent(
+	const struct store *store, enum counter_dimension dimension, struct slice first, struct slice second)
+{
+	abort();
+}
+
+int64_t store_total_nusd(
+	const struct store *store, enum counter_dimension dimension, struct slice first, struct slice second)
+{
+	abort();
+}
+
+int64_t store_spend_nusd(const struct store *store, enum counter_dimension dimension, struct slice first,
+	struct slice second, uint32_t from_day, uint32_t to_day)
+{
+	abort();
+}
+
+uint64_t store_free_tokens(
+	const struct store *store, struct slice workspace, struct slice model, uint32_t from_day, uint32_t to_day)
+{
+	abort();
+}
+
+struct reservation *store_reservation(const struct store *store, uint64_t name, uint32_t day)
+{
+	abort();
+}
+
+/* ---- the courier ---- */
+
+static struct question *open_question;
+
+void question_ask(struct question *question)
+{
+	assert_null(open_question);
+	open_question = question;
+}
+
+bool hook_replies(const char *json)
+{
+	struct question *question = open_question;
+
+	if (!question)
+		return false;
+	open_question = NULL;
+	question->post.status = 200;
+	question->post.answer = (struct text){.data = (char *)json, .size = strlen(json)};
+	question->done(question);
+	return true;
+}
+
+struct store_counts store_counts(const struct store *store)
+{
+	(void)store;
+	return (struct store_counts){0};
+}

@@ -1,0 +1,157 @@
+/* See trace.h. */
+#include "route/serve/attempt/trace.h"
+
+#include "route/providers/dialects/aws_region.h"
+
+struct traced_attempt {
+	const struct attempt *attempt;
+	struct traced_attempt *earlier;
+	struct trace_context context;
+	char traceparent[TRACEPARENT_BYTES];
+	struct slice response_model, response_id; /* in the request's arena */
+};
+
+static uint64_t new_id(const struct request *request)
+{
+	return 1 + rand_below(&request->worker->shard->rand, UINT64_MAX);
+}
+
+void trace_init(struct trace *trace, const struct request *request)
+{
+	enum { WHOLE_PPM = 1000000 };
+	struct trace_context *context = &trace->context;
+
+	*trace = (struct trace){.parent_id = 0};
+	if (trace_context_parse(request_header(request, SLICE("traceparent")), context)) {
+		trace->parent_id = context->span_id;
+	} else {
+		context->trace_id[0] = new_id(request);
+		context->trace_id[1] = new_id(request);
+		context->flags =
+			context->trace_id[1] % WHOLE_PPM < request->settings->telemetry.trace_ppm ? TRACE_SAMPLED : 0;
+	}
+	context->span_id = new_id(request);
+}
+
+void trace_add_attempt(const struct attempt *attempt)
+{
+	struct request *request = attempt->request;
+	struct traced_attempt *traced;
+	struct text header;
+
+	if (request->gone) /* a call of the gateway's own, whose spans nobody would push */
+		return;
+	if (!request->trace && (request->trace = arena_alloc(&request->arena, sizeof(*request->trace))))
+		trace_init(request->trace, request);
+	traced = request->trace ? arena_alloc(&request->arena, sizeof(*traced)) : NULL;
+	if (!traced)
+		return;
+	*traced = (struct traced_attempt){
+		.attempt = attempt, .earlier = request->trace->attempts, .context = request->trace->context};
+	traced->context.span_id = new_id(request);
+	header = text_over(traced->traceparent, sizeof(traced->traceparent));
+	trace_context_print(&traced->context, &header);
+	request->trace->attempts = traced;
+}
+
+/* NULL: the attempt has no span. */
+static struct traced_attempt *find_traced(const struct attempt *attempt)
+{
+	struct traced_attempt *traced = attempt->request->trace->attempts;
+
+	while (traced && traced->attempt != attempt)
+		traced = traced->earlier;
+	return traced;
+}
+
+static void keep_first(struct arena *arena, struct slice *kept, struct slice text)
+{
+	if (!kept->size && text.size && text.size <= SPAN_ONE_TEXT_BYTES_MAX)
+		*kept = arena_copy(arena, text);
+}
+
+void trace_note_response(const struct attempt *attempt, struct slice model, struct slice id)
+{
+	struct traced_attempt *traced = find_traced(attempt);
+
+	if (!traced)
+		return;
+	keep_first(&attempt->request->arena, &traced->response_model, model);
+	keep_first(&attempt->request->arena, &traced->response_id, id);
+}
+
+void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream)
+{
+	const struct traced_attempt *traced = find_traced(attempt);
+
+	if (traced)
+		upstream->traceparent = slice_of(traced->traceparent, sizeof(traced->traceparent));
+	if (!attempt->request->trace->parent_id)
+		upstream->tracestate = SLICE_NONE;
+}
+
+static void describe_outcome(const struct attempt *attempt, struct span *span)
+{
+	span->failed = attempt->state == ATTEMPT_FAILED;
+	if (span->failed) {
+		span_set_text(span, SPAN_ERROR, slice_of_string(failure_kind_name(attempt->failure.kind)));
+		span->numbers[SPAN_STATUS] = attempt_reached_provider(attempt) ? attempt->failure.status : 0;
+	} else if (attempt->state == ATTEMPT_SERVED) {
+		span_set_text(span, SPAN_FINISH_REASON, slice_of(attempt->finish_reason, attempt->finish_reason_size));
+		span->numbers[SPAN_STATUS] = attempt->head.status;
+	} else {
+		span_set_text(span, SPAN_ERROR, SLICE("cancelled"));
+	}
+	if (span->stream && attempt->committed)
+		span->numbers[SPAN_FIRST_CHUNK_NS] = attempt->committed_ns - attempt->whole.begun_ns;
+	span->numbers[SPAN_INPUT_TOKENS] = attempt->usage.prompt_tokens;
+	span->numbers[SPAN_OUTPUT_TOKENS] = attempt->usage.completion_tokens;
+	span->numbers[SPAN_CACHE_READ_TOKENS] = attempt->usage.cached_tokens;
+	span->numbers[SPAN_CACHE_WRITE_TOKENS] = attempt->usage.cache_write_tokens;
+	span->numbers[SPAN_REASONING_TOKENS] = attempt->usage.reasoning_tokens;
+}
+
+/* The client's limit or the gateway's cap, whichever is lower. 0: there is none. */
+static uint64_t max_tokens(const struct attempt *attempt)
+{
+	uint64_t asked = attempt->payload->counts.output_tokens, cap = attempt->options.output_cap_tokens;
+
+	return asked && (!cap || asked < cap) ? asked : cap;
+}
+
+static void describe(const struct attempt *attempt, struct span *span)
+{
+	const struct request *request = attempt->request;
+	const struct candidate *candidate = attempt->candidate;
+	char memory[RESOLVE_NAME_MAX];
+	struct text host = text_over(memory, sizeof(memory));
+
+	span->start_wall_ns = request->received_wall_ns + (attempt->whole.begun_ns - request->received_ns);
+	span->end_wall_ns = span->start_wall_ns + (attempt->whole.ended_ns - attempt->whole.begun_ns);
+	span->provider_kind = candidate->provider->kind->name;
+	span->api = attempt->payload->api;
+	span->stream = attempt->payload->stream;
+	describe_outcome(attempt, span);
+	span->numbers[SPAN_MAX_TOKENS] = max_tokens(attempt);
+	span->numbers[SPAN_PORT] = candidate->provider->port;
+	aws_region_add_host(candidate->provider, candidate->credential, &host);
+	span_set_text(span, SPAN_HOST, text_slice(&host));
+	span_set_text(span, SPAN_PROVIDER, slice_of_string(candidate->provider->name));
+	span_set_text(span, SPAN_REQUEST_MODEL, slice_of_string(candidate->deployment->upstream_model));
+}
+
+void trace_push_attempts(const struct trace *trace, struct span_queue *queue)
+{
+	for (const struct traced_attempt *traced = trace->attempts; traced; traced = traced->earlier) {
+		struct span *span = span_queue_reserve(queue);
+
+		if (!span)
+			continue;
+		span->context = traced->context;
+		span->parent_id = trace->context.span_id;
+		describe(traced->attempt, span);
+		span_set_text(span, SPAN_MODEL, traced->response_model);
+		span_set_text(span, SPAN_RESPONSE_ID, traced->response_id);
+		span_queue_push(queue);
+	}
+}

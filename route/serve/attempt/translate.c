@@ -1,0 +1,362 @@
+/* A stream's events, taken apart by the provider's dialect and, where it is another, put together by the client's. */
+#include "route/serve/attempt/internal.h"
+
+#include "proto/llm/fit/restore.h"
+#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/repair/judge.h"
+
+#include <errno.h>
+
+enum { ESCAPE_BYTES = 6, FRAME_BYTES = 64 * 1024 /* for ids, names and the JSON around them */ };
+
+struct translation {
+	struct chat_sink sink;
+	struct attempt *attempt;
+	struct chat_frame frame;
+	struct text out;
+	struct translated *result;
+	char call_id[CALL_ID_BYTES];
+};
+
+static void begin(struct translation *translation, struct attempt *attempt, struct slice members)
+{
+	translation->attempt = attempt;
+	translation->out = attempt->stream.written;
+	attempt_frame(attempt, members, &translation->frame);
+}
+
+/* As a JSON string, at most. */
+static size_t escaped_bytes(struct slice text)
+{
+	size_t bytes = text.size;
+
+	for (size_t i = 0; i < text.size; i++) {
+		unsigned char c = (unsigned char)text.data[i];
+
+		if (c == '"' || c == '\\' || c == '\n')
+			bytes++;
+		else if (c < ' ')
+			bytes += ESCAPE_BYTES - 1;
+	}
+	return bytes;
+}
+
+/* The stream keeps the memory for its next large event. Without memory the text comes out full. */
+static __attribute__((noinline)) void make_room(
+	struct translation *translation, const struct chat_event *event, size_t repeated_bytes)
+{
+	struct attempt *attempt = translation->attempt;
+	size_t own_bytes = escaped_bytes(event->text) + escaped_bytes(event->signature);
+	const struct chat_citation *citation = event->citation;
+	struct text *out = &translation->out;
+
+	if (citation)
+		own_bytes += escaped_bytes(citation->address) + escaped_bytes(citation->title) +
+			     escaped_bytes(citation->quote);
+	/* A writer may write anything but an image twice, and escape what it repeats. */
+	own_bytes *= event->kind == CHAT_EVENT_IMAGE ? 1 : 2;
+	if (arena_text_reserve(&attempt->request->arena, out, FRAME_BYTES + own_bytes + repeated_bytes * 3 / 2))
+		attempt->stream.written = text_over(out->data, out->capacity);
+	else
+		attempt->stream.writer.kept.no_memory = true;
+}
+
+static void write_event(struct translation *translation, const struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+	const struct chat_dialect *dialect = attempt->request->dialect->chat;
+	struct chat_writer *writer = &attempt->stream.writer;
+	size_t repeated_bytes = dialect->event_room ? dialect->event_room(writer, event, &translation->frame) : 0;
+	struct text *out = &translation->out;
+
+	if (FRAME_BYTES + repeated_bytes + ESCAPE_BYTES * (event->text.size + chat_event_extra_bytes(event)) >
+		(out->capacity - out->size) / 2)
+		make_room(translation, event, repeated_bytes);
+	dialect->write_event(writer, event, &translation->frame, out);
+}
+
+static void set_id(struct chat_writer *writer, struct slice id)
+{
+	if (!id.size || id.size > sizeof(writer->id))
+		return;
+	memcpy(writer->id, id.data, id.size);
+	writer->id_size = (unsigned)id.size;
+}
+
+static void pass_on(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+
+	if (attempt->options.recoverable && !continuation_take_event(attempt, event))
+		return;
+	if (event->kind == CHAT_EVENT_START && !event->id.size)
+		event->id = request_id(attempt->request);
+	write_event(translation, event);
+}
+
+/* Of a stream that passes as it is, the writer needs this much for an error event of the gateway's own. */
+static void follow(struct chat_writer *writer, const struct chat_event *event)
+{
+	writer->started = true;
+	if (event->kind == CHAT_EVENT_START)
+		set_id(writer, event->id);
+}
+
+/* A finish is no content: an answer that turns out empty can still go to another provider. */
+static void take_finish(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+	enum chat_finish said = event->finish;
+
+	attempt->stream.finished |= 1u << event->choice;
+	if (attempt->output_bytes)
+		event->finish = judge_finish(said, attempt->stream.called >> event->choice & 1);
+	translation->result->stops_for_tools |= event->finish == CHAT_FINISH_TOOLS && said != CHAT_FINISH_TOOLS;
+}
+
+static void take_call(struct translation *translation, struct chat_event *event)
+{
+	struct attempt_stream *stream = &translation->attempt->stream;
+	struct text id = text_over(translation->call_id, sizeof(translation->call_id));
+
+	stream->called |= 1u << event->choice;
+	if (event->id.size)
+		return;
+	translation->result->lacks_call_id = true;
+	judge_make_call_id(stream->reader.id_seed, stream->reader.tool_count, &id);
+	event->id = text_slice(&id);
+}
+
+static void note_finish(struct attempt *attempt, const struct chat_event *event)
+{
+	if (event->kind == CHAT_EVENT_FINISH && event->choice == 0)
+		attempt_set_finish_reason(attempt, chat_finish_name(event->finish));
+}
+
+static void release_text(struct translation *translation, uint32_t choice)
+{
+	struct chat_event held = {.kind = CHAT_EVENT_TEXT, .choice = choice, .error = JSON_NONE};
+
+	held.text = fit_release_text(translation->attempt->changes, choice);
+	if (held.text.size)
+		pass_on(translation, &held);
+}
+
+static void release_texts(struct translation *translation)
+{
+	for (uint32_t choice = 0; translation->attempt->changes && choice < CHAT_CHOICES_MAX; choice++)
+		release_text(translation, choice);
+}
+
+/* False: the client does not get this event, or not yet. */
+static bool restore_event(struct translation *translation, struct chat_event *event)
+{
+	struct attempt *attempt = translation->attempt;
+
+	if (event->kind == CHAT_EVENT_TEXT && fit_hold_text(attempt->changes, &attempt->request->arena, event))
+		return false;
+	if (!fit_restore_event(attempt->changes, event))
+		return false;
+	if (event->kind == CHAT_EVENT_TEXT || event->kind == CHAT_EVENT_TOOL || event->kind == CHAT_EVENT_FINISH)
+		release_text(translation, event->choice);
+	return true;
+}
+
+static void on_event(struct chat_sink *sink, const struct chat_event *told)
+{
+	struct translation *translation = container_of(sink, struct translation, sink);
+	struct attempt *attempt = translation->attempt;
+	struct chat_event event = *told;
+
+	switch (event.kind) {
+	case CHAT_EVENT_END:
+		translation->result->ended = true;
+		return;
+	case CHAT_EVENT_ERROR:
+		translation->result->error = event.error;
+		return;
+	case CHAT_EVENT_START:
+		break;
+	case CHAT_EVENT_FINISH:
+		take_finish(translation, &event);
+		break;
+	case CHAT_EVENT_SIGNATURE: /* a text behind its space was counted as thinking */
+		translation->result->content = true;
+		attempt->output_bytes += slice_cut(&(struct slice){event.text.data, event.text.size}, ' ').size;
+		break;
+	case CHAT_EVENT_IMAGE:
+		translation->result->content = true;
+		attempt->output_bytes += CHAT_IMAGE_OUTPUT_BYTES;
+		break;
+	default:
+		if (event.kind == CHAT_EVENT_TOOL)
+			take_call(translation, &event);
+		translation->result->content = true;
+		attempt->output_bytes += event.text.size + event.name.size;
+		break;
+	}
+	if (attempt->changes && !restore_event(translation, &event))
+		return;
+	note_finish(attempt, &event);
+	if (attempt->translates)
+		pass_on(translation, &event);
+	else
+		follow(&attempt->stream.writer, &event);
+}
+
+/* The chunk's bytes are counted already, and the finish of a choice without calls passes as it is. */
+static void on_passing_call(struct chat_sink *sink, const struct chat_event *told)
+{
+	struct translation *translation = container_of(sink, struct translation, sink);
+	struct attempt_stream *stream = &translation->attempt->stream;
+	struct chat_event event = *told;
+
+	if (event.kind == CHAT_EVENT_TOOL)
+		take_call(translation, &event);
+	if (event.kind == CHAT_EVENT_FINISH)
+		take_finish(translation, &event);
+	if (!(stream->called >> event.choice & 1))
+		return;
+	stream->reader.calls_repaired |= translation->result->stops_for_tools;
+	translation->result->content = true;
+	note_finish(translation->attempt, &event);
+	write_event(translation, &event);
+}
+
+static void begin_reading(struct translation *translation, struct attempt *attempt, struct translated *result)
+{
+	bool chunks_pass = !attempt->translates && attempt->candidate->dialect->read_chunk;
+
+	begin(translation, attempt, SLICE_NONE);
+	translation->sink.event = chunks_pass ? on_passing_call : on_event;
+	translation->result = result;
+}
+
+static int end_reading(const struct translation *translation, int err)
+{
+	if (translation->out.full)
+		return translation->attempt->stream.writer.kept.no_memory ? -ENOMEM : -E2BIG;
+	translation->result->written = text_slice(&translation->out);
+	return err;
+}
+
+/* The first event with a usage names the model. */
+static int take_usage(struct attempt *attempt, const struct translated *event)
+{
+	struct usage *read = &attempt->stream.reader.usage;
+	bool tells_more = read->itemized || read->present > attempt->usage.present;
+
+	attempt->usage = *read;
+	if (!tells_more)
+		return 0;
+	read->itemized = false;
+	attempt->notes.with_error = event->error != JSON_NONE;
+	return attempt_read_billing(attempt);
+}
+
+int translate_event(struct attempt *attempt, struct translated *event)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct translation translation;
+	int err;
+
+	begin_reading(&translation, attempt, event);
+	err = attempt->candidate->dialect->chat->read_event(&stream->reader, attempt->payload->json, &translation.sink);
+	if (take_usage(attempt, event) < 0)
+		err = -ENOMEM;
+	if (!attempt->translates)
+		stream->writer.kept.sequence = stream->reader.sequence;
+	return end_reading(&translation, err);
+}
+
+int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event)
+{
+	const struct json_parser *json = attempt->payload->json;
+	struct chat_choices walk = chat_choices_of(json, choices, true);
+	struct translation translation;
+	int err = 0;
+
+	begin_reading(&translation, attempt, event);
+	for (json_ref c = chat_next_choice(json, &walk); c != JSON_NONE && !err; c = chat_next_choice(json, &walk)) {
+		const struct chat_telling telling = {json, &translation.sink, &attempt->stream.reader, walk.number};
+		enum chat_finish finish = chat_finish_of(chat_member_text(json, c, SLICE("finish_reason")));
+
+		err = call_pieces_take(&telling, json_member(json, c, SLICE("delta")));
+		if (!err && finish != CHAT_FINISH_NONE)
+			err = call_pieces_finish(&telling, finish);
+	}
+	return end_reading(&translation, err);
+}
+
+int translate_rest(struct attempt *attempt, struct translated *event)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct translation translation;
+	int err = 0;
+
+	begin_reading(&translation, attempt, event);
+	for (uint32_t choice = 0; choice < CHAT_CHOICES_MAX && !err; choice++) {
+		const struct chat_telling telling = {NULL, &translation.sink, &stream->reader, choice};
+
+		if (stream->reader.choices[choice].last_call || (stream->called & ~stream->finished) >> choice & 1)
+			err = call_pieces_finish(&telling, CHAT_FINISH_TOOLS);
+	}
+	return end_reading(&translation, err);
+}
+
+int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last)
+{
+	const struct chat_event end = {.kind = CHAT_EVENT_END, .error = JSON_NONE};
+	struct translation translation;
+
+	begin(&translation, attempt, members);
+	release_texts(&translation);
+	write_event(&translation, &end);
+	if (translation.out.full)
+		return -E2BIG;
+	*written = slice_of(translation.out.data, translation.out.size - attempt->stream.writer.last_bytes);
+	*last = slice_after(text_slice(&translation.out), written->size);
+	return 0;
+}
+
+/* The older API, which no chat dialect writes. */
+static void write_completion_length(const struct chat_writer *writer, const struct chat_frame *frame, struct text *out)
+{
+	text_literal(out, "data: {\"id\":");
+	text_json(out, slice_of(writer->id, writer->id_size));
+	text_literal(out, ",\"object\":\"text_completion\",\"created\":");
+	text_u64(out, frame->created_s);
+	text_literal(out, ",\"model\":");
+	text_add(out, frame->model_json);
+	text_literal(
+		out, ",\"choices\":[{\"index\":0,\"text\":\"\",\"logprobs\":null,\"finish_reason\":\"length\"}]}\n\n");
+}
+
+/* For each choice that is open as far as is known: the ends of those that pass as they are are not followed. */
+static void write_choices_length(struct translation *translation)
+{
+	const struct attempt *attempt = translation->attempt;
+	struct chat_event finish = {.kind = CHAT_EVENT_FINISH, .finish = CHAT_FINISH_LENGTH, .error = JSON_NONE};
+
+	release_texts(translation);
+	do {
+		if (!(attempt->stream.writer.ended >> finish.choice & 1))
+			write_event(translation, &finish);
+	} while (++finish.choice < attempt->options.answer_count && finish.choice < CHAT_CHOICES_MAX);
+}
+
+int translate_length(struct attempt *attempt, struct slice *written)
+{
+	struct chat_writer *writer = &attempt->stream.writer;
+	struct translation translation;
+
+	begin(&translation, attempt, SLICE_NONE);
+	if (!writer->id_size)
+		set_id(writer, request_id(attempt->request));
+	if (attempt->payload->api == API_COMPLETIONS)
+		write_completion_length(writer, &translation.frame, &translation.out);
+	else
+		write_choices_length(&translation);
+	*written = text_slice(&translation.out);
+	return translation.out.full ? -E2BIG : 0;
+}

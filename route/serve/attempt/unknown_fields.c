@@ -1,0 +1,125 @@
+/* See unknown_fields.h. The body is copied, since a list of edits holds too few removals. */
+#include "route/serve/attempt/unknown_fields.h"
+
+#include "core/arena_text.h"
+#include "proto/llm/fit/rules.h"
+#include "proto/llm/known/members.h"
+#include "route/providers/kinds/provider_kind.h"
+
+#include <errno.h>
+
+enum { NAMES_BYTES = 256 };
+
+static bool is_listed(const char *const *names, struct slice name)
+{
+	while (names && *names && !slice_equal(name, slice_of_string(*names)))
+		names++;
+	return names && *names;
+}
+
+/* The rules of a provider's kind may know more than the API does. */
+static bool is_known(const struct attempt *attempt, json_ref member)
+{
+	const struct fit_rules *rules = attempt->candidate->provider->kind->rules;
+	struct slice name = json_key(attempt->payload->json, member);
+
+	return member_is_known(attempt->payload->api, name) || is_listed(rules->own_fields, name) ||
+	       is_listed(rules->fields, name);
+}
+
+/* `unknown` gets them as its dropped names, which lie in the view. */
+static void find_unknown(const struct attempt *attempt, struct chat *unknown)
+{
+	const struct json_parser *json = attempt->payload->json;
+
+	chat_init(unknown, &attempt->request->arena);
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
+		if (!is_known(attempt, member))
+			chat_drop(unknown, json_key(json, member));
+}
+
+static int refuse(struct attempt *attempt, struct slice name)
+{
+	struct slice param = arena_copy(&attempt->request->arena, api_error_excerpt(name, API_ERROR_NAME_BYTES_MAX));
+
+	if (!param.data)
+		return -ENOMEM;
+	return chat_refuse(&attempt->payload->problem, SLICE("unknown_field"),
+		SLICE("The gateway does not know the field that 'param' names, and sends none such to this provider. "
+		      "Leave it out."),
+		param);
+}
+
+/* Padded. NULL data: memory is out. */
+static struct slice copy_known(const struct attempt *attempt)
+{
+	static const char padding[BUFFER_PADDING_BYTES];
+	const struct json_parser *json = attempt->payload->json;
+	struct text copy = arena_text(&attempt->request->arena, attempt->payload->body.size + sizeof(padding));
+	struct slice body;
+
+	text_char(&copy, '{');
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
+		if (!is_known(attempt, member))
+			continue;
+		text_string(&copy, copy.size > 1 ? "," : "");
+		text_add(&copy, json_key_raw(json, member));
+		text_char(&copy, ':');
+		text_add(&copy, json_raw(json, member));
+	}
+	text_char(&copy, '}');
+	body = text_slice(&copy);
+	text_add(&copy, slice_of(padding, sizeof(padding)));
+	return copy.full ? SLICE_NONE : body;
+}
+
+static int name_dropped(struct attempt *attempt, struct slice names)
+{
+	struct text all = arena_text(&attempt->request->arena, names.size + 1 + attempt->dropped.size);
+
+	text_add(&all, names);
+	text_string(&all, attempt->dropped.size ? "," : "");
+	text_add(&all, attempt->dropped);
+	attempt->dropped = text_slice(&all);
+	return all.full ? -ENOMEM : 0;
+}
+
+static int write_without(
+	struct attempt *attempt, const struct chat *unknown, int (*write_body)(struct attempt *attempt))
+{
+	struct payload *payload = attempt->payload;
+	const struct slice clients = payload->body, known = copy_known(attempt);
+	char memory[NAMES_BYTES];
+	struct text names = text_over(memory, sizeof(memory));
+	int err;
+
+	if (!known.data)
+		return -ENOMEM;
+	chat_print_dropped(unknown, &names);
+	payload->body = known;
+	payload->generation = 0;
+	err = payload_view(payload);
+	if (!err)
+		err = write_body(attempt);
+	payload->body = clients;
+	payload->generation = 0;
+	if (!err)
+		err = name_dropped(attempt, text_slice(&names));
+	return err ? err : payload_view(payload);
+}
+
+int unknown_fields_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt))
+{
+	struct chat unknown;
+
+	if (attempt->payload->form)
+		return write_body(attempt);
+	if (payload_view(attempt->payload) < 0)
+		return -ENOMEM;
+	find_unknown(attempt, &unknown);
+	if (!unknown.dropped_count)
+		return write_body(attempt);
+	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_REFUSE)
+		return refuse(attempt, unknown.dropped[0]);
+	return write_without(attempt, &unknown, write_body);
+}

@@ -1,0 +1,13 @@
+/* A provider's `unknown_fields`: what becomes of a request's top-level members that proto/llm/known/members.h lacks. */
+#ifndef ROUTE_SERVE_ATTEMPT_UNKNOWN_FIELDS_H
+#define ROUTE_SERVE_ATTEMPT_UNKNOWN_FIELDS_H
+
+#include "route/serve/attempt/attempt.h"
+
+/*
+ * For a provider that does not let them pass: write_body() sees the payload without them, and attempt->dropped names
+ * them afterwards. The result is write_body()'s; or -EINVAL with payload->problem where they are refused; or -ENOMEM.
+ */
+int unknown_fields_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt));
+
+#endif

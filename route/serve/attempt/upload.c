@@ -1,0 +1,197 @@
+/* A form that passes while it comes: see upload.h. */
+#include "route/serve/attempt/upload.h"
+
+#include <errno.h>
+
+enum {
+	LEAST_BYTES = 262144,     /* what is smaller is cheaper to gather, and then no field of it comes too late */
+	HIGH_BYTES = 65536,       /* given and not taken: then the client waits */
+	TLS_RECORD_BYTES = 16384, /* RFC 8446, 5.1 */
+	PIECE_BYTES_MAX =
+		CONFIG_RECEIVE_BUFFER_BYTES > TLS_RECORD_BYTES ? CONFIG_RECEIVE_BUFFER_BYTES : TLS_RECORD_BYTES,
+	/* That, the last piece received, what came with the fields, and at last what stands behind the recording. */
+	ROOM_BYTES = HIGH_BYTES + 2 * PIECE_BYTES_MAX + FORM_FIELDS_BYTES_MAX + 2048,
+};
+
+bool upload_is_possible(const struct request *request)
+{
+	const struct http_head *head = &request->http->head;
+
+	return head->has_length && head->content_length >= LEAST_BYTES &&
+	       !request_header(request, SLICE("idempotency-key")).data;
+}
+
+/* The parts before the recording, and its head, behind which *at is. False: not all is there, or it is no such form. */
+static bool read_beginning(struct form *form, struct slice bytes, size_t *at)
+{
+	struct multipart m;
+	bool named = false;
+
+	form->count = 0;
+	multipart_init(&m, form->boundary, bytes);
+	while (form->count < MULTIPART_PARTS_MAX) {
+		struct multipart_part *part = &form->parts[form->count++];
+		struct multipart begun = m;
+
+		if (multipart_next_head(&m, part) != 1)
+			return false;
+		if (form_part_is_recording(part)) {
+			part->content = slice_of(bytes.data + m.at, 0);
+			*at = m.at;
+			return named && part->filename.data;
+		}
+		m = begun;
+		if (multipart_next(&m, part) != 1)
+			return false;
+		named |= slice_equal(part->name, SLICE("model"));
+	}
+	return false;
+}
+
+/* A boundary right behind the recording's head is no end of it that all readers see. */
+static bool is_clear(const struct multipart_content *c, struct slice content)
+{
+	struct slice delimiter = slice_of(c->delimiter, c->size);
+
+	return content.size >= c->size && !slice_starts_with(content, slice_after(delimiter, 2));
+}
+
+/* The form's beginning moves to the arena, since the server gives its own memory back. */
+static struct upload *make(struct request *request, struct slice boundary, size_t head_bytes)
+{
+	struct slice head = arena_copy(&request->arena, slice_of(request->http->body.data, head_bytes));
+	uint64_t announced_bytes = request->http->head.content_length - head_bytes;
+	struct upload *upload = arena_zalloc(&request->arena, sizeof(*upload));
+	char *memory = arena_alloc(&request->arena, 2 * (size_t)ROOM_BYTES);
+
+	if (!head.data || !upload || !memory)
+		return NULL;
+	upload->request = request;
+	upload->body = (struct http_upload){.filling = text_over(memory, ROOM_BYTES),
+		.sending = text_over(memory + ROOM_BYTES, ROOM_BYTES),
+		.left = announced_bytes};
+	upload->announced_bytes = announced_bytes;
+	multipart_content_init(&upload->content, boundary);
+	upload->form.boundary = boundary;
+	upload->form.recording_bytes =
+		announced_bytes > upload->content.size ? announced_bytes - upload->content.size : 0;
+	return read_beginning(&upload->form, head, &upload->head_bytes) ? upload : NULL;
+}
+
+int upload_open(struct request *request, struct upload **upload)
+{
+	struct slice body = request->http->body;
+	struct form found = {.count = 0};
+	struct multipart_content content;
+	size_t head_bytes = 0;
+
+	if (!multipart_boundary(request_header(request, SLICE("content-type")), &found.boundary) ||
+		!read_beginning(&found, body, &head_bytes)) {
+		request->http->watched = body.size <= FORM_FIELDS_BYTES_MAX;
+		return 0;
+	}
+	multipart_content_init(&content, found.boundary);
+	if (!is_clear(&content, slice_after(body, head_bytes)))
+		return 0;
+	*upload = make(request, found.boundary, head_bytes);
+	return *upload ? 1 : -ENOMEM;
+}
+
+static bool open_tail(struct upload *upload, struct api_error *refusal)
+{
+	if (upload->body.left > FORM_FIELDS_BYTES_MAX)
+		return form_refuse_too_large(refusal);
+	upload->tail = arena_text(&upload->request->arena, (size_t)upload->body.left);
+	if (upload->tail.full)
+		return form_refuse_memory(refusal);
+	text_add(&upload->tail, slice_of(upload->content.delimiter, upload->content.size));
+	return true;
+}
+
+bool upload_add(struct upload *upload, struct slice piece, struct api_error *refusal)
+{
+	struct slice sound;
+
+	while (piece.size && !upload->tail.data) {
+		switch (multipart_content_next(&upload->content, &piece, &sound)) {
+		case MULTIPART_CONTENT_PIECE:
+			upload->recording_bytes += sound.size;
+			http_upload_add(&upload->body, sound);
+			break;
+		case MULTIPART_CONTENT_END:
+			if (!open_tail(upload, refusal))
+				return false;
+			break;
+		case MULTIPART_CONTENT_MORE:
+			break;
+		}
+	}
+	if (piece.size)
+		text_add(&upload->tail, piece);
+	return true;
+}
+
+void upload_throttle_client(struct upload *upload)
+{
+	if (upload->body.filling.size < HIGH_BYTES || upload->client_paused)
+		return;
+	upload->client_paused = true;
+	http_pause_body(upload->request->http);
+}
+
+void upload_resume_client(struct upload *upload)
+{
+	if (!upload->client_paused || !upload->request->http)
+		return;
+	upload->client_paused = false;
+	http_resume_body(upload->request->http);
+}
+
+static bool add_late_parts(const struct upload *upload, struct form *form, struct api_error *refusal)
+{
+	struct slice tail = slice_after(text_slice(&upload->tail), strlen("\r\n"));
+	struct multipart reader;
+	int more;
+
+	multipart_init(&reader, form->boundary, tail);
+	reader.count = form->count;
+	while ((more = multipart_next(&reader, &form->parts[form->count])) == 1) {
+		const struct multipart_part *part = &form->parts[form->count++];
+
+		if (form_part_is_recording(part))
+			return form_refuse_second_recording(refusal);
+		if (form_part_is_ours(part))
+			return form_refuse(refusal, SLICE("invalid_value"),
+				SLICE("This field comes too late: the recording is on its way. Send it before 'file'."),
+				part->name);
+	}
+	if (more == 0)
+		return true;
+	reader.at += upload->request->http->head.content_length - tail.size;
+	return form_refuse_malformed(refusal, &upload->request->arena, &reader);
+}
+
+/* The late parts stay out of upload->form: they reach the provider as the tail. */
+bool upload_read_tail(struct upload *upload, struct api_error *refusal)
+{
+	struct request *request = upload->request;
+	const struct multipart cut = {
+		.at = request->http->head.content_length, .problem = "the boundary behind this part's content"};
+	struct form whole = upload->form;
+
+	if (!upload->tail.data)
+		return form_refuse_malformed(refusal, &request->arena, &cut);
+	if (!add_late_parts(upload, &whole, refusal))
+		return false;
+	if (!form_write_document(&whole, request, refusal))
+		return false;
+	upload->form.document = whole.document;
+	upload->form.recording_bytes = upload->recording_bytes;
+	return true;
+}
+
+void upload_complete(struct upload *upload)
+{
+	upload->complete = true;
+	http_upload_add(&upload->body, text_slice(&upload->tail));
+}

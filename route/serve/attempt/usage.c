@@ -1,0 +1,216 @@
+/* What an attempt used and why it finished: the provider's word, or the gateway's estimate. */
+#include "route/serve/attempt/internal.h"
+#include "route/serve/attempt/trace.h"
+
+#include "proto/llm/chat/estimate.h"
+#include "route/serve/attempt/defaults.h"
+#include "route/serve/attempt/media.h"
+#include "route/serve/attempt/upload.h"
+#include "route/metering/money/price_names.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+/* A stream's events have the member in the message or the response that they are about. */
+static struct slice find_text(const struct json_parser *json, struct slice name, struct slice gemini_name)
+{
+	static const struct slice holders[] = {SLICE_INIT("message"), SLICE_INIT("response")};
+	struct slice text = chat_member_text(json, 0, name);
+
+	for (size_t i = 0; !text.size && i < sizeof(holders) / sizeof(holders[0]); i++)
+		text = chat_member_text(json, json_member(json, 0, holders[i]), name);
+	return text.size ? text : chat_member_text(json, 0, gemini_name);
+}
+
+static struct slice find_model_name(const struct json_parser *json)
+{
+	return find_text(json, SLICE("model"), SLICE("modelVersion"));
+}
+
+/* An operator who gave a price or a catalog_model has said what the model costs. */
+static void read_answered_price(struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct price_settings *price = &candidate->model->price, *answered = NULL;
+	struct slice name;
+
+	if (attempt->notes.answered_price ||
+		(price->known && (!price->from_catalog || candidate->deployment->catalog.model)))
+		return;
+	name = find_model_name(attempt->payload->json);
+	if (!name.size)
+		return;
+	if (!slice_equal(name, slice_of_string(candidate->deployment->upstream_model)) &&
+		!(price->known && price_name_is_own(candidate->deployment, name)))
+		answered = price_of_name(attempt->request->settings, candidate->deployment, name);
+	attempt->notes.answered_price = answered ? answered : price;
+}
+
+static int read_items(struct attempt *attempt)
+{
+	struct arena *arena = &attempt->request->arena;
+
+	if (!attempt->notes.items)
+		attempt->notes.items = arena_zalloc(arena, sizeof(*attempt->notes.items));
+	if (!attempt->notes.items)
+		return -ENOMEM;
+	return attempt->candidate->dialect->read_items(attempt->payload->json, arena, attempt->notes.items);
+}
+
+int attempt_read_billing(struct attempt *attempt)
+{
+	const struct json_parser *json = attempt->payload->json;
+
+	if (attempt->request->trace)
+		trace_note_response(attempt, find_model_name(json), find_text(json, SLICE("id"), SLICE("responseId")));
+	read_answered_price(attempt);
+	return attempt->usage.itemized ? read_items(attempt) : 0;
+}
+
+/* Then the provider has counted, even if the usage itself is 0, as that of a call that only compacted is. */
+static bool has_items(const struct attempt *attempt)
+{
+	return attempt->notes.items && attempt->notes.items->count;
+}
+
+void attempt_estimate_prompt(struct attempt *attempt)
+{
+	if (!attempt->notes.prompt_estimate && !payload_is_media(attempt->payload))
+		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
+}
+
+/* Tokens can be longer than is usual, but a provider writes no more of them than its limit, which a budget reserved. */
+static uint64_t estimate_output(const struct attempt *attempt)
+{
+	uint64_t tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
+	const struct model_settings *model = attempt->candidate->model;
+	const uint64_t limits[] = {payload_output_tokens(attempt->payload), defaults_output_cap_tokens(attempt),
+		model->max_output_tokens, model->context_window};
+
+	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+		if (limits[i])
+			tokens = MIN(tokens, limits[i] * payload_answer_count(attempt->payload));
+	return tokens;
+}
+
+void attempt_count_usage(struct attempt *attempt)
+{
+	struct usage *usage = &attempt->usage;
+	const int64_t reported_nusd = usage->reported_nusd;
+	const uint8_t cost = usage->cost;
+
+	if (has_items(attempt))
+		return;
+	if (payload_is_media(attempt->payload)) {
+		media_count_usage(attempt->payload, &attempt->media, &attempt->candidate->model->price, usage);
+	} else if (!usage->present) {
+		attempt_estimate_prompt(attempt);
+		*usage = (struct usage){.prompt_tokens = attempt->notes.prompt_estimate,
+			.web_searches = usage->web_searches,
+			.tier = usage->tier,
+			.unpriced = usage->unpriced,
+			.estimated = true};
+	}
+	usage->reported_nusd = reported_nusd;
+	usage->cost = cost;
+	/* A provider that counts nothing for what it sent is not believed either. */
+	if (attempt->output_bytes && !usage->completion_tokens) {
+		usage->completion_tokens = estimate_output(attempt);
+		usage->estimated = true;
+	}
+}
+
+void attempt_count_partial_usage(struct attempt *attempt)
+{
+	struct usage *usage = &attempt->usage, reported = *usage;
+
+	usage->present = false;
+	attempt_count_usage(attempt);
+	if (reported.prompt_tokens) {
+		usage->prompt_tokens = reported.prompt_tokens;
+		usage->cached_tokens = reported.cached_tokens;
+		usage->cache_write_tokens = reported.cache_write_tokens;
+		usage->cache_write_1h_tokens = reported.cache_write_1h_tokens;
+		usage->audio = reported.audio;
+		usage->image = reported.image;
+	}
+	if (usage->completion_tokens < reported.completion_tokens)
+		usage->completion_tokens = reported.completion_tokens;
+	if (attempt->cut) /* the provider went on behind the cost that it last told */
+		usage->cost = USAGE_COST_UNTOLD;
+	usage->present = true; /* final: it is not estimated again */
+}
+
+void attempt_count_unfinished_usage(struct attempt *attempt)
+{
+	if (attempt->vectors && attempt->translates && !attempt->committed)
+		vectors_estimate_usage(attempt);
+	else if (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large)
+		attempt_count_partial_usage(attempt);
+}
+
+/* An error in the provider's own words, as a status or inside a 2xx response. */
+static bool provider_told_error(const struct attempt *attempt)
+{
+	enum failure_kind kind = attempt->failure.kind;
+
+	if (attempt->http.head_received_ns && attempt->head.status / 100 != 2)
+		return true;
+	if (attempt->state != ATTEMPT_FAILED)
+		return false;
+	return attempt->notes.error_body || kind == FAILURE_STREAM_ERROR ||
+	       (kind >= FAILURE_REFUSED_REQUEST && kind <= FAILURE_STATUS);
+}
+
+static bool timed_out(enum failure_kind kind)
+{
+	return kind == FAILURE_HEAD_TIMEOUT || kind == FAILURE_FIRST_TOKEN_TIMEOUT || kind == FAILURE_TOTAL_TIMEOUT;
+}
+
+bool attempt_may_be_billed(const struct attempt *attempt)
+{
+	if (attempt->payload->api == API_COUNT_TOKENS || upload_is_open(attempt->payload->upload) ||
+		provider_told_error(attempt))
+		return false;
+	if (attempt->state != ATTEMPT_FAILED)
+		return attempt->http.handed_over || attempt_reached_provider(attempt);
+	/* A provider that hangs up without a response has given the request up itself. */
+	return attempt->http.head_received_ns || (attempt->http.sent_ns && timed_out(attempt->failure.kind));
+}
+
+/* A stream's first event may count the prompt already. That is no bill, if an error follows before any output. */
+bool attempt_failure_is_billed(const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	if (attempt_may_be_billed(attempt))
+		return true;
+	if (!usage->present)
+		return has_items(attempt);
+	return !attempt->payload->stream || attempt->failure.kind == FAILURE_BAD_ANSWER ||
+	       attempt->finish_reason_size || usage->completion_tokens || attempt->notes.with_error;
+}
+
+void attempt_set_finish_reason(struct attempt *attempt, struct slice reason)
+{
+	if (!reason.size || reason.size > sizeof(attempt->finish_reason))
+		return;
+	memcpy(attempt->finish_reason, reason.data, reason.size);
+	attempt->finish_reason_size = (unsigned)reason.size;
+}
+
+uint64_t attempt_id_seed(const struct attempt *attempt)
+{
+	return chat_hash(request_id(attempt->request));
+}
+
+void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame)
+{
+	payload_frame(attempt->payload, frame);
+	frame->model_json = attempt->model_json;
+	frame->members = members;
+	frame->usage = attempt->usage;
+	frame->usage.present = true;
+	if (attempt->options.continues)
+		usage_add_tokens(&frame->usage, attempt->options.usage_before);
+}

@@ -1,0 +1,128 @@
+/*
+ * An answer that reaches the client while it comes: events, or sound. Its head waits for the first content, so that a
+ * call that fails before has a status of its own; or for keepalive_ms, after which comments keep the connection open.
+ */
+#include "route/serve/call/guard.h"
+#include "route/serve/call/internal.h"
+#include "route/serve/call/outcome.h"
+
+#include "core/clock.h"
+#include "route/serve/attempt/upload.h"
+#include "route/content/kept/idempotency.h"
+
+bool relay_send(struct call *call, struct slice bytes)
+{
+	struct request *request = call->request;
+
+	if (call->idempotency && call->payload.stream)
+		recording_add(&call->idempotency->sent, &request->arena, bytes);
+	if (call->relay.recording.bytes_max)
+		recording_add(&call->relay.recording, &request->arena, bytes);
+	call->relay.last_write_ns = request_now_ns(request);
+	return request_write(request, bytes);
+}
+
+bool relay_write(struct call *call, struct slice bytes)
+{
+	if (!guard_watches_answer(call))
+		return relay_send(call, bytes);
+	bytes = guard_pass_events(call, bytes);
+	return !bytes.size || relay_send(call, bytes);
+}
+
+static bool send_head(struct call *call, struct response *head)
+{
+	text_literal(&head->headers, "X-Accel-Buffering: no\r\n");
+	headers_add(call, &head->headers);
+	if (!head->headers.full)
+		request_send_head(call->request, head);
+	return !head->headers.full;
+}
+
+/* The summary as far as it is known. The cost follows in the stream's last comment. */
+static void add_summary(const struct call *call, struct text *headers)
+{
+	const struct request *request = call->request;
+
+	text_literal(headers, "x-llm-gateway: {\"request_id\":\"");
+	text_add(headers, request_id(request));
+	text_literal(headers, "\",\"routing_decision\":\"");
+	text_add(headers, choice_strategy(call));
+	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
+	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(headers, call_used_fallback(call) ? SLICE(",\"fallback_used\":true}\r\n")
+						   : SLICE(",\"fallback_used\":false}\r\n"));
+}
+
+static bool send_events_head(struct call *call)
+{
+	struct response head;
+
+	if (call->request->head_sent)
+		return true;
+	response_init(&head, call->request, 200, MEDIA_EVENTS);
+	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
+	add_summary(call, &head.headers);
+	return send_head(call, &head);
+}
+
+/* The cost is known: what is spoken was counted in the request. */
+static bool send_sound_head(struct call *call, struct attempt *attempt)
+{
+	struct response head;
+
+	bill_charge(call, attempt);
+	response_init(&head, call->request, 200, attempt->answer.media_type);
+	headers_add_cost(call, &head.headers);
+	return send_head(call, &head);
+}
+
+bool relay_commit(struct call *call, struct attempt *attempt)
+{
+	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
+
+	if (sent)
+		call->relay.first_content_ns = request_now_ns(call->request);
+	return sent;
+}
+
+static void keep_alive(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct call, relay.keepalive_timer);
+	uint64_t period_ns = call->request->settings->http.keepalive_ns;
+
+	if (request_postpones(call->request, timer))
+		return;
+	if (!call->payload.stream) /* a transcription has come whole after all */
+		return;
+	if (call->relay.last_write_ns + period_ns <= request_now_ns(call->request)) {
+		if (!send_events_head(call))
+			return; /* memory is out: the call fails where it next needs some */
+		relay_send(call, SLICE(": keep-alive\n\n"));
+	}
+	timer_arm(request_timers(call->request), timer, call->relay.last_write_ns + period_ns);
+}
+
+/* Nothing may be answered while the client still sends. */
+void relay_open(struct call *call)
+{
+	const struct request *request = call->request;
+	struct call_relay *relay = &call->relay;
+
+	if (relay->opened || upload_is_open(call->payload.upload))
+		return;
+	relay->opened = true;
+	relay->last_write_ns = request_now_ns(request);
+	if (call->session || (request->workspace && request->workspace->store_responses))
+		relay->recording.bytes_max = CONTENT_BYTES_MAX;
+	timer_init(&relay->keepalive_timer, keep_alive);
+	if (request->settings->http.keepalive_ns)
+		timer_arm(request_timers(request), &relay->keepalive_timer,
+			relay->last_write_ns + request->settings->http.keepalive_ns);
+	metric_add(&call->shard->metrics.streams, 1);
+}
+
+void relay_stop_keepalive(struct call *call)
+{
+	timer_disarm(request_timers(call->request), &call->relay.keepalive_timer);
+}

@@ -1,0 +1,145 @@
+/*
+ * The catalog as clients see it: models that a key may use, as OpenAI's clients expect them, and as Anthropic's do
+ * where a request names that API's version.
+ */
+#include "route/serve/local/pages.h"
+
+static uint64_t created_s(const struct request *request)
+{
+	return request->worker->services->started_wall_ns / 1000000000u;
+}
+
+static bool is_anthropic(const struct request *request)
+{
+	return request_header(request, SLICE("anthropic-version")).size > 0;
+}
+
+static struct catalog_viewer viewer_of(const struct request *request)
+{
+	return (struct catalog_viewer){request->key, request->workspace, &request->settings->routing.more};
+}
+
+static bool is_shown(const struct request *request, const struct model_settings *model)
+{
+	return model && catalog_shows(request->snapshot->catalog, viewer_of(request), model);
+}
+
+/* ---- pages of a list, as Anthropic's clients ask for them ----------------------------------------------------- */
+
+/* The query's part of that name, as it is; empty: none. */
+static struct slice parameter(const struct request *request, struct slice wanted)
+{
+	struct slice rest = request->http->head.query, value, name;
+
+	while (rest.size) {
+		value = slice_cut(&rest, '&');
+		name = slice_cut(&value, '=');
+		if (slice_equal(name, wanted))
+			return value;
+	}
+	return SLICE_NONE;
+}
+
+static bool read_limit(struct slice text, unsigned *limit)
+{
+	enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 1000, DIGITS_MAX = 4 };
+
+	*limit = text.size ? 0 : LIMIT_DEFAULT;
+	for (size_t i = 0; i < text.size; i++) {
+		if (i == DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9')
+			return false;
+		*limit = *limit * 10 + (unsigned)(text.data[i] - '0');
+	}
+	return *limit > 0 && *limit <= LIMIT_MAX;
+}
+
+/* False: it names a model that is not there. */
+static bool read_cursor(struct request *request, struct slice name, const struct model_settings **model)
+{
+	struct slice id = parameter(request, name);
+
+	*model = NULL;
+	if (!id.size)
+		return true;
+	*model = catalog_find(request->snapshot->catalog, request_unescape(request, id));
+	return is_shown(request, *model);
+}
+
+static void refuse_query(struct request *request, struct slice param, struct slice message)
+{
+	request_refuse_invalid(request, SLICE("invalid_query"), message, param);
+}
+
+static void answer_list(struct request *request, const struct catalog_page *page)
+{
+	enum { FRAME_BYTES = 1024 };
+	const struct catalog *catalog = request->snapshot->catalog;
+	unsigned model_count = request->settings->model_count;
+	size_t capacity = FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * CATALOG_MODEL_BYTES;
+	struct text text = arena_text(&request->arena, capacity);
+
+	catalog_print_messages_list(catalog, viewer_of(request), created_s(request), page, &text);
+	request_answer_json(request, &text);
+}
+
+static void list_for_anthropic(struct request *request)
+{
+	struct catalog_page page = {0};
+
+	if (!read_limit(parameter(request, SLICE("limit")), &page.limit))
+		refuse_query(request, SLICE("limit"), SLICE("'limit' has to be a number from 1 to 1000."));
+	else if (!read_cursor(request, SLICE("after_id"), &page.after))
+		refuse_query(request, SLICE("after_id"), SLICE("'after_id' has to be the id of a model in the list."));
+	else if (!read_cursor(request, SLICE("before_id"), &page.before))
+		refuse_query(
+			request, SLICE("before_id"), SLICE("'before_id' has to be the id of a model in the list."));
+	else
+		answer_list(request, &page);
+}
+
+/* ---- pages ---------------------------------------------------------------------------------------------------- */
+
+static void print_models(const struct request *request, struct text *text)
+{
+	catalog_print_list(
+		request->snapshot->catalog, viewer_of(request), created_s(request), request->received_wall_ns, text);
+}
+
+static void page_models(struct request *request)
+{
+	if (is_anthropic(request))
+		list_for_anthropic(request);
+	else
+		request_answer_printed(request, MEDIA_JSON, print_models);
+}
+
+static void print_model(const struct request *request, struct text *text)
+{
+	const struct catalog *catalog = request->snapshot->catalog;
+	const struct model_settings *model = catalog_find(catalog, request->argument);
+
+	if (is_anthropic(request))
+		catalog_print_messages_model(model, created_s(request), text);
+	else
+		catalog_print_model(catalog, model, created_s(request), request->received_wall_ns, text);
+}
+
+static void page_model(struct request *request)
+{
+	struct api_error error = {.status = 404,
+		.code = SLICE("model_not_found"),
+		.param = SLICE("model"),
+		.message = SLICE("There is no model of this name. GET /v1/models lists them.")};
+
+	request->argument = request_unescape(request, request->argument);
+	if (is_shown(request, catalog_find(request->snapshot->catalog, request->argument)))
+		request_answer_printed(request, MEDIA_JSON, print_model);
+	else
+		request_refuse(request, &error);
+}
+
+const struct route page_models_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
+	{HTTP_GET, SLICE_INIT("/v1/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
+	{0},
+};

@@ -1,0 +1,19 @@
+/* The routes of the clients' pages, and the refusal that pages share. */
+#include "route/serve/local/pages.h"
+
+const struct route *const page_routes[] = {
+	page_health_routes,
+	page_models_routes,
+	page_receipts_routes,
+	page_responses_routes,
+	page_balance_routes,
+	page_dashboard_routes,
+	NULL,
+};
+
+void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
+{
+	const struct api_error error = api_error_of(status, code, message, param);
+
+	request_refuse(request, &error);
+}

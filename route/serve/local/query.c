@@ -1,0 +1,134 @@
+/* Pages that wait for the store's reader, and the one of a key's own receipts. */
+#include "route/serve/local/pages.h"
+
+#include "core/clock.h"
+#include "route/control/tenancy/tenant_index.h"
+
+#include <errno.h>
+
+enum { ERROR_BYTES = 256 };
+
+struct page_query {
+	struct store_query query;
+	struct request *request;
+	page_found *found;
+};
+
+/* A missing receipt does not tell whose it was, so for an admin the shortest retention counts. */
+static uint32_t receipts_days(const struct request *request)
+{
+	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
+	const struct workspace_settings *workspace;
+	uint32_t days = UINT32_MAX;
+
+	if (request->workspace)
+		return request->workspace->receipts_days;
+	while ((workspace = tenant_walk_next(&workspaces)))
+		if (workspace->receipts_days < days)
+			days = workspace->receipts_days;
+	return days;
+}
+
+static void refuse_expired_receipt(struct request *request, uint32_t days)
+{
+	struct text message = arena_text(&request->arena, ERROR_BYTES);
+
+	text_literal(&message, "There is no receipt of this id any more: they are kept for ");
+	text_u64(&message, days);
+	text_string(&message, request->workspace ? " days here" : " days in one of the workspaces");
+	text_literal(&message, " ('retention.receipts_days'), and its request is older.");
+	page_refuse(request, 404, SLICE("receipt_expired"), text_slice(&message), SLICE_NONE);
+}
+
+static void refuse_receipt(struct request *request)
+{
+	struct api_error error = {.status = 404,
+		.code = SLICE("receipt_not_found"),
+		.message = SLICE(
+			"There is no receipt of this id. An id looks like req_01J... and comes in x-request-id.")};
+	uint32_t days = receipts_days(request);
+	struct ulid id;
+
+	if (request_id_parse(request->argument, &id) &&
+		ulid_wall_ns(&id) + days * NS_PER_DAY <= request->received_wall_ns)
+		refuse_expired_receipt(request, days);
+	else
+		request_refuse(request, &error);
+}
+
+void page_refuse_store(struct request *request)
+{
+	request_refuse_overloaded(
+		request, SLICE("store_failed"), SLICE("The store could not be read. Try again in a moment."));
+}
+
+static void take_result(const struct page_query *page)
+{
+	struct request *request = page->request;
+	int result = page->query.result;
+
+	if (result == -ENOENT)
+		refuse_receipt(request);
+	else if (result == -E2BIG && page->query.kind == STORE_QUERY_BREAKDOWN)
+		request_refuse_overloaded(request, SLICE("range_too_large"),
+			SLICE("These receipts fall into more than 65,536 groups. Ask for fewer days, or add a "
+			      "filter."));
+	else if (result == -E2BIG)
+		request_refuse_overloaded(request, SLICE("range_too_large"),
+			SLICE("These days hold too many rows. Ask for fewer days at a time, or for format=csv or "
+			      "jsonl."));
+	else if (result < 0)
+		page_refuse_store(request);
+	else
+		page->found(request, &page->query);
+}
+
+static void replied(struct store_query *query)
+{
+	struct page_query *page = container_of(query, struct page_query, query);
+
+	if (!page->request->gone)
+		take_result(page);
+	store_query_fini(query);
+	request_release(page->request);
+}
+
+void page_ask_store(struct request *request, const struct store_query *query, page_found *found)
+{
+	struct page_query *page = arena_alloc(&request->arena, sizeof(*page));
+
+	if (!page) {
+		request_refuse_memory(request);
+		return;
+	}
+	*page = (struct page_query){*query, request, found};
+	page->query.shard = request->worker->shard;
+	page->query.done = replied;
+	request_hold(request);
+	store_query_start(request->worker->services->store, &page->query);
+}
+
+void page_answer_found(struct request *request, const struct store_query *query)
+{
+	request_answer(request, 200, MEDIA_JSON, arena_copy(&request->arena, slice_of(query->json, query->json_size)));
+}
+
+void page_ask_receipt(struct request *request, struct store_query query, page_found *found)
+{
+	query.kind = STORE_QUERY_BY_ID;
+	if (request_id_parse(request->argument, &query.request_id))
+		page_ask_store(request, &query, found);
+	else
+		refuse_receipt(request);
+}
+
+static void page_receipt(struct request *request)
+{
+	page_ask_receipt(request, (struct store_query){.workspace = slice_of_string(request->key->workspace)},
+		page_answer_found);
+}
+
+const struct route page_receipts_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_receipt},
+	{0},
+};

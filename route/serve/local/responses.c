@@ -1,0 +1,156 @@
+/* What clients ask of responses that were kept: one whole, the input that it answered, or that it goes. */
+#include "route/serve/local/pages.h"
+
+#include "route/serve/request/offload.h"
+
+#include <errno.h>
+
+enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128 };
+enum verb { SHOW, LIST_INPUT, REMOVE };
+
+struct page {
+	struct request *request;
+	const struct kept *kept;
+	struct json_parser *parser;
+	bool readable;
+	struct slice body; /* NULL data: memory is out */
+};
+
+static void refuse_not_found(struct request *request)
+{
+	struct api_error error = {.status = 404,
+		.code = SLICE("response_not_found"),
+		.message = SLICE("This API key has no response of this id, or its time is over.")};
+
+	request_refuse(request, &error);
+}
+
+static struct slice write_items(struct request *request, struct slice inherited, struct slice input)
+{
+	struct text json = arena_text(&request->arena, inherited.size + input.size + FRAME_BYTES);
+
+	text_literal(&json, "{\"object\":\"list\",\"data\":[");
+	text_add(&json, inherited);
+	text_add(&json, slice_after(input, 1));
+	text_literal(&json, ",\"first_id\":null,\"last_id\":null,\"has_more\":false}");
+	return text_or(&json, SLICE_NONE);
+}
+
+/* On either thread. */
+static void write_page(void *user)
+{
+	struct page *page = user;
+	bool items = page->request->route->verb == LIST_INPUT;
+	json_ref member = JSON_NONE;
+	struct json_error error;
+
+	if (json_parse(page->parser, page->kept->found, &error) == 0)
+		member = json_member(page->parser, 0, items ? SLICE("input") : SLICE("response"));
+	if (member == JSON_NONE)
+		return;
+	page->readable = true;
+	page->body = json_raw(page->parser, member);
+	if (items)
+		page->body = write_items(page->request, page->kept->inherited, page->body);
+}
+
+static void send_page(void *user)
+{
+	const struct page *page = user;
+	struct request *request = page->request;
+
+	if (page->parser != request->worker->json) /* the client may read slowly */
+		request_close_parser(request);
+	if (request->gone)
+		return;
+	if (!page->readable)
+		request_refuse_overloaded(request, SLICE("store_failed"),
+			SLICE("The response could not be read. Try again in a moment."));
+	else if (!page->body.data)
+		request_refuse_memory(request);
+	else
+		request_answer(request, 200, MEDIA_JSON, page->body);
+}
+
+static void answer_found(struct request *request, const struct kept *kept)
+{
+	struct page *page = arena_alloc(&request->arena, sizeof(*page));
+	bool large = kept->inherited.size + kept->found.size >= OFFLOAD_BYTES;
+	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
+
+	if (!page || !parser) {
+		request_refuse_memory(request);
+		return;
+	}
+	*page = (struct page){.request = request, .kept = kept, .parser = parser};
+	if (large) {
+		request_offload(request, write_page, send_page, page);
+	} else {
+		write_page(page);
+		send_page(page);
+	}
+}
+
+static void answer_removed(struct request *request)
+{
+	struct text json = arena_text(&request->arena, 6 * ID_BYTES_MAX + FRAME_BYTES);
+
+	text_literal(&json, "{\"id\":");
+	text_json(&json, request->argument);
+	text_literal(&json, ",\"object\":\"response\",\"deleted\":true}");
+	request_answer_json(request, &json);
+}
+
+static void replied(struct kept *kept)
+{
+	struct request *request = kept->scope.user;
+
+	if (request->gone)
+		return;
+	if (kept->result == -ENOENT)
+		refuse_not_found(request);
+	else if (kept->result < 0)
+		request_refuse_overloaded(
+			request, SLICE("store_failed"), SLICE("The store could not be used. Try again in a moment."));
+	else if (request->route->verb == REMOVE)
+		answer_removed(request);
+	else
+		answer_found(request, kept);
+}
+
+static void ask(struct request *request)
+{
+	struct kept *kept = request_new_kept(request);
+
+	if (request->argument.size > ID_BYTES_MAX)
+		refuse_not_found(request);
+	else if (!kept || !kept_name(kept, SEALED_RESPONSE, request->argument))
+		request_refuse_memory(request);
+	else if (request->route->verb == REMOVE)
+		kept_remove(kept, replied);
+	else if (request->route->verb == LIST_INPUT)
+		kept_get_chain(kept, replied);
+	else
+		kept_get(kept, replied);
+}
+
+/* An answer is kept as a whole, not as the events that it came in. */
+static void show(struct request *request)
+{
+	const struct slice query = request->http->head.query, stream = SLICE("stream=true");
+
+	if (query.size && memmem(query.data, query.size, stream.data, stream.size))
+		request_refuse_invalid(request, SLICE("unsupported_feature"),
+			SLICE("A response that was kept is not streamed again. Fetch it without 'stream'."),
+			SLICE("stream"));
+	else
+		ask(request);
+}
+
+const struct route page_responses_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/responses/*/input_items"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show,
+		.verb = LIST_INPUT},
+	{HTTP_GET, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show, .verb = SHOW},
+	{HTTP_DELETE, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = ask, .verb = REMOVE},
+	{0},
+};

@@ -1,0 +1,301 @@
+/* Who calls: see authenticate.h. */
+#include "route/serve/request/authenticate.h"
+
+#include "core/clock.h"
+#include "route/outputs/cluster_hints/cluster_hints.h"
+#include "route/serve/request/route.h"
+#include "route/control/tenancy/client_address.h"
+#include "route/control/tenancy/lockout.h"
+#include "route/control/tenancy/replication/replicator.h"
+#include "route/control/tenancy/shard.h"
+
+static bool refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+{
+	*refusal = api_error_of(status, code, message, SLICE_NONE);
+	return false;
+}
+
+static bool refuse_locked_out(const struct request *request, uint64_t left_ns, struct api_error *refusal)
+{
+	metric_add(&request->worker->tenancy->metrics.lockout_refusals, 1);
+	refuse(refusal, 429, SLICE("locked_out"),
+		SLICE("Too many API keys that do not exist came from here. Correct the key, and try again later."));
+	refusal->retry_after_s = (uint32_t)((left_ns + NS_PER_S - 1) / NS_PER_S);
+	return false;
+}
+
+/* ---- failures ---- */
+
+struct failure_note {
+	struct tenancy_ask ask;
+	struct request *request;
+	char details[128];
+};
+
+static void on_audited(struct tenancy_ask *ask)
+{
+	request_release(container_of(ask, struct failure_note, ask)->request);
+}
+
+/* The refusal does not wait for its record. `key` is NULL when the secret is no key's. */
+static void audit(struct request *request, enum auth_event event, struct slice reason, const struct key_settings *key)
+{
+	static const char *const verbs[AUTH_EVENTS] = {"wrong_key", "wrong_admin_key", "lockout"};
+	const struct services *services = request->worker->services;
+	struct failure_note *note;
+	struct text details;
+	uint64_t skipped;
+
+	if (!services->lockout || !services->tenancy ||
+		!lockout_may_audit(services->lockout, event, lockout_id_of_address(services->lockout, request->client),
+			request_now_ns(request), &skipped))
+		return;
+	note = arena_zalloc(&request->arena, sizeof(*note));
+	if (!note)
+		return;
+	details = text_over(note->details, sizeof(note->details));
+	text_literal(&details, "{\"reason\":");
+	text_json(&details, reason);
+	text_literal(&details, ",\"skipped\":");
+	text_u64(&details, skipped);
+	text_char(&details, '}');
+	note->request = request;
+	note->ask = (struct tenancy_ask){
+		.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE, .actor.anonymous = true};
+	request_actor(request, &note->ask.actor);
+	note->ask.note = (struct tenancy_note){.kind = "auth",
+		.verb = verbs[event],
+		.object = slice_of_string(key ? key->id : note->ask.actor.address),
+		.after = text_slice(&details),
+		.workspace = key ? key->workspace : NULL};
+	request_hold(request);
+	tenancy_ask_start(services->tenancy, &note->ask);
+}
+
+static void report_lockout(struct request *request, struct slice locked)
+{
+	char memory[CLIENT_ADDRESS_TEXT_BYTES];
+	struct text address = text_over(memory, sizeof(memory));
+
+	client_address_print(request->client, &address);
+	if (request->worker->log) {
+		struct log_field fields[] = {LOG_TEXT("client", text_slice(&address)), LOG_TEXT("locked", locked)};
+
+		log_say(request->worker->log, LOG_WARN, "unknown keys are locked out", fields,
+			sizeof(fields) / sizeof(fields[0]));
+	}
+	audit(request, AUTH_LOCKOUT, locked, NULL);
+}
+
+/* In a cluster, a secret in the gateway's own form is a guess only when every member has denied it. */
+static bool may_be_new(const struct request *request, struct slice secret)
+{
+	uint8_t sha256[SECRET_HASH_BYTES];
+	const struct lookup_slot *slot;
+
+	if (!request->worker->services->cluster || !tenant_secret_is_well_formed(secret) ||
+		!secret_hash(secret, sha256))
+		return false;
+	slot = tenancy_shard_lookup(request->worker->tenancy, sha256, request_now_ns(request));
+	return !slot || !slot->denied;
+}
+
+/* Returns how long the guess is still locked out. 0: it is not. */
+static uint64_t count_guess(struct request *request, struct slice secret)
+{
+	struct lockout *lockout = request->worker->services->lockout;
+	struct hints *hints = request->worker->services->hints;
+	const struct lockout_settings *rules = &request->settings->lockout;
+	uint64_t address = lockout_id_of_address(lockout, request->client),
+		 guess = lockout_id_of_secret(lockout, secret);
+	uint64_t now_ns = request_now_ns(request), left_ns = lockout_left_ns(lockout, address, now_ns);
+	bool locks_address, locks_guess;
+
+	if (!left_ns)
+		left_ns = lockout_left_ns(lockout, guess, now_ns);
+	if (left_ns || may_be_new(request, secret))
+		return left_ns;
+	locks_guess = lockout_fail(lockout, rules, guess, now_ns);
+	locks_address = lockout_fail(lockout, rules, address, now_ns);
+	metric_add(&request->worker->tenancy->metrics.lockouts, (uint64_t)locks_guess + locks_address);
+	if (hints && locks_guess)
+		hints_lock_secret(hints, secret, rules->lock_ns, request->worker->shard);
+	if (hints && locks_address)
+		hints_lock_address(hints, request->client, rules->lock_ns, request->worker->shard);
+	if (locks_guess || locks_address)
+		report_lockout(request, locks_address ? SLICE("address") : SLICE("key"));
+	return 0;
+}
+
+static bool refuse_unknown(
+	struct request *request, struct slice secret, struct slice message, struct api_error *refusal)
+{
+	uint64_t left_ns = 0;
+
+	audit(request, request->route->access == ACCESS_KEY ? AUTH_WRONG_KEY : AUTH_WRONG_ADMIN_KEY,
+		SLICE("invalid_api_key"), NULL);
+	if (request->worker->services->lockout && request->settings->lockout.failures &&
+		!secret_is_known(request->snapshot->keys, request->settings, secret))
+		left_ns = count_guess(request, secret);
+	if (left_ns)
+		return refuse_locked_out(request, left_ns, refusal);
+	return refuse(refusal, 401, SLICE("invalid_api_key"), message);
+}
+
+/* ---- keys and tokens ---- */
+
+/* Whether a key that exists is good now, from this address, for this workspace. */
+static bool check_key(const struct request *request, const struct key_settings *key, struct api_error *refusal)
+{
+	struct slice workspace = request_header(request, SLICE("x-workspace-id"));
+
+	if (key->revoked_at_ns)
+		return refuse(refusal, 401, SLICE("revoked_api_key"),
+			SLICE("This API key was revoked. Ask its owner for a new one."));
+	if (key->disabled)
+		return refuse(refusal, 401, SLICE("disabled_api_key"),
+			SLICE("This API key is disabled. Ask its owner to enable it."));
+	if (key->expires_at_ns && key->expires_at_ns <= request->received_wall_ns)
+		return refuse(refusal, 401, SLICE("expired_api_key"),
+			SLICE("This API key has expired. Ask its owner for a new one."));
+	if (!address_allowed(&key->allow_ips, request->client) ||
+		(request->workspace && !address_allowed(&request->workspace->allow_ips, request->client)))
+		return refuse(refusal, 403, SLICE("ip_not_allowed"),
+			SLICE("This API key may not be used from this address."));
+	if (workspace.data && !slice_equal(workspace, slice_of_string(key->workspace)))
+		return refuse(refusal, 403, SLICE("workspace_mismatch"),
+			SLICE("X-Workspace-ID names another workspace than the API key's. Leave it out or correct "
+			      "it."));
+	return true;
+}
+
+static bool check_fresh(const struct request *request, struct api_error *refusal)
+{
+	if (!replicator_is_stale(request->worker->services->tenancy, request->settings, request_now_ns(request)))
+		return true;
+	*refusal = api_error_overloaded(
+		SLICE("cluster_stale"), SLICE("This node has not heard its cluster for too long to vouch for a key. "
+					      "Try again; another may answer."));
+	return false;
+}
+
+static bool authenticate_key(struct request *request, struct slice secret, struct api_error *refusal)
+{
+	struct caller caller;
+
+	if (!secret.data)
+		return refuse(refusal, 401, SLICE("invalid_api_key"),
+			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
+	caller = key_find(request->snapshot->keys, request->snapshot->limits, &request->worker->tenancy->keys, secret,
+		request->received_wall_ns);
+	if (!caller.key)
+		return refuse_unknown(request, secret,
+			SLICE("This API key is not known here. Check it for a typing error."), refusal);
+	request->workspace = caller.subject->workspace;
+	if (!check_key(request, caller.key, refusal)) {
+		audit(request, AUTH_WRONG_KEY, refusal->code, caller.key);
+		return false;
+	}
+	request->key = caller.key;
+	request->subject = caller.subject;
+	if (!(caller.key->scopes & request->route->permission))
+		return refuse(
+			refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
+	return request->settings->cluster.max_stale_ns ? check_fresh(request, refusal) : true;
+}
+
+bool same_secret(struct slice a, struct slice b)
+{
+	unsigned difference = a.size != b.size;
+
+	for (size_t i = 0; i < a.size; i++)
+		difference |= (unsigned char)(a.data[i] ^ (b.size ? b.data[i % b.size] : 1));
+	return difference == 0;
+}
+
+/* `token` is NULL for the master key. */
+static bool check_admin(
+	const struct request *request, const struct admin_token_settings *token, struct api_error *refusal)
+{
+	if (token && token->expires_at_ns && token->expires_at_ns <= request->received_wall_ns)
+		return refuse(refusal, 401, SLICE("expired_api_key"),
+			SLICE("This admin token has expired. Ask an owner for a new one."));
+	if (!address_allowed(&request->settings->admin.allow_ips, request->client) ||
+		(token && !address_allowed(&token->allow_ips, request->client)))
+		return refuse(refusal, 403, SLICE("ip_not_allowed"),
+			SLICE("The admin API may not be used from this address."));
+	return true;
+}
+
+static bool authenticate_admin(struct request *request, struct slice secret, struct api_error *refusal)
+{
+	const struct slice wanted = SLICE("Send the master key or an admin token as 'Authorization: Bearer KEY'.");
+	const struct settings *settings = request->settings;
+	const struct admin_token_settings *token;
+
+	if (!secret.data)
+		return refuse(refusal, 401, SLICE("invalid_api_key"), wanted);
+	token = admin_token_find(settings, secret);
+	if (!token && !same_secret(secret, slice_of_string(settings->admin.master_key)))
+		return refuse_unknown(request, secret, wanted, refusal);
+	if (!check_admin(request, token, refusal)) {
+		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
+		return false;
+	}
+	if (token && !role_may(token->role, request->route->permission))
+		return refuse(refusal, 403, SLICE("role_missing"),
+			SLICE("This admin token's role does not allow this. Ask an owner."));
+	request->admin_token = token;
+	return true;
+}
+
+bool request_authenticate(struct request *request, struct api_error *refusal)
+{
+	struct slice secret;
+
+	if (request->route->access == ACCESS_OPEN)
+		return true;
+	secret = key_presented(&request->http->head);
+	if (request->route->access == ACCESS_KEY)
+		return authenticate_key(request, secret, refusal);
+	return authenticate_admin(request, secret, refusal);
+}
+
+bool request_admin_stands(const struct request *request, const struct settings *current)
+{
+	struct slice secret = key_presented(&request->http->head);
+	const struct admin_token_settings *token = admin_token_find(current, secret);
+
+	if (request->internal) /* the node that asks looks after that */
+		return true;
+	if (!address_allowed(&current->admin.allow_ips, request->client))
+		return false;
+	if (!token)
+		return same_secret(secret, slice_of_string(current->admin.master_key));
+	return !token->expires_at_ns || token->expires_at_ns > shard_wall_ns(request->worker->shard);
+}
+
+void request_set_key(struct request *request, const struct key_settings *key)
+{
+	request->key = key;
+	request->subject = limit_subject_of(request->snapshot->limits, key);
+	request->workspace = request->subject->workspace;
+}
+
+enum admin_role request_role(const struct request *request)
+{
+	return request->admin_token ? request->admin_token->role : ROLE_OWNER;
+}
+
+void request_actor(const struct request *request, struct tenancy_actor *actor)
+{
+	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
+	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
+
+	actor->role = request_role(request);
+	actor->id = slice_of_string(token ? token->id : NULL);
+	actor->name = slice_of_string(token ? token->name : NULL);
+	actor->request_id = request_id(request);
+	actor->client_certificate = request->client_certificate;
+	client_address_print(request->client, &address);
+}

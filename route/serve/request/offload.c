@@ -1,0 +1,193 @@
+/* Lending a request to an offload thread: see offload.h. Large memory is freed there too, since that takes time. */
+#include "route/serve/request/offload.h"
+
+#include "core/clock.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+struct adopted {
+	struct adopted *next;
+	char *block;
+	size_t bytes;
+};
+
+struct request_offload {
+	struct offload_job job;
+	struct turn_hook start;
+	struct request *request;
+	struct arena arena; /* of the offload thread's pool; it changes places with the request's during work */
+	struct json_parser *parser;
+	struct adopted *adopted;
+	request_work *work, *done;
+	void *user;
+};
+
+struct parser_closing {
+	struct offload_job job;
+	struct json_parser *parser;
+};
+
+static void post(const struct request *request, struct offload_job *job)
+{
+	offload_start(&request->worker->services->offload, request->worker->shard, job);
+}
+
+/* ---- work ---- */
+
+/* Both count against one bound. */
+static void swap_arenas(struct request_offload *offload)
+{
+	struct arena *current = &offload->request->arena, other = offload->arena;
+
+	other.used_bytes = current->used_bytes;
+	other.max_bytes = current->max_bytes;
+	offload->arena = *current;
+	*current = other;
+}
+
+static void run(struct offload_job *job)
+{
+	struct request_offload *offload = container_of(job, struct request_offload, job);
+
+	swap_arenas(offload);
+	offload->work(offload->user);
+	swap_arenas(offload);
+}
+
+static struct http_request *server_request(const struct request *request)
+{
+	return request->internal ? NULL : request->http;
+}
+
+static void finish(struct offload_job *job)
+{
+	struct request_offload *offload = container_of(job, struct request_offload, job);
+	struct request *request = offload->request;
+	struct http_request *http = server_request(request);
+
+	request->offloaded = false;
+	if (http && http->gone && !request->gone)
+		request_client_left(request);
+	assert(!request->offloaded); /* nothing is worked out for a client that has left */
+	offload->done(offload->user);
+	if (http)
+		http_unpin(http);
+	request_release(request);
+}
+
+static void start(struct turn_hook *hook)
+{
+	struct request_offload *offload = container_of(hook, struct request_offload, start);
+
+	post(offload->request, &offload->job);
+}
+
+void request_offload(struct request *request, request_work *work, request_work *done, void *user)
+{
+	struct request_offload *offload = request->offload;
+
+	assert(!request->offloaded);
+	request->offloaded = true;
+	offload->work = work;
+	offload->done = done;
+	offload->user = user;
+	request_hold(request);
+	if (server_request(request))
+		http_pin(request->http);
+	shard_at_turn_end(request->worker->shard, &offload->start);
+}
+
+bool request_postpones(const struct request *request, struct timer *timer)
+{
+	if (request->offloaded)
+		timer_arm(request_timers(request), timer, request_now_ns(request) + NS_PER_MS);
+	return request->offloaded;
+}
+
+/* ---- memory ---- */
+
+static struct request_offload *offload_of(struct request *request)
+{
+	struct worker *worker = request->worker;
+	struct request_offload *offload;
+
+	if (request->offload)
+		return request->offload;
+	offload = malloc(sizeof(*offload));
+	if (!offload)
+		return NULL;
+	*offload = (struct request_offload){.job = {.run = run, .done = finish}, .request = request};
+	turn_hook_init(&offload->start, start);
+	arena_init(&offload->arena, &offload_thread(&worker->services->offload, worker->shard)->arenas, 0);
+	request->offload = offload;
+	return offload;
+}
+
+struct json_parser *request_open_parser(struct request *request)
+{
+	struct request_offload *offload = offload_of(request);
+
+	if (!offload)
+		return NULL;
+	if (!offload->parser)
+		offload->parser = json_parser_open_like(request->worker->json);
+	return offload->parser;
+}
+
+static void close_parser(struct offload_job *job)
+{
+	struct parser_closing *closing = container_of(job, struct parser_closing, job);
+
+	json_parser_close(closing->parser);
+	free(closing);
+}
+
+void request_close_parser(struct request *request)
+{
+	struct parser_closing *closing = malloc(sizeof(*closing));
+
+	if (!closing)
+		return; /* it goes with the request */
+	*closing = (struct parser_closing){.job.run = close_parser, .parser = request->offload->parser};
+	request->offload->parser = NULL;
+	post(request, &closing->job);
+}
+
+bool request_adopt(struct request *request, char *block, size_t bytes)
+{
+	struct adopted *adopted;
+
+	if (bytes < OFFLOAD_BYTES || bytes > request->arena.max_bytes - request->arena.used_bytes)
+		return false;
+	adopted = offload_of(request) ? malloc(sizeof(*adopted)) : NULL;
+	if (!adopted)
+		return false;
+	*adopted = (struct adopted){request->offload->adopted, block, bytes};
+	request->offload->adopted = adopted;
+	request->arena.used_bytes += bytes;
+	return true;
+}
+
+static void free_all(struct offload_job *job)
+{
+	struct request_offload *offload = container_of(job, struct request_offload, job);
+
+	while (offload->adopted) {
+		struct adopted *adopted = offload->adopted;
+
+		offload->adopted = adopted->next;
+		explicit_bzero(adopted->block, adopted->bytes);
+		free(adopted->block);
+		free(adopted);
+	}
+	json_parser_close(offload->parser);
+	arena_fini(&offload->arena);
+	free(offload);
+}
+
+void request_free_offload(struct request *request)
+{
+	request->offload->job = (struct offload_job){.run = free_all};
+	post(request, &request->offload->job);
+}

@@ -1,0 +1,36 @@
+/*
+ * Work that would hold a shard too long runs on an offload thread, which has the whole request to itself meanwhile: its
+ * arena, its head and body, and its handler's state. The work touches nothing of the shard, and the shard nothing of
+ * the request. So a client's leaving is reported afterwards, and the request's timers postpone themselves.
+ */
+#ifndef ROUTE_SERVE_REQUEST_OFFLOAD_H
+#define ROUTE_SERVE_REQUEST_OFFLOAD_H
+
+#include "route/serve/request/request.h"
+
+enum { OFFLOAD_BYTES = 256 * 1024 }; /* work on less stays on the shard: at most 7 ns a byte */
+
+typedef void request_work(void *user);
+
+/* The request's own parser, for use on either thread. NULL: memory is out, and nothing can be offloaded. */
+struct json_parser *request_open_parser(struct request *request);
+void request_close_parser(struct request *request);
+
+/*
+ * After request_open_parser(). The work begins when the shard's turn ends, so callers may finish what they are doing.
+ * done() follows on the shard, also when the client has left.
+ */
+void request_offload(struct request *request, request_work *work, request_work *done, void *user);
+
+/* For the beginning of a timer's function. True: the request is offloaded, and the timer will expire again. */
+bool request_postpones(const struct request *request, struct timer *timer);
+
+/*
+ * Takes over a large block of the heap, which counts like the arena's memory, and is wiped and freed with the request.
+ * False: it is small enough to be copied, or memory is out.
+ */
+bool request_adopt(struct request *request, char *block, size_t bytes);
+
+void request_free_offload(struct request *request); /* for request.c */
+
+#endif

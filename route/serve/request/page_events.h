@@ -1,0 +1,24 @@
+/* For a page that has request_events of its own: those that end it as any page ends. */
+#ifndef ROUTE_SERVE_REQUEST_PAGE_EVENTS_H
+#define ROUTE_SERVE_REQUEST_PAGE_EVENTS_H
+
+#include "route/serve/request/request.h"
+
+static inline void page_broken(struct request *request, unsigned status)
+{
+	if (!request->head_sent)
+		request->status = status;
+}
+
+static inline void page_done(struct request *request)
+{
+	metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
+	request_log(request, NULL, 0);
+}
+
+static inline void page_freed(struct request *request)
+{
+	(void)request; /* the handler's state lies in the arena */
+}
+
+#endif

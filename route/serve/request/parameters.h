@@ -1,0 +1,18 @@
+/* What a request says in its path and its query. */
+#ifndef ROUTE_SERVE_REQUEST_PARAMETERS_H
+#define ROUTE_SERVE_REQUEST_PARAMETERS_H
+
+#include "route/serve/request/request.h"
+
+/* Percent escapes resolved, in the arena. */
+struct slice request_unescape(struct request *request, struct slice escaped);
+
+/* Takes the next NAME=VALUE off a query, the value unescaped; false at its end. */
+bool request_next_parameter(struct request *request, struct slice *rest, struct slice *name, struct slice *value);
+
+bool parameter_u64(struct slice text, uint64_t *number);
+
+/* Unix seconds, or what read_time() takes without a space. */
+bool parameter_time(struct slice text, uint64_t *wall_ns);
+
+#endif

@@ -1,0 +1,215 @@
+/* The life of a request: where it comes from, who holds it, and its end. */
+#include "route/serve/request/request.h"
+
+#include "core/clock.h"
+#include "route/serve/request/offload.h"
+#include "route/control/tenancy/client_address.h"
+
+#include <assert.h>
+
+static const struct slice id_prefix = SLICE_INIT("req_");
+
+void request_id_print(const struct ulid *id, char text[static REQUEST_ID_BYTES])
+{
+	memcpy(text, id_prefix.data, id_prefix.size);
+	ulid_print(id, text + id_prefix.size);
+}
+
+bool request_id_parse(struct slice text, struct ulid *id)
+{
+	return slice_starts_with(text, id_prefix) && ulid_parse(slice_after(text, id_prefix.size), id);
+}
+
+static struct request *make(struct worker *worker, struct shard_snapshot *snapshot, uint64_t received_ns)
+{
+	struct request *request = spares_take(&worker->spare_requests, sizeof(*request));
+
+	if (!request)
+		return NULL;
+	*request = (struct request){.worker = worker,
+		.shard_snapshot = shard_snapshot_borrow(snapshot),
+		.snapshot = snapshot->shared,
+		.settings = snapshot->shared->settings,
+		.holds = 1,
+		.received_ns = received_ns,
+		.received_wall_ns = shard_wall_ns(worker->shard),
+		.dialect = &dialect_openai};
+	request->id = ulid_make(&worker->shard->rand, request->received_wall_ns);
+	request_id_print(&request->id, request->id_text);
+	arena_init(&request->arena, &worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	metric_add(&worker->metrics.in_flight, 1);
+	return request;
+}
+
+static const struct sockaddr_storage *find_client(struct request *request)
+{
+	const struct strings *proxies = &request->settings->http.trusted_proxies;
+	struct sockaddr_storage *client = proxies->count ? arena_alloc(&request->arena, sizeof(*client)) : NULL;
+
+	if (!client)
+		return &request->http->peer;
+	client_address(proxies, &request->http->head, &request->http->peer, client);
+	return client;
+}
+
+struct request *request_open(struct worker *worker, struct shard_snapshot *snapshot, struct http_request *http)
+{
+	struct request *request = make(worker, snapshot, http->received_ns);
+	struct slice certificate = http_client_certificate(http);
+
+	if (!request)
+		return NULL;
+	request->http = http;
+	request->client = find_client(request);
+	if (certificate.size) /* the connection may be gone when the receipt is written */
+		request->client_certificate = arena_copy(&request->arena, certificate);
+	return request;
+}
+
+struct request *request_open_internal(const struct request *on_behalf_of, struct slice body)
+{
+	struct request *request =
+		make(on_behalf_of->worker, on_behalf_of->shard_snapshot, request_now_ns(on_behalf_of));
+
+	if (!request)
+		return NULL;
+	request->http = arena_zalloc(&request->arena, sizeof(*request->http));
+	body = arena_copy_padded(&request->arena, body);
+	if (!request->http || !body.data) {
+		request_release(request);
+		return NULL;
+	}
+	request->http->body = body;
+	request->http->peer = *on_behalf_of->client;
+	request->client = &request->http->peer;
+	request->route = on_behalf_of->route;
+	request->key = on_behalf_of->key;
+	request->subject = on_behalf_of->subject;
+	request->workspace = on_behalf_of->workspace;
+	request->gone = request->internal = true;
+	return request;
+}
+
+void request_release(struct request *request)
+{
+	assert(request->holds > 0);
+	if (--request->holds > 0)
+		return;
+	if (request->events)
+		request->events->freed(request);
+	if (request->offload)
+		request_free_offload(request);
+	arena_fini(&request->arena);
+	metric_add(&request->worker->metrics.in_flight, (uint64_t)-1);
+	shard_snapshot_give(request->shard_snapshot);
+	spares_give(&request->worker->spare_requests, request);
+}
+
+static void break_off(struct request *request, unsigned status)
+{
+	if (request->events)
+		request->events->broken(request, status);
+	else if (!request->head_sent)
+		request->status = status;
+}
+
+void request_client_left(struct request *request)
+{
+	if (request->offloaded) /* it is told again afterwards */
+		return;
+	request->gone = true;
+	break_off(request, STATUS_CLIENT_GONE);
+}
+
+/* The client is still there, and the receipt says so; but the answer is the server's. */
+void request_refused_by_server(struct request *request, unsigned status)
+{
+	break_off(request, status);
+	request->gone = true;
+}
+
+void request_done(struct request *request)
+{
+	if (!request->gone) /* a server that is aborted says no more than this */
+		request_client_left(request);
+	if (request->events) {
+		request->events->done(request);
+	} else {
+		metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
+		request_log(request, NULL, 0);
+	}
+	request->http = NULL;
+	request_release(request);
+}
+
+void request_log(const struct request *request, const struct log_field *more, unsigned more_count)
+{
+	enum { OWN_FIELDS_MAX = 10 };
+	char memory[CLIENT_ADDRESS_TEXT_BYTES];
+	struct text client = text_over(memory, sizeof(memory));
+	struct log_field fields[OWN_FIELDS_MAX + REQUEST_LOG_FIELDS_MAX];
+	unsigned count = 0;
+
+	assert(more_count <= REQUEST_LOG_FIELDS_MAX);
+	if (!request_is_logged(request))
+		return;
+	client_address_print(request->client, &client);
+	fields[count++] = LOG_TEXT("request_id", request_id(request));
+	fields[count++] = LOG_TEXT("client", text_slice(&client));
+	if (request->client_certificate.data)
+		fields[count++] = LOG_TEXT("client_certificate", request->client_certificate);
+	fields[count++] = LOG_TEXT("method", request->http->head.method_name);
+	fields[count++] = LOG_TEXT("path", request->http->head.path);
+	fields[count++] = LOG_INT("status", request->status);
+	fields[count++] = LOG_INT("latency_us", (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	if (request->cause.data)
+		fields[count++] = LOG_TEXT("cause", request->cause);
+	if (request->key)
+		fields[count++] = LOG_TEXT("key_id", slice_of_string(request->key->id));
+	if (request->admin_token)
+		fields[count++] = LOG_TEXT("admin_token", slice_of_string(request->admin_token->id));
+	else if (request->master_key)
+		fields[count++] = LOG_TEXT("admin_token", SLICE("master"));
+	for (unsigned i = 0; i < more_count; i++)
+		fields[count++] = more[i];
+	log_say(request->worker->log, LOG_INFO, "request", fields, count);
+}
+
+static void hold_for_kept(void *request)
+{
+	request_hold(request);
+}
+
+static void release_for_kept(void *request)
+{
+	request_release(request);
+}
+
+static bool adopt_for_kept(void *request, char *block, size_t bytes)
+{
+	return request_adopt(request, block, bytes);
+}
+
+struct kept_scope request_kept_scope(struct request *request)
+{
+	return (struct kept_scope){.store = request->worker->services->store,
+		.cluster = request->worker->services->cluster,
+		.shard = request->worker->shard,
+		.arena = &request->arena,
+		.json = request->worker->json,
+		.key = request->key,
+		.workspace = request->workspace,
+		.user = request,
+		.hold = hold_for_kept,
+		.release = release_for_kept,
+		.adopt = adopt_for_kept};
+}
+
+struct kept *request_new_kept(struct request *request)
+{
+	struct kept *kept = arena_alloc(&request->arena, sizeof(*kept));
+
+	if (kept)
+		*kept = (struct kept){.scope = request_kept_scope(request)};
+	return kept;
+}

@@ -1,0 +1,121 @@
+/*
+ * The client's side of one HTTP request: its id, its arena, who calls, and the configuration that it runs under. Pages,
+ * the admin API and model calls all begin here; respond.h ends a request.
+ *
+ * A request lives while anybody holds it: the HTTP server until the answer is out, and each message to another thread
+ * until its reply was handled. So a reply may find it `gone`, and must not read `http`, `argument` or `client` then.
+ */
+#ifndef ROUTE_SERVE_REQUEST_REQUEST_H
+#define ROUTE_SERVE_REQUEST_REQUEST_H
+
+#include "core/arena_text.h"
+#include "core/log.h"
+#include "proto/http/server.h"
+#include "route/providers/dialects/dialect.h"
+#include "route/content/kept/kept.h"
+#include "route/serve/request/worker.h"
+#include "route/control/snapshot/shard_snapshot.h"
+
+enum { REQUEST_ID_BYTES = 4 + ULID_TEXT_BYTES /* req_... */, REQUEST_ARENA_BYTES_MAX = 160 * 1024 * 1024 };
+
+struct request;
+
+/* For a handler that follows its client from the head to the last byte, as a model call does. */
+struct request_events {
+	void (*body)(struct request *request, struct slice piece); /* of a watched body (proto/http/server.h) */
+	void (*drained)(struct request *request);                  /* after request_write() returned false */
+	void (*broken)(struct request *request, unsigned status);  /* the client left, or the server refused the body */
+	void (*done)(struct request *request);                     /* counts and logs it; `http` goes afterwards */
+	void (*freed)(struct request *request);
+};
+
+struct request {
+	struct worker *worker;
+	struct http_request *http;             /* NULL once the server is done with it */
+	struct shard_snapshot *shard_snapshot; /* a reference, which keeps the next two */
+	const struct snapshot *snapshot;
+	const struct settings *settings;
+	struct arena arena;
+	struct request_offload *offload; /* NULL: nothing of it was large so far */
+	unsigned holds;
+	bool offloaded; /* another thread has it: see offload.h */
+	bool internal;  /* `http` is not the server's */
+	struct ulid id;
+	char id_text[REQUEST_ID_BYTES];
+	uint64_t received_ns, received_wall_ns;
+	/* Where it goes. */
+	const struct route *route;
+	struct slice argument;               /* what stands for the route's `*` */
+	const struct dialect *dialect;       /* the client's */
+	const struct request_events *events; /* NULL: it is a page */
+	void *handler;                       /* the handler's own */
+	bool on_admin_listener;
+	struct trace *trace; /* NULL: none has begun */
+	/* Who calls. */
+	const struct sockaddr_storage *client; /* the peer, or whom a trusted proxy names */
+	struct slice client_certificate;       /* tls/identity.h; NULL data: none was asked for */
+	const struct key_settings *key;
+	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
+	const struct limit_subject *subject;            /* the key's limits */
+	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
+	bool master_key;                                /* it was shown, and accepted */
+	/* Its answer. */
+	unsigned status;
+	struct slice cause; /* the code of its error, for the log; NULL data: none */
+	bool head_sent;
+	bool gone; /* nobody listens any more */
+};
+
+/* Both give the caller the first hold, and NULL when memory is out. An internal request has no client. */
+struct request *request_open(struct worker *worker, struct shard_snapshot *snapshot, struct http_request *http);
+struct request *request_open_internal(const struct request *on_behalf_of, struct slice body);
+
+static inline void request_hold(struct request *request)
+{
+	request->holds++;
+}
+
+void request_release(struct request *request); /* may free it */
+
+/* What the HTTP server tells. request_done() releases the first hold. */
+void request_client_left(struct request *request);
+void request_refused_by_server(struct request *request, unsigned status);
+void request_done(struct request *request);
+
+/* The line of the access log, with so many fields more. */
+enum { REQUEST_LOG_FIELDS_MAX = 10 };
+void request_log(const struct request *request, const struct log_field *more, unsigned more_count);
+
+static inline bool request_is_logged(const struct request *request)
+{
+	return request->worker->log && request->settings->log.access;
+}
+
+struct kept_scope request_kept_scope(struct request *request);
+struct kept *request_new_kept(struct request *request); /* in the arena; NULL: memory is out */
+
+void request_id_print(const struct ulid *id, char text[static REQUEST_ID_BYTES]);
+bool request_id_parse(struct slice text, struct ulid *id);
+
+static inline struct slice request_id(const struct request *request)
+{
+	return slice_of(request->id_text, REQUEST_ID_BYTES);
+}
+
+/* `name` is in lower case. NULL data: there is no such header. */
+static inline struct slice request_header(const struct request *request, struct slice name)
+{
+	return http_header(&request->http->head, name);
+}
+
+static inline uint64_t request_now_ns(const struct request *request)
+{
+	return shard_now_ns(request->worker->shard);
+}
+
+static inline struct timers *request_timers(const struct request *request)
+{
+	return &request->worker->shard->timers;
+}
+
+#endif

@@ -1,0 +1,194 @@
+/* Answers and refusals: see respond.h. */
+#include "route/serve/request/respond.h"
+
+#include "route/serve/request/capture.h"
+
+#include <assert.h>
+
+enum { HEADERS_BYTES = 2560, PAGE_FIRST_BYTES = 16384, PAGE_BYTES_MAX = 16 * 1024 * 1024 };
+
+void response_init(struct response *response, struct request *request, unsigned status, struct slice media_type)
+{
+	*response = (struct response){.headers = arena_text(&request->arena, HEADERS_BYTES)};
+	request->status = status;
+	header_add(&response->headers, SLICE("Content-Type: "), media_type);
+	header_add(&response->headers, SLICE("x-request-id: "), request_id(request));
+	if (request->dialect->id_header.data)
+		header_add(&response->headers, request->dialect->id_header, request_id(request));
+}
+
+void response_set_body(struct response *response, struct request *request, struct slice body)
+{
+	struct iovec *piece = arena_alloc(&request->arena, sizeof(*piece));
+
+	if (!piece || !body.data) {
+		response->headers.full = true;
+		return;
+	}
+	*piece = iovec_of(body);
+	response->body = piece;
+	response->body_count = 1;
+}
+
+static void print_error(const struct dialect *dialect, struct api_error error, struct slice id, struct text *body)
+{
+	if (!error.type.data)
+		error.type = api_error_type(error.status);
+	dialect->print_error(&error, id, body);
+}
+
+void response_init_error(struct response *response, struct request *request, const struct api_error *error)
+{
+	size_t capacity = 1024 + 6 * (error->message.size + error->param.size + error->code.size) +
+			  error->upstream.size + error->members.size;
+	struct text body = arena_text(&request->arena, capacity);
+
+	print_error(request->dialect, *error, request_id(request), &body);
+	request->cause = error->code.size ? arena_copy(&request->arena, error->code) : api_error_type(error->status);
+	response_init(response, request, error->status, MEDIA_JSON);
+	response_set_body(response, request, text_or(&body, SLICE_NONE));
+	if (error->retry_after_s)
+		header_add_number(&response->headers, SLICE("Retry-After: "), error->retry_after_s);
+	if (error->status == 401) /* RFC 9110 section 15.5.2 */
+		text_literal(&response->headers, "WWW-Authenticate: Bearer realm=\"tollgate\"\r\n");
+	text_add(&response->headers, error->headers);
+	if (error->final)
+		text_literal(&response->headers, "x-should-retry: false\r\n");
+}
+
+void respond_no_memory(struct http_request *http, const struct dialect *dialect)
+{
+	char memory[512];
+	struct text body = text_over(memory, sizeof(memory));
+
+	print_error(dialect, api_error_no_memory(), SLICE_NONE, &body);
+	http_respond(http, 503, SLICE("Content-Type: application/json\r\nRetry-After: 1\r\n"), text_slice(&body));
+}
+
+static void capture_begin(struct request *request, const struct response *response)
+{
+	struct capture *capture = request->http->user;
+
+	capture->begin(capture, response);
+}
+
+static void capture_end(struct request *request, bool whole)
+{
+	struct capture *capture = request->http->user;
+
+	capture->end(capture, whole);
+}
+
+void request_send(struct request *request, const struct response *response)
+{
+	assert(!request->head_sent);
+	request->head_sent = true;
+	if (response->headers.full)
+		request->status = 503;
+	if (request->gone)
+		return;
+	if (request->internal) {
+		capture_begin(request, response);
+		capture_end(request, !response->headers.full);
+		return;
+	}
+	if (response->headers.full)
+		respond_no_memory(request->http, request->dialect);
+	else
+		http_respond_borrowed(request->http, request->status, text_slice(&response->headers), response->body,
+			response->body_count);
+}
+
+void request_send_head(struct request *request, const struct response *response)
+{
+	assert(!request->head_sent && !response->headers.full);
+	request->head_sent = true;
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_begin(request, response);
+	else
+		http_begin(request->http, request->status, text_slice(&response->headers));
+}
+
+void request_end(struct request *request)
+{
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_end(request, true);
+	else
+		http_end(request->http);
+}
+
+void request_break(struct request *request)
+{
+	if (request->gone)
+		return;
+	if (request->internal)
+		capture_end(request, false);
+	else
+		http_break(request->http);
+}
+
+void request_answer(struct request *request, unsigned status, struct slice media_type, struct slice body)
+{
+	struct response response;
+
+	response_init(&response, request, status, media_type);
+	response_set_body(&response, request, body);
+	request_send(request, &response);
+}
+
+void request_answer_json(struct request *request, const struct text *json)
+{
+	if (json->full)
+		request_refuse_memory(request);
+	else
+		request_answer(request, 200, MEDIA_JSON, text_slice(json));
+}
+
+void request_answer_printed(struct request *request, struct slice media_type, request_printer *print)
+{
+	for (size_t capacity = PAGE_FIRST_BYTES; capacity <= PAGE_BYTES_MAX; capacity *= 4) {
+		struct text text = arena_text(&request->arena, capacity);
+
+		if (text.full)
+			break;
+		print(request, &text);
+		if (!text.full) {
+			request_answer(request, 200, media_type, text_slice(&text));
+			return;
+		}
+	}
+	request_refuse_memory(request);
+}
+
+void request_refuse(struct request *request, const struct api_error *error)
+{
+	struct response response;
+
+	response_init_error(&response, request, error);
+	request_send(request, &response);
+}
+
+void request_refuse_invalid(struct request *request, struct slice code, struct slice message, struct slice param)
+{
+	const struct api_error error = api_error_of(400, code, message, param);
+
+	request_refuse(request, &error);
+}
+
+void request_refuse_overloaded(struct request *request, struct slice code, struct slice message)
+{
+	const struct api_error error = api_error_overloaded(code, message);
+
+	request_refuse(request, &error);
+}
+
+void request_refuse_memory(struct request *request)
+{
+	const struct api_error error = api_error_no_memory();
+
+	request_refuse(request, &error);
+}

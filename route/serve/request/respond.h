@@ -1,0 +1,71 @@
+/*
+ * Answers and refusals to a request's client. None of these sends anything to a client that is gone, and none frees the
+ * request. A body is not copied: it lies in the request's arena, or is static.
+ */
+#ifndef ROUTE_SERVE_REQUEST_RESPOND_H
+#define ROUTE_SERVE_REQUEST_RESPOND_H
+
+#include "route/serve/request/request.h"
+
+#define MEDIA_JSON SLICE("application/json")
+#define MEDIA_EVENTS SLICE("text/event-stream; charset=utf-8")
+
+void request_answer(struct request *request, unsigned status, struct slice media_type, struct slice body);
+
+/* 200 with that JSON; a refusal for want of memory when the text is full. */
+void request_answer_json(struct request *request, const struct text *json);
+
+/* Prints into ever larger memory until it fits, and answers 200; 503 when it never does. */
+typedef void request_printer(const struct request *request, struct text *text);
+void request_answer_printed(struct request *request, struct slice media_type, request_printer *print);
+
+/* In the client's dialect. The error's texts are copied. */
+void request_refuse(struct request *request, const struct api_error *error);
+void request_refuse_invalid(
+	struct request *request, struct slice code, struct slice message, struct slice param);    /* 400 */
+void request_refuse_overloaded(struct request *request, struct slice code, struct slice message); /* 503 */
+void request_refuse_memory(struct request *request); /* needs none itself */
+
+/* For a handler that adds headers of its own, or that prepares its answer before it may send it. */
+struct response {
+	struct text headers; /* full: memory was out for them or for the body, which request_send() tells the client */
+	const struct iovec *body;
+	unsigned body_count;
+};
+
+/* These set request->status, and begin the headers with those that every answer has. */
+void response_init(struct response *response, struct request *request, unsigned status, struct slice media_type);
+void response_init_error(struct response *response, struct request *request, const struct api_error *error);
+void response_set_body(struct response *response, struct request *request, struct slice body);
+void request_send(struct request *request, const struct response *response);
+
+/* An answer of unknown length; its bytes are copied. */
+void request_send_head(struct request *request, const struct response *response);
+void request_end(struct request *request);
+void request_break(struct request *request); /* the framing says that this is not all */
+
+/* False: the client reads slowly; write no more than needed until events->drained(). */
+static inline bool request_write(struct request *request, struct slice bytes)
+{
+	return request->gone || !bytes.size || http_write(request->http, bytes);
+}
+
+/* `name` ends with ": ". */
+static inline void header_add(struct text *headers, struct slice name, struct slice value)
+{
+	text_add(headers, name);
+	text_add(headers, value);
+	text_literal(headers, "\r\n");
+}
+
+static inline void header_add_number(struct text *headers, struct slice name, uint64_t value)
+{
+	text_add(headers, name);
+	text_u64(headers, value);
+	text_literal(headers, "\r\n");
+}
+
+/* For who has no memory for a request. */
+void respond_no_memory(struct http_request *http, const struct dialect *dialect);
+
+#endif

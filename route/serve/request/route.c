@@ -1,0 +1,88 @@
+/* Finding a request's route, and whether its body is of the type that the route takes. */
+#include "route/serve/request/route.h"
+
+#include "proto/http/multipart.h"
+
+static bool matches(struct slice pattern, struct slice path, struct slice *argument)
+{
+	struct slice suffix = pattern, prefix = slice_cut(&suffix, '*');
+	bool takes_rest = slice_equal(suffix, SLICE("*"));
+
+	*argument = SLICE_NONE;
+	if (!suffix.data)
+		return slice_equal(path, pattern);
+	if (takes_rest)
+		suffix.size = 0;
+	if (path.size <= prefix.size + suffix.size || !slice_starts_with(path, prefix) ||
+		!slice_ends_with(path, suffix))
+		return false;
+	*argument = slice_of(path.data + prefix.size, path.size - prefix.size - suffix.size);
+	return takes_rest || !memchr(argument->data, '/', argument->size);
+}
+
+bool route_find(
+	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match)
+{
+	if (method == HTTP_HEAD)
+		method = HTTP_GET;
+	for (; *tables; tables++) {
+		for (const struct route *route = *tables; route->handle; route++) {
+			if (!matches(route->path, path, &match->argument))
+				continue;
+			if (route->method == method) {
+				match->route = route;
+				return true;
+			}
+			match->allowed |= 1u << route->method;
+		}
+	}
+	return false;
+}
+
+void route_print(const struct route *route, struct text *text)
+{
+	static const char *const methods[] = {[HTTP_GET] = "GET ",
+		[HTTP_POST] = "POST ",
+		[HTTP_PUT] = "PUT ",
+		[HTTP_PATCH] = "PATCH ",
+		[HTTP_DELETE] = "DELETE "};
+	struct slice rest = route->path;
+
+	text_string(text, methods[route->method]);
+	text_add(text, slice_cut(&rest, '*'));
+	text_string(text, rest.data ? "{id}" : "");
+	if (!slice_equal(rest, SLICE("*")))
+		text_add(text, rest);
+}
+
+/* "application/json", "application/vnd.x+json", with or without parameters; an absent type is taken for JSON. */
+static bool is_json_type(struct slice type)
+{
+	size_t end = 0;
+
+	if (!type.data)
+		return true;
+	while (end < type.size && type.data[end] != ';' && type.data[end] != ' ' && type.data[end] != '\t')
+		end++;
+	type.size = end;
+	if (slice_equal_nocase(type, SLICE("application/json")))
+		return true;
+	return type.size > 5 && slice_equal_nocase(slice_after(type, type.size - 5), SLICE("+json"));
+}
+
+bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal)
+{
+	struct slice encoding = request_header(request, SLICE("content-encoding"));
+	struct slice type = request_header(request, SLICE("content-type")), boundary, message;
+
+	if (encoding.size && !slice_equal_nocase(encoding, SLICE("identity")))
+		message = SLICE("Send the body without Content-Encoding.");
+	else if (form && !multipart_boundary(type, &boundary))
+		message = SLICE("Send a form, with Content-Type: multipart/form-data and its boundary.");
+	else if (!form && !is_json_type(type))
+		message = SLICE("Send JSON, with Content-Type: application/json.");
+	else
+		return true;
+	*refusal = api_error_of(415, SLICE("unsupported_media_type"), message, SLICE_NONE);
+	return false;
+}

@@ -1,0 +1,40 @@
+/*
+ * Routes: a method and a path, who may ask, and the handler. Each room that serves requests has tables of its own,
+ * which end with a row of zeros; route/gateway/service.c joins them.
+ */
+#ifndef ROUTE_SERVE_REQUEST_ROUTE_H
+#define ROUTE_SERVE_REQUEST_ROUTE_H
+
+#include "route/serve/request/request.h"
+
+enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN };
+
+struct route {
+	enum http_method method;
+	struct slice path; /* "*" stands for one segment; "**" at its end for all the rest */
+	enum route_access access;
+	uint32_t permission;     /* enum key_scope of a key, enum admin_action of an admin token */
+	uint64_t body_bytes_max; /* of a page; 0: it takes none */
+	uint8_t subject, verb;   /* for a handler of several routes */
+	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
+	void (*begin)(struct request *request);
+	void (*handle)(struct request *request); /* the body is there */
+};
+
+struct route_match {
+	const struct route *route; /* NULL: none so far */
+	struct slice argument;
+	unsigned allowed; /* 1 << enum http_method, of the routes that have the path with another method */
+};
+
+/* Finds the first route of a list of tables, which ends with NULL. HEAD goes where GET goes. */
+bool route_find(
+	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match);
+
+/* As "GET /admin/keys/{id}". */
+void route_print(const struct route *route, struct text *text);
+
+/* Whether the body is announced as plain JSON, or as a form where one is wanted. */
+bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal);
+
+#endif

@@ -1,0 +1,37 @@
+/* See unpriced.h. The models that were warned of are a set of hashes, to which shards only ever add. */
+#include "route/serve/request/unpriced.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { PROBES_MAX = 64 };
+
+/* False also where the set is too full, so that no model is warned of at every call. */
+static bool add_new(struct services *services, const char *id)
+{
+	const uint64_t hash = XXH3_64bits(id, strlen(id));
+	const uint32_t mark = (uint32_t)(hash >> 32) | 1; /* 0 is an empty slot */
+
+	for (unsigned i = 0; i < PROBES_MAX; i++) {
+		_Atomic uint32_t *slot = &services->unpriced_models[(hash + i) % SETTINGS_MODELS_MAX];
+		uint32_t found = atomic_load_explicit(slot, memory_order_relaxed);
+
+		if (found == 0 && atomic_compare_exchange_strong(slot, &found, mark))
+			return true;
+		if (found == mark)
+			break;
+	}
+	return false;
+}
+
+void unpriced_warn(const struct worker *worker, const struct model_settings *model)
+{
+	const struct log_field field = LOG_TEXT("model", slice_of_string(model->id));
+
+	if (worker->log && add_new(worker->services, model->id))
+		log_say(worker->log, LOG_WARN,
+			"a model has no price, so its calls count as 0 USD and budgets refuse them: run `tollgate "
+			"catalog update`, "
+			"or give it a `price` in the configuration",
+			&field, 1);
+}

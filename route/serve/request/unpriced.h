@@ -1,0 +1,10 @@
+/* Tells the operator, once for each model while the process runs, that a call met a model without a price. */
+#ifndef ROUTE_SERVE_REQUEST_UNPRICED_H
+#define ROUTE_SERVE_REQUEST_UNPRICED_H
+
+#include "route/serve/request/worker.h"
+
+/* From any shard. */
+void unpriced_warn(const struct worker *worker, const struct model_settings *model);
+
+#endif

@@ -1,0 +1,70 @@
+/* What the handler of a request can reach: the worker of its own shard, and the services that all shards share. */
+#ifndef ROUTE_SERVE_REQUEST_WORKER_H
+#define ROUTE_SERVE_REQUEST_WORKER_H
+
+#include "core/metrics.h"
+#include "core/offload.h"
+#include "core/spares.h"
+#include "route/settings/settings.h"
+
+#include <stdatomic.h>
+
+/* Set before the first shard starts and read-only afterwards, but for what is atomic. */
+struct services {
+	struct store *store;
+	struct lockout *lockout; /* NULL: nobody is ever locked out */
+	struct tenancy *tenancy;
+	struct shard *tenancy_thread;
+	struct courier *courier;     /* NULL: no webhook is called */
+	struct telemetry *telemetry; /* NULL: nothing is counted by model, or traced */
+	struct semantic *semantic;
+	struct cluster *cluster; /* NULL, like the next three: this node is alone */
+	struct quota *quota;
+	struct hints *hints;
+	struct residency *residency;
+	struct sinks *sinks;
+	struct reload_queue *reloads;      /* NULL: there is no file to read again */
+	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
+	struct cache_versions *cache_versions;
+	struct offload offload;
+	struct slice node; /* this node's name in receipts */
+	uint64_t started_wall_ns;
+	unsigned shard_count;
+	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
+	atomic_uint shards_starting;
+	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
+	atomic_uint report_count;                              /* route/admin/api/report.h */
+	atomic_bool deciding;                                  /* on a recommendation */
+	_Atomic(struct worker *) workers[SETTINGS_SHARDS_MAX]; /* by shard->index; NULL: it does not run */
+	_Atomic uint32_t unpriced_models[SETTINGS_MODELS_MAX]; /* unpriced.h */
+};
+
+enum { STATUS_CLIENT_GONE = 499, STATUS_CLASSES = 6 };
+
+/* The first digit of a status; 0 when the client left. */
+static inline unsigned status_class(unsigned status)
+{
+	return status == STATUS_CLIENT_GONE ? 0 : status / 100 % STATUS_CLASSES;
+}
+
+struct worker_metrics {
+	metric pages[STATUS_CLASSES]; /* requests that are no model call */
+	metric in_flight;
+	metric connections, upstream_connections; /* open ones, a second ago */
+};
+
+/* It belongs to its shard's thread; any thread may read `metrics`. What it points to is borrowed. */
+struct worker {
+	struct services *services;
+	struct shard *shard;
+	struct json_parser *json; /* "the view": one document at a time, of whichever request parsed last */
+	struct log_writer *log;   /* NULL: no log */
+	struct http_client *client;
+	struct tenancy_shard *tenancy;
+	struct limit_shard *limits;
+	struct fleet_shard *fleet;
+	struct spares spare_requests;
+	struct worker_metrics metrics;
+};
+
+#endif

@@ -1,0 +1,228 @@
+/* See catalog.h. docs/models.md explains the fields. */
+#include "route/settings/catalog.h"
+
+#include "route/providers/dialects/dialect.h"
+#include "route/settings/load.h"
+#include "route/settings/tables.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+enum { MATCH_BYTES_MAX = 16 << 20 };
+
+/* In the order of the enums in model_traits.h. */
+const char *const vendor_names[] = {
+	"unknown", "openai", "anthropic", "google", "mistral", "cohere", "meta", "amazon", "deepseek", "xai", NULL};
+static const char *const thinking_names[] = {"unknown", "never", "effort", "budget", "adaptive", NULL};
+static const char *const effort_names[] = {"none", "minimal", "low", "medium", "high", "xhigh", "max", NULL};
+static const char *const sampling_names[] = {"unknown", "always", "without_reasoning", "never", NULL};
+static const char *const responses_api_names[] = {"never", "for_tools_with_effort", "for_tools", "always", NULL};
+
+static const char *const use_names[] = {"chat", "embeddings", "moderations", "images", "transcription", "speech", NULL};
+
+#define FACT_FLAG(m) ROW_BOOL(#m, struct model_facts, m, NULL)
+#define TRAIT_FLAG(m) ROW_BOOL(#m, struct model_facts, traits.m, NULL)
+#define TRAIT_TOKENS(m) ROW_INT(#m, struct model_facts, traits.m, 1, INT32_MAX, NULL)
+#define TRAIT(m) MEMBER(struct model_facts, traits.m)
+
+static const struct schema_field fact_fields[] = {
+	{.name = "names",
+		.type = SCHEMA_STRING,
+		MEMBER(struct model_facts, names),
+		.required = true,
+		.min = 1,
+		.max = 8192},
+	{.name = "use", .type = SCHEMA_STRING, MEMBER(struct model_facts, use), .names = use_names},
+	{.name = "price",
+		.type = SCHEMA_OBJECT,
+		.object = &price_schema,
+		.offset = offsetof(struct model_facts, price),
+		PRESENT(struct model_facts, price.known)},
+	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_facts, price.variants, price.variant_count,
+		price_variant_schema),
+	ROW_INT("context_window", struct model_facts, context_window, 1, INT32_MAX, NULL),
+	{.name = "quality",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct model_facts, quality_milli),
+		.digits = 3,
+		.max = 1000},
+	FACT_FLAG(refuses_tools),
+	FACT_FLAG(refuses_images),
+	FACT_FLAG(refuses_audio),
+	FACT_FLAG(refuses_files),
+	FACT_FLAG(refuses_prefill),
+	FACT_FLAG(refuses_json_mode),
+	FACT_FLAG(takes_audio),
+	FACT_FLAG(takes_completions),
+	{.name = "vendor", .type = SCHEMA_ENUM, TRAIT(vendor), .names = vendor_names},
+	{.name = "thinking", .type = SCHEMA_ENUM, TRAIT(thinking), .names = thinking_names},
+	{.name = "sampling", .type = SCHEMA_ENUM, TRAIT(sampling), .names = sampling_names},
+	{.name = "responses_api", .type = SCHEMA_ENUM, TRAIT(responses_api), .names = responses_api_names},
+	{.name = "efforts", .type = SCHEMA_FLAGS, TRAIT(efforts), .names = effort_names},
+	TRAIT_TOKENS(min_budget_tokens),
+	TRAIT_TOKENS(max_budget_tokens),
+	TRAIT_TOKENS(max_output_tokens),
+	TRAIT_FLAG(always_thinks),
+	TRAIT_FLAG(refuses_budget),
+	TRAIT_FLAG(hides_thinking),
+	TRAIT_FLAG(reasons_for_minutes),
+	TRAIT_FLAG(wants_reasoning_back),
+	TRAIT_FLAG(makes_images),
+	TRAIT_FLAG(system_in_place),
+	TRAIT_FLAG(takes_cache_breakpoints),
+	TRAIT_FLAG(refuses_stop),
+	TRAIT_FLAG(refuses_penalties),
+	TRAIT_FLAG(refuses_several_answers),
+	TRAIT_FLAG(refuses_json_with_tools),
+	TRAIT_FLAG(refuses_temperature_with_top_p),
+	TRAIT_FLAG(refuses_forced_tools),
+	TRAIT_FLAG(lacks_native_schema),
+};
+static const struct schema fact_schema = SCHEMA(fact_fields);
+static_assert(sizeof(fact_fields) / sizeof(fact_fields[0]) <= CATALOG_FIELDS_MAX, "a match holds every field");
+
+/* A file, or one provider in it. It is read only to be checked. */
+struct named_list {
+	char *name;
+	unsigned count;
+	void *items;
+};
+
+#define LIST_NAME .type = SCHEMA_STRING, MEMBER(struct named_list, name), .required = true, .min = 1, .max = 256
+#define LIST_ITEMS                                                                                                     \
+	.type = SCHEMA_LIST, MEMBER(struct named_list, items), .count_offset = offsetof(struct named_list, count),     \
+	.required = true
+
+static const struct schema_field section_fields[] = {
+	{.name = "name", LIST_NAME},
+	{.name = "models", LIST_ITEMS, .item_size = sizeof(struct model_facts), .object = &fact_schema},
+};
+static const struct schema section_schema = SCHEMA(section_fields);
+
+static const struct schema_field file_fields[] = {
+	{.name = "source", LIST_NAME},
+	{.name = "providers", LIST_ITEMS, .item_size = sizeof(struct named_list), .object = &section_schema},
+};
+static const struct schema file_schema = SCHEMA(file_fields);
+
+static const struct config_node *read_tree(const char *path, struct config_memory *memory, struct config_report *errors)
+{
+	const struct config_node *root = NULL;
+	struct stat status;
+	char *data = NULL;
+	size_t size = 0;
+	int rc;
+
+	if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) { /* a pipe would block a reload */
+		config_complain(errors, 0, 0, "is not a regular file");
+		return NULL;
+	}
+	rc = settings_read_file(path, &data, &size);
+	if (rc < 0)
+		config_complain(errors, 0, 0, "cannot be read: %s", strerror(-rc));
+	else
+		root = catalog_parse(slice_of(data, size), memory, errors);
+	free(data);
+	return root;
+}
+
+const struct catalog_source *settings_catalog_load(
+	const char *path, struct config_memory *memory, settings_complain *complain, void *context)
+{
+	static const struct config_node nothing = {.kind = CONFIG_MAP};
+	struct config_report errors;
+	struct schema_walk walk = {.memory = memory, .errors = &errors, .warnings = &errors};
+	const struct catalog_source *catalog = NULL;
+	const struct config_node *root;
+	struct named_list file = {0};
+
+	config_report_init(&errors, memory);
+	root = read_tree(path, memory, &errors);
+	if (errors.count == 0)
+		schema_read(&walk, &file_schema, root, root ? root : &nothing, &file);
+	if (errors.count == 0 && !memory->failed)
+		catalog = catalog_with_file(root, memory);
+	config_report_tell(&errors, complain, context);
+	if (memory->failed)
+		complain(context, 0, 0, "not enough memory to load this catalog");
+	return catalog;
+}
+
+void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
+	const char *model, struct model_facts *facts)
+{
+	struct config_memory rows;
+	struct catalog_match match;
+
+	config_memory_init(&rows, MATCH_BYTES_MAX);
+	catalog_match(catalog, provider, model, &rows, &match);
+	*facts = (struct model_facts){.served = match.served, .price.from_catalog = true};
+	if (rows.failed)
+		walk->memory->failed = true;
+	else if (match.map.count)
+		schema_read(walk, &fact_schema, &match.map, NULL, facts);
+	config_memory_fini(&rows);
+}
+
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts)
+{
+	struct config_memory memory;
+	const struct config_node *tree;
+
+	config_memory_init(&memory, MATCH_BYTES_MAX);
+	tree = catalog_row_tree(row, &memory);
+	*facts = (struct model_facts){.price.from_catalog = true};
+	if (!tree)
+		walk->memory->failed = true;
+	else if (config_member(tree, "price"))
+		schema_read(walk, &fact_schema, tree, NULL, facts);
+	config_memory_fini(&memory);
+}
+
+/* enum chat_need: what the dialect can say and the model takes. */
+static uint32_t needs_met(const struct model_facts *facts, const struct dialect *dialect)
+{
+	uint32_t met = dialect ? dialect->chat->has & ~dialect->lacks : 0;
+
+	met &= ~(facts->refuses_audio ? CHAT_AUDIO_INPUT : 0u);
+	met |= facts->takes_audio ? CHAT_AUDIO_INPUT : 0;
+	met &= ~(facts->refuses_tools ? CHAT_TOOLS | CHAT_FORCED_TOOLS : 0u);
+	met &= ~(facts->refuses_images ? CHAT_VISION : 0u);
+	met &= ~(facts->refuses_files ? CHAT_FILES : 0u);
+	met &= ~(facts->refuses_prefill ? CHAT_PREFILL : 0u);
+	met &= ~(facts->traits.refuses_forced_tools ? CHAT_FORCED_TOOLS : 0u);
+	met &= ~(facts->traits.refuses_several_answers ? CHAT_N : 0u);
+	met &= ~(facts->traits.lacks_native_schema ? CHAT_JSON_SCHEMA : 0u);
+	if (met & CHAT_FORCED_TOOLS) /* one can stand in for both */
+		met |= CHAT_JSON_SCHEMA | CHAT_JSON_OBJECT;
+	return met & ~(facts->refuses_json_mode ? CHAT_JSON_OBJECT : 0u);
+}
+
+bool model_facts_allow(const struct model_facts *facts, const struct provider_kind *kind, const char *capability)
+{
+	uint32_t met = needs_met(facts, kind->dialect);
+	const struct {
+		const char *name;
+		bool allowed;
+	} others[] = {
+		{"chat", true},
+		{"responses", true},
+		{"streaming", true},
+		{"completions", facts->takes_completions},
+		{"parallel_tools", met & CHAT_TOOLS},
+		{"reasoning", facts->traits.thinking != THINKING_NEVER},
+		{"sampling", facts->traits.sampling != SAMPLING_NEVER},
+	};
+
+	if (strcmp(facts->use, "chat") != 0) {
+		/* Pictures and sound can be streamed, too. */
+		bool streams = strcmp(facts->use, "embeddings") != 0 && strcmp(facts->use, "moderations") != 0;
+
+		return strcmp(capability, facts->use) == 0 || (streams && strcmp(capability, "streaming") == 0);
+	}
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (strcmp(capability, others[i].name) == 0)
+			return others[i].allowed;
+	return met & chat_capability(slice_of_string(capability));
+}

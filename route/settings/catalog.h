@@ -1,0 +1,38 @@
+/* The catalog's fields with their types, and the reading of a catalog file. */
+#ifndef ROUTE_SETTINGS_CATALOG_H
+#define ROUTE_SETTINGS_CATALOG_H
+
+#include "core/schema.h"
+#include "route/providers/catalog/model_catalog.h"
+#include "route/settings/settings.h"
+
+struct model_facts {
+	char *names;
+	char *use; /* the capability that names its API; NULL: not known, so nothing is refused */
+	struct price_settings price;
+	struct model_traits traits;
+	uint32_t context_window, quality_milli; /* 0: not known */
+	bool refuses_tools, refuses_images, refuses_audio, refuses_files, refuses_prefill, refuses_json_mode;
+	bool takes_audio, takes_completions;
+	bool served; /* as in struct catalog_match */
+};
+
+/* The catalog with that file before the built-in one. NULL: the file's errors were told. */
+const struct catalog_source *settings_catalog_load(
+	const char *path, struct config_memory *memory, settings_complain *complain, void *context);
+
+/* What the facts point to lies in walk->memory. */
+void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
+	const char *model, struct model_facts *facts);
+
+/* The facts of one row, if it has a price; otherwise none. They lie in walk->memory too. */
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts);
+
+/* Whether a model with a known `use` has one of capability_names at a provider of that kind. */
+bool model_facts_allow(const struct model_facts *facts, const struct provider_kind *kind, const char *capability);
+
+/* Tables that the configuration shares. */
+extern const struct schema price_schema, price_variant_schema;
+extern const char *const vendor_names[];
+
+#endif

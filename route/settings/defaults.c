@@ -1,0 +1,131 @@
+/* A model's `defaults`, sorted into the fields that every dialect can say and those of its provider alone. */
+#include "core/config_json.h"
+#include "core/glob.h"
+#include "core/schema_value.h"
+#include "core/text.h"
+#include "route/settings/load.h"
+
+enum shape { NUMBER, WORD, TEXTS };
+enum { CHAT, RESPONSES, MESSAGES, NATIVE, DOCUMENTS, PATHS_BYTES = 256 };
+
+static const struct common_field {
+	const char *paths[NATIVE]; /* a dot leads into an object; NULL: that API lacks it */
+	enum shape shape;
+} common_fields[] = {
+	{{"temperature", "temperature", "temperature"}, NUMBER},
+	{{"top_p", "top_p", "top_p"}, NUMBER},
+	{{"reasoning_effort", "reasoning.effort", "output_config.effort"}, WORD},
+	{{"stop", NULL, "stop_sequences"}, TEXTS},
+	{{"seed"}, NUMBER},
+	{{"presence_penalty"}, NUMBER},
+	{{"frequency_penalty"}, NUMBER},
+};
+
+/* Planning and budgets have read these before a model is chosen. */
+static const char *const clients_fields[] = {"model", "messages", "input", "prompt", "system", "instructions",
+	"stream*", "n", "best_of", "tool*", "function*", "service_tier", "speed", "modalities", "prediction",
+	"web_search_options", "store", "max_output_tokens", NULL};
+
+static const struct common_field *find_common(const char *name)
+{
+	for (size_t i = 0; i < sizeof(common_fields) / sizeof(common_fields[0]); i++)
+		if (strcmp(common_fields[i].paths[CHAT], name) == 0)
+			return &common_fields[i];
+	return NULL;
+}
+
+static bool is_clients(struct slice name)
+{
+	for (const char *const *pattern = clients_fields; *pattern; pattern++)
+		if (glob_match(*pattern, name))
+			return true;
+	return false;
+}
+
+static void add_name(struct text *json, struct slice name)
+{
+	text_string(json, json->size ? "," : "{");
+	text_json(json, name);
+	text_char(json, ':');
+}
+
+static void add_at_path(struct text *json, const char *path, const char *value)
+{
+	struct slice inner = slice_of_string(path);
+
+	add_name(json, slice_cut(&inner, '.'));
+	if (inner.size) {
+		text_char(json, '{');
+		text_json(json, inner);
+		text_char(json, ':');
+	}
+	text_string(json, value);
+	text_string(json, inner.size ? "}" : "");
+}
+
+static void add_common(struct settings_load *load, const struct common_field *field, const struct config_node *node,
+	const char *value, struct text documents[static DOCUMENTS])
+{
+	static const struct {
+		const char *first_bytes, *expected;
+	} shapes[] = {[NUMBER] = {"-0123456789", "a number"}, [WORD] = {"\"", "a word"}, [TEXTS] = {"[", "a list"}};
+
+	if (!strchr(shapes[field->shape].first_bytes, value[0]))
+		settings_error(load, node, NULL, "%s: the value will not do (expected %s)", field->paths[CHAT],
+			shapes[field->shape].expected);
+	for (unsigned api = 0; api < NATIVE; api++)
+		if (field->paths[api])
+			add_at_path(&documents[api], field->paths[api], value);
+}
+
+static void add_field(struct settings_load *load, const struct config_entry *entry, struct model_defaults *defaults,
+	struct text documents[static DOCUMENTS])
+{
+	const char *name = entry->key->text.data, *value = config_print_json(entry->value, load->scratch);
+	const struct schema_field tokens = {
+		.name = name, .type = SCHEMA_INTEGER, .size = sizeof(defaults->max_tokens), .min = 1, .max = INT32_MAX};
+
+	if (!value || config_is_null(entry->value))
+		return;
+	if (strcmp(name, "max_tokens") == 0 || strcmp(name, "max_completion_tokens") == 0) {
+		schema_read_value(&load->walk, &tokens, entry->value, &defaults->max_tokens);
+	} else if (is_clients(entry->key->text)) {
+		settings_error(
+			load, entry->key, NULL, "%.64s cannot have a default (expected it in the request)", name);
+	} else if (find_common(name)) {
+		add_common(load, find_common(name), entry->value, value, documents);
+	} else {
+		add_name(&documents[NATIVE], entry->key->text);
+		text_string(&documents[NATIVE], value);
+	}
+}
+
+static char *finish(struct settings_load *load, struct text *json)
+{
+	if (!json->size)
+		return NULL;
+	text_char(json, '}');
+	return config_copy(load->walk.memory, text_slice(json));
+}
+
+void settings_read_defaults(struct settings_load *load, struct model_defaults *defaults, const struct config_node *map)
+{
+	size_t bytes = strlen(defaults->written) + PATHS_BYTES;
+	char *memory = config_alloc(load->scratch, DOCUMENTS, bytes);
+	struct text documents[DOCUMENTS];
+
+	if (!memory)
+		return;
+	if (map->kind != CONFIG_MAP) {
+		settings_error(load, map, NULL, "defaults: the value will not do (expected a map of request fields)");
+		return;
+	}
+	for (unsigned i = 0; i < DOCUMENTS; i++)
+		documents[i] = text_over(memory + i * bytes, bytes);
+	for (const struct config_entry *entry = map->first; entry; entry = entry->next)
+		add_field(load, entry, defaults, documents);
+	defaults->chat = finish(load, &documents[CHAT]);
+	defaults->responses = finish(load, &documents[RESPONSES]);
+	defaults->messages = finish(load, &documents[MESSAGES]);
+	defaults->native = finish(load, &documents[NATIVE]);
+}

@@ -1,0 +1,169 @@
+/* What follows from other fields. Runs after wrong fields as well, so each string may be missing. */
+#include "core/ulid.h"
+#include "route/settings/sections.h"
+#include "route/settings/models.h"
+#include "route/settings/tables.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <netinet/in.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hash.h>
+
+static char *copy_string(struct settings_load *load, const char *text)
+{
+	return config_copy(load->walk.memory, slice_of_string(text));
+}
+
+static void derive_listener(struct settings_load *load)
+{
+	struct settings *settings = load->settings;
+
+	if (settings->listener_count)
+		return;
+	settings->listeners = config_alloc(load->walk.memory, 1, sizeof(*settings->listeners));
+	if (!settings->listeners)
+		return;
+	settings->listener_count = 1;
+	parse_address(SLICE("0.0.0.0:8080"), &settings->listeners[0].address, load->walk.memory);
+}
+
+/* The four plans exist unless they are redefined. */
+static void derive_plans(struct settings_load *load)
+{
+	static const struct {
+		const char *id;
+		struct limit_settings limits;
+	} standard[] = {
+		{"free", {.rpm = 20, .tpm = 40000, .rpd = 1000}},
+		{"starter", {.rpm = 100, .tpm = 200000, .rpd = 10000}},
+		{"pro", {.rpm = 500, .tpm = 1000000, .rpd = 100000}},
+		{"enterprise", {.rpm = 0}},
+	};
+	struct settings *settings = load->settings;
+	unsigned i, j, declared = settings->plan_count, standard_count = sizeof(standard) / sizeof(standard[0]);
+	struct plan_settings *plans = config_alloc(load->walk.memory, declared + standard_count, sizeof(*plans));
+
+	if (!plans)
+		return;
+	if (declared)
+		memcpy(plans, settings->plans, declared * sizeof(*plans));
+	for (i = 0; i < standard_count; i++) {
+		for (j = 0; j < declared && !(plans[j].id && strcmp(plans[j].id, standard[i].id) == 0); j++)
+			;
+		if (j == declared)
+			plans[settings->plan_count++] =
+				(struct plan_settings){copy_string(load, standard[i].id), standard[i].limits};
+	}
+	settings->plans = plans;
+}
+
+/* The workspace `default` exists without being declared. */
+static void derive_workspace(struct settings_load *load)
+{
+	struct settings *settings = load->settings;
+	unsigned i, declared = settings->workspace_count;
+	struct workspace_settings *workspaces;
+
+	for (i = 0; i < declared; i++)
+		if (settings->workspaces[i].id && strcmp(settings->workspaces[i].id, "default") == 0)
+			return;
+	workspaces = config_alloc(load->walk.memory, declared + 1, sizeof(*workspaces));
+	if (!workspaces)
+		return;
+	if (declared)
+		memcpy(workspaces, settings->workspaces, declared * sizeof(*workspaces));
+	schema_read(&load->walk, &workspace_schema, NULL, NULL, &workspaces[declared]);
+	workspaces[declared].id = copy_string(load, "default");
+	workspaces[declared].built_in = true;
+	settings->workspaces = workspaces;
+	settings->workspace_count++;
+}
+
+static char *default_url(struct settings_load *load, const struct provider_settings *provider)
+{
+	char memory[256];
+	struct text url = text_over(memory, sizeof(memory));
+
+	provider_default_url(provider, &url);
+	assert(!url.full); /* a region has at most 64 bytes */
+	return url.size ? config_copy(load->walk.memory, text_slice(&url)) : NULL;
+}
+
+static void derive_provider(struct settings_load *load, struct provider_settings *provider)
+{
+	struct url_parts parts;
+
+	provider->aws_region = provider_aws_region(provider);
+	provider->host_follows_region = provider->aws_region && !provider->base_url;
+	if (!provider->base_url)
+		provider->base_url = default_url(load, provider);
+	if (!provider->base_url || !url_split(slice_of_string(provider->base_url), &parts))
+		return;
+	if (parts.path.size && parts.path.data[parts.path.size - 1] == '/')
+		parts.path.size--;
+	if (!parts.path.size && provider->kind->version_path)
+		parts.path = slice_of_string(provider->kind->version_path);
+	provider->host = config_copy(load->walk.memory, parts.host);
+	provider->path_prefix = config_copy(load->walk.memory, parts.path);
+	provider->port = parts.port;
+	provider->tls = parts.https;
+	if (!provider->api_version && provider->kind->default_version && !provider_is_unversioned(provider))
+		provider->api_version = copy_string(load, provider->kind->default_version);
+}
+
+/* SHA-256("key" NUL workspace NUL name): the same on every node, after a restart and with a new secret. */
+static void derive_key(struct settings_load *load, struct key_settings *key)
+{
+	struct ulid ulid;
+	uint8_t digest[32];
+	size_t workspace_size, name_size, size;
+	char *text;
+
+	if (!key->workspace || !key->name)
+		return;
+	workspace_size = strlen(key->workspace);
+	name_size = strlen(key->name);
+	size = 4 + workspace_size + 1 + name_size;
+	text = config_alloc(load->scratch, size, 1);
+	if (!text)
+		return;
+	memcpy(text, "key", 4);
+	memcpy(text + 4, key->workspace, workspace_size + 1);
+	memcpy(text + 4 + workspace_size + 1, key->name, name_size);
+	if (wc_Sha256Hash((const uint8_t *)text, (word32)size, digest) != 0) {
+		load->scratch->failed = true; /* the only way that it fails */
+		return;
+	}
+	memcpy(ulid.bytes, digest, sizeof(ulid.bytes));
+	memcpy(key->id, "vk_", 3);
+	ulid_print(&ulid, key->id + 3);
+	key->id[3 + ULID_TEXT_BYTES] = 0;
+}
+
+static void derive_declared(struct settings_load *load, enum section section)
+{
+	const struct schema_field *row = section_row(section);
+	const struct config_node *node = config_member(load->root, row->name);
+
+	for (unsigned i = 0; i < row->object->count; i++)
+		if (!config_is_null(config_member(node, row->object->fields[i].name)))
+			load->settings->declared[section] |= UINT32_C(1) << i;
+}
+
+void settings_derive(struct settings_load *load)
+{
+	struct settings *settings = load->settings;
+	unsigned i;
+
+	derive_listener(load);
+	derive_plans(load);
+	derive_workspace(load);
+	for (i = 0; i < SECTION_COUNT; i++)
+		derive_declared(load, i);
+	for (i = 0; i < settings->provider_count; i++)
+		derive_provider(load, &settings->providers[i]);
+	settings_derive_models(load);
+	for (i = 0; i < settings->key_count; i++)
+		derive_key(load, &settings->keys[i]);
+}

@@ -1,0 +1,232 @@
+/* See models.h. What the configuration says wins over the catalog, each field by itself. */
+#include "route/settings/models.h"
+
+#include "route/providers/catalog/model_names.h"
+#include "route/providers/dialects/dialect.h"
+#include "route/settings/catalog.h"
+#include "route/settings/price_update.h"
+
+const struct provider_settings *settings_provider_of(
+	const struct settings *settings, const struct deployment_settings *deployment)
+{
+	for (unsigned i = 0; deployment->provider_name && i < settings->provider_count; i++)
+		if (settings->providers[i].name && strcmp(settings->providers[i].name, deployment->provider_name) == 0)
+			return &settings->providers[i];
+	return NULL;
+}
+
+static void complain_of_file(void *context, unsigned line, unsigned column, const char *message)
+{
+	const struct settings_load *load = context;
+	const struct config_node *node = config_member(load->root, "catalog");
+
+	if (line)
+		settings_error(
+			load, node, "file", "%.200s:%u:%u: %s", load->settings->catalog_file, line, column, message);
+	else
+		settings_error(load, node, "file", "%.200s: %s", load->settings->catalog_file, message);
+}
+
+static const struct catalog_source *load_catalog(struct settings_load *load)
+{
+	const char *path = load->settings->catalog_file;
+	const struct catalog_source *catalog =
+		path ? settings_catalog_load(path, load->scratch, complain_of_file, load) : NULL;
+	const char *update = load->lister ? load->lister->price_update : NULL;
+	char in_data_dir[PATH_MAX];
+
+	catalog = settings_add_price_update(catalog ? catalog : catalog_built_in,
+		update ? update : price_update_path(load->settings->data_dir, in_data_dir), load->scratch,
+		load->walk.warnings);
+	return catalog ? catalog : catalog_built_in;
+}
+
+/* The id without "PROVIDER/" before it. A wildcard loses its first part whatever that is. */
+static char *default_upstream_model(char *id, const char *provider_name)
+{
+	char *slash = strchr(id, '/');
+
+	if (!slash)
+		return id;
+	if (is_wildcard(id) && id[0] != '@')
+		return slash + 1;
+	return slice_equal(slice_of(id, (size_t)(slash - id)), slice_of_string(provider_name)) ? slash + 1 : id;
+}
+
+static void inherit(struct deployment_settings *deployment, const struct model_settings *model)
+{
+	struct catalog_hint *hint = &deployment->catalog;
+
+	if (!deployment->upstream_model)
+		deployment->upstream_model = model->upstream_model;
+	if (!deployment->upstream_model && model->id && deployment->provider_name)
+		deployment->upstream_model = default_upstream_model(model->id, deployment->provider_name);
+	if (!hint->provider)
+		hint->provider = model->catalog.provider;
+	if (!hint->model)
+		hint->model = model->catalog.model;
+	if (!hint->vendor)
+		hint->vendor = model->catalog.vendor;
+}
+
+static void derive_deployments(struct settings_load *load, const struct catalog_source *catalog,
+	struct model_settings *model, const struct config_node *node)
+{
+	if (model->provider_name && model->deployment_count == 0) {
+		model->deployments = config_alloc(load->walk.memory, 1, sizeof(*model->deployments));
+		if (!model->deployments)
+			return;
+		model->deployment_count = 1;
+		model->deployments[0] =
+			(struct deployment_settings){.provider_name = model->provider_name, .weight_milli = 1000};
+	}
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		struct deployment_settings *deployment = &model->deployments[i];
+		const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
+		struct catalog_hint *hint = &deployment->catalog;
+
+		inherit(deployment, model);
+		if (hint->provider && !catalog_has_provider(catalog, hint->provider))
+			settings_error(load, node, "catalog_provider",
+				"the catalog has no provider \"%s\" (expected one that `tollgate catalog` lists)",
+				hint->provider);
+		if (!hint->provider && provider)
+			hint->provider = config_copy(load->walk.memory, slice_of_string(catalog_provider_of(provider)));
+	}
+}
+
+static void derive_capabilities(struct settings_load *load, struct model_settings *model,
+	const struct model_facts *facts, const struct provider_kind *kind)
+{
+	struct strings *capabilities = &model->capabilities;
+	size_t count = 0;
+
+	while (capability_names[count])
+		count++;
+	capabilities->list = config_alloc(load->walk.memory, count, sizeof(*capabilities->list));
+	for (size_t i = 0; capabilities->list && i < count; i++)
+		if (model_facts_allow(facts, kind, capability_names[i])) /* settings are never written to */
+			capabilities->list[capabilities->count++] = (char *)(uintptr_t)capability_names[i];
+}
+
+static void fill_model(struct settings_load *load, struct model_settings *model, const struct model_facts *facts,
+	const struct provider_kind *kind)
+{
+	if (!model->price.known)
+		model->price = facts->price;
+	if (!model->context_window)
+		model->context_window = facts->context_window;
+	if (!model->max_output_tokens)
+		model->max_output_tokens = facts->traits.max_output_tokens;
+	if (!model->has_quality && facts->quality_milli) {
+		model->quality_milli = facts->quality_milli;
+		model->by_name_only = false;
+	}
+	if (model->capabilities.count == 0 && facts->use)
+		derive_capabilities(load, model, facts, kind);
+}
+
+static void fill_traits(struct deployment_settings *deployment, const struct model_settings *configured,
+	const struct model_facts *facts)
+{
+	struct model_traits *traits = &deployment->traits;
+
+	*traits = facts->traits;
+	if (deployment->catalog.vendor)
+		traits->vendor = deployment->catalog.vendor;
+	if (configured->max_output_tokens)
+		traits->max_output_tokens = configured->max_output_tokens;
+	if (configured->capabilities.count == 0)
+		return;
+	if (dialect_model_lists(configured, "sampling"))
+		traits->sampling = SAMPLING_ALWAYS;
+	if (dialect_model_lists(configured, "reasoning") && traits->thinking == THINKING_NEVER)
+		traits->thinking = THINKING_UNKNOWN;
+}
+
+/* Each deployment has its own traits. The first one tells what the model is and costs. */
+static void apply_catalog(struct settings_load *load, const struct catalog_source *catalog,
+	struct model_settings *model, const struct config_node *node)
+{
+	const struct model_settings configured = *model;
+
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		struct deployment_settings *deployment = &model->deployments[i];
+		const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
+		const struct catalog_hint *hint = &deployment->catalog;
+		const char *name = hint->model ? hint->model : deployment->upstream_model;
+		struct model_facts facts;
+
+		if (!provider || !hint->provider || !name)
+			continue;
+		settings_catalog_facts(&load->walk, catalog, hint->provider, name, &facts);
+		if (hint->model && !facts.served)
+			settings_warning(load, node, "catalog_model", "the catalog has no model \"%s\" at %s", name,
+				hint->provider);
+		fill_traits(deployment, &configured, &facts);
+		if (i == 0 && facts.served)
+			fill_model(load, model, &facts, provider->kind);
+	}
+}
+
+/* Done here, so that no call has to. */
+static struct slice quote_name(struct settings_load *load, const char *name)
+{
+	char memory[256];
+	struct text quoted = text_over(memory, sizeof(memory));
+
+	text_json(&quoted, slice_of_string(name));
+	return quoted.full ? SLICE_NONE : slice_of_string(config_copy(load->walk.memory, text_slice(&quoted)));
+}
+
+static void check_public_name(
+	struct settings_load *load, const struct model_settings *model, const struct config_node *node)
+{
+	const struct settings *settings = load->settings;
+	const char *name = model->public_name;
+	bool taken = strcmp(name, "auto") == 0 || strncmp(name, "pr/", 3) == 0;
+
+	for (const struct model_settings *other = settings->models; other < settings->models + settings->model_count;
+		other++)
+		taken |= other != model && settings_model_is_called(other, name);
+	if (taken)
+		settings_error(load, node, "public_name",
+			"\"%s\" is reserved or names another model (expected a name of its own)", name);
+}
+
+static void derive_model(struct settings_load *load, const struct catalog_source *catalog, struct model_settings *model,
+	const struct config_node *node)
+{
+	char *slash = model->id ? strrchr(model->id, '/') : NULL;
+
+	if (!model->slug)
+		model->slug = slash ? slash + 1 : model->id;
+	if (model->public_name)
+		check_public_name(load, model, node);
+	if (model->price.variant_count && !model->price.known)
+		settings_error(
+			load, node, "price_variants", "price_variants stands alone (expected a price beside it)");
+	model->by_name_only = model->from_wildcard && !model->has_quality;
+	if (!model->context_window)
+		model->context_window = model->listed_context_window;
+	apply_catalog(load, catalog, model, node);
+	settings_derive_price(&model->price);
+	model->id_json = quote_name(load, model->id);
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		model->deployments[i].upstream_json = quote_name(load, model->deployments[i].upstream_model);
+}
+
+void settings_derive_models(struct settings_load *load)
+{
+	const struct catalog_source *catalog = load_catalog(load);
+	const struct config_entry *entry = settings_entries(load, "models");
+	struct settings *settings = load->settings;
+
+	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
+		derive_deployments(load, catalog, &settings->models[i], entry->value);
+	settings_expand_wildcards(load, catalog);
+	entry = settings_entries(load, "models");
+	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
+		derive_model(load, catalog, &settings->models[i], entry->value);
+	settings_list_prices(load, catalog);
+}

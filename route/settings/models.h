@@ -1,0 +1,42 @@
+/* What follows for the configured models: their deployments, what wildcards stand for, and what the catalog knows. */
+#ifndef ROUTE_SETTINGS_MODELS_H
+#define ROUTE_SETTINGS_MODELS_H
+
+#include "route/providers/catalog/model_catalog.h"
+#include "route/settings/load.h"
+
+/* `context_window` is 0 where the provider does not tell it. */
+typedef void model_lister_visit(void *context, struct slice name, uint32_t context_window);
+
+/* What a running gateway knows of models beyond its configuration. */
+struct model_lister {
+	/* Asks a provider, which may block, and reports its own failures. `credential` is NULL where it has none. */
+	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
+		const struct credential_settings *credential, model_lister_visit *visit, void *context);
+	const char *price_update; /* the path of the stored update; "": there is none; NULL: the one in data_dir */
+};
+
+/* The providers have been derived. Like all of that, this runs after wrong fields too: any string may be missing. */
+void settings_derive_models(struct settings_load *load);
+
+/* Replaces each wildcard with its models, in the settings and in the tree, where they all have the wildcard's node. */
+void settings_expand_wildcards(struct settings_load *load, const struct catalog_source *catalog);
+
+/* Fills in the rates that a price leaves out. */
+void settings_derive_price(struct price_settings *price);
+
+/* Makes the settings' price_lists, once every deployment has its catalog provider. */
+void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);
+
+/* NULL: none has the name that the deployment gives. */
+const struct provider_settings *settings_provider_of(
+	const struct settings *settings, const struct deployment_settings *deployment);
+
+static inline bool is_wildcard(const char *name)
+{
+	return slice_ends_with(slice_of_string(name), SLICE("*"));
+}
+
+bool settings_model_is_called(const struct model_settings *model, const char *name); /* id, alias or public name */
+
+#endif

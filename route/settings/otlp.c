@@ -1,0 +1,160 @@
+/*
+ * The settings of the OTLP export, completed from OpenTelemetry's environment variables. A platform may set those for
+ * every process, so the file wins, and a variable that cannot be used is a warning, never an error.
+ */
+#include "route/settings/load.h"
+#include "route/settings/text.h"
+
+#include "core/kconfig.h"
+#include "core/text.h"
+#include "tls/client.h"
+
+enum { SERVICE_NAME_BYTES_MAX = 128 };
+
+/* NULL data: it is unset or empty. */
+static struct slice variable(const struct settings_load *load, const char *name)
+{
+	const char *value = load->source->lookup ? load->source->lookup(load->source->lookup_context, name) : NULL;
+
+	return value && *value ? slice_of_string(value) : SLICE_NONE;
+}
+
+static void ignore(const struct settings_load *load, const char *name, const char *why)
+{
+	settings_warning(load, NULL, NULL, "%s is ignored: %s", name, why);
+}
+
+/* The exporter refuses to start without issuers to trust, and a small container often has none. */
+static bool has_issuers(const struct telemetry_settings *telemetry)
+{
+	const struct tls_client_options options = {.ca = telemetry->otlp_ca};
+	struct tls_client *client;
+	char why[256];
+
+	if (!CONFIG(TLS) || tls_client_make(&client, &options, why, sizeof(why)) < 0)
+		return false;
+	tls_client_give(&client);
+	return true;
+}
+
+static void take_endpoint(struct settings_load *load, struct slice endpoint)
+{
+	if (slice_equal_nocase(variable(load, "OTEL_SDK_DISABLED"), SLICE("true")))
+		return;
+	if (slice_equal_nocase(variable(load, "OTEL_EXPORTER_OTLP_PROTOCOL"), SLICE("grpc")))
+		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "the protocol is grpc (expected http/protobuf)");
+	else if (!check_url(endpoint) || endpoint.size > OTLP_TEXT_BYTES_MAX)
+		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "it is no http:// or https:// URL of at most 2048 bytes");
+	else if (slice_starts_with(endpoint, SLICE("https:")) && !has_issuers(&load->settings->telemetry))
+		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT",
+			"its certificate cannot be verified (expected TLS in this build, and ca-certificates or "
+			"telemetry.otlp_ca)");
+	else
+		load->settings->telemetry.otlp_endpoint = config_copy(load->walk.memory, endpoint);
+}
+
+static char *copy_decoded(struct settings_load *load, struct slice text)
+{
+	char *copy = config_alloc(load->walk.memory, text.size + 1, 1);
+
+	while (slice_starts_with(text, SLICE(" ")))
+		text = slice_after(text, 1);
+	while (slice_ends_with(text, SLICE(" ")))
+		text.size--;
+	if (copy)
+		text_percent_decode(text, copy);
+	return copy;
+}
+
+/* "a=b,c=d", percent-encoded. As the specification demands, one bad pair voids them all. */
+static void take_pairs(struct settings_load *load, const char *name, bool (*is_valid)(struct named_value *pair),
+	struct named_value **list, unsigned *count)
+{
+	struct slice rest = variable(load, name);
+	struct named_value *pairs;
+	unsigned taken = 0;
+
+	if (rest.size > OTLP_TEXT_BYTES_MAX) {
+		ignore(load, name, "it is longer than 2048 bytes");
+		return;
+	}
+	pairs = rest.size ? config_alloc(load->walk.memory, rest.size, sizeof(*pairs)) : NULL;
+	while (pairs && rest.size) {
+		struct slice value = slice_cut(&rest, ','), key = slice_cut(&value, '=');
+		struct named_value pair = {copy_decoded(load, key), copy_decoded(load, value)};
+
+		if (!pair.name || !pair.value)
+			return;
+		if (!*pair.name && !value.data)
+			continue;
+		if (!*pair.name || !value.data || (is_valid && !is_valid(&pair))) {
+			ignore(load, name, "one of its entries cannot be used (expected NAME=VALUE,NAME=VALUE)");
+			return;
+		}
+		pairs[taken++] = pair;
+	}
+	*list = pairs;
+	*count = taken;
+}
+
+static void take_service_name(struct settings_load *load)
+{
+	struct telemetry_settings *telemetry = &load->settings->telemetry;
+	struct slice name = variable(load, "OTEL_SERVICE_NAME");
+
+	for (unsigned i = 0; !name.size && i < telemetry->resource_attribute_count; i++)
+		if (strcmp(telemetry->resource_attributes[i].name, "service.name") == 0)
+			name = slice_of_string(telemetry->resource_attributes[i].value);
+	if (name.size > SERVICE_NAME_BYTES_MAX)
+		ignore(load, "the service's name", "it is longer than 128 bytes");
+	else if (name.size)
+		telemetry->service_name = config_copy(load->walk.memory, name);
+}
+
+static void check_attributes(struct settings_load *load, const struct config_node *node)
+{
+	const struct telemetry_settings *telemetry = &load->settings->telemetry;
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < telemetry->resource_attribute_count; i++)
+		bytes += strlen(telemetry->resource_attributes[i].name) +
+			 strlen(telemetry->resource_attributes[i].value) + 2;
+	if (bytes > OTLP_TEXT_BYTES_MAX)
+		settings_error(load, node, "resource_attributes",
+			"resource_attributes has %zu bytes (expected at most %d)", bytes, OTLP_TEXT_BYTES_MAX);
+}
+
+/* The variable's headers may hold a token, which must not go to another receiver than the variables name. */
+static bool variables_name_another_receiver(const struct settings_load *load)
+{
+	struct slice endpoint = variable(load, "OTEL_EXPORTER_OTLP_ENDPOINT");
+
+	if (endpoint.size)
+		return !slice_equal(endpoint, slice_of_string(load->settings->telemetry.otlp_endpoint));
+	return variable(load, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT").size ||
+	       variable(load, "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT").size ||
+	       variable(load, "OTEL_EXPORTER_OTLP_LOGS_ENDPOINT").size;
+}
+
+void settings_complete_otlp(struct settings_load *load)
+{
+	struct telemetry_settings *telemetry = &load->settings->telemetry;
+	const struct config_node *node = config_member(load->root, "telemetry");
+	struct slice endpoint = variable(load, "OTEL_EXPORTER_OTLP_ENDPOINT");
+
+	settings_check_headers(load, telemetry->otlp_headers, telemetry->otlp_header_count, false,
+		config_member(node, "otlp_headers"));
+	check_attributes(load, node);
+	if (endpoint.size && !config_member(node, "otlp_endpoint"))
+		take_endpoint(load, endpoint);
+	if (!telemetry->otlp_endpoint)
+		return;
+	if (!telemetry->otlp_header && !config_member(node, "otlp_headers") && !variables_name_another_receiver(load))
+		take_pairs(load, "OTEL_EXPORTER_OTLP_HEADERS", settings_header_is_valid, &telemetry->otlp_headers,
+			&telemetry->otlp_header_count);
+	if (!config_member(node, "resource_attributes"))
+		take_pairs(load, "OTEL_RESOURCE_ATTRIBUTES", NULL, &telemetry->resource_attributes,
+			&telemetry->resource_attribute_count);
+	if (!config_member(node, "service_name"))
+		take_service_name(load);
+}

@@ -1,0 +1,120 @@
+/* See sinks.h. */
+#include "route/settings/sinks.h"
+
+#include "core/glob.h"
+#include "core/kconfig.h"
+#include "route/settings/tables.h"
+
+static bool check_sink_url(struct slice text)
+{
+	return text.size <= SINK_TEXT_BYTES_MAX && check_url(text);
+}
+
+static const struct schema_field sink_fields[] = {
+	{.name = "url",
+		.type = SCHEMA_STRING,
+		MEMBER(struct sink_settings, url),
+		.check = check_sink_url,
+		.expected = EXPECTED_URL " of at most 4096 bytes, with %20 for a space",
+		.secret = true,
+		.meaning = "HTTP: where JSON lines are posted."},
+	{.name = "authorization",
+		.type = SCHEMA_STRING,
+		MEMBER(struct sink_settings, authorization),
+		.min = 1,
+		.max = SINK_TEXT_BYTES_MAX,
+		.secret = true,
+		.meaning = "HTTP: the value of the `Authorization` header."},
+	ROW_TEXT("ca", struct sink_settings, ca, "HTTP: a PEM file of the trusted issuers. Unset: the system's."),
+	{.name = "brokers",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct sink_settings, brokers),
+		.check = check_peer,
+		.expected = EXPECTED_PEER,
+		.meaning = "Kafka: the brokers to ask first."},
+	{.name = "topic",
+		.type = SCHEMA_STRING,
+		MEMBER(struct sink_settings, topic),
+		.min = 1,
+		.max = 249,
+		.fallback = "tollgate.receipts",
+		.meaning = "Kafka: the topic."},
+	{.name = "options",
+		.type = SCHEMA_PAIRS,
+		.offset = offsetof(struct sink_settings, options),
+		.count_offset = offsetof(struct sink_settings, option_count),
+		.secret = true,
+		.meaning = "Kafka: [librdkafka's properties](sinks.md#kafka) for TLS, SASL and compression."},
+	ROW_INT("batch_bytes", struct sink_settings, batch_bytes, 1024, 64 << 20, "1048576",
+		"The most that is sent at once. A larger receipt goes alone."),
+	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",
+		"The pause after a batch that was not full."),
+	ROW_MS("timeout_ms", struct sink_settings, timeout_ns, 100, "30000",
+		"A batch that is not confirmed in this time is sent again."),
+};
+const struct schema sink_schema = SCHEMA(sink_fields);
+
+/* Other properties would weaken the delivery, load libraries or run commands. */
+static bool is_allowed_option(const char *name)
+{
+	static const char *const patterns[] = {"security.protocol", "sasl.mechanism*", "sasl.username", "sasl.password",
+		"ssl.ca.*", "ssl.certificate.*", "ssl.key.*", "compression.*", "client.id", "socket.keepalive.enable"};
+
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+		if (glob_match(patterns[i], slice_of_string(name)))
+			return true;
+	return false;
+}
+
+static void check_members(struct settings_load *load, const struct config_node *node, bool kafka)
+{
+	static const struct {
+		const char *name;
+		bool kafka;
+	} members[] = {{"url", false}, {"authorization", false}, {"ca", false}, {"topic", true}, {"options", true}};
+
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+		if (members[i].kafka != kafka && !config_is_null(config_member(node, members[i].name)))
+			settings_error(load, node, members[i].name, "%s does not go with %s", members[i].name,
+				kafka ? "brokers" : "url");
+}
+
+static void check_option(struct settings_load *load, const struct config_node *node, const struct named_value *option)
+{
+	if (!is_allowed_option(option->name))
+		settings_error(load, node, "options", "%.64s cannot be set (expected a property of docs/sinks.md)",
+			option->name);
+	else if (strstr(option->name, "sasl.mechanism") && strstr(option->value, "OAUTHBEARER"))
+		settings_warning(load, node, "options",
+			"the gateway cannot get a token for OAUTHBEARER, so this sink will fail (expected PLAIN or "
+			"SCRAM)");
+}
+
+static void check_sink(struct settings_load *load, const struct sink_settings *sink, const struct config_entry *entry)
+{
+	bool kafka = sink->brokers.count > 0;
+
+	if (!check_name(slice_of_string(sink->name)))
+		settings_error(load, entry->key, NULL, "this sink's name will not do (expected " EXPECTED_NAME ")");
+	else if (!kafka && !sink->url)
+		settings_error(load, entry->key, NULL, "sink %s leads nowhere (expected url or brokers)", sink->name);
+	else
+		check_members(load, entry->value, kafka);
+	if (kafka && !CONFIG(KAFKA))
+		settings_error(load, entry->value, "brokers", "Kafka is not in this build");
+	for (unsigned i = 0; i < sink->option_count; i++)
+		check_option(load, entry->value, &sink->options[i]);
+}
+
+void settings_check_sinks(struct settings_load *load)
+{
+	const struct telemetry_settings *telemetry = &load->settings->telemetry;
+	const struct config_node *map = config_member(load->root, "receipt_sinks");
+	const struct config_entry *entry = map ? map->first : NULL;
+
+	if (telemetry->sink_count > SINKS_MAX)
+		settings_error(
+			load, map, NULL, "there are %u sinks (expected at most %d)", telemetry->sink_count, SINKS_MAX);
+	for (unsigned i = 0; i < telemetry->sink_count && entry; i++, entry = entry->next)
+		check_sink(load, &telemetry->sinks[i], entry);
+}

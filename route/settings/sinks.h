@@ -1,0 +1,24 @@
+/* The settings of receipt sinks. Each has either a URL, or brokers. */
+#ifndef ROUTE_SETTINGS_SINKS_H
+#define ROUTE_SETTINGS_SINKS_H
+
+#include "route/settings/load.h"
+
+enum { SINKS_MAX = 8, SINK_NAME_BYTES = 65, SINK_TEXT_BYTES_MAX = 4096 };
+
+struct sink_settings {
+	char *name;
+	char *url, *authorization, *ca;
+	struct strings brokers;
+	char *topic;
+	unsigned option_count;
+	struct named_value *options;
+	uint32_t batch_bytes;
+	uint64_t interval_ns, timeout_ns;
+};
+
+extern const struct schema sink_schema;
+
+void settings_check_sinks(struct settings_load *load);
+
+#endif

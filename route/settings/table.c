@@ -1,0 +1,268 @@
+/* Tables: the root, and what concerns this node: listeners, administration, log, HTTP. */
+#include "core/kconfig.h"
+#include "proto/http/http.h"
+#include "route/settings/guardrails.h"
+#include "route/settings/sinks.h"
+#include "route/settings/tables.h"
+
+static const char *const tls_versions[] = {"1.2", "1.3", NULL};
+static const char *const durabilities[] = {"process", "power", "relaxed", NULL};  /* enum durability */
+static const char *const log_levels[] = {"debug", "info", "warn", "error", NULL}; /* enum log_level */
+static const char *const log_formats[] = {"json", "human", NULL};                 /* enum log_format */
+
+static const struct schema_field key_pair_fields[] = {
+	{.name = "cert",
+		.type = SCHEMA_STRING,
+		MEMBER(struct key_pair_settings, cert),
+		.min = 1,
+		.max = 4096,
+		.required = true,
+		.meaning = "PEM file with the certificate, followed by its chain."},
+	{.name = "key",
+		.type = SCHEMA_STRING,
+		MEMBER(struct key_pair_settings, key),
+		.min = 1,
+		.max = 4096,
+		.required = true,
+		.meaning = "PEM file with its private key."},
+};
+static const struct schema key_pair_schema = SCHEMA(key_pair_fields);
+
+static const struct schema_field tls_fields[] = {
+	{.name = "cert",
+		.type = SCHEMA_STRING,
+		MEMBER(struct listener_settings, tls_cert),
+		.min = 1,
+		.max = 4096,
+		.required = true,
+		.meaning = "PEM file with the default certificate, followed by its chain."},
+	{.name = "key",
+		.type = SCHEMA_STRING,
+		MEMBER(struct listener_settings, tls_key),
+		.min = 1,
+		.max = 4096,
+		.required = true,
+		.meaning = "PEM file with its private key."},
+	{.name = "min_version",
+		.type = SCHEMA_STRING,
+		MEMBER(struct listener_settings, tls_min_version),
+		.names = tls_versions,
+		.fallback = "1.3",
+		.meaning = "The oldest TLS version that clients may use."},
+	{.name = "client_ca",
+		.type = SCHEMA_STRING,
+		MEMBER(struct listener_settings, tls_client_ca),
+		.min = 1,
+		.max = 4096,
+		.restricts = true,
+		.meaning = "PEM file of issuers. If set, clients must show a certificate from one of them."},
+	ROW_ITEMS("certificates", SCHEMA_LIST, struct listener_settings, tls_more, tls_more_count, key_pair_schema,
+		"More certificates, for other names or for the other key type (ECDSA, RSA)."),
+};
+static const struct schema tls_schema = SCHEMA(tls_fields);
+
+static const struct schema_field listener_fields[] = {
+	{.name = "address",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct listener_settings, address),
+		.parse = parse_address,
+		.fallback = "0.0.0.0:8080",
+		.restricts = true,
+		.expected = EXPECTED_ADDRESS,
+		.meaning = "The address to listen on. A change needs a restart."},
+	{.name = "tls",
+		.type = SCHEMA_OBJECT,
+		.object = &tls_schema,
+		.restricts = true,
+		PRESENT(struct listener_settings, has_tls),
+		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		.meaning = "If set, the listener speaks TLS. Turning that on or off needs a restart."},
+};
+static const struct schema listener_schema = SCHEMA(listener_fields);
+
+static const struct schema_field admin_fields[] = {
+	{.name = "master_key",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, admin.master_key),
+		.min = 16,
+		.max = 256,
+		.required = true,
+		.secret = true,
+		.expected = "16..256 bytes",
+		.meaning = "The key that may do everything in the admin API. Webhook keys are derived from it."},
+	{.name = "address",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct settings, admin.listener.address),
+		.parse = parse_address,
+		PRESENT(struct settings, admin.has_address),
+		.expected = EXPECTED_ADDRESS,
+		.meaning = "A separate listener for the admin API. Unset: every listener serves it. A change needs a "
+			   "restart."},
+	{.name = "tls",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct settings, admin.listener),
+		.object = &tls_schema,
+		PRESENT(struct settings, admin.listener.has_tls),
+		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		.meaning = "If set, `address` speaks TLS. Turning that on or off needs a restart."},
+	ROW_NETWORKS(
+		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),
+};
+static const struct schema admin_schema = SCHEMA(admin_fields);
+
+static const struct schema_field log_fields[] = {
+	{.name = "level",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, log.level),
+		.names = log_levels,
+		.fallback = "info",
+		.meaning = "The lowest level that is logged."},
+	{.name = "format",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, log.format),
+		.names = log_formats,
+		.fallback = "json",
+		.meaning = "Whether log lines are JSON or plain text."},
+	ROW_BOOL("access", struct settings, log.access, "true", "Whether calls are written to the access log."),
+	ROW_TEXT("file", struct settings, log.file,
+		"A file to append the log to. SIGUSR1 and a reload open it again. Unset: standard error."),
+};
+static const struct schema log_schema = SCHEMA(log_fields);
+
+static const struct schema_field http_fields[] = {
+	ROW_INT("max_head_bytes", struct settings, http.max_head_bytes, 1024, 1 << 20, "32768",
+		"The largest request line and headers together."),
+	ROW_INT("max_headers", struct settings, http.max_headers, 8, HTTP_HEADERS_MAX, "100",
+		"The most headers in a request."),
+	ROW_INT("max_body_bytes", struct settings, http.max_body_bytes, 1024, 1 << 30, "33554432",
+		"The largest request body."),
+	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
+		"The most JSON values in the body of a call."),
+	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, "268435456",
+		"The most bytes of unfinished request bodies on each shard. One body alone is always taken."),
+	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
+		1ll << 40, "134217728", "The part of `max_receiving_bytes` that one workspace may hold."),
+	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
+		"134217728", "The part of `max_receiving_bytes` that one client address may hold."),
+	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
+		"How long a client may take to send a request's head."),
+	ROW_MS("body_timeout_ms", struct settings, http.body_timeout_ns, 1, "30000",
+		"How long the gateway waits for a request's body."),
+	ROW_MS("keepalive_timeout_ms", struct settings, http.keepalive_timeout_ns, 1, "75000",
+		"How long an idle connection stays open."),
+	ROW_MS("write_stall_timeout_ms", struct settings, http.write_stall_timeout_ns, 1, "30000",
+		"How long a client may stop reading before it is disconnected."),
+	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
+		"The most client connections, divided evenly among the shards."),
+	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
+		"The most connections from one address, over all shards."),
+	ROW_INT("max_tls_handshakes_per_second", struct settings, http.max_tls_handshakes_per_s, 1, 10000000, "1000",
+		"The most TLS handshakes that each shard begins in a second."),
+	ROW_INT("max_tls_handshakes_per_second_per_ip", struct settings, http.max_tls_handshakes_per_s_per_ip, 1,
+		10000000, "250", "The same bound for one address."),
+	{.name = "trusted_proxies",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct settings, http.trusted_proxies),
+		.check = check_network,
+		.compile = networks_compile,
+		.expected = EXPECTED_NETWORK,
+		.meaning = "The proxies that are trusted to name the client's address."},
+	{.name = "limits_per_ip",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct settings, http.limits_per_ip),
+		.object = &limit_schema,
+		.restricts = true,
+		.meaning = "Limits of each client address (IPv6: each /64), whatever keys it uses."},
+	ROW_MS("keepalive_ms", struct settings, http.keepalive_ns, 1, "15000",
+		"How long a stream may be silent before the client is sent a keep-alive."),
+};
+static const struct schema http_schema = SCHEMA(http_fields);
+
+static const struct schema_field webhook_fields[] = {
+	ROW_NETWORKS("allow", struct settings, webhooks_allow,
+		"The private networks that webhooks set through the admin API may reach. Empty: none."),
+};
+static const struct schema webhook_schema = SCHEMA(webhook_fields);
+
+static const struct schema_field catalog_fields[] = {
+	ROW_TEXT("file", struct settings, catalog_file,
+		"A file whose prices and facts go before the built-in ones. A reload reads it again."),
+};
+static const struct schema catalog_schema = SCHEMA(catalog_fields);
+
+static const struct schema_field root_fields[] = {
+	ROW_ITEMS("listen", SCHEMA_LIST, struct settings, listeners, listener_count, listener_schema,
+		"The listeners. Unset: one on 0.0.0.0:8080."),
+	ROW_RESTRICTING_PART("admin", admin_schema, "Access to the admin API."),
+	{.name = "data_dir",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, data_dir),
+		.min = 1,
+		.max = 4096,
+		.fallback = "./data",
+		.meaning = "The directory of the store. A change needs a restart."},
+	ROW_INT("disk_reserve_bytes", struct settings, disk_reserve_bytes, 0, 1ll << 50, "268435456",
+		"With less free space than this in `data_dir`, only receipts and settings are written and no content "
+		"is kept. A change needs a restart."),
+	{.name = "durability",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, durability),
+		.names = durabilities,
+		.fallback = "process",
+		.meaning = "What a receipt survives once its answer has ended: the death of the `process`, or a loss "
+			   "of `power`. With `relaxed`, answers do not wait for receipts. A change needs a restart."},
+	ROW_INT("shards", struct settings, shards, 0, SETTINGS_SHARDS_MAX, "0",
+		"The number of serving threads. 0: one for each usable core. A change needs a restart."),
+	{.name = "region",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, region),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.fallback = "eu-west",
+		.meaning = "This node's region. Receipts record it and rules can match it."},
+	ROW_PART("log", log_schema, "The log."),
+	ROW_PART("http", http_schema, "Bounds and timeouts for clients."),
+	ROW_MS("drain_announce_ms", struct settings, drain_announce_ns, 0, "0",
+		"How long calls are still served after SIGTERM, while `/readyz` tells load balancers 503."),
+	ROW_MS("drain_timeout_ms", struct settings, drain_timeout_ns, 0, "30000",
+		"How long running calls may take to finish at shutdown."),
+	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,
+		"The services that calls are sent to."),
+	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,
+		"The models that clients can ask for, at most 4096."),
+	ROW_PART("catalog", catalog_schema, "The [model catalog](models.md)."),
+	{.name = "plans",
+		.type = SCHEMA_NAMED,
+		MEMBER(struct settings, plans),
+		.count_offset = offsetof(struct settings, plan_count),
+		.item_size = sizeof(struct plan_settings),
+		.item_offset = offsetof(struct plan_settings, limits),
+		.object = &limit_schema,
+		.restricts = true,
+		.meaning = "Limits that all keys of a workspace share. Four plans exist unless redefined (rpm, tpm, "
+			   "rpd): `free` (20, 40000, 1000), `starter` (100, 200000, 10000), `pro` (500, 1000000, "
+			   "100000) and `enterprise` (no limits)."},
+	ROW_ITEMS("workspaces", SCHEMA_LIST, struct settings, workspaces, workspace_count, workspace_schema,
+		"The tenants. The workspace `default` exists without being declared."),
+	ROW_ITEMS("teams", SCHEMA_LIST, struct settings, teams, team_count, team_schema,
+		"Groups of keys that share limits and a budget."),
+	ROW_ITEMS("keys", SCHEMA_LIST, struct settings, keys, key_count, key_schema,
+		"The keys that clients call with. The admin API can add more."),
+	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
+	ROW_PART("cache", cache_schema, "The response cache."),
+	{.name = "guardrails",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct settings, guardrails),
+		.object = &guardrail_schema,
+		.finish = guardrails_finish,
+		.meaning = "What may leave for a provider, and what may come back."},
+	ROW_PART("lockout", lockout_schema, "The lockout of clients that present keys that do not exist."),
+	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
+	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
+	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
+		"Where [every receipt is sent](sinks.md): at most 8 Kafka topics or HTTP receivers."),
+	ROW_PART("cluster", cluster_schema, "Several gateways as one: see [Clusters](cluster.md)."),
+	ROW_ITEMS("projects", SCHEMA_LIST, struct settings, projects, project_count, project_schema,
+		"Groups of endpoints: stored prompts that are called by name."),
+};
+const struct schema settings_schema = SCHEMA(root_fields);

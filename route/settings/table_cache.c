@@ -1,0 +1,62 @@
+/* Tables: the response cache, and its overrides. */
+#include "route/settings/tables.h"
+
+enum { TTL_MAX_S = 31536000 };
+
+#define BYTES_MAX (INT64_C(1) << 44)
+
+static const struct schema_field semantic_fields[] = {
+	ROW_BOOL("enabled", struct settings, cache.semantic, "false",
+		"Whether the last user text may differ in its words. Needs `cache_enabled`."),
+	{.name = "similarity_threshold",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct settings, cache.similarity_threshold_ppm),
+		.digits = 6,
+		.max = 1000000,
+		.fallback = "0.95",
+		.meaning = "How similar two texts must be."},
+	ROW_TEXT("embedding_model", struct settings, cache.embedding_model,
+		"The declared model that embeds texts. Unset: the built-in table."),
+	ROW_MS("embedding_timeout_ms", struct settings, cache.embedding_timeout_ns, 1, "250",
+		"How long a call waits for `embedding_model`."),
+	ROW_TEXT("table_file", struct settings, cache.table_file,
+		"The built-in table's file. Unset: the installed one."),
+	ROW_INT("max_entries", struct settings, cache.semantic_entries_max, 1, 100000000, "100000",
+		"The most texts that are searched."),
+	ROW_INT("verify_percent", struct settings, cache.verify_percent, 0, 100, "2",
+		"The share of semantic hits that are asked again, and paid for, to find false ones."),
+};
+static const struct schema semantic_schema = SCHEMA(semantic_fields);
+
+static const struct schema_field cache_fields[] = {
+	ROW_BOOL("cache_enabled", struct settings, cache.enabled, "false", "Whether equal requests share an answer."),
+	ROW_INT("ttl_seconds", struct settings, cache.ttl_s, 1, TTL_MAX_S, "3600", "How long an answer is served."),
+	ROW_NAMES("exclude_models", struct settings, cache.exclude_models,
+		"Models that are never cached: names, or globs on ids."),
+	ROW_INT("max_bytes", struct settings, cache.max_bytes, 0, BYTES_MAX, "1073741824",
+		"The size of the whole cache on disk. 0: only calls at the same time share an answer."),
+	ROW_PART("semantic", semantic_schema, "Matching by meaning."),
+};
+const struct schema cache_schema = SCHEMA(cache_fields);
+
+#define OVERRIDE(n, t, m) .name = (n), .type = (t), MEMBER(struct cache_overrides, m), .absent = -1
+#define INHERITED "As in the top-level `cache`. Unset: inherited."
+
+static const struct schema_field semantic_override_fields[] = {
+	{OVERRIDE("enabled", SCHEMA_BOOL, semantic), .meaning = INHERITED},
+	{OVERRIDE("similarity_threshold", SCHEMA_DECIMAL, similarity_threshold_ppm), .digits = 6, .max = 1000000,
+		.meaning = INHERITED},
+	ROW_TEXT("embedding_model", struct cache_overrides, embedding_model, INHERITED),
+	{OVERRIDE("verify_percent", SCHEMA_INTEGER, verify_percent), .max = 100, .meaning = INHERITED},
+};
+static const struct schema semantic_override_schema = SCHEMA(semantic_override_fields);
+
+static const struct schema_field override_fields[] = {
+	{OVERRIDE("cache_enabled", SCHEMA_BOOL, enabled), .meaning = INHERITED},
+	{OVERRIDE("ttl_seconds", SCHEMA_INTEGER, ttl_s), .min = 1, .max = TTL_MAX_S, .meaning = INHERITED},
+	ROW_NAMES("exclude_models", struct cache_overrides, exclude_models, "Further models that are never cached."),
+	{OVERRIDE("max_bytes", SCHEMA_INTEGER, max_bytes), .max = BYTES_MAX,
+		.meaning = "Its own share of the cache. Unset: inherited."},
+	ROW_PART("semantic", semantic_override_schema, "Matching by meaning."),
+};
+const struct schema cache_override_schema = SCHEMA(override_fields);

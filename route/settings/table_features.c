@@ -1,0 +1,230 @@
+/* Tables: lockout, telemetry, projects with their endpoints. */
+#include "route/settings/guardrails.h"
+#include "route/settings/template_syntax.h"
+#include "route/settings/tables.h"
+
+#define ROW_SECONDS(n, m, d, says)                                                                                     \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct settings, m), .min = 1, .max = 31536000,            \
+		.unit = 1000000000, .fallback = (d), .meaning = (says)                                                 \
+	}
+
+static const struct schema_field lockout_fields[] = {
+	{.name = "failures",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, lockout.failures),
+		.max = 1000000,
+		.fallback = "10",
+		.meaning = "This many failures in a window lock out the address and the presented key. 0: no lockout."},
+	ROW_SECONDS("window_s", lockout.window_ns, "60", "The length of that window."),
+	ROW_SECONDS("lock_s", lockout.lock_ns, "900", "How long a lockout lasts."),
+};
+const struct schema lockout_schema = SCHEMA(lockout_fields);
+
+static const char *const metrics_places[] = {"all", "admin", NULL}; /* enum metrics_on */
+
+static bool check_header(struct slice text)
+{
+	struct slice value = text, name = slice_cut(&value, ':');
+
+	return check_name(name) && value.size > 0 && text.size <= 2048;
+}
+
+static const struct schema_field telemetry_fields[] = {
+	{.name = "otlp_endpoint",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.otlp_endpoint),
+		.check = check_url,
+		.expected = EXPECTED_URL,
+		.meaning = "An OTLP/HTTP receiver. Unset: `OTEL_EXPORTER_OTLP_ENDPOINT`, or nothing is exported."},
+	{.name = "otlp_header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.otlp_header),
+		.check = check_header,
+		.expected = "NAME: VALUE, at most 2048 bytes",
+		.secret = true,
+		.meaning = "A header for the receiver, such as `Authorization: Bearer TOKEN`."},
+	{.name = "otlp_headers",
+		.type = SCHEMA_PAIRS,
+		.offset = offsetof(struct settings, telemetry.otlp_headers),
+		.count_offset = offsetof(struct settings, telemetry.otlp_header_count),
+		.secret = true,
+		.meaning = "Further headers for the receiver. Without any header: `OTEL_EXPORTER_OTLP_HEADERS`."},
+	ROW_TEXT("otlp_ca", struct settings, telemetry.otlp_ca,
+		"A PEM file of the issuers trusted for the receiver. Unset: the system's."),
+	{.name = "otlp_interval_ms",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, telemetry.otlp_interval_ns),
+		.max = 3600000,
+		.unit = 1000000,
+		.fallback = "60000",
+		.meaning = "The time between two exports of metrics. 0: only traces are exported."},
+	{.name = "trace_percent",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct settings, telemetry.trace_ppm),
+		.digits = 4,
+		.max = 1000000,
+		.fallback = "100",
+		.meaning = "The share of calls without a `traceparent` whose spans are exported."},
+	{.name = "service_name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.service_name),
+		.min = 1,
+		.max = 128,
+		.fallback = "tollgate",
+		.meaning = "The `service.name` of exported traces and metrics. Unset: `OTEL_SERVICE_NAME`, if set."},
+	{.name = "resource_attributes",
+		.type = SCHEMA_PAIRS,
+		.offset = offsetof(struct settings, telemetry.resource_attributes),
+		.count_offset = offsetof(struct settings, telemetry.resource_attribute_count),
+		.meaning = "Further attributes of all exports, such as `deployment.environment.name`. "
+			   "Unset: `OTEL_RESOURCE_ATTRIBUTES`."},
+	{.name = "metrics",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct settings, telemetry.metrics),
+		.fallback = "true",
+		.restricts = true,
+		.meaning = "Whether `/metrics` is served."},
+	{.name = "metrics_on",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, telemetry.metrics_on),
+		.names = metrics_places,
+		.fallback = "all",
+		.restricts = true,
+		.meaning = "Where `/metrics` is served: on `all` listeners, or on `admin.address` alone."},
+	{.name = "metrics_token",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, telemetry.metrics_token),
+		.check = check_secret,
+		.expected = EXPECTED_SECRET,
+		.secret = true,
+		.restricts = true,
+		.meaning = "If set, `/metrics` requires it as a bearer token on every listener."},
+};
+const struct schema telemetry_schema = SCHEMA(telemetry_fields);
+
+static const struct schema_field session_fields[] = {
+	ROW_BOOL("enabled", struct endpoint_settings, sessions, "false", "Whether the endpoint keeps sessions."),
+	ROW_INT("ttl_seconds", struct endpoint_settings, session_ttl_s, 1, 31536000, "3600",
+		"How long a session lasts after its last answer."),
+	ROW_INT("max_messages", struct endpoint_settings, session_messages_max, 1, 100000, "50",
+		"The most messages kept. The newest stay."),
+	ROW_INT("max_tokens", struct endpoint_settings, session_tokens_max, 1, 100000000, "8000",
+		"The most tokens kept, at four bytes a token."),
+};
+static const struct schema session_schema = SCHEMA(session_fields);
+
+static const struct schema_field endpoint_limit_fields[] = {
+	ROW_INT("rpm", struct endpoint_settings, rpm, 0, INT32_MAX, "0", "Requests in a sliding minute. 0: no limit."),
+	ROW_INT("rph", struct endpoint_settings, rph, 0, INT32_MAX, "0", "Requests in a sliding hour. 0: no limit."),
+};
+static const struct schema endpoint_limit_schema = SCHEMA(endpoint_limit_fields);
+
+static const struct schema_field endpoint_budget_fields[] = {
+	ROW_INT("max_tokens_per_request", struct endpoint_settings, request_tokens_max, 1, INT32_MAX, NULL,
+		"The most tokens of one call: the estimated prompt and the answer together."),
+	ROW_USD("daily_usd", struct endpoint_settings, daily_nusd, "The most spend in a day (UTC). Unset: no bound."),
+	ROW_USD("weekly_usd", struct endpoint_settings, weekly_nusd,
+		"The most spend in a week from Monday (UTC). Unset: no bound."),
+	ROW_USD("monthly_usd", struct endpoint_settings, monthly_nusd,
+		"The most spend in a calendar month (UTC). Unset: no bound."),
+	ROW_USD("per_request_usd", struct endpoint_settings, per_request_nusd,
+		"The most that one call may cost. Unset: no bound."),
+	ROWS_RESERVE_OUTPUT(struct endpoint_settings),
+};
+static const struct schema endpoint_budget_schema = SCHEMA(endpoint_budget_fields);
+
+/* `said` is the budget's own reserve_output_set. Rows from before that field have the default written out. */
+bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said)
+{
+	if (config_is_null(config_member(budget, "reserve_output_tokens")))
+		return false;
+	if (tokens != RESERVE_OUTPUT_TOKENS_DEFAULT)
+		return true;
+	return config_is_null(config_member(budget, "reserve_output_set")) ? !walk->stored : said;
+}
+
+static void finish_endpoint_budget(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct endpoint_settings *endpoint = target;
+
+	endpoint->reserve_output_set =
+		reserve_output_is_set(walk, node, endpoint->reserve_output_tokens, endpoint->reserve_output_set);
+}
+
+#define ROW_TEMPLATE(n, m, says)                                                                                       \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(struct endpoint_settings, m), .check = template_check,      \
+		.expected = EXPECTED_TEMPLATE, .meaning = (says)                                                       \
+	}
+
+static const struct schema_field endpoint_fields[] = {
+	{.name = "slug",
+		.type = SCHEMA_STRING,
+		MEMBER(struct endpoint_settings, slug),
+		.required = true,
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "The endpoint's name in its path, unique within the project."},
+	{.name = "model",
+		.type = SCHEMA_STRING,
+		MEMBER(struct endpoint_settings, model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.fallback = "auto",
+		.meaning = "The model that serves it, or `auto`."},
+	ROW_TEMPLATE("system_prompt", system_prompt, "The template of the system message."),
+	ROW_TEMPLATE("user_template", user_template, "The template of the user message. Unset: the input itself."),
+	{.name = "input_schema",
+		.restricts = true,
+		.type = SCHEMA_ANY,
+		MEMBER(struct endpoint_settings, input_schema),
+		.meaning = "A JSON Schema for the input, or the name of a file with one."},
+	{.name = "output_schema",
+		.restricts = true,
+		.type = SCHEMA_ANY,
+		MEMBER(struct endpoint_settings, output_schema),
+		.meaning = "A JSON Schema for the answer, or the name of a file with one. It rules out streaming."},
+	ROW_BOOL("streaming_enabled", struct endpoint_settings, streaming, "true",
+		"Whether callers may ask for a stream."),
+	ROW_PART("sessions", session_schema, "Conversations that the gateway keeps, named by `X-Session-ID`."),
+	ROW_NAMES("failover", struct endpoint_settings, failover,
+		"`PROVIDER/CREDENTIAL` or `PROVIDER/CREDENTIAL:UPSTREAM_MODEL`, tried in order when the others fail."),
+	ROW_RESTRICTING_PART("limits", endpoint_limit_schema, "Limits of all its callers together, besides their own."),
+	{.name = "budget",
+		.type = SCHEMA_OBJECT,
+		.object = &endpoint_budget_schema,
+		.restricts = true,
+		.finish = finish_endpoint_budget,
+		.meaning = "The budget of all its callers together, besides their own."},
+	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
+		"Rules that are tried before those of `routing`."),
+	ROW_CACHE(struct endpoint_settings, "Its cache settings, over its workspace's."),
+	ROW_GUARDRAILS(struct endpoint_settings, "Its guardrails, over those of its caller."),
+};
+const struct schema endpoint_schema = SCHEMA(endpoint_fields);
+
+static const struct schema_field project_fields[] = {
+	{.name = "id",
+		.type = SCHEMA_STRING,
+		MEMBER(struct project_settings, id),
+		.required = true,
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "The project's unique name."},
+	{.name = "workspace",
+		.type = SCHEMA_STRING,
+		MEMBER(struct project_settings, workspace),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.fallback = "default",
+		.meaning = "The workspace whose keys may call its endpoints."},
+	{.name = "endpoints",
+		.type = SCHEMA_LIST,
+		MEMBER(struct project_settings, endpoints),
+		.count_offset = offsetof(struct project_settings, endpoint_count),
+		.item_size = sizeof(struct endpoint_settings),
+		.object = &endpoint_schema,
+		.meaning = "The endpoints, each served at `POST /api/PROJECT/SLUG`."},
+};
+const struct schema project_schema = SCHEMA(project_fields);

@@ -1,0 +1,160 @@
+/* Tables: a price and its variants, in the configuration and in the catalog. */
+#include "core/clock.h"
+#include "core/text.h"
+#include "route/settings/catalog.h"
+#include "route/settings/tables.h"
+
+/* USD per million tokens is micro-USD a token, 10^6 pico-USD: six decimals are exact. At most a USD a token. */
+#define ROW_TOKEN(n, m, says)                                                                                          \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
+		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
+	}
+#define ROW_NUSD(n, m, says)                                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 9,                    \
+		.max = INT64_C(1000000000000), .meaning = (says)                                                       \
+	}
+
+static const struct schema_field above_fields[] = {
+	{.name = "tokens",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct price_settings, above_tokens),
+		.min = 1,
+		.max = INT32_MAX,
+		.required = true,
+		.meaning = "These prices apply when the prompt has more tokens than this."},
+	{.name = "input",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct price_settings, above_input_pusd),
+		.digits = 6,
+		.max = INT64_C(1000000000000),
+		.absent = -1,
+		.meaning = "USD per million prompt tokens. Unset: the base price."},
+	{.name = "cached_input",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct price_settings, above_cached_input_pusd),
+		.digits = 6,
+		.max = INT64_C(1000000000000),
+		.absent = -1,
+		.meaning = "USD per million cached tokens. Unset: the base `cached_input` if given, otherwise this "
+			   "`input`."},
+	{.name = "output",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct price_settings, above_output_pusd),
+		.digits = 6,
+		.max = INT64_C(1000000000000),
+		.absent = -1,
+		.meaning = "USD per million answer tokens. Unset: the base price."},
+	ROW_TOKEN("cache_write", above_cache_write_pusd,
+		"USD per million tokens written to the cache. Unset or 0: as in the base price."),
+	ROW_TOKEN("cache_write_1h", above_cache_write_1h_pusd,
+		"The same for tokens kept for an hour. Unset or 0: as in the base price."),
+};
+static const struct schema above_schema = SCHEMA(above_fields);
+
+#define ROW_TOKEN_MAYBE(n, m, p, says)                                                                                 \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(struct price_settings, m), .digits = 6,                    \
+		.max = INT64_C(1000000000000), PRESENT(struct price_settings, p), .meaning = (says)                    \
+	}
+
+static const struct schema_field price_fields[] = {
+	ROW_TOKEN("input", input_pusd, "USD per million prompt tokens. Unset: 0."),
+	ROW_TOKEN_MAYBE("cached_input", cached_input_pusd, has_cached_input,
+		"USD per million tokens read from the provider's cache. Unset: `input`."),
+	ROW_TOKEN("output", output_pusd, "USD per million answer tokens. Unset: 0."),
+	ROW_TOKEN_MAYBE("cache_write", cache_write_pusd, has_cache_write,
+		"USD per million tokens written to the provider's cache. Unset: `input`."),
+	ROW_TOKEN_MAYBE(
+		"reasoning", reasoning_pusd, has_reasoning, "USD per million reasoning tokens. Unset: `output`."),
+	ROW_TOKEN("cache_write_1h", cache_write_1h_pusd,
+		"USD per million tokens written to the cache for an hour. Unset or 0: `cache_write`."),
+	ROW_TOKEN("audio_input", audio.input_pusd, "USD per million prompt tokens of audio. Unset or 0: `input`."),
+	ROW_TOKEN("cached_audio_input", audio.cached_input_pusd,
+		"The same when read from the cache. Unset or 0: `cached_input` if given, otherwise `audio_input`."),
+	ROW_TOKEN("audio_output", audio.output_pusd, "USD per million answer tokens of audio. Unset or 0: `output`."),
+	ROW_TOKEN("image_input", image.input_pusd, "USD per million prompt tokens of images. Unset or 0: `input`."),
+	ROW_TOKEN("cached_image_input", image.cached_input_pusd,
+		"The same when read from the cache. Unset or 0: `cached_input` if given, otherwise `image_input`."),
+	ROW_TOKEN("image_output", image.output_pusd, "USD per million answer tokens of images. Unset or 0: `output`."),
+	{.name = "web_search",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct price_settings, web_search_nusd),
+		.digits = 9,
+		.max = INT64_C(1000000000000),
+		PRESENT(struct price_settings, has_web_search),
+		.meaning = "USD per web search that the provider runs."},
+	ROW_BOOL("incomplete", struct price_settings, incomplete, "false",
+		"Whether every call has a further charge, so that its cost is marked incomplete."),
+	ROW_NUSD("image", image_nusd, "USD per generated image, where the call is not priced by tokens."),
+	ROW_NUSD("per_minute", per_minute_nusd,
+		"USD per minute of transcribed audio, where the call is not priced by tokens."),
+	{.name = "min_audio_s",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct price_settings, min_audio_s),
+		.max = 3600,
+		.meaning = "A shorter recording is charged `per_minute` as if it had this many seconds."},
+	ROW_NUSD("per_million_chars", per_million_chars_nusd, "USD per million characters of speech."),
+	{.name = "above",
+		.type = SCHEMA_OBJECT,
+		.object = &above_schema,
+		PRESENT(struct price_settings, has_above),
+		.meaning = "Prices for a request with a long prompt. They apply to the whole request."},
+};
+const struct schema price_schema = SCHEMA(price_fields);
+
+static bool parse_day(struct slice text, void *field, struct config_memory *memory)
+{
+	char bytes[sizeof("2026-01-31T00:00:00Z")];
+	struct text midnight = text_over(bytes, sizeof(bytes));
+	uint64_t wall_ns;
+
+	text_add(&midnight, text);
+	text_literal(&midnight, "T00:00:00Z");
+	if (midnight.full || !parse_rfc3339(text_slice(&midnight), &wall_ns, memory))
+		return false;
+	*(uint64_t *)field = wall_ns / NS_PER_S;
+	return true;
+}
+
+static bool parse_hours(struct slice text, void *field, struct config_memory *memory)
+{
+	struct day_span span;
+
+	if (!parse_day_span(text, &span, memory) || span.zone)
+		return false;
+	*(struct daily_hours *)field = (struct daily_hours){span.from_minute, span.to_minute};
+	return true;
+}
+
+static const char *const tier_names[] = {"standard", "priority", "flex", "batch", NULL}; /* enum usage_tier */
+
+static const struct schema_field variant_fields[] = {
+	{.name = "service_tier",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct price_variant, tier),
+		.names = tier_names,
+		.fallback = "standard",
+		.meaning = "The service tier that the provider reports in its answer."},
+	{.name = "since",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct price_variant, since_s),
+		.parse = parse_day,
+		.expected = "a day such as 2027-01-31",
+		.meaning = "The first day (UTC) on which it applies. Unset: always."},
+	{.name = "hours",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct price_variant, hours),
+		.parse = parse_hours,
+		.expected = "a span of the day in UTC such as 22:00-06:00",
+		.meaning = "When in the day it applies. Unset: all day."},
+	{.name = "price",
+		.type = SCHEMA_OBJECT,
+		.object = &price_schema,
+		.offset = offsetof(struct price_variant, price),
+		PRESENT(struct price_variant, price.known),
+		.required = true,
+		.meaning = "The whole price. It inherits nothing from the model's."},
+};
+const struct schema price_variant_schema = SCHEMA(variant_fields);

@@ -1,0 +1,272 @@
+/* Tables: routing and its rules. */
+#include "route/settings/tables.h"
+
+#include "route/settings/preferences.h"
+
+static const char *const priority_names[] = {"cost", "latency", "quality", NULL};  /* enum route_priority */
+static const char *const bucket_names[] = {"simple", "standard", "complex", NULL}; /* enum route_bucket */
+static const char *const recovery_names[] = {"none", "continue", NULL};
+
+#define ROW_COMPARE(n, says)                                                                                           \
+	{                                                                                                              \
+		.name = #n, .type = SCHEMA_INTEGER, MEMBER(struct comparison_settings, n), .max = INT32_MAX,           \
+		.absent = -1, .meaning = (says)                                                                        \
+	}
+
+static const struct schema_field comparison_fields[] = {
+	ROW_COMPARE(gt, "The value is greater than this."),
+	ROW_COMPARE(gte, "The value is at least this."),
+	ROW_COMPARE(lt, "The value is less than this."),
+	ROW_COMPARE(lte, "The value is at most this."),
+	ROW_COMPARE(eq, "The value equals this."),
+};
+const struct schema comparison_schema = SCHEMA(comparison_fields);
+
+static const struct schema_field when_fields[] = {
+	{.name = "input_tokens",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct rule_settings, input_tokens),
+		.object = &comparison_schema,
+		.meaning = "The estimated tokens of the prompt."},
+	{.name = "has_schema",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct rule_settings, has_schema),
+		.absent = -1,
+		.meaning = "Whether the request asks for an answer that fits a schema."},
+	{.name = "has_tools",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct rule_settings, has_tools),
+		.absent = -1,
+		.meaning = "Whether the request has tools."},
+	{.name = "has_images",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct rule_settings, has_images),
+		.absent = -1,
+		.meaning = "Whether the request has images."},
+	{.name = "monthly_spend_pct",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct rule_settings, monthly_spend_percent),
+		.object = &comparison_schema,
+		.meaning =
+			"The spent percentage of the tightest monthly budget. Without such a budget it never matches."},
+	{.name = "time_of_day",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct rule_settings, time_of_day),
+		.parse = parse_day_span,
+		.print = print_day_span,
+		PRESENT(struct rule_settings, has_time_of_day),
+		.expected = EXPECTED_DAY_SPAN,
+		.meaning = "The time of the request. A span may cross midnight."},
+	ROW_TEXT("model", struct rule_settings, model, "The model's name as the request gives it."),
+	ROW_TEXT("region", struct rule_settings, region, "This node's `region`."),
+	{.name = "key_tag",
+		.type = SCHEMA_PAIRS,
+		MEMBER(struct rule_settings, tags),
+		.count_offset = offsetof(struct rule_settings, tag_count),
+		.meaning = "Tags that the key must all have."},
+	{.name = "bucket",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct rule_settings, bucket),
+		.names = bucket_names,
+		.absent = -1,
+		.meaning = "How hard the request is scored."},
+};
+static const struct schema when_schema = SCHEMA(when_fields);
+
+static const struct schema_field use_fields[] = {
+	ROW_TEXT("model", struct rule_settings, use_model, "The model to use, or `auto`. Unset: the requested one."),
+	{.name = "priority",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct rule_settings, use_priority),
+		.names = priority_names,
+		.absent = -1,
+		.meaning = "What `auto` ranks by, instead of `default_priority`."},
+};
+static const struct schema use_schema = SCHEMA(use_fields);
+
+static const struct schema_field rule_fields[] = {
+	ROW_PART("when", when_schema, "Conditions that must all hold. A rule without any matches every request."),
+	{.name = "use",
+		.type = SCHEMA_OBJECT,
+		.object = &use_schema,
+		.required = true,
+		.meaning = "What a matching request gets."},
+};
+const struct schema rule_schema = SCHEMA(rule_fields);
+
+#define MORE(m) MEMBER(struct settings, routing.more.m)
+
+static const struct schema_field retry_fields[] = {
+	ROW_INT("max_attempts", struct settings, routing.max_attempts, 1, 20, "3",
+		"The most attempts for one call, the first included."),
+	{.name = "budget_percent",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, routing.retry_budget_percent),
+		.max = 100,
+		.fallback = "20",
+		.meaning = "The most retries, as a share of a model's requests on a shard in the last ten seconds. Ten "
+			   "are always allowed."},
+};
+static const struct schema retry_schema = SCHEMA(retry_fields);
+
+static const struct schema_field breaker_fields[] = {
+	ROW_INT("consecutive_failures", struct settings, routing.more.breaker.consecutive_failures, 1, 1000000, "5",
+		"This many failures in a row on one shard open the breaker."),
+	{.name = "error_rate",
+		.type = SCHEMA_DECIMAL,
+		MORE(breaker.error_rate_milli),
+		.digits = 3,
+		.max = 1000,
+		.fallback = "0.5",
+		.meaning = "This share of failures in a window opens the breaker."},
+	ROW_INT("min_requests", struct settings, routing.more.breaker.min_requests, 1, 1000000, "20",
+		"The fewest calls in a window for `error_rate` to apply."),
+	ROW_MS("window_ms", struct settings, routing.more.breaker.window_ns, 1, "10000", "The length of that window."),
+	ROW_MS("open_ms", struct settings, routing.more.breaker.open_ns, 1, "30000",
+		"How long the breaker first stays open. The time doubles with each reopening, up to 300 s."),
+};
+static const struct schema breaker_schema = SCHEMA(breaker_fields);
+
+static const struct schema_field hedge_fields[] = {
+	{.name = "enabled",
+		.type = SCHEMA_BOOL,
+		MORE(hedge),
+		.fallback = "false",
+		.meaning = "Whether slow chats are hedged. Both attempts are paid for."},
+	{.name = "after_percentile",
+		.type = SCHEMA_INTEGER,
+		MORE(hedge_after_percentile),
+		.min = 1,
+		.max = 99,
+		.fallback = "95",
+		.meaning =
+			"The second attempt starts after this percentile of the deployment's time to begin an answer."},
+};
+static const struct schema hedge_schema = SCHEMA(hedge_fields);
+
+static const struct schema_field routing_fields[] = {
+	{.name = "default_model",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, routing.default_model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.fallback = "auto",
+		.meaning = "The model for a request that names none."},
+	{.name = "default_priority",
+		.type = SCHEMA_ENUM,
+		MORE(default_priority),
+		.names = priority_names,
+		.fallback = "cost",
+		.meaning = "What `auto` ranks models by."},
+	{.name = "quality_threshold",
+		.type = SCHEMA_DECIMAL,
+		MORE(quality_threshold_milli),
+		.digits = 3,
+		.max = 1000,
+		.fallback = "0.8",
+		.meaning = "The `quality` that `auto` wants for complex requests. Standard ones need 80% of it, simple "
+			   "ones 60%."},
+	{.name = "max_latency_ms",
+		.type = SCHEMA_INTEGER,
+		MORE(max_latency_ms),
+		.min = 1,
+		.max = 86400000,
+		.fallback = "3000",
+		.meaning = "The longest time to the first token that `auto` wants of a model."},
+	ROW_RESTRICTING_NAMES("allowed_providers", struct settings, routing.more.allowed_providers,
+		"The only providers that may be called. Empty: all."),
+	ROW_RESTRICTING_NAMES("blocked_providers", struct settings, routing.more.blocked_providers,
+		"Providers that are never called."),
+	ROW_RESTRICTING_NAMES("allowed_models", struct settings, routing.more.allowed_models,
+		"Names or globs of the only models that may be called. Empty: all."),
+	ROW_RESTRICTING_NAMES("blocked_models", struct settings, routing.more.blocked_models,
+		"Names or globs of models that are never called."),
+	{.name = "baseline_model",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, routing.baseline_model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.fallback = "openai/gpt-4o",
+		.meaning = "The model that a receipt's savings are measured against."},
+	ROW_BOOL("fallback_enabled", struct settings, routing.fallback_enabled, "true",
+		"Whether `fallback` and `fallback_chain` apply. A request's own chain always does."),
+	{.name = "score_always",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct settings, routing.score_always),
+		.fallback = "false",
+		.meaning = "Whether requests for a named model are scored too."},
+	{.name = "stream_recovery",
+		.type = SCHEMA_ENUM,
+		MORE(stream_recovery_continue),
+		.names = recovery_names,
+		.fallback = "none",
+		.meaning = "With `continue`, a broken stream of text goes on at the next candidate that supports "
+			   "`prefill`."},
+	{.name = "shadow_percent",
+		.type = SCHEMA_INTEGER,
+		MORE(shadow_percent),
+		.max = 100,
+		.fallback = "0",
+		.meaning = "The share of simple, unstreamed `auto` requests that are repeated at the best model for "
+			   "comparison. The workspace pays."},
+	ROW_NAMES("fallback_chain", struct settings, routing.fallback_chain,
+		"The models that are tried, in order, after a model's own `fallback`."),
+	ROW_PART("retries", retry_schema, "Bounds on further attempts after a failure."),
+	ROW_PART("breaker", breaker_schema, "When a failing deployment is taken out of use."),
+	ROW_PART("hedge", hedge_schema, "A second attempt beside a slow first one."),
+	{.name = "rules",
+		.type = SCHEMA_LIST,
+		MORE(rules),
+		.count_offset = offsetof(struct settings, routing.more.rule_count),
+		.item_size = sizeof(struct rule_settings),
+		.object = &rule_schema,
+		.meaning = "Rules that choose a model or a priority. The first that matches applies."},
+};
+const struct schema routing_schema = SCHEMA(routing_fields);
+
+#define PREFERRED(m) MEMBER(struct routing_preferences, m)
+
+static const struct schema_field preference_fields[] = {
+	{.name = "default_model",
+		.type = SCHEMA_STRING,
+		PREFERRED(default_model),
+		.check = check_model_id,
+		.expected = EXPECTED_MODEL_ID,
+		.meaning = "The model for a request that names none. Unset: inherited."},
+	{.name = "default_priority",
+		.type = SCHEMA_ENUM,
+		PREFERRED(default_priority),
+		.names = priority_names,
+		.absent = -1,
+		.meaning = "What `auto` ranks models by. Unset: inherited."},
+	{.name = "quality_threshold",
+		.type = SCHEMA_DECIMAL,
+		PREFERRED(quality_threshold_milli),
+		.digits = 3,
+		.max = 1000,
+		.absent = -1,
+		.meaning = "The `quality` that `auto` wants for complex requests. Unset: inherited."},
+	{.name = "max_latency_ms",
+		.type = SCHEMA_INTEGER,
+		PREFERRED(max_latency_ms),
+		.min = 1,
+		.max = 86400000,
+		.absent = -1,
+		.meaning = "The longest time to the first token that `auto` wants. Unset: inherited."},
+	ROW_RESTRICTING_NAMES("allowed_providers", struct routing_preferences, allowed_providers,
+		"Narrows the providers that may be called to these. Empty: no change."),
+	ROW_RESTRICTING_NAMES("blocked_providers", struct routing_preferences, blocked_providers,
+		"More providers that are never called."),
+	ROW_RESTRICTING_NAMES("allowed_models", struct routing_preferences, allowed_models,
+		"Narrows the models that may be called to these names or globs. Empty: no change."),
+	ROW_RESTRICTING_NAMES("blocked_models", struct routing_preferences, blocked_models,
+		"More names or globs of models that are never called."),
+	{.name = "fallback_enabled",
+		.type = SCHEMA_BOOL,
+		PREFERRED(fallback_enabled),
+		.absent = -1,
+		.meaning = "Whether `fallback` and `fallback_chain` apply. Unset: inherited."},
+	ROW_NAMES("fallback_chain", struct routing_preferences, fallback_chain,
+		"The models that are tried after a model's own `fallback`. Empty: inherited."),
+};
+const struct schema preference_schema = SCHEMA(preference_fields);

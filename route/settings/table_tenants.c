@@ -1,0 +1,380 @@
+/* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "route/settings/guardrails.h"
+#include "route/settings/preferences.h"
+#include "route/settings/tables.h"
+
+static const char *const environment_names[] = {"prod", "dev", NULL};
+
+/* In the order of enum key_scope's bits. */
+static const char *const scope_names[] = {
+	"chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts", NULL};
+
+#define ROW_LIMIT(n, m, says)                                                                                          \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct limit_settings, m), .max = INT64_C(1000000000000),  \
+		.fallback = "0", .meaning = (says)                                                                     \
+	}
+
+static const struct schema_field limit_fields[] = {
+	ROW_LIMIT("rpm", rpm, "Requests in a sliding minute. 0: no limit."),
+	ROW_LIMIT("rph", rph, "Requests in a sliding hour. 0: no limit."),
+	ROW_LIMIT("rpd", rpd, "Requests in a day (UTC). 0: no limit."),
+	ROW_LIMIT("tpm", tpm, "Tokens in a sliding minute. 0: no limit."),
+	ROW_LIMIT("concurrency", concurrency, "Requests at once. 0: no limit."),
+	ROW_BOOL("smooth", struct limit_settings, smooth, "false",
+		"Whether requests are spaced evenly: with `rpm: 30`, one every two seconds."),
+};
+const struct schema limit_schema = SCHEMA(limit_fields);
+
+static const struct schema_field budget_fields[] = {
+	ROW_USD("daily_usd", struct budget_settings, daily_nusd, "The most spend in a day (UTC). Unset: no bound."),
+	ROW_USD("weekly_usd", struct budget_settings, weekly_nusd,
+		"The most spend in a week from Monday (UTC). Unset: no bound."),
+	ROW_USD("monthly_usd", struct budget_settings, monthly_nusd,
+		"The most spend in a calendar month (UTC). Unset: no bound."),
+	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
+		"The most that one call may cost. Unset: no bound."),
+	ROWS_RESERVE_OUTPUT(struct budget_settings),
+};
+const struct schema budget_schema = SCHEMA(budget_fields);
+
+static void finish_budget(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct budget_settings *budget = target;
+
+	budget->reserve_output_set =
+		reserve_output_is_set(walk, node, budget->reserve_output_tokens, budget->reserve_output_set);
+}
+
+#define ROW_LIMITS(s, says)                                                                                            \
+	{                                                                                                              \
+		.name = "limits", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, limits),             \
+		.object = &limit_schema, .meaning = (says)                                                             \
+	}
+#define ROW_BUDGET(s, says)                                                                                            \
+	{                                                                                                              \
+		.name = "budget", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, budget),             \
+		.object = &budget_schema, .finish = finish_budget, .meaning = (says)                                                            \
+	}
+#define ROW_NAME(n, s, m, d, says)                                                                                     \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
+		.restricts = true, .fallback = (d), .meaning = (says)                                                  \
+	}
+#define ROW_ID(n, s, m, says)                                                                                          \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
+		.required = true, .meaning = (says)                                                                    \
+	}
+#define ROW_URL(n, s, m, says)                                                                                         \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_url, .expected = EXPECTED_URL,        \
+		FROM_VARIABLE(s, m##_from_variable), .meaning = (says)                                                                                      \
+	}
+
+static const struct schema_field alert_fields[] = {
+	ROW_INT("threshold_percent", struct workspace_settings, alert_threshold_percent, 1, 100, "80",
+		"The spent share of a budget at which an alert is sent."),
+	ROW_URL("webhook_url", struct workspace_settings, alert_webhook_url,
+		"Where alerts are posted. Unset: nowhere."),
+};
+static const struct schema alert_schema = SCHEMA(alert_fields);
+
+#define KEPT_BYTES_MAX INT64_C(1000000000000000)
+#define ROW_KEPT_NUMBER(n, m, hi, d, says)                                                                             \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(struct workspace_settings, m), .min = 1, .max = (hi),      \
+		.fallback = (d), .meaning = (says)                                                                     \
+	}
+#define ROW_KEPT(n, d, says)                                                                                           \
+	{                                                                                                              \
+		.name = #n, .type = SCHEMA_BOOL, MEMBER(struct workspace_settings, n), .fallback = (d),                \
+		.meaning = (says)                                                                                      \
+	}
+
+static const struct schema_field retention_fields[] = {
+	ROW_KEPT_NUMBER("receipts_days", receipts_days, 3650, "90", "How long receipts are kept."),
+	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365", "How long audit records are kept."),
+	ROW_KEPT(store_prompts, "false", "Whether prompts are kept, encrypted, as long as their receipts."),
+	ROW_KEPT(store_responses, "false", "Whether answers are kept, encrypted, as long as their receipts."),
+	ROW_KEPT(conversation_store, "true",
+		"Whether conversations of `/v1/responses` and sessions of endpoints are kept."),
+	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "86400",
+		"How long an answer of `/v1/responses` is kept."),
+	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
+		"The most bytes of kept responses, sessions, idempotent answers and stored content. The oldest go "
+		"first."),
+};
+static const struct schema retention_schema = SCHEMA(retention_fields);
+
+static const struct schema_field key_retention_fields[] = {
+	ROW_INT("kept_bytes", struct key_settings, kept_bytes, 0, KEPT_BYTES_MAX, "0",
+		"The most bytes kept for this key. The oldest go first. 0: only the workspace's bound applies."),
+};
+static const struct schema key_retention_schema = SCHEMA(key_retention_fields);
+
+static const struct schema_field auto_reload_fields[] = {
+	ROW_USD("threshold_usd", struct workspace_settings, auto_reload_threshold_nusd,
+		"A charge is requested when the balance falls below this."),
+	ROW_USD("amount_usd", struct workspace_settings, auto_reload_amount_nusd,
+		"The amount to charge. It is credited when the webhook answers 2xx."),
+	ROW_URL("webhook_url", struct workspace_settings, auto_reload_webhook_url,
+		"Where the request to charge is posted."),
+};
+static const struct schema auto_reload_schema = SCHEMA(auto_reload_fields);
+
+static const struct schema_field tag_budget_fields[] = {
+	{.name = "tag",
+		.type = SCHEMA_STRING,
+		MEMBER(struct tag_budget_settings, tag),
+		.check = check_tag,
+		.expected = EXPECTED_TAG,
+		.required = true,
+		.meaning = "The tag, from the key or from `X-Gateway-Tags`."},
+	ROW_BUDGET(struct tag_budget_settings, "The budget of all requests with this tag."),
+};
+static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
+
+/* Its value goes into receipts. */
+static bool check_user_header(struct slice name)
+{
+	static const char *const secret[] = {"authorization", "proxy-authorization", "x-api-key", "api-key", "cookie"};
+
+	for (size_t i = 0; i < sizeof(secret) / sizeof(secret[0]); i++)
+		if (slice_equal_nocase(name, slice_of_string(secret[i])))
+			return false;
+	return check_name(name);
+}
+
+static const struct schema_field user_fields[] = {
+	{.name = "header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct user_settings, header),
+		.check = check_user_header,
+		.expected = "the name of a header that holds no key",
+		.meaning = "The request header that names the end user. Unset: users are not told apart."},
+	ROW_BOOL("required", struct user_settings, required, "false", "Whether a call that names no user is refused."),
+	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
+		"The most users since the gateway's start. Calls of further ones are refused."),
+	ROW_BUDGET(struct user_settings, "The budget of each user."),
+	ROW_LIMITS(struct user_settings, "The limits of each user."),
+};
+static const struct schema user_schema = SCHEMA(user_fields);
+
+static const struct schema_field workspace_fields[] = {
+	ROW_ID("id", struct workspace_settings, id, "The workspace's unique name."),
+	ROW_NAME("plan", struct workspace_settings, plan, "enterprise", "The plan whose limits apply."),
+	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
+	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, besides the plan's."),
+	{.name = "users",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct workspace_settings, users),
+		.object = &user_schema,
+		.meaning = "Spend, budgets and limits of [end users](budgets.md#end-users)."},
+	{.name = "tag_budgets",
+		.restricts = true,
+		.type = SCHEMA_LIST,
+		MEMBER(struct workspace_settings, tag_budgets),
+		.count_offset = offsetof(struct workspace_settings, tag_budget_count),
+		.item_size = sizeof(struct tag_budget_settings),
+		.object = &tag_budget_schema,
+		.max = TAG_BUDGETS_MAX,
+		.expected = "a list of at most 8 maps { tag, budget }",
+		.meaning = "Budgets for requests that carry a tag."},
+	{.name = "platform_fee_percent",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct workspace_settings, platform_fee_ppm),
+		.digits = 4,
+		.max = 1000000,
+		.fallback = "0",
+		.meaning = "A fee that is added to the provider's cost of each call."},
+	{.name = "alerts",
+		.type = SCHEMA_OBJECT,
+		.object = &alert_schema,
+		.meaning = "Alerts about budgets, expiring keys and unusual spend."},
+	ROW_NETWORKS(
+		"allow_ips", struct workspace_settings, allow_ips, "The addresses that may use its keys. Empty: all."),
+	ROW_NAME("residency", struct workspace_settings, residency, NULL,
+		"If set, only providers with this `region` serve the workspace."),
+	{.name = "retention",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.object = &retention_schema,
+		.meaning = "What is kept, and for how long."},
+	{.name = "auto_reload",
+		.type = SCHEMA_OBJECT,
+		.object = &auto_reload_schema,
+		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
+	ROW_CACHE(struct workspace_settings, "Its cache settings, over `cache`."),
+	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, over `guardrails`."),
+	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, over `routing`."),
+};
+const struct schema workspace_schema = SCHEMA(workspace_fields);
+
+static const struct schema_field team_fields[] = {
+	ROW_ID("id", struct team_settings, id, "The team's unique name."),
+	ROW_NAME("workspace", struct team_settings, workspace, "default", "The workspace that it belongs to."),
+	ROW_BUDGET(struct team_settings, "The budget of all its keys together."),
+	ROW_LIMITS(struct team_settings, "Limits of all its keys together."),
+};
+const struct schema team_schema = SCHEMA(team_fields);
+
+/* Secrets are first and what an operator switches is last: a declared key has no switch, and the admin API makes
+ * secrets. */
+enum { KEY_SECRET_FIELDS = 2, KEY_SWITCH_FIELDS = 1 };
+static const struct schema_field key_fields[] = {
+	{.name = "secret",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct key_settings, secret_sha256),
+		.parse = parse_secret,
+		.expected = EXPECTED_SECRET,
+		.secret = true,
+		.meaning = "What the client sends. Either this or `secret_sha256` is required."},
+	{.name = "secret_sha256",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct key_settings, secret_sha256),
+		.parse = parse_sha256_hex,
+		.expected = EXPECTED_SHA256,
+		.secret = true,
+		.meaning = "The SHA-256 of the secret."},
+	{.name = "name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct key_settings, name),
+		.required = true,
+		.check = check_label,
+		.expected = EXPECTED_LABEL,
+		.meaning = "The key's name. A declared key's id is derived from its name and workspace."},
+	ROW_NAME("workspace", struct key_settings, workspace, "default", "The workspace that it belongs to."),
+	ROW_NAME("team", struct key_settings, team, NULL, "Its team, which must be in the same workspace."),
+	{.name = "environment",
+		.type = SCHEMA_STRING,
+		MEMBER(struct key_settings, environment),
+		.names = environment_names,
+		.meaning = "A label. It sets the prefix of a secret that the admin API generates."},
+	{.name = "models",
+		.restricts = true,
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct key_settings, models),
+		.min = 1,
+		.max = 256,
+		.fallback = "*",
+		.meaning = "Names or globs of the models that it may call."},
+	{.name = "endpoints",
+		.restricts = true,
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct key_settings, endpoints),
+		.min = 1,
+		.max = 256,
+		.fallback = "*",
+		.meaning = "Globs of the `PROJECT/SLUG` endpoints that it may call."},
+	{.name = "scopes",
+		.restricts = true,
+		.type = SCHEMA_FLAGS,
+		MEMBER(struct key_settings, scopes),
+		.names = scope_names,
+		.fallback = "chat responses embeddings moderations images audio models endpoints receipts",
+		.meaning = "The APIs that it may use."},
+	ROW_LIMITS(struct key_settings, "Its own limits, besides those of its team, workspace and plan."),
+	ROW_BUDGET(struct key_settings, "Its own budget, besides those of its team and workspace."),
+	ROW_NETWORKS("allow_ips", struct key_settings, allow_ips, "The addresses that may use it. Empty: all."),
+	{.name = "expires_at",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct key_settings, expires_at_ns),
+		.restricts = true,
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339,
+		.meaning = "When it stops working. Unset: never."},
+	{.name = "tags",
+		.type = SCHEMA_PAIRS,
+		MEMBER(struct key_settings, tags),
+		.count_offset = offsetof(struct key_settings, tag_count),
+		.meaning = "Tags of all its calls, for spend reports, tag budgets and rules."},
+	{.name = "retention",
+		.restricts = true,
+		.type = SCHEMA_OBJECT,
+		.object = &key_retention_schema,
+		.meaning = "How much is kept."},
+	ROW_CACHE(struct key_settings, "Its cache settings, over its workspace's and an endpoint's."),
+	ROW_GUARDRAILS(struct key_settings, "Its guardrails, over its workspace's."),
+	ROW_PREFERENCES(struct key_settings, "Its routing preferences, over its workspace's."),
+	ROW_BOOL("disabled", struct key_settings, disabled, "false",
+		"Whether the key is refused until it is enabled again."),
+};
+enum { KEY_FIELDS = sizeof(key_fields) / sizeof(key_fields[0]) };
+const struct schema key_schema = {key_fields, KEY_FIELDS - KEY_SWITCH_FIELDS};
+const struct schema key_admin_schema = {key_fields + KEY_SECRET_FIELDS, KEY_FIELDS - KEY_SECRET_FIELDS};
+
+const char *const admin_role_names[] = {"viewer", "billing", "developer", "admin", "owner", NULL};
+
+static const struct schema_field token_fields[] = {
+	{.name = "name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct admin_token_settings, name),
+		.required = true,
+		.check = check_label,
+		.expected = EXPECTED_LABEL,
+		.meaning = "The token's name."},
+	{.name = "role",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct admin_token_settings, role),
+		.required = true,
+		.names = admin_role_names,
+		.meaning = "What the token may do."},
+	ROW_NETWORKS("allow_ips", struct admin_token_settings, allow_ips, "The addresses that may use it. Empty: all."),
+	{.name = "expires_at",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct admin_token_settings, expires_at_ns),
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339,
+		.meaning = "When it stops working. Unset: never."},
+};
+const struct schema token_schema = SCHEMA(token_fields);
+
+#define ROW_CONNECTION_SECRET(n, says)                                                                                 \
+	{                                                                                                              \
+		.name = #n, .type = SCHEMA_STRING, MEMBER(struct connection_settings, n), .check = check_secret,       \
+		.expected = EXPECTED_SECRET, .secret = true, .meaning = (says)                                         \
+	}
+enum { CONNECTION_SECRETS = 4 };
+
+/* What is written and never read comes first. */
+static const struct schema_field connection_fields[] = {
+	ROW_CONNECTION_SECRET(api_key, "The provider's API key."),
+	ROW_CONNECTION_SECRET(access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
+	ROW_CONNECTION_SECRET(secret_access_key, "Bedrock only: the AWS secret key."),
+	ROW_CONNECTION_SECRET(session_token, "Bedrock only: the token of temporary AWS credentials."),
+	{.name = "name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct connection_settings, name),
+		.required = true,
+		.check = check_label,
+		.expected = EXPECTED_LABEL,
+		.meaning = "The connection's name."},
+	ROW_NAME("workspace", struct connection_settings, workspace, "default", "The workspace whose calls use it."),
+	{.name = "provider",
+		.type = SCHEMA_STRING,
+		MEMBER(struct connection_settings, provider),
+		.required = true,
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "The provider's name."},
+	{.name = "region",
+		.type = SCHEMA_STRING,
+		MEMBER(struct connection_settings, region),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the provider's."},
+	{.name = "api_version",
+		.type = SCHEMA_STRING,
+		MEMBER(struct connection_settings, api_version),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "Azure only: the `api-version`. Unset: the provider's."},
+	ROW_BOOL("disabled", struct connection_settings, disabled, "false", "Whether calls skip this connection."),
+};
+const struct schema connection_input_schema = SCHEMA(connection_fields);
+const struct schema connection_schema = {connection_fields + CONNECTION_SECRETS,
+	sizeof(connection_fields) / sizeof(connection_fields[0]) - CONNECTION_SECRETS};

@@ -1,0 +1,95 @@
+/* The tables of the configuration: the contract's fields, types, ranges and defaults. Data; the walk is core/schema.h.
+ */
+#ifndef ROUTE_SETTINGS_TABLES_H
+#define ROUTE_SETTINGS_TABLES_H
+
+#include "core/schema.h"
+#include "route/settings/networks.h"
+#include "route/settings/settings.h"
+#include "route/settings/text.h"
+
+/* All of it: into struct settings. */
+extern const struct schema settings_schema;
+
+/* Parts that several tables share, or that another file holds. */
+extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
+extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
+	token_schema, connection_schema, connection_input_schema;
+extern const struct schema routing_schema, cache_schema, lockout_schema, telemetry_schema, cluster_schema,
+	project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
+
+extern const char *const admin_role_names[];
+
+/* Where a member lies in its struct. */
+#define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)
+#define PRESENT(s, m) .present_at = offsetof(s, m) + 1
+#define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
+
+/* Rows that come often. The last argument is the meaning; tables outside docs/configuration.md may omit it. */
+#define ROW_TEXT(n, s, m, ...)                                                                                         \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = 4096, .meaning = "" __VA_ARGS__     \
+	}
+#define ROW_BOOL(n, s, m, d, ...)                                                                                      \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_BOOL, MEMBER(s, m), .fallback = (d), .meaning = "" __VA_ARGS__             \
+	}
+#define ROW_INT(n, s, m, lo, hi, d, ...)                                                                               \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(s, m), .min = (lo), .max = (hi), .fallback = (d),          \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_MS(n, s, m, lo, d, ...)                                                                                    \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_INTEGER, MEMBER(s, m), .min = (lo), .max = 86400000, .unit = 1000000,      \
+		.fallback = (d), .meaning = "" __VA_ARGS__                                                             \
+	}
+#define ROW_USD(n, s, m, ...)                                                                                          \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_DECIMAL, MEMBER(s, m), .digits = 9, .max = 1000000000000000000,            \
+		.absent = -1, .meaning = "" __VA_ARGS__                                                                \
+	}
+#define ROW_NETWORKS(n, s, m, ...)                                                                                     \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .check = check_network,                             \
+		.compile = networks_compile, .restricts = true, .expected = EXPECTED_NETWORK,                          \
+		.meaning = "" __VA_ARGS__                                                                              \
+	}
+#define ROW_NAMES(n, s, m, ...)                                                                                        \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256, .meaning = "" __VA_ARGS__     \
+	}
+#define ROW_RESTRICTING_NAMES(n, s, m, says)                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRINGS, MEMBER(s, m), .min = 1, .max = 256, .restricts = true,            \
+		.meaning = (says)                                                                                      \
+	}
+#define ROW_RESTRICTING_PART(n, part, says)                                                                            \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .restricts = true, .meaning = (says)            \
+	}
+#define ROWS_RESERVE_OUTPUT(s)                                                                                         \
+	ROW_INT("reserve_output_tokens", s, reserve_output_tokens, 1, 10000000, "1024",                                \
+		"The answer tokens reserved at first for a request without a limit. If you set them, they cap an "     \
+		"unstreamed answer."),                                                                                 \
+		ROW_BOOL("reserve_output_set", s, reserve_output_set, "false",                                         \
+			"Whether `reserve_output_tokens` was set, which the gateway notes itself. It tells a chosen "  \
+			"1024 from the default.")
+bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
+
+#define ROW_PART(n, part, ...)                                                                                         \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_OBJECT, .object = &(part), .meaning = "" __VA_ARGS__                       \
+	}
+#define ROW_CACHE(s, says)                                                                                             \
+	{                                                                                                              \
+		.name = "cache", .type = SCHEMA_OBJECT, .offset = offsetof(s, cache), PRESENT(s, cache.given),         \
+		.object = &cache_override_schema, .meaning = (says)                                                    \
+	}
+#define ROW_ITEMS(n, t, s, m, c, table, ...)                                                                           \
+	{                                                                                                              \
+		.name = (n), .type = (t), MEMBER(s, m), .count_offset = offsetof(s, c),                                \
+		.item_size = sizeof(*((s *)NULL)->m), .object = &(table), .meaning = "" __VA_ARGS__                    \
+	}
+
+#endif

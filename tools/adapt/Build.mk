@@ -1,6 +1,0 @@
-adapt-objects := adapt.o deployment.o input.o item.o models.o output.o prices.o rules.o services.o settings.o
-tollgate-y += $(adapt-objects) command.o
-test-y += adapt_test
-adapt_test-y := $(adapt-objects)
-
-$B/fuzz/litellm_fuzz: $(addprefix $B/tools/adapt/,$(adapt-objects))

@@ -1,0 +1,212 @@
+# The goals that set up, run, test and measure. The Makefile includes this; tools/build/setup/help.txt describes them.
+
+unit-tests: $(tests)
+	@echo '$(tests)' >$B/unit-tests
+
+unit: $(tests)
+	$(Q)tools/tests/unit $(tests)
+
+# Set-up comes first; the build is a make of its own, whose graph is read when everything is there. The + shares -j with it.
+remake = +$(MAKE) B=$B DEPS=$(DEPS) $(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(jobs))
+jobs = $(shell nproc)
+
+# Only the semantic cache needs the table, so a machine that cannot fetch it goes on.
+try_embedder = tools/build/embedder/fetch $B || echo 'going on without embedder.table, which only the semantic cache needs' >&2
+
+setup:
+	$(Q)tools/build/setup/packages install setup
+	$(Q)tools/build/setup/dependencies $(DEPS) renew
+	$(Q)$(try_embedder)
+
+# Separate goals, so that they can run side by side.
+setup-libraries:
+	$(Q)tools/build/setup/dependencies $(DEPS)
+
+setup-node:
+	$(Q)tools/build/setup/node_modules
+
+setup-python:
+	$(Q)tools/build/setup/python_clients
+
+setup-promtool:
+	$(Q)tools/tests/promtool --version >/dev/null
+
+setup-embedder:
+	$(Q)$(try_embedder)
+
+test:
+	$(Q)tools/build/setup/packages install test
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all unit-tests $B/instructions
+	$(Q)$(MAKE) fuzz-builds
+	-$(Q)$(remake) -k plants
+	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
+	$(Q)tools/tests/all $B
+
+# What the quick part, in `make test`, does once or on a small scale, and the rest: some minutes. PART: of a case's name.
+faults:
+	$(Q)tools/build/setup/packages install faults
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)tools/tests/node tools/tests/faults/main.mjs $B full '$(PART)'
+
+# The receipt sinks against the real Kafka and ClickHouse.
+test-engines:
+	$(Q)tools/build/setup/packages install test-engines
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/tollgate
+	$(Q)tools/tests/engines/fetch $B
+	$(Q)tools/tests/node tools/tests/engines/main.mjs $B
+
+# Real coding agents and engines around the gateway. PART: of a case's name.
+test-real:
+	$(Q)tools/build/setup/packages install test-real
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)tools/tests/real/fetch $B
+	$(Q)$(remake) $B/tollgate $B/mockllm
+	$(Q)tools/tests/real/run $B '$(PART)'
+
+soak:
+	$(Q)tools/build/setup/packages install faults
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)tools/tests/node bench/soak.mjs $B $(MINUTES)
+
+# SEEDS=1000000 for a night.
+SEEDS ?= 1000
+sim:
+	$(Q)tools/build/setup/packages install build
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all $B/cluster-sim
+	$(Q)$B/sim --seeds 1-$(SEEDS)
+	$(Q)$B/cluster-sim --seeds 1-$(SEEDS)
+
+sim-compilers:
+	$(Q)tools/build/setup/packages install fuzz
+	$(Q)$(remake) $B/cluster-sim
+	$(Q)$(remake) B=$B/clang CC=clang CXX=clang++ $B/clang/cluster-sim
+	$(Q)$B/cluster-sim --seeds 1-50 >$B/clang/histories
+	$(Q)$B/clang/cluster-sim --seeds 1-50 | diff -s $B/clang/histories -
+
+sim-check:
+	$(Q)$(remake) all
+	-$(Q)$(remake) -k plants
+	$(Q)fuzz/sim/check $B
+	$(Q)fuzz/cluster/check $B
+
+# The fetches of the embedder and of the dashboard's tools hold a job while they wait.
+run: jobs = $$(($(shell nproc) + 1))
+run:
+	$(Q)tools/build/setup/packages install run
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) setup-embedder $B/tollgate $B/mockllm
+	$(Q)exec tools/dist/demo/run $B
+
+bench:
+	$(Q)tools/build/setup/packages install bench
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)bench/run $B $(BENCH)
+
+# The store alone, filled and asked.
+bench-lookup:
+	$(Q)tools/build/setup/packages install bench
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)bench/run $B --scenarios lookup --targets tollgate $(BENCH)
+
+# Single steps of the library, in seconds.
+bench-micro:
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/micro
+	$(Q)$B/micro $(BENCH)
+
+# Status 77 means that the figures cannot be compared with the kept ones.
+bench-instructions:
+	$(Q)tools/build/setup/packages install instructions
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/instructions
+	$(Q)bench/instructions/run $B $(BENCH) || [ $$? = 77 ]
+
+# The weights of the score of `auto`, from published verdicts (DATA: see docs/auto-score.md) and tools/generate/score/prompts.jsonl.
+train:
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/train
+	$(Q)tools/generate/score/run $B '$(DATA)'
+
+# The functions of the gateway that use most, and a flame graph: BENCH='--scenario events-unpaced-64'.
+bench-profile:
+	$(Q)tools/build/setup/packages install profile
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)bench/profile $B $(BENCH)
+
+# A dated table for bench/results/; what became slower since the last one.
+bench-keep bench-compare: bench-%:
+	$(Q)tools/build/setup/packages install bench
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) all
+	$(Q)bench/kept $* $B
+
+fuzz-programs: $(fuzz_programs)
+
+# Builds of their own, with sanitizers: for the corpora with gcc, for libFuzzer with clang where there is one.
+fuzz_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && $(MAKE) B=$1 DEPS=$(DEPS) $2 \
+	$(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc)) fuzz-programs
+fuzz_gcc := CC=gcc CXX=g++
+fuzz_clang := CC=clang CXX=clang++ FUZZER=y
+
+fuzz-builds:
+	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc))
+	+$(Q)! tools/build/setup/packages check fuzz >/dev/null 2>&1 || { $(call fuzz_build,$B/fuzz-clang,$(fuzz_clang)); }
+
+fuzz-smoke: fuzz-builds
+	$(Q)fuzz/smoke $B
+
+fuzz:
+	$(Q)tools/build/setup/packages install fuzz
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	+$(Q)$(call fuzz_build,$B/fuzz-clang,$(fuzz_clang))
+	$(Q)JOBS=$(JOBS) fuzz/run $B '$(TARGET)' '$(SECONDS)'
+
+strace-check:
+	$(Q)tools/build/setup/packages install trace
+	$(Q)$(remake) all
+	$(Q)tools/tests/strace_check $B
+
+# A build of its own: see VALGRIND in Kconfig.
+valgrind:
+	$(Q)tools/build/setup/packages install valgrind
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(MAKE) B=$B-valgrind DEPS=$(DEPS) valgrind_defconfig
+	$(Q)$(remake) B=$B-valgrind unit-tests
+	$(Q)tools/tests/valgrind $$(cat $B-valgrind/unit-tests)
+
+# Builds of their own. The second half runs although the first has failed.
+test-sanitizers:
+	$(Q)tools/build/setup/packages install test
+	$(Q)tools/build/setup/packages install fuzz
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(MAKE) B=$B-tsan DEPS=$(DEPS) threads_defconfig
+	$(Q)$(remake) B=$B-tsan $B-tsan/tollgate $B-tsan/mockllm
+	$(Q)$(MAKE) B=$B-asan DEPS=$(DEPS) debug_defconfig
+	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-python setup-promtool $B-asan/embedder.table all unit-tests
+	$(Q)tools/tests/sanitizers $B-tsan; threads=$$?; tools/tests/sanitizers $B-asan && [ $$threads = 0 ]
+
+tidy docs:
+	$(Q)tools/build/setup/packages install tidy
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/reference
+	$(Q)tools/build/tidy/run $B $(if $(filter docs,$@),--write-docs)
+
+linters := $(DEPS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
+
+lint:
+	$(Q)tools/build/setup/packages install lint
+	$(Q)[ -x $(linters)/bin/mypy ] || { /usr/bin/python3 -m venv $(linters) && \
+		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
+	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
+
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
+	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
+	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs lint

@@ -1,0 +1,117 @@
+"""Each check fails on a small tree that breaks it, and passes on the nearest tree that does not."""
+
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+import generated
+import lint
+import rules
+
+
+class InTree(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name: str, text: str) -> Path:
+        file = self.root / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+        return file
+
+
+class Rules(InTree):
+    def expect(self, name: str, text: str, problem: str | None) -> None:
+        file = self.write(name, text)
+        file.with_name("Build.mk").write_text("obj-y += a.o call.o\n")
+        found = list(rules.problems(self.root))
+        file.unlink()
+        self.assertEqual(len(found), 1 if problem else 0, (text, found))
+        if problem:
+            self.assertIn(problem, found[0])
+
+    def test_floors(self) -> None:
+        self.expect("tls/a.c", '#include "core/a.h"\n#include <sys/uio.h>', None)
+        self.expect("tls/a.c", '\n#include "store/a.h"', "tls/a.c:2: tls/ may not include store/")
+
+    def test_folder_order(self) -> None:
+        self.expect("route/serve/call/a.c", '#include "route/serve/request/a.h"\n#include "route/types/a.h"', None)
+        self.expect("route/serve/call/tests/a.c", '#include "route/admin/api/a.h"', None)
+        for header in ['"route/admin/api/a.h"', "<route/gateway/a.h>", '"../local/a.h"', '"route/serve/local/a.h"']:
+            self.expect("route/serve/call/a.c", f"#include {header}", "only the folders before it")
+        self.expect("proto/json/a.c", '#include "proto/llm/chat/a.h"', "only the folders before it")
+        self.expect("tools/tollgate/cli/a.c", '#include "tools/tollgate/daemon/a.h"', "only the folders before it")
+
+    def test_unknown_folder(self) -> None:
+        for name in ["route/attic/a.c", "route/a.c", "route/serve/attic/a.c"]:
+            self.expect(name, "", "not in ORDERS")
+
+    def test_includes_of_tests(self) -> None:
+        self.expect("core/tests/a.c", '#include "core/tests/a.h"', None)
+        self.expect("route/serve/call/a.c", '#include "route/serve/call/tests/a.h"', "only tests may include")
+
+    def test_struct_members(self) -> None:
+        members = "int a, b; void (*f)(int, int); union { int c; int d; }; struct { int e, g; } h; /* i; */"
+        members += "enum { J, K } l;" + "".join(f"bool flag{i} : 1;" for i in range(33))
+        self.expect("route/serve/call/a.h", f"struct a {{ {members} }}; struct b {{ int z; }};", None)
+        self.expect("route/serve/call/a.h", f"struct a {{ {members} int z; }};", "struct a has 41 members")
+
+    def test_header_lines(self) -> None:
+        self.expect("route/serve/call/a.h", "#if A\n\n/* a\n * comment */\n" * 200, None)
+        self.expect("route/routing/auto/score_weights.h", "#if A\n" * 201, None)
+        self.expect("route/serve/call/a.h", "#if A\n" * 201, "201 lines")
+
+    def test_step_writers(self) -> None:
+        self.expect("route/serve/call/a.c", "c->step == 1; c->step <= 1; c->steps = 1; /* c->step = 1 */", None)
+        for write in ["c->step = 1;", "c->step\n= 1;", "c->step += 1;", "c->step++;", "--a->c->step;", "call.step = 1"]:
+            self.expect("route/serve/call/call.c", write, None)
+            self.expect("route/serve/call/a.c", write, "may assign ->step")
+
+    def test_banned_functions(self) -> None:
+        self.expect("core/a.c", 'sim_rand(s); puts("rand()"); // rand()', None)
+        self.expect("core/a.c", "strcpy(a, b);", "strcpy() is banned")
+
+    def test_file_scope_variables(self) -> None:
+        self.expect("core/a.c", "static const int a = 1;\nstatic int f(void);\nstruct b;", None)
+        self.expect("core/a.c", "static int a; /* why */", "at file scope")
+
+    def test_build_lists(self) -> None:
+        self.expect("core/all.c", "", "no Build.mk")
+
+
+class Generated(InTree):
+    def problems(self, rewrite: bool = False) -> list[str]:
+        return list(generated.problems(self.root, Path("/bin/echo"), rewrite))
+
+    def test_stale_pages_fail_until_rewritten(self) -> None:
+        frame = "before\n<!-- generated: receipt -->\n{}\n<!-- end generated -->\nafter\n"
+        pages = [self.write("docs/configuration.md", "old\n"), self.write("docs/receipts.md", frame.format("old"))]
+        self.assertEqual(len(self.problems()), 2)
+        self.assertEqual(self.problems(rewrite=True), [])
+        self.assertEqual([page.read_text() for page in pages], ["configuration\n", frame.format("receipt")])
+        self.assertEqual(self.problems(), [])
+
+    def test_missing_markers_fail(self) -> None:
+        self.write("docs/receipts.md", "receipt\n")
+        self.assertIn("expected the lines", self.problems(rewrite=True)[0])
+
+
+class Lint(InTree):
+    def test_new_files_are_linted_and_new_source_is_type_checked(self) -> None:
+        for name in ["bench/old", "bench/new", "bench/tests/new"]:
+            self.write(name, "#!/usr/bin/env python3\n")
+        self.write("bench/script", "#!/bin/sh\n")
+        commands = lint.commands(self.root, ["bench/old"])
+        self.assertEqual(
+            {command[0]: [word for word in command if word.startswith("bench/")] for command in commands},
+            {"shellcheck": ["bench/script"], "ruff": ["bench/new", "bench/tests/new"], "mypy": ["bench/new"]},
+        )
+
+    def test_list_follows_moves(self) -> None:
+        for name in ["moved", "same", "deleted", "new"]:
+            self.write(name, name)
+        git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
+        for step in ["init", "add .", "commit -m a", "mv moved once", "commit -m b", "mv once twice", "rm deleted"]:
+            subprocess.run(git + step.split(), cwd=self.root, check=True, capture_output=True)
+        self.assertEqual(lint.follow_moves(self.root, ["moved", "same", "deleted"]), ["same", "twice"])

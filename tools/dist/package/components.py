@@ -1,0 +1,176 @@
+#!/usr/bin/python3
+"""Knows what the program consists of. Prints its SBOM as a C source (sbom.h), or collects the licence texts."""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import quote
+
+ROOT = Path(__file__).resolve().parents[3]
+
+# Each row has the name, the SPDX expression and the Debian package, whose copyright file the expression follows.
+LINKED = {
+    "-lrocksdb": ("rocksdb", "(Apache-2.0 OR GPL-2.0-only) AND BSD-3-Clause", "librocksdb-dev"),
+    "-lsimdjson": ("simdjson", "Apache-2.0 AND BSD-3-Clause AND MIT", "libsimdjson-dev"),
+    "-lyaml": ("libyaml", "MIT", "libyaml-dev"),
+    "-lcares": ("c-ares", "MIT AND ISC", "libc-ares-dev"),
+    "-lz": ("zlib", "Zlib", "zlib1g-dev"),
+    "-lseccomp": ("libseccomp", "LGPL-2.1-only", "libseccomp-dev"),
+    "-lcld2": ("cld2", "Apache-2.0", "libcld2-dev"),
+    "-lhs": ("hyperscan", "BSD-3-Clause AND BSD-2-Clause AND BSL-1.0", "libhyperscan-dev"),
+    "-lrdkafka": ("librdkafka", "BSD-2-Clause", "librdkafka-dev"),
+    "-lstdc++": ("gcc-runtime", "GPL-3.0-or-later WITH GCC-exception-3.1", "libstdc++6"),
+    "-lm": ("glibc", "LGPL-2.1-or-later", "libc6-dev"),
+    "-lsnappy": ("snappy", "BSD-3-Clause", "libsnappy-dev"),
+    "-llz4": ("lz4", "BSD-2-Clause", "liblz4-dev"),
+    "-lzstd": ("zstd", "(BSD-3-Clause OR GPL-2.0-only) AND MIT", "libzstd-dev"),
+    "-lbz2": ("bzip2", "bzip2-1.0.6", "libbz2-dev"),
+}
+COMPILED_IN = [("llhttp", "MIT", "node-llhttp"), ("xxhash", "BSD-2-Clause", "libxxhash-dev")]
+# wolfSSL's licence is that of 5.7.2. Read its LICENSING again for a new version.
+FROM_SOURCE = [("liburing", "MIT"), ("wolfssl", "GPL-2.0-or-later")]
+
+
+class Component(NamedTuple):
+    name: str
+    version: str
+    licence: str
+    linkage: str  # static: inside the program; shared: the system's, in the version built against; file: beside it
+    text: Path | None
+    purl: str | None
+    kind: str = "library"
+
+
+def find(pattern: str, file: str) -> str:
+    match = re.search(pattern, (ROOT / file).read_text(encoding="utf-8"), re.MULTILINE)
+    return match[1] if match else sys.exit(f"components: {file} has no line like {pattern}")
+
+
+def debian_purl(source: str, version: str) -> str:
+    return f"pkg:deb/debian/{source}@{quote(version, safe=':')}?arch=source"
+
+
+def from_package(name: str, licence: str, package: str, linkage: str) -> Component:
+    query = ["dpkg-query", "-W", "-f", "${Version} ${source:Package} ${source:Version} ", package]
+    version, source, source_version, *_ = subprocess.check_output(query, text=True).split()
+    text = Path("/usr/share/doc", package, "copyright")
+    return Component(name, version, licence, linkage, text, debian_purl(source, source_version))
+
+
+def from_link(flag: str, linkage: str, deps: Path) -> Component:
+    name, licence, package = LINKED[flag]
+    if linkage == "static" and name == "c-ares":  # built from a newer source package than the installed one
+        version = (deps / name / "revision").read_text().strip()
+        return Component(name, version, licence, linkage, deps / name / "copyright", debian_purl(name, version))
+    return from_package(name, licence, package, linkage)
+
+
+def from_source(name: str, licence: str, deps: Path) -> Component:
+    version = find(rf"^{name.upper()}_VERSION := (.*)", "tools/build/setup/versions.mk")
+    folder = deps / f"{name}-{version}"
+    if (folder / "revision").exists():  # release 0.1.0 recorded none
+        version = (folder / "revision").read_text().strip()
+    return Component(name, version, licence, "static", folder / "copyright", debian_purl(name, version))
+
+
+def data() -> Iterator[Component]:
+    text = ROOT / "route/providers/catalog/data/LICENSES"
+    version = find(r'^source: "genai-prices ([^,]+)', "route/providers/catalog/data/prices.yaml")
+    yield Component("genai-prices", version, "MIT", "static", text, f"pkg:pypi/genai-prices@{version}", "data")
+    version = find(r'^source: "models.dev, ([^"]+)', "route/providers/catalog/data/facts.yaml")
+    yield Component("models.dev", version, "MIT", "static", text, None, "data")
+    version = find(r'^VERSION = "(.+)"', "tools/build/embedder/fetch")
+    yield Component(
+        "wordllama", version, "MIT", "file", None, f"pkg:pypi/wordllama@{version}", "machine-learning-model"
+    )
+
+
+def dashboard() -> Iterator[Component]:
+    """The packages that are bundled. Those that only build it are marked `dev`."""
+    folder = ROOT / "tools/dashboard"
+    for path, package in json.loads((folder / "package-lock.json").read_text())["packages"].items():
+        if path and not package.get("dev"):
+            name, version = path.rpartition("node_modules/")[2], package["version"]
+            purl = f"pkg:npm/{quote(name)}@{version}"
+            file_name = name.lstrip("@").replace("/", "-")
+            yield Component(file_name, version, package["license"], "static", folder / path / "LICENSE", purl)
+
+
+def components(deps: Path, linkage: str, libraries: list[str]) -> list[Component]:
+    if unknown := [flag for flag in libraries if flag not in LINKED]:
+        sys.exit(f"components: {' '.join(unknown)} is linked, but has no row in LINKED of {__file__}")
+    return [
+        *(from_source(*row, deps) for row in FROM_SOURCE),
+        *(from_package(*row, "static") for row in COMPILED_IN),
+        *(from_link(flag, linkage, deps) for flag in libraries),
+        *data(),
+    ]
+
+
+def describe(part: Component) -> dict[str, object]:
+    return {
+        "type": part.kind,
+        "bom-ref": part.name,
+        "name": part.name,
+        "version": part.version,
+        "licenses": [{"expression": part.licence}],
+        **({"purl": part.purl} if part.purl else {}),
+        "properties": [{"name": "tollgate:linkage", "value": part.linkage}],
+    }
+
+
+def print_sbom(parts: list[Component], linkage: str) -> None:
+    """The document has no time and no serial number, so that a build can be repeated."""
+    program = Component("tollgate", "@VERSION@", "GPL-3.0-or-later", linkage, None, None, "application")
+    sbom = {
+        "bomFormat": "CycloneDX",
+        "specVersion": "1.5",
+        "version": 1,
+        "metadata": {"component": describe(program)},
+        "components": [describe(part) for part in parts],
+        "dependencies": [{"ref": program.name, "dependsOn": [part.name for part in parts]}],
+    }
+    literal = json.dumps(json.dumps(sbom, indent=2)).replace(program.version, '" TOLLGATE_VERSION "')
+    print(f'#include "core/version.h"\n#include "tools/tollgate/commands/sbom.h"\nconst char sbom_json[] = {literal};')
+
+
+def collect_licences(parts: list[Component], linkage: str, folder: Path) -> None:
+    os.umask(0o022)
+    folder.mkdir(parents=True, exist_ok=True)
+    for part in parts:
+        if part.text and part.linkage == "static":
+            shutil.copyfile(part.text, folder / f"{part.name}.txt")
+    # Debian's copyright files only point to these, and the static program leaves Debian.
+    if linkage == "static":
+        shutil.copytree("/usr/share/common-licenses", folder / "common-licenses", dirs_exist_ok=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--deps", type=Path, required=True, help="the folder of tools/build/setup/dependencies")
+    parser.add_argument("--linkage", choices=["shared", "static"], required=True)
+    parser.add_argument("--libraries", required=True, help="the -l flags of the link")
+    parser.add_argument("--licenses", type=Path, metavar="FOLDER", help="collect the texts there instead")
+    parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
+    arguments = parser.parse_args()
+    try:
+        parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
+        if arguments.dashboard:
+            parts += dashboard()
+        if arguments.licenses:
+            collect_licences(parts, arguments.linkage, arguments.licenses)
+        else:
+            print_sbom(parts, arguments.linkage)
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"components: {error}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,85 @@
+# Installs and packs what the Makefile built. docs/install.md describes the results.
+
+DESTDIR ?=
+PREFIX ?= /usr/local
+
+version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
+stage := $B/package
+packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz tools/dist/npm/dist
+
+# ---- the static program, and what each program consists of ------------------------------------------------------------
+
+libs_shared = $(libs)
+# RocksDB's compressors come by themselves in a dynamic link.
+libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
+components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
+	$(if $(CONFIG_DASHBOARD),--dashboard)
+
+$B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
+		tools/dashboard/package-lock.json $(auto_conf)
+	$(call say,SBOM,$@) mkdir -p $(@D)
+	$(Q)$(call components,$*) >$(@:.o=.c)
+	$(Q)$(CC) $(c_flags) -c $(@:.o=.c) -o $@
+
+static_libraries := $(DEPS)/simdjson/lib/libsimdjson.a $(DEPS)/cld2/lib/libcld2.a $(DEPS)/c-ares/lib/libcares.a
+
+$(static_libraries) &: tools/build/setup/dependencies $B/packages
+	$(Q)tools/build/setup/dependencies $(DEPS) static
+	$(Q)touch $(static_libraries)
+
+$B/tools/dist/package/sbom_static.o: $(static_libraries)
+
+static_objs := $(filter-out %/sbom_shared.o %/transport_kafka.o,$(tollgate_objs)) $(static_only:%=$B/tools/dist/package/%)
+
+# The linker warns of getaddrinfo() and its kin: see static_hosts.c. No service is looked up by name.
+$B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
+	$(call say,LINK,$@)
+	$(Q)$(CC) $(common) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) \
+		$(addprefix -L,$(dir $(static_libraries))) $(libs_static) -o $@
+
+# ---- installing -------------------------------------------------------------------------------------------------------
+
+# usage: $(call install_files,shared|static,PROGRAM,FOLDER,PREFIX)
+install_files = tools/dist/package/install $2 '$3' '$4' && $(call components,$1) --licenses '$3/share/doc/tollgate/licenses'
+
+install: $B/tollgate
+	$(call say,INSTALL,'$(DESTDIR)$(PREFIX)') $(call install_files,shared,$<,$(DESTDIR)$(PREFIX),$(PREFIX))
+
+# ---- packing ----------------------------------------------------------------------------------------------------------
+
+deb:
+	$(Q)tools/build/setup/packages install deb
+	$(Q)$(remake) pack-deb
+
+tarball:
+	$(Q)tools/build/setup/packages install tarball
+	$(Q)$(remake) pack-tarball
+
+npm:
+	$(Q)tools/build/setup/packages install npm
+	+$(Q)mkdir -p $B && cd tools/dist/npm && npm pack --loglevel=warn --pack-destination '$(abspath $B)'
+
+# `npm pack` in tools/dist/npm calls this.
+npm-files:
+	$(Q)$(remake) pack-npm
+
+pack-deb: $B/embedder.table $B/tollgate
+	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$B/tollgate,$(stage)/deb/files/usr,/usr)
+	$(Q)tools/dist/package/deb $(stage)/deb $(version) $B
+
+pack-tarball: root := $(stage)/tollgate-$(version)
+pack-tarball: $B/embedder.table $B/tollgate-static
+	$(Q)rm -rf $(root) && $(call install_files,static,$B/tollgate-static,$(root)/usr,/usr/local)
+	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-x86_64.tar.gz
+
+pack-npm: $B/embedder.table $B/tollgate-static
+	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
+	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$B/tollgate-static,tools/dist/npm/dist,/usr/local)
+
+test-packages:
+	$(Q)tools/build/setup/packages install test-packages
+	$(Q)$(MAKE) deb && $(MAKE) tarball && $(MAKE) npm
+	$(Q)$(remake) $B/mockllm
+	$(Q)tools/dist/package/tests/run $B $(version) $(WAYS)
+
+.PHONY: install deb tarball npm npm-files pack-deb pack-tarball pack-npm test-packages

@@ -1,0 +1,55 @@
+/* The introduction and the sections of docs/configuration.md. The fields come from the schema tables. */
+#include "tools/generate/reference/configuration.h"
+
+#include "route/settings/tables.h"
+#include "tools/generate/reference/schema_page.h"
+
+static const char introduction[] =
+	"# Configuration\n"
+	"\n"
+	"<!-- `make docs` writes this page from route/settings/table*.c and tools/generate/reference/. -->\n"
+	"\n"
+	"The gateway reads one YAML file. `tollgate run -c FILE` serves it. `tollgate check -c FILE` reports\n"
+	"every mistake in it with line and column. This file is enough for one model at a local server, and\n"
+	"[tools/dist/install/tollgate.yaml](../tools/dist/install/tollgate.yaml) is a larger one:\n"
+	"\n"
+	"```yaml\n"
+	"admin: { master_key: \"${TOLLGATE_MASTER_KEY}\" }\n"
+	"providers:\n"
+	"  - name: openai\n"
+	"    kind: openai_compatible\n"
+	"    base_url: http://127.0.0.1:8000/v1\n"
+	"    credentials: [{ name: primary, api_key: \"${API_KEY}\" }]\n"
+	"models:\n"
+	"  - { id: openai/gpt-4o-mini, provider: openai, price: { input: 0.15, output: 0.60 } }\n"
+	"keys:\n"
+	"  - { name: app, secret: \"${APP_KEY}\" }\n"
+	"```\n"
+	"\n"
+	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
+	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
+	"  one is an error in a field that [restricts something](security.md#variables-and-secrets).\n"
+	"- **Defaults.** A field that is left out or `null` has its default. An unset list is empty, and the\n"
+	"  fields of an unset map have their own defaults. An unknown field is an error.\n"
+	"- **Durations and money.** A duration is a whole number in the unit that ends its name: `_ms`, `_s`,\n"
+	"  `_seconds` or `_days`. Money is an exact decimal of US dollars, without an exponent.\n"
+	"- **Reload.** SIGHUP reads the file and the certificates again and drops no connection. A file with\n"
+	"  errors changes nothing. The tables name the fields that need a restart.\n"
+	"- **Build options.** `make menuconfig` chooses what is compiled in. A build without TLS refuses the\n"
+	"  `tls` fields, and one without Anthropic refuses that kind.\n";
+
+static const struct schema_section sections[] = {
+	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
+	{"Limits",
+		"Plans, workspaces, teams, keys and client addresses share these fields. See [Keys and "
+		"limits](keys-and-limits.md).",
+		&limit_schema},
+	{"Budget", "Workspaces, teams, keys and tags share these fields. See [Budgets](budgets.md).", &budget_schema},
+	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
+};
+
+bool configuration_print(struct text *out, struct text *problems)
+{
+	text_string(out, introduction);
+	return schema_page_print(sections, sizeof(sections) / sizeof(sections[0]), out, problems);
+}

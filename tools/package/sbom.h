@@ -1,7 +1,0 @@
-/* The software bill of materials of this program, as CycloneDX JSON. components.py writes it during the build. */
-#ifndef TOOLS_PACKAGE_SBOM_H
-#define TOOLS_PACKAGE_SBOM_H
-
-extern const char sbom_json[];
-
-#endif

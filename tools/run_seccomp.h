@@ -1,8 +1,0 @@
-/* The system calls that a gateway may still make once it has started. docs/security.md says what that protects. */
-#ifndef TOOLS_RUN_SECCOMP_H
-#define TOOLS_RUN_SECCOMP_H
-
-/* Restricts all threads of the process, for good. Returns 0, or -errno when there is no filter. */
-int run_seccomp_load(void);
-
-#endif

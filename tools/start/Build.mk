@@ -1,1 +1,0 @@
-tollgate-y += configuration.o demo.o init.o starter.o

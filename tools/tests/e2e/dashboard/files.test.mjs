@@ -1,0 +1,75 @@
+// What of the dashboard needs no browser: how its files are served, the checks of its build, and its arithmetic.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import http from "node:http";
+import { buffer } from "node:stream/consumers";
+import { brotliDecompressSync, gunzipSync } from "node:zlib";
+import { problems } from "../../../dashboard/checks.mjs";
+import { monthEndUsd, runsOutMs } from "../../dashboard/src/lib/forecast.ts";
+import { DAY_MS, duration, roundedUsd } from "../../dashboard/src/lib/format.ts";
+import { decimalUsd, parseUsd, usdParts } from "../../dashboard/src/lib/money.ts";
+import { freePort } from "../support/harness.mjs";
+import { operatorSuite } from "../support/operator.mjs";
+
+// fetch() would choose a coding and undo it.
+async function get({ port }, path, headers = {}) {
+  const [response] = await once(http.get({ host: "127.0.0.1", port, path, headers, agent: false }), "response");
+  return { status: response.statusCode, headers: response.headers, body: await buffer(response) };
+}
+
+const CODINGS = [["gzip, deflate, br, zstd", "br"], ["BR ;q=0.5", "br"], ["br;q=0, gzip;q=1.0", "gzip"], ["br; q=0.000,gzip;q=0"], ["brotli,,;"], [""]];
+const DECODERS = { br: brotliDecompressSync, gzip: gunzipSync };
+
+const tests = {
+  async "every file comes in the coding that is asked for, and not again while its ETag holds"(world) {
+    await world.start();
+    const assets = String((await get(world, "/ui/")).body).match(/\/ui\/assets\/[^"]+/g);
+    assert.equal(assets.length, 3);
+    for (const path of ["/ui", "/ui/receipts?status=500", ...assets]) {
+      const plain = await get(world, path);
+      assert.match(plain.headers["cache-control"], assets.includes(path) ? /immutable/ : /no-cache/);
+      assert.match(plain.headers["content-security-policy"], /^default-src 'none';(?!.*(unsafe|[*:]))/);
+      for (const [accepted, coding] of CODINGS) {
+        const { headers, body } = await get(world, path, { "accept-encoding": accepted, "if-none-match": '"old"' });
+        assert.equal(headers["content-encoding"], coding, accepted);
+        assert.ok(plain.body.equals(DECODERS[coding]?.(body) ?? body));
+      }
+      assert.equal((await get(world, path, { "if-none-match": `"old", ${plain.headers.etag}` })).status, 304);
+    }
+    assert.equal((await get(world, "/ui/assets/gone.js")).status, 404);
+  },
+
+  async "with admin.address, only that listener has it"(world) {
+    const port = await freePort();
+    await world.start(world.config("", { admin: `, address: "127.0.0.1:${port}"` }));
+    for (const path of ["/ui", "/ui/", "/ui/keys"]) assert.deepEqual([(await get(world, path)).status, (await get({ port }, path)).status], [404, 200]);
+  },
+
+  "each check of the build can fail"() {
+    for (const [name, plain, problem, brotli = ""] of [
+      ["a.html", "<script>a()</script>", /inline script/],
+      ["a.html", '<p onclick="a()">', /inline script/],
+      ["a.html", '<p style="color: red">', /inline style/],
+      ["a.svg", "<style>", /inline style/],
+      ["a.css", "a{background:url(//example.org/a)}", /outside address/],
+      ["a.js", '"https://example.org"', /outside address/],
+      ["a.js", "", /120000 bytes/, Buffer.alloc(120000)],
+    ]) assert.match(problems([{ name, plain, brotli }]).join(), problem);
+  },
+
+  "amounts keep every digit, and no number has an exponent"() {
+    for (const [text, shown] of [["0", "$0.00|"], ["100", "$100.00|"], ["0.5", "$0.50|"], ["-0.000000001", "-$0.000000001|"], ["0.00123456", "$0.00123|4560"], ["999999999.999999999", "$999,999,999.99|9999999"]])
+      assert.deepEqual([decimalUsd(parseUsd(text)), usdParts(parseUsd(text)).join("|")], [text, shown]);
+    for (const text of ["", "1e3", "1,5", "0.0000000001"]) assert.equal(parseUsd(text), undefined);
+    assert.deepEqual([roundedUsd(2e-7), ...[0, 0.042, 1234, -90000].map(duration)], ["$0.0000002", "0 ms", "42 µs", "1.23 s", "-1.5 min"]);
+  },
+
+  "forecasts continue the rate so far"() {
+    const nowMs = Date.UTC(2026, 3, 4);
+    const tenADay = (days) => Array.from({ length: days }, (_, ago) => ({ startMs: nowMs - (ago + 1) * DAY_MS, usd: 10 }));
+    assert.deepEqual([9, 2, 0].map((days) => monthEndUsd(tenADay(days), nowMs)), [300, 290, null]);
+    assert.deepEqual([runsOutMs(0.25, 0, DAY_MS), runsOutMs(0, 0, DAY_MS), runsOutMs(0.5, 0, 1000)], [4 * DAY_MS, Infinity, null]);
+  },
+};
+
+export const suites = [operatorSuite("dashboard's files", tests)];

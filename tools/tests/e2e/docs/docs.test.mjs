@@ -1,0 +1,132 @@
+// The manual against the product: its examples run, its links resolve, and its reference tables agree with the gateway.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { issue } from "../support/certificates.mjs";
+import { DEMO, DEMO_KEY, DEMO_MASTER_KEY, checkMake, runExamples, withDemo, wordsOf } from "./examples.mjs";
+import { PAGES, ROOT, anchors, captures, codeSpans, errorCodes, prose, read, rows, source } from "./pages.mjs";
+import { chat, eventually, freePort, post, startMock } from "../support/harness.mjs";
+
+const missing = (wanted, present) => [...new Set(wanted)].filter((each) => !present.includes(each));
+const fenced = (kind, text) => `\`\`\`${kind}\n${text}\n\`\`\`\n`;
+
+const WRONG_EXAMPLES = [
+  [fenced("sh", `curl http://127.0.0.1:8080/v1/embeddings -H 'Authorization: Bearer ${DEMO_KEY}' -d '{}'`), /status 415/],
+  [fenced("console", '$ curl http://127.0.0.1:8080/readyz\n{"status":"…ok"}'), /but the output is/],
+  [fenced("sh", "build/tollgate status --colour"), /exit status 2/],
+  [fenced("sh", "make everything"), /no target everything/],
+  [fenced("sh", "true"), /unknown command/],
+  [fenced("yaml", "routing: { hedges: true }"), /exit status 1/],
+  [fenced("yaml", "source: ours\nprovider: []"), /catalog\.yaml.*unknown field/],
+  [fenced("js", 'import OpenAI from "openai";'), /must set baseURL/],
+  [fenced("python", "print(1)"), /must set base_url/],
+  [fenced("python", 'base_url="http://127.0.0.1:8080"\nprint(1)  # prints: 2'), /but the output is/],
+  [fenced("ruby", "puts 1"), /unknown kind/],
+  ["Text.\n\n    make test\n", /fenced block/],
+];
+
+function resolves(page, link) {
+  const [file, anchor] = link.split("#");
+  const target = file ? path.join(path.dirname(page), file) : page;
+  return fs.existsSync(path.join(ROOT, target)) && (!anchor || anchors(read(target)).includes(anchor));
+}
+
+function routes(heading) {
+  return rows("docs/api.md", heading).flatMap(([methods, paths, access]) =>
+    methods.split(", ").flatMap((method) => codeSpans(paths).map((target) => ({ method, target, access }))));
+}
+
+// Ids name nothing and bodies are no objects, so an allowed request changes nothing.
+async function errorCodeOf(demo, { method, target }, key) {
+  const response = await fetch(demo.base + target.replace(/\{\w+\}/g, "none"), {
+    method, headers: { authorization: `Bearer ${key}`, "content-type": "application/json" }, body: method.startsWith("P") ? "[]" : undefined,
+  });
+  const body = await (/\/(stream|live)$/.test(target) && response.ok ? response.body.cancel() : response.text());
+  const code = response.ok ? null : JSON.parse(body).error.code;
+  assert.ok(code !== "unknown_path" && code !== "method_not_allowed" && response.status !== 401, `${method} ${target}: ${code}`);
+  return code;
+}
+
+async function createSecret(demo, target, fields) {
+  return (await (await post(demo, target, { name: "docs", ...fields }, { key: DEMO_MASTER_KEY })).json()).secret;
+}
+
+const tests = {
+  ...Object.fromEntries(PAGES.filter((page) => page !== "CHANGELOG.md").map((page) =>
+    [`the examples of ${page}`, (world) => withDemo(world, (demo) => runExamples(demo, page, read(page)))])),
+
+  "a wrong example fails": (world) => withDemo(world, async (demo) => {
+    for (const [page, error] of WRONG_EXAMPLES) await assert.rejects(runExamples(demo, "example", page), error);
+    await assert.rejects(runExamples(demo, "example", fenced("sh", `curl ${world.mock.base}/v1/models`)), /only the demo/);
+  }),
+
+  "relative links resolve, and the README links every page": async () => {
+    const links = (page) => captures(prose(read(page)), /\]\((?!https?:)([^)]+)\)/g);
+    assert.deepEqual(PAGES.flatMap((page) => links(page).filter((link) => !resolves(page, link)).map((link) => `${page}: ${link}`)), []);
+    assert.deepEqual(missing(PAGES, links("README.md")), ["README.md"]);
+  },
+
+  "make targets in the text exist": async () => {
+    for (const page of PAGES) for (const words of captures(prose(read(page)), /`make ([^`]+)`/g)) checkMake(wordsOf(words));
+  },
+
+  "api.md and the source have the same error codes": async () => {
+    const text = source("route", "proto", "tools/tollgate/editor");
+    const listed = rows("docs/api.md", "Errors").flatMap(([codes]) => codeSpans(codes));
+    const found = errorCodes(text);
+    assert.deepEqual({ undocumented: missing(found, listed), notInSource: missing(listed, found) }, { undocumented: [], notInSource: [] });
+  },
+
+  "the paths of api.md exist, with their scopes and roles": (world) => withDemo(world, async (demo) => {
+    await demo.start();
+    for (const route of routes("Client paths")) {
+      const scopes = codeSpans(route.access);
+      const key = scopes.length ? await createSecret(demo, "/admin/keys", { scopes }) : DEMO_KEY;
+      assert.notEqual(await errorCodeOf(demo, route, key), "scope_missing", route.target);
+    }
+    for (const role of ["owner", "admin", "developer", "billing", "viewer"]) {
+      const token = await createSecret(demo, "/admin/tokens", { role });
+      for (const route of routes("Admin paths")) {
+        const allowed = role === "owner" || route.access === "all" || route.access.includes(role);
+        assert.equal(await errorCodeOf(demo, route, token) !== "role_missing", allowed, `${role}: ${route.method} ${route.target}`);
+      }
+    }
+  }),
+
+  "monitoring.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
+    issue(demo.folder, "server"); // one metric exists only with a certificate
+    const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${demo.at("server.pem")}, key: ${demo.at("server.key")} } }`;
+    const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`));
+    await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini", { stream: true }), { key: DEMO_KEY })).text();
+
+    const [record] = await eventually(() => gateway.child.output().match(/^\{.*"message":"request".*\}$/m), "the access record");
+    await errorCodeOf(demo, { method: "GET", target: "/admin/status" }, DEMO_MASTER_KEY);
+    const [adminRecord] = await eventually(() => gateway.child.output().match(/^\{.*"path":"\/admin\/status".*\}$/m), "the admin's record");
+    const logged = Object.keys({ ...JSON.parse(record), ...JSON.parse(adminRecord) });
+    const fields = rows("docs/monitoring.md", "Logs").flatMap(([names]) => codeSpans(names));
+    const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "trace_id"];
+    assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
+
+    await post(demo, "/admin/teams", { id: "gauged", budget: { daily_usd: 1 } }, { key: DEMO_MASTER_KEY });
+    const text = await (await fetch(`${demo.base}/metrics`)).text();
+    const listed = rows("docs/monitoring.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
+    assert.deepEqual(listed.map(({ name, type }) => `${name} ${type}`).sort(), captures(text, /^# TYPE (.*)$/gm).sort());
+    for (const { name, labels } of listed) {
+      if (name.startsWith("tollgate_cache_semantic_")) continue; // the demo has no index, so these have no samples
+      const served = captures(text, new RegExp(`^${name}(?:_bucket)?\\{(.*)\\}`, "gm")).join();
+      const described = labels ? labels.split(";").map(codeSpans) : [];
+      assert.deepEqual(new Set(captures(served, /(\w+)="/g)), new Set(described.map(([label]) => label)), `the labels of ${name}`);
+      for (const [label, ...values] of described.filter((spans) => spans.length > 1)) {
+        const unlisted = missing(captures(served, new RegExp(`${label}="([^"]*)"`, "g")), values);
+        assert.deepEqual(unlisted, [], `${name} also has ${label} = ${JSON.stringify(unlisted)}`);
+      }
+    }
+  }),
+};
+
+async function open(build) {
+  const mock = await startMock(build);
+  return { build, mock, close: mock.stop };
+}
+
+export const suites = [{ name: "docs", open, tests }];

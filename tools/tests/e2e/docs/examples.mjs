@@ -1,0 +1,224 @@
+// Runs the manual's examples as a reader would, against the demo gateway and the simulator. Only the port differs.
+//
+//   console   "$ command" lines, each followed by its output; "…" stands for any text, and spacing is free
+//   sh        commands without output
+//   js        a module; its "// prints: " comments are its output
+//   python    a script; its "# prints: " comments are its output
+//   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
+//             "yaml litellm" becomes config.yaml
+//   json      must parse
+//   sql       only in operations.md, where `make test-engines` finds and runs it
+//   toml      only in coding-agents.md, where `make test-real` finds and uses it
+//   c         must be an excerpt of the source
+//   text      a diagram or a format, never a command
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { issue } from "../support/certificates.mjs";
+import { ROOT, blocks, captures, read, source } from "./pages.mjs";
+import { freePort, startGateway, temporaryFolder } from "../support/harness.mjs";
+
+export const DEMO = read("tools/dist/demo/demo.yaml");
+export const DEMO_MASTER_KEY = DEMO.match(/TOLLGATE_MASTER_KEY:-(.*)\}/)[1];
+export const DEMO_KEY = DEMO.match(/DEMO_KEY:-(.*)\}/)[1];
+const DEMO_URL = "http://127.0.0.1:8080";
+const DEMO_DATA = "build/demo-data";
+
+// Stands at build/tollgate. Client commands get the test's port. `run` only checks: its file may name a real provider.
+const wrapper = (program, base) => `#!/bin/sh
+case $1 in
+run) shift; exec '${program}' check "$@" ;;
+*) TOLLGATE_URL=${base} exec '${program}' "$@" ;;
+esac
+`;
+
+// Calls `use` with a folder that looks like a checkout after `make run`. The gateway starts when it is first needed.
+export async function withDemo({ build, mock }, use) {
+  const folder = temporaryFolder();
+  const at = (file) => path.join(folder, file);
+  const port = await freePort();
+  const base = `http://127.0.0.1:${port}`;
+  const env = {
+    PATH: `${at("build")}:${process.env.PATH}`, HOME: folder, TOLLGATE_PORT: String(port), TOLLGATE_DATA: at(DEMO_DATA),
+    TOLLGATE_SHARDS: "1", TOLLGATE_MASTER_KEY: DEMO_MASTER_KEY, DEMO_KEY, OPENAI_BASE_URL: `${mock.base}/v1`, OPENAI_API_KEY: "sk-simulated",
+    TOLLGATE_RING_KEY: Buffer.alloc(32, "example").toString("base64"),
+  };
+  fs.mkdirSync(at("build"));
+  fs.writeFileSync(at("build/tollgate"), wrapper(`${build}/tollgate`, base), { mode: 0o700 });
+  fs.writeFileSync(at(".curlrc"), `connect-to = "::127.0.0.1:${port}"\ndump-header = "${at("headers")}"\nsilent\nshow-error\n`);
+  fs.writeFileSync(at("variables"), "");
+  fs.symlinkSync(path.join(ROOT, "tools"), at("tools"));
+  fs.symlinkSync(path.join(ROOT, "tools/tests/node_modules"), at("node_modules"));
+
+  let gateway = null;
+  const start = async (config = DEMO) => {
+    gateway ??= await startGateway(build, { dataDir: at("build"), config, env });
+    return gateway;
+  };
+  const stop = async () => {
+    const stopping = gateway;
+    gateway = null;
+    if (stopping) assert.equal((await stopping.stop()).code, 0, stopping.child.output());
+  };
+  try {
+    await use({ folder, at, base, env, start, stop });
+  } finally {
+    await stop();
+    fs.rmSync(folder, { recursive: true });
+  }
+}
+
+function execute(demo, program, ...args) {
+  const result = spawnSync(program, args, { cwd: demo.folder, env: demo.env, encoding: "utf8", timeout: 60000, stdio: ["ignore", "pipe", "pipe"] });
+  assert.equal(result.status, 0, `exit status ${result.error ?? result.status}: ${args.at(-1)}\n${result.stdout}${result.stderr}`);
+  return result.stdout + result.stderr;
+}
+
+function localized(demo, text) {
+  for (const url of captures(text, /(\w+:\/\/[^\s/"']+)/g)) assert.equal(url, DEMO_URL, `an example may call only the demo, not ${url}`);
+  return text.replaceAll(DEMO_URL, demo.base);
+}
+
+const squeezed = (text) => text.replace(/\s+/g, " ").trim();
+
+export function assertOutput(output, shown) {
+  const pieces = shown.split("…").map((piece) => squeezed(piece).replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+  assert.ok(new RegExp(`^${pieces.join(".*")}$`).test(squeezed(output)), `the page shows\n${shown}\nbut the output is\n${output}`);
+}
+
+// ---- commands that build or take minutes: what they name must exist ----
+
+export function checkMake(words) {
+  const makefile = ["Makefile", "tools/build/tasks.mk", "tools/dist/package/package.mk"].map((file) => read(file)).join("\n");
+  const targets = [...captures(makefile, /^([\w. -]+):(?!=)/gm).flatMap((names) => names.split(" ")), ...fs.readdirSync(path.join(ROOT, "tools/build/kconfig")).filter((name) => name.endsWith("_defconfig"))];
+  targets.push(...makefile.match(/^programs := (.*)/m)[1].split(" ").map((name) => `build/${name}`));
+  for (const word of words.filter((each) => !each.startsWith("-"))) {
+    const variable = word.match(/^(\w+)=/)?.[1];
+    if (variable) assert.ok(new RegExp(`\\$\\(?${variable}\\b`).test(makefile), `the Makefile has no variable ${variable}`);
+    else assert.ok(targets.includes(word), `the Makefile has no target ${word}`);
+  }
+}
+
+function checkSimulation(folder, words) {
+  const text = source(folder);
+  for (const option of words.filter((word) => word.startsWith("--"))) assert.ok(text.includes(option), `sim has no option ${option}`);
+}
+
+// `make test-packages` runs these. Here they must name a built file: the bare name would find a stranger's package in a registry.
+function checkInstaller(program, words) {
+  const version = read("core/version.h").match(/define TOLLGATE_VERSION "(.*)"/)[1];
+  const files = ["./build/tollgate_*.deb", `build/tollgate-${version}-linux-x86_64.tar.gz`, `file:build/tollgate-${version}.tgz`, `tollgate-${version}/tollgate`];
+  assert.ok([program, ...words].some((word) => files.includes(word)), `${program} must name one of ${files.join(", ")}`);
+}
+
+const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").includes(text), "only the agents of coding-agents.md are tested");
+
+const NOT_RUN = [
+  [/^(claude|codex|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
+  [/^(apt|tar|npx|tollgate-.*\/tollgate)$/, checkInstaller],
+  [/^make$/, (_, words) => checkMake(words)],
+  [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
+  [/^build\/cluster-sim$/, (_, words) => checkSimulation("fuzz/cluster", words)],
+  [/^build\/.*_test$/, (program) => fs.accessSync(path.join(ROOT, `${program.slice("build/".length)}.c`))],
+  [/^(tools|bench|fuzz|\.ci)\//, (program) => fs.accessSync(path.join(ROOT, program), fs.constants.X_OK)],
+];
+
+export const wordsOf = (command) => command.replace(/'[^']*'|"[^"]*"|\\\n|\s#.*/g, "").trim().split(/\s+/);
+
+// ---- the kinds of block ----
+
+async function runCommand(demo, command, shown, offline) {
+  const [program, ...words] = wordsOf(command.replace(/^(\w+=\w+ +)+|^sudo (?=apt |make )/, ""));
+  const check = NOT_RUN.find(([pattern]) => pattern.test(program))?.[1];
+  if (check) {
+    assert.ok(!shown, `the output of ${program} cannot be checked`);
+    check(program, words);
+    return;
+  }
+  assert.match(program, /^(curl|(build\/)?tollgate|cp|export|\w+=.*)$/, `unknown command ${program}`);
+  const script = `set -a; . ./variables\n${localized(demo, command)}\nexport -p >variables`;
+  if (!offline || !fs.existsSync(demo.at(DEMO_DATA))) await demo.start();
+  if (offline) await demo.stop();
+  fs.writeFileSync(demo.at("headers"), "");
+  const output = execute(demo, "bash", "-eu", "-o", "pipefail", "-c", script);
+  const status = captures(fs.readFileSync(demo.at("headers"), "utf8"), /^HTTP\/1.1 (\d+)/gm).at(-1);
+  if (status && !shown.startsWith("HTTP/1.1 ")) assert.match(status, /^2/, `status ${status}: ${command}\n${output}`);
+  if (shown) assertOutput(output, shown);
+}
+
+async function runConsole(demo, text) {
+  if (text.startsWith("$ tollgate run\n")) return; // operations/first_minute replays it
+  const [before, ...steps] = text.split(/^\$ /m);
+  assert.equal(before, "", "a console block begins with a command");
+  for (const step of steps) {
+    const [command, ...shown] = step.split(/(?<!\\)\n/);
+    await runCommand(demo, command, shown.join("\n").trim(), text.includes(DEMO_DATA));
+  }
+}
+
+async function runShell(demo, text) {
+  for (const command of text.split(/(?<!\\)\n/).filter((line) => !/^\s*(#|$)/.test(line)))
+    await runCommand(demo, command, "", text.includes(DEMO_DATA));
+}
+
+async function runModule(demo, text) {
+  // Without a URL, an SDK would call its maker's servers.
+  if (/from "(?!node:)/.test(text)) assert.ok(text.includes(`baseURL: "${DEMO_URL}`), "an SDK example must set baseURL to the demo");
+  fs.writeFileSync(demo.at("example.mjs"), localized(demo, text));
+  await demo.start();
+  assertOutput(execute(demo, process.execPath, "--no-warnings", "example.mjs"), captures(text, /\/\/ prints: (.*)/g).join("\n"));
+}
+
+async function runPython(demo, text) {
+  assert.ok(text.includes(`base_url="${DEMO_URL}`), "a Python example must set base_url to the demo");
+  fs.writeFileSync(demo.at("example.py"), localized(demo, text));
+  execFileSync(path.join(ROOT, "tools/build/setup/python_clients")); // here, because pip needs the developer's environment
+  await demo.start();
+  assertOutput(execute(demo, path.join(ROOT, "tools/tests/python"), "example.py"), captures(text, /# prints: (.*)/g).join("\n"));
+}
+
+function checkConfiguration(demo, text) {
+  const own = captures(text, /^(\w+):/gm);
+  const complete = own.includes("admin") && own.includes("providers");
+  const rest = complete ? [] : DEMO.split(/^(?=\w+:)/m).filter((section) => !own.includes(section.split(":")[0]));
+  for (const name of captures(text, /\$\{(\w+)\}/g)) demo.env[name] ??= `example-value-of-${name}`;
+  for (const name of captures(text, /cert: (\w+)\.pem/g)) issue(demo.folder, name);
+  fs.writeFileSync(demo.at("tollgate.yaml"), text + rest.join(""), { mode: 0o600 });
+  assert.doesNotMatch(execute(demo, "tollgate", "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
+}
+
+function checkCatalog(demo, text) {
+  fs.writeFileSync(demo.at("catalog.yaml"), text);
+  checkConfiguration(demo, "catalog: { file: catalog.yaml }\n");
+}
+
+function checkExcerpt(_, text) {
+  const all = squeezed(source("core", "tls", "store", "proto", "route"));
+  for (const piece of text.split("…")) assert.ok(all.includes(squeezed(piece)), `not in the source:\n${piece}`);
+}
+
+const KINDS = {
+  console: runConsole,
+  sh: runShell,
+  js: runModule,
+  python: runPython,
+  "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
+  yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
+  json: (_, text) => JSON.parse(text),
+  sql: (_, text) => assert.ok(read("docs/operations.md").includes(text), "only the SQL of operations.md is tested"),
+  toml: (_, text) => checkAgentPage(text),
+  c: checkExcerpt,
+  text: (_, text) => assert.doesNotMatch(text, /^(\$|curl|make|build\/tollgate) /m, "a command belongs in a console or sh block"),
+};
+
+export async function runExamples(demo, name, page) {
+  for (const { kind, text, line } of blocks(page)) {
+    try {
+      assert.ok(Object.hasOwn(KINDS, kind), `unknown kind of block "${kind}" (expected ${Object.keys(KINDS).join(", ")})`);
+      await KINDS[kind](demo, text);
+    } catch (cause) {
+      throw new Error(`${name}:${line}: ${cause.message}`, { cause });
+    }
+  }
+}

@@ -1,0 +1,128 @@
+// `tollgate run` without a file, and `tollgate init`. A gateway that gets a provider's key also gets the simulator's address.
+import Anthropic from "@anthropic-ai/sdk";
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import OpenAI from "openai";
+import { assertOutput } from "../docs/examples.mjs";
+import { blocks, read } from "../docs/pages.mjs";
+import { KEY, MASTER_KEY, chat, post, startMock } from "../support/harness.mjs";
+import { userSuite } from "../support/user.mjs";
+
+const SKIP_INSTALLED = fs.existsSync("/etc/tollgate") ? ["--no-config"] : [];
+const mode = (user, file) => fs.statSync(user.at(file)).mode & 0o777;
+
+async function start(user, env, args = SKIP_INSTALLED) {
+  const gateway = await user.serve(["--listen", user.address, ...args], env);
+  await gateway.until(/tollgate init.*\n/);
+  return Object.assign(gateway, { key: gateway.stdout.match(/OPENAI_API_KEY=(.*)/)[1], hints: gateway.stdout.match(/^ {2}.*/gm).join("\n") });
+}
+
+const tests = {
+  async "the README's transcript"(user) {
+    const { text } = blocks(read("README.md")).find((block) => block.text.startsWith("$ tollgate run\n"));
+    const [[, ...welcome], ...steps] = text.replaceAll("127.0.0.1:8080", user.address).split(/^\$ /m).slice(1).map((step) => step.split(/(?<!\\)\n/));
+    const gateway = await start(user);
+    assertOutput(gateway.stdout, welcome.join("\n"));
+    assert.ok(steps.length >= 2);
+    const exports = gateway.hints.match(/export .*/g).join("\n");
+    for (const [command, ...shown] of steps) {
+      user.write("step", `${exports}\n${command}`);
+      const { code, screen } = await user.terminal("bash step", { size: [command.startsWith("curl") ? 1000 : 80, 24] }).ended;
+      assert.equal(code, 0, screen);
+      assertOutput(screen, shown.join("\n"));
+    }
+    await gateway.stop();
+  },
+
+  async "the demo answers the SDKs, and nobody without a key"(user) {
+    const gateway = await start(user);
+    const openai = new OpenAI({ baseURL: `${user.base}/v1`, apiKey: gateway.key });
+    const whole = (await openai.chat.completions.create(chat("auto"))).choices[0].message.content;
+    assert.match(whole, /^Hello from the demo model/);
+    assert.equal(await openai.chat.completions.stream(chat("demo")).finalContent(), whole);
+    assert.equal((await openai.responses.create({ model: "demo", input: "Hi" })).output_text, whole);
+    const short = await new Anthropic({ baseURL: user.base, apiKey: gateway.key, authToken: null }).messages.stream(chat("demo", { max_tokens: 2 })).finalMessage();
+    assert.deepEqual([short.content[0].text, short.stop_reason, short.usage.output_tokens], ["Hello from", "max_tokens", 2]);
+    assert.equal((await post(user, "/v1/chat/completions", chat("demo"), { key: null })).status, 401);
+    assert.equal((await fetch(`${user.base}/metrics`)).status, 404);
+    await gateway.stop();
+    assert.doesNotMatch(gateway.stderr, /open: (?!system calls)/);
+    assert.ok(!gateway.stderr.includes(gateway.key) && !(gateway.stderr + gateway.stdout).includes(user.read("tollgate-data/master.key")));
+  },
+
+  async "keys and receipts outlast a reload, a restart and init"(user) {
+    const first = await start(user);
+    first.child.kill("SIGHUP");
+    await first.until(/configuration reloaded/);
+    assert.match(await user.shell(first.hints), /Hello from/);
+    await first.stop();
+    const second = await start(user, { OPENAI_API_KEY: first.key, OPENAI_BASE_URL: `${user.base}/v1` });
+    assert.equal(second.stdout, first.stdout);
+    await second.stop();
+    await user.shell(`tollgate init --listen ${user.address} && tollgate check --strict`);
+    assert.deepEqual(["tollgate.yaml", "tollgate-data", "tollgate-data/master.key"].map((file) => mode(user, file)), [0o600, 0o700, 0o600]);
+    assert.match((await user.tollgate(`run --listen ${user.address}`)).stderr, /tollgate.yaml: this file decides listen/);
+    await user.serve([]);
+    assert.match(await user.shell(`${first.hints}\ntollgate spend`), /Hello from.*\ntotal +2 /s);
+  },
+
+  async "providers come from the environment, and so may the gateway's keys"(user, { mock }) {
+    const own = { TOLLGATE_MASTER_KEY: MASTER_KEY, TOLLGATE_APP_KEY: KEY };
+    user.write("tollgate.yaml", "not: read");
+    const gateway = await start(user, { ...own, OPENAI_API_KEY: "one", OPENAI_BASE_URL: `${mock.base}/v1`, ANTHROPIC_API_KEY: "two", ANTHROPIC_API_BASE: `${mock.base}/v1/messages`,
+      GEMINI_API_KEY: "three", GEMINI_API_BASE: mock.base, AZURE_OPENAI_API_KEY: "four", AZURE_OPENAI_ENDPOINT: `${mock.base}/` }, ["--no-config", "--data-dir", "elsewhere"]);
+    assert.match(gateway.stdout, /models of openai, anthropic, gemini, azure on/);
+    assert.match(await user.shell(`${gateway.hints}\ntollgate status`, own), /"model":"openai\/gpt-4o-mini".*status: serving/s);
+    for (const [model, status] of [["claude-haiku-4-5", 200], ["gemini/gemini-2.5-flash", 200], ["azure/gpt-4o", 200], ["demo", 404]]) {
+      const answer = await post(user, "/v1/chat/completions", chat(model));
+      assert.equal(answer.status, status, await answer.text());
+    }
+    assert.deepEqual(fs.readdirSync(user.at("elsewhere")).filter((name) => /^(app|master)\.key/.test(name)), []);
+    await gateway.stop();
+  },
+
+  async "init writes a closed file with new keys, and no provider's key"(user) {
+    const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
+      OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
+    await user.shell("umask 0; tollgate init; tollgate check --strict", env);
+    const first = user.read("tollgate.yaml");
+    for (const part of ['"https://azure.invalid/openai/v1"', '"http://ollama.invalid/v1"', "${OPENAI_API_KEY}", "kind: bedrock", "drain_announce_ms: 5000", "metrics: false", '"127.0.0.1:8080"'])
+      assert.ok(first.includes(part), part);
+    assert.doesNotMatch(first, /hidden|groq|localhost|demo/);
+    for (const [words, said] of [["init", /exists \(--force/], ["init --force --listen 8080", /ADDRESS:PORT/], ["init -o no/file", /cannot be written/], ["init --force -o .", /not a regular file/]]) {
+      const { code, stderr } = await user.tollgate(words);
+      assert.deepEqual([code, said.test(stderr), user.read("tollgate.yaml")], [1, true, first], stderr);
+    }
+    await user.shell("chmod 644 tollgate.yaml; tollgate init --force");
+    assert.deepEqual([mode(user, "tollgate.yaml"), fs.readdirSync(user.folder)], [0o600, ["tollgate.yaml"]]);
+    assert.equal(new Set((first + user.read("tollgate.yaml")).match(/[0-9a-f]{64}/g)).size, 4);
+  },
+
+  async "-c comes before ./tollgate.yaml, and that before /etc/tollgate"(user) {
+    // The user's folder is /etc in a mount namespace of the command's own.
+    const inside = (command) => user.spawn(["unshare", "--map-root-user", "--mount", "sh", "-c", `mount -n --bind . /etc && ${command}`]).ended;
+    const probe = await inside("true");
+    if (probe.code !== 0) return console.log(`  SKIP    the order of the files: ${probe.stderr.trim()}`);
+    assert.match((await inside("tollgate check")).stderr, /there is no tollgate.yaml/);
+    fs.mkdirSync(user.at("tollgate"));
+    for (const [file, option] of [["/etc/tollgate/tollgate.yaml", ""], ["tollgate.yaml", ""], ["other.yaml", "-c other.yaml"]]) {
+      user.write(file.replace("/etc/", ""), "wrong: 1");
+      for (const command of ["check", `run --listen ${user.address}`]) {
+        const { code, stdout } = await inside(`exec tollgate ${command} ${option} 2>&1`);
+        assert.deepEqual([code, stdout.split(":")[0]], [1, file], stdout);
+      }
+    }
+  },
+
+  async "a folder that cannot hold the keys is named in one line"(user) {
+    user.write("file", "");
+    const { code, stderr } = await user.tollgate(`run --no-config --listen ${user.address} --data-dir file/data`);
+    assert.equal(code, 1);
+    assert.match(stderr, /^tollgate: cannot keep master.key in file\/data .*: Not a directory\n$/);
+  },
+};
+
+export const suites = [userSuite("first minute", tests, async (build) => {
+  const mock = await startMock(build);
+  return { mock, close: mock.stop };
+})];

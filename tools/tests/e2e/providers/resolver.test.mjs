@@ -1,0 +1,17 @@
+// The gateway follows changes of /etc/resolv.conf. The calls run in resolver.mjs, in namespaces of their own.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { run } from "../support/harness.mjs";
+import { operatorSuite } from "../support/operator.mjs";
+
+export const suites = [operatorSuite("resolver", {
+  async "the name server of a changed resolv.conf gets new queries, and those that the old one left unanswered"({ build, folder }) {
+    const file = path.join(folder, "resolv.conf");
+    fs.writeFileSync(file, "");
+    const { code, stdout, stderr } = await run("unshare", ["--map-root-user", "--mount", "--net", "sh", "-c",
+      'ip link set lo up && mount -n --bind "$0" /etc/resolv.conf && exec "$@"', file,
+      process.execPath, path.join(import.meta.dirname, "resolver.mjs"), build, folder], { PATH: `${process.env.PATH}:/usr/sbin` });
+    assert.equal(code, 0, stdout + stderr);
+  },
+})];

@@ -1,0 +1,194 @@
+// Wildcards, plain names, a catalog file and `tollgate catalog`, with a provider whose list of models the test controls.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import https from "node:https";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { issue } from "../support/certificates.mjs";
+import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, freePort, post, run, startGateway, temporaryFolder } from "../support/harness.mjs";
+
+const root = fileURLToPath(new URL("../../../..", import.meta.url));
+const named = (...ids) => ({ data: ids.map((id) => ({ id })) });
+
+// It has a name and TLS, as real ones do: a reload must get through both under the system call filter.
+async function startProvider(folder) {
+  issue(folder, "localhost");
+  const [cert, key] = ["pem", "key"].map((ending) => fs.readFileSync(path.join(folder, `localhost.${ending}`)));
+  const provider = {
+    lists: {
+      "/openai/models": named("gpt-4o-mini", "gpt-next"),
+      "/local/models": named("llama3:8b", "@cf/meta/llama", "gpt-4o-mini", "auto", "bad name", "bad\r\nname", 7),
+      "/claude/models": { ...named("claude-one"), has_more: true, last_id: "claude-one" },
+      "/claude/models?after_id=claude-one": { ...named("claude-two"), has_more: false, last_id: "claude-two" },
+      "/google/models": { models: [{ name: "models/gemini-one" }], nextPageToken: "a=" },
+      "/google/models?pageToken=a%3D": { models: [{ name: "models/gemini-two" }] },
+    },
+  };
+  provider.server = https.createServer({ cert, key }, async (request, response) => {
+    const send = (status, body) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
+    const { authorization, "x-api-key": anthropic, "x-goog-api-key": google } = request.headers;
+    if (!request.url.startsWith("/local") && !(authorization ?? anthropic ?? google)?.endsWith("upstream-secret")) return send(401, {});
+    if (request.method === "GET") return send(provider.lists[request.url] ? 200 : 503, provider.lists[request.url] ?? {});
+    const { model, service_tier } = JSON.parse(Buffer.concat(await request.toArray()));
+    const message = { role: "assistant", content: `${request.url.split("/")[1]} ${model}` };
+    return send(200, { id: "c", object: "chat.completion", created: 1, model, service_tier, choices: [{ index: 0, message, finish_reason: "stop" }],
+      usage: { prompt_tokens: 1000, completion_tokens: 100, total_tokens: 1100 } });
+  });
+  await once(provider.server.listen(0, "127.0.0.1"), "listening");
+  return provider;
+}
+
+const catalogWith = (rows) => `source: "our contract"\nproviders:\n- name: openai\n  models: [${rows}]\n`;
+
+async function open(build) {
+  const dataDir = temporaryFolder(), provider = await startProvider(dataDir), port = await freePort();
+  const catalog = path.join(dataDir, "catalog.yaml"), url = `https://localhost:${provider.server.address().port}`;
+  const at = (name) => `name: ${name}, base_url: "${url}/${name}", tls: { ca: ${dataDir}/issuer.pem }`;
+  const keyed = (name, kind) => `{ ${at(name)}, kind: ${kind}, credentials: [{ api_key: upstream-secret }] }`;
+  fs.writeFileSync(catalog, catalogWith(""));
+  const gateway = await startGateway(build, { dataDir, config: `
+listen: [{ address: "127.0.0.1:${port}" }]
+admin: { master_key: ${MASTER_KEY} }
+data_dir: ${dataDir}/data
+shards: 1
+log: { format: human }
+catalog: { file: ${catalog} }
+providers:
+  - ${keyed("openai", "openai")}
+  - ${keyed("claude", "anthropic")}
+  - ${keyed("google", "gemini")}
+  - { ${at("local")}, kind: openai_compatible }
+models:
+  - { id: "openai/*", provider: openai, upstream_model: "*" }
+  - { id: "claude/*", provider: claude }
+  - { id: "google/*", provider: google }
+  - { id: "local/*", provider: local, price: { input: 1 } }
+  - { id: "@cf/own/small", provider: local, hosted: true, free_tokens_per_month: 500, price: { input: 0.5, output: 2 } }
+keys:
+  - { name: all, secret: ${KEY} }
+  - { name: capped, secret: ${OTHER_KEY}, budget: { per_request_usd: 0.012 } }
+` });
+  return {
+    build, gateway, provider, catalog, base: `http://127.0.0.1:${port}`,
+    async close() {
+      const { code } = await gateway.stop();
+      provider.server.close();
+      assert.equal(code, 0, gateway.child.output());
+      fs.rmSync(dataDir, { recursive: true });
+    },
+  };
+}
+
+const get = async (world, target) => (await fetch(world.base + target, { headers: { authorization: `Bearer ${KEY}` } })).json();
+const ask = async (world, model, more, key) => (await post(world, "/v1/chat/completions", chat(model, more), { key })).json();
+const summary = async (...question) => (await ask(...question))["x-llm-gateway"];
+const listed = async (world) => (await get(world, "/v1/models")).data.map(({ id }) => id);
+
+// Returns what the gateway said about it.
+async function reload({ gateway: { child } }) {
+  const before = child.output().length;
+  child.kill("SIGHUP");
+  await eventually(() => /configuration (reloaded|was not changed)/.test(child.output().slice(before)), "the reload", 60000);
+  return child.output().slice(before);
+}
+
+const tests = {
+  async "a wildcard serves what the catalog or the provider lists, also by its plain name"(world) {
+    for (const [name, id, served] of [
+      ["openai/gpt-4.1", "openai/gpt-4.1", "openai gpt-4.1"],
+      ["gpt-4o-mini", "openai/gpt-4o-mini", "openai gpt-4o-mini"],
+      ["gpt-next", "openai/gpt-next", "openai gpt-next"],
+      ["local/gpt-4o-mini", "local/gpt-4o-mini", "local gpt-4o-mini"],
+      ["llama3:8b", "local/llama3:8b", "local llama3:8b"],
+      ["@cf/meta/llama", "local/@cf/meta/llama", "local @cf/meta/llama"],
+    ]) {
+      const answer = await ask(world, name);
+      assert.deepEqual([answer.model, answer.choices?.[0].message.content], [id, served]);
+    }
+    for (const name of ["openai/gpt-never", "openai/*", "local/bad", "local/name"]) assert.equal((await ask(world, name)).error.code, "model_not_found");
+    const ids = await listed(world);
+    for (const id of ["claude/claude-two", "claude/claude-haiku-4-5", "google/gemini-two"]) assert.ok(ids.includes(id), id);
+    assert.equal(ids.filter((id) => id.startsWith("local/")).length, 4);
+  },
+
+  async "the list tells price, hosted name and allowance"(world) {
+    assert.deepEqual((await get(world, "/v1/models/gpt-4o-mini")).price, { input: 0.15, cached_input: 0.075, output: 0.6 });
+    assert.equal((await get(world, "/v1/models/gpt-next")).price, undefined);
+    const { hosted_name: name, free_tokens_per_month: free } = await get(world, "/v1/models/@cf/own/small");
+    assert.deepEqual([name, free], ["pr/small", 500]);
+  },
+
+  async "a cost that lacks a price says so, in summary and receipt"(world) {
+    for (const [model, incomplete] of [["gpt-next", true], ["gpt-4o-mini", undefined]]) {
+      const { request_id: id, cost_incomplete: told } = await summary(world, model);
+      assert.equal(told, incomplete);
+      assert.equal((await get(world, `/v1/receipts/${id}`)).cost.incomplete, incomplete ?? false);
+    }
+  },
+
+  async "the priority tier is charged and reserved only where it is asked for"(world) {
+    const priority = { service_tier: "priority", max_tokens: 1000 };
+    assert.equal((await summary(world, "gpt-4o", { max_tokens: 1000 }, OTHER_KEY)).cost_usd, 0.0035);
+    assert.equal((await summary(world, "gpt-4o", priority)).cost_usd, 0.00595);
+    assert.equal((await summary(world, "llama3:8b", priority)).cost_incomplete, true);
+    assert.match((await ask(world, "gpt-4o", priority, OTHER_KEY)).error.code, /budget/);
+  },
+
+  async "SIGHUP reads the catalog file again, and a wrong one changes nothing"(world) {
+    fs.writeFileSync(world.catalog, catalogWith('{ names: "gpt-4.1 gpt-ours", price: { input: 1 } }'));
+    await reload(world);
+    await eventually(async () => (await summary(world, "gpt-ours"))?.cost_usd === 0.001, "the file's model");
+    assert.equal((await get(world, "/v1/models/gpt-4.1")).max_output_tokens, 32768);
+    const { stdout } = await run(`${world.build}/tollgate`, ["catalog", "-c", world.gateway.file, "gpt-4.1"]);
+    assert.match(stdout, /from our contract\n +price: \{"input":1\}/);
+    assert.doesNotMatch(stdout, /price_variants/);
+    for (const [text, said] of [
+      [catalogWith("{ names: a, prise: {} }"), /catalog\.yaml:4:\d+: .*did you mean "price"/],
+      [catalogWith("null"), /"names" is missing/],
+      ["source: s\nproviders: [{ name: openai, models: text }]", /catalog\.yaml:2:/],
+      ["", /"source" is missing/],
+    ]) {
+      fs.writeFileSync(world.catalog, text);
+      assert.match(await reload(world), said);
+    }
+    assert.equal((await summary(world, "gpt-4.1-2025-04-14")).cost_usd, 0.001);
+    fs.writeFileSync(world.catalog, catalogWith(""));
+  },
+
+  async "a reload asks again; a provider that fails keeps its last list, and a long one is cut"(world) {
+    delete world.provider.lists["/openai/models"];
+    world.provider.lists["/local/models"] = named(...Array.from({ length: 5000 }, (_, i) => `m${i}`));
+    const said = await reload(world);
+    assert.match(said, /provider openai did not list its models \(it answered with status 503\)/);
+    assert.match(said, /local\/\* lacks some models/);
+    await eventually(async () => (await listed(world)).length === 4096, "the new list");
+    assert.equal((await ask(world, "gpt-next")).model, "openai/gpt-next");
+    assert.equal((await ask(world, "llama3:8b")).error.code, "model_not_found");
+  },
+
+  async "tollgate catalog names the source of each field"(world) {
+    const catalog = (...words) => run(`${world.build}/tollgate`, ["catalog", ...words]);
+    const { stdout } = await catalog("bedrock/us.anthropic.claude-sonnet-4-6");
+    assert.match(stdout, /from tollgate\n.*thinking: adaptive.*from genai-prices .*"input":3\.3,.*from models\.dev/s);
+    assert.deepEqual((await catalog("gpt-4o")).stdout.match(/^\w+(?=\/)/gm), ["openai", "azure"]);
+    assert.match((await catalog()).stdout, /^ +groq +llama/m);
+    assert.deepEqual([(await catalog("nothing")).code, (await catalog("a", "b")).code], [1, 2]);
+  },
+
+  async "the committed prices and usages are what the installed package gives"(world) {
+    const read = (file) => fs.readFileSync(path.join(root, file), "utf8"), folder = temporaryFolder(), data = path.join(folder, "data.json");
+    const ofPackage = (what) => run(path.join(root, "tools/tests/python"), [path.join(root, "tools/generate/catalog/price_package.py"), what]);
+    const isCurrent = (file, { stdout, stderr }) => assert.ok(stdout === read(file), `${file} is stale: see docs/models.md\n${stderr}`);
+    const prices = "route/providers/catalog/data/prices.yaml", [, source, day] = read(prices).match(/^source: "(.*), (.*)"$/m);
+    fs.writeFileSync(data, (await ofPackage("data")).stdout);
+    isCurrent(prices, await run(`${world.build}/tollgate`, ["catalog", "convert", data, "--source", source, "--day", day]));
+    isCurrent("route/metering/money/tests/usages.txt", await ofPackage("usages"));
+    fs.rmSync(folder, { recursive: true });
+  },
+};
+
+const configured = fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8");
+const hasTls = configured.includes("CONFIG_TLS 1");
+
+export const suites = hasTls ? [{ name: "wildcards", open, tests }] : [];

@@ -1,0 +1,115 @@
+// Filters, histograms, breakdowns and budgets over a week, against what the test adds up from the receipts themselves.
+import assert from "node:assert/strict";
+import { MASTER_KEY, run } from "../support/harness.mjs";
+import { openWeek } from "../support/week.mjs";
+
+const RECEIPTS = 9000; // one segment of the index, and receipts after it
+const nano = (usd) => Math.round(usd * 1e9);
+const sum = (rows, of) => rows.reduce((total, row) => total + of(row), 0);
+const cost = (receipt) => nano(receipt.cost.total_usd);
+
+const DIMENSIONS = {
+  key: (r) => r.key_id, workspace: (r) => r.workspace, team: (r) => r.team, user: (r) => r.user,
+  project: (r) => r.endpoint?.split("/")[0], endpoint: (r) => r.endpoint, model: (r) => r.execution.model,
+  provider: (r) => r.execution.provider, api: (r) => r.api, cache: (r) => r.cache.status, fallback: (r) => String(r.fallback.used),
+  status: (r) => String(r.status), tag: (r) => Object.entries(r.tags).map((pair) => pair.join("=")),
+  day: (r) => r.timestamp.slice(0, 10), hour: (r) => r.timestamp.slice(0, 13),
+};
+
+function valuesOf(dimension, receipt) {
+  const values = [DIMENSIONS[dimension](receipt) ?? null].flat();
+  return values.length ? values : [null];
+}
+
+function filters({ receipts }) {
+  const equal = Object.keys(DIMENSIONS).filter((name) => name !== "day" && name !== "hour").map((name) => {
+    const value = receipts.flatMap((receipt) => valuesOf(name, receipt)).findLast(Boolean);
+    return [`${name}=${encodeURIComponent(value)}`, (r) => valuesOf(name, r).includes(value)];
+  });
+  const until = receipts[4000].timestamp;
+  return [...equal,
+    ["status=5xx", (r) => r.status >= 500], ["user=nobody", () => false], ["team=", (r) => !r.team], [`until=${until}`, (r) => r.timestamp < until],
+    ["min_latency_ms=1900", (r) => r.execution.latency_ms >= 1900],
+    ["min_cost_usd=0.01&workspace=research", (r) => cost(r) >= 1e7 && r.workspace === "research"]];
+}
+
+const tests = {
+  "each filter lists and counts the same receipts": async (world) => {
+    for (const [query, matches] of filters(world)) {
+      const expected = world.receipts.filter(matches), ids = (rows) => rows.map((r) => r.request_id);
+      const first = await world.get(`/admin/receipts?limit=20&${query}`);
+      const second = first.next_cursor ? (await world.get(`/admin/receipts?limit=20&${query}&cursor=${first.next_cursor}`)).data : [];
+      assert.deepEqual(ids([...first.data, ...second]), ids(expected.slice(0, 40)), query);
+
+      const histogram = await world.get(`/admin/receipts/histogram?since=${world.receipts.at(-1).timestamp}&step_seconds=3600&${query}`);
+      const hours = Map.groupBy(expected, DIMENSIONS.hour);
+      assert.equal(sum(histogram.data, (row) => row.requests), expected.length, query);
+      for (const { time, requests, errors } of histogram.data) {
+        const inside = hours.get(time.slice(0, 13)) ?? [];
+        assert.deepEqual([requests, errors], [inside.length, inside.filter((r) => r.status >= 400).length], `${query} at ${time}`);
+      }
+    }
+  },
+
+  "a breakdown equals the receipts and the spend to the nano-USD": async (world) => {
+    const names = Object.keys(DIMENSIONS), { total } = await world.get("/admin/spend");
+    for (const [by, then] of [...names.map((name, i) => [name, names[(i + 5) % names.length]]), ["tag", "tag"]]) {
+      const pairs = world.receipts.flatMap((r) => valuesOf(by, r).flatMap((a) => valuesOf(then, r).map((b) => ({ name: `${a} ${b}`, r }))));
+      const expected = [...Map.groupBy(pairs, ({ name }) => name)].map(([name, rows]) =>
+        [name, rows.length, sum(rows, ({ r }) => r.execution.tokens.prompt), sum(rows, ({ r }) => cost(r))]);
+      const answer = await world.get(`/admin/spend/breakdown?by=${by}&then=${then}&limit=60000`);
+      assert.deepEqual(answer.data.map((row) => [`${row.name} ${row.then}`, row.requests, row.prompt_tokens, nano(row.spend_usd)]).sort(), expected.sort());
+      assert.deepEqual(answer.total, total);
+    }
+    const { data: [top], has_more } = await world.get("/admin/spend/breakdown?by=model&limit=1");
+    assert.deepEqual([top.name, has_more], ["north/large", true]);
+    assert.deepEqual((await world.text("/admin/spend/breakdown?by=model&format=csv")).split("\r\n").slice(0, 2), [
+      "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd",
+      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0`]);
+  },
+
+  "a bad parameter is named": async (world) => {
+    for (const target of ["receipts?status=6xx", "receipts?min_cost_usd=-1", "receipts?by=key", "receipts/histogram?step_seconds=1",
+      "receipts/histogram?step_seconds=0", "receipts/histogram?since=2026-02-01&until=2026-01-01", "spend/breakdown?then=colour",
+      "spend/breakdown?format=jsonl", "budgets?cursor=9.x", "models?team=search"]) {
+      const { error } = await world.get(`/admin/${target}`);
+      assert.deepEqual([error.code, error.param], ["invalid_query", target.match(/\?(\w+)/)[1]]);
+    }
+  },
+
+  "each budget has spent what the receipts of its window cost": async (world) => {
+    const { data, next_cursor } = await world.get("/admin/budgets");
+    assert.deepEqual([data.map((row) => `${row.scope} ${row.name ?? row.id} ${row.window} ${row.limit_usd}`), next_cursor], [[
+      "workspace default monthly 500", "tag job=nightly weekly 100", "team search weekly 200", "endpoint texts/summarize monthly 100",
+      "key batch daily 50"], null]);
+    for (const row of data) {
+      const inside = world.receipts.filter((r) => r.timestamp >= row.starts_at && r.timestamp < row.resets_at && valuesOf(row.scope, r).includes(row.id));
+      assert.equal(nano(row.spent_usd), sum(inside, cost), row.scope);
+    }
+  },
+
+  "models have their prices and their keys": async (world) => {
+    const users = async (model) => (await world.get(`/admin/models/keys?model=${model}`)).data;
+    assert.deepEqual((await users("south/medium")).map((key) => key.name).sort(), ["batch", "helpdesk", "idle", "web"]);
+    const lab = (await users("north/small")).find((key) => key.name === "lab");
+    assert.deepEqual((await world.get(`/admin/models?key=${lab.id}`)).data.map((m) => [m.id, m.providers, m.price.output, m.context_window]),
+      [["north/small", ["north"], 0.6, 128000], ["north/large", ["north"], 75, 400000]]);
+  },
+
+  "the store and its index verify": async (world) => {
+    await world.gateway.stop();
+    const { code, stdout } = await run(`${world.build}/tollgate`, ["check", "--receipts", "-d", `${world.dataDir}/data`]);
+    assert.equal(code, 0, stdout);
+  },
+};
+
+async function open(build) {
+  const world = await openWeek(build, { receipts: RECEIPTS });
+  world.text = async (target) => (await fetch(world.base + target, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text();
+  world.get = async (target) => JSON.parse(await world.text(target));
+  world.receipts = (await world.text("/admin/receipts?format=jsonl")).trim().split("\n").map((line) => JSON.parse(line));
+  assert.equal(world.receipts.length, RECEIPTS);
+  return world;
+}
+
+export const suites = [{ name: "search", open, tests }];

@@ -1,0 +1,1 @@
+tollgate-y += main.o

@@ -1,0 +1,295 @@
+/* See client.h. */
+#include "tools/tollgate/cli/client.h"
+
+#include "tools/tollgate/cli/outline.h"
+#include "tools/tollgate/cli/terminal.h"
+
+#include <stdarg.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may match nothing for long */ };
+
+bool client_fail(struct client *client, const char *format, ...)
+{
+	va_list values;
+
+	va_start(values, format);
+	vsnprintf(client->error, sizeof(client->error), format, values);
+	va_end(values);
+	if (!client->quiet) {
+		fputs("tollgate: ", stderr);
+		terminal_print(slice_of_string(client->error), stderr);
+		fputc('\n', stderr);
+	}
+	return false;
+}
+
+/* A key from a file often ends with a line end. */
+static bool take_key(struct client *client, const char *key)
+{
+	size_t size = strcspn(key, "\r\n");
+
+	if (size >= sizeof(client->bearer) || key[size + strspn(key + size, "\r\n")]) {
+		fprintf(stderr, "tollgate: the key will not do (expected one line of at most %zu bytes)\n",
+			sizeof(client->bearer) - 1);
+		return false;
+	}
+	snprintf(client->bearer, sizeof(client->bearer), "%.*s", (int)size, key);
+	return true;
+}
+
+static const char *option_or_variable(const struct arguments *arguments, const char *option, const char *variable)
+{
+	const char *given = argument(arguments, option), *inherited = getenv(variable);
+
+	return given ? given : inherited && *inherited ? inherited : NULL;
+}
+
+bool client_open(struct client *client, const struct arguments *arguments)
+{
+	const char *url = option_or_variable(arguments, "url", "TOLLGATE_URL");
+	const char *key = option_or_variable(arguments, "admin-key", "TOLLGATE_MASTER_KEY");
+
+	*client = (struct client){.url = url ? url : "http://127.0.0.1:8080",
+		.trust = {.ca = argument(arguments, "ca"), .insecure = argument(arguments, "insecure") != NULL},
+		.json = argument(arguments, "json") != NULL};
+	if (!key || !*key)
+		return client_fail(client, "no key: set TOLLGATE_MASTER_KEY or give --admin-key");
+	if (!take_key(client, key))
+		return false;
+	client->parser = json_parser_open(DOCUMENT_BYTES_MAX);
+	if (!client->parser)
+		fputs("tollgate: out of memory\n", stderr);
+	return client->parser != NULL;
+}
+
+void client_close(struct client *client)
+{
+	http_answer_fini(&client->answer);
+	if (client->parser)
+		json_parser_close(client->parser);
+	client->parser = NULL;
+}
+
+static bool parse_answer(struct client *client)
+{
+	struct json_error error;
+
+	return json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
+}
+
+/* The gateway's own words, when its answer has some. */
+static bool fail_with_refusal(struct client *client, bool parsed)
+{
+	struct slice message;
+
+	if (!parsed || client_find(client, 0, "error.message") == JSON_NONE)
+		return client_fail(client, "the gateway answered %u", client->answer.status);
+	message = client_text(client, 0, "error.message");
+	return client_fail(
+		client, "the gateway answered %u: %.*s", client->answer.status, (int)message.size, message.data);
+}
+
+static void warn_once(struct client *client, const char *message, struct slice nodes)
+{
+	if (client->quiet || client->warned)
+		return;
+	client->warned = true;
+	fprintf(stderr, "tollgate: warning: %s: ", message);
+	terminal_print(nodes, stderr);
+	fputc('\n', stderr);
+}
+
+static void warn_of_list(struct client *client, const char *member, const char *message)
+{
+	struct slice list = client_text(client, 0, member);
+
+	if (list.size > strlen("[]"))
+		warn_once(client, message, slice_of(list.data + 1, list.size - 2));
+}
+
+bool client_ask(struct client *client, const char *method, const char *path, const char *json)
+{
+	const struct http_question question = {
+		.method = method, .path = path, .bearer = client->bearer, .json = json, .timeout_s = client->timeout_s};
+	char why[HTTP_GET_WHY_BYTES] = "out of memory";
+	bool parsed;
+
+	http_answer_fini(&client->answer);
+	if (http_ask(client->url, &client->trust, &question, &client->answer, why) < 0)
+		return client_fail(client, "%s", why);
+	parsed = parse_answer(client);
+	if (client->answer.status != 200 && client->answer.status != 201)
+		return fail_with_refusal(client, parsed);
+	if (!parsed)
+		return client_fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
+	warn_of_list(client, "unanswered", "this lacks the nodes that did not answer");
+	warn_of_list(client, "unconfirmed", "the change is stored, but not confirmed by");
+	warn_of_list(client, "unmatched_models", "no model matches");
+	return true;
+}
+
+bool client_get(struct client *client, const char *path)
+{
+	return client_ask(client, "GET", path, NULL);
+}
+
+static bool write_target(struct client *client, const char *path, const struct client_filter *filters,
+	const char *cursor, char target[static CLIENT_PATH_BYTES])
+{
+	bool fits = true;
+
+	snprintf(target, CLIENT_PATH_BYTES, "%s", path);
+	for (; filters && filters->name; filters++)
+		if (filters->value)
+			fits &= client_add_query(target, CLIENT_PATH_BYTES, filters->name, filters->value);
+	if (*cursor)
+		fits &= client_add_query(target, CLIENT_PATH_BYTES, "cursor", cursor);
+	return fits ? true : client_fail(client, "the filters are too long");
+}
+
+bool client_stream(
+	struct client *client, const char *path, const struct client_filter *filters, http_sink *sink, void *context)
+{
+	char target[CLIENT_PATH_BYTES], why[HTTP_GET_WHY_BYTES];
+	const struct http_question question = {.method = "GET",
+		.path = target,
+		.bearer = client->bearer,
+		.timeout_s = STREAM_SILENCE_S,
+		.sink = sink,
+		.sink_context = context};
+	int rc;
+
+	if (!write_target(client, path, filters, "", target))
+		return false;
+	http_answer_fini(&client->answer);
+	rc = http_ask(client->url, &client->trust, &question, &client->answer, why);
+	if (rc < 0 && rc != -ECANCELED)
+		return client_fail(client, "%s", why);
+	if (client->answer.incomplete)
+		warn_once(client, "this lacks the nodes that did not answer", SLICE("see `tollgate cluster`"));
+	return client->answer.status == 200 ? true : fail_with_refusal(client, parse_answer(client));
+}
+
+static bool write_piece(void *file, const char *bytes, size_t size)
+{
+	return fwrite(bytes, 1, size, file) == size;
+}
+
+bool client_export(struct client *client, const char *path, const struct client_filter *filters)
+{
+	return client_stream(client, path, filters, write_piece, stdout);
+}
+
+bool client_get_page(struct client *client, const char *path, const struct client_filter *filters,
+	char cursor[static CLIENT_CURSOR_BYTES])
+{
+	char target[CLIENT_PATH_BYTES];
+	struct slice next;
+	json_ref data;
+
+	if (!write_target(client, path, filters, cursor, target))
+		return false;
+	if (!client_get(client, target))
+		return false;
+	data = client_find(client, 0, "data");
+	if (data == JSON_NONE || json_type(client->parser, data) != JSON_ARRAY)
+		return client_fail(client, "%.100s did not answer with a list; is it a tollgate?", client->url);
+	next = client_find(client, 0, "next_cursor") == JSON_NONE ? SLICE("") : client_text(client, 0, "next_cursor");
+	snprintf(cursor, CLIENT_CURSOR_BYTES, "%.*s", (int)next.size, next.data);
+	return true;
+}
+
+json_ref client_first_row(const struct client *client)
+{
+	return json_first(client->parser, client_find(client, 0, "data"));
+}
+
+json_ref client_find(const struct client *client, json_ref object, const char *path)
+{
+	for (struct slice rest = slice_of_string(path); rest.data && object != JSON_NONE;)
+		object = json_member(client->parser, object, slice_cut(&rest, '.'));
+	return object != JSON_NONE && json_type(client->parser, object) != JSON_NULL ? object : JSON_NONE;
+}
+
+struct slice client_text(const struct client *client, json_ref object, const char *path)
+{
+	const struct json_parser *p = client->parser;
+	json_ref value = client_find(client, object, path);
+
+	if (value == JSON_NONE)
+		return SLICE("-");
+	return json_type(p, value) == JSON_STRING ? json_string(p, value) : json_raw(p, value);
+}
+
+void client_show(const struct client *client, json_ref value)
+{
+	struct slice raw = json_raw(client->parser, value);
+
+	if (client->json)
+		printf("%.*s\n", (int)raw.size, raw.data);
+	else
+		outline_print(client->parser, value, stdout);
+}
+
+bool client_is_id(const char *text)
+{
+	return *text && !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")];
+}
+
+static bool is_unreserved(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || (c && strchr("-._~", c));
+}
+
+bool client_add_query(char *path, size_t capacity, const char *name, const char *value)
+{
+	size_t size = strlen(path);
+	int n = snprintf(path + size, capacity - size, "%c%s=", strchr(path, '?') ? '&' : '?', name);
+
+	if (n < 0 || (size_t)n >= capacity - size)
+		return false;
+	size += (size_t)n;
+	for (; *value; value++) {
+		if (capacity - size < 4)
+			return false;
+		if (is_unreserved(*value))
+			n = snprintf(path + size, capacity - size, "%c", *value);
+		else
+			n = snprintf(path + size, capacity - size, "%%%02X", (unsigned char)*value);
+		size += (size_t)n;
+	}
+	return true;
+}
+
+static bool read_age(const char *text, char memory[static CLIENT_TIME_BYTES], const char **since)
+{
+	static const char units[] = "smhd";
+	static const long seconds[] = {1, 60, 3600, 86400};
+	char *end;
+	const char *unit;
+	long age;
+
+	*since = text;
+	errno = 0;
+	age = strtol(text, &end, 10);
+	if (end == text || !*end || end[1] || !(unit = strchr(units, *end)))
+		return *text != '\0';
+	if (errno || age < 0 || age > 100L * 365 * 86400 / seconds[unit - units])
+		return false;
+	snprintf(memory, CLIENT_TIME_BYTES, "%lld", (long long)time(NULL) - age * seconds[unit - units]);
+	*since = memory;
+	return true;
+}
+
+bool client_read_time(const struct arguments *arguments, const char *option, char memory[static CLIENT_TIME_BYTES],
+	const char **value)
+{
+	*value = argument(arguments, option);
+	if (!*value || read_age(*value, memory, value))
+		return true;
+	usage_error(arguments, "--%s cannot be \"%s\" (expected a date, or an age such as 15m or 7d)", option, *value);
+	return false;
+}

@@ -1,0 +1,35 @@
+/* The table of commands. Each is defined, with its options, beside the code that runs it. */
+#ifndef TOOLS_TOLLGATE_CLI_COMMANDS_H
+#define TOOLS_TOLLGATE_CLI_COMMANDS_H
+
+#include "tools/tollgate/cli/command.h"
+
+extern const struct command command_adapt;
+extern const struct command command_backup;
+extern const struct command command_catalog;
+extern const struct command command_check;
+extern const struct command command_cluster;
+extern const struct command command_completion;
+extern const struct command command_explain;
+extern const struct command command_features;
+extern const struct command command_help;
+extern const struct command command_init;
+extern const struct command command_keys;
+extern const struct command command_manpage;
+extern const struct command command_receipts;
+extern const struct command command_restore;
+extern const struct command command_run;
+extern const struct command command_spend;
+extern const struct command command_what_if;
+extern const struct command command_status;
+extern const struct command command_top;
+extern const struct command command_upgrade;
+extern const struct command command_version;
+
+/* In the order of the help; NULL ends it. */
+extern const struct command *const commands[];
+
+/* NULL after a line on stderr. */
+const struct command *command_find(const char *name);
+
+#endif

@@ -1,0 +1,50 @@
+/*
+ * Tables. On a terminal the columns are as wide as their cells, and are shortened or dropped until they fit. Elsewhere
+ * a script may be reading, so the columns are fixed and nothing is cut.
+ */
+#ifndef TOOLS_TOLLGATE_CLI_TABLE_H
+#define TOOLS_TOLLGATE_CLI_TABLE_H
+
+#include "tools/tollgate/cli/terminal.h"
+
+enum { TABLE_COLUMNS_MAX = 12 };
+
+enum column_kind {
+	COLUMN_NAME,   /* may be shortened */
+	COLUMN_WHOLE,  /* useless when shortened: ids, times */
+	COLUMN_STATE,  /* coloured by its word */
+	COLUMN_NUMBER, /* aligned right */
+	COLUMN_STATUS, /* of HTTP: both */
+};
+
+struct column {
+	const char *head; /* NULL ends the columns */
+	const char *path; /* of its value, for the table's user */
+	enum column_kind kind;
+	unsigned pipe_width; /* 0: shown on terminals only */
+	unsigned drop;       /* the highest is dropped first */
+};
+
+struct table {
+	const struct column *columns;
+	struct terminal terminal;
+	size_t selected; /* the row to highlight, from 1; 0: none */
+
+	unsigned column_count;
+	unsigned widest[TABLE_COLUMNS_MAX]; /* over all rows so far */
+	unsigned shown;                     /* a bit for each column of the last head */
+	char **cells;
+	size_t cell_count, capacity;
+	bool failed;
+};
+
+void table_init(struct table *table, const struct column *columns, struct terminal terminal);
+void table_fini(struct table *table);
+
+/* Copies the next cell. Every row has one for each column. */
+void table_add(struct table *table, struct slice cell);
+
+/* Prints the rows added since the last call, after a head if the columns are new. False after a line on stderr. */
+bool table_print(struct table *table, FILE *to);
+
+#endif

@@ -1,0 +1,30 @@
+/* What a stream can show, and printing foreign text so that nobody's model name drives a terminal. */
+#ifndef TOOLS_TOLLGATE_CLI_TERMINAL_H
+#define TOOLS_TOLLGATE_CLI_TERMINAL_H
+
+#include "core/slice.h"
+
+#include <stdio.h>
+
+#define TERMINAL_BOLD "\033[1m"
+#define TERMINAL_REVERSE "\033[7m"
+#define TERMINAL_RED "\033[31m"
+#define TERMINAL_GREEN "\033[32m"
+#define TERMINAL_YELLOW "\033[33m"
+#define TERMINAL_PLAIN "\033[m"
+
+struct terminal {
+	unsigned width, height; /* 0: no terminal */
+	bool escapes, colours;
+};
+
+struct terminal terminal_of(FILE *stream);
+
+/* Control characters and malformed UTF-8 become "?". */
+void terminal_print(struct slice text, FILE *to);
+
+/* The same within `width` cells, ending in "~" if it was cut. Returns the cells taken. */
+unsigned terminal_print_cut(struct slice text, unsigned width, FILE *to);
+unsigned terminal_cells(struct slice text);
+
+#endif

@@ -1,0 +1,11 @@
+/* The verbs of `tollgate catalog` that take the data of genai-prices, or forget it. Each returns the exit status. */
+#ifndef TOOLS_TOLLGATE_COMMANDS_CATALOG_UPDATE_H
+#define TOOLS_TOLLGATE_COMMANDS_CATALOG_UPDATE_H
+
+#include "tools/tollgate/cli/command.h"
+
+int catalog_convert(const struct arguments *arguments);
+int catalog_update(const struct arguments *arguments);
+int catalog_reset(const struct arguments *arguments);
+
+#endif

@@ -1,0 +1,252 @@
+/* `tollgate cluster`: the members as one node sees them, and the ways to move work off a node. */
+#include "core/text.h"
+#include "tools/tollgate/cli/client.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/table.h"
+
+enum { BODY_BYTES = 2048, CELL_BYTES = 128 };
+
+static const struct column member_columns[] = {
+	{"NODE", "node", COLUMN_NAME, 16, 0},
+	{"REGION", "region", COLUMN_NAME, 12, 0},
+	{"STATE", "state", COLUMN_STATE, 8, 0},
+	{"ADDRESS", "address", COLUMN_WHOLE, 21, 2},
+	{"VERSION", "version", COLUMN_WHOLE, 8, 1},
+	{"LAG", "lag", COLUMN_NUMBER, 6, 0},
+	{"RTT MS", "rtt_ms", COLUMN_NUMBER, 8, 3},
+	{"KEYS", "keys", COLUMN_WHOLE, 1, 0},
+	{0},
+};
+
+static const struct column rights_columns[] = {
+	{"WORKSPACE", "workspace", COLUMN_NAME, 16, 0},
+	{"HOME", "home", COLUMN_NAME, 12, 0},
+	{"DEPUTY", "deputy", COLUMN_NAME, 12, 2},
+	{"STATE", "state", COLUMN_STATE, 9, 0},
+	{"USD HELD", "held_usd", COLUMN_NUMBER, 14, 0},
+	{"ELSEWHERE", "held_elsewhere_usd", COLUMN_NUMBER, 14, 1},
+	{"LENT", "lent_usd", COLUMN_NUMBER, 14, 1},
+	{"UNACCOUNTED", "unaccounted_usd", COLUMN_NUMBER, 14, 2},
+	{0},
+};
+
+/* ---- status ---- */
+
+static json_ref first_of(const struct client *client, json_ref object, const char *path)
+{
+	json_ref list = client_find(client, object, path);
+
+	return list == JSON_NONE ? JSON_NONE : json_first(client->parser, list);
+}
+
+static bool is_true(const struct client *client, json_ref object, const char *path)
+{
+	return slice_equal(client_text(client, object, path), SLICE("true"));
+}
+
+static bool has_state(const struct client *client, json_ref member, const char *state)
+{
+	return slice_equal(client_text(client, member, "state"), slice_of_string(state));
+}
+
+static struct slice join_words(const struct client *client, json_ref first, char memory[static CELL_BYTES])
+{
+	struct text text = text_over(memory, CELL_BYTES);
+
+	for (json_ref word = first; word != JSON_NONE; word = json_next(client->parser, word)) {
+		text_string(&text, text.size ? "," : "");
+		if (json_type(client->parser, word) == JSON_STRING)
+			text_add(&text, json_string(client->parser, word));
+	}
+	return text.size ? text_slice(&text) : SLICE("-");
+}
+
+static void add_row(const struct client *client, struct table *table, json_ref row)
+{
+	bool draining = has_state(client, row, "alive") && is_true(client, row, "draining");
+	char memory[CELL_BYTES];
+
+	for (const struct column *column = table->columns; column->head; column++) {
+		if (strcmp(column->path, "keys") == 0)
+			table_add(table, join_words(client, first_of(client, row, "keys"), memory));
+		else if (column->kind == COLUMN_STATE && draining)
+			table_add(table, SLICE("draining"));
+		else
+			table_add(table, client_text(client, row, column->path));
+	}
+}
+
+/* A dead member counts, since it may only be cut off. */
+static bool keys_differ(const struct client *client)
+{
+	json_ref self = first_of(client, 0, "members");
+
+	for (json_ref member = self; member != JSON_NONE; member = json_next(client->parser, member)) {
+		bool same = slice_equal(client_text(client, member, "keys"), client_text(client, self, "keys"));
+
+		if (!same && !has_state(client, member, "left"))
+			return true;
+	}
+	return false;
+}
+
+static bool print_table(const struct client *client, const struct column *columns, const char *path)
+{
+	struct table table;
+	bool good;
+
+	table_init(&table, columns, terminal_of(stdout));
+	for (json_ref row = first_of(client, 0, path); row != JSON_NONE; row = json_next(client->parser, row))
+		add_row(client, &table, row);
+	good = table_print(&table, stdout);
+	table_fini(&table);
+	return good;
+}
+
+static bool print_status(const struct client *client)
+{
+	char memory[CELL_BYTES];
+	json_ref alarm = first_of(client, 0, "alarms");
+	struct slice alarms = join_words(client, alarm, memory);
+
+	if (!print_table(client, member_columns, "members"))
+		return false;
+	if (!is_true(client, 0, "enabled"))
+		puts("\nThis gateway is in no cluster (cluster.enabled).");
+	if (keys_differ(client))
+		puts("\nThe members' ring keys differ. Finish this step of the rotation before the next.");
+	if (alarm != JSON_NONE)
+		printf("\nAlarms since this node started: %.*s\n", (int)alarms.size, alarms.data);
+	if (first_of(client, 0, "rights.workspaces") == JSON_NONE)
+		return true;
+	putchar('\n');
+	return print_table(client, rights_columns, "rights.workspaces");
+}
+
+static bool status(struct client *client)
+{
+	if (!client_get(client, "/admin/cluster"))
+		return false;
+	if (!client->json)
+		return print_status(client);
+	client_show(client, 0);
+	return true;
+}
+
+/* ---- changes ---- */
+
+static void add_member(struct text *json, const char *name, const char *value)
+{
+	if (!value)
+		return;
+	text_char(json, ',');
+	text_json(json, slice_of_string(name));
+	text_char(json, ':');
+	text_json(json, slice_of_string(value));
+}
+
+static bool ask_rehome(struct client *client, const struct arguments *arguments, bool dry_run)
+{
+	char memory[BODY_BYTES] = "";
+	struct text json = text_over(memory, sizeof(memory) - 1);
+
+	text_string(&json, dry_run ? "{\"dry_run\":true" : "{\"dry_run\":false");
+	add_member(&json, "workspace", arguments->operand);
+	add_member(&json, "to", argument(arguments, "to"));
+	add_member(&json, "lost", argument(arguments, "lost"));
+	text_string(&json, argument(arguments, "forfeit") ? ",\"forfeit\":true}" : "}");
+	if (json.full)
+		return client_fail(client, "a name is too long");
+	return client_ask(client, "POST", "/admin/cluster/rehome", memory);
+}
+
+static bool rehome(struct client *client, const struct arguments *arguments)
+{
+	bool dry_run = argument(arguments, "dry-run") != NULL;
+
+	if (argument(arguments, "forfeit") && !dry_run) {
+		struct slice usd;
+
+		if (!ask_rehome(client, arguments, true))
+			return false;
+		usd = client_text(client, 0, "at_risk_usd");
+		fprintf(stderr, "tollgate: up to %.*s USD may be overspent\n", (int)usd.size, usd.data);
+	}
+	return ask_rehome(client, arguments, dry_run);
+}
+
+/* The name guards against a URL that leads to another node, as a load balancer's does. */
+static bool stop_node(struct client *client, const char *name, const char *path)
+{
+	struct slice reached;
+
+	if (!client_get(client, "/admin/cluster"))
+		return false;
+	reached = client_text(client, 0, "node");
+	if (!slice_equal(reached, slice_of_string(name)))
+		return client_fail(client, "%s is node %.*s, not %s (give that node's own address with --url)",
+			client->url, (int)reached.size, reached.data, name);
+	return client_ask(client, "POST", path, "{}");
+}
+
+static bool change(struct client *client, const struct arguments *arguments)
+{
+	bool good;
+
+	if (strcmp(arguments->verb, "rehome") == 0)
+		good = rehome(client, arguments);
+	else if (strcmp(arguments->verb, "leave") == 0)
+		good = stop_node(client, arguments->operand, "/admin/cluster/leave");
+	else
+		good = stop_node(client, arguments->operand, "/admin/drain");
+	if (good)
+		client_show(client, 0);
+	return good;
+}
+
+static int manage_cluster(const struct arguments *arguments)
+{
+	struct client client;
+	bool good;
+
+	if (strcmp(arguments->verb, "rehome") == 0 && !arguments->operand && !argument(arguments, "lost"))
+		return usage_error(arguments, "rehome needs WORKSPACE or --lost");
+	if (!client_open(&client, arguments))
+		return CLI_USAGE;
+	good = strcmp(arguments->verb, "status") == 0 ? status(&client) : change(&client, arguments);
+	client_close(&client);
+	return good ? CLI_DONE : CLI_FAILED;
+}
+
+static const struct command_verb verbs[] = {
+	{"status", NULL, "print members, lag, ring keys and rights (the default)"},
+	{"drain", "NODE", "stop a node that will return"},
+	{"leave", "NODE", "stop a node for good"},
+	{"rehome", "[WORKSPACE]", "move the home of a workspace's budgets and limits"},
+	{0},
+};
+
+static const struct command_option options[] = {
+	{"to", "NODE", "the new home (default: the node that is asked)", .verbs = "rehome"},
+	{"lost", "NODE", "this node, by name or id, will never return; without WORKSPACE, for all of them",
+		.verbs = "rehome"},
+	{"forfeit", .help = "hand out again what the lost node held, which may overspend", .verbs = "rehome",
+		.needs = "lost"},
+	{"dry-run", .help = "print what would happen", .verbs = "rehome"},
+	{0},
+};
+
+const struct command command_cluster = {
+	.name = "cluster",
+	.summary = "print a cluster's members, drain a node, move a home",
+	.description = "Prints the cluster as the node at --url sees it. That node comes first.\n"
+		       "For drain and leave, --url has to be that of NODE itself. The node finishes its calls, passes "
+		       "its homes and rights on, and exits.",
+	.examples = "tollgate cluster\ntollgate cluster leave gw3 --url http://gw3:8080\ntollgate cluster rehome "
+		    "default --to gw2",
+	.verbs = verbs,
+	.default_verb = "status",
+	.options = options,
+	.asks_gateway = true,
+	.run = manage_cluster,
+};

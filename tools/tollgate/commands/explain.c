@@ -1,0 +1,181 @@
+/* `tollgate explain`: why a request went where it went, from its receipt: the figures, the verdicts, the same order
+ * again. */
+#include "tools/tollgate/cli/client.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/table.h"
+
+static const struct column columns[] = {
+	{"#", "place", COLUMN_NUMBER, 2, 0},
+	{"MODEL", "model", COLUMN_NAME, 28, 0},
+	{"VERDICT", "verdict", COLUMN_STATE, 17, 0},
+	{"QUALITY", "quality", COLUMN_NUMBER, 7, 1},
+	{"USD", "cost_usd", COLUMN_NUMBER, 11, 1},
+	{"MS", "latency_ms", COLUMN_NUMBER, 9, 2},
+	{"CONTEXT", "context_window", COLUMN_NUMBER, 8, 4},
+	{"WHY", "why", COLUMN_NAME, 1, 3},
+	{0},
+};
+
+/* As it is written; "-" for what is null or missing. */
+static struct slice value_of(const struct json_parser *p, json_ref of, struct slice name)
+{
+	json_ref value = json_member(p, of, name);
+
+	if (value == JSON_NONE || json_type(p, value) == JSON_NULL)
+		return SLICE("-");
+	return json_type(p, value) == JSON_STRING ? json_string(p, value) : json_raw(p, value);
+}
+
+static bool has(const struct json_parser *p, struct slice name)
+{
+	json_ref value = json_member(p, 0, name);
+
+	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
+}
+
+static void print_value(const struct json_parser *p, const char *before, struct slice name)
+{
+	fputs(before, stdout);
+	terminal_print(value_of(p, 0, name), stdout);
+}
+
+static bool is_true(const struct json_parser *p, json_ref of, struct slice name)
+{
+	json_ref value = json_member(p, of, name);
+
+	return value != JSON_NONE && json_type(p, value) == JSON_TRUE;
+}
+
+static void print_error(const struct json_parser *p)
+{
+	static const struct {
+		const char *before, *name;
+	} parts[] = {{" ", "code"}, {", kind ", "kind"}, {", scope ", "scope"}, {": ", "message"}};
+	json_ref error = json_member(p, 0, SLICE("error"));
+
+	print_value(p, "\nfailed with ", SLICE("status"));
+	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
+		json_ref value = json_member(p, error, slice_of_string(parts[i].name));
+
+		if (value == JSON_NONE || json_type(p, value) != JSON_STRING)
+			continue;
+		fputs(parts[i].before, stdout);
+		terminal_print(json_string(p, value), stdout);
+	}
+}
+
+static void print_head(const struct json_parser *p)
+{
+	print_value(p, "", SLICE("request_id"));
+	print_value(p, "  ", SLICE("timestamp"));
+	print_value(p, "\nasked for ", SLICE("requested_model"));
+	if (has(p, SLICE("winner")))
+		print_value(p, ", served by ", SLICE("winner"));
+	if (has(p, SLICE("strategy"))) {
+		print_value(p, " (", SLICE("strategy"));
+		print_value(p, "): ", SLICE("reason"));
+	}
+	if (has(p, SLICE("error")))
+		print_error(p);
+	if (has(p, SLICE("score"))) {
+		print_value(p, "\nbucket ", SLICE("bucket"));
+		print_value(p, ", score ", SLICE("score"));
+		if (is_true(p, 0, SLICE("unsure")))
+			fputs(", in doubt the harder one", stdout);
+	}
+	if (has(p, SLICE("rule")))
+		print_value(p, "\nby rule ", SLICE("rule"));
+	if (has(p, SLICE("priority"))) {
+		print_value(p, "\nranked by ", SLICE("priority"));
+		print_value(p, ": quality at least ", SLICE("quality_needed"));
+		if (is_true(p, 0, SLICE("quality_asked")))
+			fputs(" (asked for)", stdout);
+		if (has(p, SLICE("max_latency_ms")))
+			print_value(p, ", first token within ms ", SLICE("max_latency_ms"));
+		print_value(p, ", tokens ", SLICE("tokens"));
+	}
+	if (has(p, SLICE("output_cap"))) {
+		print_value(p, "\nthe gateway capped the answer at ", SLICE("output_cap"));
+		fputs(" tokens", stdout);
+	}
+	fputs("\n\n", stdout);
+}
+
+static bool print_candidates(const struct client *client)
+{
+	const struct json_parser *p = client->parser;
+	json_ref list = client_find(client, 0, "candidates");
+	struct table table;
+	bool good;
+
+	table_init(&table, columns, terminal_of(stdout));
+	if (list != JSON_NONE && json_type(p, list) == JSON_ARRAY)
+		for (json_ref one = json_first(p, list); one != JSON_NONE; one = json_next(p, one))
+			for (const struct column *column = columns; column->head; column++)
+				table_add(&table, client_text(client, one, column->path));
+	good = table_print(&table, stdout);
+	table_fini(&table);
+	return good;
+}
+
+/* What the ranking was, done again. */
+static void print_replay(const struct json_parser *p)
+{
+	json_ref replay = json_member(p, 0, SLICE("replay"));
+
+	if (replay == JSON_NONE || json_type(p, replay) != JSON_OBJECT)
+		puts("\nNothing was ranked: the model was named.");
+	else if (is_true(p, replay, SLICE("agrees")))
+		puts("\nRanked again from these figures: the same order.");
+	else
+		puts("\nRanked again from these figures: ANOTHER order. The receipt, or this version's ranking, is "
+		     "another one.");
+}
+
+static int explain(struct client *client, const char *id)
+{
+	char path[CLIENT_PATH_BYTES];
+
+	snprintf(path, sizeof(path), "/admin/receipts/%.200s/explain", id);
+	if (!client_get(client, path))
+		return CLI_FAILED;
+	if (client->json) {
+		client_show(client, 0);
+		return CLI_DONE;
+	}
+	print_head(client->parser);
+	if (!print_candidates(client))
+		return CLI_FAILED;
+	print_replay(client->parser);
+	return CLI_DONE;
+}
+
+static int explain_receipt(const struct arguments *arguments)
+{
+	const char *id = argument(arguments, "receipt");
+	struct client client;
+	int status;
+
+	if (!client_is_id(id))
+		return usage_error(arguments, "--receipt cannot be \"%s\" (expected a request id: req_...)", id);
+	if (!client_open(&client, arguments))
+		return CLI_USAGE;
+	status = explain(&client, id);
+	client_close(&client);
+	return status;
+}
+
+static const struct command_option options[] = {
+	{"receipt", "ID", "the receipt's request id (req_...)", .required = true},
+	{0},
+};
+
+const struct command command_explain = {
+	.name = "explain",
+	.summary = "explain from a receipt why a request went where it went",
+	.description = "Explains a decision from its receipt: each candidate with its verdict and the figures that "
+		       "ranked it, and whether the same figures rank them in the same order again.",
+	.options = options,
+	.asks_gateway = true,
+	.run = explain_receipt,
+};

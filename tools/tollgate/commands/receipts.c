@@ -1,0 +1,335 @@
+/*
+ * `tollgate receipts`: the newest, those of a time, one by its id, or new ones as they come. Following takes the
+ * stream's position, prints the list, and then reads the stream from that position. So it misses none, and skips those
+ * that are in both.
+ */
+#include "core/text.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/key_names.h"
+#include "tools/tollgate/cli/table.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { ID_BYTES = 65, RECONNECT_S = 1, LINE_BYTES_MAX = 4 << 20 };
+
+#define SHORT_PAGE "/admin/receipts?limit=50"
+#define LONG_PAGE "/admin/receipts?limit=1000"
+#define STREAM "/admin/receipts/stream"
+
+static const struct column columns[] = {
+	{"TIME", "timestamp", COLUMN_WHOLE, 27, 1},
+	{"REQUEST", "request_id", COLUMN_WHOLE, 30, 5},
+	{"STATUS", "status", COLUMN_STATUS, 6, 0},
+	{"KEY", "key_id", COLUMN_NAME, 0, 2},
+	{"MODEL", "execution.model", COLUMN_NAME, 28, 0},
+	{"TOKENS", "execution.tokens.total", COLUMN_NUMBER, 8, 4},
+	{"MS", "execution.latency_ms", COLUMN_NUMBER, 7, 3},
+	{"USD", "cost.total_usd", COLUMN_NUMBER, 12, 0},
+	{"ERROR", "error.code", COLUMN_NAME, 1, 6},
+	{0},
+};
+
+/* A receipt that waits for the older ones. */
+struct held {
+	struct held *newer;
+	size_t size;
+	char json[]; /* padded for the parser */
+};
+
+struct receipts {
+	const struct arguments *arguments;
+	struct client client;
+	struct key_names names;
+	struct table table;
+	const struct client_filter *filters;
+	char key[KEY_NAMES_ID_BYTES];
+};
+
+struct follower {
+	struct receipts *receipts;
+	struct held *oldest;
+	void *listed; /* tsearch() tree of request ids */
+	char position[CLIENT_CURSOR_BYTES];
+	struct text line; /* of the stream, padded for the parser */
+	bool caught_up, failed;
+};
+
+static struct slice local_time(struct slice timestamp, char memory[static CLIENT_TIME_BYTES])
+{
+	struct tm parts = {0};
+	time_t seconds;
+
+	snprintf(memory, CLIENT_TIME_BYTES, "%.*s", (int)timestamp.size, timestamp.data);
+	if (!strptime(memory, "%Y-%m-%dT%H:%M:%S", &parts))
+		return timestamp;
+	seconds = timegm(&parts);
+	return slice_of(memory, strftime(memory, CLIENT_TIME_BYTES, "%b %d %T", localtime_r(&seconds, &parts)));
+}
+
+static void add_receipt(struct receipts *r, json_ref receipt)
+{
+	char memory[CLIENT_TIME_BYTES];
+
+	if (r->client.json) {
+		client_show(&r->client, receipt);
+		return;
+	}
+	for (const struct column *column = columns; column->head; column++) {
+		struct slice cell = client_text(&r->client, receipt, column->path);
+
+		if (r->table.terminal.width && strcmp(column->path, "timestamp") == 0)
+			cell = local_time(cell, memory);
+		if (r->table.terminal.width && strcmp(column->path, "key_id") == 0)
+			cell = key_name(&r->names, cell);
+		table_add(&r->table, cell);
+	}
+}
+
+static bool flush(struct receipts *r)
+{
+	r->table.terminal = terminal_of(stdout);
+	if (!r->client.json && !table_print(&r->table, stdout))
+		return false;
+	return fflush(stdout) == 0;
+}
+
+static bool get_page(struct receipts *r, char cursor[static CLIENT_CURSOR_BYTES])
+{
+	return client_get_page(
+		&r->client, argument(r->arguments, "since") ? LONG_PAGE : SHORT_PAGE, r->filters, cursor);
+}
+
+static bool list(struct receipts *r)
+{
+	char cursor[CLIENT_CURSOR_BYTES] = "";
+
+	do {
+		if (!get_page(r, cursor))
+			return false;
+		for (json_ref one = client_first_row(&r->client); one != JSON_NONE;
+			one = json_next(r->client.parser, one))
+			add_receipt(r, one);
+		if (!flush(r))
+			return false;
+	} while (argument(r->arguments, "since") && *cursor);
+	return true;
+}
+
+static bool hold_list(struct follower *f)
+{
+	struct client *client = &f->receipts->client;
+	char cursor[CLIENT_CURSOR_BYTES] = "";
+
+	do {
+		if (!get_page(f->receipts, cursor))
+			return false;
+		for (json_ref one = client_first_row(client); one != JSON_NONE; one = json_next(client->parser, one)) {
+			struct slice json = json_raw(client->parser, one);
+			struct held *held = calloc(1, sizeof(*held) + json.size + HTTP_GET_PADDING);
+
+			if (!held)
+				return client_fail(client, "out of memory");
+			*held = (struct held){.newer = f->oldest, .size = json.size};
+			memcpy(held->json, json.data, json.size);
+			f->oldest = held;
+		}
+	} while (argument(f->receipts->arguments, "since") && *cursor);
+	return true;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+static bool add_once(struct follower *f, struct slice json)
+{
+	struct client *client = &f->receipts->client;
+	struct json_error error;
+	char id[ID_BYTES], *copy;
+	struct slice text;
+
+	if (json_parse(client->parser, json, &error) < 0)
+		return client_fail(client, "a receipt cannot be read as JSON");
+	text = client_text(client, 0, "request_id");
+	snprintf(id, sizeof(id), "%.*s", (int)text.size, text.data);
+	if (tfind(id, &f->listed, compare_ids))
+		return true;
+	add_receipt(f->receipts, 0);
+	if (f->caught_up)
+		return true;
+	copy = strdup(id);
+	if (copy && tsearch(copy, &f->listed, compare_ids))
+		return true;
+	free(copy);
+	return client_fail(client, "out of memory");
+}
+
+static bool catch_up(struct follower *f)
+{
+	bool good = hold_list(f);
+
+	while (f->oldest) {
+		struct held *held = f->oldest;
+
+		good = good && add_once(f, slice_of(held->json, held->size));
+		f->oldest = held->newer;
+		free(held);
+	}
+	f->caught_up = true;
+	return good && flush(f->receipts);
+}
+
+/* False ends the stream. The first one is only opened for its position. */
+static bool take_line(struct follower *f)
+{
+	struct slice value = text_slice(&f->line), field = slice_cut(&value, ' ');
+
+	f->line.size = 0;
+	if (slice_equal(field, SLICE("id:")) && value.size) {
+		snprintf(f->position, sizeof(f->position), "%.*s", (int)value.size, value.data);
+		return f->caught_up;
+	}
+	if (slice_equal(field, SLICE("data:")) && value.size)
+		f->failed = !add_once(f, value);
+	return !f->failed;
+}
+
+static bool take_piece(void *context, const char *bytes, size_t size)
+{
+	struct follower *f = context;
+
+	for (struct slice rest = slice_of(bytes, size); rest.size;) {
+		text_add(&f->line, slice_cut(&rest, '\n'));
+		if (f->line.full) {
+			f->failed = true;
+			return client_fail(&f->receipts->client, "the stream has too long a line");
+		}
+		if (rest.data && !take_line(f))
+			return false;
+	}
+	f->failed = f->caught_up && !flush(f->receipts);
+	return !f->failed;
+}
+
+static bool read_stream(struct follower *f)
+{
+	char path[CLIENT_PATH_BYTES] = STREAM;
+
+	if (*f->position)
+		client_add_query(path, sizeof(path), "cursor", f->position);
+	return client_stream(&f->receipts->client, path, f->receipts->filters, take_piece, f) && !f->failed;
+}
+
+/* Only a failure ends it. After an upgrade, the new process goes on where the old one's stream ended. */
+static bool follow(struct receipts *r)
+{
+	struct follower f = {
+		.receipts = r, .line = text_over(calloc(1, LINE_BYTES_MAX + HTTP_GET_PADDING), LINE_BYTES_MAX)};
+
+	if (!f.line.data)
+		return client_fail(&r->client, "out of memory");
+	if (read_stream(&f) && catch_up(&f))
+		while (read_stream(&f))
+			sleep(RECONNECT_S);
+	tdestroy(f.listed, free);
+	free(f.line.data);
+	return false;
+}
+
+static bool show_one(struct receipts *r, const char *id)
+{
+	char path[CLIENT_PATH_BYTES];
+
+	snprintf(path, sizeof(path), "/admin/receipts/%.200s%s", id,
+		argument(r->arguments, "content") ? "/content" : "");
+	if (!client_get(&r->client, path))
+		return false;
+	client_show(&r->client, 0);
+	return true;
+}
+
+static bool show_many(struct receipts *r, const char *since, const char *until)
+{
+	const char *key = argument(r->arguments, "key"), *format = argument(r->arguments, "format");
+	const struct client_filter filters[] = {
+		{"key", key ? r->key : NULL},
+		{"model", argument(r->arguments, "model")},
+		{"user", argument(r->arguments, "user")},
+		{"since", since},
+		{"until", until},
+		{"fallback", argument(r->arguments, "fallback")},
+		{"cache", argument(r->arguments, "cache")},
+		{"status", argument(r->arguments, "status")},
+		{"error_code", argument(r->arguments, "error-code")},
+		{"node", argument(r->arguments, "node")},
+		{"format", format},
+		{0},
+	};
+	bool good;
+
+	if (key && !key_id_of(&r->client, key, r->key))
+		return false;
+	if (format)
+		return client_export(&r->client, "/admin/receipts", filters);
+	r->filters = filters;
+	good = argument(r->arguments, "follow") ? follow(r) : list(r);
+	r->filters = NULL;
+	return good;
+}
+
+static int show_receipts(const struct arguments *arguments)
+{
+	struct receipts r = {.arguments = arguments, .names.arguments = arguments};
+	const char *id = argument(arguments, "id"), *since, *until;
+	char times[2][CLIENT_TIME_BYTES];
+	bool good;
+
+	if (id && !client_is_id(id))
+		return usage_error(arguments, "--id cannot be \"%s\" (expected a request id: req_...)", id);
+	if (!client_read_time(arguments, "since", times[0], &since))
+		return CLI_USAGE;
+	if (!client_read_time(arguments, "until", times[1], &until))
+		return CLI_USAGE;
+	if (!client_open(&r.client, arguments))
+		return CLI_USAGE;
+	table_init(&r.table, columns, terminal_of(stdout));
+	good = id ? show_one(&r, id) : show_many(&r, since, until);
+	table_fini(&r.table);
+	key_names_fini(&r.names);
+	client_close(&r.client);
+	return good ? CLI_DONE : CLI_FAILED;
+}
+
+static const struct command_option options[] = {
+	{"id", "ID", "one receipt, whole, by its request id (req_...)",
+		.excludes = "key model user since until fallback cache status error-code node follow format"},
+	{"content", NULL, "with --id: what was asked and answered, where the workspace keeps it", .needs = "id"},
+	{"key", "KEY", .help = "of one key, by its name or id"},
+	{"model", "ID", .help = "of one model"},
+	{"user", "NAME", .help = "of one end user"},
+	{"since", "TIME", .help = "since then: 2026-01-31T12:00:00Z, or 30s, 15m, 24h, 7d ago"},
+	{"until", "TIME", "up to then", .excludes = "follow"},
+	{"fallback", "BOOL", "whether another deployment had to serve", .choices = "true false"},
+	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
+	{"status", "STATUS", .help = "of one HTTP status, or of a class such as 5xx"},
+	{"error-code", "CODE", .help = "of calls that failed with this code, such as budget_exceeded"},
+	{"follow", NULL, "print oldest first, and go on with new ones as they come", .letter = 'f'},
+	{"node", "NAME", .help = "of one node of a cluster"},
+	{"format", "FORMAT", "export all that match, not only 50", .choices = "csv jsonl", .excludes = "follow json"},
+	{0},
+};
+
+const struct command command_receipts = {
+	.name = "receipts",
+	.summary = "print receipts, and follow new ones",
+	.description = "Prints receipts, newest first: the last 50, or all since a time. With --json each receipt is a "
+		       "line of its own.",
+	.examples = "tollgate receipts --key app --since 15m\ntollgate receipts --follow --json",
+	.options = options,
+	.asks_gateway = true,
+	.run = show_receipts,
+};

@@ -1,0 +1,121 @@
+/* `tollgate spend`: what was spent, by workspace or another dimension, the dearest first; days in their order. */
+#include "core/text.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/key_names.h"
+#include "tools/tollgate/cli/table.h"
+
+enum { NAME_BYTES = 512 };
+
+struct spend {
+	struct client client;
+	struct key_names names;
+	struct table table;
+	const char *by, *since, *until, *node;
+};
+
+/* "name", of teams and tags "workspace/name", of tags with "=value". */
+static struct slice row_name(struct spend *s, json_ref row, char memory[static NAME_BYTES])
+{
+	struct text name = text_over(memory, NAME_BYTES);
+	struct slice own = client_text(&s->client, row, s->by);
+
+	if (json_member(s->client.parser, row, SLICE("workspace")) != JSON_NONE && strcmp(s->by, "workspace") != 0) {
+		text_add(&name, client_text(&s->client, row, "workspace"));
+		text_char(&name, '/');
+	}
+	text_add(&name, s->table.terminal.width && strcmp(s->by, "key") == 0 ? key_name(&s->names, own) : own);
+	if (json_member(s->client.parser, row, SLICE("value")) != JSON_NONE) {
+		text_char(&name, '=');
+		text_add(&name, client_text(&s->client, row, "value"));
+	}
+	return text_slice(&name);
+}
+
+static void add_row(struct spend *s, struct slice name, json_ref figures)
+{
+	table_add(&s->table, name);
+	for (const struct column *column = s->table.columns + 1; column->head; column++)
+		table_add(&s->table, client_text(&s->client, figures, column->path));
+}
+
+static bool show(struct spend *s)
+{
+	const struct client_filter filters[] = {
+		{"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
+	char cursor[CLIENT_CURSOR_BYTES] = "", memory[NAME_BYTES];
+	struct client *client = &s->client;
+
+	do {
+		if (!client_get_page(client, "/admin/spend?limit=1000", filters, cursor))
+			return false;
+		if (client->json) {
+			client_show(client, 0);
+			return true;
+		}
+		for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
+			add_row(s, row_name(s, row, memory), row);
+	} while (*cursor);
+	add_row(s, SLICE("total"), client_find(client, 0, "total"));
+	return table_print(&s->table, stdout);
+}
+
+static bool export_rows(struct spend *s, const char *format, bool daily)
+{
+	const struct client_filter filters[] = {
+		{"format", format}, {"by", s->by}, {"from", s->since}, {"to", s->until}, {"node", s->node}, {0}};
+
+	return client_export(&s->client, daily ? "/admin/usage" : "/admin/spend", filters);
+}
+
+static int show_spend(const struct arguments *arguments)
+{
+	const char *by = argument(arguments, "by"), *format = argument(arguments, "format");
+	struct spend s = {
+		.by = by ? by : "workspace", .node = argument(arguments, "node"), .names.arguments = arguments};
+	const struct column columns[] = {
+		{s.by, NULL, COLUMN_NAME, 40, 0},
+		{"requests", "requests", COLUMN_NUMBER, 11, 1},
+		{"prompt tokens", "prompt_tokens", COLUMN_NUMBER, 15, 2},
+		{"output tokens", "completion_tokens", COLUMN_NUMBER, 15, 2},
+		{"USD", "spend_usd", COLUMN_NUMBER, 19, 0},
+		{0},
+	};
+	char since[CLIENT_TIME_BYTES], until[CLIENT_TIME_BYTES];
+	bool good;
+
+	if (!client_read_time(arguments, "since", since, &s.since))
+		return CLI_USAGE;
+	if (!client_read_time(arguments, "until", until, &s.until))
+		return CLI_USAGE;
+	if (!client_open(&s.client, arguments))
+		return CLI_USAGE;
+	if (!format && argument(arguments, "daily"))
+		format = s.client.json ? "jsonl" : "csv";
+	table_init(&s.table, columns, terminal_of(stdout));
+	good = format ? export_rows(&s, format, argument(arguments, "daily") != NULL) : show(&s);
+	table_fini(&s.table);
+	key_names_fini(&s.names);
+	client_close(&s.client);
+	return good ? CLI_DONE : CLI_FAILED;
+}
+
+static const struct command_option options[] = {
+	{"by", "WHAT", "what a row is (default: workspace)",
+		.choices = "workspace team key project endpoint model provider tag user error_code day"},
+	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
+	{"until", "TIME", .help = "up to that day, which is included"},
+	{"node", "NAME", .help = "of one node of a cluster"},
+	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
+	{"daily", .help = "export a row for each day and name, by default as CSV"},
+	{0},
+};
+
+const struct command command_spend = {
+	.name = "spend",
+	.summary = "print what was spent, by key, team, model and more",
+	.description = "Prints what was spent, the most expensive first, and the sum.",
+	.examples = "tollgate spend --by model --since 7d",
+	.options = options,
+	.asks_gateway = true,
+	.run = show_spend,
+};

@@ -1,0 +1,258 @@
+/* See configuration.h. Every source becomes YAML of ours, so one loader checks them all. */
+#include "tools/tollgate/config/configuration.h"
+
+#include "route/settings/load.h"
+#include "tools/tollgate/litellm/adapt.h"
+#include "tools/tollgate/config/demo.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+enum { LINE_BYTES = 2048 };
+
+struct reading {
+	struct configuration *configuration;
+	configuration_tell *tell;
+	void *context;
+	bool generated; /* its lines are not the user's */
+	bool failed;    /* for lack of a variable of ours: further errors would mislead */
+	struct adaptation adaptation;
+};
+
+const char *configuration_find(const struct arguments *arguments)
+{
+	struct stat status;
+
+	if (argument(arguments, "config") || argument(arguments, "no-config"))
+		return argument(arguments, "config");
+	if (lstat(CONFIGURATION_HERE, &status) == 0)
+		return CONFIGURATION_HERE;
+	if (lstat(CONFIGURATION_OF_HOST, &status) == 0)
+		return CONFIGURATION_OF_HOST;
+	if (errno != ENOENT)
+		fprintf(stderr, "tollgate: skipped " CONFIGURATION_OF_HOST ": %s\n", strerror(errno));
+	return NULL;
+}
+
+void configuration_print_error(void *context, bool is_error, const char *line)
+{
+	(void)context;
+	if (is_error)
+		fprintf(stderr, "%s\n", line);
+}
+
+static void report(const struct reading *reading, struct adapt_place place, bool is_error, const char *message)
+{
+	char line[LINE_BYTES], position[32] = "";
+
+	if (place.line)
+		snprintf(position, sizeof(position), ":%u:%u", place.line, place.column);
+	snprintf(line, sizeof(line), "%s%s: %s%s", place.file ? place.file : "tollgate", position,
+		is_error ? "" : "warning: ", message);
+	if (reading->tell && !reading->failed)
+		reading->tell(reading->context, is_error, line);
+}
+
+static struct adapt_place place_of(const struct reading *reading, unsigned line, unsigned column)
+{
+	if (line && line <= reading->adaptation.line_count)
+		return reading->adaptation.origins[line - 1];
+	return (struct adapt_place){reading->configuration->path, reading->generated ? 0 : line, column};
+}
+
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
+{
+	const struct reading *reading = context;
+	struct text_place place = shifts_undo(reading->configuration->draft_shifts, (struct text_place){line, column});
+
+	report(reading, place_of(reading, place.line, place.column), true, message);
+}
+
+static void on_warning(void *reading, unsigned line, unsigned column, const char *message)
+{
+	report(reading, place_of(reading, line, column), false, message);
+}
+
+static void on_verdict(void *reading, struct adapt_place place, enum adapt_verdict verdict, const char *message)
+{
+	char line[LINE_BYTES];
+
+	snprintf(line, sizeof(line), "%s: %s", adapt_verdict_names[verdict], message);
+	if (verdict != ADAPT_UNDERSTOOD)
+		report(reading, place, verdict == ADAPT_ERROR, verdict == ADAPT_ERROR ? message : line);
+}
+
+static void fail(struct reading *reading, const char *what, const char *why)
+{
+	char line[LINE_BYTES];
+
+	snprintf(line, sizeof(line), "%s: %s", what, why);
+	on_error(reading, 0, 0, line);
+	reading->failed = true;
+}
+
+static const char *supply_key(struct reading *reading, enum starter_key which)
+{
+	struct configuration *c = reading->configuration;
+	int rc = *c->keys[which] ? 0 : starter_key_get(which, c->data_dir, c->serves, c->keys[which]);
+	char what[LINE_BYTES];
+
+	if (rc == 0)
+		return c->keys[which];
+	*c->keys[which] = '\0';
+	snprintf(what, sizeof(what), "cannot keep %s in %s (--data-dir chooses another folder)",
+		starter_keys[which].file, c->data_dir ? c->data_dir : ADAPT_DATA_DIR);
+	fail(reading, what, strerror(-rc));
+	return NULL;
+}
+
+static const char *supply_demo(struct reading *reading)
+{
+	struct configuration *c = reading->configuration;
+	char why[512] = "that needs a restart";
+
+	if (!c->serves)
+		return "http://demo.invalid/v1";
+	if (!c->demo && !c->loaded)
+		c->demo = demo_open(why, sizeof(why));
+	if (c->demo)
+		return demo_url(c->demo);
+	fail(reading, "cannot start the demo model", why);
+	return NULL;
+}
+
+static const char *look_up(void *context, const char *name)
+{
+	struct reading *reading = context;
+	const char *value = getenv(name);
+
+	if (value && *value)
+		return value;
+	for (enum starter_key which = 0; reading->generated && which < STARTER_KEYS; which++)
+		if (strcmp(name, starter_keys[which].variable) == 0)
+			return supply_key(reading, which);
+	return strcmp(name, DEMO_URL_VARIABLE) == 0 ? supply_demo(reading) : value;
+}
+
+static struct settings *parse(struct reading *reading, struct slice yaml)
+{
+	const struct config_source source = {.yaml = yaml, .lookup = look_up, .lookup_context = reading};
+
+	return settings_parse_source(&source, reading->configuration->lister, on_error, on_warning, reading);
+}
+
+static struct settings *load_environment(struct reading *reading)
+{
+	const struct starter starter = {.listen = reading->configuration->listen,
+		.data_dir = reading->configuration->data_dir,
+		.setup = reading->configuration->draft};
+	char memory[STARTER_BYTES], what[LINE_BYTES / 2];
+	struct text yaml = text_over(memory, sizeof(memory));
+	int rc = starter_write(&starter, &yaml);
+
+	reading->generated = true;
+	if (rc < 0) {
+		snprintf(what, sizeof(what), "%s/" STARTER_SETUP_FILE " cannot be read",
+			starter.data_dir ? starter.data_dir : ADAPT_DATA_DIR);
+		fail(reading, what, strerror(-rc));
+		return NULL;
+	}
+	if (!yaml.full)
+		return parse(reading, text_slice(&yaml));
+	on_error(reading, 0, 0, "the addresses in the options and the environment are too long");
+	return NULL;
+}
+
+static struct settings *load_litellm(struct reading *reading, struct slice yaml)
+{
+	const struct configuration *c = reading->configuration;
+	const struct adapt_options options = {.path = c->path,
+		.listen = c->listen,
+		.data_dir = c->data_dir,
+		.read_file = settings_read_file,
+		.variable = getenv,
+		.tell = on_verdict,
+		.context = reading};
+	struct settings *settings = NULL;
+
+	reading->generated = true;
+	if (adapt(yaml, &options, &reading->adaptation))
+		settings = parse(reading, reading->adaptation.yaml);
+	config_memory_fini(&reading->adaptation.memory);
+	return settings;
+}
+
+static struct settings *load_own(struct reading *reading, struct slice yaml)
+{
+	struct settings *settings = parse(reading, yaml);
+
+	if (!settings || !(reading->configuration->listen || reading->configuration->data_dir))
+		return settings;
+	on_error(reading, 0, 0, "this file decides listen and data_dir (expected neither --listen nor --data-dir)");
+	settings_free(settings);
+	return NULL;
+}
+
+static struct settings *load_file(struct reading *reading)
+{
+	struct settings *settings = NULL;
+	char *data = NULL;
+	size_t size = 0;
+	int rc = settings_read_file(reading->configuration->path, &data, &size);
+
+	if (rc < 0)
+		fail(reading, "cannot be read", strerror(-rc));
+	else if (adapt_recognizes(slice_of(data, size)))
+		settings = load_litellm(reading, slice_of(data, size));
+	else
+		settings = load_own(reading, slice_of(data, size));
+	if (data)
+		explicit_bzero(data, size);
+	free(data);
+	return settings;
+}
+
+struct settings *configuration_load(struct configuration *configuration, configuration_tell *tell, void *context)
+{
+	struct reading reading = {.configuration = configuration, .tell = tell, .context = context};
+	struct settings *settings;
+
+	if (!configuration->path)
+		settings = load_environment(&reading);
+	else
+		settings = configuration->draft.data ? load_own(&reading, configuration->draft) : load_file(&reading);
+	configuration->loaded = true;
+	return settings;
+}
+
+struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
+	settings_complain *complain, settings_complain *warn, void *context)
+{
+	struct reading reading = {.configuration = configuration};
+	const struct config_source source = {.yaml = yaml, .lookup = look_up, .lookup_context = &reading};
+
+	return settings_parse_source(&source, configuration->lister, complain, warn, context);
+}
+
+void configuration_welcome(const struct configuration *configuration, const struct settings *settings)
+{
+	const char *app_key = configuration->keys[STARTER_APP_KEY];
+	bool made_master_key = *configuration->keys[STARTER_MASTER_KEY];
+
+	if (!configuration->path || *app_key)
+		starter_print_welcome(settings, *app_key ? app_key : "$" APP_KEY_VARIABLE);
+	if (!configuration->path || made_master_key)
+		starter_print_admin(settings, made_master_key);
+	if (!configuration->path)
+		puts("`tollgate init` writes this setup to " CONFIGURATION_HERE ".\n");
+	fflush(stdout);
+	clearerr(stdout); /* a gateway that nobody listened to has not failed */
+}
+
+void configuration_fini(struct configuration *configuration)
+{
+	demo_close(configuration->demo);
+	explicit_bzero(configuration->keys, sizeof(configuration->keys));
+}

@@ -1,0 +1,28 @@
+/* See data_dir_option.h. */
+#include "tools/tollgate/config/data_dir_option.h"
+
+#include "tools/tollgate/config/configuration.h"
+
+#include <stdio.h>
+
+const struct command_option data_dir_options[] = {
+	{"data-dir", "DIR", "the data directory", .letter = 'd', .excludes = "config"},
+	{"config", "FILE", "take data_dir from this configuration, whose variables have to be set", .letter = 'c'},
+	{0},
+};
+
+int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX])
+{
+	const char *given = argument(arguments, "data-dir"), *path = argument(arguments, "config");
+	struct configuration configuration = {.path = path};
+	struct settings *settings = path ? configuration_load(&configuration, configuration_print_error, NULL) : NULL;
+	int bytes;
+
+	configuration_fini(&configuration);
+	if (!given && !settings)
+		return path ? CLI_FAILED : usage_error(arguments, "name the gateway with -d DIR or -c FILE");
+	bytes = snprintf(data_dir, PATH_MAX, "%s", settings ? settings->data_dir : given);
+	if (settings)
+		settings_free(settings);
+	return bytes < PATH_MAX ? CLI_DONE : usage_error(arguments, "the data directory has too long a name");
+}

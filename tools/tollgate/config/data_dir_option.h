@@ -1,0 +1,14 @@
+/* How `upgrade`, `backup` and `restore` are told which data directory is meant. */
+#ifndef TOOLS_TOLLGATE_CONFIG_DATA_DIR_OPTION_H
+#define TOOLS_TOLLGATE_CONFIG_DATA_DIR_OPTION_H
+
+#include "tools/tollgate/cli/command.h"
+
+#include <limits.h>
+
+extern const struct command_option data_dir_options[];
+
+/* CLI_DONE, or another status after a line on stderr. */
+int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX]);
+
+#endif

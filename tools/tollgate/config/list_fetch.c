@@ -1,0 +1,238 @@
+/* See list_fetch.h. */
+#include "tools/tollgate/config/list_fetch.h"
+
+#include "core/clock.h"
+#include "route/providers/dialects/upstream.h"
+#include "route/providers/kinds/provider_kind.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { TIMEOUT_S = 5, PAGES_MAX = 50, ANSWER_BYTES_MAX = 16 << 20, MODELS_BYTES_MAX = 320 << 10, PATH_BYTES = 8192 };
+
+/* How lists tell of a next page, and how that is asked for: Anthropic's, Gemini's and Cohere's. */
+static const struct paging {
+	const char *only_if, *cursor, *parameter;
+} pagings[] = {
+	{"has_more", "last_id", "after_id="},
+	{NULL, "nextPageToken", "pageToken="},
+	{NULL, "next_page_token", "page_token="},
+};
+
+struct list_fetch {
+	char origin[512];
+	char *ca, *server_name; /* may be NULL */
+	bool insecure;
+	struct text path, headers;
+	struct text query; /* of the next page; empty: there is none */
+	struct text models;
+	struct json_parser *json;
+	struct list_result result;
+	char path_memory[PATH_BYTES], query_memory[PATH_BYTES], header_memory[4 * UPSTREAM_HEAD_BYTES];
+	char model_memory[MODELS_BYTES_MAX];
+};
+
+static json_ref typed_member(const struct json_parser *json, json_ref object, const char *key, enum json_type type)
+{
+	json_ref value = json_member(json, object, slice_of_string(key));
+
+	return value != JSON_NONE && json_type(json, value) == type ? value : JSON_NONE;
+}
+
+static struct slice text_member(const struct json_parser *json, json_ref object, const char *key)
+{
+	json_ref value = typed_member(json, object, key, JSON_STRING);
+
+	return value == JSON_NONE ? SLICE_NONE : json_string(json, value);
+}
+
+/* Together sends a bare list, Gemini and Cohere "models", the others "data". */
+static json_ref find_models(const struct json_parser *json)
+{
+	json_ref data = json_type(json, 0) == JSON_ARRAY ? 0 : typed_member(json, 0, "data", JSON_ARRAY);
+
+	return data != JSON_NONE ? data : typed_member(json, 0, "models", JSON_ARRAY);
+}
+
+/* llama.cpp tells the context of one slot, and vLLM its limit. 0: the list does not say. */
+static uint32_t context_window_of(const struct json_parser *json, json_ref model)
+{
+	json_ref meta = typed_member(json, model, "meta", JSON_OBJECT);
+	json_ref number = meta == JSON_NONE ? typed_member(json, model, "max_model_len", JSON_INTEGER)
+					    : typed_member(json, meta, "n_ctx", JSON_INTEGER);
+	int64_t tokens;
+
+	return number != JSON_NONE && json_integer(json, number, &tokens) && tokens > 0 && tokens <= INT32_MAX
+		       ? (uint32_t)tokens
+		       : 0;
+}
+
+static void add_model(struct list_fetch *fetch, json_ref model)
+{
+	struct slice name = text_member(fetch->json, model, "id");
+
+	if (!name.size) {
+		name = text_member(fetch->json, model, "name");
+		if (slice_starts_with(name, SLICE("models/")))
+			name = slice_after(name, strlen("models/"));
+	}
+	if (!name.size || memchr(name.data, '\n', name.size) || memchr(name.data, '\0', name.size))
+		return;
+	text_u64(&fetch->models, context_window_of(fetch->json, model));
+	text_char(&fetch->models, ' ');
+	text_add(&fetch->models, name);
+	text_char(&fetch->models, '\n');
+}
+
+static void read_next_query(struct list_fetch *fetch)
+{
+	fetch->query.size = 0;
+	for (const struct paging *paging = pagings; paging < pagings + sizeof(pagings) / sizeof(pagings[0]); paging++) {
+		struct slice cursor = text_member(fetch->json, 0, paging->cursor);
+
+		if (!cursor.size ||
+			(paging->only_if && typed_member(fetch->json, 0, paging->only_if, JSON_TRUE) == JSON_NONE))
+			continue;
+		text_string(&fetch->query, paging->parameter);
+		upstream_add_segment(&fetch->query, cursor);
+		return;
+	}
+}
+
+static int fail(struct list_fetch *fetch, int rc, const char *why)
+{
+	snprintf(fetch->result.why, sizeof(fetch->result.why), "%s", why);
+	return rc;
+}
+
+/* An error's body is not shown, because it may quote the key. */
+static int read_page(struct list_fetch *fetch, const struct http_answer *answer)
+{
+	struct json_error error;
+	json_ref models = JSON_NONE;
+
+	if (answer->status != 200) {
+		fetch->result.for_good = answer->status < 500 && answer->status != 408 && answer->status != 429;
+		snprintf(fetch->result.why, sizeof(fetch->result.why), "it answered with status %u", answer->status);
+		return -EPROTO;
+	}
+	if (json_parse(fetch->json, slice_of(answer->body, answer->body_bytes), &error) == 0)
+		models = find_models(fetch->json);
+	if (models == JSON_NONE)
+		return fail(fetch, -EPROTO, "its answer is no list of models");
+	for (json_ref model = json_first(fetch->json, models); model != JSON_NONE;
+		model = json_next(fetch->json, model))
+		add_model(fetch, model);
+	read_next_query(fetch);
+	return fetch->models.full || fetch->query.full ? fail(fetch, -EFBIG, "its list is too long") : 0;
+}
+
+static int ask_page(struct list_fetch *fetch, struct http_answer *answer)
+{
+	const struct http_trust trust = {.ca = fetch->ca, .insecure = fetch->insecure};
+	const struct http_question question = {.method = "GET",
+		.path = fetch->path_memory,
+		.headers = fetch->header_memory,
+		.server_name = fetch->server_name,
+		.timeout_s = TIMEOUT_S};
+	struct text path = fetch->path; /* each page's query takes the place of the last one's */
+	int rc;
+
+	if (fetch->query.size) {
+		text_char(&path, memchr(path.data, '?', path.size) ? '&' : '?');
+		text_add(&path, text_slice(&fetch->query));
+	}
+	text_char(&path, '\0');
+	if (path.full || fetch->headers.full)
+		return fail(fetch, -E2BIG, "the request is too long");
+	rc = http_ask(fetch->origin, &trust, &question, answer, fetch->result.why);
+	/* Its own words for this one are meant for somebody who calls the gateway. */
+	return rc == -ECONNREFUSED ? fail(fetch, rc, "it refused the connection") : rc;
+}
+
+static int fetch_pages(struct list_fetch *fetch)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + TIMEOUT_S * NS_PER_S;
+
+	for (unsigned page = 0; page < PAGES_MAX && clock_monotonic_ns() < deadline_ns; page++) {
+		struct http_answer answer;
+		int rc = ask_page(fetch, &answer);
+
+		if (rc < 0)
+			return rc;
+		rc = read_page(fetch, &answer);
+		http_answer_fini(&answer);
+		if (rc < 0 || fetch->query.size == 0)
+			return rc;
+	}
+	return fail(fetch, -EFBIG, "its list has too many pages");
+}
+
+void list_fetch_close(struct list_fetch *fetch)
+{
+	if (!fetch)
+		return;
+	if (fetch->json)
+		json_parser_close(fetch->json);
+	explicit_bzero(fetch->header_memory, sizeof(fetch->header_memory));
+	free(fetch->ca);
+	free(fetch->server_name);
+	free(fetch);
+}
+
+static void write_request(struct list_fetch *fetch, const struct provider_settings *provider,
+	const struct credential_settings *credential)
+{
+	static const struct credential_settings none;
+	const struct upstream_request request = {
+		.provider = provider, .credential = credential, .dialect = provider->kind->dialect};
+	const char *authority = strstr(provider->base_url, "//") + 2;
+
+	snprintf(fetch->origin, sizeof(fetch->origin), "%s://%.*s", provider->tls ? "https" : "http",
+		(int)strcspn(authority, "/"), authority);
+	provider_list_path(provider, credential ? credential : &none, &fetch->path);
+	request.dialect->authorize(&request, &fetch->headers);
+	text_char(&fetch->headers, '\0');
+}
+
+/* False: memory is out. */
+static bool copy_optional(char **to, const char *from)
+{
+	return !from || (*to = strdup(from));
+}
+
+struct list_fetch *list_fetch_open(
+	const struct provider_settings *provider, const struct credential_settings *credential)
+{
+	struct list_fetch *fetch = calloc(1, sizeof(*fetch));
+
+	if (!fetch)
+		return NULL;
+	fetch->path = text_over(fetch->path_memory, sizeof(fetch->path_memory));
+	fetch->query = text_over(fetch->query_memory, sizeof(fetch->query_memory));
+	fetch->headers = text_over(fetch->header_memory, sizeof(fetch->header_memory));
+	fetch->models = text_over(fetch->model_memory, sizeof(fetch->model_memory));
+	fetch->insecure = provider->tls_insecure;
+	fetch->json = json_parser_open(ANSWER_BYTES_MAX);
+	write_request(fetch, provider, credential);
+	if (fetch->json && copy_optional(&fetch->ca, provider->tls_ca) &&
+		copy_optional(&fetch->server_name, provider->tls_server_name))
+		return fetch;
+	list_fetch_close(fetch);
+	return NULL;
+}
+
+struct list_result list_fetch_run(struct list_fetch *fetch)
+{
+	struct list_result result = {.why = "out of memory"};
+
+	if (!fetch)
+		return result;
+	if (fetch_pages(fetch) == 0)
+		result.models = strndup(fetch->models.data, fetch->models.size);
+	else
+		result = fetch->result;
+	list_fetch_close(fetch);
+	return result;
+}

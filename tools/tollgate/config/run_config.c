@@ -1,0 +1,307 @@
+/* See run_config.h. */
+#include "tools/tollgate/config/run_config.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "core/log_format.h"
+#include "route/routing/deployments/allowed.h"
+#include "route/settings/exposure.h"
+#include "route/settings/changes.h"
+#include "route/settings/cluster.h"
+#include "route/control/snapshot/snapshot.h"
+#include "route/control/snapshot/tls.h"
+#include "route/outputs/telemetry/telemetry.h"
+#include "route/control/tenancy/tenancy.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { LINE_BYTES = 2048 };
+
+/* Warnings wait until the load is over, because the file itself says in which format they are written. */
+struct reading {
+	struct run_config *config;
+	unsigned warning_count;
+	char *warnings[CONFIG_COMPLAINTS_MAX];
+};
+
+/*
+ * A reader may be just behind, as after a batch of the access log. One that lets the wait pass gets no other until it
+ * reads again, since this thread also takes the signals.
+ */
+static bool can_say(void)
+{
+	enum { WAIT_MS = 2000 };
+	static bool stalled;
+	struct pollfd sink = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+	stalled = poll(&sink, 1, stalled ? 0 : WAIT_MS) == 0;
+	return !stalled;
+}
+
+void run_say(const struct run_config *config, enum log_level level, const char *format, ...)
+{
+	char line[LINE_BYTES], memory[7 * LINE_BYTES];
+	struct text out = text_over(memory, sizeof(memory));
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(line, sizeof(line), format, arguments);
+	va_end(arguments);
+	if (config->format == LOG_JSON) {
+		log_format_json(&(struct log_line){.wall_ns = clock_wall_ns(), .level = level, .message = line}, &out);
+	} else {
+		text_string(&out, line);
+		text_char(&out, '\n');
+	}
+	if (config->log)
+		log_copy_to_file(config->log, text_slice(&out));
+	if (!config->serving || can_say())
+		fwrite(out.data, 1, out.size, stderr);
+}
+
+void run_warn(void *context, const char *line)
+{
+	const struct run_config *config = context;
+
+	run_say(config, LOG_WARN, "tollgate: warning: %s", line);
+	if (config->job)
+		reload_job_warning(config->job, line);
+}
+
+static void on_line(void *context, bool is_error, const char *line)
+{
+	struct reading *reading = context;
+	const struct run_config *config = reading->config;
+	char *copy = !is_error && reading->warning_count < CONFIG_COMPLAINTS_MAX ? strdup(line) : NULL;
+
+	if (copy) {
+		reading->warnings[reading->warning_count++] = copy;
+		return;
+	}
+	run_say(config, is_error ? LOG_ERROR : LOG_WARN, "%s", line);
+	if (config->job)
+		(is_error ? reload_job_error : reload_job_warning)(config->job, line);
+}
+
+void run_config_read_options(struct run_config *config, const struct arguments *arguments)
+{
+	config->source = (struct configuration){.path = configuration_find(arguments),
+		.lister = &config->lists.lister,
+		.listen = argument(arguments, "listen"),
+		.data_dir = argument(arguments, "data-dir"),
+		.serves = true};
+}
+
+void run_config_fini(struct run_config *config)
+{
+	provider_lists_fini(&config->lists);
+	configuration_fini(&config->source);
+}
+
+struct settings *run_config_load(struct run_config *config)
+{
+	struct reading reading = {.config = config};
+	struct settings *settings = configuration_load(&config->source, on_line, &reading);
+
+	if (settings)
+		config->format = settings->log.format;
+	for (unsigned i = 0; i < reading.warning_count; i++) {
+		run_say(config, LOG_WARN, "%s", reading.warnings[i]);
+		if (config->job)
+			reload_job_warning(config->job, reading.warnings[i]);
+		free(reading.warnings[i]);
+	}
+	return settings;
+}
+
+void run_config_review(struct run_config *config, const struct node *node)
+{
+	exposure_list(node_settings(node), run_warn, config);
+	lists_review(node_settings(node), run_warn, config);
+	if (node_lacks_embedder(node))
+		run_warn(config, "cache.semantic finds nothing: no valid embedder.table is installed");
+	if (CONFIG(TLS))
+		snapshot_tls_warn(
+			node_tls(node), node_settings(node), (int64_t)(clock_wall_ns() / NS_PER_S), run_warn, config);
+}
+
+static bool same_listeners(const struct settings *a, const struct settings *b)
+{
+	if (a->listener_count != b->listener_count || a->admin.has_address != b->admin.has_address)
+		return false;
+	for (unsigned i = 0; i < settings_listener_total(a); i++) {
+		const struct listener_settings *one = settings_listener(a, i), *other = settings_listener(b, i);
+
+		if (one->has_tls != other->has_tls || memcmp(&one->address, &other->address, sizeof(one->address)) != 0)
+			return false;
+	}
+	return true;
+}
+
+void run_list_restarts(const struct settings *before, const struct settings *after,
+	void (*tell)(void *context, const char *line), void *context)
+{
+	const char *of_cluster = settings_cluster_needs_restart(before, after);
+	char line[128];
+
+	if (of_cluster) {
+		snprintf(line, sizeof(line), "%s changed, which needs a restart", of_cluster);
+		tell(context, line);
+	}
+	if (!same_listeners(before, after))
+		tell(context, "listen and admin.address changed, which needs a restart");
+	if (strcmp(before->data_dir, after->data_dir) != 0)
+		tell(context, "data_dir changed, which needs a restart");
+	if (!slice_equal(slice_of_string(before->cache.table_file), slice_of_string(after->cache.table_file)))
+		tell(context, "cache.semantic.table_file changed, which needs a restart");
+	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
+		tell(context, "disk_reserve_bytes changed, which needs a restart");
+	if (before->durability != after->durability)
+		tell(context, "durability changed, which needs a restart");
+	if (before->shards != after->shards)
+		tell(context, "shards changed, which needs a restart");
+}
+
+static void on_change(void *job, const char *path, const char *change)
+{
+	reload_job_change(job, path, change);
+}
+
+/* Whoever reads "reloaded" may rely on it. The bound keeps signals answered while the tenancy waits for a disk. */
+static void wait_until_current(struct node *node)
+{
+	enum { WAIT_MS_MAX = 10000 };
+	const struct gateway *gateway = node_gateway(node);
+
+	for (unsigned ms = 0; ms < WAIT_MS_MAX && !tenancy_settled(gateway->services.tenancy); ms++) {
+		if (gateway->log)
+			log_flush(gateway->log);
+		poll(NULL, 0, 1);
+	}
+}
+
+static enum reload_result reload(struct run_config *config, struct node *node, struct settings *settings)
+{
+	char why[512];
+
+	if (!settings) {
+		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s has errors",
+			config->source.path ? config->source.path : "it");
+		return RELOAD_REFUSED;
+	}
+	config->format = settings->log.format;
+	run_list_restarts(node_settings(node), settings, run_warn, config);
+	if (config->job)
+		settings_changes(
+			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
+	if (node_reload(node, settings, why, sizeof(why)) < 0) {
+		config->format = node_settings(node)->log.format;
+		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s", why);
+		if (config->job)
+			reload_job_error(config->job, why);
+		return RELOAD_REFUSED;
+	}
+	run_config_review(config, node);
+	wait_until_current(node);
+	run_say(config, LOG_INFO, "tollgate: configuration reloaded");
+	return RELOAD_DONE;
+}
+
+struct settings *run_config_load_draft(
+	struct run_config *config, struct reload_job *job, struct slice draft, struct shifts shifts)
+{
+	enum log_format format = config->format;
+	struct settings *settings;
+
+	config->job = job;
+	config->source.draft = draft;
+	config->source.draft_shifts = shifts;
+	settings = run_config_load(config);
+	config->source.draft = SLICE_NONE;
+	config->source.draft_shifts = (struct shifts){0};
+	config->job = NULL;
+	config->format = format;
+	return settings;
+}
+
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings)
+{
+	bool done;
+
+	config->job = job;
+	done = reload(config, node, settings) == RELOAD_DONE;
+	config->job = NULL;
+	if (done) /* a refused draft leaves no broken file to alert of */
+		telemetry_count_reload(node_gateway(node)->services.telemetry, true);
+	return done;
+}
+
+bool run_config_revert(struct run_config *config, struct node *node, struct snapshot *earlier)
+{
+	char why[512];
+
+	if (node_use_config(node, snapshot_borrow(earlier), why, sizeof(why)) < 0) {
+		run_say(config, LOG_ERROR, "tollgate: the unsaved configuration stays current: %s", why);
+		return false;
+	}
+	config->format = node_settings(node)->log.format;
+	wait_until_current(node);
+	run_say(config, LOG_WARN, "tollgate: the configuration could not be saved, and was taken back");
+	return true;
+}
+
+void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job)
+{
+	enum reload_result result;
+
+	config->job = job;
+	result = reload(config, node, run_config_load(config));
+	config->job = NULL;
+	telemetry_count_reload(node_gateway(node)->services.telemetry, result == RELOAD_DONE);
+	if (job)
+		reload_job_finish(job, result);
+}
+
+static void note_change(void *changed, const char *path, const char *change)
+{
+	(void)path, (void)change;
+	*(bool *)changed = true;
+}
+
+/* NULL: the source has been edited, and an edit waits for its author's reload. */
+static struct settings *load_unchanged(struct run_config *config, const struct settings *current)
+{
+	struct settings *settings;
+	bool changed = false;
+
+	config->lists.offline = true;
+	settings = configuration_load(&config->source, NULL, NULL);
+	config->lists.offline = false;
+	if (settings)
+		settings_changes(settings_outline(current), settings_outline(settings), note_change, &changed);
+	if (!changed)
+		return settings;
+	settings_free(settings);
+	return NULL;
+}
+
+void run_config_follow_lists(struct run_config *config, struct node *node)
+{
+	struct settings *settings;
+	char why[512] = "the configuration has been edited, or has errors";
+
+	if (!provider_lists_tick(&config->lists, node_settings(node)))
+		return;
+	settings = load_unchanged(config, node_settings(node));
+	if (!settings || node_reload(node, settings, why, sizeof(why)) < 0) {
+		run_say(config, LOG_WARN,
+			"tollgate: warning: a provider has listed its models, but they wait for a reload: %s", why);
+		return;
+	}
+	wait_until_current(node);
+	run_say(config, LOG_INFO, "tollgate: a provider has listed its models, and its wildcards serve them");
+}

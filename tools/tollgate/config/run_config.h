@@ -1,0 +1,54 @@
+/* The configuration file of `tollgate run`: reading it, reading it again, and reporting on it. The control thread's. */
+#ifndef TOOLS_TOLLGATE_CONFIG_RUN_CONFIG_H
+#define TOOLS_TOLLGATE_CONFIG_RUN_CONFIG_H
+
+#include "route/admin/api/reload.h"
+#include "route/gateway/node.h"
+#include "tools/tollgate/config/provider_lists.h"
+#include "tools/tollgate/config/configuration.h"
+
+struct run_config {
+	struct configuration source;
+	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
+	struct log *log;        /* whose file also gets these lines; NULL: none is open */
+	bool serving;
+	struct provider_lists lists;
+	struct reload_job *job; /* that asked for the reload under way; NULL: none */
+};
+
+void run_config_read_options(struct run_config *config, const struct arguments *arguments);
+void run_config_fini(struct run_config *config);
+
+/* Writes a line to standard error at once, whatever log.level is. While serving, a stalled reader loses it. */
+void run_say(const struct run_config *config, enum log_level level, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* `config` is a struct run_config. */
+void run_warn(void *config, const char *line);
+
+/* NULL: the file has errors, which were reported. */
+struct settings *run_config_load(struct run_config *config);
+
+/* Warns of what the node's configuration leaves open, and of certificates that expire. */
+void run_config_review(struct run_config *config, const struct node *node);
+
+/* Tells each change that a reload does not bring about. */
+void run_list_restarts(const struct settings *before, const struct settings *after,
+	void (*tell)(void *context, const char *line), void *context);
+
+/* A reload in two steps, as if `draft` were the file. Both report into `job`. The second takes `settings`, even NULL.
+ */
+struct settings *run_config_load_draft(
+	struct run_config *config, struct reload_job *job, struct slice draft, struct shifts shifts);
+bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings);
+
+/* Takes a draft back. `earlier` is from node_borrow_config(). False: the draft stays current, and the log says why. */
+bool run_config_revert(struct run_config *config, struct node *node, struct snapshot *earlier);
+
+/* Finishes `job`, which is NULL for a signal. */
+void run_config_reload(struct run_config *config, struct node *node, struct reload_job *job);
+
+/* Called often while serving. Brings the wildcards up to date when a provider that failed has listed its models. */
+void run_config_follow_lists(struct run_config *config, struct node *node);
+
+#endif

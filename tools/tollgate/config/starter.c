@@ -1,0 +1,264 @@
+/* See starter.h. */
+#include "store/damage.h"
+#include "tools/tollgate/config/starter.h"
+
+#include "core/kconfig.h"
+#include "core/rand.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/settings/load.h"
+#include "route/settings/text.h"
+#include "tools/tollgate/litellm/adapt.h"
+#include "tools/tollgate/litellm/services.h"
+#include "tools/tollgate/cli/private_file.h"
+#include "tools/tollgate/config/demo.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define APP_KEY_PREFIX "gw_virt_"
+
+const struct starter_key_kind starter_keys[STARTER_KEYS] = {
+	[STARTER_MASTER_KEY] = {MASTER_KEY_VARIABLE, "${" MASTER_KEY_VARIABLE "}", "master.key", ""},
+	[STARTER_APP_KEY] = {APP_KEY_VARIABLE, "${" APP_KEY_VARIABLE "}", "app.key", APP_KEY_PREFIX},
+};
+
+static const char demo[] = "providers:\n"
+			   "  # The built-in demo. Replace it with a real provider:\n"
+			   "  # - { name: openai, kind: openai, credentials: [{ api_key: \"${OPENAI_API_KEY}\" }] }\n"
+			   "  - { name: demo, kind: openai_compatible, base_url: \"${" DEMO_URL_VARIABLE "}\" }\n"
+			   "\nmodels:\n"
+			   "  # - { id: \"openai/*\", provider: openai }\n"
+			   "  - id: demo\n"
+			   "    provider: demo\n"
+			   "    price: { input: 0, output: 0 }\n"
+			   "    capabilities: [chat, streaming, tools, parallel_tools, vision, sampling]\n";
+
+/* Each "%" stands for the next string, and each "@" for it in quotes. */
+static void add(struct text *yaml, const char *pattern, ...)
+{
+	va_list strings;
+
+	va_start(strings, pattern);
+	for (; *pattern; pattern++) {
+		if (*pattern == '%')
+			text_string(yaml, va_arg(strings, const char *));
+		else if (*pattern == '@')
+			text_json(yaml, slice_of_string(va_arg(strings, const char *)));
+		else
+			text_char(yaml, *pattern);
+	}
+	va_end(strings);
+}
+
+/* What the welcome told a shell to export names this gateway, not a provider. */
+static const char *first_set(const char *const *variables, const char *listen)
+{
+	for (; *variables; variables++) {
+		const char *value = getenv(*variables), *own = getenv(APP_KEY_VARIABLE);
+
+		if (!value || !value[strspn(value, " \t\r\n")] || service_is_gateway(value, listen))
+			continue;
+		if (strncmp(value, APP_KEY_PREFIX, strlen(APP_KEY_PREFIX)) != 0 && !(own && strcmp(own, value) == 0))
+			return *variables;
+	}
+	return NULL;
+}
+
+static bool is_offered(const struct service *service, const char *listen)
+{
+	const struct provider_kind *kind = provider_kind_find(service->kind);
+	bool has_base = first_set(service->bases, listen) != NULL;
+
+	if (service->keyless)
+		return has_base;
+	return kind->dialect && first_set(service->keys, listen) && (has_base || service->url || kind->url);
+}
+
+static void add_provider(
+	const struct service *service, const char *base, const char *variable, const char *key, struct text *yaml)
+{
+	char url[PATH_MAX];
+
+	add(yaml, "  - name: %\n    kind: %\n", service->names[0], service->kind);
+	base = base ? base : service->url;
+	if (base) {
+		snprintf(url, sizeof(url), "%.*s", service_base_length(base), base);
+		strncat(url, service_missing_path(url, service->path), sizeof(url) - strlen(url) - 1);
+		add(yaml, "    base_url: @\n", url);
+	}
+	if (variable)
+		add(yaml, "    credentials:\n      - api_key: ${%}\n", variable);
+	else if (key)
+		add(yaml, "    credentials:\n      - api_key: @\n", key);
+	if (provider_kind_find(service->kind)->default_region)
+		add(yaml, "        region: ${AWS_REGION:-%}\n", provider_kind_find(service->kind)->default_region);
+}
+
+void starter_write_provider(const struct service *service, const char *base, const char *key, struct text *yaml)
+{
+	add(yaml, "providers:\n");
+	add_provider(service, base, NULL, key, yaml);
+	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+}
+
+static int add_setup_or_demo(const struct starter *starter, struct text *yaml)
+{
+	char path[PATH_MAX + NAME_MAX], *data = NULL;
+	struct stat status;
+	size_t size = 0;
+	int rc = 0;
+
+	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
+	if (starter->setup.data)
+		text_add(yaml, starter->setup);
+	else if (lstat(path, &status) < 0)
+		text_string(yaml, demo);
+	else if ((rc = settings_read_file(path, &data, &size)) == 0)
+		text_add(yaml, slice_of(data, size));
+	if (data)
+		explicit_bzero(data, size);
+	free(data);
+	return rc;
+}
+
+static int add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+{
+	unsigned count = 0;
+
+	for (const struct service *service = known_services; service->kind; service++) {
+		const char *base = first_set(service->bases, listen);
+
+		if (!is_offered(service, listen))
+			continue;
+		add(yaml, count++ ? "" : "providers:\n");
+		add_provider(service, base ? getenv(base) : NULL, first_set(service->keys, listen), NULL, yaml);
+	}
+	if (!count)
+		return add_setup_or_demo(starter, yaml);
+	add(yaml, "\n# Every model of each provider, as PROVIDER/NAME or just NAME. Prices come from the "
+		  "catalog.\nmodels:\n");
+	for (const struct service *service = known_services; service->kind; service++)
+		if (is_offered(service, listen))
+			add(yaml, "  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+	return 0;
+}
+
+static const char *key_of(const struct starter *starter, enum starter_key which)
+{
+	return starter->keys[which] ? starter->keys[which] : starter_keys[which].reference;
+}
+
+int starter_write(const struct starter *starter, struct text *yaml)
+{
+	const char *listen = starter->listen ? starter->listen : STARTER_LISTEN;
+	int rc;
+
+	add(yaml, "# This file holds keys: keep it private and out of version control.\n"
+		  "# `tollgate check` validates it, and docs/configuration.md lists every field.\n");
+	add(yaml, "\n# Read docs/security.md before other hosts can reach this address.\nlisten:\n  - address: @\n",
+		listen);
+	add(yaml, "\n# Receipts, spend and keys. A relative path starts at the working directory.\ndata_dir: @\n",
+		starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
+	add(yaml,
+		"\n# Commands such as `tollgate top` take this key from " MASTER_KEY_VARIABLE
+		".\nadmin:\n  master_key: @\n",
+		key_of(starter, STARTER_MASTER_KEY));
+	add(yaml,
+		"\n# What applications send. `tollgate keys create` makes more.\nkeys:\n  - name: app\n    secret: @\n"
+		"    # budget: { monthly_usd: 50 }\n    # limits: { rpm: 600 }\n",
+		key_of(starter, STARTER_APP_KEY));
+	add(yaml, "\n# ${NAME} comes from the environment.\n");
+	rc = add_providers(starter, listen, yaml);
+	add(yaml, "\n# To serve /metrics, replace this field with a metrics_token.\ntelemetry:\n  metrics: false\n");
+	add(yaml, "\nlog:\n  format: human  # or json\n");
+	if (starter->is_file)
+		add(yaml, "\n# After SIGTERM, /readyz fails this long before calls are refused, so a balancer can "
+			  "react.\n"
+			  "drain_announce_ms: 5000\n");
+	return rc;
+}
+
+static int read_key(const char *path, char secret[static STARTER_KEY_BYTES])
+{
+	FILE *file = fopen(path, "re");
+
+	if (!file)
+		return -errno;
+	secret[fread(secret, 1, STARTER_KEY_BYTES - 1, file)] = '\0';
+	secret[strcspn(secret, "\r\n")] = '\0';
+	fclose(file);
+	return *secret ? 0 : -ENODATA;
+}
+
+int starter_key_get(enum starter_key which, const char *data_dir, bool keep, char secret[static STARTER_KEY_BYTES])
+{
+	struct text text = text_over(secret, STARTER_KEY_BYTES);
+	char path[PATH_MAX + NAME_MAX];
+	uint8_t bytes[32];
+	int rc;
+
+	data_dir = data_dir ? data_dir : ADAPT_DATA_DIR;
+	snprintf(path, sizeof(path), "%s/%s", data_dir, starter_keys[which].file);
+	rc = read_key(path, secret);
+	if (rc != -ENOENT)
+		return rc;
+	rand_system(bytes, sizeof(bytes));
+	text_string(&text, starter_keys[which].prefix);
+	text_hex(&text, bytes, sizeof(bytes));
+	text_char(&text, '\0');
+	explicit_bzero(bytes, sizeof(bytes));
+	if (!keep || damage_restore_unfinished(data_dir)) /* that start fails, and the restore brings the keys */
+		return 0;
+	if (mkdir(data_dir, 0700) < 0 && errno != EEXIST)
+		return -errno;
+	return private_file_create(path, slice_of_string(secret));
+}
+
+const char *starter_example_model(const struct settings *settings)
+{
+	for (unsigned i = 0; i < settings->model_count; i++) {
+		const struct deployment_settings *deployment = settings->models[i].deployments;
+		const struct service *service = service_find(deployment->provider_name);
+
+		if (service && service->example && strcmp(service->example, deployment->upstream_model) == 0)
+			return settings->models[i].id;
+	}
+	return settings->model_count ? settings->models[0].id : "auto";
+}
+
+void starter_print_welcome(const struct settings *settings, const char *app_key)
+{
+	char address[ADDRESS_TEXT_BYTES];
+
+	format_address(&settings->listeners[0].address, address);
+	printf("\nServing %u model%s", settings->model_count, settings->model_count == 1 ? "" : "s");
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		printf("%s %s", i ? "," : " of", settings->providers[i].name);
+	printf(" on http://%s\n\nThese two settings point an OpenAI SDK here. Try them in another terminal:\n\n"
+	       "  export OPENAI_BASE_URL=http://%s/v1\n"
+	       "  export OPENAI_API_KEY=%s\n"
+	       "  curl $OPENAI_BASE_URL/chat/completions -H \"Authorization: Bearer $OPENAI_API_KEY\" \\\n"
+	       "    --json '{\"model\":\"%s\",\"messages\":[{\"role\":\"user\",\"content\":\"Hello\"}]}'\n",
+		address, address, app_key, starter_example_model(settings));
+}
+
+void starter_print_admin(const struct settings *settings, bool made_key)
+{
+	char address[ADDRESS_TEXT_BYTES], folder[PATH_MAX];
+
+	format_address(&settings->listeners[0].address, address);
+	if (CONFIG(DASHBOARD))
+		printf("\nThe dashboard: http://%s/ui/\n", address);
+	printf("\nFor `tollgate top`, `receipts` and `keys`:\n\n  export TOLLGATE_URL=http://%s\n", address);
+	if (made_key) {
+		fputs("  export " MASTER_KEY_VARIABLE "=$(cat '", stdout);
+		for (const char *c = realpath(settings->data_dir, folder) ? folder : settings->data_dir; *c; c++)
+			printf("%c%s", *c, *c == '\'' ? "\\''" : "");
+		printf("/%s')\n", starter_keys[STARTER_MASTER_KEY].file);
+	}
+	putchar('\n');
+}

@@ -1,0 +1,248 @@
+/*
+ * What a retired process asks of the serving one, and the answers. Each question has a connection of its own, which
+ * waits in the control socket's queue during another hand-over, and so always reaches the process that has the store.
+ */
+#include "tools/tollgate/daemon/control.h"
+
+#include "core/clock.h"
+#include "route/serve/call/revocation.h"
+#include "route/gateway/shard.h"
+#include "route/gateway/handover.h"
+#include "route/content/kept/wire.h"
+#include "store/succession.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { KEYS_TIMEOUT_S = 2 };
+#define CHECK_KEYS_NS (200 * NS_PER_MS)
+
+static bool ask(const struct control *control, enum message_type type, struct slice question, unsigned timeout_s,
+	struct message *answer)
+{
+	int channel = channel_connect(control->folder, timeout_s);
+	int rc = channel < 0 ? channel : channel_send(channel, type, question, -1);
+
+	*answer = (struct message){.fd = -1};
+	if (rc == 0)
+		rc = channel_receive(channel, answer);
+	close_descriptor(&channel);
+	return rc == 0 && answer->type == MESSAGE_OK;
+}
+
+static struct unpacker unpacker_of(const struct message *message)
+{
+	return (struct unpacker){message->body.data, message->body.data + message->body.size, false};
+}
+
+/* ---- kept content ---- */
+
+static int unpack_found(struct unpacker u, struct vault_found *found)
+{
+	int result = (int)unpack_signed(&u);
+	uint64_t serial = unpack_u64(&u), inherited_size = unpack_u64(&u);
+	struct slice bytes = kept_unpack_slice(&u);
+
+	if (u.bad || inherited_size > bytes.size)
+		return -EIO;
+	if (!bytes.data)
+		return result;
+	found->bytes = malloc(bytes.size + 1);
+	if (!found->bytes)
+		return -ENOMEM;
+	memcpy(found->bytes, bytes.data, bytes.size);
+	*found = (struct vault_found){found->bytes, bytes.size, inherited_size, serial};
+	return result;
+}
+
+/* On the keeper's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
+int retired_forward_kept(void *control, struct store_sealed *asked)
+{
+	size_t bytes = asked->row.value.size + KEPT_FIELDS_BYTES;
+	struct message answer = {.fd = -1};
+	struct packer p;
+	char *question;
+	int rc = -EIO;
+
+	if (asked->kind == STORE_SEALED_WORK)
+		return -EIO;
+	question = malloc(bytes);
+	if (!question)
+		return -ENOMEM;
+	p = (struct packer){question, question + bytes, false};
+	kept_pack(&p, asked);
+	if (!p.full && ask(control, MESSAGE_KEPT, slice_of(question, (size_t)(p.at - question)), 2 * HANDOVER_TIMEOUT_S,
+			       &answer))
+		rc = unpack_found(unpacker_of(&answer), &asked->found);
+	message_fini(&answer);
+	sealed_free(question, bytes);
+	return rc;
+}
+
+/* A retired process does not know which others live, so it takes nobody's claim. Its client's retry comes here. */
+static bool replaces_nothing(struct slice found, struct slice value)
+{
+	(void)found;
+	(void)value;
+	return false;
+}
+
+void retired_answer_kept(struct control *control, struct control_request *request)
+{
+	struct store_sealed asked = {.replaces = replaces_nothing};
+	struct unpacker u = unpacker_of(&request->message);
+	size_t bytes;
+	char *answer;
+
+	if (!kept_unpack(&u, &asked)) {
+		channel_refuse(request->channel, "the message is malformed");
+		return;
+	}
+	store_sealed_perform(control->gateway->services.store, &asked);
+	bytes = asked.found.size + KEPT_FIELDS_BYTES;
+	answer = malloc(bytes);
+	if (answer) {
+		struct packer p = {answer, answer + bytes, false};
+
+		pack_signed(&p, asked.result);
+		pack_u64(&p, asked.found.serial);
+		pack_u64(&p, asked.found.inherited_size);
+		kept_pack_slice(&p, slice_of(asked.found.bytes, asked.found.size));
+		channel_send(request->channel, MESSAGE_OK, slice_of(answer, (size_t)(p.at - answer)), -1);
+		sealed_free(answer, bytes);
+	}
+	store_sealed_fini(&asked);
+}
+
+/* ---- keys: the question is sorted rows, and the answer is the same with `end` and `draining` filled in ---- */
+
+struct key_row {
+	char id[31]; /* padded with NULs */
+	uint8_t secret_sha256[SECRET_HASH_BYTES];
+	uint8_t end; /* enum key_end */
+};
+
+struct key_list {
+	uint8_t draining;
+	struct key_row rows[];
+};
+
+struct keys {
+	struct key_list *list;
+	size_t count, capacity;
+	struct gateway_shard *shard; /* whose snapshot answers */
+};
+
+static_assert(sizeof(((struct key_settings *)NULL)->id) <= sizeof(((struct key_row *)NULL)->id), "an id fits its row");
+
+static struct key_row row_of(const struct key_settings *key)
+{
+	struct key_row row = {.end = KEY_END_NONE};
+
+	memcpy(row.id, key->id, strlen(key->id));
+	memcpy(row.secret_sha256, key->secret_sha256, SECRET_HASH_BYTES);
+	return row;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+	return memcmp(a, b, offsetof(struct key_row, end));
+}
+
+static enum key_end note_key(void *context, const struct key_settings *key)
+{
+	struct keys *keys = context;
+
+	if (keys->count < keys->capacity)
+		keys->list->rows[keys->count++] = row_of(key);
+	return KEY_END_NONE;
+}
+
+static enum key_end look_up_key(void *context, const struct key_settings *key)
+{
+	const struct keys *keys = context;
+	struct key_row wanted = row_of(key);
+	const struct key_row *row = bsearch(&wanted, keys->list->rows, keys->count, sizeof(wanted), compare_rows);
+
+	return row ? row->end : KEY_END_NONE;
+}
+
+static void list_keys(struct gateway_shard *gs, void *keys)
+{
+	revocation_check_by(&gs->calls, note_key, keys);
+}
+
+static void cut_calls(struct gateway_shard *gs, void *keys)
+{
+	revocation_check_by(&gs->calls, look_up_key, keys);
+}
+
+static void drop_repeats(struct keys *keys)
+{
+	struct key_row *rows = keys->list->rows;
+	size_t count = 0;
+
+	qsort(rows, keys->count, sizeof(*rows), compare_rows);
+	for (size_t i = 0; i < keys->count; i++)
+		if (count == 0 || compare_rows(&rows[count - 1], &rows[i]) != 0)
+			rows[count++] = rows[i];
+	keys->count = count;
+}
+
+/* While nobody answers, nobody can revoke a key either. */
+void retired_check_keys(struct control *control)
+{
+	struct gateway *gateway = control->gateway;
+	struct keys keys = {.list = NULL};
+	struct message answer;
+	size_t bytes;
+
+	if (clock_monotonic_ns() < control->check_keys_ns)
+		return;
+	control->check_keys_ns = clock_monotonic_ns() + CHECK_KEYS_NS;
+	for (unsigned i = 0; i < control->shard_count; i++)
+		keys.capacity += gateway_shard_requests(gateway_shard_at(gateway, i));
+	keys.list = calloc(1, sizeof(*keys.list) + keys.capacity * sizeof(struct key_row));
+	if (!keys.list)
+		return;
+	gateway_each_shard(gateway, list_keys, &keys);
+	drop_repeats(&keys);
+	bytes = sizeof(*keys.list) + keys.count * sizeof(struct key_row);
+	if (ask(control, MESSAGE_KEYS, slice_of((const char *)keys.list, bytes), KEYS_TIMEOUT_S, &answer) &&
+		answer.body.size == bytes) {
+		memcpy(keys.list, answer.body.data, bytes);
+		control->must_drain = control->must_drain || keys.list->draining;
+		gateway_each_shard(gateway, cut_calls, &keys);
+	}
+	message_fini(&answer);
+	free(keys.list);
+}
+
+static void judge_keys(void *context)
+{
+	const struct keys *keys = context;
+
+	for (struct key_row *row = keys->list->rows; row < keys->list->rows + keys->count; row++) {
+		struct slice id = slice_of(row->id, strnlen(row->id, sizeof(row->id)));
+
+		row->end = (uint8_t)revocation_key_end(
+			revocation_find_key(keys->shard->snapshot->shared, id, row->secret_sha256),
+			shard_wall_ns(keys->shard->shard));
+	}
+}
+
+void retired_answer_keys(struct control *control, struct control_request *request)
+{
+	struct slice body = request->message.body;
+	struct keys keys = {.list = (struct key_list *)(uintptr_t)body.data,
+		.count = body.size / sizeof(struct key_row),
+		.shard = gateway_shard_at(control->gateway, 0)};
+
+	if (body.size % sizeof(struct key_row) != sizeof(struct key_list)) {
+		channel_refuse(request->channel, "the message is malformed");
+		return;
+	}
+	shard_call(keys.shard->shard, judge_keys, &keys);
+	keys.list->draining = atomic_load(&control->gateway->services.draining);
+	channel_send(request->channel, MESSAGE_OK, body, -1);
+}

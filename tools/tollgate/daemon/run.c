@@ -1,0 +1,452 @@
+/*
+ * `tollgate run`: one process's life. The main thread is the control thread: it reads the configuration, opens store,
+ * resolver and shards, then waits for signals and writes the log.
+ *
+ * Signals are blocked in every thread and read from a descriptor here, so that no code ever runs in a signal handler.
+ *   SIGTERM          announce the drain for drain_announce_ms, then as SIGINT
+ *   SIGINT           drain: refuse new calls, finish what is in flight up to drain_timeout_ms; a second one breaks off
+ *   SIGHUP           read the configuration again; a broken one is refused and the old one stays
+ */
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <sched.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/clock.h"
+#include "core/heap.h"
+#include "core/kconfig.h"
+#include "route/gateway/handover.h"
+#include "route/gateway/node.h"
+#include "route/outputs/notify/webhook.h"
+#include "route/control/tenancy/tenancy.h"
+#include "store/succession.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/daemon/control.h"
+#include "tools/tollgate/config/data_dir.h"
+#include "tools/tollgate/editor/editor.h"
+#include "tools/tollgate/config/run_config.h"
+#include "tools/tollgate/daemon/run_seccomp.h"
+#include "tools/tollgate/daemon/run_watch.h"
+
+enum {
+	LOG_FLUSH_MS = 50,  /* how long a log record waits at most, while there are some */
+	LOG_QUIET_MS = 250, /* and the first after a quiet time: an idle gateway should seldom wake */
+	RING_ENTRIES = 1024,
+	NODE_NAME_MAX = 64,
+	SERVICE_THREADS_MAX = 32, /* beside the shards: control, store, the database's own */
+};
+
+struct run {
+	struct run_config config;
+	struct run_watch watch;
+	struct editor editor;
+	struct reload_queue reloads;
+	bool accept_loss, no_seccomp;
+	uint32_t ring_without;
+	struct node *node;
+	unsigned shard_count;
+	sem_t started; /* posted once by each shard */
+	char name[NODE_NAME_MAX + 1];
+	int signals;           /* a signalfd */
+	unsigned stop_signals; /* SIGTERM and SIGINT so far */
+	struct control control;
+};
+
+static int read_options(struct run *run, const struct arguments *arguments)
+{
+	const char *without = argument(arguments, "ring-without");
+
+	run_config_read_options(&run->config, arguments);
+	run->accept_loss = argument(arguments, "accept-data-loss") != NULL;
+	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
+	if (without && ring_features_parse(without, &run->ring_without) < 0)
+		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
+	return CLI_DONE;
+}
+
+/* Raises what may be raised; what is missing shows as a clear error when it is needed. Cores could hold keys: none are
+ * written. */
+static void set_limits(void)
+{
+	struct rlimit files, none = {0, 0}, locked = {RLIM_INFINITY, RLIM_INFINITY};
+
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = files.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
+	setrlimit(RLIMIT_MEMLOCK, &locked);
+	setrlimit(RLIMIT_CORE, &none);
+	if (!CONFIG(SANITIZE)) /* the leak sanitizer looks at its own process from outside */
+		prctl(PR_SET_DUMPABLE, 0);
+}
+
+static unsigned usable_cpus(int *list, unsigned capacity)
+{
+	cpu_set_t set;
+	unsigned count = 0;
+
+	CPU_ZERO(&set);
+	if (sched_getaffinity(0, sizeof(set), &set) < 0)
+		return 0;
+	for (int cpu = 0; cpu < CPU_SETSIZE && count < capacity; cpu++)
+		if (CPU_ISSET((size_t)cpu, &set))
+			list[count++] = cpu;
+	return count;
+}
+
+static void find_name(struct run *run, const struct cluster_settings *cluster)
+{
+	if (cluster->enabled && cluster->node)
+		snprintf(run->name, sizeof(run->name), "%s", cluster->node);
+	else if (gethostname(run->name, NODE_NAME_MAX) < 0 || !run->name[0])
+		memcpy(run->name, "local", sizeof("local"));
+	run->name[NODE_NAME_MAX] = '\0';
+}
+
+static void on_shard_started(void *context)
+{
+	sem_post(&((struct run *)context)->started);
+}
+
+static void warn_of_webhook(void *config, const char *workspace, const char *field, struct slice host)
+{
+	run_say(config, LOG_WARN,
+		"tollgate: warning: open: %s of workspace %s (%.*s) is older than webhooks.allow and may reach any "
+		"address (unset it and set it again)",
+		field, workspace, (int)host.size, host.data);
+}
+
+static int open_node(struct run *run, struct settings *settings, char *why, size_t why_bytes)
+{
+	struct node_options options = {.name = run->name,
+		.secret = getenv("TOLLGATE_KEK"),
+		.previous_secret = getenv("TOLLGATE_KEK_PREVIOUS"),
+		.accept_loss = run->accept_loss,
+		.settings = settings,
+		.sockets = &run->control.sockets,
+		.cluster_sockets = &run->control.cluster_sockets,
+		.shard_count = run->shard_count,
+		.journal_bytes = CONFIG_JOURNAL_BYTES,
+		.ring = {.entry_count = RING_ENTRIES,
+			.buffer_count = CONFIG_RECEIVE_BUFFERS,
+			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES,
+			.without = run->ring_without},
+		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
+		.reloads = &run->reloads,
+		.log_fd = STDERR_FILENO,
+		.shard_started = on_shard_started,
+		.context = run};
+	int cpus[SETTINGS_SHARDS_MAX];
+	unsigned cpu_count = usable_cpus(cpus, SETTINGS_SHARDS_MAX);
+	int rc = control_inherit(&run->control, settings, run->shard_count, why, why_bytes);
+
+	if (rc < 0) {
+		settings_free(settings);
+		return rc;
+	}
+	options.accounts = run->control.accounts;
+	options.inherits_accounts = run->control.inherits_accounts;
+	rc = node_open(&run->node, &options, why, why_bytes);
+	if (rc == 0)
+		rc = control_listen(&run->control, settings, why, why_bytes);
+	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
+		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->tenants, warn_of_webhook,
+			&run->config);
+	for (unsigned i = 0; rc == 0 && i < run->shard_count; i++) {
+		rc = node_start_shard(run->node, i, run->shard_count <= cpu_count ? cpus[i] : -1, why, why_bytes);
+		if (rc < 0)
+			return rc;
+		while (sem_wait(&run->started) < 0)
+			assert(errno == EINTR);
+		rc = node_start_result(run->node, i, why, why_bytes);
+	}
+	return rc;
+}
+
+/* The next signal, or 0 within `wait_ms`. The log is flushed; *flushed is how many records that were. */
+static int next_signal(struct run *run, unsigned wait_ms, unsigned *flushed)
+{
+	struct signalfd_siginfo taken;
+	bool came = control_wait(&run->control, run->signals, wait_ms) && read(run->signals, &taken, sizeof(taken)) > 0;
+	int signal_number = came ? (int)taken.ssi_signo : 0;
+	struct log *log = node_gateway(run->node)->log;
+
+	*flushed = log ? log_flush(log) : 0;
+	run->stop_signals += signal_number == SIGTERM || signal_number == SIGINT;
+	if (signal_number == SIGUSR1 && log)
+		run_reopen_log(&run->config, run->node);
+	return signal_number;
+}
+
+/* A job holds its request, so a drain would wait for it for ever. */
+static void refuse_reloads(struct run *run)
+{
+	for (struct reload_job *job; (job = reload_queue_take(&run->reloads));)
+		reload_job_finish(job, RELOAD_DRAINING);
+}
+
+static void reload(struct run *run, struct reload_job *job)
+{
+	const struct systemd *systemd = &run->control.systemd;
+	uintptr_t before = (uintptr_t)node_settings(run->node);
+
+	systemd_set_busy(systemd, true); /* providers are asked for their models */
+	systemd_notify(
+		systemd, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64 "\nSTATUS=Reloading", clock_monotonic_ns() / 1000);
+	run_config_reload(&run->config, run->node, job);
+	systemd_notify(systemd, "READY=1\nSTATUS=Serving%s",
+		(uintptr_t)node_settings(run->node) == before ? "; the last reload failed" : "");
+	systemd_set_busy(systemd, false);
+}
+
+/* False: none waits. */
+static bool serve_job(struct run *run)
+{
+	struct reload_job *job = reload_queue_take(&run->reloads);
+
+	if (!job)
+		return false;
+	if (reload_job_order(job)->task == TASK_RELOAD) {
+		reload(run, job);
+		return true;
+	}
+	systemd_set_busy(&run->control.systemd, true);
+	editor_serve(&run->editor, job);
+	systemd_set_busy(&run->control.systemd, false);
+	return true;
+}
+
+/* Returns for how long the drain is to be announced. */
+static uint64_t serve(struct run *run)
+{
+	struct gateway *gateway = node_gateway(run->node);
+	unsigned flushed = 0;
+
+	run->config.serving = true;
+	for (;;) {
+		int signal_number = next_signal(run, flushed ? LOG_FLUSH_MS : LOG_QUIET_MS, &flushed);
+
+		if (signal_number == SIGINT || run->control.must_drain)
+			return 0;
+		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
+			return node_settings(run->node)->drain_announce_ns;
+		if (atomic_load(&gateway->retired)) {
+			run_watch_retire(&run->watch);
+			refuse_reloads(run);
+			if (handover_finished(gateway))
+				return 0;
+			continue;
+		}
+		run_watch_tick(&run->watch);
+		run_config_follow_lists(&run->config, run->node);
+		if (signal_number == SIGHUP)
+			reload(run, NULL);
+		flushed += serve_job(run); /* more may follow soon */
+	}
+}
+
+/* Waits a moment. True: a second signal has come. A drain may have begun without a first one. */
+static bool stop_tick(struct run *run)
+{
+	unsigned flushed;
+
+	next_signal(run, LOG_FLUSH_MS, &flushed);
+	refuse_reloads(run);
+	return run->stop_signals > 1;
+}
+
+/* False: a signal cut it short. */
+static bool announce_drain(struct run *run, uint64_t announce_ns)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + announce_ns;
+
+	if (announce_ns == 0)
+		return true;
+	gateway_announce_drain(node_gateway(run->node));
+	run_say(&run->config, LOG_INFO, "tollgate: /readyz answers 503; calls are served for %llu ms more",
+		announce_ns / NS_PER_MS);
+	while (clock_monotonic_ns() < deadline_ns)
+		if (stop_tick(run))
+			return false;
+	return true;
+}
+
+/* Retired processes drain with this one, and need its store until they have ended. */
+static void drain(struct run *run, uint64_t timeout_ns)
+{
+	struct gateway *gateway = node_gateway(run->node);
+	uint64_t deadline_ns = clock_monotonic_ns() + timeout_ns;
+	bool aborted = false;
+
+	gateway_drain(gateway);
+	while (!gateway_drained(gateway) || (!aborted && store_has_predecessors(gateway->services.store))) {
+		bool now = stop_tick(run);
+
+		if (!aborted && (now || clock_monotonic_ns() >= deadline_ns)) {
+			gateway_abort(gateway);
+			aborted = true;
+		}
+	}
+}
+
+static void stop(struct run *run, uint64_t announce_ns)
+{
+	bool patient;
+
+	systemd_notify(&run->control.systemd, "STOPPING=1\nSTATUS=Draining");
+	patient = announce_drain(run, announce_ns);
+	if (atomic_load(&node_gateway(run->node)->retired))
+		run_say(&run->config, LOG_INFO, "tollgate: the retired process %d ends", (int)getpid());
+	else
+		run_say(&run->config, LOG_INFO, "tollgate: draining");
+	drain(run, patient ? node_settings(run->node)->drain_timeout_ns : 0);
+}
+
+/* Valgrind and some kernels have no seccomp. The gateway serves there all the same. */
+static void restrict_system_calls(const struct run *run)
+{
+	int rc = run->no_seccomp ? 0 : run_seccomp_load();
+
+	if (run->no_seccomp || rc < 0)
+		run_say(&run->config, LOG_WARN, "tollgate: warning: open: system calls are not restricted (%s)",
+			rc < 0 ? strerror(-rc) : "--no-seccomp");
+}
+
+static void say_ready(const struct run *run)
+{
+	const struct settings *settings = node_settings(run->node);
+	unsigned listeners = settings_listener_total(settings);
+	char features[128];
+
+	ring_features_name(ring_features(node_shard(run->node, 0)->ring), features, sizeof(features));
+	run_say(&run->config, LOG_INFO, "tollgate %s: %u shard%s, %u listener%s, io_uring with %s; ready",
+		TOLLGATE_VERSION, run->shard_count, run->shard_count == 1 ? "" : "s", listeners,
+		listeners == 1 ? "" : "s", features[0] ? features : "nothing newer than Linux 6.1");
+}
+
+/* A half-opened gateway is drained like a whole one, so that every shard lets go of what it holds. */
+static void abandon(struct run *run)
+{
+	struct gateway *gateway = node_gateway(run->node);
+
+	gateway_drain(gateway);
+	gateway_abort(gateway);
+	while (!gateway_drained(gateway))
+		stop_tick(run);
+}
+
+static int open_signals(void)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGUSR1);
+	pthread_sigmask(SIG_BLOCK, &signals, NULL);
+	signal(SIGPIPE, SIG_IGN);
+	return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static int run_gateway(const struct arguments *arguments)
+{
+	struct run run = {.config.format = LOG_HUMAN};
+	struct settings *settings;
+	int cpus[SETTINGS_SHARDS_MAX];
+	char why[1024] = "out of memory";
+	int rc = read_options(&run, arguments);
+
+	if (rc != CLI_DONE)
+		return rc;
+	run.signals = open_signals();
+	if (run.signals < 0)
+		return command_error(arguments, "cannot wait for signals: %s", strerror(errno));
+	sem_init(&run.started, 0, 0);
+	set_limits();
+	umask(077);
+	control_init(&run.control, &run.config, arguments);
+	provider_lists_init(&run.config.lists, run_warn, &run.config);
+	settings = run_config_load(&run.config);
+	if (!settings) {
+		control_report_failure(&run.control, "the configuration has errors, which are in the gateway's log");
+		control_fini(&run.control);
+		run_config_fini(&run.config);
+		return 1;
+	}
+	run_say_data_dir(&run.config, settings->data_dir);
+	data_dir_close(settings->data_dir, run_warn, &run.config);
+	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
+	run.shard_count = run.shard_count ? run.shard_count : 1;
+	heap_set_up(run.shard_count + SERVICE_THREADS_MAX);
+	find_name(&run, &settings->cluster);
+	rc = open_node(&run, settings, why, sizeof(why));
+	if (rc < 0) {
+		run_say(&run.config, LOG_ERROR, "tollgate: cannot start: %s", why);
+		control_report_failure(&run.control, why);
+		if (run.node)
+			abandon(&run);
+	} else {
+		heap_settle();
+		run_watch_open(&run.watch, &run.config, run.node);
+		editor_init(&run.editor, &run.config, run.node);
+		run_config_review(&run.config, run.node);
+		restrict_system_calls(&run);
+		control_ready(&run.control, node_gateway(run.node));
+		say_ready(&run);
+		configuration_welcome(&run.config.source, node_settings(run.node));
+		stop(&run, serve(&run));
+		run_watch_close(&run.watch);
+	}
+	control_stop(&run.control);
+	if (run.node) {
+		node_stop(run.node);
+		node_close(run.node);
+	}
+	run_config_fini(&run.config);
+	control_fini(&run.control);
+	close(run.signals);
+	sem_destroy(&run.started);
+	return rc < 0 || run.control.failed ? 1 : 0;
+}
+
+static const struct command_option run_options[] = {
+	{"config", "FILE", "the configuration, ours or LiteLLM's", .letter = 'c'},
+	{"no-config", NULL, "start from the environment, even if there is a file", .excludes = "config"},
+	{"listen", "ADDRESS",
+		.help = "without a file of ours: where to listen (default: 127.0.0.1:8080; LiteLLM: port 4000)"},
+	{"data-dir", "DIR", .help = "without a file of ours: where the store is (default: ./tollgate-data)"},
+	{"ring-without", "LIST",
+		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
+			"receive_limit, no_iowait, or all"},
+	{"take-over", .help = "take the sockets and the store from the gateway that runs on the same data_dir"},
+	{"accept-data-loss", .help = "start on a damaged store with what is left; revoked keys may work again"},
+	{"no-seccomp", .help = "do not restrict system calls after the start"},
+	{0},
+};
+
+const struct command command_run = {
+	.name = "run",
+	.summary = "serve in the foreground",
+	.description = "Serves in the foreground. Without -c it reads ./" CONFIGURATION_HERE
+		       ", then " CONFIGURATION_OF_HOST ". Without either it serves the providers whose keys are in the "
+		       "environment, or else a demo model, and prints how to call it.\n"
+		       "SIGTERM or SIGINT drains: new calls are refused, /readyz is 503, and calls in flight get "
+		       "drain_timeout_ms to finish. After SIGTERM, calls are first served for drain_announce_ms more. "
+		       "A second signal ends them at once.\n"
+		       "SIGHUP reads the configuration and the certificates again without dropping a connection. A "
+		       "file with errors changes nothing. SIGUSR1 reopens log.file.",
+	.options = run_options,
+	.run = run_gateway,
+};

@@ -1,0 +1,124 @@
+/* See run_watch.h. */
+#include "tools/tollgate/daemon/run_watch.h"
+
+#include "core/clock.h"
+#include "route/outputs/telemetry/live_feed.h"
+#include "route/outputs/telemetry/telemetry.h"
+#include "store/damage.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+void run_say_data_dir(const struct run_config *config, const char *data_dir)
+{
+	char folder[PATH_MAX], database[PATH_MAX + 16];
+	bool relative = data_dir[0] != '/' && getcwd(folder, sizeof(folder)), is_new;
+
+	snprintf(database, sizeof(database), "%s/db", data_dir);
+	is_new = access(database, F_OK) < 0 && errno == ENOENT;
+	snprintf(database, sizeof(database), "%s/db" KV_MARK_SUFFIX, data_dir);
+	is_new = is_new && access(database, F_OK) < 0 && !damage_restore_unfinished(data_dir);
+	run_say(config, LOG_INFO, "tollgate: data_dir is %s%s%s%s", relative ? folder : "", relative ? "/" : "",
+		strncmp(data_dir, "./", 2) == 0 ? data_dir + 2 : data_dir,
+		is_new ? ": starting a new, empty store" : "");
+}
+
+void run_reopen_log(const struct run_config *config, struct node *node)
+{
+	const char *path = node_settings(node)->log.file;
+	int rc = log_use_file(node_gateway(node)->log, path);
+
+	if (rc < 0)
+		run_say(config, LOG_ERROR, "tollgate: cannot reopen log.file %s: %s; the old file stays in use", path,
+			strerror(-rc));
+}
+
+static void watch_disk(struct run_watch *watch, const struct process_metrics *process)
+{
+	uint64_t free_bytes = metric_get(&process->disk_free_bytes);
+	bool low = metric_get(&process->disk_bytes) && free_bytes <= node_settings(watch->node)->disk_reserve_bytes;
+
+	if (low != watch->disk_low)
+		run_say(watch->config, low ? LOG_WARN : LOG_INFO,
+			"tollgate: the disk of data_dir %s: %" PRIu64 " bytes are free",
+			low ? "is full to disk_reserve_bytes" : "has room again", free_bytes);
+	watch->disk_low = low;
+}
+
+static void watch_store(struct run_watch *watch, const struct process_metrics *process)
+{
+	const struct store *store = node_gateway(watch->node)->services.store;
+	uint64_t failed_commits = store_counts(store).failed_commits;
+	bool failing = failed_commits != watch->failed_commits || !store_writable(store);
+
+	if (failing && !watch->store_failing)
+		run_say(watch->config, LOG_ERROR,
+			"tollgate: the store cannot commit, and calls get 503: its disk has %" PRIu64 " bytes free",
+			metric_get(&process->disk_free_bytes));
+	if (!failing && watch->store_failing)
+		run_say(watch->config, LOG_INFO, "tollgate: the store commits again");
+	watch->failed_commits = failed_commits;
+	watch->store_failing = failing;
+}
+
+static void watch_damage(struct run_watch *watch)
+{
+	const char *damage = store_damage(node_gateway(watch->node)->services.store);
+
+	if (damage != watch->damage)
+		run_say(watch->config, LOG_ERROR, "tollgate: the store is damaged, and serves what is left: %s",
+			damage);
+	watch->damage = damage;
+}
+
+/* At the limit descriptors come and go, so a sample seldom finds all in use. Two marks keep the log from fluttering. */
+static void watch_descriptors(struct run_watch *watch, const struct process_metrics *process)
+{
+	uint64_t used = metric_get(&process->open_fds), limit = metric_get(&process->max_fds);
+	bool out = used * 100 > limit * (watch->descriptors_out ? 90 : 98);
+
+	if (out != watch->descriptors_out)
+		run_say(watch->config, out ? LOG_ERROR : LOG_INFO,
+			"tollgate: file descriptors are %s: %" PRIu64 " of %" PRIu64 " (RLIMIT_NOFILE) are open",
+			out ? "exhausted" : "available again", used, limit);
+	watch->descriptors_out = out;
+}
+
+void run_watch_tick(struct run_watch *watch)
+{
+	struct process_metrics *process = &node_gateway(watch->node)->services.telemetry->process;
+	uint64_t now_ns = clock_monotonic_ns();
+
+	if (now_ns < watch->next_ns)
+		return;
+	watch->next_ns = now_ns + NS_PER_S;
+	process_sample(&watch->sampler, process);
+	live_sample(&watch->live, &node_gateway(watch->node)->services, node_fleet(watch->node));
+	watch_disk(watch, process);
+	watch_store(watch, process);
+	watch_damage(watch);
+	watch_descriptors(watch, process);
+}
+
+void run_watch_open(struct run_watch *watch, struct run_config *config, struct node *node)
+{
+	*watch = (struct run_watch){.config = config, .node = node};
+	config->log = node_gateway(node)->log;
+	process_sampler_open(&watch->sampler, node_settings(node)->data_dir);
+	run_watch_tick(watch);
+}
+
+void run_watch_retire(struct run_watch *watch)
+{
+	atomic_store(&node_gateway(watch->node)->services.telemetry->live->ended, true);
+}
+
+void run_watch_close(struct run_watch *watch)
+{
+	watch->config->log = NULL;
+	live_sampler_fini(&watch->live);
+	process_sampler_close(&watch->sampler);
+}

@@ -1,0 +1,211 @@
+/*
+ * Reading and replacing the configuration file. A new text is synced beside it, becomes current, and then takes the
+ * file's name. So a crash at any point leaves a file that the gateway has served.
+ */
+#include "tools/tollgate/editor/edit.h"
+
+#include "route/control/snapshot/snapshot.h"
+#include "store/receipt_block.h"
+#include "tools/tollgate/litellm/adapt.h"
+#include "tools/tollgate/cli/private_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { VERSION_DIGITS = 16 };
+
+int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct slice *text)
+{
+	struct stat status;
+	char *data = NULL;
+	size_t size = 0;
+	int rc;
+
+	*text = SLICE_NONE;
+	if (stat(path, &status) < 0)
+		return -errno;
+	if (!S_ISREG(status.st_mode)) /* a pipe would block */
+		return -ESPIPE;
+	if ((size_t)status.st_size > bytes_max)
+		return -EFBIG;
+	rc = settings_read_file(path, &data, &size);
+	if (rc == 0 && (text->data = config_copy(&edit->memory, slice_of(data, size))))
+		text->size = size;
+	if (data)
+		explicit_bzero(data, size);
+	free(data);
+	return rc == 0 && !text->data ? -ENOMEM : rc;
+}
+
+struct slice config_version(struct edit *edit, struct slice text)
+{
+	struct text version = edit_text(edit, VERSION_DIGITS);
+	struct hash hash;
+
+	if (!text.data)
+		return SLICE_NONE;
+	hash = hash_of(text);
+	text_hex(&version, hash.bytes, VERSION_DIGITS / 2);
+	return text_slice(&version);
+}
+
+static const char *folder_of(struct edit *edit, const char *path)
+{
+	return edit_print(edit, "%.*s", (int)(strrchr(path, '/') + 1 - path), path);
+}
+
+/* The mode counts even for root, whom the kernel would let write. */
+static const char *why_read_only(struct edit *edit, const char *path)
+{
+	struct statx status;
+
+	if (statx(AT_FDCWD, path, 0, STATX_MODE, &status) < 0 || access(path, W_OK) < 0 ||
+		access(folder_of(edit, path), W_OK) < 0)
+		return strerror(errno);
+	if (status.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+		return "it is mounted on its own";
+	return status.stx_mode & S_IWUSR ? NULL : "its mode is read-only";
+}
+
+void config_file_open(struct edit *edit)
+{
+	const char *path = edit->editor->config->source.path, *why;
+	struct config_file *file = &edit->file;
+	int rc;
+
+	file->source = path ? "file" : "environment";
+	if (!path) {
+		file->read_only = "This gateway runs without a file. `tollgate init` writes one; then restart.";
+		return;
+	}
+	rc = realpath(path, file->path) ? edit_read_file(edit, file->path, EDIT_FILE_BYTES_MAX, &file->text) : -errno;
+	if (rc < 0) {
+		file->read_only = edit_print(edit,
+			"%s cannot be read (%s). Only a regular file of up to 1 MiB can be edited here.", path,
+			strerror(-rc));
+	} else if (adapt_recognizes(file->text)) {
+		file->source = "litellm";
+		file->text = SLICE_NONE;
+		file->read_only = "This is a LiteLLM file. `tollgate adapt` turns it into one that can be edited here.";
+	} else if ((why = why_read_only(edit, file->path))) {
+		file->read_only = edit_print(
+			edit, "The gateway cannot replace %s (%s). Edit it on the host, and reload.", path, why);
+	}
+}
+
+bool config_file_is_writable(struct edit *edit)
+{
+	if (edit->file.read_only)
+		reload_job_refuse(edit->job, 409, SLICE("config_read_only"), edit->file.read_only, SLICE_NONE);
+	return !edit->file.read_only;
+}
+
+void config_file_refuse_changed(struct edit *edit)
+{
+	reload_job_refuse(edit->job, 409, SLICE("config_changed"),
+		"The file has changed since this version. Read it again, and repeat the change.", SLICE("version"));
+}
+
+static void refuse_write(struct edit *edit, int rc, bool unchanged)
+{
+	edit->file.read_only =
+		edit_print(edit, "%s or its history cannot be written (%s). %s", edit->file.path, strerror(-rc),
+			unchanged ? "Nothing was changed." : "The new text stays current until the next reload.");
+	config_file_is_writable(edit);
+}
+
+int edit_sync_folder(const char *folder)
+{
+	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = fd < 0 || fsync(fd) < 0 ? -errno : 0;
+
+	if (fd >= 0)
+		close(fd);
+	return rc;
+}
+
+static void finish(struct edit *edit, struct slice text)
+{
+	int rc = edit_sync_folder(folder_of(edit, edit->file.path));
+
+	if (rc == 0 && edit->file.text.data)
+		rc = history_add(edit, text, reload_job_order(edit->job)->actor);
+	if (rc < 0)
+		reload_job_warning(
+			edit->job, edit_print(edit, "this version may be missing from the history: %s", strerror(-rc)));
+	reload_job_finish(edit->job, RELOAD_DONE);
+}
+
+static bool has_changed(struct edit *edit)
+{
+	struct slice latest;
+
+	if (!edit->file.text.data)
+		return false;
+	return edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) < 0 ||
+	       !slice_equal(latest, edit->file.text);
+}
+
+/* Providers may take seconds to list their models, so the file is compared again. False: the job was refused. */
+static bool make_current(struct edit *edit, struct slice text, const char *draft)
+{
+	const struct editor *editor = edit->editor;
+	struct settings *settings = run_config_load_draft(editor->config, edit->job, text, edit->shifts);
+	bool changed = has_changed(edit);
+
+	if (!changed && run_config_try(editor->config, editor->node, edit->job, settings))
+		return true;
+	unlink(draft);
+	if (changed) {
+		settings_free(settings);
+		config_file_refuse_changed(edit);
+	} else {
+		reload_job_finish(edit->job, RELOAD_REFUSED);
+	}
+	return false;
+}
+
+/* What was written on the host in the last moment goes to the history. */
+static int replace_file(struct edit *edit, const char *draft)
+{
+	struct slice latest = SLICE_NONE;
+	int rc = edit->file.text.data ? edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) : 0;
+
+	if (latest.data)
+		rc = history_add(edit, latest, SLICE_NONE);
+	return rc == 0 && rename(draft, edit->file.path) < 0 ? -errno : rc;
+}
+
+/* A reload would not lead back: the file may be invalid, or may hold an edit that was never current. */
+static void save_or_revert(struct edit *edit, struct slice text, const char *draft, struct snapshot *earlier)
+{
+	int rc = replace_file(edit, draft);
+
+	if (rc < 0) {
+		unlink(draft);
+		refuse_write(edit, rc, run_config_revert(edit->editor->config, edit->editor->node, earlier));
+	} else {
+		finish(edit, text);
+	}
+}
+
+void config_file_apply(struct edit *edit, struct slice text)
+{
+	const char *draft = edit_print(edit, "%s.tollgate-draft", edit->file.path);
+	struct snapshot *earlier = node_borrow_config(edit->editor->node);
+	int rc = edit->memory.failed ? -ENOMEM : text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : 0;
+
+	unlink(draft); /* of a crash */
+	if (rc == 0 && edit->file.text.data)
+		rc = history_add(edit, edit->file.text, SLICE_NONE);
+	if (rc == 0)
+		rc = private_file_create(draft, text);
+	if (rc < 0)
+		refuse_write(edit, rc, true);
+	else if (make_current(edit, text, draft))
+		save_or_revert(edit, text, draft, earlier);
+	snapshot_give(&earlier);
+}

@@ -1,0 +1,61 @@
+/* One job of the editor, as the files of this folder share it. All its texts lie in `memory`, which is wiped. */
+#ifndef TOOLS_TOLLGATE_EDITOR_EDIT_H
+#define TOOLS_TOLLGATE_EDITOR_EDIT_H
+
+#include "proto/json/json.h"
+#include "route/settings/price_update.h"
+#include "tools/tollgate/editor/editor.h"
+
+enum { EDIT_FILE_BYTES_MAX = 1 << 20 };
+
+struct config_file {
+	const char *source;    /* "file", "litellm" or "environment" */
+	char path[PATH_MAX];   /* behind any links */
+	struct slice text;     /* NULL data: it cannot be shown */
+	const char *read_only; /* why, in a sentence; NULL: it can be written */
+};
+
+struct edit {
+	const struct editor *editor;
+	struct reload_job *job;
+	struct config_memory memory;
+	struct config_report errors, warnings;
+	struct shifts shifts; /* by the secrets that were put into the posted text */
+	struct json_parser *body;
+	struct config_file file;
+};
+
+/* edit.c. What returns false or NULL data has refused the job. */
+bool edit_read_body(struct edit *edit, const char *const *fields);  /* an object of these strings, up to NULL */
+struct slice edit_field(const struct edit *edit, const char *name); /* NULL data: it is absent */
+bool edit_requires(struct edit *edit, const char *name);
+const char *edit_print(struct edit *edit, const char *format, ...) __attribute__((format(printf, 2, 3)));
+struct text edit_text(struct edit *edit, size_t capacity); /* full when memory is out */
+void edit_answer(struct edit *edit, const struct text *json);
+
+/* config_file.c */
+int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct slice *text); /* 0 or -errno */
+int edit_sync_folder(const char *folder);                                                      /* 0 or -errno */
+void config_file_open(struct edit *edit);
+struct slice config_version(struct edit *edit, struct slice text);
+bool config_file_is_writable(struct edit *edit);
+void config_file_refuse_changed(struct edit *edit);
+
+/* Makes `text` both current and the file's content, or neither. */
+void config_file_apply(struct edit *edit, struct slice text);
+
+/* history.c. `actor` has NULL data for a version that was written by other means. */
+int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 or -errno */
+struct slice history_find(struct edit *edit);                              /* the version that the path names */
+void history_list(struct edit *edit);
+
+/* prices.c */
+void prices_update(struct edit *edit);
+void prices_reset(struct edit *edit);
+
+/* setup.c */
+void setup_show(struct edit *edit);
+void setup_test(struct edit *edit);
+void setup_save(struct edit *edit);
+
+#endif

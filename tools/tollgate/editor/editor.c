@@ -1,0 +1,270 @@
+/* See editor.h. This file shows, checks and applies a text. */
+#include "tools/tollgate/editor/edit.h"
+
+#include "core/kconfig.h"
+#include "route/settings/exposure.h"
+#include "route/settings/changes.h"
+#include "route/control/snapshot/tls.h"
+#include "tools/tollgate/editor/diff.h"
+
+#include <stdio.h>
+
+enum {
+	MEMORY_BYTES_MAX = 512 << 20,
+	ESCAPED_BYTES = 6, /* of a byte in JSON, at most */
+	FRAME_BYTES = 16 * PATH_MAX,
+	CHANGES_BYTES = 64 << 10,
+};
+
+static struct secrets secrets_of(struct edit *edit)
+{
+	return (struct secrets){edit->editor->salt, &edit->memory, &edit->errors, &edit->shifts};
+}
+
+static struct slice hidden(struct edit *edit, struct slice text)
+{
+	const struct secrets secrets = secrets_of(edit);
+
+	return text.data ? secrets_hide(&secrets, text) : SLICE_NONE;
+}
+
+/* NULL data: see edit->errors. */
+static struct slice posted_text(struct edit *edit)
+{
+	const struct secrets secrets = secrets_of(edit);
+	struct slice text =
+		secrets_restore(&secrets, edit_field(edit, "text"), edit->file.text.data ? edit->file.text : SLICE(""));
+
+	if (text.size <= EDIT_FILE_BYTES_MAX)
+		return text;
+	config_complain(&edit->errors, 0, 0, "the text is too large to be edited here (expected at most 1 MiB)");
+	return SLICE_NONE;
+}
+
+static struct slice diff_from_file(struct edit *edit, struct slice shown)
+{
+	return shown.data ? diff_unified(hidden(edit, edit->file.text), shown, &edit->memory) : SLICE("");
+}
+
+static void show(struct edit *edit)
+{
+	struct slice text = hidden(edit, edit->file.text);
+	struct text json = edit_text(edit, FRAME_BYTES + ESCAPED_BYTES * text.size);
+	const char *reason = edit->file.read_only;
+
+	if (edit->file.text.data && !text.data)
+		reason = "The file is not valid YAML in UTF-8, so its secrets cannot be hidden. Repair it on the "
+			 "host, or restore a version.";
+	text_literal(&json, "{\"source\":");
+	text_json(&json, slice_of_string(edit->file.source));
+	text_literal(&json, ",\"path\":");
+	text_json_or_null(&json, slice_of_string(edit->editor->config->source.path));
+	text_literal(&json, ",\"text\":");
+	text_json_or_null(&json, text);
+	text_literal(&json, ",\"version\":");
+	text_json_or_null(&json, config_version(edit, edit->file.text));
+	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
+	text_json_or_null(&json, slice_of_string(reason));
+	text_literal(&json, "}\n");
+	edit_answer(edit, &json);
+}
+
+static void show_version(struct edit *edit)
+{
+	struct slice found = history_find(edit), text = hidden(edit, found), diff = diff_from_file(edit, text);
+	struct text json = edit_text(edit, FRAME_BYTES + ESCAPED_BYTES * (text.size + diff.size));
+
+	if (!found.data)
+		return;
+	text_literal(&json, "{\"text\":");
+	text_json_or_null(&json, text);
+	text_literal(&json, ",\"diff\":");
+	text_json(&json, diff);
+	text_literal(&json, "}\n");
+	edit_answer(edit, &json);
+}
+
+/* ---- checking ---- */
+
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct edit *edit = context;
+	struct text_place place = shifts_undo(edit->shifts, (struct text_place){line, column});
+
+	config_complain(&edit->errors, place.line, place.column, "%s", message);
+}
+
+static void on_warning(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct edit *edit = context;
+	struct text_place place = shifts_undo(edit->shifts, (struct text_place){line, column});
+
+	config_complain(&edit->warnings, place.line, place.column, "%s", message);
+}
+
+static void on_general_warning(void *edit, const char *message)
+{
+	on_warning(edit, 0, 0, message);
+}
+
+/* Those that do not fit are left out. */
+static void print_change(void *context, const char *path, const char *change)
+{
+	struct text *list = context, json = *list;
+
+	text_string(&json, json.size ? ",{\"path\":" : "{\"path\":");
+	text_json(&json, slice_of_string(path));
+	text_literal(&json, ",\"change\":");
+	text_json(&json, slice_of_string(change));
+	text_char(&json, '}');
+	if (!json.full)
+		*list = json;
+}
+
+static void print_complaint(void *json, unsigned line, unsigned column, const char *message)
+{
+	text_string(json, slice_ends_with(text_slice(json), SLICE("[")) ? "{\"line\":" : ",{\"line\":");
+	text_u64(json, line);
+	text_literal(json, ",\"column\":");
+	text_u64(json, column);
+	text_literal(json, ",\"message\":");
+	text_json(json, slice_of_string(message));
+	text_char(json, '}');
+}
+
+static void check_certificates(struct edit *edit, const struct settings *settings)
+{
+	char why[CONFIG_COMPLAINT_BYTES];
+	struct snapshot_tls *tls;
+
+	if (CONFIG(TLS) && snapshot_tls_make(&tls, settings, NULL, why, sizeof(why)) < 0)
+		on_error(edit, 0, 0, why);
+	else if (CONFIG(TLS))
+		snapshot_tls_free(tls);
+}
+
+/* No provider is asked: a draft with a mistyped host must not send it a key. */
+static void review(struct edit *edit, struct slice text, struct text *changes)
+{
+	const struct settings *current = node_settings(edit->editor->node);
+	struct run_config *config = edit->editor->config;
+	struct settings *settings;
+
+	config->lists.offline = true;
+	settings = configuration_parse(&config->source, text, on_error, on_warning, edit);
+	config->lists.offline = false;
+	if (!settings)
+		return;
+	check_certificates(edit, settings);
+	exposure_list(settings, on_general_warning, edit);
+	run_list_restarts(current, settings, on_general_warning, edit);
+	settings_changes(settings_outline(current), settings_outline(settings), print_change, changes);
+	settings_free(settings);
+}
+
+static void check(struct edit *edit)
+{
+	struct text changes = edit_text(edit, CHANGES_BYTES), json;
+	struct slice text, diff;
+	size_t bytes;
+
+	if (!edit_read_body(edit, (const char *const[]){"text", NULL}) || !edit_requires(edit, "text"))
+		return;
+	text = posted_text(edit);
+	if (text.data)
+		review(edit, text, &changes);
+	diff = diff_from_file(edit, hidden(edit, text));
+	bytes = diff.size + (size_t)(edit->errors.count + edit->warnings.count) * CONFIG_COMPLAINT_BYTES;
+	json = edit_text(edit, FRAME_BYTES + changes.size + ESCAPED_BYTES * bytes);
+	text_string(&json, edit->errors.count ? "{\"ok\":false,\"errors\":[" : "{\"ok\":true,\"errors\":[");
+	config_report_tell(&edit->errors, print_complaint, &json);
+	text_literal(&json, "],\"warnings\":[");
+	config_report_tell(&edit->warnings, print_complaint, &json);
+	text_literal(&json, "],\"changes\":[");
+	text_add(&json, text_slice(&changes));
+	text_literal(&json, "],\"diff\":");
+	text_json(&json, diff);
+	text_literal(&json, "}\n");
+	edit_answer(edit, &json);
+}
+
+/* ---- applying ---- */
+
+/* False: the job was refused. */
+static bool begin_change(struct edit *edit, const char *const *fields)
+{
+	bool valid = edit_read_body(edit, fields) && config_file_is_writable(edit);
+
+	for (; valid && *fields; fields++)
+		valid = edit_requires(edit, *fields);
+	if (!valid || slice_equal(edit_field(edit, "version"), config_version(edit, edit->file.text)))
+		return valid;
+	config_file_refuse_changed(edit);
+	return false;
+}
+
+static void report_error(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct edit *edit = context;
+
+	reload_job_error(
+		edit->job, edit_print(edit, "%s:%u:%u: %s", edit->editor->config->source.path, line, column, message));
+}
+
+static void apply(struct edit *edit)
+{
+	struct slice text;
+
+	if (!begin_change(edit, (const char *const[]){"text", "version", NULL}))
+		return;
+	text = posted_text(edit);
+	config_report_tell(&edit->errors, report_error, edit);
+	if (text.data)
+		config_file_apply(edit, text);
+	else
+		reload_job_finish(edit->job, RELOAD_REFUSED);
+}
+
+static void restore(struct edit *edit)
+{
+	struct slice text =
+		begin_change(edit, (const char *const[]){"version", NULL}) ? history_find(edit) : SLICE_NONE;
+
+	if (text.data)
+		config_file_apply(edit, text);
+}
+
+void editor_init(struct editor *editor, struct run_config *config, struct node *node)
+{
+	*editor = (struct editor){.config = config, .node = node};
+	snprintf(editor->data_dir, sizeof(editor->data_dir), "%s", node_settings(node)->data_dir);
+	config->source.lister->price_update = price_update_path(editor->data_dir, editor->price_update);
+	rand_system(editor->salt, sizeof(editor->salt));
+}
+
+void editor_serve(const struct editor *editor, struct reload_job *job)
+{
+	static void (*const tasks[RELOAD_TASKS])(struct edit *) = {
+		[TASK_SHOW] = show,
+		[TASK_CHECK] = check,
+		[TASK_APPLY] = apply,
+		[TASK_LIST_VERSIONS] = history_list,
+		[TASK_SHOW_VERSION] = show_version,
+		[TASK_RESTORE] = restore,
+		[TASK_SHOW_SETUP] = setup_show,
+		[TASK_TEST_SETUP] = setup_test,
+		[TASK_SET_UP] = setup_save,
+		[TASK_UPDATE_PRICES] = prices_update,
+		[TASK_RESET_PRICES] = prices_reset,
+	};
+	struct edit edit = {.editor = editor, .job = job};
+
+	config_memory_init(&edit.memory, MEMORY_BYTES_MAX);
+	config_report_init(&edit.errors, &edit.memory);
+	config_report_init(&edit.warnings, &edit.memory);
+	config_file_open(&edit);
+	tasks[reload_job_order(job)->task](&edit);
+	if (edit.body)
+		json_parser_close(edit.body);
+	config_memory_fini(&edit.memory);
+}

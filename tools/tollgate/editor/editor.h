@@ -1,0 +1,21 @@
+/* Serves /admin/config, /admin/catalog and /admin/setup on the control thread, which alone reads and writes files. */
+#ifndef TOOLS_TOLLGATE_EDITOR_EDITOR_H
+#define TOOLS_TOLLGATE_EDITOR_EDITOR_H
+
+#include "tools/tollgate/editor/secrets.h"
+#include "tools/tollgate/config/run_config.h"
+
+#include <limits.h>
+
+struct editor {
+	struct run_config *config;
+	struct node *node;
+	char data_dir[PATH_MAX];     /* of the start: a reload does not move it */
+	char price_update[PATH_MAX]; /* the file in it */
+	uint8_t salt[SECRETS_SALT_BYTES];
+};
+
+void editor_init(struct editor *editor, struct run_config *config, struct node *node);
+void editor_serve(const struct editor *editor, struct reload_job *job); /* and finishes it */
+
+#endif

@@ -1,0 +1,130 @@
+/*
+ * Earlier versions of the configuration: data_dir/config-history/ID.yaml, with mode 0600 and with their secrets. A
+ * file's first line is a comment that holds its time and actor as JSON members.
+ */
+#include "tools/tollgate/editor/edit.h"
+
+#include "core/clock.h"
+#include "route/serve/request/parameters.h"
+#include "tools/tollgate/cli/private_file.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { VERSIONS_KEPT = 50, HEAD_BYTES = 1024 };
+
+struct version {
+	struct slice members, text;
+};
+
+static const char *folder_of(struct edit *edit)
+{
+	return edit_print(edit, "%s/config-history", edit->editor->data_dir);
+}
+
+static const char *path_of(struct edit *edit, uint64_t id)
+{
+	return edit_print(edit, "%s/%" PRIu64 ".yaml", folder_of(edit), id);
+}
+
+static uint64_t newest_id(struct edit *edit)
+{
+	DIR *folder = opendir(folder_of(edit));
+	uint64_t newest = 0, id;
+
+	if (!folder)
+		return 0;
+	// cppcheck-suppress readdirCalled ; the stream is this thread's own
+	for (const struct dirent *entry; (entry = readdir(folder));)
+		if (parameter_u64(slice_of(entry->d_name, strcspn(entry->d_name, ".")), &id) && id > newest)
+			newest = id;
+	closedir(folder);
+	return newest;
+}
+
+static bool read_version(struct edit *edit, uint64_t id, struct version *version)
+{
+	if (edit_read_file(edit, path_of(edit, id), HEAD_BYTES + EDIT_FILE_BYTES_MAX, &version->text) < 0)
+		return false;
+	version->members = slice_after(slice_cut(&version->text, '\n'), strlen("# "));
+	return version->text.data && slice_starts_with(version->members, SLICE("\"time\":"));
+}
+
+static int write_version(struct edit *edit, uint64_t id, struct slice content)
+{
+	const char *draft = edit_print(edit, "%s/draft", folder_of(edit));
+	int rc;
+
+	if (edit->memory.failed)
+		return -ENOMEM;
+	if (mkdir(folder_of(edit), 0700) < 0 && errno != EEXIST)
+		return -errno;
+	unlink(draft); /* of a crash */
+	rc = private_file_create(draft, content);
+	if (rc == 0 && rename(draft, path_of(edit, id)) < 0)
+		return -errno;
+	if (rc == 0 && id > VERSIONS_KEPT)
+		unlink(path_of(edit, id - VERSIONS_KEPT));
+	return rc;
+}
+
+int history_add(struct edit *edit, struct slice text, struct slice actor)
+{
+	struct text content = edit_text(edit, HEAD_BYTES + text.size);
+	uint64_t id = newest_id(edit), wall_ns = clock_wall_ns();
+	struct version newest;
+	struct stat status;
+
+	if (read_version(edit, id, &newest) && slice_equal(newest.text, text))
+		return 0;
+	if (!actor.data && stat(edit->file.path, &status) == 0)
+		wall_ns = (uint64_t)status.st_mtime * NS_PER_S;
+	text_literal(&content, "# \"time\":\"");
+	text_rfc3339(&content, wall_ns);
+	text_literal(&content, "\",\"actor\":");
+	text_json_or_null(&content, actor);
+	text_char(&content, '\n');
+	text_add(&content, text);
+	return write_version(edit, id + 1, text_slice(&content));
+}
+
+struct slice history_find(struct edit *edit)
+{
+	struct version version;
+	uint64_t id;
+
+	if (parameter_u64(reload_job_order(edit->job)->argument, &id) && read_version(edit, id, &version))
+		return version.text;
+	reload_job_refuse(edit->job, 404, SLICE("version_not_found"),
+		"There is no version of this id. GET /admin/config/history lists them.", SLICE_NONE);
+	return SLICE_NONE;
+}
+
+void history_list(struct edit *edit)
+{
+	struct text json = edit_text(edit, 2 * HEAD_BYTES * VERSIONS_KEPT);
+	uint64_t newest = newest_id(edit);
+	struct version version;
+	unsigned count = 0;
+
+	text_literal(&json, "{\"data\":[");
+	for (uint64_t id = newest; id && newest - id < VERSIONS_KEPT; id--) {
+		if (!read_version(edit, id, &version))
+			continue;
+		text_string(&json, count++ ? ",{\"id\":" : "{\"id\":");
+		text_u64(&json, id);
+		text_literal(&json, ",\"version\":");
+		text_json(&json, config_version(edit, version.text));
+		text_char(&json, ',');
+		text_add(&json, version.members);
+		text_string(&json, id == newest && slice_equal(version.text, edit->file.text) ? ",\"current\":true}"
+											      : ",\"current\":false}");
+	}
+	text_literal(&json, "]}\n");
+	edit_answer(edit, &json);
+}

@@ -1,0 +1,232 @@
+/*
+ * The first provider. Its `providers` and `models` replace those of the file. A gateway without a file keeps them in
+ * data_dir, where the starter finds them.
+ */
+#include "tools/tollgate/editor/edit.h"
+
+#include "route/providers/kinds/provider_kind.h"
+#include "tools/tollgate/litellm/services.h"
+
+#include <stdio.h>
+
+static void choose_file(struct edit *edit)
+{
+	if (edit->editor->config->source.path)
+		return;
+	snprintf(edit->file.path, sizeof(edit->file.path), "%s/" STARTER_SETUP_FILE, edit->editor->data_dir);
+	edit->file.read_only = NULL;
+}
+
+static bool needs_base_url(const struct service *service)
+{
+	return !service->url && !provider_kind_find(service->kind)->url;
+}
+
+void setup_show(struct edit *edit)
+{
+	struct text json = edit_text(edit, STARTER_BYTES);
+	unsigned count = 0;
+
+	choose_file(edit);
+	text_string(&json,
+		is_first_run(node_settings(edit->editor->node)) ? "{\"first_run\":true" : "{\"first_run\":false");
+	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
+	text_json_or_null(&json, slice_of_string(edit->file.read_only));
+	text_literal(&json, ",\"services\":[");
+	for (const struct service *service = known_services; service->kind; service++) {
+		if (!provider_kind_find(service->kind)->dialect)
+			continue;
+		text_string(&json, count++ ? ",{\"name\":" : "{\"name\":");
+		text_json(&json, slice_of_string(service->names[0]));
+		text_string(&json, service->keyless ? ",\"needs_key\":false" : ",\"needs_key\":true");
+		text_string(
+			&json, needs_base_url(service) ? ",\"needs_base_url\":true}" : ",\"needs_base_url\":false}");
+	}
+	text_literal(&json, "]}\n");
+	edit_answer(edit, &json);
+}
+
+/* *value is NULL where the field is absent or empty. False: the job was refused. */
+static bool read_field(struct edit *edit, const char *name, bool required, const char **value)
+{
+	struct slice text = edit_field(edit, name);
+
+	*value = text.size ? edit_print(edit, "%.*s", (int)text.size, text.data) : NULL;
+	if (!text.size)
+		return !required || edit_requires(edit, name);
+	if (text.size < PATH_MAX && !strstr(*value, "${"))
+		return true;
+	reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+		"Send the value itself, without ${...} and shorter than 4,096 bytes.", slice_of_string(name));
+	return false;
+}
+
+/* Appends the sections that the body asks for. False: the job was refused. */
+static bool write_sections(struct edit *edit, struct text *yaml)
+{
+	static const char *const fields[] = {"service", "api_key", "base_url", NULL};
+	const char *name, *key, *base;
+	const struct service *service;
+	bool valid = edit_read_body(edit, fields) && read_field(edit, "service", true, &name);
+
+	if (!valid)
+		return false;
+	service = service_find(name);
+	if (!service) {
+		reload_job_refuse(edit->job, 400, SLICE("invalid_value"), "Name a service that GET /admin/setup lists.",
+			SLICE("service"));
+		return false;
+	}
+	valid = read_field(edit, "api_key", !service->keyless, &key) &&
+		read_field(edit, "base_url", needs_base_url(service), &base);
+	if (valid)
+		starter_write_provider(service, base, key, yaml);
+	if (valid && yaml->full)
+		edit_answer(edit, yaml);
+	return valid && !yaml->full;
+}
+
+struct trial {
+	struct edit *edit;
+	const char *error; /* the first */
+};
+
+static void on_error(void *context, unsigned line, unsigned column, const char *message)
+{
+	struct trial *trial = context;
+
+	(void)line;
+	(void)column;
+	if (!trial->error)
+		trial->error = edit_print(trial->edit, "%s", message);
+}
+
+static void answer_trial(const struct trial *trial, const struct settings *settings)
+{
+	struct text json = edit_text(trial->edit, STARTER_BYTES);
+	bool ok = !trial->error;
+
+	text_string(&json, ok ? "{\"ok\":true,\"error\":" : "{\"ok\":false,\"error\":");
+	text_json_or_null(&json, slice_of_string(trial->error));
+	text_string(&json, ok && settings->providers->kind->list_path ? ",\"verified\":true" : ",\"verified\":false");
+	text_literal(&json, ",\"model\":");
+	text_json_or_null(&json, slice_of_string(ok && settings->model_count ? starter_example_model(settings) : NULL));
+	text_literal(&json, ",\"model_count\":");
+	text_u64(&json, ok ? settings->model_count : 0);
+	text_literal(&json, "}\n");
+	edit_answer(trial->edit, &json);
+}
+
+/* Listing models takes the key, and costs nothing. */
+void setup_test(struct edit *edit)
+{
+	struct text yaml = edit_text(edit, STARTER_BYTES);
+	struct trial trial = {.edit = edit};
+	struct provider_lists lists;
+	struct configuration source = {.lister = &lists.lister};
+	struct settings *settings;
+
+	text_literal(&yaml, "admin: { master_key: these-settings-are-never-served }\n");
+	if (!write_sections(edit, &yaml))
+		return;
+	provider_lists_init(&lists, NULL, NULL);
+	settings = configuration_parse(&source, text_slice(&yaml), on_error, NULL, &trial);
+	if (*lists.failure)
+		trial.error = edit_print(edit, "The provider did not list its models: %s.", lists.failure);
+	answer_trial(&trial, settings);
+	settings_free(settings);
+	provider_lists_fini(&lists);
+}
+
+/* ---- saving: the file is changed by lines, so that its comments stay ---- */
+
+struct layout {
+	struct slice lines;  /* after any byte order mark */
+	struct slice indent; /* of the sections' names */
+	bool crlf, flow;
+};
+
+static struct slice skip(struct slice text, const char *characters)
+{
+	while (text.size && strchr(characters, text.data[0]))
+		text = slice_after(text, 1);
+	return text;
+}
+
+static struct layout layout_of(struct slice file)
+{
+	struct layout layout = {.lines = slice_starts_with(file, SLICE("\xef\xbb\xbf")) ? slice_after(file, 3) : file,
+		.indent = SLICE("")};
+
+	for (struct slice rest = layout.lines; rest.size;) {
+		struct slice line = slice_cut(&rest, '\n'), content = skip(line, " \t\r-");
+
+		if (!content.size || strchr("#%", content.data[0]))
+			continue;
+		layout.indent = slice_of(line.data, line.size - content.size);
+		layout.crlf = slice_ends_with(line, SLICE("\r"));
+		layout.flow = content.data[0] == '{';
+		break;
+	}
+	return layout;
+}
+
+static bool begins_section(struct slice line, struct slice name)
+{
+	line = skip(line, "\"'");
+	return slice_starts_with(line, name) &&
+	       slice_starts_with(skip(slice_after(line, name.size), "\"' \t"), SLICE(":"));
+}
+
+/* Returns what is left from the document's end marker on. */
+static struct slice copy_other_sections(const struct layout *layout, struct text *yaml)
+{
+	struct slice rest = layout->lines;
+
+	for (bool skipping = false; rest.size && !slice_starts_with(rest, SLICE("..."));) {
+		struct slice line = slice_cut(&rest, '\n');
+		struct slice content =
+			slice_starts_with(line, layout->indent) ? slice_after(line, layout->indent.size) : line;
+
+		if (content.size && !strchr(" -#]\r", content.data[0]))
+			skipping =
+				begins_section(content, SLICE("providers")) || begins_section(content, SLICE("models"));
+		if (skipping && !slice_starts_with(content, SLICE("#")))
+			continue;
+		text_add(yaml, line);
+		text_string(yaml, layout->crlf && !rest.data ? "\r\n" : "\n");
+	}
+	return rest;
+}
+
+static void replace_sections(struct edit *edit, const struct layout *layout, struct slice sections)
+{
+	struct text yaml = edit_text(edit, edit->file.text.size + 2 * STARTER_BYTES);
+	struct slice end = copy_other_sections(layout, &yaml);
+
+	while (sections.size) {
+		text_add(&yaml, layout->indent);
+		text_add(&yaml, slice_cut(&sections, '\n'));
+		text_string(&yaml, layout->crlf ? "\r\n" : "\n");
+	}
+	text_add(&yaml, end);
+	if (yaml.full)
+		edit_answer(edit, &yaml);
+	else
+		config_file_apply(edit, text_slice(&yaml));
+}
+
+void setup_save(struct edit *edit)
+{
+	const struct layout layout = layout_of(edit->file.text);
+	struct text sections = edit_text(edit, STARTER_BYTES);
+
+	choose_file(edit);
+	if (layout.flow && !edit->file.read_only)
+		edit->file.read_only = "The file is in JSON or flow style. Add the provider in its configuration.";
+	if (!is_first_run(node_settings(edit->editor->node)))
+		reload_job_refuse(edit->job, 409, SLICE("already_set_up"),
+			"This gateway has a provider. Add others in its configuration.", SLICE_NONE);
+	else if (config_file_is_writable(edit) && write_sections(edit, &sections))
+		replace_sections(edit, &layout, text_slice(&sections));
+}

@@ -1,0 +1,286 @@
+/* See genai_prices.h. This file walks providers and models. */
+#include "tools/tollgate/genai_prices/reader.h"
+
+#include "route/providers/catalog/model_names.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { NAMES_BYTES_MAX = 7680 /* with the id, less than a row may have */, SECTION_NAMES_BYTES_MAX = 1 << 20 };
+
+/* Those that are no kind of provider are in route/providers/catalog/model_names.c. */
+static const struct provider {
+	const char *name, *id; /* in the catalog and in the data */
+	const char *models;    /* patterns of the ids that are taken; NULL: all, and those of its fallback providers */
+	unsigned min_audio_s;  /* the package has this in its code, not in its data */
+} providers[] = {
+	{"openai", .id = "openai"},
+	{"anthropic", .id = "anthropic"},
+	/* The data mixes in what only Vertex serves. */
+	{"gemini", "google", .models = "!claude* !*-maas !*grok-* !*stral-* !muse-* *"},
+	{"mistral", .id = "mistral"},
+	{"cohere", .id = "cohere"},
+	{"groq", "groq", .min_audio_s = 10},
+	{"together", .id = "together"},
+	{"bedrock", .id = "aws"},
+	{"azure", .id = "azure"},
+	{"cerebras", .id = "cerebras"},
+	{"cloudflare", .id = "cloudflare"},
+	{"deepseek", .id = "deepseek"},
+	{"fireworks", .id = "fireworks"},
+	{"moonshot", .id = "moonshotai"},
+	{"openrouter", .id = "openrouter"},
+	{"perplexity", .id = "perplexity"},
+	{"xai", .id = "x-ai"},
+};
+
+enum { PROVIDER_COUNT = sizeof(providers) / sizeof(providers[0]) };
+
+/* Ids that are the data's own labels, and no name that a provider takes. */
+#define LABELS "regional.* ft:* moderation *-"
+
+struct section {
+	struct genai_reader *reader;
+	const char *models; /* as in struct provider */
+	struct text *yaml;
+	struct text earlier; /* the patterns of each row so far, with a NUL behind each row's */
+	unsigned row_count;
+};
+
+static bool is_taken_earlier(const struct section *section, const char *id)
+{
+	const char *end = section->earlier.data + section->earlier.size;
+
+	for (const char *patterns = section->earlier.data; patterns < end; patterns += strlen(patterns) + 1)
+		if (model_patterns_match(patterns, id))
+			return true;
+	return false;
+}
+
+/* Wildcards need whole names, and some rules have only patterns. So the id comes first where it finds this row. */
+static void write_names(struct section *section, const char *id, const char *patterns)
+{
+	bool is_name = genai_is_literal(slice_of_string(id)) && !model_patterns_match(LABELS, id) &&
+		       model_patterns_match(patterns, id) && !is_taken_earlier(section, id);
+	const char *separator = is_name ? " " : "";
+
+	text_literal(section->yaml, "  - { names: \"");
+	text_string(section->yaml, is_name ? id : "");
+	for (struct slice rest = slice_of_string(patterns); rest.size;) {
+		struct slice pattern = slice_cut(&rest, ' ');
+
+		if (is_name && slice_equal(pattern, slice_of_string(id)))
+			continue;
+		text_string(section->yaml, separator);
+		text_add(section->yaml, pattern);
+		separator = " ";
+	}
+	text_literal(section->yaml, "\", ");
+}
+
+static void write_context_window(struct section *section, json_ref model)
+{
+	json_ref window = genai_member(section->reader, model, "context_window");
+	int64_t tokens;
+
+	if (window == JSON_NONE || !genai_read_count(section->reader, window, "context_window", &tokens) || tokens == 0)
+		return;
+	text_literal(section->yaml, "context_window: ");
+	text_i64(section->yaml, tokens);
+	text_literal(section->yaml, ", ");
+}
+
+static void write_model(struct section *section, json_ref model, const char *id, bool is_own)
+{
+	char memory[NAMES_BYTES_MAX];
+	struct text patterns = text_over(memory, sizeof(memory));
+	const size_t row_start = section->yaml->size;
+
+	genai_write_patterns(section->reader, genai_member(section->reader, model, "match"), &patterns);
+	text_char(&patterns, '\0');
+	if (patterns.full)
+		genai_cannot_use(section->reader, "it has too many names, so the model is left out");
+	if (patterns.full || patterns.size == 1)
+		return;
+	write_names(section, id, memory + 1);
+	write_context_window(section, model);
+	if (!genai_write_prices(section->reader, model, is_own, section->yaml)) {
+		section->yaml->size = row_start;
+		return;
+	}
+	text_literal(section->yaml, " }\n");
+	text_add(&section->earlier, slice_after(text_slice(&patterns), 1));
+	section->row_count++;
+}
+
+static struct slice id_of(struct genai_reader *reader, json_ref object)
+{
+	json_ref id = genai_member(reader, object, "id");
+
+	return genai_expect(reader, id, JSON_STRING, "id") ? json_string(reader->json, id) : SLICE("");
+}
+
+/* A provider's fallback lends it the standard prices alone. */
+static void write_models(struct section *section, json_ref provider, bool is_own)
+{
+	struct genai_reader *reader = section->reader;
+	const struct json_parser *json = reader->json;
+	const struct slice name = id_of(reader, provider);
+	json_ref models = genai_member(reader, provider, "models");
+	unsigned index = 0;
+
+	if (name.size)
+		snprintf(reader->place, sizeof(reader->place), "%.*s", (int)name.size, name.data);
+	if (!genai_expect(reader, models, JSON_ARRAY, "models"))
+		return;
+	for (json_ref model = json_first(json, models); model != JSON_NONE; model = json_next(json, model)) {
+		char id[MODEL_NAME_BYTES_MAX + 1];
+		struct slice given;
+
+		snprintf(reader->place, sizeof(reader->place), "%.*s.models[%u]", (int)name.size, name.data, index++);
+		given = id_of(reader, model);
+		snprintf(id, sizeof(id), "%.*s", (int)given.size, given.data);
+		snprintf(reader->place, sizeof(reader->place), "%.*s/%.200s", (int)name.size, name.data, id);
+		if (!section->models || model_patterns_match(section->models, id))
+			write_model(section, model, id, is_own);
+	}
+}
+
+static json_ref find_provider(struct genai_reader *reader, json_ref list, struct slice id)
+{
+	json_ref provider = json_first(reader->json, list);
+
+	while (provider != JSON_NONE && !slice_equal(id_of(reader, provider), id))
+		provider = json_next(reader->json, provider);
+	return provider;
+}
+
+static void write_fallbacks(struct section *section, json_ref list, json_ref provider)
+{
+	struct genai_reader *reader = section->reader;
+	json_ref ids = genai_member(reader, provider, "fallback_model_providers");
+
+	if (ids == JSON_NONE || !genai_expect(reader, ids, JSON_ARRAY, "fallback_model_providers"))
+		return;
+	reader->quiet = true;
+	for (json_ref id = json_first(reader->json, ids); id != JSON_NONE; id = json_next(reader->json, id)) {
+		json_ref other = genai_expect(reader, id, JSON_STRING, "a fallback provider")
+					 ? find_provider(reader, list, json_string(reader->json, id))
+					 : JSON_NONE;
+
+		if (other != JSON_NONE)
+			write_models(section, other, false);
+	}
+}
+
+static void write_section(struct genai_reader *reader, json_ref list, const struct provider *known, struct text earlier)
+{
+	struct genai_conversion *conversion = reader->conversion;
+	struct section section = {reader, known->models, &conversion->yaml, earlier, 0};
+	json_ref provider = find_provider(reader, list, slice_of_string(known->id));
+	const size_t start = conversion->yaml.size;
+
+	if (provider == JSON_NONE)
+		return;
+	reader->quiet = false;
+	reader->min_audio_s = known->min_audio_s;
+	text_literal(section.yaml, "- name: \"");
+	text_string(section.yaml, known->name);
+	text_literal(section.yaml, "\"\n  models:\n");
+	write_models(&section, provider, true);
+	if (!known->models)
+		write_fallbacks(&section, list, provider);
+	if (section.row_count == 0)
+		conversion->yaml.size = start;
+	conversion->model_count += section.row_count;
+	conversion->provider_count += section.row_count > 0;
+}
+
+static bool is_known(struct slice id)
+{
+	for (unsigned i = 0; i < PROVIDER_COUNT; i++)
+		if (slice_equal(id, slice_of_string(providers[i].id)))
+			return true;
+	return false;
+}
+
+/* Reads every provider into nothing, since data with a mistake anywhere is not to be trusted. */
+static void check_providers(struct genai_reader *reader, json_ref list)
+{
+	const struct json_parser *json = reader->json;
+	struct text nowhere = {.full = true}, *unused = &reader->conversion->unused;
+	char none[1];
+	unsigned index = 0;
+
+	reader->quiet = true;
+	for (json_ref provider = json_first(json, list); provider != JSON_NONE; provider = json_next(json, provider)) {
+		struct section section = {.reader = reader, .yaml = &nowhere, .earlier = text_over(none, 0)};
+
+		snprintf(reader->place, sizeof(reader->place), "providers[%u]", index++);
+		write_models(&section, provider, true);
+		if (is_known(id_of(reader, provider)))
+			continue;
+		text_string(unused, unused->size ? " " : "providers that the catalog does not have: ");
+		text_add(unused, id_of(reader, provider));
+	}
+	text_string(unused, unused->size ? "\n" : "");
+}
+
+/* JSON_NONE after an error. */
+static json_ref find_list(struct genai_reader *reader)
+{
+	json_ref list = genai_member(reader, 0, "providers"), units = genai_member(reader, 0, "units");
+
+	if (json_type(reader->json, 0) == JSON_ARRAY)
+		return 0;
+	if (list == JSON_NONE || units == JSON_NONE) {
+		genai_refuse(reader, 0, "the data", "a list of providers, or an object with `units` and `providers`");
+		return JSON_NONE;
+	}
+	if (!genai_expect(reader, list, JSON_ARRAY, "providers") || !genai_expect(reader, units, JSON_OBJECT, "units"))
+		return JSON_NONE;
+	genai_check_units(reader, units);
+	return list;
+}
+
+static void write_file(struct genai_reader *reader, json_ref list, struct text earlier)
+{
+	struct text *yaml = &reader->conversion->yaml;
+
+	text_literal(yaml, "# Generated by `tollgate catalog`. Do not edit.\n"
+			   "# The data is that of genai-prices (MIT): see route/providers/catalog/data/LICENSES.\nsource: \"");
+	text_string(yaml, reader->conversion->source);
+	text_literal(yaml, ", ");
+	text_string(yaml, reader->conversion->day);
+	text_literal(yaml, "\"\nproviders:\n");
+	for (unsigned i = 0; i < PROVIDER_COUNT; i++)
+		write_section(reader, list, &providers[i], earlier);
+}
+
+static bool fail(struct genai_conversion *conversion, const char *why)
+{
+	if (!*conversion->error)
+		snprintf(conversion->error, sizeof(conversion->error), "%s", why);
+	return false;
+}
+
+bool genai_convert(const struct json_parser *data, struct genai_conversion *conversion)
+{
+	struct genai_reader reader = {.json = data, .conversion = conversion};
+	json_ref list = find_list(&reader);
+	char *earlier;
+
+	if (list != JSON_NONE)
+		check_providers(&reader, list);
+	earlier = *conversion->error ? NULL : malloc(SECTION_NAMES_BYTES_MAX);
+	if (!earlier)
+		return fail(conversion, "out of memory");
+	write_file(&reader, list, text_over(earlier, SECTION_NAMES_BYTES_MAX));
+	free(earlier);
+	if (conversion->yaml.full)
+		return fail(conversion, "the data makes too large a catalog");
+	if (conversion->model_count == 0)
+		return fail(conversion,
+			"the data has no price at a provider of the catalog (expected genai-prices' data.json)");
+	return !*conversion->error;
+}

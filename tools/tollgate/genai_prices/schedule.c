@@ -1,0 +1,295 @@
+/*
+ * When which rates of a model hold: by day, hour and service tier. The data has lists of conditions. This file asks
+ * them at each moment where one begins or ends, and writes each answer as a whole price. See reader.h.
+ */
+#include "tools/tollgate/genai_prices/reader.h"
+
+#include <stdio.h>
+#include <time.h>
+
+enum { ENTRIES_MAX = 64, DAY_BYTES = sizeof("2026-01-31"), MINUTES_PER_DAY = 24 * 60, NO_MINUTE = -1 };
+
+/* The catalog's service tiers, and what the data's variants say `when` for them. */
+static const struct {
+	const char *name, *key, *value;
+} tiers[] = {
+	{.name = "standard"},
+	{"priority", "service_tier", "priority"},
+	{"flex", "service_tier", "flex"},
+	{"batch", "processing", "batch"},
+};
+
+enum { STANDARD, PRIORITY, TIER_COUNT = sizeof(tiers) / sizeof(tiers[0]) };
+
+struct entry {
+	json_ref rates;
+	unsigned tier;
+	char since[DAY_BYTES];         /* "": always */
+	int from_minute, until_minute; /* UTC; NO_MINUTE: all day */
+};
+
+struct schedule {
+	struct genai_reader *reader;
+	unsigned count, variant_count;
+	struct entry entries[ENTRIES_MAX]; /* the first is a standard one */
+};
+
+struct moment {
+	unsigned tier;
+	const char *day;
+	int minute; /* NO_MINUTE: outside every span of hours */
+};
+
+/* Whether all of a short string has that form of strptime(). */
+static bool read_time(const struct genai_reader *reader, json_ref value, const char *form, struct tm *time)
+{
+	struct slice text =
+		json_type(reader->json, value) == JSON_STRING ? json_string(reader->json, value) : SLICE("");
+	char copy[32];
+	const char *end;
+
+	*time = (struct tm){0};
+	snprintf(copy, sizeof(copy), "%.*s", (int)text.size, text.data);
+	end = strptime(copy, form, time);
+	return end && (size_t)(end - copy) == text.size;
+}
+
+static bool read_day(struct genai_reader *reader, json_ref value, char day[static DAY_BYTES])
+{
+	struct tm time, real;
+
+	if (read_time(reader, value, "%Y-%m-%d", &time) && time.tm_year >= 70 && time.tm_year < 300) {
+		real = time;
+		timegm(&real); /* moves February 30 into March */
+		if (real.tm_mday == time.tm_mday)
+			return strftime(day, DAY_BYTES, "%Y-%m-%d", &time) > 0;
+	}
+	return genai_refuse(reader, value, "start_date", "a day such as 2026-01-31");
+}
+
+static bool read_minute(struct genai_reader *reader, json_ref constraint, const char *name, int *minute)
+{
+	json_ref value = genai_member(reader, constraint, name);
+	struct tm time;
+
+	if (value == JSON_NONE ||
+		(!read_time(reader, value, "%H:%M:%S%z", &time) && !read_time(reader, value, "%H:%M:%S", &time)))
+		return genai_refuse(reader, value, name, "a time such as 16:30:00Z");
+	*minute = (time.tm_hour * 60 + time.tm_min - (int)time.tm_gmtoff / 60 + 5 * MINUTES_PER_DAY) % MINUTES_PER_DAY;
+	return time.tm_sec == 0 || genai_cannot_use(reader, "%s is not a whole minute, so the model is left out", name);
+}
+
+static bool read_constraint(struct genai_reader *reader, json_ref constraint, struct entry *entry)
+{
+	const struct json_parser *json = reader->json;
+	json_ref day = genai_member(reader, constraint, "start_date");
+
+	if (!genai_expect(reader, constraint, JSON_OBJECT, "constraint"))
+		return false;
+	for (json_ref member = json_first(json, constraint); member != JSON_NONE; member = json_next(json, member)) {
+		struct slice key = json_key(json, member);
+
+		if (!slice_equal(key, SLICE("start_date")) && !slice_equal(key, SLICE("start_time")) &&
+			!slice_equal(key, SLICE("end_time")) && !slice_equal(key, SLICE("type")))
+			return genai_cannot_use(reader, "the constraint %.*s is unknown, so the model is left out",
+				(int)key.size, key.data);
+	}
+	if (day != JSON_NONE && !read_day(reader, day, entry->since))
+		return false;
+	if (day != JSON_NONE && genai_member(reader, constraint, "start_time") == JSON_NONE)
+		return true;
+	return read_minute(reader, constraint, "start_time", &entry->from_minute) &&
+	       read_minute(reader, constraint, "end_time", &entry->until_minute);
+}
+
+/* `holder` has `prices`, and may have a constraint. */
+static bool add_entry(struct schedule *schedule, json_ref holder, unsigned tier)
+{
+	struct genai_reader *reader = schedule->reader;
+	json_ref constraint = genai_member(reader, holder, "constraint");
+	struct entry entry = {genai_member(reader, holder, "prices"), tier, "", NO_MINUTE, NO_MINUTE};
+
+	if (!genai_check_rates(reader, entry.rates) ||
+		(constraint != JSON_NONE && !read_constraint(reader, constraint, &entry)))
+		return false;
+	if (schedule->count == ENTRIES_MAX)
+		return genai_cannot_use(reader, "it has more than %d prices, so the model is left out", ENTRIES_MAX);
+	schedule->entries[schedule->count++] = entry;
+	return true;
+}
+
+static bool read_standard(struct schedule *schedule, json_ref model)
+{
+	const struct json_parser *json = schedule->reader->json;
+	json_ref prices = genai_member(schedule->reader, model, "prices");
+
+	if (prices == JSON_NONE || json_type(json, prices) != JSON_ARRAY)
+		return add_entry(schedule, model, STANDARD);
+	for (json_ref holder = json_first(json, prices); holder != JSON_NONE; holder = json_next(json, holder))
+		if (!add_entry(schedule, holder, STANDARD))
+			return false;
+	return schedule->count > 0 || genai_refuse(schedule->reader, prices, "prices", "at least one price");
+}
+
+static bool has_tier(const struct schedule *schedule, unsigned tier)
+{
+	for (unsigned i = 0; i < schedule->count; i++)
+		if (schedule->entries[i].tier == tier)
+			return true;
+	return false;
+}
+
+static bool says_only(const struct genai_reader *reader, json_ref when, const char *key, const char *word)
+{
+	json_ref value = genai_member(reader, when, key);
+
+	return json_count(reader->json, when) == 1 && value != JSON_NONE &&
+	       json_type(reader->json, value) == JSON_STRING &&
+	       slice_equal(json_string(reader->json, value), slice_of_string(word));
+}
+
+static bool read_variant(struct schedule *schedule, json_ref variant)
+{
+	struct genai_reader *reader = schedule->reader;
+	json_ref when = genai_member(reader, variant, "when"), rates = genai_member(reader, variant, "prices");
+	struct slice condition;
+
+	if (!genai_expect(reader, when, JSON_OBJECT, "when") || !genai_check_rates(reader, rates))
+		return false;
+	for (unsigned tier = STANDARD + 1; tier < TIER_COUNT; tier++)
+		if (says_only(reader, when, tiers[tier].key, tiers[tier].value))
+			return add_entry(schedule, variant, tier);
+	if (says_only(reader, when, "service_tier", "fast") && has_tier(schedule, PRIORITY))
+		return true; /* OpenAI's other name of that tier */
+	condition = json_raw(reader->json, when);
+	if (json_count(reader->json, rates) > 0)
+		genai_cannot_use(reader, "the rates for %.*s are left out", (int)condition.size, condition.data);
+	return true;
+}
+
+static bool read_variants(struct schedule *schedule, json_ref variants)
+{
+	const struct json_parser *json = schedule->reader->json;
+
+	if (!genai_expect(schedule->reader, variants, JSON_ARRAY, "price_variants"))
+		return false;
+	for (json_ref variant = json_first(json, variants); variant != JSON_NONE; variant = json_next(json, variant))
+		if (!read_variant(schedule, variant))
+			return false;
+	return true;
+}
+
+static bool holds(const struct entry *entry, unsigned tier, struct moment moment)
+{
+	bool begun = moment.minute >= entry->from_minute, ended = moment.minute >= entry->until_minute;
+
+	if (entry->tier != tier || strcmp(entry->since, moment.day) > 0)
+		return false;
+	if (entry->from_minute == NO_MINUTE || moment.minute == NO_MINUTE)
+		return entry->from_minute == NO_MINUTE;
+	return entry->from_minute <= entry->until_minute ? begun && !ended : begun || !ended;
+}
+
+/* The last standard price that holds, or else the first, lies under all of the tier's variants that hold. */
+static unsigned layers_at(const struct schedule *schedule, struct moment moment, json_ref layers[static ENTRIES_MAX])
+{
+	json_ref standard = schedule->entries[0].rates;
+	unsigned count = 0;
+
+	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++) {
+		if (holds(entry, STANDARD, moment))
+			standard = entry->rates;
+		else if (holds(entry, moment.tier, moment))
+			layers[count++] = entry->rates;
+	}
+	layers[count++] = standard;
+	return count;
+}
+
+static void write_price_at(const struct schedule *schedule, struct moment moment, struct text *yaml)
+{
+	json_ref layers[ENTRIES_MAX];
+
+	genai_write_price(schedule->reader, layers, layers_at(schedule, moment, layers), yaml);
+}
+
+static void write_variant(struct schedule *schedule, struct moment moment, int until_minute, struct text *yaml)
+{
+	char field[64];
+
+	text_string(yaml, schedule->variant_count++ ? ", { " : ", price_variants: [{ ");
+	snprintf(field, sizeof(field), "service_tier: %s, ", tiers[moment.tier].name);
+	text_string(yaml, moment.tier != STANDARD ? field : "");
+	snprintf(field, sizeof(field), "since: %s, ", moment.day);
+	text_string(yaml, moment.day != schedule->reader->conversion->day ? field : "");
+	snprintf(field, sizeof(field), "hours: %02d:%02d-%02d:%02d, ", moment.minute / 60, moment.minute % 60,
+		until_minute / 60, until_minute % 60);
+	text_string(yaml, moment.minute != NO_MINUTE ? field : "");
+	write_price_at(schedule, moment, yaml);
+	text_literal(yaml, " }");
+}
+
+/* The first minute after `minute` at which a span of hours begins or ends. NO_MINUTE: there is none on that day. */
+static int next_minute(const struct schedule *schedule, int minute)
+{
+	int next = MINUTES_PER_DAY;
+
+	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++) {
+		if (entry->from_minute > minute && entry->from_minute < next)
+			next = entry->from_minute;
+		if (entry->until_minute > minute && entry->until_minute < next)
+			next = entry->until_minute;
+	}
+	return next < MINUTES_PER_DAY ? next : NO_MINUTE;
+}
+
+/* NULL: no price begins after that day. */
+static const char *next_day(const struct schedule *schedule, const char *day)
+{
+	const char *next = NULL;
+
+	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++)
+		if (strcmp(entry->since, day) > 0 && (!next || strcmp(entry->since, next) < 0))
+			next = entry->since;
+	return next;
+}
+
+static bool is_in_span(const struct schedule *schedule, struct moment moment)
+{
+	for (const struct entry *entry = schedule->entries; entry < schedule->entries + schedule->count; entry++)
+		if (entry->from_minute != NO_MINUTE &&
+			(holds(entry, STANDARD, moment) || holds(entry, moment.tier, moment)))
+			return true;
+	return false;
+}
+
+/* In the catalog, a later variant that applies replaces the earlier ones. */
+static void write_day(struct schedule *schedule, struct moment moment, struct text *yaml)
+{
+	const int first = next_minute(schedule, NO_MINUTE);
+
+	if (moment.tier != STANDARD || moment.day != schedule->reader->conversion->day)
+		write_variant(schedule, moment, NO_MINUTE, yaml);
+	for (moment.minute = first; moment.minute != NO_MINUTE; moment.minute = next_minute(schedule, moment.minute)) {
+		int until = next_minute(schedule, moment.minute);
+
+		if (is_in_span(schedule, moment))
+			write_variant(schedule, moment, until != NO_MINUTE ? until : first, yaml);
+	}
+}
+
+bool genai_write_prices(struct genai_reader *reader, json_ref model, bool with_service_tiers, struct text *yaml)
+{
+	json_ref variants = with_service_tiers ? genai_member(reader, model, "price_variants") : JSON_NONE;
+	const char *today = reader->conversion->day;
+	struct schedule schedule = {.reader = reader};
+
+	if (!read_standard(&schedule, model) || (variants != JSON_NONE && !read_variants(&schedule, variants)))
+		return false;
+	write_price_at(&schedule, (struct moment){STANDARD, today, NO_MINUTE}, yaml);
+	for (unsigned tier = STANDARD; tier < TIER_COUNT; tier++)
+		for (const char *day = today; day && has_tier(&schedule, tier); day = next_day(&schedule, day))
+			write_day(&schedule, (struct moment){tier, day, NO_MINUTE}, yaml);
+	text_string(yaml, schedule.variant_count ? "]" : "");
+	return true;
+}

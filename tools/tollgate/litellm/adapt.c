@@ -1,0 +1,98 @@
+/* See adapt.h. */
+#include "tools/tollgate/litellm/internal.h"
+
+enum { MEMORY_BYTES_MAX = 256 << 20 };
+
+/* Of two that set the same thing, the later wins. */
+static const char *const sections[] = {"general_settings", "litellm_settings", "router_settings", NULL};
+
+#define TOP_LEVEL "model_list include general_settings litellm_settings router_settings"
+
+/* Spares most of our own files a second parse. UTF-16 hides the words. */
+static bool may_be_litellm(struct slice yaml)
+{
+	for (struct slice rest = SLICE(TOP_LEVEL); rest.data;) {
+		struct slice word = slice_cut(&rest, ' ');
+
+		if (memmem(yaml.data, yaml.size, word.data, word.size))
+			return true;
+	}
+	return memchr(yaml.data, '\0', yaml.size) != NULL;
+}
+
+bool adapt_recognizes(struct slice yaml)
+{
+	const struct config_source source = {.yaml = yaml, .verbatim = true};
+	const struct config_node *root;
+	struct config_memory memory;
+	struct config_report errors;
+	bool found = false;
+
+	if (!may_be_litellm(yaml))
+		return false;
+	config_memory_init(&memory, MEMORY_BYTES_MAX);
+	config_report_init(&errors, &memory);
+	root = config_parse(&source, &memory, &errors);
+	if (root && root->kind == CONFIG_MAP && !memory.failed && !config_member(root, "admin"))
+		for (const struct config_entry *entry = root->first; entry; entry = entry->next)
+			found |= globs_match(TOP_LEVEL, entry->key->text.data);
+	config_memory_fini(&memory);
+	return found;
+}
+
+static void begin_output(struct adapter *a)
+{
+	struct item *listener = item_new(a, CONFIG_MAP, NULL);
+
+	a->out = item_new(a, CONFIG_MAP, NULL);
+	a->shared = item_new(a, CONFIG_MAP, NULL);
+	item_set(a, listener, "address", item_string(a, a->options->listen, NULL));
+	item_push(a, a->out, "listen", listener);
+	item_set(a, a->out, "data_dir", item_string(a, a->options->data_dir, NULL));
+	item_set(a, a->out, "telemetry.metrics", item_plain(a, "false", NULL))->note =
+		"to serve /metrics, set metrics_token instead";
+}
+
+static void translate(struct adapter *a)
+{
+	for (const char *const *name = sections; *name; name++)
+		adapt_expect(a, item_member(a->in, *name), CONFIG_MAP);
+	if (a->error_count)
+		return;
+	begin_output(a);
+	settings_adapt_access(a);
+	for (const char *const *name = sections; *name; name++)
+		deployment_read_shared(a, item_member(a->in, *name));
+	models_adapt(a);
+	for (const char *const *name = sections; *name; name++) {
+		models_adapt_routes(a, item_member(a->in, *name));
+		settings_adapt_section(a, item_member(a->in, *name));
+	}
+	settings_adapt_finish(a);
+	input_fill_variables(a, a->out);
+}
+
+bool adapt(struct slice yaml, const struct adapt_options *options, struct adaptation *result)
+{
+	struct adapt_options filled = *options;
+	struct adapter a = {.options = &filled, .memory = &result->memory};
+	const struct adapt_place file = {.file = options->path};
+
+	filled.listen = options->listen ? options->listen : ADAPT_LISTEN;
+	filled.data_dir = options->data_dir ? options->data_dir : ADAPT_DATA_DIR;
+	*result = (struct adaptation){0};
+	config_memory_init(a.memory, MEMORY_BYTES_MAX);
+	a.in = input_read(&a, options->path, yaml);
+	if (a.in && !adapt_recognizes(yaml))
+		adapt_error(&a, file, "this is no LiteLLM configuration (expected model_list)");
+	if (a.in)
+		translate(&a);
+	if (a.out && !a.error_count)
+		output_write(&a, result);
+	if (a.memory->failed)
+		options->tell(options->context, file, ADAPT_ERROR, "not enough memory to translate this configuration");
+	if (a.memory->failed || a.error_count)
+		return false;
+	output_report(&a);
+	return true;
+}

@@ -1,0 +1,91 @@
+/* LiteLLM prices a model by its name wherever it is served, and counts one that it does not know as free. */
+#include "tools/tollgate/litellm/internal.h"
+#include "tools/tollgate/litellm/services.h"
+
+#include "route/providers/catalog/model_catalog.h"
+#include "route/providers/catalog/model_names.h"
+#include "route/providers/kinds/provider_kind.h"
+
+enum { MATCH_BYTES_MAX = 16 << 20 };
+
+static bool is_wildcard_draft(const struct item *draft)
+{
+	return strchr(item_text(draft, "deployments.upstream_model"), '*') != NULL;
+}
+
+static bool is_priced_at(struct adapter *a, const char *provider, const struct item *draft)
+{
+	const char *name = item_text(draft, "deployments.catalog_model");
+	struct config_memory rows;
+	struct catalog_match match;
+	bool priced;
+
+	if (is_wildcard_draft(draft))
+		return catalog_has_provider(catalog_built_in, provider);
+	config_memory_init(&rows, MATCH_BYTES_MAX);
+	catalog_match(catalog_built_in, provider, *name ? name : item_text(draft, "deployments.upstream_model"), &rows,
+		&match);
+	priced = match.served && config_member(&match.map, "price");
+	a->memory->failed |= rows.failed;
+	config_memory_fini(&rows);
+	return priced;
+}
+
+/* Whose rows of the catalog the gateway would take by itself. */
+static const char *rows_of(struct adapter *a, const struct item *draft)
+{
+	const char *url = input_value(a, item_text(draft, "providers.base_url"));
+	const char *slashes = url ? strstr(url, "//") : NULL, *host = slashes ? slashes + 2 : "";
+	const struct provider_kind kind = {.name = item_text(draft, "providers.kind")};
+
+	host = adapt_format(a, "%.*s", (int)strcspn(host, ":/"), host);
+	return catalog_provider_of(&(struct provider_settings){.kind = &kind, .host = (char *)(uintptr_t)host});
+}
+
+void prices_complete_draft(struct adapter *a, const struct service *service, struct item *draft)
+{
+	const char *rows = rows_of(a, draft), *name = service->names[0];
+	bool is_any_server = strcmp(rows, "openai_compatible") == 0;
+
+	if (is_any_server && is_priced_at(a, name, draft)) {
+		item_set(a, draft, "deployments.catalog_provider", item_string(a, name, NULL));
+	} else if (!item_find(draft, "models.price") && !is_priced_at(a, rows, draft)) {
+		bool is_local = is_any_server && (service->keyless || service == service_find("openai")) &&
+				service != service_find("litellm");
+
+		item_set(a, draft, "unpriced", item_string(a, is_local ? "local" : "remote", NULL));
+	}
+}
+
+static bool has_budget(const struct adapter *a)
+{
+	EACH(section, a->in)
+	{
+		const char *budget = item_text(section, "max_budget");
+
+		if ((*budget && !globs_match(NO_BUDGET, budget)) || item_member(section, "max_end_user_budget"))
+			return true;
+	}
+	return false;
+}
+
+/* A budget refuses a model without a price. A cloud's model is not made free, since it would escape the budget. */
+void prices_complete_model(struct adapter *a, struct item *model, const struct item *group)
+{
+	bool all_local = true;
+
+	if (item_member(model, "price") || !item_member(group->first, "unpriced") || !has_budget(a))
+		return;
+	EACH(draft, group)
+	{
+		all_local &= strcmp(item_text(draft, "unpriced"), "local") == 0;
+	}
+	if (all_local) {
+		item_set(a, model, "price.input", item_plain(a, "0", NULL));
+		item_set(a, model, "price.output", item_plain(a, "0", NULL));
+	}
+	adapt_note(item_find(group->origin, "litellm_params.model"), ADAPT_CHANGED,
+		all_local ? "no price is known, so it is free and counts in no budget, as in LiteLLM"
+			  : "no price is known, so a budget refuses it; set input_cost_per_token and "
+			    "output_cost_per_token");
+}

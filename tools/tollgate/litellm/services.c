@@ -1,0 +1,103 @@
+/* See services.h. */
+#include "tools/tollgate/litellm/services.h"
+
+#include "core/slice.h"
+
+#define COMPATIBLE "openai_compatible"
+
+const struct service known_services[] = {
+	{{"openai", "text-completion-openai"}, "openai", {"OPENAI_API_KEY"}, {"OPENAI_BASE_URL", "OPENAI_API_BASE"},
+		.example = "gpt-4o-mini"},
+	{{"anthropic"}, "anthropic", {"ANTHROPIC_API_KEY"}, {"ANTHROPIC_BASE_URL", "ANTHROPIC_API_BASE"}, .path = "/v1",
+		.example = "claude-haiku-4-5"},
+	{{"gemini"}, "gemini", {"GEMINI_API_KEY", "GOOGLE_API_KEY"}, {"GOOGLE_GEMINI_BASE_URL", "GEMINI_API_BASE"},
+		.example = "gemini-2.5-flash"},
+	{{"azure", "azure_text"}, "azure", {"AZURE_API_KEY", "AZURE_OPENAI_API_KEY"},
+		{"AZURE_API_BASE", "AZURE_OPENAI_ENDPOINT"}, .path = "/openai/v1", .example = "gpt-4o-mini"},
+	{{"bedrock", "bedrock_converse"}, "bedrock", {"AWS_BEARER_TOKEN_BEDROCK"}, {"AWS_BEDROCK_RUNTIME_ENDPOINT"},
+		.example = "amazon.nova-lite-v1:0"},
+	{{"mistral"}, "mistral", {"MISTRAL_API_KEY"}, {"MISTRAL_API_BASE"}, .path = "/v1",
+		.example = "mistral-small-latest"},
+	{{"cohere", "cohere_chat"}, "cohere", {"COHERE_API_KEY", "CO_API_KEY"}, {"COHERE_API_BASE"}, .path = "/v2",
+		.example = "command-r7b-12-2024"},
+	{{"groq"}, "groq", {"GROQ_API_KEY"}, {"GROQ_API_BASE"}, .example = "llama-3.1-8b-instant"},
+	{{"together", "together_ai"}, "together",
+		{"TOGETHER_API_KEY", "TOGETHER_AI_API_KEY", "TOGETHERAI_API_KEY", "TOGETHER_AI_TOKEN"},
+		{"TOGETHER_AI_API_BASE"}, .example = "openai/gpt-oss-20b"},
+	{{"openrouter"}, COMPATIBLE, {"OPENROUTER_API_KEY"}, {"OPENROUTER_API_BASE"},
+		.url = "https://openrouter.ai/api/v1", .example = "openai/gpt-4o-mini"},
+	{{"deepseek"}, COMPATIBLE, {"DEEPSEEK_API_KEY"}, {"DEEPSEEK_API_BASE"}, .url = "https://api.deepseek.com/v1"},
+	{{"xai"}, COMPATIBLE, {"XAI_API_KEY"}, {"XAI_API_BASE"}, .url = "https://api.x.ai/v1"},
+	{{"cerebras"}, COMPATIBLE, {"CEREBRAS_API_KEY"}, {"CEREBRAS_API_BASE"}, .url = "https://api.cerebras.ai/v1"},
+	{{"fireworks", "fireworks_ai"}, COMPATIBLE,
+		{"FIREWORKS_API_KEY", "FIREWORKS_AI_API_KEY", "FIREWORKSAI_API_KEY", "FIREWORKS_AI_TOKEN"},
+		{"FIREWORKS_API_BASE"}, .url = "https://api.fireworks.ai/inference/v1"},
+	{{"perplexity"}, COMPATIBLE, {"PERPLEXITYAI_API_KEY", "PERPLEXITY_API_KEY"}, {"PERPLEXITY_API_BASE"},
+		.url = "https://api.perplexity.ai"},
+	{{"moonshot"}, COMPATIBLE, {"MOONSHOT_API_KEY"}, {"MOONSHOT_API_BASE"}, .url = "https://api.moonshot.ai/v1"},
+	{{"deepinfra"}, COMPATIBLE, {"DEEPINFRA_API_KEY"}, {"DEEPINFRA_API_BASE"},
+		.url = "https://api.deepinfra.com/v1/openai"},
+	{{"sambanova"}, COMPATIBLE, {"SAMBANOVA_API_KEY"}, {"SAMBANOVA_API_BASE"},
+		.url = "https://api.sambanova.ai/v1"},
+	{{"nvidia", "nvidia_nim"}, COMPATIBLE, {"NVIDIA_NIM_API_KEY"}, {"NVIDIA_NIM_API_BASE"},
+		.url = "https://integrate.api.nvidia.com/v1"},
+	{{"ollama", "ollama_chat"}, COMPATIBLE, {"OLLAMA_API_KEY"}, {"OLLAMA_API_BASE"},
+		.url = "http://127.0.0.1:11434/v1", .path = "/v1", .keyless = true},
+	{{"vllm", "hosted_vllm"}, COMPATIBLE, {"HOSTED_VLLM_API_KEY"}, {"HOSTED_VLLM_API_BASE"}, .keyless = true},
+	{{"lm_studio"}, COMPATIBLE, {"LM_STUDIO_API_KEY"}, {"LM_STUDIO_API_BASE"}, .keyless = true},
+	{{"litellm", "litellm_proxy"}, COMPATIBLE, {"LITELLM_PROXY_API_KEY"}, {"LITELLM_PROXY_API_BASE"},
+		.keyless = true},
+	{{"compatible", "openai_like", "custom_openai"}, COMPATIBLE, {"OPENAI_LIKE_API_KEY"}, {"OPENAI_LIKE_API_BASE"},
+		.keyless = true},
+	{.kind = NULL},
+};
+
+const struct service *service_find(const char *name)
+{
+	for (const struct service *service = known_services; service->kind; service++)
+		for (const char *const *each = service->names; *each; each++)
+			if (strcmp(*each, name) == 0)
+				return service;
+	return NULL;
+}
+
+int service_base_length(const char *url)
+{
+	static const char *const operations[] = {"/chat/completions", "/v1/messages", "/v1/chat", "/v2/chat"};
+	const char *end = strstr(url, AZURE_DEPLOYMENTS);
+
+	for (size_t i = 0; !end && i < sizeof(operations) / sizeof(operations[0]); i++) {
+		const char *at = strstr(url, operations[i]);
+
+		if (at && strcspn(at + strlen(operations[i]), "/?") == 0)
+			end = at;
+	}
+	return end ? (int)(end - url) : (int)strlen(url);
+}
+
+const char *service_missing_path(const char *base, const char *path)
+{
+	struct slice have = slice_of_string(base), shared = slice_of_string(path);
+	bool has_slash = slice_ends_with(have, SLICE("/"));
+
+	have.size -= has_slash;
+	if (slice_ends_with(have, shared))
+		return "";
+	while (shared.size && !(path[shared.size] == '/' && slice_ends_with(have, shared)))
+		shared.size--;
+	return path + shared.size + has_slash;
+}
+
+bool service_is_gateway(const char *base, const char *listen)
+{
+	const char *scheme_end = strstr(base, "//");
+	struct slice port = slice_of_string(strrchr(listen, ':')), host;
+
+	if (!scheme_end)
+		return false;
+	host = slice_of(scheme_end + 2, strcspn(scheme_end + 2, "/"));
+	if (slice_equal(host, slice_of_string(listen)))
+		return true;
+	return slice_ends_with(host, port) &&
+	       (slice_starts_with(host, SLICE("127.0.0.1:")) || slice_starts_with(host, SLICE("localhost:")));
+}

@@ -1,0 +1,35 @@
+/* Services that people know by a name and by the variables that hold their keys and addresses. Pure. */
+#ifndef TOOLS_TOLLGATE_LITELLM_SERVICES_H
+#define TOOLS_TOLLGATE_LITELLM_SERVICES_H
+
+#include <stdbool.h>
+
+#define AZURE_DEPLOYMENTS "/openai/deployments/"
+
+enum { SERVICE_NAMES_MAX = 5 };
+
+/* Each list ends with NULL. */
+struct service {
+	const char *names[SERVICE_NAMES_MAX]; /* ours, then LiteLLM's other prefixes */
+	const char *kind;
+	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* variables */
+	const char *url;                                                /* NULL: the kind's */
+	const char *path;    /* that people leave off its address; NULL: none */
+	const char *example; /* a cheap model for a first call; may be NULL */
+	bool keyless;
+};
+
+extern const struct service known_services[]; /* ends with a row of zeros */
+
+const struct service *service_find(const char *name);
+
+/* The length of `url` without the operation, which people paste along from their provider's console. */
+int service_base_length(const char *url);
+
+/* What `base` lacks of `path`, which may be NULL. */
+const char *service_missing_path(const char *base, const char *path);
+
+/* Whether `base` is this host at the port of `listen`, as in a shell that was set up to call the gateway. */
+bool service_is_gateway(const char *base, const char *listen);
+
+#endif

@@ -1,0 +1,222 @@
+/* Single LiteLLM settings: what they become, what the list says, and that the result loads. */
+#include "core/config_json.h"
+#include "core/glob.h"
+#include "core/kconfig.h"
+#include "route/settings/settings.h"
+#include "tools/tollgate/litellm/adapt.h"
+
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define ENTRY(name, params) "- {model_name: " name ", litellm_params: {model: " params "}}\n"
+#define ONE(params) "model_list:\n" ENTRY("m", params)
+#define TWO(first, second) ONE("gpt-4o, " first) ENTRY("m", "o3, " second)
+
+#define BUDGET "litellm_settings: {max_budget: 5}"
+#define CACHES(type)                                                                                                   \
+	ONE("o3")                                                                                                      \
+	ENTRY("e", "text-embedding-3-small")                                                                           \
+	"litellm_settings: {cache: true, cache_params: {supported_call_types: "                                        \
+	"[" type "]}}"
+
+/* Globs: of the result as JSON with ' for ", and of the list. Without a result, the file is refused. */
+static const struct example {
+	const char *yaml, *result, *listed;
+} examples[] = {
+	{ONE("gpt-4o"),
+		"*'kind':'openai','timeouts':{'head_ms':600000,'first_token_ms':600000,'idle_ms':600000,'total_ms':"
+		"86400000},'credentials':[{'api_key':'${OPENAI_API_KEY}'}],'optional':true*",
+		"*changed: master_key: there is none*"},
+	{ONE("gemini/gemini-2.5-flash"), "*'${GOOGLE_API_KEY}'*", "*"},
+	{ONE("together_ai/org/name, api_key: 0123"), "*'together'*'api_key':'0123'}]}*'upstream_model':'org/name'*",
+		"*"},
+	{ONE("org/name, custom_llm_provider: openai, api_base: 'http://h/v1/chat/completions'"),
+		"*'openai_compatible','base_url':'http://h/v1',*'org/name'*", "*"},
+	{ONE("'ollama_chat/qwen3:4b', api_base: os.environ/SLASHED, rpm: 1_000"),
+		"*'${SLASHED}v1'*'rpm':1000*'qwen3:4b'*", "*"},
+	{ONE("azure/d, api_base: 'https://h/', api_version: preview, base_model: azure/gpt-4o"),
+		"*'https://h/openai/v1','timeouts'*'catalog_model':'gpt-4o'*", "*"},
+	{ONE("bedrock/converse/x, aws_region_name: eu-west-1, aws_role_name: r"),
+		"*'eu-west-1'*${AWS_SECRET_ACCESS_KEY}*'upstream_model':'x'*", "*2 left out: aws_role_name*"},
+	{ONE("o3, input_cost_per_token: '1.1e-7', output_cost_per_token: 0.00000029"), "*'input':0.11,'output':0.29}*",
+		"*"},
+	{ONE("o3, stop: END, timeout: 1.5, ssl_verify: no, extra_body: {a.b: [Off, 'on', 1e-3], n: 2}"),
+		"*'head_ms':1500,'first_token_ms':1500,'idle_ms':1500,'total_ms':86400000*'insecure':true*'stop':['END'"
+		"],'a.b':[false,'on',0.001]}*",
+		"*left out: n:*"},
+	{ONE("o3, timeout: 5") "litellm_settings: {request_timeout: 9, stream_timeout: 2}",
+		"*'head_ms':5000,'first_token_ms':2000,'idle_ms':2000,'total_ms':86400000*", "*"},
+	{ONE("o3, litellm_credential_name: c") "credential_list: [{credential_name: c, credential_values: {api_key: "
+					       "k}}]",
+		"*'api_key':'k'*", "*"},
+	{ONE("o3") "environment_variables: {OPENAI_API_KEY: k, OTHER: x}", "*'api_key':'k'*", "*3 left out: OTHER*"},
+	{ONE("o3, seed: 1, seed: 2, api_key:hidden: 1"), "*'seed':2*", "2 left out: seed*left out: api_key: there*"},
+	{TWO("rpm: 6000", "rpm: 1500"), "*'weight':1000},{'provider':'openai-2'*'weight':250}*", "*"},
+	{TWO("order: 2", "order: 1"), "*'weight':0},{'provider':'openai','upstream_model':'o3'}*",
+		"*2 changed: order*"},
+	{TWO("seed: 1, top_p: 1", "seed: 2, top_p: 1.0"), "*'defaults':{'top_p':1}*",
+		"*2 left out: seed*3 left out: seed*"},
+	{TWO("input_cost_per_token: 1e-6", "input_cost_per_token: 2e-6"), "*'price':{'input':1}*",
+		"*3 left out: input_cost*"},
+	{ONE("o3") ENTRY("v", "vertex_ai/g") "router_settings: {fallbacks: [m: [v, m]]}", "*'upstream_model':'o3'}],*",
+		"*3 left out: model_list: v,*4 left out: m: there is no model v*"},
+	{ONE("o3") ENTRY(
+		 "'*'", "'openai/*'") "router_settings: {fallbacks: ['*': [new]], model_group_alias: {a: {model: m}}}",
+		"*'aliases':['a']*{'id':'new'*'upstream_model':'new'*'fallback_chain':['new']*", "*"},
+	{ONE("'openai/*'"), "*", "2 left out: *wildcard*"},
+	{"router_settings: {num_retries: 99, allowed_fails: 0, cooldown_time: 0}",
+		"*'max_attempts':20*'consecutive_failures':1,'open_ms':1}*", "*"},
+	{"litellm_settings: {max_budget: 2.5, budget_duration: 7d}", "*'weekly_usd':2.5*", "*"},
+	{"litellm_settings: {cache: True, cache_params: {ttl: 60}}", "*'cache_enabled':true,'ttl_seconds':60*", "*"},
+	{"litellm_settings: {cache: True, cache_params: {mode: default_off}}", "*'cache_enabled':false*", "*"},
+	{"general_settings: {allowed_ips: [10.0.0.1], user_header_name: X-User, max_end_user_budget: 3}",
+		"*'allow_ips':['10.0.0.1']*'allow_ips'*'header':'X-User','budget':{'monthly_usd':3}*", "*"},
+	{"model_list: []\nguardrails: [{guardrail_name: g}]", "*", "2 left out: guardrails*"},
+	{ONE("o3, rpm: '1,000'"), NULL, "2 error: rpm: *expected a number*"},
+	{"model_list: [{model_name: m}]", NULL, "1 error: this entry is incomplete*"},
+	{"model_list: {model_name: m}", NULL, "1 error: model_list is a map (expected a list)*"},
+	{"include: [missing.yaml]", NULL, "1 error: missing.yaml cannot be read*"},
+	{"include: loop.yaml", NULL, "*error: too many includes*"},
+	{"model_list:\n" ENTRY("甲", "o3, api_key: k") ENTRY("乙", "gemini/g") ENTRY("Big (new)", "o3"),
+		"*'id':'model-*'public_name':'乙'*'id':'Big-new'*'public_name':'Big (new)'*",
+		"2 understood: model_name*"},
+	{"model_list:\n" ENTRY("auto", "o3"), "*'routing':{'retries'*", "2 left out: model_name: *OPENAI_API_KEY*"},
+	{"model_list:\n" ENTRY("auto", "o3") ENTRY("auto", "gemini/g"), "*'when':{'model':'auto'}*", "*"},
+	{ONE("o3") "router_settings: {model_group_alias: {A b: m}}", "*'routing':{'retries'*", "*3 left out: A b*"},
+	{ONE("o3") "router_settings: {model_group_alias: {a: m}, model_alias_map: {a: m}}", "*'aliases':['a']*", "*"},
+	{ONE("azure/d, api_base: 'https://h/openai/deployments/other/chat/completions?api-version=2024-10-21&x=1'"),
+		"*'https://h','api_version':'2024-10-21'*'upstream_model':'other'*", "*"},
+	{ONE("azure/d, api_base: os.environ/WHOLE, api_version: '1'"),
+		"*'https://h','api_version':'1'*'upstream_model':'prod'*", "*"},
+	{ONE("command-r, api_base: 'https://h/cohere/v2/chat'"), "*'https://h/cohere/v2'*", "*"},
+	{ONE("openai/x, api_base: 'https://h/v1/chatbot'"), "*'https://h/v1/chatbot'*", "*"},
+	{ONE("fireworks_ai/x"), "*'upstream_model':'accounts/fireworks/models/x'*", "*"},
+	{ONE("fireworks_ai/x-fast"), "*'upstream_model':'accounts/fireworks/routers/x-fast'*", "*"},
+	{ONE("fireworks_ai/accounts/me/models/x"), "*'upstream_model':'accounts/me/models/x'*", "*"},
+	{ONE("o3, extra_headers: {USER-AGENT: a, Api-Key: b, Cost: c}"), "*'headers':{'Cost':'c'}*",
+		"*left out: USER-AGENT*left out: Api-Key*"},
+	{ONE("ollama/x, extra_headers: {Authorization: Basic a}"), "*'Authorization':'Basic a'*", "*"},
+	{"model_list:\n" ENTRY("'*'", "'*', api_key: k"), "*", "2 left out: *an entry for each provider*"},
+	{"model_list:\n" ENTRY("'*'", "'*', seed: 1"), "*'models':[{'id':'gemini/*'*'defaults':{'seed':1}}]*",
+		"*2 understood: seed*"},
+	{"model_list:\n" ENTRY("'claude-*'", "o3") ENTRY("b", "o3") "router_settings: {fallbacks: [claude-x: [b]]}",
+		"*'id':'claude-any'*'public_name':'claude-*','fallback':['b']*", "*"},
+	{ONE("o3, timeout: 1e6, stream_timeout: 0"), "*'head_ms':86400000,'first_token_ms':86400000*",
+		"*changed: timeout*changed: stream_timeout*"},
+	{ONE("openai/gpt-4o, api_base: 'http://h'") BUDGET, "*'catalog_provider':'openai'}]*",
+		"*2 understood: model:*"},
+	{ONE("deepseek/deepseek-chat, api_base: 'http://h'"), "*'catalog_provider':'deepseek'*", "*"},
+	{ONE("openai/mine, api_base: 'http://h'"), "*'upstream_model':'mine'}]*", "*2 understood: model:*"},
+	{ONE("openai/mine, api_base: 'http://h'") BUDGET, "*'price':{'input':0,'output':0}*",
+		"*2 changed: model: *is free*"},
+	{ONE("'ollama/*'") ENTRY("'o/*'", "'ollama/*'") BUDGET, "*'price':{'input':0,'output':0}*",
+		"*3 changed: model: *is free*"},
+	{ONE("groq/unheard-of") BUDGET, "*'upstream_model':'unheard-of'}]*", "*2 changed: model: *budget refuses*"},
+	{ONE("ollama/x") ENTRY("m", "o3") BUDGET, "*'upstream_model':'o3'}]}]*", "*2 changed: model: *budget refuses*"},
+	{ONE("claude-x") "litellm_settings: {drop_params: True}", "*'drop_logprobs':true*", "*changed: drop_params*"},
+	{ONE("o3, rpm: 1, max_output_tokens: 9") "router_settings: {cooldown_time: 5, cache_responses: true}", "*",
+		"*changed: rpm*changed: max_output_tokens*changed: cooldown_time*changed: cache_responses*"},
+	{CACHES("aembedding"), "*'exclude_models':['m']*", "*changed: supported_call_types*"},
+	{CACHES("acompletion"), "*'exclude_models':['e']*", "*"},
+	{ONE("o3, api_key: '${b}', stop: ['a$${c} ${']"), "*'api_key':'$${b}'}]}]*'stop':['a$$${c} $${']*", "*"},
+	{ONE("os.environ/DOLLAR"), "*'upstream_model':'gpt-$${b}'*", "*"},
+	{"models: []", NULL, "0 error: this is no LiteLLM*"},
+};
+
+static char *variable(const char *name)
+{
+	if (strcmp(name, "DOLLAR") == 0)
+		return "gpt-${b}";
+	if (strcmp(name, "WHOLE") == 0)
+		return "https://h/openai/deployments/prod";
+	return strcmp(name, "SLASHED") == 0 || strcmp(name, "GOOGLE_API_KEY") == 0 ? "http://h/" : NULL;
+}
+
+static const char *any_variable(void *context, const char *name)
+{
+	(void)context, (void)name;
+	return "http://long-enough.invalid/";
+}
+
+static int read_file(const char *path, char **data, size_t *size)
+{
+	if (strcmp(path, "loop.yaml") != 0)
+		return -ENOENT;
+	*size = (size_t)asprintf(data, "include: %s", path);
+	return 0;
+}
+
+static void list(void *file, struct adapt_place place, enum adapt_verdict verdict, const char *message)
+{
+	fprintf(file, "%u %s: %s\n", place.line, adapt_verdict_names[verdict], message);
+}
+
+static void refuse(void *yaml, unsigned line, unsigned column, const char *message)
+{
+	fail_msg("%u:%u: %s\n%s", line, column, message, (const char *)yaml);
+}
+
+static void expect_match(const char *glob, const char *text)
+{
+	if (!glob_match(glob, slice_of_string(text)))
+		fail_msg("%s does not match\n%s", glob, text);
+}
+
+static void expect_result(struct adaptation *result, const char *glob)
+{
+	struct config_source source = {.yaml = result->yaml, .lookup = any_variable};
+	struct config_report errors;
+	char *json;
+
+	settings_free(settings_parse_source(&source, NULL, refuse, NULL, (void *)result->yaml.data));
+	source.verbatim = true;
+	config_report_init(&errors, &result->memory);
+	json = config_print_json(config_parse(&source, &result->memory, &errors), &result->memory);
+	for (char *quote = json; (quote = strchr(quote, '"'));)
+		*quote = '\'';
+	expect_match(glob, json);
+}
+
+static void translates_examples(void **state)
+{
+	(void)state;
+	for (const struct example *e = examples; e < examples + sizeof(examples) / sizeof(examples[0]); e++) {
+		char listed[8192] = "";
+		FILE *file = fmemopen(listed, sizeof(listed), "w");
+		const struct adapt_options options = {.path = "config.yaml",
+			.read_file = read_file,
+			.variable = variable,
+			.tell = list,
+			.context = file};
+		struct adaptation result;
+		bool good = adapt(slice_of_string(e->yaml), &options, &result);
+
+		fclose(file);
+		expect_match(e->listed, listed);
+		assert_int_equal(good, e->result != NULL);
+		if (good && (CONFIG(TLS) || !strstr(e->yaml, "ssl_verify")))
+			expect_result(&result, e->result);
+		config_memory_fini(&result.memory);
+	}
+}
+
+static void leaves_our_own_files_alone(void **state)
+{
+	(void)state;
+	assert_true(adapt_recognizes(SLICE("{\"model_list\": []}")));
+	assert_false(adapt_recognizes(SLICE("# was model_list\nmodels: [{id: include}]")));
+	assert_false(adapt_recognizes(SLICE("admin: {}\ninclude: [other.yaml]")));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(translates_examples), cmocka_unit_test(leaves_our_own_files_alone)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
