@@ -227,7 +227,7 @@ static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, 
 	int err;
 
 	json_edits_init(&edits);
-	err = fit_passing(&fit, dialect == &chat_responses ? API_RESPONSES : api, &(struct api_request){0}, &edits);
+	err = fit_passthrough(&fit, dialect == &chat_responses ? API_RESPONSES : api, &(struct api_request){0}, &edits);
 	assert(err == 0);
 	assert(edits.full || chat_is_object(json_edited_copy(&edits, json_document(room->parser), &room->arena)));
 }

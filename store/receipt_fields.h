@@ -119,7 +119,7 @@ struct receipt {
 	bool client_gone;        /* the client left before the end */
 	struct slice
 		client_certificate; /* who the client proved to be (tls/identity.h); NULL data: none was asked for */
-	struct slice facts;         /* what its decisions read, as route/routing/facts/facts.h codes it; NULL data: not kept */
+	struct slice facts; /* what its decisions read, as route/routing/facts/facts.h codes it; NULL data: not kept */
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
 	/* The large lists come last, this one first: callers clear a receipt only up to it. */

@@ -12,8 +12,8 @@
 	"usage: pairs curve|each|speed FILE\n"                                                                         \
 	"FILE has lines of {\"a\": TEXT, \"b\": TEXT, \"same\": 0|1}, or with a \"score\" (from 4: the same).\n"       \
 	"Arrays \"a_vector\" and \"b_vector\" take the place of the built-in embedder.\n"                              \
-	"  curve  hits and false hits by threshold, with and without the guards\n"                                     \
-	"  each   label, similarity, the guard that objects and both texts, separated by tabs\n"                       \
+	"  curve  hits and false hits by threshold, with and without the vetoes\n"                                     \
+	"  each   label, similarity, the veto that objects and both texts, separated by tabs\n"                        \
 	"  speed  processor time of a lookup\n"
 
 enum { LINE_BYTES_MAX = 256 * 1024, TEXTS_MAX = 200000, SAME_SCORE = 4, THRESHOLDS = 7 };
@@ -34,7 +34,7 @@ struct run {
 	unsigned line_number;
 	char line[LINE_BYTES_MAX + BUFFER_PADDING_BYTES];
 	struct json_parser *json;
-	struct guards guards;
+	struct vetoes vetoes;
 	struct side a, b;
 	unsigned pairs[2], hits[THRESHOLDS][2], unguarded[THRESHOLDS][2]; /* by label */
 	char *texts[TEXTS_MAX];
@@ -69,14 +69,14 @@ static bool read_side(struct run *run, struct side *side, struct slice name, str
 
 	expect(run, text != JSON_NONE && json_type(run->json, text) == JSON_STRING, "the strings a and b");
 	question->text = json_string(run->json, text);
-	if (!terms_read(&side->terms, run->guards.lexicon, question->text))
+	if (!terms_read(&side->terms, run->vetoes.lexicon, question->text))
 		return false;
 	if (run->mode == SPEED && run->text_count < TEXTS_MAX)
 		run->texts[run->text_count++] = strndup(question->text.data, question->text.size);
-	run->guards.contextual = vector != JSON_NONE;
-	if (run->guards.contextual)
+	run->vetoes.contextual = vector != JSON_NONE;
+	if (run->vetoes.contextual)
 		return read_vector(run, vector, side);
-	return embedder_embed_terms(run->guards.embedder, &side->terms, &question->vector, side->memory);
+	return embedder_embed_terms(run->vetoes.embedder, &side->terms, &question->vector, side->memory);
 }
 
 static bool read_label(const struct run *run)
@@ -91,14 +91,14 @@ static bool read_label(const struct run *run)
 
 static void count_hits(struct run *run, bool same, float similarity)
 {
-	struct semantic_search search = {&run->a.question, &run->a.terms, run->guards, 0, 0};
+	struct semantic_search search = {&run->a.question, &run->a.terms, run->vetoes, 0, 0};
 	struct semantic_match match = {.answer.expires_ns = UINT64_MAX};
 	struct semantic_index index = {0};
 
 	if (!semantic_index_add(&index, &search, &match.answer))
 		errx(1, "out of memory");
 	for (unsigned i = 0; i < THRESHOLDS; i++) {
-		search = (struct semantic_search){&run->b.question, &run->b.terms, run->guards, thresholds[i], 0};
+		search = (struct semantic_search){&run->b.question, &run->b.terms, run->vetoes, thresholds[i], 0};
 		run->hits[i][same] += semantic_index_find(&index, &search, &match);
 		run->unguarded[i][same] += similarity >= thresholds[i];
 	}
@@ -107,7 +107,7 @@ static void count_hits(struct run *run, bool same, float similarity)
 
 static void print_pair(const struct run *run, bool same, float similarity)
 {
-	const char *objection = guards_objection(&run->guards, &run->a.terms, &run->b.terms);
+	const char *objection = vetoes_objection(&run->vetoes, &run->a.terms, &run->b.terms);
 	struct slice a = json_raw(run->json, json_member(run->json, 0, SLICE("a")));
 	struct slice b = json_raw(run->json, json_member(run->json, 0, SLICE("b")));
 
@@ -146,7 +146,7 @@ static void print_hits(const struct run *run, const unsigned hits[static 2])
 static void print_curve(const struct run *run)
 {
 	printf("%u pairs, %u labelled the same\n\n", run->line_number, run->pairs[true]);
-	puts("| Threshold | Same pairs hit | Hits labelled different | Without guards: hit | Labelled different |");
+	puts("| Threshold | Same pairs hit | Hits labelled different | Without vetoes: hit | Labelled different |");
 	puts("|---|---|---|---|---|");
 	for (unsigned i = 0; i < THRESHOLDS; i++) {
 		printf("| %.2f |", thresholds[i]);
@@ -169,7 +169,7 @@ static void measure(struct run *run)
 	if (run->mode == CURVE)
 		print_curve(run);
 	if (run->mode == SPEED)
-		speed_print(&run->guards, run->texts, run->text_count);
+		speed_print(&run->vetoes, run->texts, run->text_count);
 	while (run->text_count)
 		free(run->texts[--run->text_count]);
 }
@@ -186,17 +186,17 @@ int main(int argc, char **argv)
 		fputs(USAGE, stderr);
 		return 2;
 	}
-	error = embedder_open(&run.guards.embedder, NULL);
+	error = embedder_open(&run.vetoes.embedder, NULL);
 	if (error)
 		errx(1, "embedder.table: %s (`make setup` fetches it)", strerror(-error));
 	run.path = argv[2];
-	run.guards.lexicon = lexicon = lexicon_open();
+	run.vetoes.lexicon = lexicon = lexicon_open();
 	run.json = json_parser_open(LINE_BYTES_MAX);
 	if (!lexicon || !run.json)
 		errx(1, "out of memory");
 	measure(&run);
 	json_parser_close(run.json);
 	lexicon_close(lexicon);
-	embedder_close(run.guards.embedder);
+	embedder_close(run.vetoes.embedder);
 	return 0;
 }

@@ -11,7 +11,7 @@ enum { ROUNDS = 1000, ENTRIES_MAX = 100000 };
 enum depth { READ, EMBED, SEARCH, ADD };
 
 struct bench {
-	const struct guards *guards;
+	const struct vetoes *vetoes;
 	char *const *texts;
 	size_t count, next;
 	struct semantic_index index;
@@ -21,13 +21,13 @@ static void take_text(struct bench *bench, enum depth depth)
 {
 	struct question question = {.text = slice_of_string(bench->texts[bench->next++ % bench->count])};
 	struct terms terms;
-	struct semantic_search search = {&question, &terms, *bench->guards, 0.95f, 0};
+	struct semantic_search search = {&question, &terms, *bench->vetoes, 0.95f, 0};
 	struct semantic_match match = {.answer.expires_ns = UINT64_MAX};
 	int8_t memory[EMBEDDER_DIMENSIONS];
 
-	if (!terms_read(&terms, bench->guards->lexicon, question.text) || depth == READ)
+	if (!terms_read(&terms, bench->vetoes->lexicon, question.text) || depth == READ)
 		return;
-	if (!embedder_embed_terms(bench->guards->embedder, &terms, &question.vector, memory) || depth == EMBED)
+	if (!embedder_embed_terms(bench->vetoes->embedder, &terms, &question.vector, memory) || depth == EMBED)
 		return;
 	if (depth == SEARCH)
 		semantic_index_find(&bench->index, &search, &match);
@@ -44,9 +44,9 @@ static double mean_us(struct bench *bench, enum depth depth, size_t rounds)
 	return (double)(clock() - began) * 1e6 / CLOCKS_PER_SEC / (double)rounds;
 }
 
-void speed_print(const struct guards *guards, char *const *texts, size_t count)
+void speed_print(const struct vetoes *vetoes, char *const *texts, size_t count)
 {
-	struct bench bench = {.guards = guards, .texts = texts, .count = count};
+	struct bench bench = {.vetoes = vetoes, .texts = texts, .count = count};
 
 	puts("| Entries | Read | Read, embed | Read, embed, add | Read, embed, search |\n|---|---|---|---|---|");
 	for (size_t entries = 1000; entries <= ENTRIES_MAX; entries *= 10) {

@@ -4,6 +4,6 @@
 
 #include "route/content/semantic/vetoes.h"
 
-void speed_print(const struct guards *guards, char *const *texts, size_t count);
+void speed_print(const struct vetoes *vetoes, char *const *texts, size_t count);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * P5 on the pure parts of route/metering/quota: up to 5 nodes of up to 64 shards, with more demand than their limit. Without
- * HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
+ * P5 on the pure parts of route/metering/quota: up to 5 nodes of up to 64 shards, with more demand than their limit.
+ * Without HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
  */
 #include "core/rand.h"
 #include "core/timer.h"
@@ -39,7 +39,7 @@ struct node {
 	bool draining;
 	struct worker {
 		struct node *node;
-		struct quota_stocks stocks;
+		struct quota_lease_cache cache;
 	} * workers;
 };
 
@@ -243,7 +243,7 @@ static void serve_lease(struct event *event)
 
 static void post(struct quota_lease *lease)
 {
-	plan(make_event(container_of(lease->stocks, struct worker, stocks)->node, serve_lease, 0), 0)->lease = lease;
+	plan(make_event(container_of(lease->cache, struct worker, cache)->node, serve_lease, 0), 0)->lease = lease;
 }
 
 /* A key with a wide limit, in a team with the limit that is checked. */
@@ -308,10 +308,10 @@ static void start_call(struct world *world, struct worker *worker)
 	struct event *call = make_event(worker->node, end_call, 0);
 	int result;
 
-	call->ticket.stock_id = world->limit;
+	call->ticket.entry_id = world->limit;
 	call->ticket.tokens = world->kind == LIMIT_TPM ? 1 + draw(world, TOKENS_MAX) : 0;
 	call->used_tokens = call->ticket.tokens - draw(world, call->ticket.tokens / 2 + 1);
-	result = quota_ticket_start(&worker->stocks, &call->ticket, clock_of(worker->node));
+	result = quota_ticket_start(&worker->cache, &call->ticket, clock_of(worker->node));
 	if (result < 0)
 		abort();
 	if (result == 1)
@@ -365,7 +365,7 @@ static void on_tick(struct timer *timer)
 
 	for (struct node *node = world->nodes; node < world->nodes + world->node_count; node++)
 		for (unsigned i = 0; node->core && i < world->shard_count; i++)
-			quota_stocks_tick(&node->workers[i].stocks, clock_of(node));
+			quota_lease_cache_tick(&node->workers[i].cache, clock_of(node));
 	timer_arm(&world->timers, timer, world->now_ns + QUOTA_TICK_NS);
 }
 
@@ -373,7 +373,7 @@ static void on_tick(struct timer *timer)
 
 static void boot(struct node *node)
 {
-	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
+	static const struct quota_lease_cache_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
 	const struct quota_host host = {
 		node, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
 	struct world *world = node->world;
@@ -381,7 +381,7 @@ static void boot(struct node *node)
 	node->workers = must(calloc(world->shard_count, sizeof(*node->workers)));
 	for (unsigned i = 0; i < world->shard_count; i++) {
 		node->workers[i].node = node;
-		quota_stocks_init(&node->workers[i].stocks, &hooks, world->shard_count);
+		quota_lease_cache_init(&node->workers[i].cache, &hooks, world->shard_count);
 	}
 	node->core = must(quota_node_open(&host, node->id, rand_u64(&world->rand)));
 	node->draining = false;
@@ -392,7 +392,7 @@ static void boot(struct node *node)
 static bool holds_leases(const struct node *node)
 {
 	for (unsigned i = 0; i < node->world->shard_count; i++)
-		if (!list_empty(&node->workers[i].stocks.leases) || !list_empty(&node->workers[i].stocks.singles))
+		if (!list_empty(&node->workers[i].cache.leases) || !list_empty(&node->workers[i].cache.singles))
 			return true;
 	return false;
 }
@@ -401,13 +401,13 @@ static bool holds_leases(const struct node *node)
 static void stop(struct node *node)
 {
 	for (struct worker *worker = node->workers; worker < node->workers + node->world->shard_count; worker++) {
-		for (struct list *at = worker->stocks.singles.next; at != &worker->stocks.singles; at = at->next) {
+		for (struct list *at = worker->cache.singles.next; at != &worker->cache.singles; at = at->next) {
 			struct quota_ticket *waiter = container_of(at, struct quota_lease, link)->waiter;
 
 			node->world->events -= waiter != NULL;
 			free(waiter);
 		}
-		quota_stocks_fini(&worker->stocks);
+		quota_lease_cache_fini(&worker->cache);
 	}
 	free(node->workers);
 	timer_disarm(&node->world->timers, &node->run);

@@ -18,9 +18,9 @@ int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, cha
 	kept_service_register(&calls->kept);
 	cache_service_register(&calls->cache);
 	services->quota = quota_open(cluster, gateway->limits, services->store, services->shard_count);
-	services->hints = hints_open(cluster, gateway->fleet, services->lockout);
+	services->cluster_hints = cluster_hints_open(cluster, gateway->fleet, services->lockout);
 	services->residency = residency_open(services, gateway->sockets ? &gateway->sockets->client_relay : NULL);
-	if (services->quota && services->hints && services->residency)
+	if (services->quota && services->cluster_hints && services->residency)
 		return 0;
 	snprintf(why, why_bytes, "out of memory");
 	return -ENOMEM;
@@ -29,6 +29,6 @@ int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, cha
 void cluster_calls_close(struct gateway *gateway)
 {
 	quota_close(gateway->services.quota);
-	hints_close(gateway->services.hints);
+	cluster_hints_close(gateway->services.cluster_hints);
 	residency_close(gateway->services.residency);
 }

@@ -31,7 +31,7 @@ static struct shard *shard_at(void *context, unsigned index)
 
 static int configure_shard(void *context, unsigned index, struct settings_ref *config, void *spare)
 {
-	return gateway_shard_snapshoture(started_shard(context, index), snapshot_of(config), spare);
+	return gateway_shard_configure(started_shard(context, index), snapshot_of(config), spare);
 }
 
 static void run_watch(void *context, struct shard *shard, struct settings_ref *current)

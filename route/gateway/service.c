@@ -156,7 +156,7 @@ void service_begin(struct request *request)
 
 void service_handle(struct request *request)
 {
-	if (!request->route->begin && request->worker->services->cluster && gather_takes(request))
+	if (!request->route->begin && request->worker->services->cluster && fanout_takes(request))
 		return;
 	request->route->handle(request);
 }

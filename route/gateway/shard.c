@@ -76,7 +76,7 @@ static void make_current(struct gateway_shard *gs, struct shard_snapshot *snapsh
 	key_cache_wipe(&gs->tenancy.keys); /* it points into the old index */
 }
 
-int gateway_shard_snapshoture(struct gateway_shard *gs, struct snapshot *snapshot, struct shard_snapshot *spare)
+int gateway_shard_configure(struct gateway_shard *gs, struct snapshot *snapshot, struct shard_snapshot *spare)
 {
 	bool same_base = snapshot_same_base(gs->snapshot->shared, snapshot);
 	struct shard_snapshot *next = shard_snapshot_replace(gs->snapshot, snapshot, spare);

@@ -75,7 +75,7 @@ void gateway_shard_close(struct gateway_shard *gateway_shard);
  * In the shard's thread: `snapshot` is current for requests that begin from now on. `spare` is memory for it, taken
  * over. -ENOMEM: the old one stays; never when the two have the same base.
  */
-int gateway_shard_snapshoture(
+int gateway_shard_configure(
 	struct gateway_shard *gateway_shard, struct snapshot *snapshot, struct shard_snapshot *spare);
 
 /* In the shard's thread; the control thread reaches these through route/gateway/gateway.h. */

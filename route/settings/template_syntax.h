@@ -1,4 +1,5 @@
-/* The syntax of an endpoint's templates: text with {{input}} and {{input.field}}. route/control/endpoints/ fills them. Pure. */
+/* The syntax of an endpoint's templates: text with {{input}} and {{input.field}}. route/control/endpoints/ fills them.
+ * Pure. */
 #ifndef ROUTE_TEMPLATE_SYNTAX_H
 #define ROUTE_TEMPLATE_SYNTAX_H
 

@@ -1,4 +1,5 @@
-/* The vault on the simulated disk: quotas, chains, claims and expiry. Damage needs real files: content/kept.test.mjs. */
+/* The vault on the simulated disk: quotas, chains, claims and expiry. Damage needs real files: content/kept.test.mjs.
+ */
 #include "store/disk.h"
 #include "store/disk_sim.h"
 #include "store/vault/internal.h"

@@ -1,7 +1,7 @@
 /*
  * Fits a request to the provider and the model that get it: by the rules of the API (rules.h) and the traits of the
- * model (proto/llm/chat/model_traits.h). A translated request is fitted as a chat, between its reader and its writer. One
- * that passes in its own dialect is fitted by edits, so that fields unknown to the gateway stay.
+ * model (proto/llm/chat/model_traits.h). A translated request is fitted as a chat, between its reader and its writer.
+ * One that passes in its own dialect is fitted by edits, so that fields unknown to the gateway stay.
  *
  * Every change is named in the chat's `dropped`, and restore.h undoes in the answer what a client would notice. The
  * same request always gives the same result, so that prompt caches hold. Pure.
@@ -37,6 +37,6 @@ enum { FIT_NEEDS_TRANSLATION = 1 };
  * Adds to the edits of a request of chat completions, Messages or Responses, and skips members that are edited already.
  * 0; -ENOMEM; FIT_NEEDS_TRANSLATION: a tool has to stand in for its response format, which only fit_chat() does.
  */
-int fit_passing(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits);
+int fit_passthrough(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits);
 
 #endif

@@ -7,11 +7,12 @@ struct replacement {
 	struct slice json;
 };
 
-static struct slice rebuild(struct passing *passing, json_ref container, const struct replacement *next, size_t bytes)
+static struct slice rebuild(
+	struct passthrough *passthrough, json_ref container, const struct replacement *next, size_t bytes)
 {
-	const struct json_parser *p = passing->p;
+	const struct json_parser *p = passthrough->p;
 	bool object = json_type(p, container) == JSON_OBJECT;
-	struct text out = arena_text(passing->fit->arena, bytes);
+	struct text out = arena_text(passthrough->fit->arena, bytes);
 
 	text_char(&out, object ? '{' : '[');
 	for (json_ref v = json_first(p, container); v != JSON_NONE; v = json_next(p, v)) {
@@ -32,22 +33,22 @@ static struct slice rebuild(struct passing *passing, json_ref container, const s
 		text_add(&out, json);
 	}
 	text_char(&out, object ? '}' : ']');
-	passing->fit->out_of_memory |= out.full;
+	passthrough->fit->out_of_memory |= out.full;
 	return text_or(&out, FIT_SAME);
 }
 
-struct slice fit_map(struct passing *passing, json_ref container, fit_mapper *map)
+struct slice fit_map(struct passthrough *passthrough, json_ref container, fit_mapper *map)
 {
-	const struct json_parser *p = passing->p;
+	const struct json_parser *p = passthrough->p;
 	struct replacement *first = NULL, **link = &first;
 	size_t added_bytes = 0, removed_bytes = 0;
 
 	for (json_ref v = json_first(p, container); v != JSON_NONE; v = json_next(p, v)) {
-		struct slice json = map(passing, v);
+		struct slice json = map(passthrough, v);
 
 		if (!json.data)
 			continue;
-		*link = fit_alloc(passing->fit, sizeof(**link));
+		*link = fit_alloc(passthrough->fit, sizeof(**link));
 		if (!*link)
 			return FIT_SAME;
 		**link = (struct replacement){.value = v, .json = json};
@@ -57,32 +58,32 @@ struct slice fit_map(struct passing *passing, json_ref container, fit_mapper *ma
 	}
 	if (!first)
 		return FIT_SAME;
-	return rebuild(passing, container, first, json_raw(p, container).size + added_bytes - removed_bytes);
+	return rebuild(passthrough, container, first, json_raw(p, container).size + added_bytes - removed_bytes);
 }
 
-struct slice fit_map_text(struct passing *passing, json_ref string, struct slice text)
+struct slice fit_map_text(struct passthrough *passthrough, json_ref string, struct slice text)
 {
-	if (slice_equal(json_string(passing->p, string), text))
+	if (slice_equal(json_string(passthrough->p, string), text))
 		return FIT_SAME;
-	return text.data ? fit_quote(passing->fit, text) : FIT_REMOVED;
+	return text.data ? fit_quote(passthrough->fit, text) : FIT_REMOVED;
 }
 
-struct slice fit_map_drop(struct passing *passing, json_ref member)
+struct slice fit_map_drop(struct passthrough *passthrough, json_ref member)
 {
-	enum json_type type = json_type(passing->p, member);
+	enum json_type type = json_type(passthrough->p, member);
 
 	if (type != JSON_NULL && type != JSON_FALSE)
-		fit_note(passing->fit, json_key(passing->p, member));
+		fit_note(passthrough->fit, json_key(passthrough->p, member));
 	return FIT_REMOVED;
 }
 
-struct slice fit_map_add(struct passing *passing, json_ref object, struct slice mapped, struct slice member)
+struct slice fit_map_add(struct passthrough *passthrough, json_ref object, struct slice mapped, struct slice member)
 {
-	struct slice rest = slice_after(mapped.data ? mapped : json_raw(passing->p, object), 1);
+	struct slice rest = slice_after(mapped.data ? mapped : json_raw(passthrough->p, object), 1);
 
-	if (json_type(passing->p, object) != JSON_OBJECT)
+	if (json_type(passthrough->p, object) != JSON_OBJECT)
 		return mapped;
 	if (chat_is_blank(slice_of(rest.data, rest.size - 1)))
-		return fit_join(passing->fit, SLICE("{"), member, SLICE("}"));
-	return fit_join(passing->fit, fit_join(passing->fit, SLICE("{"), member, SLICE(",")), rest, SLICE_NONE);
+		return fit_join(passthrough->fit, SLICE("{"), member, SLICE("}"));
+	return fit_join(passthrough->fit, fit_join(passthrough->fit, SLICE("{"), member, SLICE(",")), rest, SLICE_NONE);
 }

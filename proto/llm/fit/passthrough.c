@@ -61,7 +61,7 @@ static const struct slice names[FIELDS] = {
 };
 
 struct root {
-	struct passing passing;
+	struct passthrough passthrough;
 	struct json_edits *edits;
 	uint32_t found;          /* a bit for each field */
 	json_ref values[FIELDS]; /* set only where found */
@@ -76,12 +76,12 @@ static struct slice json_of(const struct root *root, enum field field)
 {
 	json_ref value = value_of(root, field);
 
-	return chat_given(root->passing.p, value) ? json_raw(root->passing.p, value) : SLICE_NONE;
+	return chat_given(root->passthrough.p, value) ? json_raw(root->passthrough.p, value) : SLICE_NONE;
 }
 
 static bool is_edited(const struct root *root, json_ref value)
 {
-	size_t at = (size_t)(json_raw(root->passing.p, value).data - json_document(root->passing.p).data);
+	size_t at = (size_t)(json_raw(root->passthrough.p, value).data - json_document(root->passthrough.p).data);
 
 	for (unsigned i = 0; i < root->edits->count; i++)
 		if (root->edits->list[i].begin <= at && at < root->edits->list[i].end)
@@ -94,21 +94,21 @@ static inline void edit(struct root *root, json_ref member, struct slice mapped)
 	if (!mapped.data || member == JSON_NONE || is_edited(root, member))
 		return;
 	if (mapped.size)
-		json_replace(root->edits, root->passing.p, member, mapped);
+		json_replace(root->edits, root->passthrough.p, member, mapped);
 	else
-		json_remove(root->edits, root->passing.p, 0, member);
+		json_remove(root->edits, root->passthrough.p, 0, member);
 }
 
 static inline void map_field(struct root *root, enum field field, fit_mapper *map)
 {
 	if (root->found >> field & 1)
-		edit(root, root->values[field], map(&root->passing, root->values[field]));
+		edit(root, root->values[field], map(&root->passthrough, root->values[field]));
 }
 
 static void find_fields(struct root *root, const struct api_request *request)
 {
-	const struct json_parser *p = root->passing.p;
-	const char *const *known = root->passing.fit->rules->fields;
+	const struct json_parser *p = root->passthrough.p;
+	const char *const *known = root->passthrough.fit->rules->fields;
 
 	for (json_ref v = json_first(p, 0); v != JSON_NONE; v = json_next(p, v)) {
 		struct slice key;
@@ -118,7 +118,7 @@ static void find_fields(struct root *root, const struct api_request *request)
 			continue;
 		key = json_key(p, v);
 		if (known && !fit_is_listed(known, key) && !is_edited(root, v)) {
-			edit(root, v, fit_map_drop(&root->passing, v));
+			edit(root, v, fit_map_drop(&root->passthrough, v));
 			continue;
 		}
 		while (field < FIELDS && !slice_equal(key, names[field]))
@@ -137,22 +137,22 @@ static int64_t tokens_of(const struct root *root, enum field field)
 	json_ref value = value_of(root, field);
 	int64_t tokens;
 
-	return value != JSON_NONE && json_integer(root->passing.p, value, &tokens) && tokens > 0 ? tokens : 0;
+	return value != JSON_NONE && json_integer(root->passthrough.p, value, &tokens) && tokens > 0 ? tokens : 0;
 }
 
 /* Of the two names in chat completions the newer wins. */
 static enum field limit_field(const struct root *root)
 {
-	if (root->passing.api == API_RESPONSES)
+	if (root->passthrough.api == API_RESPONSES)
 		return MAX_OUTPUT_TOKENS;
-	return root->passing.api == API_CHAT_COMPLETIONS && tokens_of(root, MAX_COMPLETION_TOKENS)
+	return root->passthrough.api == API_CHAT_COMPLETIONS && tokens_of(root, MAX_COMPLETION_TOKENS)
 		       ? MAX_COMPLETION_TOKENS
 		       : MAX_TOKENS;
 }
 
 static void name_limit(struct root *root)
 {
-	const struct chat_target *target = root->passing.fit->target;
+	const struct chat_target *target = root->passthrough.fit->target;
 	enum field right = target->max_completion_tokens ? MAX_COMPLETION_TOKENS : MAX_TOKENS;
 	enum field wrong = target->max_completion_tokens ? MAX_TOKENS : MAX_COMPLETION_TOKENS;
 
@@ -163,19 +163,20 @@ static void name_limit(struct root *root)
 		return;
 	}
 	edit(root, value_of(root, right), FIT_REMOVED);
-	json_rename(root->edits, root->passing.p, root->values[wrong], fit_quote(root->passing.fit, names[right]));
+	json_rename(
+		root->edits, root->passthrough.p, root->values[wrong], fit_quote(root->passthrough.fit, names[right]));
 }
 
 /* ---- options ---- */
 
 static json_ref effort_value(const struct root *root)
 {
-	enum api api = root->passing.api;
+	enum api api = root->passthrough.api;
 
 	if (api == API_CHAT_COMPLETIONS)
 		return value_of(root, REASONING_EFFORT);
 	return json_member(
-		root->passing.p, value_of(root, api == API_MESSAGES ? OUTPUT_CONFIG : REASONING), SLICE("effort"));
+		root->passthrough.p, value_of(root, api == API_MESSAGES ? OUTPUT_CONFIG : REASONING), SLICE("effort"));
 }
 
 /* Where a chat has the options that are either kept or dropped. */
@@ -189,7 +190,7 @@ static struct slice *option_of(struct chat *chat, enum field field)
 
 static void read_options(const struct root *root, struct chat *chat)
 {
-	const struct json_parser *p = root->passing.p;
+	const struct json_parser *p = root->passthrough.p;
 	struct slice choice = chat_member_text(p, value_of(root, TOOL_CHOICE), SLICE("type"));
 	json_ref effort = effort_value(root);
 
@@ -201,49 +202,50 @@ static void read_options(const struct root *root, struct chat *chat)
 	chat->max_tokens = tokens_of(root, limit_field(root));
 	chat->max_tokens_param = names[limit_field(root)];
 	chat->effort = effort == JSON_NONE ? SLICE_NONE : json_string(p, effort);
-	chat->from_messages = root->passing.api == API_MESSAGES;
+	chat->from_messages = root->passthrough.api == API_MESSAGES;
 	if (chat->from_messages && json_of(root, THINKING).data)
 		chat_read_thinking(chat, p, root->values[THINKING]);
 	if (slice_equal(choice, SLICE("any")) || slice_equal(choice, SLICE("tool")))
 		chat->choice = CHAT_CHOICE_REQUIRED;
 }
 
-static struct slice map_effort(struct passing *passing, json_ref effort)
+static struct slice map_effort(struct passthrough *passthrough, json_ref effort)
 {
-	return fit_map_text(passing, effort, passing->fit->chat->effort);
+	return fit_map_text(passthrough, effort, passthrough->fit->chat->effort);
 }
 
 /* Of `output_config`, its `format`, and `reasoning`. */
-static struct slice map_config_member(struct passing *passing, json_ref member)
+static struct slice map_config_member(struct passthrough *passthrough, json_ref member)
 {
-	if (fit_key_is(passing, member, "effort"))
-		return map_effort(passing, member);
-	if (fit_key_is(passing, member, "format"))
-		return fit_map(passing, member, map_config_member);
-	return fit_key_is(passing, member, "schema") ? fit_format_schema(passing->fit, member) : FIT_SAME;
+	if (fit_key_is(passthrough, member, "effort"))
+		return map_effort(passthrough, member);
+	if (fit_key_is(passthrough, member, "format"))
+		return fit_map(passthrough, member, map_config_member);
+	return fit_key_is(passthrough, member, "schema") ? fit_format_schema(passthrough->fit, member) : FIT_SAME;
 }
 
-static struct slice map_object(struct passing *passing, json_ref object, fit_mapper *map)
+static struct slice map_object(struct passthrough *passthrough, json_ref object, fit_mapper *map)
 {
-	struct slice mapped = fit_map(passing, object, map);
+	struct slice mapped = fit_map(passthrough, object, map);
 
 	return slice_equal(mapped, SLICE("{}")) ? FIT_REMOVED : mapped;
 }
 
-static struct slice map_reasoning(struct passing *passing, json_ref reasoning)
+static struct slice map_reasoning(struct passthrough *passthrough, json_ref reasoning)
 {
-	if (passing->fit->target->traits.thinking == THINKING_NEVER)
-		return fit_map_drop(passing, reasoning);
-	return map_object(passing, reasoning, map_config_member);
+	if (passthrough->fit->target->traits.thinking == THINKING_NEVER)
+		return fit_map_drop(passthrough, reasoning);
+	return map_object(passthrough, reasoning, map_config_member);
 }
 
 /* A budget of thinking may have become an effort that the request did not have. */
 static void edit_output_config(struct root *root)
 {
-	struct passing *passing = &root->passing;
-	struct fit *fit = passing->fit;
+	struct passthrough *passthrough = &root->passthrough;
+	struct fit *fit = passthrough->fit;
 	json_ref config = value_of(root, OUTPUT_CONFIG);
-	struct slice mapped = config == JSON_NONE ? FIT_SAME : map_object(passing, config, map_config_member), effort;
+	struct slice mapped = config == JSON_NONE ? FIT_SAME : map_object(passthrough, config, map_config_member),
+		     effort;
 
 	if (!fit->chat->effort.data || effort_value(root) != JSON_NONE) {
 		edit(root, config, mapped);
@@ -251,25 +253,25 @@ static void edit_output_config(struct root *root)
 	}
 	effort = fit_join(fit, SLICE("\"effort\":\""), fit->chat->effort, SLICE("\""));
 	if (config == JSON_NONE)
-		json_insert(
-			root->edits, passing->p, 0, fit_join(fit, SLICE("\"output_config\":{"), effort, SLICE("}")));
+		json_insert(root->edits, passthrough->p, 0,
+			fit_join(fit, SLICE("\"output_config\":{"), effort, SLICE("}")));
 	else
-		edit(root, config, fit_map_add(passing, config, mapped, effort));
+		edit(root, config, fit_map_add(passthrough, config, mapped, effort));
 }
 
 /* Clearing old thoughts is refused where thinking is off. */
-static struct slice map_context_edit(struct passing *passing, json_ref value)
+static struct slice map_context_edit(struct passthrough *passthrough, json_ref value)
 {
-	if (!slice_starts_with(chat_member_text(passing->p, value, SLICE("type")), SLICE("clear_thinking")))
+	if (!slice_starts_with(chat_member_text(passthrough->p, value, SLICE("type")), SLICE("clear_thinking")))
 		return FIT_SAME;
-	fit_note(passing->fit, SLICE("context_management"));
+	fit_note(passthrough->fit, SLICE("context_management"));
 	return FIT_REMOVED;
 }
 
 static void edit_thinking(struct root *root)
 {
-	const struct json_parser *p = root->passing.p;
-	struct slice fitted = root->passing.fit->chat->thinking.json;
+	const struct json_parser *p = root->passthrough.p;
+	struct slice fitted = root->passthrough.fit->chat->thinking.json;
 	json_ref context_edits;
 
 	if (fitted.data == json_of(root, THINKING).data)
@@ -277,7 +279,7 @@ static void edit_thinking(struct root *root)
 	edit(root, value_of(root, THINKING), fitted.data ? fitted : FIT_REMOVED);
 	context_edits = json_member(p, json_member(p, 0, SLICE("context_management")), SLICE("edits"));
 	if (!fitted.data && context_edits != JSON_NONE)
-		edit(root, context_edits, fit_map(&root->passing, context_edits, map_context_edit));
+		edit(root, context_edits, fit_map(&root->passthrough, context_edits, map_context_edit));
 }
 
 static void edit_options(struct root *root, struct chat *chat)
@@ -290,10 +292,10 @@ static void edit_options(struct root *root, struct chat *chat)
 		if (!option_of(chat, field)->data)
 			edit(root, value_of(root, field), FIT_REMOVED);
 	if (chat->max_tokens < tokens_of(root, limit))
-		edit(root, root->values[limit], fit_number(root->passing.fit, chat->max_tokens));
-	if (root->passing.api == API_CHAT_COMPLETIONS) {
+		edit(root, root->values[limit], fit_number(root->passthrough.fit, chat->max_tokens));
+	if (root->passthrough.api == API_CHAT_COMPLETIONS) {
 		map_field(root, REASONING_EFFORT, map_effort);
-	} else if (root->passing.api == API_RESPONSES) {
+	} else if (root->passthrough.api == API_RESPONSES) {
 		map_field(root, REASONING, map_reasoning);
 	} else {
 		edit_thinking(root);
@@ -303,7 +305,7 @@ static void edit_options(struct root *root, struct chat *chat)
 
 static bool may_change_options(const struct root *root)
 {
-	const struct chat_target *target = root->passing.fit->target;
+	const struct chat_target *target = root->passthrough.fit->target;
 	const struct model_traits *traits = &target->traits;
 
 	if (root->found >> REASONING_EFFORT)
@@ -315,62 +317,62 @@ static bool may_change_options(const struct root *root)
 }
 
 /* Other vendors' servers speak Messages too, and think by rules of their own. */
-static enum fit_ending ending_of(const struct passing *passing, json_ref messages)
+static enum fit_ending ending_of(const struct passthrough *passthrough, json_ref messages)
 {
-	if (passing->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passing->fit->without_signatures)
+	if (passthrough->fit->target->traits.vendor != VENDOR_ANTHROPIC && !passthrough->fit->without_signatures)
 		return FIT_ENDS_PLAINLY;
-	if (passing->in_prefill && !chat_ends_in_pause(passing->p, messages))
+	if (passthrough->in_prefill && !chat_ends_in_pause(passthrough->p, messages))
 		return FIT_ENDS_IN_PREFILL;
-	if (passing->in_prefill && passing->fit->without_signatures) /* the paused turn has lost its thoughts */
+	if (passthrough->in_prefill && passthrough->fit->without_signatures) /* the paused turn has lost its thoughts */
 		return FIT_ENDS_IN_UNTHOUGHT_CALL;
-	return passing->calling && !passing->thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
+	return passthrough->calling && !passthrough->thought ? FIT_ENDS_IN_UNTHOUGHT_CALL : FIT_ENDS_PLAINLY;
 }
 
 /* ---- the rest ---- */
 
-static struct slice map_user(struct passing *passing, json_ref user)
+static struct slice map_user(struct passthrough *passthrough, json_ref user)
 {
-	return fit_map_text(passing, user, fit_user(passing->fit, json_string(passing->p, user)));
+	return fit_map_text(passthrough, user, fit_user(passthrough->fit, json_string(passthrough->p, user)));
 }
 
-static struct slice map_cache_key(struct passing *passing, json_ref key)
+static struct slice map_cache_key(struct passthrough *passthrough, json_ref key)
 {
-	return fit_map_text(passing, key, fit_cache_key(passing->fit, json_string(passing->p, key)));
+	return fit_map_text(passthrough, key, fit_cache_key(passthrough->fit, json_string(passthrough->p, key)));
 }
 
-static struct slice map_metadata_member(struct passing *passing, json_ref member)
+static struct slice map_metadata_member(struct passthrough *passthrough, json_ref member)
 {
-	return fit_key_is(passing, member, "user_id") ? map_user(passing, member) : FIT_SAME;
+	return fit_key_is(passthrough, member, "user_id") ? map_user(passthrough, member) : FIT_SAME;
 }
 
-static struct slice map_metadata(struct passing *passing, json_ref metadata)
+static struct slice map_metadata(struct passthrough *passthrough, json_ref metadata)
 {
-	return map_object(passing, metadata, map_metadata_member);
+	return map_object(passthrough, metadata, map_metadata_member);
 }
 
-static struct slice map_choice(struct passing *passing, json_ref choice)
+static struct slice map_choice(struct passthrough *passthrough, json_ref choice)
 {
-	return fit_map(passing, choice, fit_map_named);
+	return fit_map(passthrough, choice, fit_map_named);
 }
 
 static bool lacks_format(const struct root *root)
 {
-	const struct json_parser *p = root->passing.p;
+	const struct json_parser *p = root->passthrough.p;
 	json_ref format = value_of(root, RESPONSE_FORMAT);
 
-	if (root->passing.api == API_MESSAGES)
+	if (root->passthrough.api == API_MESSAGES)
 		format = json_member(p, value_of(root, OUTPUT_CONFIG), SLICE("format"));
-	else if (root->passing.api == API_RESPONSES)
+	else if (root->passthrough.api == API_RESPONSES)
 		format = json_member(p, json_member(p, 0, SLICE("text")), SLICE("format"));
-	return format != JSON_NONE &&
-	       (chat_capability(chat_member_text(p, format, SLICE("type"))) & root->passing.fit->target->lacks_formats);
+	return format != JSON_NONE && (chat_capability(chat_member_text(p, format, SLICE("type"))) &
+					      root->passthrough.fit->target->lacks_formats);
 }
 
-int fit_passing(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits)
+int fit_passthrough(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits)
 {
 	struct root root;
 
-	root.passing = (struct passing){.fit = fit, .p = fit->json, .api = api};
+	root.passthrough = (struct passthrough){.fit = fit, .p = fit->json, .api = api};
 	root.edits = edits;
 	root.found = 0;
 	find_fields(&root, request);
@@ -388,7 +390,7 @@ int fit_passing(struct fit *fit, enum api api, const struct api_request *request
 	map_field(&root, PROMPT_CACHE_KEY, map_cache_key);
 	if (may_change_options(&root) && fit_open_chat(fit)) {
 		read_options(&root, fit->chat);
-		fit_options(fit, ending_of(&root.passing, value_of(&root, MESSAGES)));
+		fit_options(fit, ending_of(&root.passthrough, value_of(&root, MESSAGES)));
 		edit_options(&root, fit->chat);
 	}
 	if (api == API_CHAT_COMPLETIONS && fit->target->one_limit_name)

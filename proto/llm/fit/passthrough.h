@@ -4,7 +4,7 @@
 
 #include "proto/llm/fit/internal.h"
 
-struct passing {
+struct passthrough {
 	struct fit *fit;
 	const struct json_parser *p;
 	enum api api;
@@ -19,20 +19,20 @@ struct passing {
 /* A mapper returns the JSON that replaces a value, or one of these. */
 #define FIT_SAME SLICE_NONE
 #define FIT_REMOVED SLICE("")
-typedef struct slice fit_mapper(struct passing *passing, json_ref value);
+typedef struct slice fit_mapper(struct passthrough *passthrough, json_ref value);
 
 /* json_map.c: maps each member or element. Nothing is copied unless one of them changes. */
-struct slice fit_map(struct passing *passing, json_ref container, fit_mapper *map);
+struct slice fit_map(struct passthrough *passthrough, json_ref container, fit_mapper *map);
 /* FIT_SAME where the string is `text` already, FIT_REMOVED for NULL data. */
-struct slice fit_map_text(struct passing *passing, json_ref string, struct slice text);
+struct slice fit_map_text(struct passthrough *passthrough, json_ref string, struct slice text);
 /* FIT_REMOVED. The member is named as dropped unless it is null or false. */
-struct slice fit_map_drop(struct passing *passing, json_ref member);
+struct slice fit_map_drop(struct passthrough *passthrough, json_ref member);
 /* What was mapped of an object, with one more member. */
-struct slice fit_map_add(struct passing *passing, json_ref object, struct slice mapped, struct slice member);
+struct slice fit_map_add(struct passthrough *passthrough, json_ref object, struct slice mapped, struct slice member);
 
-static inline bool fit_key_is(const struct passing *passing, json_ref member, const char *key)
+static inline bool fit_key_is(const struct passthrough *passthrough, json_ref member, const char *key)
 {
-	return slice_equal(json_key(passing->p, member), slice_of_string(key));
+	return slice_equal(json_key(passthrough->p, member), slice_of_string(key));
 }
 
 fit_mapper fit_map_messages, fit_map_content; /* passthrough_messages.c */

@@ -4,85 +4,86 @@
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/responses/responses.h"
 
-static bool member_is(const struct passing *passing, json_ref object, const char *key, const char *word)
+static bool member_is(const struct passthrough *passthrough, json_ref object, const char *key, const char *word)
 {
-	return slice_equal(chat_member_text(passing->p, object, slice_of_string(key)), slice_of_string(word));
+	return slice_equal(chat_member_text(passthrough->p, object, slice_of_string(key)), slice_of_string(word));
 }
 
-static struct slice map_id(struct passing *passing, json_ref id)
+static struct slice map_id(struct passthrough *passthrough, json_ref id)
 {
-	enum chat_part_kind kind = fit_key_is(passing, id, "id") ? CHAT_TOOL_CALL : CHAT_TOOL_RESULT;
+	enum chat_part_kind kind = fit_key_is(passthrough, id, "id") ? CHAT_TOOL_CALL : CHAT_TOOL_RESULT;
 
-	return fit_map_text(passing, id, fit_id(passing->fit, json_string(passing->p, id), kind));
+	return fit_map_text(passthrough, id, fit_id(passthrough->fit, json_string(passthrough->p, id), kind));
 }
 
 /* ---- chat completions ---- */
 
-static struct slice map_call_member(struct passing *passing, json_ref member)
+static struct slice map_call_member(struct passthrough *passthrough, json_ref member)
 {
-	const struct fit *fit = passing->fit;
+	const struct fit *fit = passthrough->fit;
 
-	if (fit_key_is(passing, member, "id"))
-		return map_id(passing, member);
-	if (fit_key_is(passing, member, "extra_content") &&
+	if (fit_key_is(passthrough, member, "id"))
+		return map_id(passthrough, member);
+	if (fit_key_is(passthrough, member, "extra_content") &&
 		(fit->without_signatures || fit->rules->signatures != FIT_SIGNATURES_GEMINI))
-		return fit_map_drop(passing, member);
-	return fit_map_named(passing, member);
+		return fit_map_drop(passthrough, member);
+	return fit_map_named(passthrough, member);
 }
 
-static struct slice map_call(struct passing *passing, json_ref call)
+static struct slice map_call(struct passthrough *passthrough, json_ref call)
 {
-	return fit_map(passing, call, map_call_member);
+	return fit_map(passthrough, call, map_call_member);
 }
 
-static struct slice map_part_member(struct passing *passing, json_ref member)
+static struct slice map_part_member(struct passthrough *passthrough, json_ref member)
 {
-	if (fit_key_is(passing, member, "cache_control") || fit_key_is(passing, member, "prompt_cache_breakpoint"))
-		return fit_map_drop(passing, member);
+	if (fit_key_is(passthrough, member, "cache_control") ||
+		fit_key_is(passthrough, member, "prompt_cache_breakpoint"))
+		return fit_map_drop(passthrough, member);
 	return FIT_SAME;
 }
 
-static struct slice map_part(struct passing *passing, json_ref part)
+static struct slice map_part(struct passthrough *passthrough, json_ref part)
 {
-	return fit_map(passing, part, map_part_member);
+	return fit_map(passthrough, part, map_part_member);
 }
 
 /* A member that another provider's answer has put into the message. */
-static bool is_unreadable(const struct passing *passing, json_ref member, struct slice key)
+static bool is_unreadable(const struct passthrough *passthrough, json_ref member, struct slice key)
 {
-	const struct fit *fit = passing->fit;
+	const struct fit *fit = passthrough->fit;
 
 	if (slice_equal(key, SLICE("thinking_blocks")))
-		return fit->without_signatures || signature_mark_is_in(json_raw(passing->p, member));
+		return fit->without_signatures || signature_mark_is_in(json_raw(passthrough->p, member));
 	if (slice_equal(key, SLICE("reasoning_details")))
 		return fit->without_signatures;
 	return slice_equal(key, SLICE("images")) && (!fit->rules->is_proxy || fit->without_signatures);
 }
 
-static struct slice map_chat_member(struct passing *passing, json_ref member)
+static struct slice map_chat_member(struct passthrough *passthrough, json_ref member)
 {
-	const char *const *known = passing->fit->rules->message_fields;
-	struct slice key = json_key(passing->p, member);
+	const char *const *known = passthrough->fit->rules->message_fields;
+	struct slice key = json_key(passthrough->p, member);
 
 	if (known && !fit_is_listed(known, key))
-		return fit_map_drop(passing, member);
+		return fit_map_drop(passthrough, member);
 	if (known && slice_equal(key, SLICE("content")))
-		return fit_map(passing, member, map_part);
+		return fit_map(passthrough, member, map_part);
 	if (slice_equal(key, SLICE("tool_calls")))
-		return fit_map(passing, member, map_call);
+		return fit_map(passthrough, member, map_call);
 	if (slice_equal(key, SLICE("tool_call_id")))
-		return map_id(passing, member);
-	return is_unreadable(passing, member, key) ? fit_map_drop(passing, member) : FIT_SAME;
+		return map_id(passthrough, member);
+	return is_unreadable(passthrough, member, key) ? fit_map_drop(passthrough, member) : FIT_SAME;
 }
 
-static struct slice map_chat_message(struct passing *passing, json_ref message)
+static struct slice map_chat_message(struct passthrough *passthrough, json_ref message)
 {
-	const struct fit *fit = passing->fit;
-	struct slice mapped = fit_map(passing, message, map_chat_member);
+	const struct fit *fit = passthrough->fit;
+	struct slice mapped = fit_map(passthrough, message, map_chat_member);
 
-	if (fit_wants_reasoning(fit) && json_member(passing->p, message, SLICE("tool_calls")) != JSON_NONE &&
-		json_member(passing->p, message, SLICE("reasoning_content")) == JSON_NONE)
-		return fit_map_add(passing, message, mapped, SLICE("\"reasoning_content\":\"\""));
+	if (fit_wants_reasoning(fit) && json_member(passthrough->p, message, SLICE("tool_calls")) != JSON_NONE &&
+		json_member(passthrough->p, message, SLICE("reasoning_content")) == JSON_NONE)
+		return fit_map_add(passthrough, message, mapped, SLICE("\"reasoning_content\":\"\""));
 	return mapped;
 }
 
@@ -98,11 +99,12 @@ static bool has_only_role_and_content(const struct json_parser *p, json_ref mess
 /* ---- Responses ---- */
 
 /* An item with an id is refused without the reasoning that went before it. */
-static struct slice map_item_member(struct passing *passing, json_ref member)
+static struct slice map_item_member(struct passthrough *passthrough, json_ref member)
 {
-	if (passing->fit->without_signatures && fit_key_is(passing, member, "id"))
+	if (passthrough->fit->without_signatures && fit_key_is(passthrough, member, "id"))
 		return FIT_REMOVED;
-	return fit_key_is(passing, member, "call_id") ? map_id(passing, member) : fit_map_named(passing, member);
+	return fit_key_is(passthrough, member, "call_id") ? map_id(passthrough, member)
+							  : fit_map_named(passthrough, member);
 }
 
 /*
@@ -121,10 +123,10 @@ static bool is_bridged_reasoning(const struct json_parser *p, json_ref item)
 }
 
 /* OpenAI refuses a compaction item that it has not encrypted. */
-static struct slice map_compaction(struct passing *passing, json_ref item)
+static struct slice map_compaction(struct passthrough *passthrough, json_ref item)
 {
-	struct slice summary = responses_summary(passing->p, item);
-	struct fit *fit = passing->fit;
+	struct slice summary = responses_summary(passthrough->p, item);
+	struct fit *fit = passthrough->fit;
 
 	if (!summary.data)
 		return FIT_SAME;
@@ -133,187 +135,190 @@ static struct slice map_compaction(struct passing *passing, json_ref item)
 }
 
 /* The provider would look in vain for an image with an id of the gateway's. */
-static bool is_bridged_image(const struct passing *passing, json_ref item)
+static bool is_bridged_image(const struct passthrough *passthrough, json_ref item)
 {
-	return member_is(passing, item, "type", "image_generation_call") &&
-	       responses_made_id(chat_member_text(passing->p, item, SLICE("id")));
+	return member_is(passthrough, item, "type", "image_generation_call") &&
+	       responses_made_id(chat_member_text(passthrough->p, item, SLICE("id")));
 }
 
 /* Nor can it decrypt what another provider's model told a sub-agent. */
-static struct slice map_agent_part(struct passing *passing, json_ref part)
+static struct slice map_agent_part(struct passthrough *passthrough, json_ref part)
 {
-	struct slice content = chat_member_text(passing->p, part, SLICE("encrypted_content"));
+	struct slice content = chat_member_text(passthrough->p, part, SLICE("encrypted_content"));
 
-	if (!responses_is_plain(chat_member_text(passing->p, part, SLICE("type")), content))
+	if (!responses_is_plain(chat_member_text(passthrough->p, part, SLICE("type")), content))
 		return FIT_SAME;
-	return fit_join(passing->fit, SLICE("{\"type\":\"input_text\",\"text\":"), fit_quote(passing->fit, content),
-		SLICE("}"));
+	return fit_join(passthrough->fit, SLICE("{\"type\":\"input_text\",\"text\":"),
+		fit_quote(passthrough->fit, content), SLICE("}"));
 }
 
-static struct slice map_agent_member(struct passing *passing, json_ref member)
+static struct slice map_agent_member(struct passthrough *passthrough, json_ref member)
 {
-	return fit_key_is(passing, member, "content") ? fit_map(passing, member, map_agent_part) : FIT_SAME;
+	return fit_key_is(passthrough, member, "content") ? fit_map(passthrough, member, map_agent_part) : FIT_SAME;
 }
 
-static struct slice map_item(struct passing *passing, json_ref item)
+static struct slice map_item(struct passthrough *passthrough, json_ref item)
 {
 	struct slice type;
 
-	if (json_member(passing->p, item, SLICE("call_id")) != JSON_NONE ||
-		(passing->fit->without_signatures && member_is(passing, item, "role", "assistant")))
-		return fit_map(passing, item, map_item_member);
-	if (is_bridged_image(passing, item)) {
-		fit_note(passing->fit, SLICE("image_generation_call"));
+	if (json_member(passthrough->p, item, SLICE("call_id")) != JSON_NONE ||
+		(passthrough->fit->without_signatures && member_is(passthrough, item, "role", "assistant")))
+		return fit_map(passthrough, item, map_item_member);
+	if (is_bridged_image(passthrough, item)) {
+		fit_note(passthrough->fit, SLICE("image_generation_call"));
 		return FIT_REMOVED;
 	}
-	type = chat_member_text(passing->p, item, SLICE("type"));
+	type = chat_member_text(passthrough->p, item, SLICE("type"));
 	if (slice_equal(type, SLICE("agent_message")))
-		return fit_map(passing, item, map_agent_member);
+		return fit_map(passthrough, item, map_agent_member);
 	if (slice_equal(type, SLICE("compaction")))
-		return map_compaction(passing, item);
+		return map_compaction(passthrough, item);
 	if (!slice_equal(type, SLICE("reasoning")))
 		return FIT_SAME;
-	if (!passing->fit->without_signatures && !is_bridged_reasoning(passing->p, item))
+	if (!passthrough->fit->without_signatures && !is_bridged_reasoning(passthrough->p, item))
 		return FIT_SAME;
-	fit_note(passing->fit, SLICE("reasoning_items"));
+	fit_note(passthrough->fit, SLICE("reasoning_items"));
 	return FIT_REMOVED;
 }
 
 /* ---- Messages ---- */
 
 /* Looks at the JSON first, so that the usual text is not unescaped. */
-static bool is_blank(const struct passing *passing, json_ref text)
+static bool is_blank(const struct passthrough *passthrough, json_ref text)
 {
-	if (text == JSON_NONE || json_type(passing->p, text) != JSON_STRING)
+	if (text == JSON_NONE || json_type(passthrough->p, text) != JSON_STRING)
 		return false;
-	return strchr("\" \\", json_raw(passing->p, text).data[1]) && chat_is_blank(json_string(passing->p, text));
+	return strchr("\" \\", json_raw(passthrough->p, text).data[1]) &&
+	       chat_is_blank(json_string(passthrough->p, text));
 }
 
-static struct slice map_prefill(struct passing *passing, json_ref text)
+static struct slice map_prefill(struct passthrough *passthrough, json_ref text)
 {
-	return fit_map_text(passing, text, fit_prefill(passing->fit, json_string(passing->p, text)));
+	return fit_map_text(passthrough, text, fit_prefill(passthrough->fit, json_string(passthrough->p, text)));
 }
 
-static struct slice map_block(struct passing *passing, json_ref block);
+static struct slice map_block(struct passthrough *passthrough, json_ref block);
 
-static struct slice map_block_member(struct passing *passing, json_ref member)
+static struct slice map_block_member(struct passthrough *passthrough, json_ref member)
 {
-	struct slice key = json_key(passing->p, member);
+	struct slice key = json_key(passthrough->p, member);
 
 	if (slice_equal(key, SLICE("id")) || slice_equal(key, SLICE("tool_use_id")))
-		return map_id(passing, member);
+		return map_id(passthrough, member);
 	if (slice_equal(key, SLICE("content")))
-		return fit_map(passing, member, map_block);
+		return fit_map(passthrough, member, map_block);
 	if (slice_equal(key, SLICE("source")))
-		return fit_map(passing, member, map_block_member);
+		return fit_map(passthrough, member, map_block_member);
 	if (slice_equal(key, SLICE("media_type")))
-		return fit_map_text(passing, member, fit_media_type(passing->fit, json_string(passing->p, member)));
+		return fit_map_text(
+			passthrough, member, fit_media_type(passthrough->fit, json_string(passthrough->p, member)));
 	if (slice_equal(key, SLICE("text")))
-		return passing->in_last_text ? map_prefill(passing, member) : FIT_SAME;
-	if (slice_equal(key, SLICE("citations")) && signature_mark_is_in(json_raw(passing->p, member)))
-		return fit_map_drop(passing, member);
-	return fit_map_named(passing, member);
+		return passthrough->in_last_text ? map_prefill(passthrough, member) : FIT_SAME;
+	if (slice_equal(key, SLICE("citations")) && signature_mark_is_in(json_raw(passthrough->p, member)))
+		return fit_map_drop(passthrough, member);
+	return fit_map_named(passthrough, member);
 }
 
-static struct slice map_thought(struct passing *passing, json_ref block, struct slice signature_key)
+static struct slice map_thought(struct passthrough *passthrough, json_ref block, struct slice signature_key)
 {
-	const struct fit *fit = passing->fit;
-	struct slice signature = chat_member_text(passing->p, block, signature_key);
+	const struct fit *fit = passthrough->fit;
+	struct slice signature = chat_member_text(passthrough->p, block, signature_key);
 	bool unsigned_is_own = fit->target->traits.vendor != VENDOR_ANTHROPIC && !fit->without_signatures;
 
 	if (fit_takes_signature(fit, signature) || (!signature.size && unsigned_is_own)) {
-		passing->thought = true;
+		passthrough->thought = true;
 		return FIT_SAME;
 	}
-	fit_note(passing->fit, SLICE("thinking"));
+	fit_note(passthrough->fit, SLICE("thinking"));
 	return FIT_REMOVED;
 }
 
-static struct slice map_text_block(struct passing *passing, json_ref block)
+static struct slice map_text_block(struct passthrough *passthrough, json_ref block)
 {
-	if (is_blank(passing, json_member(passing->p, block, SLICE("text")))) {
-		fit_note(passing->fit, SLICE("whitespace"));
-		if (json_member(passing->p, block, SLICE("cache_control")) != JSON_NONE)
-			fit_note(passing->fit, SLICE("cache_control"));
+	if (is_blank(passthrough, json_member(passthrough->p, block, SLICE("text")))) {
+		fit_note(passthrough->fit, SLICE("whitespace"));
+		if (json_member(passthrough->p, block, SLICE("cache_control")) != JSON_NONE)
+			fit_note(passthrough->fit, SLICE("cache_control"));
 		return FIT_REMOVED;
 	}
-	passing->in_last_text = passing->in_prefill && json_next(passing->p, block) == JSON_NONE;
-	if (passing->in_last_text || json_count(passing->p, block) > 2) /* more than a type and a text */
-		return fit_map(passing, block, map_block_member);
+	passthrough->in_last_text = passthrough->in_prefill && json_next(passthrough->p, block) == JSON_NONE;
+	if (passthrough->in_last_text || json_count(passthrough->p, block) > 2) /* more than a type and a text */
+		return fit_map(passthrough, block, map_block_member);
 	return FIT_SAME;
 }
 
-static struct slice map_block(struct passing *passing, json_ref block)
+static struct slice map_block(struct passthrough *passthrough, json_ref block)
 {
 	static const char *const fitted[] = {"tool_use", "tool_result", "image", "document", NULL};
-	struct slice type = chat_member_text(passing->p, block, SLICE("type"));
+	struct slice type = chat_member_text(passthrough->p, block, SLICE("type"));
 
 	if (slice_equal(type, SLICE("text")))
-		return map_text_block(passing, block);
+		return map_text_block(passthrough, block);
 	if (slice_equal(type, SLICE("thinking")))
-		return map_thought(passing, block, SLICE("signature"));
+		return map_thought(passthrough, block, SLICE("signature"));
 	if (slice_equal(type, SLICE("redacted_thinking")))
-		return map_thought(passing, block, SLICE("data"));
-	passing->calling |= slice_equal(type, SLICE("tool_use"));
-	return fit_is_listed(fitted, type) ? fit_map(passing, block, map_block_member) : FIT_SAME;
+		return map_thought(passthrough, block, SLICE("data"));
+	passthrough->calling |= slice_equal(type, SLICE("tool_use"));
+	return fit_is_listed(fitted, type) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
 }
 
 /* A text or blocks. FIT_REMOVED: nothing is left. */
-struct slice fit_map_content(struct passing *passing, json_ref content)
+struct slice fit_map_content(struct passthrough *passthrough, json_ref content)
 {
 	struct slice mapped;
 
-	if (is_blank(passing, content)) {
-		fit_note(passing->fit, SLICE("whitespace"));
+	if (is_blank(passthrough, content)) {
+		fit_note(passthrough->fit, SLICE("whitespace"));
 		return FIT_REMOVED;
 	}
-	if (json_type(passing->p, content) == JSON_STRING)
-		return passing->in_prefill ? map_prefill(passing, content) : FIT_SAME;
-	mapped = fit_map(passing, content, map_block);
+	if (json_type(passthrough->p, content) == JSON_STRING)
+		return passthrough->in_prefill ? map_prefill(passthrough, content) : FIT_SAME;
+	mapped = fit_map(passthrough, content, map_block);
 	return slice_equal(mapped, SLICE("[]")) ? FIT_REMOVED : mapped;
 }
 
-static struct slice map_turn_member(struct passing *passing, json_ref member)
+static struct slice map_turn_member(struct passthrough *passthrough, json_ref member)
 {
-	if (fit_key_is(passing, member, "role"))
-		return passing->role;
-	return fit_key_is(passing, member, "content") ? passing->content : FIT_SAME;
+	if (fit_key_is(passthrough, member, "role"))
+		return passthrough->role;
+	return fit_key_is(passthrough, member, "content") ? passthrough->content : FIT_SAME;
 }
 
-static struct slice map_turn(struct passing *passing, json_ref message)
+static struct slice map_turn(struct passthrough *passthrough, json_ref message)
 {
-	const struct model_traits *traits = &passing->fit->target->traits;
-	struct slice role = chat_member_text(passing->p, message, SLICE("role"));
-	json_ref content = json_member(passing->p, message, SLICE("content"));
-	bool assistant = slice_equal(role, SLICE("assistant")), last = json_next(passing->p, message) == JSON_NONE;
+	const struct model_traits *traits = &passthrough->fit->target->traits;
+	struct slice role = chat_member_text(passthrough->p, message, SLICE("role"));
+	json_ref content = json_member(passthrough->p, message, SLICE("content"));
+	bool assistant = slice_equal(role, SLICE("assistant")), last = json_next(passthrough->p, message) == JSON_NONE;
 
 	if (assistant) {
-		passing->thought &= passing->calling;
-		passing->calling = false;
+		passthrough->thought &= passthrough->calling;
+		passthrough->calling = false;
 	}
-	passing->in_prefill = assistant && last;
-	passing->role = FIT_SAME;
-	passing->content = content == JSON_NONE ? FIT_SAME : fit_map_content(passing, content);
-	if (passing->content.data && !passing->content.size) {
-		passing->in_prefill = false;
+	passthrough->in_prefill = assistant && last;
+	passthrough->role = FIT_SAME;
+	passthrough->content = content == JSON_NONE ? FIT_SAME : fit_map_content(passthrough, content);
+	if (passthrough->content.data && !passthrough->content.size) {
+		passthrough->in_prefill = false;
 		if (assistant || !last)
 			return FIT_REMOVED;
-		passing->content = SLICE("\"" FIT_EMPTY_TURN "\"");
+		passthrough->content = SLICE("\"" FIT_EMPTY_TURN "\"");
 	}
 	if (slice_equal(role, SLICE("system")) && traits->vendor == VENDOR_ANTHROPIC && !traits->system_in_place) {
-		fit_note(passing->fit, SLICE("messages.system"));
-		passing->role = SLICE("\"user\"");
+		fit_note(passthrough->fit, SLICE("messages.system"));
+		passthrough->role = SLICE("\"user\"");
 	}
-	return passing->role.data || passing->content.data ? fit_map(passing, message, map_turn_member) : FIT_SAME;
+	return passthrough->role.data || passthrough->content.data ? fit_map(passthrough, message, map_turn_member)
+								   : FIT_SAME;
 }
 
-struct slice fit_map_messages(struct passing *passing, json_ref messages)
+struct slice fit_map_messages(struct passthrough *passthrough, json_ref messages)
 {
-	if (passing->api == API_MESSAGES)
-		return fit_map(passing, messages, map_turn);
-	if (passing->api == API_RESPONSES)
-		return fit_map(passing, messages, map_item);
-	if (!passing->fit->rules->message_fields && has_only_role_and_content(passing->p, messages))
+	if (passthrough->api == API_MESSAGES)
+		return fit_map(passthrough, messages, map_turn);
+	if (passthrough->api == API_RESPONSES)
+		return fit_map(passthrough, messages, map_item);
+	if (!passthrough->fit->rules->message_fields && has_only_role_and_content(passthrough->p, messages))
 		return FIT_SAME;
-	return fit_map(passing, messages, map_chat_message);
+	return fit_map(passthrough, messages, map_chat_message);
 }

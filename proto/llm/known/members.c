@@ -21,7 +21,8 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("stream"), CHAT | RESPONSES | MESSAGES | COMPLETIONS | IMAGES},
 	{SLICE_INIT("max_tokens"), CHAT | MESSAGES | COMPLETIONS},
 	{SLICE_INIT("tools"), CHAT | RESPONSES | MESSAGES},
-	/* These name what the provider stores: route/routing/deployments/references.c and route/metering/money/budget_bound.c. */
+	/* These name what the provider stores: route/routing/deployments/references.c and
+	   route/metering/money/budget_bound.c. */
 	{SLICE_INIT("container"), MESSAGES},
 	{SLICE_INIT("conversation"), RESPONSES},
 	{SLICE_INIT("previous_response_id"), RESPONSES},

@@ -169,7 +169,7 @@ static struct slice apply_patches(struct repair *repair)
 	return text_slice(&out);
 }
 
-int repair_passing_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
+int repair_passthrough_calls(struct json_parser *json, enum api api, struct arena *arena, uint64_t id_seed)
 {
 	struct repair repair = {.json = json, .arena = arena, .id_seed = id_seed};
 	json_ref list = apis[api].repair ? json_member(json, 0, apis[api].list) : JSON_NONE;

@@ -30,7 +30,7 @@ static const char *phase_of(const struct call *call)
 		return "receiving";
 	if (!call_is_open(call))
 		return "finishing";
-	if (call->relay.first_content_ns)
+	if (call->stream.first_content_ns)
 		return "streaming";
 	return call->attempts.latest ? "waiting" : "admitting";
 }

@@ -13,13 +13,13 @@ enum { DOCUMENTS_BYTES_MAX = 64 << 20, FRAME_BYTES = 2048, CURSOR_PARAMETER_BYTE
 #define KEEP_NS (3 * NS_PER_S)
 #define STATUS_WAIT_NS (30 * NS_PER_S) /* for a member that replies, but whose store does not */
 
-static void advance(struct gather *gather);
+static void advance(struct fanout *fanout);
 
 /* ---- the members ---- */
 
 static bool take_reply(struct source *source, struct slice bytes)
 {
-	struct request *request = source->gather->request;
+	struct request *request = source->fanout->request;
 	struct part_reply reply;
 
 	if (!part_reply_decode(bytes, &reply))
@@ -38,7 +38,7 @@ static bool take_reply(struct source *source, struct slice bytes)
 static void on_reply(struct cluster_call *call)
 {
 	struct source *source = container_of(call, struct source, call);
-	struct gather *gather = source->gather;
+	struct fanout *fanout = source->fanout;
 
 	if (call->result < 0) {
 		source->failed = true;
@@ -49,16 +49,16 @@ static void on_reply(struct cluster_call *call)
 	source->asking = 0;
 	free(call->reply);
 	free((void *)(uintptr_t)call->body.data);
-	advance(gather);
-	request_release(gather->request);
+	advance(fanout);
+	request_release(fanout->request);
 }
 
 static void ask(struct source *source, struct part_message message)
 {
-	struct request *request = source->gather->request;
+	struct request *request = source->fanout->request;
 	struct slice body = SLICE_NONE;
 
-	message.session = source->gather->session;
+	message.session = source->fanout->session;
 	body.data = part_message_encode(&message, &body.size);
 	source->open = body.data && message.verb != PART_CLOSE;
 	source->failed |= !body.data;
@@ -80,11 +80,11 @@ static void pull(struct source *source)
 {
 	if (!source->open || source->asking)
 		return;
-	if (source->failed || source->gather->finished)
+	if (source->failed || source->fanout->finished)
 		ask(source, (struct part_message){.verb = PART_CLOSE});
 	else if (source->starved || source->queue.bytes.size < PART_PIECE_BYTES)
 		ask(source, (struct part_message){.verb = PART_NEXT});
-	else if (request_now_ns(source->gather->request) >= source->asked_ns + KEEP_NS)
+	else if (request_now_ns(source->fanout->request) >= source->asked_ns + KEEP_NS)
 		ask(source, (struct part_message){.verb = PART_KEEP});
 }
 
@@ -99,9 +99,9 @@ static struct slice address_bytes(const struct sockaddr_storage *address)
 
 static void open_source(struct source *source)
 {
-	const struct request *request = source->gather->request;
+	const struct request *request = source->fanout->request;
 	const struct admin_token_settings *token = request->admin_token;
-	struct text query = source->gather->query;
+	struct text query = source->fanout->query;
 	struct part_message message = {.verb = PART_OPEN,
 		.texts = {[PART_METHOD] = request->route->method == HTTP_DELETE ? SLICE("DELETE") : SLICE("GET"),
 			[PART_PATH] = request->http->head.path,
@@ -127,13 +127,13 @@ static void open_source(struct source *source)
 		ask(source, message);
 }
 
-bool gather_has_all(struct gather *gather)
+bool fanout_has_all(struct fanout *fanout)
 {
 	bool whole = true;
 	size_t bytes = 0;
 
-	for (unsigned i = 0; i < gather->count; i++) {
-		struct source *source = &gather->sources[i];
+	for (unsigned i = 0; i < fanout->count; i++) {
+		struct source *source = &fanout->sources[i];
 
 		source->starved = true;
 		bytes += source->queue.bytes.size;
@@ -141,44 +141,44 @@ bool gather_has_all(struct gather *gather)
 	}
 	if (bytes <= DOCUMENTS_BYTES_MAX)
 		return whole;
-	gather->finished = true;
-	request_refuse_overloaded(gather->request, SLICE("range_too_large"),
+	fanout->finished = true;
+	request_refuse_overloaded(fanout->request, SLICE("range_too_large"),
 		SLICE("The members' answers are too large to merge. Ask for less at a time, or for an export."));
 	return false;
 }
 
-void gather_take(struct source *source, size_t bytes)
+void fanout_take(struct source *source, size_t bytes)
 {
 	byte_queue_drop(&source->queue, bytes);
 	source->line_bytes = 0;
 	source->lines++;
-	source->gather->step_bytes += bytes;
+	source->fanout->step_bytes += bytes;
 }
 
 /* ---- the client ---- */
 
-static void list_unanswered(const struct gather *gather, struct text *text, void (*add)(struct text *, struct slice))
+static void list_unanswered(const struct fanout *fanout, struct text *text, void (*add)(struct text *, struct slice))
 {
 	size_t start = text->size;
 
-	for (unsigned i = 0; i < gather->count; i++) {
-		if (!gather->sources[i].failed)
+	for (unsigned i = 0; i < fanout->count; i++) {
+		if (!fanout->sources[i].failed)
 			continue;
 		text_string(text, text->size > start ? "," : "");
-		add(text, gather->sources[i].member->name);
+		add(text, fanout->sources[i].member->name);
 	}
 }
 
-void gather_print_unanswered(const struct gather *gather, struct text *json)
+void fanout_print_unanswered(const struct fanout *fanout, struct text *json)
 {
 	text_literal(json, ",\"unanswered\":[");
-	list_unanswered(gather, json, text_json);
+	list_unanswered(fanout, json, text_json);
 	text_char(json, ']');
 }
 
-size_t gather_frame_bytes(const struct gather *gather)
+size_t fanout_frame_bytes(const struct fanout *fanout)
 {
-	return FRAME_BYTES + (size_t)gather->count * 6 * GOSSIP_NAME_BYTES;
+	return FRAME_BYTES + (size_t)fanout->count * 6 * GOSSIP_NAME_BYTES;
 }
 
 static void add_header_name(struct text *header, struct slice name)
@@ -187,112 +187,112 @@ static void add_header_name(struct text *header, struct slice name)
 		text_add(header, name.data[i] > ' ' && name.data[i] <= '~' ? slice_of(&name.data[i], 1) : SLICE("?"));
 }
 
-static void add_unanswered_header(const struct gather *gather, struct text *headers)
+static void add_unanswered_header(const struct fanout *fanout, struct text *headers)
 {
 	bool any = false;
 
-	for (unsigned i = 0; i < gather->count; i++)
-		any |= gather->sources[i].failed;
+	for (unsigned i = 0; i < fanout->count; i++)
+		any |= fanout->sources[i].failed;
 	if (!any || headers->full)
 		return;
-	headers->full = !arena_text_reserve(&gather->request->arena, headers, gather_frame_bytes(gather));
+	headers->full = !arena_text_reserve(&fanout->request->arena, headers, fanout_frame_bytes(fanout));
 	text_literal(headers, "x-gateway-unanswered: ");
-	list_unanswered(gather, headers, add_header_name);
+	list_unanswered(fanout, headers, add_header_name);
 	text_literal(headers, "\r\n");
 }
 
-void gather_answer(struct gather *gather, unsigned status, struct slice media_type, struct slice body)
+void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_type, struct slice body)
 {
 	struct response response;
 
-	gather->finished = true;
-	response_init(&response, gather->request, status, media_type);
-	add_unanswered_header(gather, &response.headers);
+	fanout->finished = true;
+	response_init(&response, fanout->request, status, media_type);
+	add_unanswered_header(fanout, &response.headers);
 	if (status == 503)
 		text_literal(&response.headers, "Retry-After: 1\r\n");
-	response_set_body(&response, gather->request, body);
-	request_send(gather->request, &response);
+	response_set_body(&response, fanout->request, body);
+	request_send(fanout->request, &response);
 }
 
-void gather_refuse_unanswered(struct gather *gather)
+void fanout_refuse_unanswered(struct fanout *fanout)
 {
 	const struct api_error error = api_error_overloaded(
 		SLICE("node_unanswered"), SLICE("A node that may have this did not answer. Try again in a moment."));
-	struct request *request = gather->request;
+	struct request *request = fanout->request;
 	struct response response;
 
-	gather->finished = true;
+	fanout->finished = true;
 	if (request->head_sent) {
 		request->cause = error.code;
 		request_break(request);
 		return;
 	}
 	response_init_error(&response, request, &error);
-	add_unanswered_header(gather, &response.headers);
+	add_unanswered_header(fanout, &response.headers);
 	request_send(request, &response);
 }
 
-void gather_end(struct gather *gather)
+void fanout_end(struct fanout *fanout)
 {
-	gather->finished = true;
-	request_end(gather->request);
+	fanout->finished = true;
+	request_end(fanout->request);
 }
 
-bool gather_send_head(struct gather *gather, struct slice media_type)
+bool fanout_send_head(struct fanout *fanout, struct slice media_type)
 {
-	struct request *request = gather->request;
+	struct request *request = fanout->request;
 	struct response response;
 
 	if (request->head_sent)
 		return true;
 	response_init(&response, request, 200, media_type);
 	text_literal(&response.headers, "Cache-Control: no-store\r\nX-Accel-Buffering: no\r\n");
-	add_unanswered_header(gather, &response.headers);
+	add_unanswered_header(fanout, &response.headers);
 	if (response.headers.full) {
-		gather->finished = true;
+		fanout->finished = true;
 		request_refuse_memory(request);
 		return false;
 	}
 	request_send_head(request, &response);
-	for (unsigned i = 0; i < gather->count; i++)
-		gather->sources[i].named = gather->sources[i].failed;
-	gather_write(gather, gather->csv_head);
+	for (unsigned i = 0; i < fanout->count; i++)
+		fanout->sources[i].named = fanout->sources[i].failed;
+	fanout_write(fanout, fanout->csv_head);
 	if (request->http->head.method == HTTP_HEAD)
-		gather_end(gather);
-	return !gather->finished;
+		fanout_end(fanout);
+	return !fanout->finished;
 }
 
-void gather_write(struct gather *gather, struct slice bytes)
+void fanout_write(struct fanout *fanout, struct slice bytes)
 {
-	gather->waits_for_client |= !request_write(gather->request, bytes);
+	fanout->waits_for_client |= !request_write(fanout->request, bytes);
 }
 
-bool gather_goes_on(struct gather *gather)
+bool fanout_goes_on(struct fanout *fanout)
 {
-	return !gather->finished && !gather->waits_for_client && gather->step_bytes < PART_PIECE_BYTES;
+	return !fanout->finished && !fanout->waits_for_client && fanout->step_bytes < PART_PIECE_BYTES;
 }
 
 /* ---- steps ---- */
 
 /* The first member judges the query for all. Another's refusal, as of an older version, makes it unanswered. */
-static bool has_statuses(struct gather *gather)
+static bool has_statuses(struct fanout *fanout)
 {
-	const struct source *first = &gather->sources[0];
+	const struct source *first = &fanout->sources[0];
 	bool all = true, any = false;
 
 	if (!first->failed && first->status && first->status != 200) {
 		if (!first->open)
-			gather_answer(gather, first->status, first->media_type, first->queue.bytes);
+			fanout_answer(fanout, first->status, first->media_type, first->queue.bytes);
 		return false;
 	}
-	for (unsigned i = 0; i < gather->count; i++)
-		all &= gather->sources[i].failed || gather->sources[i].status;
-	for (unsigned i = 0; all && i < gather->count; i++) {
-		gather->sources[i].failed |= gather->sources[i].status != 200;
-		any |= !gather->sources[i].failed;
+	for (unsigned i = 0; i < fanout->count; i++)
+		all &= fanout->sources[i].failed || fanout->sources[i].status;
+	for (unsigned i = 0; all && i < fanout->count; i++) {
+		fanout->sources[i].failed |= fanout->sources[i].status != 200;
+		any |= !fanout->sources[i].failed;
 	}
 	if (all && !any)
-		gather_refuse_unanswered(gather);
+		fanout_refuse_unanswered(fanout);
 	return any;
 }
 
@@ -303,47 +303,47 @@ static bool caller_stands(const struct request *request)
 	return request->key || request_admin_stands(request, current ? current->settings : request->settings);
 }
 
-static void merge(struct gather *gather)
+static void merge(struct fanout *fanout)
 {
-	struct request *request = gather->request;
+	struct request *request = fanout->request;
 
 	if (request->head_sent && !caller_stands(request)) {
-		gather->finished = true;
+		fanout->finished = true;
 		request->cause = SLICE("invalid_api_key");
 		request_break(request);
-	} else if (gather->eager || request->head_sent || has_statuses(gather)) {
-		gather->merge(gather);
+	} else if (fanout->eager || request->head_sent || has_statuses(fanout)) {
+		fanout->merge(fanout);
 	}
 }
 
-static void advance(struct gather *gather)
+static void advance(struct fanout *fanout)
 {
-	struct request *request = gather->request;
+	struct request *request = fanout->request;
 
-	gather->finished |= request->gone;
-	gather->step_bytes = 0;
-	if (!gather->finished)
-		merge(gather);
-	for (unsigned i = 0; i < gather->count; i++)
-		pull(&gather->sources[i]);
-	if (gather->finished)
-		timer_disarm(request_timers(request), &gather->timer);
+	fanout->finished |= request->gone;
+	fanout->step_bytes = 0;
+	if (!fanout->finished)
+		merge(fanout);
+	for (unsigned i = 0; i < fanout->count; i++)
+		pull(&fanout->sources[i]);
+	if (fanout->finished)
+		timer_disarm(request_timers(request), &fanout->timer);
 	else
-		timer_arm(request_timers(request), &gather->timer,
-			request_now_ns(request) + (gather->step_bytes >= PART_PIECE_BYTES ? 1 : NS_PER_S));
+		timer_arm(request_timers(request), &fanout->timer,
+			request_now_ns(request) + (fanout->step_bytes >= PART_PIECE_BYTES ? 1 : NS_PER_S));
 }
 
 static void on_timer(struct timer *timer)
 {
-	advance(container_of(timer, struct gather, timer));
+	advance(container_of(timer, struct fanout, timer));
 }
 
 static void on_drained(struct request *request)
 {
-	struct gather *gather = request->handler;
+	struct fanout *fanout = request->handler;
 
-	gather->waits_for_client = false;
-	advance(gather);
+	fanout->waits_for_client = false;
+	advance(fanout);
 }
 
 static void on_done(struct request *request)
@@ -354,27 +354,27 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct gather *gather = request->handler;
+	struct fanout *fanout = request->handler;
 
-	for (unsigned i = 0; i < gather->count; i++)
-		free(gather->sources[i].queue.memory);
+	for (unsigned i = 0; i < fanout->count; i++)
+		free(fanout->sources[i].queue.memory);
 }
 
-void gather_start(struct gather *gather)
+void fanout_start(struct fanout *fanout)
 {
 	static const struct request_events events = {
 		.drained = on_drained, .broken = page_broken, .done = on_done, .freed = on_freed};
-	struct request *request = gather->request;
+	struct request *request = fanout->request;
 
-	if (gather->query.full || !arena_text_reserve(&request->arena, &gather->query, CURSOR_PARAMETER_BYTES)) {
+	if (fanout->query.full || !arena_text_reserve(&request->arena, &fanout->query, CURSOR_PARAMETER_BYTES)) {
 		request_refuse_memory(request);
 		return;
 	}
-	request->handler = gather;
+	request->handler = fanout;
 	request->events = &events;
-	gather->session = rand_u64(&request->worker->shard->rand);
-	timer_init(&gather->timer, on_timer);
-	for (unsigned i = 0; i < gather->count; i++)
-		open_source(&gather->sources[i]);
-	advance(gather);
+	fanout->session = rand_u64(&request->worker->shard->rand);
+	timer_init(&fanout->timer, on_timer);
+	for (unsigned i = 0; i < fanout->count; i++)
+		open_source(&fanout->sources[i]);
+	advance(fanout);
 }

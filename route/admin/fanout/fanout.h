@@ -9,10 +9,10 @@
 #include "route/serve/request/request.h"
 
 /* For an authenticated page in a cluster. False: this node's handler answers it alone. */
-bool gather_takes(struct request *request);
+bool fanout_takes(struct request *request);
 
 /* Serves the other members' requests. It opens before cluster_start(), and is freed with free(). NULL: no memory. */
-typedef struct shard_snapshot *gather_snapshot(struct worker *worker); /* the shard's current one */
-struct part_server *part_server_open(struct services *services, gather_snapshot *snapshot);
+typedef struct shard_snapshot *fanout_snapshot(struct worker *worker); /* the shard's current one */
+struct part_server *part_server_open(struct services *services, fanout_snapshot *snapshot);
 
 #endif

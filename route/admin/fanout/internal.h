@@ -1,4 +1,4 @@
-/* Between the files of this room. A gather lies in its request's arena, and belongs to that request's shard. */
+/* Between the files of this room. A fanout lies in its request's arena, and belongs to that request's shard. */
 #ifndef ROUTE_ADMIN_FANOUT_INTERNAL_H
 #define ROUTE_ADMIN_FANOUT_INTERNAL_H
 
@@ -15,7 +15,7 @@
 
 /* One member's answer, as far as it has come. */
 struct source {
-	struct gather *gather;
+	struct fanout *fanout;
 	const struct cluster_member *member;
 	struct cluster_call call;
 	enum part_verb asking; /* 0: no call is under way */
@@ -42,9 +42,9 @@ struct list_cursor {
 	char id[ULID_TEXT_BYTES];
 };
 
-typedef void gather_step(struct gather *gather);
+typedef void fanout_step(struct fanout *fanout);
 
-struct gather {
+struct fanout {
 	struct request *request;
 	struct timer timer;
 	uint64_t session;
@@ -56,7 +56,7 @@ struct gather {
 	uint64_t limit, offset, until_ns;
 	/* The merge runs after each reply: at once with `eager`, else when every member has given a status or failed.
 	 */
-	gather_step *merge;
+	fanout_step *merge;
 	bool eager, by_name;
 	struct slice csv_head;
 	struct list_cursor last;
@@ -70,33 +70,33 @@ struct gather {
 	struct source sources[]; /* this node first */
 };
 
-/* routes.c: only those that are gathered. */
-bool gather_find_route(enum http_method method, struct slice path, struct route_match *match);
+/* routes.c: only the routes that fan out. */
+bool fanout_find_route(enum http_method method, struct slice path, struct route_match *match);
 
 /* fanout.c */
-void gather_start(struct gather *gather);
+void fanout_start(struct fanout *fanout);
 /* True when all answers are whole, and no call is under way. It refuses the request if they grow too large. */
-bool gather_has_all(struct gather *gather);
-void gather_print_unanswered(const struct gather *gather, struct text *json); /* a member, with a comma before it */
-size_t gather_frame_bytes(const struct gather *gather); /* enough for that and the rest of a list's frame */
+bool fanout_has_all(struct fanout *fanout);
+void fanout_print_unanswered(const struct fanout *fanout, struct text *json); /* a member, with a comma before it */
+size_t fanout_frame_bytes(const struct fanout *fanout); /* enough for that and the rest of a list's frame */
 
 /* These finish it. */
-void gather_answer(struct gather *gather, unsigned status, struct slice media_type, struct slice body);
-void gather_refuse_unanswered(struct gather *gather);
-void gather_end(struct gather *gather); /* of a stream */
+void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_type, struct slice body);
+void fanout_refuse_unanswered(struct fanout *fanout);
+void fanout_end(struct fanout *fanout); /* of a stream */
 
-/* Streams. gather_goes_on() is false when the client is slow, or the step has had its share of the shard. */
-bool gather_send_head(struct gather *gather, struct slice media_type);
-void gather_write(struct gather *gather, struct slice bytes);
-bool gather_goes_on(struct gather *gather);
-void gather_take(struct source *source, size_t bytes);
+/* Streams. fanout_goes_on() is false when the client is slow, or the step has had its share of the shard. */
+bool fanout_send_head(struct fanout *fanout, struct slice media_type);
+void fanout_write(struct fanout *fanout, struct slice bytes);
+bool fanout_goes_on(struct fanout *fanout);
+void fanout_take(struct source *source, size_t bytes);
 
-gather_step merge_found, merge_sums, merge_audit;       /* merge_documents.c */
-gather_step merge_alone, merge_newest, merge_sum_lines; /* merge_lines.c */
-gather_step merge_events;                               /* merge_events.c */
+fanout_step merge_found, merge_sums, merge_audit;       /* merge_documents.c */
+fanout_step merge_alone, merge_newest, merge_sum_lines; /* merge_lines.c */
+fanout_step merge_events;                               /* merge_events.c */
 
 bool list_cursor_read(struct slice text, struct list_cursor *cursor);
-bool events_cursor_read(struct gather *gather);
+bool events_cursor_read(struct fanout *fanout);
 
 #define MEDIA_CSV SLICE("text/csv; charset=utf-8")
 #define MEDIA_LINES SLICE("application/x-ndjson")

@@ -16,34 +16,34 @@ static bool lacks_receipt(const struct source *source)
 	return source->status == 404 && body.size && memmem(body.data, body.size, code.data, code.size);
 }
 
-void merge_found(struct gather *gather)
+void merge_found(struct fanout *fanout)
 {
-	bool whole = gather_has_all(gather), silent = false;
+	bool whole = fanout_has_all(fanout), silent = false;
 	const struct source *best = NULL;
 
-	for (unsigned i = 0; i < gather->count; i++) {
-		const struct source *source = &gather->sources[i];
+	for (unsigned i = 0; i < fanout->count; i++) {
+		const struct source *source = &fanout->sources[i];
 
 		silent |= source->failed;
 		if (!source->failed && !source->open && !lacks_receipt(source) &&
 			(!best || source->status < best->status))
 			best = source;
 	}
-	if (gather->finished || (!whole && (!best || best->status != 200)))
+	if (fanout->finished || (!whole && (!best || best->status != 200)))
 		return;
 	if (!best && silent) {
-		gather_refuse_unanswered(gather);
+		fanout_refuse_unanswered(fanout);
 		return;
 	}
 	if (!best)
-		best = &gather->sources[0];
-	gather_answer(gather, best->status, best->media_type, best->queue.bytes);
+		best = &fanout->sources[0];
+	fanout_answer(fanout, best->status, best->media_type, best->queue.bytes);
 }
 
 /* ---- on the offload thread ---- */
 
 struct merging {
-	struct gather *gather;
+	struct fanout *fanout;
 	struct json_parser *json;
 	struct sum_row *rows;
 	size_t count;
@@ -75,19 +75,19 @@ static bool read_document(struct merging *merging, const struct source *source, 
 }
 
 /* The first member that answered is read last, so its document stays in the view. */
-static void merge_documents(struct gather *gather, document_reader *read, void (*print)(struct merging *merging))
+static void merge_documents(struct fanout *fanout, document_reader *read, void (*print)(struct merging *merging))
 {
-	struct merging merging = {.gather = gather};
+	struct merging merging = {.fanout = fanout};
 	size_t bytes = 1;
 	bool good;
 
-	for (unsigned i = 0; i < gather->count; i++)
-		bytes += sum_row_bytes(gather->sources[i].queue.bytes);
+	for (unsigned i = 0; i < fanout->count; i++)
+		bytes += sum_row_bytes(fanout->sources[i].queue.bytes);
 	merging.json = json_parser_open(bytes);
 	merging.texts = text_over(malloc(bytes), bytes);
 	good = merging.json && merging.texts.data;
-	for (unsigned i = gather->count; good && i-- > 0;)
-		good = gather->sources[i].failed || read_document(&merging, &gather->sources[i], read);
+	for (unsigned i = fanout->count; good && i-- > 0;)
+		good = fanout->sources[i].failed || read_document(&merging, &fanout->sources[i], read);
 	if (good)
 		print(&merging);
 	if (merging.json)
@@ -98,33 +98,33 @@ static void merge_documents(struct gather *gather, document_reader *read, void (
 
 static struct text *open_output(const struct merging *merging, size_t from, size_t to, size_t row_bytes)
 {
-	struct gather *gather = merging->gather;
-	size_t bytes = gather_frame_bytes(gather) + merging->total.names.size;
+	struct fanout *fanout = merging->fanout;
+	size_t bytes = fanout_frame_bytes(fanout) + merging->total.names.size;
 
 	for (size_t i = from; i < to; i++)
 		bytes += merging->rows[i].names.size + row_bytes;
-	gather->out = arena_text(&gather->request->arena, bytes);
-	return &gather->out;
+	fanout->out = arena_text(&fanout->request->arena, bytes);
+	return &fanout->out;
 }
 
 static void send_output(void *user)
 {
-	struct gather *gather = user;
+	struct fanout *fanout = user;
 
-	if (!gather->request->gone)
-		gather_answer(gather, 200, gather->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_JSON,
-			text_or(&gather->out, SLICE_NONE));
+	if (!fanout->request->gone)
+		fanout_answer(fanout, 200, fanout->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_JSON,
+			text_or(&fanout->out, SLICE_NONE));
 }
 
-static void offload(struct gather *gather, request_work *work)
+static void offload(struct fanout *fanout, request_work *work)
 {
-	if (!gather_has_all(gather))
+	if (!fanout_has_all(fanout))
 		return;
-	gather->finished = true;
-	if (request_open_parser(gather->request))
-		request_offload(gather->request, work, send_output, gather);
+	fanout->finished = true;
+	if (request_open_parser(fanout->request))
+		request_offload(fanout->request, work, send_output, fanout);
 	else
-		request_refuse_memory(gather->request);
+		request_refuse_memory(fanout->request);
 }
 
 /* ---- sums ---- */
@@ -141,7 +141,7 @@ static bool read_sums(struct merging *merging, const struct source *source, json
 {
 	const struct json_parser *json = merging->json;
 	json_ref total = data == JSON_NONE ? 0 : json_member(json, 0, SLICE("total"));
-	bool csv = source->gather->format == STORE_FORMAT_CSV;
+	bool csv = source->fanout->format == STORE_FORMAT_CSV;
 	struct sum_row row = {0};
 
 	if (total != JSON_NONE && !sum_row_read(&row, json, total, false, &merging->texts))
@@ -183,7 +183,7 @@ static void add_up(struct merging *merging)
 			rows[count++] = rows[i];
 	}
 	merging->count = count;
-	if (!merging->gather->by_name)
+	if (!merging->fanout->by_name)
 		qsort(rows, count, sizeof(*rows), dearest_first);
 }
 
@@ -243,16 +243,16 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 
 static void print_sums(struct merging *merging)
 {
-	const struct gather *gather = merging->gather;
+	const struct fanout *fanout = merging->fanout;
 	const struct json_parser *json = merging->json;
 	struct text *out;
 	size_t from, to;
 
 	add_up(merging);
-	from = MIN(gather->offset, merging->count);
-	to = from + MIN(gather->limit, merging->count - from);
+	from = MIN(fanout->offset, merging->count);
+	to = from + MIN(fanout->limit, merging->count - from);
 	out = open_output(merging, from, to, FIGURES_BYTES_MAX);
-	if (gather->format == STORE_FORMAT_CSV) {
+	if (fanout->format == STORE_FORMAT_CSV) {
 		print_breakdown_csv(merging, to, out);
 		return;
 	}
@@ -263,18 +263,18 @@ static void print_sums(struct merging *merging)
 		text_string(out, out->size > 1 ? "," : "");
 		print_member(merging, at, from, to, out);
 	}
-	gather_print_unanswered(gather, out);
+	fanout_print_unanswered(fanout, out);
 	text_literal(out, "}\n");
 }
 
-static void work_sums(void *gather)
+static void work_sums(void *fanout)
 {
-	merge_documents(gather, read_sums, print_sums);
+	merge_documents(fanout, read_sums, print_sums);
 }
 
-void merge_sums(struct gather *gather)
+void merge_sums(struct fanout *fanout)
 {
-	offload(gather, work_sums);
+	offload(fanout, work_sums);
 }
 
 /* ---- the audit log: a row's order is its ULID, its names are the record, and its first figure is its source ---- */
@@ -309,7 +309,7 @@ static bool read_audit(struct merging *merging, const struct source *source, jso
 		if (!id.data)
 			return false;
 		merging->rows[merging->count++] = (struct sum_row){
-			.order = id, .names = json_raw(json, at), .figures = {source - source->gather->sources}};
+			.order = id, .names = json_raw(json, at), .figures = {source - source->fanout->sources}};
 	}
 	return true;
 }
@@ -321,13 +321,13 @@ static int newest_first(const void *a, const void *b)
 
 static void print_audit(struct merging *merging)
 {
-	const struct gather *gather = merging->gather;
+	const struct fanout *fanout = merging->fanout;
 	const struct sum_row *rows = merging->rows;
 	struct text *out;
 	size_t to = 0;
 
 	qsort(merging->rows, merging->count, sizeof(*rows), newest_first);
-	while (to < MIN(merging->count, gather->limit) && !is_older(rows[to].order, merging->horizon))
+	while (to < MIN(merging->count, fanout->limit) && !is_older(rows[to].order, merging->horizon))
 		to++;
 	out = open_output(merging, 0, to, AUDIT_NODE_BYTES);
 	text_literal(out, "{\"object\":\"list\",\"data\":[");
@@ -335,21 +335,21 @@ static void print_audit(struct merging *merging)
 		text_string(out, i ? "," : "");
 		text_add(out, slice_of(rows[i].names.data, rows[i].names.size - 1));
 		text_literal(out, ",\"node\":");
-		text_json(out, gather->sources[rows[i].figures[0]].member->name);
+		text_json(out, fanout->sources[rows[i].figures[0]].member->name);
 		text_char(out, '}');
 	}
 	text_literal(out, "],\"next_cursor\":");
-	text_json_or_null(out, to == gather->limit && to < merging->count ? rows[to - 1].order : merging->horizon);
-	gather_print_unanswered(gather, out);
+	text_json_or_null(out, to == fanout->limit && to < merging->count ? rows[to - 1].order : merging->horizon);
+	fanout_print_unanswered(fanout, out);
 	text_char(out, '}');
 }
 
-static void work_audit(void *gather)
+static void work_audit(void *fanout)
 {
-	merge_documents(gather, read_audit, print_audit);
+	merge_documents(fanout, read_audit, print_audit);
 }
 
-void merge_audit(struct gather *gather)
+void merge_audit(struct fanout *fanout)
 {
-	offload(gather, work_audit);
+	offload(fanout, work_audit);
 }

@@ -14,11 +14,11 @@ static uint64_t short_id(const struct source *source)
 }
 
 /* A plain number is from before the cluster, or from a stream of one node. */
-bool events_cursor_read(struct gather *gather)
+bool events_cursor_read(struct fanout *fanout)
 {
-	struct slice rest = gather->cursor;
+	struct slice rest = fanout->cursor;
 
-	if (parameter_u64(rest, &gather->sources[0].position))
+	if (parameter_u64(rest, &fanout->sources[0].position))
 		return true;
 	while (rest.data) {
 		struct slice cursor = slice_cut(&rest, '.');
@@ -26,26 +26,26 @@ bool events_cursor_read(struct gather *gather)
 
 		if (!parameter_u64(slice_cut(&cursor, '-'), &node) || !parameter_u64(cursor, &position))
 			return false;
-		for (unsigned i = 0; i < gather->count; i++)
-			if (short_id(&gather->sources[i]) == node)
-				gather->sources[i].position = position;
+		for (unsigned i = 0; i < fanout->count; i++)
+			if (short_id(&fanout->sources[i]) == node)
+				fanout->sources[i].position = position;
 	}
 	return true;
 }
 
-static void write_id(struct gather *gather)
+static void write_id(struct fanout *fanout)
 {
 	char memory[CURSOR_BYTES * (CONFIG_CLUSTER_MAX_NODES + 1)];
 	struct text id = text_over(memory, sizeof(memory));
 
-	for (unsigned i = 0; i < gather->count; i++) {
+	for (unsigned i = 0; i < fanout->count; i++) {
 		text_string(&id, i ? "." : "id: ");
-		text_u64(&id, short_id(&gather->sources[i]));
+		text_u64(&id, short_id(&fanout->sources[i]));
 		text_char(&id, '-');
-		text_u64(&id, gather->sources[i].position);
+		text_u64(&id, fanout->sources[i].position);
 	}
 	text_char(&id, '\n');
-	gather_write(gather, text_slice(&id));
+	fanout_write(fanout, text_slice(&id));
 }
 
 /* Takes the source's next event, and returns what follows its id. NULL data: it has none. */
@@ -60,21 +60,21 @@ static struct slice take_event(struct source *source)
 		source->failed |= !source->open || source->queue.bytes.size > EVENT_BYTES_MAX;
 		return SLICE_NONE;
 	}
-	gather_take(source, event.size);
+	fanout_take(source, event.size);
 	source->failed = !parameter_u64(slice_after(slice_cut(&event, '\n'), strlen("id: ")), &source->position);
 	return source->failed ? SLICE_NONE : event;
 }
 
-static bool members_changed(const struct gather *gather)
+static bool members_changed(const struct fanout *fanout)
 {
-	const struct request *request = gather->request;
+	const struct request *request = fanout->request;
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned count = cluster_members(request->worker->services->cluster, members), up = 0, streaming = 0;
 
-	for (unsigned i = 0; i < gather->count; i++) {
-		if (gather->sources[i].failed && !gather->sources[i].named)
+	for (unsigned i = 0; i < fanout->count; i++) {
+		if (fanout->sources[i].failed && !fanout->sources[i].named)
 			return true;
-		streaming += !gather->sources[i].failed;
+		streaming += !fanout->sources[i].failed;
 	}
 	for (unsigned i = 0; i < count; i++)
 		up += cluster_member_is_up(members[i]);
@@ -82,35 +82,35 @@ static bool members_changed(const struct gather *gather)
 }
 
 /* A stream without a cursor begins with a bare id. All of these are taken first, so that the first id is complete. */
-static bool begin(struct gather *gather)
+static bool begin(struct fanout *fanout)
 {
-	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+	for (struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)
 		if (!at->position && !take_event(at).data && !at->failed)
 			return false;
-	if (!gather_send_head(gather, MEDIA_EVENTS))
+	if (!fanout_send_head(fanout, MEDIA_EVENTS))
 		return false;
-	write_id(gather);
-	gather_write(gather, SLICE("\n"));
+	write_id(fanout);
+	fanout_write(fanout, SLICE("\n"));
 	return true;
 }
 
-void merge_events(struct gather *gather)
+void merge_events(struct fanout *fanout)
 {
-	bool any = gather->request->head_sent || begin(gather);
+	bool any = fanout->request->head_sent || begin(fanout);
 
-	while (any && gather_goes_on(gather)) {
+	while (any && fanout_goes_on(fanout)) {
 		any = false;
-		for (unsigned i = 0; i < gather->count && gather->rows < gather->limit; i++) {
-			struct slice event = take_event(&gather->sources[i]);
+		for (unsigned i = 0; i < fanout->count && fanout->rows < fanout->limit; i++) {
+			struct slice event = take_event(&fanout->sources[i]);
 
 			if (!event.data)
 				continue;
-			write_id(gather);
-			gather_write(gather, event);
-			gather->rows += event.size > 1;
+			write_id(fanout);
+			fanout_write(fanout, event);
+			fanout->rows += event.size > 1;
 			any = true;
 		}
-		if (gather->rows == gather->limit || members_changed(gather))
-			gather_end(gather);
+		if (fanout->rows == fanout->limit || members_changed(fanout))
+			fanout_end(fanout);
 	}
 }

@@ -4,20 +4,20 @@
 enum { LINE_BYTES_MAX = 8 << 20 };
 
 /* One member's answer as it is. */
-void merge_alone(struct gather *gather)
+void merge_alone(struct fanout *fanout)
 {
-	struct source *source = &gather->sources[0];
+	struct source *source = &fanout->sources[0];
 
 	if (source->failed) {
-		gather_refuse_unanswered(gather);
+		fanout_refuse_unanswered(fanout);
 		return;
 	}
-	if (!gather_send_head(gather, source->media_type) || !gather_goes_on(gather))
+	if (!fanout_send_head(fanout, source->media_type) || !fanout_goes_on(fanout))
 		return;
-	gather_write(gather, source->queue.bytes);
-	gather_take(source, source->queue.bytes.size);
+	fanout_write(fanout, source->queue.bytes);
+	fanout_take(source, source->queue.bytes.size);
 	if (!source->open)
-		gather_end(gather);
+		fanout_end(fanout);
 }
 
 /* ---- lines ---- */
@@ -64,16 +64,16 @@ static void read_line(struct source *source, bool csv, line_reader *read)
 }
 
 /* True when every source has its next line or has ended. An export that loses a member midway is broken off. */
-static bool read_lines(struct gather *gather, bool csv, line_reader *read)
+static bool read_lines(struct fanout *fanout, bool csv, line_reader *read)
 {
 	bool all = true;
 
-	for (unsigned i = 0; i < gather->count; i++) {
-		struct source *source = &gather->sources[i];
+	for (unsigned i = 0; i < fanout->count; i++) {
+		struct source *source = &fanout->sources[i];
 
 		read_line(source, csv, read);
-		if (gather->request->head_sent && source->failed && !source->named) {
-			gather_refuse_unanswered(gather);
+		if (fanout->request->head_sent && source->failed && !source->named) {
+			fanout_refuse_unanswered(fanout);
 			return false;
 		}
 		all &= source->failed || source->line_bytes || !source->open;
@@ -81,9 +81,9 @@ static bool read_lines(struct gather *gather, bool csv, line_reader *read)
 	return all;
 }
 
-static bool send_export_head(struct gather *gather)
+static bool send_export_head(struct fanout *fanout)
 {
-	return gather_send_head(gather, gather->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_LINES);
+	return fanout_send_head(fanout, fanout->format == STORE_FORMAT_CSV ? MEDIA_CSV : MEDIA_LINES);
 }
 
 /* ---- newest first ---- */
@@ -98,16 +98,16 @@ static struct slice behind(struct slice text, struct slice mark)
 /* A row begins with its id and its time, so no user's text comes before them. */
 static bool read_time_of_line(struct source *source)
 {
-	struct gather *gather = source->gather;
-	bool csv = gather->format == STORE_FORMAT_CSV;
+	struct fanout *fanout = source->fanout;
+	bool csv = fanout->format == STORE_FORMAT_CSV;
 	struct slice rest = behind(line_of(source), csv ? SLICE(",") : SLICE("\"timestamp\":")), time;
 	uint64_t wall_ns;
 
 	if (csv && !source->lines) {
-		if (!gather->csv_head.data)
-			gather->csv_head = arena_copy(&gather->request->arena, line_of(source));
-		gather_take(source, source->line_bytes);
-		return gather->csv_head.data != NULL;
+		if (!fanout->csv_head.data)
+			fanout->csv_head = arena_copy(&fanout->request->arena, line_of(source));
+		fanout_take(source, source->line_bytes);
+		return fanout->csv_head.data != NULL;
 	}
 	time = slice_cut(&rest, ',');
 	if (time.size >= 2 && time.data[0] == '"')
@@ -118,11 +118,11 @@ static bool read_time_of_line(struct source *source)
 	return true;
 }
 
-static struct source *find_newest(struct gather *gather)
+static struct source *find_newest(struct fanout *fanout)
 {
 	struct source *newest = NULL;
 
-	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+	for (struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)
 		if (has_line(at) && (!newest || at->position > newest->position ||
 					    (at->position == newest->position && at->member->id > newest->member->id)))
 			newest = at;
@@ -130,10 +130,10 @@ static struct source *find_newest(struct gather *gather)
 }
 
 /* A member that gave all the lines it was asked for may have newer ones than the others' next. */
-static bool may_skip_a_line(const struct gather *gather)
+static bool may_skip_a_line(const struct fanout *fanout)
 {
-	for (const struct source *at = gather->sources; at < gather->sources + gather->count; at++)
-		if (!at->failed && !at->line_bytes && at->lines == gather->lines_asked)
+	for (const struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)
+		if (!at->failed && !at->line_bytes && at->lines == fanout->lines_asked)
 			return true;
 	return false;
 }
@@ -166,78 +166,78 @@ static void print_cursor(const struct list_cursor *cursor, struct text *json)
 }
 
 /* Moves the cursor to the source's line. False: an earlier page had that line. */
-static bool move_cursor(struct gather *gather, const struct source *source)
+static bool move_cursor(struct fanout *fanout, const struct source *source)
 {
 	struct slice id = behind(line_of(source), SLICE("req_"));
-	struct list_cursor *last = &gather->last;
+	struct list_cursor *last = &fanout->last;
 	bool tie = source->position == last->time_us;
 
 	last->ties = tie ? last->ties + 1 : 1;
-	if (gather->resuming && tie && source->member->id >= last->node) {
-		gather->resuming = !slice_starts_with(id, slice_of(last->id, sizeof(last->id)));
+	if (fanout->resuming && tie && source->member->id >= last->node) {
+		fanout->resuming = !slice_starts_with(id, slice_of(last->id, sizeof(last->id)));
 		return false;
 	}
-	gather->resuming = false;
+	fanout->resuming = false;
 	last->time_us = source->position;
 	last->node = source->member->id;
 	memcpy(last->id, id.data, MIN(id.size, sizeof(last->id)));
 	return true;
 }
 
-static struct text *page_with_room(struct gather *gather, size_t bytes)
+static struct text *page_with_room(struct fanout *fanout, size_t bytes)
 {
-	struct text *page = &gather->out;
+	struct text *page = &fanout->out;
 
-	if (!page->full && !arena_text_reserve(&gather->request->arena, page, bytes + gather_frame_bytes(gather)))
+	if (!page->full && !arena_text_reserve(&fanout->request->arena, page, bytes + fanout_frame_bytes(fanout)))
 		page->full = true;
 	if (!page->size)
 		text_literal(page, "{\"data\":[");
 	return page;
 }
 
-static void end_page(struct gather *gather, bool more)
+static void end_page(struct fanout *fanout, bool more)
 {
-	struct text *page = page_with_room(gather, 0);
+	struct text *page = page_with_room(fanout, 0);
 
 	text_literal(page, "],\"next_cursor\":");
 	if (more)
-		print_cursor(&gather->last, page);
+		print_cursor(&fanout->last, page);
 	else
 		text_literal(page, "null");
-	gather_print_unanswered(gather, page);
+	fanout_print_unanswered(fanout, page);
 	text_char(page, '}');
-	gather_answer(gather, 200, MEDIA_JSON, text_or(page, SLICE_NONE));
+	fanout_answer(fanout, 200, MEDIA_JSON, text_or(page, SLICE_NONE));
 }
 
-static void add_line(struct gather *gather, struct slice line)
+static void add_line(struct fanout *fanout, struct slice line)
 {
-	if (gather->format == STORE_FORMAT_JSON) {
-		text_string(page_with_room(gather, line.size), gather->rows ? "," : "");
-		text_add(&gather->out, slice_of(line.data, line.size - 1));
+	if (fanout->format == STORE_FORMAT_JSON) {
+		text_string(page_with_room(fanout, line.size), fanout->rows ? "," : "");
+		text_add(&fanout->out, slice_of(line.data, line.size - 1));
 	} else {
-		gather_write(gather, line);
+		fanout_write(fanout, line);
 	}
-	gather->rows++;
+	fanout->rows++;
 }
 
-void merge_newest(struct gather *gather)
+void merge_newest(struct fanout *fanout)
 {
-	bool is_page = gather->format == STORE_FORMAT_JSON;
+	bool is_page = fanout->format == STORE_FORMAT_JSON;
 
-	while (gather_goes_on(gather) && read_lines(gather, gather->format == STORE_FORMAT_CSV, read_time_of_line)) {
-		struct source *newest = find_newest(gather);
-		bool cut = is_page && may_skip_a_line(gather);
+	while (fanout_goes_on(fanout) && read_lines(fanout, fanout->format == STORE_FORMAT_CSV, read_time_of_line)) {
+		struct source *newest = find_newest(fanout);
+		bool cut = is_page && may_skip_a_line(fanout);
 
-		if (!is_page && !send_export_head(gather))
+		if (!is_page && !send_export_head(fanout))
 			return;
-		if (newest && !cut && gather->rows < gather->limit) {
-			if (move_cursor(gather, newest))
-				add_line(gather, line_of(newest));
-			gather_take(newest, newest->line_bytes);
+		if (newest && !cut && fanout->rows < fanout->limit) {
+			if (move_cursor(fanout, newest))
+				add_line(fanout, line_of(newest));
+			fanout_take(newest, newest->line_bytes);
 		} else if (is_page) {
-			end_page(gather, newest || cut);
+			end_page(fanout, newest || cut);
 		} else {
-			gather_end(gather);
+			fanout_end(fanout);
 		}
 	}
 }
@@ -246,55 +246,55 @@ void merge_newest(struct gather *gather)
 
 static bool read_sum_of_line(struct source *source)
 {
-	struct gather *gather = source->gather;
-	struct request *request = gather->request;
+	struct fanout *fanout = source->fanout;
+	struct request *request = fanout->request;
 	size_t bytes = sum_row_bytes(line_of(source));
 	struct json_error error;
 
-	source->row_texts.size = gather->out.size = 0;
+	source->row_texts.size = fanout->out.size = 0;
 	return arena_text_reserve(&request->arena, &source->row_texts, bytes) &&
-	       arena_text_reserve(&request->arena, &gather->out, bytes) &&
+	       arena_text_reserve(&request->arena, &fanout->out, bytes) &&
 	       json_parse(request->worker->json, line_of(source), &error) == 0 &&
 	       sum_row_read(
-		       &source->row, request->worker->json, 0, gather->format == STORE_FORMAT_CSV, &source->row_texts);
+		       &source->row, request->worker->json, 0, fanout->format == STORE_FORMAT_CSV, &source->row_texts);
 }
 
-static const struct sum_row *find_first_name(const struct gather *gather)
+static const struct sum_row *find_first_name(const struct fanout *fanout)
 {
 	const struct sum_row *first = NULL;
 
-	for (const struct source *at = gather->sources; at < gather->sources + gather->count; at++)
+	for (const struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)
 		if (has_line(at) && (!first || sum_row_compare(&at->row, first) < 0))
 			first = &at->row;
 	return first;
 }
 
-static void write_sum(struct gather *gather, const struct sum_row *first)
+static void write_sum(struct fanout *fanout, const struct sum_row *first)
 {
 	struct sum_row sum = {.order = first->order, .names = first->names};
-	bool csv = gather->format == STORE_FORMAT_CSV;
+	bool csv = fanout->format == STORE_FORMAT_CSV;
 
-	for (struct source *at = gather->sources; at < gather->sources + gather->count; at++) {
+	for (struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++) {
 		if (!has_line(at) || sum_row_compare(&at->row, &sum) != 0)
 			continue;
 		sum_row_add(&sum, &at->row);
-		gather_take(at, at->line_bytes);
+		fanout_take(at, at->line_bytes);
 	}
-	gather->out.size = 0;
-	text_string(&gather->out, csv ? "" : "{");
-	sum_row_print(&sum, csv, &gather->out);
-	text_string(&gather->out, csv ? "\r\n" : "}\n");
-	add_line(gather, text_slice(&gather->out));
+	fanout->out.size = 0;
+	text_string(&fanout->out, csv ? "" : "{");
+	sum_row_print(&sum, csv, &fanout->out);
+	text_string(&fanout->out, csv ? "\r\n" : "}\n");
+	add_line(fanout, text_slice(&fanout->out));
 }
 
-void merge_sum_lines(struct gather *gather)
+void merge_sum_lines(struct fanout *fanout)
 {
-	while (gather_goes_on(gather) && read_lines(gather, false, read_sum_of_line) && send_export_head(gather)) {
-		const struct sum_row *first = find_first_name(gather);
+	while (fanout_goes_on(fanout) && read_lines(fanout, false, read_sum_of_line) && send_export_head(fanout)) {
+		const struct sum_row *first = find_first_name(fanout);
 
-		if (first && gather->rows < gather->limit)
-			write_sum(gather, first);
+		if (first && fanout->rows < fanout->limit)
+			write_sum(fanout, first);
 		else
-			gather_end(gather);
+			fanout_end(fanout);
 	}
 }

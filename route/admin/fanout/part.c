@@ -16,7 +16,7 @@ enum { PARTS_A_SHARD_MAX = 1024 };
 
 struct part_server {
 	struct services *services;
-	gather_snapshot *snapshot;
+	fanout_snapshot *snapshot;
 	struct list parts[]; /* each shard's own */
 };
 
@@ -189,7 +189,7 @@ static bool fill_request(struct request *request, struct slice *texts)
 	head->method_name = texts[PART_METHOD];
 	head->path = texts[PART_PATH];
 	head->query = texts[PART_QUERY];
-	if (!gather_find_route(head->method, head->path, &match) ||
+	if (!fanout_find_route(head->method, head->path, &match) ||
 		!request_id_parse(texts[PART_REQUEST_ID], &request->id))
 		return false;
 	request_id_print(&request->id, request->id_text);
@@ -291,7 +291,7 @@ static void serve(void *context, struct cluster_request *pull)
 		cluster_reply(pull, thread, -EINVAL, NULL, 0);
 }
 
-struct part_server *part_server_open(struct services *services, gather_snapshot *snapshot)
+struct part_server *part_server_open(struct services *services, fanout_snapshot *snapshot)
 {
 	struct part_server *server = malloc(sizeof(*server) + services->shard_count * sizeof(server->parts[0]));
 

@@ -1,6 +1,6 @@
 /*
  * The built-in embedder: a text's vector is the mean of the vectors of its word pieces. It is blind to case,
- * punctuation and word order, which are left to the guards. The table is read-only, so any thread may use it.
+ * punctuation and word order, which are left to the vetoes. The table is read-only, so any thread may use it.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_EMBEDDER_H
 #define ROUTE_CONTENT_SEMANTIC_EMBEDDER_H

@@ -222,8 +222,8 @@ static struct semantic_match judge(
 
 	if (candidate.score < search->threshold)
 		return match;
-	terms_read(&terms, search->guards.lexicon, candidate.entry->question.text); /* as when it was added */
-	match.objection = guards_objection(&search->guards, search->terms, &terms);
+	terms_read(&terms, search->vetoes.lexicon, candidate.entry->question.text); /* as when it was added */
+	match.objection = vetoes_objection(&search->vetoes, search->terms, &terms);
 	if (!match.objection && lesson_forbids(index, &search->question->vector, candidate))
 		match.objection = "learned";
 	return match;

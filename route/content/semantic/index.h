@@ -1,6 +1,6 @@
 /*
  * The questions of one workspace, each with the cache key of its answer. A search scans the sign bits of all, takes
- * exact cosines of the nearest few, and puts those to the guards. For one thread; it uses the heap.
+ * exact cosines of the nearest few, and puts those to the vetoes. For one thread; it uses the heap.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_INDEX_H
 #define ROUTE_CONTENT_SEMANTIC_INDEX_H
@@ -27,7 +27,7 @@ struct semantic_answer {
 struct semantic_search {
 	const struct question *question;
 	const struct terms *terms; /* of its text */
-	struct guards guards;
+	struct vetoes vetoes;
 	float threshold;
 	uint64_t now_ns;
 };
@@ -35,7 +35,7 @@ struct semantic_search {
 struct semantic_match {
 	struct semantic_answer answer;
 	float similarity;
-	const char *objection; /* "threshold", "learned" or a guard's name; NULL: it matches */
+	const char *objection; /* "threshold", "learned" or a veto's name; NULL: it matches */
 };
 
 /* Zeroed, it is empty. */

@@ -1,4 +1,4 @@
-/* The words and phrases that the guards know, by language. Read-only once it is open. */
+/* The words and phrases that the vetoes know, by language. Read-only once it is open. */
 #ifndef ROUTE_CONTENT_SEMANTIC_LEXICON_H
 #define ROUTE_CONTENT_SEMANTIC_LEXICON_H
 

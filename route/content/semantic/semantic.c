@@ -87,7 +87,7 @@ static void sweep(struct semantic_thread *thread, const struct semantic_job *job
 
 static void verify(struct semantic_job *job, struct semantic_workspace *workspace, const struct semantic_search *search)
 {
-	job->false_hit = !guards_answers_agree(&search->guards, job->answers[0], job->answers[1]);
+	job->false_hit = !vetoes_answers_agree(&search->vetoes, job->answers[0], job->answers[1]);
 	metric_add(&workspace->figures[SEMANTIC_FALSE_HITS], job->false_hit);
 	metric_add(&workspace->figures[SEMANTIC_VERIFIED], 1);
 	if (!job->false_hit)
@@ -139,7 +139,7 @@ static void run(struct offload_job *offload)
 	struct semantic *semantic = job->semantic;
 	struct semantic_thread *thread = &semantic->threads[thread_of(job)];
 	struct semantic_workspace *workspace = find_or_make_workspace(thread, job->workspace);
-	struct guards guards = {semantic->lexicon, semantic->embedder, .contextual = job->question.embedder_id != 0};
+	struct vetoes vetoes = {semantic->lexicon, semantic->embedder, .contextual = job->question.embedder_id != 0};
 	struct terms terms;
 
 	job->found = 0;
@@ -147,7 +147,7 @@ static void run(struct offload_job *offload)
 		return;
 	if (terms_read(&terms, semantic->lexicon, job->question.text) && embed(job, workspace, &terms))
 		perform(job, workspace,
-			&(struct semantic_search){&job->question, &terms, guards, job->threshold, job->now_ns});
+			&(struct semantic_search){&job->question, &terms, vetoes, job->threshold, job->now_ns});
 	trim(thread, workspace, job->entries_max, job->now_ns);
 	sweep(thread, job);
 }

@@ -1,4 +1,4 @@
-/* A text as the guards see it: its language, and its terms without fillers and punctuation. Pure. */
+/* A text as the vetoes see it: its language, and its terms without fillers and punctuation. Pure. */
 #ifndef ROUTE_CONTENT_SEMANTIC_TERMS_H
 #define ROUTE_CONTENT_SEMANTIC_TERMS_H
 

@@ -108,19 +108,19 @@ static bool any_pair(struct gap a, struct gap b, bool (*holds)(struct slice a, s
 }
 
 /* The table was trained on English alone. */
-static bool says_the_same(const struct guards *guards, enum language language, struct gap a, struct gap b)
+static bool says_the_same(const struct vetoes *vetoes, enum language language, struct gap a, struct gap b)
 {
 	if (a.count != b.count)
 		return false;
 	for (unsigned i = 0; i < a.count; i++)
-		if (language != LANGUAGE_ENGLISH || !are_synonyms(guards->embedder, a.terms[i].text, b.terms[i].text))
+		if (language != LANGUAGE_ENGLISH || !are_synonyms(vetoes->embedder, a.terms[i].text, b.terms[i].text))
 			return false;
 	return true;
 }
 
-static const char *align(const struct guards *guards, const struct terms *a, const struct terms *b)
+static const char *align(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
 {
-	bool trusted = guards->contextual && a->count <= SENTENCE_TERMS_MAX && b->count <= SENTENCE_TERMS_MAX;
+	bool trusted = vetoes->contextual && a->count <= SENTENCE_TERMS_MAX && b->count <= SENTENCE_TERMS_MAX;
 
 	for (unsigned i = 0, j = 0;; i++, j++) {
 		struct gap left = take_gap(a, &i, b), right = take_gap(b, &j, a);
@@ -129,7 +129,7 @@ static const char *align(const struct guards *guards, const struct terms *a, con
 
 		if (any_pair(left, right, differ_in_prefix))
 			return kind_names[TERM_CONTRAST];
-		if (!reworded && !says_the_same(guards, a->language, left, right))
+		if (!reworded && !says_the_same(vetoes, a->language, left, right))
 			return "word";
 		if (i == a->count && j == b->count)
 			return NULL;
@@ -138,7 +138,7 @@ static const char *align(const struct guards *guards, const struct terms *a, con
 	}
 }
 
-const char *guards_objection(const struct guards *guards, const struct terms *a, const struct terms *b)
+const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
 {
 	if (a->language != b->language)
 		return "language";
@@ -147,7 +147,7 @@ const char *guards_objection(const struct guards *guards, const struct terms *a,
 			return kind_names[kind];
 	if (has_other_name(a, b) || has_other_name(b, a))
 		return "name";
-	return align(guards, a, b);
+	return align(vetoes, a, b);
 }
 
 static bool facts_differ(const struct lexicon *lexicon, struct slice a, struct slice b)
@@ -163,15 +163,15 @@ static bool facts_differ(const struct lexicon *lexicon, struct slice a, struct s
 }
 
 /* A model words a long answer anew each time, so only short ones are held to their facts. */
-bool guards_answers_agree(const struct guards *guards, struct slice a, struct slice b)
+bool vetoes_answers_agree(const struct vetoes *vetoes, struct slice a, struct slice b)
 {
 	int8_t memory[2][EMBEDDER_DIMENSIONS];
 	struct vector left, right;
 
-	if (a.size <= SHORT_ANSWER_BYTES && b.size <= SHORT_ANSWER_BYTES && facts_differ(guards->lexicon, a, b))
+	if (a.size <= SHORT_ANSWER_BYTES && b.size <= SHORT_ANSWER_BYTES && facts_differ(vetoes->lexicon, a, b))
 		return false;
-	if (guards->embedder && embedder_embed(guards->embedder, a, &left, memory[0]) &&
-		embedder_embed(guards->embedder, b, &right, memory[1]))
+	if (vetoes->embedder && embedder_embed(vetoes->embedder, a, &left, memory[0]) &&
+		embedder_embed(vetoes->embedder, b, &right, memory[1]))
 		return vector_cosine(&left, &right) >= ANSWER_COSINE_MIN;
 	return agreement_permille(a, b) >= ANSWER_PERMILLE_MIN;
 }

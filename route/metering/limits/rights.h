@@ -1,6 +1,7 @@
 /*
- * In a cluster, money has to fit this node's rights too (route/metering/escrow). The owner shard has them promised before it
- * reserves, and ends the promise afterwards. Where a share has no room, the call waits for the cluster's thread.
+ * In a cluster, money has to fit this node's rights too (route/metering/escrow). The owner shard has them promised
+ * before it reserves, and ends the promise afterwards. Where a share has no room, the call waits for the cluster's
+ * thread.
  */
 #ifndef ROUTE_METERING_LIMITS_RIGHTS_H
 #define ROUTE_METERING_LIMITS_RIGHTS_H

@@ -4,25 +4,26 @@
 #include <errno.h>
 
 /* A key is busy from so many calls in two periods on. Below that, its headers and refusals are exact. */
-enum { BUSY_CALLS = 32, LEASES_PER_STOCK = 2 };
+enum { BUSY_CALLS = 32, LEASES_PER_ENTRY = 2 };
 
 #define PERIOD_NS (QUOTA_LEASE_NS / 2)
 
-void quota_stocks_init(struct quota_stocks *stocks, const struct quota_stock_hooks *hooks, unsigned shard_count)
+void quota_lease_cache_init(
+	struct quota_lease_cache *cache, const struct quota_lease_cache_hooks *hooks, unsigned shard_count)
 {
-	stocks->hooks = hooks;
-	stocks->shard_count = shard_count;
-	list_init(&stocks->leases);
-	list_init(&stocks->singles);
+	cache->hooks = hooks;
+	cache->shard_count = shard_count;
+	list_init(&cache->leases);
+	list_init(&cache->singles);
 }
 
-void quota_stocks_fini(struct quota_stocks *stocks)
+void quota_lease_cache_fini(struct quota_lease_cache *cache)
 {
 	struct list *link;
 
-	while ((link = list_take_first(&stocks->leases)) || (link = list_take_first(&stocks->singles)))
+	while ((link = list_take_first(&cache->leases)) || (link = list_take_first(&cache->singles)))
 		free(container_of(link, struct quota_lease, link));
-	spares_fini(&stocks->spares);
+	spares_fini(&cache->spares);
 }
 
 /* ---- a lease's messages ---- */
@@ -30,7 +31,7 @@ void quota_stocks_fini(struct quota_stocks *stocks)
 static void post(struct quota_lease *lease)
 {
 	lease->away = true;
-	lease->stocks->hooks->post(lease);
+	lease->cache->hooks->post(lease);
 }
 
 bool quota_lease_serve(struct quota_lease *lease, struct quota_node *node)
@@ -43,22 +44,23 @@ bool quota_lease_serve(struct quota_lease *lease, struct quota_node *node)
 	return true;
 }
 
-/* For a stock, or else for the ticket alone. */
-static struct quota_lease *order(struct quota_stocks *stocks, struct quota_ticket *ticket, struct quota_stock *stock)
+/* For an entry, or else for the ticket alone. */
+static struct quota_lease *order(
+	struct quota_lease_cache *cache, struct quota_ticket *ticket, struct quota_cache_entry *entry)
 {
-	struct quota_lease *lease = spares_take(&stocks->spares, sizeof(*lease));
+	struct quota_lease *lease = spares_take(&cache->spares, sizeof(*lease));
 
 	if (!lease)
 		return NULL;
-	*lease = (struct quota_lease){.stocks = stocks,
-		.stock = stock,
-		.waiter = stock ? NULL : ticket,
-		.single = !stock,
+	*lease = (struct quota_lease){.cache = cache,
+		.entry = entry,
+		.waiter = entry ? NULL : ticket,
+		.single = !entry,
 		.order.ask = {.tokens = ticket->tokens,
-			.lease_requests = stock ? stock->calls + stock->calls_before : 0,
-			.holders = LEASES_PER_STOCK * stocks->shard_count}};
-	stocks->hooks->describe(ticket, &lease->order.ask);
-	list_append(stock ? &stocks->leases : &stocks->singles, &lease->link);
+			.lease_requests = entry ? entry->calls + entry->calls_before : 0,
+			.holders = LEASES_PER_ENTRY * cache->shard_count}};
+	cache->hooks->describe(ticket, &lease->order.ask);
+	list_append(entry ? &cache->leases : &cache->singles, &lease->link);
 	post(lease);
 	return lease;
 }
@@ -66,9 +68,9 @@ static struct quota_lease *order(struct quota_stocks *stocks, struct quota_ticke
 static void report(struct quota_lease *lease)
 {
 	struct quota_use use = {.excess_tokens = lease->excess_tokens};
-	bool last = !lease->stock && !lease->in_flight;
+	bool last = !lease->entry && !lease->in_flight;
 
-	if (!lease->stock)
+	if (!lease->entry)
 		use.unused = lease->left;
 	if (lease->away || (!last && memcmp(&use, &lease->report, sizeof(use)) == 0))
 		return;
@@ -79,57 +81,57 @@ static void report(struct quota_lease *lease)
 
 static void end(struct quota_lease *lease)
 {
-	struct quota_stock *stock = lease->stock;
+	struct quota_cache_entry *entry = lease->entry;
 
-	if (stock->current == lease)
-		stock->current = stock->next;
-	stock->next = NULL;
-	lease->stock = NULL;
+	if (entry->current == lease)
+		entry->current = entry->next;
+	entry->next = NULL;
+	lease->entry = NULL;
 }
 
-void quota_stocks_tick(struct quota_stocks *stocks, uint64_t now_ns)
+void quota_lease_cache_tick(struct quota_lease_cache *cache, uint64_t now_ns)
 {
-	for (struct list *link = stocks->leases.next; link != &stocks->leases; link = link->next) {
+	for (struct list *link = cache->leases.next; link != &cache->leases; link = link->next) {
 		struct quota_lease *lease = container_of(link, struct quota_lease, link);
 
-		if (lease->stock && lease->decided && now_ns >= lease->order.until_ns)
+		if (lease->entry && lease->decided && now_ns >= lease->order.until_ns)
 			end(lease);
 		report(lease);
 	}
 }
 
-/* ---- stocks ---- */
+/* ---- entries ---- */
 
 /* NULL: its set is taken by keys that were called lately. */
-static struct quota_stock *stock_of(struct quota_stocks *stocks, uint64_t id, uint64_t now_ns)
+static struct quota_cache_entry *entry_of(struct quota_lease_cache *cache, uint64_t id, uint64_t now_ns)
 {
-	struct quota_stock *set = stocks->table[(id >> 32) % QUOTA_STOCK_SETS];
+	struct quota_cache_entry *set = cache->table[(id >> 32) % QUOTA_CACHE_SETS];
 
-	for (unsigned i = 0; i < QUOTA_STOCK_WAYS; i++)
+	for (unsigned i = 0; i < QUOTA_CACHE_WAYS; i++)
 		if (set[i].id == id)
 			return &set[i];
-	for (unsigned i = 0; i < QUOTA_STOCK_WAYS; i++) {
+	for (unsigned i = 0; i < QUOTA_CACHE_WAYS; i++) {
 		if (!set[i].current && now_ns >= set[i].period_end_ns) {
-			set[i] = (struct quota_stock){.id = id};
+			set[i] = (struct quota_cache_entry){.id = id};
 			return &set[i];
 		}
 	}
 	return NULL;
 }
 
-static void count_call(struct quota_stock *stock, uint64_t now_ns)
+static void count_call(struct quota_cache_entry *entry, uint64_t now_ns)
 {
-	if (now_ns >= stock->period_end_ns) {
-		stock->calls_before = now_ns < stock->period_end_ns + PERIOD_NS ? stock->calls : 0;
-		stock->calls = 0;
-		stock->period_end_ns = now_ns + PERIOD_NS;
+	if (now_ns >= entry->period_end_ns) {
+		entry->calls_before = now_ns < entry->period_end_ns + PERIOD_NS ? entry->calls : 0;
+		entry->calls = 0;
+		entry->period_end_ns = now_ns + PERIOD_NS;
 	}
-	stock->calls++;
+	entry->calls++;
 }
 
-static bool is_busy(const struct quota_stock *stock)
+static bool is_busy(const struct quota_cache_entry *entry)
 {
-	return stock->calls + stock->calls_before >= BUSY_CALLS;
+	return entry->calls + entry->calls_before >= BUSY_CALLS;
 }
 
 static bool serves(const struct quota_lease *lease, uint64_t tokens, uint64_t now_ns)
@@ -147,15 +149,15 @@ static bool is_half_over(const struct quota_lease *lease, uint64_t now_ns)
 		       2 * left->tokens < granted->tokens || 2 * left->slots < granted->slots);
 }
 
-static void restock(
-	struct quota_stocks *stocks, struct quota_stock *stock, struct quota_ticket *ticket, uint64_t now_ns)
+static void refill(
+	struct quota_lease_cache *cache, struct quota_cache_entry *entry, struct quota_ticket *ticket, uint64_t now_ns)
 {
-	if (stock->next || !is_busy(stock) || now_ns < stock->ask_after_ns)
+	if (entry->next || !is_busy(entry) || now_ns < entry->ask_after_ns)
 		return;
-	if (!stock->current)
-		stock->current = order(stocks, ticket, stock);
-	else if (is_half_over(stock->current, now_ns))
-		stock->next = order(stocks, ticket, stock);
+	if (!entry->current)
+		entry->current = order(cache, ticket, entry);
+	else if (is_half_over(entry->current, now_ns))
+		entry->next = order(cache, ticket, entry);
 }
 
 static void take(struct quota_lease *lease, struct quota_ticket *ticket)
@@ -173,17 +175,17 @@ static struct limit_view view_after(struct limit_view view, uint64_t used)
 	return view;
 }
 
-static bool take_from_stock(struct quota_stock *stock, struct quota_ticket *ticket, uint64_t now_ns)
+static bool take_from_entry(struct quota_cache_entry *entry, struct quota_ticket *ticket, uint64_t now_ns)
 {
-	struct quota_lease *lease = stock->current;
+	struct quota_lease *lease = entry->current;
 	const struct quota_order *loan;
 
 	if (!serves(lease, ticket->tokens, now_ns)) {
-		if (!serves(stock->next, ticket->tokens, now_ns))
+		if (!serves(entry->next, ticket->tokens, now_ns))
 			return false;
 		end(lease);
 		report(lease);
-		lease = stock->current;
+		lease = entry->current;
 	}
 	take(lease, ticket);
 	loan = &lease->order;
@@ -193,22 +195,22 @@ static bool take_from_stock(struct quota_stock *stock, struct quota_ticket *tick
 	return true;
 }
 
-int quota_ticket_start(struct quota_stocks *stocks, struct quota_ticket *ticket, uint64_t now_ns)
+int quota_ticket_start(struct quota_lease_cache *cache, struct quota_ticket *ticket, uint64_t now_ns)
 {
-	struct quota_stock *stock = stock_of(stocks, ticket->stock_id, now_ns);
+	struct quota_cache_entry *entry = entry_of(cache, ticket->entry_id, now_ns);
 
 	ticket->lease = NULL;
-	if (stock) {
-		count_call(stock, now_ns);
-		restock(stocks, stock, ticket, now_ns);
-		if (take_from_stock(stock, ticket, now_ns))
+	if (entry) {
+		count_call(entry, now_ns);
+		refill(cache, entry, ticket, now_ns);
+		if (take_from_entry(entry, ticket, now_ns))
 			return 1;
-		if (now_ns < stock->refuse_until_ns && ticket->tokens >= stock->refused_tokens) {
-			ticket->answer = stock->refusal;
+		if (now_ns < entry->refuse_until_ns && ticket->tokens >= entry->refused_tokens) {
+			ticket->answer = entry->refusal;
 			return 1;
 		}
 	}
-	return order(stocks, ticket, NULL) ? 0 : -ENOMEM;
+	return order(cache, ticket, NULL) ? 0 : -ENOMEM;
 }
 
 void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool undone)
@@ -232,17 +234,17 @@ void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool
 /* ---- replies ---- */
 
 /* So that a flood of refused calls does not become a flood of messages. A slot may come free at any moment. */
-static void remember_refusal(struct quota_stocks *stocks, const struct quota_ticket *ticket, uint64_t now_ns)
+static void remember_refusal(struct quota_lease_cache *cache, const struct quota_ticket *ticket, uint64_t now_ns)
 {
-	struct quota_stock *stock = stock_of(stocks, ticket->stock_id, now_ns);
+	struct quota_cache_entry *entry = entry_of(cache, ticket->entry_id, now_ns);
 	const struct limit_kind_row *kind = &limit_kinds[ticket->answer.kind];
 	uint64_t until_ns = now_ns + (kind->span == LIMIT_AT_ONCE ? NS_PER_MS : QUOTA_TICK_NS);
 
-	if (!stock || !is_busy(stock))
+	if (!entry || !is_busy(entry))
 		return;
-	stock->refusal = ticket->answer;
-	stock->refused_tokens = kind->counts == LIMIT_TOKENS ? ticket->tokens : 0;
-	stock->refuse_until_ns = ticket->answer.fits_ns < until_ns ? ticket->answer.fits_ns : until_ns;
+	entry->refusal = ticket->answer;
+	entry->refused_tokens = kind->counts == LIMIT_TOKENS ? ticket->tokens : 0;
+	entry->refuse_until_ns = ticket->answer.fits_ns < until_ns ? ticket->answer.fits_ns : until_ns;
 }
 
 static void receive_decision(struct quota_lease *lease, uint64_t now_ns)
@@ -255,16 +257,16 @@ static void receive_decision(struct quota_lease *lease, uint64_t now_ns)
 		if (lease->order.loan)
 			take(lease, lease->waiter);
 		else
-			remember_refusal(lease->stocks, lease->waiter, now_ns);
+			remember_refusal(lease->cache, lease->waiter, now_ns);
 	} else if (!lease->order.loan) {
-		lease->stock->ask_after_ns = now_ns + PERIOD_NS / 2;
+		lease->entry->ask_after_ns = now_ns + PERIOD_NS / 2;
 		end(lease);
 	}
 }
 
 void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns)
 {
-	struct quota_stocks *stocks = lease->stocks;
+	struct quota_lease_cache *cache = lease->cache;
 	struct quota_ticket *waiter = lease->waiter;
 
 	if (!lease->decided)
@@ -273,8 +275,8 @@ void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns)
 	lease->waiter = NULL;
 	if (lease->last) {
 		list_remove(&lease->link);
-		spares_give(&stocks->spares, lease);
+		spares_give(&cache->spares, lease);
 	}
 	if (waiter)
-		stocks->hooks->decided(waiter);
+		cache->hooks->decided(waiter);
 }

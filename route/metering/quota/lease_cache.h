@@ -1,6 +1,6 @@
 /*
- * What one shard holds of the cluster's limits. A call of a quiet key waits for a loan of its own. A busy key has a
- * stock: a lease to admit from, the next one on its way, and the last refusal. Pure; belongs to one shard.
+ * What one shard holds of the cluster's limits. A call of a quiet key waits for a loan of its own. A busy key has an
+ * entry: a lease to admit from, the next one on its way, and the last refusal. Pure; belongs to one shard.
  */
 #ifndef ROUTE_METERING_QUOTA_LEASE_CACHE_H
 #define ROUTE_METERING_QUOTA_LEASE_CACHE_H
@@ -10,13 +10,13 @@
 #include "core/spares.h"
 #include "route/metering/quota/node.h"
 
-enum { QUOTA_STOCK_SETS = 256, QUOTA_STOCK_WAYS = 4 };
+enum { QUOTA_CACHE_SETS = 256, QUOTA_CACHE_WAYS = 4 };
 
 #define QUOTA_TICK_NS (100 * NS_PER_MS)
 
 /* One call's way past the limits. */
 struct quota_ticket {
-	uint64_t stock_id; /* stands for its scopes and their limits */
+	uint64_t entry_id; /* stands for its scopes and their limits */
 	uint64_t tokens;
 	struct quota_lease *lease; /* NULL: it is refused, or settled */
 	struct limit_answer answer;
@@ -28,16 +28,16 @@ struct quota_lease {
 	struct quota_order order;
 	struct quota_use report;
 	bool last;
-	struct quota_stocks *stocks;
-	struct quota_stock *stock;   /* NULL: it admits no more */
-	struct quota_ticket *waiter; /* of a loan for one call, until it is decided */
+	struct quota_lease_cache *cache;
+	struct quota_cache_entry *entry; /* NULL: it admits no more */
+	struct quota_ticket *waiter;     /* of a loan for one call, until it is decided */
 	struct list link;
 	struct quota_amount left;
 	uint64_t excess_tokens, in_flight;
 	bool decided, away, single;
 };
 
-struct quota_stock {
+struct quota_cache_entry {
 	uint64_t id;
 	struct quota_lease *current, *next;
 	uint64_t period_end_ns, ask_after_ns;
@@ -46,28 +46,29 @@ struct quota_stock {
 	uint64_t refused_tokens, refuse_until_ns;
 };
 
-struct quota_stock_hooks {
+struct quota_lease_cache_hooks {
 	void (*describe)(const struct quota_ticket *ticket, struct quota_ask *ask); /* its workspace and scopes */
 	/* Takes it to quota_lease_serve(), and later back to quota_lease_returned(). */
 	void (*post)(struct quota_lease *lease);
 	void (*decided)(struct quota_ticket *ticket);
 };
 
-struct quota_stocks {
-	const struct quota_stock_hooks *hooks;
+struct quota_lease_cache {
+	const struct quota_lease_cache_hooks *hooks;
 	unsigned shard_count;
 	struct list leases, singles;
 	struct spares spares;
-	struct quota_stock table[QUOTA_STOCK_SETS][QUOTA_STOCK_WAYS];
+	struct quota_cache_entry table[QUOTA_CACHE_SETS][QUOTA_CACHE_WAYS];
 };
 
-void quota_stocks_init(struct quota_stocks *zeroed, const struct quota_stock_hooks *hooks, unsigned shard_count);
-void quota_stocks_fini(struct quota_stocks *stocks);
+void quota_lease_cache_init(
+	struct quota_lease_cache *zeroed, const struct quota_lease_cache_hooks *hooks, unsigned shard_count);
+void quota_lease_cache_fini(struct quota_lease_cache *cache);
 /* Every QUOTA_TICK_NS while there are `leases`: ends those whose time is over, and reports. */
-void quota_stocks_tick(struct quota_stocks *stocks, uint64_t now_ns);
+void quota_lease_cache_tick(struct quota_lease_cache *cache, uint64_t now_ns);
 
 /* 1: ticket->answer is there. 0: decided() follows. -ENOMEM. */
-int quota_ticket_start(struct quota_stocks *stocks, struct quota_ticket *ticket, uint64_t now_ns);
+int quota_ticket_start(struct quota_lease_cache *cache, struct quota_ticket *ticket, uint64_t now_ns);
 void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool undone); /* an admitted one */
 
 /* On the node's thread. True: it goes back now. False: it goes back from quota_host.decided(). */

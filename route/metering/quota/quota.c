@@ -17,7 +17,7 @@ struct quota_shard {
 	struct quota *quota;
 	struct shard *shard; /* NULL until its first call */
 	struct timer tick;
-	struct quota_stocks stocks;
+	struct quota_lease_cache cache;
 };
 
 struct quota {
@@ -25,7 +25,8 @@ struct quota {
 	struct escrow_service *homes;
 	const struct store *store;
 	const struct limit_history *history;
-	uint64_t multiplier; /* of stocks' ids: odd, and secret so that no tenant can choose another's id */
+	uint64_t multiplier; /* Makes the ids of cache entries: odd, and secret so that no tenant can choose another's
+				id */
 	/* The cluster thread's. */
 	struct quota_node *node;
 	struct turn_hook run;
@@ -39,7 +40,7 @@ struct quota {
 
 static struct quota_shard *shard_of(const struct quota_lease *lease)
 {
-	return container_of(lease->stocks, struct quota_shard, stocks);
+	return container_of(lease->cache, struct quota_shard, cache);
 }
 
 /* ---- on the cluster's thread ---- */
@@ -242,7 +243,7 @@ static void describe(const struct quota_ticket *ticket, struct quota_ask *ask)
 	}
 }
 
-static uint64_t stock_id_of(const struct quota *quota, const struct limit_subject *subject)
+static uint64_t entry_id_of(const struct quota *quota, const struct limit_subject *subject)
 {
 	uint64_t id = 0;
 
@@ -259,7 +260,7 @@ static uint64_t stock_id_of(const struct quota *quota, const struct limit_subjec
 
 static void plan_tick(struct quota_shard *own)
 {
-	if (!list_empty(&own->stocks.leases) && !timer_armed(&own->tick))
+	if (!list_empty(&own->cache.leases) && !timer_armed(&own->tick))
 		timer_arm(&own->shard->timers, &own->tick, shard_now_ns(own->shard) + QUOTA_TICK_NS);
 }
 
@@ -267,7 +268,7 @@ static void tick(struct timer *timer)
 {
 	struct quota_shard *own = container_of(timer, struct quota_shard, tick);
 
-	quota_stocks_tick(&own->stocks, shard_now_ns(own->shard));
+	quota_lease_cache_tick(&own->cache, shard_now_ns(own->shard));
 	plan_tick(own);
 }
 
@@ -342,9 +343,9 @@ int quota_claim_start(
 	if (!own->shard)
 		own->shard = shard;
 	request->ask = *ask;
-	claim->ticket.stock_id = stock_id_of(quota, request->subject);
+	claim->ticket.entry_id = entry_id_of(quota, request->subject);
 	claim->ticket.tokens = ask->tokens;
-	result = quota_ticket_start(&own->stocks, &claim->ticket, shard_now_ns(shard));
+	result = quota_ticket_start(&own->cache, &claim->ticket, shard_now_ns(shard));
 	return result == 1 ? ask_own_limits(claim) : result;
 }
 
@@ -355,10 +356,10 @@ void quota_claim_settle(struct quota_claim *claim, const struct limit_use *use)
 
 bool quota_shard_drain(struct quota *quota, struct shard *shard)
 {
-	struct quota_stocks *stocks = &quota->shards[shard->index].stocks;
+	struct quota_lease_cache *cache = &quota->shards[shard->index].cache;
 
-	quota_stocks_tick(stocks, UINT64_MAX);
-	return list_empty(&stocks->leases) && list_empty(&stocks->singles);
+	quota_lease_cache_tick(cache, UINT64_MAX);
+	return list_empty(&cache->leases) && list_empty(&cache->singles);
 }
 
 /* ---- opening and closing ---- */
@@ -383,7 +384,7 @@ static void print_metrics(void *context, struct text *text)
 struct quota *quota_open(
 	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count)
 {
-	static const struct quota_stock_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
+	static const struct quota_lease_cache_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
 	struct quota *quota = calloc(1, sizeof(*quota) + shard_count * sizeof(quota->shards[0]));
 	const struct quota_host host = {
 		quota, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
@@ -408,7 +409,7 @@ struct quota *quota_open(
 	for (unsigned i = 0; i < shard_count; i++) {
 		quota->shards[i].quota = quota;
 		timer_init(&quota->shards[i].tick, tick);
-		quota_stocks_init(&quota->shards[i].stocks, &hooks, shard_count);
+		quota_lease_cache_init(&quota->shards[i].cache, &hooks, shard_count);
 	}
 	cluster_add_user(cluster, &(struct cluster_user){.context = quota,
 					  .first_message = QUOTA_ASK,
@@ -431,6 +432,6 @@ void quota_close(struct quota *quota)
 		return;
 	quota_node_close(quota->node);
 	for (unsigned i = 0; i < quota->shard_count; i++)
-		quota_stocks_fini(&quota->shards[i].stocks);
+		quota_lease_cache_fini(&quota->shards[i].cache);
 	free(quota);
 }

@@ -1,6 +1,7 @@
 /*
  * Rate limits over a cluster, as calls meet them. A request passes the cluster's limits first, and then this node's
- * own limits and budgets (route/metering/limits/limits.h). lease_cache.h runs on the shards, and node.h on the cluster's thread.
+ * own limits and budgets (route/metering/limits/limits.h). lease_cache.h runs on the shards, and node.h on the
+ * cluster's thread.
  */
 #ifndef ROUTE_METERING_QUOTA_QUOTA_H
 #define ROUTE_METERING_QUOTA_QUOTA_H

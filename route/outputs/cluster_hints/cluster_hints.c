@@ -1,4 +1,5 @@
-/* See cluster_hints.h. A record's value is an enum fleet_fact (1 byte), and until when it holds (the cluster's ms, 8 bytes). */
+/* See cluster_hints.h. A record's value is an enum fleet_fact (1 byte), and until when it holds (the cluster's ms, 8
+ * bytes). */
 #include "route/outputs/cluster_hints/cluster_hints.h"
 
 #include "core/clock.h"
@@ -22,7 +23,7 @@ enum {
 	HINTS_PER_TICK = 20, /* of each kind: strangers cause lockouts, and must not fill the network with them */
 };
 
-struct hints {
+struct cluster_hints {
 	struct cluster *cluster;
 	struct fleet *fleet;
 	struct lockout *lockout;
@@ -34,7 +35,7 @@ struct hints {
 
 struct hint {
 	struct letter message;
-	struct hints *hints;
+	struct cluster_hints *cluster_hints;
 	enum hint_kind kind;
 	enum fleet_fact fact;
 	uint32_t for_ms;
@@ -44,7 +45,7 @@ struct hint {
 
 static bool write_record(const struct hint *hint)
 {
-	struct gossip *gossip = cluster_gossip(hint->hints->cluster);
+	struct gossip *gossip = cluster_gossip(hint->cluster_hints->cluster);
 	uint8_t memory[VALUE_BYTES];
 	struct gossip_writer value = GOSSIP_WRITER(memory);
 	struct gossip_record record = {.class = (uint8_t)(FIRST_CLASS + hint->kind),
@@ -61,55 +62,57 @@ static bool write_record(const struct hint *hint)
 static void on_hint(struct letter *message)
 {
 	struct hint *hint = container_of(message, struct hint, message);
-	struct hints *hints = hint->hints;
-	bool allowed = cluster_speaks(hints->cluster) && hints->written[hint->kind]++ < HINTS_PER_TICK;
+	struct cluster_hints *cluster_hints = hint->cluster_hints;
+	bool allowed = cluster_speaks(cluster_hints->cluster) && cluster_hints->written[hint->kind]++ < HINTS_PER_TICK;
 
 	if (!allowed || !write_record(hint))
-		metric_add(&hints->dropped, 1);
+		metric_add(&cluster_hints->dropped, 1);
 	free(hint);
 }
 
 static void on_tick(void *context)
 {
-	struct hints *hints = context;
+	struct cluster_hints *cluster_hints = context;
 
-	memset(hints->written, 0, sizeof(hints->written));
+	memset(cluster_hints->written, 0, sizeof(cluster_hints->written));
 }
 
 /* A hint follows a change of state, never a call that went well, so it comes from malloc(). */
-static void post(struct hints *hints, enum hint_kind kind, enum fleet_fact fact, struct slice name, uint64_t for_ns,
-	struct shard *from)
+static void post(struct cluster_hints *cluster_hints, enum hint_kind kind, enum fleet_fact fact, struct slice name,
+	uint64_t for_ns, struct shard *from)
 {
 	struct hint *hint = malloc(sizeof(*hint) + name.size);
 
 	if (!hint)
 		return;
 	*hint = (struct hint){.message.open = on_hint,
-		.hints = hints,
+		.cluster_hints = cluster_hints,
 		.kind = kind,
 		.fact = fact,
 		.for_ms = (uint32_t)MIN(for_ns / NS_PER_MS, HOLDS_MS_MAX),
 		.name_bytes = name.size};
 	memcpy(hint->name, name.data, name.size);
-	shard_post(cluster_thread(hints->cluster), &hint->message, from);
+	shard_post(cluster_thread(cluster_hints->cluster), &hint->message, from);
 }
 
-static void tell(void *hints, const char *deployment, enum fleet_fact fact, uint64_t for_ns, struct shard *from)
+static void tell(void *cluster_hints, const char *deployment, enum fleet_fact fact, uint64_t for_ns, struct shard *from)
 {
-	post(hints, fact == FLEET_FACT_OPEN ? HEALTH : COOLDOWN, fact, slice_of_string(deployment), for_ns, from);
+	post(cluster_hints, fact == FLEET_FACT_OPEN ? HEALTH : COOLDOWN, fact, slice_of_string(deployment), for_ns,
+		from);
 }
 
-void hints_lock_address(
-	struct hints *hints, const struct sockaddr_storage *address, uint64_t for_ns, struct shard *from)
+void cluster_hints_lock_address(struct cluster_hints *cluster_hints, const struct sockaddr_storage *address,
+	uint64_t for_ns, struct shard *from)
 {
-	post(hints, LOCK, 0, lockout_name_of_address(address), for_ns, from);
+	post(cluster_hints, LOCK, 0, lockout_name_of_address(address), for_ns, from);
 }
 
-void hints_lock_secret(struct hints *hints, struct slice secret, uint64_t for_ns, struct shard *from)
+void cluster_hints_lock_secret(
+	struct cluster_hints *cluster_hints, struct slice secret, uint64_t for_ns, struct shard *from)
 {
 	uint8_t name[LOCKOUT_NAME_BYTES];
 
-	post(hints, LOCK, 0, lockout_name_of_secret(secret, name), for_ns, from);
+	post(cluster_hints, LOCK, 0, lockout_name_of_secret(secret, name), for_ns, from);
 }
 
 /* ---- hearing ---- */
@@ -126,20 +129,20 @@ static uint64_t until_ms_of(const struct gossip_record *record)
 }
 
 /* Monotonic; 0: it is over. */
-static uint64_t until_ns_of(struct hints *hints, const struct gossip_record *record)
+static uint64_t until_ns_of(struct cluster_hints *cluster_hints, const struct gossip_record *record)
 {
-	uint64_t until_ms = until_ms_of(record), now_ms = gossip_time_ms(cluster_gossip(hints->cluster));
+	uint64_t until_ms = until_ms_of(record), now_ms = gossip_time_ms(cluster_gossip(cluster_hints->cluster));
 
 	if (until_ms <= now_ms)
 		return 0;
-	return shard_now_ns(cluster_thread(hints->cluster)) + MIN(until_ms - now_ms, HOLDS_MS_MAX) * NS_PER_MS;
+	return shard_now_ns(cluster_thread(cluster_hints->cluster)) + MIN(until_ms - now_ms, HOLDS_MS_MAX) * NS_PER_MS;
 }
 
 /* At least two peers, and half of the region's live members. */
-static void count_open(struct hints *hints, struct slice name, uint64_t expired_origin)
+static void count_open(struct cluster_hints *cluster_hints, struct slice name, uint64_t expired_origin)
 {
-	struct gossip *gossip = cluster_gossip(hints->cluster);
-	struct fleet_deployment *deployment = fleet_find(hints->fleet, name);
+	struct gossip *gossip = cluster_gossip(cluster_hints->cluster);
+	struct fleet_deployment *deployment = fleet_find(cluster_hints->fleet, name);
 	unsigned members = 1, open = 0;
 
 	if (!deployment)
@@ -156,35 +159,36 @@ static void count_open(struct hints *hints, struct slice name, uint64_t expired_
 	atomic_store(&deployment->open_at_peers, open >= OPEN_PEERS_MIN && 2 * open >= members);
 }
 
-static void hear_cooldown(struct hints *hints, const struct gossip_record *record, uint64_t until_ns)
+static void hear_cooldown(struct cluster_hints *cluster_hints, const struct gossip_record *record, uint64_t until_ns)
 {
-	struct fleet_deployment *deployment = fleet_find(hints->fleet, record->id);
+	struct fleet_deployment *deployment = fleet_find(cluster_hints->fleet, record->id);
 
 	if (deployment)
-		fleet_hear_cooling(hints->fleet, deployment, (uint8_t)record->value.data[0], until_ns,
-			cluster_thread(hints->cluster));
+		fleet_hear_cooling(cluster_hints->fleet, deployment, (uint8_t)record->value.data[0], until_ns,
+			cluster_thread(cluster_hints->cluster));
 }
 
 static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
-	struct hints *hints = context;
+	struct cluster_hints *cluster_hints = context;
 	enum hint_kind kind = record->class - FIRST_CLASS;
-	uint64_t until_ns = until_ns_of(hints, record);
+	uint64_t until_ns = until_ns_of(cluster_hints, record);
 
 	if (before && slice_equal(before->value, record->value))
 		return;
 	if (kind == HEALTH)
-		count_open(hints, record->id, 0);
+		count_open(cluster_hints, record->id, 0);
 	else if (kind == COOLDOWN && until_ns)
-		hear_cooldown(hints, record, until_ns);
+		hear_cooldown(cluster_hints, record, until_ns);
 	else if (until_ns)
-		lockout_impose(hints->lockout, record->id, until_ns, shard_now_ns(cluster_thread(hints->cluster)));
-	metric_add(&hints->heard[kind], 1);
+		lockout_impose(cluster_hints->lockout, record->id, until_ns,
+			shard_now_ns(cluster_thread(cluster_hints->cluster)));
+	metric_add(&cluster_hints->heard[kind], 1);
 }
 
-static void on_health_expired(void *hints, const struct gossip_record *record)
+static void on_health_expired(void *cluster_hints, const struct gossip_record *record)
 {
-	count_open(hints, record->id, record->origin);
+	count_open(cluster_hints, record->id, record->origin);
 }
 
 /* ---- opening and closing ---- */
@@ -200,39 +204,40 @@ static void print_metrics(void *context, struct text *text)
 {
 	static const struct metrics_row rows[] = {
 		{"tollgate_cluster_hints_heard_total", METRICS_COUNTER, "Hints that came from other nodes.",
-			offsetof(struct hints, heard), "kind", kind_name, HINT_KINDS},
+			offsetof(struct cluster_hints, heard), "kind", kind_name, HINT_KINDS},
 		{"tollgate_cluster_hints_dropped_total", METRICS_COUNTER,
 			"Hints that were not sent, since they came too fast or their name is too long.",
-			.offset = offsetof(struct hints, dropped)},
+			.offset = offsetof(struct cluster_hints, dropped)},
 	};
 	const void *base = context;
 
 	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
 }
 
-struct hints *hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout)
+struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout)
 {
-	struct hints *hints = malloc(sizeof(*hints));
+	struct cluster_hints *cluster_hints = malloc(sizeof(*cluster_hints));
 
-	if (!hints)
+	if (!cluster_hints)
 		return NULL;
-	*hints = (struct hints){.cluster = cluster, .fleet = fleet, .lockout = lockout};
+	*cluster_hints = (struct cluster_hints){.cluster = cluster, .fleet = fleet, .lockout = lockout};
 	for (enum hint_kind kind = 0; kind < HINT_KINDS; kind++) {
 		const struct gossip_class class = {.class = (uint8_t)(FIRST_CLASS + kind),
 			.kind = GOSSIP_SOFT,
 			.regional = kind == HEALTH,
-			.context = hints,
+			.context = cluster_hints,
 			.changed = on_changed,
 			.expired = kind == HEALTH ? on_health_expired : NULL};
 
 		gossip_register(cluster_gossip(cluster), &class);
 	}
-	cluster_add_user(cluster, &(struct cluster_user){.context = hints, .tick = on_tick, .metrics = print_metrics});
-	fleet_listen(fleet, (struct fleet_listener){tell, hints});
-	return hints;
+	cluster_add_user(
+		cluster, &(struct cluster_user){.context = cluster_hints, .tick = on_tick, .metrics = print_metrics});
+	fleet_listen(fleet, (struct fleet_listener){tell, cluster_hints});
+	return cluster_hints;
 }
 
-void hints_close(struct hints *hints)
+void cluster_hints_close(struct cluster_hints *cluster_hints)
 {
-	free(hints);
+	free(cluster_hints);
 }

@@ -13,12 +13,14 @@ struct fleet;
 struct lockout;
 
 /* Before cluster_start() and before the first shard opens. NULL: memory is out. */
-struct hints *hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout);
-void hints_close(struct hints *hints); /* after the cluster's thread has stopped; NULL is nothing */
+struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout);
+void cluster_hints_close(
+	struct cluster_hints *cluster_hints); /* after the cluster's thread has stopped; NULL is nothing */
 
 /* On a shard that has just locked one out. */
-void hints_lock_address(
-	struct hints *hints, const struct sockaddr_storage *address, uint64_t for_ns, struct shard *from);
-void hints_lock_secret(struct hints *hints, struct slice secret, uint64_t for_ns, struct shard *from);
+void cluster_hints_lock_address(struct cluster_hints *cluster_hints, const struct sockaddr_storage *address,
+	uint64_t for_ns, struct shard *from);
+void cluster_hints_lock_secret(
+	struct cluster_hints *cluster_hints, struct slice secret, uint64_t for_ns, struct shard *from);
 
 #endif

@@ -8,41 +8,41 @@
 
 static void on_replied(struct letter *message)
 {
-	struct question *question = container_of(message, struct question, message);
-	char *answer = question->post.answer.data;
+	struct hook_call *hook_call = container_of(message, struct hook_call, message);
+	char *answer = hook_call->post.answer.data;
 
-	question->done(question);
+	hook_call->done(hook_call);
 	free(answer);
 }
 
 static void reply(struct post *post)
 {
-	struct question *question = container_of(post, struct question, post);
+	struct hook_call *hook_call = container_of(post, struct hook_call, post);
 
-	question->message.open = on_replied;
-	shard_post(question->shard, &question->message, &post->courier->shard);
+	hook_call->message.open = on_replied;
+	shard_post(hook_call->shard, &hook_call->message, &post->courier->shard);
 }
 
 static void on_asked(struct letter *message)
 {
-	struct question *question = container_of(message, struct question, message);
-	struct post *post = &question->post;
+	struct hook_call *hook_call = container_of(message, struct hook_call, message);
+	struct post *post = &hook_call->post;
 
 	post->done = reply;
 	post->keeps_answer = true;
 	post->failure = "its head cannot be written";
-	if (CONFIG(TLS) && question->hook->ca)
-		post->issuers = snapshot_tls_hook(question->snapshot->tls, question->hook->ca, &post->trust);
+	if (CONFIG(TLS) && hook_call->hook->ca)
+		post->issuers = snapshot_tls_hook(hook_call->snapshot->tls, hook_call->hook->ca, &post->trust);
 	else
-		webhook_trust(post, question->snapshot);
-	if (!webhook_write_head(post, question->snapshot, question->workspace, question->hook,
-		    text_over(question->head, sizeof(question->head))) ||
+		webhook_trust(post, hook_call->snapshot);
+	if (!webhook_write_head(post, hook_call->snapshot, hook_call->workspace, hook_call->hook,
+		    text_over(hook_call->head, sizeof(hook_call->head))) ||
 		!post_start(post))
 		reply(post);
 }
 
-void question_ask(struct question *question)
+void hook_call_send(struct hook_call *hook_call)
 {
-	question->message.open = on_asked;
-	shard_post(&question->post.courier->shard, &question->message, question->shard);
+	hook_call->message.open = on_asked;
+	shard_post(&hook_call->post.courier->shard, &hook_call->message, hook_call->shard);
 }

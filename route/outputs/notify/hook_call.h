@@ -7,17 +7,17 @@
 #include "route/settings/text.h"
 
 /* Its owner fills in the members up to `done`, and post's courier, url, body, timeout_ns and allow. */
-struct question {
+struct hook_call {
 	struct shard *shard;
 	const struct snapshot *snapshot; /* the owner keeps it until done() */
 	const char *workspace;
-	const struct hook_settings *hook;        /* in that snapshot */
-	void (*done)(struct question *question); /* on the shard; post.answer is freed afterwards */
+	const struct hook_settings *hook;          /* in that snapshot */
+	void (*done)(struct hook_call *hook_call); /* on the shard; post.answer is freed afterwards */
 	struct post post;
 	struct letter message;
 	char head[WEBHOOK_HEAD_BYTES + HEADERS_BYTES_MAX];
 };
 
-void question_ask(struct question *question);
+void hook_call_send(struct hook_call *hook_call);
 
 #endif

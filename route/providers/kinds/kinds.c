@@ -1,6 +1,7 @@
 /*
  * The table of kinds. A new kind that speaks OpenAI needs a row here and a line in tests/kinds_test.c. If it refuses
- * fields or lacks APIs, it states them above the table, as Together does. A new wire format goes to route/providers/dialects/.
+ * fields or lacks APIs, it states them above the table, as Together does. A new wire format goes to
+ * route/providers/dialects/.
  */
 #include "core/kconfig.h"
 #include "proto/llm/fit/rules.h"

@@ -1,7 +1,7 @@
 /*
  * What a call's decisions read besides the configuration: numbers about its request, the state of deployments and
- * limits, and what providers did. A call notes them, and its receipt keeps the bytes. A replay (route/admin/what_if/) runs
- * the same code, which then finds them here instead of in a request or a shard.
+ * limits, and what providers did. A call notes them, and its receipt keeps the bytes. A replay (route/admin/what_if/)
+ * runs the same code, which then finds them here instead of in a request or a shard.
  *
  * A fact is varints: count * 32 + kind, and so many numbers. Zeros at its end are left out.
  */

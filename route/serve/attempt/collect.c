@@ -161,8 +161,8 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 static int repair_calls(struct attempt *attempt, struct api_answer *figures)
 {
 	struct json_parser *json = attempt->payload->json;
-	int repaired =
-		repair_passing_calls(json, attempt->payload->api, &attempt->request->arena, attempt_id_seed(attempt));
+	int repaired = repair_passthrough_calls(
+		json, attempt->payload->api, &attempt->request->arena, attempt_id_seed(attempt));
 
 	if (repaired <= 0)
 		return repaired;

@@ -179,7 +179,7 @@ static int add_dropped(struct attempt *attempt, const struct chat *chat)
 	return dropped.full ? -ENOMEM : 0;
 }
 
-/* As fit_passing(). */
+/* As fit_passthrough(). */
 static int fit_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
 {
 	struct payload *payload = attempt->payload;
@@ -190,7 +190,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
 		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
 	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
-	err = fit_passing(&fit, payload->api, &payload->asked, edits);
+	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
 	if (fit.changes && !payload_chat(payload)) /* a written answer repeats some of it */
@@ -211,7 +211,7 @@ static int fit_count_edits(struct attempt *attempt, struct chat_target *target, 
 	fit = fit_of(attempt, target);
 	target->lacks_formats = 0;
 	target->reasoning = true;
-	err = fit_passing(&fit, API_MESSAGES, &payload->asked, edits);
+	err = fit_passthrough(&fit, API_MESSAGES, &payload->asked, edits);
 	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);
 }
 

@@ -51,7 +51,7 @@ static void prepare_error(struct call *call)
 {
 	struct request *request = call->request;
 
-	relay_stop_keepalive(call); /* which would begin another answer while the receipt is under way */
+	client_stream_stop_keepalive(call); /* which would begin another answer while the receipt is under way */
 	if (!request->head_sent) {
 		response_init_error(&call->response, request, &call->error);
 		headers_add(call, &call->response.headers);
@@ -137,7 +137,7 @@ enum call_step step_answer(struct call *call)
 	struct request *request = call->request;
 
 	assert(call->outcome != OUTCOME_OPEN);
-	relay_stop_keepalive(call);
+	client_stream_stop_keepalive(call);
 	if (call->body.usage_wait)
 		unfinished_end(call);
 	if (call->outcome == OUTCOME_ABANDONED)

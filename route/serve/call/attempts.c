@@ -76,7 +76,7 @@ static bool on_commit(struct attempt *attempt)
 			attempt->candidate->option->of->credential->number);
 	count_overhead(call, request_now_ns(call->request));
 	call->overhead_ns += attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
-	return attempt->state == ATTEMPT_STREAMING ? relay_commit(call, attempt) : true;
+	return attempt->state == ATTEMPT_STREAMING ? client_stream_commit(call, attempt) : true;
 }
 
 /* A client that reads slowly holds back its own provider, unless others share the stream. */
@@ -85,7 +85,7 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 	struct call *call = attempt->options.user;
 	bool followed = call->cache && cache_record(call, bytes);
 
-	if (!relay_write(call, bytes) && !followed)
+	if (!client_stream_write(call, bytes) && !followed)
 		attempt_pause(attempt, PAUSE_CLIENT);
 }
 
@@ -301,7 +301,7 @@ enum call_step step_attempt(struct call *call)
 
 	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
 	if (call->payload.stream)
-		relay_open(call);
+		client_stream_open(call);
 	while (may_go_on && (candidate = call_next_candidate(call))) {
 		enum admission admission = admit(call, candidate);
 
@@ -422,7 +422,7 @@ enum call_step step_attempt_ended(struct call *call)
 		return call->body.usage_wait ? unfinished_take_usage(call) : CALL_NEXT;
 	assert(attempt->state == ATTEMPT_FAILED);
 	note_failure(call, attempt);
-	if (call->relay.first_content_ns)
+	if (call->stream.first_content_ns)
 		return after_content(call, attempt);
 	return before_content(call, attempt);
 }

@@ -18,7 +18,8 @@ struct survey {
 	struct slice beginning; /* of the prompt */
 	const uint8_t *provider_ranks;
 	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
-	uint64_t conversation; /* as route/routing/deployments/sticky.h has it; 0: a small payload, which is searched on demand */
+	uint64_t conversation; /* as route/routing/deployments/sticky.h has it; 0: a small payload, which is searched on
+				  demand */
 	bool sticky;
 	bool excludes; /* its hints exclude a provider */
 };
@@ -55,8 +56,8 @@ bool call_start_offload(struct call *call, call_step_function *work, call_step_f
 
 /*
  * For a step to return. work() handles so many bytes, and runs on the offload thread if they are many, under the rules
- * of route/serve/request/offload.h. The view may hold another document there. Its result is the step's; but after CALL_NEXT,
- * then() decides on the shard, unless it is NULL.
+ * of route/serve/request/offload.h. The view may hold another document there. Its result is the step's; but after
+ * CALL_NEXT, then() decides on the shard, unless it is NULL.
  */
 static inline enum call_step call_offload(
 	struct call *call, size_t bytes, call_step_function *work, call_step_function *then)

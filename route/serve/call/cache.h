@@ -1,7 +1,7 @@
 /*
- * A call's way through the response cache (route/content/cache/). A hit skips the plan, and passes its limits as a request
- * without tokens or cost. A miss is planned and admitted like any call before it looks for an equal one under way, so
- * it can still call a provider itself if that one fails.
+ * A call's way through the response cache (route/content/cache/). A hit skips the plan, and passes its limits as a
+ * request without tokens or cost. A miss is planned and admitted like any call before it looks for an equal one under
+ * way, so it can still call a provider itself if that one fails.
  */
 #ifndef ROUTE_SERVE_CALL_CACHE_H
 #define ROUTE_SERVE_CALL_CACHE_H

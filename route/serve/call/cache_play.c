@@ -92,9 +92,9 @@ static bool send_events(struct call *call)
 
 	if (!out->size)
 		return true;
-	if (!call->relay.first_content_ns && !relay_commit(call, NULL))
+	if (!call->stream.first_content_ns && !client_stream_commit(call, NULL))
 		return false;
-	call->cache->client_is_slow = !relay_write(call, text_slice(out));
+	call->cache->client_is_slow = !client_stream_write(call, text_slice(out));
 	out->size = 0;
 	return true;
 }
@@ -222,7 +222,7 @@ enum call_step step_play(struct call *call)
 	if (begin_playback(call) < 0)
 		return fail(call, -ENOMEM);
 	if (call->payload.stream)
-		relay_open(call);
+		client_stream_open(call);
 	timer_init(&cache->timer, on_next_turn);
 	return step_play_on(call);
 }

@@ -1,4 +1,5 @@
-/* The steps in which equal calls find each other (route/content/cache/flight.h), and what a leader owes its followers. */
+/* The steps in which equal calls find each other (route/content/cache/flight.h), and what a leader owes its followers.
+ */
 #include "route/serve/call/cache.h"
 
 #include "core/clock.h"
@@ -208,7 +209,7 @@ enum call_step step_share(struct call *call)
 static enum call_step await_news(struct call *call, size_t seen_bytes)
 {
 	if (call->payload.stream)
-		relay_open(call);
+		client_stream_open(call);
 	flight_poll(call->cache->flight, seen_bytes);
 	return CALL_WAIT;
 }

@@ -96,7 +96,7 @@ void call_free(struct request *request)
 {
 	struct call *call = request->handler;
 
-	assert(!call->waiting && !timer_armed(&call->relay.keepalive_timer) &&
+	assert(!call->waiting && !timer_armed(&call->stream.keepalive_timer) &&
 		!timer_armed(&call->attempts.hedge_timer));
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);

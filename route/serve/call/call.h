@@ -80,7 +80,7 @@ struct call_attempts {
 };
 
 /* An answer that passes while it comes: client_stream.c. */
-struct call_relay {
+struct client_stream {
 	bool opened;
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_write_ns;
@@ -134,7 +134,7 @@ struct call {
 	struct call_choice choice;
 	struct call_budget budget;
 	struct call_attempts attempts;
-	struct call_relay relay;
+	struct client_stream stream;
 	struct call_bill bill;
 	uint64_t overhead_ns;
 	/* What the client gets once the receipt is stored: a response, or the end of what it is being sent. */

@@ -51,7 +51,7 @@ static void end_upload(struct call *call)
 	if (!call->attempts.latest)
 		return;
 	if (payload->stream)
-		relay_open(call);
+		client_stream_open(call);
 	attempt_upload_grew(call->attempts.latest);
 }
 

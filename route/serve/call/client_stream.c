@@ -10,24 +10,24 @@
 #include "route/serve/attempt/upload.h"
 #include "route/content/kept/idempotency.h"
 
-bool relay_send(struct call *call, struct slice bytes)
+bool client_stream_send(struct call *call, struct slice bytes)
 {
 	struct request *request = call->request;
 
 	if (call->idempotency && call->payload.stream)
 		recording_add(&call->idempotency->sent, &request->arena, bytes);
-	if (call->relay.recording.bytes_max)
-		recording_add(&call->relay.recording, &request->arena, bytes);
-	call->relay.last_write_ns = request_now_ns(request);
+	if (call->stream.recording.bytes_max)
+		recording_add(&call->stream.recording, &request->arena, bytes);
+	call->stream.last_write_ns = request_now_ns(request);
 	return request_write(request, bytes);
 }
 
-bool relay_write(struct call *call, struct slice bytes)
+bool client_stream_write(struct call *call, struct slice bytes)
 {
 	if (!guard_watches_answer(call))
-		return relay_send(call, bytes);
+		return client_stream_send(call, bytes);
 	bytes = guard_pass_events(call, bytes);
-	return !bytes.size || relay_send(call, bytes);
+	return !bytes.size || client_stream_send(call, bytes);
 }
 
 static bool send_head(struct call *call, struct response *head)
@@ -77,52 +77,52 @@ static bool send_sound_head(struct call *call, struct attempt *attempt)
 	return send_head(call, &head);
 }
 
-bool relay_commit(struct call *call, struct attempt *attempt)
+bool client_stream_commit(struct call *call, struct attempt *attempt)
 {
 	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
 
 	if (sent)
-		call->relay.first_content_ns = request_now_ns(call->request);
+		call->stream.first_content_ns = request_now_ns(call->request);
 	return sent;
 }
 
 static void keep_alive(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct call, relay.keepalive_timer);
+	struct call *call = container_of(timer, struct call, stream.keepalive_timer);
 	uint64_t period_ns = call->request->settings->http.keepalive_ns;
 
 	if (request_postpones(call->request, timer))
 		return;
 	if (!call->payload.stream) /* a transcription has come whole after all */
 		return;
-	if (call->relay.last_write_ns + period_ns <= request_now_ns(call->request)) {
+	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
 		if (!send_events_head(call))
 			return; /* memory is out: the call fails where it next needs some */
-		relay_send(call, SLICE(": keep-alive\n\n"));
+		client_stream_send(call, SLICE(": keep-alive\n\n"));
 	}
-	timer_arm(request_timers(call->request), timer, call->relay.last_write_ns + period_ns);
+	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
 }
 
 /* Nothing may be answered while the client still sends. */
-void relay_open(struct call *call)
+void client_stream_open(struct call *call)
 {
 	const struct request *request = call->request;
-	struct call_relay *relay = &call->relay;
+	struct client_stream *stream = &call->stream;
 
-	if (relay->opened || upload_is_open(call->payload.upload))
+	if (stream->opened || upload_is_open(call->payload.upload))
 		return;
-	relay->opened = true;
-	relay->last_write_ns = request_now_ns(request);
+	stream->opened = true;
+	stream->last_write_ns = request_now_ns(request);
 	if (call->session || (request->workspace && request->workspace->store_responses))
-		relay->recording.bytes_max = CONTENT_BYTES_MAX;
-	timer_init(&relay->keepalive_timer, keep_alive);
+		stream->recording.bytes_max = CONTENT_BYTES_MAX;
+	timer_init(&stream->keepalive_timer, keep_alive);
 	if (request->settings->http.keepalive_ns)
-		timer_arm(request_timers(request), &relay->keepalive_timer,
-			relay->last_write_ns + request->settings->http.keepalive_ns);
+		timer_arm(request_timers(request), &stream->keepalive_timer,
+			stream->last_write_ns + request->settings->http.keepalive_ns);
 	metric_add(&call->shard->metrics.streams, 1);
 }
 
-void relay_stop_keepalive(struct call *call)
+void client_stream_stop_keepalive(struct call *call)
 {
-	timer_disarm(request_timers(call->request), &call->relay.keepalive_timer);
+	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
 }

@@ -1,6 +1,6 @@
 /*
- * A call's guardrails (route/content/guardrails/). On the way in: limits, personal data, hooks. On the way out: the screen for
- * personal data and tools, hooks, and last the return of masked values, which nothing before it gets to see.
+ * A call's guardrails (route/content/guardrails/). On the way in: limits, personal data, hooks. On the way out: the
+ * screen for personal data and tools, hooks, and last the return of masked values, which nothing before it gets to see.
  */
 #ifndef ROUTE_SERVE_CALL_GUARD_H
 #define ROUTE_SERVE_CALL_GUARD_H

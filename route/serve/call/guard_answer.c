@@ -212,7 +212,7 @@ static enum call_step release(struct call *call)
 
 	if (call->payload.stream) {
 		call->last_bytes = slice_after(restored, summary_offset(restored));
-		relay_send(call, slice_of(restored.data, restored.size - call->last_bytes.size));
+		client_stream_send(call, slice_of(restored.data, restored.size - call->last_bytes.size));
 	} else {
 		response_set_body(&call->response, call->request, restored);
 		if (call->response.headers.full)

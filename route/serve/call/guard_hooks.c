@@ -11,7 +11,7 @@ struct hook_turn {
 	call_step_function *then;
 	const struct hook_settings *settings;
 	struct hook_texts texts;
-	struct question question;
+	struct hook_call hook_call;
 	struct timer deadline; /* also bounds the name's lookup */
 	struct slice reply;
 	const char *failure; /* static; NULL: none */
@@ -27,7 +27,7 @@ static struct slice walk_content(struct call *call, struct editor *editor)
 								       : content;
 }
 
-static void write_question(struct call *call)
+static void write_hook_call(struct call *call)
 {
 	static const char *const moments[] = {"request", "response", "tool_call"};
 	struct hook_turn *turn = call->guard->hook;
@@ -56,7 +56,7 @@ static void write_question(struct call *call)
 	guard_add(guard, &body, SLICE(","));
 	hook_texts_print(&turn->texts, &body);
 	guard_add(guard, &body, SLICE("}"));
-	turn->question.post.body = text_slice(&body);
+	turn->hook_call.post.body = text_slice(&body);
 }
 
 static void on_deadline(struct timer *timer)
@@ -67,11 +67,11 @@ static void on_deadline(struct timer *timer)
 	call_wake(turn->call, turn->step);
 }
 
-static void on_reply(struct question *question)
+static void on_reply(struct hook_call *hook_call)
 {
-	struct hook_turn *turn = container_of(question, struct hook_turn, question);
+	struct hook_turn *turn = container_of(hook_call, struct hook_turn, hook_call);
 	struct request *request = turn->call->request;
-	const struct post *post = &question->post;
+	const struct post *post = &hook_call->post;
 
 	timer_disarm(request_timers(request), &turn->deadline);
 	if (!turn->failure && turn->call->step == turn->step) {
@@ -84,26 +84,26 @@ static void on_reply(struct question *question)
 	request_release(request);
 }
 
-static enum call_step send_question(struct call *call)
+static enum call_step send_hook_call(struct call *call)
 {
 	struct hook_turn *turn = call->guard->hook;
-	struct question *question = &turn->question;
+	struct hook_call *hook_call = &turn->hook_call;
 	struct request *request = call->request;
 
-	question->shard = request->worker->shard;
-	question->snapshot = request->snapshot;
-	question->workspace = request->key->workspace;
-	question->hook = turn->settings;
-	question->done = on_reply;
-	question->post.courier = request->worker->services->courier;
-	question->post.timeout_ns = turn->settings->timeout_ns;
-	question->post.allow = turn->settings->guarded ? &request->settings->webhooks_allow : NULL;
-	url_split(slice_of_string(turn->settings->url), &question->post.url);
+	hook_call->shard = request->worker->shard;
+	hook_call->snapshot = request->snapshot;
+	hook_call->workspace = request->key->workspace;
+	hook_call->hook = turn->settings;
+	hook_call->done = on_reply;
+	hook_call->post.courier = request->worker->services->courier;
+	hook_call->post.timeout_ns = turn->settings->timeout_ns;
+	hook_call->post.allow = turn->settings->guarded ? &request->settings->webhooks_allow : NULL;
+	url_split(slice_of_string(turn->settings->url), &hook_call->post.url);
 	timer_init(&turn->deadline, on_deadline);
 	timer_arm(request_timers(request), &turn->deadline, request_now_ns(request) + turn->settings->timeout_ns);
 	call->guard->hook_asked = true;
 	request_hold(request);
-	question_ask(question);
+	hook_call_send(hook_call);
 	return CALL_WAIT;
 }
 
@@ -143,7 +143,7 @@ enum call_step guard_ask_hooks(struct call *call, call_step_function *then)
 		return guard_result(call);
 	*turn = (struct hook_turn){.call = call, .step = call->step, .then = then, .settings = settings};
 	call->guard->hook = turn;
-	return guard_run(call, call->guard->content.size, write_question, send_question);
+	return guard_run(call, call->guard->content.size, write_hook_call, send_hook_call);
 }
 
 static void apply_reply(struct call *call)
@@ -172,7 +172,7 @@ static enum call_step go_on(struct call *call)
 		metric_add(&call->shard->metrics.guardrail_hook_failures, 1);
 	if (turn->failure && log)
 		log_event(log, LOG_WARN, "a guardrail hook failed", LOG_TEXT("request_id", request_id(call->request)),
-			LOG_TEXT("host", turn->question.post.url.host),
+			LOG_TEXT("host", turn->hook_call.post.url.host),
 			LOG_TEXT("why", slice_of_string(turn->failure)));
 	if (!turn->failure || turn->settings->fails_open)
 		return guard_ask_hooks(call, turn->then);

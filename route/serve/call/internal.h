@@ -130,11 +130,11 @@ void headers_add(const struct call *call, struct text *headers);
 void headers_add_cost(const struct call *call, struct text *headers);
 
 /* client_stream.c */
-void relay_open(struct call *call);                            /* of a stream; may be repeated */
-bool relay_commit(struct call *call, struct attempt *attempt); /* false: memory is out */
-bool relay_write(struct call *call, struct slice bytes);       /* false: the client reads slowly */
-bool relay_send(struct call *call, struct slice bytes);        /* the same behind the guardrails */
-void relay_stop_keepalive(struct call *call);
+void client_stream_open(struct call *call);                            /* of a stream; may be repeated */
+bool client_stream_commit(struct call *call, struct attempt *attempt); /* false: memory is out */
+bool client_stream_write(struct call *call, struct slice bytes);       /* false: the client reads slowly */
+bool client_stream_send(struct call *call, struct slice bytes);        /* the same behind the guardrails */
+void client_stream_stop_keepalive(struct call *call);
 
 /* keep.c */
 void keep_content(struct call *call);

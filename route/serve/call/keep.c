@@ -104,7 +104,7 @@ enum call_step step_keep_replay(struct call *call)
 
 static void wake_recall(struct kept *kept)
 {
-	call_wake(call_of_kept(kept), CALL_RECALL);
+	call_wake(call_of_kept(kept), CALL_EXPAND_REFERENCES);
 }
 
 static enum call_step find_reference(struct call *call)
@@ -122,7 +122,7 @@ static enum call_step ask_for_reference(struct call *call)
 	return CALL_WAIT;
 }
 
-enum call_step step_recall(struct call *call)
+enum call_step step_expand_references(struct call *call)
 {
 	struct payload *payload = &call->payload;
 
@@ -145,7 +145,7 @@ static enum call_step merge_found(struct call *call)
 												     : CALL_REFUSE;
 }
 
-enum call_step step_recalled(struct call *call)
+enum call_step step_references_expanded(struct call *call)
 {
 	const struct kept *kept = &call->payload.conversation->kept;
 
@@ -159,7 +159,7 @@ static void wake_keep_turn(struct kept *kept)
 
 static struct slice streamed_text(struct call *call)
 {
-	return recording_text(&call->relay.recording, &call->request->arena, call->payload.json);
+	return recording_text(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
 /* A turn is copied several times on its way to the store, so its size can be the cause although the store is well. */
@@ -202,7 +202,7 @@ static enum call_step write_session(struct call *call)
 	session->kept.result = 0;
 	if (!call->payload.stream)
 		session->kept.result = session_write_answer(session, call->response.body, call->response.body_count);
-	else if (!call->relay.recording.cut)
+	else if (!call->stream.recording.cut)
 		session->kept.result = session_write_text(session, streamed_text(call));
 	return CALL_NEXT;
 }
@@ -245,7 +245,7 @@ static size_t turn_bytes(const struct call *call)
 	size_t asked_bytes = call->session ? call->session->history.size + call->session->said.size
 					   : call->payload.conversation->input.size;
 
-	return asked_bytes + call->relay.recording.events.size + answer_bytes(call);
+	return asked_bytes + call->stream.recording.events.size + answer_bytes(call);
 }
 
 enum call_step step_keep_turn(struct call *call)
@@ -293,7 +293,7 @@ static void add_answer(struct call *call, struct content *content)
 	if (call->payload.stream) {
 		content->answer = streamed_text(call);
 		content->streamed = content->answer.data != NULL;
-		content->answer_cut = content->streamed && call->relay.recording.cut;
+		content->answer_cut = content->streamed && call->stream.recording.cut;
 	} else if (call->outcome == OUTCOME_SERVED && response->body_count) {
 		content->answer = beginning_of_answer(call);
 	}

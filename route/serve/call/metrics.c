@@ -18,9 +18,9 @@ static void count_by_model(const struct call *call, struct model_series *series)
 		outcome = SERIES_GONE;
 	series_record(
 		&figures->duration_ns[outcome], duration_bounds_ns, request_now_ns(request) - request->received_ns);
-	if (call->relay.first_content_ns)
+	if (call->stream.first_content_ns)
 		series_record(&figures->first_token_ns, first_token_bounds_ns,
-			call->relay.first_content_ns - request->received_ns);
+			call->stream.first_content_ns - request->received_ns);
 	series_count_usage(figures, &call->bill.total.usage, call->bill.total.cost.total_nusd);
 }
 
@@ -44,8 +44,8 @@ static void count_attempts(const struct call *call)
 	struct call_metrics *metrics = &call->shard->metrics;
 
 	histogram_record(&metrics->overhead_ns, call->overhead_ns);
-	if (call->relay.first_content_ns)
-		histogram_record(&metrics->first_token_ns, call->relay.first_content_ns - call->request->received_ns);
+	if (call->stream.first_content_ns)
+		histogram_record(&metrics->first_token_ns, call->stream.first_content_ns - call->request->received_ns);
 	if (call->attempts.count > 1)
 		metric_add(&metrics->retries, 1);
 	call_count_usage(call);

@@ -1,4 +1,5 @@
-/* The step that plans a call: from its model, fallbacks and hints to candidates and verdicts (route/routing/deployments/plan.h). */
+/* The step that plans a call: from its model, fallbacks and hints to candidates and verdicts
+ * (route/routing/deployments/plan.h). */
 #include "route/serve/call/internal.h"
 
 #include "route/serve/call/recall.h"

@@ -37,7 +37,7 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 
 	if (attempt != call->attempts.ended) /* it did not start */
 		return FAILED_UNWRITTEN;
-	if (call->relay.first_content_ns)
+	if (call->stream.first_content_ns)
 		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
 	if (attempt->unwritten)
 		return flags | FAILED_UNWRITTEN;
@@ -108,7 +108,7 @@ static void fill_outcome(struct call *call, struct receipt *receipt)
 		receipt->error = receipt_error_of(call);
 	receipt->client_gone = request->gone && !call->shadow;
 	receipt->latency_ns = request_now_ns(request) - request->received_ns;
-	receipt->ttft_ns = call->relay.first_content_ns ? call->relay.first_content_ns - request->received_ns : 0;
+	receipt->ttft_ns = call->stream.first_content_ns ? call->stream.first_content_ns - request->received_ns : 0;
 	receipt->overhead_ns = call->overhead_ns;
 	receipt->prompt_tokens = total->usage.prompt_tokens;
 	receipt->completion_tokens = total->usage.completion_tokens;
@@ -177,7 +177,7 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
 	receipt->fallback_served =
-		call_is_at_fallback(call) && (call->outcome == OUTCOME_SERVED || call->relay.first_content_ns);
+		call_is_at_fallback(call) && (call->outcome == OUTCOME_SERVED || call->stream.first_content_ns);
 	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
 		unpriced_warn(call->request->worker, candidate->model);
 	if (attempt->cut || attempt->options.output_cap_tokens)
@@ -188,7 +188,7 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->score_milli = call->choice.score.permille;
 	if (!call->shadow) /* which has its reason from the start */
 		receipt->reason = reason_of(call, attempt);
-	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->relay.first_content_ns))
+	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->stream.first_content_ns))
 		receipt->finish_reason = slice_of(attempt->finish_reason, attempt->finish_reason_size);
 	if (call->outcome != OUTCOME_SERVED)
 		return;

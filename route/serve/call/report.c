@@ -90,9 +90,9 @@ static unsigned list_attempts(const struct call *call, struct log_field *fields)
 	fields[count++] = LOG_TEXT("provider", slice_of_string(latest->candidate->provider->name));
 	fields[count++] = LOG_INT("cost_nusd", call->bill.total.cost.total_nusd);
 	fields[count++] = LOG_INT("provider_us", provider_ns / NS_PER_US);
-	if (call->relay.first_content_ns)
+	if (call->stream.first_content_ns)
 		fields[count++] =
-			LOG_INT("ttft_us", (call->relay.first_content_ns - call->request->received_ns) / NS_PER_US);
+			LOG_INT("ttft_us", (call->stream.first_content_ns - call->request->received_ns) / NS_PER_US);
 	if (call->attempts.count > 1)
 		fields[count++] = LOG_INT("attempts", call->attempts.count);
 	if (failure)

@@ -1,7 +1,7 @@
 /*
  * What a provider may do for a request besides answering it, and what the key has to allow for that: the side calls of
- * proto/llm/known/side_calls.h, tools that the provider runs, and a thread that it keeps. Translation carries none of them
- * to a provider, so only untranslated candidates count.
+ * proto/llm/known/side_calls.h, tools that the provider runs, and a thread that it keeps. Translation carries none of
+ * them to a provider, so only untranslated candidates count.
  */
 #ifndef ROUTE_SERVE_CALL_SIDE_CALLS_H
 #define ROUTE_SERVE_CALL_SIDE_CALLS_H

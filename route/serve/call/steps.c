@@ -19,7 +19,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_ENDPOINT] = {step_endpoint, step_session_found, TO(REFUSE)},
 	[CALL_READ] = {step_read, NULL, TO(REFUSE)},
 	/* What a request of the Responses API refers to is put in, and the request is read again. */
-	[CALL_RECALL] = {step_recall, step_recalled, TO(REFUSE) | TO(READ)},
+	[CALL_EXPAND_REFERENCES] = {step_expand_references, step_references_expanded, TO(REFUSE) | TO(READ)},
 
 	/* Guardrails. The payload is whole, and the steps below see only what may leave. */
 	[CALL_GUARD] = {step_guard, step_guard_woken, TO(REFUSE)},

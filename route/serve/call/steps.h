@@ -16,7 +16,7 @@ enum call_step {
 	CALL_CLAIM,
 	CALL_ENDPOINT,
 	CALL_READ,
-	CALL_RECALL,
+	CALL_EXPAND_REFERENCES,
 	CALL_GUARD,
 	CALL_CACHE_KEY,
 	CALL_CACHE_FIND,
@@ -65,7 +65,7 @@ call_step_function step_wait, step_go_on;                                       
 call_step_function step_authenticate, step_received, step_read;                                /* read.c */
 call_step_function step_user, step_user_found;                                                 /* user.c */
 call_step_function step_cut;                                                                   /* revocation.c */
-call_step_function step_claim, step_claimed, step_recall, step_recalled;                       /* keep.c */
+call_step_function step_claim, step_claimed, step_expand_references, step_references_expanded; /* keep.c */
 call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */
 call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */
 call_step_function step_check_output;                                                          /* endpoint_schema.c */

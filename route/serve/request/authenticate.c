@@ -104,7 +104,7 @@ static bool may_be_new(const struct request *request, struct slice secret)
 static uint64_t count_guess(struct request *request, struct slice secret)
 {
 	struct lockout *lockout = request->worker->services->lockout;
-	struct hints *hints = request->worker->services->hints;
+	struct cluster_hints *cluster_hints = request->worker->services->cluster_hints;
 	const struct lockout_settings *rules = &request->settings->lockout;
 	uint64_t address = lockout_id_of_address(lockout, request->client),
 		 guess = lockout_id_of_secret(lockout, secret);
@@ -118,10 +118,10 @@ static uint64_t count_guess(struct request *request, struct slice secret)
 	locks_guess = lockout_fail(lockout, rules, guess, now_ns);
 	locks_address = lockout_fail(lockout, rules, address, now_ns);
 	metric_add(&request->worker->tenancy->metrics.lockouts, (uint64_t)locks_guess + locks_address);
-	if (hints && locks_guess)
-		hints_lock_secret(hints, secret, rules->lock_ns, request->worker->shard);
-	if (hints && locks_address)
-		hints_lock_address(hints, request->client, rules->lock_ns, request->worker->shard);
+	if (cluster_hints && locks_guess)
+		cluster_hints_lock_secret(cluster_hints, secret, rules->lock_ns, request->worker->shard);
+	if (cluster_hints && locks_address)
+		cluster_hints_lock_address(cluster_hints, request->client, rules->lock_ns, request->worker->shard);
 	if (locks_guess || locks_address)
 		report_lockout(request, locks_address ? SLICE("address") : SLICE("key"));
 	return 0;

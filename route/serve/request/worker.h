@@ -20,7 +20,7 @@ struct services {
 	struct semantic *semantic;
 	struct cluster *cluster; /* NULL, like the next three: this node is alone */
 	struct quota *quota;
-	struct hints *hints;
+	struct cluster_hints *cluster_hints;
 	struct residency *residency;
 	struct sinks *sinks;
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */

@@ -84,8 +84,9 @@ static void what_configurations_leave_open(void **state)
 
 static void the_built_in_files_are_valid(void **state)
 {
-	static const char *const paths[] = {"route/providers/catalog/data/by_hand.yaml", "route/providers/catalog/data/prices.yaml",
-		"route/providers/catalog/data/gaps.yaml", "route/providers/catalog/data/facts.yaml"};
+	static const char *const paths[] = {"route/providers/catalog/data/by_hand.yaml",
+		"route/providers/catalog/data/prices.yaml", "route/providers/catalog/data/gaps.yaml",
+		"route/providers/catalog/data/facts.yaml"};
 	struct config_memory memory;
 
 	(void)state;

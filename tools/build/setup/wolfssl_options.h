@@ -1,5 +1,5 @@
-/* What wolfSSL is built with. tools/build/setup/dependencies installs this as <wolfssl/options.h>, and the library's own
- * sources are compiled with it too. It takes the place of wolfSSL's configure script, so nothing waits for that. */
+/* What wolfSSL is built with. tools/build/setup/dependencies installs this as <wolfssl/options.h>, and the library's
+ * own sources are compiled with it too. It takes the place of wolfSSL's configure script, so nothing waits for that. */
 #ifndef TOOLS_BUILD_SETUP_WOLFSSL_OPTIONS_H
 #define TOOLS_BUILD_SETUP_WOLFSSL_OPTIONS_H
 

@@ -30,7 +30,8 @@ static int fit_row(struct fixture *f, const struct row *row, struct fit *fit, st
 	*kept = target;
 	fit->target = kept;
 	fit->json = f->parser;
-	return fit_passing(fit, row->rules == &fit_responses ? API_RESPONSES : api, &(struct api_request){0}, edits);
+	return fit_passthrough(
+		fit, row->rules == &fit_responses ? API_RESPONSES : api, &(struct api_request){0}, edits);
 }
 
 static void check(struct fixture *f, const struct row *rows, size_t count, bool without_signatures)

@@ -1,4 +1,4 @@
-/* Which guard objects to what. The traps of bench/pairs need the real table, so they are end-to-end tests. */
+/* Which veto objects to what. The traps of bench/pairs need the real table, so they are end-to-end tests. */
 #include "route/content/semantic/vetoes.h"
 
 #include <setjmp.h>
@@ -8,21 +8,21 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-static void expect(const struct guards *guards, const char *a, const char *b, const char *expected)
+static void expect(const struct vetoes *vetoes, const char *a, const char *b, const char *expected)
 {
 	struct terms terms[2];
 
-	assert_true(terms_read(&terms[0], guards->lexicon, slice_of_string(a)));
-	assert_true(terms_read(&terms[1], guards->lexicon, slice_of_string(b)));
+	assert_true(terms_read(&terms[0], vetoes->lexicon, slice_of_string(a)));
+	assert_true(terms_read(&terms[1], vetoes->lexicon, slice_of_string(b)));
 	for (unsigned i = 0; i < 2; i++) {
-		const char *objection = guards_objection(guards, &terms[i], &terms[!i]);
+		const char *objection = vetoes_objection(vetoes, &terms[i], &terms[!i]);
 
 		if (strcmp(objection ? objection : "", expected) != 0)
 			fail_msg("%s | %s: %s, expected '%s'", a, b, objection ? objection : "none", expected);
 	}
 }
 
-static void each_guard_objects_by_its_name(void **state)
+static void each_veto_objects_by_its_name(void **state)
 {
 	static const char *const cases[][3] = {
 		{"How do I reset my router?", "how to reset a router", ""},
@@ -58,16 +58,16 @@ static void each_guard_objects_by_its_name(void **state)
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		for (unsigned contextual = 0; contextual < 2; contextual++)
-			expect(&(struct guards){*state, NULL, contextual}, cases[i][0], cases[i][1], cases[i][2]);
+			expect(&(struct vetoes){*state, NULL, contextual}, cases[i][0], cases[i][1], cases[i][2]);
 }
 
 #define LONG "Our team spent all last week planning one big trip across several countries, and now we need "
 
 static void a_model_is_trusted_with_other_words_in_short_texts(void **state)
 {
-	expect(&(struct guards){*state, NULL, false}, "Name a physician", "Name a doctor", "word");
-	expect(&(struct guards){*state, NULL, true}, "Name a physician", "Name a doctor", "");
-	expect(&(struct guards){*state, NULL, true}, LONG "hotels", LONG "flights", "word");
+	expect(&(struct vetoes){*state, NULL, false}, "Name a physician", "Name a doctor", "word");
+	expect(&(struct vetoes){*state, NULL, true}, "Name a physician", "Name a doctor", "");
+	expect(&(struct vetoes){*state, NULL, true}, LONG "hotels", LONG "flights", "word");
 }
 
 static void no_text_is_read_in_part(void **state)
@@ -86,14 +86,14 @@ static void no_text_is_read_in_part(void **state)
 
 static void short_answers_must_share_their_facts(void **state)
 {
-	const struct guards guards = {.lexicon = *state};
+	const struct vetoes vetoes = {.lexicon = *state};
 	struct slice answer = SLICE("The train to Rome leaves at 9.");
 
-	assert_true(guards_answers_agree(&guards, answer, SLICE("At 9 the train to Rome leaves.")));
-	assert_false(guards_answers_agree(&guards, answer, SLICE("The train to Rome leaves at 8.")));
-	assert_false(guards_answers_agree(&guards, answer, SLICE("The train to Bern leaves at 9.")));
-	assert_false(guards_answers_agree(&guards, answer, SLICE("No train to Rome leaves at 9.")));
-	assert_false(guards_answers_agree(&guards, answer, SLICE("Cats have 9 lives.")));
+	assert_true(vetoes_answers_agree(&vetoes, answer, SLICE("At 9 the train to Rome leaves.")));
+	assert_false(vetoes_answers_agree(&vetoes, answer, SLICE("The train to Rome leaves at 8.")));
+	assert_false(vetoes_answers_agree(&vetoes, answer, SLICE("The train to Bern leaves at 9.")));
+	assert_false(vetoes_answers_agree(&vetoes, answer, SLICE("No train to Rome leaves at 9.")));
+	assert_false(vetoes_answers_agree(&vetoes, answer, SLICE("Cats have 9 lives.")));
 }
 
 static int set_up(void **state)
@@ -111,7 +111,7 @@ static int tear_down(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_guard_objects_by_its_name),
+		cmocka_unit_test(each_veto_objects_by_its_name),
 		cmocka_unit_test(a_model_is_trusted_with_other_words_in_short_texts),
 		cmocka_unit_test(no_text_is_read_in_part),
 		cmocka_unit_test(short_answers_must_share_their_facts),

@@ -380,24 +380,24 @@ struct reservation *store_reservation(const struct store *store, uint64_t name, 
 
 /* ---- the courier ---- */
 
-static struct question *open_question;
+static struct hook_call *open_question;
 
-void question_ask(struct question *question)
+void hook_call_send(struct hook_call *hook_call)
 {
 	assert_null(open_question);
-	open_question = question;
+	open_question = hook_call;
 }
 
 bool hook_replies(const char *json)
 {
-	struct question *question = open_question;
+	struct hook_call *hook_call = open_question;
 
-	if (!question)
+	if (!hook_call)
 		return false;
 	open_question = NULL;
-	question->post.status = 200;
-	question->post.answer = (struct text){.data = (char *)json, .size = strlen(json)};
-	question->done(question);
+	hook_call->post.status = 200;
+	hook_call->post.answer = (struct text){.data = (char *)json, .size = strlen(json)};
+	hook_call->done(hook_call);
 	return true;
 }
 

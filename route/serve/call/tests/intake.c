@@ -104,13 +104,13 @@ SPEC(recall_waits_for_earlier_turns_and_reads_again)
 	storage_replies(0);
 	snprintf(body, sizeof(body), RESPONSE_WITH(",\"previous_response_id\":\"%s\""), storage.row_id);
 	post("/v1/responses", "free", "", body);
-	leave_at(CALL_RECALL);
+	leave_at(CALL_EXPAND_REFERENCES);
 	post("/v1/responses", "free", "", body);
 	storage_replies(-ENOENT);
-	assert_refused(CALL_RECALL, 404, "previous_response_not_found");
+	assert_refused(CALL_EXPAND_REFERENCES, 404, "previous_response_not_found");
 	post("/v1/responses", "free", "", body);
 	storage_replies(0);
-	assert_went(CALL_RECALL, CALL_READ);
+	assert_went(CALL_EXPAND_REFERENCES, CALL_READ);
 	assert_contains(upstreams[0].request, "Earlier");
 }
 

@@ -1,5 +1,5 @@
-/* The converter of genai-prices' data. route/metering/money/tests/price_catalog_test.c compares its real output with the
- * package. */
+/* The converter of genai-prices' data. route/metering/money/tests/price_catalog_test.c compares its real output with
+ * the package. */
 #include "route/providers/catalog/model_catalog.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 
