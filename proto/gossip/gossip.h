@@ -1,5 +1,6 @@
 /*
- * One node's side of the cluster protocol (docs/cluster-protocol.md): sealed packets, membership and replication.
+ * One node's side of the cluster protocol (docs/internals/cluster-protocol.md): sealed packets, membership and
+ * replication.
  *
  * The code is pure. Its host owns the sockets, the storage and the clocks, and calls it from one thread. Records are in
  * records.h. Messages are gathered into datagrams, so the host calls gossip_run() after it has called anything else.

@@ -44,7 +44,7 @@ static const struct schema_field sink_fields[] = {
 		.offset = offsetof(struct sink_settings, options),
 		.count_offset = offsetof(struct sink_settings, option_count),
 		.secret = true,
-		.meaning = "Kafka: [librdkafka's properties](sinks.md#kafka) for TLS, SASL and compression."},
+		.meaning = "Kafka: [librdkafka's properties](../sinks.md#kafka) for TLS, SASL and compression."},
 	ROW_INT("batch_bytes", struct sink_settings, batch_bytes, 1024, 64 << 20, "1048576",
 		"The most that is sent at once. A larger receipt goes alone."),
 	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",

@@ -25,7 +25,7 @@ extern const char *const admin_role_names[];
 #define PRESENT(s, m) .present_at = offsetof(s, m) + 1
 #define FROM_VARIABLE(s, m) .variable_at = offsetof(s, m) + 1
 
-/* Rows that come often. The last argument is the meaning; tables outside docs/configuration.md may omit it. */
+/* Rows that come often. The last argument is the meaning; tables outside docs/reference/configuration.md may omit it. */
 #define ROW_TEXT(n, s, m, ...)                                                                                         \
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .min = 1, .max = 4096, .meaning = "" __VA_ARGS__     \

@@ -1,4 +1,4 @@
-# Turns the tables under "## Errors" of docs/api.md into the schema ErrorCode, in the notation of notation.h.
+# Turns the tables under "## Errors" of docs/reference/api.md into the schema ErrorCode, in the notation of notation.h.
 BEGIN { FS = " *\\| *" }
 /^## / { inside = $0 == "## Errors" }
 inside && /^\| `/ {

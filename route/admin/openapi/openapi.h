@@ -1,4 +1,5 @@
-/* GET /openapi.json: the OpenAPI 3.1 description of the routes that this build serves. docs/openapi.md tells how. */
+/* GET /openapi.json: the OpenAPI 3.1 description of the routes that this build serves. docs/internals/openapi.md tells
+ * how. */
 #ifndef ROUTE_ADMIN_OPENAPI_OPENAPI_H
 #define ROUTE_ADMIN_OPENAPI_OPENAPI_H
 

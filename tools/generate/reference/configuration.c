@@ -1,4 +1,4 @@
-/* The introduction and the sections of docs/configuration.md. The fields come from the schema tables. */
+/* The introduction and the sections of docs/reference/configuration.md. The fields come from the schema tables. */
 #include "tools/generate/reference/configuration.h"
 
 #include "route/settings/tables.h"
@@ -11,7 +11,7 @@ static const char introduction[] =
 	"\n"
 	"The gateway reads one YAML file. `tollgate run -c FILE` serves it. `tollgate check -c FILE` reports\n"
 	"every mistake in it with line and column. This file is enough for one model at a local server, and\n"
-	"[tools/dist/install/tollgate.yaml](../tools/dist/install/tollgate.yaml) is a larger one:\n"
+	"[tools/dist/install/tollgate.yaml](../../tools/dist/install/tollgate.yaml) is a larger one:\n"
 	"\n"
 	"```yaml\n"
 	"admin: { master_key: \"${TOLLGATE_MASTER_KEY}\" }\n"
@@ -28,7 +28,7 @@ static const char introduction[] =
 	"\n"
 	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
 	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
-	"  one is an error in a field that [restricts something](security.md#variables-and-secrets).\n"
+	"  one is an error in a field that [restricts something](../security.md#variables-and-secrets).\n"
 	"- **Defaults.** A field that is left out or `null` has its default. An unset list is empty, and the\n"
 	"  fields of an unset map have their own defaults. An unknown field is an error.\n"
 	"- **Durations and money.** A duration is a whole number in the unit that ends its name: `_ms`, `_s`,\n"
@@ -42,9 +42,10 @@ static const struct schema_section sections[] = {
 	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
 	{"Limits",
 		"Plans, workspaces, teams, keys and client addresses share these fields. See [Keys and "
-		"limits](keys-and-limits.md).",
+		"limits](../keys-and-limits.md).",
 		&limit_schema},
-	{"Budget", "Workspaces, teams, keys and tags share these fields. See [Budgets](budgets.md).", &budget_schema},
+	{"Budget", "Workspaces, teams, keys and tags share these fields. See [Budgets](../budgets.md).",
+		&budget_schema},
 	{"Comparison", "A rule compares a number with these fields. All that are given must hold.", &comparison_schema},
 };
 

@@ -1,4 +1,4 @@
-/* The page docs/configuration.md. */
+/* The page docs/reference/configuration.md. */
 #ifndef TOOLS_GENERATE_REFERENCE_CONFIGURATION_H
 #define TOOLS_GENERATE_REFERENCE_CONFIGURATION_H
 

@@ -86,13 +86,17 @@ class Generated(InTree):
 
     def test_stale_pages_fail_until_rewritten(self) -> None:
         frame = "before\n<!-- generated: receipt -->\n{}\n<!-- end generated -->\nafter\n"
-        pages = [self.write("docs/configuration.md", "old\n"), self.write("docs/receipts.md", frame.format("old"))]
+        pages = [
+            self.write("docs/reference/configuration.md", "old\n"),
+            self.write("docs/receipts.md", frame.format("old")),
+        ]
         self.assertEqual(len(self.problems()), 2)
         self.assertEqual(self.problems(rewrite=True), [])
         self.assertEqual([page.read_text() for page in pages], ["configuration\n", frame.format("receipt")])
         self.assertEqual(self.problems(), [])
 
     def test_missing_markers_fail(self) -> None:
+        self.write("docs/reference/configuration.md", "old\n")
         self.write("docs/receipts.md", "receipt\n")
         self.assertIn("expected the lines", self.problems(rewrite=True)[0])
 

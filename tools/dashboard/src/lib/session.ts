@@ -24,7 +24,7 @@ effect(() =>
   secret.value ? sessionStorage.setItem(STORED_SECRET, secret.value) : sessionStorage.removeItem(STORED_SECRET),
 );
 
-/** Takes a route as docs/api.md writes it: "PATCH /admin/keys/{id}". */
+/** Takes a route as docs/reference/api.md writes it: "PATCH /admin/keys/{id}". */
 export const may = (route: string) => me.value?.may.includes(route) ?? false;
 
 export function signOut(reason = "") {

@@ -32,7 +32,7 @@ function resolves(page, link) {
 }
 
 function routes(heading) {
-  return rows("docs/api.md", heading).flatMap(([methods, paths, access]) =>
+  return rows("docs/reference/api.md", heading).flatMap(([methods, paths, access]) =>
     methods.split(", ").flatMap((method) => codeSpans(paths).map((target) => ({ method, target, access }))));
 }
 
@@ -72,7 +72,7 @@ const tests = {
 
   "api.md and the source have the same error codes": async () => {
     const text = source("route", "proto", "tools/tollgate/editor");
-    const listed = rows("docs/api.md", "Errors").flatMap(([codes]) => codeSpans(codes));
+    const listed = rows("docs/reference/api.md", "Errors").flatMap(([codes]) => codeSpans(codes));
     const found = errorCodes(text);
     assert.deepEqual({ undocumented: missing(found, listed), notInSource: missing(listed, found) }, { undocumented: [], notInSource: [] });
   },

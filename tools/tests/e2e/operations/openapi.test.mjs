@@ -86,7 +86,7 @@ async function node(args, env) {
 const tests = {
   "every route is described, and the manual has the same": ({ operations }) => {
     assert.deepEqual(operations.filter(({ operationId, summary }) => !operationId || !summary).map(({ name }) => name), [], "add them to route/admin/openapi/data");
-    const manual = ["Client paths", "Admin paths"].flatMap((heading) => rows("docs/api.md", heading))
+    const manual = ["Client paths", "Admin paths"].flatMap((heading) => rows("docs/reference/api.md", heading))
       .flatMap(([methods, paths]) => methods.split(", ").flatMap((method) => codeSpans(paths).map((target) => `${method} ${target}`)));
     const api = (names) => names.filter((name) => !name.startsWith("GET /ui")).sort();
     assert.deepEqual(api(operations.map(({ name }) => name)), api(manual));
