@@ -5,9 +5,9 @@ import http from "node:http";
 import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { problems } from "../../../dashboard/checks.mjs";
-import { monthEndUsd, runsOutMs } from "../../dashboard/src/lib/forecast.ts";
-import { DAY_MS, duration, roundedUsd } from "../../dashboard/src/lib/format.ts";
-import { decimalUsd, parseUsd, usdParts } from "../../dashboard/src/lib/money.ts";
+import { monthEndUsd, runsOutMs } from "../../../dashboard/src/lib/forecast.ts";
+import { DAY_MS, duration, roundedUsd } from "../../../dashboard/src/lib/format.ts";
+import { decimalUsd, parseUsd, usdParts } from "../../../dashboard/src/lib/money.ts";
 import { freePort } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
 

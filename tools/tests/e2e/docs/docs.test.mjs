@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { issue } from "../support/certificates.mjs";
 import { DEMO, DEMO_KEY, DEMO_MASTER_KEY, checkMake, runExamples, withDemo, wordsOf } from "./examples.mjs";
-import { PAGES, ROOT, anchors, captures, codeSpans, errorCodes, prose, read, rows, source } from "./pages.mjs";
+import { FOLDER_READMES, IMAGES, PAGES, ROOT, anchors, captures, codeSpans, errorCodes, prose, read, rows, source } from "./pages.mjs";
 import { chat, eventually, freePort, post, startMock } from "../support/harness.mjs";
 
 const missing = (wanted, present) => [...new Set(wanted)].filter((each) => !present.includes(each));
@@ -25,11 +25,18 @@ const WRONG_EXAMPLES = [
   ["Text.\n\n    make test\n", /fenced block/],
 ];
 
-function resolves(page, link) {
-  const [file, anchor] = link.split("#");
-  const target = file ? path.join(path.dirname(page), file) : page;
-  return fs.existsSync(path.join(ROOT, target)) && (!anchor || anchors(read(target)).includes(anchor));
+// The relative links and images of a page, each with its file as a path from the root.
+function linksOf(page) {
+  return captures(prose(read(page)), /\]\((?!https?:)([^)]+)\)/g).map((link) => {
+    const [file, anchor] = link.split("#");
+    return { page, link, anchor, file: file ? path.join(path.dirname(page), file) : page };
+  });
 }
+
+const resolves = ({ file, anchor }) => fs.existsSync(path.join(ROOT, file)) && (!anchor || anchors(read(file)).includes(anchor));
+
+// A folder below docs/ lists its own pages in its README.md. The top README.md lists those indexes and all other pages.
+const indexOf = (page) => (/^docs\/.*\/(?!README)/.test(page) ? path.join(path.dirname(page), "README.md") : "README.md");
 
 function routes(heading) {
   return rows("docs/reference/api.md", heading).flatMap(([methods, paths, access]) =>
@@ -60,10 +67,14 @@ const tests = {
     await assert.rejects(runExamples(demo, "example", fenced("sh", `curl ${world.mock.base}/v1/models`)), /only the demo/);
   }),
 
-  "relative links resolve, and the README links every page": async () => {
-    const links = (page) => captures(prose(read(page)), /\]\((?!https?:)([^)]+)\)/g);
-    assert.deepEqual(PAGES.flatMap((page) => links(page).filter((link) => !resolves(page, link)).map((link) => `${page}: ${link}`)), []);
-    assert.deepEqual(missing(PAGES, links("README.md")), ["README.md"]);
+  "relative links and images resolve": async () => {
+    const broken = [...PAGES, ...FOLDER_READMES].flatMap(linksOf).filter((link) => !resolves(link));
+    assert.deepEqual(broken.map(({ page, link }) => `${page}: ${link}`), []);
+  },
+
+  "every page is linked from its index, and every image from a page": async () => {
+    assert.deepEqual(PAGES.filter((page) => !linksOf(indexOf(page)).some(({ file }) => file === page)), ["README.md"]);
+    assert.deepEqual(missing(IMAGES, PAGES.flatMap(linksOf).map(({ file }) => file)), []);
   },
 
   "make targets in the text exist": async () => {

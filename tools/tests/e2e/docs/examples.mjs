@@ -10,6 +10,7 @@
 //   sql       only in operations.md, where `make test-engines` finds and runs it
 //   toml      only in coding-agents.md, where `make test-real` finds and uses it
 //   c         must be an excerpt of the source
+//   mermaid   a diagram; it must begin with its type
 //   text      a diagram or a format, never a command
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -209,6 +210,7 @@ const KINDS = {
   sql: (_, text) => assert.ok(read("docs/operations.md").includes(text), "only the SQL of operations.md is tested"),
   toml: (_, text) => checkAgentPage(text),
   c: checkExcerpt,
+  mermaid: (_, text) => assert.match(text, /^(flowchart|sequenceDiagram|stateDiagram)\b/),
   text: (_, text) => assert.doesNotMatch(text, /^(\$|curl|make|build\/tollgate) /m, "a command belongs in a console or sh block"),
 };
 

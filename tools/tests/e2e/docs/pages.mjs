@@ -11,12 +11,16 @@ export const codeSpans = (text) => captures(text, /`([^`]+)`/g);
 
 function filesUnder(folder) {
   return fs.readdirSync(path.join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
+    if (entry.isDirectory() && /^(\.|node_modules$)/.test(entry.name)) return [];
     const name = `${folder}/${entry.name}`;
     return entry.isDirectory() ? filesUnder(name) : [name];
   });
 }
 
 export const PAGES = ["README.md", "CHANGELOG.md", ...filesUnder("docs").filter((file) => file.endsWith(".md"))];
+export const IMAGES = filesUnder("docs").filter((file) => !file.endsWith(".md"));
+export const FOLDER_READMES = ["bench", "core", "fuzz", "proto", "route", "store", "tls", "tools"].flatMap(filesUnder)
+  .filter((file) => path.basename(file) === "README.md" && !file.startsWith("tools/dist/npm/dist/"));
 
 // The C source of these folders as one text, without tests.
 export function source(...folders) {
