@@ -107,9 +107,7 @@ static const struct scenario scenarios[] = {
 	{"masked-event", run_events, .request = {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", "[DONE]"}},
 #endif
 	{"stream-event", run_events, .request = {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
-#ifdef CONFIG_ANTHROPIC
 	{"translated-event", run_events, .request = {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},
-#endif
 	{"idle-tick", run_ticks, .request = {0}},
 #ifdef CONFIG_CLUSTER
 	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}, .clustered = true},

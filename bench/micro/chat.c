@@ -140,10 +140,8 @@ static void *open_event(const struct chat_dialect *from, const char *event)
 		return open_event(&chat_##name, event);                                                                \
 	}
 
-#ifdef CONFIG_ANTHROPIC
 STEPS(anthropic,
 	"{\"type\":\"content_block_delta\",\"index\":0,\"delta\":{\"type\":\"text_delta\",\"text\":\" event\"}}")
-#endif
 STEPS(gemini, "{\"candidates\":[{\"content\":{\"parts\":[{\"text\":\" event\"}],\"role\":\"model\"},\"index\":0}],"
 	      "\"usageMetadata\":{\"promptTokenCount\":9,\"candidatesTokenCount\":5,\"totalTokenCount\":14},"
 	      "\"modelVersion\":\"gemini-3.1-pro-preview\",\"responseId\":\"Rk9-a.1\"}")
@@ -164,10 +162,8 @@ STEPS(mistral, "{\"id\":\"cmpl-1\",\"object\":\"chat.completion.chunk\",\"create
 	}
 
 const struct micro micro_chat[] = {
-#ifdef CONFIG_ANTHROPIC
 	ROW_TO(anthropic, "Anthropic"),
 	ROW_FROM(anthropic, "Anthropic"),
-#endif
 	ROW_TO(gemini, "Gemini"),
 	ROW_TO(cohere, "Cohere"),
 	ROW_TO(bedrock, "Bedrock"),

@@ -1,7 +1,6 @@
 /* See tongue.h. */
 #include "fuzz/sim/tongue.h"
 
-#include "core/kconfig.h"
 #include "fuzz/sim/look.h"
 #include "fuzz/sim/words.h"
 
@@ -31,7 +30,7 @@ static bool is_spoken(enum tongue_name name, bool by_providers)
 {
 	const struct tongue *tongue = tongue_named(name);
 
-	return (CONFIG(ANTHROPIC) || name != TONGUE_ANTHROPIC) && (by_providers ? tongue->kind : tongue->path);
+	return by_providers ? tongue->kind : tongue->path;
 }
 
 static enum tongue_name choose(uint64_t number, bool by_providers)

@@ -182,27 +182,9 @@ static void check_credentials(
 			provider->kind->name);
 }
 
-static void refuse_kind(struct settings_load *load, const struct provider_kind *refused, const struct config_node *node)
-{
-	char memory[CONFIG_COMPLAINT_BYTES];
-	struct text built = text_over(memory, sizeof(memory));
-
-	for (const struct provider_kind *kind = provider_kinds; kind->name; kind++) {
-		if (!kind->dialect)
-			continue;
-		if (built.size)
-			text_string(&built, kind[1].name ? ", " : " or ");
-		text_string(&built, kind->name);
-	}
-	settings_error(load, node, "kind", "kind %s is not in this build (expected %.*s)", refused->name,
-		(int)built.size, built.data);
-}
-
 static void check_provider(
 	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
 {
-	if (!provider->kind->dialect)
-		refuse_kind(load, provider->kind, node);
 	if (!provider->base_url && config_is_null(config_member(node, "base_url")))
 		settings_error(
 			load, node, NULL, "\"base_url\" is missing (kind %s has no default)", provider->kind->name);

@@ -1,3 +1,3 @@
-obj-$(CONFIG_ANTHROPIC) += anthropic.o answer.o read.o stream.o usage.o write.o
-obj-$(CONFIG_ANTHROPIC) += citation.o
-test-$(CONFIG_ANTHROPIC) += anthropic_test
+obj-y += anthropic.o answer.o read.o stream.o usage.o write.o
+obj-y += citation.o
+test-y += anthropic_test

@@ -29,5 +29,5 @@ obj-y += live_sampler.o
 obj-y += receipt_query.o
 obj-y += what_if.o
 obj-y += report.o
-test-$(CONFIG_ANTHROPIC) += kept_pages_test
+test-y += kept_pages_test
 $B/route/admin/api/tests/kept_pages_test: $B/route/serve/attempt/tests/fixture.o $B/route/serve/attempt/tests/twins.o

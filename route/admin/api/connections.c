@@ -227,7 +227,7 @@ static void prepare(struct request *request, const struct connection_settings *c
 		.connection = connection,
 		.provider = &settings->providers[provider],
 		.credential = connection_credential(connection),
-		.dialect = dialect_of(settings->providers[provider].kind),
+		.dialect = settings->providers[provider].kind->dialect,
 		.head = text_over(head, HEAD_BYTES),
 		.answer = text_over(answer_memory, BODY_BYTES)};
 	if (aws_region_signing_objection(test->provider, &test->credential)) {
@@ -267,9 +267,7 @@ static void admin_connection_test(struct request *request)
 		return;
 	}
 	for (unsigned i = 0; i < settings->provider_count; i++) {
-		if (strcmp(settings->providers[i].name, connection->provider) != 0)
-			continue;
-		if (dialect_of(settings->providers[i].kind)) {
+		if (strcmp(settings->providers[i].name, connection->provider) == 0) {
 			prepare(request, connection, i);
 			return;
 		}

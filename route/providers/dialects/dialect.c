@@ -4,8 +4,6 @@
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
-#include "core/kconfig.h"
-
 #include <assert.h>
 
 void dialect_authorize_bearer(const struct upstream_request *request, struct text *head)
@@ -35,9 +33,9 @@ const struct dialect *dialect_of_api(enum api api)
 {
 	if (api == API_RESPONSES)
 		return &dialect_responses;
-	if (CONFIG(ANTHROPIC) && api == API_COUNT_TOKENS)
+	if (api == API_COUNT_TOKENS)
 		return &dialect_anthropic_count;
-	return CONFIG(ANTHROPIC) && api == API_MESSAGES ? &dialect_anthropic : &dialect_openai;
+	return api == API_MESSAGES ? &dialect_anthropic : &dialect_openai;
 }
 
 bool dialect_model_lists(const struct model_settings *model, const char *capability)

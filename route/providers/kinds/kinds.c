@@ -3,7 +3,6 @@
  * fields or lacks APIs, it states them above the table, as Together does. A new wire format goes to
  * route/providers/dialects/.
  */
-#include "core/kconfig.h"
 #include "proto/llm/fit/rules.h"
 #include "route/providers/dialects/errors.h"
 #include "route/providers/kinds/provider_kind.h"
@@ -97,8 +96,8 @@ const struct provider_kind provider_kinds[] = {
 		.rules = &fit_anthropic,
 		.url = "https://api.anthropic.com/v1",
 		.version_path = "/v1",
-		.dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic : NULL,
-		.count_dialect = CONFIG(ANTHROPIC) ? &dialect_anthropic_count : NULL,
+		.dialect = &dialect_anthropic,
+		.count_dialect = &dialect_anthropic_count,
 		.sampling_before_version = "2026-10-21",
 		.image_tokens = IMAGE_TOKENS_ANTHROPIC,
 		.list_path = "/models",

@@ -36,7 +36,7 @@ struct provider_kind {
 	uint32_t credential_fields; /* enum credential_field */
 	bool credentials_optional;
 
-	const struct dialect *dialect;           /* with its paths and refused fields; NULL: not in this build */
+	const struct dialect *dialect;           /* with its paths and refused fields */
 	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
 	const struct fit_rules *rules;           /* for chats in `dialect` */
@@ -78,12 +78,6 @@ bool provider_is_unversioned(const struct provider_settings *provider);
 /* Appends the whole path and query that list the provider's models. Its kind must have a list_path. */
 void provider_list_path(
 	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path);
-
-/* NULL for a kind that this build cannot speak to. */
-static inline const struct dialect *dialect_of(const struct provider_kind *kind)
-{
-	return kind->dialect;
-}
 
 /* The dialect of one call: that of the API where provider and model serve it themselves, otherwise the kind's. */
 const struct dialect *dialect_of_call(

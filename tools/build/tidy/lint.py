@@ -26,7 +26,6 @@ LINTERS = [
         (
             f"cppcheck -j{os.cpu_count()} --quiet --error-exitcode=1 --enable=warning,performance,portability"
             " --inline-suppr --library=posix --library=gnu --template=gcc -I. -D_GNU_SOURCE -DCONFIG_TLS"
-            " -DCONFIG_ANTHROPIC"
         ),
     ),
 ]

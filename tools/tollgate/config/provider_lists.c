@@ -64,7 +64,7 @@ static struct provider_list *find_or_add(struct provider_lists *lists, const str
 /* The provider's fields have not been checked against each other yet. */
 static bool can_ask(const struct provider_settings *provider, const struct credential_settings *credential)
 {
-	if (!provider->kind->list_path || !provider->kind->dialect || !provider->host)
+	if (!provider->kind->list_path || !provider->host)
 		return false;
 	return credential ? credential->api_key && !credential->disabled : provider->kind->credentials_optional;
 }

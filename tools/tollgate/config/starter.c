@@ -75,7 +75,7 @@ static bool is_offered(const struct service *service, const char *listen)
 
 	if (service->keyless)
 		return has_base;
-	return kind->dialect && first_set(service->keys, listen) && (has_base || service->url || kind->url);
+	return first_set(service->keys, listen) && (has_base || service->url || kind->url);
 }
 
 static void add_provider(

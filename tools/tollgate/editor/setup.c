@@ -34,8 +34,6 @@ void setup_show(struct edit *edit)
 	text_json_or_null(&json, slice_of_string(edit->file.read_only));
 	text_literal(&json, ",\"services\":[");
 	for (const struct service *service = known_services; service->kind; service++) {
-		if (!provider_kind_find(service->kind)->dialect)
-			continue;
 		text_string(&json, count++ ? ",{\"name\":" : "{\"name\":");
 		text_json(&json, slice_of_string(service->names[0]));
 		text_string(&json, service->keyless ? ",\"needs_key\":false" : ",\"needs_key\":true");

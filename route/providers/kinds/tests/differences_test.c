@@ -225,14 +225,12 @@ static void errors(void **state)
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
-		const struct dialect *dialect = dialect_of(provider_kind_find(table[i].kind));
+		const struct dialect *dialect = provider_kind_find(table[i].kind)->dialect;
 		struct fixture *f = *state;
 		struct provider_error error;
 		uint32_t retry_after_s;
 		unsigned means;
 
-		if (!dialect)
-			continue; /* not in this build */
 		parse(f, table[i].body);
 		dialect->read_error(f->json, &error);
 		means = dialect_error_means(dialect, table[i].status, &error, &retry_after_s);

@@ -1,5 +1,4 @@
 /* The table of kinds: every row is complete, and says what its provider documents. */
-#include "core/kconfig.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/providers/kinds/provider_kind.h"
 
@@ -79,8 +78,6 @@ static void rows_are_complete(void **state)
 		assert_true(kind->image_tokens > 0);
 		assert_true(!kind->list_path != !kind->test_body);
 		assert_int_equal(kind->url && strchr(kind->url, '{'), kind->default_region != NULL);
-		if (!CONFIG(ANTHROPIC) && strcmp(kind->name, "anthropic") == 0)
-			continue;
 		assert_non_null(kind->dialect);
 		assert_true(kind->dialect->chat && kind->dialect->authorize && kind->dialect->read_error);
 		assert_non_null(dialect_path(kind->dialect, API_CHAT_COMPLETIONS));

@@ -13,11 +13,11 @@
 static void rows(void **state)
 {
 	(void)state;
-	assert_ptr_equal(dialect_of(provider_kind_find("openai")), &dialect_openai);
-	assert_ptr_equal(dialect_of(provider_kind_find("openai_compatible")), &dialect_openai);
-	assert_ptr_equal(dialect_of(provider_kind_find("anthropic")), &dialect_anthropic);
-	assert_ptr_equal(dialect_of(provider_kind_find("gemini")), &dialect_gemini);
-	assert_ptr_equal(dialect_of(provider_kind_find("bedrock")), &dialect_bedrock);
+	assert_ptr_equal(provider_kind_find("openai")->dialect, &dialect_openai);
+	assert_ptr_equal(provider_kind_find("openai_compatible")->dialect, &dialect_openai);
+	assert_ptr_equal(provider_kind_find("anthropic")->dialect, &dialect_anthropic);
+	assert_ptr_equal(provider_kind_find("gemini")->dialect, &dialect_gemini);
+	assert_ptr_equal(provider_kind_find("bedrock")->dialect, &dialect_bedrock);
 	assert_ptr_equal(dialect_of_api(API_MESSAGES), &dialect_anthropic);
 	assert_ptr_equal(dialect_of_api(API_CHAT_COMPLETIONS), &dialect_openai);
 	assert_ptr_equal(dialect_of_api(API_EMBEDDINGS), &dialect_openai);
