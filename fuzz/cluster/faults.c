@@ -65,9 +65,18 @@ static void lose_disk(struct machine *machine)
 	machine->disk = sim_disk_open(sim_rand(machine->world->sim));
 }
 
+void world_note_outage(struct world *world, uint64_t duration_ns)
+{
+	if (world->outage_until_ns < sim_now_ns(world->sim) + duration_ns)
+		world->outage_until_ns = sim_now_ns(world->sim) + duration_ns;
+}
+
 static void freeze(struct machine *machine)
 {
-	sim_host_wedge(machine->host, sim_between(machine->world->sim, NS_PER_S, 5 * NS_PER_S));
+	uint64_t duration_ns = sim_between(machine->world->sim, NS_PER_S, 5 * NS_PER_S);
+
+	sim_host_wedge(machine->host, duration_ns);
+	world_note_outage(machine->world, duration_ns);
 }
 
 static void leave(struct machine *machine)

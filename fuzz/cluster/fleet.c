@@ -10,10 +10,16 @@ static void configure(struct machine *machine, struct bytes *yaml)
 	bytes_add(yaml, SLICE("keys: [{ name: fleet, secret: " KEY " }]\n"));
 }
 
-/* Pauses and crashes in a row can keep a started node from catching up. docs/cluster-admin.md gives it 10 s. */
+/*
+ * Pauses, crashes and partitions in a row can keep a started node from catching up in the 10 s that
+ * docs/cluster-admin.md gives it. Without such a fault during the wait, it has no excuse.
+ */
 static bool waited_out_a_start(const struct ask *call)
 {
-	return call->status == 503 && sim_now_ns(call->machine->world->sim) - call->sent_ns >= 10 * NS_PER_S &&
+	const struct world *world = call->machine->world;
+	bool disturbed = world->outage_until_ns > call->sent_ns || world->cut_until_ns > call->sent_ns;
+
+	return disturbed && call->status == 503 && sim_now_ns(world->sim) - call->sent_ns >= 10 * NS_PER_S &&
 	       memmem(call->body.data, call->body.size, "cluster_stale", strlen("cluster_stale"));
 }
 

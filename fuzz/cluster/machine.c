@@ -99,6 +99,7 @@ static void went_down(struct machine *machine)
 	struct sim *sim = machine->world->sim;
 	bool slow = machine->world->storming && sim_chance(sim, SIM_ALWAYS / 4);
 
+	world_note_outage(machine->world, 0);
 	machine->state = MACHINE_DOWN;
 	machine->process = NULL;
 	machine->node = NULL;

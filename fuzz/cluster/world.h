@@ -93,7 +93,8 @@ struct world {
 	void (*ending)(struct machine *machine, bool crash);            /* its node is about to go */
 
 	bool storming;
-	uint64_t cut_until_ns; /* the end of the last partition so far */
+	uint64_t cut_until_ns;    /* the end of the last partition so far */
+	uint64_t outage_until_ns; /* the end of the last pause so far, or the last time that a process ended */
 	struct machine machines[MACHINES_MAX];
 	struct sim_host *clients;
 	struct sim_listener provider;
@@ -135,6 +136,7 @@ const struct gossip *machine_gossip(const struct machine *machine);
 
 /* faults.c */
 void faults_begin(struct world *world);
+void world_note_outage(struct world *world, uint64_t duration_ns);
 void world_isolate(struct machine *machine, uint64_t duration_ns);
 
 #endif
