@@ -2,76 +2,20 @@
  * P5 on the pure parts of route/metering/quota: up to 5 nodes of up to 64 shards, with more demand than their limit.
  * Without HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
  */
-#include "core/rand.h"
-#include "core/timer.h"
-#include "fuzz/cluster/workload.h"
-#include "route/metering/quota/lease_cache.h"
+#include "fuzz/cluster/quotas.h"
 
 #include <sys/param.h>
 
-enum { NODES_MAX = 5, SHARDS_MAX = 64, ADMISSIONS_MAX = 1 << 16, TOKENS_MAX = 50, BURST_CALLS = 40, SHARES = 16 };
 enum { KEY_METER = 1, TEAM_METER };
-
-enum story {
-	STEADY,
-	LIMIT_CHANGES,
-	WITHIN_LIMIT, /* a renewal under 60 % of the limit */
-	LOSSY,        /* this and the following lose messages */
-	HOME_MOVES,
-	HOME_CRASHES,
-	HAND_OVER, /* of the home, after a member has gone */
-	RENEWAL,   /* each node stops and starts in turn */
-	CUT_OFF,
-	STORIES
-};
 
 #define BEGIN_NS (2 * LIMIT_HOUR_NS)
 #define QUIET_NS (30 * NS_PER_S)
-#define SETTLED_NS (8 * NS_PER_S) /* after which no call or lease has a former limit */
-
-struct node {
-	struct world *world;
-	uint64_t id, offset_ns, drift_ppm;
-	struct quota_node *core; /* NULL: it is down */
-	struct timer run;
-	uint64_t news_ns;             /* when it learns of the home's last move */
-	uint64_t stops, in_flight[2]; /* the latter by whether they were cut off */
-	bool draining;
-	struct worker {
-		struct node *node;
-		struct quota_lease_cache cache;
-	} * workers;
-};
-
-struct world {
-	struct rand rand;
-	struct timers timers;
-	uint64_t now_ns;
-	enum story story;
-	enum limit_kind kind;
-	uint64_t limit, first_limit, delay_ns, loss_percent, flood_ns, event_ns, end_ns;
-	uint64_t retry_ns;   /* as the last answer has it */
-	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
-	unsigned boots, renewed;
-	uint64_t hiccup_ns; /* by which the first grants are late */
-	struct cluster_settings settings;
-	unsigned node_count, shard_count;
-	struct node nodes[NODES_MAX];
-	struct timer demand, tick, change;
-	uint64_t events;
-	struct admission {
-		uint64_t at_ns, cost;
-		const struct node *node;
-		bool cut_off;
-	} admissions[ADMISSIONS_MAX];
-	uint64_t admitted, hash;
-};
 
 /* A message between nodes or threads, or a call. */
 struct event {
 	struct quota_ticket ticket;
 	struct timer timer;
-	struct node *node;
+	struct quota_machine *node;
 	void (*happen)(struct event *event);
 	struct quota_lease *lease;
 	uint64_t from, used_tokens;
@@ -88,28 +32,19 @@ static void *must(void *memory)
 	return memory;
 }
 
-static uint64_t draw(struct world *world, uint64_t bound)
+static uint64_t draw(struct quota_world *world, uint64_t bound)
 {
 	return rand_below(&world->rand, bound);
 }
 
-/* This world has a clock of its own, so broken() gets a simulation without a history. */
-static void expect(struct world *world, bool holds, const char *what, uint64_t found, uint64_t bound)
-{
-	if (!holds)
-		broken(sim_open(0, &(struct sim_options){0}), "P5 limits",
-			"%s: %" PRIu64 " against %" PRIu64 " (%s, story %u)", what, found, bound,
-			limit_kind_name(world->kind), world->story);
-}
-
-static uint64_t clock_of(const struct node *node)
+static uint64_t clock_of(const struct quota_machine *node)
 {
 	return node->world->now_ns + node->world->now_ns / 1000000 * node->drift_ppm + node->offset_ns;
 }
 
 static void run_node(struct timer *timer)
 {
-	struct node *node = container_of(timer, struct node, run);
+	struct quota_machine *node = container_of(timer, struct quota_machine, run);
 	uint64_t next_ns = quota_node_run(node->core), own_ns = clock_of(node);
 
 	if (next_ns != UINT64_MAX)
@@ -129,7 +64,7 @@ static void on_event(struct timer *timer)
 	free(event);
 }
 
-static struct event *make_event(struct node *node, void (*happen)(struct event *event), size_t bytes)
+static struct event *make_event(struct quota_machine *node, void (*happen)(struct event *event), size_t bytes)
 {
 	struct event *event = must(malloc(sizeof(*event) + bytes));
 
@@ -154,12 +89,12 @@ static struct limit_time host_time(void *node)
 
 static const struct cluster_settings *host_settings(void *node)
 {
-	return &((struct node *)node)->world->settings;
+	return &((struct quota_machine *)node)->world->settings;
 }
 
 static uint64_t host_home_of(void *context, uint64_t workspace, uint32_t *generation)
 {
-	const struct node *node = context;
+	const struct quota_machine *node = context;
 
 	(void)workspace;
 	*generation = node->world->generation - (node->world->now_ns < node->news_ns);
@@ -173,8 +108,8 @@ static void deliver(struct event *event)
 
 static void host_send(void *context, uint64_t to, enum quota_message type, struct slice body)
 {
-	const struct node *node = context;
-	struct world *world = node->world;
+	const struct quota_machine *node = context;
+	struct quota_world *world = node->world;
 	bool cut = world->story == CUT_OFF && world->now_ns - world->event_ns < LIMIT_MINUTE_NS;
 	uint64_t late_ns = type == QUOTA_GRANT && world->now_ns < world->flood_ns ? world->hiccup_ns : 0;
 
@@ -196,8 +131,8 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 /* As from its receipts. */
 static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
 {
-	const struct node *node = context;
-	const struct world *world = node->world;
+	const struct quota_machine *node = context;
+	const struct quota_world *world = node->world;
 	struct limit_scope scope = {.meter = meter};
 
 	(void)name;
@@ -221,7 +156,7 @@ static void host_decided(void *node, struct quota_order *order)
 	plan(make_event(node, return_lease, 0), 0)->lease = container_of(order, struct quota_lease, order);
 }
 
-static void tell_members(struct world *world)
+static void tell_members(struct quota_world *world)
 {
 	uint64_t ids[NODES_MAX];
 	unsigned count = 0;
@@ -249,24 +184,12 @@ static void post(struct quota_lease *lease)
 /* A key with a wide limit, in a team with the limit that is checked. */
 static void describe(const struct quota_ticket *ticket, struct quota_ask *ask)
 {
-	const struct world *world = ((const struct event *)ticket)->node->world;
+	const struct quota_world *world = ((const struct event *)ticket)->node->world;
 
 	ask->scope_count = 2;
 	ask->scopes[0] = (struct quota_scope){.id = KEY_METER, .name = SLICE(""), .limits.rpm = 1000000};
 	ask->scopes[1] = (struct quota_scope){.id = TEAM_METER, .name = SLICE(""), .place = LIMIT_TEAM};
 	limit_set(&ask->scopes[1].limits, world->kind, world->limit);
-}
-
-/* In the mode `open` a node's own meters are the bound, which limits.c checks. */
-static uint64_t bound_at(const struct world *world, uint64_t at_ns, bool cut_off)
-{
-	if (cut_off && world->settings.limits_cut_off == CLUSTER_SHARE)
-		return world->boots * MAX(world->limit / SHARES, 1);
-	if (cut_off)
-		return world->settings.limits_cut_off == CLUSTER_OPEN ? UINT64_MAX : 0;
-	if (at_ns < world->event_ns)
-		return world->first_limit;
-	return at_ns < world->event_ns + SETTLED_NS ? MAX(world->first_limit, world->limit) : world->limit;
 }
 
 static void end_call(struct event *call)
@@ -280,13 +203,13 @@ static void end_call(struct event *call)
 static void on_decided(struct quota_ticket *ticket)
 {
 	struct event *call = container_of(ticket, struct event, ticket);
-	struct world *world = call->node->world;
+	struct quota_world *world = call->node->world;
 	bool cut_off = ticket->answer.cut_off;
-	uint64_t bound = bound_at(world, world->now_ns, cut_off), in_flight = 0, own_ns = clock_of(call->node);
+	uint64_t bound = quotas_bound_at(world, world->now_ns, cut_off), in_flight = 0, own_ns = clock_of(call->node);
 	bool may_refuse = world->story != WITHIN_LIMIT && bound != UINT64_MAX;
 
-	expect(world, ticket->lease || may_refuse, "a call was refused", world->admitted, world->limit);
-	expect(world, !cut_off || world->story >= LOSSY, "a call was cut off", world->admitted, world->limit);
+	quotas_expect(world, ticket->lease || may_refuse, "a call was refused", world->admitted, world->limit);
+	quotas_expect(world, !cut_off || world->story >= LOSSY, "a call was cut off", world->admitted, world->limit);
 	world->retry_ns = ticket->lease ? 0 : world->now_ns + MAX(ticket->answer.fits_ns, own_ns) - own_ns;
 	plan(call, ticket->lease ? draw(world, 4 * NS_PER_S) : 0);
 	if (!ticket->lease)
@@ -300,10 +223,10 @@ static void on_decided(struct quota_ticket *ticket)
 	for (unsigned i = 0; i < world->node_count; i++)
 		in_flight += world->nodes[i].in_flight[cut_off];
 	if (world->kind == LIMIT_CONCURRENCY)
-		expect(world, in_flight <= bound, "too many at once", in_flight, bound);
+		quotas_expect(world, in_flight <= bound, "too many at once", in_flight, bound);
 }
 
-static void start_call(struct world *world, struct worker *worker)
+static void start_call(struct quota_world *world, struct worker *worker)
 {
 	struct event *call = make_event(worker->node, end_call, 0);
 	int result;
@@ -318,14 +241,14 @@ static void start_call(struct world *world, struct worker *worker)
 		on_decided(&call->ticket);
 }
 
-static struct worker *busiest_worker(struct world *world)
+static struct worker *busiest_worker(struct quota_world *world)
 {
 	return world->nodes[world->node_count - 1].workers;
 }
 
-static struct worker *pick_worker(struct world *world)
+static struct worker *pick_worker(struct quota_world *world)
 {
-	struct node *node = &world->nodes[world->node_count - 1];
+	struct quota_machine *node = &world->nodes[world->node_count - 1];
 
 	if (!node->draining && draw(world, 2))
 		return busiest_worker(world);
@@ -338,7 +261,7 @@ static struct worker *pick_worker(struct world *world)
 /* Calls come in bursts. While Retry-After is far off, only a few try. */
 static void on_demand(struct timer *timer)
 {
-	struct world *world = container_of(timer, struct world, demand);
+	struct quota_world *world = container_of(timer, struct quota_world, demand);
 	bool waits = world->retry_ns > world->now_ns + NS_PER_S / 2;
 	uint64_t calls = world->limit / (world->kind == LIMIT_TPM ? TOKENS_MAX / 3 : 1);
 	uint64_t count = waits ? 1 : 1 + draw(world, 4 + calls / 16), gap_ns = 1 + draw(world, 200 * NS_PER_MS);
@@ -361,9 +284,9 @@ static void on_demand(struct timer *timer)
 
 static void on_tick(struct timer *timer)
 {
-	struct world *world = container_of(timer, struct world, tick);
+	struct quota_world *world = container_of(timer, struct quota_world, tick);
 
-	for (struct node *node = world->nodes; node < world->nodes + world->node_count; node++)
+	for (struct quota_machine *node = world->nodes; node < world->nodes + world->node_count; node++)
 		for (unsigned i = 0; node->core && i < world->shard_count; i++)
 			quota_lease_cache_tick(&node->workers[i].cache, clock_of(node));
 	timer_arm(&world->timers, timer, world->now_ns + QUOTA_TICK_NS);
@@ -371,12 +294,12 @@ static void on_tick(struct timer *timer)
 
 /* ---- the lives of nodes ---- */
 
-static void boot(struct node *node)
+static void boot(struct quota_machine *node)
 {
 	static const struct quota_lease_cache_hooks hooks = {.describe = describe, .post = post, .decided = on_decided};
 	const struct quota_host host = {
 		node, host_time, host_settings, host_home_of, host_send, host_restore, host_decided};
-	struct world *world = node->world;
+	struct quota_world *world = node->world;
 
 	node->workers = must(calloc(world->shard_count, sizeof(*node->workers)));
 	for (unsigned i = 0; i < world->shard_count; i++) {
@@ -389,7 +312,7 @@ static void boot(struct node *node)
 	tell_members(world);
 }
 
-static bool holds_leases(const struct node *node)
+static bool holds_leases(const struct quota_machine *node)
 {
 	for (unsigned i = 0; i < node->world->shard_count; i++)
 		if (!list_empty(&node->workers[i].cache.leases) || !list_empty(&node->workers[i].cache.singles))
@@ -398,7 +321,7 @@ static bool holds_leases(const struct node *node)
 }
 
 /* Its calls end with it. */
-static void stop(struct node *node)
+static void stop(struct quota_machine *node)
 {
 	for (struct worker *worker = node->workers; worker < node->workers + node->world->shard_count; worker++) {
 		for (struct list *at = worker->cache.singles.next; at != &worker->cache.singles; at = at->next) {
@@ -421,7 +344,7 @@ static void stop(struct node *node)
 }
 
 /* The old home knows first. */
-static void move_home(struct world *world)
+static void move_home(struct quota_world *world)
 {
 	for (unsigned i = 0; i < world->node_count; i++)
 		world->nodes[i].news_ns =
@@ -430,7 +353,7 @@ static void move_home(struct world *world)
 }
 
 /* Returns the time until its next step. */
-static uint64_t renew(struct world *world, struct node *node)
+static uint64_t renew(struct quota_world *world, struct quota_machine *node)
 {
 	bool moves = node == world->nodes && (!node->core || !node->draining);
 
@@ -450,7 +373,7 @@ static uint64_t renew(struct world *world, struct node *node)
 	return 2 * world->delay_ns + draw(world, 10 * NS_PER_S);
 }
 
-static void restart_home(struct world *world)
+static void restart_home(struct quota_world *world)
 {
 	size_t bytes;
 	char *saved = must(quota_node_save(world->nodes->core, &bytes));
@@ -466,7 +389,7 @@ static void restart_home(struct world *world)
 
 static void on_change(struct timer *timer)
 {
-	struct world *world = container_of(timer, struct world, change);
+	struct quota_world *world = container_of(timer, struct quota_world, change);
 	bool renews = world->story == RENEWAL || world->story == WITHIN_LIMIT;
 
 	if (world->story == LIMIT_CHANGES)
@@ -480,70 +403,10 @@ static void on_change(struct timer *timer)
 			world->now_ns + renew(world, &world->nodes[world->renewed % world->node_count]));
 }
 
-/* ---- the bounds ---- */
-
-static void check_upper_bound(struct world *world, bool cut_off)
-{
-	const struct admission *first = world->admissions, *end = first + world->admitted;
-	uint64_t window_ns = world->kind == LIMIT_RPD ? LIMIT_DAY_NS : limit_kinds[world->kind].window_ns, sum = 0;
-
-	for (const struct admission *last = first; last < end; last++) {
-		uint64_t bound = bound_at(world, last->at_ns, cut_off);
-
-		sum += last->cut_off == cut_off ? last->cost : 0;
-		for (; first->at_ns + window_ns <= last->at_ns; first++)
-			sum -= first->cut_off == cut_off ? first->cost : 0;
-		expect(world, sum <= bound, cut_off ? "too much while cut off" : "too much in a window", sum, bound);
-	}
-}
-
-static uint64_t admitted_between(const struct world *world, uint64_t from_ns, uint64_t to_ns)
-{
-	uint64_t sum = 0;
-
-	for (const struct admission *at = world->admissions; at < world->admissions + world->admitted; at++)
-		sum += at->at_ns >= from_ns && at->at_ns < to_ns ? at->cost : 0;
-	return sum;
-}
-
-/* The bound is for demand that waits. Here it has gaps and travels, for which the interval is longer. */
-static void check_lower_bound(struct world *world)
-{
-	uint64_t interval_ns = 64 * NS_PER_S + 2 * world->delay_ns, sum;
-	uint64_t unfilled = world->limit / 4 + (world->kind == LIMIT_TPM ? TOKENS_MAX - 1 : 0);
-	uint64_t bound = world->limit - MIN(unfilled, world->limit);
-	uint64_t from_ns = world->story == STEADY ? world->flood_ns : world->event_ns + SETTLED_NS;
-
-	if (limit_kinds[world->kind].window_ns != LIMIT_MINUTE_NS) {
-		sum = admitted_between(world, 0, UINT64_MAX);
-		expect(world, sum >= world->limit, "too little in all", sum, world->limit);
-		return;
-	}
-	for (; from_ns + interval_ns < world->end_ns; from_ns += NS_PER_S / 2) {
-		sum = admitted_between(world, from_ns, from_ns + interval_ns);
-		expect(world, sum >= bound, "too little in a window", sum, bound);
-	}
-}
-
-static void check(struct world *world)
-{
-	expect(world, !world->events, "calls or messages are left", world->events, 0);
-	if (world->kind == LIMIT_CONCURRENCY) {
-		uint64_t late = admitted_between(world, world->end_ns - 15 * NS_PER_S, world->end_ns);
-
-		expect(world, late >= world->limit / 2, "slots were lost", late, world->limit / 2);
-		return;
-	}
-	check_upper_bound(world, false);
-	check_upper_bound(world, true);
-	if (world->story <= LIMIT_CHANGES)
-		check_lower_bound(world);
-}
-
 /* ---- a seed ---- */
 
 /* Many shards get leases only of a large limit, which makes a dear seed. */
-static void choose_shape(struct world *world)
+static void choose_shape(struct quota_world *world)
 {
 	static const enum limit_kind kinds[] = {
 		LIMIT_RPM, LIMIT_RPM, LIMIT_RPM, LIMIT_TPM, LIMIT_TPM, LIMIT_RPH, LIMIT_RPD, LIMIT_CONCURRENCY};
@@ -560,7 +423,7 @@ static void choose_shape(struct world *world)
 	world->first_limit = world->limit;
 }
 
-static void choose(struct world *world)
+static void choose(struct quota_world *world)
 {
 	static const enum cluster_cut_off modes[] = {CLUSTER_SHARE, CLUSTER_DENY, CLUSTER_OPEN};
 	bool slides;
@@ -580,28 +443,28 @@ static void choose(struct world *world)
 		.limits_cut_off = modes[draw(world, 3)]};
 }
 
-static void open_node(struct world *world, unsigned index)
+static void open_node(struct quota_world *world, unsigned index)
 {
-	struct node *node = &world->nodes[index];
+	struct quota_machine *node = &world->nodes[index];
 
-	*node = (struct node){.world = world, .id = index + 1, .offset_ns = draw(world, 240 * NS_PER_S)};
+	*node = (struct quota_machine){.world = world, .id = index + 1, .offset_ns = draw(world, 240 * NS_PER_S)};
 	node->drift_ppm = draw(world, 400);
 	timer_init(&node->run, run_node);
 	boot(node);
 }
 
-static void close_node(struct world *world, struct node *node)
+static void close_node(struct quota_world *world, struct quota_machine *node)
 {
 	if (!node->core)
 		return;
-	expect(world, !holds_leases(node), "a lease is left", 1, 0);
+	quotas_expect(world, !holds_leases(node), "a lease is left", 1, 0);
 	stop(node);
 }
 
 /* A first burst fetches a lease, which the flood finds at about the end of its life. */
 static uint64_t quotas(uint64_t seed)
 {
-	struct world *world = must(calloc(1, sizeof(*world)));
+	struct quota_world *world = must(calloc(1, sizeof(*world)));
 	uint64_t hash;
 
 	rand_seed(&world->rand, seed);
@@ -620,7 +483,7 @@ static uint64_t quotas(uint64_t seed)
 	on_tick(&world->tick);
 	while ((world->now_ns = timers_next_ns(&world->timers)) < world->end_ns + QUIET_NS)
 		timers_run(&world->timers, world->now_ns);
-	check(world);
+	quotas_check(world);
 	for (unsigned i = 0; i < world->node_count; i++)
 		close_node(world, &world->nodes[i]);
 	hash = world->hash;

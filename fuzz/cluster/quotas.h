@@ -1,0 +1,74 @@
+/* The world of the workload `quotas`: quotas.c makes its history, and quotas_bounds.c judges it. */
+#ifndef FUZZ_CLUSTER_QUOTAS_H
+#define FUZZ_CLUSTER_QUOTAS_H
+
+#include "core/rand.h"
+#include "core/timer.h"
+#include "fuzz/cluster/workload.h"
+#include "route/metering/quota/lease_cache.h"
+
+enum { NODES_MAX = 5, SHARDS_MAX = 64, ADMISSIONS_MAX = 1 << 16, TOKENS_MAX = 50, BURST_CALLS = 40, SHARES = 16 };
+
+enum story {
+	STEADY,
+	LIMIT_CHANGES,
+	WITHIN_LIMIT, /* a renewal under 60 % of the limit */
+	LOSSY,        /* this and the following lose messages */
+	HOME_MOVES,
+	HOME_CRASHES,
+	HAND_OVER, /* of the home, after a member has gone */
+	RENEWAL,   /* each node stops and starts in turn */
+	CUT_OFF,
+	STORIES
+};
+
+#define SETTLED_NS (8 * NS_PER_S) /* after which no call or lease has a former limit */
+
+struct quota_machine {
+	struct quota_world *world;
+	uint64_t id, offset_ns, drift_ppm;
+	struct quota_node *core; /* NULL: it is down */
+	struct timer run;
+	uint64_t news_ns;             /* when it learns of the home's last move */
+	uint64_t stops, in_flight[2]; /* the latter by whether they were cut off */
+	bool draining;
+	struct worker {
+		struct quota_machine *node;
+		struct quota_lease_cache cache;
+	} * workers;
+};
+
+struct quota_world {
+	struct rand rand;
+	struct timers timers;
+	uint64_t now_ns;
+	enum story story;
+	enum limit_kind kind;
+	uint64_t limit, first_limit, delay_ns, loss_percent, flood_ns, event_ns, end_ns;
+	uint64_t retry_ns;   /* as the last answer has it */
+	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
+	unsigned boots, renewed;
+	uint64_t hiccup_ns; /* by which the first grants are late */
+	struct cluster_settings settings;
+	unsigned node_count, shard_count;
+	struct quota_machine nodes[NODES_MAX];
+	struct timer demand, tick, change;
+	uint64_t events;
+	struct admission {
+		uint64_t at_ns, cost;
+		const struct quota_machine *node;
+		bool cut_off;
+	} admissions[ADMISSIONS_MAX];
+	uint64_t admitted, hash;
+};
+
+/* Ends the history as a failure unless the condition holds. */
+void quotas_expect(struct quota_world *world, bool holds, const char *what, uint64_t found, uint64_t bound);
+
+/* The most that may be admitted at that time, by the home or by nodes that are cut off from it. */
+uint64_t quotas_bound_at(const struct quota_world *world, uint64_t at_ns, bool cut_off);
+
+/* Checks all admissions of a history that has ended. */
+void quotas_check(struct quota_world *world);
+
+#endif
