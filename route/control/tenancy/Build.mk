@@ -1,5 +1,5 @@
 obj-y += client_address.o connection.o json_config.o keys.o lockout.o roles.o stored_section.o tenancy.o ask.o audit.o
-obj-y += draft.o endpoints.o retention.o section.o shard.o tables.o update.o tenant.o
+obj-y += draft.o draft_commit.o endpoints.o retention.o section.o shard.o tables.o update.o tenant.o
 obj-y += past.o sweep.o trusted_clock.o
 obj-y += shown_urls.o commit.o patterns.o secrets.o version.o tenant_index.o
 obj-y += replication/batch.o replication/batch_apply.o replication/object.o replication/object_row.o replication/stored_object.o

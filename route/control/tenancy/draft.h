@@ -61,6 +61,14 @@ bool draft_check_section_patterns(struct draft *draft, struct stored_section *se
 /* Checks the webhooks that a workspace changes, and marks them as guarded in its meta. False: refused. */
 bool draft_guard_webhooks(struct draft *draft, struct tenant *after, const struct workspace_settings *before);
 
+/* Replaces `before` (NULL: new), shown as `item_before`, by `after` (NULL: deleted), which it owns. False: refused. */
+bool draft_commit(struct draft *draft, const char *verb, unsigned status, struct tenant *before,
+	const void *item_before, struct tenant *after);
+/* Stores that a key of the configuration file is disabled or revoked, as `after` says. False: refused. */
+bool draft_commit_override(
+	struct draft *draft, const char *verb, const struct key_settings *before, struct key_settings *after);
+bool draft_print_answer(struct draft *draft, unsigned status); /* shows draft->item. False: refused. */
+
 /* A patch of a section, whole. True: it is on its way. */
 bool draft_change_section(struct draft *draft);
 

@@ -6,13 +6,11 @@
 #include "route/settings/tables.h"
 #include "route/control/tenancy/connection.h"
 #include "route/control/tenancy/replication/stored_object.h"
-#include "route/control/tenancy/shown_urls.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 enum {
-	SHOWN_BYTES_MAX = TENANT_ROW_BYTES_MAX,
 	KEYS_MAX = 2000000,   /* all of them are in memory */
 	TENANTS_MAX = 100000, /* of each other kind */
 	OVERLAP_DEFAULT_S = 86400,
@@ -24,113 +22,6 @@ static bool refuse_declared(struct draft *d)
 	return draft_refuse(d, 409, SLICE("declared_in_config"), NULL,
 		"The configuration file declares this %s: change it there and reload.%s", d->shape->name,
 		d->ask->kind == TENANT_KEY ? " Here it can be disabled and revoked." : "");
-}
-
-static void print_changed(const struct tenancy *tenancy, const void *context, struct text *text)
-{
-	const struct draft *d = context;
-
-	if (d->ask->part.size) {
-		tenancy_print_endpoint(d->item, d->ask->part, text);
-		return;
-	}
-	text_char(text, '{');
-	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
-	urls_shorten(text, 0, whole_urls_of(d->ask->actor.role, d->ask->kind, !d->stored));
-	if (d->secret_bytes) {
-		text_literal(text, ",\"secret\":");
-		text_json(text, slice_of(d->secret, d->secret_bytes));
-	}
-	text_char(text, '}');
-}
-
-static bool add_row(struct draft *d, enum record_table table, const struct tenant *tenant)
-{
-	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
-
-	if (row.data)
-		tenant_print_row(tenant, &row);
-	if (tenancy_add_record(&d->tenancy->change, table, slice_of_string(tenant->id), &row))
-		return true;
-	free(row.data);
-	return false;
-}
-
-/* NULL data when memory is out, or it is too large. */
-static struct text print_object(const struct draft *d, const void *item, const struct tenant *stored)
-{
-	struct text json = text_over(item ? malloc(SHOWN_BYTES_MAX) : NULL, item ? SHOWN_BYTES_MAX : 0);
-
-	if (!json.data)
-		return json;
-	text_char(&json, '{');
-	tenant_print(d->ask->kind, item, stored, tenancy_wall_ns(d->tenancy), &json);
-	text_char(&json, '}');
-	if (json.full) {
-		free(json.data);
-		json.data = NULL;
-	}
-	return json;
-}
-
-static bool add_audit(struct draft *d, const char *verb, const void *before, const struct tenant *stored_before,
-	const void *after, const struct tenant *stored_after)
-{
-	const void *item = after ? after : before;
-	const char *workspace = d->shape->workspace_of ? d->shape->workspace_of(item) : NULL;
-	struct text old = print_object(d, before, stored_before), new = print_object(d, after, stored_after);
-	bool good = (old.data || !before) && (new.data || !after) &&
-		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(d->shape->id_of(item)),
-			    workspace, text_slice(&old), text_slice(&new));
-
-	free(old.data);
-	free(new.data);
-	return good;
-}
-
-/* A connection's secrets lie sealed beside its record; as long as they stay the same they are left there. */
-static bool add_connection_key(struct tenancy_change *change, const struct tenant *before, const struct tenant *after)
-{
-	const struct tenant *either = after ? after : before;
-	const char *old = before && change->kind == TENANT_CONNECTION ? before->item.connection.sealed : NULL;
-	const char *new = after && change->kind == TENANT_CONNECTION ? after->item.connection.sealed : NULL;
-
-	return draft_same_text(old, new) || tenancy_add_sealed(change, either->item.connection.workspace,
-						    slice_of_string(either->id), slice_of_string(new));
-}
-
-/*
- * `after` (NULL: it goes) takes the place of `before` (NULL: it is new), which showed as `item`. Takes `after` over.
- * False: refused.
- */
-static bool commit(struct draft *d, const char *verb, unsigned status, struct tenant *before, const void *item_before,
-	struct tenant *after)
-{
-	struct tenancy_change *change = &d->tenancy->change;
-	bool good;
-
-	d->item = after ? (const void *)&after->item : item_before;
-	d->stored = after ? after : before;
-	*change = (struct tenancy_change){.ask = d->ask, .kind = d->ask->kind, .before = before, .after = after};
-	if (after)
-		good = add_row(d, d->shape->table, after);
-	else
-		good = tenancy_add_record(change, d->shape->table, slice_of_string(before->id), NULL);
-	good = good && add_connection_key(change, before, after) &&
-	       add_audit(d, verb, item_before, before, after ? &after->item : NULL, after);
-	if (!good) {
-		tenancy_drop_records(change);
-		tenant_give(&after);
-		return draft_refuse_memory(d);
-	}
-	if (!tenancy_print_answer(d->tenancy, d->ask, status, print_changed, d)) {
-		tenancy_drop_records(change);
-		tenant_give(&after);
-		return false;
-	}
-	if (tenancy_begin(d->tenancy))
-		return true;
-	return draft_refuse_memory(d);
 }
 
 static void touch(struct draft *d, struct tenant *tenant, const struct tenant_meta *before)
@@ -227,45 +118,10 @@ static bool create(struct draft *d)
 		return false;
 	}
 	tenant_settle(tenant);
-	return commit(d, "create", 201, NULL, NULL, tenant);
+	return draft_commit(d, "create", 201, NULL, NULL, tenant);
 }
 
 /* ---- update, revoke, rotate ---- */
-
-/* What a declared key's record becomes; `item` is how it shows then. */
-static bool commit_override(
-	struct draft *d, const char *verb, const struct key_settings *before, struct key_settings *after)
-{
-	struct tenancy_change *change = &d->tenancy->change;
-	const struct tenant_override *was = tenant_tables_override(&d->tenancy->tables, before);
-	struct text row = text_over(malloc(SHOWN_BYTES_MAX), SHOWN_BYTES_MAX);
-	bool good;
-
-	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .overridden = before};
-	change->override = (struct tenant_override){.disabled = after->disabled,
-		.revoked_ns = after->revoked_at_ns,
-		.updated_ns = tenancy_wall_ns(d->tenancy)};
-	if (was && was->updated_ns >= change->override.updated_ns) /* the clock was set back */
-		change->override.updated_ns = was->updated_ns + 1;
-	tenant_override_identify(&change->override, before);
-	if (row.data)
-		tenant_override_print(&change->override, &row);
-	good = tenancy_add_record(change, RECORDS_OVERRIDES, slice_of_string(change->override.id), &row);
-	if (!good)
-		free(row.data);
-	d->item = after;
-	if (!good || !add_audit(d, verb, before, NULL, after, NULL)) {
-		tenancy_drop_records(change);
-		return draft_refuse_memory(d);
-	}
-	if (!tenancy_print_answer(d->tenancy, d->ask, 200, print_changed, d)) {
-		tenancy_drop_records(change);
-		return false;
-	}
-	if (tenancy_begin(d->tenancy))
-		return true;
-	return draft_refuse_memory(d);
-}
 
 static bool refuse_if_revoked(struct draft *d, const void *item)
 {
@@ -294,7 +150,7 @@ static bool update_declared(struct draft *d, const void *item, const struct conf
 	if (d->ask->kind != TENANT_KEY || !disabled || patch->count != 1)
 		return refuse_declared(d);
 	after = *(const struct key_settings *)item;
-	return read_disabled(d, disabled, &after.disabled) && commit_override(d, "update", item, &after);
+	return read_disabled(d, disabled, &after.disabled) && draft_commit_override(d, "update", item, &after);
 }
 
 /* Its secrets are not among what is shown, and so not among what is merged. False: refused. */
@@ -327,7 +183,7 @@ static bool store_tree(
 	}
 	memcpy(after->id, d->shape->id_of(item), strlen(d->shape->id_of(item)) + 1);
 	tenant_settle(after);
-	return commit(d, verb, 200, before, item, after);
+	return draft_commit(d, verb, 200, before, item, after);
 }
 
 static bool update_stored(struct draft *d, const void *item, struct tenant *before, const struct config_node *patch)
@@ -396,16 +252,17 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	struct tenant *after;
 
 	if (!before && tenant_tables_revokes_name_only(&d->tenancy->tables, key))
-		return commit_override(d, "revoke", key, &declared);
+		return draft_commit_override(d, "revoke", key, &declared);
 	if (key->revoked_at_ns) { /* it is so already */
 		name_revoking_object(d, key);
 		d->item = key;
 		d->stored = before;
-		return tenancy_print_answer(d->tenancy, d->ask, 200, print_changed, d) && false;
+		draft_print_answer(d, 200);
+		return false;
 	}
 	if (!before) {
 		declared.revoked_at_ns = tenancy_wall_ns(d->tenancy);
-		return commit_override(d, "revoke", key, &declared);
+		return draft_commit_override(d, "revoke", key, &declared);
 	}
 	after = tenant_copy(before, d->tenancy->json);
 	if (!after)
@@ -414,7 +271,7 @@ static bool revoke(struct draft *d, const struct key_settings *key, struct tenan
 	/* A secret in its overlap ends now, but stays this key's, so that declaring it does not bring it back. */
 	after->meta.previous_until_ns = key->previous_until_ns > after->meta.revoked_ns ? after->meta.revoked_ns : 0;
 	tenant_settle(after);
-	return commit(d, "revoke", 200, before, key, after);
+	return draft_commit(d, "revoke", 200, before, key, after);
 }
 
 static bool remove_item(struct draft *d, const void *item, struct tenant *before)
@@ -427,7 +284,7 @@ static bool remove_item(struct draft *d, const void *item, struct tenant *before
 		return false;
 	if (d->ask->kind == TENANT_WORKSPACE &&  !draft_may_delete_workspace(d, before->id))
 		return false;
-	return commit(d, "delete", 200, before, item, NULL);
+	return draft_commit(d, "delete", 200, before, item, NULL);
 }
 
 struct rotation {
@@ -476,7 +333,7 @@ static bool rotate(struct draft *d, const void *item, struct tenant *before)
 		return false;
 	}
 	tenant_settle(after);
-	return commit(d, "rotate", 200, before, item, after);
+	return draft_commit(d, "rotate", 200, before, item, after);
 }
 
 /* True: a change is on its way, and answers when it is current. */

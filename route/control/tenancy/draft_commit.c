@@ -1,0 +1,138 @@
+/* Turns a checked draft into a change: its records, its audit entry and its answer. */
+#include "route/control/tenancy/draft.h"
+
+#include "route/control/tenancy/shown_urls.h"
+
+#include <stdlib.h>
+
+static void print_changed(const struct tenancy *tenancy, const void *context, struct text *text)
+{
+	const struct draft *d = context;
+
+	if (d->ask->part.size) {
+		tenancy_print_endpoint(d->item, d->ask->part, text);
+		return;
+	}
+	text_char(text, '{');
+	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
+	urls_shorten(text, 0, whole_urls_of(d->ask->actor.role, d->ask->kind, !d->stored));
+	if (d->secret_bytes) {
+		text_literal(text, ",\"secret\":");
+		text_json(text, slice_of(d->secret, d->secret_bytes));
+	}
+	text_char(text, '}');
+}
+
+bool draft_print_answer(struct draft *d, unsigned status)
+{
+	return tenancy_print_answer(d->tenancy, d->ask, status, print_changed, d);
+}
+
+static bool add_row(struct draft *d, enum record_table table, const struct tenant *tenant)
+{
+	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
+
+	if (row.data)
+		tenant_print_row(tenant, &row);
+	if (tenancy_add_record(&d->tenancy->change, table, slice_of_string(tenant->id), &row))
+		return true;
+	free(row.data);
+	return false;
+}
+
+/* Returns NULL data if memory runs out or the object is too large. */
+static struct text print_object(const struct draft *d, const void *item, const struct tenant *stored)
+{
+	struct text json = text_over(item ? malloc(TENANT_ROW_BYTES_MAX) : NULL, item ? TENANT_ROW_BYTES_MAX : 0);
+
+	if (!json.data)
+		return json;
+	text_char(&json, '{');
+	tenant_print(d->ask->kind, item, stored, tenancy_wall_ns(d->tenancy), &json);
+	text_char(&json, '}');
+	if (json.full) {
+		free(json.data);
+		json.data = NULL;
+	}
+	return json;
+}
+
+static bool add_audit(struct draft *d, const char *verb, const void *before, const struct tenant *stored_before,
+	const void *after, const struct tenant *stored_after)
+{
+	const void *item = after ? after : before;
+	const char *workspace = d->shape->workspace_of ? d->shape->workspace_of(item) : NULL;
+	struct text old = print_object(d, before, stored_before), new = print_object(d, after, stored_after);
+	bool good = (old.data || !before) && (new.data || !after) &&
+		    tenancy_audit_add(d->tenancy, verb, d->shape->name, slice_of_string(d->shape->id_of(item)),
+			    workspace, text_slice(&old), text_slice(&new));
+
+	free(old.data);
+	free(new.data);
+	return good;
+}
+
+/* A connection's secrets are sealed in a record of their own, which is rewritten only when they change. */
+static bool add_connection_key(struct tenancy_change *change, const struct tenant *before, const struct tenant *after)
+{
+	const struct tenant *either = after ? after : before;
+	const char *old = before && change->kind == TENANT_CONNECTION ? before->item.connection.sealed : NULL;
+	const char *new = after && change->kind == TENANT_CONNECTION ? after->item.connection.sealed : NULL;
+
+	return draft_same_text(old, new) || tenancy_add_sealed(change, either->item.connection.workspace,
+						    slice_of_string(either->id), slice_of_string(new));
+}
+
+/* Begins the change if it has all its records and its answer can be printed. Otherwise drops it. */
+static bool begin(struct draft *d, bool has_records, unsigned status)
+{
+	struct tenancy_change *change = &d->tenancy->change;
+
+	if (has_records && draft_print_answer(d, status))
+		return tenancy_begin(d->tenancy) || draft_refuse_memory(d);
+	tenant_give(&change->after);
+	tenancy_drop_records(change);
+	return has_records ? false : draft_refuse_memory(d);
+}
+
+bool draft_commit(struct draft *d, const char *verb, unsigned status, struct tenant *before, const void *item_before,
+	struct tenant *after)
+{
+	struct tenancy_change *change = &d->tenancy->change;
+	bool good;
+
+	d->item = after ? (const void *)&after->item : item_before;
+	d->stored = after ? after : before;
+	*change = (struct tenancy_change){.ask = d->ask, .kind = d->ask->kind, .before = before, .after = after};
+	if (after)
+		good = add_row(d, d->shape->table, after);
+	else
+		good = tenancy_add_record(change, d->shape->table, slice_of_string(before->id), NULL);
+	good = good && add_connection_key(change, before, after) &&
+	       add_audit(d, verb, item_before, before, after ? &after->item : NULL, after);
+	return begin(d, good, status);
+}
+
+bool draft_commit_override(
+	struct draft *d, const char *verb, const struct key_settings *before, struct key_settings *after)
+{
+	struct tenancy_change *change = &d->tenancy->change;
+	const struct tenant_override *was = tenant_tables_override(&d->tenancy->tables, before);
+	struct text row = text_over(malloc(TENANT_ROW_BYTES_MAX), TENANT_ROW_BYTES_MAX);
+	bool good;
+
+	*change = (struct tenancy_change){.ask = d->ask, .kind = TENANT_KEY, .overridden = before};
+	change->override = (struct tenant_override){.disabled = after->disabled,
+		.revoked_ns = after->revoked_at_ns,
+		.updated_ns = tenancy_wall_ns(d->tenancy)};
+	if (was && was->updated_ns >= change->override.updated_ns) /* the clock was set back */
+		change->override.updated_ns = was->updated_ns + 1;
+	tenant_override_identify(&change->override, before);
+	if (row.data)
+		tenant_override_print(&change->override, &row);
+	good = tenancy_add_record(change, RECORDS_OVERRIDES, slice_of_string(change->override.id), &row);
+	if (!good)
+		free(row.data);
+	d->item = after;
+	return begin(d, good && add_audit(d, verb, before, NULL, after, NULL), 200);
+}
