@@ -9,7 +9,7 @@
 #include "proto/http/client.h"
 #include "proto/http/server.h"
 #include "proto/json/json.h"
-#include "route/serve/call/shard.h"
+#include "route/serve/model/shard.h"
 #include "route/routing/deployments/call.h"
 #include "route/gateway/gateway.h"
 #include "route/gateway/metrics.h"

@@ -2,7 +2,7 @@
 #include "route/admin/api/admin.h"
 
 #include "route/content/cache/purge.h"
-#include "route/serve/call/cache.h"
+#include "route/serve/model/cache.h"
 #include "route/content/semantic/semantic.h"
 #include "route/settings/tables.h"
 

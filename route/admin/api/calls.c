@@ -5,7 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
-#include "route/serve/call/call.h"
+#include "route/serve/model/call.h"
 
 enum { CALLS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 64 };
 

@@ -2,8 +2,8 @@
 #include "route/admin/api/live_sampler.h"
 
 #include "core/clock.h"
-#include "route/serve/call/cache.h"
-#include "route/serve/call/shard.h"
+#include "route/serve/model/cache.h"
+#include "route/serve/model/shard.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/parts.h"
 #include "route/outputs/telemetry/live_feed.h"

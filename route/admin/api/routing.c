@@ -1,7 +1,7 @@
 /* /admin/routing: what shadows have found, and where a request would go. */
 #include "route/admin/api/admin.h"
 
-#include "route/serve/call/shard.h"
+#include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 
 /* ---- shadows, since the start ---- */

@@ -1,8 +1,8 @@
 /* /admin/cache/semantic: a workspace's figures, and which cached questions a text would have matched. */
 #include "route/admin/api/admin.h"
 
-#include "route/serve/call/embedding.h"
-#include "route/serve/call/semantic.h"
+#include "route/serve/model/semantic_embedding.h"
+#include "route/serve/model/semantic.h"
 #include "route/serve/residency/residency.h"
 #include "route/serve/request/authenticate.h"
 

@@ -2,7 +2,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/version.h"
-#include "route/serve/call/shard.h"
+#include "route/serve/model/shard.h"
 #include "route/outputs/notify/webhook.h"
 
 #include <errno.h>

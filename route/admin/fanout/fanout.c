@@ -1,7 +1,7 @@
 /* Pulling the members' answers, no faster than the merge takes them, and answering the client. */
 #include "route/admin/fanout/internal.h"
 
-#include "route/serve/call/shard.h"
+#include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/offload.h"
 #include "route/serve/request/page_events.h"

@@ -1,7 +1,7 @@
 /* Ways to pay less for the same answers: a cheaper model, and a provider's prompt cache. */
 #include "route/admin/recommendations/rules.h"
 
-#include "route/serve/call/recall.h"
+#include "route/serve/model/recall.h"
 #include "route/admin/what_if/outcome.h"
 
 enum { SHADOWS_MIN = 20, AGREED_PERCENT_MIN = 90, REPEATS_MIN = 5, CACHED_PERCENT_MAX = 10 };

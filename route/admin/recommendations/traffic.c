@@ -2,7 +2,7 @@
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/routing/auto/agreement.h"
-#include "route/serve/call/recall.h"
+#include "route/serve/model/recall.h"
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 

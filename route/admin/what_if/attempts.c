@@ -1,9 +1,9 @@
 /* A replay's attempts: a deployment fails where it failed that call, and otherwise serves. */
 #include "route/admin/what_if/replay.h"
 
-#include "route/serve/call/cost.h"
-#include "route/serve/call/recall.h"
-#include "route/serve/call/replayed.h"
+#include "route/serve/model/cost.h"
+#include "route/serve/model/recall.h"
+#include "route/serve/model/replayed.h"
 #include "route/metering/limits/book.h"
 
 #include <sys/param.h>

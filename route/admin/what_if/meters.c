@@ -1,8 +1,8 @@
 /* See meters.h. */
 #include "route/admin/what_if/meters.h"
 
-#include "route/serve/call/internal.h"
-#include "route/serve/call/levels.h"
+#include "route/serve/model/internal.h"
+#include "route/serve/model/levels.h"
 #include "route/admin/what_if/rows.h"
 #include "store/scan/scan.h"
 

@@ -1,13 +1,13 @@
 /*
  * Keeps a replay's limits and budgets true to the past. Their meters count what the replay admits. A line's drift is
  * how much more that is than the past admitted, so its level less its drift is the past's level, as far as receipts
- * tell. Where a call noted another level (route/serve/call/levels.h), the difference was taken by what receipts do not
+ * tell. Where a call noted another level (route/serve/model/levels.h), the difference was taken by what receipts do not
  * show, and it is added while that call asks. The limits then decide by themselves.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_METERS_H
 #define ROUTE_ADMIN_WHAT_IF_METERS_H
 
-#include "route/serve/call/call.h"
+#include "route/serve/model/call.h"
 #include "route/admin/what_if/outcome.h"
 
 struct meters {

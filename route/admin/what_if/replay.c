@@ -1,12 +1,12 @@
 /* See replay.h. */
 #include "route/admin/what_if/replay.h"
 
-#include "route/serve/call/cache.h"
-#include "route/serve/call/levels.h"
-#include "route/serve/call/recall.h"
-#include "route/serve/call/replayed.h"
-#include "route/serve/call/shadow.h"
-#include "route/serve/call/user.h"
+#include "route/serve/model/cache.h"
+#include "route/serve/model/levels.h"
+#include "route/serve/model/recall.h"
+#include "route/serve/model/replayed.h"
+#include "route/serve/model/shadow.h"
+#include "route/serve/model/user.h"
 
 #include <errno.h>
 #include <stdlib.h>

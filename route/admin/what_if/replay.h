@@ -1,6 +1,6 @@
 /*
  * Makes a call of a receipt, and leads it through the gateway's own steps from the plan to the settlement. Its facts
- * stand in for its request (route/serve/call/recall.h) and for the providers' answers (attempts.c).
+ * stand in for its request (route/serve/model/recall.h) and for the providers' answers (attempts.c).
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_REPLAY_H
 #define ROUTE_ADMIN_WHAT_IF_REPLAY_H

@@ -1,7 +1,7 @@
 /* The real parts of the fixture, its clock, and a request's beginning and end: see fixture.h. */
 #include "route/serve/attempt/tests/fixture.h"
 
-#include "route/serve/call/internal.h"
+#include "route/serve/model/internal.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/shard.h"

@@ -8,8 +8,8 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/tests/samples.h"
-#include "route/serve/call/call.h"
-#include "route/serve/call/shard.h"
+#include "route/serve/model/call.h"
+#include "route/serve/model/shard.h"
 
 #include <errno.h>
 #include <setjmp.h>

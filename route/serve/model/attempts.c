@@ -1,0 +1,428 @@
+/*
+ * The steps that make attempts: one candidate after the other, until one serves or none is left. A hedge is a second
+ * attempt beside the first; a continuation is one behind a stream that broke. This is the sink of them all.
+ */
+#include "route/serve/model/internal.h"
+
+#include "core/clock.h"
+#include "route/serve/model/cache.h"
+#include "route/serve/model/levels.h"
+#include "route/serve/model/recall.h"
+#include "route/serve/model/replayed.h"
+#include "route/serve/model/unfinished.h"
+
+#include <assert.h>
+
+static void count_overhead(struct call *call, uint64_t since_ns)
+{
+	call->overhead_ns += clock_monotonic_ns() - since_ns;
+}
+
+/* ---- two side by side ---- */
+
+/* The one that runs beside `attempt`, or NULL. No hedge begins after this. */
+static struct attempt *end_race(struct call *call, const struct attempt *attempt)
+{
+	struct call_attempts *attempts = &call->attempts;
+	struct attempt *other = attempt == attempts->rival ? attempts->latest : attempts->rival;
+
+	timer_disarm(request_timers(call->request), &attempts->hedge_timer);
+	attempts->rival = NULL;
+	return other;
+}
+
+/* What the other one has sent is paid for: the prompt, and whatever came of an answer. */
+static void keep_only(struct call *call, struct attempt *attempt)
+{
+	struct attempt *outrun = end_race(call, attempt);
+
+	call->attempts.latest = attempt;
+	if (!outrun)
+		return;
+	if (attempt_reached_provider(outrun))
+		bill_charge_earlier(call, outrun);
+	attempt_cancel(outrun, FLEET_OUTRUN);
+	receipt_add_attempt(call, outrun);
+}
+
+void attempts_cancel(struct call *call)
+{
+	struct attempt *attempt = call->attempts.latest, *rival = call->attempts.rival;
+
+	if (!attempt || !attempt_is_running(attempt))
+		return;
+	if (rival && attempt_is_receiving(rival))
+		attempt = rival;
+	keep_only(call, attempt);
+	/* Embeddings have the usage of their earlier batches while they wait for the next. */
+	if (call->outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
+		unfinished_charge(call, attempt);
+	attempt_cancel(attempt, FLEET_ABANDONED);
+}
+
+/* ---- the sink ---- */
+
+static bool on_commit(struct attempt *attempt)
+{
+	struct call *call = attempt->options.user;
+
+	if (attempt->options.continues)
+		return true;
+	if (call->attempts.rival && attempt == call->attempts.latest)
+		metric_add(&call->shard->metrics.hedges_won, 1);
+	keep_only(call, attempt);
+	if (call->plan.conversation)
+		sticky_remember(call->request->snapshot->fleet->sticky, call->plan.conversation,
+			attempt->candidate->option->of->credential->number);
+	count_overhead(call, request_now_ns(call->request));
+	call->overhead_ns += attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
+	return attempt->state == ATTEMPT_STREAMING ? client_stream_commit(call, attempt) : true;
+}
+
+/* A client that reads slowly holds back its own provider, unless others share the stream. */
+static void on_bytes(struct attempt *attempt, struct slice bytes)
+{
+	struct call *call = attempt->options.user;
+	bool followed = call->cache && cache_record(call, bytes);
+
+	if (!client_stream_write(call, bytes) && !followed)
+		attempt_pause(attempt, PAUSE_CLIENT);
+}
+
+static void on_summarize(struct attempt *attempt, struct text *json)
+{
+	struct call *call = attempt->options.user;
+	size_t from = json->size;
+
+	bill_charge(call, attempt);
+	bill_print_summary(call, attempt, json);
+	if (!json->full)
+		call->bill.summary = slice_after(text_slice(json), from);
+}
+
+static bool on_may_go_on(struct attempt *attempt)
+{
+	return budget_meter_stream(attempt->options.user, attempt);
+}
+
+static bool on_may_hold(struct attempt *attempt, size_t bytes)
+{
+	return body_hold(attempt->options.user, bytes);
+}
+
+static void on_ended(struct attempt *attempt)
+{
+	struct call *call = attempt->options.user;
+
+	assert(call->step == CALL_AWAIT);
+	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
+		cache_record(call, attempt->answer.last);
+	call->attempts.ended = attempt;
+	call_wake(call, CALL_AWAIT);
+}
+
+static const struct attempt_sink sink = {
+	.commit = on_commit,
+	.bytes = on_bytes,
+	.summarize = on_summarize,
+	.may_go_on = on_may_go_on,
+	.may_hold = on_may_hold,
+	.served = on_ended,
+	.failed = on_ended,
+};
+
+/* ---- starting one ---- */
+
+static void note_number(struct call *call, enum fact_kind kind, uint64_t number)
+{
+	FACTS_NOTE(&call->facts, kind, &number);
+}
+
+/*
+ * The first attempt is counted, and each further one has to fit the retry budget: what providers get stays in
+ * proportion to what clients send. A credential that was rejected or has to wait is out of use, which bounds such
+ * retries itself.
+ */
+static bool take_retry_budget(struct call *call)
+{
+	const struct request *request = call->request;
+	const struct failure *failure = call->attempts.failure;
+	struct retry_budget *budget =
+		fleet_budget(request->snapshot->fleet, request->worker->shard->index, call->plan.candidates[0].model);
+
+	if (call->attempts.count == 0) {
+		retry_budget_request(budget, request_now_ns(request));
+		return true;
+	}
+	if (failure && (failure->kind == FAILURE_CREDENTIAL || failure->kind == FAILURE_RATE_LIMITED))
+		return true;
+	if (failure && failure->try_same_again) /* once for each thing that is left out */
+		return true;
+	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
+		return true;
+	if (failure) /* else a hedge was refused */
+		note_number(call, FACT_NO_RETRY, call->attempts.count);
+	metric_add(&call->shard->metrics.retries_refused, 1);
+	return false;
+}
+
+static bool may_make_another(struct call *call)
+{
+	if (!call->attempts.unused)
+		call->attempts.unused = arena_alloc(&call->request->arena, sizeof(struct attempt));
+	return call->attempts.unused && take_retry_budget(call);
+}
+
+static struct attempt_options options_of(struct call *call)
+{
+	return (struct attempt_options){.sink = &sink,
+		.user = call,
+		.first = call->attempts.count == 0,
+		.output_cap_tokens = call->budget.output_cap_tokens,
+		.meter_from_bytes = call->budget.extend_at_bytes,
+		.answer_count = call->budget.answer_count,
+		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
+			       call_may_pay_twice(call),
+		.continues = call->attempts.broken,
+		.usage_before = &call->bill.earlier.usage};
+}
+
+static void note_skip(struct call *call, const struct candidate *candidate, enum receipt_verdict verdict)
+{
+	const struct fact_skip skip = {plan_attempt_name(candidate), verdict};
+
+	FACTS_NOTE(&call->facts, FACT_SKIP, &skip);
+}
+
+/* The attempt runs, or has failed already. NULL: the deployment has no place for it. */
+static struct attempt *launch(struct call *call, const struct candidate *candidate)
+{
+	const struct attempt_options options = options_of(call);
+	struct attempt *attempt = call->attempts.unused;
+	enum receipt_verdict verdict;
+
+	attempt_init(attempt, &call->shard->attempts, &call->payload, candidate, &options);
+	verdict = attempt_admit(attempt);
+	if (verdict != VERDICT_CHOSEN) {
+		note_skip(call, candidate, verdict);
+		call_skip(call, candidate, verdict);
+		return NULL;
+	}
+	call->attempts.unused = NULL;
+	call->attempts.count++;
+	if (attempt_start(attempt))
+		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
+	else
+		receipt_add_attempt(call, attempt);
+	return attempt;
+}
+
+static void launch_hedge(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct call, attempts.hedge_timer);
+	struct attempt *first = call->attempts.latest, *second;
+	const struct candidate *candidate;
+
+	if (request_postpones(call->request, timer))
+		return;
+	candidate = hedge_candidate(call, first);
+	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
+	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
+		note_number(call, FACT_HEDGED, plan_attempt_name(first->candidate));
+	if (!candidate || !may_make_another(call))
+		return;
+	call->attempts.next_candidate++;
+	second = launch(call, candidate);
+	if (!second || !attempt_is_running(second))
+		return;
+	call->attempts.rival = first;
+	call->attempts.latest = second;
+	metric_add(&call->shard->metrics.hedges, 1);
+}
+
+static void schedule_hedge(struct call *call, const struct attempt *first)
+{
+	uint64_t due_ns = hedge_due_ns(call, first);
+
+	if (!due_ns)
+		return;
+	timer_init(&call->attempts.hedge_timer, launch_hedge);
+	timer_arm(request_timers(call->request), &call->attempts.hedge_timer, due_ns);
+}
+
+static bool try_candidate(struct call *call, const struct candidate *candidate)
+{
+	struct attempt *attempt = launch(call, candidate);
+
+	if (!attempt)
+		return false;
+	call->attempts.latest = attempt;
+	if (!attempt_is_running(attempt)) {
+		call->attempts.failure = &attempt->failure;
+		return false;
+	}
+	if (attempt->options.first)
+		schedule_hedge(call, attempt);
+	return true;
+}
+
+static enum admission admit(struct call *call, const struct candidate *candidate)
+{
+	enum admission admission;
+
+	if (attempt_time_left_ns(&call->payload, candidate->provider) == 0) {
+		note_skip(call, candidate, VERDICT_CHOSEN);
+		return ADMISSION_REFUSED;
+	}
+	admission = budget_admit(call, candidate);
+	if (admission == ADMISSION_REFUSED)
+		levels_note_extension(call, plan_attempt_name(candidate));
+	if (admission != ADMITTED)
+		return admission;
+	admission = credential_admit(call, candidate);
+	if (call->limits.credential.asked && admission != ADMISSION_PENDING && credential_subject(call, candidate))
+		levels_note_rates(call, &call->limits.credential, plan_attempt_name(candidate));
+	return admission;
+}
+
+static enum call_step give_up(struct call *call)
+{
+	if (call->attempts.failure)
+		return call_fail(call, failure_error(call->attempts.failure));
+	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
+		return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
+	return call_note_refusal(call, plan_refuse_for_now(call));
+}
+
+enum call_step step_attempt(struct call *call)
+{
+	const struct candidate *candidate;
+	bool may_go_on = true;
+
+	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
+	if (call->payload.stream)
+		client_stream_open(call);
+	while (may_go_on && (candidate = call_next_candidate(call))) {
+		enum admission admission = admit(call, candidate);
+
+		if (admission == ADMISSION_PENDING)
+			return CALL_WAIT;
+		call->attempts.next_candidate++;
+		if (admission == ADMITTED) {
+			may_go_on = may_make_another(call);
+			if (may_go_on && try_candidate(call, candidate))
+				return CALL_NEXT;
+		}
+		limits_settle_credential(call, &(struct limit_use){.undone = true});
+	}
+	return give_up(call);
+}
+
+/* ---- after a failure ---- */
+
+/* A fallback that could never serve does not hide why the earlier candidate failed, which waiting may mend. */
+static bool is_told(const struct call *call, const struct attempt *attempt)
+{
+	enum failure_kind kind = attempt->failure.kind;
+
+	if (kind == FAILURE_MODEL_GONE || kind == FAILURE_OVER_QUOTA ||
+		(kind == FAILURE_REFUSED_REQUEST && attempt->failure.only_this_call && !attempt->committed))
+		return !call->attempts.failure || call->attempts.failure->try_same_again;
+	return !attempt->options.continues ||
+	       !attempt->recovery.possible; /* else the client hears why its stream broke */
+}
+
+void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure)
+{
+	unsigned index = (unsigned)(failed - call->plan.candidates);
+
+	if (failure->try_same_again)
+		call->attempts.next_candidate = index;
+	else if (failure->provider_fault && !call_has_failover(call))
+		plan_other_provider_first(&call->plan, index, call->attempts.next_candidate);
+}
+
+static void note_failure(struct call *call, const struct attempt *attempt)
+{
+	const struct failure *failure = &attempt->failure;
+
+	if (failure->skipped != VERDICT_CHOSEN)
+		call_skip(call, attempt->candidate, failure->skipped);
+	receipt_add_attempt(call, attempt);
+	if (is_told(call, attempt))
+		call->attempts.failure = failure;
+	attempts_reorder(call, attempt->candidate, failure);
+}
+
+bool attempts_keep_prefill(struct call *call)
+{
+	struct plan *plan = &call->plan;
+	unsigned kept = call->attempts.next_candidate;
+
+	for (unsigned i = kept; i < plan->candidate_count; i++)
+		if (dialect_takes_prefill(plan->candidates[i].dialect, plan->candidates[i].model))
+			plan->candidates[kept++] = plan->candidates[i];
+	plan->candidate_count = kept;
+	return kept > call->attempts.next_candidate;
+}
+
+static enum call_step continue_stream(struct call *call, struct attempt *broken)
+{
+	limits_settle_credential(
+		call, &(struct limit_use){.tokens = broken->usage.prompt_tokens + broken->usage.completion_tokens});
+	if (broken->output_bytes) {
+		attempt_count_partial_usage(broken);
+		bill_charge_earlier(call, broken);
+	}
+	if (!attempts_keep_prefill(call))
+		return give_up(call);
+	call->attempts.broken = broken;
+	metric_add(&call->shard->metrics.streams_continued, 1);
+	return CALL_ATTEMPT;
+}
+
+/* What the client has seen is paid for, and no other attempt can begin the answer anew. */
+static enum call_step after_content(struct call *call, struct attempt *attempt)
+{
+	if (attempt->recovery.possible)
+		return continue_stream(call, attempt);
+	if (attempt->output_bytes || !attempt->options.continues)
+		unfinished_charge(call, attempt);
+	return call->body.usage_wait ? CALL_ABANDON : give_up(call);
+}
+
+static enum call_step before_content(struct call *call, struct attempt *attempt)
+{
+	struct limit_use use = {.undone = attempt->unwritten}; /* else a request */
+	struct attempt *other;
+
+	if (unfinished_failure_is_charged(call, attempt)) {
+		unfinished_charge_earlier(call, attempt);
+		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
+	}
+	if (call->body.usage_wait)
+		return CALL_ABANDON;
+	if (failure_is_final(&attempt->failure) && !attempt->unwritten) {
+		keep_only(call, attempt);
+		return give_up(call);
+	}
+	limits_settle_credential(call, &use);
+	other = end_race(call, attempt);
+	if (!other)
+		return CALL_ATTEMPT;
+	call->attempts.latest = other;
+	return CALL_WAIT;
+}
+
+enum call_step step_attempt_ended(struct call *call)
+{
+	struct attempt *attempt = call->attempts.ended;
+
+	if (attempt->state == ATTEMPT_SERVED)
+		return call->body.usage_wait ? unfinished_take_usage(call) : CALL_NEXT;
+	assert(attempt->state == ATTEMPT_FAILED);
+	note_failure(call, attempt);
+	if (call->stream.first_content_ns)
+		return after_content(call, attempt);
+	return before_content(call, attempt);
+}

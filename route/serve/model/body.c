@@ -1,0 +1,124 @@
+/* The bounds of bodies, and steps that wait for work on a large one: see body.h. */
+#include "route/serve/model/internal.h"
+
+#include "route/control/tenancy/lockout.h"
+
+static struct slice workspace_name(const struct call *call)
+{
+	return slice_of_string(call->request->key->workspace);
+}
+
+static struct slice address_name(const struct call *call)
+{
+	return slice_of((const char *)&call->body.address_id, sizeof(call->body.address_id));
+}
+
+/* A body that is alone is bounded by http.max_body_bytes only. */
+static bool fits(const struct call *call, uint64_t held_bytes, uint64_t more_bytes, uint64_t max_bytes)
+{
+	return held_bytes == call->body.counted_bytes || held_bytes + more_bytes <= max_bytes;
+}
+
+static enum call_step refuse_share(struct call *call, struct slice code, struct slice message)
+{
+	struct api_error error = api_error_of(429, code, message, SLICE_NONE);
+
+	error.retry_after_s = 1;
+	return call_refuse(call, error);
+}
+
+static enum call_step check_room(struct call *call, uint64_t more_bytes)
+{
+	const struct settings *settings = call->request->settings;
+	struct body_shard *all = &call->shard->bodies;
+
+	if (!fits(call, tally_get(&all->by_workspace, workspace_name(call)), more_bytes,
+		    settings->http.max_receiving_bytes_per_workspace))
+		return refuse_share(call, SLICE("receiving_per_workspace"),
+			SLICE("This workspace is sending too many large bodies at once. Try again in a moment."));
+	if (!fits(call, tally_get(&all->by_address, address_name(call)), more_bytes,
+		    settings->http.max_receiving_bytes_per_ip))
+		return refuse_share(call, SLICE("receiving_per_ip"),
+			SLICE("This address is sending too many large bodies at once. Try again in a moment."));
+	if (!fits(call, all->bytes, more_bytes, settings->http.max_receiving_bytes))
+		return call_refuse(
+			call, api_error_overloaded(SLICE("receiving_exhausted"),
+				      SLICE("The gateway is receiving too many large bodies. Try again in a moment.")));
+	return CALL_NEXT;
+}
+
+enum call_step body_count(struct call *call, size_t bytes)
+{
+	struct body_shard *all = &call->shard->bodies;
+	uint64_t more_bytes = bytes - call->body.counted_bytes;
+
+	if (bytes <= BODY_UNCOUNTED_BYTES || !more_bytes)
+		return CALL_NEXT;
+	if (!call->body.counted_bytes)
+		call->body.address_id =
+			lockout_id_of_address(call->request->worker->services->lockout, call->request->client);
+	if (check_room(call, more_bytes) == CALL_REFUSE)
+		return CALL_REFUSE;
+	if (!tally_add(&all->by_workspace, workspace_name(call), more_bytes))
+		return call_refuse_memory(call);
+	if (!tally_add(&all->by_address, address_name(call), more_bytes)) {
+		tally_subtract(&all->by_workspace, workspace_name(call), more_bytes);
+		return call_refuse_memory(call);
+	}
+	all->bytes += more_bytes;
+	call->body.counted_bytes = bytes;
+	return CALL_NEXT;
+}
+
+bool body_hold(struct call *call, size_t bytes)
+{
+	return bytes <= call->body.counted_bytes || body_count(call, bytes) == CALL_NEXT;
+}
+
+void body_uncount(struct call *call)
+{
+	struct body_shard *all = &call->shard->bodies;
+	uint64_t bytes = call->body.counted_bytes;
+
+	if (!bytes)
+		return;
+	tally_subtract(&all->by_workspace, workspace_name(call), bytes);
+	tally_subtract(&all->by_address, address_name(call), bytes);
+	all->bytes -= bytes;
+	call->body.counted_bytes = 0;
+}
+
+/* ---- large work ---- */
+
+static void run_work(void *user)
+{
+	struct call *call = user;
+
+	call->body.result = call->body.work(call);
+}
+
+static enum call_step take_result(struct call *call)
+{
+	const struct call_body *body = &call->body;
+
+	return body->result == CALL_NEXT && body->then ? body->then(call) : body->result;
+}
+
+/* The view of the payload stays for the first attempt. */
+static void finish_work(void *user)
+{
+	struct call *call = user;
+
+	if (call->step == call->body.step) /* else the client has left */
+		call_resume(call, take_result);
+	if (call->step > CALL_ATTEMPT)
+		payload_close_parser(&call->payload);
+}
+
+bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then)
+{
+	call->body.work = work;
+	call->body.then = then;
+	call->body.step = call->step;
+	return payload_offload(&call->payload, run_work, finish_work, call);
+}

@@ -1,0 +1,153 @@
+/* The routes of model calls, and what a call makes of its client's doings: a head, a body, slow reading, leaving. */
+#include "route/serve/model/internal.h"
+
+#include "route/serve/attempt/upload.h"
+#include "route/serve/model/cache.h"
+#include "route/content/kept/idempotency.h"
+
+/* ---- a form that passes while it comes ---- */
+
+static void pass_upload(struct call *call, struct slice piece)
+{
+	if (!call_is_open(call))
+		return;
+	if (!upload_add(call->payload.upload, piece, &call->error)) {
+		call_interrupt(call, CALL_REFUSE);
+		return;
+	}
+	if (call->attempts.latest)
+		attempt_upload_grew(call->attempts.latest);
+	upload_throttle_client(call->payload.upload);
+}
+
+/* CALL_PLAN decides whether it passes. */
+static void begin_upload(struct call *call)
+{
+	struct http_request *http = call->request->http;
+	struct upload *upload;
+	int result = upload_open(call->request, &upload);
+
+	if (result < 0)
+		call_interrupt(call, call_refuse_memory(call));
+	if (result <= 0)
+		return;
+	call->payload.upload = upload;
+	call->payload.form = &upload->form;
+	call_wake(call, CALL_RECEIVE);
+	if (http->passing)
+		pass_upload(call, slice_after(http->body, upload->head_bytes));
+}
+
+static void end_upload(struct call *call)
+{
+	struct payload *payload = &call->payload;
+	bool accepted = upload_read_tail(payload->upload, &call->error) && payload_read(payload, &call->error);
+
+	if (!accepted) {
+		call_interrupt(call, CALL_REFUSE);
+		return;
+	}
+	upload_complete(payload->upload);
+	if (!call->attempts.latest)
+		return;
+	if (payload->stream)
+		client_stream_open(call);
+	attempt_upload_grew(call->attempts.latest);
+}
+
+/* ---- events ---- */
+
+static void on_body_piece(struct request *request, struct slice piece)
+{
+	struct call *call = request->handler;
+
+	if (!call_is_open(call))
+		return;
+	if (request->http->passing) {
+		pass_upload(call, piece);
+	} else if (body_count(call, request->http->body.size) == CALL_REFUSE) {
+		body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
+		call_interrupt(call, CALL_REFUSE);
+	} else if (request->http->watched) {
+		begin_upload(call);
+	}
+}
+
+static void on_body_end(struct request *request)
+{
+	struct call *call = request->handler;
+
+	if (!request->http->passing)
+		call_wake(call, CALL_RECEIVE);
+	else if (call_is_open(call))
+		end_upload(call);
+}
+
+static void on_drained(struct request *request)
+{
+	struct call *call = request->handler;
+
+	if (call->attempts.latest)
+		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
+	else if (call->cache)
+		cache_client_drained(call);
+}
+
+static void on_broken(struct request *request, unsigned status)
+{
+	struct call *call = request->handler;
+
+	if (call->step <= CALL_SETTLE)
+		request->status = status;
+	if (call_is_open(call) && !(call->cache && cache_outlives_client(call)))
+		call_interrupt(call, CALL_ABANDON);
+}
+
+/* The call may still wait for the store. */
+static void on_done(struct request *request)
+{
+	struct call *call = request->handler;
+
+	call_count_and_log(call);
+	call->payload.body = SLICE_NONE; /* it may be the server's */
+	if (call->idempotency)
+		idempotency_close(call->idempotency);
+}
+
+static void on_head(struct request *request)
+{
+	static const struct request_events events = {
+		.body = on_body_piece, .drained = on_drained, .broken = on_broken, .done = on_done, .freed = call_free};
+	enum api api = request->route->subject;
+	struct call *call = call_make(request, api == API_ENDPOINT ? API_CHAT_COMPLETIONS : api);
+
+	if (!call) {
+		request_refuse_memory(request);
+		return;
+	}
+	request->events = &events;
+	call_start(call, CALL_AUTHENTICATE);
+}
+
+#define MODEL_ROUTE(path, scope, api)                                                                                  \
+	HTTP_POST, SLICE_INIT(path), ACCESS_KEY, scope, .subject = api, .begin = on_head, .handle = on_body_end
+
+/* The busiest first: they are searched in order. */
+static const struct route routes[] = {
+	{MODEL_ROUTE("/v1/chat/completions", SCOPE_CHAT, API_CHAT_COMPLETIONS)},
+	{MODEL_ROUTE("/v1/responses", SCOPE_RESPONSES, API_RESPONSES)},
+#ifdef CONFIG_ANTHROPIC
+	{MODEL_ROUTE("/v1/messages", SCOPE_CHAT, API_MESSAGES)},
+	{MODEL_ROUTE("/v1/messages/count_tokens", SCOPE_CHAT, API_COUNT_TOKENS)},
+#endif
+	{MODEL_ROUTE("/v1/embeddings", SCOPE_EMBEDDINGS, API_EMBEDDINGS)},
+	{MODEL_ROUTE("/v1/completions", SCOPE_CHAT, API_COMPLETIONS)},
+	{MODEL_ROUTE("/v1/moderations", SCOPE_MODERATIONS, API_MODERATIONS)},
+	{MODEL_ROUTE("/v1/images/generations", SCOPE_IMAGES, API_IMAGES)},
+	{MODEL_ROUTE("/v1/audio/speech", SCOPE_AUDIO, API_SPEECH)},
+	{MODEL_ROUTE("/v1/audio/transcriptions", SCOPE_AUDIO, API_TRANSCRIPTIONS)},
+	{MODEL_ROUTE("/api/**", SCOPE_ENDPOINTS, API_ENDPOINT)},
+	{0},
+};
+
+const struct route *const call_routes[] = {routes, NULL};

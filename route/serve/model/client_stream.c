@@ -1,0 +1,128 @@
+/*
+ * An answer that reaches the client while it comes: events, or sound. Its head waits for the first content, so that a
+ * call that fails before has a status of its own; or for keepalive_ms, after which comments keep the connection open.
+ */
+#include "route/serve/model/guard.h"
+#include "route/serve/model/internal.h"
+#include "route/serve/model/outcome.h"
+
+#include "core/clock.h"
+#include "route/serve/attempt/upload.h"
+#include "route/content/kept/idempotency.h"
+
+bool client_stream_send(struct call *call, struct slice bytes)
+{
+	struct request *request = call->request;
+
+	if (call->idempotency && call->payload.stream)
+		recording_add(&call->idempotency->sent, &request->arena, bytes);
+	if (call->stream.recording.bytes_max)
+		recording_add(&call->stream.recording, &request->arena, bytes);
+	call->stream.last_write_ns = request_now_ns(request);
+	return request_write(request, bytes);
+}
+
+bool client_stream_write(struct call *call, struct slice bytes)
+{
+	if (!guard_watches_answer(call))
+		return client_stream_send(call, bytes);
+	bytes = guard_pass_events(call, bytes);
+	return !bytes.size || client_stream_send(call, bytes);
+}
+
+static bool send_head(struct call *call, struct response *head)
+{
+	text_literal(&head->headers, "X-Accel-Buffering: no\r\n");
+	headers_add(call, &head->headers);
+	if (!head->headers.full)
+		request_send_head(call->request, head);
+	return !head->headers.full;
+}
+
+/* The summary as far as it is known. The cost follows in the stream's last comment. */
+static void add_summary(const struct call *call, struct text *headers)
+{
+	const struct request *request = call->request;
+
+	text_literal(headers, "x-llm-gateway: {\"request_id\":\"");
+	text_add(headers, request_id(request));
+	text_literal(headers, "\",\"routing_decision\":\"");
+	text_add(headers, choice_strategy(call));
+	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
+	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(headers, call_used_fallback(call) ? SLICE(",\"fallback_used\":true}\r\n")
+						   : SLICE(",\"fallback_used\":false}\r\n"));
+}
+
+static bool send_events_head(struct call *call)
+{
+	struct response head;
+
+	if (call->request->head_sent)
+		return true;
+	response_init(&head, call->request, 200, MEDIA_EVENTS);
+	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
+	add_summary(call, &head.headers);
+	return send_head(call, &head);
+}
+
+/* The cost is known: what is spoken was counted in the request. */
+static bool send_sound_head(struct call *call, struct attempt *attempt)
+{
+	struct response head;
+
+	bill_charge(call, attempt);
+	response_init(&head, call->request, 200, attempt->answer.media_type);
+	headers_add_cost(call, &head.headers);
+	return send_head(call, &head);
+}
+
+bool client_stream_commit(struct call *call, struct attempt *attempt)
+{
+	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
+
+	if (sent)
+		call->stream.first_content_ns = request_now_ns(call->request);
+	return sent;
+}
+
+static void keep_alive(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct call, stream.keepalive_timer);
+	uint64_t period_ns = call->request->settings->http.keepalive_ns;
+
+	if (request_postpones(call->request, timer))
+		return;
+	if (!call->payload.stream) /* a transcription has come whole after all */
+		return;
+	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
+		if (!send_events_head(call))
+			return; /* memory is out: the call fails where it next needs some */
+		client_stream_send(call, SLICE(": keep-alive\n\n"));
+	}
+	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
+}
+
+/* Nothing may be answered while the client still sends. */
+void client_stream_open(struct call *call)
+{
+	const struct request *request = call->request;
+	struct client_stream *stream = &call->stream;
+
+	if (stream->opened || upload_is_open(call->payload.upload))
+		return;
+	stream->opened = true;
+	stream->last_write_ns = request_now_ns(request);
+	if (call->session || (request->workspace && request->workspace->store_responses))
+		stream->recording.bytes_max = CONTENT_BYTES_MAX;
+	timer_init(&stream->keepalive_timer, keep_alive);
+	if (request->settings->http.keepalive_ns)
+		timer_arm(request_timers(request), &stream->keepalive_timer,
+			stream->last_write_ns + request->settings->http.keepalive_ns);
+	metric_add(&call->shard->metrics.streams, 1);
+}
+
+void client_stream_stop_keepalive(struct call *call)
+{
+	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
+}

@@ -1,0 +1,223 @@
+/* Calls of defined endpoints: which one the path names, and the chat request that its input becomes. */
+#include "route/serve/model/internal.h"
+
+#include "route/control/endpoints/endpoint_request.h"
+#include "route/routing/deployments/failover.h"
+#include "route/content/kept/session.h"
+
+#include <errno.h>
+
+enum { MESSAGE_BYTES = 512 };
+
+static enum call_step refuse_unknown(struct call *call)
+{
+	struct request *request = call->request;
+	struct slice near = endpoint_suggest(request->snapshot->endpoints, request->key, request->argument);
+	struct slice plain = SLICE("There is no endpoint at this path: /api/PROJECT/SLUG.");
+	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "There is no endpoint at this path. Did you mean /api/");
+	text_add(&message, near);
+	text_char(&message, '?');
+	return call_refuse(call, api_error_of(404, SLICE("endpoint_not_found"),
+					 near.data ? text_or(&message, plain) : plain, SLICE_NONE));
+}
+
+/* Another workspace's endpoint is unknown, so that nobody learns what others have. */
+enum call_step endpoint_find_for_call(struct call *call)
+{
+	const struct request *request = call->request;
+	const struct endpoint *endpoint = endpoint_find(request->snapshot->endpoints, request->argument);
+
+	if (!endpoint || !endpoint_is_of(endpoint, request->key))
+		return refuse_unknown(call);
+	call->endpoint = endpoint;
+	if (endpoint_is_allowed(endpoint, request->key))
+		return CALL_NEXT;
+	return call_refuse(call,
+		api_error_of(403, SLICE("endpoint_not_allowed"),
+			SLICE("This API key may not call this endpoint. Ask its owner for one that may."), SLICE_NONE));
+}
+
+/* ---- from input to request ---- */
+
+static enum call_step refuse_input(struct call *call, int err, const struct api_problem *problem)
+{
+	if (err == -EINVAL)
+		return call_refuse(call, api_error_invalid(problem));
+	if (err == -E2BIG)
+		return call_refuse(call,
+			api_error_of(413, SLICE("body_too_large"),
+				SLICE("The input makes this endpoint's request larger than one may be. Send less."),
+				SLICE_NONE));
+	return call_refuse_memory(call);
+}
+
+static enum call_step read_input(struct call *call, struct endpoint_call *input)
+{
+	struct api_problem problem;
+	int err;
+
+	if (!payload_parse(&call->payload, &call->error))
+		return CALL_REFUSE;
+	err = endpoint_read_call(call->endpoint, call->payload.json, input, &problem);
+	return err ? refuse_input(call, err, &problem) : CALL_NEXT;
+}
+
+static enum call_step write_request(struct call *call, struct endpoint_call *input)
+{
+	struct request *request = call->request;
+	struct api_problem problem;
+	int err;
+
+	input->history = call->session ? call->session->history : SLICE_NONE;
+	input->format = endpoint_sends_schema(call);
+	err = endpoint_write_request(call->endpoint, call->payload.json, input, &request->arena,
+		request->settings->http.max_body_bytes, &call->payload.body, &problem);
+	if (err)
+		return refuse_input(call, err, &problem);
+	if (call->session)
+		call->session->said = input->said;
+	return CALL_NEXT;
+}
+
+static void wake_endpoint(struct kept *kept)
+{
+	call_wake(call_of_kept(kept), CALL_ENDPOINT);
+}
+
+static bool has_session(const struct call *call)
+{
+	return call->endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
+							     kept_allows_conversations(call->request->workspace));
+}
+
+/* The view may have gone to other documents meanwhile. */
+static enum call_step write_session_request(struct call *call)
+{
+	struct endpoint_call input;
+
+	return read_input(call, &input) == CALL_NEXT ? write_request(call, &input) : CALL_REFUSE;
+}
+
+static enum call_step continue_session(struct call *call)
+{
+	return call_offload(call, call->payload.body.size + call->session->history.size, write_session_request, NULL);
+}
+
+static enum call_step open_session(struct call *call)
+{
+	struct request *request = call->request;
+	struct slice id = request_header(request, SLICE("x-session-id"));
+	enum call_step next;
+
+	call->session = arena_alloc(&request->arena, sizeof(*call->session));
+	if (!call->session)
+		return call_refuse_memory(call);
+	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = call->endpoint};
+	next = step_after_kept(session_open(call->session, id, wake_endpoint, &call->error));
+	return next == CALL_NEXT ? continue_session(call) : next;
+}
+
+/* The request of a session is written once that is open. */
+static enum call_step take_input(struct call *call)
+{
+	struct endpoint_call input;
+	enum call_step next = read_input(call, &input);
+
+	if (next == CALL_NEXT)
+		next = endpoint_check_input(call, input.input);
+	return next == CALL_NEXT && !has_session(call) ? write_request(call, &input) : next;
+}
+
+enum call_step step_endpoint(struct call *call)
+{
+	if (!call->endpoint)
+		return CALL_NEXT;
+	return call_offload(call, call->payload.body.size, take_input, has_session(call) ? open_session : NULL);
+}
+
+enum call_step step_session_found(struct call *call)
+{
+	if (session_take_history(call->session, &call->error) == KEPT_REFUSED)
+		return CALL_REFUSE;
+	return continue_session(call);
+}
+
+/* ---- tokens of one request ---- */
+
+static enum call_step refuse_tokens(struct call *call, uint64_t prompt_tokens, uint64_t output_tokens)
+{
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "A request of this endpoint may use ");
+	text_u64(&message, call->endpoint->settings->request_tokens_max);
+	text_literal(&message, " tokens, and this one needs about ");
+	text_u64(&message, prompt_tokens);
+	text_literal(&message, " for its prompt");
+	if (output_tokens) {
+		text_literal(&message, " and ");
+		text_u64(&message, output_tokens);
+		text_literal(&message, " for its answer");
+	}
+	text_literal(&message, ". Send less, or allow fewer output tokens.");
+	call->error = (struct api_error){.status = 422,
+		.type = SLICE("budget_exceeded"),
+		.code = SLICE("budget_exceeded"),
+		.message = text_or(&message, SLICE("This request needs more tokens than one of this endpoint may.")),
+		.kind = SLICE("max_tokens_per_request"),
+		.scope = "endpoint",
+		.final = true};
+	return CALL_REFUSE;
+}
+
+/* The answer may have what the prompt leaves: that is sent as a cap where the request has none. */
+enum call_step endpoint_bound_tokens(struct call *call)
+{
+	uint64_t most = call->endpoint->settings->request_tokens_max, answers, prompt, output;
+
+	if (!most)
+		return CALL_NEXT;
+	answers = payload_answer_count(&call->payload);
+	prompt = payload_prompt_tokens(&call->payload);
+	output = payload_output_tokens(&call->payload) * answers;
+	if (prompt + (output ? output : answers) > most)
+		return refuse_tokens(call, prompt, output);
+	if (!output)
+		call->budget.output_cap_tokens = (most - prompt) / answers;
+	return CALL_NEXT;
+}
+
+/* ---- failover ---- */
+
+/* What the list does not name and has the first one's model, what it names in its order, the rest. */
+static unsigned rank(const struct call *call, const struct candidate *candidate)
+{
+	const struct strings *failover = &call->endpoint->settings->failover;
+
+	for (unsigned i = 0; i < failover->count; i++)
+		if (failover_names(failover->list[i], candidate->option))
+			return 1 + i;
+	return candidate->model == call->plan.candidates[0].model ? 0 : failover->count + 1;
+}
+
+/* Stable: what ranks alike stays in the plan's order. */
+void endpoint_order_failover(struct call *call)
+{
+	struct candidate *list = call->plan.candidates;
+	unsigned ranks[PLAN_CANDIDATES_MAX];
+
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		ranks[i] = rank(call, &list[i]);
+	for (unsigned i = 1; i < call->plan.candidate_count; i++) {
+		struct candidate moved = list[i];
+		unsigned own = ranks[i], at = i;
+
+		for (; at > 0 && ranks[at - 1] > own; at--) {
+			list[at] = list[at - 1];
+			ranks[at] = ranks[at - 1];
+		}
+		list[at] = moved;
+		ranks[at] = own;
+	}
+}

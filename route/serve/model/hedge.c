@@ -1,0 +1,44 @@
+/*
+ * When to hedge, and with whom. Where the first attempt takes longer than most do, a second goes to the next candidate
+ * beside it. The first to bring content, or its whole answer, has the client; the other is broken off and paid for.
+ * Credentials with limits of their own take no part, since a call asks one of them at a time.
+ */
+#include "route/serve/model/internal.h"
+
+static struct hedge_share *share_of(const struct call *call)
+{
+	const struct request *request = call->request;
+
+	return fleet_hedges(request->snapshot->fleet, request->worker->shard->index, call->plan.candidates[0].model);
+}
+
+uint64_t hedge_due_ns(struct call *call, const struct attempt *first)
+{
+	const struct routing_features *routing = &call->request->settings->routing.more;
+	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
+	const struct deployment_state *state;
+	uint64_t after_ns;
+
+	if (!routing->hedge || !call_may_pay_twice(call) || credential_subject(call, first->candidate))
+		return 0;
+	hedge_share_request(share_of(call));
+	state = &first->candidate->option->of->states[call->request->worker->shard->index];
+	after_ns = hedge_after_ns(&state->times[kind][hedge_class(payload_tokens_by_size(&call->payload))],
+		routing->hedge_after_percentile);
+	return after_ns ? first->started_ns + after_ns : 0;
+}
+
+const struct candidate *hedge_candidate(struct call *call, const struct attempt *first)
+{
+	struct plan *plan = &call->plan;
+	const struct candidate *candidate;
+
+	if (first->state == ATTEMPT_COLLECTING || call->shadow) /* the answer is coming, or nobody waits for it */
+		return NULL;
+	plan_other_provider_first(plan, (unsigned)(first->candidate - plan->candidates), call->attempts.next_candidate);
+	candidate = call_next_candidate(call);
+	if (!candidate || credential_subject(call, candidate) ||
+		!attempt_time_left_ns(&call->payload, candidate->provider))
+		return NULL;
+	return hedge_share_take(share_of(call)) ? candidate : NULL;
+}

@@ -1,0 +1,236 @@
+/* What the client is told when a limit is reached, or a budget or a balance has no room. */
+#include "route/serve/model/internal.h"
+
+#include "core/clock.h"
+
+enum {
+	NEVER_RETRY_S = 60, /* what is larger than its limit does not fit then either, but a number has to be given */
+	MESSAGE_BYTES = 512,
+	HEADER_BYTES = 64,
+};
+
+/* As receipts name them. */
+static const char *const limit_scopes[LIMIT_PLACES] = {[LIMIT_KEY] = "key",
+	[LIMIT_TEAM] = "team",
+	[LIMIT_WORKSPACE] = "workspace",
+	[LIMIT_PLAN] = "plan",
+	[LIMIT_ENDPOINT] = "endpoint",
+	[LIMIT_TAG] = "tag",
+	[LIMIT_ADDRESS] = "address",
+	[LIMIT_CREDENTIAL] = "credential",
+	[LIMIT_USER] = "user"};
+
+static const char *const budget_scopes[BUDGET_PLACES] = {[BUDGET_KEY] = "key",
+	[BUDGET_TEAM] = "team",
+	[BUDGET_WORKSPACE] = "workspace",
+	[BUDGET_ENDPOINT] = "endpoint",
+	[BUDGET_TAG] = "tag",
+	[BUDGET_USER] = "user",
+	[BUDGET_BALANCE] = "balance"};
+
+static uint32_t retry_after_s(const struct limit_answer *answer)
+{
+	uint64_t now_ns = answer->debited_ns, fits_ns = answer->fits_ns;
+
+	if (fits_ns == LIMIT_NEVER_NS)
+		return NEVER_RETRY_S;
+	return fits_ns > now_ns + NS_PER_S ? (uint32_t)((fits_ns - now_ns + NS_PER_S - 1) / NS_PER_S) : 1;
+}
+
+static void print_limit(const struct limit_request *request, uint32_t retry_s, struct text *message)
+{
+	const struct limit_answer *answer = &request->answer;
+
+	if (answer->fits_ns == LIMIT_NEVER_NS) {
+		text_literal(message, "This request needs about ");
+		text_u64(message, request->ask.tokens);
+		text_literal(message, " tokens, more than all that ");
+		text_string(message, limit_place_name(answer->place));
+		text_literal(message, " may use: ");
+	} else if (answer->cut_off) {
+		text_literal(message, "This node cannot reach the one that counts the limits of ");
+		text_string(message, limit_place_name(answer->place));
+		text_literal(message, ", and meanwhile allows ");
+	} else {
+		text_literal(message, "The limit of ");
+		text_string(message, limit_place_name(answer->place));
+		text_literal(message, " is reached: ");
+	}
+	text_u64(message, answer->limit);
+	text_literal(message, " ");
+	text_string(message, limit_kind_unit(answer->kind));
+	if (answer->fits_ns == LIMIT_NEVER_NS) {
+		text_literal(message, ". Send less, or allow fewer output tokens.");
+		return;
+	}
+	text_literal(message, ". Try again in ");
+	text_u64(message, retry_s);
+	text_string(message, retry_s == 1 ? " second." : " seconds.");
+}
+
+static enum call_step refuse_rate(struct call *call, const struct limit_request *limit)
+{
+	struct slice kind = slice_of_string(limit_kind_name(limit->answer.kind));
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+	struct text header = arena_text(&call->request->arena, HEADER_BYTES);
+	uint32_t wait_s = retry_after_s(&limit->answer);
+
+	print_limit(limit, wait_s, &message);
+	text_literal(&message, " The key is ");
+	text_string(&message, call->request->key->id);
+	text_char(&message, '.');
+	header_add(&header, SLICE("X-Gateway-Limit-Kind: "), kind);
+	call->error = (struct api_error){.status = 429,
+		.code = SLICE("rate_limit_exceeded"),
+		.message = text_or(&message, SLICE("A rate limit is reached. Try again later.")),
+		.kind = kind,
+		.scope = limit_scopes[limit->answer.place],
+		.retry_after_s = wait_s,
+		.headers = text_or(&header, SLICE_NONE),
+		.final = limit->answer.fits_ns == LIMIT_NEVER_NS};
+	return CALL_REFUSE;
+}
+
+static void print_usd(struct text *message, const char *before, int64_t nusd)
+{
+	text_string(message, before);
+	text_usd(message, nusd);
+	text_literal(message, " USD");
+}
+
+/* Whether some candidate would fit if no other call were under way. */
+static bool fits_later(const struct limit_request *limit)
+{
+	const struct budget_refusal *refusal = &limit->answer.budget;
+	const struct limit_subject *subject = limit->subject;
+	int64_t unspent_nusd = refusal->limit_nusd - add_nusd(refusal->used_nusd, refusal->lost_nusd);
+
+	for (unsigned i = 0; refusal->reserved_nusd > 0 && i < limit->ask.price_count; i++) {
+		const struct limit_price *price = &limit->ask.prices[i];
+		const struct portion_ask ask = {.portion = PORTION_UNSPENT, .wanted = price->nusd};
+		unsigned count = subject->budget_count + (price->hosted && subject->has_balance);
+
+		if (price->nusd <= unspent_nusd &&
+			portion_of_budgets(subject->budgets, count, limit->ask.day, &ask) == price->nusd)
+			return true;
+	}
+	return false;
+}
+
+static const char *advice(const struct call *call, const struct limit_request *limit)
+{
+	if (fits_later(limit))
+		return "Try again when those calls have ended";
+	return call->budget.open_ended ? "Send less" : "Allow fewer output tokens";
+}
+
+static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)
+{
+	const struct budget_refusal *refusal = &limit->answer.budget;
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+
+	print_usd(&message, "This model is paid from the workspace's balance, and this request may cost up to ",
+		limit->ask.nusd);
+	print_usd(&message, ": of ", refusal->limit_nusd);
+	print_usd(&message, " paid in, ", refusal->used_nusd);
+	if (refusal->lost_nusd)
+		print_usd(&message, " are used, ", refusal->lost_nusd);
+	print_usd(&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
+	text_literal(&message, " are reserved for calls under way. ");
+	text_string(&message, advice(call, limit));
+	text_literal(&message, ", or make a deposit.");
+	call->error = (struct api_error){.status = 402,
+		.type = SLICE("insufficient_balance"),
+		.code = SLICE("insufficient_balance"),
+		.message = text_or(&message, SLICE("This workspace's balance does not pay for this request.")),
+		.scope = budget_scopes[BUDGET_BALANCE],
+		.final = true};
+	return CALL_REFUSE;
+}
+
+static enum call_step over_budget(
+	struct call *call, enum budget_place place, const char *kind, const struct text *message)
+{
+	call->error = (struct api_error){.status = place == BUDGET_ENDPOINT ? 422 : 402,
+		.type = SLICE("budget_exceeded"),
+		.code = SLICE("budget_exceeded"),
+		.message = text_or(message, SLICE("A budget has no room for this request.")),
+		.kind = slice_of_string(kind),
+		.scope = budget_scopes[place],
+		.final = true};
+	return CALL_REFUSE;
+}
+
+static enum call_step refuse_budget(struct call *call, const struct limit_request *limit)
+{
+	const struct budget_refusal *refusal = &limit->answer.budget;
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+
+	text_literal(&message, "The ");
+	text_string(&message, budget_window_name(refusal->window));
+	text_literal(&message, " budget of ");
+	text_string(&message, budget_place_name(refusal->place));
+	if (refusal->name) {
+		text_char(&message, ' ');
+		text_string(&message, refusal->name);
+	}
+	print_usd(&message, " has no room for this request, which may cost up to ", limit->ask.nusd);
+	print_usd(&message, ": of ", refusal->limit_nusd);
+	print_usd(&message, ", ", refusal->used_nusd);
+	print_usd(&message, " are spent and ", refusal->reserved_nusd);
+	text_literal(&message, " are reserved for calls under way");
+	if (refusal->lost_nusd) {
+		print_usd(&message, ", and ", refusal->lost_nusd);
+		text_literal(&message, " are unaccounted, of calls that the gateway's end cut off");
+	}
+	text_literal(&message, ". ");
+	text_string(&message, advice(call, limit));
+	text_literal(&message, ", or raise the budget.");
+	return over_budget(call, refusal->place, budget_window_name(refusal->window), &message);
+}
+
+static void invite_retry(struct api_error *error)
+{
+	error->final = false;
+	error->retry_after_s = 1;
+	error->headers = SLICE("x-should-retry: true\r\n"); /* SDKs repeat no 402 without it */
+}
+
+/* Money may be left, so the same call may pass in a moment, or at another node. */
+static void explain_cluster(struct call *call, enum budget_cause cause)
+{
+	call->error.message =
+		cause == BUDGET_HOMELESS
+			? SLICE("This workspace has no home in the cluster yet, so none of its money can be spent. A "
+				"first home needs every node of cluster.join, and that of cluster.home, to be up.")
+			: SLICE("This node has spent its part of the money, and cannot reach the nodes that hold the "
+				"rest. Try again.");
+	invite_retry(&call->error);
+}
+
+enum call_step limit_refuse(struct call *call, const struct limit_request *limit)
+{
+	enum call_step step;
+
+	if (!limit->answer.over_budget)
+		return refuse_rate(call, limit);
+	step = limit->answer.budget.place == BUDGET_BALANCE ? refuse_balance(call, limit) : refuse_budget(call, limit);
+	if (limit->answer.budget.cause != BUDGET_SPENT)
+		explain_cluster(call, limit->answer.budget.cause);
+	else if (fits_later(limit))
+		invite_retry(&call->error);
+	return step;
+}
+
+enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)
+{
+	const struct limit_subject *subject = call->limits.key.subject;
+	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
+
+	print_usd(&message, "This request may cost up to ", least_nusd);
+	text_literal(&message, ", and one request of ");
+	text_string(&message, budget_place_name(subject->per_request_place));
+	print_usd(&message, " may cost ", subject->per_request_nusd);
+	text_literal(&message, ". Send less, allow fewer output tokens, or use a cheaper model.");
+	return over_budget(call, subject->per_request_place, "per_request", &message);
+}

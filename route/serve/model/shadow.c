@@ -1,0 +1,217 @@
+/*
+ * Shadows. Of the simple requests that `auto` gave to a small model, a share is also sent to the best model that could
+ * have served, once the client has its answer, and the two answers are compared (route/routing/auto/agreement.h). So an
+ * operator learns from their own traffic what the small model's answers are worth.
+ */
+#include "route/serve/model/shadow.h"
+
+#include "route/routing/auto/agreement.h"
+#include "route/serve/model/internal.h"
+#include "route/serve/model/semantic.h"
+
+enum { SHADOWS_AT_ONCE = 8 /* in the background, on a shard */ };
+
+/* ---- what an answer says ---- */
+
+static struct slice join_texts(struct call *call, json_ref parts)
+{
+	const struct json_parser *json = call->payload.json;
+	struct text joined = arena_text(&call->request->arena, json_raw(json, parts).size);
+
+	for (json_ref part = json_first(json, parts); part != JSON_NONE; part = json_next(json, part))
+		text_add(&joined, chat_member_text(json, part, SLICE("text")));
+	return text_or(&joined, SLICE_NONE);
+}
+
+/* A chat completion's first choice, or a message. */
+static json_ref content_of(const struct json_parser *json, enum api api)
+{
+	json_ref at = 0;
+
+	if (api == API_CHAT_COMPLETIONS) {
+		at = json_member(json, at, SLICE("choices"));
+		at = at != JSON_NONE && json_type(json, at) == JSON_ARRAY ? json_first(json, at) : JSON_NONE;
+		at = at != JSON_NONE && json_type(json, at) == JSON_OBJECT ? json_member(json, at, SLICE("message"))
+									   : JSON_NONE;
+	}
+	return at != JSON_NONE && json_type(json, at) == JSON_OBJECT ? json_member(json, at, SLICE("content"))
+								     : JSON_NONE;
+}
+
+/* As the model said it, before guardrails. Takes the view. NULL data: it has no text, or memory is out. */
+static struct slice text_of_answer(struct call *call)
+{
+	struct json_parser *json = call->payload.json;
+	const struct attempt *attempt = call->attempts.latest;
+	json_ref content;
+
+	if (json_parse_pieces(json, &call->request->arena, attempt->pieces, attempt->answer.piece_count))
+		return SLICE_NONE;
+	content = content_of(json, call->payload.api);
+	if (content == JSON_NONE)
+		return SLICE_NONE;
+	if (json_type(json, content) == JSON_ARRAY)
+		return join_texts(call, content);
+	return json_type(json, content) == JSON_STRING ? json_string(json, content) : SLICE_NONE;
+}
+
+/* ---- a shadow's life ---- */
+
+static void soon(struct shadow *shadow, timer_expired *function)
+{
+	const struct request *request = shadow->call->request;
+
+	timer_init(&shadow->timer, function);
+	timer_arm(request_timers(request), &shadow->timer, request_now_ns(request));
+}
+
+static void start(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct shadow, timer)->call;
+
+	call->payload.body = call->request->http->body;
+	call->payload.complete_ns = request_now_ns(call->request);
+	call_start(call, CALL_READ);
+}
+
+/* No client asked, so it is in no count of requests. */
+static void end(struct timer *timer)
+{
+	struct call *call = container_of(timer, struct shadow, timer)->call;
+
+	call_count_usage(call);
+	call->shard->shadow_count -= call->shadow->kind->background;
+	request_release(call->shadow->original);
+	request_release(call->request);
+}
+
+struct call *shadow_start(
+	struct request *original, const struct shadow_kind *kind, enum api api, const char *model, struct slice body)
+{
+	static const struct request_events events = {.freed = call_free};
+	struct request *request = request_open_internal(original, body);
+	struct shadow *shadow;
+	struct text reason;
+	struct call *call;
+
+	if (!request)
+		return NULL;
+	shadow = arena_alloc(&request->arena, sizeof(*shadow));
+	reason = arena_text(&request->arena, kind->reason.size + REQUEST_ID_BYTES);
+	call = shadow && !reason.full ? call_make(request, api) : NULL;
+	if (!call) {
+		request_release(request);
+		return NULL;
+	}
+	request->events = &events;
+	request_hold(original);
+	*shadow = (struct shadow){.kind = kind, .original = original, .call = call};
+	text_add(&reason, kind->reason);
+	text_add(&reason, request_id(original));
+	call->receipt.reason = text_slice(&reason);
+	call->model_name = slice_of_string(model);
+	call->shadow = shadow;
+	call->shard->shadow_count += kind->background;
+	soon(shadow, start);
+	return call;
+}
+
+void shadow_attribute(struct call *shadow, const struct call *original)
+{
+	shadow->user = original->user;
+	shadow->receipt.user = original->receipt.user;
+	shadow->tags_header = original->tags_header;
+}
+
+bool shadow_has_room(const struct call *original)
+{
+	return original->shard->shadow_count < SHADOWS_AT_ONCE &&
+	       original->payload.body.size <= SHADOW_BODY_BYTES_MAX &&
+	       !atomic_load_explicit(&original->request->worker->services->draining, memory_order_relaxed);
+}
+
+/* ---- which calls get one ---- */
+
+static bool is_drawn(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct call_choice *choice = &call->choice;
+	uint32_t percent = request->settings->routing.more.shadow_percent;
+
+	return percent && call->attempts.latest && call->outcome == OUTCOME_SERVED && choice->automatic &&
+	       choice->scored && choice->score.bucket == BUCKET_SIMPLE && !call->payload.stream && !request->gone &&
+	       !call->endpoint && !call->payload.conversation &&
+	       rand_below(&request->worker->shard->rand, 100) < percent;
+}
+
+/* Of those that might have served the request; NULL: none is better than the one that did. */
+static const struct model_settings *better_model(const struct call *call)
+{
+	const struct model_settings *best = call->attempts.latest->candidate->model;
+
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model->quality_milli > best->quality_milli)
+			best = call->plan.candidates[i].model;
+	return best == call->attempts.latest->candidate->model ? NULL : best;
+}
+
+static void compare(struct call *call)
+{
+	const struct call *original = call->shadow->original->handler;
+	struct fact_agreement agreement = {.model = facts_name(original->receipt.winner)};
+
+	if (call->outcome != OUTCOME_SERVED)
+		return;
+	agreement.permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
+	FACTS_NOTE(&call->facts, FACT_AGREEMENT, &agreement);
+}
+
+static void count(struct call *call)
+{
+	struct call_metrics *metrics = &call->shard->metrics;
+	struct fact_agreement agreement;
+
+	if (!FACTS_FIRST(&call->facts, FACT_AGREEMENT, &agreement)) {
+		metric_add(&metrics->shadows_failed, 1);
+		return;
+	}
+	metric_add(&metrics->shadows_compared, 1);
+	metric_add(&metrics->shadow_agreement_permille, agreement.permille);
+	metric_add(&metrics->shadows_agreed, agreement.permille >= AGREEMENT_MUCH_PERMILLE);
+}
+
+static void cast(struct call *call)
+{
+	static const struct shadow_kind kind = {SLICE_INIT("shadow"),
+		SLICE_INIT("the better model, for comparison with "), .background = true, .note = compare,
+		.finished = count};
+	const struct model_settings *model = better_model(call);
+	struct slice text = model ? text_of_answer(call) : SLICE_NONE, *answer;
+	struct call *shadow = NULL;
+
+	if (!text.size)
+		return;
+	answer = shadow_has_room(call) ? arena_alloc(&call->request->arena, sizeof(*answer)) : NULL;
+	if (answer)
+		*answer = arena_copy(&call->request->arena, text);
+	if (answer && answer->data)
+		shadow = shadow_start(call->request, &kind, call->payload.api, model->id, call->payload.body);
+	if (shadow)
+		shadow->shadow->user = answer;
+	else
+		metric_add(&call->shard->metrics.shadows_left_out, 1);
+}
+
+enum call_step step_shadow(struct call *call)
+{
+	if (call->shadow) {
+		call->shadow->kind->finished(call);
+		soon(call->shadow, end);
+	} else if (call_is_cached(call)) {
+		if (call->semantic)
+			call_semantic_verify(call);
+	} else if (is_drawn(call)) {
+		cast(call);
+	}
+	return CALL_DONE;
+}

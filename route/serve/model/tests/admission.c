@@ -1,0 +1,138 @@
+/* Prices, limits and budgets: all that a call asks an owner shard for. */
+#include "route/serve/model/tests/steps_test.h"
+
+SPEC(price_refuses_what_a_budget_cannot_bound)
+{
+	chat("rich", CHAT("unpriced"));
+	assert_refused(CALL_PRICE, 400, "price_unknown");
+	chat("capped", CHAT("dear"));
+	assert_refused(CALL_PRICE, 402, "budget_exceeded");
+}
+
+/* A client that leaves does not use the minute's one request; the next one does; the third is refused. */
+static void check_one_a_minute(enum call_step step, const char *key, const char *body)
+{
+	chat(key, body);
+	leave_at(step);
+	assert_int_equal(upstream_count, 0);
+	chat(key, body);
+	assert_waits(step);
+	owner_replies();
+	serve(0);
+	chat(key, body);
+	owner_replies();
+	assert_refused(step, 429, "rate_limit");
+	assert_contains(client.headers, "Retry-After: ");
+}
+
+SPEC(limit_address_asks_the_owner_shard)
+{
+	check_one_a_minute(CALL_LIMIT_ADDRESS, "free", CHAT("solo"));
+}
+
+SPEC(limit_key_asks_the_owner_shard)
+{
+	check_one_a_minute(CALL_LIMIT_KEY, "once", CHAT("solo"));
+}
+
+SPEC(attempt_asks_the_owner_shard_of_its_credential)
+{
+	check_one_a_minute(CALL_ATTEMPT, "free", CHAT("once"));
+}
+
+SPEC(limit_key_skips_candidates_over_budget)
+{
+	chat("poor", CHAT("dear"));
+	owner_replies();
+	assert_refused(CALL_LIMIT_KEY, 402, "budget_exceeded");
+	chat("poor", CHAT_WITH("dear", ",\"x-fallback-chain\":[\"solo\"]"));
+	owner_replies();
+	serve(0);
+	assert_contains(client.body, "\"model\":\"solo\"");
+}
+
+static void fail_the_cheap_candidate(const char *key)
+{
+	chat(key, CHAT("first"));
+	owner_replies();
+	provider_answers(0, 500, PROVIDER_ERROR);
+	assert_waits(CALL_ATTEMPT);
+}
+
+SPEC(attempt_reserves_more_for_a_dearer_candidate)
+{
+	fail_the_cheap_candidate("rich");
+	owner_replies();
+	serve(1);
+	fail_the_cheap_candidate("poor");
+	owner_replies();
+	assert_answer(502, "upstream_error");
+	assert_int_equal(upstream_count, 1);
+	fail_the_cheap_candidate("rich");
+	leave_at(CALL_ATTEMPT);
+}
+
+/* The keys reserve 300 tokens at first, and a byte may be a token. */
+static void send_400_bytes(void)
+{
+	char event[1024];
+
+	snprintf(event, sizeof(event), WORDS("%0400d"), 0);
+	provider_sends(0, event);
+}
+
+static void outgrow_reservation(const char *key)
+{
+	chat(key, STREAM("solo"));
+	owner_replies();
+	provider_streams(0, OPENING);
+	send_400_bytes();
+}
+
+SPEC(a_stream_pauses_until_more_is_reserved)
+{
+	outgrow_reservation("rich");
+	assert_true(upstreams[0].paused);
+	owner_replies();
+	provider_sends(0, CLOSING);
+	provider_ends(0);
+	assert_answer(200, "\"finish_reason\":\"stop\"");
+	outgrow_reservation("rich");
+	leave_at(CALL_AWAIT);
+}
+
+SPEC(a_stream_ends_where_its_budget_does)
+{
+	outgrow_reservation("poor");
+	owner_replies();
+	assert_answer(200, "\"finish_reason\":\"length\"");
+	assert_contains(storage.receipt_json, "the budget ended the stream");
+}
+
+SPEC(a_stream_with_only_a_budget_per_request_needs_no_owner_shard)
+{
+	outgrow_reservation("capped");
+	assert_false(upstreams[0].paused);
+	send_400_bytes();
+	assert_waits(CALL_AWAIT);
+	send_400_bytes();
+	assert_answer(200, "\"finish_reason\":\"length\"");
+	assert_int_equal(calls.worker.limits->metrics.messages, 0);
+}
+
+int admission_tests(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(price_refuses_what_a_budget_cannot_bound),
+		TEST_WITH(limit_address_asks_the_owner_shard, "http: { limits_per_ip: { rpm: 1 } }"),
+		TEST(limit_key_asks_the_owner_shard),
+		TEST(attempt_asks_the_owner_shard_of_its_credential),
+		TEST(limit_key_skips_candidates_over_budget),
+		TEST(attempt_reserves_more_for_a_dearer_candidate),
+		TEST(a_stream_pauses_until_more_is_reserved),
+		TEST(a_stream_ends_where_its_budget_does),
+		TEST(a_stream_with_only_a_budget_per_request_needs_no_owner_shard),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

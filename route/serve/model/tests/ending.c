@@ -1,0 +1,188 @@
+/* The steps from CALL_SETTLE on. The outcome is decided, and no answer is complete before it is stored. */
+#include "route/serve/model/tests/steps_test.h"
+
+SPEC(settle_tells_the_cost)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello") CLOSING);
+	provider_ends(0);
+	assert_answer(200, "\"cost_usd\":0.00002");
+	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
+}
+
+SPEC(settle_breaks_a_stream_off_when_memory_is_out)
+{
+	chat("free", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("Hello"));
+	client.request->arena.max_bytes = 0;
+	provider_sends(0, CLOSING);
+	provider_ends(0);
+	assert_went(CALL_SETTLE, CALL_FAIL);
+	assert_true(client.broken);
+	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
+}
+
+SPEC(check_output_withholds_an_answer_against_the_schema_and_bills_it)
+{
+	post("/api/p/typed", "free", "", "{\"input\":{}}");
+	provider_answers(0, 200, ANSWER("{}"));
+	assert_answer(200, "\"{}\"");
+	post("/api/p/typed", "free", "", "{\"input\":{}}");
+	provider_answers(0, 200, ANSWER("[]"));
+	assert_went(CALL_CHECK_OUTPUT, CALL_FAIL);
+	assert_answer(422, "schema_violation");
+	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
+}
+
+static void reach(enum call_step step, const char *path, const char *headers, const char *body)
+{
+	post(path, "free", headers, body);
+	if (storage.sealed)
+		storage_replies(0);
+	provider_answers(0, 200, ANSWER("Hello"));
+	assert_waits(step);
+	assert_int_equal(client.status, 0);
+}
+
+SPEC(keep_turn_withholds_an_answer_that_was_not_kept)
+{
+	reach(CALL_KEEP_TURN, "/api/p/talk", "", INPUT);
+	storage_replies(-EIO);
+	assert_went(CALL_KEEP_TURN, CALL_FAIL);
+	assert_answer(503, "session could not be stored");
+}
+
+SPEC(a_receipt_written_after_the_client_left_has_its_tags)
+{
+	reach(CALL_KEEP_TURN, "/api/p/talk", "x-gateway-tags: job=night\n", INPUT);
+	leave_at(CALL_KEEP_TURN);
+	assert_int_equal(storage.receipt_count, 0);
+	storage_replies(0);
+	assert_contains(storage.receipt_json, "\"job\":\"night\"");
+	assert_true(storage.receipt.client_gone);
+	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
+}
+
+SPEC(keep_turn_may_fail_after_the_client_left)
+{
+	reach(CALL_KEEP_TURN, "/api/p/talk", "", INPUT);
+	leave_at(CALL_KEEP_TURN);
+	storage_replies(-EIO);
+	assert_int_equal(storage.receipt.status, 503);
+}
+
+SPEC(keep_replay_sends_what_it_could_not_keep_and_frees_the_key)
+{
+	reach(CALL_KEEP_REPLAY, CHAT_PATH, IDEMPOTENT, CHAT("solo"));
+	storage_replies(-EIO);
+	assert_answer(200, "Hello");
+	fixture_settle();
+	assert_int_equal(storage.row_bytes, 0);
+}
+
+SPEC(keep_replay_keeps_the_answer_for_a_client_that_left)
+{
+	reach(CALL_KEEP_REPLAY, CHAT_PATH, IDEMPOTENT, CHAT("solo"));
+	leave_at(CALL_KEEP_REPLAY);
+	post(CHAT_PATH, "free", IDEMPOTENT, CHAT("solo"));
+	storage_replies(0);
+	assert_answer(200, "Hello");
+}
+
+SPEC(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage)
+{
+	post(CHAT_PATH, "rich", IDEMPOTENT, CHAT("solo"));
+	if (storage.sealed)
+		storage_replies(0);
+	owner_replies();
+	provider_head(0, 200, "application/json");
+	client_close();
+	provider_sends(0, ANSWER("Hello"));
+	provider_ends(0);
+	assert_waits(CALL_KEEP_REPLAY);
+	call_shard_abort(&calls);
+	advance_ms(1);
+	calls.aborting = false;
+	assert_int_equal(client.pins, 1);
+	storage_replies(0);
+	advance_ms(1);
+	assert_int_equal(client.pins, 0);
+	assert_int_equal(storage.receipt_count, 1);
+}
+
+SPEC(receipt_holds_the_answer_until_it_is_durable)
+{
+	storage.syncs = true;
+	reach(CALL_RECEIPT, CHAT_PATH, "", CHAT("solo"));
+	storage_syncs(0);
+	assert_answer(200, "Hello");
+	reach(CALL_RECEIPT, CHAT_PATH, "", CHAT("solo"));
+	storage_syncs(-EIO);
+	assert_answer(503, "withheld");
+	reach(CALL_RECEIPT, CHAT_PATH, "", CHAT("solo"));
+	leave_at(CALL_RECEIPT);
+	storage_syncs(-EIO);
+	assert_int_equal(storage.receipt_count, 1);
+}
+
+SPEC(receipt_does_not_hold_a_refusal)
+{
+	storage.syncs = true;
+	chat("free", "{");
+	assert_answer(400, "invalid_json");
+	client_close();
+	storage_syncs(0);
+}
+
+SPEC(answer_completes_neither_a_stream_nor_sound_without_a_receipt)
+{
+	chat("free", STREAM("solo"));
+	storage.unwritable = true;
+	provider_streams(0, OPENING WORDS("Hello") CLOSING);
+	provider_ends(0);
+	assert_answer(200, "stream was not completed");
+	assert_lacks(client.body, DONE);
+
+	storage.unwritable = false;
+	post("/v1/audio/speech", "free", "", SPEECH);
+	storage.unwritable = true;
+	provider_head(0, 200, "audio/mpeg");
+	provider_sends(0, "ID3");
+	provider_ends(0);
+	assert_true(client.broken);
+}
+
+SPEC(shadow_asks_a_better_model_after_the_answer)
+{
+	chat("free", CHAT("auto"));
+	serve(0);
+	client_close();
+	advance_ms(2);
+	assert_contains(upstreams[1].request, "\"dear\"");
+	provider_answers(1, 200, ANSWER("Hello"));
+	assert_int_equal(calls.metrics.shadows_agreed, 1);
+	assert_int_equal(storage.receipt_count, 2);
+	assert_contains(storage.receipt_json, "\"shadow\":\"true\"");
+}
+
+int ending_tests(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(settle_tells_the_cost),
+		TEST(settle_breaks_a_stream_off_when_memory_is_out),
+		TEST(check_output_withholds_an_answer_against_the_schema_and_bills_it),
+		TEST(keep_turn_withholds_an_answer_that_was_not_kept),
+		TEST(a_receipt_written_after_the_client_left_has_its_tags),
+		TEST(keep_turn_may_fail_after_the_client_left),
+		TEST(keep_replay_sends_what_it_could_not_keep_and_frees_the_key),
+		TEST(keep_replay_keeps_the_answer_for_a_client_that_left),
+		TEST(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage),
+		TEST(receipt_holds_the_answer_until_it_is_durable),
+		TEST(receipt_does_not_hold_a_refusal),
+		TEST(answer_completes_neither_a_stream_nor_sound_without_a_receipt),
+		TEST_WITH(shadow_asks_a_better_model_after_the_answer,
+			"routing: { shadow_percent: 100, allowed_models: [solo, dear] }"),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,111 @@
+/* Wherever its arena runs out, a call ends with one answer and gives all back. The twins fail on a second answer. */
+#include "route/serve/model/tests/steps_test.h"
+
+enum { ARENA_STEP_BYTES = 16 /* the smallest allocation */, ENOUGH_BYTES = 256 * 1024 };
+
+/* Plays all other parties until the client has its answer. */
+static void play(const char *openai, const char *anthropic)
+{
+	unsigned next = 0;
+
+	for (unsigned round = 0; round < 16 && !client.ended; round++) {
+		const char *answer;
+
+		owner_replies();
+		hook_replies("{\"action\":\"replace\",\"texts\":[\"<WORD_1>\"]}");
+		if (storage.sealed)
+			storage_replies(0);
+		if (next == upstream_count)
+			continue;
+		answer = strstr(upstreams[next].request, "/messages HTTP") ? anthropic : openai;
+		provider_head(next, 200, answer[0] == '{' ? "application/json" : "text/event-stream");
+		provider_sends(next, answer);
+		provider_ends(next++);
+	}
+	assert_true(client.ended);
+}
+
+/* Raises the bound until the call is served. */
+static void sweep(const char *path, const char *key, const char *headers, const char *body, const char *openai,
+	const char *anthropic)
+{
+	size_t bytes;
+
+	for (bytes = 0; bytes < ENOUGH_BYTES; bytes += ARENA_STEP_BYTES) {
+		client_connect(path, key, headers, body)->arena.max_bytes = bytes;
+		send_head();
+		send_body();
+		play(openai, anthropic);
+		assert_int_equal(storage.receipt_count, client.request->key != NULL);
+		if (client.request->status == 200)
+			break;
+		if (client.status != 200)
+			assert_answer(503, "\"error\"");
+		else if (!client.broken)
+			assert_contains(client.body, "\"error\"");
+	}
+	assert_in_range(bytes, ARENA_STEP_BYTES, ENOUGH_BYTES - 1);
+	assert_answer(200, "Hello");
+}
+
+SPEC(memory_runs_out_in_a_whole_answer)
+{
+	sweep(CHAT_PATH, "rich", IDEMPOTENT "x-gateway-tags: job=night\n", CHAT("first"), ANSWER("Hello"), "");
+}
+
+SPEC(memory_runs_out_in_a_stream)
+{
+	sweep(CHAT_PATH, "rich", IDEMPOTENT, STREAM("solo"), OPENING WORDS("Hello") CLOSING, "");
+}
+
+SPEC(memory_runs_out_in_a_session)
+{
+	sweep("/api/p/talk", "rich", "", INPUT, ANSWER("Hello"), "");
+}
+
+SPEC(memory_runs_out_in_a_translated_answer)
+{
+	sweep("/v1/responses", "rich", "", RESPONSE_WITH(""), "", CLAUDE_ANSWER("Hello"));
+}
+
+SPEC(memory_runs_out_in_a_translated_stream)
+{
+	sweep("/v1/responses", "rich", "", RESPONSE_WITH(",\"stream\":true"), "",
+		CLAUDE_OPENING CLAUDE_WORDS("Hello") CLAUDE_CLOSING);
+}
+
+SPEC(memory_runs_out_in_a_continuation)
+{
+	sweep(CHAT_PATH, "free", "", CONTINUED_STREAM, OPENING WORDS("Well, ") ERROR_EVENT,
+		CLAUDE_OPENING CLAUDE_WORDS("Hello") CLAUDE_CLOSING);
+}
+
+#ifdef CONFIG_HYPERSCAN
+SPEC(memory_runs_out_in_guardrails)
+{
+	sweep("/v1/responses", "free", "", "{\"model\":\"claude\",\"input\":\"Hello\",\"stream\":true}", "",
+		CLAUDE_OPENING CLAUDE_WORDS("ann@example.org") CLAUDE_CLOSING);
+	sweep("/api/p/talk", "free", "", "{\"input\":\"Hello\"}", ANSWER("ann@example.org"), "");
+}
+#endif
+
+int memory_tests(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(memory_runs_out_in_a_whole_answer),
+		TEST(memory_runs_out_in_a_stream),
+		TEST(memory_runs_out_in_a_session),
+#ifdef CONFIG_HYPERSCAN
+		TEST_WITH(memory_runs_out_in_guardrails,
+			"guardrails: { pii_detection_enabled: true, pii_responses: true, pii_action: mask, "
+			"pii_custom: [{ name: word, pattern: Hello }], "
+			"hooks: [{ url: \"http://hook.invalid/\", when: response }] }"),
+#endif
+		TEST(memory_runs_out_in_a_translated_answer),
+		TEST(memory_runs_out_in_a_translated_stream),
+		TEST_WITH(memory_runs_out_in_a_continuation,
+			"routing: { stream_recovery: continue, breaker: { consecutive_failures: 1000000 } }"),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,139 @@
+/* The step that finds the end user whom a workspace's `users.header` names. */
+#include "route/serve/model/user.h"
+
+#include "route/metering/limits/user.h"
+#include "route/settings/text.h"
+
+#include <errno.h>
+
+struct call_user {
+	struct letter message;
+	struct call *call;
+	struct limit_entry *entry;
+	int result;
+	char name[];
+};
+
+static void on_bound(struct letter *message)
+{
+	struct call *call = container_of(message, struct call_user, message)->call;
+
+	call_wake(call, CALL_USER);
+	request_release(call->request);
+}
+
+/* On the tenancy's thread. The request is held, and with it the snapshot that has its workspace. */
+static void bind_user(struct letter *message)
+{
+	struct call_user *user = container_of(message, struct call_user, message);
+	const struct request *request = user->call->request;
+	const struct worker *worker = request->worker;
+
+	user->result = limit_user_bind(
+		worker->limits->book, worker->services->store, request->workspace, user->name, &user->entry);
+	message->open = on_bound;
+	shard_post(worker->shard, message, worker->services->tenancy_thread);
+}
+
+static enum call_step refuse_header(struct call *call, const char *header)
+{
+	struct text message = arena_text(&call->request->arena, 256);
+
+	text_literal(&message, "The header ");
+	text_string(&message, header);
+	text_literal(&message, " has to name the end user, once, in " EXPECTED_LABEL ".");
+	if (message.full)
+		return call_refuse_memory(call);
+	return call_refuse(
+		call, api_error_of(400, SLICE("invalid_user"), text_slice(&message), slice_of_string(header)));
+}
+
+/* A proxy that adds its header behind the client's would let the client choose whose budget it spends. */
+static bool is_repeated(const struct http_head *head, struct slice name)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < head->header_count; i++)
+		count += slice_equal_nocase(head->headers[i].name, name);
+	return count > 1;
+}
+
+static struct call_user *make_user(struct call *call, struct slice name)
+{
+	struct request *request = call->request;
+	struct call_user *user = arena_alloc(&request->arena, sizeof(*user) + name.size + 1);
+
+	if (!user)
+		return NULL;
+	*user = (struct call_user){.message.open = bind_user, .call = call};
+	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
+	call->user = user;
+	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
+	return user;
+}
+
+int call_bind_user(struct call *call, struct slice name)
+{
+	const struct request *request = call->request;
+	struct call_user *user = make_user(call, name);
+
+	if (!user)
+		return -ENOMEM;
+	return user->entry ? 0
+			   : limit_user_bind(
+				     request->worker->limits->book, NULL, request->workspace, user->name, &user->entry);
+}
+
+static enum call_step find_user(struct call *call, struct slice name)
+{
+	struct request *request = call->request;
+	const struct worker *worker = request->worker;
+	struct call_user *user = make_user(call, name);
+
+	if (!user)
+		return call_refuse_memory(call);
+	if (user->entry)
+		return step_user_found(call);
+	request_hold(request);
+	shard_post(worker->services->tenancy_thread, &user->message, worker->shard);
+	return CALL_WAIT;
+}
+
+enum call_step step_user(struct call *call)
+{
+	const struct request *request = call->request;
+	struct slice header, name;
+
+	if (!call_names_users(call))
+		return CALL_NEXT;
+	header = slice_of_string(request->workspace->users.header);
+	name = request_header(request, header);
+	if (is_repeated(&request->http->head, header))
+		return refuse_header(call, header.data);
+	if (!name.size && !request->workspace->users.required)
+		return CALL_NEXT;
+	return check_label(name) ? find_user(call, name) : refuse_header(call, header.data);
+}
+
+enum call_step step_user_found(struct call *call)
+{
+	if (call->user->result == -EDQUOT)
+		return call_refuse(call,
+			api_error_of(403, SLICE("too_many_users"),
+				SLICE("This workspace admits no further users. Raise its users.max."), SLICE_NONE));
+	if (call->user->result < 0)
+		return call_refuse_memory(call);
+	call->receipt.user = slice_of_string(call->user->name);
+	return CALL_NEXT;
+}
+
+const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject)
+{
+	struct limit_subject *joined = arena_alloc(&call->request->arena, sizeof(*joined));
+
+	if (joined) {
+		*joined = *subject;
+		limit_user_join(joined, call->user->entry, &call->request->workspace->users);
+	}
+	return joined;
+}
