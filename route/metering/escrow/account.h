@@ -5,7 +5,7 @@
  *   held = minted - burnt + received - lent          used + lost + reserved <= block <= held
  *
  * A node knows its own numbers exactly, and what it has received was durable at the lender first. The home counts each
- * node's `held` or more, since a burn is durable before it is told. So all blocks together stay within the limit.
+ * node's `held` or more, since a burn is durable before it is announced. So all blocks together stay within the limit.
  * Only spend that no rights covered makes a block larger than `held`. The home then counts the block.
  */
 #ifndef ROUTE_METERING_ESCROW_ACCOUNT_H
@@ -20,9 +20,9 @@ struct escrow_loan {
 
 /* A BORROW at its lender. */
 struct escrow_ask {
-	uint64_t number; /* 0: none waits */
+	uint64_t number; /* 0: no BORROW is waiting */
 	uint64_t heard_ns;
-	uint64_t recall; /* the latest that began after it came */
+	uint64_t recall; /* the latest recall that began after this BORROW arrived */
 	uint8_t flags;
 	int64_t seen, limit, need, least;
 };
@@ -31,13 +31,13 @@ struct escrow_holder {
 	struct list link;
 	uint64_t node;
 	struct escrow_row row;
-	struct escrow_loan *loans; /* that it gave */
-	int64_t lent, borrowed;    /* the sums of the known loans from it and to it */
-	int64_t recorded;          /* what its last record adds to its version */
+	struct escrow_loan *loans; /* the loans that this node gave */
+	int64_t lent, borrowed;    /* the sums of the known loans from and to this node */
+	int64_t recorded;          /* the part of escrow_version() that its last record gives */
 	int64_t forfeited;
 	struct escrow_ask ask;
 	uint64_t served_ns, recalled_ns;
-	uint64_t answer_seq; /* of the row that the last LEND to it waits for */
+	uint64_t answer_seq; /* the last LEND to this node waits until this seq is durable */
 	uint64_t chosen_ns;  /* when it was chosen as a peer to ask; 0: it has lent since */
 	bool recalled;       /* its RETURN is awaited */
 };
@@ -50,26 +50,26 @@ struct escrow_account {
 	struct list holders;
 	struct escrow_holder own;
 	struct list claims;   /* not yet promised, the oldest first */
-	unsigned claim_count; /* the promised ones too */
+	unsigned claim_count; /* includes the promised claims */
 
 	bool dirty, urgent, spent_dirty;
 	uint64_t seq, saved_ns;
 	int64_t saved_charged, pending_charged, durable_charged;
 	uint64_t pending_seq;
 
-	uint64_t used_ns, heard_ns; /* the last call and message; 0: none */
+	uint64_t used_ns, heard_ns; /* the times of the last call and the last message; 0: none */
 	uint64_t paced_ns;
-	int64_t paced_spent, pace; /* what was spent between the last two looks */
+	int64_t paced_spent, pace; /* the spend at the last tick, and since the tick before it */
 	int64_t last_taken, last_amount, last_borrowed, last_loan;
-	int64_t spent_elsewhere; /* as the home told it */
-	int64_t highest_limit;   /* that any node was seen to have */
+	int64_t spent_elsewhere; /* the other nodes' spend, as the home reported it */
+	int64_t highest_limit;   /* the highest limit that any node was seen to have */
 	bool prelent, check_limit;
 
 	struct {
 		uint64_t number; /* 0: none is under way */
 		uint64_t begun_ns, sent_ns;
 		uint64_t silent_ns;            /* since when the home has not answered; 0: it has */
-		uint64_t progress_ns;          /* the last loan or LEND */
+		uint64_t progress_ns;          /* when the last loan or LEND arrived */
 		uint64_t chosen_ns, choose_ns; /* the last and the next choice of peers */
 		bool ahead;
 	} borrow;
@@ -85,7 +85,7 @@ struct escrow_account {
 		bool refused, pending;
 		uint64_t sent_ns;
 		int64_t refused_limit;
-		int64_t spent; /* of a balance, at the last look */
+		int64_t spent; /* a balance's spend when it was last reported */
 	} alert;
 };
 
@@ -110,16 +110,16 @@ static inline int64_t escrow_block(const struct escrow_holder *holder)
 	return holder->row.charged - holder->row.released;
 }
 
-/* account.c. What returns NULL or false has run out of memory; an account whose window is over does not open either. */
+/* account.c. NULL or false means out of memory. An account whose window is over does not open either. */
 struct escrow_account *escrow_account_open(struct escrow *escrow, const struct escrow_id *id, uint64_t workspace);
 void escrow_account_close(struct escrow_account *account);
 void escrow_account_wake(struct escrow_account *account);
-bool escrow_account_save(struct escrow_account *account); /* if it is dirty */
+bool escrow_account_save(struct escrow_account *account); /* writes the row if it is dirty */
 struct escrow_holder *escrow_holder_of(struct escrow_account *account, uint64_t node);
 bool escrow_merge_entry(struct escrow_account *account, struct escrow_holder *writer, const struct escrow_entry *entry);
 int64_t escrow_lent(const struct escrow_holder *lender, uint64_t node);
 int64_t escrow_version(const struct escrow_holder *holder);
-int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that it can have spent */
+int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that the node can have spent */
 int64_t escrow_outstanding(const struct escrow_account *account);
 int64_t escrow_spent(const struct escrow_account *account); /* by all nodes */
 int64_t escrow_lost(const struct escrow_account *account);
@@ -127,10 +127,10 @@ void escrow_rights_changed(void *escrow, const struct gossip_record *record, con
 void escrow_rights_review(void *escrow, const struct gossip_record *record);
 
 /* block.c: between this node's rights and its meter. */
-bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* likewise */
+bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms); /* false: wrong window */
 int64_t escrow_own_taken(const struct escrow_account *account);
 int64_t escrow_allowed(const struct escrow_account *account);                  /* the largest block */
-int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit); /* of a node without its home */
+int64_t escrow_overdraft(const struct escrow_account *account, int64_t limit); /* allowed without a home */
 bool escrow_observes(const struct escrow_account *account);
 void escrow_read_meter(struct escrow_account *account);
 void escrow_serve_claims(struct escrow_account *account);
@@ -138,7 +138,7 @@ void escrow_charge_ahead(struct escrow_account *account);
 void escrow_shrink_block(struct escrow_account *account);
 void escrow_give_back(struct escrow_account *account);
 void escrow_publish(struct escrow_account *account);
-/* Tells the share of an account without calls here what the other nodes have spent and lost. */
+/* Updates the share of an account that has no calls here with what the other nodes have spent and lost. */
 void escrow_show_spend(
 	struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost);
 
@@ -155,7 +155,7 @@ void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t li
 void escrow_raise_alerts(struct escrow_account *account);
 void escrow_fire_alert(struct escrow *escrow, const struct escrow_message *message);
 
-/* escrow.c. Both fill in the account. The second holds the message until the account's row is durable. */
+/* escrow.c. Both add the account's ids to the message. The second holds it until the account's row is durable. */
 enum { ESCROW_TO_HOST = 0 }; /* in place of a node: the alert fires */
 void escrow_tell(struct escrow_account *account, uint64_t node, struct escrow_message *message);
 void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct escrow_message *message);

@@ -6,7 +6,7 @@
 
 #define REPEAT_NS NS_PER_S
 
-/* Those that were told under this limit or a higher one. */
+/* The marks whose alerts were sent under this limit or a higher one. */
 static unsigned told_marks(const struct escrow_account *account, int64_t limit)
 {
 	unsigned marks = 0;

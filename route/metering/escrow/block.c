@@ -7,7 +7,7 @@
 #define STEP_MAX_NUSD INT64_C(50000000)
 enum { STEP_PART = 8, STEP_LOOKS = 4 };
 
-/* False: the share is another window's. A window that only a wrong clock can have begun is void. */
+/* Resets the share for a new window. False: it belongs to another. A window that begins after tomorrow is ignored. */
 static bool begin_share(const struct escrow *escrow, struct escrow_share *share, uint32_t first_day)
 {
 	uint32_t tomorrow = escrow_today(escrow) + 1;
@@ -83,7 +83,7 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 		return false;
 	new_terms = !share->attached || share->limit != terms->limit;
 	if (terms->limit > share->limit && terms->id.kind < ESCROW_BALANCE)
-		share->refused = false; /* a refusal under this limit is news */
+		share->refused = false; /* a refusal under the higher limit is reported again */
 	account->terms.meter = terms->meter;
 	if (lower || list_empty(&account->claims)) /* an old stream must not raise it for the calls that wait */
 		account->terms.limit = terms->limit;
@@ -132,7 +132,7 @@ int64_t escrow_allowed(const struct escrow_account *account)
 		return 0;
 	if (mode_of(account) == CLUSTER_BUDGET_BOUNDED && escrow_home_is_silent(account))
 		held += escrow_overdraft(account, limit);
-	return escrow_min(held, left); /* it may hold rights from a higher limit */
+	return escrow_min(held, left); /* the node may hold rights from a higher limit */
 }
 
 void escrow_read_meter(struct escrow_account *account)
@@ -182,7 +182,7 @@ static bool promise(struct escrow_account *account, struct escrow_claim *claim, 
 	return true;
 }
 
-/* A higher limit counts once no call of a lower one waits. */
+/* A higher limit applies once no call that came with a lower one is waiting. */
 static void raise_limit(struct escrow_account *account)
 {
 	int64_t lowest = INT64_MAX;

@@ -57,7 +57,7 @@ static int64_t spare_at(const struct escrow_account *account, const struct escro
 	return escrow_max(0, escrow_held(peer) - peer->row.spent);
 }
 
-/* Peers that did not answer come last. Of the others, the near come first, and then the rich. */
+/* Peers that did not answer come last. Near peers come before far ones, and then those with more to spare. */
 static bool is_better(
 	const struct escrow_account *account, const struct escrow_holder *a, const struct escrow_holder *b)
 {
@@ -69,7 +69,7 @@ static bool is_better(
 	return a_is_far != b_is_far ? b_is_far : spare_at(account, a) > spare_at(account, b);
 }
 
-/* The first of them has a round trip to answer, and then others are chosen. */
+/* Chooses the peers to ask. The best one gets a round trip to answer before others are chosen. */
 static void choose_peers(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
@@ -89,7 +89,7 @@ static void choose_peers(struct escrow_account *account)
 	}
 }
 
-/* Any amount is welcome if all of them together pay for a call. */
+/* Asks peers for any amount, but only if their spare rights together would pay for a call. */
 static void ask_peers(struct escrow_account *account, struct escrow_message message)
 {
 	int64_t missing = message.least - debt_of(account) - (escrow_allowed(account) - escrow_own_taken(account));

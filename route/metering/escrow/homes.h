@@ -9,7 +9,7 @@
 #include "route/metering/escrow/escrow.h"
 
 struct escrow_home {
-	uint64_t generation; /* since which the owner is the same; 0: there is no home yet */
+	uint64_t generation; /* the generation in which the owner last changed; 0: there is no home yet */
 	uint64_t owner;
 	uint64_t holder;            /* the owner or its deputy */
 	bool accepted;              /* the holder knows all that its predecessors minted */
@@ -17,7 +17,7 @@ struct escrow_home {
 	uint64_t holder_generation; /* rises with every change of the holder */
 };
 
-/* Asking starts the first claim. */
+/* Returns the workspace's home. If it has none yet, this starts the search for the first. */
 struct escrow_home escrow_home(struct escrow *escrow, uint64_t workspace);
 struct escrow_sums escrow_workspace_sums(const struct escrow *escrow, uint64_t workspace);
 
@@ -27,20 +27,19 @@ struct escrow_rehome {
 	uint64_t lost;      /* 0: a planned move. Else only that node's workspaces move. */
 	bool forfeit;       /* what the lost node held is minted again */
 	bool dry_run;
-	/* Zeroed at first. With `forfeit`: what the node may have spent unseen, summed over the known money accounts.
-	 */
+	/* The caller zeroes the rest. With `forfeit`, this sums what the lost node may have spent unseen. */
 	int64_t at_risk_nusd;
 	size_t cursor;
 	bool walked;
 };
 
-/* A live node is not lost. If it was declared so and came back, a forfeit only thaws what that froze. */
+/* A live node cannot be declared lost. If a lost node has come back, a forfeit only thaws the frozen windows. */
 bool escrow_may_rehome(const struct escrow *escrow, const struct escrow_rehome *rehome);
 
 /* Does a part of the move, and is called again until it returns true. */
 bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome);
 
-/* Writes an urgent record. Whoever has confirmed its seq has all that this node wrote before. 0: memory is out. */
+/* Writes an urgent record. Whoever has confirmed its seq has all that this node wrote before. 0: out of memory. */
 uint64_t escrow_barrier(struct escrow *escrow);
 
 #endif

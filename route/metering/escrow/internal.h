@@ -20,9 +20,9 @@ struct escrow_window {
 
 struct escrow_workspace {
 	uint64_t id;
-	struct list unsettled; /* link of those whose home needs work */
+	struct list unsettled; /* in escrow->unsettled while its home needs work */
 	struct escrow_term term;
-	uint64_t consent; /* whom this node has accepted as the first home */
+	uint64_t consent; /* the node that this one has accepted as the first home */
 	bool giving;      /* this node has named the holder, which has not accepted yet */
 	uint64_t asked_ns, moved_ns;
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
@@ -34,12 +34,12 @@ struct escrow {
 	struct escrow_settings settings;
 	enum escrow_phase phase;
 	uint64_t self, now_ns, tick_ns, lends_ns;
-	uint64_t number; /* of the last BORROW or RECALL */
-	uint64_t seq;    /* of the last write */
+	uint64_t number; /* the number of the last BORROW or RECALL */
+	uint64_t seq;    /* the seq of the last record written */
 	uint64_t barrier;
 	bool running, homes_due;
-	bool lends;  /* what this node spent before its start is in its rows */
-	bool broken; /* a record could not be counted for want of memory, so nothing is minted until a restart */
+	bool lends;  /* the node may lend: its rows include what it spent before its start */
+	bool broken; /* memory ran out while a record was counted, so nothing is minted until a restart */
 	bool reviewed;
 	size_t review_cursor;
 	struct trie workspaces, accounts;
@@ -84,17 +84,17 @@ uint64_t escrow_minted(const struct escrow_workspace *workspace, uint32_t end_da
 
 /* homes.c */
 struct escrow_workspace *escrow_workspace_find(const struct escrow *escrow, uint64_t id);
-struct escrow_workspace *escrow_workspace_of(struct escrow *escrow, uint64_t id); /* NULL: memory is out */
+struct escrow_workspace *escrow_workspace_of(struct escrow *escrow, uint64_t id); /* NULL: out of memory */
 void escrow_unsettle(struct escrow *escrow, struct escrow_workspace *workspace);
 bool escrow_is_home(const struct escrow *escrow, const struct escrow_workspace *workspace);
 bool escrow_is_frozen(const struct escrow_account *account);
-/* That node has named a successor, which has not accepted yet. */
+/* Whether that node has named a successor that has not accepted yet. */
 bool escrow_awaits_mints_of(const struct escrow *escrow, const struct escrow_workspace *workspace, uint64_t node);
 void escrow_name_home(struct escrow *escrow, struct escrow_workspace *workspace, struct escrow_term term);
 void escrow_ask_move(struct escrow *escrow, struct escrow_workspace *workspace, uint64_t node, uint8_t flags);
 void escrow_on_move(struct escrow *escrow, const struct escrow_message *message);
 void escrow_home_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
 void escrow_settle_homes(struct escrow *escrow);
-bool escrow_homes_are_moving(const struct escrow *escrow); /* away from this node */
+bool escrow_homes_are_moving(const struct escrow *escrow); /* whether one is moving away from this node */
 
 #endif

@@ -5,15 +5,15 @@
 #include "route/metering/escrow/internal.h"
 
 enum { LOANS_A_MEMBER = 4 };
-#define LOAN_MAX INT64_C(100000000000) /* beyond the need; it bounds what a lost node strands */
-#define PATIENCE_NS (2 * NS_PER_S)     /* with a silent borrower or holder */
+#define LOAN_MAX INT64_C(100000000000) /* the most beyond the need; bounds what a lost node strands */
+#define PATIENCE_NS (2 * NS_PER_S)     /* the timeout for a silent borrower or holder */
 
 static bool awaits_disk(const struct escrow_account *account, const struct escrow_holder *borrower)
 {
 	return !gossip_durable(account->escrow->gossip, borrower->answer_seq);
 }
 
-/* An empty LEND says that the answer is on its way, so the calls wait on. As a peer's, it answers no BORROW. */
+/* An empty LEND keeps the borrower's calls waiting. It is marked as a peer's, so that it ends no BORROW. */
 static void ask_for_patience(struct escrow_account *account, const struct escrow_holder *borrower)
 {
 	const struct escrow *escrow = account->escrow;
@@ -200,7 +200,7 @@ static void recall(struct escrow_account *account)
 
 /* ---- the step ---- */
 
-/* A loan to it would be stranded, even after a forfeit. */
+/* A loan to a node that is gone would be stranded, even after a forfeit. */
 static bool is_gone(const struct escrow_account *account, const struct escrow_holder *borrower)
 {
 	return borrower != &account->own && !escrow_is_live(account->escrow, borrower->node);

@@ -1,8 +1,10 @@
 /* Requests for rights, from their start to their verdict. */
 #include "route/metering/escrow/internal.h"
 
-/* Beyond the deadline, for what surely ends soon: this node's start, its disk, a planned move of the home, and the work
- * of a lender that keeps answering. */
+/*
+ * A request may wait this long past its deadline for what surely ends soon: this node's start, its disk, a planned move
+ * of the home, or the work of a lender that keeps answering.
+ */
 #define GRACE_NS (5 * NS_PER_S)
 
 void escrow_request_start(struct escrow *escrow, struct escrow_request *request)

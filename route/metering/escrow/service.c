@@ -89,7 +89,7 @@ struct escrow *escrow_of(struct escrow_service *service)
 	return service->escrow;
 }
 
-/* NULL: all have had their turn. */
+/* NULL: all tenants have had their turn. */
 static struct escrow_tenant *next_tenant(struct escrow_service *service, size_t done)
 {
 	struct list *first;
@@ -125,7 +125,7 @@ static void on_move_reply(struct letter *message)
 	move->done(move);
 }
 
-/* Lists those that have not confirmed. True: a live one is among them. */
+/* Lists the members that have not confirmed the move. True while a live one or this node's disk is awaited. */
 static bool awaits_members(struct escrow_move *move)
 {
 	const struct gossip *gossip = escrow_gossip(move->service);
@@ -144,7 +144,7 @@ static bool awaits_members(struct escrow_move *move)
 	return awaits;
 }
 
-/* True: it is over. */
+/* Returns true when the move has ended. */
 static bool advance_move(struct escrow_move *move)
 {
 	struct escrow_service *service = move->service;
@@ -260,7 +260,7 @@ static void run(struct turn_hook *hook)
 	}
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
 	escrow_payments_answer(service);
-	escrow_gossip(service); /* has it send and sync */
+	escrow_gossip(service); /* makes gossip send and sync */
 }
 
 static void on_timer(struct timer *timer)

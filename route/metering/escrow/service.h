@@ -18,7 +18,7 @@ struct escrow_service_options {
 	void (*alert)(void *context, const char *workspace, const struct escrow_alert *alert);
 };
 
-/* Before cluster_start(), and after cluster_stop(). NULL: memory is out. */
+/* Open before cluster_start(), and close after cluster_stop(). NULL: out of memory. */
 struct escrow_service *escrow_service_open(const struct escrow_service_options *options);
 void escrow_service_close(struct escrow_service *service);
 
@@ -30,7 +30,7 @@ struct escrow *escrow_of(struct escrow_service *service);
 
 /* These take a lock, so they are for any thread but a shard's. */
 
-/* This node serves the workspace. `balance` may be NULL, and outlives the service. False: memory is out. */
+/* Adds a workspace that this node serves. `balance` may be NULL, and outlives the service. False: out of memory. */
 bool escrow_add_workspace(struct escrow_service *service, const char *id, struct balance_meter *balance);
 bool escrow_owns(struct escrow_service *service, const char *workspace);
 /* What the other nodes have spent on that day. With day 0: a total that grows as they spend. */
@@ -41,7 +41,7 @@ ledger_each_day escrow_each_day_elsewhere; /* its context is the service */
 
 enum { ESCROW_PAYMENT_BYTES_MAX = 512 };
 
-struct escrow_payment { /* the service's own, until the post is done */
+struct escrow_payment { /* private to the service until the post is done */
 	struct escrow_service *service;
 	struct ledger_post *post;
 	uint64_t home, until_ns;
@@ -63,7 +63,7 @@ struct escrow_move {
 	struct escrow_home home; /* of the workspace, if one was named */
 	uint64_t unconfirmed[GOSSIP_MEMBERS_MAX];
 	unsigned unconfirmed_count;
-	/* The service's own. */
+	/* The rest is private to the service. */
 	struct letter message;
 	struct list link;
 	struct escrow_service *service;

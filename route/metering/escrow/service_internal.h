@@ -20,10 +20,10 @@ struct escrow_tenant {
 	size_t day_count;
 	int64_t elsewhere_nusd;
 
-	uint64_t usage_ns;               /* of the last look; 0: none yet */
-	int64_t total_nusd, hosted_nusd; /* at that look; in this node's records */
+	uint64_t usage_ns;               /* when escrow_usage_look() last read the store; 0: never */
+	int64_t total_nusd, hosted_nusd; /* the store's total then; the hosted spend in this node's records */
 
-	struct ledger_state ledger; /* as far as its rows are published */
+	struct ledger_state ledger; /* the state after the last row that was published */
 	struct trie payments;       /* the identities of those rows */
 	struct list copies;         /* other nodes' payments that may be missing here, by their number */
 	bool published, copying;
@@ -37,7 +37,7 @@ struct escrow_service {
 	struct turn_hook run;
 	struct timer timer;
 	bool speaks, stopping;
-	pthread_mutex_t lock; /* of the next two */
+	pthread_mutex_t lock; /* guards `tenants` and `turns` */
 	struct trie tenants;
 	struct list turns; /* the tenants, the next to be looked at first */
 	struct list moves, payments;
@@ -49,7 +49,7 @@ static inline struct gossip *escrow_gossip(const struct escrow_service *service)
 	return cluster_gossip(service->options.cluster);
 }
 
-/* service.c, for any thread but a shard's. NULL: there is none; or memory is out. */
+/* service.c, for any thread but a shard's. NULL: there is no such tenant, or out of memory. */
 struct escrow_tenant *escrow_tenant_find(struct escrow_service *service, uint64_t hash);
 struct escrow_tenant *escrow_tenant_of(struct escrow_service *service, struct slice id);
 

@@ -23,7 +23,7 @@ struct account_region {
 	_Atomic uint32_t buckets[BUCKETS];
 	uint8_t current[BITMAP_BYTES];
 	struct shared_account accounts[LIMIT_ACCOUNTS_MAX];
-	/* Apart, so that they take memory only where a cluster uses them. */
+	/* The shares are separate, so that they take memory only where a cluster uses them. */
 	struct escrow_share shares[LIMIT_ACCOUNTS_MAX][SHARES];
 	atomic_bool wanted;
 	_Atomic uint8_t want_states[WANTS];
@@ -33,7 +33,7 @@ struct account_region {
 struct own_account {
 	struct own_account *next;
 	char bytes[LIMIT_ACCOUNT_BYTES];
-	uint64_t name; /* behind the bytes, as in a shared one */
+	uint64_t name; /* after the bytes, as in a shared account */
 	struct escrow_share shares[];
 };
 
@@ -85,7 +85,7 @@ static uint32_t find(const struct account_region *region, enum account_kind kind
 	return number;
 }
 
-/* The bucket comes last, so a process that dies in here wastes an account and breaks nothing. */
+/* The bucket is written last, so a process that dies in here wastes an account and breaks nothing. */
 static uint32_t add(struct account_region *region, enum account_kind kind, uint64_t name)
 {
 	uint32_t number;

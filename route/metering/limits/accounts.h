@@ -35,22 +35,22 @@ struct limit_accounts {
 
 size_t limit_accounts_region_bytes(void); /* zeroed, it is empty; only pages in use take memory */
 
-/* Of zeroed memory, which works without a region too. False: memory is out. */
+/* Makes zeroed `accounts` use the region. Without this call they are private to the process. False: out of memory. */
 bool limit_accounts_share(struct limit_accounts *accounts, void *region, bool inheriting);
 void limit_accounts_fini(struct limit_accounts *accounts);
 
-/* LIMIT_ACCOUNT_BYTES that last until limit_accounts_fini(); once for a name and kind. NULL: memory is out. */
+/* Returns LIMIT_ACCOUNT_BYTES, valid until limit_accounts_fini(). Call once per name and kind. NULL: out of memory. */
 void *limit_accounts_take(
 	struct limit_accounts *accounts, enum account_kind kind, uint64_t name, enum account_state *state);
 
-/* Any thread. NULL: it is not in the region. */
+/* Any thread. NULL: the account is not in the region. */
 void *limit_accounts_find(const struct limit_accounts *accounts, enum account_kind kind, uint64_t name);
 
-/* Of an account's memory. In a cluster it has a share for each of its windows and periods. */
+/* Both take an account's memory. In a cluster, an account has a share for each of its windows and periods. */
 uint64_t limit_accounts_name(const void *memory);
 struct escrow_share *limit_accounts_shares(const struct limit_accounts *accounts, void *memory);
 
-/* A retired process asks the serving one for rights. It repeats that, since a want finds its place taken at times. */
+/* A retired process asks the serving one for rights. It asks repeatedly, since a want's slot may be taken. */
 struct account_want {
 	struct escrow_id id;
 	uint64_t workspace;

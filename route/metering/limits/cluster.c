@@ -49,7 +49,7 @@ static void ask_successor(struct limit_book *book, const struct escrow_request *
 							     claim->terms.limit, claim->amount});
 }
 
-/* What was promised for a retired process stays in the block, where that finds it. */
+/* What was promised for a retired process stays in the block, where that process can take it. */
 static void on_verdict(struct escrow_request *request)
 {
 	struct borrowing *borrowing = container_of(request, struct borrowing, request);
@@ -116,7 +116,7 @@ struct notice {
 	struct escrow_notice notice;
 };
 
-/* Without memory, the account's next call tells the same. */
+/* If memory runs out, the escrow learns the same from the account's next call. */
 static void on_notice(struct letter *message)
 {
 	struct notice *notice = container_of(message, struct notice, message);
@@ -177,7 +177,7 @@ bool limit_notify_budget(const struct limit_binding *b, const struct budget_scop
 	return true;
 }
 
-/* Without memory, the account's next call tells the same. */
+/* If memory runs out, the escrow learns the same from the account's next call. */
 void limit_notify_spend(
 	const struct limit_binding *b, const struct budget_meter *meter, enum budget_place place, uint32_t day)
 {
@@ -210,7 +210,7 @@ static bool notify_balance(const struct limit_binding *b, const struct limit_bal
 	return notify(b->book, b->workspace, &notice, NULL);
 }
 
-/* Users are bound once, so a change of their budget is told from here. */
+/* Users are bound once, so a change of their budget is reported from here. */
 static bool notify_users(const struct limit_binding *b)
 {
 	const struct budget_settings *budget = &b->workspace->users.budget;

@@ -5,7 +5,7 @@
 #include "route/metering/escrow/service.h"
 #include "route/metering/limits/limits.h"
 
-/* Opens the escrow, before anything is bound and before cluster_start(). False: memory is out. */
+/* Opens the escrow, before anything is bound and before cluster_start(). False: out of memory. */
 bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct store *store);
 struct escrow_service *limit_book_escrow(const struct limit_book *book); /* NULL: there is no cluster */
 

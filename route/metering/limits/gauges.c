@@ -3,7 +3,7 @@
 
 #include "route/metering/limits/bind.h"
 
-/* They bound the series, and the time for which a scrape holds its shard. */
+/* These bound the number of series, and the time for which a scrape holds its shard. */
 enum { SERIES_MAX = 1000, OWNERS_MAX = 10000 };
 
 struct gauge {

@@ -104,7 +104,7 @@ static void apply(const struct limit_history_row *row, struct limit_meter *meter
 		meter->rpd.used = row->amount;
 }
 
-/* Makes `meter` of the rows that begin at `at`, and returns the next meter's first row. */
+/* Builds `meter` from the rows that begin at `at`, and returns the next meter's first row. */
 static size_t read_meter(
 	const struct limit_history *history, size_t at, struct limit_meter *meter, const struct limit_time *time)
 {

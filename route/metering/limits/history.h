@@ -11,7 +11,7 @@ struct store;
 
 enum { LIMIT_HISTORY_METER_ROWS = LIMIT_KINDS * (LIMIT_SLOTS + 1) }; /* the most that one meter gives */
 
-/* It passes between the processes of a host as it is. */
+/* Rows pass between the processes of a host as raw bytes. */
 struct limit_history_row {
 	uint64_t meter; /* the hash of its name */
 	uint64_t kind;
@@ -25,21 +25,21 @@ struct limit_history { /* zeroed: empty */
 };
 
 void limit_history_fini(struct limit_history *history);
-bool limit_history_reserve(struct limit_history *history, size_t rows); /* so many more; false: memory is out */
+bool limit_history_reserve(struct limit_history *history, size_t rows); /* adds room; false: out of memory */
 
 /* Needs room for LIMIT_HISTORY_METER_ROWS. */
 void limit_history_add(
 	struct limit_history *history, uint64_t id, struct limit_meter *meter, const struct limit_time *time);
 
-/* Adds the meters that only `earlier` has, such as a user's who has not called since, and sorts. False: no memory. */
+/* Adds the meters that only `earlier` has, such as an idle user's, and sorts. False: out of memory. */
 bool limit_history_complete(
 	struct limit_history *history, const struct limit_history *earlier, const struct limit_time *time);
 
-/* Fills and sorts an empty one. After an error of store/scan/scan.h, it holds what was read until then. */
+/* Fills and sorts an empty history. After an error (store/scan/scan.h), it holds what was read until then. */
 int limit_history_read_receipts(
 	struct limit_history *history, const struct store *store, const struct limit_time *time);
 
-/* Merges what it knows into `meter`. */
+/* Merges the history's rows for that id into `meter`. */
 void limit_history_restore(
 	const struct limit_history *history, uint64_t id, struct limit_meter *meter, const struct limit_time *time);
 

@@ -1,4 +1,4 @@
-/* Two counts of the same calls, each of which may lack some, made into one. Pure. */
+/* Merges two meters that counted the same calls, each of which may have missed some. Pure. */
 #ifndef ROUTE_METERING_LIMITS_MERGE_H
 #define ROUTE_METERING_LIMITS_MERGE_H
 

@@ -10,7 +10,7 @@
 
 struct limit_entry;
 
-/* Looks at the entry's budget from now on, for as long as a call can take. */
+/* Watches the entry's budget from now on, for as long as a call can take. */
 void limit_recount_add(struct limit_book *book, const struct settings *settings, struct limit_entry *entry);
 
 /* Does a bounded part of the work. Call it several times a second, with the current table. */

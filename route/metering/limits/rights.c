@@ -138,7 +138,7 @@ static int borrow(struct limit_rights *rights)
 	return 0;
 }
 
-/* As for budgets: of the least that is left a 4 * shards-th may be lent. */
+/* As with budgets, a lease gets at most 1 / (4 * shards) of the smallest remainder. */
 static uint32_t bound_lease(
 	const struct limit_rights *rights, struct escrow_claim *claims, unsigned count, int64_t lease)
 {
@@ -184,7 +184,7 @@ static int take_money(struct limit_rights *rights)
 static int pay_the_rest(struct limit_rights *rights)
 {
 	rights->drawing = false;
-	if (rights->tokens < rights->wanted_tokens) /* a vain wait for free tokens must not cost the money its time */
+	if (rights->tokens < rights->wanted_tokens) /* the wait for money gets a deadline of its own */
 		rights->begun_ns = 0;
 	rights->nusd = allowance_rest_nusd(rights->nusd, rights->wanted_tokens, rights->tokens);
 	rights->balance_nusd = rights->balance_nusd ? rights->nusd : 0;

@@ -15,7 +15,7 @@ struct limit_rights {
 	void (*done)(struct limit_rights *rights); /* when take() returned 0 */
 	uint32_t day;
 	/* In: the most that is wanted. Out: what is promised. Free tokens lower both amounts. */
-	uint32_t lease; /* further calls of the same price, as far as they need no wait */
+	uint32_t lease; /* further calls of the same price, as many as need no borrowing */
 	int64_t nusd, balance_nusd;
 	const struct allowance *allowance;
 	uint64_t tokens;
@@ -25,7 +25,7 @@ struct limit_rights {
 	/* Between the owner shard and the cluster's thread. */
 	bool drawing;    /* free tokens come first */
 	uint8_t verdict; /* enum escrow_verdict */
-	uint8_t refused; /* the claim */
+	uint8_t refused; /* the index of the claim that was refused */
 	int64_t spare;
 	uint64_t wanted_tokens;
 	struct letter message;
@@ -44,9 +44,9 @@ static inline void limit_rights_init(struct limit_rights *rights, struct limit_s
 
 /* On the owner shard. 1: ->granted says; 0: done() follows. */
 int limit_rights_take(struct limit_rights *rights);
-void limit_rights_end(struct limit_rights *rights); /* of those that were granted */
+void limit_rights_end(struct limit_rights *rights); /* ends the promises of granted rights */
 
-/* Has the home told of a refusal, for its alerts and reloads. */
+/* Reports a refusal to the workspace's home, which sends alerts and reloads balances. */
 void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
 	const struct budget_refusal *refusal);
 

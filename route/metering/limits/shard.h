@@ -34,8 +34,7 @@ struct limit_hooks {
 	/* Keeps the current table alive until the result is passed to release_table(). */
 	void *(*hold_table)(struct limit_shard *own);
 	void (*release_table)(void *hold);
-	/* In a cluster it takes the place of budgets_changed(), at the workspace's home. The scope's id ends in a NUL.
-	 */
+	/* Replaces budgets_changed() in a cluster, and runs at the workspace's home. The scope's id ends in a NUL. */
 	void (*cluster_alert)(struct limit_shard *owner, const char *workspace, const struct escrow_alert *alert);
 };
 
@@ -51,7 +50,7 @@ struct limit_shard {
 	struct timer timer;              /* the oldest lease's end */
 	struct list owing;               /* debtors with settlements for an owner shard, the oldest first */
 	struct timer owed_timer;
-	unsigned telling; /* their messages that await a reply */
+	unsigned telling; /* how many messages with settlements await a reply */
 	struct limit_metrics metrics;
 };
 

@@ -16,22 +16,22 @@ struct limit_table {
 	unsigned *first_credential;                        /* by the provider's index */
 	unsigned credential_count;
 	bool has_residency; /* a workspace has one, or had one in an earlier table */
-	void *memory;       /* of all but `subjects`; NULL: an earlier table's, which outlives this one */
+	void *memory;       /* holds all but `subjects`; NULL: an earlier table owns it, and outlives this one */
 };
 
 struct limit_binder {
 	struct limit_book *book;
 	const struct settings *settings;
-	const struct store *store; /* what it counted before the start is brought back; NULL: nothing */
+	const struct store *store; /* the source of what was used before the start; may be NULL */
 	struct limit_table *table;
 };
 
-/* A table with the content of `previous`, or an empty one for NULL. NULL: memory is out. */
+/* A table with the content of `previous`, or an empty one for NULL. NULL: out of memory. */
 struct limit_table *limit_table_make(const struct limit_table *previous);
-void limit_table_free(struct limit_table *table); /* NULL is nothing */
+void limit_table_free(struct limit_table *table); /* accepts NULL */
 
 /*
- * These return false when memory is out. What is bound must live as long as a table has it. Whoever binds or unbinds a
+ * These return false when out of memory. What is bound must live as long as a table has it. Whoever binds or unbinds a
  * workspace or a team then binds its teams and keys again. `team` is NULL when the key has none.
  */
 bool limit_bind_upstream(const struct limit_binder *binder); /* credentials, endpoints and addresses */

@@ -1,4 +1,4 @@
-/* The accounts of route/metering/money as the escrow knows them: of route/metering/limits alone. */
+/* The accounts of route/metering/money as the escrow knows them. Private to route/metering/limits. */
 #ifndef ROUTE_METERING_LIMITS_TERMS_H
 #define ROUTE_METERING_LIMITS_TERMS_H
 
@@ -53,11 +53,11 @@ static inline int64_t limit_allowance_tokens(const struct allowance *allowance)
 	return allowance->tokens_a_month < INT64_MAX ? (int64_t)allowance->tokens_a_month : INT64_MAX;
 }
 
-/* rights.c: what the rights need now, without the workspace. Returns how many. */
+/* rights.c: fills in the claims of the current stage, all but their workspace, and returns their number. */
 unsigned limit_rights_claims(const struct limit_rights *rights, struct escrow_claim claims[static LIMIT_CLAIMS_MAX]);
 void limit_rights_answered(struct letter *message);
 
-/* cluster.c. False: memory is out. */
+/* cluster.c. False: out of memory. */
 void limit_rights_borrow(struct letter *message); /* on the cluster's thread */
 bool limit_notify_budget(const struct limit_binding *binding, const struct budget_scope *scope, bool is_new);
 void limit_notify_spend(

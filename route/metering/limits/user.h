@@ -7,7 +7,7 @@
 
 #include "route/metering/limits/limits.h"
 
-/* Any thread. NULL: not among those seen lately, so limit_user_bind() has to be asked. */
+/* Any thread. NULL: the user was not seen lately, so the caller needs limit_user_bind(). */
 struct limit_entry *limit_user_find(const struct limit_book *book, const char *workspace, const char *name);
 
 /* The binding thread. Finds or makes the user, with what `store` has counted. 0; -EDQUOT: too many; -ENOMEM. */

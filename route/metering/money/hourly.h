@@ -4,7 +4,7 @@
 
 #include "route/metering/money/price.h"
 
-/* The operator's price of a model stands, also one of 0. A catalog's price is that of somebody else's service. */
+/* A price that the operator set wins, even 0. The catalog's price does not, as it is for somebody else's service. */
 static inline bool hourly_applies(const struct provider_settings *provider, const struct model_settings *model)
 {
 	return provider->gpu_price_per_hour_nusd && !model->hosted &&

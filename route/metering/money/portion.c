@@ -9,7 +9,7 @@ int64_t portion_of(struct portion_room room, const struct portion_ask *ask)
 {
 	int64_t others = MAX(room.reserved - ask->held, 0), most = room.left / TINY_PARTS;
 
-	if (ask->portion == PORTION_MATCHED) /* which takes the place of one such call at most */
+	if (ask->portion == PORTION_MATCHED) /* this displaces at most one call of the same size */
 		most = MAX(most, MIN(ask->held - others, room.left / LARGE_PARTS));
 	if (ask->portion == PORTION_SMALL ||
 		ask->portion == PORTION_MATCHED) /* each takes half of what the others have left of a 16th */

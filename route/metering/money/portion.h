@@ -1,6 +1,7 @@
 /*
- * How much of what is left one call may set aside for an answer that will probably be far shorter. What it holds, other
- * calls cannot have meanwhile, so it gets a portion. Pure. Any thread may ask; only the owner shard's answer is exact.
+ * How much of a budget's remainder one call may reserve for an answer that will probably be far shorter. Other calls
+ * cannot use what it holds, so it gets only a portion. Pure. Any thread may ask, but only the owner shard's result is
+ * exact.
  */
 #ifndef ROUTE_METERING_MONEY_PORTION_H
 #define ROUTE_METERING_MONEY_PORTION_H
@@ -15,7 +16,7 @@ enum portion {
 	PORTION_UNSPENT, /* all that would be left if no call were under way */
 };
 
-/* Of one account, in nano-USD or in tokens. */
+/* The room in one account, in nano-USD or in tokens. */
 struct portion_room {
 	int64_t left, reserved;
 };
@@ -23,13 +24,13 @@ struct portion_room {
 struct portion_ask {
 	enum portion portion;
 	int64_t wanted;
-	int64_t held; /* of what is reserved, the asker's own part */
+	int64_t held; /* the part of `reserved` that the asking call holds */
 };
 
-/* At most ask->wanted. */
+/* Returns at most ask->wanted. */
 int64_t portion_of(struct portion_room room, const struct portion_ask *ask);
 
-/* The least over all accounts. */
+/* The smallest portion that any of the accounts gives. */
 int64_t portion_of_budgets(
 	const struct budget_scope *scopes, unsigned count, uint32_t day, const struct portion_ask *ask);
 

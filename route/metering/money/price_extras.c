@@ -3,7 +3,7 @@
 
 #include "route/metering/money/price.h"
 
-/* A member with this key is a sign if it is a text that begins so or, without a prefix, an object. */
+/* A member with this key asks for the extra if it is a string with this prefix or, if there is no prefix, an object. */
 static const struct sign {
 	struct slice key, prefix;
 	enum price_extra extra;
@@ -50,7 +50,7 @@ static uint32_t read_signs(const struct json_parser *json, struct slice key, jso
 	return extras;
 }
 
-/* The keys in these are the client's own. */
+/* The client chooses the keys inside these members, so they ask for nothing. */
 static bool is_free_form(struct slice key)
 {
 	return slice_equal(key, SLICE("properties")) || slice_equal(key, SLICE("metadata"));

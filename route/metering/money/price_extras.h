@@ -4,7 +4,7 @@
 
 #include "proto/json/json.h"
 
-/* enum price_extra, of the document that the view holds. */
+/* Returns the bits of enum price_extra for the request that `json` has parsed. */
 uint32_t price_extras_read(const struct json_parser *json);
 
 #endif

@@ -14,7 +14,7 @@
 const struct price_settings *price_of_name(
 	const struct settings *settings, const struct deployment_settings *deployment, struct slice name);
 
-/* Whether `name` is the deployment's own model: with a date behind it, or in a shorter spelling. This one is cheap. */
+/* Whether `name` is the deployment's own model: with a date after it, or in a shorter spelling. It is cheap. */
 bool price_name_is_own(const struct deployment_settings *deployment, struct slice name);
 
 #endif

@@ -27,9 +27,9 @@ struct escrow_share { /* zeroed: nothing may be spent */
 	_Atomic uint32_t first_day;
 	atomic_bool attached;           /* `offset` is set */
 	atomic_bool refused;            /* a refusal was reported */
-	_Atomic int64_t cap;            /* of what is taken here */
-	_Atomic int64_t limit;          /* that `cap` was set for */
-	_Atomic int64_t promised;       /* to calls that are about to reserve it */
+	_Atomic int64_t cap;            /* the most that this node may take */
+	_Atomic int64_t limit;          /* the limit that `cap` was set for */
+	_Atomic int64_t promised;       /* set aside for calls that are about to reserve it */
 	_Atomic int64_t elsewhere;      /* what the cluster has spent beyond this node's meter, at least */
 	_Atomic int64_t lost;           /* the part of the cluster's spend that crashes left without a receipt */
 	_Atomic int64_t used_elsewhere; /* the part of `elsewhere` that has receipts */

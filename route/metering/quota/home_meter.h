@@ -6,8 +6,8 @@
 
 struct home_meter {
 	struct quota_node *node;
-	uint64_t id, workspace, term; /* term 0: it was only inherited */
-	struct limit_meter total;     /* decides */
+	uint64_t id, workspace, term; /* term 0: the meter was only inherited */
+	struct limit_meter total;     /* the count that the home decides by */
 	/*
 	 * The members' counts and this term's grants, without what was inherited; NULL: nothing was. A count is added
 	 * here and then merged, because an inherited total may hold it already.
@@ -24,7 +24,7 @@ struct home_meter {
 
 uint64_t quota_term_of(const struct quota_node *node, uint64_t workspace); /* 0: this node is not its home */
 
-/* These make the meter if it is missing. False: memory is out. */
+/* These make the meter if it is missing. False: out of memory. */
 bool home_meter_prepare(struct quota_node *node, const struct quota_scope *scope, uint64_t workspace, uint64_t term);
 bool home_meter_inherit(struct quota_node *node, uint64_t id, uint64_t workspace, struct limit_meter *total);
 

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-/* A key is busy from so many calls in two periods on. Below that, its headers and refusals are exact. */
+/* A key is busy once it has this many calls in two periods. Below that, its headers and refusals are exact. */
 enum { BUSY_CALLS = 32, LEASES_PER_ENTRY = 2 };
 
 #define PERIOD_NS (QUOTA_LEASE_NS / 2)
@@ -44,7 +44,7 @@ bool quota_lease_serve(struct quota_lease *lease, struct quota_node *node)
 	return true;
 }
 
-/* For an entry, or else for the ticket alone. */
+/* Orders a lease for the entry or, without one, a loan for the ticket alone. */
 static struct quota_lease *order(
 	struct quota_lease_cache *cache, struct quota_ticket *ticket, struct quota_cache_entry *entry)
 {
@@ -102,7 +102,7 @@ void quota_lease_cache_tick(struct quota_lease_cache *cache, uint64_t now_ns)
 
 /* ---- entries ---- */
 
-/* NULL: its set is taken by keys that were called lately. */
+/* NULL: keys that were called lately fill the id's set. */
 static struct quota_cache_entry *entry_of(struct quota_lease_cache *cache, uint64_t id, uint64_t now_ns)
 {
 	struct quota_cache_entry *set = cache->table[(id >> 32) % QUOTA_CACHE_SETS];
@@ -233,7 +233,7 @@ void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool
 
 /* ---- replies ---- */
 
-/* So that a flood of refused calls does not become a flood of messages. A slot may come free at any moment. */
+/* Caches a refusal, so that refused calls do not flood the home. One for concurrency lasts only 1 ms. */
 static void remember_refusal(struct quota_lease_cache *cache, const struct quota_ticket *ticket, uint64_t now_ns)
 {
 	struct quota_cache_entry *entry = entry_of(cache, ticket->entry_id, now_ns);

@@ -18,7 +18,7 @@ enum { QUOTA_CACHE_SETS = 256, QUOTA_CACHE_WAYS = 4 };
 struct quota_ticket {
 	uint64_t entry_id; /* stands for its scopes and their limits */
 	uint64_t tokens;
-	struct quota_lease *lease; /* NULL: it is refused, or settled */
+	struct quota_lease *lease; /* NULL: the call was refused, or is settled */
 	struct limit_answer answer;
 };
 
@@ -29,8 +29,8 @@ struct quota_lease {
 	struct quota_use report;
 	bool last;
 	struct quota_lease_cache *cache;
-	struct quota_cache_entry *entry; /* NULL: it admits no more */
-	struct quota_ticket *waiter;     /* of a loan for one call, until it is decided */
+	struct quota_cache_entry *entry; /* NULL: the lease admits no more calls */
+	struct quota_ticket *waiter;     /* the call that waits for the decision on its own loan */
 	struct list link;
 	struct quota_amount left;
 	uint64_t excess_tokens, in_flight;
@@ -48,7 +48,7 @@ struct quota_cache_entry {
 
 struct quota_lease_cache_hooks {
 	void (*describe)(const struct quota_ticket *ticket, struct quota_ask *ask); /* its workspace and scopes */
-	/* Takes it to quota_lease_serve(), and later back to quota_lease_returned(). */
+	/* Takes the lease to quota_lease_serve(), and later back to quota_lease_returned(). */
 	void (*post)(struct quota_lease *lease);
 	void (*decided)(struct quota_ticket *ticket);
 };
@@ -64,14 +64,14 @@ struct quota_lease_cache {
 void quota_lease_cache_init(
 	struct quota_lease_cache *zeroed, const struct quota_lease_cache_hooks *hooks, unsigned shard_count);
 void quota_lease_cache_fini(struct quota_lease_cache *cache);
-/* Every QUOTA_TICK_NS while there are `leases`: ends those whose time is over, and reports. */
+/* Every QUOTA_TICK_NS while there are `leases`: ends the expired leases, and reports their use. */
 void quota_lease_cache_tick(struct quota_lease_cache *cache, uint64_t now_ns);
 
 /* 1: ticket->answer is there. 0: decided() follows. -ENOMEM. */
 int quota_ticket_start(struct quota_lease_cache *cache, struct quota_ticket *ticket, uint64_t now_ns);
-void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool undone); /* an admitted one */
+void quota_ticket_settle(struct quota_ticket *ticket, uint64_t used_tokens, bool undone); /* if admitted */
 
-/* On the node's thread. True: it goes back now. False: it goes back from quota_host.decided(). */
+/* On the node's thread. True: the lease goes back to its shard now. False: from quota_host.decided(). */
 bool quota_lease_serve(struct quota_lease *lease, struct quota_node *node);
 void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns);
 

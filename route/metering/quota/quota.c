@@ -25,9 +25,9 @@ struct quota {
 	struct escrow_service *homes;
 	const struct store *store;
 	const struct limit_history *history;
-	uint64_t multiplier; /* Makes the ids of cache entries: odd, and secret so that no tenant can choose another's
-				id */
-	/* The cluster thread's. */
+	/* Hashes the ids of cache entries. It is odd, and secret so that no tenant can choose another's id. */
+	uint64_t multiplier;
+	/* These belong to the cluster's thread. */
 	struct quota_node *node;
 	struct turn_hook run;
 	struct timer timer;
@@ -68,7 +68,7 @@ static void read_members(struct quota *quota)
 	quota_node_set_members(quota->node, ids, live);
 }
 
-/* Before anything enters the node. */
+/* Call before any function of the node. */
 static void wake(struct quota *quota)
 {
 	read_members(quota);

@@ -11,10 +11,11 @@
 
 struct cluster;
 
-/* Before cluster_start(). NULL: memory is out. */
+/* Call before cluster_start(). NULL: out of memory. */
 struct quota *quota_open(
 	struct cluster *cluster, const struct limit_book *book, const struct store *store, unsigned shard_count);
-void quota_close(struct quota *quota); /* after the shards and the cluster's thread have stopped; NULL is nothing */
+/* Call after the shards and the cluster's thread have stopped. Accepts NULL. */
+void quota_close(struct quota *quota);
 
 struct quota_node *quota_node_of(struct quota *quota); /* for the cluster's thread, or before that starts */
 
@@ -35,6 +36,6 @@ int quota_claim_start(
 	struct quota *quota, struct quota_claim *claim, struct limit_request *request, const struct limit_ask *ask);
 void quota_claim_conclude(struct quota_claim *claim);
 
-void quota_claim_settle(struct quota_claim *claim, const struct limit_use *use); /* of an admitted request */
+void quota_claim_settle(struct quota_claim *claim, const struct limit_use *use); /* if it was admitted */
 
 #endif
