@@ -6,7 +6,7 @@ static void check_round_trip(const struct remote_head *head, const struct cache_
 {
 	size_t bytes = remote_head_bytes(head) + sizeof(*key) + REMOTE_LENGTH_BYTES + entry.size;
 	char *memory = malloc(bytes);
-	struct packer p = {memory, memory + bytes, false};
+	struct packer p = packer_over(memory, bytes);
 	struct remote_head head_again;
 	struct cache_key key_again;
 	struct slice entry_again;
@@ -25,7 +25,7 @@ static void check_round_trip(const struct remote_head *head, const struct cache_
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct unpacker u = {(const char *)data, (const char *)data + size, false};
+	struct unpacker u = unpacker_over(slice_of((const char *)data, size));
 	struct remote_head head;
 	struct cache_key key;
 	struct slice entry;

@@ -5,7 +5,7 @@
 static void check_message(uint8_t type, struct slice body)
 {
 	uint8_t bytes[ESCROW_MESSAGE_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 	struct escrow_message message, again;
 	bool read;
 
@@ -13,15 +13,15 @@ static void check_message(uint8_t type, struct slice body)
 		return;
 	assert(escrow_end_day(&message.id) > message.id.first_day);
 	escrow_message_write(&writer, &message);
-	read = escrow_message_read(type, gossip_written(&writer), &again);
+	read = escrow_message_read(type, packed(&writer), &again);
 	assert(read && again.lent == message.lent && again.spent == message.spent && again.node == message.node);
 }
 
 static void check_row(struct slice value)
 {
 	uint8_t bytes[ESCROW_ROW_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
-	struct gossip_reader entries;
+	struct packer writer = PACKER(bytes);
+	struct unpacker entries;
 	struct escrow_entry entry;
 	struct escrow_row row;
 	uint64_t count = 0;
@@ -31,13 +31,13 @@ static void check_row(struct slice value)
 	for (; escrow_entry_read(&entries, &entry); count++)
 		assert(entry.lent >= 0 && entry.lent <= ESCROW_AMOUNT_MAX);
 	escrow_row_write(&writer, &row);
-	assert(count == row.entry_count && !writer.failed);
+	assert(count == row.entry_count && !writer.full);
 }
 
 static void check_home(struct slice value)
 {
 	uint8_t bytes[ESCROW_HOME_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 	struct escrow_term term, again;
 	uint64_t consent;
 	bool read;
@@ -45,7 +45,7 @@ static void check_home(struct slice value)
 	if (!escrow_home_read(value, &consent, &term))
 		return;
 	escrow_home_write(&writer, consent, &term);
-	read = escrow_home_read(gossip_written(&writer), &consent, &again);
+	read = escrow_home_read(packed(&writer), &consent, &again);
 	assert(read && again.holder == term.holder && again.count == term.count);
 }
 

@@ -18,7 +18,7 @@ struct side {
 	struct gossip *gossip;
 	struct side *other;
 	const uint64_t *now_ns;
-	struct gossip_writer inbox;
+	struct packer inbox;
 	uint8_t bytes[32 << 10];
 };
 
@@ -34,7 +34,7 @@ static void on_send(void *context, const struct gossip_address *to, struct slice
 	struct side *other = ((struct side *)context)->other;
 
 	(void)to;
-	gossip_put_string(&other->inbox, datagram);
+	pack_string(&other->inbox, datagram);
 }
 
 static void on_frame(void *context, const struct gossip_member *to, struct slice frame)
@@ -75,11 +75,11 @@ static struct gossip *open_node(struct side *side, uint64_t id)
 
 static void turn(struct side *side)
 {
-	struct gossip_reader inbox = {.rest = gossip_written(&side->inbox)};
+	struct unpacker inbox = unpacker_over(packed(&side->inbox));
 
-	while (inbox.rest.size && !side->inbox.failed)
-		gossip_receive(side->gossip, &address, gossip_take_string(&inbox));
-	side->inbox = GOSSIP_WRITER(side->bytes);
+	while (unpack_has_more(&inbox) && !side->inbox.full)
+		gossip_receive(side->gossip, &address, unpack_string(&inbox));
+	side->inbox = PACKER(side->bytes);
 	gossip_synced(side->gossip);
 	gossip_run(side->gossip);
 }
@@ -123,27 +123,27 @@ static void take_step(struct side *node, uint8_t step, struct slice bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct gossip_reader input = {.rest = slice_of(data, size)};
+	struct unpacker input = unpacker_over(slice_of(data, size));
 	uint64_t now_ns = NS_PER_DAY;
 	struct side node = {.now_ns = &now_ns}, peer = {.now_ns = &now_ns, .other = &node};
 
 	node.other = &peer;
 	node.gossip = open_node(&node, 1);
 	peer.gossip = open_node(&peer, 2);
-	while (input.rest.size && !input.failed && (uint8_t)input.rest.data[0] == STEP_LOAD) {
+	while (unpack_has_more(&input) && !input.bad && (uint8_t)unpack_rest(&input).data[0] == STEP_LOAD) {
 		struct slice key;
 
-		gossip_take_bytes(&input, 1);
-		key = gossip_take_string(&input);
-		gossip_load(node.gossip, key, gossip_take_string(&input));
+		unpack_slice(&input, 1);
+		key = unpack_string(&input);
+		gossip_load(node.gossip, key, unpack_string(&input));
 	}
 	gossip_start(node.gossip);
 	gossip_start(peer.gossip);
 	for (int steps = 0; steps < STEPS_MAX; steps++) {
-		uint8_t step = steps < 2 ? STEP_WAIT : (uint8_t)gossip_take_fixed(&input, 1);
-		struct slice bytes = steps < 2 ? SLICE("") : gossip_take_string(&input);
+		uint8_t step = steps < 2 ? STEP_WAIT : unpack_u8(&input);
+		struct slice bytes = steps < 2 ? SLICE("") : unpack_string(&input);
 
-		if (input.failed)
+		if (input.bad)
 			break;
 		take_step(&node, step, bytes);
 		now_ns += step == STEP_WAIT ? NS_PER_S << bytes.size % 20 : 100 * NS_PER_MS;

@@ -54,17 +54,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct quota_order order = {
 		.ask = {.workspace = 1, .tokens = 9, .scope_count = 1, .scopes[0].limits.tpm = 999}};
 	struct quota_node *node = quota_node_open(&host, 1, 0);
-	struct gossip_reader in = {.rest = slice_of(data, size)};
+	struct unpacker in = unpacker_over(slice_of(data, size));
 
 	assert(node);
 	quota_node_set_members(node, (const uint64_t[]){1, 2}, 2);
 	quota_node_ask(node, &order);
-	while (in.rest.size && !in.failed) {
-		uint64_t kind = gossip_take_fixed(&in, 1);
+	while (unpack_has_more(&in) && !in.bad) {
+		uint64_t kind = unpack_u8(&in);
 
-		now_ns += gossip_take_fixed(&in, 1) * NS_PER_S / 10;
-		quota_node_receive(
-			node, 2 + kind / TYPES % 2, (uint8_t)(QUOTA_ASK + kind % TYPES), gossip_take_string(&in));
+		now_ns += unpack_u8(&in) * NS_PER_S / 10;
+		quota_node_receive(node, 2 + kind / TYPES % 2, (uint8_t)(QUOTA_ASK + kind % TYPES), unpack_string(&in));
 		quota_node_run(node);
 	}
 	quota_node_load(node, slice_of(data, size));

@@ -7,7 +7,7 @@
  */
 #include "fuzz/input.h"
 #include "store/counters.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/receipt_block.h"
 #include "store/receipt_index.h"
 #include "store/search/segment.h"
@@ -139,7 +139,7 @@ static void load_counter(struct slice row)
 	size_t key_bytes = row.size ? (unsigned char)row.data[0] : 0;
 	struct slice key = slice_after(row, 1);
 	struct slice value = slice_after(row, 1 + key_bytes);
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	struct counters *counters;
 	const struct counter *found;
 

@@ -17,7 +17,7 @@
 #include "store/commit.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/receipt_index.h"
 #include "store/recovery.h"
 #include "store/retention.h"
@@ -181,7 +181,7 @@ static int check_blocks(struct check *check)
 		return rc;
 	for (kv_walk_seek(walk, SLICE("")); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
 		struct slice key = kv_walk_key(walk);
-		struct unpacker u = {key.data, key.data + key.size, false};
+		struct unpacker u = unpacker_over(key);
 		uint64_t block = unpack_be64(&u);
 
 		if (u.bad || u.at != u.end)

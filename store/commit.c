@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/receipt_index.h"
 #include "store/schema.h"
 
@@ -42,7 +42,7 @@ struct commit {
 
 static struct slice journal_key(char key[static META_JOURNAL_KEY_BYTES], uint64_t generation)
 {
-	struct packer p = {key, key + META_JOURNAL_KEY_BYTES, false};
+	struct packer p = packer_over(key, META_JOURNAL_KEY_BYTES);
 
 	pack_bytes(&p, "journal/", 8);
 	pack_be64(&p, generation);
@@ -58,7 +58,7 @@ static int read_number(struct kv *kv, struct slice key, uint64_t *number)
 	*number = 0;
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
+	struct unpacker u = unpacker_over(row.value);
 
 	*number = unpack_u64(&u);
 	kv_row_fini(&row);
@@ -85,7 +85,7 @@ int commit_read_chain(struct kv *kv, struct chain_end *end)
 	memset(end, 0, sizeof(*end));
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
+	struct unpacker u = unpacker_over(row.value);
 	const char *chain;
 
 	end->block = unpack_u64(&u);
@@ -318,7 +318,7 @@ static void put_counter(void *context, struct slice key, struct slice value)
 static void put_counters(struct commit *commit)
 {
 	char value[8];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	counters_take_touched(commit->counters, put_counter, commit);
 	commit->counted = commit->end.block;
@@ -329,7 +329,7 @@ static void put_counters(struct commit *commit)
 static void put_meta(struct commit *commit, struct journal *const *journals, unsigned count)
 {
 	char key[META_JOURNAL_KEY_BYTES], value[8 + HASH_BYTES];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	pack_u64(&p, commit->end.block);
 	pack_bytes(&p, commit->end.chain.bytes, HASH_BYTES);
@@ -337,7 +337,7 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 	for (unsigned i = 0; i < count; i++) {
 		if (commit->positions[i] == journal_tail(journals[i]))
 			continue;
-		p = (struct packer){value, value + sizeof(value), false};
+		p = PACKER(value);
 		pack_u64(&p, commit->positions[i]);
 		kv_batch_put(commit->kv, commit->batch, KV_META, journal_key(key, journal_generation(journals[i])),
 			slice_of(value, 8));

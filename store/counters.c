@@ -6,7 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum counters_bounds {
 	PLAIN_VERSION = 1,
@@ -325,7 +325,7 @@ static uint8_t read_counter(struct unpacker *u, struct counter *counter)
 
 int counters_read_row(struct slice value, struct counter *counter)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	uint8_t version = read_counter(&u, counter);
 
 	if (version != PLAIN_VERSION && version != RECENT_VERSION)
@@ -342,7 +342,7 @@ static bool is_key(struct slice key)
 
 int counters_load(struct counters *counters, struct slice key, struct slice value)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	struct counter counter;
 	struct recent recent;
 	struct table *table;
@@ -425,7 +425,7 @@ struct counter counters_total(const struct counters *counters)
 static void emit_entry(const struct entry *entry, counters_emit *emit, void *context)
 {
 	char value[VALUE_BYTES + RECENT_BYTES_MAX];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	pack_u8(&p, (entry->recent ? RECENT_VERSION : PLAIN_VERSION) |
 			    (entry->counter.cache_savings_nusd ? WITH_SAVINGS : 0));
@@ -437,7 +437,7 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 		pack_u64(&p, (uint64_t)entry->counter.cache_savings_nusd);
 	if (entry->recent)
 		recent_pack(entry->recent, &p);
-	emit(context, slice_of(entry->key, entry->key_bytes), slice_of(value, (size_t)(p.at - value)));
+	emit(context, slice_of(entry->key, entry->key_bytes), packed(&p));
 }
 
 void counters_take_touched(struct counters *counters, counters_emit *emit, void *context)

@@ -1,7 +1,7 @@
 /* The keys of totals, and which of them a receipt adds to. */
 #include "store/counters_internal.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { SECONDS_PER_DAY = 86400 };
 
@@ -30,14 +30,14 @@ bool counter_dimension_find(struct slice name, enum counter_dimension *dimension
 size_t counters_key(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, struct slice first,
 	struct slice second)
 {
-	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key, COUNTER_KEY_BYTES_MAX);
 
 	pack_u8(&p, (uint8_t)dimension);
 	pack_u8(&p, 0);
-	pack_bytes(&p, first.data, first.size);
+	pack_slice(&p, first);
 	if (second.size) {
 		pack_u8(&p, 0);
-		pack_bytes(&p, second.data, second.size);
+		pack_slice(&p, second);
 	}
 	return p.full ? 0 : (size_t)(p.at - key);
 }
@@ -45,12 +45,12 @@ size_t counters_key(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimensi
 size_t counters_day_key(
 	char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, uint32_t day, struct slice name)
 {
-	struct packer p = {key, key + COUNTER_KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key, COUNTER_KEY_BYTES_MAX);
 
 	pack_u8(&p, (uint8_t)(dimension | COUNTER_OF_DAY));
 	pack_u8(&p, 0);
 	pack_be32(&p, day);
-	pack_bytes(&p, name.data, name.size);
+	pack_slice(&p, name);
 	return p.full ? 0 : (size_t)(p.at - key);
 }
 
@@ -59,7 +59,7 @@ size_t counters_day_key(
 static struct slice print_name(
 	char key[static COUNTER_KEY_BYTES_MAX], unsigned dimension, const struct slice *parts, unsigned part_count)
 {
-	struct packer p = {key + DAY_BYTES, key + COUNTER_KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key + DAY_BYTES, COUNTER_KEY_BYTES_MAX - DAY_BYTES);
 
 	pack_u8(&p, (uint8_t)dimension);
 	pack_u8(&p, 0);
@@ -70,7 +70,7 @@ static struct slice print_name(
 	}
 	if (p.full) /* no receipt decodes to texts that long; were one to, it still counts */
 		p.at = key + DAY_BYTES + 2;
-	return slice_of(key + DAY_BYTES, (size_t)(p.at - key) - DAY_BYTES);
+	return packed(&p);
 }
 
 static uint32_t receipt_day(const struct receipt *receipt)

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/store_internal.h"
 
 enum { VERSION = 1, KEY_BYTES_MAX = 256, VALUE_BYTES_MAX = 512 };
@@ -17,7 +17,7 @@ const char *ledger_kind_name(enum ledger_kind kind)
 
 bool ledger_row_read(struct slice value, struct ledger_row *row)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	uint8_t version = unpack_u8(&u), kind = unpack_u8(&u), size;
 
 	row->kind = kind;
@@ -33,18 +33,18 @@ bool ledger_row_read(struct slice value, struct ledger_row *row)
 
 static struct slice prefix_of(char key[static KEY_BYTES_MAX], char table, struct slice workspace)
 {
-	struct packer p = {key, key + KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key, KEY_BYTES_MAX);
 
 	pack_u8(&p, (uint8_t)table);
-	pack_bytes(&p, workspace.data, workspace.size);
+	pack_slice(&p, workspace);
 	pack_u8(&p, 0);
-	return p.full ? slice_of(NULL, 0) : slice_of(key, (size_t)(p.at - key));
+	return p.full ? slice_of(NULL, 0) : packed(&p);
 }
 
 static int read_last(struct kv *kv, struct slice prefix, struct ledger_state *state)
 {
 	char key[KEY_BYTES_MAX + 8];
-	struct packer p = {key, key + sizeof(key), false};
+	struct packer p = PACKER(key);
 	struct kv_walk *walk = kv_walk_open(kv, KV_RECORDS);
 	struct ledger_row row;
 	int rc;
@@ -52,13 +52,13 @@ static int read_last(struct kv *kv, struct slice prefix, struct ledger_state *st
 	*state = (struct ledger_state){0};
 	if (!walk)
 		return -EIO;
-	pack_bytes(&p, prefix.data, prefix.size);
+	pack_slice(&p, prefix);
 	pack_be64(&p, UINT64_MAX);
-	kv_walk_seek_back(walk, slice_of(key, (size_t)(p.at - key)));
+	kv_walk_seek_back(walk, packed(&p));
 	rc = kv_walk_error(walk);
 	if (rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix)) {
 		struct slice number = slice_after(kv_walk_key(walk), prefix.size);
-		struct unpacker u = {number.data, number.data + number.size, false};
+		struct unpacker u = unpacker_over(number);
 
 		state->number = unpack_be64(&u);
 		rc = u.bad || !ledger_row_read(kv_walk_value(walk), &row) ? -EIO : 0;
@@ -82,13 +82,14 @@ int ledger_each_row(const struct store *store, struct slice workspace, uint64_t 
 	size_t prefix_bytes = prefix_of(key, 'l', workspace).size;
 
 	for (uint64_t number = after + 1;; number++) {
-		struct packer p = {key + prefix_bytes, key + sizeof(key), false};
+		struct packer p = PACKER(key);
 		struct ledger_row row;
 		struct kv_row found;
 		int rc;
 
+		p.at += prefix_bytes;
 		pack_be64(&p, number);
-		rc = kv_get(store->kv, KV_RECORDS, slice_of(key, (size_t)(p.at - key)), &found);
+		rc = kv_get(store->kv, KV_RECORDS, packed(&p), &found);
 		if (rc < 0)
 			return rc == -ENOENT ? 0 : rc;
 		rc = ledger_row_read(found.value, &row) ? visit(context, number, &row) : -EIO;
@@ -137,7 +138,7 @@ static int find_reference(struct kv *kv, struct ledger_post *post)
 	rc = kv_get(kv, KV_RECORDS, reference_key(key, post), &row);
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
+	struct unpacker u = unpacker_over(row.value);
 
 	post->number = unpack_u64(&u);
 	post->repeated = true;
@@ -148,15 +149,15 @@ static int find_reference(struct kv *kv, struct ledger_post *post)
 static void put_text(struct packer *p, struct slice text)
 {
 	pack_u8(p, (uint8_t)text.size);
-	pack_bytes(p, text.data, text.size);
+	pack_slice(p, text);
 }
 
 static void put_row(struct kv *kv, struct kv_batch *batch, struct slice prefix, const struct ledger_post *post)
 {
 	char key[KEY_BYTES_MAX + 8], value[VALUE_BYTES_MAX];
-	struct packer k = {key, key + sizeof(key), false}, v = {value, value + sizeof(value), false};
+	struct packer k = PACKER(key), v = PACKER(value);
 
-	pack_bytes(&k, prefix.data, prefix.size);
+	pack_slice(&k, prefix);
 	pack_be64(&k, post->number);
 	pack_u8(&v, VERSION);
 	pack_u8(&v, (uint8_t)post->kind);
@@ -165,14 +166,13 @@ static void put_row(struct kv *kv, struct kv_batch *batch, struct slice prefix, 
 	pack_u64(&v, (uint64_t)post->state.credit_nusd);
 	put_text(&v, post->note);
 	put_text(&v, post->reference);
-	kv_batch_put(
-		kv, batch, KV_RECORDS, slice_of(key, (size_t)(k.at - key)), slice_of(value, (size_t)(v.at - value)));
+	kv_batch_put(kv, batch, KV_RECORDS, packed(&k), packed(&v));
 }
 
 static void put_reference(struct kv *kv, struct kv_batch *batch, const struct ledger_post *post)
 {
 	char key[KEY_BYTES_MAX], value[8];
-	struct packer v = {value, value + sizeof(value), false};
+	struct packer v = PACKER(value);
 
 	if (!post->reference.data)
 		return;

@@ -9,7 +9,7 @@
 #include "store/commit.h"
 #include "store/disk.h"
 #include "store/ledger.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { WORKSPACES_MAX = 65536, NAME_BYTES = 200, LINE_BYTES = 512 };
 

@@ -4,7 +4,7 @@
 
 #include "core/text.h"
 #include "store/ledger.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum read_bounds {
 	ROWS_MAX = 262144,
@@ -53,7 +53,7 @@ static void copy(struct slice text, char *memory, size_t capacity, unsigned *byt
 
 static int add_row(struct lines *lines, struct slice number, struct slice value)
 {
-	struct unpacker u = {number.data, number.data + number.size, false};
+	struct unpacker u = unpacker_over(number);
 	uint64_t n = unpack_be64(&u);
 	struct ledger_row row;
 	struct line *line;
@@ -76,7 +76,7 @@ static int add_row(struct lines *lines, struct slice number, struct slice value)
 static int read_rows(struct kv *kv, struct slice workspace, struct lines *lines)
 {
 	char key[KEY_BYTES_MAX];
-	struct packer p = {key, key + sizeof(key), false};
+	struct packer p = PACKER(key);
 	struct kv_walk *walk = kv_walk_open(kv, KV_RECORDS);
 	struct slice prefix;
 	int rc = 0;
@@ -84,9 +84,9 @@ static int read_rows(struct kv *kv, struct slice workspace, struct lines *lines)
 	if (!walk)
 		return -EIO;
 	pack_u8(&p, 'l');
-	pack_bytes(&p, workspace.data, workspace.size);
+	pack_slice(&p, workspace);
 	pack_u8(&p, 0);
-	prefix = slice_of(key, (size_t)(p.at - key));
+	prefix = packed(&p);
 	for (kv_walk_seek(walk, prefix); rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
 		kv_walk_next(walk))
 		rc = add_row(lines, slice_after(kv_walk_key(walk), prefix.size), kv_walk_value(walk));

@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum {
 	TEXT_BYTES_MAX = 140, /* longer texts are cut */
@@ -453,7 +453,7 @@ static_assert(1 + BYTES_OF(RECEIPT_FIELDS) <= RECEIPT_BYTES_MAX, "the longest re
 /* Both are flattened, so that their state stays in registers and the bits are counted at compile time. */
 __attribute__((flatten)) int receipt_encode(const struct receipt *receipt, char *record, size_t capacity)
 {
-	struct encoder e = {.out = {record, record + capacity, false}};
+	struct encoder e = {.out = packer_over(record, capacity)};
 
 	pack_u8(&e.out, RECEIPT_VERSION);
 	write_receipt_fields(&e, receipt);
@@ -462,7 +462,7 @@ __attribute__((flatten)) int receipt_encode(const struct receipt *receipt, char 
 
 __attribute__((flatten)) int receipt_decode(struct slice record, struct receipt *receipt)
 {
-	struct decoder d = {.in = {record.data, record.data + record.size, false}};
+	struct decoder d = {.in = unpacker_over(record)};
 
 	d.version = read_byte(&d, RECEIPT_VERSION);
 	if (d.version < RECEIPT_VERSION)

@@ -6,7 +6,7 @@
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/sha256.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { BLOCK_VERSION = 1, GAP_VERSION = 2 };
 
@@ -71,8 +71,9 @@ static void pack_head(
 
 struct slice block_builder_finish(struct block_builder *builder, struct hash *chain, uint64_t committed_ns)
 {
-	struct packer head = {builder->value, builder->value + BLOCK_HEAD_BYTES, false};
-	struct packer rest = {head.end + builder->records_bytes, builder->value + sizeof(builder->value), false};
+	struct packer head = packer_over(builder->value, BLOCK_HEAD_BYTES);
+	struct packer rest = packer_over(
+		head.end + builder->records_bytes, sizeof(builder->value) - BLOCK_HEAD_BYTES - builder->records_bytes);
 
 	*chain = chain_of(chain, builder->hashes, builder->count);
 	pack_head(&head, builder->count, builder->records_bytes, committed_ns, chain);
@@ -93,7 +94,7 @@ static uint32_t end_of(const struct block_view *view, uint32_t index)
 
 static int open_gap(struct block_view *view, struct slice value)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	const char *chain;
 
 	*view = (struct block_view){.count = 0};
@@ -110,7 +111,7 @@ static int open_gap(struct block_view *view, struct slice value)
 
 int block_view_open(struct block_view *view, struct slice value)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	uint32_t version = unpack_u32(&u), records_bytes, before = 0;
 	const char *chain;
 
@@ -160,8 +161,8 @@ struct hash block_view_chain(const struct block_view *view, const struct hash *b
 
 struct slice block_view_blank(const struct block_view *view, const bool *keep, char memory[static BLOCK_BYTES_MAX])
 {
-	struct packer head = {memory, memory + BLOCK_HEAD_BYTES, false};
-	struct packer rest = {head.end, memory + BLOCK_BYTES_MAX, false};
+	struct packer head = packer_over(memory, BLOCK_HEAD_BYTES);
+	struct packer rest = packer_over(head.end, BLOCK_BYTES_MAX - BLOCK_HEAD_BYTES);
 	uint32_t ends[BLOCK_RECEIPTS_MAX];
 
 	assert(view->count > 0 && view->count <= BLOCK_RECEIPTS_MAX);
@@ -169,7 +170,7 @@ struct slice block_view_blank(const struct block_view *view, const bool *keep, c
 		struct slice record = block_view_record(view, i);
 
 		if (keep[i])
-			pack_bytes(&rest, record.data, record.size);
+			pack_slice(&rest, record);
 		ends[i] = (uint32_t)(rest.at - head.end);
 	}
 	pack_head(&head, view->count, (size_t)(rest.at - memory - BLOCK_HEAD_BYTES), view->committed_ns, &view->chain);
@@ -183,7 +184,7 @@ struct slice block_view_blank(const struct block_view *view, const bool *keep, c
 struct slice block_gap_make(
 	char memory[static BLOCK_GAP_BYTES], uint64_t first, uint64_t receipts, const struct block_view *last)
 {
-	struct packer p = {memory, memory + BLOCK_GAP_BYTES, false};
+	struct packer p = packer_over(memory, BLOCK_GAP_BYTES);
 
 	pack_u64(&p, GAP_VERSION);
 	pack_u64(&p, first);

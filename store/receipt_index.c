@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { INDEX_VERSION = 1 };
 
@@ -24,7 +24,7 @@ static uint16_t last_bits_of(const struct ulid *id)
 
 static void index_second_key(char key[static INDEX_TIME_KEY_BYTES], uint32_t second, uint64_t block)
 {
-	struct packer p = {key, key + INDEX_TIME_KEY_BYTES, false};
+	struct packer p = packer_over(key, INDEX_TIME_KEY_BYTES);
 
 	pack_u8(&p, 't');
 	pack_be32(&p, second);
@@ -62,7 +62,7 @@ void index_builder_rows(struct index_builder *builder, uint64_t block, index_emi
 	qsort(builder->starts, builder->count, sizeof(*builder->starts), compare);
 	for (uint32_t i = 0; i < builder->count;) {
 		uint64_t second = builder->starts[i] >> 16;
-		struct packer p = {value, value + sizeof(value), false};
+		struct packer p = PACKER(value);
 
 		pack_u8(&p, INDEX_VERSION);
 		for (; i < builder->count && builder->starts[i] >> 16 == second; i++) {

@@ -6,7 +6,7 @@
 #ifndef STORE_RECENT_H
 #define STORE_RECENT_H
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { RECENT_MINUTES = 61, RECENT_BYTES_MAX = 4 + 8 + 4 + 1 + RECENT_MINUTES * 5 };
 

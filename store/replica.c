@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "store/disk.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/store_internal.h"
 
 #include <assert.h>
@@ -117,7 +117,7 @@ static int queue_identity(struct replica *replica, const uint8_t key[static KEY_
 {
 	struct row *row = queue_row(replica, SEALED_KEY_BYTES, IDENTITY_BYTES + SEALED_OVERHEAD_BYTES);
 	char plain[IDENTITY_BYTES], *sealed;
-	struct packer p = {plain, plain + sizeof(plain), false};
+	struct packer p = PACKER(plain);
 	int rc;
 
 	if (!row)

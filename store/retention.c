@@ -9,7 +9,7 @@
 
 #include "core/clock.h"
 #include "store/commit.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/receipt_index.h"
 #include "store/search/segment.h"
 
@@ -84,7 +84,7 @@ uint64_t retention_blanked(const struct retention *retention)
 
 static struct slice class_key(char key[static KEY_BYTES], uint32_t days)
 {
-	struct packer p = {key, key + KEY_BYTES, false};
+	struct packer p = packer_over(key, KEY_BYTES);
 
 	pack_bytes(&p, "retained/", 9);
 	pack_be32(&p, days);
@@ -102,7 +102,7 @@ static int read_numbers(struct kv *kv, struct slice key, uint64_t *numbers, unsi
 	memset(numbers, 0, count * sizeof(*numbers));
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	struct unpacker u = {row.value.data, row.value.data + row.value.size, false};
+	struct unpacker u = unpacker_over(row.value);
 
 	for (unsigned i = 0; i < count && (i < NUMBERS_LEAST || u.at < u.end); i++)
 		numbers[i] = unpack_u64(&u);
@@ -113,7 +113,7 @@ static int read_numbers(struct kv *kv, struct slice key, uint64_t *numbers, unsi
 static void put_numbers(struct retention *retention, struct slice key, const uint64_t *numbers, unsigned count)
 {
 	char value[8 * NUMBERS_MAX];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	for (unsigned i = 0; i < count; i++)
 		pack_u64(&p, numbers[i]);
@@ -343,7 +343,7 @@ static bool blank_block(struct pass *pass, uint64_t block, const struct block_vi
 
 static uint64_t block_of(struct slice key)
 {
-	struct unpacker u = {key.data, key.data + key.size, false};
+	struct unpacker u = unpacker_over(key);
 	uint64_t block = unpack_be64(&u);
 
 	return u.bad ? 0 : block;

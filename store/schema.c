@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/sealed.h"
 
 static uint32_t version_of(struct slice value)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 
 	return unpack_u32(&u);
 }
@@ -17,7 +17,7 @@ static uint32_t version_of(struct slice value)
 void schema_put(struct kv *kv, struct kv_batch *batch, uint32_t version)
 {
 	char value[4];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	pack_u32(&p, version);
 	kv_batch_put(kv, batch, KV_META, SCHEMA_KEY, slice_of(value, sizeof(value)));

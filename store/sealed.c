@@ -4,7 +4,7 @@
 #include "core/buffer.h"
 #include "core/rand.h"
 #include "store/disk.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -221,7 +221,7 @@ static int unseal(const uint8_t key[static KEY_BYTES], const struct binding *bin
 static int seal_row(const struct sealed *sealed, const char *row, struct slice value, uint64_t expires_s, char *bytes,
 	size_t capacity)
 {
-	struct packer head = {bytes, bytes + capacity, false};
+	struct packer head = packer_over(bytes, capacity);
 	uint8_t own[KEY_BYTES];
 	struct binding binding;
 	int rc;

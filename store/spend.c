@@ -10,7 +10,7 @@
 
 #include "core/text.h"
 #include "store/export/spend_row.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum spend_bounds {
 	ROWS_MAX = 262144, /* days times names; beyond, the range has to be narrower */
@@ -119,7 +119,7 @@ static bool is_all_time(const struct store_query *query)
 
 static size_t first_key(const struct store_query *query, bool of_days, char key[static 2 + DAY_BYTES])
 {
-	struct packer p = {key, key + 2 + DAY_BYTES, false};
+	struct packer p = packer_over(key, 2 + DAY_BYTES);
 
 	pack_u8(&p, (uint8_t)(query->dimension | (of_days ? COUNTER_OF_DAY : 0)));
 	pack_u8(&p, 0);

@@ -182,7 +182,7 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 
 	for (; record; record = gossip_next(record)) {
 		unsigned writer = index_of(audit, record->origin);
-		struct gossip_reader entries;
+		struct unpacker entries;
 		struct escrow_entry entry;
 		struct escrow_row row;
 

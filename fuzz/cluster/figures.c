@@ -5,7 +5,7 @@
 
 #include "fuzz/cluster/workload.h"
 #include "proto/gossip/tests/network.h"
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 
 enum { URGENT_WRITES = 300, DEPLOYMENTS = 50, UDP_BYTES = 28, MEASURED_S = 30 };
 

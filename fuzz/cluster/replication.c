@@ -1,7 +1,7 @@
 /* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of all writes is the judge. */
 #include "fuzz/cluster/workload.h"
 #include "proto/gossip/tests/network.h"
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 
 enum { IDS = 12, ROUNDS = 150, WRITES_MAX = ROUNDS * 4, HALF = SIM_ALWAYS / 2 };
 
@@ -19,7 +19,9 @@ struct book {
 
 static uint64_t number_of(const struct gossip_record *record)
 {
-	return gossip_take_varint(&(struct gossip_reader){.rest = record->value});
+	struct unpacker value = unpacker_over(record->value);
+
+	return unpack_varint(&value);
 }
 
 static void on_changed(struct core *core, const struct gossip_record *record)
@@ -62,14 +64,14 @@ static void write_some(struct core *core)
 
 	for (uint64_t left = sim_between(sim, 1, WRITES_MAX / ROUNDS); left; left--) {
 		uint8_t bytes[2000] = {0};
-		struct gossip_writer value = GOSSIP_WRITER(bytes);
+		struct packer value = PACKER(bytes);
 		struct write *write = &book->writes[book->count];
 		struct gossip_record record = {.id = slice_of(&write->id, 1), .urgent = sim_chance(sim, HALF / 4)};
 
-		gossip_put_varint(&value, book->count++);
+		pack_varint(&value, book->count++);
 		if (sim_chance(sim, HALF / 8))
-			value.size = sim_between(sim, value.size, sizeof(bytes));
-		record.value = gossip_written(&value);
+			value.at = value.start + sim_between(sim, packed_bytes(&value), sizeof(bytes));
+		record.value = packed(&value);
 		record.class = write->class = sim_chance(sim, HALF) ? CLASS_DURABLE : CLASS_BULK;
 		if (core->newer && sim_chance(sim, HALF / 2))
 			record.class = write->class = CLASS_NEWER;

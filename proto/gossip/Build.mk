@@ -1,4 +1,4 @@
-obj-y += clock.o delta.o gossip.o heads.o log.o members.o packet.o probe.o records.o seal.o soft.o table.o wire.o
+obj-y += clock.o delta.o gossip.o heads.o log.o members.o packet.o probe.o records.o seal.o soft.o table.o
 obj-y += catch_up.o
 test-y += members_test records_test
 members_test-y := tests/network.o

@@ -11,7 +11,7 @@ enum {
 	DELTA_RUMOUR = 2,      /* the receiver passes on the urgent records that are new to it */
 	DELTA_MORE = 4,        /* the receiver asks for what follows */
 	DELTA_LAST = 8,        /* nothing follows */
-	DELTA_HEADER_BYTES_MAX = 10 + 3 * GOSSIP_VARINT_BYTES_MAX,
+	DELTA_HEADER_BYTES_MAX = 10 + 3 * PACK_VARINT_BYTES_MAX,
 	FRAME_BYTES = 256 << 10,
 	EAGER_TICKS = 10, /* afterwards only each tenth tick repeats an urgent write */
 };
@@ -34,10 +34,11 @@ static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *b
 	const struct log *log = cursor->log;
 	const struct gossip_record none = {0}, *previous = &none;
 	uint8_t header_bytes[DELTA_HEADER_BYTES_MAX];
-	struct gossip_writer header = GOSSIP_WRITER(header_bytes);
-	struct gossip_writer records = {.data = bytes + header.capacity, .capacity = capacity - header.capacity};
+	struct packer header = PACKER(header_bytes);
+	struct packer records = packer_over(bytes + sizeof(header_bytes), capacity - sizeof(header_bytes));
 	uint64_t reached = gossip_log_top(log);
 	size_t size = 0;
+	char *start;
 
 	for (; cursor->at < cursor->end; cursor->at++) {
 		const struct row *row = log->entries[cursor->at].row;
@@ -45,20 +46,22 @@ static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *b
 		if (!row)
 			continue;
 		gossip_put_record(&records, &row->record, previous);
-		if (records.failed) {
+		if (records.full) {
 			reached = row->record.seq - 1;
 			break;
 		}
 		previous = &row->record;
-		size = records.size;
+		size = packed_bytes(&records);
 	}
 	gossip_put_log(&header, log);
-	gossip_put_fixed(&header, records.failed ? flags : (flags & ~DELTA_MORE) | DELTA_LAST, 1);
-	gossip_put_varint(&header, cursor->lo);
-	gossip_put_varint(&header, MIN(reached, log->head.have));
-	gossip_put_varint(&header, log->head.have);
+	pack_fixed(&header, records.full ? flags : (flags & ~DELTA_MORE) | DELTA_LAST, 1);
+	pack_varint(&header, cursor->lo);
+	pack_varint(&header, MIN(reached, log->head.have));
+	pack_varint(&header, log->head.have);
 	cursor->lo = reached + 1;
-	return slice_of(memcpy(records.data - header.size, header.data, header.size), header.size + size);
+	start = records.start - packed_bytes(&header);
+	memcpy(start, header_bytes, packed_bytes(&header));
+	return slice_of(start, packed_bytes(&header) + size);
 }
 
 static void send_datagram(struct gossip *gossip, struct peer *to, struct cursor cursor, unsigned flags)
@@ -119,35 +122,35 @@ static void send_log(struct gossip *gossip, struct peer *to, const struct log *l
 	send_frame(gossip, to, cursor, flags);
 }
 
-void gossip_on_want(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_want(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	const struct log *log = gossip_take_log(gossip, body);
 	uint64_t from_seq = gossip_take_seq(body, 0);
 
-	if (log && !body->failed)
+	if (log && !body->bad)
 		send_log(gossip, from->peer, log, from_seq, 0);
 }
 
 static void send_ack(struct gossip *gossip, const struct log *log)
 {
 	struct peer *origin = gossip_peer(gossip, log->head.origin);
-	uint8_t bytes[GOSSIP_VARINT_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	uint8_t bytes[PACK_VARINT_BYTES_MAX];
+	struct packer writer = PACKER(bytes);
 
-	gossip_put_varint(&writer, log->ack.sent);
+	pack_varint(&writer, log->ack.sent);
 	if (origin)
-		gossip_post(gossip, origin, MESSAGE_ACKED, gossip_written(&writer));
+		gossip_post(gossip, origin, MESSAGE_ACKED, packed(&writer));
 }
 
 /* Returns whether all were taken. `record` is left as the last one. */
 static bool apply_records(
-	struct gossip *gossip, struct log *log, struct gossip_reader *body, bool rumour, struct gossip_record *record)
+	struct gossip *gossip, struct log *log, struct unpacker *body, bool rumour, struct gossip_record *record)
 {
-	while (body->rest.size) {
+	while (unpack_has_more(body)) {
 		enum applied applied;
 
 		gossip_take_record(body, record);
-		applied = body->failed ? APPLIED_REFUSED : gossip_apply(gossip, log, record);
+		applied = body->bad ? APPLIED_REFUSED : gossip_apply(gossip, log, record);
 		if (applied == APPLIED_REFUSED)
 			return false;
 		if (applied == APPLIED_NEW && rumour && record->urgent) {
@@ -188,17 +191,17 @@ static void advance(struct gossip *gossip, struct log *log, uint64_t lo, uint64_
 	gossip_save_head(gossip, log, log->head.have);
 }
 
-void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct log *log = gossip_take_log(gossip, body);
-	uint64_t flags = gossip_take_fixed(body, 1);
+	uint64_t flags = unpack_u8(body);
 	uint64_t lo = gossip_take_seq(body, 0);
 	uint64_t hi = gossip_take_seq(body, 0);
 	uint64_t senders_have = gossip_take_seq(body, 0);
 	struct gossip_record record = {0};
 	bool duplicate, gap;
 
-	if (!log || body->failed)
+	if (!log || body->bad)
 		return;
 	if (log->own)
 		gossip_use_seq(gossip, &gossip->own[log->head.kind], senders_have);
@@ -265,7 +268,7 @@ void gossip_send_acks(struct gossip *gossip)
 	}
 }
 
-void gossip_on_acked(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_acked(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	uint64_t seq = gossip_take_seq(body, 0);
 

@@ -62,23 +62,23 @@ void gossip_raise(struct gossip *gossip, enum gossip_alarm alarm, uint64_t id)
 
 void gossip_dispatch(struct gossip *gossip, const struct arrival *from, struct slice messages)
 {
-	struct gossip_reader reader = {.rest = messages};
+	struct unpacker reader = unpacker_over(messages);
 
-	while (reader.rest.size && !reader.failed) {
-		uint8_t type = (uint8_t)gossip_take_fixed(&reader, 1);
-		struct gossip_reader body = {.rest = gossip_take_string(&reader)};
+	while (unpack_has_more(&reader) && !reader.bad) {
+		uint8_t type = unpack_u8(&reader);
+		struct unpacker body = unpacker_over(unpack_string(&reader));
 
-		if (reader.failed)
+		if (reader.bad)
 			break;
 		if (!from->peer && type != MESSAGE_MEMBER && type != MESSAGE_CLONE)
 			continue;
 		if (type < GOSSIP_HOST_MESSAGE_MIN && handlers[type])
 			handlers[type](gossip, from, &body);
 		else if (type >= GOSSIP_HOST_MESSAGE_MIN && gossip->host.message)
-			gossip->host.message(gossip->host.context, &from->peer->member, type, body.rest);
-		reader.failed = body.failed;
+			gossip->host.message(gossip->host.context, &from->peer->member, type, unpack_rest(&body));
+		reader.bad = body.bad;
 	}
-	gossip->counters.rejected[GOSSIP_REJECT_MALFORMED] += reader.failed;
+	gossip->counters.rejected[GOSSIP_REJECT_MALFORMED] += reader.bad;
 }
 
 struct gossip *gossip_open(const struct gossip_options *options)

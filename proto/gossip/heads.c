@@ -7,7 +7,7 @@ enum {
 	HEADS_LAST = 2,
 	HEADS_CAUGHT_UP = 4,
 	HEADS_PART_SHIFT = 3,
-	HEAD_BYTES_MAX = 13 + 2 * GOSSIP_VARINT_BYTES_MAX,
+	HEAD_BYTES_MAX = 13 + 2 * PACK_VARINT_BYTES_MAX,
 	WANT_TRIES = 6,
 	HURRIED_HEADS = 4,
 	REPAIRS_BEFORE_ALARM = 4,
@@ -41,31 +41,31 @@ static bool shares(const struct gossip *gossip, const struct peer *peer, const s
 static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
 {
 	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 	size_t header_bytes;
 
-	gossip_put_fixed(&writer, 0, 1);
-	gossip_put_fixed(&writer, gossip_members_hash(gossip), 4);
-	gossip_put_fixed(&writer, horizon_s(gossip), 4);
-	header_bytes = writer.size;
+	pack_fixed(&writer, 0, 1);
+	pack_fixed(&writer, gossip_members_hash(gossip), 4);
+	pack_fixed(&writer, horizon_s(gossip), 4);
+	header_bytes = packed_bytes(&writer);
 	for (size_t i = 0; i < gossip->log_count; i++) {
 		const struct log *log = gossip->logs[i];
 		bool matters = log->count || (log->head.have && gossip_member(gossip, log->head.origin));
 
 		if (!matters || !shares(gossip, to, log))
 			continue;
-		if (writer.size + HEAD_BYTES_MAX > gossip_message_bytes_max(gossip)) {
-			gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
-			writer.size = header_bytes;
+		if (packed_bytes(&writer) + HEAD_BYTES_MAX > gossip_message_bytes_max(gossip)) {
+			gossip_post(gossip, to, MESSAGE_HEADS, packed(&writer));
+			writer.at = writer.start + header_bytes;
 			bytes[0] += 1 << HEADS_PART_SHIFT;
 		}
 		gossip_put_log(&writer, log);
-		gossip_put_varint(&writer, log->head.have);
-		gossip_put_varint(&writer, gossip_log_top(log) - log->head.have);
-		gossip_put_fixed(&writer, folded_hash(log), 4);
+		pack_varint(&writer, log->head.have);
+		pack_varint(&writer, gossip_log_top(log) - log->head.have);
+		pack_fixed(&writer, folded_hash(log), 4);
 	}
 	bytes[0] |= flags | HEADS_LAST | (gossip->caught_up ? HEADS_CAUGHT_UP : 0);
-	gossip_post(gossip, to, MESSAGE_HEADS, gossip_written(&writer));
+	gossip_post(gossip, to, MESSAGE_HEADS, packed(&writer));
 }
 
 void gossip_ask_heads(struct gossip *gossip, struct peer *peer)
@@ -75,12 +75,12 @@ void gossip_ask_heads(struct gossip *gossip, struct peer *peer)
 
 void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq)
 {
-	uint8_t bytes[9 + GOSSIP_VARINT_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	uint8_t bytes[9 + PACK_VARINT_BYTES_MAX];
+	struct packer writer = PACKER(bytes);
 
 	gossip_put_log(&writer, log);
-	gossip_put_varint(&writer, from_seq);
-	gossip_post(gossip, peer, MESSAGE_WANT, gossip_written(&writer));
+	pack_varint(&writer, from_seq);
+	gossip_post(gossip, peer, MESSAGE_WANT, packed(&writer));
 }
 
 /* Where one member lacked something, others may too. */
@@ -159,14 +159,14 @@ static uint64_t patience_ns(const struct gossip *gossip, const struct log *log)
 	return 2 * timers->tick_ns + (log->head.kind == GOSSIP_BULK ? timers->bulk_ns : 0);
 }
 
-static void compare_head(struct gossip *gossip, struct peer *peer, struct gossip_reader *body, bool same_horizon)
+static void compare_head(struct gossip *gossip, struct peer *peer, struct unpacker *body, bool same_horizon)
 {
 	struct log *log = gossip_take_log(gossip, body);
 	uint64_t have = gossip_take_seq(body, 0);
 	uint64_t top = gossip_take_seq(body, have);
-	uint64_t hash = gossip_take_fixed(body, 4);
+	uint64_t hash = unpack_u32(body);
 
-	if (!log || body->failed || !shares(gossip, peer, log))
+	if (!log || body->bad || !shares(gossip, peer, log))
 		return;
 	log->head.known = MAX(log->head.known, have);
 	gossip_catch_up_note_head(peer, log, have);
@@ -193,15 +193,15 @@ static bool holds_first_heads(const struct gossip *gossip)
 	return true;
 }
 
-void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	uint64_t flags = gossip_take_fixed(body, 1);
-	uint64_t members_hash = gossip_take_fixed(body, 4);
-	uint64_t their_horizon_s = gossip_take_fixed(body, 4);
+	uint64_t flags = unpack_u8(body);
+	uint64_t members_hash = unpack_u32(body);
+	uint64_t their_horizon_s = unpack_u32(body);
 
-	while (body->rest.size && !body->failed)
+	while (unpack_has_more(body) && !body->bad)
 		compare_head(gossip, from->peer, body, their_horizon_s && their_horizon_s == horizon_s(gossip));
-	if (body->failed)
+	if (body->bad)
 		return;
 	gossip_follow_horizon(gossip, (uint32_t)their_horizon_s);
 	gossip_catch_up_note_part(from->peer, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);

@@ -25,26 +25,26 @@ struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind 
 	return log;
 }
 
-struct log *gossip_take_log(struct gossip *gossip, struct gossip_reader *reader)
+struct log *gossip_take_log(struct gossip *gossip, struct unpacker *reader)
 {
-	uint64_t origin = gossip_take_fixed(reader, 8);
-	uint64_t kind = gossip_take_fixed(reader, 1);
+	uint64_t origin = unpack_u64(reader);
+	uint64_t kind = unpack_u8(reader);
 
-	return !reader->failed && kind < LOG_KINDS ? gossip_log(gossip, origin, (enum gossip_kind)kind) : NULL;
+	return !reader->bad && kind < LOG_KINDS ? gossip_log(gossip, origin, (enum gossip_kind)kind) : NULL;
 }
 
-void gossip_put_log(struct gossip_writer *writer, const struct log *log)
+void gossip_put_log(struct packer *writer, const struct log *log)
 {
-	gossip_put_fixed(writer, log->head.origin, 8);
-	gossip_put_fixed(writer, log->head.kind, 1);
+	pack_u64(writer, log->head.origin);
+	pack_fixed(writer, log->head.kind, 1);
 }
 
-uint64_t gossip_take_seq(struct gossip_reader *reader, uint64_t base)
+uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base)
 {
-	uint64_t step = gossip_take_varint(reader);
+	uint64_t step = unpack_varint(reader);
 
-	reader->failed |= step > INT64_MAX - base;
-	return reader->failed ? 0 : base + step;
+	reader->bad |= step > INT64_MAX - base;
+	return reader->bad ? 0 : base + step;
 }
 
 size_t gossip_head_count(const struct gossip *gossip)
@@ -128,38 +128,37 @@ void gossip_log_remove(struct row *row)
 		log->count--;
 }
 
-void gossip_put_record(
-	struct gossip_writer *writer, const struct gossip_record *record, const struct gossip_record *previous)
+void gossip_put_record(struct packer *writer, const struct gossip_record *record, const struct gossip_record *previous)
 {
 	unsigned flags = (record->urgent ? RECORD_URGENT : 0) |
 			 (record->expires_s != previous->expires_s ? RECORD_NEW_EXPIRY : 0) |
 			 (record->hlc ? RECORD_HLC : 0);
 
-	gossip_put_varint(writer, record->seq - previous->seq);
-	gossip_put_fixed(writer, record->class, 1);
-	gossip_put_fixed(writer, flags, 1);
+	pack_varint(writer, record->seq - previous->seq);
+	pack_fixed(writer, record->class, 1);
+	pack_fixed(writer, flags, 1);
 	if (flags & RECORD_NEW_EXPIRY)
-		gossip_put_fixed(writer, record->expires_s, 4);
+		pack_fixed(writer, record->expires_s, 4);
 	if (flags & RECORD_HLC)
-		gossip_put_fixed(writer, record->hlc, 8);
-	gossip_put_string(writer, record->id);
-	gossip_put_string(writer, record->value);
+		pack_u64(writer, record->hlc);
+	pack_string(writer, record->id);
+	pack_string(writer, record->value);
 }
 
-void gossip_take_record(struct gossip_reader *reader, struct gossip_record *record)
+void gossip_take_record(struct unpacker *reader, struct gossip_record *record)
 {
 	uint64_t flags;
 
 	record->seq = gossip_take_seq(reader, record->seq);
-	record->class = (uint8_t)gossip_take_fixed(reader, 1);
-	flags = gossip_take_fixed(reader, 1);
+	record->class = unpack_u8(reader);
+	flags = unpack_u8(reader);
 	record->urgent = flags & RECORD_URGENT;
 	if (flags & RECORD_NEW_EXPIRY)
-		record->expires_s = (uint32_t)gossip_take_fixed(reader, 4);
-	record->hlc = flags & RECORD_HLC ? gossip_take_fixed(reader, 8) : 0;
-	record->id = gossip_take_string(reader);
-	record->value = gossip_take_string(reader);
-	reader->failed |=
+		record->expires_s = unpack_u32(reader);
+	record->hlc = flags & RECORD_HLC ? unpack_u64(reader) : 0;
+	record->id = unpack_string(reader);
+	record->value = unpack_string(reader);
+	reader->bad |=
 		!record->seq || record->id.size > GOSSIP_ID_BYTES_MAX || record->value.size > GOSSIP_VALUE_BYTES_MAX;
 }
 
@@ -171,10 +170,10 @@ static uint64_t mix(uint64_t hash, uint64_t word)
 
 static uint64_t mix_bytes(uint64_t hash, struct slice bytes)
 {
-	struct gossip_reader reader = {.rest = bytes};
+	struct unpacker reader = unpacker_over(bytes);
 
-	while (reader.rest.size)
-		hash = mix(hash, gossip_take_fixed(&reader, MIN(reader.rest.size, 8)));
+	while (unpack_has_more(&reader))
+		hash = mix(hash, unpack_fixed(&reader, MIN(unpack_rest(&reader).size, 8)));
 	return mix(hash, bytes.size);
 }
 

@@ -97,98 +97,98 @@ uint32_t gossip_members_hash(const struct gossip *gossip)
 	return (uint32_t)(hash >> 32);
 }
 
-void gossip_put_member(const struct gossip *gossip, struct gossip_writer *writer, const struct peer *peer)
+void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct peer *peer)
 {
 	const struct gossip_member *member = &peer->member;
 
-	gossip_put_fixed(writer, member->is.id, 8);
-	gossip_put_fixed(writer, member->is.instance, 8);
-	gossip_put_fixed(writer, member->is.boot, 4);
-	gossip_put_fixed(writer, member->incarnation, 4);
-	gossip_put_fixed(writer, is_live(peer) ? GOSSIP_ALIVE : member->state, 1);
-	gossip_put_varint(writer, is_live(peer) ? 0 : (gossip->now_ns - member->since_ns) / NS_PER_S);
-	gossip_put_fixed(writer, member->draining ? FLAG_DRAINING : 0, 1);
-	gossip_put_fixed(writer, member->is.schema, 2);
-	gossip_put_bytes(writer, slice_of(member->is.address.ip, sizeof(member->is.address.ip)));
-	gossip_put_fixed(writer, member->is.address.port, 2);
+	pack_u64(writer, member->is.id);
+	pack_u64(writer, member->is.instance);
+	pack_fixed(writer, member->is.boot, 4);
+	pack_fixed(writer, member->incarnation, 4);
+	pack_fixed(writer, is_live(peer) ? GOSSIP_ALIVE : member->state, 1);
+	pack_varint(writer, is_live(peer) ? 0 : (gossip->now_ns - member->since_ns) / NS_PER_S);
+	pack_fixed(writer, member->draining ? FLAG_DRAINING : 0, 1);
+	pack_fixed(writer, member->is.schema, 2);
+	pack_slice(writer, slice_of(member->is.address.ip, sizeof(member->is.address.ip)));
+	pack_fixed(writer, member->is.address.port, 2);
 	for (size_t i = 0; i < GOSSIP_KEYS_MAX; i++)
-		gossip_put_fixed(writer, member->fingerprints[i], 4);
-	gossip_put_string(writer, slice_of_string(member->is.region));
-	gossip_put_string(writer, slice_of_string(member->is.name));
-	gossip_put_string(writer, slice_of_string(member->is.version));
+		pack_fixed(writer, member->fingerprints[i], 4);
+	pack_string(writer, slice_of_string(member->is.region));
+	pack_string(writer, slice_of_string(member->is.name));
+	pack_string(writer, slice_of_string(member->is.version));
 }
 
-static void take_name(struct gossip_reader *reader, char zeroed[GOSSIP_NAME_BYTES])
+static void take_name(struct unpacker *reader, char zeroed[GOSSIP_NAME_BYTES])
 {
-	struct slice name = gossip_take_string(reader);
+	struct slice name = unpack_string(reader);
 
 	if (name.size < GOSSIP_NAME_BYTES)
 		memcpy(zeroed, name.data, name.size);
 	else
-		reader->failed = true;
+		reader->bad = true;
 }
 
 /* Returns the seconds for which the member has been gone. */
-static uint64_t take_member(struct gossip_reader *reader, struct gossip_member *member)
+static uint64_t take_member(struct unpacker *reader, struct gossip_member *member)
 {
 	uint64_t gone_s;
 	struct slice ip;
 
-	*member = (struct gossip_member){.is.id = gossip_take_fixed(reader, 8)};
-	member->is.instance = gossip_take_fixed(reader, 8);
-	member->is.boot = (uint32_t)gossip_take_fixed(reader, 4);
-	member->incarnation = (uint32_t)gossip_take_fixed(reader, 4);
-	member->state = (enum gossip_state)gossip_take_fixed(reader, 1);
-	gone_s = gossip_take_varint(reader);
-	member->draining = gossip_take_fixed(reader, 1) & FLAG_DRAINING;
-	member->is.schema = (uint16_t)gossip_take_fixed(reader, 2);
-	ip = gossip_take_bytes(reader, sizeof(member->is.address.ip));
+	*member = (struct gossip_member){.is.id = unpack_u64(reader)};
+	member->is.instance = unpack_u64(reader);
+	member->is.boot = unpack_u32(reader);
+	member->incarnation = unpack_u32(reader);
+	member->state = (enum gossip_state)unpack_u8(reader);
+	gone_s = unpack_varint(reader);
+	member->draining = unpack_u8(reader) & FLAG_DRAINING;
+	member->is.schema = (uint16_t)unpack_fixed(reader, 2);
+	ip = unpack_slice(reader, sizeof(member->is.address.ip));
 	memcpy(member->is.address.ip, ip.data, ip.size);
-	member->is.address.port = (uint16_t)gossip_take_fixed(reader, 2);
+	member->is.address.port = (uint16_t)unpack_fixed(reader, 2);
 	for (size_t i = 0; i < GOSSIP_KEYS_MAX; i++)
-		member->fingerprints[i] = (uint32_t)gossip_take_fixed(reader, 4);
+		member->fingerprints[i] = unpack_u32(reader);
 	take_name(reader, member->is.region);
 	take_name(reader, member->is.name);
 	take_name(reader, member->is.version);
-	reader->failed |= !member->is.id || member->state == GOSSIP_SUSPECT || member->state > GOSSIP_LEFT;
+	reader->bad |= !member->is.id || member->state == GOSSIP_SUSPECT || member->state > GOSSIP_LEFT;
 	return gone_s;
 }
 
 static void save_member(struct gossip *gossip, const struct peer *peer, bool keep)
 {
 	uint8_t key_bytes[9], value_bytes[MEMBER_BYTES_MAX];
-	struct gossip_writer key = GOSSIP_WRITER(key_bytes), value = GOSSIP_WRITER(value_bytes);
+	struct packer key = PACKER(key_bytes), value = PACKER(value_bytes);
 
-	gossip_put_fixed(&key, SAVED_MEMBER, 1);
-	gossip_put_fixed(&key, peer->member.is.id, 8);
+	pack_fixed(&key, SAVED_MEMBER, 1);
+	pack_u64(&key, peer->member.is.id);
 	gossip_put_member(gossip, &value, peer);
-	gossip->host.save(gossip->host.context, gossip_written(&key), keep ? gossip_written(&value) : SLICE_NONE);
+	gossip->host.save(gossip->host.context, packed(&key), keep ? packed(&value) : SLICE_NONE);
 }
 
 static void tell_member(struct gossip *gossip, struct peer *to, const struct peer *about)
 {
 	uint8_t bytes[MEMBER_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	gossip_put_member(gossip, &writer, about);
-	gossip_post(gossip, to, MESSAGE_MEMBER, gossip_written(&writer));
+	gossip_post(gossip, to, MESSAGE_MEMBER, packed(&writer));
 }
 
 void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about)
 {
 	bool suspect = about->member.state == GOSSIP_SUSPECT;
 	uint8_t bytes[24];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	if (!suspect && about->member.state != GOSSIP_DEAD) {
 		tell_member(gossip, to, about);
 		return;
 	}
-	gossip_put_fixed(&writer, about->member.is.id, 8);
-	gossip_put_fixed(&writer, about->member.is.boot, 4);
-	gossip_put_fixed(&writer, about->member.incarnation, 4);
-	gossip_put_fixed(&writer, suspect ? about->accusers[about->accuser_count - 1] : own_id(gossip), 8);
-	gossip_post(gossip, to, suspect ? MESSAGE_SUSPECT : MESSAGE_DEAD, gossip_written(&writer));
+	pack_u64(&writer, about->member.is.id);
+	pack_fixed(&writer, about->member.is.boot, 4);
+	pack_fixed(&writer, about->member.incarnation, 4);
+	pack_u64(&writer, suspect ? about->accusers[about->accuser_count - 1] : own_id(gossip));
+	gossip_post(gossip, to, suspect ? MESSAGE_SUSPECT : MESSAGE_DEAD, packed(&writer));
 }
 
 void gossip_tell_members(struct gossip *gossip, struct peer *to)
@@ -301,9 +301,9 @@ static void found_clone(struct gossip *gossip)
 }
 
 /* Only a process that ran at the same time can name our instance, so no replay of a predecessor does. */
-void gossip_on_clone(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_clone(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	if (gossip_take_fixed(body, 8) == gossip->peers->member.is.instance && from->sender == own_id(gossip))
+	if (unpack_u64(body) == gossip->peers->member.is.instance && from->sender == own_id(gossip))
 		found_clone(gossip);
 }
 
@@ -311,7 +311,7 @@ static void hear_of_self(struct gossip *gossip, const struct arrival *from, cons
 {
 	struct peer *self = gossip->peers;
 	uint8_t bytes[8];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	if (news->is.instance == self->member.is.instance || news->is.boot < self->member.is.boot) {
 		if (news->state != GOSSIP_ALIVE && is_live(self))
@@ -319,9 +319,9 @@ static void hear_of_self(struct gossip *gossip, const struct arrival *from, cons
 		return;
 	}
 	found_clone(gossip);
-	gossip_put_fixed(&writer, news->is.instance, 8);
+	pack_u64(&writer, news->is.instance);
 	if (gossip_allow(gossip, &self->clone_rate_ns, NS_PER_S, 1))
-		gossip_post_to_address(gossip, &news->is.address, news->is.id, MESSAGE_CLONE, gossip_written(&writer));
+		gossip_post_to_address(gossip, &news->is.address, news->is.id, MESSAGE_CLONE, packed(&writer));
 }
 
 /* In a full table, a live member takes the place of the one that has been gone longest. */
@@ -385,13 +385,13 @@ static bool is_unspecified(const struct gossip_address *address)
 	return memcmp(address->ip, ipv6, sizeof(ipv6)) == 0 || memcmp(address->ip, ipv4, sizeof(ipv4)) == 0;
 }
 
-void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct gossip_member news;
 	uint64_t gone_s = take_member(body, &news);
 	struct peer *peer = gossip_peer(gossip, news.is.id);
 
-	if (body->failed)
+	if (body->bad)
 		return;
 	if (news.is.id == from->sender && is_unspecified(&news.is.address))
 		memcpy(news.is.address.ip, from->address->ip, sizeof(news.is.address.ip));
@@ -412,12 +412,12 @@ void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct 
 
 int gossip_load_member(struct gossip *gossip, struct slice value)
 {
-	struct gossip_reader reader = {.rest = value};
+	struct unpacker reader = unpacker_over(value);
 	struct gossip_member saved;
 	struct peer *peer;
 
 	take_member(&reader, &saved);
-	if (reader.failed)
+	if (reader.bad)
 		return -EBADMSG;
 	peer = gossip_member(gossip, saved.is.id) ? NULL : add_peer(gossip, &saved, NULL);
 	if (peer)
@@ -427,15 +427,15 @@ int gossip_load_member(struct gossip *gossip, struct slice value)
 
 /* Returns the live peer whom the accusation fits, or NULL. */
 static struct peer *take_accusation(
-	struct gossip *gossip, struct peer *teller, struct gossip_reader *body, uint64_t *accuser)
+	struct gossip *gossip, struct peer *teller, struct unpacker *body, uint64_t *accuser)
 {
-	uint64_t id = gossip_take_fixed(body, 8);
-	uint64_t boot = gossip_take_fixed(body, 4);
-	uint64_t incarnation = gossip_take_fixed(body, 4);
+	uint64_t id = unpack_u64(body);
+	uint64_t boot = unpack_u32(body);
+	uint64_t incarnation = unpack_u32(body);
 	struct peer *peer = gossip_peer(gossip, id);
 
-	*accuser = gossip_take_fixed(body, 8);
-	if (body->failed)
+	*accuser = unpack_u64(body);
+	if (body->bad)
 		return NULL;
 	if (id == own_id(gossip))
 		refute(gossip, teller, boot, incarnation);
@@ -444,7 +444,7 @@ static struct peer *take_accusation(
 	return boot == peer->member.is.boot && incarnation >= peer->member.incarnation ? peer : NULL;
 }
 
-void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	uint64_t accuser;
 	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);
@@ -453,7 +453,7 @@ void gossip_on_suspect(struct gossip *gossip, const struct arrival *from, struct
 		gossip_suspect(gossip, peer, accuser);
 }
 
-void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	uint64_t accuser;
 	struct peer *peer = take_accusation(gossip, from->peer, body, &accuser);

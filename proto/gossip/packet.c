@@ -32,10 +32,10 @@ static uint64_t wall_ms(const struct gossip *gossip)
 	return gossip->host.wall_ns(gossip->host.context) / NS_PER_MS;
 }
 
-static void put_message(struct gossip_writer *writer, uint8_t type, struct slice body)
+static void put_message(struct packer *writer, uint8_t type, struct slice body)
 {
-	gossip_put_fixed(writer, type, 1);
-	gossip_put_string(writer, body);
+	pack_fixed(writer, type, 1);
+	pack_string(writer, body);
 }
 
 /* An introduction is our own MEMBER, without which a stranger reads nothing. It is skipped if it does not fit. */
@@ -44,29 +44,29 @@ static size_t send_packet(
 {
 	struct peer *self = gossip->peers;
 	uint8_t packet[GOSSIP_DATAGRAM_BYTES_MAX], plain[GOSSIP_DATAGRAM_BYTES_MAX], own[MEMBER_BYTES_MAX];
-	struct gossip_writer header = GOSSIP_WRITER(packet), text = GOSSIP_WRITER(plain), member = GOSSIP_WRITER(own);
+	struct packer header = PACKER(packet), text = PACKER(plain), member = PACKER(own);
 	size_t size;
 
-	gossip_put_fixed(&header, MAGIC, 1);
-	gossip_put_fixed(&header, PROTOCOL_VERSION, 1);
-	gossip_put_fixed(&header, ++gossip->packet_seq, 6);
-	gossip_put_fixed(&header, self->member.fingerprints[0], 4);
-	gossip_put_fixed(&header, self->member.is.boot, 4);
-	gossip_put_fixed(&header, self->member.is.id, 8);
-	gossip_put_fixed(&header, self->member.is.instance, 8);
-	gossip_put_fixed(&text, id, 8);
-	gossip_put_fixed(&text, wall_ms(gossip), 6);
+	pack_fixed(&header, MAGIC, 1);
+	pack_fixed(&header, PROTOCOL_VERSION, 1);
+	pack_fixed(&header, ++gossip->packet_seq, 6);
+	pack_fixed(&header, self->member.fingerprints[0], 4);
+	pack_fixed(&header, self->member.is.boot, 4);
+	pack_u64(&header, self->member.is.id);
+	pack_u64(&header, self->member.is.instance);
+	pack_u64(&text, id);
+	pack_fixed(&text, wall_ms(gossip), 6);
 	if (introduce) {
 		gossip_put_member(gossip, &member, self);
-		if (member.size + messages.size <= gossip_message_bytes_max(gossip))
-			put_message(&text, MESSAGE_MEMBER, gossip_written(&member));
+		if (packed_bytes(&member) + messages.size <= gossip_message_bytes_max(gossip))
+			put_message(&text, MESSAGE_MEMBER, packed(&member));
 	}
-	gossip_put_bytes(&text, messages);
-	size = SEAL_HEADER_BYTES + text.size + SEAL_TAG_BYTES;
-	assert(!text.failed && size <= gossip->datagram_bytes);
+	pack_slice(&text, messages);
+	size = SEAL_HEADER_BYTES + packed_bytes(&text) + SEAL_TAG_BYTES;
+	assert(!text.full && size <= gossip->datagram_bytes);
 	if (!gossip_derive(gossip, &self->session, own_id(gossip), 0))
 		return 0;
-	if (!gossip_seal(self->session.keys, gossip->packet_seq, gossip_written(&text), packet))
+	if (!gossip_seal(self->session.keys, gossip->packet_seq, packed(&text), packet))
 		return 0;
 	gossip->counters.datagrams_sent++;
 	gossip->counters.sent_bytes += size;
@@ -92,44 +92,44 @@ size_t gossip_message_bytes_max(const struct gossip *gossip)
 
 void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
 {
-	struct gossip_writer writer = GOSSIP_WRITER(to->outbox);
+	struct packer writer = PACKER(to->outbox);
 
 	assert(body.size <= gossip_message_bytes_max(gossip));
 	if (to->outbox_bytes + body.size > gossip_message_bytes_max(gossip))
 		send_outbox(gossip, to);
-	writer.size = to->outbox_bytes;
+	writer.at += to->outbox_bytes;
 	put_message(&writer, type, body);
-	to->outbox_bytes = writer.size;
+	to->outbox_bytes = packed_bytes(&writer);
 }
 
 void gossip_post_to_address(
 	struct gossip *gossip, const struct gossip_address *to, uint64_t id, uint8_t type, struct slice body)
 {
 	uint8_t bytes[MESSAGE_HEADER_BYTES + MEMBER_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	put_message(&writer, type, body);
-	send_packet(gossip, to, id, true, gossip_written(&writer));
+	send_packet(gossip, to, id, true, packed(&writer));
 }
 
 /* Without memory the frame is lost, as any frame may be. */
 void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
 {
 	size_t capacity = FRAME_HEADER_BYTES_MAX + body.size;
-	struct gossip_writer frame = {.data = malloc(capacity), .capacity = capacity};
+	struct packer frame = packer_over(malloc(capacity), capacity);
 
-	if (!frame.data)
+	if (!frame.start)
 		return;
-	gossip_put_fixed(&frame, PROTOCOL_VERSION, 1);
-	gossip_put_fixed(&frame, own_id(gossip), 8);
-	gossip_put_fixed(&frame, gossip->peers->member.is.instance, 8);
+	pack_fixed(&frame, PROTOCOL_VERSION, 1);
+	pack_u64(&frame, own_id(gossip));
+	pack_u64(&frame, gossip->peers->member.is.instance);
 	put_message(&frame, type, body);
 	gossip->counters.frames_sent++;
-	gossip->counters.sent_bytes += frame.size;
+	gossip->counters.sent_bytes += packed_bytes(&frame);
 	if (to->member.wan)
-		gossip->counters.wan_sent_bytes += frame.size;
-	gossip->host.send_frame(gossip->host.context, &to->member, gossip_written(&frame));
-	free(frame.data);
+		gossip->counters.wan_sent_bytes += packed_bytes(&frame);
+	gossip->host.send_frame(gossip->host.context, &to->member, packed(&frame));
+	free(frame.start);
 }
 
 int gossip_send(struct gossip *gossip, uint64_t to, uint8_t type, struct slice body)
@@ -177,18 +177,18 @@ static void mark_seen(struct session *session, uint64_t seq)
 
 static enum gossip_reject read_header(const struct gossip *gossip, struct packet *packet)
 {
-	struct gossip_reader reader = {.rest = packet->sealed};
+	struct unpacker reader = unpacker_over(packet->sealed);
 	uint64_t fingerprint;
 
 	if (packet->sealed.size < OVERHEAD_BYTES || packet->sealed.size > GOSSIP_DATAGRAM_BYTES_MAX)
 		return GOSSIP_REJECT_MALFORMED;
-	if (gossip_take_fixed(&reader, 2) != (MAGIC | PROTOCOL_VERSION << 8))
+	if (unpack_fixed(&reader, 2) != (MAGIC | PROTOCOL_VERSION << 8))
 		return GOSSIP_REJECT_MALFORMED;
-	packet->from.seq = gossip_take_fixed(&reader, 6);
-	fingerprint = gossip_take_fixed(&reader, 4);
-	packet->boot = (uint32_t)gossip_take_fixed(&reader, 4);
-	packet->from.sender = gossip_take_fixed(&reader, 8);
-	packet->instance = gossip_take_fixed(&reader, 8);
+	packet->from.seq = unpack_fixed(&reader, 6);
+	fingerprint = unpack_u32(&reader);
+	packet->boot = unpack_u32(&reader);
+	packet->from.sender = unpack_u64(&reader);
+	packet->instance = unpack_u64(&reader);
 	for (packet->ring_index = 0; fingerprint && packet->ring_index < GOSSIP_KEYS_MAX; packet->ring_index++)
 		if (gossip->peers->member.fingerprints[packet->ring_index] == fingerprint)
 			return ACCEPTED;
@@ -197,17 +197,17 @@ static enum gossip_reject read_header(const struct gossip *gossip, struct packet
 
 static enum gossip_reject open_packet(struct gossip *gossip, struct session *session, struct packet *packet)
 {
-	struct gossip_reader text = {
-		.rest = slice_of(packet->text, packet->sealed.size - SEAL_HEADER_BYTES - SEAL_TAG_BYTES)};
+	struct unpacker text =
+		unpacker_over(slice_of(packet->text, packet->sealed.size - SEAL_HEADER_BYTES - SEAL_TAG_BYTES));
 	int64_t sent_ms;
 
 	if (!gossip_derive(gossip, session, packet->from.sender, packet->ring_index))
 		return GOSSIP_REJECT_KEY;
 	if (!gossip_unseal(&session->keys[packet->ring_index], packet->from.seq, packet->sealed, packet->text))
 		return GOSSIP_REJECT_SEAL;
-	packet->receiver = gossip_take_fixed(&text, 8);
-	sent_ms = (int64_t)gossip_take_fixed(&text, 6);
-	packet->messages = text.rest;
+	packet->receiver = unpack_u64(&text);
+	sent_ms = (int64_t)unpack_fixed(&text, 6);
+	packet->messages = unpack_rest(&text);
 	packet->from.clock_ms = sent_ms - (int64_t)(gossip->now_ns / NS_PER_MS);
 	/* Our window has not seen what was sent to another member, and a loan to that one must not count here too. */
 	if (packet->receiver && packet->receiver != own_id(gossip))
@@ -219,12 +219,12 @@ static enum gossip_reject open_packet(struct gossip *gossip, struct session *ses
 static void name_successor(struct gossip *gossip, struct peer *peer, const struct gossip_address *to)
 {
 	uint8_t bytes[MEMBER_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	if (!gossip_allow(gossip, &peer->clone_rate_ns, NS_PER_S, 1))
 		return;
 	gossip_put_member(gossip, &writer, peer);
-	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, gossip_written(&writer));
+	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, packed(&writer));
 }
 
 /* Opens the packet of a process that has no session here, and begins one. */
@@ -352,19 +352,19 @@ void gossip_receive(struct gossip *gossip, const struct gossip_address *from, st
 
 void gossip_receive_frame(struct gossip *gossip, struct slice frame)
 {
-	struct gossip_reader reader = {.rest = frame};
-	uint64_t version = gossip_take_fixed(&reader, 1);
-	struct arrival from = {.peer = gossip_peer(gossip, gossip_take_fixed(&reader, 8))};
-	uint64_t instance = gossip_take_fixed(&reader, 8);
+	struct unpacker reader = unpacker_over(frame);
+	uint64_t version = unpack_u8(&reader);
+	struct arrival from = {.peer = gossip_peer(gossip, unpack_u64(&reader))};
+	uint64_t instance = unpack_u64(&reader);
 
 	gossip_read_clock(gossip);
-	if (reader.failed || version != PROTOCOL_VERSION) {
+	if (reader.bad || version != PROTOCOL_VERSION) {
 		gossip->counters.rejected[GOSSIP_REJECT_MALFORMED]++;
 	} else if (!from.peer || from.peer->session.instance != instance) {
 		gossip->counters.rejected[GOSSIP_REJECT_STRANGER]++;
 	} else {
 		gossip->counters.frames_received++;
 		gossip->counters.received_bytes += frame.size;
-		gossip_dispatch(gossip, &from, reader.rest);
+		gossip_dispatch(gossip, &from, unpack_rest(&reader));
 	}
 }

@@ -8,13 +8,13 @@ enum { INDIRECT_PROBES = 3, HEALTH_WORST = 7, SUSPICION_MAX_FACTOR = 6 };
 static void post_number(struct gossip *gossip, struct peer *to, uint8_t type, uint32_t number)
 {
 	uint8_t bytes[4];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	/* An accused member hears of it with every probe and answer, so that it can refute. */
 	if (to->member.state != GOSSIP_ALIVE)
 		gossip_tell_state(gossip, to, to);
-	gossip_put_fixed(&writer, number, 4);
-	gossip_post(gossip, to, type, gossip_written(&writer));
+	pack_fixed(&writer, number, 4);
+	gossip_post(gossip, to, type, packed(&writer));
 }
 
 /* A ping outside the probes: nothing follows from its loss. */
@@ -32,11 +32,11 @@ void gossip_last_ping(struct gossip *gossip, struct peer *suspect)
 	post_number(gossip, suspect, MESSAGE_PING, 0);
 }
 
-void gossip_on_ping(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_ping(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	uint32_t number = (uint32_t)gossip_take_fixed(body, 4);
+	uint32_t number = unpack_u32(body);
 
-	if (!body->failed)
+	if (!body->bad)
 		post_number(gossip, from->peer, MESSAGE_ACK, number);
 }
 
@@ -64,9 +64,9 @@ static void answer_asker(struct gossip *gossip, struct relay *relay, uint8_t typ
 	relay->nack_ns = 0;
 }
 
-void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	uint32_t number = (uint32_t)gossip_take_fixed(body, 4);
+	uint32_t number = unpack_u32(body);
 	struct relay *relay = &gossip->relays[number % RELAYS_MAX];
 
 	if (!number)
@@ -78,10 +78,10 @@ void gossip_on_ack(struct gossip *gossip, const struct arrival *from, struct gos
 		answer_asker(gossip, relay, MESSAGE_ACK);
 }
 
-void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	struct relay relay = {.asker = from->peer->member.is.id, .askers_number = (uint32_t)gossip_take_fixed(body, 4)};
-	struct peer *target = gossip_peer(gossip, gossip_take_fixed(body, 8));
+	struct relay relay = {.asker = from->peer->member.is.id, .askers_number = unpack_u32(body)};
+	struct peer *target = gossip_peer(gossip, unpack_u64(body));
 
 	if (!target)
 		return;
@@ -91,9 +91,9 @@ void gossip_on_pingreq(struct gossip *gossip, const struct arrival *from, struct
 	post_number(gossip, target, MESSAGE_PING, relay.number);
 }
 
-void gossip_on_nack(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_nack(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
-	uint64_t number = gossip_take_fixed(body, 4);
+	uint64_t number = unpack_u32(body);
 
 	(void)from;
 	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++)
@@ -141,15 +141,15 @@ static void probe_indirectly(struct gossip *gossip, struct group *group, struct 
 	struct peer *helpers[INDIRECT_PROBES + 1];
 	size_t count = gossip_draw(gossip, group->wan, true, helpers, INDIRECT_PROBES + 1);
 	uint8_t bytes[12];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	count += gossip_draw(gossip, !group->wan, true, helpers + count, INDIRECT_PROBES + 1 - count);
-	gossip_put_fixed(&writer, probe->number, 4);
-	gossip_put_fixed(&writer, probe->target, 8);
+	pack_fixed(&writer, probe->number, 4);
+	pack_u64(&writer, probe->target);
 	for (size_t i = 0, asked = 0; i < count && asked < INDIRECT_PROBES; i++) {
 		if (helpers[i] == target)
 			continue;
-		gossip_post(gossip, helpers[i], MESSAGE_PINGREQ, gossip_written(&writer));
+		gossip_post(gossip, helpers[i], MESSAGE_PINGREQ, packed(&writer));
 		probe->nacks_missing +=
 			!helpers[i]->member.wan; /* A silent far region says nothing about our health. */
 		asked++;

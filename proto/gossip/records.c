@@ -36,28 +36,28 @@ void gossip_tell_expired(struct gossip *gossip, const struct row *row)
 
 void gossip_save_head(struct gossip *gossip, const struct log *log, uint64_t seq)
 {
-	uint8_t key_bytes[10], value_bytes[GOSSIP_VARINT_BYTES_MAX];
-	struct gossip_writer key = GOSSIP_WRITER(key_bytes), value = GOSSIP_WRITER(value_bytes);
+	uint8_t key_bytes[10], value_bytes[PACK_VARINT_BYTES_MAX];
+	struct packer key = PACKER(key_bytes), value = PACKER(value_bytes);
 
-	gossip_put_fixed(&key, log == gossip->own[GOSSIP_BULK].log ? SAVED_BLOCK : SAVED_HEAD, 1);
+	pack_fixed(&key, log == gossip->own[GOSSIP_BULK].log ? SAVED_BLOCK : SAVED_HEAD, 1);
 	gossip_put_log(&key, log);
-	gossip_put_varint(&value, seq);
-	gossip->host.save(gossip->host.context, gossip_written(&key), gossip_written(&value));
+	pack_varint(&value, seq);
+	gossip->host.save(gossip->host.context, packed(&key), packed(&value));
 }
 
 /* Keys sort by seq, so that loading appends to the logs. */
 static void save_row(struct gossip *gossip, const struct row *row, struct slice value)
 {
 	uint8_t bytes[KEY_BYTES_MAX];
-	struct gossip_writer key = GOSSIP_WRITER(bytes);
+	struct packer key = PACKER(bytes);
 	uint64_t seq = htobe64(row->record.seq);
 
-	gossip_put_fixed(&key, SAVED_RECORD, 1);
+	pack_fixed(&key, SAVED_RECORD, 1);
 	gossip_put_log(&key, row->log);
-	gossip_put_bytes(&key, slice_of(&seq, sizeof(seq)));
-	gossip_put_fixed(&key, row->record.class, 1);
-	gossip_put_bytes(&key, row->record.id);
-	gossip->host.save(gossip->host.context, gossip_written(&key), value);
+	pack_slice(&key, slice_of(&seq, sizeof(seq)));
+	pack_fixed(&key, row->record.class, 1);
+	pack_slice(&key, row->record.id);
+	gossip->host.save(gossip->host.context, packed(&key), value);
 }
 
 /* Puts the record in the place of `before` in the table and the storage. Both are then in the log. */
@@ -65,20 +65,20 @@ static struct row *insert(
 	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
 {
 	size_t capacity = RECORD_OVERHEAD_BYTES_MAX + record->id.size + record->value.size;
-	struct gossip_writer value = {.data = malloc(capacity), .capacity = capacity};
-	struct row *row = value.data ? gossip_row_new(gossip, record) : NULL;
+	struct packer value = packer_over(malloc(capacity), capacity);
+	struct row *row = value.start ? gossip_row_new(gossip, record) : NULL;
 
 	if (!row || !gossip_log_add(log, row)) {
 		free(row);
-		free(value.data);
+		free(value.start);
 		return NULL;
 	}
 	row->hash = gossip_record_hash(record);
 	if (gossip->started) {
 		gossip_put_record(&value, record, &(struct gossip_record){0});
-		save_row(gossip, row, gossip_written(&value));
+		save_row(gossip, row, packed(&value));
 	}
-	free(value.data);
+	free(value.start);
 	if (before) {
 		save_row(gossip, before, SLICE_NONE);
 		gossip_table_remove(gossip, before);
@@ -269,18 +269,18 @@ void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s)
 
 size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merged)
 {
-	struct gossip_reader left = {.rest = ours}, right = {.rest = found};
-	struct gossip_writer writer = {.data = merged, .capacity = GOSSIP_MERGED_BYTES_MAX};
+	struct unpacker left = unpacker_over(ours), right = unpacker_over(found);
+	struct packer writer = packer_over(merged, GOSSIP_MERGED_BYTES_MAX);
 
-	while (left.rest.size || right.rest.size) {
-		uint64_t a = left.rest.size ? gossip_take_varint(&left) : 0;
-		uint64_t b = right.rest.size ? gossip_take_varint(&right) : 0;
+	while (unpack_has_more(&left) || unpack_has_more(&right)) {
+		uint64_t a = unpack_has_more(&left) ? unpack_varint(&left) : 0;
+		uint64_t b = unpack_has_more(&right) ? unpack_varint(&right) : 0;
 
-		gossip_put_varint(&writer, MAX(a, b));
-		if (left.failed || right.failed || writer.failed)
+		pack_varint(&writer, MAX(a, b));
+		if (left.bad || right.bad || writer.full)
 			return 0;
 	}
-	return writer.size;
+	return packed_bytes(&writer);
 }
 
 /* A peer has a record of ours. If we had lost it, it is merged and written again under a seq that replaces both. */
@@ -340,13 +340,13 @@ enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct g
 	return APPLIED_NEW;
 }
 
-static int load_record(struct gossip *gossip, struct log *log, struct gossip_reader *value)
+static int load_record(struct gossip *gossip, struct log *log, struct unpacker *value)
 {
 	struct gossip_record record = {.origin = log->head.origin};
 	struct row *before;
 
 	gossip_take_record(value, &record);
-	if (value->failed)
+	if (value->bad)
 		return -EBADMSG;
 	before = gossip_row_find(gossip, &record);
 	if (before && before->record.seq >= record.seq)
@@ -357,8 +357,8 @@ static int load_record(struct gossip *gossip, struct log *log, struct gossip_rea
 
 int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 {
-	struct gossip_reader name = {.rest = key}, content = {.rest = value};
-	uint64_t what = gossip_take_fixed(&name, 1);
+	struct unpacker name = unpacker_over(key), content = unpacker_over(value);
+	uint64_t what = unpack_u8(&name);
 	struct log *log;
 
 	assert(!gossip->started);
@@ -368,13 +368,13 @@ int gossip_load(struct gossip *gossip, struct slice key, struct slice value)
 		return 0; /* A later version saved it. */
 	log = gossip_take_log(gossip, &name);
 	if (!log)
-		return name.failed ? -EBADMSG : -ENOMEM;
+		return name.bad ? -EBADMSG : -ENOMEM;
 	if (what == SAVED_RECORD)
 		return load_record(gossip, log, &content);
 	if (what == SAVED_BLOCK && !log->own)
 		return 0; /* This is a backup under a new id. The old id may have used its block since. */
 	log->head.have = log->pushed[LAN] = log->pushed[WAN] = gossip_take_seq(&content, 0);
-	return content.failed ? -EBADMSG : 0;
+	return content.bad ? -EBADMSG : 0;
 }
 
 void gossip_records_start(struct gossip *gossip)

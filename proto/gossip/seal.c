@@ -22,9 +22,9 @@ static bool derive(const struct gossip_key *key, struct slice info, uint8_t *der
 uint32_t gossip_key_fingerprint(const struct gossip_key *key)
 {
 	uint8_t bytes[4] = {0};
-	struct gossip_reader reader = {.rest = slice_of(bytes, sizeof(bytes))};
+	struct unpacker reader = unpacker_over(slice_of(bytes, sizeof(bytes)));
 
-	return derive(key, SLICE("tollgate tag"), bytes, sizeof(bytes)) ? (uint32_t)gossip_take_fixed(&reader, 4) : 0;
+	return derive(key, SLICE("tollgate tag"), bytes, sizeof(bytes)) ? unpack_u32(&reader) : 0;
 }
 
 bool gossip_key_psk(const struct gossip_key *key, uint8_t psk[GOSSIP_KEY_BYTES])
@@ -58,16 +58,15 @@ bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, 
 {
 	uint32_t fingerprint = gossip->peers->member.fingerprints[ring_index];
 	uint8_t bytes[40];
-	struct gossip_writer info = GOSSIP_WRITER(bytes);
+	struct packer info = PACKER(bytes);
 
 	if (session->derived_from[ring_index] == fingerprint)
 		return fingerprint != 0;
-	gossip_put_bytes(&info, SLICE("tollgate packet"));
-	gossip_put_fixed(&info, id, 8);
-	gossip_put_fixed(&info, session->boot, 4);
-	gossip_put_fixed(&info, session->instance, 8);
-	if (!derive(&gossip->keys[ring_index], gossip_written(&info), session->keys[ring_index].bytes,
-		    GOSSIP_KEY_BYTES))
+	pack_slice(&info, SLICE("tollgate packet"));
+	pack_u64(&info, id);
+	pack_fixed(&info, session->boot, 4);
+	pack_u64(&info, session->instance);
+	if (!derive(&gossip->keys[ring_index], packed(&info), session->keys[ring_index].bytes, GOSSIP_KEY_BYTES))
 		return false;
 	session->derived_from[ring_index] = fingerprint;
 	return true;
@@ -75,10 +74,10 @@ bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, 
 
 static void make_nonce(uint8_t nonce[NONCE_BYTES], uint64_t seq)
 {
-	struct gossip_writer writer = {.data = nonce, .capacity = NONCE_BYTES};
+	struct packer writer = packer_over(nonce, NONCE_BYTES);
 
-	gossip_put_fixed(&writer, 0, 4);
-	gossip_put_fixed(&writer, seq, 8);
+	pack_fixed(&writer, 0, 4);
+	pack_u64(&writer, seq);
 }
 
 static bool open_aes(Aes *aes, const struct gossip_key *key)

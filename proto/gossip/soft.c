@@ -33,15 +33,15 @@ static struct row *replace(
 static void send_row(struct gossip *gossip, const struct row *row)
 {
 	uint8_t bytes[GOSSIP_DATAGRAM_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
-	gossip_put_fixed(&writer, row->record.class, 1);
-	gossip_put_varint(&writer, (MAX(row->soft.until_ns, gossip->now_ns) - gossip->now_ns) / NS_PER_MS);
-	gossip_put_string(&writer, row->record.id);
-	gossip_put_bytes(&writer, row->record.value);
+	pack_fixed(&writer, row->record.class, 1);
+	pack_varint(&writer, (MAX(row->soft.until_ns, gossip->now_ns) - gossip->now_ns) / NS_PER_MS);
+	pack_string(&writer, row->record.id);
+	pack_slice(&writer, row->record.value);
 	FOR_OTHERS (peer, gossip)
 		if (is_live(peer) && !(peer->member.wan && gossip->classes[row->record.class].regional))
-			gossip_post(gossip, peer, MESSAGE_SOFT, gossip_written(&writer));
+			gossip_post(gossip, peer, MESSAGE_SOFT, packed(&writer));
 }
 
 int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record)
@@ -65,16 +65,16 @@ int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record)
 }
 
 /* The packet's seq tells which of two is newer. */
-void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body)
+void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct gossip_record record = {.origin = from->peer->member.is.id, .seq = from->seq};
 	struct row *before, *row;
 
-	record.class = (uint8_t)gossip_take_fixed(body, 1);
-	record.lifetime_ms = (uint32_t)gossip_take_varint(body);
-	record.id = gossip_take_string(body);
-	record.value = body->rest;
-	if (body->failed || gossip->classes[record.class].kind != GOSSIP_SOFT)
+	record.class = unpack_u8(body);
+	record.lifetime_ms = (uint32_t)unpack_varint(body);
+	record.id = unpack_string(body);
+	record.value = unpack_rest(body);
+	if (body->bad || gossip->classes[record.class].kind != GOSSIP_SOFT)
 		return;
 	before = gossip_row_find(gossip, &record);
 	if (before &&

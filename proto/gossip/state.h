@@ -8,7 +8,7 @@
 #include "core/list.h"
 #include "core/rand.h"
 #include "proto/gossip/records.h"
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 
 enum {
 	PROTOCOL_VERSION = 1,
@@ -235,8 +235,8 @@ struct arrival {
 	int64_t clock_ms;
 };
 
-/* Handlers set body->failed for a malformed message, and ignore bytes behind the fields that they know. */
-typedef void message_handler(struct gossip *gossip, const struct arrival *from, struct gossip_reader *body);
+/* Handlers set body->bad for a malformed message, and ignore bytes behind the fields that they know. */
+typedef void message_handler(struct gossip *gossip, const struct arrival *from, struct unpacker *body);
 message_handler gossip_on_ping, gossip_on_ack, gossip_on_pingreq, gossip_on_nack, gossip_on_member, gossip_on_suspect,
 	gossip_on_dead, gossip_on_clone, gossip_on_delta, gossip_on_heads, gossip_on_soft, gossip_on_acked,
 	gossip_on_want;
@@ -288,7 +288,7 @@ struct peer *gossip_peer(struct gossip *gossip, uint64_t id); /* never this node
 size_t gossip_draw(struct gossip *gossip, bool wan, bool live, struct peer **drawn, size_t count);
 int gossip_compare_process(uint32_t boot, uint64_t instance, uint32_t other_boot, uint64_t other_instance);
 unsigned gossip_transmissions(const struct gossip *gossip);
-void gossip_put_member(const struct gossip *gossip, struct gossip_writer *writer, const struct peer *peer);
+void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct peer *peer);
 void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about);
 void gossip_tell_members(struct gossip *gossip, struct peer *to);
 uint32_t gossip_members_hash(const struct gossip *gossip);
@@ -322,17 +322,16 @@ void gossip_table_remove(struct gossip *gossip, struct row *row);
 
 /* log.c */
 struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind); /* made if new; may be NULL */
-struct log *gossip_take_log(struct gossip *gossip, struct gossip_reader *reader);
-void gossip_put_log(struct gossip_writer *writer, const struct log *log);
-uint64_t gossip_take_seq(struct gossip_reader *reader, uint64_t base); /* a varint above `base`, below 2^63 */
-size_t gossip_log_seek(const struct log *log, uint64_t seq);           /* the first entry at or above */
-uint64_t gossip_log_top(const struct log *log);                        /* the highest seq that peers may get */
+struct log *gossip_take_log(struct gossip *gossip, struct unpacker *reader);
+void gossip_put_log(struct packer *writer, const struct log *log);
+uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base); /* a varint above `base`, below 2^63 */
+size_t gossip_log_seek(const struct log *log, uint64_t seq);      /* the first entry at or above */
+uint64_t gossip_log_top(const struct log *log);                   /* the highest seq that peers may get */
 bool gossip_log_add(struct log *log, struct row *row);
 void gossip_log_remove(struct row *row);
 /* Records are coded against their predecessor, which is zeroed for the first. Taking overwrites it. */
-void gossip_put_record(
-	struct gossip_writer *writer, const struct gossip_record *record, const struct gossip_record *previous);
-void gossip_take_record(struct gossip_reader *reader, struct gossip_record *record);
+void gossip_put_record(struct packer *writer, const struct gossip_record *record, const struct gossip_record *previous);
+void gossip_take_record(struct unpacker *reader, struct gossip_record *record);
 uint64_t gossip_record_hash(const struct gossip_record *record);
 
 /* records.c */

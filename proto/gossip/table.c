@@ -75,8 +75,9 @@ void gossip_table_remove(struct gossip *gossip, struct row *row)
 
 struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_record *record)
 {
-	struct gossip_writer bytes = {.capacity = record->id.size + record->value.size};
-	struct row *row = malloc(sizeof(*row) + bytes.capacity);
+	size_t size = record->id.size + record->value.size;
+	struct row *row = malloc(sizeof(*row) + size);
+	struct packer bytes;
 
 	if (!row)
 		return NULL;
@@ -85,9 +86,9 @@ struct row *gossip_row_new(const struct gossip *gossip, const struct gossip_reco
 	row->name_hash = hash_name(gossip, record->class, record->id);
 	row->record.id.data = row->bytes;
 	row->record.value.data = row->bytes + record->id.size;
-	bytes.data = (uint8_t *)row->bytes;
-	gossip_put_bytes(&bytes, record->id);
-	gossip_put_bytes(&bytes, record->value);
+	bytes = packer_over(row->bytes, size);
+	pack_slice(&bytes, record->id);
+	pack_slice(&bytes, record->value);
 	return row;
 }
 

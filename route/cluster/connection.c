@@ -1,7 +1,7 @@
 /* See connection.h. */
 #include "route/cluster/connection.h"
 
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/cluster/rpc.h"
 
 #include <stdlib.h>
@@ -59,18 +59,18 @@ void cluster_connection_send(struct cluster_connection *connection, const struct
 {
 	bool has_room = !connection->stream.closing && connection->queued_bytes < QUEUED_MAX_BYTES;
 	struct queued *queued = has_room ? malloc(sizeof(*queued)) : NULL;
-	struct gossip_writer head;
+	struct packer head;
 
 	if (!queued) {
 		free(frame->body);
 		cluster_connection_close(connection);
 		return;
 	}
-	head = GOSSIP_WRITER(queued->head);
-	gossip_put_fixed(&head, frame->kind, 1);
-	gossip_put_fixed(&head, (uint32_t)frame->result, 4);
-	gossip_put_fixed(&head, frame->body_bytes, 4);
-	gossip_put_fixed(&head, frame->number, 8);
+	head = PACKER(queued->head);
+	pack_fixed(&head, frame->kind, 1);
+	pack_fixed(&head, (uint32_t)frame->result, 4);
+	pack_fixed(&head, frame->body_bytes, 4);
+	pack_u64(&head, frame->number);
 	queued->body = (struct iovec){frame->body, frame->body_bytes};
 	connection->queued_bytes += sizeof(*queued) + frame->body_bytes;
 	list_append(&connection->queue, &queued->link);
@@ -114,13 +114,13 @@ static bool fill(struct cluster_connection *connection, char *to, size_t bytes, 
 
 static void begin_frame(struct cluster_connection *connection)
 {
-	struct gossip_reader head = {.rest = slice_of(connection->head, sizeof(connection->head))};
+	struct unpacker head = unpacker_over(slice_of(connection->head, sizeof(connection->head)));
 	struct cluster_frame *frame = &connection->frame;
 
-	frame->kind = (uint8_t)gossip_take_fixed(&head, 1);
-	frame->result = (int32_t)gossip_take_fixed(&head, 4);
-	frame->body_bytes = gossip_take_fixed(&head, 4);
-	frame->number = gossip_take_fixed(&head, 8);
+	frame->kind = unpack_u8(&head);
+	frame->result = (int32_t)unpack_u32(&head);
+	frame->body_bytes = unpack_u32(&head);
+	frame->number = unpack_u64(&head);
 	if (frame->body_bytes <= connection->handler->body_max_bytes)
 		frame->body = calloc(1, frame->body_bytes + BUFFER_PADDING_BYTES);
 	if (!frame->body)

@@ -1,5 +1,5 @@
 /* The calling side of rpc.h. A request is copied when it is sent, so a call can end at any moment. */
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/cluster/connection.h"
 #include "route/cluster/internal.h"
 #include "tls/secure.h"
@@ -114,17 +114,17 @@ static void send_request(struct pending *pending)
 
 static void send_hello(struct outbound *outbound)
 {
-	struct gossip_writer hello = {.data = malloc(FRAME_HELLO_BYTES), .capacity = FRAME_HELLO_BYTES};
+	struct packer hello = packer_over(malloc(FRAME_HELLO_BYTES), FRAME_HELLO_BYTES);
 
-	if (!hello.data) {
+	if (!hello.start) {
 		cluster_connection_close(&outbound->connection);
 		return;
 	}
-	gossip_put_fixed(&hello, cluster_self(outbound->cluster)->id, 8);
-	gossip_put_fixed(&hello, outbound->node, 8);
-	gossip_put_fixed(&hello, outbound->service, 1);
+	pack_u64(&hello, cluster_self(outbound->cluster)->id);
+	pack_u64(&hello, outbound->node);
+	pack_fixed(&hello, outbound->service, 1);
 	cluster_connection_send(&outbound->connection,
-		&(struct cluster_frame){.kind = FRAME_HELLO, .body = (char *)hello.data, .body_bytes = hello.size});
+		&(struct cluster_frame){.kind = FRAME_HELLO, .body = hello.start, .body_bytes = packed_bytes(&hello)});
 }
 
 static void on_connected(struct cluster_connection *connection)

@@ -1,5 +1,5 @@
 /* The serving side of rpc.h. It ends a connection with GOAWAY and lets the client close, so no request is lost. */
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/cluster/connection.h"
 #include "route/cluster/internal.h"
 #include "tls/secure.h"
@@ -136,12 +136,12 @@ static void serve(struct inbound *inbound, struct cluster_frame *frame)
 
 static void read_hello(struct inbound *inbound, const struct cluster_frame *frame)
 {
-	struct gossip_reader hello = {.rest = slice_of(frame->body, frame->body_bytes)};
+	struct unpacker hello = unpacker_over(slice_of(frame->body, frame->body_bytes));
 
-	inbound->from = gossip_take_fixed(&hello, 8);
-	inbound->to = gossip_take_fixed(&hello, 8);
-	inbound->service = (unsigned)gossip_take_fixed(&hello, 1);
-	if (frame->kind != FRAME_HELLO || hello.failed || !inbound->from) {
+	inbound->from = unpack_u64(&hello);
+	inbound->to = unpack_u64(&hello);
+	inbound->service = (unsigned)unpack_u8(&hello);
+	if (frame->kind != FRAME_HELLO || hello.bad || !inbound->from) {
 		cluster_connection_close(&inbound->connection);
 		return;
 	}

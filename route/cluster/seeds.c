@@ -3,7 +3,7 @@
  * address in `join` need not be the one that it advertises.
  */
 #include "core/resolve.h"
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/cluster/internal.h"
 
 #include <errno.h>
@@ -149,19 +149,19 @@ static void resolve(struct entry *entry)
 static void tell_id(void *context, struct cluster_request *request)
 {
 	struct cluster *cluster = context;
-	struct gossip_writer reply = {.data = malloc(8), .capacity = 8};
+	struct packer reply = packer_over(malloc(8), 8);
 
-	if (reply.data)
-		gossip_put_fixed(&reply, cluster_self(cluster)->id, 8);
-	cluster_reply(request, &cluster->shard, reply.data ? 0 : -ENOMEM, (char *)reply.data, reply.size);
+	if (reply.start)
+		pack_u64(&reply, cluster_self(cluster)->id);
+	cluster_reply(request, &cluster->shard, reply.start ? 0 : -ENOMEM, reply.start, packed_bytes(&reply));
 }
 
 static void on_probed(struct cluster_call *call)
 {
 	struct probe *probe = container_of(call, struct probe, call);
-	struct gossip_reader reply = {.rest = slice_of(call->reply, call->reply_bytes)};
+	struct unpacker reply = unpacker_over(slice_of(call->reply, call->reply_bytes));
 	struct seed *seed = find_seed(probe->entry, &probe->address);
-	uint64_t id = call->result == 0 ? gossip_take_fixed(&reply, 8) : 0;
+	uint64_t id = call->result == 0 ? unpack_u64(&reply) : 0;
 
 	if (seed && id) {
 		if (seed->id == id && !gossip_member(call->cluster->gossip, id))

@@ -2,7 +2,7 @@
 #include "store/export/feed.h"
 
 #include "store/commit.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/store_internal.h"
 
 #include <assert.h>

@@ -1,7 +1,7 @@
 /* See scan.h. */
 #include "store/scan/scan.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/receipt_block.h"
 #include "store/store_internal.h"
 

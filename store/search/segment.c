@@ -7,7 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum {
 	HEAD_KEY_BYTES = 10,
@@ -27,7 +27,7 @@ static struct slice head_key(char key[static KEY_BYTES], uint64_t last_block)
 
 static struct slice column_key(char key[static KEY_BYTES], const struct segment *segment, unsigned column)
 {
-	struct packer p = {key, key + KEY_BYTES, false};
+	struct packer p = packer_over(key, KEY_BYTES);
 
 	pack_u8(&p, 's');
 	pack_u8(&p, SEGMENT_VERSION);
@@ -76,7 +76,7 @@ int segment_at(const struct kv_walk *walk, struct segment *segment)
 		return kv_walk_error(walk);
 	segment->last_block = block_of_key(key);
 	value = kv_walk_value(walk);
-	u = (struct unpacker){value.data, value.data + value.size, false};
+	u = unpacker_over(value);
 	segment->first_block = unpack_u64(&u);
 	segment->oldest_ns = unpack_u64(&u);
 	segment->newest_ns = unpack_u64(&u);
@@ -115,7 +115,7 @@ static void widen(const char *restrict bytes, size_t width, uint64_t base, size_
 
 int column_decode(struct slice value, uint32_t rows, struct column *column)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	uint64_t count = unpack_varint(&u), base;
 	size_t width;
 
@@ -158,7 +158,7 @@ static void pack_names(struct packer *p, const struct names *names)
 		struct slice name = names_at(names, i);
 
 		pack_varint(p, name.size);
-		pack_bytes(p, name.data, name.size);
+		pack_slice(p, name);
 	}
 }
 
@@ -205,7 +205,7 @@ static struct slice encode_bloom(const struct segment_builder *builder, char *me
 
 static struct slice encode_head(const struct segment *segment, char *memory)
 {
-	struct packer p = {memory, memory + ENCODED_BYTES_A_ROW, false};
+	struct packer p = packer_over(memory, ENCODED_BYTES_A_ROW);
 
 	pack_u64(&p, segment->first_block);
 	pack_u64(&p, segment->oldest_ns);
@@ -228,7 +228,7 @@ int segment_encode(const struct segment_builder *builder, segment_emit *emit, vo
 	if (!memory)
 		return -ENOMEM;
 	for (unsigned column = 0; column < COLUMN_BLOOM; column++) {
-		struct packer p = {memory, memory + capacity, false};
+		struct packer p = packer_over(memory, capacity);
 
 		if (!has_column(segment, column))
 			continue;

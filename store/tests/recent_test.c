@@ -70,7 +70,7 @@ static void packs(void **state)
 {
 	struct recent recent = {0}, again;
 	char bytes[RECENT_BYTES_MAX];
-	struct packer p = {bytes, bytes + sizeof(bytes), false};
+	struct packer p = PACKER(bytes);
 	struct unpacker u;
 
 	(void)state;

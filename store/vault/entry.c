@@ -1,7 +1,7 @@
 /* Entries, and the indexes and sums that follow from them: see internal.h. */
 #include "store/vault/internal.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <errno.h>
 
@@ -28,7 +28,7 @@ static int read_numbers(struct vault *vault, struct slice key, uint64_t *numbers
 	memset(numbers, 0, count * sizeof(*numbers));
 	if (rc < 0)
 		return rc == -ENOENT ? 0 : rc;
-	u = (struct unpacker){row.value.data, row.value.data + row.value.size, false};
+	u = unpacker_over(row.value);
 	for (unsigned i = 0; i < count; i++)
 		numbers[i] = unpack_u64(&u);
 	kv_row_fini(&row);
@@ -38,7 +38,7 @@ static int read_numbers(struct vault *vault, struct slice key, uint64_t *numbers
 static void put_numbers(struct vault *vault, struct slice key, const uint64_t *numbers, unsigned count)
 {
 	char value[8 * NUMBERS_MAX];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	for (unsigned i = 0; i < count; i++)
 		pack_u64(&p, numbers[i]);
@@ -150,7 +150,7 @@ int totals_sync(struct vault *vault)
 
 static struct slice age_key(char key[static INDEX_KEY_BYTES_MAX], const char *account, uint64_t serial)
 {
-	struct packer p = {key, key + INDEX_KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key, INDEX_KEY_BYTES_MAX);
 
 	pack_u8(&p, 'a');
 	pack_bytes(&p, account, ACCOUNT_BYTES);
@@ -160,7 +160,7 @@ static struct slice age_key(char key[static INDEX_KEY_BYTES_MAX], const char *ac
 
 static struct slice expiry_key(char key[static INDEX_KEY_BYTES_MAX], uint64_t expires_s, uint64_t serial)
 {
-	struct packer p = {key, key + INDEX_KEY_BYTES_MAX, false};
+	struct packer p = packer_over(key, INDEX_KEY_BYTES_MAX);
 
 	pack_u8(&p, 'x');
 	pack_be64(&p, expires_s);
@@ -198,7 +198,7 @@ static void set_indexes(struct vault *vault, const struct entry *entry, bool lis
 static void put_entry(struct vault *vault, const struct entry *entry)
 {
 	char value[ENTRY_BYTES_MAX];
-	struct packer p = {value, value + sizeof(value), false};
+	struct packer p = PACKER(value);
 
 	pack_u8(&p, ENTRY_VERSION);
 	pack_u64(&p, entry->serial);
@@ -218,7 +218,7 @@ static void put_entry(struct vault *vault, const struct entry *entry)
 
 int entry_decode(struct slice key, struct slice value, struct entry *entry)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 
 	entry->displaced = key.size == sizeof(entry->key);
 	if (key.size != entry_key(entry).size || unpack_u8(&u) != ENTRY_VERSION)
@@ -257,7 +257,7 @@ int entry_read(struct vault *vault, struct slice key, struct entry *entry)
 
 static void displace(struct entry *entry)
 {
-	struct packer p = {entry->key + SEALED_KEY_BYTES, entry->key + sizeof(entry->key), false};
+	struct packer p = packer_over(entry->key + SEALED_KEY_BYTES, sizeof(entry->key) - SEALED_KEY_BYTES);
 
 	pack_be64(&p, entry->serial);
 	entry->displaced = entry->retired = true;
@@ -399,7 +399,7 @@ int entry_oldest_beyond(
 
 static bool is_due(struct slice key, uint64_t now_s)
 {
-	struct unpacker u = {key.data, key.data + key.size, false};
+	struct unpacker u = unpacker_over(key);
 
 	return unpack_u8(&u) == 'x' && unpack_be64(&u) <= now_s;
 }

@@ -104,20 +104,20 @@ static void carry(struct core *from, const struct gossip_address *address, struc
 }
 
 /* DELTA, HEADS and SOFT run to the end of their bodies, so no version can append a field to them. */
-static void put_newer_messages(struct gossip_writer *writer, struct gossip_reader *messages)
+static void put_newer_messages(struct packer *writer, struct unpacker *messages)
 {
-	gossip_put_fixed(writer, GOSSIP_HOST_MESSAGE_MIN - 1, 1);
-	gossip_put_string(writer, SLICE("new"));
-	while (messages->rest.size) {
-		uint64_t type = gossip_take_fixed(messages, 1);
-		struct slice body = gossip_take_string(messages);
+	pack_fixed(writer, GOSSIP_HOST_MESSAGE_MIN - 1, 1);
+	pack_string(writer, SLICE("new"));
+	while (unpack_has_more(messages)) {
+		uint64_t type = unpack_u8(messages);
+		struct slice body = unpack_string(messages);
 		bool grows = type < MESSAGE_DELTA || type == MESSAGE_ACKED || type == MESSAGE_WANT;
 
-		gossip_put_fixed(writer, type, 1);
-		gossip_put_varint(writer, body.size + grows);
-		gossip_put_bytes(writer, body);
+		pack_fixed(writer, type, 1);
+		pack_varint(writer, body.size + grows);
+		pack_slice(writer, body);
 		if (grows)
-			gossip_put_fixed(writer, UINT8_MAX, 1);
+			pack_fixed(writer, UINT8_MAX, 1);
 	}
 }
 
@@ -127,17 +127,17 @@ static struct slice as_newer_version(const struct gossip *sender, struct slice d
 	enum { SEAL_BYTES = SEAL_HEADER_BYTES + SEAL_TAG_BYTES };
 	const struct gossip_key *key = sender->peers->session.keys;
 	uint8_t old_text[GOSSIP_DATAGRAM_BYTES_MAX], new_text[GOSSIP_DATAGRAM_BYTES_MAX - SEAL_BYTES];
-	struct gossip_writer writer = GOSSIP_WRITER(new_text);
+	struct packer writer = PACKER(new_text);
 	bool done = gossip_unseal(key, sender->packet_seq, datagram, old_text);
-	struct gossip_reader reader = {.rest = slice_of(old_text, datagram.size - SEAL_BYTES)};
+	struct unpacker reader = unpacker_over(slice_of(old_text, datagram.size - SEAL_BYTES));
 
 	assert(done);
-	gossip_put_bytes(&writer, gossip_take_bytes(&reader, PREAMBLE_BYTES));
+	pack_slice(&writer, unpack_slice(&reader, PREAMBLE_BYTES));
 	put_newer_messages(&writer, &reader);
 	memcpy(packet, datagram.data, SEAL_HEADER_BYTES);
-	done = gossip_seal(key, sender->packet_seq, gossip_written(&writer), packet);
-	assert(done && !writer.failed);
-	return slice_of(packet, writer.size + SEAL_BYTES);
+	done = gossip_seal(key, sender->packet_seq, packed(&writer), packet);
+	assert(done && !writer.full);
+	return slice_of(packet, packed_bytes(&writer) + SEAL_BYTES);
 }
 
 static void on_send(void *context, const struct gossip_address *to, struct slice datagram)

@@ -2,7 +2,7 @@
 #include "route/admin/fanout/part_message.h"
 
 #include "route/control/tenancy/replication/object.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <stdlib.h>
 
@@ -20,11 +20,11 @@ char *part_message_encode(const struct part_message *message, size_t *size)
 	memory = malloc(bytes);
 	if (!memory)
 		return NULL;
-	out = (struct packer){memory, memory + bytes, false};
+	out = packer_over(memory, bytes);
 	pack_u8(&out, (uint8_t)message->verb);
 	pack_u64(&out, message->session);
 	for (unsigned i = 0; i < count; i++)
-		object_pack_string(&out, message->texts[i]);
+		pack_string(&out, message->texts[i]);
 	*size = (size_t)(out.at - memory);
 	return memory;
 }
@@ -36,11 +36,11 @@ bool part_message_decode(struct slice bytes, struct part_message *message)
 	*message = (struct part_message){0};
 	if (!bytes.size)
 		return false;
-	in = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	in = unpacker_over(bytes);
 	message->verb = unpack_u8(&in);
 	message->session = unpack_u64(&in);
 	for (unsigned i = 0; message->verb == PART_OPEN && i < PART_TEXTS; i++)
-		message->texts[i] = object_unpack_string(&in);
+		message->texts[i] = unpack_string(&in);
 	return !in.bad && message->verb >= PART_OPEN && message->verb <= PART_CLOSE;
 }
 
@@ -52,11 +52,11 @@ char *part_reply_encode(const struct part_reply *reply, size_t *size)
 
 	if (!memory)
 		return NULL;
-	out = (struct packer){memory, memory + bytes, false};
+	out = packer_over(memory, bytes);
 	pack_varint(&out, reply->status);
 	pack_u8(&out, reply->ended);
-	object_pack_string(&out, reply->media_type);
-	pack_bytes(&out, reply->bytes.data, reply->bytes.size);
+	pack_string(&out, reply->media_type);
+	pack_slice(&out, reply->bytes);
 	*size = (size_t)(out.at - memory);
 	return memory;
 }
@@ -68,12 +68,12 @@ bool part_reply_decode(struct slice bytes, struct part_reply *reply)
 
 	if (!bytes.size)
 		return false;
-	in = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	in = unpacker_over(bytes);
 	status = unpack_varint(&in);
 	reply->status = (unsigned)status;
 	reply->ended = unpack_u8(&in);
-	reply->media_type = object_unpack_string(&in);
-	reply->bytes = slice_of(in.at, (size_t)(in.end - in.at));
+	reply->media_type = unpack_string(&in);
+	reply->bytes = unpack_rest(&in);
 	if (in.bad || reply->media_type.size > MEDIA_TYPE_BYTES_MAX)
 		return false;
 	for (size_t i = 0; i < reply->media_type.size; i++)

@@ -1,7 +1,7 @@
 /* See recommendation.h. */
 #include "route/admin/recommendations/rules.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -38,7 +38,7 @@ static_assert(2 * sizeof(struct recommendation) <= RECOMMENDATION_BYTES_MAX, "it
 size_t recommendation_encode(const struct recommendation *r, char record[static RECOMMENDATION_BYTES_MAX])
 {
 	const char *const texts[] = {r->subject, r->title, r->description, r->evidence, r->patch};
-	struct packer out = {record, record + RECOMMENDATION_BYTES_MAX, false};
+	struct packer out = packer_over(record, RECOMMENDATION_BYTES_MAX);
 
 	pack_u8(&out, RECORD_VERSION);
 	pack_u8(&out, (uint8_t)r->kind);
@@ -66,7 +66,7 @@ static void read_text(struct unpacker *in, char *text, size_t capacity)
 
 bool recommendation_decode(struct slice record, struct recommendation *r)
 {
-	struct unpacker in = {record.data, record.data + record.size, false};
+	struct unpacker in = unpacker_over(record);
 
 	memset(r, 0, sizeof(*r));
 	if (unpack_u8(&in) != RECORD_VERSION)

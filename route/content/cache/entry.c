@@ -1,7 +1,7 @@
 /* An entry's bytes: version, API, flags and finish, then numbers as varints, texts with their sizes, and the answer. */
 #include "route/content/cache/entry.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 enum { ENTRY_VERSION = 2, FIXED_BYTES_MAX = 208 }; /* version 1 lacks the last number */
 
@@ -31,7 +31,7 @@ struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *a
 	bytes = arena_alloc(arena, capacity);
 	if (!bytes)
 		return SLICE_NONE;
-	p = (struct packer){bytes, bytes + capacity, false};
+	p = packer_over(bytes, capacity);
 	pack_u8(&p, ENTRY_VERSION);
 	pack_u8(&p, (uint8_t)entry->api);
 	pack_u8(&p, entry->streamed);
@@ -46,10 +46,10 @@ struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *a
 		struct slice text = text_at(entry, texts[i]);
 
 		pack_varint(&p, text.size);
-		pack_bytes(&p, text.data, text.size);
+		pack_slice(&p, text);
 	}
-	pack_bytes(&p, entry->answer.data, entry->answer.size);
-	return slice_of(bytes, (size_t)(p.at - bytes));
+	pack_slice(&p, entry->answer);
+	return packed(&p);
 }
 
 bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
@@ -74,6 +74,6 @@ bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 
 		memcpy((char *)entry + texts[i], &text, sizeof(text));
 	}
-	entry->answer = slice_of(u.at, (size_t)(u.end - u.at));
+	entry->answer = unpack_rest(&u);
 	return !u.bad && entry->api < API_COUNT && entry->finish <= CHAT_FINISH_FILTER;
 }

@@ -2,7 +2,7 @@
 #include "route/content/cache/reindex.h"
 
 #include "route/content/cache/entry.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <stdlib.h>
 
@@ -24,19 +24,19 @@ struct slice cache_indexing_encode(const struct question *question, const struct
 
 	if (!bytes)
 		return SLICE_NONE;
-	p = (struct packer){bytes, bytes + capacity, false};
+	p = packer_over(bytes, capacity);
 	pack_bytes(&p, question->context, SEMANTIC_KEY_BYTES);
 	pack_bytes(&p, request_id, sizeof(*request_id));
 	pack_varint(&p, question->embedder_id);
 	pack_bytes(&p, question->vector.values, dimensions);
-	return slice_of(bytes, (size_t)(p.at - bytes));
+	return packed(&p);
 }
 
 /* ---- the vault's thread ---- */
 
 static bool decode_indexing(struct slice indexing, struct semantic_job *job)
 {
-	struct unpacker u = {indexing.data, indexing.data + indexing.size, false};
+	struct unpacker u = unpacker_over(indexing);
 	const void *context = unpack_bytes(&u, SEMANTIC_KEY_BYTES);
 	const void *request_id = unpack_bytes(&u, sizeof(struct ulid));
 	struct cache_key key;

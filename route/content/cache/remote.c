@@ -85,13 +85,13 @@ static size_t request_bytes(const struct batch *batch, uint64_t owner)
 
 static struct slice pack_request(const struct batch *batch, uint64_t owner, char *memory, size_t bytes)
 {
-	struct packer p = {memory, memory + bytes, false};
+	struct packer p = packer_over(memory, bytes);
 
 	remote_pack_head(&p, &batch->head);
 	for (unsigned i = 0; i < batch->count; i++)
 		if (batch->owners[i] == owner)
 			remote_pack_item(&p, batch->head.verb, &batch->items[i].key, batch->items[i].value);
-	return slice_of(memory, (size_t)(p.at - memory));
+	return packed(&p);
 }
 
 /* ---- requests that hold only keys ---- */
@@ -104,7 +104,7 @@ struct asking {
 
 static bool share_entry(struct cache_read *read, struct cluster_call *reply)
 {
-	struct unpacker u = {reply->reply, reply->reply + reply->reply_bytes, false};
+	struct unpacker u = unpacker_over(slice_of(reply->reply, reply->reply_bytes));
 
 	return cache_read_share(read, kept_unpack_slice(&u), &reply->reply);
 }
@@ -117,7 +117,7 @@ static void take_entries(const struct asking *asking, struct cluster_call *reply
 
 	if (!bytes.data)
 		return;
-	u = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	u = unpacker_over(bytes);
 	for (unsigned i = 0; i < batch->count; i++)
 		if (batch->owners[i] == reply->node)
 			batch->read->items[i].value = kept_unpack_slice(&u);

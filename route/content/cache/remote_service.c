@@ -30,7 +30,7 @@ static int add_to_reply(struct served *served, struct slice value)
 
 	if (!grown)
 		return -ENOMEM;
-	p = (struct packer){grown + served->reply_bytes, grown + capacity, false};
+	p = packer_over(grown + served->reply_bytes, capacity - served->reply_bytes);
 	kept_pack_slice(&p, value);
 	served->reply = grown;
 	served->reply_bytes = (size_t)(p.at - grown);
@@ -104,7 +104,7 @@ static void on_worked(struct store_sealed *sealed)
 
 static bool read_request(struct served *served, struct slice body)
 {
-	served->items = (struct unpacker){body.data, body.data + body.size, false};
+	served->items = unpacker_over(body);
 	return remote_unpack_head(&served->items, &served->head);
 }
 

@@ -90,7 +90,7 @@ static struct search *make_search(struct kept *kept, enum peers_reach reach, uin
 
 	if (!search)
 		return NULL;
-	p = (struct packer){search->head, search->head + sizeof(search->head), false};
+	p = PACKER(search->head);
 	operation.row.value = SLICE_NONE;
 	kept_pack(&p, &operation);
 	search->kept = kept;
@@ -193,7 +193,7 @@ static void reply_row(struct served *served)
 		cluster_reply(served->request, served->sealed.shard, -ENOMEM, NULL, 0);
 		return;
 	}
-	p = (struct packer){body + found->size, body + found->size + TRAILER_BYTES, false};
+	p = packer_over(body + found->size, TRAILER_BYTES);
 	pack_u64(&p, found->serial);
 	pack_u64(&p, found->inherited_size);
 	found->bytes = NULL;
@@ -220,7 +220,7 @@ static void on_performed(struct store_sealed *sealed)
 static void serve(void *context, struct cluster_request *request)
 {
 	const struct kept_service *service = context;
-	struct unpacker u = {request->body.data, request->body.data + request->body.size, false};
+	struct unpacker u = unpacker_over(request->body);
 	struct store_sealed sealed = {.shard = cluster_thread(service->cluster), .done = on_performed};
 	bool valid = kept_unpack(&u, &sealed) && sealed.kind != STORE_SEALED_CLAIM;
 	struct served *served = valid ? malloc(sizeof(*served)) : NULL;
@@ -229,7 +229,7 @@ static void serve(void *context, struct cluster_request *request)
 		cluster_reply(request, sealed.shard, valid ? -ENOMEM : -EBADMSG, NULL, 0);
 		return;
 	}
-	sealed.row.value = slice_of(u.at, (size_t)(u.end - u.at));
+	sealed.row.value = unpack_rest(&u);
 	*served = (struct served){sealed, service, request};
 	store_sealed_start(service->store, &served->sealed);
 }

@@ -5,7 +5,7 @@
 void kept_pack_slice(struct packer *p, struct slice bytes)
 {
 	pack_varint(p, bytes.data ? bytes.size + 1 : 0);
-	pack_bytes(p, bytes.data, bytes.size);
+	pack_slice(p, bytes);
 }
 
 struct slice kept_unpack_slice(struct unpacker *u)

@@ -2,7 +2,7 @@
 #ifndef ROUTE_CONTENT_KEPT_WIRE_H
 #define ROUTE_CONTENT_KEPT_WIRE_H
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/store.h"
 
 enum { KEPT_FIELDS_BYTES = 4096 }; /* at most, beside the row's value */

@@ -2,7 +2,7 @@
 #include "route/control/tenancy/internal.h"
 
 #include "core/log.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/scan/scan.h"
 
 #include <errno.h>
@@ -38,7 +38,7 @@ static bool load_row(void *context, struct slice id, struct slice value)
 {
 	struct loading *loading = context;
 	struct tenancy_retention *retention = loading->retention;
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	struct known_workspace *known;
 
 	if (slice_equal(id, CLOCK_ID)) {
@@ -130,7 +130,7 @@ static struct packer next_row(struct retention_write *batch)
 {
 	char *row = batch->rows[batch->write.count];
 
-	return (struct packer){row, row + ROW_BYTES, false};
+	return packer_over(row, ROW_BYTES);
 }
 
 static void add_row(struct retention_write *batch, struct slice id, const struct packer *p)

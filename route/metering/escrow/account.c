@@ -100,7 +100,7 @@ static void note_recorded(struct escrow_holder *holder, const struct escrow_row 
 static bool merge_record(struct escrow_account *account, const struct gossip_record *record)
 {
 	struct escrow_holder *writer = escrow_holder_of(account, record->origin);
-	struct gossip_reader entries;
+	struct unpacker entries;
 	struct escrow_entry entry;
 	struct escrow_row row;
 
@@ -277,7 +277,7 @@ static bool write_row(struct escrow_account *account, struct slice value)
 	return rc == 0;
 }
 
-static void write_entries(const struct escrow_account *account, struct gossip_writer *writer)
+static void write_entries(const struct escrow_account *account, struct packer *writer)
 {
 	FOR_EACH_HOLDER (holder, account) {
 		struct escrow_loan *loan = find_loan(&account->own, holder->node);
@@ -292,19 +292,20 @@ static void write_entries(const struct escrow_account *account, struct gossip_wr
 bool escrow_account_save(struct escrow_account *account)
 {
 	struct escrow_row *row = &account->own.row;
-	struct gossip_writer writer = {.capacity = ESCROW_ROW_BYTES_MAX + row->entry_count * ESCROW_ENTRY_BYTES_MAX};
+	size_t capacity = ESCROW_ROW_BYTES_MAX + row->entry_count * ESCROW_ENTRY_BYTES_MAX;
+	struct packer writer;
 
 	if (!account->dirty)
 		return true;
-	writer.data = malloc(writer.capacity);
-	if (writer.data) {
+	writer = packer_over(malloc(capacity), capacity);
+	if (writer.start) {
 		row->limit = escrow_add(account->terms.limit, 0);
 		row->received = escrow_max(row->received, account->own.borrowed);
 		escrow_row_write(&writer, row);
 		write_entries(account, &writer);
 		escrow_row_write_end(&writer, row);
-		account->dirty = !write_row(account, gossip_written(&writer));
-		free(writer.data);
+		account->dirty = !write_row(account, packed(&writer));
+		free(writer.start);
 	}
 	account->escrow->broken |= account->dirty;
 	if (account->dirty)
@@ -327,7 +328,7 @@ struct summary {
 static void summarize(struct summary *summary, const struct gossip_record *record)
 {
 	struct escrow_holder *own = &summary->own;
-	struct gossip_reader entries;
+	struct unpacker entries;
 	struct escrow_entry entry;
 	struct escrow_row row;
 

@@ -77,14 +77,14 @@ void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct s
 void escrow_send(struct escrow *escrow, uint64_t node, const struct escrow_message *message)
 {
 	uint8_t bytes[ESCROW_MESSAGE_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	if (node == escrow->self) {
 		handle(escrow, node, message);
 		return;
 	}
 	escrow_message_write(&writer, message);
-	gossip_send(escrow->gossip, node, (uint8_t)message->type, gossip_written(&writer));
+	gossip_send(escrow->gossip, node, (uint8_t)message->type, packed(&writer));
 }
 
 void escrow_tell(struct escrow_account *account, uint64_t node, struct escrow_message *message)

@@ -2,7 +2,7 @@
 #ifndef ROUTE_METERING_ESCROW_FORMATS_H
 #define ROUTE_METERING_ESCROW_FORMATS_H
 
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/metering/escrow/escrow.h"
 
 /* A few amounts can be added without a check. */
@@ -79,20 +79,20 @@ struct escrow_message {
 uint32_t escrow_end_day(const struct escrow_id *id); /* the first day after the window; UINT32_MAX: it has no end */
 
 struct slice escrow_id_write(const struct escrow_id *id, uint8_t bytes[static ESCROW_ID_BYTES]);
-void escrow_row_write(struct gossip_writer *writer, const struct escrow_row *row);
-void escrow_entry_write(struct gossip_writer *writer, const struct escrow_entry *entry);
-void escrow_home_write(struct gossip_writer *writer, uint64_t consent, const struct escrow_term *term);
-void escrow_message_write(struct gossip_writer *writer, const struct escrow_message *message);
+void escrow_row_write(struct packer *writer, const struct escrow_row *row);
+void escrow_entry_write(struct packer *writer, const struct escrow_entry *entry);
+void escrow_home_write(struct packer *writer, uint64_t consent, const struct escrow_term *term);
+void escrow_message_write(struct packer *writer, const struct escrow_message *message);
 
 /* These return false for bytes that no writer makes. */
 bool escrow_id_read(struct slice bytes, struct escrow_id *id);
-void escrow_row_write_end(struct gossip_writer *writer, const struct escrow_row *row); /* after its entries */
-bool escrow_row_read(struct slice value, struct escrow_row *row, struct gossip_reader *entries);
-bool escrow_entry_read(struct gossip_reader *entries, struct escrow_entry *entry); /* false also behind the last */
+void escrow_row_write_end(struct packer *writer, const struct escrow_row *row); /* after its entries */
+bool escrow_row_read(struct slice value, struct escrow_row *row, struct unpacker *entries);
+bool escrow_entry_read(struct unpacker *entries, struct escrow_entry *entry); /* false also behind the last */
 bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term);
 bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message *message);
 
-int64_t escrow_take_amount(struct gossip_reader *reader);
+int64_t escrow_take_amount(struct unpacker *reader);
 
 static inline int64_t escrow_min(int64_t a, int64_t b)
 {

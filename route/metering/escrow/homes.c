@@ -68,11 +68,11 @@ struct escrow_home escrow_home(struct escrow *escrow, uint64_t id)
 static bool write_record(struct escrow *escrow, uint64_t id, uint64_t consent, const struct escrow_term *term)
 {
 	uint8_t bytes[ESCROW_HOME_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 	struct gossip_record record = {.class = ESCROW_CLASS_HOME, .urgent = true, .id = NAME_OF(id)};
 
 	escrow_home_write(&writer, consent, term);
-	record.value = gossip_written(&writer);
+	record.value = packed(&writer);
 	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
 }
 
@@ -121,7 +121,8 @@ static bool replaces(const struct escrow_term *term, const struct escrow_term *k
 void escrow_home_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
 	struct escrow *escrow = context;
-	uint64_t id = gossip_take_fixed(&(struct gossip_reader){.rest = record->id}, 8), consent;
+	struct unpacker name = unpacker_over(record->id);
+	uint64_t id = unpack_u64(&name), consent;
 	struct escrow_workspace *workspace;
 	struct escrow_term term;
 

@@ -33,16 +33,15 @@ struct payment {
 	char value[];
 };
 
-static void write_value(
-	struct gossip_writer *writer, struct slice workspace, uint64_t number, const struct ledger_row *row)
+static void write_value(struct packer *writer, struct slice workspace, uint64_t number, const struct ledger_row *row)
 {
-	gossip_put_varint(writer, number);
-	gossip_put_fixed(writer, row->kind, 1);
-	gossip_put_varint(writer, row->wall_ns);
-	gossip_put_varint(writer, (uint64_t)row->amount_nusd);
-	gossip_put_string(writer, workspace);
-	gossip_put_string(writer, row->note);
-	gossip_put_string(writer, row->reference);
+	pack_varint(writer, number);
+	pack_fixed(writer, row->kind, 1);
+	pack_varint(writer, row->wall_ns);
+	pack_varint(writer, (uint64_t)row->amount_nusd);
+	pack_string(writer, workspace);
+	pack_string(writer, row->note);
+	pack_string(writer, row->reference);
 }
 
 static struct ledger_row row_of(const struct ledger_post *post)
@@ -54,25 +53,25 @@ static struct ledger_row row_of(const struct ledger_post *post)
 static struct payment *read_payment(struct escrow_service *service, struct slice value)
 {
 	struct payment *payment = value.size ? calloc(1, sizeof(*payment) + value.size) : NULL;
-	struct gossip_reader reader = {0};
+	struct unpacker reader = {0};
 	struct ledger_post *post;
 
 	if (!payment)
 		return NULL;
-	reader.rest = slice_of(memcpy(payment->value, value.data, value.size), value.size);
+	reader = unpacker_over(slice_of(memcpy(payment->value, value.data, value.size), value.size));
 	payment->service = service;
-	payment->number = gossip_take_varint(&reader);
+	payment->number = unpack_varint(&reader);
 	post = &payment->post;
 	post->shard = service->thread;
-	post->kind = (enum ledger_kind)gossip_take_fixed(&reader, 1);
-	post->wall_ns = gossip_take_varint(&reader);
+	post->kind = (enum ledger_kind)unpack_u8(&reader);
+	post->wall_ns = unpack_varint(&reader);
 	post->amount_nusd = escrow_take_amount(&reader);
-	post->workspace = gossip_take_string(&reader);
-	post->note = gossip_take_string(&reader);
-	post->reference = gossip_take_string(&reader);
+	post->workspace = unpack_string(&reader);
+	post->note = unpack_string(&reader);
+	post->reference = unpack_string(&reader);
 	if (!post->reference.size)
 		post->reference = SLICE_NONE;
-	if (!reader.failed && post->kind < LEDGER_KINDS && post->amount_nusd > 0 &&
+	if (!reader.bad && post->kind < LEDGER_KINDS && post->amount_nusd > 0 &&
 		post->note.size <= LEDGER_NOTE_BYTES_MAX && post->reference.size <= LEDGER_REFERENCE_BYTES_MAX)
 		payment->tenant = escrow_tenant_of(service, post->workspace);
 	if (payment->tenant)
@@ -85,12 +84,12 @@ static struct payment *read_payment(struct escrow_service *service, struct slice
 static uint64_t identity_of(const struct ledger_row *row)
 {
 	uint8_t bytes[ESCROW_PAYMENT_BYTES_MAX];
-	struct gossip_writer writer = GOSSIP_WRITER(bytes);
+	struct packer writer = PACKER(bytes);
 
 	if (row->reference.size)
 		return XXH3_64bits(row->reference.data, row->reference.size);
 	write_value(&writer, SLICE(""), 0, row);
-	return XXH3_64bits_withSeed(bytes, writer.size, 1);
+	return XXH3_64bits_withSeed(bytes, packed_bytes(&writer), 1);
 }
 
 static bool has_row(const struct escrow_tenant *tenant, uint64_t identity)
@@ -110,17 +109,17 @@ static int publish_row(void *context, uint64_t number, const struct ledger_row *
 	struct escrow_tenant *tenant = ((struct scan *)context)->tenant;
 	struct gossip *gossip = escrow_gossip(((struct scan *)context)->service);
 	uint8_t id_bytes[16], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
-	struct gossip_writer id = GOSSIP_WRITER(id_bytes), value = GOSSIP_WRITER(value_bytes);
+	struct packer id = PACKER(id_bytes), value = PACKER(value_bytes);
 	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
 	uint64_t identity = identity_of(row);
 
 	while (has_row(tenant, identity))
 		identity++;
-	gossip_put_fixed(&id, tenant->hash, 8);
-	gossip_put_fixed(&id, identity, 8);
+	pack_u64(&id, tenant->hash);
+	pack_u64(&id, identity);
 	write_value(&value, slice_of_string(tenant->id), number, row);
-	record.id = gossip_written(&id);
-	record.value = gossip_written(&value);
+	record.id = packed(&id);
+	record.value = packed(&value);
 	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, NULL) < 0)
 		return -ENOMEM;
 	if (!trie_put(&tenant->payments, slice_of(&identity, sizeof(identity)), tenant, NULL))
@@ -204,15 +203,15 @@ static void changed(void *context, const struct gossip_record *record, const str
 {
 	struct escrow_service *service = context;
 	struct payment *copy = before ? NULL : read_payment(service, record->value);
-	struct gossip_reader id = {.rest = record->id};
+	struct unpacker id = unpacker_over(record->id);
 	struct ledger_row row;
 	struct list *after;
 
 	if (!copy)
 		return;
 	row = row_of(&copy->post);
-	gossip_take_fixed(&id, 8);
-	copy->identity = gossip_take_fixed(&id, 8);
+	unpack_u64(&id);
+	copy->identity = unpack_u64(&id);
 	if (copy->identity - identity_of(&row) >= TWINS_MAX) {
 		free(copy);
 		return;
@@ -254,15 +253,15 @@ static bool is_confirmed(const struct gossip *gossip, uint64_t seq)
 static void reply(struct payment *payment)
 {
 	const struct ledger_post *post = &payment->post;
-	struct gossip_writer writer = {.data = malloc(REPLY_BYTES_MAX), .capacity = REPLY_BYTES_MAX};
+	struct packer writer = packer_over(malloc(REPLY_BYTES_MAX), REPLY_BYTES_MAX);
 
-	if (writer.data) {
-		gossip_put_fixed(&writer, post->repeated, 1);
-		gossip_put_varint(&writer, post->number);
-		gossip_put_varint(&writer, post->state.number);
-		gossip_put_varint(&writer, (uint64_t)post->state.credit_nusd);
+	if (writer.start) {
+		pack_fixed(&writer, post->repeated, 1);
+		pack_varint(&writer, post->number);
+		pack_varint(&writer, post->state.number);
+		pack_varint(&writer, (uint64_t)post->state.credit_nusd);
 	}
-	cluster_reply(payment->request, payment->service->thread, post->result, (char *)writer.data, writer.size);
+	cluster_reply(payment->request, payment->service->thread, post->result, writer.start, packed_bytes(&writer));
 	free(payment);
 }
 
@@ -321,13 +320,13 @@ void escrow_payments_open(struct escrow_service *service)
 static void on_forwarded(struct cluster_call *call)
 {
 	struct ledger_post *post = container_of(call, struct escrow_payment, call)->post;
-	struct gossip_reader reader = {.rest = call->reply ? slice_of(call->reply, call->reply_bytes) : SLICE("")};
+	struct unpacker reader = unpacker_over(call->reply ? slice_of(call->reply, call->reply_bytes) : SLICE(""));
 
-	post->repeated = gossip_take_fixed(&reader, 1) != 0;
-	post->number = gossip_take_varint(&reader);
-	post->state.number = gossip_take_varint(&reader);
+	post->repeated = unpack_u8(&reader) != 0;
+	post->number = unpack_varint(&reader);
+	post->state.number = unpack_varint(&reader);
 	post->state.credit_nusd = escrow_take_amount(&reader);
-	post->result = reader.failed ? -EHOSTUNREACH : call->result;
+	post->result = reader.bad ? -EHOSTUNREACH : call->result;
 	free(call->reply);
 	post->done(post);
 }
@@ -335,7 +334,7 @@ static void on_forwarded(struct cluster_call *call)
 static void forward(struct letter *message)
 {
 	struct escrow_payment *payment = container_of(message, struct escrow_payment, message);
-	struct gossip_writer writer = GOSSIP_WRITER(payment->value);
+	struct packer writer = PACKER(payment->value);
 	struct ledger_row row = row_of(payment->post);
 
 	write_value(&writer, payment->post->workspace, 0, &row);
@@ -343,7 +342,7 @@ static void forward(struct letter *message)
 		.done = on_forwarded,
 		.node = payment->home,
 		.service = CLUSTER_SERVICE_ESCROW,
-		.body = gossip_written(&writer),
+		.body = packed(&writer),
 		.timeout_ns = FORWARD_NS};
 	cluster_call_start(payment->service->options.cluster, &payment->call);
 }

@@ -34,7 +34,7 @@ static void forfeit(void *context, const struct gossip_record *record)
 	struct escrow_rehome *rehome = ((struct visit *)context)->rehome;
 	struct escrow_account *account;
 	struct escrow_holder *lost;
-	struct gossip_reader entries;
+	struct unpacker entries;
 	struct escrow_row row;
 	struct escrow_id id;
 

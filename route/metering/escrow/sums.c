@@ -26,7 +26,7 @@ void escrow_count(struct escrow *escrow, const struct escrow_id *id, uint64_t or
 	struct escrow_window part = {.end_day = escrow_end_day(id)};
 	struct escrow_holder holder = {0};
 	struct escrow_workspace *workspace;
-	struct gossip_reader entries;
+	struct unpacker entries;
 	struct escrow_entry entry;
 	uint64_t unspent, lent = 0;
 

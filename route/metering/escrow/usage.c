@@ -15,23 +15,23 @@ struct day_record {
 	struct ledger_day counted, inherited;
 };
 
-static void take_day(struct gossip_reader *reader, struct ledger_day *day)
+static void take_day(struct unpacker *reader, struct ledger_day *day)
 {
 	day->spend_nusd = escrow_take_amount(reader);
 	day->hosted_nusd = escrow_take_amount(reader);
 	day->hosted_calls = escrow_take_amount(reader);
 }
 
-static void put_day(struct gossip_writer *writer, const struct ledger_day *day)
+static void put_day(struct packer *writer, const struct ledger_day *day)
 {
-	gossip_put_varint(writer, (uint64_t)escrow_add(day->spend_nusd, 0));
-	gossip_put_varint(writer, (uint64_t)escrow_add(day->hosted_nusd, 0));
-	gossip_put_varint(writer, (uint64_t)day->hosted_calls);
+	pack_varint(writer, (uint64_t)escrow_add(day->spend_nusd, 0));
+	pack_varint(writer, (uint64_t)escrow_add(day->hosted_nusd, 0));
+	pack_varint(writer, (uint64_t)day->hosted_calls);
 }
 
 static struct day_record read_record(const struct gossip_record *record)
 {
-	struct gossip_reader reader = {.rest = record ? record->value : SLICE("")};
+	struct unpacker reader = unpacker_over(record ? record->value : SLICE(""));
 	struct day_record read = {0};
 
 	take_day(&reader, &read.counted);
@@ -74,9 +74,9 @@ static void add_change(struct ledger_day *sum, const struct ledger_day *plus, co
 
 static void count(struct escrow_service *service, const struct gossip_record *record, const struct day_record *before)
 {
-	struct gossip_reader id = {.rest = record->id};
-	uint32_t day = (uint32_t)gossip_take_fixed(&id, 4);
-	struct escrow_tenant *tenant = id.failed ? NULL : escrow_tenant_of(service, id.rest);
+	struct unpacker id = unpacker_over(record->id);
+	uint32_t day = unpack_u32(&id);
+	struct escrow_tenant *tenant = id.bad ? NULL : escrow_tenant_of(service, unpack_rest(&id));
 	struct day_record now = read_record(record);
 	struct ledger_day change = {0}, *sum;
 
@@ -148,8 +148,8 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 {
 	const struct cluster *cluster = service->options.cluster;
 	struct gossip *gossip = escrow_gossip(service);
-	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[6 * GOSSIP_VARINT_BYTES_MAX];
-	struct gossip_writer id = GOSSIP_WRITER(id_bytes), value = GOSSIP_WRITER(value_bytes);
+	uint8_t id_bytes[GOSSIP_ID_BYTES_MAX], value_bytes[6 * PACK_VARINT_BYTES_MAX];
+	struct packer id = PACKER(id_bytes), value = PACKER(value_bytes);
 	struct gossip_record record = {.class = ESCROW_CLASS_USAGE,
 		.origin = cluster_self(cluster)->id,
 		.expires_s = day->hosted_calls ? 0 : (day->day + WATCHED_DAYS) * DAY_S};
@@ -157,9 +157,9 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	struct day_record before, restored;
 	struct ledger_day inherited;
 
-	gossip_put_fixed(&id, day->day, 4);
-	gossip_put_bytes(&id, slice_of_string(tenant->id));
-	record.id = gossip_written(&id);
+	pack_fixed(&id, day->day, 4);
+	pack_slice(&id, slice_of_string(tenant->id));
+	record.id = packed(&id);
 	own = gossip_get(gossip, record.class, record.id, record.origin);
 	before = read_record(own);
 	if (day->spend_nusd <= before.counted.spend_nusd && day->hosted_calls <= before.counted.hosted_calls)
@@ -168,7 +168,7 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 	inherited = own || tenant->usage_ns ? before.inherited : least_of(day, &restored.counted);
 	put_day(&value, day);
 	put_day(&value, &inherited);
-	record.value = gossip_written(&value);
+	record.value = packed(&value);
 	if (gossip_write(gossip, &record, NULL) == 0)
 		count(service, &record, &before);
 }

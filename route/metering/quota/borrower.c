@@ -88,21 +88,21 @@ static void enter_term(struct own_meter *meter, uint64_t term)
 	meter->last_loan = meter->node->last_loan;
 }
 
-void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
-	uint64_t term = gossip_take_fixed(in, 8);
-	struct slice name = gossip_take_string(in);
-	struct own_meter *meter = in->failed ? NULL : meter_of(node, id, name);
+	uint64_t term = unpack_u64(in);
+	struct slice name = unpack_string(in);
+	struct own_meter *meter = in->bad ? NULL : meter_of(node, id, name);
 	struct home_meter *former = trie_get(&node->home_meters, QUOTA_KEY(id));
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 
 	if (!meter)
 		return;
 	enter_term(meter, term);
-	gossip_put_fixed(&out, id, 8);
-	gossip_put_fixed(&out, term, 8);
-	gossip_put_fixed(&out, meter->used.concurrency - quota_min(meter->term_slots, meter->used.concurrency), 4);
+	pack_u64(&out, id);
+	pack_u64(&out, term);
+	pack_fixed(&out, meter->used.concurrency - quota_min(meter->term_slots, meter->used.concurrency), 4);
 	quota_put_meter(&out, &meter->used, &node->time);
 	if (former && from != node->id)
 		quota_put_total(&out, &former->total, &node->time);
@@ -178,10 +178,10 @@ static void forget_loan(struct quota_loan *loan)
 static void send_report(struct quota_loan *loan)
 {
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 
-	gossip_put_fixed(&out, loan->id, 8);
-	gossip_put_varint(&out, loan->version);
+	pack_u64(&out, loan->id);
+	pack_varint(&out, loan->version);
 	quota_put_use(&out, &loan->use);
 	quota_send(loan->node, loan->home, QUOTA_REPORT, &out);
 	arm(loan, quota_is_live(loan->node, loan->home) ? REPORT_RESEND_NS : RENEW_NS);
@@ -221,12 +221,12 @@ void quota_node_report(struct quota_loan *loan, const struct quota_use *use, boo
 	report(loan, changed, last);
 }
 
-void quota_on_noted(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_noted(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	struct quota_loan *loan = trie_get(&node->loans, QUOTA_KEY(id));
-	uint64_t version = gossip_take_varint(in);
+	uint64_t version = unpack_varint(in);
 
-	if (!loan || loan->order || in->failed || from != loan->home || version != loan->version)
+	if (!loan || loan->order || in->bad || from != loan->home || version != loan->version)
 		return;
 	loan->noted_version = version;
 	rest(loan);
@@ -327,7 +327,7 @@ static void ask(struct quota_loan *loan)
 	uint32_t generation;
 	uint64_t home = node->host.home_of(node->host.context, loan->ask.workspace, &generation);
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 
 	if (home && loan->home && loan->home != home) { /* the new home gets its own time to answer */
 		quota_node_ask(node, cancel(loan));
@@ -345,7 +345,7 @@ static void ask(struct quota_loan *loan)
 	if (!home)
 		return;
 	loan->home = home;
-	gossip_put_fixed(&out, loan->id, 8);
+	pack_u64(&out, loan->id);
 	quota_put_ask(&out, &loan->ask);
 	quota_send(node, home, QUOTA_ASK, &out);
 }
@@ -404,14 +404,14 @@ static bool was_overtaken(const struct quota_loan *loan, uint64_t term)
 	return false;
 }
 
-void quota_on_grant(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_grant(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	struct quota_loan *loan = trie_get(&node->loans, QUOTA_KEY(id));
 	struct quota_order *order = loan ? loan->order : NULL;
 	struct quota_grant grant;
 
 	quota_take_grant(in, &grant, node->time.now_ns);
-	if (!order || in->failed || from != loan->home)
+	if (!order || in->bad || from != loan->home)
 		return;
 	order->answer = grant.answer;
 	order->until_ns = loan->asked_ns + USABLE_NS;

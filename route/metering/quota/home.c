@@ -34,9 +34,9 @@ static struct home_meter *find_meter(const struct home_grant *grant, unsigned in
 static void reply(const struct home_grant *grant)
 {
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 
-	gossip_put_fixed(&out, grant->key.loan, 8);
+	pack_u64(&out, grant->key.loan);
 	quota_put_grant(&out, &grant->reply, grant->node->time.now_ns);
 	quota_send(grant->node, grant->key.borrower, QUOTA_GRANT, &out);
 }
@@ -190,7 +190,7 @@ static bool is_stranded(const struct home_grant *grant)
 }
 
 /* A node that is not the home, or has no memory, stays silent. The borrower asks again. */
-void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	const struct grant_key key = {from, id};
 	struct home_grant *grant = trie_get(&node->grants, QUOTA_KEY(key));
@@ -204,30 +204,30 @@ void quota_on_ask(struct quota_node *node, uint64_t from, uint64_t id, struct go
 		return;
 	}
 	quota_take_ask(in, &ask);
-	grant = in->failed ? NULL : make_grant(node, key, &ask);
+	grant = in->bad ? NULL : make_grant(node, key, &ask);
 	if (grant) {
 		keep(grant);
 		decide(grant);
 	}
 }
 
-void quota_on_report(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_report(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	const struct grant_key key = {from, id};
 	struct home_grant *grant = trie_get(&node->grants, QUOTA_KEY(key));
-	uint64_t version = gossip_take_varint(in);
+	uint64_t version = unpack_varint(in);
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 	struct quota_use use;
 
 	quota_take_use(in, &use);
-	if (in->failed)
+	if (in->bad)
 		return;
 	if (grant) {
 		keep(grant);
 		credit(grant, &use);
 	}
-	gossip_put_fixed(&out, id, 8);
-	gossip_put_varint(&out, version);
+	pack_u64(&out, id);
+	pack_varint(&out, version);
 	quota_send(node, from, QUOTA_NOTED, &out);
 }

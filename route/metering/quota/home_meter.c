@@ -52,7 +52,7 @@ static void count(struct timer *timer)
 	struct home_meter *meter = container_of(timer, struct home_meter, count_timer);
 	struct quota_node *node = meter->node;
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 	uint32_t generation;
 
 	if (quota_term_of(node, meter->workspace) != meter->term) {
@@ -60,9 +60,9 @@ static void count(struct timer *timer)
 			timer_arm(&node->timers, timer, node->time.now_ns + RECOUNT_NS); /* a hand-over may yet fail */
 		return;
 	}
-	gossip_put_fixed(&out, meter->id, 8);
-	gossip_put_fixed(&out, meter->term, 8);
-	gossip_put_string(&out, slice_of(meter->name, meter->name_bytes));
+	pack_u64(&out, meter->id);
+	pack_u64(&out, meter->term);
+	pack_string(&out, slice_of(meter->name, meter->name_bytes));
 	for (unsigned i = meter->counted_count; i-- > 0;) {
 		struct counted *counted = &meter->counted[i];
 
@@ -112,17 +112,17 @@ static bool keep_sum_apart(struct home_meter *meter)
 }
 
 /* A member's own use, and its total if it was a home before. False: it has to be asked again. */
-static bool add_count(struct home_meter *meter, struct gossip_reader *in)
+static bool add_count(struct home_meter *meter, struct unpacker *in)
 {
 	const struct limit_time *time = &meter->node->time;
 	struct limit_meter sum = meter->sum ? *meter->sum : meter->total, total;
 	bool inherits;
 
 	quota_take_meter(in, &sum, time);
-	inherits = in->rest.size > 0;
+	inherits = unpack_has_more(in);
 	if (inherits)
 		quota_take_total(in, &total, time);
-	if (in->failed || (inherits && !keep_sum_apart(meter)))
+	if (in->bad || (inherits && !keep_sum_apart(meter)))
 		return false;
 	if (inherits)
 		limit_meter_merge(&meter->total, &total, time);
@@ -132,13 +132,13 @@ static bool add_count(struct home_meter *meter, struct gossip_reader *in)
 	return true;
 }
 
-void quota_on_counted(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_counted(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(id));
 	struct counted *counted = meter ? find_counted(meter, from) : NULL;
-	uint64_t term = gossip_take_fixed(in, 8), slots = gossip_take_fixed(in, 4);
+	uint64_t term = unpack_u64(in), slots = unpack_u32(in);
 
-	if (!counted || in->failed || term != meter->term)
+	if (!counted || in->bad || term != meter->term)
 		return;
 	if (!counted->answered && !add_count(meter, in))
 		return;

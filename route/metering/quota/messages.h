@@ -2,7 +2,7 @@
 #ifndef ROUTE_METERING_QUOTA_MESSAGES_H
 #define ROUTE_METERING_QUOTA_MESSAGES_H
 
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/metering/quota/node.h"
 
 enum { QUOTA_MESSAGE_BYTES = 448 }; /* fits the smallest datagram */
@@ -17,22 +17,22 @@ struct quota_grant {
 };
 
 /* A reader sets `failed` for a value out of its range. Names point into the message. */
-void quota_put_ask(struct gossip_writer *out, const struct quota_ask *ask);
-void quota_take_ask(struct gossip_reader *in, struct quota_ask *ask);
-void quota_put_grant(struct gossip_writer *out, const struct quota_grant *grant, uint64_t now_ns);
-void quota_take_grant(struct gossip_reader *in, struct quota_grant *grant, uint64_t now_ns);
-void quota_put_use(struct gossip_writer *out, const struct quota_use *use);
-void quota_take_use(struct gossip_reader *in, struct quota_use *use);
+void quota_put_ask(struct packer *out, const struct quota_ask *ask);
+void quota_take_ask(struct unpacker *in, struct quota_ask *ask);
+void quota_put_grant(struct packer *out, const struct quota_grant *grant, uint64_t now_ns);
+void quota_take_grant(struct unpacker *in, struct quota_grant *grant, uint64_t now_ns);
+void quota_put_use(struct packer *out, const struct quota_use *use);
+void quota_take_use(struct unpacker *in, struct quota_use *use);
 
 /* What a meter's windows and day hold. Taking adds it to `meter`, as up to 4 slots younger than it is. */
-void quota_put_meter(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time);
-void quota_take_meter(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time);
+void quota_put_meter(struct packer *out, struct limit_meter *meter, const struct limit_time *time);
+void quota_take_meter(struct unpacker *in, struct limit_meter *meter, const struct limit_time *time);
 
 /*
  * A home's total, with its paces. It may pass through many homes, so it grows younger by at most one slot, unless
  * `out` is too small for that. Taking overwrites `meter`.
  */
-void quota_put_total(struct gossip_writer *out, struct limit_meter *meter, const struct limit_time *time);
-void quota_take_total(struct gossip_reader *in, struct limit_meter *meter, const struct limit_time *time);
+void quota_put_total(struct packer *out, struct limit_meter *meter, const struct limit_time *time);
+void quota_take_total(struct unpacker *in, struct limit_meter *meter, const struct limit_time *time);
 
 #endif

@@ -66,21 +66,21 @@ bool quota_is_live(const struct quota_node *node, uint64_t id)
 }
 
 /* A message to this node waits for quota_node_run(), so that no role is entered twice. Any message may be lost. */
-void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, const struct gossip_writer *out)
+void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, const struct packer *out)
 {
 	struct own_message *message;
 
-	assert(!out->failed);
+	assert(!out->full);
 	if (to != node->id) {
-		node->host.send(node->host.context, to, type, gossip_written(out));
+		node->host.send(node->host.context, to, type, packed(out));
 		return;
 	}
-	message = malloc(sizeof(*message) + out->size);
+	message = malloc(sizeof(*message) + packed_bytes(out));
 	if (!message)
 		return;
 	message->type = type;
-	message->size = out->size;
-	memcpy(message->body, out->data, out->size);
+	message->size = packed_bytes(out);
+	memcpy(message->body, out->start, packed_bytes(out));
 	list_append(&node->to_self, &message->link);
 }
 
@@ -88,10 +88,10 @@ void quota_node_receive(struct quota_node *node, uint64_t from, uint8_t type, st
 {
 	static quota_receiver *const receivers[] = {quota_on_ask, quota_on_grant, quota_on_report, quota_on_noted,
 		quota_on_count, quota_on_counted, quota_on_transfer, quota_on_transferred};
-	struct gossip_reader in = {.rest = body};
-	uint64_t id = gossip_take_fixed(&in, 8);
+	struct unpacker in = unpacker_over(body);
+	uint64_t id = unpack_u64(&in);
 
-	if (in.failed || type < QUOTA_ASK || type > QUOTA_TRANSFERRED || body.size > QUOTA_MESSAGE_BYTES)
+	if (in.bad || type < QUOTA_ASK || type > QUOTA_TRANSFERRED || body.size > QUOTA_MESSAGE_BYTES)
 		return;
 	quota_read_time(node);
 	receivers[type - QUOTA_ASK](node, from, id, &in);

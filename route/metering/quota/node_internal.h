@@ -46,7 +46,7 @@ static inline uint64_t quota_min(uint64_t a, uint64_t b)
 void quota_read_time(struct quota_node *node);
 uint64_t quota_wait_ns(const struct quota_node *node);
 bool quota_is_live(const struct quota_node *node, uint64_t id);
-void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, const struct gossip_writer *out);
+void quota_send(struct quota_node *node, uint64_t to, enum quota_message type, const struct packer *out);
 void quota_meter_init(struct limit_meter *meter);
 struct quota_amount quota_amount_of_one(const struct quota_ask *ask);
 /* Raises `known` to `reported`, within what was granted, and returns by how much. */
@@ -56,7 +56,7 @@ void quota_credit(struct quota_node *node, const struct limit_scope *scope, cons
 	const struct quota_use *change);
 
 /* Each message begins with the id of its loan or meter. */
-typedef void quota_receiver(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in);
+typedef void quota_receiver(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in);
 quota_receiver quota_on_grant, quota_on_noted, quota_on_count; /* borrower.c */
 quota_receiver quota_on_ask, quota_on_report;                  /* home.c */
 quota_receiver quota_on_counted;                               /* home_meter.c */

@@ -6,20 +6,20 @@
 
 enum { SAVED_METER_BYTES = 2048 }; /* holds every slot */
 
-static void put_meter(struct gossip_writer *out, struct home_meter *meter)
+static void put_meter(struct packer *out, struct home_meter *meter)
 {
-	gossip_put_fixed(out, meter->id, 8);
-	gossip_put_fixed(out, meter->workspace, 8);
+	pack_u64(out, meter->id);
+	pack_u64(out, meter->workspace);
 	quota_put_total(out, &meter->total, &meter->node->time);
 }
 
-static bool take_meter(struct quota_node *node, uint64_t id, struct gossip_reader *in, const struct limit_time *written)
+static bool take_meter(struct quota_node *node, uint64_t id, struct unpacker *in, const struct limit_time *written)
 {
-	uint64_t workspace = gossip_take_fixed(in, 8);
+	uint64_t workspace = unpack_u64(in);
 	struct limit_meter total;
 
 	quota_take_total(in, &total, written);
-	return !in->failed && home_meter_inherit(node, id, workspace, &total);
+	return !in->bad && home_meter_inherit(node, id, workspace, &total);
 }
 
 /* ---- to the next homes ---- */
@@ -43,7 +43,7 @@ static bool send_total(struct quota_node *node, struct quota_transfer *transfer)
 {
 	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(transfer->meter));
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 	uint32_t generation;
 	uint64_t home;
 
@@ -77,18 +77,18 @@ bool quota_node_transfer(struct quota_node *node)
 }
 
 /* A node that is stopping too stays silent, so the sender turns to the home after it. */
-void quota_on_transfer(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_transfer(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	uint8_t memory[sizeof(id)];
-	struct gossip_writer out = GOSSIP_WRITER(memory);
+	struct packer out = PACKER(memory);
 
 	if (node->transfers.begun || !take_meter(node, id, in, &node->time))
 		return;
-	gossip_put_fixed(&out, id, 8);
+	pack_u64(&out, id);
 	quota_send(node, from, QUOTA_TRANSFERRED, &out);
 }
 
-void quota_on_transferred(struct quota_node *node, uint64_t from, uint64_t id, struct gossip_reader *in)
+void quota_on_transferred(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	(void)from;
 	(void)in;
@@ -102,38 +102,38 @@ void quota_on_transferred(struct quota_node *node, uint64_t from, uint64_t id, s
 char *quota_node_save(struct quota_node *node, size_t *bytes)
 {
 	const struct trie *meters = &node->home_meters;
-	size_t capacity = (meters->count + 1) * (SAVED_METER_BYTES + GOSSIP_VARINT_BYTES_MAX);
-	struct gossip_writer all = {.data = malloc(capacity), .capacity = capacity};
+	size_t capacity = (meters->count + 1) * (SAVED_METER_BYTES + PACK_VARINT_BYTES_MAX);
+	struct packer all = packer_over(malloc(capacity), capacity);
 
-	if (!all.data)
+	if (!all.start)
 		return NULL;
 	quota_read_time(node);
-	gossip_put_fixed(&all, node->time.now_ns, 8);
+	pack_u64(&all, node->time.now_ns);
 	for (const struct trie_entry *at = trie_first(meters); at; at = trie_after(meters, at->name)) {
 		struct home_meter *meter = at->value;
 		uint8_t memory[SAVED_METER_BYTES];
-		struct gossip_writer out = GOSSIP_WRITER(memory);
+		struct packer out = PACKER(memory);
 
 		if (!limit_meter_advance(&meter->total, &node->time))
 			continue;
 		put_meter(&out, meter);
-		gossip_put_string(&all, gossip_written(&out));
+		pack_string(&all, packed(&out));
 	}
-	*bytes = all.size;
-	return (char *)all.data;
+	*bytes = packed_bytes(&all);
+	return all.start;
 }
 
 /* A meter that finds no memory is left to the members' counts, as after a crash. */
 void quota_node_load(struct quota_node *node, struct slice saved)
 {
-	struct gossip_reader all = {.rest = saved};
+	struct unpacker all = unpacker_over(saved);
 	struct limit_time written;
 
 	quota_read_time(node);
-	written = (struct limit_time){quota_min(gossip_take_fixed(&all, 8), node->time.now_ns), node->time.wall_ns};
-	while (all.rest.size && !all.failed) {
-		struct gossip_reader in = {.rest = gossip_take_string(&all)};
+	written = (struct limit_time){quota_min(unpack_u64(&all), node->time.now_ns), node->time.wall_ns};
+	while (unpack_has_more(&all) && !all.bad) {
+		struct unpacker in = unpacker_over(unpack_string(&all));
 
-		take_meter(node, gossip_take_fixed(&in, 8), &in, &written);
+		take_meter(node, unpack_u64(&in), &in, &written);
 	}
 }

@@ -4,7 +4,7 @@
 
 #include "core/clock.h"
 #include "core/metrics_print.h"
-#include "proto/gossip/wire.h"
+#include "core/pack.h"
 #include "route/cluster/cluster.h"
 #include "route/routing/deployments/peers.h"
 #include "route/control/tenancy/lockout.h"
@@ -47,15 +47,15 @@ static bool write_record(const struct hint *hint)
 {
 	struct gossip *gossip = cluster_gossip(hint->cluster_hints->cluster);
 	uint8_t memory[VALUE_BYTES];
-	struct gossip_writer value = GOSSIP_WRITER(memory);
+	struct packer value = PACKER(memory);
 	struct gossip_record record = {.class = (uint8_t)(FIRST_CLASS + hint->kind),
 		.urgent = true,
 		.lifetime_ms = LIFETIME_MS + (hint->kind == HEALTH ? hint->for_ms : 0),
 		.id = slice_of(hint->name, hint->name_bytes)};
 
-	gossip_put_fixed(&value, hint->fact, 1);
-	gossip_put_fixed(&value, hint->for_ms ? gossip_time_ms(gossip) + hint->for_ms : 0, 8);
-	record.value = gossip_written(&value);
+	pack_fixed(&value, hint->fact, 1);
+	pack_u64(&value, hint->for_ms ? gossip_time_ms(gossip) + hint->for_ms : 0);
+	record.value = packed(&value);
 	return gossip_write(gossip, &record, NULL) == 0;
 }
 
@@ -120,12 +120,12 @@ void cluster_hints_lock_secret(
 /* 0: it does not hold, or is malformed. */
 static uint64_t until_ms_of(const struct gossip_record *record)
 {
-	struct gossip_reader in = {.rest = record->value};
+	struct unpacker in = unpacker_over(record->value);
 	uint64_t until_ms;
 
-	gossip_take_fixed(&in, 1);
-	until_ms = gossip_take_fixed(&in, 8);
-	return in.failed ? 0 : until_ms;
+	unpack_u8(&in);
+	until_ms = unpack_u64(&in);
+	return in.bad ? 0 : until_ms;
 }
 
 /* Monotonic; 0: it is over. */

@@ -5,7 +5,7 @@
 #include "route/outputs/notify/alert.h"
 #include "route/metering/escrow/service.h"
 #include "route/outputs/notify/anomaly.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/records.h"
 #include "store/store.h"
 
@@ -117,7 +117,7 @@ static bool keep(struct watch *watch, const struct notice *notice)
 
 static bool on_stored(void *context, struct slice id, struct slice value)
 {
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 	struct notice notice = {.until_ns = unpack_u64(&u), .id_bytes = (uint8_t)id.size};
 
 	notice.stage = unpack_u8(&u);
@@ -248,7 +248,7 @@ static struct report *begin_notice(struct watch *watch, const struct subject *su
 static void end_notice(struct watch *watch, struct report *report, const struct text *json)
 {
 	const struct notice *notice = &watch->told[watch->told_count];
-	struct packer p = {watch->values[watch->told_count], watch->values[watch->told_count] + VALUE_BYTES, false};
+	struct packer p = packer_over(watch->values[watch->told_count], VALUE_BYTES);
 
 	if (json->full) { /* names are bounded to less */
 		drop(report);

@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "store/export/feed.h"
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/records.h"
 
 #include <errno.h>
@@ -49,7 +49,7 @@ static void say(const struct sender *sender, enum log_level level, const char *m
 static bool take_position(void *context, struct slice id, struct slice value)
 {
 	struct sender *sender = context;
-	struct unpacker u = {value.data, value.data + value.size, false};
+	struct unpacker u = unpacker_over(value);
 
 	if (slice_equal(id, sender->record.id) && value.size == sizeof(sender->row)) {
 		sender->position.block = unpack_u64(&u);
@@ -69,7 +69,7 @@ static void on_saved(struct records_write *write)
 
 static void save_position(struct sender *sender)
 {
-	struct packer p = {sender->row, sender->row + sizeof(sender->row), false};
+	struct packer p = PACKER(sender->row);
 	struct shard *shard = &sender->courier->shard;
 
 	if (!sender->unsaved || sender->saving || (shard_now_ns(shard) < sender->save_after_ns && !sender->stopping))

@@ -1,7 +1,7 @@
 /* See facts.h. */
 #include "route/routing/facts/facts.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
@@ -75,7 +75,7 @@ bool facts_load(struct facts *facts, struct slice bytes)
 	facts->replayed = true;
 	if (!bytes.data || bytes.size > sizeof(facts->bytes))
 		return false;
-	in = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	in = unpacker_over(bytes);
 	while (in.at < in.end && !in.bad)
 		kinds |= 1u << read_fact(&in, numbers, 0);
 	if (in.bad)

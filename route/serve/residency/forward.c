@@ -73,7 +73,7 @@ static void send_verb(struct forward *forward, struct lane *lane, enum tunnel_ve
 	void (*done)(struct cluster_call *rpc))
 {
 	const struct worker *worker = forward->request->worker;
-	struct packer p = {lane->head, lane->head + sizeof(lane->head), false};
+	struct packer p = PACKER(lane->head);
 
 	pack_u8(&p, (uint8_t)verb);
 	pack_u64(&p, forward->id);
@@ -345,7 +345,7 @@ static bool queue_head(struct forward *forward)
 	const struct http_head *head = &request->http->head;
 	struct text text = arena_text(&request->arena, head->target.size + header_bytes(head));
 	char client[KEPT_FIELDS_BYTES];
-	struct packer p = {client, client + sizeof(client), false};
+	struct packer p = PACKER(client);
 
 	kept_pack_slice(&p, address_of(request->client));
 	kept_pack_slice(&p, request->client_certificate);

@@ -203,7 +203,7 @@ static struct relay *find_relay(const struct worker *worker, uint64_t from, uint
 /* 0: the relay replies later. */
 static int take_request(struct worker *worker, struct cluster_request *request)
 {
-	struct unpacker u = {request->body.data, request->body.data + request->body.size, false};
+	struct unpacker u = unpacker_over(request->body);
 	uint8_t verb = unpack_u8(&u);
 	uint64_t id = unpack_u64(&u);
 	struct relay *relay = find_relay(worker, request->from, id);
@@ -240,7 +240,7 @@ static void on_request(struct letter *message)
 static void serve(void *context, struct cluster_request *request)
 {
 	struct services *services = ((struct residency *)context)->services;
-	struct unpacker u = {request->body.data, request->body.data + request->body.size, false};
+	struct unpacker u = unpacker_over(request->body);
 	struct shard *thread = cluster_thread(services->cluster);
 	struct worker *worker;
 

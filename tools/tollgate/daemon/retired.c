@@ -32,7 +32,7 @@ static bool ask(const struct control *control, enum message_type type, struct sl
 
 static struct unpacker unpacker_of(const struct message *message)
 {
-	return (struct unpacker){message->body.data, message->body.data + message->body.size, false};
+	return unpacker_over(message->body);
 }
 
 /* ---- kept content ---- */
@@ -69,7 +69,7 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 	question = malloc(bytes);
 	if (!question)
 		return -ENOMEM;
-	p = (struct packer){question, question + bytes, false};
+	p = packer_over(question, bytes);
 	kept_pack(&p, asked);
 	if (!p.full && ask(control, MESSAGE_KEPT, slice_of(question, (size_t)(p.at - question)), 2 * HANDOVER_TIMEOUT_S,
 			       &answer))
@@ -102,7 +102,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 	bytes = asked.found.size + KEPT_FIELDS_BYTES;
 	answer = malloc(bytes);
 	if (answer) {
-		struct packer p = {answer, answer + bytes, false};
+		struct packer p = packer_over(answer, bytes);
 
 		pack_signed(&p, asked.result);
 		pack_u64(&p, asked.found.serial);

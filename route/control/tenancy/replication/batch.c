@@ -1,7 +1,7 @@
 /* A batch's memory and encoding, and the jobs that only read. */
 #include "route/control/tenancy/replication/batch.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -51,11 +51,11 @@ char *batch_encode(const struct batch *batch, size_t *size)
 	memory = malloc(bytes);
 	if (!memory)
 		return NULL;
-	out = (struct packer){memory, memory + bytes, false};
+	out = packer_over(memory, bytes);
 	for (unsigned i = 0; i < batch->count; i++) {
-		object_pack_string(&out, slice_of_string(batch->items[i].name));
-		object_pack_string(&out, object_bytes(&batch->items[i].object));
-		object_pack_string(&out, slice_of_string(batch->items[i].secret));
+		pack_string(&out, slice_of_string(batch->items[i].name));
+		pack_string(&out, object_bytes(&batch->items[i].object));
+		pack_string(&out, slice_of_string(batch->items[i].secret));
 	}
 	*size = (size_t)(out.at - memory);
 	return memory;
@@ -64,8 +64,8 @@ char *batch_encode(const struct batch *batch, size_t *size)
 static int decode_item(struct batch *batch, struct unpacker *in)
 {
 	char name[OBJECT_NAME_BYTES];
-	bool known = object_name_read(name, object_unpack_string(in));
-	struct slice object = object_unpack_string(in), secret = object_unpack_string(in);
+	bool known = object_name_read(name, unpack_string(in));
+	struct slice object = unpack_string(in), secret = unpack_string(in);
 	struct batch_item *item;
 
 	if (in->bad || batch_is_full(batch))
@@ -82,7 +82,7 @@ static int decode_item(struct batch *batch, struct unpacker *in)
 
 int batch_decode(struct batch *batch, struct slice bytes)
 {
-	struct unpacker in = {bytes.data, bytes.data + bytes.size, false};
+	struct unpacker in = unpacker_over(bytes);
 	int rc = 0;
 
 	while (rc >= 0 && in.at < in.end)

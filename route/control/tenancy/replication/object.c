@@ -1,26 +1,12 @@
 /* See object.h. */
 #include "route/control/tenancy/replication/object.h"
 
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 enum { HEAD_BYTES_MAX = 11, FIELD_FRAME_BYTES_MAX = 30 };
-
-void object_pack_string(struct packer *packer, struct slice string)
-{
-	pack_varint(packer, string.size);
-	pack_bytes(packer, string.data, string.size);
-}
-
-struct slice object_unpack_string(struct unpacker *unpacker)
-{
-	uint64_t size = unpack_varint(unpacker);
-	const char *data = unpack_bytes(unpacker, size);
-
-	return slice_of(data, data ? size : 0);
-}
 
 struct object_view object_view(struct slice bytes)
 {
@@ -29,11 +15,11 @@ struct object_view object_view(struct slice bytes)
 
 	if (!bytes.size)
 		return view;
-	in = (struct unpacker){bytes.data, bytes.data + bytes.size, false};
+	in = unpacker_over(bytes);
 	view.birth = unpack_varint(&in);
 	view.deleted = unpack_u8(&in);
 	if (!in.bad)
-		view.fields = slice_of(in.at, (size_t)(in.end - in.at));
+		view.fields = unpack_rest(&in);
 	return view;
 }
 
@@ -43,12 +29,12 @@ bool object_next_field(struct object_view *view, struct object_field *field)
 
 	if (!view->fields.size)
 		return false;
-	in = (struct unpacker){view->fields.data, view->fields.data + view->fields.size, false};
-	field->name = object_unpack_string(&in);
+	in = unpacker_over(view->fields);
+	field->name = unpack_string(&in);
 	field->stamp = unpack_varint(&in);
-	field->value = object_unpack_string(&in);
+	field->value = unpack_string(&in);
 	if (!in.bad)
-		view->fields = slice_of(in.at, (size_t)(in.end - in.at));
+		view->fields = unpack_rest(&in);
 	return !in.bad;
 }
 
@@ -84,9 +70,9 @@ static bool is_valid(struct object_view view)
 
 static void pack_field(struct packer *out, const struct object_field *field)
 {
-	object_pack_string(out, field->name);
+	pack_string(out, field->name);
 	pack_varint(out, field->stamp);
-	object_pack_string(out, field->value);
+	pack_string(out, field->value);
 }
 
 static bool wins(const struct object_field *a, const struct object_field *b)
@@ -125,7 +111,7 @@ int object_merge(struct object *object, struct slice other)
 	merged.data = malloc(object->size + other.size);
 	if (!merged.data)
 		return -ENOMEM;
-	out = (struct packer){merged.data, merged.data + object->size + other.size, false};
+	out = packer_over(merged.data, object->size + other.size);
 	pack_varint(&out, theirs.birth);
 	pack_u8(&out, ours.deleted || theirs.deleted);
 	if (!ours.deleted && !theirs.deleted)
@@ -159,7 +145,7 @@ int object_merge_fields(struct object *object, uint64_t birth, bool deleted, str
 		return -ENOMEM;
 	if (count)
 		qsort(fields, count, sizeof(*fields), compare_names);
-	out = (struct packer){memory, memory + bytes, false};
+	out = packer_over(memory, bytes);
 	pack_varint(&out, birth);
 	pack_u8(&out, deleted);
 	for (size_t i = 0; i < count; i++)

@@ -47,10 +47,4 @@ int object_merge_fields(struct object *object, uint64_t birth, bool deleted, str
 
 void object_free(struct object *object);
 
-/* A string is a varint length and bytes. */
-struct packer;
-struct unpacker;
-void object_pack_string(struct packer *packer, struct slice string);
-struct slice object_unpack_string(struct unpacker *unpacker);
-
 #endif

@@ -2,7 +2,7 @@
 #include "route/control/tenancy/replication/stored_object.h"
 
 #include "core/clock.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -123,7 +123,7 @@ int stored_object_read(
 
 	*stored = (struct stored_object){0};
 	if (rc == 0 && value.data) {
-		struct unpacker in = {value.data, value.data + value.size, false};
+		struct unpacker in = unpacker_over(value);
 
 		stored->state = unpack_u8(&in);
 		stored->credential_version = unpack_u64(&in);

@@ -182,8 +182,8 @@ static void test_a_count_of_any_size_fits_its_message(void **state)
 	(void)state;
 	for (unsigned bits = 0; bits < 50; bits++) {
 		uint8_t memory[QUOTA_MESSAGE_BYTES - COUNTED_HEAD_BYTES];
-		struct gossip_writer out = GOSSIP_WRITER(memory);
-		struct gossip_reader in = {0};
+		struct packer out = PACKER(memory);
+		struct unpacker in = {0};
 
 		quota_meter_init(&meter);
 		quota_meter_init(&taken);
@@ -194,10 +194,10 @@ static void test_a_count_of_any_size_fits_its_message(void **state)
 		}
 		quota_put_meter(&out, &meter, &time);
 		quota_put_total(&out, &meter, &time);
-		in.rest = gossip_written(&out);
+		in = unpacker_over(packed(&out));
 		quota_take_meter(&in, &taken, &time);
 		quota_take_total(&in, &taken, &time);
-		assert_false(out.failed || in.failed);
+		assert_false(out.full || in.bad);
 		if (bits < 40) /* beyond any limit, amounts are cut */
 			assert_int_equal(taken.tpm.window.used, meter.tpm.window.used);
 	}

@@ -2,7 +2,7 @@
 #include "route/serve/call/tests/steps_test.h"
 
 #include "route/serve/call/cache.h"
-#include "store/pack.h"
+#include "core/pack.h"
 
 #define CACHED "cache: { cache_enabled: true }"
 #define TEXTS(list) "{\"model\":\"solo\",\"input\":[" list "]}"
@@ -175,14 +175,14 @@ SPEC(an_entry_of_the_first_version_still_hits)
 	const struct slice answer = SLICE("\0\0\0\0\0\0\0\0"
 					  "\0\0\4solo\1a\0\0\0" ANSWER("Hello"));
 	char bytes[1024];
-	struct packer p = {bytes, bytes + sizeof(bytes), false};
+	struct packer p = PACKER(bytes);
 
 	ask(CHAT_PATH, CHAT("solo"));
 	pack_bytes(&p, (uint8_t[]){1, API_CHAT_COMPLETIONS, false, CHAT_FINISH_STOP}, 4);
 	pack_varint(&p, client.request->received_wall_ns);
 	pack_varint(&p, UINT64_MAX);
-	pack_bytes(&p, answer.data, answer.size);
-	vault_has_bytes(slice_of(bytes, (size_t)(p.at - bytes)));
+	pack_slice(&p, answer);
+	vault_has_bytes(packed(&p));
 	assert_answer(200, "Hello");
 }
 
