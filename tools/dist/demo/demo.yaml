@@ -34,6 +34,13 @@ models:
     upstream_model: omni-moderation-latest
     aliases: [omni-moderation-latest]
     price: { input: 0, output: 0 }
+  # The simulator always fails for this model. The tutorial gives it a fallback.
+  - id: broken
+    provider: openai
+    upstream_model: mock-status-500
+    price: { input: 2.50, output: 10 }
+    max_output_tokens: 16384
+    quality: 0
 
 keys:
   - name: demo
