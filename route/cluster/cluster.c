@@ -261,8 +261,8 @@ int cluster_gossip_open(struct cluster *cluster)
 		.self = {.id = identity->id,
 			.boot = identity->boot,
 			.schema = RECORD_SCHEMA,
-			.address = cluster_address_of(settings->has_advertise ? &settings->advertise : &settings->bind),
-			.version = TOLLGATE_VERSION},
+			.address =
+				cluster_address_of(settings->has_advertise ? &settings->advertise : &settings->bind)},
 		.host = {.context = cluster,
 			.monotonic_ns = monotonic_ns,
 			.wall_ns = wall_ns,
@@ -279,6 +279,7 @@ int cluster_gossip_open(struct cluster *cluster)
 
 	rand_system(&options.self.instance, sizeof(options.self.instance));
 	snprintf(options.self.name, sizeof(options.self.name), "%s", cluster->options.name);
+	snprintf(options.self.version, sizeof(options.self.version), "%s", tollgate_version);
 	if (cluster->options.region)
 		snprintf(options.self.region, sizeof(options.self.region), "%s", cluster->options.region);
 	turn_hook_init(&cluster->run_hook, run_gossip);

@@ -41,7 +41,9 @@ static void print_me(const struct request *request, struct text *json)
 	text_json_or_null(json, slice_of_string(token ? token->name : NULL));
 	text_literal(json, ",\"role\":");
 	text_json(json, slice_of_string(role_name(role)));
-	text_literal(json, ",\"version\":\"" TOLLGATE_VERSION "\",\"node\":");
+	text_literal(json, ",\"version\":");
+	text_json(json, slice_of_string(tollgate_version));
+	text_literal(json, ",\"node\":");
 	text_json(json, request->worker->services->node);
 	text_string(json, is_first_run(request->settings) ? ",\"first_run\":true" : ",\"first_run\":false");
 	print_client_listener(request, json);

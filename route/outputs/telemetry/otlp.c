@@ -76,8 +76,8 @@ void otlp_write_resource(
 	const struct {
 		const char *key;
 		struct slice value;
-	} own[] = {
-		{"service.version", SLICE(TOLLGATE_VERSION)}, {"service.instance.id", instance}, {"host.name", node}};
+	} own[] = {{"service.version", slice_of_string(tollgate_version)}, {"service.instance.id", instance},
+		{"host.name", node}};
 
 	add_text(out, RESOURCE_ATTRIBUTES, "service.name", slice_of_string(settings->service_name));
 	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
@@ -101,7 +101,7 @@ void otlp_begin(struct otlp_request *request, struct slice resource)
 	request->scope = pb_begin(out, RESOURCES_SCOPES);
 	begun = pb_begin(out, SCOPES_SCOPE);
 	pb_string(out, SCOPE_NAME, SLICE("tollgate"));
-	pb_string(out, SCOPE_VERSION, SLICE(TOLLGATE_VERSION));
+	pb_string(out, SCOPE_VERSION, slice_of_string(tollgate_version));
 	pb_end(out, begun);
 }
 

@@ -74,7 +74,7 @@ void telemetry_print(const struct telemetry *telemetry, struct text *prometheus)
 	uint64_t dropped = metric_get(&telemetry->spans_undelivered);
 
 	metrics_print_head(prometheus, "tollgate_build_info", METRICS_GAUGE, "Always 1.");
-	metrics_print_labelled(prometheus, "tollgate_build_info", "version", TOLLGATE_VERSION, 1);
+	metrics_print_labelled(prometheus, "tollgate_build_info", "version", tollgate_version, 1);
 	metrics_print_rows(
 		prometheus, (struct metrics_shards){.bases = &base, .count = 1}, rows, sizeof(rows) / sizeof(rows[0]));
 	for (unsigned i = 0; i < telemetry->shard_count; i++)

@@ -168,7 +168,7 @@ const struct command command_help = {
 
 static int version(const struct arguments *arguments)
 {
-	puts(argument(arguments, "json") ? "{\"version\":\"" TOLLGATE_VERSION "\"}" : "tollgate " TOLLGATE_VERSION);
+	printf(argument(arguments, "json") ? "{\"version\":\"%s\"}\n" : "tollgate %s\n", tollgate_version);
 	return CLI_DONE;
 }
 

@@ -331,7 +331,7 @@ static void say_ready(const struct run *run)
 
 	ring_features_name(ring_features(node_shard(run->node, 0)->ring), features, sizeof(features));
 	run_say(&run->config, LOG_INFO, "tollgate %s: %u shard%s, %u listener%s, io_uring with %s; ready",
-		TOLLGATE_VERSION, run->shard_count, run->shard_count == 1 ? "" : "s", listeners,
+		tollgate_version, run->shard_count, run->shard_count == 1 ? "" : "s", listeners,
 		listeners == 1 ? "" : "s", features[0] ? features : "nothing newer than Linux 6.1");
 }
 

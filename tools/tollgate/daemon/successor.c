@@ -124,7 +124,7 @@ void successor_serve(struct control *control)
 	if (step(control, MESSAGE_READY, text, sizeof(text)) < 0)
 		run_say(control->config, LOG_WARN, "tollgate: warning: taking over all the same: %s", text);
 	handover_accept(control->gateway);
-	snprintf(text, sizeof(text), "tollgate %s serves as process %d", TOLLGATE_VERSION, (int)getpid());
+	snprintf(text, sizeof(text), "tollgate %s serves as process %d", tollgate_version, (int)getpid());
 	if (control->report >= 0)
 		channel_send(control->report, MESSAGE_OK, slice_of_string(text), -1);
 	close_descriptor(&control->predecessor);

@@ -29,7 +29,7 @@ const tests = {
     const lines = (await succeeds(n2, "cluster")).split("\n");
     assert.match(lines[0], /^NODE +REGION +STATE +ADDRESS +VERSION +LAG +RTT MS +KEYS$/);
     assert.match(lines[1], /^n2 +us +alive /);
-    assert.match(lines[2], new RegExp(`^n1 +eu +\\w+ +${n1.address} +\\d+\\.\\d+\\.\\d+ +\\d+ +\\S+ +[0-9a-f]{8}$`));
+    assert.match(lines[2], new RegExp(`^n1 +eu +\\w+ +${n1.address} +\\d+\\.\\d+\\.\\d+(\\+g[0-9a-f]+)? +\\d+ +\\S+ +[0-9a-f]{8}$`));
     assert.equal(JSON.parse(await succeeds(n1, "cluster", "status", "--json")).region, "eu");
     assert.equal((await fetch(`${n1.base}/admin/cluster`)).status, 401);
     const answer = await post(n2, "/v1/chat/completions", chat("mock"));
