@@ -43,7 +43,7 @@ bool limit_owed_add(struct limit_owed *owed, const struct limit_return *back)
 	owed->budget_day = back->budget_day;
 	owed->excess_tokens += back->excess_tokens;
 	owed->reserved_nusd += back->reserved_nusd;
-	owed->used_nusd += back->used_nusd;
+	owed->used_nusd = add_nusd(owed->used_nusd, back->used_nusd);
 	return true;
 }
 

@@ -131,11 +131,23 @@ static void test_apart(void **state)
 	}
 }
 
+/* A provider's usage can price a call at the largest amount. A sum that wrapped would be a refund. */
+static void test_saturates(void **state)
+{
+	const struct limit_return back = {.budget_day = DAY, .used_nusd = INT64_MAX};
+	struct limit_owed owed = {0};
+
+	(void)state;
+	assert_true(limit_owed_add(&owed, &back) && limit_owed_add(&owed, &back));
+	assert_int_equal(owed.used_nusd, INT64_MAX);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_same),
 		cmocka_unit_test(test_apart),
+		cmocka_unit_test(test_saturates),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
