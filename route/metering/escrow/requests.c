@@ -39,7 +39,8 @@ static void queue(struct escrow *escrow, struct escrow_claim *claim)
 {
 	struct escrow_account *account = escrow_account_open(escrow, &claim->terms.id, claim->terms.workspace);
 
-	if (!account || claim->amount > ESCROW_AMOUNT_MAX || !escrow_attach(account, &claim->terms)) {
+	if (!account || claim->amount <= 0 || claim->amount > ESCROW_AMOUNT_MAX ||
+		!escrow_attach(account, &claim->terms)) {
 		escrow_refuse(claim, ESCROW_ELSEWHERE, 0);
 		return;
 	}

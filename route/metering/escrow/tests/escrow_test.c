@@ -238,6 +238,14 @@ static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
 	assert_true(spends(&nodes[2], LIMIT, LIMIT));
 }
 
+/* A retired process names its amounts in shared memory. */
+static void an_amount_that_is_not_positive_is_refused(void **state)
+{
+	(void)state;
+	assert_false(spends(&nodes[0], 0, LIMIT));
+	assert_false(spends(&nodes[0], -1, LIMIT));
+}
+
 /* The home has heard a RETURN, but nobody has the record behind it. */
 static void lose_a_borrower_after_its_return(void)
 {
@@ -512,6 +520,7 @@ int main(void)
 		TEST_OWN_CLUSTER(nodes_that_overdraw_write_nothing_between_calls),
 		TEST(an_old_balance_is_not_worn_out_by_idle_rights),
 		TEST(an_ask_that_outlives_its_node_gets_no_loan),
+		TEST(an_amount_that_is_not_positive_is_refused),
 		TEST(a_worn_out_balance_refuses_at_once),
 		TEST_OWN_CLUSTER(cold_calls_outlast_loss_and_a_slow_disk_at_the_home),
 		TEST_OWN_CLUSTER(a_call_outlasts_a_recall_between_regions),
