@@ -110,11 +110,13 @@ int64_t price_most_nusd(
 	const struct call *call, const struct model_settings *model, uint64_t prompt_tokens, uint64_t output_tokens)
 {
 	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
+	uint64_t predicted = call->budget.predicted_tokens * call->budget.answer_count;
 	int64_t nusd;
 
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
-	output_tokens += call->budget.predicted_tokens * call->budget.answer_count;
+	if (__builtin_add_overflow(output_tokens, predicted, &output_tokens)) /* stored facts may hold any number */
+		output_tokens = UINT64_MAX;
 	nusd = price_bound_nusd(&model->price,
 		&(struct price_bound){
 			prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras},
