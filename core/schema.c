@@ -353,17 +353,15 @@ static bool differs(
 	return node->count > 0;
 }
 
-static void tell_build(
+/* A store that a fuller build wrote still opens, unless a restriction in it would go unenforced. */
+static void check_built(
 	struct schema_walk *walk, const struct schema_field *field, const struct config_node *node, void *base)
 {
-	if (field->build == SCHEMA_BUILT || !differs(walk, field, node, base))
+	if (!field->missing_option || (walk->stored && !walk->restricts))
 		return;
-	if (field->build == SCHEMA_LACKS)
+	if (field->type == SCHEMA_BOOL ? *(int8_t *)at(base, field->offset) > 0 : differs(walk, field, node, base))
 		config_complain(walk->errors, node->line, node->column,
-			"%s is not in this build (expected its default)", field->name);
-	else
-		config_complain(walk->warnings, node->line, node->column,
-			"%s is accepted, but this build does not act on it", field->name);
+			"%s needs %s, which is not in this build (expected its default)", field->name, field->missing_option);
 }
 
 void schema_read(struct schema_walk *walk, const struct schema *schema, const struct config_node *node,
@@ -397,7 +395,7 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 				"%s: the configuration file alone says this (expected it there, or null)", field->name);
 		} else {
 			read_field(walk, field, value, owner, target);
-			tell_build(walk, field, value, target);
+			check_built(walk, field, value, target);
 		}
 	}
 	walk->restricts = restricts;

@@ -9,6 +9,7 @@
 
 #include "core/config_tree.h"
 #include "core/config_values.h"
+#include "core/kconfig.h"
 
 struct schema;
 
@@ -33,8 +34,8 @@ enum schema_type {
 struct text;
 typedef void schema_print(const void *field, struct text *json);
 
-/* What this build makes of a field that is set to something else than its default. */
-enum schema_build { SCHEMA_BUILT, SCHEMA_LACKS /* refuse */, SCHEMA_IGNORES /* warn */ };
+/* In a row: a build without this option of Kconfig refuses the field, unless it is false or has its default. */
+#define SCHEMA_NEEDS(OPTION) .missing_option = (CONFIG(OPTION) ? NULL : "CONFIG_" #OPTION)
 
 /* Refuses a text: false. */
 typedef bool schema_check(struct slice text);
@@ -57,7 +58,7 @@ struct schema_field {
 	bool restricts; /* without it more is allowed, so a blank variable is refused in it and below it */
 	bool in_head;   /* of HTTP, as every secret is: final line ends are cut, other control characters refused */
 	bool file_only; /* it is refused in JSON and never printed, so it reaches neither the admin API nor the store */
-	enum schema_build build;
+	const char *missing_option;
 	uint8_t digits;                  /* DECIMAL */
 	uint16_t offset, size;           /* of the member */
 	uint16_t count_offset;           /* LIST, NAMED, PAIRS: an unsigned */

@@ -86,8 +86,8 @@ static const struct schema_field fields[] = {
 		.rows = shapes,
 		.item_size = sizeof(shapes[0]),
 		.fallback = "triangle"},
-	{.name = "lacking", .type = SCHEMA_INTEGER, MEMBER(struct target, lacking), .max = 9, .build = SCHEMA_LACKS},
-	{.name = "idle", .type = SCHEMA_BOOL, MEMBER(struct target, idle), .fallback = "true", .build = SCHEMA_IGNORES},
+	{.name = "lacking", .type = SCHEMA_INTEGER, MEMBER(struct target, lacking), .max = 9, SCHEMA_NEEDS(UNKNOWN)},
+	{.name = "idle", .type = SCHEMA_BOOL, MEMBER(struct target, idle), .fallback = "false", SCHEMA_NEEDS(UNKNOWN)},
 };
 static const struct schema schema = SCHEMA(fields);
 
@@ -195,10 +195,10 @@ static void test_complaints(void **state)
 		{"part: {}", "1:7: \"inner\" is missing (it is required)\n"},
 		{"tetx: 1", "1:1: unknown field \"tetx\" (did you mean \"text\"?)\n"},
 		{"text: \"a\\nb\"\nsmall: \"\\e\"", "2:8: small: \"?\" will not do (expected a whole number 2..5)\n"},
-		{"lacking: 1", "1:10: lacking is not in this build (expected its default)\n"},
+		{"lacking: 1", "1:10: lacking needs CONFIG_UNKNOWN, which is not in this build (expected its default)\n"},
 		{"lacking: 0", ""},
-		{"idle: false", "1:7: idle is accepted, but this build does not act on it\n"},
-		{"idle: true", ""},
+		{"idle: true", "1:7: idle needs CONFIG_UNKNOWN, which is not in this build (expected its default)\n"},
+		{"idle: false", ""},
 		{"small: x\ncolour: y", "1:8: small: \"x\" will not do (expected a whole number 2..5)\n"
 					"2:9: colour: \"y\" will not do (expected one of red green)\n"},
 	};

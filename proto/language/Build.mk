@@ -1,1 +1,1 @@
-obj-y += language.o
+obj-$(CONFIG_HYPERSCAN) += language.o

@@ -64,7 +64,7 @@ int gateway_drain(struct gateway *gateway)
 	if (gateway->services.courier)
 		courier_drain(gateway->services.courier);
 	sinks_drain(gateway->services.sinks);
-	if (gateway->services.cluster)
+	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_drain(gateway->services.cluster);
 	return tell_all(gateway, grant_drain);
 }
@@ -98,7 +98,7 @@ bool gateway_shards_drained(const struct gateway *gateway)
 
 bool gateway_drained(const struct gateway *gateway)
 {
-	if (gateway->services.cluster && !cluster_drained(gateway->services.cluster))
+	if (CONFIG(CLUSTER) && gateway->services.cluster && !cluster_drained(gateway->services.cluster))
 		return false;
 	if (gateway->services.tenancy && !tenancy_settled(gateway->services.tenancy))
 		return false;

@@ -90,7 +90,7 @@ static bool pause_cluster(struct cluster *cluster)
 void handover_accept(struct gateway *gateway)
 {
 	limit_book_accounts(gateway->limits)->inheriting = false;
-	if (gateway->services.cluster)
+	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		resume_cluster(gateway->services.cluster);
 	each_server(gateway, http_server_resume);
 }
@@ -105,7 +105,7 @@ static bool is_page(const struct http_request *http)
 {
 	const struct request *request = http->user;
 
-	return request && request->route && !request->route->begin && !residency_forwards(request);
+	return request && request->route && !request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request));
 }
 
 static void find_pages(struct gateway_shard *gs, void *found)
@@ -157,7 +157,7 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 			LIMIT_ACCOUNTS_MAX - 1);
 		return -ENOSPC;
 	}
-	if (gateway->services.cluster && !wait_for_catch_up(gateway->services.tenancy)) {
+	if (CONFIG(CLUSTER) && gateway->services.cluster && !wait_for_catch_up(gateway->services.tenancy)) {
 		snprintf(why, why_bytes, "this node has not caught up with its cluster since its start");
 		return -ETIMEDOUT;
 	}
@@ -165,7 +165,7 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 	handover->paused_ns = clock_monotonic_ns();
 	gateway_each_shard(gateway, pause_shard, NULL);
 	wait_for_pages(gateway);
-	if (gateway->services.cluster && !pause_cluster(gateway->services.cluster)) {
+	if (CONFIG(CLUSTER) && gateway->services.cluster && !pause_cluster(gateway->services.cluster)) {
 		snprintf(why, why_bytes, "the cluster's records were not stored within %d s", CLUSTER_PAUSE_WAIT_S);
 		handover_accept(gateway);
 		return -ETIMEDOUT;
@@ -201,7 +201,7 @@ void handover_retire(
 
 	atomic_store(&gateway->retired, true);
 	limit_book_accounts(gateway->limits)->retired = true;
-	if (gateway->services.cluster)
+	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_retire(gateway->services.cluster);
 	store_retire(gateway->services.store, forward, context);
 	shard_resume(&handover->tenancy);
@@ -213,7 +213,8 @@ static void find_clients(struct gateway_shard *gs, void *found)
 {
 	if (!http_server_idle(gs->server) || (gs->admin_server && !http_server_idle(gs->admin_server)))
 		*(bool *)found = true;
-	if (gs->gateway->services.residency && residency_relays(gs->gateway->services.residency, gs->shard))
+	if (CONFIG(CLUSTER) && gs->gateway->services.residency &&
+		residency_relays(gs->gateway->services.residency, gs->shard))
 		*(bool *)found = true;
 }
 

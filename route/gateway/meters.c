@@ -118,7 +118,7 @@ static int save_totals(struct services *services)
 void meters_save(struct gateway *gateway)
 {
 	report(gateway, "the counts of rate limits cannot be handed over", save_meters(gateway));
-	if (gateway->services.quota)
+	if (CONFIG(CLUSTER) && gateway->services.quota)
 		report(gateway, "the totals of rate limits cannot be handed over", save_totals(&gateway->services));
 }
 

@@ -164,7 +164,8 @@ static void print_metrics(const struct request *request, struct text *text)
 
 	call_metrics_print(&gateway->services, text);
 	call_cache_metrics_print(&gateway->services, text);
-	semantic_print_metrics(gateway->services.semantic, text);
+	if (CONFIG(SEMANTIC_CACHE))
+		semantic_print_metrics(gateway->services.semantic, text);
 	deployment_metrics_print(request->snapshot->fleet, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
@@ -172,7 +173,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);
-	if (gateway->services.cluster)
+	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_metrics_print(gateway->services.cluster, text);
 	sinks_print_metrics(gateway->services.sinks, request->settings, text);
 	telemetry_print(gateway->services.telemetry, text);

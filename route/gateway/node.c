@@ -88,7 +88,7 @@ bool node_lacks_embedder(const struct node *node)
 {
 	const struct cache_settings *cache = &node_settings(node)->cache;
 
-	return cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
+	return CONFIG(SEMANTIC_CACHE) && cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
 }
 
 const struct fleet_view *node_fleet(const struct node *node)
@@ -121,7 +121,7 @@ int node_use_config(struct node *node, struct snapshot *config, char *why, size_
 		snapshot_give(&config);
 		return -EINVAL;
 	}
-	if (node->gateway.services.cluster && cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) {
+	if (CONFIG(CLUSTER) && node->gateway.services.cluster && cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) {
 		snprintf(why, why_bytes, "out of memory");
 		snapshot_give(&config);
 		return -ENOMEM;

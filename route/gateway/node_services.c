@@ -64,7 +64,7 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 	rand_system(&seed, sizeof(seed));
 	services->peers = peers_open(seed);
 	services->admin_peers = peers_open(seed);
-	node->parts = services->cluster ? part_server_open(services, service_snapshot) : NULL;
+	node->parts = CONFIG(CLUSTER) && services->cluster ? part_server_open(services, service_snapshot) : NULL;
 	if (!services->peers || !services->admin_peers || (services->cluster && !node->parts)) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
@@ -127,7 +127,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	rc = open_shared(node, why, why_bytes);
 	if (rc < 0)
 		return rc;
-	rc = open_semantic(node, why, why_bytes);
+	rc = CONFIG(SEMANTIC_CACHE) ? open_semantic(node, why, why_bytes) : 0;
 	if (rc < 0)
 		return rc;
 	rc = resolver_open(&gateway->resolver, why, why_bytes);
@@ -155,7 +155,8 @@ static bool share_accounts(struct node *node)
 {
 	const struct services *services = &node->gateway.services;
 
-	if (services->cluster && !limit_book_join(node->gateway.limits, services->cluster, services->store))
+	if (CONFIG(CLUSTER) && services->cluster &&
+		!limit_book_join(node->gateway.limits, services->cluster, services->store))
 		return false;
 	return !node->options.accounts || limit_accounts_share(limit_book_accounts(node->gateway.limits),
 						  node->options.accounts, node->options.inherits_accounts);
@@ -223,13 +224,12 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	}
 	meters_restore(&node->gateway, node->options.inherits_accounts);
 	rc = open_threads(node, why, why_bytes);
-	if (rc == 0 && node->gateway.services.cluster)
-		rc = cluster_calls_open(&node->cluster_calls, &node->gateway, why, why_bytes);
-	if (rc == 0 && node->gateway.services.cluster && node->options.inherits_accounts)
+	if (rc < 0 || !CONFIG(CLUSTER) || !node->gateway.services.cluster)
+		return rc;
+	rc = cluster_calls_open(&node->cluster_calls, &node->gateway, why, why_bytes);
+	if (rc == 0 && node->options.inherits_accounts)
 		meters_restore_totals(&node->gateway);
-	if (rc == 0 && node->gateway.services.cluster)
-		rc = cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
-	return rc;
+	return rc < 0 ? rc : cluster_start(node->gateway.services.cluster, node->gateway.resolver, why, why_bytes);
 }
 
 void node_stop(struct node *node)
@@ -248,7 +248,7 @@ void node_stop(struct node *node)
 		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)
 		tenancy_stop(node->gateway.services.tenancy);
-	if (node->gateway.services.cluster)
+	if (CONFIG(CLUSTER) && node->gateway.services.cluster)
 		cluster_stop(node->gateway.services.cluster);
 	if (node->gateway.resolver)
 		resolver_close(node->gateway.resolver);
@@ -270,7 +270,8 @@ void node_close(struct node *node)
 	}
 	offload_close(&node->gateway.services.offload);
 	free(node->gateway.services.openapi);
-	semantic_close(node->gateway.services.semantic);
+	if (CONFIG(SEMANTIC_CACHE))
+		semantic_close(node->gateway.services.semantic);
 	peers_close(node->gateway.services.peers);
 	peers_close(node->gateway.services.admin_peers);
 	courier_close(node->gateway.services.courier);
@@ -284,7 +285,8 @@ void node_close(struct node *node)
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
-	cluster_close(node->gateway.services.cluster);
+	if (CONFIG(CLUSTER))
+		cluster_close(node->gateway.services.cluster);
 	lockout_close(node->gateway.services.lockout);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
@@ -292,6 +294,7 @@ void node_close(struct node *node)
 		log_close(node->gateway.log);
 	free(node->parts);
 	free(node->shards);
-	cluster_calls_close(&node->gateway);
+	if (CONFIG(CLUSTER))
+		cluster_calls_close(&node->gateway);
 	free(node);
 }

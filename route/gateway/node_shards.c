@@ -67,7 +67,7 @@ const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
 /* Requests of other nodes need the shards. In a hand-over, the node speaks from handover_accept() on. */
 static void on_all_started(struct gateway *gateway)
 {
-	if (gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
+	if (CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
 		cluster_speak(gateway->services.cluster);
 }
 

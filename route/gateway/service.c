@@ -1,6 +1,7 @@
 /* From the HTTP server to the handlers: see service.h. */
 #include "route/gateway/service.h"
 
+#include "core/kconfig.h"
 #include "route/admin/api/admin.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/key_lookup.h"
@@ -146,7 +147,7 @@ static bool forward(struct request *request)
 
 void service_begin(struct request *request)
 {
-	if (request->worker->services->residency && forward(request))
+	if (CONFIG(CLUSTER) && request->worker->services->residency && forward(request))
 		return;
 	if (request->route->begin)
 		request->route->begin(request);
@@ -156,7 +157,7 @@ void service_begin(struct request *request)
 
 void service_handle(struct request *request)
 {
-	if (!request->route->begin && request->worker->services->cluster && fanout_takes(request))
+	if (CONFIG(CLUSTER) && !request->route->begin && request->worker->services->cluster && fanout_takes(request))
 		return;
 	request->route->handle(request);
 }
@@ -183,7 +184,7 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->argument = match.argument;
 	if (!match.route)
 		refuse_path(request, match.allowed);
-	else if (!request->worker->services->cluster || !key_lookup_defers(request))
+	else if (!CONFIG(CLUSTER) || !request->worker->services->cluster || !key_lookup_defers(request))
 		service_begin(request);
 }
 

@@ -181,7 +181,7 @@ static void look_at_drain(struct gateway_shard *gs)
 	if (!servers_are_idle(gs) || gateway_shard_requests(gs) > 0 || shard_snapshots_resolving(&gs->snapshots) ||
 		!limit_shard_idle(&gs->limits))
 		return;
-	if (gs->gateway->services.quota && !quota_shard_drain(gs->gateway->services.quota, gs->shard))
+	if (CONFIG(CLUSTER) && gs->gateway->services.quota && !quota_shard_drain(gs->gateway->services.quota, gs->shard))
 		return;
 	if (!webhook_shard_close(&gs->webhooks))
 		return;
@@ -223,7 +223,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 void gateway_shard_abort(struct gateway_shard *gs)
 {
 	call_shard_abort(&gs->calls);
-	if (gs->gateway->services.residency)
+	if (CONFIG(CLUSTER) && gs->gateway->services.residency)
 		residency_abort(gs->gateway->services.residency, gs->shard);
 	if (!http_server_idle(gs->server))
 		http_server_abort(gs->server);

@@ -190,7 +190,7 @@ static void check_provider(
 			load, node, NULL, "\"base_url\" is missing (kind %s has no default)", provider->kind->name);
 	if (provider->tls && !CONFIG(TLS))
 		settings_warning(load, node, "base_url",
-			"%s needs TLS, which is not in this build: calls to provider %s will fail", provider->base_url,
+			"%s needs CONFIG_TLS, which is not in this build: calls to provider %s will fail", provider->base_url,
 			provider->name ? provider->name : "");
 	check_credentials(load, provider, node);
 	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,

@@ -89,7 +89,7 @@ static const struct schema hook_schema = SCHEMA(hook_fields);
 
 static bool check_language(struct slice text)
 {
-	return language_is_known(text.data, text.size);
+	return !CONFIG(HYPERSCAN) || language_is_known(text.data, text.size);
 }
 
 /* Only the gateway's level has defaults. */
@@ -114,7 +114,7 @@ static bool check_language(struct slice text)
 	{.name = "max_input_bytes", .type = SCHEMA_INTEGER, MEMBER(struct guardrails, max_input_bytes), .min = 1, \
 		.max = INT32_MAX, .restricts = true, .meaning = "The largest body that a client may send."}, \
 	{.name = "languages", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, languages), .restricts = true, \
-		.check = check_language, .expected = "an ISO 639-1 code such as en", \
+		.check = check_language, .expected = "an ISO 639-1 code such as en", SCHEMA_NEEDS(HYPERSCAN), \
 		.meaning = "The languages that a client may write in. Empty: all."}, \
 	{.name = "hooks", .type = SCHEMA_LIST, MEMBER(struct guardrails, hooks), .max = 8, .restricts = true, \
 		.count_offset = offsetof(struct guardrails, hook_count), .item_size = sizeof(struct hook_settings), \

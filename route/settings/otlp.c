@@ -47,7 +47,7 @@ static void take_endpoint(struct settings_load *load, struct slice endpoint)
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "it is no http:// or https:// URL of at most 2048 bytes");
 	else if (slice_starts_with(endpoint, SLICE("https:")) && !has_issuers(&load->settings->telemetry))
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT",
-			"its certificate cannot be verified (expected TLS in this build, and ca-certificates or "
+			"its certificate cannot be verified (expected CONFIG_TLS in this build, and ca-certificates or "
 			"telemetry.otlp_ca)");
 	else
 		load->settings->telemetry.otlp_endpoint = config_copy(load->walk.memory, endpoint);

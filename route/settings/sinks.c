@@ -101,7 +101,7 @@ static void check_sink(struct settings_load *load, const struct sink_settings *s
 	else
 		check_members(load, entry->value, kafka);
 	if (kafka && !CONFIG(KAFKA))
-		settings_error(load, entry->value, "brokers", "Kafka is not in this build");
+		settings_error(load, entry->value, "brokers", "brokers needs CONFIG_KAFKA, which is not in this build");
 	for (unsigned i = 0; i < sink->option_count; i++)
 		check_option(load, entry->value, &sink->options[i]);
 }

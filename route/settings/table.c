@@ -75,7 +75,7 @@ static const struct schema_field listener_fields[] = {
 		.object = &tls_schema,
 		.restricts = true,
 		PRESENT(struct listener_settings, has_tls),
-		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		SCHEMA_NEEDS(TLS),
 		.meaning = "If set, the listener speaks TLS. Turning that on or off needs a restart."},
 };
 static const struct schema listener_schema = SCHEMA(listener_fields);
@@ -103,7 +103,7 @@ static const struct schema_field admin_fields[] = {
 		.offset = offsetof(struct settings, admin.listener),
 		.object = &tls_schema,
 		PRESENT(struct settings, admin.listener.has_tls),
-		.build = CONFIG(TLS) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		SCHEMA_NEEDS(TLS),
 		.meaning = "If set, `address` speaks TLS. Turning that on or off needs a restart."},
 	ROW_NETWORKS(
 		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),

@@ -6,8 +6,12 @@ enum { TTL_MAX_S = 31536000 };
 #define BYTES_MAX (INT64_C(1) << 44)
 
 static const struct schema_field semantic_fields[] = {
-	ROW_BOOL("enabled", struct settings, cache.semantic, "false",
-		"Whether the last user text may differ in its words. Needs `cache_enabled`."),
+	{.name = "enabled",
+		.type = SCHEMA_BOOL,
+		MEMBER(struct settings, cache.semantic),
+		.fallback = "false",
+		SCHEMA_NEEDS(SEMANTIC_CACHE),
+		.meaning = "Whether the last user text may differ in its words. Needs `cache_enabled`."},
 	{.name = "similarity_threshold",
 		.type = SCHEMA_DECIMAL,
 		MEMBER(struct settings, cache.similarity_threshold_ppm),
@@ -43,7 +47,7 @@ const struct schema cache_schema = SCHEMA(cache_fields);
 #define INHERITED "As in the top-level `cache`. Unset: inherited."
 
 static const struct schema_field semantic_override_fields[] = {
-	{OVERRIDE("enabled", SCHEMA_BOOL, semantic), .meaning = INHERITED},
+	{OVERRIDE("enabled", SCHEMA_BOOL, semantic), SCHEMA_NEEDS(SEMANTIC_CACHE), .meaning = INHERITED},
 	{OVERRIDE("similarity_threshold", SCHEMA_DECIMAL, similarity_threshold_ppm), .digits = 6, .max = 1000000,
 		.meaning = INHERITED},
 	ROW_TEXT("embedding_model", struct cache_overrides, embedding_model, INHERITED),

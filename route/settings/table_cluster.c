@@ -18,7 +18,7 @@ static const struct schema_field cluster_fields[] = {
 		.type = SCHEMA_BOOL,
 		MEMBER(struct settings, cluster.enabled),
 		.fallback = "false",
-		.build = CONFIG(CLUSTER) ? SCHEMA_BUILT : SCHEMA_LACKS,
+		SCHEMA_NEEDS(CLUSTER),
 		.meaning = "Makes this node a member of a cluster."},
 	{.name = "node",
 		.type = SCHEMA_STRING,

@@ -232,7 +232,7 @@ static void begin_post(struct request *request, enum ledger_kind kind)
 	post->post.shard = request->worker->shard;
 	post->post.done = posted;
 	request_hold(request);
-	if (request->worker->services->cluster)
+	if (CONFIG(CLUSTER) && request->worker->services->cluster)
 		escrow_pay(limit_book_escrow(request->worker->limits->book), &post->payment, &post->post);
 	else
 		ledger_post_start(request->worker->services->store, &post->post);

@@ -43,7 +43,10 @@ static void print_cache(const struct request *request, struct text *json)
 	text_literal(json, ",\"savings_usd\":");
 	text_usd(json, (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
 	text_literal(json, ",\"semantic_index\":");
-	semantic_print_json(request->worker->services->semantic, SLICE_NONE, json);
+	if (CONFIG(SEMANTIC_CACHE))
+		semantic_print_json(request->worker->services->semantic, SLICE_NONE, json);
+	else
+		text_literal(json, "{}");
 	text_literal(json, "}\n");
 }
 

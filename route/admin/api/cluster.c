@@ -46,7 +46,7 @@ static void admin_cluster(struct request *request)
 	struct cluster *cluster = request->worker->services->cluster;
 	struct asking *asking;
 
-	if (!cluster) {
+	if (!CONFIG(CLUSTER) || !cluster) {
 		request_answer_printed(request, MEDIA_JSON, print_single_node);
 		return;
 	}

@@ -18,7 +18,7 @@ static void on_audited(struct tenancy_ask *audit)
 {
 	struct request *request = container_of(audit, struct drain, audit)->request;
 
-	if (request->route->verb == VERB_LEAVE)
+	if (CONFIG(CLUSTER) && request->route->verb == VERB_LEAVE)
 		cluster_leave(request->worker->services->cluster);
 	atomic_store(&request->worker->services->drain_announced, true);
 	if (!request->gone)

@@ -179,7 +179,7 @@ static void admin_rehome(struct request *request)
 	struct escrow_service *escrow = limit_book_escrow(request->worker->limits->book);
 	struct rehome *rehome = arena_zalloc(&request->arena, sizeof(*rehome));
 
-	if (!escrow) {
+	if (!CONFIG(CLUSTER) || !escrow) {
 		refuse_value(request, "This gateway is in no cluster.", SLICE_NONE);
 		return;
 	}

@@ -1,6 +1,7 @@
 /* /admin/cache/semantic: a workspace's figures, and which cached questions a text would have matched. */
 #include "route/admin/api/admin.h"
 
+#include "core/kconfig.h"
 #include "route/serve/model/semantic_embedding.h"
 #include "route/serve/model/semantic.h"
 #include "route/serve/residency/residency.h"
@@ -191,7 +192,7 @@ static void admin_matches(struct request *request)
 		return;
 	}
 	/* Its index is not here, and the embedding would leave a receipt and a cache entry. */
-	if (residency_foreign(request->worker->services->cluster, request->workspace)) {
+	if (CONFIG(CLUSTER) && residency_foreign(request->worker->services->cluster, request->workspace)) {
 		page_refuse(request, 403, SLICE("residency"),
 			SLICE("This key's workspace is served only by nodes of its region. Ask one of those."),
 			SLICE("key"));
@@ -204,8 +205,16 @@ static void admin_matches(struct request *request)
 		search(request);
 }
 
+static void refuse_unbuilt(struct request *request)
+{
+	request_refuse_invalid(request, SLICE("invalid_value"),
+		SLICE("This program was built without the semantic cache (CONFIG_SEMANTIC_CACHE)."), SLICE_NONE);
+}
+
+#define IF_BUILT(handler) (CONFIG(SEMANTIC_CACHE) ? (handler) : refuse_unbuilt)
+
 const struct route admin_semantic_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/cache/semantic", ACTION_VIEW, admin_semantic)},
-	{ADMIN_ROUTE(HTTP_POST, "/admin/cache/semantic/matches", ACTION_VIEW_CONTENT, admin_matches)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/cache/semantic", ACTION_VIEW, IF_BUILT(admin_semantic))},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/cache/semantic/matches", ACTION_VIEW_CONTENT, IF_BUILT(admin_matches))},
 	{0},
 };

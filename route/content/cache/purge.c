@@ -1,6 +1,7 @@
 /* Removing entries by a filter: see purge.h. */
 #include "route/content/cache/purge.h"
 
+#include "core/kconfig.h"
 #include "route/content/cache/entry.h"
 #include "route/routing/deployments/allowed.h"
 
@@ -51,6 +52,10 @@ static void on_swept(struct store_sealed *sealed)
 		return;
 	}
 	atomic_fetch_add(&purge->versions->purges, 1);
+	if (!CONFIG(SEMANTIC_CACHE)) {
+		purge->done(purge, sealed->result);
+		return;
+	}
 	purge->questions = (struct semantic_purge){.semantic = purge->semantic,
 		.workspace = purge->filter.workspace,
 		.filter.matches = matches_question,

@@ -2,6 +2,7 @@
 #include "route/content/cache/storage.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/content/cache/remote.h"
 
 #include <assert.h>
@@ -122,7 +123,7 @@ static void share_found(struct cache_read *read)
 static bool ask_cluster(struct cache_read *read)
 {
 	read->replied = true;
-	return read->access->scope.cluster && cache_remote_read(read);
+	return CONFIG(CLUSTER) && read->access->scope.cluster && cache_remote_read(read);
 }
 
 static void on_read(struct store_sealed *sealed)
@@ -270,7 +271,7 @@ void cache_write(
 	count_unwritten(write, 1);
 	storage->pending_writes++;
 	post(access, &write->sealed);
-	if (access->scope.cluster)
+	if (CONFIG(CLUSTER) && access->scope.cluster)
 		cache_remote_write(access, items, count, row);
 	for (const struct cache_item *item = items; item < items + count; item++) {
 		uint32_t version = cache_version_raise(access->versions, &item->key);

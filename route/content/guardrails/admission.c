@@ -1,6 +1,7 @@
 /* The guardrails that only allow or block: size, language, deny patterns and tools. Every level has to agree. */
 #include "route/content/guardrails/guard.h"
 
+#include "core/kconfig.h"
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/tools.h"
 #include "proto/language/language.h"
@@ -83,7 +84,7 @@ void guard_check_language(struct guard *guard, const struct json_parser *body)
 		if (value != JSON_NONE)
 			add_strings(&sample, body, latest_words(body, value));
 	}
-	code = slice_of_string(language_of(memory, sample.size));
+	code = slice_of_string(CONFIG(HYPERSCAN) ? language_of(memory, sample.size) : NULL);
 	for (unsigned i = 0; code.data && i < guard->policy.level_count; i++)
 		if (!is_allowed(&guard->policy.levels[i]->languages, code))
 			guard_block(

@@ -186,7 +186,7 @@ enum kept_progress idempotency_claim(
 	if (idempotency->kept.scope.cluster)
 		idempotency->head[0] = TENTATIVE;
 	kept_claim(&idempotency->kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
-		idempotency->kept.scope.cluster ? on_claimed_tentatively : replied);
+		CONFIG(CLUSTER) && idempotency->kept.scope.cluster ? on_claimed_tentatively : replied);
 	return KEPT_WAITING;
 }
 
@@ -247,7 +247,7 @@ void idempotency_write_row(struct idempotency *idempotency, const struct iovec *
 
 static void on_answer_kept(struct kept *kept)
 {
-	if (kept->result == 0 && kept->scope.cluster)
+	if (CONFIG(CLUSTER) && kept->result == 0 && kept->scope.cluster)
 		kept_remote_copy(kept);
 	replied(kept);
 }

@@ -71,7 +71,7 @@ static void replied(struct store_sealed *sealed)
 	if (sealed->found.bytes)
 		take_found(kept, &sealed->found);
 	store_sealed_fini(sealed);
-	if (kept->result == -ENOENT && is_shared(kept) && kept_remote_find(kept))
+	if (CONFIG(CLUSTER) && kept->result == -ENOENT && is_shared(kept) && kept_remote_find(kept))
 		return;
 	kept_finish(kept);
 }
@@ -104,7 +104,7 @@ static void start(struct kept *kept, struct store_sealed operation, kept_done *d
 	prepare(kept, operation, done);
 	kept->busy = true;
 	kept->scope.hold(kept->scope.user);
-	if (!continues_remote_row(kept)) {
+	if (!CONFIG(CLUSTER) || !continues_remote_row(kept)) {
 		store_sealed_start(kept->scope.store, &kept->sealed);
 	} else if (!kept_remote_start(kept, PEERS_ONE)) {
 		kept->sealed.letter.open = on_failed;

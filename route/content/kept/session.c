@@ -23,7 +23,7 @@ static void make_id(const struct kept_scope *scope, char id[static SESSION_ID_BY
 			id[at++] = '-';
 		id[at++] = hex[bits[i / 16] >> (60 - 4 * (i % 16)) & 15];
 	}
-	if (scope->cluster)
+	if (CONFIG(CLUSTER) && scope->cluster)
 		kept_node_tag(cluster_self(scope->cluster), id + SESSION_ID_BYTES - KEPT_TAG_BYTES);
 }
 

@@ -18,11 +18,15 @@ struct stored_section {
 	struct settings values; /* of which the rows given are filled in */
 };
 
-static void read_values(struct stored_section *stored, const struct config_node *tree, struct json_config *document)
+static void read_values(
+	struct stored_section *stored, const struct config_node *tree, struct json_config *document, bool is_row)
 {
 	struct config_report warnings;
-	struct schema_walk walk = {
-		.memory = &stored->memory, .errors = document->report, .warnings = &warnings, .typed = true};
+	struct schema_walk walk = {.memory = &stored->memory,
+		.errors = document->report,
+		.warnings = &warnings,
+		.typed = true,
+		.stored = is_row};
 	struct schema_field fields[SECTION_FIELDS_MAX];
 	const struct schema_field *row = section_row(stored->section);
 	void *target = (char *)&stored->values + row->offset;
@@ -43,8 +47,8 @@ static void read_values(struct stored_section *stored, const struct config_node 
 		row->finish(&walk, tree, target);
 }
 
-struct stored_section *stored_section_read(
-	enum section section, const struct config_node *tree, struct json_config *document)
+static struct stored_section *read_section(
+	enum section section, const struct config_node *tree, struct json_config *document, bool is_row)
 {
 	struct stored_section *stored = calloc(1, sizeof(*stored));
 
@@ -53,11 +57,17 @@ struct stored_section *stored_section_read(
 	stored->references = 1;
 	stored->section = section;
 	config_memory_init(&stored->memory, MEMORY_BYTES_MAX);
-	read_values(stored, tree, document);
+	read_values(stored, tree, document, is_row);
 	stored->json = config_print_json(tree, &stored->memory);
 	if (stored->memory.failed)
 		stored_section_give(&stored);
 	return stored;
+}
+
+struct stored_section *stored_section_read(
+	enum section section, const struct config_node *tree, struct json_config *document)
+{
+	return read_section(section, tree, document, false);
 }
 
 struct slice stored_section_row_of(const struct stored_section *stored)
@@ -83,7 +93,7 @@ struct stored_section *stored_section_read_row(enum section section, struct json
 	if (json_parse(json, row, &error) == 0)
 		tree = json_config_read(document, json, 0);
 	if (tree)
-		stored = stored_section_read(section, tree, document);
+		stored = read_section(section, tree, document, true);
 	if (report.count || scratch.failed)
 		stored_section_give(&stored);
 	if (stored)

@@ -154,8 +154,8 @@ static bool fail_at(struct loading *loading, struct slice id, int result)
 		snprintf(loading->why, loading->why_bytes, "out of memory");
 	else
 		snprintf(loading->why, loading->why_bytes,
-			"the stored %s \"%.*s\" cannot be read: was it written by a newer tollgate?", loading->name,
-			(int)id.size, id.data);
+			"the stored %s \"%.*s\" cannot be read: was it written by a newer tollgate%s?", loading->name,
+			(int)id.size, id.data, CONFIG(HYPERSCAN) ? "" : ", or has it guardrails that need CONFIG_HYPERSCAN");
 	return false;
 }
 

@@ -30,7 +30,7 @@ struct reload_message {
 
 void tenancy_answer(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	if (tenancy->replicator && ask->replication.name[0])
+	if (CONFIG(CLUSTER) && tenancy->replicator && ask->replication.name[0])
 		replicator_confirm(tenancy->replicator, ask);
 	else
 		shard_post(ask->shard, &ask->letter, &tenancy->shard);
@@ -280,7 +280,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	if (rc < 0)
 		return rc;
 	made->config = tenancy_make_config(made);
-	made->replicator = options->cluster ? replicator_open(made, options->cluster) : NULL;
+	made->replicator = CONFIG(CLUSTER) && options->cluster ? replicator_open(made, options->cluster) : NULL;
 	if (!made->config || (options->cluster && !made->replicator))
 		return -ENOMEM;
 	rand_system(&shard.seed, sizeof(shard.seed));
@@ -312,7 +312,8 @@ void tenancy_close(struct tenancy *tenancy)
 	for (unsigned i = 0; tenancy->spreads && i < tenancy->shard_count; i++)
 		free(tenancy->spreads[i].spare);
 	free(tenancy->spreads);
-	replicator_close(tenancy->replicator);
+	if (CONFIG(CLUSTER))
+		replicator_close(tenancy->replicator);
 	free(tenancy->objects);
 	free(tenancy->secrets.write);
 	trie_fini(&tenancy->secrets.known);

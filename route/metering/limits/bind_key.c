@@ -1,6 +1,7 @@
 /* A key's subject: the scopes that limit it, the budgets that hold it, its tags' among them. */
 #include "route/metering/limits/bind.h"
 
+#include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/limits/recount.h"
 #include "route/metering/limits/terms.h"
@@ -184,7 +185,7 @@ bool limit_bind_budget(
 		.name = place == BUDGET_TAG ? entry->budget->id : NULL};
 	if (is_new)
 		take_for_told(b, &subject->budgets[subject->budget_count]);
-	if (b->book->cluster && !limit_notify_budget(b, &subject->budgets[subject->budget_count], is_new))
+	if (CONFIG(CLUSTER) && b->book->cluster && !limit_notify_budget(b, &subject->budgets[subject->budget_count], is_new))
 		return false;
 	subject->budget_count++;
 	return true;

@@ -1,6 +1,7 @@
 /* The book of limits: meters and what shards keep for a key, found again by name when a configuration is replaced. */
 #include "route/metering/limits/bind.h"
 
+#include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/escrow/service.h"
 #include "route/metering/limits/merge.h"
@@ -36,7 +37,7 @@ static void free_addresses(struct limit_book *book)
 
 void limit_book_close(struct limit_book *book)
 {
-	if (book->escrow)
+	if (CONFIG(CLUSTER) && book->escrow)
 		escrow_service_close(book->escrow);
 	free_addresses(book);
 	trie_fini(&book->entries);

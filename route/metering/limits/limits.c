@@ -1,6 +1,7 @@
 /* The messages between the shards that ask and the owner shards that decide: see limits.h. */
 #include "route/metering/limits/limits.h"
 
+#include "core/kconfig.h"
 #include "route/metering/escrow/escrow.h"
 #include "route/metering/limits/book.h"
 
@@ -110,7 +111,7 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 
 	answer->admitted = false;
 	answer->over_budget = true;
-	if (owner->clustered)
+	if (CONFIG(CLUSTER) && owner->clustered)
 		limit_rights_refused(owner, request->subject, request->ask.day, &answer->budget);
 	else
 		owner->hooks->budgets_changed(owner, request->subject, request->ask.day, &answer->budget);
@@ -215,7 +216,7 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 {
 	unsigned chosen = 0;
 
-	if (owner->clustered && request->ask.price_count) {
+	if (CONFIG(CLUSTER) && owner->clustered && request->ask.price_count) {
 		limit_rights_init(&request->rights, owner, request->subject, request->ask.day, on_rights);
 		return take_rights(request) && use_rights(request);
 	}

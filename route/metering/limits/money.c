@@ -1,6 +1,8 @@
 /* Money between shards besides a request's own: more for a longer answer or another model, and what was paid in. */
 #include "route/metering/limits/book.h"
 
+#include "core/kconfig.h"
+
 #include <sys/param.h>
 
 /* ---- a portion of what is wanted ---- */
@@ -173,7 +175,7 @@ static bool extend(struct limit_extension *extension)
 		if (!extension->priced_tokens)
 			return true;
 	}
-	if (owner->clustered) {
+	if (CONFIG(CLUSTER) && owner->clustered) {
 		limit_rights_init(&extension->rights, owner, extension->subject, extension->day, on_rights);
 		return take_rights(extension) && conclude(extension);
 	}

@@ -1,6 +1,7 @@
 /* See recount.h. */
 #include "route/metering/limits/recount.h"
 
+#include "core/kconfig.h"
 #include "route/metering/limits/terms.h"
 #include "store/store.h"
 
@@ -86,7 +87,7 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, co
 		raised |= budget_catch_up(meter, window, day, nusd - counted_by_escrow_nusd(meter, window, day));
 	}
 	b->key = NULL;
-	if (raised && b->book->cluster && b->workspace)
+	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace)
 		limit_notify_spend(b, meter, entry->budget_place, day);
 	return budget_meter_reserved(meter) == 0;
 }

@@ -1,6 +1,8 @@
 /* See table.h. */
 #include "route/metering/limits/terms.h"
 
+#include "core/kconfig.h"
+
 #include <stdlib.h>
 
 /* The subject that the keys of a workspace or a team share. */
@@ -75,7 +77,7 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 	b.key = &group->anybody;
 	b.workspace = workspace;
 	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) &&
-		(!b.book->cluster || limit_notify_workspace(&b)))
+		(!CONFIG(CLUSTER) || !b.book->cluster || limit_notify_workspace(&b)))
 		return bind_subject(binder->table, &b, LIMIT_WORKSPACE, "");
 	free(group);
 	return false;

@@ -83,7 +83,7 @@ static bool load_issuers(struct http_transport *http, const char *ca, char *why,
 
 	snprintf(http->trust, sizeof(http->trust), "sink %s", ca ? ca : "");
 	http->post.trust = slice_of_string(http->trust);
-	snprintf(why, why_bytes, "its url needs TLS, which is not in this build");
+	snprintf(why, why_bytes, "its url needs CONFIG_TLS, which is not in this build");
 	return CONFIG(TLS) && tls_client_make(&http->post.issuers, &options, why, why_bytes) == 0;
 }
 

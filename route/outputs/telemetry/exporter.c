@@ -101,7 +101,7 @@ static bool fill_target(
 	target->interval_ns = settings->otlp_interval_ns;
 	if (!url_split(slice_of_string(target->endpoint), &target->url) || !target->url.https)
 		return true;
-	snprintf(why, why_bytes, "telemetry.otlp_endpoint needs TLS, which is not in this build");
+	snprintf(why, why_bytes, "telemetry.otlp_endpoint needs CONFIG_TLS, which is not in this build");
 	return CONFIG(TLS) && tls_client_make(&target->issuers, &options, why, why_bytes) == 0;
 }
 

@@ -1,6 +1,7 @@
 /* A workspace's balance and free allowances. */
 #include "route/serve/local/pages.h"
 
+#include "core/kconfig.h"
 #include "route/metering/limits/cluster.h"
 
 /* NULL: memory is out. */
@@ -13,7 +14,7 @@ static const struct ledger_elsewhere *used_elsewhere(struct request *request, co
 
 	if (!used)
 		return NULL;
-	used->each_day = escrow_each_day_elsewhere;
+	used->each_day = CONFIG(CLUSTER) ? escrow_each_day_elsewhere : NULL;
 	used->context = limit_book_escrow(book);
 	if (balance)
 		limit_balance_elsewhere_nusd(book, balance->meter, &used->lost_nusd);

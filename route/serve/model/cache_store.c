@@ -1,6 +1,7 @@
 /* The step that stores an answer and hands it to its followers, and what the cache adds to a receipt. */
 #include "route/serve/model/cache.h"
 
+#include "core/kconfig.h"
 #include "route/content/cache/soundness.h"
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
@@ -101,7 +102,7 @@ static enum call_step encode_answer(struct call *call)
 
 	if (!is_sound(call))
 		return CALL_NEXT;
-	if (call->semantic)
+	if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 		cache->entry.indexing = call_semantic_indexing(call);
 	cache->item = (struct cache_item){
 		.key = cache->key, .value = cache_entry_encode(&cache->entry, &call->request->arena)};
@@ -113,7 +114,7 @@ static enum call_step put_answer(struct call *call)
 	if (!call->cache->item.value.data)
 		return land(call, FLIGHT_DONE);
 	cache_put(call, &call->cache->item, 1);
-	if (call->cache->entry.indexing.data)
+	if (CONFIG(SEMANTIC_CACHE) && call->cache->entry.indexing.data)
 		call_semantic_stored(call, &call->cache->entry);
 	return land(call, FLIGHT_DONE);
 }

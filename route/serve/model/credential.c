@@ -5,6 +5,7 @@
 #include "route/serve/model/internal.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/metering/quota/quota.h"
 
 const struct limit_subject *credential_subject(const struct call *call, const struct candidate *candidate)
@@ -25,7 +26,7 @@ static void replied(struct limit_request *limit)
 	struct call *call = container_of(limit, struct call, limits.credential);
 
 	call->limits.credential_busy = false;
-	if (call->limits.credential_claim)
+	if (CONFIG(CLUSTER) && call->limits.credential_claim)
 		quota_claim_conclude(call->limits.credential_claim);
 	if (!call_wake(call, CALL_ATTEMPT))
 		limits_settle_credential(call, &(struct limit_use){.undone = true});

@@ -1,6 +1,7 @@
 /* The steps that take a call past the limits of its address and of its key, and the settling of what it reserved. */
 #include "route/serve/model/internal.h"
 
+#include "core/kconfig.h"
 #include "route/serve/model/cache.h"
 #include "route/metering/quota/quota.h"
 #include "route/control/tenancy/lockout.h"
@@ -40,7 +41,7 @@ static bool settle(struct call *call, struct limit_request *limit, const struct 
 		limits_guess_output(call, limit->subject) && call->attempts.latest &&
 		call->attempts.latest->usage.completion_tokens)
 		limit_learn_output(limit, call->attempts.latest->usage.completion_tokens);
-	if (claim_of(call, limit))
+	if (CONFIG(CLUSTER) && claim_of(call, limit))
 		quota_claim_settle(claim_of(call, limit), use);
 	if (limit_request_settle(limit, use) == 1)
 		return true;
@@ -138,7 +139,8 @@ static int ask_cluster(struct call *call, struct limit_request *limit, const str
 
 	if (!*claim)
 		*claim = arena_alloc(&call->request->arena, sizeof(**claim));
-	return *claim ? quota_claim_start(call->request->worker->services->quota, *claim, limit, ask) : -ENOMEM;
+	return CONFIG(CLUSTER) && *claim ? quota_claim_start(call->request->worker->services->quota, *claim, limit, ask)
+					 : -ENOMEM;
 }
 
 int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask ask)
@@ -183,7 +185,7 @@ static void key_replied(struct limit_request *limit)
 {
 	struct call *call = container_of(limit, struct call, limits.key);
 
-	if (call->limits.key_claim)
+	if (CONFIG(CLUSTER) && call->limits.key_claim)
 		quota_claim_conclude(call->limits.key_claim);
 	take_reply(call, CALL_LIMIT_KEY);
 }

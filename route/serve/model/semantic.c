@@ -5,6 +5,7 @@
 #include "route/serve/model/semantic.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/serve/model/semantic_embedding.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/shadow.h"
@@ -120,7 +121,7 @@ enum call_step step_semantic(struct call *call)
 	struct call_semantic *semantic = is_eligible(call) ? arena_alloc(&request->arena, sizeof(*semantic)) : NULL;
 	struct call *shadow;
 
-	if (!semantic)
+	if (!CONFIG(SEMANTIC_CACHE) || !semantic)
 		return CALL_NEXT;
 	call->semantic = semantic;
 	*semantic = (struct call_semantic){.call = call, .resume = search_first};

@@ -5,6 +5,7 @@
  */
 #include "route/serve/model/shadow.h"
 
+#include "core/kconfig.h"
 #include "route/routing/auto/agreement.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/semantic.h"
@@ -208,7 +209,7 @@ enum call_step step_shadow(struct call *call)
 		call->shadow->kind->finished(call);
 		soon(call->shadow, end);
 	} else if (call_is_cached(call)) {
-		if (call->semantic)
+		if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 			call_semantic_verify(call);
 	} else if (is_drawn(call)) {
 		cast(call);

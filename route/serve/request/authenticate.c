@@ -2,6 +2,7 @@
 #include "route/serve/request/authenticate.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/outputs/cluster_hints/cluster_hints.h"
 #include "route/serve/request/route.h"
 #include "route/control/tenancy/client_address.h"
@@ -118,9 +119,9 @@ static uint64_t count_guess(struct request *request, struct slice secret)
 	locks_guess = lockout_fail(lockout, rules, guess, now_ns);
 	locks_address = lockout_fail(lockout, rules, address, now_ns);
 	metric_add(&request->worker->tenancy->metrics.lockouts, (uint64_t)locks_guess + locks_address);
-	if (cluster_hints && locks_guess)
+	if (CONFIG(CLUSTER) && cluster_hints && locks_guess)
 		cluster_hints_lock_secret(cluster_hints, secret, rules->lock_ns, request->worker->shard);
-	if (cluster_hints && locks_address)
+	if (CONFIG(CLUSTER) && cluster_hints && locks_address)
 		cluster_hints_lock_address(cluster_hints, request->client, rules->lock_ns, request->worker->shard);
 	if (locks_guess || locks_address)
 		report_lockout(request, locks_address ? SLICE("address") : SLICE("key"));

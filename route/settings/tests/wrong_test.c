@@ -85,7 +85,7 @@ static const struct wrong wrong_parts[] = {
 	{"listen: [{ address: '[1.2.3.4]:80' }]", "1:21: address: \"[1.2.3.4]:80\" will not do"},
 	{"listen: [{ address: 1.2.3.4:65536 }]", "1:21: address: \"1.2.3.4:65536\" will not do"},
 #ifndef CONFIG_TLS
-	{"listen: [{ tls: { cert: a, key: b } }]", "1:17: tls is not in this build"},
+	{"listen: [{ tls: { cert: a, key: b } }]", "1:17: tls needs CONFIG_TLS"},
 #endif
 	{"listen: [{ tls: { cert: a, min_version: 1.1 } }]", "1:17: \"key\" is missing"},
 	{"http: { max_headers: 129 }", "1:22: max_headers: \"129\" will not do (expected a whole number 8..128)"},
@@ -159,7 +159,7 @@ static const struct wrong wrong_parts[] = {
 	{"guardrails: { deny_patterns: [\"(\"] }", "1:31: deny_patterns: pattern 1 cannot be used"},
 	{"guardrails: { pii_types: [emails] }", "1:27: pii_types: \"emails\" will not do (did you mean \"email\"?"},
 #ifndef CONFIG_CLUSTER
-	{"cluster: { enabled: true }", "1:21: enabled is not in this build"},
+	{"cluster: { enabled: true }", "1:21: enabled needs CONFIG_CLUSTER"},
 #endif
 	{"cluster: { join: [nowhere] }", "1:19: join: \"nowhere\" will not do (expected HOST:PORT)"},
 	{"telemetry: { otlp_header: token }", "1:27: "},
@@ -203,9 +203,9 @@ static const struct wrong wrong_upstreams[] = {
 		"2:14: provider \"a\" is already"},
 	{"providers: [{ name: a, timeouts: { connect_ms: null, idle_ms: 0 } }]", "1:63: idle_ms: \"0\" will not do"},
 #ifndef CONFIG_TLS
-	{"providers: [{ name: a, tls: { ca: ca.pem } }]", "1:35: ca is not in this build"},
-	{"providers: [{ name: a, tls: { server_name: h } }]", "1:44: server_name is not in this build"},
-	{"providers: [{ name: a, tls: { insecure: true } }]", "1:41: insecure is not in this build"},
+	{"providers: [{ name: a, tls: { ca: ca.pem } }]", "1:35: ca needs CONFIG_TLS"},
+	{"providers: [{ name: a, tls: { server_name: h } }]", "1:44: server_name needs CONFIG_TLS"},
+	{"providers: [{ name: a, tls: { insecure: true } }]", "1:41: insecure needs CONFIG_TLS"},
 #endif
 	{"listen: [{ tls: { cert: a, key: b, certificates: [{ cert: c }] } }]", "1:51: \"key\" is missing"},
 	{"models: [{ provider: a }]", "1:10: \"id\" is missing"},

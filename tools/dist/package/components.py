@@ -86,6 +86,9 @@ def data() -> Iterator[Component]:
     yield Component("genai-prices", version, "MIT", "static", text, f"pkg:pypi/genai-prices@{version}", "data")
     version = find(r'^source: "models.dev, ([^"]+)', "route/providers/catalog/data/facts.yaml")
     yield Component("models.dev", version, "MIT", "static", text, None, "data")
+
+
+def embedder() -> Iterator[Component]:
     version = find(r'^VERSION = "(.+)"', "tools/build/embedder/fetch")
     yield Component(
         "wordllama", version, "MIT", "file", None, f"pkg:pypi/wordllama@{version}", "machine-learning-model"
@@ -159,9 +162,12 @@ def main() -> None:
     parser.add_argument("--libraries", required=True, help="the -l flags of the link")
     parser.add_argument("--licenses", type=Path, metavar="FOLDER", help="collect the texts there instead")
     parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
+    parser.add_argument("--embedder", action="store_true", help="the program has the semantic cache")
     arguments = parser.parse_args()
     try:
         parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
+        if arguments.embedder:
+            parts += embedder()
         if arguments.dashboard:
             parts += dashboard()
         if arguments.licenses:

@@ -5,6 +5,7 @@ PREFIX ?= /usr/local
 
 version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
 stage := $B/package
+embedder_table := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table)
 packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz tools/dist/npm/dist
 
 # ---- the static program, and what each program consists of ------------------------------------------------------------
@@ -13,7 +14,7 @@ libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
 components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
-	$(if $(CONFIG_DASHBOARD),--dashboard)
+	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder)
 
 $B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
 		tools/dashboard/package-lock.json $(auto_conf)
@@ -63,16 +64,16 @@ npm:
 npm-files:
 	$(Q)$(remake) pack-npm
 
-pack-deb: $B/embedder.table $B/tollgate
+pack-deb: $(embedder_table) $B/tollgate
 	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$B/tollgate,$(stage)/deb/files/usr,/usr)
 	$(Q)tools/dist/package/deb $(stage)/deb $(version) $B
 
 pack-tarball: root := $(stage)/tollgate-$(version)
-pack-tarball: $B/embedder.table $B/tollgate-static
+pack-tarball: $(embedder_table) $B/tollgate-static
 	$(Q)rm -rf $(root) && $(call install_files,static,$B/tollgate-static,$(root)/usr,/usr/local)
 	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-x86_64.tar.gz
 
-pack-npm: $B/embedder.table $B/tollgate-static
+pack-npm: $(embedder_table) $B/tollgate-static
 	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
 	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$B/tollgate-static,tools/dist/npm/dist,/usr/local)
 

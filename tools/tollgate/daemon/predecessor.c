@@ -90,7 +90,7 @@ static int send_descriptors(const struct control *control, int channel, char why
 
 	for (unsigned i = 0; rc == 0 && i < control->sockets.count; i++)
 		rc = send_descriptor(channel, kind_of(&control->sockets.all[i]), control->sockets.all[i].fd);
-	if (rc == 0 && control->gateway->services.cluster)
+	if (CONFIG(CLUSTER) && rc == 0 && control->gateway->services.cluster)
 		rc = send_cluster_sockets(channel, cluster_sockets(control->gateway->services.cluster));
 	if (rc == 0)
 		rc = send_descriptor(channel, DESCRIPTOR_CONTROL, control->listener);
