@@ -2,6 +2,8 @@
  */
 #include "proto/llm/anthropic/anthropic.h"
 
+#include "proto/llm/openai/openai.h"
+
 #include <errno.h>
 
 enum { ITEMS_MAX = 256, REFUSALS_MAX = 32 };

@@ -2,6 +2,7 @@
 #include "proto/llm/bedrock/bedrock.h"
 
 #include "core/arena_text.h"
+#include "proto/llm/openai/openai.h"
 
 static uint32_t read_written_for_an_hour(const struct json_parser *p, json_ref usage, uint64_t written)
 {

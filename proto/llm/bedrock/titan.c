@@ -1,6 +1,8 @@
 /* Embeddings of Amazon's Titan models on Bedrock (InvokeModel): one text a call, one vector an answer. */
 #include "proto/llm/chat/embeddings.h"
 
+#include "proto/llm/openai/openai.h"
+
 /* The models before version 2 take nothing but the text. */
 static bool has_one_size(struct slice model)
 {

@@ -3,8 +3,8 @@
 #define PROTO_LLM_CHAT_ANSWER_H
 
 #include "core/arena.h"
+#include "proto/llm/chat/api.h"
 #include "proto/llm/chat/part.h"
-#include "proto/llm/openai/openai.h"
 
 struct chat;
 
@@ -106,7 +106,7 @@ struct chat_sink {
 /* What is known of one of several choices that come in one stream. */
 struct chat_reader_choice {
 	uint32_t tool_count;                          /* begun */
-	struct pieced_call *current_call, *last_call; /* of proto/llm/repair/call_pieces.c */
+	struct pieced_call *current_call, *last_call; /* of proto/llm/openai/call_pieces.c */
 };
 
 struct chat_reader {

@@ -2,6 +2,7 @@
 #include "proto/llm/gemini/gemini.h"
 
 #include "core/kconfig.h"
+#include "proto/llm/openai/openai.h"
 
 /* Of a list of {"modality","tokenCount"}. */
 static void read_modalities(const struct json_parser *p, json_ref list, uint32_t *audio, uint32_t *image)

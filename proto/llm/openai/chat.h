@@ -3,6 +3,7 @@
 #define PROTO_LLM_OPENAI_CHAT_H
 
 #include "proto/llm/chat/reading.h"
+#include "proto/llm/openai/openai.h"
 
 int chat_openai_read_messages(struct chat_reading *r, json_ref value);
 

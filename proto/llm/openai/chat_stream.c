@@ -1,7 +1,7 @@
 /* Streams in OpenAI's dialect (chat completions), event by event: chunks taken apart, and put together. */
 #include "proto/llm/openai/chat.h"
 
-#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/openai/call_pieces.h"
 
 #include <assert.h>
 

@@ -1,2 +1,2 @@
-obj-y += call_pieces.o judge.o passthrough.o surrogates.o
+obj-y += judge.o passthrough.o surrogates.o
 test-y += repair_test

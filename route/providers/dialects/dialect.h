@@ -9,6 +9,7 @@
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/chat/embeddings.h"
 #include "proto/llm/chat/usage_items.h"
+#include "proto/llm/openai/openai.h"
 #include "proto/llm/openai/scan.h"
 #include "route/providers/dialects/api_error.h"
 #include "route/types/model.h"

@@ -5,7 +5,7 @@
  */
 #include "route/serve/attempt/payload.h"
 
-#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/openai/call_pieces.h"
 #include "route/serve/request/route.h"
 
 #include <math.h>

@@ -2,7 +2,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "proto/llm/fit/restore.h"
-#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/openai/call_pieces.h"
 #include "proto/llm/repair/judge.h"
 
 #include <errno.h>

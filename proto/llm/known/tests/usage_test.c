@@ -4,6 +4,7 @@
 
 #include "core/buffer.h"
 #include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/openai/openai.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,7 @@
 /* The parts of a usage that have prices of their own, from each provider's answers and streams. */
 #include "proto/llm/repair/judge.h"
 #include "proto/llm/chat/tests/fixture.h"
+#include "proto/llm/openai/openai.h"
 
 enum { COMPLETION_TOKENS = 50 };
 

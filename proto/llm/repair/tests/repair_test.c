@@ -1,5 +1,5 @@
 /* Repairs cost no more than the bytes that they read. */
-#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/openai/call_pieces.h"
 #include "proto/llm/repair/passthrough.h"
 
 #include "proto/json/arena.h"

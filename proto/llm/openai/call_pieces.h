@@ -6,8 +6,8 @@
  *
  * Both functions return 0, -EPROTO (a call without a name, or too many), or -ENOMEM.
  */
-#ifndef PROTO_LLM_REPAIR_CALL_PIECES_H
-#define PROTO_LLM_REPAIR_CALL_PIECES_H
+#ifndef PROTO_LLM_OPENAI_CALL_PIECES_H
+#define PROTO_LLM_OPENAI_CALL_PIECES_H
 
 #include "proto/llm/chat/chat.h"
 

@@ -1,5 +1,5 @@
 /* Tool calls that come in pieces: see call_pieces.h. */
-#include "proto/llm/repair/call_pieces.h"
+#include "proto/llm/openai/call_pieces.h"
 
 #include "core/arena_text.h"
 #include "proto/llm/openai/chat.h"
