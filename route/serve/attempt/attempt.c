@@ -1,7 +1,6 @@
 /* The life of an attempt: its HTTP call, which part reads the answer, and its one report to the sink. */
 #include "route/serve/attempt/internal.h"
 
-#include "core/kconfig.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/attempt/upload.h"
 #include "route/providers/dialects/upstream.h"
@@ -142,44 +141,6 @@ static bool offload(struct job *job, void (*work)(struct attempt *, struct readi
 
 /* ---- the start ---- */
 
-static void first_token_expired(struct timer *timer)
-{
-	struct attempt *attempt = container_of(timer, struct attempt, first_token_timer);
-
-	if (request_postpones(attempt->request, timer))
-		return;
-	attempt_fail(attempt, FAILURE_FIRST_TOKEN_TIMEOUT, SLICE_NONE);
-	attempt->failure.status = 0; /* a head alone is no answer */
-	report(attempt);
-}
-
-/* Of a model that the catalog does not know, its `capabilities` tell. */
-static bool reasons_for_minutes(const struct candidate *candidate)
-{
-	const struct model_traits *traits = &candidate->deployment->traits;
-
-	if (traits->reasons_for_minutes)
-		return true;
-	return traits->thinking == THINKING_UNKNOWN && candidate->model->capabilities.count &&
-	       dialect_model_lists(candidate->model, "reasoning");
-}
-
-/* A wait that the operator wrote holds for every model. */
-static bool may_be_silent(const struct candidate *candidate)
-{
-	return !candidate->provider->has_first_token && reasons_for_minutes(candidate);
-}
-
-static void await_first_token(struct attempt *attempt)
-{
-	uint64_t wait_ns = attempt->candidate->provider->first_token_ns;
-
-	if (attempt->payload->stream && wait_ns && !upload_is_open(attempt->payload->upload) &&
-		!may_be_silent(attempt->candidate))
-		timer_arm(request_timers(attempt->request), &attempt->first_token_timer,
-			request_now_ns(attempt->request) + wait_ns);
-}
-
 void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct payload *payload,
 	const struct candidate *candidate, const struct attempt_options *options)
 {
@@ -190,21 +151,7 @@ void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct p
 	attempt->payload = payload;
 	attempt->candidate = candidate;
 	attempt->options = *options;
-	timer_init(&attempt->first_token_timer, first_token_expired);
-}
-
-static struct http_timeouts timeouts_of(const struct attempt *attempt)
-{
-	const struct provider_settings *provider = attempt->candidate->provider;
-	uint64_t left_ns = attempt_time_left_ns(attempt->payload, provider);
-	uint64_t whole_head_ns = provider->head_ns ? provider->head_ns : left_ns;
-
-	if (attempt->payload->stream && may_be_silent(attempt->candidate)) /* on_data() adds the idle timeout */
-		return (struct http_timeouts){.connect_ns = provider->connect_ns, .total_ns = left_ns};
-	return (struct http_timeouts){.connect_ns = provider->connect_ns,
-		.head_ns = attempt->payload->stream ? provider->first_token_ns : whole_head_ns,
-		.idle_ns = provider->idle_ns,
-		.total_ns = left_ns};
+	timer_init(&attempt->first_token_timer, timeouts_first_token_expired);
 }
 
 static bool send_written(struct attempt *attempt, int err)
@@ -214,7 +161,7 @@ static bool send_written(struct attempt *attempt, int err)
 		attempt->unwritten = !vectors_kept_bytes(attempt);
 		return false;
 	}
-	await_first_token(attempt);
+	timeouts_await_first_token(attempt);
 	attempt->connected = true;
 	request_hold(attempt->request);
 	metric_add(&attempt->shard->metrics.attempts, 1);
@@ -353,7 +300,7 @@ void attempt_upload_grew(struct attempt *attempt)
 	http_call_push(&attempt->http);
 	if (upload_is_open(attempt->payload->upload))
 		return;
-	await_first_token(attempt); /* a field behind the recording may have asked for a stream */
+	timeouts_await_first_token(attempt); /* a field behind the recording may have asked for a stream */
 	if (!(attempt->pauses & PAUSE_UPLOAD))
 		return;
 	attempt_resume(attempt, PAUSE_UPLOAD);
@@ -442,34 +389,9 @@ static void on_end(struct http_call *http)
 	request_release(attempt->request);
 }
 
-static void fail_tls(struct attempt *attempt, enum tls_cause cause)
-{
-	enum { NAME_BYTES = 64, MESSAGE_BYTES = 256 };
-	struct text name = arena_text(&attempt->request->arena, NAME_BYTES);
-	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
-
-	text_literal(&name, "tls_");
-	text_string(&name, tls_cause_name(cause));
-	text_literal(&message, "No secure connection to the provider: ");
-	text_string(&message, tls_cause_text(cause));
-	text_char(&message, '.');
-	attempt_fail(attempt, FAILURE_TLS, text_or(&message, SLICE_NONE));
-	attempt->failure.name = text_or(&name, SLICE_NONE);
-}
-
-static bool is_out_of_sockets(int error)
-{
-	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
-}
-
 static void take_failure(struct attempt *attempt, enum http_failure failure, int error)
 {
-	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
-		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
-	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
-		fail_tls(attempt, attempt->http.tls_cause);
-	else
-		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
+	attempt_fail_http(attempt, failure, error);
 	report(attempt);
 }
 

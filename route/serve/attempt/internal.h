@@ -22,6 +22,7 @@ void attempt_frame(const struct attempt *attempt, struct slice members, struct c
 void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
 void attempt_fail_memory(struct attempt *attempt);
 void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
+void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error);
 void attempt_serve(struct attempt *attempt);
 bool sink_commit(struct attempt *attempt);
 bool sink_commit_stream(struct attempt *attempt);   /* and lets the opening events go */
@@ -81,6 +82,11 @@ void send_fail(struct attempt *attempt, int err);
 
 void attempt_report(struct attempt *attempt); /* attempt.c, for the end of a timer's function */
 void body_stop_inflation(struct attempt *attempt);
+
+/* timeouts.c */
+struct http_timeouts timeouts_of(const struct attempt *attempt);
+void timeouts_await_first_token(struct attempt *attempt); /* arms the timer if the call has that timeout */
+void timeouts_first_token_expired(struct timer *timer);
 
 /* inflate.c: the collected body becomes plain, and attempt->inflation NULL. */
 bool inflate_small_answer(struct attempt *attempt); /* false: it is left as it was, for the next function */

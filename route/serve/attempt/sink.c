@@ -4,7 +4,10 @@
  */
 #include "route/serve/attempt/internal.h"
 
+#include "core/kconfig.h"
+
 #include <assert.h>
+#include <errno.h>
 
 enum { HELD_BYTES_MAX = 262144, SUMMARY_BYTES = 768 };
 
@@ -39,6 +42,36 @@ void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct s
 	attempt->recovery.possible = false;
 	if (payload_wants_text(attempt->payload))
 		attempt->output_bytes += unread_bytes < UNREAD_BYTES_MAX ? unread_bytes : UNREAD_BYTES_MAX;
+}
+
+static void fail_tls(struct attempt *attempt, enum tls_cause cause)
+{
+	enum { NAME_BYTES = 64, MESSAGE_BYTES = 256 };
+	struct text name = arena_text(&attempt->request->arena, NAME_BYTES);
+	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+
+	text_literal(&name, "tls_");
+	text_string(&name, tls_cause_name(cause));
+	text_literal(&message, "No secure connection to the provider: ");
+	text_string(&message, tls_cause_text(cause));
+	text_char(&message, '.');
+	attempt_fail(attempt, FAILURE_TLS, text_or(&message, SLICE_NONE));
+	attempt->failure.name = text_or(&name, SLICE_NONE);
+}
+
+static bool is_out_of_sockets(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
+}
+
+void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error)
+{
+	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
+		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
+	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
+		fail_tls(attempt, attempt->http.tls_cause);
+	else
+		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
 }
 
 void attempt_serve(struct attempt *attempt)
