@@ -42,12 +42,9 @@ enum { EXPLAIN_BODY_BYTES = 4 << 20 };
 
 static bool find_api(struct slice name, enum api *api)
 {
-	static const enum api apis[] = {
-		API_CHAT_COMPLETIONS, API_MESSAGES, API_RESPONSES, API_COMPLETIONS, API_EMBEDDINGS, API_MODERATIONS};
-
-	for (size_t i = 0; i < sizeof(apis) / sizeof(apis[0]); i++)
-		if (slice_equal(name, receipt_api_name(apis[i]))) {
-			*api = apis[i];
+	for (enum api each = 0; each < API_COUNT; each++)
+		if (api_traits[each].explained && slice_equal(name, receipt_api_name(each))) {
+			*api = each;
 			return true;
 		}
 	return false;

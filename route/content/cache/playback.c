@@ -251,13 +251,10 @@ static int write_whole(struct playback *playback, struct chat_answer *answer, si
 
 int playback_begin(struct playback *playback)
 {
-	static const char *const prefixes[API_COUNT] = {[API_CHAT_COMPLETIONS] = "\"chatcmpl-",
-		[API_COMPLETIONS] = "\"cmpl-",
-		[API_MESSAGES] = "\"msg_",
-		[API_RESPONSES] = "\"resp_"};
 	struct text own = arena_text(playback->arena, OWN_BYTES);
 
-	text_string(&own, prefixes[playback->api]);
+	text_char(&own, '"');
+	text_string(&own, api_traits[playback->api].id_prefix);
 	text_add(&own, playback->frame.id);
 	text_char(&own, '"');
 	playback->id_json = text_slice(&own);

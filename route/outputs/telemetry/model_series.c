@@ -2,6 +2,7 @@
 #include "route/outputs/telemetry/model_series.h"
 
 #include "core/clock.h"
+#include "route/providers/dialects/apis.h"
 
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -36,26 +37,14 @@ struct model_series {
 	struct shard_series shards[];
 };
 
-static const char *const operations[API_COUNT] = {
-	[API_CHAT_COMPLETIONS] = "chat",
-	[API_COMPLETIONS] = "text_completion",
-	[API_EMBEDDINGS] = "embeddings",
-	[API_MODERATIONS] = "moderation",
-	[API_IMAGES] = "image_generation",
-	[API_TRANSCRIPTIONS] = "transcription",
-	[API_SPEECH] = "speech",
-	[API_COUNT_TOKENS] = "count_tokens",
-};
-
-/* The APIs without a row are other ways to chat. */
 static enum api operation_of(enum api api)
 {
-	return operations[api] ? api : API_CHAT_COMPLETIONS;
+	return api_traits[api].operation ? api : API_CHAT_COMPLETIONS;
 }
 
 const char *series_operation(enum api api)
 {
-	return operations[operation_of(api)];
+	return api_traits[operation_of(api)].operation;
 }
 
 struct model_series *model_series_open(unsigned shard_count)

@@ -91,7 +91,7 @@ static void print_error(const struct api_error *error, struct slice request_id, 
 const struct dialect dialect_anthropic = {
 	.name = "anthropic",
 	.chat = &chat_anthropic,
-	.paths = {[API_CHAT_COMPLETIONS] = "/messages", [API_MESSAGES] = "/messages"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/messages"},
 	.authorize = authorize,
 	.edit_request = anthropic_edit_request,
 	.read_answer = anthropic_read_figures,

@@ -49,7 +49,7 @@ const struct dialect dialect_azure = {
 const struct dialect dialect_azure_responses = {
 	.name = "azure",
 	.chat = &chat_responses,
-	.paths = {[API_RESPONSES] = "/responses", [API_CHAT_COMPLETIONS] = "/responses", [API_MESSAGES] = "/responses"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/responses"},
 	.edit_request = responses_edit_request,
 	.read_answer = responses_read_figures,
 	.edit_event = responses_edit_event,

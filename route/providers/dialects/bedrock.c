@@ -131,7 +131,7 @@ const struct dialect dialect_bedrock = {
 	.name = "bedrock",
 	.chat = &chat_bedrock,
 	.embeddings_of = embeddings_of,
-	.paths = {[API_CHAT_COMPLETIONS] = "/model/", [API_MESSAGES] = "/model/", [API_EMBEDDINGS] = "/model/"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/model/", [API_EMBEDDINGS] = "/model/"},
 	.write_path = write_path,
 	.authorize = authorize,
 	.errors = errors,

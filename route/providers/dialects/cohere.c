@@ -4,7 +4,7 @@
 const struct dialect dialect_cohere = {
 	.name = "cohere",
 	.chat = &chat_cohere,
-	.paths = {[API_CHAT_COMPLETIONS] = "/chat", [API_EMBEDDINGS] = "/embed", [API_MESSAGES] = "/chat"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/chat", [API_EMBEDDINGS] = "/embed"},
 	.embeddings = &embeddings_cohere,
 	.errors = dialect_errors_cohere,
 	.authorize = dialect_authorize_bearer,

@@ -1,4 +1,4 @@
-/* OpenAI's dialect, the dialect of each API's clients, and what a model can do in a dialect. */
+/* OpenAI's dialect, the traits of each API, and what a model can do in a dialect. */
 #include "route/providers/dialects/dialect.h"
 
 #include "route/providers/dialects/errors.h"
@@ -29,14 +29,8 @@ const struct dialect dialect_openai = {
 	.end_event = {"data: [DONE]\n\n", 14},
 };
 
-const struct dialect *dialect_of_api(enum api api)
-{
-	if (api == API_RESPONSES)
-		return &dialect_responses;
-	if (api == API_COUNT_TOKENS)
-		return &dialect_anthropic_count;
-	return api == API_MESSAGES ? &dialect_anthropic : &dialect_openai;
-}
+#define TRAITS(api, path, scope, dialect, ...) [api] = {.client = &dialect, __VA_ARGS__},
+const struct api_traits api_traits[API_COUNT] = {API_ROWS(TRAITS)};
 
 bool dialect_model_lists(const struct model_settings *model, const char *capability)
 {

@@ -12,6 +12,7 @@
 #include "proto/llm/openai/openai.h"
 #include "proto/llm/openai/scan.h"
 #include "route/providers/dialects/api_error.h"
+#include "route/providers/dialects/apis.h"
 #include "route/types/model.h"
 #include "route/types/provider.h"
 #include "store/receipt.h"
@@ -100,19 +101,22 @@ extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic
 	.end_marker = {"[DONE]", 6}
 
 /* OpenAI's paths, in groups, for `paths`. */
-#define DIALECT_CHAT_PATHS [API_CHAT_COMPLETIONS] = "/chat/completions", [API_MESSAGES] = "/chat/completions"
+#define DIALECT_CHAT_PATHS [API_CHAT_COMPLETIONS] = "/chat/completions"
 #define DIALECT_AUDIO_PATHS [API_SPEECH] = "/audio/speech", [API_TRANSCRIPTIONS] = "/audio/transcriptions"
 #define DIALECT_COMMON_PATHS                                                                                           \
 	DIALECT_CHAT_PATHS, DIALECT_AUDIO_PATHS, [API_COMPLETIONS] = "/completions", [API_EMBEDDINGS] = "/embeddings", \
 						 [API_IMAGES] = "/images/generations"
 
-/* That of the clients of an API. */
-const struct dialect *dialect_of_api(enum api api);
+/* The dialect that the clients of an API speak. */
+static inline const struct dialect *dialect_of_api(enum api api)
+{
+	return api_traits[api].client;
+}
 
-/* Behind base_url; NULL: the provider lacks this API. What is bridged goes where its chats go. */
+/* The path after base_url; NULL: the provider lacks this API. A chat API without one uses that of chat completions. */
 static inline const char *dialect_path(const struct dialect *provider, enum api api)
 {
-	return provider->paths[api == API_RESPONSES && !provider->paths[api] ? API_CHAT_COMPLETIONS : api];
+	return provider->paths[!provider->paths[api] && api_traits[api].chat ? API_CHAT_COMPLETIONS : api];
 }
 
 /* That of the provider's model of this name; NULL: OpenAI's. */

@@ -87,7 +87,7 @@ const struct dialect dialect_gemini = {
 	.name = "gemini",
 	.chat = &chat_gemini,
 	.embeddings = &embeddings_gemini,
-	.paths = {[API_CHAT_COMPLETIONS] = "/models/", [API_MESSAGES] = "/models/", [API_EMBEDDINGS] = "/models/"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/models/", [API_EMBEDDINGS] = "/models/"},
 	.write_path = write_path,
 	.authorize = authorize,
 	.errors = errors,

@@ -30,12 +30,7 @@ static const struct dialect_field mistral_fields[] = {
 const struct dialect dialect_mistral = {
 	.name = "mistral",
 	.chat = &chat_mistral,
-	.paths =
-		{
-			[API_CHAT_COMPLETIONS] = "/chat/completions",
-			[API_EMBEDDINGS] = "/embeddings",
-			[API_MESSAGES] = "/chat/completions",
-		},
+	.paths = {DIALECT_CHAT_PATHS, [API_EMBEDDINGS] = "/embeddings"},
 	.fields = mistral_fields,
 	.errors = dialect_errors_mistral,
 	.authorize = dialect_authorize_bearer,

@@ -35,7 +35,7 @@ static void print_stream_error(const struct api_error *error, struct slice reque
 const struct dialect dialect_responses = {
 	.name = "responses",
 	.chat = &chat_responses,
-	.paths = {[API_RESPONSES] = "/responses", [API_CHAT_COMPLETIONS] = "/responses", [API_MESSAGES] = "/responses"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/responses"},
 	.authorize = dialect_authorize_bearer,
 	.edit_request = responses_edit_request,
 	.read_answer = responses_read_figures,

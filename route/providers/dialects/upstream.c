@@ -119,7 +119,7 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 	text_literal(head, "Accept: ");
 	if (request->stream)
 		text_add(head, upstream_stream_type(request->dialect));
-	else if (request->api == API_SPEECH || request->api == API_TRANSCRIPTIONS)
+	else if (api_traits[request->api].any_type)
 		text_literal(head, "*/*");
 	else
 		text_literal(head, "application/json");

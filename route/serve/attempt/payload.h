@@ -9,6 +9,7 @@
 #define ROUTE_SERVE_ATTEMPT_PAYLOAD_H
 
 #include "proto/llm/openai/media.h"
+#include "route/providers/dialects/apis.h"
 #include "route/serve/request/offload.h"
 
 /* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
@@ -43,23 +44,23 @@ struct payload {
 
 static inline bool payload_is_chat(const struct payload *payload)
 {
-	return payload->api == API_CHAT_COMPLETIONS || payload->api == API_MESSAGES || payload->api == API_RESPONSES;
+	return api_traits[payload->api].chat;
 }
 
 /* Images and sound, which are priced by the piece. */
 static inline bool payload_is_media(const struct payload *payload)
 {
-	return payload->api == API_IMAGES || payload->api == API_SPEECH || payload->api == API_TRANSCRIPTIONS;
+	return api_traits[payload->api].media;
 }
 
 static inline bool payload_wants_text(const struct payload *payload)
 {
-	return payload_is_chat(payload) || payload->api == API_COMPLETIONS;
+	return api_traits[payload->api].text;
 }
 
 static inline bool payload_wants_binary(const struct payload *payload)
 {
-	return payload->api == API_SPEECH;
+	return api_traits[payload->api].binary;
 }
 
 /* The request as JSON: the body, or the fields of a form. */

@@ -189,7 +189,7 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal)
 
 	*counts =
 		(struct payload_counts){.answers = 1, .prompts = payload_is_chat(payload) ? 1 : count_prompts(payload)};
-	if (!payload_wants_text(payload) && payload->api != API_COUNT_TOKENS)
+	if (!payload_wants_text(payload) && !api_traits[payload->api].counts)
 		return true;
 	for (json_ref v = json_first(payload->json, 0); v != JSON_NONE; v = json_next(payload->json, v))
 		if (!read_member(payload, v, refusal))

@@ -10,7 +10,9 @@ uint64_t payload_tokens_by_size(const struct payload *payload)
 
 json_ref payload_messages(const struct payload *payload)
 {
-	return json_member(payload->json, 0, payload->api == API_RESPONSES ? SLICE("input") : SLICE("messages"));
+	struct slice name = api_traits[payload->api].messages;
+
+	return json_member(payload->json, 0, name.data ? name : SLICE("messages"));
 }
 
 /* Parts of messages that are not text are counted each, not by their bytes. */

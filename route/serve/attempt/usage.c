@@ -169,7 +169,7 @@ static bool timed_out(enum failure_kind kind)
 
 bool attempt_may_be_billed(const struct attempt *attempt)
 {
-	if (attempt->payload->api == API_COUNT_TOKENS || upload_is_open(attempt->payload->upload) ||
+	if (api_traits[attempt->payload->api].counts || upload_is_open(attempt->payload->upload) ||
 		provider_told_error(attempt))
 		return false;
 	if (attempt->state != ATTEMPT_FAILED)

@@ -10,7 +10,7 @@ obj-y += side_cost.o side_models.o side_thread.o unfinished.o
 obj-y += semantic_embedding.o semantic.o semantic_verify.o
 # What a call notes for a replay.
 obj-y += levels.o recall.o
-test-$(CONFIG_ANTHROPIC) += steps_test
+test-y += steps_test
 steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/driver.o tests/ending.o tests/intake.o tests/memory.o
 steps_test-y += tests/guardrails.o tests/semantic.o tests/users.o
 $B/route/serve/model/tests/steps_test: $B/route/serve/attempt/tests/fixture.o $B/route/serve/attempt/tests/twins.o

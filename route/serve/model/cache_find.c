@@ -162,7 +162,7 @@ static bool is_cacheable(const struct call *call)
 {
 	if (!kept_allows_conversations(call->request->workspace))
 		return false;
-	return call->payload.api == API_EMBEDDINGS || (payload_wants_text(&call->payload) && !call->shadow);
+	return api_traits[call->payload.api].cached && !(call->shadow && payload_wants_text(&call->payload));
 }
 
 static bool may_be_stored(const struct call *call)

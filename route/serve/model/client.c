@@ -129,25 +129,9 @@ static void on_head(struct request *request)
 	call_start(call, CALL_AUTHENTICATE);
 }
 
-#define MODEL_ROUTE(path, scope, api)                                                                                  \
-	HTTP_POST, SLICE_INIT(path), ACCESS_KEY, scope, .subject = api, .begin = on_head, .handle = on_body_end
+#define ROUTE(api, path, scope, ...)                                                                                   \
+	{HTTP_POST, SLICE_INIT(path), ACCESS_KEY, scope, .subject = api, .begin = on_head, .handle = on_body_end},
 
-/* The busiest first: they are searched in order. */
-static const struct route routes[] = {
-	{MODEL_ROUTE("/v1/chat/completions", SCOPE_CHAT, API_CHAT_COMPLETIONS)},
-	{MODEL_ROUTE("/v1/responses", SCOPE_RESPONSES, API_RESPONSES)},
-#ifdef CONFIG_ANTHROPIC
-	{MODEL_ROUTE("/v1/messages", SCOPE_CHAT, API_MESSAGES)},
-	{MODEL_ROUTE("/v1/messages/count_tokens", SCOPE_CHAT, API_COUNT_TOKENS)},
-#endif
-	{MODEL_ROUTE("/v1/embeddings", SCOPE_EMBEDDINGS, API_EMBEDDINGS)},
-	{MODEL_ROUTE("/v1/completions", SCOPE_CHAT, API_COMPLETIONS)},
-	{MODEL_ROUTE("/v1/moderations", SCOPE_MODERATIONS, API_MODERATIONS)},
-	{MODEL_ROUTE("/v1/images/generations", SCOPE_IMAGES, API_IMAGES)},
-	{MODEL_ROUTE("/v1/audio/speech", SCOPE_AUDIO, API_SPEECH)},
-	{MODEL_ROUTE("/v1/audio/transcriptions", SCOPE_AUDIO, API_TRANSCRIPTIONS)},
-	{MODEL_ROUTE("/api/**", SCOPE_ENDPOINTS, API_ENDPOINT)},
-	{0},
-};
+static const struct route routes[] = {API_ROWS(ROUTE){0}};
 
 const struct route *const call_routes[] = {routes, NULL};

@@ -24,8 +24,7 @@ void guard_watch_answer(struct call *call)
 	if (!screens(guard) && !guard_restores(guard) && !has_hook(guard, HOOK_RESPONSE) &&
 		!(guard_seals_thoughts(guard) && payload_is_chat(&call->payload)))
 		return;
-	if (!payload_wants_text(&call->payload) && call->payload.api != API_TRANSCRIPTIONS &&
-		call->payload.api != API_IMAGES)
+	if (!api_traits[call->payload.api].guarded)
 		return;
 	answer = guard_alloc(guard, sizeof(*answer));
 	if (!answer)

@@ -309,7 +309,7 @@ void keep_content(struct call *call)
 	if (!workspace || (!workspace->store_prompts && !workspace->store_responses))
 		return;
 	content = (struct content){.request = SLICE_NONE};
-	if (workspace->store_prompts && call->payload.api != API_TRANSCRIPTIONS && call->payload.body.size)
+	if (workspace->store_prompts && !api_traits[call->payload.api].form && call->payload.body.size)
 		content.request = call->payload.body;
 	if (workspace->store_responses)
 		add_answer(call, &content);

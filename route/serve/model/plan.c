@@ -235,8 +235,8 @@ static struct slice find_reference(const struct call *call)
 
 	if (tenant_workspace_count(call->request->snapshot->keys) < 2)
 		return SLICE_NONE;
-	return payload_is_chat(payload) || payload->api == API_COUNT_TOKENS ? references_find(payload->json)
-									    : SLICE_NONE;
+	return payload_is_chat(payload) || api_traits[payload->api].counts ? references_find(payload->json)
+									   : SLICE_NONE;
 }
 
 /* Whether another workspace can use the candidate's credential. */

@@ -111,7 +111,7 @@ static enum call_step refuse_lacking(struct call *call)
 		return call_refuse(call, error);
 	}
 	text_literal(&message, "This model does not offer this API: it lacks the capability '");
-	text_string(&message, plan_capability(call->payload.api));
+	text_string(&message, api_traits[call->payload.api].capability);
 	text_literal(&message, "'. Use another model.");
 	error.message = text_or(&message, error.message);
 	return call_refuse(call, error);

@@ -10,7 +10,7 @@ enum call_step step_authenticate(struct call *call)
 {
 	struct request *request = call->request;
 	struct slice tags = request_header(request, SLICE("x-gateway-tags"));
-	bool form = call->payload.api == API_TRANSCRIPTIONS;
+	bool form = api_traits[call->payload.api].form;
 
 	if (tags.size)
 		call->tags_header = arena_copy(&request->arena, tags);
@@ -59,7 +59,7 @@ static bool read_form(struct call *call)
 
 enum call_step call_read(struct call *call)
 {
-	if (call->payload.api == API_TRANSCRIPTIONS && !read_form(call))
+	if (api_traits[call->payload.api].form && !read_form(call))
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &call->error))
 		return CALL_REFUSE;

@@ -15,7 +15,7 @@ static inline bool side_reaches(const struct call *call, const struct candidate 
 
 static inline bool side_is_possible(const struct payload *payload)
 {
-	return payload_wants_text(payload) || payload->api == API_IMAGES;
+	return api_traits[payload->api].side_calls;
 }
 
 /* side_cost.c. What a limit of so many tokens adds to call->body.side.nusd. call->body.side.growing is set. */

@@ -70,6 +70,22 @@ static void rows_of_calls(void **state)
 	}
 }
 
+/* A missing row would show only when a client calls that API. */
+static void every_api_has_a_row(void **state)
+{
+	(void)state;
+	for (enum api api = 0; api < API_COUNT; api++) {
+		const struct api_traits *traits = &api_traits[api];
+
+		assert_non_null(traits->client);
+		assert_true(traits->capability && traits->client->read_request && traits->client->print_error);
+		assert_true(!traits->chat || (traits->text && traits->client->chat->write_answer));
+		assert_true(!traits->cached || !traits->text || traits->id_prefix);
+		for (const struct provider_kind *kind = provider_kinds; traits->chat && kind->name; kind++)
+			assert_non_null(dialect_path(kind->dialect, api));
+	}
+}
+
 /* Azure serves Responses on its newer surface, and on the other one since a version. */
 static void azure_by_its_surface(void **state)
 {
@@ -238,8 +254,9 @@ static void errors(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(rows), cmocka_unit_test(rows_of_calls),
-		cmocka_unit_test(azure_by_its_surface), cmocka_unit_test(what_a_model_can_do),
-		cmocka_unit_test(what_a_request_is_written_for), cmocka_unit_test(heads), cmocka_unit_test(errors)};
+		cmocka_unit_test(every_api_has_a_row), cmocka_unit_test(azure_by_its_surface),
+		cmocka_unit_test(what_a_model_can_do), cmocka_unit_test(what_a_request_is_written_for),
+		cmocka_unit_test(heads), cmocka_unit_test(errors)};
 
 	return cmocka_run_group_tests_name("provider_dialect", tests, NULL, NULL);
 }
