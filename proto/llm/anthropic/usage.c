@@ -46,7 +46,7 @@ static struct usage usage_of(const uint64_t raw[static ANTHROPIC_FIGURES])
 	return usage.present ? usage : (struct usage){0};
 }
 
-/* Most lists hold one message, which is the sums again. */
+/* Whether `iterations` adds anything. Most lists hold one message, which repeats the totals. */
 static bool lists_more(const struct json_parser *p, json_ref iterations)
 {
 	json_ref first = chat_first(p, iterations);
@@ -125,7 +125,7 @@ static void note_refusal(const struct json_parser *p, json_ref block, struct usa
 	items->refusal_count++;
 }
 
-/* The refusals are those of the answering models, in their order. */
+/* Waives the items of free refusals. The refusals belong to the answering models, in their order. */
 static void waive_refusals(struct usage_items *items)
 {
 	struct usage_item *before = NULL;

@@ -11,18 +11,18 @@
 
 struct api_request {
 	struct slice model;   /* unescaped */
-	json_ref model_value; /* JSON_NONE: absent, which only moderations may */
+	json_ref model_value; /* JSON_NONE: absent, which only moderations allow */
 	bool stream;
 	bool include_usage;       /* the client itself asked for the usage chunk */
-	bool more_stream_options; /* than that one */
+	bool more_stream_options; /* stream_options has more than include_usage */
 	json_ref stream_value, stream_options, include_usage_value;
 	json_ref hints,
 		chain; /* x-routing-hints (an object), x-fallback-chain (an array of strings), JSON_NONE when absent */
-	/* The caller's, to be added: a limit of the answer, under that name. 0: none. */
+	/* The caller sets these for edit_request(). An output limit to add under that name; 0: none. */
 	uint64_t output_cap;
 	struct slice output_cap_name;
-	bool unstored;               /* likewise: the provider is not to keep the conversation */
-	bool without_stream_options; /* likewise: the provider refuses them */
+	bool unstored;               /* the provider is not to keep the conversation */
+	bool without_stream_options; /* the provider refuses stream_options */
 };
 
 /* What is wrong with a request. */
@@ -46,7 +46,7 @@ struct api_chunk {
 	json_ref model, usage_value, error, gateway, choices;
 	bool calls;      /* holds pieces of tool calls */
 	bool content;    /* holds something that a reader sees: text, reasoning, refusal, tool call, audio */
-	bool has_text;   /* an empty one, where it has no content */
+	bool has_text;   /* has a text member, which may be empty */
 	bool usage_only; /* the extra chunk: usage, and no choice */
 	bool per_choice; /* its usage counts the answer tokens of one choice alone */
 	bool empty;      /* says nothing to a client: no choice, or one with neither delta nor text nor a reason */

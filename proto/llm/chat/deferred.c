@@ -14,7 +14,7 @@ static uint64_t hash_of(struct slice name, const struct chat_tool_origin *origin
 	return chat_hash(name) + 31 * chat_hash(origin ? origin->group : SLICE_NONE);
 }
 
-/* The link that holds this tool, or would. */
+/* Returns the link that holds this tool, or where it would be inserted. */
 static struct known_tool **find(struct known_tool **link, uint64_t hash)
 {
 	for (uint64_t bits = hash; *link && (*link)->hash != hash; bits >>= 1)

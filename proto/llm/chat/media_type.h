@@ -4,7 +4,7 @@
 
 #include "core/slice.h"
 
-/* By the end of its name; NULL data: it does not tell. */
+/* Judges by the file name's extension. NULL data: the extension is unknown. */
 static inline struct slice media_type_of_url(struct slice url)
 {
 	static const struct {
@@ -25,7 +25,7 @@ static inline struct slice media_type_of_url(struct slice url)
 	return slice_of(NULL, 0);
 }
 
-/* Of an image that a model made, by the first bytes of its base64. */
+/* The type of a generated image, judged by the first bytes of its base64. */
 static inline struct slice media_type_of_image(struct slice base64)
 {
 	if (slice_starts_with(base64, SLICE("/9j/")))

@@ -64,8 +64,8 @@ struct model_traits {
 	bool refuses_budget;          /* adaptive only: refuses thinking: {type: "enabled", budget_tokens} */
 	bool hides_thinking;          /* sends the text of its thoughts only with display: "summarized" */
 	bool reasons_for_minutes;     /* may be silent that long before its first byte */
-	bool wants_reasoning_back;    /* reasoning_content, in the history behind a tool call */
-	bool makes_images;            /* in its answers, and it takes them back in the history */
+	bool wants_reasoning_back;    /* wants reasoning_content in the history after a tool call */
+	bool makes_images;            /* generates images, and accepts them in the history */
 	bool system_in_place;         /* Claude: takes the role "system" among the messages */
 	bool takes_cache_breakpoints; /* OpenAI's prompt_cache_breakpoint */
 	bool refuses_stop, refuses_penalties;

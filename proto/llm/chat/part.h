@@ -8,7 +8,7 @@ enum chat_part_kind {
 	CHAT_TEXT,
 	CHAT_REFUSAL,
 	CHAT_IMAGE,
-	CHAT_FILE, /* a document, or sound */
+	CHAT_FILE, /* a document, or audio */
 	CHAT_TOOL_CALL,
 	CHAT_TOOL_RESULT,
 	CHAT_THINKING,
@@ -64,8 +64,8 @@ struct chat_part {
 	enum chat_part_kind kind;
 	bool is_error;                 /* a tool's result */
 	bool generated;                /* an image that a model made; `name` is the client's field */
-	bool citable;                  /* a document that the answer is to cite; as CHAT_TEXT, one of plain text */
-	bool bare;                     /* an image or sound that came as a string, as Mistral's clients may send it */
+	bool citable;                  /* a document that the answer is to cite; plain text if CHAT_TEXT */
+	bool bare;                     /* an image or audio sent as a string, as Mistral's clients may */
 	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
 	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
 	struct slice media_type, data; /* base64 */

@@ -11,10 +11,13 @@
 /* Every mark begins so. No provider gets a text that has one. */
 #define SIGNATURE_MARK SLICE("tollgate1.")
 
-/* Gemini signs a call or an image. Where a client's dialect has no place for that, the thought before it has this. */
+/*
+ * Gemini signs a call or an image. If the client's dialect has no place for that, the preceding thought carries the
+ * signature with this mark.
+ */
 #define SIGNATURE_GEMINI_MARK SLICE("tollgate1.gemini.")
 
-/* One of `reasoning_details`: see proto/llm/openai/chat_details.c. Behind its first space it is plain text. */
+/* Marks one of `reasoning_details` (proto/llm/openai/chat_details.c). After its first space it is plain text. */
 #define SIGNATURE_DETAIL_MARK SLICE("tollgate1.detail.")
 
 /* The `encrypted_index` of a citation that the gateway wrote for a client of Messages. Anthropic would refuse it. */
@@ -30,13 +33,13 @@ static inline bool signature_is_on_output(const struct chat_part *part)
 	return part && (part->kind == CHAT_TOOL_CALL || part->kind == CHAT_IMAGE) && part->signature.size;
 }
 
-/* Whether this part of an answer is a thought that can carry the signature of the output behind it. */
+/* Whether this part of an answer is a thought that can carry the signature of the output after it. */
 static inline bool signature_is_carried_by(const struct chat_part *part)
 {
 	return part && part->kind == CHAT_THINKING && !part->signature.size && signature_is_on_output(part->next);
 }
 
-/* A mark, which needs no escapes, and the bytes behind it as one JSON string. */
+/* Writes a mark, which needs no escapes, and the bytes after it as one JSON string. */
 static inline void signature_write(struct text *t, struct slice mark, struct slice bytes)
 {
 	size_t quote = t->size + mark.size;

@@ -19,7 +19,7 @@ struct usage_medium {
 	uint32_t cached_tokens, completion_tokens;
 };
 
-/* It is copied for every event of a stream, so the rare counts are narrow. */
+/* This struct is copied for every event of a stream, so the rare counts are narrow. */
 struct usage {
 	uint64_t prompt_tokens;     /* cached ones included */
 	uint64_t completion_tokens; /* reasoning ones included */
@@ -32,7 +32,7 @@ struct usage {
 	uint32_t web_searches;
 	uint8_t tier;   /* enum usage_tier */
 	uint8_t cost;   /* enum usage_cost */
-	bool itemized;  /* the response or event that was read has more to say: see usage_items.h */
+	bool itemized;  /* the response or event also lists items: see usage_items.h */
 	bool unpriced;  /* the provider charges for something that is not counted here, such as fast mode */
 	bool present;   /* the provider reported its tokens, and every figure is credible */
 	bool estimated; /* some figure is the gateway's own */

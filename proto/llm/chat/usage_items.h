@@ -18,12 +18,12 @@ struct usage_item {
 	bool waived; /* the provider counts it and does not bill it */
 };
 
-/* All of it lies in the arena that its reader was given. */
+/* The items live in the arena that their reader was given. */
 struct usage_items {
 	struct usage_item *list;
 	unsigned count;
 	bool incomplete; /* the provider listed something that is not here */
-	/* The reader's own, from event to event. */
+	/* The reader's state between events. */
 	unsigned refusal_count;
 	uint32_t free_refusals; /* a bit for each */
 };

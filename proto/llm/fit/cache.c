@@ -9,7 +9,7 @@ struct marks {
 	unsigned count;
 };
 
-/* Of too many marks the last ones stay, which cover the most. */
+/* If there are too many marks, the last ones stay, since they cover the most. */
 static void count_mark(struct marks *marks, struct slice *mark, bool taken)
 {
 	struct slice **slot = &marks->kept[marks->count % MARKS_MAX];
@@ -51,7 +51,7 @@ static bool takes_marks(const struct fit *fit, bool on_tool)
 	return fit->rules->cache_marks == FIT_MARKS_BLOCKS;
 }
 
-/* A result is marked as a whole; OpenAI marks only content, so there its last part is. */
+/* A tool result is marked as a whole. OpenAI marks only content, so there its last part gets the mark. */
 static void fit_part(struct marks *marks, struct chat_part *part)
 {
 	bool only_content = marks->fit->rules->cache_marks == FIT_MARKS_BREAKPOINTS;

@@ -57,7 +57,7 @@ static void fit_output_signature(struct fit *fit, struct chat_part *part)
 		fit_drop(fit, &part->signature, SLICE("thought_signature"));
 }
 
-/* Other models refuse an image in the assistant's turn. */
+/* Only a Gemini model that makes images accepts one in the assistant's turn. */
 static bool keeps_media(struct fit *fit, struct chat_part *part)
 {
 	if (part->generated && (!fit->target->traits.makes_images || fit->rules->signatures != FIT_SIGNATURES_GEMINI)) {
@@ -72,7 +72,7 @@ static bool keeps_media(struct fit *fit, struct chat_part *part)
 
 static void fit_parts(struct fit *fit, struct chat_parts *parts);
 
-/* False: it is left out. */
+/* Returns false if the part is to be left out. */
 static bool fit_part(struct fit *fit, struct chat_part *part)
 {
 	switch (part->kind) {
@@ -115,7 +115,7 @@ static void fit_parts(struct fit *fit, struct chat_parts *parts)
 	*parts = kept;
 }
 
-/* reasoning_content is one text, and has to be there with a call even if another model made that. */
+/* Joins thoughts into the one reasoning_content that a tool call needs, even if another model made the call. */
 static void join_thoughts(struct fit *fit, struct chat_message *message)
 {
 	struct chat_part *thought = fit_alloc(fit, sizeof(*thought));
@@ -144,7 +144,7 @@ static void join_thoughts(struct fit *fit, struct chat_message *message)
 
 /* ---- order ---- */
 
-/* NULL: memory is out. */
+/* NULL: out of memory. */
 static struct chat_message *insert_message(struct fit *fit, struct chat_message **link, enum chat_role role)
 {
 	struct chat_message *message = fit_alloc(fit, sizeof(*message));
@@ -182,7 +182,7 @@ static void remove_empty_messages(struct chat *chat)
 	}
 }
 
-/* Every provider wants results directly behind their calls. They become one message that has nothing else. */
+/* Every provider wants tool results directly after their calls, so they move into one message of their own. */
 static void gather_results(struct fit *fit, struct chat_message *calls)
 {
 	struct chat_message *results = insert_message(fit, &calls->next, CHAT_USER);
@@ -202,7 +202,7 @@ static void gather_results(struct fit *fit, struct chat_message *calls)
 	}
 }
 
-/* Where tool messages hold only text, the user shows a result's pictures. */
+/* Where tool messages hold only text, the images of a result move into a user message. */
 static void move_media_to_user(struct fit *fit, struct chat_message *results)
 {
 	struct chat_parts media = {0};
@@ -234,7 +234,7 @@ static void fit_results(struct fit *fit, struct chat_message *results)
 		insert_empty_turn(fit, &results->next, CHAT_ASSISTANT);
 }
 
-/* Writers of turns take to the top what is not marked in_place. */
+/* A system message that is not marked in_place is moved to the top when the turns are written. */
 static void fit_later_system(struct fit *fit, struct chat_message *message)
 {
 	enum fit_later_system rule = fit->rules->later_system;
@@ -248,7 +248,7 @@ static void fit_later_system(struct fit *fit, struct chat_message *message)
 		message->role = CHAT_USER;
 }
 
-/* The texts as paragraphs of one, which has the last of their cache marks. Parts of other kinds stay as they are. */
+/* Joins the texts as paragraphs of one, with the last of their cache marks. Does nothing if a part is no text. */
 static void join_texts(struct fit *fit, struct chat_parts *parts)
 {
 	struct chat_part *first = parts->first;

@@ -87,7 +87,7 @@ static bool take_from_dropped(struct chat *chat, struct slice name)
 	return false;
 }
 
-/* Readers drop by name what the neutral form has no place for. */
+/* Takes back the provider's own fields, which the reader dropped because the neutral form has no place for them. */
 static void keep_own_fields(struct fit *fit)
 {
 	struct chat *chat = fit->chat;

@@ -21,7 +21,7 @@ struct fit {
 	const char *provider;    /* its name; may be NULL */
 	bool without_signatures; /* this credential cannot read the history's signatures */
 	/* Results, zero at first. */
-	struct chat *chat;           /* of a passing request only options and `dropped`; NULL: none was needed */
+	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
 	struct fit_seen_id *seen_ids;
 	size_t reference_work; /* members searched and bytes repeated for the references of all its schemas */

@@ -16,7 +16,7 @@ struct slice fit_number(struct fit *fit, int64_t number);
 bool fit_open_chat(struct fit *fit);
 bool fit_open_changes(struct fit *fit);
 void fit_note(struct fit *fit, struct slice name);
-void fit_drop(struct fit *fit, struct slice *value, struct slice name); /* if it is said */
+void fit_drop(struct fit *fit, struct slice *value, struct slice name); /* clears *value, and notes it if it was set */
 bool fit_is_listed(const char *const *list, struct slice word);
 
 static inline bool fit_wants_reasoning(const struct fit *fit)
@@ -28,14 +28,14 @@ static inline bool fit_wants_reasoning(const struct fit *fit)
 struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
 struct slice fit_declared_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
 struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind); /* once for each call and result */
-struct slice fit_call_id(struct fit *fit, struct slice id);                      /* and notes the way back */
+struct slice fit_call_id(struct fit *fit, struct slice id);                      /* also records the original */
 struct slice fit_user(struct fit *fit, struct slice user);                       /* NULL data: it is left out */
 struct slice fit_cache_key(struct fit *fit, struct slice key);
 struct slice fit_media_type(struct fit *fit, struct slice type);
 struct slice fit_prefill(struct fit *fit, struct slice text);
 
 /* signatures.c */
-bool fit_takes_signature(const struct fit *fit, struct slice signature); /* of a block of thinking, as it is */
+bool fit_takes_signature(const struct fit *fit, struct slice signature); /* a thinking block's, unchanged */
 void fit_unwrap_signatures(struct fit *fit, struct chat_parts *parts);   /* of one message */
 
 /* schema.c: the JSON to send; NULL data: the client's own fits. */

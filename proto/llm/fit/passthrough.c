@@ -140,7 +140,7 @@ static int64_t tokens_of(const struct root *root, enum field field)
 	return value != JSON_NONE && json_integer(root->passthrough.p, value, &tokens) && tokens > 0 ? tokens : 0;
 }
 
-/* Of the two names in chat completions the newer wins. */
+/* The field that limits the output. Chat completions have two, and the newer one wins. */
 static enum field limit_field(const struct root *root)
 {
 	if (root->passthrough.api == API_RESPONSES)
@@ -214,7 +214,7 @@ static struct slice map_effort(struct passthrough *passthrough, json_ref effort)
 	return fit_map_text(passthrough, effort, passthrough->fit->chat->effort);
 }
 
-/* Of `output_config`, its `format`, and `reasoning`. */
+/* Maps a member of `output_config`, of its `format`, or of `reasoning`. */
 static struct slice map_config_member(struct passthrough *passthrough, json_ref member)
 {
 	if (fit_key_is(passthrough, member, "effort"))

@@ -1,4 +1,4 @@
-/* What the files share that fit a request in its own dialect. */
+/* Shared by the files that fit a passthrough request, which stays in its own dialect. */
 #ifndef PROTO_LLM_FIT_PASSTHROUGH_H
 #define PROTO_LLM_FIT_PASSTHROUGH_H
 
@@ -10,7 +10,7 @@ struct passthrough {
 	enum api api;
 	bool keeps_names; /* it has tools whose calls a rewritten answer would lose */
 	bool strict;      /* the tool that is being fitted */
-	/* Of Messages, as far as they are fitted. */
+	/* The state of a Messages history, up to the message that is being fitted. */
 	bool in_prefill, calling, thought;
 	bool in_last_text;          /* of a prefill */
 	struct slice role, content; /* what is mapped of the current message */
@@ -25,9 +25,9 @@ typedef struct slice fit_mapper(struct passthrough *passthrough, json_ref value)
 struct slice fit_map(struct passthrough *passthrough, json_ref container, fit_mapper *map);
 /* FIT_SAME where the string is `text` already, FIT_REMOVED for NULL data. */
 struct slice fit_map_text(struct passthrough *passthrough, json_ref string, struct slice text);
-/* FIT_REMOVED. The member is named as dropped unless it is null or false. */
+/* Returns FIT_REMOVED, and names the member as dropped unless it is null or false. */
 struct slice fit_map_drop(struct passthrough *passthrough, json_ref member);
-/* What was mapped of an object, with one more member. */
+/* Returns the mapped object with one more member. */
 struct slice fit_map_add(struct passthrough *passthrough, json_ref object, struct slice mapped, struct slice member);
 
 static inline bool fit_key_is(const struct passthrough *passthrough, json_ref member, const char *key)

@@ -48,7 +48,7 @@ static struct slice map_part(struct passthrough *passthrough, json_ref part)
 	return fit_map(passthrough, part, map_part_member);
 }
 
-/* A member that another provider's answer has put into the message. */
+/* Whether the member came from another provider's response, so that this provider cannot read it. */
 static bool is_unreadable(const struct passthrough *passthrough, json_ref member, struct slice key)
 {
 	const struct fit *fit = passthrough->fit;
@@ -141,7 +141,7 @@ static bool is_bridged_image(const struct passthrough *passthrough, json_ref ite
 	       responses_made_id(chat_member_text(passthrough->p, item, SLICE("id")));
 }
 
-/* Nor can it decrypt what another provider's model told a sub-agent. */
+/* The provider cannot decrypt what another provider's model sent to a sub-agent, so that becomes plain text. */
 static struct slice map_agent_part(struct passthrough *passthrough, json_ref part)
 {
 	struct slice content = chat_member_text(passthrough->p, part, SLICE("encrypted_content"));
@@ -262,7 +262,7 @@ static struct slice map_block(struct passthrough *passthrough, json_ref block)
 	return fit_is_listed(fitted, type) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
 }
 
-/* A text or blocks. FIT_REMOVED: nothing is left. */
+/* Maps a content, which is a text or a list of blocks. FIT_REMOVED: nothing is left. */
 struct slice fit_map_content(struct passthrough *passthrough, json_ref content)
 {
 	struct slice mapped;

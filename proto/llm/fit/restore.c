@@ -19,7 +19,7 @@ static bool is_format_tool(const struct fit_changes *changes, struct slice name)
 	return changes->format_tool.data && slice_equal(name, changes->format_tool);
 }
 
-/* The first such call is the answer's only text: anything beside it would not be JSON. */
+/* The first call of the format tool becomes the answer's only text: anything beside it would not be JSON. */
 static void restore_format(const struct fit_changes *changes, struct chat_parts *parts)
 {
 	struct chat_part *call = parts->first;

@@ -17,24 +17,24 @@ struct fit_rename {
 struct fit_changes {
 	struct fit_rename *names, *ids;
 	struct slice format_tool; /* its name; NULL data: there is none */
-	/* Of a stream, a bit for each choice. */
+	/* The state of a stream: each of these has a bit for each choice. */
 	uint32_t in_format;         /* the call begun last is of the format tool */
-	uint32_t answered, repeats; /* it was called once, and again */
+	uint32_t answered, repeats; /* the format tool was called once, and again */
 	uint32_t called;            /* a tool of the client's was called */
-	uint32_t released;          /* its text is no longer held */
+	uint32_t released;          /* the choice's text is no longer held */
 	struct text held[CHAT_CHOICES_MAX];
 };
 
-/* Each choice of the answer. */
+/* Restores every choice of the answer. */
 void fit_restore_answer(const struct fit_changes *changes, struct chat_answer *answer);
 
 /* A call's event must have its whole name. False: the client does not get this event. */
 bool fit_restore_event(struct fit_changes *changes, struct chat_event *event);
 
 /*
- * With a format tool, a stream's first text may be a preamble to its call, and would spoil the JSON. True: this text
- * event is held or dropped. False: it goes on, behind what fit_release_text() gives, which is also due when a choice
- * ends.
+ * With a format tool, a stream's first text may be a preamble to the tool call, which would spoil the JSON. True: this
+ * text event is held or dropped. False: send what fit_release_text() returns, and then the event. Also call
+ * fit_release_text() when a choice ends.
  */
 bool fit_hold_text(struct fit_changes *changes, struct arena *arena, const struct chat_event *event);
 struct slice fit_release_text(struct fit_changes *changes, uint32_t choice);

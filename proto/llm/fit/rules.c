@@ -76,7 +76,7 @@ const struct fit_rules fit_groq = {
 static const char *const mistral_fields[] = {
 	"prompt_cache_key", "safe_prompt", "guardrails", "prompt_mode", "prediction", NULL};
 
-/* Its ids have a form of their own: see proto/llm/openai/mistral.c. */
+/* Mistral's call ids have a form of their own: see proto/llm/openai/mistral.c. */
 const struct fit_rules fit_mistral = {
 	.name = {64, "_-", false},
 	.later_system = FIT_SYSTEM_AS_USER,

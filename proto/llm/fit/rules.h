@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-/* Of tool names and call ids. */
+/* The allowed form of tool names and call ids. */
 struct fit_word_rule {
 	unsigned bytes_max;  /* 0: no limit */
 	const char *symbols; /* allowed besides letters and digits; NULL: all */
@@ -17,7 +17,7 @@ enum fit_schema_subset { FIT_SCHEMA_CLAUDE = 1, FIT_SCHEMA_GEMINI = 2, FIT_SCHEM
 /* What becomes of a system message after the conversation has begun. */
 enum fit_later_system { FIT_SYSTEM_STAYS, FIT_SYSTEM_BY_MODEL, FIT_SYSTEM_TO_TOP, FIT_SYSTEM_AS_USER };
 
-/* Whose signatures and encrypted reasoning it can read. */
+/* Whose signatures and encrypted reasoning the provider can read. */
 enum fit_signatures { FIT_SIGNATURES_NONE, FIT_SIGNATURES_CLAUDE, FIT_SIGNATURES_GEMINI, FIT_SIGNATURES_OPENAI };
 
 enum fit_cache_marks { FIT_MARKS_NONE, FIT_MARKS_BLOCKS, FIT_MARKS_BY_VENDOR, FIT_MARKS_BREAKPOINTS };
@@ -47,7 +47,7 @@ struct fit_rules {
 	bool is_proxy;        /* for any maker's models: takes Gemini's signatures, and its own reasoning_details */
 	bool takes_citations; /* of Claude's documents */
 	bool serves_claude;   /* takes `thinking` in Anthropic's words for Anthropic's models */
-	bool only_claude;     /* and for every other model */
+	bool only_claude;     /* takes it so for every other model too */
 	/* Lists that end with NULL. */
 	const char *const *own_fields;     /* go along with a translated request as the client wrote them */
 	const char *const *fields;         /* all that a request may have; NULL: any */

@@ -73,7 +73,7 @@ struct reduction {
 	struct fit *fit;
 	const struct json_parser *p;
 	json_ref root, definitions;
-	struct slice definitions_prefix; /* of references into those */
+	struct slice definitions_prefix; /* the prefix of references into `definitions` */
 	bool adds_type, changed;
 	struct text out;
 	json_ref moved[MOVED_MAX]; /* other targets of references, which are repeated in $defs */
@@ -239,7 +239,7 @@ static const struct keyword *keyword_of(const struct reduction *r, json_ref memb
 	return NULL;
 }
 
-/* As part of a JSON string that is open. */
+/* Appends the text, escaped, to a JSON string that is still open. */
 static void add_escaped(struct text *out, struct slice text)
 {
 	size_t begin = out->size;
@@ -284,7 +284,7 @@ static void write_named(struct reduction *r, json_ref object)
 	}
 }
 
-/* They come last, when all references are known. */
+/* Definitions are written last, when all references are known. */
 static void write_definitions(struct reduction *r)
 {
 	if (r->definitions == JSON_NONE && !r->moved_count)
@@ -366,7 +366,7 @@ static void write_schema(struct reduction *r, json_ref schema)
 	text_char(&r->out, '}');
 }
 
-/* A schema, a list of them, true or false. */
+/* Writes a schema, a list of schemas, true or false. */
 static void write_schemas(struct reduction *r, json_ref value)
 {
 	if (r->out.full)

@@ -50,7 +50,7 @@ static struct chat_part *keep_as_detail(struct fit *fit, struct chat_parts *part
 	return detail;
 }
 
-/* Gemini takes the signature alone, so the thought becomes an empty text, which is left out without a word. */
+/* Gemini takes only the signature, so the thought becomes an empty text, which is later dropped silently. */
 static void sign_output(struct chat_part *output, struct chat_part *thought)
 {
 	output->signature = slice_after(thought->signature, SIGNATURE_GEMINI_MARK.size);

@@ -12,7 +12,7 @@ static const struct slice words[LEVELS] = {SLICE_INIT("none"), SLICE_INIT("minim
 
 enum { CLAUDE_BUDGET_TOKENS_MIN = 1024 };
 
-/* LEVELS: it is none of the words. */
+/* Returns LEVELS for an unknown effort. */
 static unsigned level_of(struct slice effort)
 {
 	unsigned level = 0;

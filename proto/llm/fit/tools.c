@@ -44,7 +44,7 @@ static bool needs_format_tool(const struct fit *fit)
 	return chat->needs & fit->target->lacks_formats;
 }
 
-/* A model that may call the client's tools has to call one of those or this one. */
+/* Adds the tool that stands for the response format. The model must then call it or one of the client's tools. */
 static void add_format_tool(struct fit *fit)
 {
 	struct chat *chat = fit->chat;

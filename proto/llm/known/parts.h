@@ -8,9 +8,9 @@
 #include "core/slice.h"
 
 enum part_role {
-	PART_PLAIN, /* nothing, but it may hold other parts; so does a type without a row */
+	PART_PLAIN, /* brings nothing, but may hold other parts; also any type without a row */
 	PART_IMAGE,
-	PART_RECORDING, /* sound or video at a URL */
+	PART_RECORDING, /* audio or video at a URL */
 	PART_FILE,
 	PART_REFERENCE, /* to an item that the provider stores */
 	PART_TOOLS,     /* it offers tools, as the request's `tools` does */

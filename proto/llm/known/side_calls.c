@@ -57,7 +57,7 @@ static void read_compaction(const struct side_walk *walk, struct slice field, js
 	walk->visit(walk->context, &(struct side_call){.kind = SIDE_COMPACTION, .field = field});
 }
 
-/* OpenAI's is a list, and Anthropic's has one in `edits`. Edits that clear content ask no model. */
+/* OpenAI's context_management is a list; Anthropic's has one in `edits`. Edits that clear content call no model. */
 static void read_context_management(const struct side_walk *walk, struct slice field, json_ref value)
 {
 	const struct json_parser *json = walk->json;

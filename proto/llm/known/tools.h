@@ -10,9 +10,9 @@
 enum tool_runner {
 	TOOL_CALLER,     /* its results come with a later request */
 	TOOL_CALLER_SET, /* likewise, and the provider writes a family of definitions in its place */
-	TOOL_PROVIDER,   /* it adds what it likes to the prompt; so does a type without a row */
+	TOOL_PROVIDER,   /* the provider runs it and may add anything to the prompt; also any unknown type */
 	TOOL_ADVISOR,    /* the provider asks another model */
-	/* In the table alone: that member of the tool says whether the caller runs it. */
+	/* These occur only in the table: that member of the tool says whether the caller runs it. */
 	TOOL_BY_EXECUTION,
 	TOOL_BY_ENVIRONMENT,
 };

@@ -13,7 +13,7 @@ struct pieced_call {
 	int64_t index;   /* the provider's */
 	uint32_t number; /* within its choice */
 	struct text id, name, signature;
-	struct text waiting; /* arguments that are not told yet */
+	struct text waiting; /* arguments that are not emitted yet */
 	struct nesting nesting;
 	bool name_whole, has_arguments, told;
 };
@@ -22,7 +22,7 @@ struct piece {
 	int64_t index;
 	struct slice id, name, arguments, signature;
 	bool typed;
-	bool odd_arguments; /* they are there, and no string */
+	bool odd_arguments; /* `arguments` is present, but is no string */
 };
 
 static int read_piece(const struct json_parser *json, json_ref element, struct piece *piece)
@@ -45,7 +45,7 @@ static int read_piece(const struct json_parser *json, json_ref element, struct p
 
 /* ---- which call a piece belongs to ---- */
 
-/* `call` is the latest one that the piece's index allows, and has not the piece's id. */
+/* Whether the piece begins a new call. `call` is the latest one that fits its index, and lacks its id. */
 static bool begins_another(const struct pieced_call *call, const struct piece *piece)
 {
 	bool other_name = !slice_equal(piece->name, text_slice(&call->name));
@@ -100,7 +100,7 @@ struct slice call_pieces_list_names(struct slice tools, struct arena *arena)
 
 enum name_match { NAME_EQUAL = 1, NAME_LONGER = 2 };
 
-/* Which of the request's names begin with this one. Its JSON view is long gone. */
+/* Checks which of the request's tool names begin with `name`. The request's JSON view is gone by now. */
 static unsigned match_name(struct chat_reader *reader, struct slice name)
 {
 	unsigned found = 0;
@@ -165,7 +165,7 @@ static int keep_opening(struct arena *arena, struct pieced_call *call, const str
 	return append(arena, &call->name, name) ? 0 : -ENOMEM;
 }
 
-/* What of a piece's arguments counts. */
+/* Tracks the nesting of a piece's arguments and returns them. A leading blank or "null" is skipped. */
 static struct slice follow_arguments(struct pieced_call *call, struct slice arguments)
 {
 	if (!call->has_arguments && judge_no_arguments(arguments))
@@ -176,7 +176,10 @@ static struct slice follow_arguments(struct pieced_call *call, struct slice argu
 	return arguments;
 }
 
-/* The request is asked when a name begins and when arguments do. Where it does not tell, arguments end a name. */
+/*
+ * Decides whether a name is complete, when it begins and when arguments do. The request's tool names decide; where they
+ * cannot, arguments end a name.
+ */
 static void follow_name(struct chat_reader *reader, struct pieced_call *call)
 {
 	unsigned match = match_name(reader, text_slice(&call->name));

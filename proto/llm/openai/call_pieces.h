@@ -11,14 +11,14 @@
 
 #include "proto/llm/chat/chat.h"
 
-/* The `tool_calls` of a delta, if it has any. Also -ENOTSUP: it calls a custom tool, which has no function. */
+/* Reads the `tool_calls` of a delta, if any. Also returns -ENOTSUP for a custom tool, which has no function. */
 int call_pieces_take(const struct chat_telling *telling, json_ref delta);
 
-/* The choice has ended: tells all that waits, and then the finish. */
+/* Call when the choice has ended: emits all that waits, and then the finish. */
 int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish);
-int call_pieces_complete(const struct chat_telling *telling); /* the same, without telling the finish */
+int call_pieces_complete(const struct chat_telling *telling); /* the same, without the finish */
 
-/* For reader->tool_names, where the first call should not wait for this search. NULL data: memory is out. */
+/* Lists reader->tool_names ahead of time, so that the first call need not wait. NULL data: out of memory. */
 struct slice call_pieces_list_names(struct slice tools, struct arena *arena);
 
 #endif

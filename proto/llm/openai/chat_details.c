@@ -43,7 +43,7 @@ static bool is_index(struct slice json)
 	return json.size == 1 || (json.size && json.data[0] != '0');
 }
 
-/* A member that holds a separator is none that these providers make. */
+/* Reads a member as one word. A value with a separator counts as empty, since these providers send none. */
 static struct slice read_word(const struct json_parser *p, json_ref value, struct slice key)
 {
 	struct slice word = chat_member_text(p, value, key);
@@ -51,7 +51,7 @@ static struct slice read_word(const struct json_parser *p, json_ref value, struc
 	return word.size && !memchr(word.data, '|', word.size) && !memchr(word.data, ' ', word.size) ? word : SLICE("");
 }
 
-/* False: it holds nothing that could go back. */
+/* Returns false if the detail holds nothing that could be sent back. */
 static bool read_detail(const struct json_parser *p, json_ref value, struct detail *detail)
 {
 	struct slice index = chat_member_json(p, value, SLICE("index"));
@@ -87,7 +87,7 @@ bool chat_openai_owns_detail(const char *provider, struct slice signature)
 	return slice_starts_with(signature, text_slice(&owner));
 }
 
-/* NULL data: memory is out. */
+/* NULL data: out of memory. */
 static struct slice wrap_detail(struct arena *arena, const char *provider, const struct detail *d)
 {
 	const struct slice words[] = {d->type->name, d->format, d->id, d->index, d->encrypted};

@@ -8,7 +8,7 @@ enum { PUSD_PER_NUSD = 1000, PUSD_DIGITS_OF_USD = 12, PUSD_DIGITS_OF_TICK = 2, E
 /* No single call costs more than 1,000 USD. */
 #define CREDIBLE_PUSD_MAX INT64_C(1000000000000000)
 
-/* Of what follows a number's "e". */
+/* Reads what follows a number's "e". */
 static int64_t read_exponent(struct slice text)
 {
 	int64_t exponent = 0;

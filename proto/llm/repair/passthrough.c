@@ -67,7 +67,7 @@ static void repair_id(struct repair *repair, json_ref call, struct slice key)
 	set_member(repair, call, key, arena_quote(repair->arena, text_slice(&id)));
 }
 
-/* OpenAI's clients parse a string. */
+/* Makes `arguments` a string of JSON, which is what OpenAI's clients parse. */
 static void repair_arguments(struct repair *repair, json_ref function)
 {
 	const struct slice key = SLICE("arguments");
@@ -146,7 +146,7 @@ static int by_place(const void *left, const void *right)
 	return memcmp(a->with.data, b->with.data, a->with.size < b->with.size ? a->with.size : b->with.size);
 }
 
-/* NULL data: memory is out. */
+/* NULL data: out of memory. */
 static struct slice apply_patches(struct repair *repair)
 {
 	struct patch *patches = (struct patch *)(void *)repair->patches.data;

@@ -81,7 +81,7 @@ static int read_member_tool(struct chat_reading *r, json_ref value, struct slice
 	return responses_read_origin(r, form, group, &r->chat->last_tool->origin);
 }
 
-/* Its description is said once, with its last tool. */
+/* A namespace's description is added once, to its last tool. */
 static int read_namespace(struct chat_reading *r, json_ref value)
 {
 	struct slice group = chat_member_text(r->p, value, SLICE("name"));

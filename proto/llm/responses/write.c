@@ -4,7 +4,7 @@
  */
 #include "proto/llm/responses/responses.h"
 
-/* Before an element of an array. */
+/* Writes the comma before an array's element, unless that is the first. */
 static void separate(struct text *t)
 {
 	if (!t->full && t->data[t->size - 1] != '[')
@@ -61,7 +61,7 @@ static void write_part(struct text *t, const struct chat_part *part)
 	text_char(t, '}');
 }
 
-/* A string where that says it all, or parts. */
+/* Writes the content as a string if it is one plain text, and otherwise as parts. */
 static void write_content(struct text *t, const struct chat_parts *parts)
 {
 	const struct chat_part *part = next_content(parts->first);
@@ -170,7 +170,7 @@ static void write_assistant(struct chat *chat, struct text *t, const struct chat
 	}
 }
 
-/* False: there was nothing to say. */
+/* Returns false if the input is empty. */
 static bool write_input(struct chat *chat, struct text *t)
 {
 	text_literal(t, ",\"input\":[");

@@ -31,7 +31,7 @@ extern const struct catalog_source catalog_built_in[];
 /* The tree of a catalog's text, in which there are no variables. NULL: see `errors` and memory->failed. */
 const struct config_node *catalog_parse(struct slice yaml, struct config_memory *memory, struct config_report *errors);
 
-/* The built-in catalog with a file before it, whose tree has been checked. NULL when memory is out. */
+/* The built-in catalog with a file before it, whose tree has been checked. NULL if out of memory. */
 const struct catalog_source *catalog_with_file(const struct config_node *file, struct config_memory *memory);
 
 /* A row's fields, which lie in `memory` or in the catalog. NULL: memory->failed. */

@@ -13,10 +13,10 @@ struct model_spellings {
 	char list[MODEL_SPELLINGS_MAX][MODEL_NAME_BYTES_MAX + 1];
 };
 
-/* A name that is too long has none. */
+/* A name that is too long has no spellings. */
 void model_spellings_of(const char *name, struct model_spellings *spellings);
 
-/* Without a date or "-latest" at its end. */
+/* Returns the name without a date or "-latest" at its end. */
 struct slice model_name_without_date(struct slice name);
 
 /*

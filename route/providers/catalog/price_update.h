@@ -15,10 +15,10 @@ const struct catalog_source *catalog_built_in_prices(void);
 /* The YYYY-MM-DD at the end of its name; NULL: it has none. */
 const char *catalog_source_day(const struct catalog_source *source);
 
-/* One without a day counts as outdated. */
+/* An update without a day counts as outdated. */
 bool price_update_is_outdated(const struct catalog_source *update);
 
-/* `catalog` has the built-in sources. NULL when memory is out. */
+/* Adds the update to `catalog`, which has the built-in sources. NULL: out of memory. */
 const struct catalog_source *catalog_with_update(
 	const struct catalog_source *catalog, const struct catalog_source *update, struct config_memory *memory);
 

@@ -8,6 +8,6 @@ const struct dialect dialect_cohere = {
 	.embeddings = &embeddings_cohere,
 	.errors = dialect_errors_cohere,
 	.authorize = dialect_authorize_bearer,
-	.read_error = openai_read_error, /* its {"message":...} is one of these */
+	.read_error = openai_read_error, /* also reads Cohere's {"message":...} */
 	.end_marker = {"[DONE]", 6},
 };

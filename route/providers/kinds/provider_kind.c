@@ -134,7 +134,9 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 		.traits = *traits,
 	};
 
-	/* OpenAI's reasoning models refuse max_tokens, also behind a proxy. Its open ones, which always sample, do not.
+	/*
+	 * OpenAI's reasoning models refuse max_tokens, also behind a proxy. Its open-weight models, which always
+	 * sample, accept it.
 	 */
 	if (target.max_completion_tokens)
 		target.one_limit_name = reasons || !sampling;

@@ -42,7 +42,7 @@ struct provider_kind {
 	const struct fit_rules *rules;           /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
-	bool image_may_be_recording; /* it reads whatever an image part holds or names */
+	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
 	const char *default_version;
@@ -64,8 +64,8 @@ extern const struct provider_kind provider_kinds[];
 const struct provider_kind *provider_kind_find(const char *name);
 
 /*
- * The AWS region of the provider's own host: its first credential's. Behind a base_url a disabled credential and an API
- * key without a region tell nothing, and are passed over. NULL: it is unknown, or the kind has no regions.
+ * The AWS region of the provider's own host, which is that of its first credential. If base_url is set, disabled
+ * credentials and API keys without a region are skipped. NULL: the region is unknown, or the kind has none.
  */
 const char *provider_aws_region(const struct provider_settings *provider);
 

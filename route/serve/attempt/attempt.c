@@ -58,7 +58,7 @@ static void report_served(struct attempt *attempt)
 	attempt->options.sink->served(attempt);
 }
 
-/* Whatever happens to a running attempt ends here. */
+/* Every callback of a running attempt ends here: flushes its output, and reports its end if it has ended. */
 static void report(struct attempt *attempt)
 {
 	sink_flush(attempt);
@@ -94,7 +94,7 @@ struct job {
 	struct attempt *attempt;
 	void (*work)(struct attempt *attempt, struct reading *reading);
 	void (*then)(struct job *job);
-	struct reading reading; /* of a request that is written, only the result */
+	struct reading reading; /* a job that writes a request uses only `result` */
 };
 
 static struct job *new_job(struct attempt *attempt)
@@ -127,7 +127,7 @@ static void finish_job(void *user)
 		catch_up(other);
 }
 
-/* An attempt beside this one waits meanwhile. False: the shard does the work. */
+/* Offloads the job, and pauses the call's attempts meanwhile. False: the shard must do the work. */
 static bool offload(struct job *job, void (*work)(struct attempt *, struct reading *), void (*then)(struct job *))
 {
 	if (!job || !payload_offload(job->attempt->payload, run_job, finish_job, job))
@@ -169,7 +169,10 @@ static bool send_written(struct attempt *attempt, int err)
 	return true;
 }
 
-/* An attempt that breaks off, is outrun or loses its client is charged by an estimate, which cannot wait then. */
+/*
+ * Also estimates the prompt now: an attempt that breaks off, is outrun or loses its client is charged by that estimate
+ * at once, and cannot wait for the offload thread.
+ */
 static void write_large_request(struct attempt *attempt, struct reading *reading)
 {
 	reading->result = send_write_request(attempt);
@@ -300,7 +303,7 @@ void attempt_upload_grew(struct attempt *attempt)
 	http_call_push(&attempt->http);
 	if (upload_is_open(attempt->payload->upload))
 		return;
-	timeouts_await_first_token(attempt); /* a field behind the recording may have asked for a stream */
+	timeouts_await_first_token(attempt); /* a field after the recording may ask for a stream */
 	if (!(attempt->pauses & PAUSE_UPLOAD))
 		return;
 	attempt_resume(attempt, PAUSE_UPLOAD);
@@ -336,7 +339,7 @@ static void serve_large_answer(struct job *job)
 	collect_serve(job->attempt, &job->reading);
 }
 
-/* `large` is the job that has `reading`, where the writing is to be offloaded too. */
+/* `large` is the job that owns `reading` if the writing is to be offloaded too, and otherwise NULL. */
 static void take_reading(struct attempt *attempt, struct reading *reading, struct job *large)
 {
 	if (!collect_commit(attempt, reading)) {

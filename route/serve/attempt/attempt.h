@@ -21,16 +21,16 @@
 
 struct attempt;
 
-/* All that an attempt tells. served() or failed() comes once and last, when the attempt has nothing left to do. */
+/* How an attempt reports. served() or failed() is called once and last, when the attempt has nothing left to do. */
 struct attempt_sink {
-	/* It has content, or its whole answer. Once, before any bytes. False: memory is out, and it fails. */
+	/* Called once, before any bytes, at the first content or the whole response. False: out of memory. */
 	bool (*commit)(struct attempt *attempt);
-	/* Whole events in the client's dialect, or sound; valid during the call. */
+	/* Whole events in the client's dialect, or audio; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
-	/* After each event from options.meter_from_bytes of output on. False: the stream ends with reason "length". */
+	/* Called after each event once the output reaches meter_from_bytes. False ends the stream with "length". */
 	bool (*may_go_on)(struct attempt *attempt);
-	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* of one large event. False: it fails */
+	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* for one large event; false fails it */
 	void (*served)(struct attempt *attempt);                 /* attempt->answer has what bytes() did not get */
 	void (*failed)(struct attempt *attempt);                 /* attempt->failure says why */
 };
@@ -38,20 +38,20 @@ struct attempt_sink {
 struct attempt_options {
 	const struct attempt_sink *sink;
 	void *user;
-	bool first;                       /* of its request */
+	bool first;                       /* this is the request's first attempt */
 	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
 	uint64_t meter_from_bytes;        /* 0: never; its owner may raise it while the attempt runs */
 	uint32_t answer_count;            /* with meter_from_bytes */
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
-	const struct attempt *continues;  /* whose stream broke; NULL: none */
-	const struct usage *usage_before; /* with that: what the client is told of besides this attempt's */
+	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
+	const struct usage *usage_before; /* earlier attempts' usage, which the client's report includes */
 };
 
 enum attempt_state {
 	ATTEMPT_NEW,
 	ATTEMPT_SENDING,    /* until the answer's head is there */
 	ATTEMPT_COLLECTING, /* a whole answer, or an error */
-	ATTEMPT_STREAMING,  /* events, or sound */
+	ATTEMPT_STREAMING,  /* events, or audio */
 	ATTEMPT_SERVED,
 	ATTEMPT_FAILED,
 	ATTEMPT_CANCELLED
@@ -61,9 +61,9 @@ enum attempt_state {
 enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8, PAUSE_INFLATION = 16 };
 
 struct attempt_answer {
-	struct slice media_type; /* of a whole answer or sound, from commit() on */
+	struct slice media_type; /* of a whole response or audio; set from commit() on */
 	unsigned piece_count;    /* of a whole answer, in attempt->pieces */
-	struct slice last;       /* a stream's last event, or the end of sound; valid during served() */
+	struct slice last;       /* a stream's last event, or the end of the audio; valid during served() */
 };
 
 /* A provider's whole body. It stays in its receive buffer where it came in one piece. */
@@ -77,25 +77,25 @@ struct collected {
 
 struct attempt_stream {
 	struct sse_parser sse;
-	struct event_stream messages; /* instead, of a provider whose streams are such */
+	struct event_stream messages; /* replaces `sse` for binary event streams */
 	struct chat_reader reader;
 	struct chat_writer writer;
 	struct text written;        /* memory for translated events: the shard's scratch, until one needs more */
 	struct held_member *report; /* members that wait for the next chunk: see reports.c */
-	struct text held;           /* opening events that wait for the first content; the end of sound */
+	struct text held;           /* opening events held until the first content, or the end of audio */
 	uint32_t called, finished;  /* choices, a bit for each */
 	bool usage_sent, cut_deferred;
-	bool calls_verbatim; /* they are of a kind that is not repaired */
+	bool calls_verbatim; /* the tool calls are of a kind that is not repaired */
 };
 
 /* What the next attempt needs to continue this one's stream: see continuation.c. */
 struct recovery {
 	bool possible;
-	struct text said;      /* by this attempt and those that it continues */
-	unsigned unsent_bytes; /* white space at the end of that, which this provider was not sent */
+	struct text said;      /* the text of this attempt and of those that it continues */
+	unsigned unsent_bytes; /* trailing white space of `said` that this provider was not sent */
 };
 
-/* What its connection reported while the request was offloaded for another attempt. */
+/* What the attempt's connection reported while the request was offloaded for another attempt. */
 struct postponed {
 	bool head, failed;
 	enum http_failure failure;
@@ -111,7 +111,7 @@ struct attempt {
 	struct attempt_options options;
 	enum attempt_state state;
 	unsigned pauses;  /* enum attempt_pause */
-	bool connected;   /* the HTTP client has `http` */
+	bool connected;   /* the HTTP client is using `http` */
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
 	bool unwritten;   /* it failed because its request could not be written */
@@ -119,7 +119,7 @@ struct attempt {
 	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
-	struct fit_changes *changes; /* what its answer has to undo; NULL: nothing */
+	struct fit_changes *changes; /* what must be undone in the response; NULL: nothing */
 	struct fleet_call fleet_call;
 	struct timer first_token_timer;
 	uint64_t started_ns, committed_ns;
@@ -130,7 +130,7 @@ struct attempt {
 	struct collected collected;
 	struct vectors *vectors; /* of embeddings */
 	struct recovery recovery;
-	/* What it came to. */
+	/* The results. */
 	struct usage usage;
 	struct usage_notes notes;
 	struct openai_media media;
@@ -156,18 +156,18 @@ enum receipt_verdict attempt_admit(struct attempt *attempt);
  * request is written later, on the offload thread; the sink hears of that failure, with `unwritten`. */
 bool attempt_start(struct attempt *attempt);
 
-/* Breaks off one that runs; the sink hears nothing more. The caller holds the request. */
+/* Cancels a running attempt; the sink is not called again. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome);
 
-/* Ends a stream with reason "length"; one that has finished, only if more output comes. Not from inside the sink. */
+/* Ends a stream with reason "length"; a finished stream only if more output comes. Never call it from the sink. */
 void attempt_cut(struct attempt *attempt);
 
 /* These do nothing to an attempt that does not run. */
 void attempt_pause(struct attempt *attempt, enum attempt_pause why);
 void attempt_resume(struct attempt *attempt, enum attempt_pause why);
-void attempt_upload_grew(struct attempt *attempt); /* or is complete */
+void attempt_upload_grew(struct attempt *attempt); /* also when the upload is complete */
 
-/* Gives back the receive buffer that a served answer lies in, once the client has it. */
+/* Releases the receive buffer that holds a served response. Call it once the client has the response. */
 void attempt_forget_answer(struct attempt *attempt);
 
 static inline bool attempt_is_receiving(const struct attempt *attempt)
@@ -194,7 +194,7 @@ static inline uint64_t attempt_time_left_ns(const struct payload *payload, const
 	return spent_ns < provider->total_ns ? provider->total_ns - spent_ns : 0;
 }
 
-/* events_end.c: the event that ends a stream with an error, behind what `attempt` sent (NULL: none was made). */
+/* events_end.c: the error event that ends a stream, after what `attempt` sent (NULL: no attempt was made). */
 struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error);
 
 #endif

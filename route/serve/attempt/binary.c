@@ -22,7 +22,7 @@ void binary_begin(struct attempt *attempt)
 	if (begins_with(type, SLICE("application/json")) || begins_with(type, SLICE("text/html")))
 		attempt_fail(
 			attempt, FAILURE_BAD_ANSWER, SLICE("The provider answered with a document instead of sound."));
-	else if (!head->chunked && !head->has_length) /* it could be cut anywhere, unnoticed */
+	else if (!head->chunked && !head->has_length) /* a truncated body would go unnoticed */
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer does not say where it ends."));
 	else if (attempt->stream.held.full)
 		attempt_fail_memory(attempt);

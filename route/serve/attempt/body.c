@@ -27,7 +27,7 @@ static void fail_gzip(struct attempt *attempt, int err)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
 }
 
-/* False: some is left for another turn. */
+/* Returns false if input is left for a later turn. */
 static bool inflate_rest(struct inflation *inflation)
 {
 	char memory[PIECE_BYTES + BUFFER_PADDING_BYTES];
@@ -84,7 +84,7 @@ void body_stop_inflation(struct attempt *attempt)
 	timer_disarm(request_timers(attempt->request), &attempt->inflation->timer);
 }
 
-/* Both return false when memory is out. */
+/* Both return false if out of memory. */
 static bool open_inflation(struct attempt *attempt)
 {
 	attempt->inflation = arena_alloc(&attempt->request->arena, sizeof(*attempt->inflation));

@@ -74,7 +74,7 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 		stream->usage_sent = true;
 }
 
-/* What the usage chunk gains: the summary, and the empty list of choices that clients index. */
+/* Completes the usage chunk with the summary, and with the empty list of choices that clients index. */
 static struct slice complete_usage_chunk(
 	struct attempt *attempt, const struct api_chunk *chunk, struct json_edits *edits)
 {
@@ -135,7 +135,7 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 	sink_event(attempt, &event);
 }
 
-/* A chunk with pieces of calls, or with a finish. */
+/* Forwards a chunk that has pieces of tool calls, or a finish reason. */
 static void forward_followed(struct attempt *attempt, const struct api_chunk *chunk)
 {
 	struct attempt_stream *stream = &attempt->stream;

@@ -45,7 +45,7 @@ static bool move_to_arena(struct attempt *attempt, size_t capacity)
 	return true;
 }
 
-/* Where the length is unknown, growing would copy a large body on the shard. */
+/* Starts a new part of a body of unknown length, since growing one buffer would copy a large body on the shard. */
 static bool begin_part(struct attempt *attempt, size_t least_bytes)
 {
 	struct collected *collected = &attempt->collected;
@@ -173,7 +173,7 @@ static int repair_calls(struct attempt *attempt, struct api_answer *figures)
 	return attempt->candidate->dialect->read_answer(json, figures);
 }
 
-/* The older API completes a text, which may need nothing more. */
+/* Whether the response is empty. The Completions API continues a text, so an empty text is valid there. */
 static bool is_empty(const struct payload *payload, const struct api_answer *figures)
 {
 	if (figures->output_bytes || !payload_wants_text(payload))
@@ -212,7 +212,7 @@ static int repair_body(struct attempt *attempt)
 	return 0;
 }
 
-/* Embeddings are the richest answers: "-12," for each dimension of a quantised vector. */
+/* The limit of JSON values allows for embeddings, the densest responses: "-12," per dimension when quantised. */
 int collect_parse(struct attempt *attempt, struct slice document)
 {
 	enum { BYTES_PER_VALUE = 4 };
@@ -277,7 +277,8 @@ void collect_read(struct attempt *attempt, struct reading *reading)
 	if (reading->result)
 		return;
 	if (attempt->head.status / 100 != 2) {
-		(void)parse_body(attempt); /* for its repairs: an error may quote half an emoji, and need not be JSON */
+		/* Parsed only for the repairs: an error may quote half an emoji, and need not be JSON. */
+		(void)parse_body(attempt);
 		provider_error_read(attempt, &reading->error);
 		return;
 	}

@@ -11,7 +11,7 @@
 
 #include <errno.h>
 
-/* What an answer cannot have in the middle, or loses when the gateway writes it. */
+/* Features that cannot start in the middle of a response, or are lost when the gateway writes it. */
 enum { NOT_CONTINUED = CHAT_PREFILL | CHAT_LOGPROBS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA };
 enum { SAID_BYTES_MAX = 256 * 1024 };
 
@@ -33,7 +33,7 @@ static void note_side_call(void *context, const struct side_call *side)
 	*(bool *)context = true;
 }
 
-/* They leave blocks in an answer that the gateway cannot write. Translation sends none of them. */
+/* Side calls leave blocks in a response that the gateway cannot write. A translated request has no side calls. */
 static bool has_side_calls(const struct attempt *attempt)
 {
 	bool found = false;
@@ -71,7 +71,7 @@ static bool is_space(char c)
 	return c == ' ' || c == '\n' || c == '\t' || c == '\r';
 }
 
-/* Some providers refuse a beginning that ends with white space. */
+/* Appends the text so far as a prefill, without trailing white space, which some providers refuse. */
 int continuation_edit_chat(struct attempt *attempt, struct chat *chat)
 {
 	struct slice said = text_slice(&attempt->recovery.said);
@@ -94,7 +94,7 @@ int continuation_edit_chat(struct attempt *attempt, struct chat *chat)
 	return 0;
 }
 
-/* The provider did not see the white space that ended what was said, and may say it again: the client has it. */
+/* Skips white space that the client already has. The provider did not see it in the prefill, and may repeat it. */
 static void skip_unsent(struct recovery *recovery, struct slice *text)
 {
 	while (recovery->unsent_bytes && text->size && is_space(text->data[0])) {

@@ -12,7 +12,7 @@ static void add_key(struct text *out, const struct json_parser *json, json_ref m
 	text_char(out, ':');
 }
 
-/* What is given wins, but for null. The configuration bounds the depth. */
+/* Merges the defaults into `given`, whose values win unless they are null. The configuration bounds the depth. */
 static void add_merged(struct text *out, const struct json_parser *json, json_ref given, json_ref defaults)
 {
 	size_t first_at = out->size + 1;

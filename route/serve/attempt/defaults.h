@@ -4,7 +4,7 @@
 
 #include "route/serve/attempt/attempt.h"
 
-/* The limit for a request that names none: the less of its budget's cap and the model's default. 0: none. */
+/* The output limit to add: the budget's cap, or the model's default if that applies and is lower. 0: none. */
 static inline uint64_t defaults_output_cap_tokens(const struct attempt *attempt)
 {
 	uint64_t cap = attempt->options.output_cap_tokens, tokens = attempt->candidate->model->defaults.max_tokens;
@@ -14,7 +14,7 @@ static inline uint64_t defaults_output_cap_tokens(const struct attempt *attempt)
 	return cap && cap < tokens ? cap : tokens;
 }
 
-/* Has `write_body` write the payload as if the client had given the defaults. Returns as it does. */
+/* Calls `write_body` on the payload as if the client had sent the defaults. Returns its result, or -ENOMEM. */
 int defaults_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt));
 
 #endif

@@ -33,9 +33,10 @@ void deployment_read_head(struct attempt *attempt)
 	const struct shard *shard = attempt->request->worker->shard;
 
 	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
-	if (attempt->fleet_call.probes_credential && attempt->head.status / 100 == 2) /* a stream's end may be far */
+	if (attempt->fleet_call.probes_credential && attempt->head.status / 100 == 2) /* a stream may end much later */
 		fleet_call_accepted(&attempt->fleet_call, attempt->request->worker->fleet);
-	if ((attempt->left_out & OPTION_STREAM_OPTIONS) && attempt->head.status == 200) /* so they were the cause */
+	/* The request succeeded without `stream_options`, so they caused the refusal. */
+	if ((attempt->left_out & OPTION_STREAM_OPTIONS) && attempt->head.status == 200)
 		state_of(attempt)->refused_options |= OPTION_STREAM_OPTIONS;
 }
 
@@ -82,7 +83,7 @@ enum fleet_outcome deployment_outcome(const struct attempt *attempt)
 	case FAILURE_NO_SOCKET:
 		return FLEET_ABANDONED;
 	case FAILURE_TOTAL_TIMEOUT:
-		return attempt->options.first ? FLEET_FAULT : FLEET_ABANDONED; /* others used the time up */
+		return attempt->options.first ? FLEET_FAULT : FLEET_ABANDONED; /* earlier attempts used the time */
 	default:
 		return FLEET_FAULT;
 	}
@@ -108,7 +109,7 @@ static bool may_be_provoked(const struct attempt *attempt)
 	       attempt->failure.kind >= FAILURE_HEAD_TIMEOUT && attempt->failure.kind != FAILURE_OVERLOADED;
 }
 
-/* Whether the last that other workspaces saw of the deployment, not long ago, was a success. */
+/* Whether the latest outcome that other workspaces had at this deployment was a recent success. */
 static bool serves_others(const struct attempt *attempt, uint64_t workspace)
 {
 	const struct deployment_state *states = attempt->candidate->option->of->states;

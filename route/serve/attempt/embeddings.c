@@ -15,7 +15,7 @@ enum { BATCHES_MAX = 256, BATCH_TOKENS_MAX = 999999999 };
 struct vectors {
 	const struct embeddings_dialect *dialect; /* NULL: OpenAI's */
 	struct embeddings batch;
-	/* Of the batches before. */
+	/* The results of the earlier batches. */
 	uint32_t count;
 	uint32_t answered; /* texts whose response was read: `count`, and the last batch's */
 	struct text text;  /* as the client's answer lists them */
@@ -39,7 +39,7 @@ int vectors_open(struct attempt *attempt)
 	return attempt->vectors->dialect != NULL;
 }
 
-/* Of the models whose documented batch, 2,048 texts, can pass the default bound. 0: it is none of them. */
+/* The dimensions of the models whose largest documented batch (2,048 texts) can exceed the default bound; else 0. */
 static uint64_t full_dimensions(struct slice model)
 {
 	static const struct {
@@ -64,7 +64,7 @@ static uint64_t count_inputs(const struct json_parser *json)
 	return json_type(json, json_first(json, input)) == JSON_NUMBER ? 1 : json_count(json, input);
 }
 
-/* The least that a vector takes of the response, so that nothing is refused that could be served. 0: unknown. */
+/* A lower bound on one vector's bytes in the response, so that no servable request is refused. 0: unknown. */
 static uint64_t vector_bytes(const struct attempt *attempt)
 {
 	enum { ENTRY_BYTES = 46, NUMBER_BYTES = 11 }; /* {"object":"embedding","index":0,"embedding":""} 0.01234567, */
@@ -202,7 +202,7 @@ void vectors_estimate_usage(struct attempt *attempt)
 		.prompt_tokens = tokens + (vectors->usage_missing ? 0 : vectors->prompt_tokens)};
 }
 
-/* Many servers give numbers whatever was asked: clients that want base64 would take them for something else. */
+/* Many servers send numbers even if base64 was requested, which the client would then misread. */
 bool vectors_need_encoding(struct attempt *attempt)
 {
 	struct embeddings *batch = &attempt->vectors->batch;

@@ -58,7 +58,7 @@ static void edit_stop_reason(const struct json_parser *json, struct json_edits *
 		json_replace(edits, json, reason, SLICE("\"tool_use\""));
 }
 
-/* An event that passes leaves the scratch of written ones free. */
+/* Gives a tool call an id. The scratch for written events is free, since this event passes untranslated. */
 static void edit_call_id(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -111,7 +111,10 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 		events_end_with(attempt, sink_copy_event(attempt, &event));
 }
 
-/* What an event said before its error reaches a client that has the beginning; any other can still be served anew. */
+/*
+ * Content that precedes an error in the same event is sent only if the stream is committed. Otherwise another attempt
+ * can still serve the call.
+ */
 static void forward_read(struct attempt *attempt, struct slice data)
 {
 	struct translated read = {.error = JSON_NONE};
@@ -135,7 +138,7 @@ static void forward_read(struct attempt *attempt, struct slice data)
 
 /* ---- framing ---- */
 
-/* An event of several `data:` lines goes on as one. To JSON a tab is what a line feed is, in strings too. */
+/* Joins an event's `data:` lines into one. JSON treats a tab like a line feed, also inside strings. */
 static void join_lines(char *data, size_t size)
 {
 	for (char *at = data; (at = memchr(at, '\n', size - (size_t)(at - data)));)
@@ -172,7 +175,7 @@ static void meter(struct attempt *attempt)
 		events_cut(attempt);
 }
 
-/* A message as JSON, in the memory that events are joined in. */
+/* Prints a binary message as JSON, into the memory in which events are joined. */
 static enum sse_result print_message(
 	struct sse_parser *sse, const struct event_stream_message *message, struct sse_event *event)
 {
@@ -211,7 +214,7 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));
 }
 
-/* The memory of an event that is joined from many reads stays until the stream ends, so the sink has a say. */
+/* Asks the sink first, since the memory of an event that spans many reads is held until the stream ends. */
 static void hold_pending(struct attempt *attempt, size_t bytes)
 {
 	if (attempt->options.sink->may_hold(attempt, bytes))
@@ -247,7 +250,10 @@ void events_data(struct attempt *attempt, struct slice data)
 	}
 }
 
-/* A provider may give fewer choices than were asked for, but of chunks that pass it is not known which began. */
+/*
+ * Whether all choices have finished. A provider may send fewer than were requested, but for passthrough chunks the
+ * gateway does not know which ones began.
+ */
 static bool all_finished(struct attempt *attempt)
 {
 	const struct attempt_stream *stream = &attempt->stream;
@@ -260,7 +266,7 @@ static bool all_finished(struct attempt *attempt)
 	       (uint64_t)__builtin_popcount(stream->finished) >= payload_answer_count(attempt->payload);
 }
 
-/* Some servers leave out the empty line behind their end marker. */
+/* Some servers leave out the empty line after their end marker. */
 static bool ended_between_events(const struct attempt *attempt)
 {
 	const struct attempt_stream *stream = &attempt->stream;

@@ -29,7 +29,7 @@ void events_pass(struct attempt *attempt, const struct translated *event)
 		sink_event(attempt, &(struct event_out){.pieces = &piece, .count = 1, .content = event->content});
 }
 
-/* The older API, and a continuation, complete a text that may need nothing more. */
+/* Whether the stream is empty. The Completions API and a continuation extend a text that may be complete already. */
 static bool is_empty(const struct attempt *attempt)
 {
 	enum chat_finish finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
@@ -64,7 +64,7 @@ void events_end_with(struct attempt *attempt, struct slice last)
 	attempt_serve(attempt);
 }
 
-/* Of a compaction that the gateway writes. A client would take an empty summary for its whole history. */
+/* Whether a compaction that the gateway writes is empty. The client would replace its whole history with it. */
 static bool lacks_summary(const struct attempt *attempt)
 {
 	const struct chat *chat = attempt->payload->chat;
@@ -72,7 +72,7 @@ static bool lacks_summary(const struct attempt *attempt)
 	return attempt->translates && chat && chat->compacts && !attempt->stream.writer.block_count;
 }
 
-/* What the client's dialect wants at the end: usage, and for some all that was said. */
+/* Writes the last events of the client's dialect: the usage, and in some dialects the whole output again. */
 static void write_end(struct attempt *attempt)
 {
 	struct slice summary = SLICE_NONE, written, last;
@@ -117,7 +117,7 @@ void events_cut(struct attempt *attempt)
 	uint32_t finished = (uint32_t)__builtin_popcount(attempt->stream.finished);
 	struct slice written;
 
-	/* Behind the last finish reason only the usage should follow, which a cut would replace by an estimate. */
+	/* After the last finish reason only the usage should follow, which a cut would replace by an estimate. */
 	if (finished && finished >= attempt->options.answer_count && !attempt->stream.cut_deferred) {
 		attempt->stream.cut_deferred = true;
 		attempt->options.meter_from_bytes = attempt->output_bytes + 1;
@@ -160,7 +160,7 @@ struct slice events_error(const struct payload *payload, const struct attempt *a
 	if (!error.type.data)
 		error.type = api_error_type(error.status);
 	if (attempt && attempt->state == ATTEMPT_SERVED && writer.kept.sequence)
-		writer.kept.sequence--; /* it takes the last event's place */
+		writer.kept.sequence--; /* the error takes the last event's place */
 	event = arena_text(&request->arena,
 		4096 + 6 * error.message.size + error.upstream.size + error.members.size + 3 * frame.echo.size);
 	if (event.full)

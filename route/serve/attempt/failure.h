@@ -31,15 +31,15 @@ enum failure_kind {
 	FAILURE_BROKEN_STREAM,
 	FAILURE_STREAM_ERROR,
 	FAILURE_NO_MEMORY,
-	FAILURE_NO_SOCKET, /* descriptors or ports are out: no fault of the provider's */
+	FAILURE_NO_SOCKET, /* out of descriptors or ports, which is not the provider's fault */
 	FAILURE_KINDS
 };
 
-/* Its texts are static, or lie in the request's arena. */
+/* The strings of a failure are static, or live in the request's arena. */
 struct failure {
 	enum failure_kind kind;
 	unsigned status;            /* the provider's; 0: it did not answer */
-	struct slice name, message; /* NULL data: those of its kind */
+	struct slice name, message; /* NULL data: use the defaults of `kind` */
 	struct slice code, param;   /* of a refused request */
 	struct slice members;       /* of a refused request: see struct api_error */
 	struct slice upstream;      /* the provider's own error as JSON */
@@ -48,7 +48,7 @@ struct failure {
 	bool provider_fault;          /* it counts against the deployment's breaker */
 	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */
 	bool too_large;               /* the response passed a bound of the gateway's */
-	bool all_models;              /* a rate limit is the whole credential's */
+	bool all_models;              /* the rate limit applies to the whole credential */
 	bool try_same_again;          /* the gateway has learnt what to leave out for this candidate */
 	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
 };
@@ -64,7 +64,7 @@ static inline bool failure_is_final(const struct failure *failure)
 
 struct slice failure_name(const struct failure *failure);
 
-/* The gateway's own words; a provider's only where it speaks of the request. */
+/* The error for the client. It quotes the provider only where the provider's message is about the request. */
 struct api_error failure_error(const struct failure *failure);
 
 #endif

@@ -98,7 +98,7 @@ static bool is_stream_flag(const struct multipart_part *part)
 	       (slice_equal(part->content, SLICE("true")) || slice_equal(part->content, SLICE("false")));
 }
 
-/* A form has texts alone: a field's name says where the gateway wants something else. */
+/* Form fields are all text, so a field's name decides which JSON type it gets. */
 static bool write_value(
 	struct request *request, const struct multipart_part *part, struct text *json, struct api_error *refusal)
 {

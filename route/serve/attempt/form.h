@@ -14,26 +14,26 @@ enum { FORM_FIELDS_BYTES_MAX = 65536, FORM_PIECES_MAX = 2 * MULTIPART_PARTS_MAX 
 struct form {
 	struct slice boundary;
 	struct slice document;    /* padded */
-	uint64_t recording_bytes; /* of one that is still coming, at most */
+	uint64_t recording_bytes; /* an upper bound while the recording is still arriving */
 	unsigned count;
 	struct multipart_part parts[MULTIPART_PARTS_MAX + 1]; /* the last has room for one that is refused */
 };
 
-/* Of a whole body; in the arena. Takes the view. NULL: refused. */
+/* Reads a whole body into the arena, and overwrites the JSON view. NULL: the request is refused. */
 struct form *form_read(struct request *request, struct slice body, struct api_error *refusal);
 
-/* Sets form->document from the parts that there are. Takes the view. */
+/* Sets form->document from the parts read so far. Overwrites the JSON view. */
 bool form_write_document(struct form *form, struct request *request, struct api_error *refusal);
 
-/* The provider's body, without its closing boundary where it is `open`. The number of pieces, or -ENOMEM. */
+/* Writes the provider's body, without the closing boundary if `open`. Returns the number of pieces, or -ENOMEM. */
 int form_write(const struct form *form, struct arena *arena, struct slice model, bool open,
 	struct iovec pieces[static FORM_PIECES_MAX]);
-struct slice form_content_type(const struct form *form, struct arena *arena); /* NULL data: memory is out */
+struct slice form_content_type(const struct form *form, struct arena *arena); /* NULL data: out of memory */
 
 bool form_part_is_recording(const struct multipart_part *part);
 bool form_part_is_ours(const struct multipart_part *part);
 
-/* Each sets the refusal and is false. */
+/* Each of these sets *refusal and returns false. */
 bool form_refuse(struct api_error *refusal, struct slice code, struct slice message, struct slice param);
 bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader);
 bool form_refuse_second_recording(struct api_error *refusal);

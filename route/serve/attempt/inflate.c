@@ -7,7 +7,7 @@
 
 enum { PIECE_BYTES = 16384, ON_SHARD_BYTES_MAX = OFFLOAD_BYTES / 4 };
 
-/* After an error, *bytes is what comes before it. */
+/* Measures the inflated size. After an error, *bytes is the size up to that error. */
 static int measure(struct attempt *attempt, size_t max_bytes, size_t *bytes)
 {
 	struct slice input = attempt->collected.body;
@@ -37,7 +37,8 @@ static int replace_body(struct attempt *attempt, size_t bytes)
 
 	gzip_reset(attempt->inflation->gzip);
 	if (!memory ||
-		gzip_inflate(attempt->inflation->gzip, &input, &plain) == -ENOMEM) /* measure() has told of damage */
+		/* Damage is ignored here, since measure() has reported it. */
+		gzip_inflate(attempt->inflation->gzip, &input, &plain) == -ENOMEM)
 		return -ENOMEM;
 	memset(memory + plain.size, 0, BUFFER_PADDING_BYTES);
 	attempt->collected = (struct collected){.body = text_slice(&plain), .capacity = bytes};

@@ -12,20 +12,20 @@
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
 
 /* usage.c */
-int attempt_read_billing(struct attempt *attempt);     /* from the document that its usage came from: 0; -ENOMEM */
+int attempt_read_billing(struct attempt *attempt);     /* reads the document that had the usage; 0; -ENOMEM */
 void attempt_estimate_prompt(struct attempt *attempt); /* either thread */
 void attempt_set_finish_reason(struct attempt *attempt, struct slice reason);
 uint64_t attempt_id_seed(const struct attempt *attempt); /* for calls that come without an id */
 void attempt_frame(const struct attempt *attempt, struct slice members, struct chat_frame *frame);
 
-/* sink.c: the way to the sink. Where these give false or NULL data, the attempt has failed. */
+/* sink.c: output to the sink. If one of these returns false or NULL data, the attempt has failed. */
 void attempt_fail(struct attempt *attempt, enum failure_kind kind, struct slice message); /* NULL data: the kind's */
 void attempt_fail_memory(struct attempt *attempt);
 void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct slice message);
 void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int error);
 void attempt_serve(struct attempt *attempt);
 bool sink_commit(struct attempt *attempt);
-bool sink_commit_stream(struct attempt *attempt);   /* and lets the opening events go */
+bool sink_commit_stream(struct attempt *attempt);   /* also sends the held opening events */
 struct slice sink_summary(struct attempt *attempt); /* SUMMARY_MEMBER and its value */
 void sink_bytes(struct attempt *attempt, struct slice bytes);
 void sink_flush(struct attempt *attempt);
@@ -34,7 +34,7 @@ struct event_out {
 	struct slice lead; /* what stands before the data; empty: the pieces are whole events */
 	const struct iovec *pieces;
 	unsigned count;
-	bool content; /* else it may be held back */
+	bool content; /* false: the event may be held back */
 };
 void sink_event(struct attempt *attempt, const struct event_out *event);
 struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */
@@ -43,7 +43,7 @@ struct slice sink_copy_event(struct attempt *attempt, const struct event_out *ev
 void deployment_read_head(struct attempt *attempt);
 enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2, OPTION_STREAM_OPTIONS = 4 };
 uint8_t deployment_refused_options(const struct attempt *attempt);
-/* For the next attempt of this call, and if `lasting` for all calls. False: this attempt was made without it. */
+/* Omits the option from this call's next attempt; if `lasting`, from all calls. False: it was omitted already. */
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);
 enum fleet_outcome deployment_outcome(const struct attempt *attempt);
 void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
@@ -80,7 +80,7 @@ int vectors_write_answer(struct attempt *attempt, const struct chat_frame *frame
 int send_write_request(struct attempt *attempt); /* either thread: sets the head and the body of attempt->http */
 void send_fail(struct attempt *attempt, int err);
 
-void attempt_report(struct attempt *attempt); /* attempt.c, for the end of a timer's function */
+void attempt_report(struct attempt *attempt); /* attempt.c; a timer's callback calls it last */
 void body_stop_inflation(struct attempt *attempt);
 
 /* timeouts.c */
@@ -89,27 +89,28 @@ void timeouts_await_first_token(struct attempt *attempt); /* arms the timer if t
 void timeouts_first_token_expired(struct timer *timer);
 
 /* inflate.c: the collected body becomes plain, and attempt->inflation NULL. */
-bool inflate_small_answer(struct attempt *attempt); /* false: it is left as it was, for the next function */
+bool inflate_small_answer(struct attempt *attempt); /* false: unchanged, and left to inflate_answer() */
 int inflate_answer(struct attempt *attempt);        /* either thread, with the parts joined; -EILSEQ, -EFBIG, -ENOMEM */
 
-/* collect.c: whole answers. At its end one is read, committed, written and served. */
+/* collect.c: whole responses. Once one has arrived, it is read, committed, written and served. */
 struct reading {
 	int result; /* 0; 1: another batch is due; -EPROTO; -ENODATA: the answer is empty; as inflate_answer() */
 	struct api_answer figures;
 	struct chat_answer chat;    /* where a chat is translated */
-	struct error_reading error; /* instead, where the status is no success */
+	struct error_reading error; /* set instead if the status is not 2xx */
 	struct slice summary;
 };
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer);
 int collect_parse(struct attempt *attempt, struct slice document); /* as json_parse(), with the bound of values */
-size_t collect_bytes(const struct attempt *attempt);               /* with earlier batches */
-bool collect_detach(struct attempt *attempt); /* from the connection's memory, before a wait; false: memory is out */
+size_t collect_bytes(const struct attempt *attempt);               /* includes earlier batches */
+/* Copies the body out of the connection's memory, before a wait. False: out of memory. */
+bool collect_detach(struct attempt *attempt);
 void collect_read(struct attempt *attempt, struct reading *reading);   /* either thread */
 bool collect_commit(struct attempt *attempt, struct reading *reading); /* false: it has failed, or a batch is due */
 void collect_write(struct attempt *attempt, struct reading *reading);  /* either thread */
 void collect_serve(struct attempt *attempt, const struct reading *reading);
 
-/* binary.c: sound. */
+/* binary.c: audio. */
 void binary_begin(struct attempt *attempt);
 void binary_data(struct attempt *attempt, struct slice data);
 void binary_ended(struct attempt *attempt);
@@ -124,19 +125,19 @@ struct translated {
 	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
 };
 int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data */
-/* The calls of a chunk that passes, and their finish: they stand in for the chunk's own if reader.calls_repaired. */
+/* Reads a passthrough chunk's tool calls and finish. They replace the chunk's own if reader.calls_repaired. */
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
 int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
 int translate_length(struct attempt *attempt, struct slice *written);
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
 
 /* events_end.c */
-void events_fail(struct attempt *attempt, int err); /* of translate.c or events_parse() */
+void events_fail(struct attempt *attempt, int err); /* `err` is from translate.c or events_parse() */
 void events_fail_size(struct attempt *attempt, struct slice message);
 void events_pass(struct attempt *attempt, const struct translated *event);
 bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);
-void events_end(struct attempt *attempt); /* with what the client's dialect wants last */
+void events_end(struct attempt *attempt); /* writes the last events of the client's dialect */
 void events_cut(struct attempt *attempt);
 /* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
@@ -146,7 +147,7 @@ void reports_forward(struct attempt *attempt, json_ref choices);
 void reports_add_held(struct attempt *attempt, struct json_edits *edits); /* to the answer's first chunk, in the view */
 
 /* chunks.c: OpenAI's chunks that pass. */
-int events_parse(struct attempt *attempt, struct slice *data); /* any event's; a repaired one lies elsewhere */
+int events_parse(struct attempt *attempt, struct slice *data); /* for any event; a repair moves *data */
 void chunks_forward(struct attempt *attempt, struct slice data);
 
 /* transcript.c */

@@ -1,4 +1,4 @@
-/* What images and sound use: see media.h. */
+/* The usage of images and audio: see media.h. */
 #include "route/serve/attempt/media.h"
 
 #include "route/serve/attempt/form.h"
@@ -7,13 +7,13 @@ enum {
 	/* gpt-image-1's tokens of an image: the dearest (high quality, 1536 x 1024), a usual one (medium, square). */
 	IMAGE_TOKENS_MAX = 6240,
 	IMAGE_TOKENS_USUAL = 1056,
-	/* Of speech as gpt-4o-mini-tts makes it: 1,250 tokens a minute, in which 900 characters are spoken. */
+	/* Speech from gpt-4o-mini-tts has 1,250 tokens a minute, in which 900 characters are spoken. */
 	SPEECH_TOKENS_PER_100_CHARACTERS = 140,
 	CHARACTERS_PER_TOKEN = 4,
-	/* Of sound: what gpt-4o-transcribe hears in a second, and the most that can be said in one. */
+	/* Tokens in a second of audio: gpt-4o-transcribe's input, and the most that can be said. */
 	HEARD_TOKENS_PER_S = 10,
 	SAID_TOKENS_PER_S = 5,
-	/* Of a recording: Opus at 6 kbit/s; between voice messages of 16 and MP3 of 64 kbit/s. */
+	/* The lowest bit rate is Opus at 6 kbit/s. The usual one is between voice messages (16) and MP3 (64). */
 	SOUND_BYTES_PER_S_MIN = 750,
 	SOUND_BYTES_PER_S_USUAL = 4000,
 	MS_PER_S = 1000,
@@ -24,7 +24,7 @@ static uint64_t sound_ms(const struct form *form, unsigned bytes_per_s)
 	return form->recording_bytes * MS_PER_S / bytes_per_s + 1;
 }
 
-/* Providers tell whole seconds, rounded up. */
+/* The longest that the recording can be. Providers report whole seconds, rounded up. */
 static uint64_t longest_ms(const struct form *form)
 {
 	return sound_ms(form, SOUND_BYTES_PER_S_MIN) + MS_PER_S;
@@ -94,7 +94,7 @@ static uint32_t narrow(uint64_t tokens)
 	return tokens < UINT32_MAX ? (uint32_t)tokens : UINT32_MAX;
 }
 
-/* Where the usage does not say which tokens are images or sound, the API does: they must not pass as cheaper text. */
+/* If the usage does not say which tokens are images or audio, the API decides: they must not be priced as text. */
 static void assume_medium(enum api api, const struct price_settings *price, struct usage *usage)
 {
 	if (api == API_IMAGES) {
@@ -108,7 +108,7 @@ static void assume_medium(enum api api, const struct price_settings *price, stru
 	}
 }
 
-/* Tokens that have no price of their own stand on the receipt, and the pieces are paid. */
+/* If the model has no token price, the pieces are billed and the tokens only appear on the receipt. */
 void media_count_usage(const struct payload *payload, const struct openai_media *made,
 	const struct price_settings *price, struct usage *usage)
 {

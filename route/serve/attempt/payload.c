@@ -104,7 +104,7 @@ static bool takes_default_model(const struct payload *payload)
 	return payload_is_chat(payload) || strcmp(default_model(payload->request), "auto") != 0;
 }
 
-/* NULL data: memory is out. */
+/* NULL data: out of memory. */
 static struct slice body_with_model(const struct payload *payload, const char *model)
 {
 	struct arena *arena = &payload->request->arena;
@@ -163,7 +163,7 @@ bool payload_read(struct payload *payload, struct api_error *refusal)
 	return payload_read_counts(payload, refusal);
 }
 
-/* It was read before, so nothing but memory can be lacking. */
+/* The payload was read before, so this can fail only for lack of memory. */
 int payload_view(struct payload *payload)
 {
 	struct api_problem problem;

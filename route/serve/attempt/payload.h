@@ -15,8 +15,8 @@
 /* Providers differ in which of several fields they heed, so each count is the largest that the payload gives. */
 struct payload_counts {
 	uint32_t prompts, answers; /* the answers to all prompts together */
-	uint32_t output_tokens;    /* of one answer */
-	bool output_bounded;       /* under a name that the API has */
+	uint32_t output_tokens;    /* the limit of one answer */
+	bool output_bounded;       /* the request sets that limit under a name that its API defines */
 };
 
 struct payload {
@@ -24,8 +24,8 @@ struct payload {
 	struct json_parser *json;
 	enum api api;
 	struct slice body;    /* padded; an endpoint's template or a conversation may have replaced the client's */
-	uint64_t complete_ns; /* when enough of it was there to begin: a provider's total_ms counts from here */
-	uint64_t generation;  /* of the view that held it last */
+	uint64_t complete_ns; /* when enough had arrived to begin; a provider's total_ms counts from here */
+	uint64_t generation;  /* of the JSON view when it last held the payload */
 	struct api_request asked;
 	struct payload_counts counts;
 	struct slice tools, tool_names; /* as struct chat_reader has them */
@@ -35,11 +35,11 @@ struct payload {
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */
 	struct conversation *conversation; /* NULL: it is no request of the Responses API */
-	struct attempt *attempts;          /* that were started, the latest first */
+	struct attempt *attempts;          /* the attempts that were started, the latest first */
 	struct chat *chat;                 /* NULL: nobody needed it so far */
-	bool chat_current;                 /* it was read from this view, and nobody has changed it */
+	bool chat_current;                 /* `chat` was read from this view, and is unchanged */
 	int chat_error;
-	struct api_problem problem; /* why it cannot be read as a chat, or why a candidate cannot serve it */
+	struct api_problem problem; /* why the payload is no valid chat, or why a candidate cannot serve it */
 };
 
 static inline bool payload_is_chat(const struct payload *payload)
@@ -47,7 +47,7 @@ static inline bool payload_is_chat(const struct payload *payload)
 	return api_traits[payload->api].chat;
 }
 
-/* Images and sound, which are priced by the piece. */
+/* Images and audio, which are priced by the piece. */
 static inline bool payload_is_media(const struct payload *payload)
 {
 	return api_traits[payload->api].media;
@@ -66,31 +66,31 @@ static inline bool payload_wants_binary(const struct payload *payload)
 /* The request as JSON: the body, or the fields of a form. */
 struct slice payload_document(const struct payload *payload);
 
-/* Parses the document. A name that a body repeats is refused, or is there once afterwards. */
+/* Parses the document. A repeated name in the body is either refused or reduced to one member. */
 bool payload_parse(struct payload *payload, struct api_error *refusal);
 
-/* Parses and checks it in the client's dialect. A body that names no model names the default one afterwards. */
+/* Parses the payload and checks it in the client's dialect. A body without a model may get the default one. */
 bool payload_read(struct payload *payload, struct api_error *refusal);
 
 /* Brings a payload that was read back into the view, if the view has gone to another document. 0; -ENOMEM. */
 int payload_view(struct payload *payload);
 
 /*
- * As request_offload(), and `json` becomes the request's own parser. False: the caller does the work itself, since
- * memory is out or the client still sends.
+ * Like request_offload(), and `json` becomes the request's own parser. Returns false if out of memory or if the client
+ * is still sending; the caller then does the work itself.
  */
 bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user);
 
-/* Back to the shard's parser, unless the request is offloaded again. A view can be larger than its document. */
+/* Returns to the shard's parser, unless the request is offloaded again. A view can be larger than its document. */
 void payload_close_parser(struct payload *payload);
 
-/* The view holds the payload. NULL: chat_error is -ENOMEM, or -EINVAL with `problem`. */
+/* The payload as a chat; the view must hold it. NULL: chat_error is -ENOMEM, or -EINVAL with `problem`. */
 const struct chat *payload_chat(struct payload *payload);
 
-/* The same for a caller that changes it: the next one gets it read anew. */
+/* The same for a caller that changes the chat: the next caller gets it read again. */
 struct chat *payload_take_chat(struct payload *payload);
 
-/* What a writer of answers repeats of the request. */
+/* Fills in the parts of the request that a written response repeats. */
 void payload_frame(const struct payload *payload, struct chat_frame *frame);
 
 /* payload_fields.c, for payload.c: the view holds the payload, and its repeats were found. */
@@ -100,7 +100,7 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal);
 /* Lowers each token limit above `tokens` that has no edit yet. The view holds the payload. 0; -ENOMEM. */
 int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits);
 
-/* payload_tokens.c. By its size alone: */
+/* payload_tokens.c. Estimates the prompt's tokens from its size alone. */
 uint64_t payload_tokens_by_size(const struct payload *payload);
 
 /* The view holds the payload for these. */

@@ -38,7 +38,7 @@ static const char *const guarded_below[] = {"type", "id", "source", "file", "fil
 	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", "model",
 	"max_tokens", "speed", NULL};
 
-/* These belong to the APIs. Others hold the user's own data, such as schemas, in which no name is guarded. */
+/* The containers that the APIs define. Others hold the user's own data, such as schemas, where names may repeat. */
 static const char *const api_lists[] = {"messages", "input", "system", "content", "output", "tools", "fallbacks", NULL};
 static const char *const api_objects[] = {"source", "file", "container", "conversation", "prompt", "cache_control",
 	"thinking", "stream_options", "svg", NULL};
@@ -110,8 +110,8 @@ bool payload_check_repeats(const struct payload *payload, struct api_error *refu
 
 static const struct count_field {
 	struct slice name;
-	bool answers;  /* it counts answers, and not an answer's tokens */
-	uint32_t apis; /* that have this limit: elsewhere a provider may heed it or not */
+	bool answers;  /* the field counts answers, not an answer's tokens */
+	uint32_t apis; /* the APIs that define this limit; in others a provider may ignore it */
 } count_fields[] = {
 	{SLICE_INIT("max_tokens"), false, IN(CHAT_COMPLETIONS) | IN(COMPLETIONS) | IN(MESSAGES)},
 	{SLICE_INIT("max_completion_tokens"), false, IN(CHAT_COMPLETIONS)},
@@ -120,7 +120,7 @@ static const struct count_field {
 	{SLICE_INIT("best_of"), true, 0},
 };
 
-/* No model writes more, and a product of two such counts fits 64 bits. */
+/* Caps a count at INT32_MAX: no model writes more, and a product of two such counts fits 64 bits. */
 static uint32_t saturated(double count)
 {
 	return count < INT32_MAX ? (uint32_t)count : INT32_MAX;

@@ -1,7 +1,7 @@
 /* How many tokens a payload brings and asks for, before a provider has counted them. */
 #include "route/serve/attempt/payload.h"
 
-enum { TOKENS_A_PART = 1000 }; /* of a part that is not text: some image */
+enum { TOKENS_A_PART = 1000 }; /* the estimate for a part that is not text, such as an image */
 
 uint64_t payload_tokens_by_size(const struct payload *payload)
 {

@@ -9,7 +9,10 @@
 
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
 
-/* A provider's words reach the client through these three alone. NULL data: there is nothing, or too much. */
+/*
+ * A provider's text reaches the client only through these three functions, which remove secrets. NULL data: the text is
+ * absent or too long.
+ */
 static struct slice quote(struct attempt *attempt, struct slice words)
 {
 	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
@@ -25,7 +28,7 @@ static struct slice quote_json(struct attempt *attempt, struct slice json)
 					     : SLICE_NONE;
 }
 
-/* Without the braces around them. */
+/* Returns the object's members without the braces around them. */
 static struct slice quote_members(struct attempt *attempt, struct slice object)
 {
 	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
@@ -62,7 +65,7 @@ static struct slice own_members(struct attempt *attempt, json_ref error)
 	return text_or(&object, SLICE_NONE);
 }
 
-/* A header that names the error's type goes before the body. */
+/* A header that names the error's type takes precedence over the body. */
 static void read_error(struct attempt *attempt, struct provider_error *error)
 {
 	const struct dialect *dialect = attempt->candidate->dialect;
@@ -80,8 +83,9 @@ static bool mentions(struct slice text, struct slice word)
 }
 
 /*
- * Without these options, every caller's streams may lose their usage. So a caller's words must not teach that: its own
- * options have to be no more than the gateway's, and the deployment learns only when the second request is served.
+ * Whether the provider refuses `stream_options`. Without them every caller's streams may lose their usage, so one
+ * caller must not be able to provoke this: the caller's options must be no more than the gateway's, and the deployment
+ * remembers the refusal only once the retry has succeeded.
  */
 static bool refuses_stream_options(const struct attempt *attempt, const struct provider_error *error)
 {
@@ -109,7 +113,7 @@ static bool learn(struct attempt *attempt, const struct provider_error *error, e
 		return deployment_leave_out(attempt, OPTION_EFFORT, true);
 	if (dialect_refuses_effort(error))
 		return deployment_leave_out(attempt, OPTION_EFFORT, false);
-	/* Last, because the refusals above may quote the caller, and their cure would pass for this one's. */
+	/* This check is last: the refusals above may quote the caller, and their fix would be taken for this one's. */
 	return refuses_stream_options(attempt, error) && deployment_leave_out(attempt, OPTION_STREAM_OPTIONS, false);
 }
 
@@ -149,7 +153,7 @@ static void name_model(struct attempt *attempt)
 	attempt->failure.message = text_or(&message, SLICE_NONE);
 }
 
-/* Without its query. */
+/* Prints the URL of the request, without its query. */
 static void print_address(const struct attempt *attempt, struct text *message)
 {
 	const struct provider_settings *provider = attempt->candidate->provider;
@@ -234,8 +238,10 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 		name_address(attempt);
 }
 
-/* What an error in a stream means, where its kind is told by name: Anthropic's and Bedrock's as its type,
- * Google's as its status, OpenAI's as its code. */
+/*
+ * Classifies a stream's error by its name: the type for Anthropic and Bedrock, the status for Google, and the code for
+ * OpenAI.
+ */
 static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref error)
 {
 	static const struct {
@@ -265,7 +271,7 @@ static enum failure_kind kind_in_stream(const struct json_parser *json, json_ref
 	return FAILURE_STREAM_ERROR;
 }
 
-/* A stream has no status for its errors, so their words count as those of a 500. */
+/* An error in a stream has no status, so it is read like the body of a 500. */
 static struct error_reading read_in_stream(struct attempt *attempt, json_ref error)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -277,7 +283,7 @@ static struct error_reading read_in_stream(struct attempt *attempt, json_ref err
 
 	if (kind_in_stream(json, error) == FAILURE_STREAM_ERROR)
 		reading.cause = dialect_error_cause(500, &reading.error);
-	/* Only here does this type decide. Beside a real 500 it may be a server's type for all errors. */
+	/* This type decides only in a stream. With a real 500, a server may use it for all its errors. */
 	if (reading.cause == CAUSE_UNKNOWN && slice_equal(reading.error.type, SLICE("invalid_request_error")))
 		reading.cause = CAUSE_MISTAKE;
 	if (error != 0) /* the event's own members are not the error's */

@@ -59,7 +59,7 @@ static void close_choice(const struct attempt *attempt, uint32_t number, struct 
 	text_literal(out, ",\"finish_reason\":null}");
 }
 
-/* Those that report something, each once, or else the first one, empty. False: none reports anything. */
+/* Adds each choice that reports something once, or else an empty first choice. False: no choice reports anything. */
 static bool add_choices(const struct attempt *attempt, json_ref choices, struct text *out)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -103,7 +103,7 @@ static void add_envelope(const struct attempt *attempt, struct text *out)
 	chat_write_json(out, SLICE("model"), frame.model_json);
 }
 
-/* False: memory is out. */
+/* False: out of memory. */
 static bool hold_member(struct attempt *attempt, json_ref member)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -125,7 +125,7 @@ static void hold(struct attempt *attempt)
 	const struct json_parser *json = attempt->payload->json;
 
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
-		/* Of a name that is given twice, one counts. */
+		/* If a name is repeated, only one of its members counts. */
 		if (!says_something(json, member) || json_member(json, 0, json_key(json, member)) != member)
 			continue;
 		if (!hold_member(attempt, member)) {
@@ -135,7 +135,7 @@ static void hold(struct attempt *attempt)
 	}
 }
 
-/* What the chunk says itself is newer. */
+/* Adds the held members. A member that the chunk has itself is newer, and wins. */
 void reports_add_held(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct json_parser *json = attempt->payload->json;

@@ -55,7 +55,7 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 	return target;
 }
 
-/* A chat has been read wherever a model lists its capabilities or the dialect is foreign. */
+/* Prepares the fitting. payload->chat is set whenever the model lists capabilities or the dialects differ. */
 static struct fit fit_of(const struct attempt *attempt, struct chat_target *target)
 {
 	const struct candidate *candidate = attempt->candidate;
@@ -76,14 +76,14 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 	};
 }
 
-/* Only an answer that the gateway writes can be restored. */
+/* Changes can be undone only in a response that the gateway writes, so they force a translation. */
 static void keep_changes(struct attempt *attempt, const struct fit *fit)
 {
 	attempt->changes = fit->changes;
 	attempt->translates |= fit->changes != NULL;
 }
 
-/* No more than the model writes, which its provider might refuse. */
+/* The output cap, lowered to the model's maximum, since the provider might refuse more. */
 static uint64_t output_cap_tokens(const struct attempt *attempt)
 {
 	uint64_t cap = defaults_output_cap_tokens(attempt), most = attempt->candidate->model->max_output_tokens;
@@ -93,7 +93,7 @@ static uint64_t output_cap_tokens(const struct attempt *attempt)
 
 /* ---- written anew ---- */
 
-/* Few requests grow by more than a quarter: many tiny parts, arguments that are escaped. */
+/* Starts with a quarter more room than the client's body. Many tiny parts or escaped arguments can need more. */
 static int write_growing(
 	struct attempt *attempt, struct chat *chat, const struct chat_target *target, struct text *body)
 {
@@ -152,7 +152,7 @@ static int translate_chat(struct attempt *attempt)
 
 /* ---- edited ---- */
 
-/* What this provider knows otherwise than the client. */
+/* Renames, drops or reshapes the fields that this provider defines differently. */
 static int edit_fields(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct payload *payload = attempt->payload;
@@ -179,21 +179,21 @@ static int add_dropped(struct attempt *attempt, const struct chat *chat)
 	return dropped.full ? -ENOMEM : 0;
 }
 
-/* As fit_passthrough(). */
+/* Fits a passthrough request by edits. Returns what fit_passthrough() does. */
 static int fit_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
 {
 	struct payload *payload = attempt->payload;
 	struct fit fit = fit_of(attempt, target);
 	int err;
 
-	/* A client of Messages asks in a version of its own, so only the model counts, not its provider's version. */
+	/* A Messages client chooses its own API version, so only the model counts, not the provider's version. */
 	if (payload->api == API_MESSAGES && target->traits.sampling != SAMPLING_NEVER)
 		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
-	target->reasoning = true; /* here only its traits speak against that, not a list of capabilities */
+	target->reasoning = true; /* only the model's traits can rule it out here, not its capabilities */
 	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
-	if (fit.changes && !payload_chat(payload)) /* a written answer repeats some of it */
+	if (fit.changes && !payload_chat(payload)) /* a written response repeats parts of the chat */
 		return payload->chat_error;
 	keep_changes(attempt, &fit);
 	return add_dropped(attempt, fit.chat);
@@ -240,7 +240,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : fit_count_edits(attempt, &target, edits);
 }
 
-/* Planning has not asked whether the neutral form holds all of a request in the provider's own dialect. */
+/* Translates a chat into its own dialect. Planning has not checked that the neutral form can hold all of it. */
 static int translate_own_chat(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
@@ -310,7 +310,7 @@ static int write_form(struct attempt *attempt)
 	return 0;
 }
 
-/* 0; -EINVAL with payload->problem; another for want of memory. */
+/* Returns 0; -EINVAL with payload->problem; any other error means out of memory. */
 static int write_body(struct attempt *attempt)
 {
 	struct payload *payload = attempt->payload;
@@ -332,7 +332,7 @@ static int write_with_defaults(struct attempt *attempt)
 
 /* ---- the head ---- */
 
-/* Of the lines that show a credential, at most. */
+/* An upper bound on the size of the header lines that carry a credential. */
 static size_t credential_bytes(const struct credential_settings *credential)
 {
 	enum { SIGNATURE_BYTES = 512 }; /* the hash, the time, and all that stands around them and the signature */

@@ -5,7 +5,7 @@
 #include "core/metrics.h"
 #include "route/serve/attempt/failure.h"
 
-/* The sizes of the scratch. A stream with larger events takes memory of its own. */
+/* The sizes of the scratch buffers. A stream with larger events allocates its own memory. */
 enum {
 	STREAM_EVENT_BYTES = 256 * 1024,
 	STREAM_WRITTEN_BYTES = 2 * STREAM_EVENT_BYTES, /* an event as it is translated */
@@ -19,15 +19,15 @@ struct attempt_metrics {
 
 struct attempt_shard {
 	struct attempt_metrics metrics;
-	uint32_t borrowed_buffers; /* receive buffers in which answers lie */
-	/* Scratch of whichever stream is being read: what it holds is gone when that callback returns. */
+	uint32_t borrowed_buffers; /* how many receive buffers hold a response */
+	/* Scratch buffers for the stream that is being read. Their content is invalid once that callback returns. */
 	char *event_joined;  /* STREAM_EVENT_BYTES, and the padding */
 	char *event_written; /* STREAM_WRITTEN_BYTES */
 	size_t gathered_size;
 	char gathered[STREAM_GATHERED_BYTES];
 };
 
-int attempt_shard_init(struct attempt_shard *shard); /* of zeroed memory; -ENOMEM */
+int attempt_shard_init(struct attempt_shard *shard); /* `shard` must be zeroed; 0 or -ENOMEM */
 void attempt_shard_fini(struct attempt_shard *shard);
 
 #endif

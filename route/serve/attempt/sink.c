@@ -156,7 +156,7 @@ static void print_event(const struct event_out *event, struct text *text)
 		text_add(text, event_end);
 }
 
-/* False: it is time to let the events go. */
+/* Holds an opening event back. False: the held events must be sent now. */
 static bool hold_back(struct attempt *attempt, const struct event_out *event)
 {
 	struct text *held = &attempt->stream.held;

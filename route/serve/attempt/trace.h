@@ -1,4 +1,4 @@
-/* A call's place in a trace, and the spans of its attempts. Only with `telemetry.otlp_endpoint` has a request one. */
+/* A call's place in a trace, and its attempts' spans. Requests are traced only with `telemetry.otlp_endpoint`. */
 #ifndef ROUTE_SERVE_ATTEMPT_TRACE_H
 #define ROUTE_SERVE_ATTEMPT_TRACE_H
 
@@ -19,13 +19,13 @@ static inline bool request_is_traced(const struct request *request)
 
 void trace_init(struct trace *trace, const struct request *request);
 
-/* On the shard, as an attempt of a traced request starts. Without memory the attempt has no span. */
+/* Call on the shard when an attempt of a traced request starts. If out of memory, the attempt gets no span. */
 void trace_add_attempt(const struct attempt *attempt);
 
-/* Of a request that has a trace: the attempt's span takes the place of the client's as the provider's parent. */
+/* Makes the attempt's span, not the client's, the parent that the provider sees. The request must have a trace. */
 void trace_set_headers(const struct attempt *attempt, struct upstream_request *upstream);
 
-/* Of a request that has a trace: what the provider calls its model and its response. Either may be empty. */
+/* Records the provider's model name and response id; either may be empty. The request must have a trace. */
 void trace_note_response(const struct attempt *attempt, struct slice model, struct slice id);
 
 void trace_push_attempts(const struct trace *trace, struct span_queue *queue);

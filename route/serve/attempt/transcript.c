@@ -6,7 +6,7 @@
 
 #include "route/serve/attempt/media.h"
 
-/* Where an event says nothing of seconds or tokens, what an earlier one said stays. */
+/* If an event reports no seconds or tokens, those of an earlier event remain. */
 static void take_usage(struct attempt *attempt)
 {
 	struct usage usage = {0};

@@ -25,7 +25,7 @@ static void begin(struct translation *translation, struct attempt *attempt, stru
 	attempt_frame(attempt, members, &translation->frame);
 }
 
-/* As a JSON string, at most. */
+/* An upper bound on the size of the text as a JSON string. */
 static size_t escaped_bytes(struct slice text)
 {
 	size_t bytes = text.size;
@@ -41,7 +41,7 @@ static size_t escaped_bytes(struct slice text)
 	return bytes;
 }
 
-/* The stream keeps the memory for its next large event. Without memory the text comes out full. */
+/* Grows the output, and keeps the memory for the next large event. If out of memory, the text ends up `full`. */
 static __attribute__((noinline)) void make_room(
 	struct translation *translation, const struct chat_event *event, size_t repeated_bytes)
 {
@@ -94,7 +94,7 @@ static void pass_on(struct translation *translation, struct chat_event *event)
 	write_event(translation, event);
 }
 
-/* Of a stream that passes as it is, the writer needs this much for an error event of the gateway's own. */
+/* Tracks what the writer needs to end a passthrough stream with an error event of the gateway's own. */
 static void follow(struct chat_writer *writer, const struct chat_event *event)
 {
 	writer->started = true;
@@ -180,7 +180,7 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 	case CHAT_EVENT_FINISH:
 		take_finish(translation, &event);
 		break;
-	case CHAT_EVENT_SIGNATURE: /* a text behind its space was counted as thinking */
+	case CHAT_EVENT_SIGNATURE: /* the text after its space was counted as thinking */
 		translation->result->content = true;
 		attempt->output_bytes += slice_cut(&(struct slice){event.text.data, event.text.size}, ' ').size;
 		break;
@@ -319,7 +319,7 @@ int translate_end(struct attempt *attempt, struct slice members, struct slice *w
 	return 0;
 }
 
-/* The older API, which no chat dialect writes. */
+/* Writes the "length" chunk of the Completions API, which no chat dialect writes. */
 static void write_completion_length(const struct chat_writer *writer, const struct chat_frame *frame, struct text *out)
 {
 	text_literal(out, "data: {\"id\":");
@@ -332,7 +332,7 @@ static void write_completion_length(const struct chat_writer *writer, const stru
 		out, ",\"choices\":[{\"index\":0,\"text\":\"\",\"logprobs\":null,\"finish_reason\":\"length\"}]}\n\n");
 }
 
-/* For each choice that is open as far as is known: the ends of those that pass as they are are not followed. */
+/* Ends each choice that is not known to have ended. The ends of passthrough choices are not tracked. */
 static void write_choices_length(struct translation *translation)
 {
 	const struct attempt *attempt = translation->attempt;

@@ -27,7 +27,7 @@ static bool is_known(const struct attempt *attempt, json_ref member)
 	       is_listed(rules->fields, name);
 }
 
-/* `unknown` gets them as its dropped names, which lie in the view. */
+/* Lists the unknown members as the dropped names of `unknown`. The names point into the JSON view. */
 static void find_unknown(const struct attempt *attempt, struct chat *unknown)
 {
 	const struct json_parser *json = attempt->payload->json;
@@ -50,7 +50,7 @@ static int refuse(struct attempt *attempt, struct slice name)
 		param);
 }
 
-/* Padded. NULL data: memory is out. */
+/* Returns a padded copy of the body with only its known members. NULL data: out of memory. */
 static struct slice copy_known(const struct attempt *attempt)
 {
 	static const char padding[BUFFER_PADDING_BYTES];

@@ -5,8 +5,8 @@
 #include "route/serve/attempt/attempt.h"
 
 /*
- * For a provider that does not let them pass: write_body() sees the payload without them, and attempt->dropped names
- * them afterwards. The result is write_body()'s; or -EINVAL with payload->problem where they are refused; or -ENOMEM.
+ * For a provider that does not take unknown fields: calls write_body() on the payload without them, and names them in
+ * attempt->dropped. Returns write_body()'s result; -EINVAL with payload->problem if they are refused; or -ENOMEM.
  */
 int unknown_fields_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt));
 

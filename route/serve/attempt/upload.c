@@ -4,12 +4,12 @@
 #include <errno.h>
 
 enum {
-	LEAST_BYTES = 262144,     /* what is smaller is cheaper to gather, and then no field of it comes too late */
-	HIGH_BYTES = 65536,       /* given and not taken: then the client waits */
+	LEAST_BYTES = 262144,     /* a smaller form is cheaper to gather, and none of its fields comes too late */
+	HIGH_BYTES = 65536,       /* the client is paused when this much waits for the provider */
 	TLS_RECORD_BYTES = 16384, /* RFC 8446, 5.1 */
 	PIECE_BYTES_MAX =
 		CONFIG_RECEIVE_BUFFER_BYTES > TLS_RECORD_BYTES ? CONFIG_RECEIVE_BUFFER_BYTES : TLS_RECORD_BYTES,
-	/* That, the last piece received, what came with the fields, and at last what stands behind the recording. */
+	/* Room for HIGH_BYTES, the last piece received, what came with the fields, and what follows the recording. */
 	ROOM_BYTES = HIGH_BYTES + 2 * PIECE_BYTES_MAX + FORM_FIELDS_BYTES_MAX + 2048,
 };
 
@@ -21,7 +21,10 @@ bool upload_is_possible(const struct request *request)
 	       !request_header(request, SLICE("idempotency-key")).data;
 }
 
-/* The parts before the recording, and its head, behind which *at is. False: not all is there, or it is no such form. */
+/*
+ * Reads the parts before the recording and the recording's head, and sets *at to the offset after them. False: they
+ * have not all arrived, or the form cannot be streamed.
+ */
 static bool read_beginning(struct form *form, struct slice bytes, size_t *at)
 {
 	struct multipart m;
@@ -48,7 +51,7 @@ static bool read_beginning(struct form *form, struct slice bytes, size_t *at)
 	return false;
 }
 
-/* A boundary right behind the recording's head is no end of it that all readers see. */
+/* Whether the recording does not start with a boundary, which parsers would disagree about. */
 static bool is_clear(const struct multipart_content *c, struct slice content)
 {
 	struct slice delimiter = slice_of(c->delimiter, c->size);

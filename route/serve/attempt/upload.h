@@ -18,10 +18,10 @@ struct upload {
 	struct form form;
 	struct http_upload body;
 	size_t head_bytes;        /* of the client's body, up to the recording */
-	uint64_t announced_bytes; /* behind these */
+	uint64_t announced_bytes; /* the announced length of the rest of the body */
 	struct multipart_content content;
 	uint64_t recording_bytes; /* so far */
-	struct text tail;         /* from the boundary behind the recording on; NULL data: the recording goes on */
+	struct text tail;         /* the body from the boundary after the recording; NULL data: not reached yet */
 	bool client_paused, complete;
 };
 
@@ -30,20 +30,26 @@ static inline bool upload_is_open(const struct upload *upload)
 	return upload && !upload->complete;
 }
 
-/* By the head of a request that brings a form. */
+/* Whether a form may be streamed, judging by the request's head. */
 bool upload_is_possible(const struct request *request);
 
-/* Looks at what has come of a watched body. 1: *upload is set, in the arena. 0: not yet, or never. -ENOMEM. */
+/*
+ * Inspects the part of a watched body that has arrived. 1: *upload is set, in the arena; 0: the form cannot be
+ * streamed, or not yet; -ENOMEM.
+ */
 int upload_open(struct request *request, struct upload **upload);
 
-/* More of the client's body. */
+/* Takes the next piece of the client's body. */
 bool upload_add(struct upload *upload, struct slice piece, struct api_error *refusal);
 
-/* The client waits while much lies here that the provider has not taken. */
+/* Pauses the client while too many bytes wait for the provider. */
 void upload_throttle_client(struct upload *upload);
 void upload_resume_client(struct upload *upload);
 
-/* The body has ended: form.document gets all fields. Once they were accepted, upload_complete() lets the end go. */
+/*
+ * Call at the end of the body: gives form.document all fields. If they are accepted, upload_complete() sends the rest
+ * to the provider.
+ */
 bool upload_read_tail(struct upload *upload, struct api_error *refusal);
 void upload_complete(struct upload *upload);
 

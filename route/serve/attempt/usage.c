@@ -1,4 +1,4 @@
-/* What an attempt used and why it finished: the provider's word, or the gateway's estimate. */
+/* What an attempt used and why it finished: as the provider reports it, or as the gateway estimates it. */
 #include "route/serve/attempt/internal.h"
 #include "route/serve/attempt/trace.h"
 
@@ -67,7 +67,7 @@ int attempt_read_billing(struct attempt *attempt)
 	return attempt->usage.itemized ? read_items(attempt) : 0;
 }
 
-/* Then the provider has counted, even if the usage itself is 0, as that of a call that only compacted is. */
+/* Items show that the provider counted, even if the usage is 0, as it is for a call that only compacted. */
 static bool has_items(const struct attempt *attempt)
 {
 	return attempt->notes.items && attempt->notes.items->count;
@@ -79,7 +79,7 @@ void attempt_estimate_prompt(struct attempt *attempt)
 		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
 }
 
-/* Tokens can be longer than is usual, but a provider writes no more of them than its limit, which a budget reserved. */
+/* Estimates output tokens from bytes, but no more than the provider's limit, which is what a budget reserved. */
 static uint64_t estimate_output(const struct attempt *attempt)
 {
 	uint64_t tokens = (attempt->output_bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN;
@@ -113,7 +113,7 @@ void attempt_count_usage(struct attempt *attempt)
 	}
 	usage->reported_nusd = reported_nusd;
 	usage->cost = cost;
-	/* A provider that counts nothing for what it sent is not believed either. */
+	/* Zero output tokens are not believed if the provider sent output. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
 		usage->completion_tokens = estimate_output(attempt);
 		usage->estimated = true;
@@ -136,7 +136,7 @@ void attempt_count_partial_usage(struct attempt *attempt)
 	}
 	if (usage->completion_tokens < reported.completion_tokens)
 		usage->completion_tokens = reported.completion_tokens;
-	if (attempt->cut) /* the provider went on behind the cost that it last told */
+	if (attempt->cut) /* the provider continued after the cost that it last reported */
 		usage->cost = USAGE_COST_UNTOLD;
 	usage->present = true; /* final: it is not estimated again */
 }
@@ -178,7 +178,7 @@ bool attempt_may_be_billed(const struct attempt *attempt)
 	return attempt->http.head_received_ns || (attempt->http.sent_ns && timed_out(attempt->failure.kind));
 }
 
-/* A stream's first event may count the prompt already. That is no bill, if an error follows before any output. */
+/* A stream's first event may count the prompt already. That is not billed if an error follows before any output. */
 bool attempt_failure_is_billed(const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;

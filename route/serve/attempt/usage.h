@@ -1,4 +1,4 @@
-/* What an attempt used: the provider's word, or the gateway's estimate. */
+/* What an attempt used: as the provider reports it, or as the gateway estimates it. */
 #ifndef ROUTE_SERVE_ATTEMPT_USAGE_H
 #define ROUTE_SERVE_ATTEMPT_USAGE_H
 
@@ -7,26 +7,26 @@
 struct attempt;
 struct price_settings;
 
-/* What its bill may need besides attempt->usage. */
+/* What an attempt's bill may need besides attempt->usage. */
 struct usage_notes {
-	struct usage_items *items; /* NULL: the usage is all */
-	/* Of the model that the response names, or else of the attempt's own. NULL: no name was read. */
+	struct usage_items *items; /* NULL: the usage is not itemized */
+	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
 	bool error_body;          /* its whole response has a 2xx status, and an error instead of a result */
 	bool with_error;          /* the event that ended its stream with an error had the usage */
-	bool interrupted;         /* the provider gave up a whole answer, which its translation does not tell */
+	bool interrupted;         /* the provider aborted a whole response, which its translation hides */
 };
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */
 void attempt_count_usage(struct attempt *attempt);
-void attempt_count_partial_usage(struct attempt *attempt);    /* of a stream that stops before its last report */
+void attempt_count_partial_usage(struct attempt *attempt);    /* for a stream that stops before its last report */
 void attempt_count_unfinished_usage(struct attempt *attempt); /* adds what the provider did beyond what was read */
 
 /* Whether the provider may be working on its request, or has done so, and bills that. */
 bool attempt_may_be_billed(const struct attempt *attempt);
 
-/* Of one that failed before any content. */
+/* Whether the provider bills an attempt that failed before any content. */
 bool attempt_failure_is_billed(const struct attempt *attempt);
 
 #endif
