@@ -30,7 +30,7 @@ static inline int64_t receipt_total_nusd(const struct receipt *receipt)
 	return add_nusd(receipt->provider_cost_nusd, receipt->platform_fee_nusd);
 }
 
-/* receipt_print() writes the JSON of docs/receipts.md; other printers write a part of it, or more. */
+/* receipt_print() writes the JSON of docs/reference/receipts.md; other printers write less or more. */
 typedef void receipt_printer(const struct receipt *receipt, struct text *json);
 receipt_printer receipt_print;
 

@@ -143,57 +143,57 @@ struct receipt {
  */
 /* clang-format off */
 #define RECEIPT_FIELDS(FIELD, STORED, SHOWN) \
-	FIELD(1, id, r->request_id, 0, "request_id", id, "The call's id, as in `x-request-id`.") \
-	FIELD(1, time, r->wall_ns, 1, "timestamp", time, "When the request's head arrived (RFC 3339, UTC).") \
+	FIELD(1, id, r->request_id, 0, "request_id", id, "The request's id, as in `x-request-id`.") \
+	FIELD(1, time, r->wall_ns, 1, "timestamp", time, "When the request's headers arrived (RFC 3339, UTC).") \
 	FIELD(1, flag, r->stream, 11, "stream", boolean, "Whether the client asked for a stream.") \
 	STORED(1, flag, r->has_score) \
 	FIELD(1, flag, r->tokens_estimated, 55, "execution.tokens.estimated", boolean, \
-		"Whether the gateway estimated tokens that the provider did not count.") \
+		"Whether the gateway estimated tokens because the provider did not report them.") \
 	STORED(1, flag, r->client_gone) \
 	STORED(1, flag, r->hosted) \
 	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
-		"Whether something that the call used has no price, so that the cost may be wrong.") \
+		"Whether something that the request used has no price, so the cost may be wrong.") \
 	STORED(1, spare_bits, *r) \
 	FIELD(1, api, r->api, 10, "api", api, "The API that was called.") \
-	FIELD(1, u16, r->status, 12, "status", integer, "The call's HTTP status; 499 if the client left first.") \
+	FIELD(1, u16, r->status, 12, "status", integer, "The HTTP status; 499 if the client disconnected.") \
 	STORED(1, u32, r->score_milli) \
 	SHOWN(r, 26, "routing.score", score, "How hard the request is, from 0 to 1; null if it was not scored.") \
-	FIELD(1, u64, r->latency_ns, 43, "execution.latency_ms", ms, "Time from the request's head to the receipt.") \
+	FIELD(1, u64, r->latency_ns, 43, "execution.latency_ms", ms, "Time from request headers to the receipt.") \
 	FIELD(1, u64, r->ttft_ns, 44, "execution.ttft_ms", ms_or_null, "Time to a stream's first content.") \
 	FIELD(1, u64, r->overhead_ns, 45, "execution.routing_overhead_ms", fractional_ms, \
-		"Time that the gateway itself took, as in `X-Gateway-Overhead-Us`.") \
-	FIELD(1, u64, r->prompt_tokens, 50, "execution.tokens.prompt", integer, "Tokens of the prompt.") \
-	FIELD(1, u64, r->completion_tokens, 51, "execution.tokens.completion", integer, "Tokens of the answer.") \
-	SHOWN(r->prompt_tokens + r->completion_tokens, 52, "execution.tokens.total", integer, "The sum of both.") \
+		"Time spent in the gateway itself, as in `X-Gateway-Overhead-Us`.") \
+	FIELD(1, u64, r->prompt_tokens, 50, "execution.tokens.prompt", integer, "Tokens in the prompt.") \
+	FIELD(1, u64, r->completion_tokens, 51, "execution.tokens.completion", integer, "Tokens in the response.") \
+	SHOWN(r->prompt_tokens + r->completion_tokens, 52, "execution.tokens.total", integer, "Prompt plus response.") \
 	FIELD(1, u64, r->cached_tokens, 53, "execution.tokens.cached", integer, \
 		"Prompt tokens that the provider read from its cache.") \
 	FIELD(1, u64, r->reasoning_tokens, 54, "execution.tokens.reasoning", integer, \
-		"Answer tokens that the model spent on reasoning.") \
+		"Response tokens that the model spent on reasoning.") \
 	FIELD(1, i64, r->provider_cost_nusd, 60, "cost.provider_cost_usd", usd, \
-		"The usage at the model's price, or the cost that the provider reported, less the free part.") \
+		"The usage at the model's price, or the cost that the provider reported, minus free tokens.") \
 	FIELD(1, i64, r->platform_fee_nusd, 61, "cost.platform_fee_usd", usd, \
-		"The workspace's `platform_fee_percent` of that.") \
-	SHOWN(receipt_total_nusd(r), 62, "cost.total_usd", usd, "The sum of both, which spend and budgets count.") \
+		"The workspace's `platform_fee_percent` of the provider cost.") \
+	SHOWN(receipt_total_nusd(r), 62, "cost.total_usd", usd, "Cost plus fee; spend and budgets count this.") \
 	FIELD(1, i64, r->savings_nusd, 63, "cost.savings_vs_default_usd", usd, \
 		"How much more `routing.baseline_model` would have cost for the same tokens; may be negative.") \
 	FIELD(1, u64, r->free_tokens, 64, "cost.free_allowance_used_tokens", integer, \
 		"Tokens drawn from a hosted model's `free_tokens_per_month`.") \
-	FIELD(1, text, r->node, 2, "node", text, "The gateway that served the call.") \
+	FIELD(1, text, r->node, 2, "node", text, "The gateway that served the request.") \
 	FIELD(1, text, r->region, 3, "region", text, "That gateway's `region`.") \
 	FIELD(1, text, r->workspace, 4, "workspace", text, "The key's workspace.") \
 	FIELD(1, text, r->team, 5, "team", text, "The key's team.") \
-	FIELD(1, text, r->key_id, 6, "key_id", text, "The id of the key that made the call.") \
+	FIELD(1, text, r->key_id, 6, "key_id", text, "The id of the virtual key that was used.") \
 	FIELD(1, text, r->endpoint, 7, "endpoint", text, "`PROJECT/SLUG` if an endpoint was called.") \
-	FIELD(1, text, r->finish_reason, 13, "finish_reason", text, "Why the answer ended, such as `stop`.") \
+	FIELD(1, text, r->finish_reason, 13, "finish_reason", text, "Why the response ended, such as `stop`.") \
 	FIELD(1, text, r->strategy, 20, "routing.strategy", text, \
 		"How the model was chosen, such as `direct`, `rule`, `cost_optimized` or `shadow`.") \
-	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model that was asked for.") \
-	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that served; null if none did.") \
+	FIELD(1, text, r->requested_model, 21, "routing.requested_model", text, "The model in the request.") \
+	FIELD(1, text, r->winner, 23, "routing.winner", text, "The model that responded; null if none did.") \
 	FIELD(1, long_text, r->reason, 24, "routing.reason", text, "The reasons for the choice, in words.") \
 	FIELD(1, text, r->bucket, 25, "routing.bucket", text, \
 		"`simple`, `standard` or `complex`; `direct` if the request was not scored.") \
-	FIELD(1, text, r->provider, 40, "execution.provider", text, "The provider that served or was tried last.") \
-	FIELD(1, text, r->model, 41, "execution.model", text, "The model that served or was tried last.") \
+	FIELD(1, text, r->provider, 40, "execution.provider", text, "The provider that was tried last.") \
+	FIELD(1, text, r->model, 41, "execution.model", text, "The model that was tried last.") \
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
 	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
@@ -202,8 +202,8 @@ struct receipt {
 	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
 	STORED(1, attempts, *r) \
 	SHOWN(receipt_fallback_used(r), 90, "fallback.used", boolean, \
-		"Whether a fallback model served, or an attempt followed a failed one.") \
-	SHOWN(r, 91, "fallback.attempts", attempts, "The attempts that failed or were outrun, at most 8.") \
+		"Whether a fallback model responded, or an attempt followed a failed one.") \
+	SHOWN(r, 91, "fallback.attempts", attempts, "Attempts that failed or lost to a hedge, at most 8.") \
 	STORED(1, tags, *r) \
 	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
@@ -212,25 +212,25 @@ struct receipt {
 	FIELD(4, u32, r->cache_similarity_ppm, 71, "cache.similarity", ppm_or_null, \
 		"How close the prompt of a semantic hit was, from 0 to 1.") \
 	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
-		"What a cached or shared answer cost when it was bought.") \
+		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
 	STORED(5, facts, r->facts) \
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
-		"Where the price came from; null where none applied, and in receipts of older releases.") \
+		"Where the price came from; null if none applied, or the receipt predates this field.") \
 	FIELD(6, u32, r->output_cap_tokens, 46, "execution.output_cap", integer_or_null, \
-		"The number of tokens to which the gateway limited the answer; null if it set no limit.") \
+		"The limit on output tokens that the gateway set; null if it set none.") \
 	STORED(7, flag, r->fallback_served) \
 	STORED(7, error, r->error) \
-	SHOWN(&r->error, 15, "error", error, "Why the call failed; null if it did not, and in receipts of older releases.")
+	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if the receipt predates this field.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \
-		"The `code` that the client got, or else its `type`; `client_closed_request` if the client left.") \
+		"The `code` that the client got, or else its `type`; `client_closed_request` if it disconnected.") \
 	FIELD(7, text, r->kind, 1, "kind", text, \
 		"The kind of limit, budget or guardrail, such as `rpm` or `monthly`, or how the provider failed.") \
 	FIELD(7, message, r->message, 2, "message", required_text, "What went wrong, in words.") \
-	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget refused, such as `key` or `team`.")
+	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget was hit, such as `key` or `team`.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \
@@ -240,7 +240,7 @@ struct receipt {
 	FIELD(1, text, r->provider, 0, "provider", text, "The provider that was called.") \
 	FIELD(1, text, r->model, 1, "model", text, "The model that was called.") \
 	FIELD(1, text, r->credential, 2, "credential", text, "The credential's name or the connection's id.") \
-	FIELD(1, long_text, r->error, 4, "error", text, "Why it did not serve, such as `tls_expired` or `outrun`.") \
+	FIELD(1, long_text, r->error, 4, "error", text, "Why, such as `tls_expired`; `outrun` if a hedge won.") \
 	FIELD(1, u16, r->status, 3, "status", integer_or_null, "The provider's HTTP status; null without one.") \
 	FIELD(1, u64, r->latency_ns, 5, "latency_ms", ms, "How long the attempt took.")
 

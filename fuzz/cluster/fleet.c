@@ -12,7 +12,7 @@ static void configure(struct machine *machine, struct bytes *yaml)
 
 /*
  * Pauses, crashes and partitions in a row can keep a started node from catching up in the 10 s that
- * docs/cluster-admin.md gives it. Without such a fault during the wait, it has no excuse.
+ * docs/reference/cluster.md gives it. Without such a fault during the wait, it has no excuse.
  */
 static bool waited_out_a_start(const struct ask *call)
 {

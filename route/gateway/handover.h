@@ -1,5 +1,6 @@
 /*
- * A gateway's part in a hand-over to another process (docs/upgrades.md). All calls are the control thread's, and block.
+ * A gateway's part in a hand-over to another process (docs/production.md). All calls are the control thread's, and
+ * block.
  *
  *   old: handover_release() -> handover_retire() -> handover_finished() -> gateway_drain(); or -> handover_reclaim()
  *   new: opened with sockets->paused -> handover_accept()

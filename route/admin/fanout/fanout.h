@@ -1,7 +1,7 @@
 /*
- * Any node answers for all (docs/cluster-admin.md). The node that is asked sends the request to every member, itself
- * included. Each runs the route's ordinary handler for the same caller (part.c), and the asker pulls those answers
- * piece by piece (fanout.c) and merges them (merge_*.c). routes.c says which route merges how.
+ * Any node answers for all (docs/reference/cluster.md). The node that is asked sends the request to every member,
+ * itself included. Each runs the route's ordinary handler for the same caller (part.c), and the asker pulls those
+ * answers piece by piece (fanout.c) and merges them (merge_*.c). routes.c says which route merges how.
  */
 #ifndef ROUTE_ADMIN_FANOUT_FANOUT_H
 #define ROUTE_ADMIN_FANOUT_FANOUT_H

@@ -1,5 +1,5 @@
 /*
- * Recommendations from recent receipts: docs/recommendations.md. Open ones are worked out for each question, and only
+ * Recommendations from recent receipts: docs/receipts.md. Open ones are worked out for each question, and only
  * decided ones are stored. The rules are in rules.h.
  */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATIONS_H

@@ -1,6 +1,6 @@
 /*
- * What stored calls would have come to under another configuration: docs/what-if.md. Start reading at replay.c.
- * These functions block, and belong on a thread of their own.
+ * What stored calls would have come to under another configuration: docs/reference/receipts.md. Start reading at
+ * replay.c. These functions block, and belong on a thread of their own.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
 #define ROUTE_ADMIN_WHAT_IF_WHAT_IF_H

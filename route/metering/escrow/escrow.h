@@ -1,5 +1,5 @@
 /*
- * Budgets, balances and allowances over all nodes of a cluster (docs/cluster-budgets.md). A node spends only rights
+ * Budgets, balances and allowances over all nodes of a cluster (docs/cluster.md). A node spends only rights
  * that it holds. A workspace's home mints them, up to the limit, and lends them. A node returns rights by burning them,
  * which lets the home mint them again.
  *

@@ -1,5 +1,5 @@
 /*
- * One node's side of rate limits over a cluster (docs/cluster-calls.md). The home of a workspace keeps its meters.
+ * One node's side of rate limits over a cluster (docs/reference/cluster.md). The home of a workspace keeps its meters.
  * Every node, the home too, borrows from it: a loan is one request, or a lease of many.
  *
  * A loan is good for less than QUOTA_LEASE_NS from its first asking, and the home counts it for that much longer than

@@ -28,7 +28,7 @@ static const char introduction[] =
 	"\n"
 	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
 	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
-	"  one is an error in a field that [restricts something](../security.md#variables-and-secrets).\n"
+	"  one is an error in a field that [restricts something](operations.md#variables-and-secrets).\n"
 	"- **Defaults.** A field that is left out or `null` has its default. An unset list is empty, and the\n"
 	"  fields of an unset map have their own defaults. An unknown field is an error.\n"
 	"- **Durations and money.** A duration is a whole number in the unit that ends its name: `_ms`, `_s`,\n"

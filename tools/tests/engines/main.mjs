@@ -10,7 +10,7 @@ import { confirmed, failing, idsOf, makeCalls, readTopic, until, withSink } from
 import { watchedSuite } from "../e2e/support/watched.mjs";
 
 const build = path.resolve(process.argv[2]);
-const manual = (page) => fs.readFileSync(path.join(import.meta.dirname, "../../../docs", page), "utf8");
+const manual = fs.readFileSync(path.join(import.meta.dirname, "../../../docs/reference/receipts.md"), "utf8");
 const JAVA = ["-XX:TieredStopAtLevel=1", "-cp", `${build}/engines/kafka/*`];
 
 async function kill(child) {
@@ -71,8 +71,8 @@ const { tests } = watchedSuite("engines", {
       assert.equal(answer.status, 200, text);
       return text.split("\n").slice(0, -1).map((line) => JSON.parse(line));
     };
-    const [table, spend, latency, progress] = manual("operations.md").match(/(?<=```sql\n)[^`]+/g);
-    const config = withSink(world, `url: "${base}${manual("sinks.md").match(/\?\S+JSONEachRow/)}"`).replaceAll("input: 1,", "input: 1.0001,");
+    const [table, spend, latency, progress] = manual.match(/(?<=```sql\n)[^`]+/g);
+    const config = withSink(world, `url: "${base}${manual.match(/\?\S+JSONEachRow/)}"`).replaceAll("input: 1,", "input: 1.0001,");
     const first = await startEngine();
     await sql(table);
     await world.start(world.settings());

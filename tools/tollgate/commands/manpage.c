@@ -18,7 +18,7 @@ static const char description[] = "tollgate stands between programs that speak t
 
 static const char see_also[] =
 	"The manual is in the docs folder of the source: configuration.md lists every field, api.md every path and "
-	"error code, security.md what to close, and operations.md covers TLS, backup and upgrade.";
+	"error code, and production.md covers security, TLS, backups and upgrades.";
 
 static const struct variable {
 	const char *name, *help;

@@ -1,4 +1,4 @@
-/* The system calls that a gateway may still make once it has started. docs/security.md says what that protects. */
+/* The system calls that a started gateway may still make. docs/reference/operations.md says what that protects. */
 #ifndef TOOLS_TOLLGATE_DAEMON_RUN_SECCOMP_H
 #define TOOLS_TOLLGATE_DAEMON_RUN_SECCOMP_H
 

@@ -1,5 +1,5 @@
 /*
- * The tenancy's part in a cluster (docs/cluster-admin.md), as the shards see it. In this folder:
+ * The tenancy's part in a cluster (docs/reference/cluster.md), as the shards see it. In this folder:
  *
  *   object, object_row         what is replicated, and how it merges; pure
  *   stored_object, batch*      the store's side, on the tenancy's thread

@@ -88,7 +88,7 @@ class Generated(InTree):
         frame = "before\n<!-- generated: receipt -->\n{}\n<!-- end generated -->\nafter\n"
         pages = [
             self.write("docs/reference/configuration.md", "old\n"),
-            self.write("docs/receipts.md", frame.format("old")),
+            self.write("docs/reference/receipts.md", frame.format("old")),
         ]
         self.assertEqual(len(self.problems()), 2)
         self.assertEqual(self.problems(rewrite=True), [])
@@ -97,7 +97,7 @@ class Generated(InTree):
 
     def test_missing_markers_fail(self) -> None:
         self.write("docs/reference/configuration.md", "old\n")
-        self.write("docs/receipts.md", "receipt\n")
+        self.write("docs/reference/receipts.md", "receipt\n")
         self.assertIn("expected the lines", self.problems(rewrite=True)[0])
 
 

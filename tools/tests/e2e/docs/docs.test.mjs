@@ -104,7 +104,7 @@ const tests = {
     }
   }),
 
-  "monitoring.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
+  "metrics.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
     issue(demo.folder, "server"); // one metric exists only with a certificate
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${demo.at("server.pem")}, key: ${demo.at("server.key")} } }`;
     const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`));
@@ -114,13 +114,13 @@ const tests = {
     await errorCodeOf(demo, { method: "GET", target: "/admin/status" }, DEMO_MASTER_KEY);
     const [adminRecord] = await eventually(() => gateway.child.output().match(/^\{.*"path":"\/admin\/status".*\}$/m), "the admin's record");
     const logged = Object.keys({ ...JSON.parse(record), ...JSON.parse(adminRecord) });
-    const fields = rows("docs/monitoring.md", "Logs").flatMap(([names]) => codeSpans(names));
+    const fields = rows("docs/reference/metrics.md", "Log fields").flatMap(([names]) => codeSpans(names));
     const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "trace_id"];
     assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
 
     await post(demo, "/admin/teams", { id: "gauged", budget: { daily_usd: 1 } }, { key: DEMO_MASTER_KEY });
     const text = await (await fetch(`${demo.base}/metrics`)).text();
-    const listed = rows("docs/monitoring.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
+    const listed = rows("docs/reference/metrics.md", "Metrics").map(([name, type, labels]) => ({ name: codeSpans(name)[0], type, labels }));
     assert.deepEqual(listed.map(({ name, type }) => `${name} ${type}`).sort(), captures(text, /^# TYPE (.*)$/gm).sort());
     for (const { name, labels } of listed) {
       if (name.startsWith("tollgate_cache_semantic_")) continue; // the demo has no index, so these have no samples

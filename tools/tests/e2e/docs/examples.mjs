@@ -7,7 +7,7 @@
 //   yaml      goes through `tollgate check`, with the demo's sections for those that it lacks; it is tollgate.yaml afterwards
 //             "yaml litellm" becomes config.yaml
 //   json      must parse
-//   sql       only in operations.md, where `make test-engines` finds and runs it
+//   sql       only in reference/receipts.md, where `make test-engines` finds and runs it
 //   toml      only in coding-agents.md, where `make test-real` finds and uses it
 //   c         must be an excerpt of the source
 //   mermaid   a diagram; it must begin with its type
@@ -207,7 +207,7 @@ const KINDS = {
   "yaml litellm": (demo, text) => fs.writeFileSync(demo.at("config.yaml"), text),
   yaml: (demo, text) => (text.startsWith("source:") ? checkCatalog : checkConfiguration)(demo, text),
   json: (_, text) => JSON.parse(text),
-  sql: (_, text) => assert.ok(read("docs/operations.md").includes(text), "only the SQL of operations.md is tested"),
+  sql: (_, text) => assert.ok(read("docs/reference/receipts.md").includes(text), "only the SQL of reference/receipts.md is tested"),
   toml: (_, text) => checkAgentPage(text),
   c: checkExcerpt,
   mermaid: (_, text) => assert.match(text, /^(flowchart|sequenceDiagram|stateDiagram)\b/),
