@@ -44,7 +44,7 @@ static const struct schema_field sink_fields[] = {
 		.offset = offsetof(struct sink_settings, options),
 		.count_offset = offsetof(struct sink_settings, option_count),
 		.secret = true,
-		.meaning = "Kafka: [librdkafka's properties](../sinks.md#kafka) for TLS, SASL and compression."},
+		.meaning = "Kafka: [librdkafka's properties](receipts.md#kafka) for TLS, SASL and compression."},
 	ROW_INT("batch_bytes", struct sink_settings, batch_bytes, 1024, 64 << 20, "1048576",
 		"The most that is sent at once. A larger receipt goes alone."),
 	ROW_MS("interval_ms", struct sink_settings, interval_ns, 10, "1000",
@@ -82,8 +82,8 @@ static void check_members(struct settings_load *load, const struct config_node *
 static void check_option(struct settings_load *load, const struct config_node *node, const struct named_value *option)
 {
 	if (!is_allowed_option(option->name))
-		settings_error(load, node, "options", "%.64s cannot be set (expected a property of docs/sinks.md)",
-			option->name);
+		settings_error(
+			load, node, "options", "%.64s cannot be set (see docs/reference/receipts.md)", option->name);
 	else if (strstr(option->name, "sasl.mechanism") && strstr(option->value, "OAUTHBEARER"))
 		settings_warning(load, node, "options",
 			"the gateway cannot get a token for OAUTHBEARER, so this sink will fail (expected PLAIN or "

@@ -260,7 +260,7 @@ static const struct schema_field root_fields[] = {
 	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
-		"Where [every receipt is sent](../sinks.md): at most 8 Kafka topics or HTTP receivers."),
+		"Where [every receipt is sent](receipts.md#sinks): at most 8 Kafka topics or HTTP receivers."),
 	ROW_PART("cluster", cluster_schema, "Several gateways as one: see [Clusters](../cluster.md)."),
 	ROW_ITEMS("projects", SCHEMA_LIST, struct settings, projects, project_count, project_schema,
 		"Groups of endpoints: stored prompts that are called by name."),

@@ -38,10 +38,10 @@ const tests = {
   },
 
   async "the docs name each of the cluster's metrics"({ nodes: [n1] }) {
-    const text = await (await fetch(`${n1.base}/metrics`)).text(), docs = new URL("../../../../docs/", import.meta.url);
-    const pages = fs.readdirSync(docs).filter((name) => name.endsWith(".md")).map((name) => fs.readFileSync(new URL(name, docs), "utf8")).join();
+    const text = await (await fetch(`${n1.base}/metrics`)).text();
+    const page = fs.readFileSync(new URL("../../../../docs/reference/metrics.md", import.meta.url), "utf8");
     assert.match(text, /^tollgate_cluster_lag\{origin="n2"\} \d+$/m);
-    assert.deepEqual(text.match(/(?<=^# TYPE )tollgate_cluster_\w+/gm).filter((name) => !pages.includes(name)), []);
+    assert.deepEqual(text.match(/(?<=^# TYPE )tollgate_cluster_\w+/gm).filter((name) => !page.includes(name)), []);
   },
 
   async "wrong settings are refused only when the cluster is enabled, and no key is printed"(cluster) {
