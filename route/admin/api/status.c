@@ -77,7 +77,9 @@ static void print_status(const struct request *request, struct text *text)
 
 	text_literal(text, "{\"status\":");
 	text_add(text, draining ? SLICE("\"draining\"") : SLICE("\"serving\""));
-	text_literal(text, ",\"version\":\"" TOLLGATE_VERSION "\",\"node\":");
+	text_literal(text, ",\"version\":");
+	text_json(text, slice_of_string(tollgate_version));
+	text_literal(text, ",\"node\":");
 	text_json(text, services->node);
 	text_literal(text, ",\"region\":");
 	text_json_or_null(text, slice_of_string(settings->region));

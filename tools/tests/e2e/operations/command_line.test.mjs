@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
-import { captures } from "../docs/pages.mjs";
+import { ROOT, captures } from "../docs/pages.mjs";
 import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, post } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 import { userSuite } from "../support/user.mjs";
@@ -83,6 +83,14 @@ keys: [{ name: shop, secret: ${KEY} }, { name: 検索チーム, secret: ${OTHER_
 const frame = async (user, more = "") => JSON.parse(await user.shell(`tollgate top --batch --json --window 3600 ${more}`));
 
 const running = {
+  async "every place that shows the version has the same one, with the commit of a build from git"(user) {
+    const { version } = JSON.parse(await user.shell("tollgate version --json"));
+    assert.match(version, fs.existsSync(`${ROOT}/.git`) ? /^\d+\.\d+\.\d+\+g[0-9a-f]{8,}$/ : /^\d+\.\d+\.\d+$/);
+    const asked = (target) => `curl -fsS -H "Authorization: Bearer $TOLLGATE_MASTER_KEY" $TOLLGATE_URL${target}`;
+    for (const command of ["tollgate --version", "tollgate status", "tollgate cluster", asked("/admin/me"), asked("/metrics")])
+      assert.ok((await user.shell(command)).includes(version), command);
+  },
+
   async "tables fit a terminal with names and colours, and are whole in a pipe"(user, { ids }) {
     for (const width of [20, 50, 80, 200]) {
       const { screen, bytes } = await user.terminal("tollgate receipts", { size: [width, 24] }).ended;
