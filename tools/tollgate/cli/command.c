@@ -15,7 +15,7 @@ enum { FIRST_LONG_CODE = 256, WORDS_BYTES = 512 };
 static const struct command_option gateway_options[] = {
 	{"url", "URL", .help = "the gateway to ask (default: $TOLLGATE_URL, else http://127.0.0.1:8080)"},
 	{"admin-key", "KEY", .help = "master key or admin token (default: $TOLLGATE_MASTER_KEY)"},
-	{"ca", "FILE", .help = "trusted issuers for https, as PEM (default: the system's)"},
+	{"ca", "FILE", .help = "CA certificates for https, as PEM (default: the system's)"},
 	{"insecure", .help = "trust any certificate"},
 	{"json", .help = "print JSON"},
 	{0},

@@ -149,10 +149,10 @@ static int check(const struct arguments *arguments)
 static const struct command_option options[] = {
 	{"config", "FILE", "ours or LiteLLM's (default: ./" CONFIGURATION_HERE ", then " CONFIGURATION_OF_HOST ")",
 		.letter = 'c'},
-	{"strict", .help = "fail if the configuration leaves anything open"},
+	{"strict", .help = "fail on a security warning too"},
 	{"receipts", NULL, "verify the receipts: hash chain, indexes and sums", .needs = "data-dir",
 		.excludes = "ledger"},
-	{"ledger", NULL, "verify the workspaces' balances: numbering, sums, and what the receipts leave",
+	{"ledger", NULL, "verify the workspaces' balances: numbering, sums, and agreement with the receipts",
 		.needs = "data-dir"},
 	{"data-dir", "DIR", "data_dir of a gateway that is stopped", .letter = 'd', .excludes = "config strict"},
 	{0},
@@ -162,7 +162,7 @@ const struct command command_check = {
 	.name = "check",
 	.summary = "validate a configuration, or the receipts of a data directory",
 	.description = "Prints everything that is wrong with a configuration, each as FILE:LINE:COLUMN: message. It "
-		       "warns of what the configuration leaves open, and of certificates that expire within 30 days.\n"
+		       "warns of insecure settings, and of certificates that expire within 30 days.\n"
 		       "With --receipts or --ledger it verifies a data directory instead. The exit status is 1 if "
 		       "anything is wrong.",
 	.examples = "tollgate check --strict -c tollgate.yaml\ntollgate check --receipts -d /var/lib/tollgate/data",

@@ -219,18 +219,18 @@ static int manage_cluster(const struct arguments *arguments)
 }
 
 static const struct command_verb verbs[] = {
-	{"status", NULL, "print members, lag, ring keys and rights (the default)"},
+	{"status", NULL, "print members, lag, cluster keys and budget leases (the default)"},
 	{"drain", "NODE", "stop a node that will return"},
-	{"leave", "NODE", "stop a node for good"},
-	{"rehome", "[WORKSPACE]", "move the home of a workspace's budgets and limits"},
+	{"leave", "NODE", "stop a node and remove it from the cluster"},
+	{"rehome", "[WORKSPACE]", "move a workspace's budgets and limits to another owner node"},
 	{0},
 };
 
 static const struct command_option options[] = {
-	{"to", "NODE", "the new home (default: the node that is asked)", .verbs = "rehome"},
+	{"to", "NODE", "the new owner node (default: the node that is asked)", .verbs = "rehome"},
 	{"lost", "NODE", "this node, by name or id, will never return; without WORKSPACE, for all of them",
 		.verbs = "rehome"},
-	{"forfeit", .help = "hand out again what the lost node held, which may overspend", .verbs = "rehome",
+	{"forfeit", .help = "lend the lost node's budget leases again, which may overspend", .verbs = "rehome",
 		.needs = "lost"},
 	{"dry-run", .help = "print what would happen", .verbs = "rehome"},
 	{0},
@@ -238,10 +238,10 @@ static const struct command_option options[] = {
 
 const struct command command_cluster = {
 	.name = "cluster",
-	.summary = "print a cluster's members, drain a node, move a home",
-	.description = "Prints the cluster as the node at --url sees it. That node comes first.\n"
-		       "For drain and leave, --url has to be that of NODE itself. The node finishes its calls, passes "
-		       "its homes and rights on, and exits.",
+	.summary = "print a cluster's members, drain a node, move a workspace",
+	.description =
+		"Prints the cluster as the node at --url sees it. That node comes first.\n"
+		"For drain and leave, --url has to be that of NODE itself. The node finishes its calls, hands over its workspaces and budget leases, and exits.",
 	.examples = "tollgate cluster\ntollgate cluster leave gw3 --url http://gw3:8080\ntollgate cluster rehome "
 		    "default --to gw2",
 	.verbs = verbs,

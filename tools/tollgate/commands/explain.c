@@ -172,7 +172,7 @@ static const struct command_option options[] = {
 
 const struct command command_explain = {
 	.name = "explain",
-	.summary = "explain from a receipt why a request went where it went",
+	.summary = "explain how a request was routed",
 	.description = "Explains a decision from its receipt: each candidate with its verdict and the figures that "
 		       "ranked it, and whether the same figures rank them in the same order again.",
 	.options = options,

@@ -8,19 +8,19 @@
 enum { BODY_BYTES = 65536 };
 
 static const struct command_verb verbs[] = {
-	{"create", NULL, "make a key; needs --name"},
+	{"create", NULL, "create a key; needs --name"},
 	{"list", NULL, "list keys; --workspace, --team and --status filter them"},
 	{"show", "KEY", "print a key"},
 	{"update", "KEY", "change a key"},
 	{"rotate", "KEY", "give a key a new secret"},
-	{"revoke", "KEY", "end a key for good"},
+	{"revoke", "KEY", "revoke a key permanently"},
 	{0},
 };
 
 /* The gateway checks the values. */
 static const struct command_option options[] = {
-	{"name", "NAME", "what people call it", .verbs = "create update"},
-	{"workspace", "ID", "whose it is (default: default); it cannot change", .verbs = "create update list"},
+	{"name", "NAME", "the key's name", .verbs = "create update"},
+	{"workspace", "ID", "its workspace (default: default); it cannot change", .verbs = "create update list"},
 	{"team", "ID", "a team of that workspace", .verbs = "create update list"},
 	{"environment", "NAME", "prod or dev; it cannot change", .verbs = "create update"},
 	{"model", "GLOB", "models it may use, once for each (default: *)", .verbs = "create update"},
@@ -28,18 +28,19 @@ static const struct command_option options[] = {
 	{"scope", "NAME",
 		"once for each: chat, responses, embeddings, moderations, images, audio, models, endpoints, receipts",
 		.verbs = "create update"},
-	{"allow-ip", "NETWORK", "from where, once for each: 10.0.0.0/8, 2001:db8::/32", .verbs = "create update"},
-	{"tag", "NAME=VALUE", "what its calls count for, once for each", .verbs = "create update"},
+	{"allow-ip", "NETWORK", "allowed client addresses, once for each: 10.0.0.0/8, 2001:db8::/32",
+		.verbs = "create update"},
+	{"tag", "NAME=VALUE", "a tag for its requests, once for each", .verbs = "create update"},
 	{"expires", "TIME", "2026-01-31T12:00:00Z, or null", .verbs = "create update"},
 	{"rpm", "N", "requests a minute", .verbs = "create update"},
 	{"rph", "N", "requests an hour", .verbs = "create update"},
 	{"rpd", "N", "requests a day", .verbs = "create update"},
 	{"tpm", "N", "tokens a minute", .verbs = "create update"},
-	{"concurrency", "N", "calls at once", .verbs = "create update"},
-	{"daily-usd", "X", "budget of a day", .verbs = "create update"},
-	{"weekly-usd", "X", "budget of a week", .verbs = "create update"},
-	{"monthly-usd", "X", "budget of a month", .verbs = "create update"},
-	{"per-request-usd", "X", "budget of a request", .verbs = "create update"},
+	{"concurrency", "N", "concurrent requests", .verbs = "create update"},
+	{"daily-usd", "X", "budget per day", .verbs = "create update"},
+	{"weekly-usd", "X", "budget per week", .verbs = "create update"},
+	{"monthly-usd", "X", "budget per month", .verbs = "create update"},
+	{"per-request-usd", "X", "budget per request", .verbs = "create update"},
 	{"disabled", "BOOL", "true: refuse its calls", .verbs = "create update"},
 	{"overlap", "SECONDS", "how long the old secret works after rotate (default: 86400)", .verbs = "rotate"},
 	{"status", "STATUS", "list only keys with this status", .verbs = "list"},
@@ -272,9 +273,10 @@ static int manage_keys(const struct arguments *arguments)
 const struct command command_keys = {
 	.name = "keys",
 	.summary = "create, list, show, update, rotate and revoke keys",
-	.description = "Makes and changes keys. KEY is a name or an id. A secret is printed once, by create and "
-		       "rotate; nobody can show it again.\n"
-		       "A limit of 0 means the plan's. A budget of null means none.",
+	.description =
+		"Creates and changes virtual keys. KEY is a name or an id. A secret is printed once, by create and "
+		"rotate; it cannot be shown again.\n"
+		"A limit of 0 removes the key's own limit, and a budget of null its budget.",
 	.examples = "tollgate keys create --name app --model 'openai/*' --monthly-usd 50\ntollgate keys rotate app "
 		    "--overlap 3600",
 	.verbs = verbs,

@@ -305,15 +305,15 @@ static int show_receipts(const struct arguments *arguments)
 }
 
 static const struct command_option options[] = {
-	{"id", "ID", "one receipt, whole, by its request id (req_...)",
+	{"id", "ID", "one complete receipt, by its request id (req_...)",
 		.excludes = "key model user since until fallback cache status error-code node follow format"},
-	{"content", NULL, "with --id: what was asked and answered, where the workspace keeps it", .needs = "id"},
+	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
 	{"user", "NAME", .help = "of one end user"},
 	{"since", "TIME", .help = "since then: 2026-01-31T12:00:00Z, or 30s, 15m, 24h, 7d ago"},
 	{"until", "TIME", "up to then", .excludes = "follow"},
-	{"fallback", "BOOL", "whether another deployment had to serve", .choices = "true false"},
+	{"fallback", "BOOL", "whether a retry or a fallback served", .choices = "true false"},
 	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
 	{"status", "STATUS", .help = "of one HTTP status, or of a class such as 5xx"},
 	{"error-code", "CODE", .help = "of calls that failed with this code, such as budget_exceeded"},

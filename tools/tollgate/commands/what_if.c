@@ -193,7 +193,7 @@ static const struct command_option options[] = {
 	{"config", "FILE", "the configuration to try (default: the running one)", .letter = 'c'},
 	{"since", "TIME", .help = "from then on: 2026-01-31, or 24h, 7d ago (default: 7d)"},
 	{"until", "TIME", .help = "up to then (default: now)"},
-	{"limit", "N", .help = "list so many receipts that would differ (default: 20)"},
+	{"limit", "N", .help = "list this many receipts that would differ (default: 20)"},
 	{0},
 };
 
@@ -202,7 +202,7 @@ const struct command command_what_if = {
 	.summary = "replay past calls against another configuration",
 	.description =
 		"Has the gateway replay its receipts against another configuration, and prints spend, refusals and "
-		"latency beside the past's. No provider is called, and nothing changes.",
+		"latency beside what really happened. No provider is called, and nothing changes.",
 	.examples = "tollgate what-if --config new.yaml --since 7d",
 	.options = options,
 	.asks_gateway = true,
