@@ -1,4 +1,4 @@
-/* See catalog.h. docs/models.md explains the fields. */
+/* See catalog.h. docs/reference/providers.md explains the fields. */
 #include "route/settings/catalog.h"
 
 #include "route/providers/dialects/dialect.h"

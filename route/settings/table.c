@@ -230,7 +230,7 @@ static const struct schema_field root_fields[] = {
 		"The services that calls are sent to."),
 	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,
 		"The models that clients can ask for, at most 4096."),
-	ROW_PART("catalog", catalog_schema, "The [model catalog](../models.md)."),
+	ROW_PART("catalog", catalog_schema, "The [model catalog](providers.md#the-catalog)."),
 	{.name = "plans",
 		.type = SCHEMA_NAMED,
 		MEMBER(struct settings, plans),

@@ -1,7 +1,7 @@
 /*
- * The model catalog: what is known of providers' models (docs/models.md). Several rows may match one model, and the
- * first that states a field wins. This module finds the fields as YAML; settings/catalog.h gives them their types.
- * It is used while a configuration is read, never on the request path.
+ * The model catalog: what is known of providers' models (docs/reference/providers.md). Several rows may match one
+ * model, and the first that states a field wins. This module finds the fields as YAML; settings/catalog.h gives them
+ * their types. It is used while a configuration is read, never on the request path.
  */
 #ifndef ROUTE_PROVIDERS_CATALOG_MODEL_CATALOG_H
 #define ROUTE_PROVIDERS_CATALOG_MODEL_CATALOG_H

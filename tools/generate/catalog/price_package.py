@@ -1,4 +1,4 @@
-"""Reads the Python package genai-prices that tools/tests pins. See "Updating the built-in data" in docs/models.md.
+"""Reads the Python package genai-prices that tools/tests pins. See docs/internals/data.md.
 
 usage: price_package.py data    prints the package's prices in the form of its published data.json
        price_package.py usages  prints route/metering/money/tests/usages.txt: drawn usages with what the package charges for them

@@ -1,6 +1,6 @@
 /*
- * Turns the published data of genai-prices into a catalog file (docs/models.md), one row a line. It reads the list of
- * providers of the formats v1 and v2, and the object with `units` and `providers` of v3. Pure.
+ * Turns the published data of genai-prices into a catalog file (docs/reference/providers.md), one row a line. It reads
+ * the list of providers of the formats v1 and v2, and the object with `units` and `providers` of v3. Pure.
  */
 #ifndef TOOLS_TOLLGATE_GENAI_PRICES_GENAI_PRICES_H
 #define TOOLS_TOLLGATE_GENAI_PRICES_GENAI_PRICES_H

@@ -179,7 +179,7 @@ const tests = {
   async "the committed prices and usages are what the installed package gives"(world) {
     const read = (file) => fs.readFileSync(path.join(root, file), "utf8"), folder = temporaryFolder(), data = path.join(folder, "data.json");
     const ofPackage = (what) => run(path.join(root, "tools/tests/python"), [path.join(root, "tools/generate/catalog/price_package.py"), what]);
-    const isCurrent = (file, { stdout, stderr }) => assert.ok(stdout === read(file), `${file} is stale: see docs/models.md\n${stderr}`);
+    const isCurrent = (file, { stdout, stderr }) => assert.ok(stdout === read(file), `${file} is stale: see docs/internals/data.md\n${stderr}`);
     const prices = "route/providers/catalog/data/prices.yaml", [, source, day] = read(prices).match(/^source: "(.*), (.*)"$/m);
     fs.writeFileSync(data, (await ofPackage("data")).stdout);
     isCurrent(prices, await run(`${world.build}/tollgate`, ["catalog", "convert", data, "--source", source, "--day", day]));

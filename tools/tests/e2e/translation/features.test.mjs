@@ -1,4 +1,4 @@
-// The table of kinds and features in docs/providers.md is what these probes find, from each of the three dialects. WRITE_DOCS=1 rewrites it.
+// The table of kinds and features in docs/reference/providers.md is what these probes find, from each of the three dialects. WRITE_DOCS=1 rewrites it.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
@@ -6,7 +6,7 @@ import { DIALECTS, ask } from "../support/dialects.mjs";
 import { ROOT, read } from "../docs/pages.mjs";
 import { checkEach, idsOf, openProviders } from "../support/providers.mjs";
 
-const PAGE = "docs/providers.md";
+const PAGE = "docs/reference/providers.md";
 const TABLE = /(?<=<!-- features -->\n).*?(?=<!-- \/features -->)/s;
 
 // The table is about kinds, so each has a model that lacks nothing: a real one where the name decides how to ask, else one that no catalog limits.
