@@ -19,7 +19,7 @@ const HOSTED = "  - { id: own/paid, provider: own, upstream_model: m, hosted: tr
 // A successor that the test moves step by step: see tools/tollgate/daemon/predecessor.c.
 const MESSAGE = { ok: 1, refused: 2, takeOver: 5, prepared: 7 };
 const version = (folder, name) => Number(source(folder).match(new RegExp(`${name}_VERSION = (\\d+)`))[1]);
-const VERSIONS = { channel: version("tools/tollgate/daemon", "CHANNEL"), schema: version("store", "SCHEMA"), receipt: version("store", "RECEIPT") };
+const VERSIONS = { channel: version("tools/tollgate/client", "CHANNEL"), schema: version("store", "SCHEMA"), receipt: version("store", "RECEIPT") };
 
 async function askForStore(world, { channel, schema, receipt } = VERSIONS) {
   const socket = net.connect(path.join(world.data, "run/control")).on("error", () => {});
