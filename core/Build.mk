@@ -1,4 +1,4 @@
-obj-y += arena.o arena_text.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o
+obj-y += arena.o arena_text.o array.o buffer.o clock.o config_expand.o config_json.o config_memory.o config_report.o config_tree.o
 obj-y += glob.o heap.o large.o log.o log_format.o mailbox.o metrics.o metrics_print.o nearest.o offload.o pool.o rand.o
 obj-y += rand_system.o resolve.o resolve_known.o schema.o schema_print.o schema_value.o shard.o shard_pause.o shard_thread.o
 obj-y += tally.o tcp_options.o text.o timer.o trie.o ulid.o version.o zone.o

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/array.h"
 #include "store/check.h"
 #include "store/commit.h"
 #include "store/disk.h"
@@ -65,15 +66,8 @@ static __attribute__((format(printf, 2, 3))) void say(struct check *check, const
 
 static int note_id(struct check *check, const struct ulid *id)
 {
-	if (check->id_count == check->id_capacity) {
-		size_t capacity = check->id_capacity ? 2 * check->id_capacity : 4096;
-		struct ulid *grown = reallocarray(check->ids, capacity, sizeof(*grown));
-
-		if (!grown)
-			return -ENOMEM;
-		check->ids = grown;
-		check->id_capacity = capacity;
-	}
+	if (!ARRAY_RESERVE(check->ids, check->id_capacity, check->id_count + 1))
+		return -ENOMEM;
 	check->ids[check->id_count++] = *id;
 	return 0;
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "core/array.h"
 #include "core/text.h"
 #include "store/ledger.h"
 #include "core/pack.h"
@@ -31,15 +32,8 @@ struct lines {
 
 static struct line *add_line(struct lines *lines)
 {
-	if (lines->count == lines->capacity) {
-		size_t capacity = lines->capacity ? 2 * lines->capacity : 32;
-		struct line *list = capacity > ROWS_MAX ? NULL : realloc(lines->list, capacity * sizeof(*list));
-
-		if (!list)
-			return NULL;
-		lines->list = list;
-		lines->capacity = capacity;
-	}
+	if (lines->count == ROWS_MAX || !ARRAY_RESERVE(lines->list, lines->capacity, lines->count + 1))
+		return NULL;
 	lines->list[lines->count] = (struct line){.number = 0};
 	return &lines->list[lines->count++];
 }

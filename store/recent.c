@@ -1,6 +1,8 @@
 /* Calls in the current day and hour: see recent.h. */
 #include "store/recent.h"
 
+#include "core/array.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -102,21 +104,11 @@ void recents_close(struct recents *recents)
 
 int recents_add(struct recents *recents, struct slice key, const struct recent *recent)
 {
-	struct found *found = malloc(sizeof(*found) + key.size);
+	bool has_room = ARRAY_RESERVE(recents->list, recents->capacity, recents->count + 1);
+	struct found *found = has_room ? malloc(sizeof(*found) + key.size) : NULL;
 
 	if (!found)
 		return -ENOMEM;
-	if (recents->count == recents->capacity) {
-		size_t capacity = recents->capacity ? 2 * recents->capacity : 64;
-		struct found **list = realloc(recents->list, capacity * sizeof(*list));
-
-		if (!list) {
-			free(found);
-			return -ENOMEM;
-		}
-		recents->list = list;
-		recents->capacity = capacity;
-	}
 	found->recent = *recent;
 	found->key_bytes = key.size;
 	memcpy(found->key, key.data, key.size);

@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "core/array.h"
 #include "core/text.h"
 #include "store/export/spend_row.h"
 #include "core/pack.h"
 
 enum spend_bounds {
-	ROWS_MAX = 262144, /* days times names; beyond, the range has to be narrower */
-	NAMES_FIRST_BYTES = 65536,
+	ROWS_MAX = 262144,    /* days times names; beyond, the range has to be narrower */
 	ROW_JSON_BYTES = 320, /* beside its names, which may be escaped six-fold */
 	HEAD_JSON_BYTES = 512,
 	DAY_BYTES = 4,
@@ -36,24 +36,9 @@ static int make_room(struct rows *rows, size_t name_bytes)
 {
 	if (rows->count == ROWS_MAX)
 		return -E2BIG;
-	if (rows->count == rows->capacity) {
-		size_t capacity = rows->capacity ? 2 * rows->capacity : 64;
-		struct row *list = realloc(rows->list, capacity * sizeof(*list));
-
-		if (!list)
-			return -ENOMEM;
-		rows->list = list;
-		rows->capacity = capacity;
-	}
-	if (rows->names_capacity - rows->names_size < name_bytes) {
-		size_t capacity = rows->names_capacity ? 2 * rows->names_capacity : NAMES_FIRST_BYTES;
-		char *names = realloc(rows->names, capacity);
-
-		if (!names)
-			return -ENOMEM;
-		rows->names = names;
-		rows->names_capacity = capacity;
-	}
+	if (!ARRAY_RESERVE(rows->list, rows->capacity, rows->count + 1) ||
+		!ARRAY_RESERVE(rows->names, rows->names_capacity, rows->names_size + name_bytes))
+		return -ENOMEM;
 	return 0;
 }
 

@@ -3,6 +3,8 @@
 
 #include "proto/gossip/state.h"
 
+#include "core/array.h"
+
 enum { LOGS_MAX = 16384 };
 enum { RECORD_URGENT = 1, RECORD_NEW_EXPIRY = 4, RECORD_HLC = 8 };
 
@@ -82,7 +84,7 @@ uint64_t gossip_log_top(const struct log *log)
 
 static bool make_room(struct log *log)
 {
-	size_t kept = 0, capacity = MAX(16, 2 * log->capacity);
+	size_t kept = 0;
 	struct entry *entries = log->entries;
 
 	if (log->holes > log->count / 4) {
@@ -93,12 +95,7 @@ static bool make_room(struct log *log)
 		log->holes = 0;
 		return true;
 	}
-	entries = reallocarray(entries, capacity, sizeof(*entries));
-	if (!entries)
-		return false;
-	log->entries = entries;
-	log->capacity = capacity;
-	return true;
+	return ARRAY_RESERVE(log->entries, log->capacity, log->count + 1);
 }
 
 bool gossip_log_add(struct log *log, struct row *row)

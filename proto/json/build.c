@@ -5,13 +5,12 @@
  */
 #include "proto/json/view.h"
 
+#include "core/array.h"
 #include "proto/json/error.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-
-enum { TEXTS_FIRST = 64 };
 
 /* Where the walk is goes by value: through memory it would be the slowest thing here. 0: nowhere, something is wrong.
  */
@@ -64,16 +63,7 @@ static bool reserve_texts(struct json_parser *p)
 		p->text_bytes = malloc(p->document.size);
 		p->text_bytes_capacity = p->text_bytes ? p->document.size : 0;
 	}
-	if (p->text_count == p->text_capacity) {
-		size_t capacity = p->text_capacity ? 2 * p->text_capacity : TEXTS_FIRST;
-		struct json_text *texts = realloc(p->texts, capacity * sizeof(*texts));
-
-		if (!texts)
-			return false;
-		p->texts = texts;
-		p->text_capacity = capacity;
-	}
-	return p->text_bytes != NULL;
+	return p->text_bytes && ARRAY_RESERVE(p->texts, p->text_capacity, p->text_count + 1);
 }
 
 /* A string that has escapes, or may have: the search for the next one has to go on. */

@@ -1,4 +1,5 @@
 /* The search: which places the deciders are asked about, and how custom matches join theirs. See pii.h. */
+#include "core/array.h"
 #include "core/glob.h"
 #include "proto/pii/internal.h"
 
@@ -80,18 +81,10 @@ static void add_match(struct search *search, struct pii_match match)
 {
 	struct pii_scanner *scanner = search->scanner;
 
-	if (scanner->match_count == scanner->match_capacity) {
-		size_t capacity = 2 * scanner->match_capacity + 256;
-		struct pii_match *matches = reallocarray(scanner->matches, capacity, sizeof(*matches));
-
-		if (!matches) {
-			search->failed = true;
-			return;
-		}
-		scanner->matches = matches;
-		scanner->match_capacity = capacity;
-	}
-	scanner->matches[scanner->match_count++] = match;
+	if (ARRAY_RESERVE(scanner->matches, scanner->match_capacity, scanner->match_count + 1))
+		scanner->matches[scanner->match_count++] = match;
+	else
+		search->failed = true;
 }
 
 static bool decide_by_form(struct probe *probe, size_t at)

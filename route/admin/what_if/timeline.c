@@ -1,6 +1,8 @@
 /* See timeline.h. */
 #include "route/admin/what_if/timeline.h"
 
+#include "core/array.h"
+
 #include <stdlib.h>
 
 static bool is_before(struct moment a, struct moment b)
@@ -13,14 +15,8 @@ bool timeline_add(struct timeline *timeline, uint64_t at_ns, void *item)
 	const struct moment added = {at_ns, timeline->added++, item};
 	size_t at;
 
-	if (timeline->count == timeline->capacity) {
-		struct moment *moments = reallocarray(timeline->moments, 2 * timeline->capacity + 1, sizeof(*moments));
-
-		if (!moments)
-			return false;
-		timeline->moments = moments;
-		timeline->capacity = 2 * timeline->capacity + 1;
-	}
+	if (!ARRAY_RESERVE(timeline->moments, timeline->capacity, timeline->count + 1))
+		return false;
 	for (at = timeline->count++; at && is_before(added, timeline->moments[(at - 1) / 2]); at = (at - 1) / 2)
 		timeline->moments[at] = timeline->moments[(at - 1) / 2];
 	timeline->moments[at] = added;

@@ -1,6 +1,7 @@
 /* See history.h. */
 #include "route/metering/limits/history.h"
 
+#include "core/array.h"
 #include "route/metering/limits/bind.h"
 #include "route/metering/limits/merge.h"
 #include "store/scan/scan.h"
@@ -21,17 +22,7 @@ void limit_history_fini(struct limit_history *history)
 
 bool limit_history_reserve(struct limit_history *history, size_t rows)
 {
-	size_t capacity = 2 * history->count + rows;
-	struct limit_history_row *grown;
-
-	if (history->count + rows <= history->capacity)
-		return true;
-	grown = realloc(history->rows, capacity * sizeof(*grown));
-	if (!grown)
-		return false;
-	history->rows = grown;
-	history->capacity = capacity;
-	return true;
+	return ARRAY_RESERVE(history->rows, history->capacity, history->count + rows);
 }
 
 static void append(struct limit_history *history, uint64_t id, enum limit_kind kind, uint64_t at, uint64_t amount)

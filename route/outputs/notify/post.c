@@ -2,6 +2,7 @@
 #include "route/outputs/notify/post.h"
 
 #include "core/arena_text.h"
+#include "core/array.h"
 #include "route/routing/deployments/retry_after.h"
 #include "route/settings/webhook_rule.h"
 
@@ -48,15 +49,7 @@ static void on_data(struct http_call *call, struct slice data, struct buffer *bu
 	(void)buffer;
 	if (!post->keeps_answer)
 		return;
-	if (data.size > answer->capacity - answer->size) {
-		size_t capacity = 2 * answer->size + data.size;
-		char *grown = realloc(answer->data, capacity);
-
-		if (grown) {
-			answer->data = grown;
-			answer->capacity = capacity;
-		}
-	}
+	answer->full |= !ARRAY_RESERVE(answer->data, answer->capacity, answer->size + data.size);
 	text_add(answer, data);
 }
 

@@ -1,6 +1,7 @@
 /* Expiry reminders and spending anomalies: see watch.h. */
 #include "route/outputs/notify/watch.h"
 
+#include "core/array.h"
 #include "core/clock.h"
 #include "route/outputs/notify/alert.h"
 #include "route/metering/escrow/service.h"
@@ -46,7 +47,8 @@ struct watch {
 	struct shard *shard;
 	atomic_uint unsettled;  /* messages on their way to the sender */
 	struct notice *notices; /* by id */
-	unsigned count, capacity;
+	unsigned count;
+	size_t capacity;
 	struct hour *hours; /* one for each workspace of `snapshot`, in the order of their ids */
 	unsigned hour_count;
 	struct snapshot *snapshot; /* a reference */
@@ -100,15 +102,8 @@ static bool keep(struct watch *watch, const struct notice *notice)
 		watch->notices[place] = *notice;
 		return true;
 	}
-	if (watch->count == watch->capacity) {
-		unsigned capacity = watch->capacity ? 2 * watch->capacity : 64;
-		struct notice *grown = reallocarray(watch->notices, capacity, sizeof(*grown));
-
-		if (!grown)
-			return false;
-		watch->notices = grown;
-		watch->capacity = capacity;
-	}
+	if (!ARRAY_RESERVE(watch->notices, watch->capacity, watch->count + 1))
+		return false;
 	memmove(&watch->notices[place + 1], &watch->notices[place], (watch->count - place) * sizeof(*notice));
 	watch->notices[place] = *notice;
 	watch->count++;

@@ -1,6 +1,7 @@
 /* See table.h. */
 #include "tools/tollgate/cli/table.h"
 
+#include "core/array.h"
 #include "tools/tollgate/cli/command.h"
 
 #include <assert.h>
@@ -29,25 +30,11 @@ void table_fini(struct table *table)
 	free(table->cells);
 }
 
-static bool make_room(struct table *table)
-{
-	size_t capacity = 2 * table->capacity + TABLE_COLUMNS_MAX;
-	char **cells;
-
-	if (table->cell_count < table->capacity)
-		return true;
-	cells = reallocarray(table->cells, capacity, sizeof(*cells));
-	if (!cells)
-		return false;
-	table->cells = cells;
-	table->capacity = capacity;
-	return true;
-}
-
 void table_add(struct table *table, struct slice cell)
 {
 	unsigned *widest = &table->widest[table->cell_count % table->column_count], cells = terminal_cells(cell);
-	char *copy = make_room(table) ? calloc(cell.size + 1, 1) : NULL;
+	bool has_room = ARRAY_RESERVE(table->cells, table->capacity, table->cell_count + 1);
+	char *copy = has_room ? calloc(cell.size + 1, 1) : NULL;
 
 	if (!copy) {
 		table->failed = true;
