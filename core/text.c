@@ -4,7 +4,9 @@
  */
 #include "core/text.h"
 
+#include "core/civil.h"
 #include "core/clock.h"
+#include "core/hex.h"
 
 enum { DECIMAL_BYTES_MAX = 20, NUSD_PER_USD = 1000000000, NUSD_PER_USD_DIGITS = 9 };
 
@@ -224,29 +226,11 @@ void text_usd(struct text *t, int64_t nusd)
 	text_add(t, slice_of(start, (size_t)(end - start)));
 }
 
-struct date {
-	uint64_t year;
-	unsigned month, day;
-};
-
-/* Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms", civil_from_days, for days since 1970 only. */
-static struct date date_of_days(uint64_t days)
-{
-	uint64_t z = days + 719468, era = z / 146097, day_of_era = z % 146097;
-	uint64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-	uint64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-	uint64_t month_from_march = (5 * day_of_year + 2) / 153;
-	unsigned month = (unsigned)(month_from_march < 10 ? month_from_march + 3 : month_from_march - 9);
-
-	return (struct date){year_of_era + era * 400 + (month <= 2), month,
-		(unsigned)(day_of_year - (153 * month_from_march + 2) / 5 + 1)};
-}
-
 void text_rfc3339(struct text *t, uint64_t wall_ns)
 {
 	char form[] = "0000-00-00T00:00:00.000000Z";
 	uint64_t us = wall_ns / NS_PER_US, second = us / 1000000 % 86400;
-	struct date date = date_of_days(us / 1000000 / 86400);
+	struct civil_date date = civil_date((uint32_t)(us / 1000000 / 86400));
 
 	decimal_before(form + 4, date.year, 4);
 	decimal_before(form + 7, date.month, 2);
@@ -268,24 +252,15 @@ void text_milli(struct text *t, uint64_t value)
 	text_add(t, slice_of(start, (size_t)(end - start)));
 }
 
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)(c | 0x20);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 size_t text_percent_decode(struct slice encoded, char *decoded)
 {
 	size_t size = 0;
 
 	for (size_t i = 0; i < encoded.size; i++) {
-		int high = encoded.data[i] == '%' && i + 2 < encoded.size ? hex_digit(encoded.data[i + 1]) : -1;
-		int low = high >= 0 ? hex_digit(encoded.data[i + 2]) : -1;
+		int byte = encoded.data[i] == '%' && i + 2 < encoded.size ? hex_number(encoded.data + i + 1, 2) : -1;
 
-		if (low >= 0) {
-			decoded[size++] = (char)(high * 16 + low);
+		if (byte >= 0) {
+			decoded[size++] = (char)byte;
 			i += 2;
 		} else {
 			decoded[size++] = encoded.data[i];

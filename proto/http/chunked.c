@@ -1,6 +1,8 @@
 /* The decoder of chunked.h: a state machine over single bytes for the framing, whole runs for the data. */
 #include "proto/http/chunked.h"
 
+#include "core/hex.h"
+
 enum {
 	EXTENSION_MAX_BYTES = 256, /* of one chunk; nobody sends any,
 			and unbounded ones are an attack (CVE-2023-39326) */
@@ -16,17 +18,9 @@ void http_chunked_init(struct http_chunked *chunked, uint64_t body_max_bytes, ui
 	};
 }
 
-static int hex_value(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)(c | 0x20);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static enum http_chunked_result size_byte(struct http_chunked *d, char c)
 {
-	int value = hex_value(c);
+	int value = hex_digit(c);
 
 	if (value >= 0) {
 		if (++d->digits > SIZE_DIGITS_MAX)

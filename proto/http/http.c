@@ -4,6 +4,8 @@
  */
 #include "proto/http/http.h"
 
+#include "core/civil.h"
+
 struct phrase {
 	unsigned status;
 	struct slice text;
@@ -110,42 +112,17 @@ static void put_digits(char *to, unsigned count, uint64_t value)
 	}
 }
 
-struct civil {
-	uint64_t year;
-	unsigned month, day; /* from 0 and from 1 */
-};
-
-/*
- * Days since 1970-01-01 to a date of the Gregorian calendar, in years that begin in March, so that leap days come
- * last.
- */
-static struct civil civil_of_days(uint64_t days)
-{
-	uint64_t shifted = days + 719468; /* since 0000-03-01 */
-	uint64_t era = shifted / 146097, day_of_era = shifted % 146097;
-	uint64_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-	uint64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-	uint64_t month = (5 * day_of_year + 2) / 153; /* 0 is March */
-	bool next_year = month >= 10;
-
-	return (struct civil){
-		.year = year_of_era + era * 400 + next_year,
-		.month = (unsigned)(next_year ? month - 10 : month + 2),
-		.day = (unsigned)(day_of_year - (153 * month + 2) / 5 + 1),
-	};
-}
-
 void http_date(uint64_t unix_s, char text[static HTTP_DATE_BYTES])
 {
 	static const char weekdays[] = "ThuFriSatSunMonTueWed"; /* 1970-01-01 was a Thursday */
 	static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
 	uint64_t days = unix_s / 86400, second = unix_s % 86400;
-	struct civil date = civil_of_days(days);
+	struct civil_date date = civil_date((uint32_t)days);
 
 	memcpy(text, "Thu, 01 Jan 1970 00:00:00 GMT", HTTP_DATE_BYTES);
 	memcpy(text, weekdays + 3 * (days % 7), 3);
 	put_digits(text + 5, 2, date.day);
-	memcpy(text + 8, months + 3 * date.month, 3);
+	memcpy(text + 8, months + 3 * (date.month - 1), 3);
 	put_digits(text + 12, 4, date.year);
 	put_digits(text + 17, 2, second / 3600);
 	put_digits(text + 20, 2, second / 60 % 60);

@@ -1,6 +1,8 @@
 /* Forms in parts: see multipart.h. */
 #include "proto/http/multipart.h"
 
+#include "core/hex.h"
+
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>
@@ -138,10 +140,7 @@ static const char *find(struct slice s, struct slice part)
 /* The byte of "%XX" at the start of `s`; -1: there is none. */
 static int percent_byte(struct slice s)
 {
-	if (s.size < 3 || s.data[0] != '%' || !isxdigit((unsigned char)s.data[1]) ||
-		!isxdigit((unsigned char)s.data[2]))
-		return -1;
-	return (int)strtol((const char[]){s.data[1], s.data[2], '\0'}, NULL, 16);
+	return s.size >= 3 && s.data[0] == '%' ? hex_number(s.data + 1, 2) : -1;
 }
 
 /*

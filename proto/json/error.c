@@ -5,6 +5,8 @@
  */
 #include "proto/json/error.h"
 
+#include "core/hex.h"
+
 #include <errno.h>
 
 struct reader {
@@ -81,15 +83,11 @@ static int hex4(const struct reader *r, size_t ahead)
 	int value = 0;
 
 	for (size_t i = 0; i < 4; i++) {
-		int c = peek(r, ahead + i);
+		int digit = hex_digit(peek(r, ahead + i));
 
-		if (is_digit(c))
-			c -= '0';
-		else if (in_range(c | 0x20, 'a', 'f') && c > 0)
-			c = (c | 0x20) - 'a' + 10;
-		else
+		if (digit < 0)
 			return -1;
-		value = value * 16 + c;
+		value = value * 16 + digit;
 	}
 	return value;
 }

@@ -1,6 +1,8 @@
 /* Escapes in strings (RFC 8259 section 7): whether they are right, and what they stand for. */
 #include "proto/json/view.h"
 
+#include "core/hex.h"
+
 /* What the byte behind a backslash stands for; 0: none. `u` has its own way. */
 static const char simple[256] = {
 	['"'] = '"',
@@ -30,19 +32,7 @@ const char *json_find_escape(const char *from, const char *end)
 /* The four digits behind \u; -1 when they are not. */
 static int32_t read_unit(const char *escape)
 {
-	int32_t unit = 0;
-
-	for (unsigned i = 2; i < UNIT_BYTES; i++) {
-		char c = escape[i];
-
-		if (c >= '0' && c <= '9')
-			unit = unit * 16 + (c - '0');
-		else if ((c | 0x20) >= 'a' && (c | 0x20) <= 'f')
-			unit = unit * 16 + ((c | 0x20) - 'a' + 10);
-		else
-			return -1;
-	}
-	return unit;
+	return hex_number(escape + 2, UNIT_BYTES - 2);
 }
 
 static bool is_unit(const char *escape, const char *end, int32_t least, int32_t most)

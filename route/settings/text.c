@@ -3,6 +3,7 @@
 
 #include "core/civil.h"
 #include "core/clock.h"
+#include "core/hex.h"
 #include "core/text.h"
 #include "route/settings/features.h"
 
@@ -417,14 +418,6 @@ bool parse_secret(struct slice text, void *field, struct config_memory *memory)
 	return check_secret(text) && wc_Sha256Hash((const uint8_t *)text.data, (word32)text.size, field) == 0;
 }
 
-static int hex_digit(char c)
-{
-	if (isdigit((unsigned char)c))
-		return c - '0';
-	c = (char)tolower((unsigned char)c);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 bool parse_sha256_hex(struct slice text, void *field, struct config_memory *memory)
 {
 	uint8_t bytes[32];
@@ -434,11 +427,11 @@ bool parse_sha256_hex(struct slice text, void *field, struct config_memory *memo
 	if (text.size != 2 * sizeof(bytes))
 		return false;
 	for (i = 0; i < sizeof(bytes); i++) {
-		int high = hex_digit(text.data[2 * i]), low = hex_digit(text.data[2 * i + 1]);
+		int byte = hex_number(text.data + 2 * i, 2);
 
-		if (high < 0 || low < 0)
+		if (byte < 0)
 			return false;
-		bytes[i] = (uint8_t)(high << 4 | low);
+		bytes[i] = (uint8_t)byte;
 	}
 	memcpy(field, bytes, sizeof(bytes));
 	return true;

@@ -1,6 +1,7 @@
 /* Estimating tokens: see estimate.h. */
 #include "proto/llm/chat/estimate.h"
 
+#include "core/hex.h"
 #include "proto/llm/chat/signature.h"
 
 #include <sys/param.h>
@@ -186,15 +187,6 @@ static bool is_media(struct slice string)
 	return true;
 }
 
-static uint32_t hex_of(const char *digits)
-{
-	uint32_t value = 0;
-
-	for (unsigned i = 0; i < 4; i++)
-		value = value << 4 | (uint32_t)(digits[i] <= '9' ? digits[i] - '0' : (digits[i] | 0x20) - 'a' + 10);
-	return value;
-}
-
 /* An escape, behind its backslash. Half of a pair counts as half of a character beyond the first 2^16. */
 static uint32_t take_escape(struct slice *string)
 {
@@ -210,7 +202,7 @@ static uint32_t take_escape(struct slice *string)
 	case 'u':
 		if (string->size < 4)
 			return '?';
-		unit = hex_of(string->data);
+		unit = (uint32_t)hex_number(string->data, 4);
 		*string = slice_after(*string, 4);
 		return unit;
 	default:

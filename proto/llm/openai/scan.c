@@ -6,6 +6,7 @@
 #include "proto/llm/openai/scan.h"
 
 #include "core/buffer.h"
+#include "core/hex.h"
 #include "core/text.h"
 
 #include <assert.h>
@@ -110,11 +111,6 @@ static const char *plain_end(const char *at, const char *end)
 	return at < end ? at : end;
 }
 
-static bool is_hex(char c)
-{
-	return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'f');
-}
-
 /* Bytes of the escape at `at`, a backslash; 0: none, or half of a surrogate pair, which is left to the view. */
 static size_t escape_bytes(const char *at, size_t left)
 {
@@ -122,7 +118,7 @@ static size_t escape_bytes(const char *at, size_t left)
 		return 0;
 	if (at[1] != 'u')
 		return at[1] && strchr("\"\\/bfnrt", at[1]) ? 2 : 0;
-	if (left < 6 || !is_hex(at[2]) || !is_hex(at[3]) || !is_hex(at[4]) || !is_hex(at[5]))
+	if (left < 6 || hex_number(at + 2, 4) < 0)
 		return 0;
 	if ((at[2] | 0x20) == 'd' && at[3] >= '8')
 		return 0;

@@ -1,7 +1,8 @@
 /* Half an emoji: see surrogates.h. */
 #include "proto/llm/repair/surrogates.h"
 
-#include <ctype.h>
+#include "core/hex.h"
+
 #include <string.h>
 
 enum { ESCAPE_BYTES = 6 };
@@ -11,9 +12,8 @@ static enum half half_at(const char *at, size_t left)
 {
 	if (left < ESCAPE_BYTES || at[0] != '\\' || at[1] != 'u' || (at[2] | 0x20) != 'd' || at[3] < '8')
 		return HALF_NONE;
-	for (size_t i = 3; i < ESCAPE_BYTES; i++)
-		if (!isxdigit((unsigned char)at[i]))
-			return HALF_NONE;
+	if (hex_number(at + 3, 3) < 0)
+		return HALF_NONE;
 	return (at[3] | 0x20) < 'c' ? HALF_HIGH : HALF_LOW;
 }
 

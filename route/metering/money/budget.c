@@ -1,6 +1,7 @@
 /* Accounts of windows, and the decision over all of a request's: see budget.h. */
 #include "route/metering/money/budget.h"
 
+#include "core/civil.h"
 #include "core/clock.h"
 #include "store/receipt.h"
 
@@ -34,32 +35,23 @@ bool budget_limits(const struct budget_settings *budget)
 	return budget->daily_nusd >= 0 || budget->weekly_nusd >= 0 || budget->monthly_nusd >= 0;
 }
 
-/* The month's number since 1970, and how many days of it are over. Howard Hinnant, "chrono-Compatible Low-Level Date
- * Algorithms", civil_from_days, for days since 1970 only. */
-static uint32_t month_of(uint32_t day, uint32_t *day_of_month)
+/* The month's number since 1970. */
+static uint32_t month_of(uint32_t day)
 {
-	uint32_t z = day + 719468, era = z / 146097, day_of_era = z - era * 146097;
-	uint32_t year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-	uint32_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-	uint32_t from_march = (5 * day_of_year + 2) / 153;
-	uint32_t month = from_march < 10 ? from_march + 2 : from_march - 10; /* from January, 0 */
-	uint32_t year = year_of_era + era * 400 + (month < 2);
+	struct civil_date date = civil_date(day);
 
-	*day_of_month = day_of_year - (153 * from_march + 2) / 5;
-	return (year - 1970) * MONTHS_A_YEAR + month;
+	return (date.year - 1970) * MONTHS_A_YEAR + date.month - 1;
 }
 
 uint32_t budget_period(enum budget_window window, uint32_t day)
 {
-	uint32_t day_of_month;
-
 	switch (window) {
 	case BUDGET_DAILY:
 		return day;
 	case BUDGET_WEEKLY:
 		return (day + DAYS_TO_MONDAY) / DAYS_A_WEEK;
 	default:
-		return month_of(day, &day_of_month);
+		return month_of(day);
 	}
 }
 
@@ -70,7 +62,7 @@ uint32_t budget_first_day(enum budget_window window, uint32_t day)
 	if (window == BUDGET_WEEKLY)
 		before = (day + DAYS_TO_MONDAY) % DAYS_A_WEEK;
 	else if (window == BUDGET_MONTHLY)
-		month_of(day, &before);
+		before = civil_date(day).day - 1;
 	return before < day ? day - before : 0;
 }
 

@@ -1,6 +1,8 @@
 /* See secrets.h. Text and secret are compared character by character, after each was unescaped. */
 #include "route/routing/deployments/secrets.h"
 
+#include "core/hex.h"
+
 #include <ctype.h>
 
 /* Local servers take placeholders such as "x" or "none". The shortest are ignored, and short ones match whole words. */
@@ -13,18 +15,10 @@ _Static_assert(sizeof(REDACTED) - 1 <= (size_t)SECRET_BYTES_MIN * GROWTH_MAX, "a
 /* -1: `text` does not begin with so many. */
 static int take_hex(struct slice *text, size_t digits)
 {
-	int value = 0;
+	int value = text->size < digits ? -1 : hex_number(text->data, digits);
 
-	if (text->size < digits)
-		return -1;
-	for (size_t i = 0; i < digits; i++) {
-		int digit = tolower((unsigned char)text->data[i]);
-
-		if (!isxdigit(digit))
-			return -1;
-		value = value * 16 + (isdigit(digit) ? digit - '0' : digit - 'a' + 10);
-	}
-	*text = slice_after(*text, digits);
+	if (value >= 0)
+		*text = slice_after(*text, digits);
 	return value;
 }
 
