@@ -24,7 +24,7 @@ fuzz-y += cache_fuzz.o chat_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
 fuzz-y += config_fuzz.o editor_fuzz.o genai_prices_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o object_fuzz.o what_if_fuzz.o
-fuzz-y += caller_fuzz.o http_answer_fuzz.o endpoint_fuzz.o semantic_fuzz.o
+fuzz-y += caller_fuzz.o endpoint_fuzz.o semantic_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o
 fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
@@ -39,6 +39,5 @@ $B/fuzz/editor_fuzz: $B/tools/tollgate/editor/secrets.o $B/tools/tollgate/editor
 $B/fuzz/what_if_fuzz: $B/route/admin/what_if/posted.o
 $B/fuzz/object_fuzz: $B/route/admin/fanout/part_message.o $B/route/admin/fanout/sum_row.o
 $B/fuzz/json_fuzz: $B/fuzz/json_reference.o
-$B/fuzz/http_answer_fuzz: $B/tools/tollgate/client/http_answer.o
 $B/fuzz/tls_session_fuzz: $B/tls/tests/authority.o
 $B/fuzz/traceparent_fuzz: $B/route/outputs/telemetry/trace_context.o

@@ -1,15 +1,12 @@
-/*
- * The blocking half of the command line's HTTP: address, connection, request, and reading until the other side closes.
- */
+/* See http_get.h. */
 #include "tools/tollgate/client/http_get.h"
 
-#include "core/text.h"
-
+#include "core/array.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "proto/http/parser.h"
 
 #include <errno.h>
-#include <llhttp.h>
 #include <netdb.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -162,111 +159,104 @@ static int send_request(const struct connection *c, const struct target *target,
 	return rc;
 }
 
-/* Until the other side closes. *bytes has HTTP_GET_PADDING bytes of room behind *size. */
-static int read_all(const struct connection *c, unsigned timeout_s, char **bytes, size_t *size)
-{
-	uint64_t deadline_ns = timeout_s ? clock_monotonic_ns() + timeout_s * NS_PER_S : UINT64_MAX;
-	size_t capacity = 65536;
-	char *memory = malloc(capacity + HTTP_GET_PADDING), *larger;
+/* ---- the response ---- */
 
-	*size = 0;
-	while (memory) {
-		ssize_t n =
-			clock_monotonic_ns() < deadline_ns ? receive(c, memory + *size, capacity - *size) : -ETIMEDOUT;
-
-		if (n == -ECONNRESET && *size) /* many servers end TLS without a word; the parser tells a cut answer */
-			n = 0;
-		if (n < 0 || *size + (size_t)n > HTTP_GET_BYTES_MAX) {
-			free(memory);
-			return n < 0 ? (int)n : -EFBIG;
-		}
-		if (n == 0) {
-			*bytes = memory;
-			return 0;
-		}
-		*size += (size_t)n;
-		if (*size < capacity)
-			continue;
-		capacity *= 2;
-		larger = realloc(memory, capacity + HTTP_GET_PADDING);
-		if (!larger)
-			free(memory);
-		memory = larger;
-	}
-	return -ENOMEM;
-}
-
-struct passage {
+struct reading {
 	const struct http_question *question;
 	struct http_answer *answer;
-	int result;         /* -EINPROGRESS until the end */
-	struct text header; /* the name that is being read */
+	struct http_parser *parser;
+	struct http_head head;
+	size_t capacity; /* The bytes that answer->body has room for. */
 };
 
-static int add_to_header(llhttp_t *parser, const char *bytes, size_t size)
+/* Adds to the body, or passes the piece to the sink. */
+static int take_piece(struct reading *r, struct slice piece)
 {
-	text_add(&((struct passage *)parser->data)->header, slice_of(bytes, size));
-	return 0;
-}
+	const struct http_question *question = r->question;
+	struct http_answer *answer = r->answer;
 
-static int end_header(llhttp_t *parser)
-{
-	struct passage *passage = parser->data;
-
-	passage->answer->incomplete |= slice_equal_nocase(text_slice(&passage->header), SLICE("x-gateway-unanswered"));
-	passage->header = text_over(passage->header.data, passage->header.capacity);
-	return 0;
-}
-
-static int pass_piece(llhttp_t *parser, const char *bytes, size_t size)
-{
-	struct passage *passage = parser->data;
-	struct http_answer *answer = passage->answer;
-
-	if (parser->status_code == 200) {
-		if (!passage->question->sink(passage->question->sink_context, bytes, size))
-			passage->result = -ECANCELED;
-	} else if (size <= PIECE_BYTES - answer->body_bytes) {
-		memcpy(answer->body + answer->body_bytes, bytes, size);
-		answer->body_bytes += size;
-	}
-	return passage->result == -EINPROGRESS ? 0 : -1;
-}
-
-static int end_passage(llhttp_t *parser)
-{
-	((struct passage *)parser->data)->result = 0;
-	return HPE_PAUSED;
-}
-
-/* The answer holds the body of a refusal. */
-static int pass_body(const struct connection *c, const struct http_question *question, struct http_answer *answer)
-{
-	static const llhttp_settings_t settings = {.on_header_field = add_to_header,
-		.on_header_field_complete = end_header,
-		.on_body = pass_piece,
-		.on_message_complete = end_passage};
-	char piece[PIECE_BYTES], header[32];
-	struct passage passage = {question, answer, -EINPROGRESS, text_over(header, sizeof(header))};
-	llhttp_t parser;
-	ssize_t n;
-
-	*answer = (struct http_answer){.body = calloc(1, PIECE_BYTES + HTTP_GET_PADDING)};
-	if (!answer->body)
+	if (question->sink && answer->status == 200 && piece.size)
+		return question->sink(question->sink_context, piece.data, piece.size) ? 0 : -ECANCELED;
+	if (piece.size > HTTP_GET_BYTES_MAX - answer->body_bytes)
+		return -EFBIG;
+	if (!ARRAY_RESERVE(answer->body, r->capacity, answer->body_bytes + piece.size + HTTP_GET_PADDING))
 		return -ENOMEM;
-	llhttp_init(&parser, HTTP_RESPONSE, &settings);
-	parser.data = &passage;
-	while ((n = receive(c, piece, sizeof(piece))) > 0 && llhttp_execute(&parser, piece, (size_t)n) == HPE_OK)
-		continue;
-	if (n == 0)
-		llhttp_finish(&parser);
-	answer->status = parser.status_code;
-	if (passage.result == -EINPROGRESS)
-		passage.result = n < 0 ? (int)n : n == 0 ? -ECONNRESET : -EPROTO;
-	if (passage.result < 0)
-		http_answer_fini(answer);
-	return passage.result;
+	memcpy(answer->body + answer->body_bytes, piece.data, piece.size);
+	answer->body_bytes += piece.size;
+	memset(answer->body + answer->body_bytes, 0, HTTP_GET_PADDING);
+	return 0;
 }
+
+/* 0 once the response is complete, -EINPROGRESS before, or another -errno. */
+static int take_bytes(struct reading *r, struct slice bytes)
+{
+	struct slice piece;
+	int rc = 0;
+
+	while (rc == 0) {
+		switch (http_parser_next(r->parser, &bytes, &piece)) {
+		case HTTP_PARSED_HEAD:
+			r->answer->status = r->head.status;
+			r->answer->incomplete = http_header(&r->head, SLICE("x-gateway-unanswered")).data != NULL;
+			rc = r->head.status < 200 ? -EPROTO : take_piece(r, SLICE("")); /* allocates the body */
+			break;
+		case HTTP_PARSED_BODY:
+			rc = take_piece(r, piece);
+			break;
+		case HTTP_PARSED_MORE:
+			return -EINPROGRESS;
+		case HTTP_PARSED_END:
+			return 0;
+		case HTTP_PARSED_BAD:
+			return -EPROTO;
+		}
+	}
+	return rc;
+}
+
+static int read_response(const struct connection *c, const struct http_question *question, struct http_answer *answer)
+{
+	static const struct http_limits limits = {PIECE_BYTES, HTTP_HEADERS_MAX, INT64_MAX};
+	bool has_deadline = question->timeout_s && !question->sink;
+	uint64_t deadline_ns = has_deadline ? clock_monotonic_ns() + question->timeout_s * NS_PER_S : UINT64_MAX;
+	struct reading r = {question, answer, .parser = http_parser_open(HTTP_PARSE_RESPONSES, &limits)};
+	char bytes[PIECE_BYTES];
+	int rc = -EINPROGRESS;
+
+	*answer = (struct http_answer){0};
+	if (!r.parser)
+		return -ENOMEM;
+	http_parser_begin(r.parser, &r.head, false);
+	while (rc == -EINPROGRESS) {
+		ssize_t n = clock_monotonic_ns() < deadline_ns ? receive(c, bytes, sizeof(bytes)) : -ETIMEDOUT;
+
+		if (n > 0)
+			rc = take_bytes(&r, slice_of(bytes, (size_t)n));
+		else if (n == 0 || (n == -ECONNRESET && answer->status)) /* Many servers end TLS without an alert. */
+			rc = answer->status && http_parser_finish(r.parser) ? 0 : -EMSGSIZE;
+		else
+			rc = (int)n;
+	}
+	http_parser_close(r.parser);
+	if (rc < 0)
+		http_answer_fini(answer);
+	return rc;
+}
+
+void http_answer_fini(struct http_answer *answer)
+{
+	free(answer->body);
+	answer->body = NULL;
+}
+
+static const char *reason_of(int rc)
+{
+	if (rc == -EPROTO)
+		return "the response is not valid HTTP";
+	return rc == -EMSGSIZE ? "the response ended early" : strerror(-rc);
+}
+
+/* ---- the exchange ---- */
 
 /* A key with a line break in it would be two headers. */
 static bool is_header_value(const char *text)
@@ -307,11 +297,8 @@ static int open_connection(struct connection *c, const struct target *target, co
 int http_ask(const char *base, const struct http_trust *trust, const struct http_question *question,
 	struct http_answer *answer, char why[static HTTP_GET_WHY_BYTES])
 {
-	const char *reason;
 	struct target target;
 	struct connection connection;
-	char *bytes = NULL;
-	size_t size = 0;
 	int rc = parse_base(base, &target, why);
 
 	if (rc < 0)
@@ -326,19 +313,10 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 	if (rc < 0)
 		return rc;
 	rc = send_request(&connection, &target, question);
-	if (rc == 0 && question->sink)
-		rc = pass_body(&connection, question, answer);
-	else if (rc == 0)
-		rc = read_all(&connection, question->timeout_s, &bytes, &size);
+	if (rc == 0)
+		rc = read_response(&connection, question, answer);
 	if (rc < 0)
-		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, strerror(-rc));
+		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, reason_of(rc));
 	close_connection(&connection);
-	if (rc < 0 || question->sink)
-		return rc;
-	rc = http_answer_parse(bytes, size, answer, &reason);
-	if (rc < 0) {
-		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target.authority, reason);
-		free(bytes);
-	}
 	return rc;
 }

@@ -27,17 +27,12 @@ struct http_question {
 	void *sink_context;
 };
 
-/* `base` is http[s]://HOST[:PORT][/PREFIX]. 0, or -errno with `why` for people. Gives up after 30 s without progress.
+/*
+ * `base` is http[s]://HOST[:PORT][/PREFIX]. Gives up after 30 s without progress. Returns 0, or -errno with a sentence
+ * in `why`: -EPROTO if the response is not HTTP, and -EMSGSIZE if it ends early.
  */
 int http_ask(const char *base, const struct http_trust *trust, const struct http_question *question,
 	struct http_answer *answer, char why[static HTTP_GET_WHY_BYTES]);
 void http_answer_fini(struct http_answer *answer);
-
-/*
- * The pure half: takes a whole response apart, in place: on success `bytes` (malloc'ed, HTTP_GET_PADDING writable
- * behind `size`) becomes the body and belongs to the answer. -EPROTO when it is no response, -EMSGSIZE when it ends
- * early.
- */
-int http_answer_parse(char *bytes, size_t size, struct http_answer *answer, const char **why);
 
 #endif

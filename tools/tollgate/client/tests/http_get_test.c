@@ -1,11 +1,14 @@
-/* Responses taken apart whole: framings, and every way to end early or lie. */
+/* The command line reads responses from a real socket: each framing, and each way to end early or to be malformed. */
 #include "tools/tollgate/client/http_get.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -38,34 +41,56 @@ static const struct {
 	{"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", -EPROTO, 0, NULL},
 	{"HTTP/1.1 2x0 OK\r\n\r\n", -EPROTO, 0, NULL},
 	{"SSH-2.0-OpenSSH\r\n\r\n", -EPROTO, 0, NULL},
-	{"\r\n\r\n", -EPROTO, 0, NULL},
+	{"\r\n\r\n", -EMSGSIZE, 0, NULL},
 };
+
+enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
+
+static void *serve_rows(void *listener)
+{
+	for (unsigned i = 0; i < ROWS; i++) {
+		int fd = accept(*(int *)listener, NULL, NULL);
+		char request[512];
+
+		send(fd, rows[i].response, strlen(rows[i].response), MSG_NOSIGNAL);
+		shutdown(fd, SHUT_WR);
+		while (read(fd, request, sizeof(request)) > 0)
+			continue;
+		close(fd);
+	}
+	return NULL;
+}
 
 static void test_responses(void **state)
 {
-	(void)state;
-	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		size_t size = strlen(rows[i].response);
-		struct http_answer answer = {.status = 0};
-		const char *why = NULL;
-		char *bytes = malloc(size + HTTP_GET_PADDING);
-		int rc;
+	static const struct http_question question = {.method = "GET", .path = "/"};
+	struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t address_bytes = sizeof(address);
+	int listener = socket(AF_INET, SOCK_STREAM, 0);
+	char base[32], why[HTTP_GET_WHY_BYTES];
+	pthread_t server;
 
-		assert_non_null(bytes);
-		memcpy(bytes, rows[i].response, size);
-		rc = http_answer_parse(bytes, size, &answer, &why);
+	(void)state;
+	assert_int_equal(bind(listener, (struct sockaddr *)&address, address_bytes), 0);
+	assert_int_equal(listen(listener, 1), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &address_bytes), 0);
+	snprintf(base, sizeof(base), "http://127.0.0.1:%u", (unsigned)ntohs(address.sin_port));
+	assert_int_equal(pthread_create(&server, NULL, serve_rows, &listener), 0);
+	for (unsigned i = 0; i < ROWS; i++) {
+		struct http_answer answer;
+		int rc = http_ask(base, NULL, &question, &answer, why);
+
 		if (rc != rows[i].rc)
 			fail_msg("row %u: %d", i, rc);
-		assert_non_null(why);
-		if (rc < 0) {
-			free(bytes);
+		if (rc < 0)
 			continue;
-		}
 		assert_int_equal(answer.status, rows[i].status);
 		assert_int_equal(answer.body_bytes, strlen(rows[i].body));
 		assert_string_equal(answer.body, rows[i].body);
 		http_answer_fini(&answer);
 	}
+	pthread_join(server, NULL);
+	close(listener);
 }
 
 int main(void)
