@@ -228,7 +228,7 @@ static void go_on_sending(struct http_connection *c)
 static void fail_connect(struct http_call *call, const struct stream *stream, int error)
 {
 	call->tls_cause = CONFIG(TLS) ? stream_tls_cause(stream) : TLS_CAUSE_NONE;
-	if (call->tls_cause)
+	if (CONFIG(TLS) && call->tls_cause)
 		http_call_fail(call, HTTP_FAILURE_TLS, error, slice_of_string(tls_cause_text(call->tls_cause)));
 	else
 		http_call_fail(call, HTTP_FAILURE_CONNECT, error, slice_of_string(strerrordesc_np(-error)));
