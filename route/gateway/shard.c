@@ -71,7 +71,6 @@ static void make_current(struct gateway_shard *gs, struct shard_snapshot *snapsh
 {
 	gs->snapshot = snapshot;
 	gs->limits.table = snapshot->shared->limits;
-	gs->fleet.view = snapshot->shared->fleet;
 	gs->webhooks.snapshot = snapshot->shared;
 	key_cache_wipe(&gs->tenancy.keys); /* it points into the old index */
 }
@@ -190,7 +189,7 @@ static void look_at_drain(struct gateway_shard *gs)
 		http_client_close(gs->calls.worker.client);
 	}
 	if (http_client_idle(gs->calls.worker.client)) {
-		fleet_reporter_stop(&gs->fleet); /* what it would tell concerns nobody any more */
+		health_shard_stop(&gs->fleet); /* what it would tell concerns nobody any more */
 		timer_disarm(&gs->shard->timers, &gs->calls.revocation.timer);
 		atomic_store(&gs->drained, true);
 	}
@@ -313,7 +312,7 @@ static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 		.store = gateway->services.store,
 		.node = gateway->services.node};
 	limit_shard_open(&gs->limits, gs->shard, gateway->limits, &hooks);
-	fleet_shard_open(&gs->fleet, gs->shard, gateway->fleet);
+	health_shard_open(&gs->fleet, gs->shard, fleet_health(gateway->fleet));
 	make_current(gs, first);
 	return 0;
 }
@@ -431,7 +430,7 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 void gateway_shard_close(struct gateway_shard *gs)
 {
 	assert(atomic_load(&gs->drained));
-	fleet_shard_close(&gs->fleet);
+	health_shard_close(&gs->fleet);
 	limit_shard_close(&gs->limits);
 	atomic_store(&gs->gateway->services.workers[gs->shard->index], NULL);
 	http_server_close(gs->server);

@@ -39,7 +39,7 @@ struct gateway_shard {
 	struct call_shard calls;
 	struct limit_shard limits;
 	struct webhook_shard webhooks;
-	struct fleet_shard fleet;
+	struct health_shard fleet;
 	struct timer second;                   /* copies counts, watches the drain */
 	bool draining, closing, client_closed; /* in this order */
 	atomic_bool quiet;                     /* while draining: no request here */

@@ -1,4 +1,4 @@
-/* See cluster_hints.h. A record's value is an enum fleet_fact (1 byte), and until when it holds (the cluster's ms, 8
+/* See cluster_hints.h. A record's value is an enum health_fact (1 byte), and until when it holds (the cluster's ms, 8
  * bytes). */
 #include "route/outputs/cluster_hints/cluster_hints.h"
 
@@ -37,7 +37,7 @@ struct hint {
 	struct letter message;
 	struct cluster_hints *cluster_hints;
 	enum hint_kind kind;
-	enum fleet_fact fact;
+	enum health_fact fact;
 	uint32_t for_ms;
 	size_t name_bytes;
 	char name[];
@@ -78,7 +78,7 @@ static void on_tick(void *context)
 }
 
 /* A hint follows a change of state, never a call that went well, so it comes from malloc(). */
-static void post(struct cluster_hints *cluster_hints, enum hint_kind kind, enum fleet_fact fact, struct slice name,
+static void post(struct cluster_hints *cluster_hints, enum hint_kind kind, enum health_fact fact, struct slice name,
 	uint64_t for_ns, struct shard *from)
 {
 	struct hint *hint = malloc(sizeof(*hint) + name.size);
@@ -95,9 +95,10 @@ static void post(struct cluster_hints *cluster_hints, enum hint_kind kind, enum 
 	shard_post(cluster_thread(cluster_hints->cluster), &hint->message, from);
 }
 
-static void tell(void *cluster_hints, const char *deployment, enum fleet_fact fact, uint64_t for_ns, struct shard *from)
+static void tell(
+	void *cluster_hints, const char *deployment, enum health_fact fact, uint64_t for_ns, struct shard *from)
 {
-	post(cluster_hints, fact == FLEET_FACT_OPEN ? HEALTH : COOLDOWN, fact, slice_of_string(deployment), for_ns,
+	post(cluster_hints, fact == HEALTH_FACT_OPEN ? HEALTH : COOLDOWN, fact, slice_of_string(deployment), for_ns,
 		from);
 }
 
@@ -156,7 +157,7 @@ static void count_open(struct cluster_hints *cluster_hints, struct slice name, u
 		members++;
 		open += record && record->origin != expired_origin && until_ms_of(record);
 	}
-	atomic_store(&deployment->open_at_peers, open >= OPEN_PEERS_MIN && 2 * open >= members);
+	atomic_store(&deployment->health.open_at_peers, open >= OPEN_PEERS_MIN && 2 * open >= members);
 }
 
 static void hear_cooldown(struct cluster_hints *cluster_hints, const struct gossip_record *record, uint64_t until_ns)
@@ -233,7 +234,7 @@ struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *
 	}
 	cluster_add_user(
 		cluster, &(struct cluster_user){.context = cluster_hints, .tick = on_tick, .metrics = print_metrics});
-	fleet_listen(fleet, (struct fleet_listener){tell, cluster_hints});
+	fleet_health(fleet)->listener = (struct health_listener){tell, cluster_hints};
 	return cluster_hints;
 }
 

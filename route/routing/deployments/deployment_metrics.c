@@ -13,9 +13,10 @@ void deployment_sum(const struct fleet_view *view, const struct fleet_deployment
 {
 	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
 	for (unsigned i = 0; i < view->shard_count; i++) {
+		const struct health_state *h = &d->health.states[i];
 		const struct deployment_state *s = &d->states[i];
 		const struct credential_state *c = &d->credential->states[i];
-		enum breaker_state breaker = (enum breaker_state)metric_get(&s->shown_breaker);
+		enum breaker_state breaker = (enum breaker_state)metric_get(&h->shown_breaker);
 		uint64_t cooling_ns =
 			MAX(metric_get(&c->shown_cooling_until_ns), metric_get(&s->shown_cooling_until_ns));
 		uint64_t rejected_ns =
@@ -23,10 +24,10 @@ void deployment_sum(const struct fleet_view *view, const struct fleet_deployment
 
 		if (gravity[breaker] > gravity[f->breaker])
 			f->breaker = breaker;
-		f->in_flight += metric_get(&s->shown_in_flight);
-		f->attempts += metric_get(&s->attempts);
-		f->failures += metric_get(&s->failures);
-		f->openings += metric_get(&s->openings);
+		f->in_flight += metric_get(&h->in_flight);
+		f->attempts += metric_get(&h->attempts);
+		f->failures += metric_get(&h->failures);
+		f->openings += metric_get(&h->openings);
 		f->cooling_until_ns = cooling_ns > f->cooling_until_ns ? cooling_ns : f->cooling_until_ns;
 		f->rejected_until_ns = rejected_ns > f->rejected_until_ns ? rejected_ns : f->rejected_until_ns;
 		for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {

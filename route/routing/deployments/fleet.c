@@ -1,8 +1,6 @@
 /* The registry of deployments: see fleet.h and registry.h. */
 #include "route/routing/deployments/registry.h"
 
-#include "route/routing/deployments/call.h"
-
 #include <errno.h>
 #include <stdlib.h>
 
@@ -75,7 +73,7 @@ int fleet_open(struct fleet **fleet, unsigned shard_count)
 	*fleet = calloc(1, sizeof(**fleet));
 	if (!*fleet)
 		return -ENOMEM;
-	(*fleet)->shard_count = shard_count;
+	(*fleet)->health = (struct health_group){.shard_count = shard_count, .shards = (*fleet)->shards};
 	(*fleet)->providers = REGISTRY_OF(struct fleet_provider);
 	(*fleet)->credentials = REGISTRY_OF(struct fleet_credential);
 	(*fleet)->deployments = REGISTRY_OF(struct fleet_deployment);
@@ -91,6 +89,7 @@ static void free_credential(void *item)
 
 static void free_deployment(void *item)
 {
+	health_fini(&((struct fleet_deployment *)item)->health);
 	free(((struct fleet_deployment *)item)->states);
 	free(item);
 }
@@ -106,18 +105,9 @@ void fleet_close(struct fleet *fleet)
 	free(fleet);
 }
 
-void fleet_shard_open(struct fleet_shard *own, struct shard *shard, struct fleet *fleet)
+struct health_group *fleet_health(struct fleet *fleet)
 {
-	*own = (struct fleet_shard){.shard = shard, .peers = fleet->shards, .shard_count = fleet->shard_count};
-	own->listener = fleet->listener.tell ? &fleet->listener : NULL;
-	fleet_reporter_init(own);
-	atomic_store(&own->peers[shard->index], own);
-}
-
-void fleet_shard_close(struct fleet_shard *own)
-{
-	fleet_reporter_stop(own);
-	atomic_store(&own->peers[own->shard->index], NULL);
+	return &fleet->health;
 }
 
 static struct fleet_credential *credential_named(struct fleet *fleet, struct slice name)
@@ -128,7 +118,7 @@ static struct fleet_credential *credential_named(struct fleet *fleet, struct sli
 		return c;
 	if (!c->number)
 		c->number = (uint32_t)fleet->credentials.count;
-	c->states = calloc(fleet->shard_count, sizeof(*c->states));
+	c->states = calloc(fleet->health.shard_count, sizeof(*c->states));
 	return c->states ? c : NULL;
 }
 
@@ -138,13 +128,10 @@ static struct fleet_deployment *deployment_named(struct fleet *fleet, struct sli
 
 	if (!d || d->states)
 		return d;
-	d->owner = (unsigned)((fleet->deployments.count - 1) % fleet->shard_count);
-	d->states = calloc(fleet->shard_count, sizeof(*d->states));
-	if (!d->states)
+	if (!d->health.states && !health_init(&d->health, d->name, fleet->deployments.count - 1, &fleet->health))
 		return NULL;
-	for (unsigned i = 0; i < fleet->shard_count; i++)
-		d->states[i].report.deployment = d;
-	return d;
+	d->states = calloc(fleet->health.shard_count, sizeof(*d->states));
+	return d->states ? d : NULL;
 }
 
 struct fleet_deployment *fleet_register(
@@ -184,11 +171,6 @@ struct fleet_deployment *fleet_find(struct fleet *fleet, struct slice name)
 		d = NULL;
 	pthread_mutex_unlock(&fleet->making);
 	return d;
-}
-
-void fleet_listen(struct fleet *fleet, struct fleet_listener listener)
-{
-	fleet->listener = listener;
 }
 
 int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled)

@@ -1,8 +1,7 @@
 /*
  * What the gateway knows of the deployments that it calls: a deployment is one provider, credential and upstream model,
- * a name of three parts. Each shard has a state of its own for each: its breaker, its times, its calls; what concerns
- * all (a breaker that opened, a credential that has to cool) is told to the other shards by messages. Outcomes are told
- * to one shard, the deployment's owner, which decides on the share of failures for all. A deployment is
+ * a name of three parts. Each is an upstream of route/routing/health/, which has its breaker and its counts. On top of
+ * that each shard keeps its latencies, its cooldowns and the state of its credential. A deployment is
  * kept until the gateway ends, over reloads: counts stay, and whoever reads them finds them.
  *
  * Views are made by the control thread and by the tenancy's, under the fleet's lock; a view belongs to a configuration
@@ -11,22 +10,18 @@
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_FLEET_H
 #define ROUTE_ROUTING_DEPLOYMENTS_FLEET_H
 
-#include "core/metrics.h"
-#include "core/shard.h"
 #include "core/trie.h"
-#include "route/routing/deployments/balance.h"
-#include "route/routing/deployments/breaker.h"
 #include "route/routing/deployments/hedge.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/pool_limit.h"
 #include "route/routing/deployments/rate_room.h"
-#include "route/routing/deployments/retry_budget.h"
 #include "route/routing/deployments/sticky.h"
 #include "route/routing/deployments/witnesses.h"
+#include "route/routing/health/health.h"
+#include "route/routing/health/retry_budget.h"
 #include "route/settings/settings.h"
 
 struct fleet;
-struct fleet_shard;
 
 /* One's own servers find their own limit: each shard adds what it sees, one of them takes a step a second. */
 struct fleet_pool {
@@ -66,40 +61,24 @@ struct fleet_credential {
 	char name[];                     /* provider/credential */
 };
 
-/* Outcomes on one shard, on their way to the deployment's owner: report.c. */
-struct fleet_report {
-	struct letter message;
-	struct fleet_report *next; /* of those that the shard has to send */
-	bool listed;
-	atomic_bool away; /* the message was sent, and the owner shard has not read it yet */
-	struct fleet_deployment *deployment;
-	struct fleet_shard *owner;
-	uint32_t samples, failures;         /* in the message */
-	uint32_t new_samples, new_failures; /* since */
-};
-
 struct deployment_state {
-	struct breaker breaker;
-	struct fleet_report report;
 	struct rate_room room;
 	struct cooling cooling;
 	struct peak_ewma ewma[BALANCE_KINDS][BALANCE_CLASSES];
 	struct hedge_times times[BALANCE_KINDS][HEDGE_CLASSES];
 	uint64_t forbidden_until_ns, forbidden_probe_ns; /* its credential may not use this model; see probe_ns */
-	uint32_t forbidden, in_flight;
+	uint32_t forbidden;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
-	metric shown_breaker, shown_in_flight, shown_ewma_ns[BALANCE_KINDS], attempts, failures, openings;
-	metric shown_cooling_until_ns, shown_forbidden_until_ns, shown_success_ns;
+	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
 	struct witnesses served, failed; /* where there are several workspaces: route/serve/attempt/deployment.c */
 };
 
 struct fleet_deployment {
+	struct health health;
 	struct fleet_provider *provider;
 	struct fleet_credential *credential;
 	struct deployment_state *states; /* by the shard's index */
 	atomic_bool disabled;            /* by an operator */
-	atomic_bool open_at_peers;       /* enough other nodes of the region have opened its breaker */
-	unsigned owner;                  /* the shard that hears of all outcomes */
 	struct fleet_option *last_use;   /* while a view is made; else NULL */
 	char name[];                     /* provider/credential/model */
 };
@@ -132,8 +111,7 @@ static inline uint32_t fleet_calls_max(const struct fleet_option *option)
  */
 struct fleet_view {
 	const struct settings *settings;
-	struct breaker_rules rules;       /* of a deployment's owner */
-	struct breaker_rules rules_apart; /* of other shards: failures in a row alone */
+	struct breaker_rules rules;
 	unsigned option_count, deployment_count, shard_count;
 	struct fleet_option *options;           /* model by model, as declared; then those of failovers */
 	unsigned *first_option;                 /* by the model's index, and one behind the last */
@@ -149,6 +127,7 @@ struct fleet_view {
 
 int fleet_open(struct fleet **fleet, unsigned shard_count);
 void fleet_close(struct fleet *fleet);
+struct health_group *fleet_health(struct fleet *fleet);
 
 /* Takes a deployment out of use or puts it back, even if no configuration has it yet. 0 or -ENOMEM. */
 int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled);

@@ -5,10 +5,9 @@
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_HEDGE_H
 #define ROUTE_ROUTING_DEPLOYMENTS_HEDGE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "route/routing/health/balance.h"
 
-enum { HEDGE_SAMPLES_MIN = 20, HEDGE_PERCENT_MAX = 5, HEDGE_CLASSES = 4, HEDGE_BUCKETS = 72 };
+enum { HEDGE_SAMPLES_MIN = 20, HEDGE_PERCENT_MAX = 5, HEDGE_CLASSES = BALANCE_CLASSES, HEDGE_BUCKETS = 72 };
 
 /* By the prompt's size, which the time to the first token goes by: up to 1k, 8k, 32k tokens, and above. */
 unsigned hedge_class(uint64_t tokens);

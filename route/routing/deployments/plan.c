@@ -82,6 +82,7 @@ static inline enum receipt_verdict judge_state(
 	const struct fleet_deployment *d = option->of;
 	const struct deployment_state *s = &d->states[r->shard];
 	const struct credential_state *c = &d->credential->states[r->shard];
+	const struct breaker *breaker = &d->health.states[r->shard].breaker;
 
 	*until_ns = 0;
 	if (atomic_load_explicit(&d->disabled, memory_order_relaxed))
@@ -95,8 +96,8 @@ static inline enum receipt_verdict judge_state(
 	*until_ns = rate_room_full_until_ns(&s->room, r->tokens, r->now_ns);
 	if (*until_ns)
 		return VERDICT_LIMITED;
-	*until_ns = s->breaker.until_ns;
-	if (!breaker_allows(&s->breaker, r->now_ns))
+	*until_ns = breaker->until_ns;
+	if (!breaker_allows(breaker, r->now_ns))
 		return VERDICT_BREAKER_OPEN;
 	*until_ns = 0;
 	if (option->calls_max &&
@@ -131,7 +132,7 @@ static void offer_last_resort(struct plan *plan, const struct candidate *candida
 static struct fact_health read_health(
 	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
 {
-	const struct breaker *breaker = &option->of->states[r->shard].breaker;
+	const struct breaker *breaker = &option->of->health.states[r->shard].breaker;
 	struct fact_health health = {.verdict = judge_state(r, option, false, until_ns)};
 
 	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
@@ -218,20 +219,22 @@ static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 /* A replay reads its own states of a deployment that the call did not weigh. */
 static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
-	const struct deployment_state *s = &candidate->option->of->states[r->shard];
-	const struct peak_ewma *ewma =
-		balance_ewma(s->ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
+	const struct fleet_deployment *d = candidate->option->of;
+	const struct peak_ewma *ewma = balance_ewma(
+		d->states[r->shard].ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
+	const struct balance_option now =
+		health_balance_option(&d->health.states[r->shard], candidate->option->weight, ewma, r->now_ns);
 	struct fact_load load = {.deployment = plan_fact_name(candidate->option),
 		.latency_ns = ewma->value_ns,
 		.age_ns = ewma->value_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
-		.in_flight = s->in_flight,
-		.cold_percent = 100 - balance_warm_percent(s->breaker.closed_ns, r->now_ns)};
+		.in_flight = now.in_flight,
+		.cold_percent = 100 - now.warm_percent};
 
 	if (r->facts->replayed)
 		FACTS_FIND(r->facts, FACT_LOAD, &load);
 	else
 		FACTS_NOTE(r->facts, FACT_LOAD, &load);
-	return (struct balance_option){.weight = candidate->option->weight,
+	return (struct balance_option){.weight = now.weight,
 		.ewma = {load.latency_ns, r->now_ns - load.age_ns},
 		.in_flight = (uint32_t)load.in_flight,
 		.warm_percent = 100 - (uint32_t)MIN(load.cold_percent, 100)};

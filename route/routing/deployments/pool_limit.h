@@ -9,7 +9,7 @@
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_POOL_LIMIT_H
 #define ROUTE_ROUTING_DEPLOYMENTS_POOL_LIMIT_H
 
-#include "route/routing/deployments/balance.h"
+#include "route/routing/health/balance.h"
 
 struct pool_limit { /* zeroed: nothing seen yet */
 	uint64_t usual_ns[BALANCE_KINDS];

@@ -14,12 +14,11 @@ struct registry {
 };
 
 struct fleet {
-	pthread_mutex_t making; /* of views: by the control thread, and by the tenancy's */
-	unsigned shard_count;
+	pthread_mutex_t making; /* held while the control or tenancy thread builds a view */
 	struct registry providers, credentials, deployments;
-	_Atomic(struct fleet_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
+	struct health_group health;
+	_Atomic(struct health_shard *) shards[SETTINGS_SHARDS_MAX]; /* the memory of health.shards */
 	struct sticky_table sticky;
-	struct fleet_listener listener;
 };
 
 /* Finds or makes one, under the lock. NULL: memory is out. */

@@ -165,7 +165,7 @@ struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *s
 	if (!view)
 		return NULL;
 	view->settings = settings;
-	view->shard_count = fleet->shard_count;
+	view->shard_count = fleet->health.shard_count;
 	view->rules = (struct breaker_rules){
 		.consecutive_failures = settings->routing.more.breaker.consecutive_failures,
 		.error_rate_milli = settings->routing.more.breaker.error_rate_milli,
@@ -173,8 +173,6 @@ struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *s
 		.window_ns = settings->routing.more.breaker.window_ns,
 		.open_ns = settings->routing.more.breaker.open_ns,
 	};
-	view->rules_apart = view->rules;
-	view->rules_apart.min_requests = UINT32_MAX;
 	view->sticky = &fleet->sticky;
 	if (!failover_list(view) || !allocate(view) || !fill(fleet, view)) {
 		fleet_view_free(view);

@@ -22,7 +22,7 @@ ORDERS = {
     "route": "types providers settings cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
     "route/metering": "money escrow limits quota",
-    "route/routing": "facts deployments auto",
+    "route/routing": "health facts deployments auto",
     "route/control": "tenancy endpoints snapshot",
     "route/content": "semantic guardrails kept cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
@@ -30,6 +30,8 @@ ORDERS = {
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top genai_prices commands main.c",
 }
+# Breakers and balancing take any upstream, so they may include nothing that knows models.
+MODEL_FREE = "route/routing/health/"
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
 WEIGHTS = "route/routing/auto/score_weights.h"
@@ -80,6 +82,13 @@ def folder_order(source: Source) -> Findings:
             for offset, parts in source.includes():
                 if parts[:depth] == above and parts[depth] not in order[: order.index(own) + 1]:
                     yield offset, f"{folder}/{own} may include only the folders before it, not {'/'.join(parts)}"
+
+
+def model_free(source: Source) -> Findings:
+    if source.name.startswith(MODEL_FREE):
+        for offset, parts in source.includes():
+            if not "/".join(parts).startswith(("core/", MODEL_FREE)):
+                yield offset, f"{MODEL_FREE} may include only core/, not {'/'.join(parts)}"
 
 
 def test_includes(source: Source) -> Findings:
@@ -157,6 +166,7 @@ def build_lists(source: Source) -> Findings:
 RULES = [
     floor_order,
     folder_order,
+    model_free,
     test_includes,
     struct_size,
     header_length,

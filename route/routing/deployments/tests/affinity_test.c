@@ -1,6 +1,6 @@
 /* Prompts keep their replica, loads stay bounded, and a simulation of servers that keep the beginnings of prompts. */
 #include "route/routing/deployments/affinity.h"
-#include "route/routing/deployments/balance.h"
+#include "route/routing/health/balance.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -27,7 +27,7 @@ static const char yaml[] =
 
 struct world {
 	struct fleet *fleet;
-	struct fleet_shard own; /* the only shard: nobody to tell */
+	struct health_shard own; /* the only shard: nobody to tell */
 	struct shard shard;
 	struct settings *settings;
 	struct fleet_view *view;
@@ -49,7 +49,7 @@ static int open_world(void **state)
 	w->shard.now_ns = 1000 * S;
 	rand_seed(&w->shard.rand, 1);
 	assert_int_equal(fleet_open(&w->fleet, 1), 0);
-	fleet_shard_open(&w->own, &w->shard, w->fleet);
+	health_shard_open(&w->own, &w->shard, fleet_health(w->fleet));
 	w->settings = settings_parse(slice_of_string(yaml), complain, complain, NULL);
 	assert_non_null(w->settings);
 	w->view = fleet_view_make(w->fleet, w->settings);
@@ -122,9 +122,9 @@ static void outcomes(void **state)
 		w = *state;
 		s = &w->x->states[0];
 		assert_int_equal(call(w, table[i].outcome, table[i].wait_ns), table[i].change);
-		assert_int_equal(metric_get(&s->attempts), 1);
-		assert_int_equal(metric_get(&s->failures), table[i].failures);
-		assert_int_equal(metric_get(&s->shown_in_flight), 0);
+		assert_int_equal(metric_get(&w->x->health.states->attempts), 1);
+		assert_int_equal(metric_get(&w->x->health.states->failures), table[i].failures);
+		assert_int_equal(metric_get(&w->x->health.states->in_flight), 0);
 		assert_int_equal(s->ewma[BALANCE_UNARY][0].value_ns, table[i].ewma_ns);
 		assert_int_equal(
 			w->x->states[0].cooling.until_ns, table[i].cooling_ns ? 1000 * S + table[i].cooling_ns : 0);
@@ -220,7 +220,7 @@ static void probes_of_a_credential_back_off(void **state)
 static void a_breaker_opens_and_closes(void **state)
 {
 	struct world *w = *state;
-	struct deployment_state *s = &w->x->states[0];
+	struct health_state *s = &w->x->health.states[0];
 	struct fleet_call probe, other;
 	bool full;
 

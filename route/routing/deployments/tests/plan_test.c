@@ -154,12 +154,12 @@ static void preferences(void **state)
 static void verdicts(void **state)
 {
 	struct world *w = *state;
-	struct deployment_state *one = &find(w, "a/one/x")->states[1], *b = &find(w, "b/default/x")->states[1];
+	struct deployment_state *b = &find(w, "b/default/x")->states[1];
 	struct credential_state *two = &find(w, "a/two/x")->credential->states[1];
 	char memory[512];
 	struct plan plan;
 
-	breaker_heard_open(&one->breaker, NOW + 5 * S, 1, false);
+	breaker_heard_open(&find(w, "a/one/x")->health.states[1].breaker, NOW + 5 * S, 1, false);
 	expect(w, "m", "a/two/x a/three/x b/default/x | breaker_open");
 	two->cooling.until_ns = NOW + 1;
 	expect(w, "m", "a/three/x b/default/x | breaker_open cooling");
@@ -177,7 +177,7 @@ static void verdicts(void **state)
 	atomic_store(&find(w, "b/default/x")->disabled, true);
 	expect(w, "m", "| breaker_open no_credential no_credential disabled");
 	/* What another shard thinks is no matter here. */
-	breaker_heard_open(&find(w, "b/default/y")->states[0].breaker, NOW + 5 * S, 1, false);
+	breaker_heard_open(&find(w, "b/default/y")->health.states[0].breaker, NOW + 5 * S, 1, false);
 	expect(w, "own", "gpu/none/y b/default/y |");
 	atomic_store(&find(w, "gpu/none/y")->provider->in_flight, 1);
 	expect(w, "own", "b/default/y | limited");
@@ -186,7 +186,7 @@ static void verdicts(void **state)
 static void probes_and_last_resorts(void **state)
 {
 	struct world *w = *state;
-	struct breaker *b = &find(w, "b/default/x")->states[1].breaker;
+	struct breaker *b = &find(w, "b/default/x")->health.states[1].breaker;
 	char memory[512];
 	struct plan plan;
 
@@ -197,7 +197,7 @@ static void probes_and_last_resorts(void **state)
 	/* All are out: what was only failing too often is tried after all, what failed in a row is not. */
 	for (unsigned i = 0; i < 3; i++)
 		breaker_heard_open(
-			&find(w, ((const char *[]){"a/one/x", "a/two/x", "a/three/x"})[i])->states[1].breaker,
+			&find(w, ((const char *[]){"a/one/x", "a/two/x", "a/three/x"})[i])->health.states[1].breaker,
 			NOW + 5 * S, 1, i == 1);
 	assert_string_equal(plan_text(w, &plan, "m", memory, sizeof(memory)),
 		"a/two/x | breaker_open breaker_open breaker_open breaker_open");

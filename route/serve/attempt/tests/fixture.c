@@ -53,7 +53,7 @@ static struct {
 	struct limit_book *book;
 	struct limit_shard limits[SHARDS];
 	struct fleet *fleet;
-	struct fleet_shard fleets[SHARDS];
+	struct health_shard fleets[SHARDS];
 	struct tenancy_shard tenancy;
 	struct shard_snapshot snapshot;
 	struct shard_origin origins[PROVIDERS_MAX];
@@ -170,9 +170,8 @@ static void open_shard(unsigned index)
 	list_init(&shard->turn_end);
 	list_init(&shard->turn_end);
 	limit_shard_open(&world.limits[index], shard, world.book, &hooks);
-	fleet_shard_open(&world.fleets[index], shard, world.fleet);
+	health_shard_open(&world.fleets[index], shard, fleet_health(world.fleet));
 	world.limits[index].table = world.snapshot.shared->limits;
-	world.fleets[index].view = world.snapshot.shared->fleet;
 }
 
 int fixture_open(void **state)
@@ -241,7 +240,7 @@ void fixture_settle(void)
 	assert_int_equal(world.shards[OWN].timers.armed_count, 0);
 	assert_int_equal(calls.attempts.gathered_size, 0);
 	for (unsigned i = 0; i < fleet->deployment_count; i++)
-		assert_int_equal(fleet->deployments[i]->states[OWN].in_flight, 0);
+		assert_int_equal(metric_get(&fleet->deployments[i]->health.states[OWN].in_flight), 0);
 }
 
 int fixture_close(void **state)
@@ -251,7 +250,7 @@ int fixture_close(void **state)
 	json_parser_close(calls.worker.json);
 	call_shard_fini(&calls);
 	for (unsigned i = 0; i < SHARDS; i++) {
-		fleet_shard_close(&world.fleets[i]);
+		health_shard_close(&world.fleets[i]);
 		limit_shard_close(&world.limits[i]);
 		arena_pool_fini(&world.shards[i].arenas);
 	}

@@ -43,6 +43,11 @@ class Rules(InTree):
         self.expect("proto/json/a.c", '#include "proto/llm/chat/a.h"', "only the folders before it")
         self.expect("tools/tollgate/cli/a.c", '#include "tools/tollgate/daemon/a.h"', "only the folders before it")
 
+    def test_health_knows_no_model(self) -> None:
+        self.expect("route/routing/health/a.c", '#include "core/a.h"', None)
+        for header in ["route/settings/a.h", "proto/llm/chat/a.h"]:
+            self.expect("route/routing/health/a.c", f'#include "{header}"', "may include only core/")
+
     def test_unknown_folder(self) -> None:
         for name in ["route/attic/a.c", "route/a.c", "route/serve/attic/a.c"]:
             self.expect(name, "", "not in ORDERS")

@@ -1,11 +1,11 @@
 /*
- * A circuit breaker, of one deployment on one shard. Closed, it counts outcomes and opens at a number of failures in a
+ * A circuit breaker, of one upstream on one shard. Closed, it counts outcomes and opens at a number of failures in a
  * row or at a share of failures in a window. Open, it lets nothing through until its time is over; then it is half
  * open: one probe at a time, until two have succeeded (closed) or one has failed (open for twice as long). Pure: time
  * and randomness are arguments.
  */
-#ifndef ROUTE_ROUTING_DEPLOYMENTS_BREAKER_H
-#define ROUTE_ROUTING_DEPLOYMENTS_BREAKER_H
+#ifndef ROUTE_ROUTING_HEALTH_BREAKER_H
+#define ROUTE_ROUTING_HEALTH_BREAKER_H
 
 #include "core/rand.h"
 
@@ -50,7 +50,7 @@ enum breaker_change breaker_success(
 	struct breaker *breaker, const struct breaker_rules *rules, bool probe, uint64_t now_ns);
 enum breaker_change breaker_failure(
 	struct breaker *breaker, const struct breaker_rules *rules, bool probe, struct rand *rand, uint64_t now_ns);
-/* It was given up, and says nothing about the provider. */
+/* It was given up, and says nothing about the upstream. */
 enum breaker_change breaker_abandon(struct breaker *breaker, bool probe, uint64_t now_ns);
 
 /*

@@ -1,5 +1,5 @@
 /* Requests and retries by the second: see retry_budget.h. */
-#include "route/routing/deployments/retry_budget.h"
+#include "route/routing/health/retry_budget.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 

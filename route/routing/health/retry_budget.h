@@ -1,10 +1,10 @@
 /*
  * How many calls may be tried again after a failure: a share of the requests of the last ten seconds, and a few where
- * that is less, so that a gateway with little to do is not left without any. When everything fails, providers get that
+ * that is less, so that a gateway with little to do is not left without any. When everything fails, upstreams get that
  * share more than what clients send. One a shard; pure.
  */
-#ifndef ROUTE_ROUTING_DEPLOYMENTS_RETRY_BUDGET_H
-#define ROUTE_ROUTING_DEPLOYMENTS_RETRY_BUDGET_H
+#ifndef ROUTE_ROUTING_HEALTH_RETRY_BUDGET_H
+#define ROUTE_ROUTING_HEALTH_RETRY_BUDGET_H
 
 #include <stdbool.h>
 #include <stdint.h>

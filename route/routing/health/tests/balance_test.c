@@ -1,5 +1,5 @@
 /* The peak EWMA, shares by weight, and a simulation of three providers that change their speed. */
-#include "route/routing/deployments/balance.h"
+#include "route/routing/health/balance.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

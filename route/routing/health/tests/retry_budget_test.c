@@ -1,5 +1,5 @@
 /* The retry budget: total failure at several rates, quiet gateways, and time going by. */
-#include "route/routing/deployments/retry_budget.h"
+#include "route/routing/health/retry_budget.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* The breaker, step by step as tables say, and whole lives of it by seed held against what may never be. */
-#include "route/routing/deployments/breaker.h"
+#include "route/routing/health/breaker.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

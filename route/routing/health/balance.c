@@ -1,10 +1,10 @@
 /* Peak EWMA, and the choice between two: see balance.h. All in integers, so that a seed gives the same run everywhere.
  */
-#include "route/routing/deployments/balance.h"
+#include "route/routing/health/balance.h"
 
 #include <assert.h>
 
-/* The time to the first token from which on the product with calls and percents would not fit: an hour. */
+/* An hour. The product of a longer latency with calls and percents would overflow. */
 #define EWMA_MAX_NS (UINT64_C(3600) * 1000000000)
 
 static uint64_t bounded(uint64_t ns)

@@ -1,5 +1,5 @@
 /* The breaker's states and counts: see breaker.h. */
-#include "route/routing/deployments/breaker.h"
+#include "route/routing/health/breaker.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,14 +1,13 @@
 /*
- * Which of several deployments a call is given to: of those that are not far behind the cheapest, two are drawn by
- * weight, and the second is taken only where it is clearly cheaper than the first. So deployments of one speed share by
- * weight, and a slow or busy one is left alone. What a deployment costs is its peak EWMA of the time to the first
- * token, and more for each call in hand.
+ * Which of several upstreams a call is given to: of those that are not far behind the cheapest, two are drawn by
+ * weight, and the second is taken only where it is clearly cheaper than the first. So upstreams of one speed share by
+ * weight, and a slow or busy one is left alone. What an upstream costs is its peak EWMA of the time to the first
+ * answer, and more for each call in hand.
  */
-#ifndef ROUTE_ROUTING_DEPLOYMENTS_BALANCE_H
-#define ROUTE_ROUTING_DEPLOYMENTS_BALANCE_H
+#ifndef ROUTE_ROUTING_HEALTH_BALANCE_H
+#define ROUTE_ROUTING_HEALTH_BALANCE_H
 
 #include "core/rand.h"
-#include "route/routing/deployments/hedge.h"
 
 #include <stdbool.h>
 
@@ -25,8 +24,8 @@ struct peak_ewma {
 
 void peak_ewma_add(struct peak_ewma *ewma, uint64_t sample_ns, uint64_t now_ns);
 
-/* A long prompt takes longer to its first token: their classes (hedge_class()) are told apart. */
-enum { BALANCE_CLASSES = HEDGE_CLASSES };
+/* A larger request takes longer, so a caller may keep one latency for each class of size. */
+enum { BALANCE_CLASSES = 4 };
 
 /* What is known of a class; where nothing is, what is known of the nearest one below, else above. */
 const struct peak_ewma *balance_ewma(const struct peak_ewma classes[BALANCE_CLASSES], unsigned class);
@@ -43,10 +42,10 @@ struct balance_option {
 	uint32_t warm_percent; /* 100: warm; see balance_warm_percent() */
 };
 
-/* The share of its weight that a deployment has, since `back_ns` (0: always there): from 10 up to 100 in 30 s. */
+/* The share of its weight that an upstream has, since `back_ns` (0: always there): from 10 up to 100 in 30 s. */
 uint32_t balance_warm_percent(uint64_t back_ns, uint64_t now_ns);
 
-/* With so many calls in hand a deployment counts as twice as dear: what it can do at once is not known. */
+/* With so many calls in hand an upstream counts as twice as dear: what it can do at once is not known. */
 enum { BALANCE_OPTIONS_MAX = 16, BALANCE_CALLS_AT_ONCE = 4 };
 
 /* The index of one of `count` options, 1 to BALANCE_OPTIONS_MAX. */
