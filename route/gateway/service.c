@@ -4,7 +4,6 @@
 #include "core/kconfig.h"
 #include "route/admin/api/admin.h"
 #include "route/gateway/shard.h"
-#include "route/gateway/key_lookup.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/admin/openapi/openapi.h"
 #include "route/serve/request/authenticate.h"
@@ -132,6 +131,20 @@ static void begin_page(struct request *request)
 		request_refuse(request, &refusal);
 }
 
+/* For a request that is answered before its handler, which would choose the dialect, has begun. */
+static void choose_dialect(struct request *request)
+{
+	if (request->route->begin && request->route->subject != API_ENDPOINT)
+		request->dialect = dialect_of_api(request->route->subject);
+}
+
+static void refuse_stale(struct request *request)
+{
+	choose_dialect(request);
+	request_refuse_overloaded(request, SLICE("cluster_stale"),
+		SLICE("This node has not caught up with its cluster yet. Try again; another may answer."));
+}
+
 /* True: a node of its workspace's region serves it. */
 static bool forward(struct request *request)
 {
@@ -139,14 +152,21 @@ static bool forward(struct request *request)
 
 	if (!region)
 		return false;
-	if (request->route->begin && request->route->subject != API_ENDPOINT)
-		request->dialect = dialect_of_api(request->route->subject);
+	choose_dialect(request);
 	residency_forward(request, region);
 	return true;
 }
 
-void service_begin(struct request *request)
+static request_resume resume;
+
+static void begin(struct request *request)
 {
+	enum identity identity = request_identify(request, resume);
+
+	if (identity == IDENTITY_STALE)
+		refuse_stale(request);
+	if (identity != IDENTITY_SETTLED)
+		return;
 	if (CONFIG(CLUSTER) && request->worker->services->residency && forward(request))
 		return;
 	if (request->route->begin)
@@ -155,7 +175,7 @@ void service_begin(struct request *request)
 		begin_page(request);
 }
 
-void service_handle(struct request *request)
+static void handle(struct request *request)
 {
 	if (CONFIG(CLUSTER) && !request->route->begin && request->worker->services->cluster && fanout_takes(request))
 		return;
@@ -165,6 +185,22 @@ void service_handle(struct request *request)
 struct shard_snapshot *service_snapshot(struct worker *worker)
 {
 	return container_of(worker, struct gateway_shard, calls.worker)->snapshot;
+}
+
+/* What the request waited for is in the current snapshot. */
+static void resume(struct request *request)
+{
+	struct shard_snapshot *old = request->shard_snapshot;
+
+	request->shard_snapshot = shard_snapshot_borrow(service_snapshot(request->worker));
+	request->snapshot = request->shard_snapshot->shared;
+	request->settings = request->snapshot->settings;
+	shard_snapshot_give(old);
+	begin(request);
+	if (!request->body_came_early)
+		http_resume_body(request->http);
+	else if (!http_answered(request->http))
+		handle(request);
 }
 
 static void enter(struct gateway_shard *gs, enum service_door door, struct http_request *http)
@@ -184,8 +220,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->argument = match.argument;
 	if (!match.route)
 		refuse_path(request, match.allowed);
-	else if (!CONFIG(CLUSTER) || !request->worker->services->cluster || !key_lookup_defers(request))
-		service_begin(request);
+	else
+		begin(request);
 }
 
 static void on_head(void *context, struct http_request *http)
@@ -210,8 +246,13 @@ static void on_body(void *context, struct http_request *http, struct slice piece
 
 static void on_request(void *context, struct http_request *http)
 {
+	struct request *request = http->user;
+
 	(void)context;
-	service_handle(http->user);
+	if (request->waits)
+		request->body_came_early = true;
+	else
+		handle(request);
 }
 
 static void on_drained(void *context, struct http_request *http)

@@ -12,10 +12,6 @@ enum service_door { DOOR_BOTH, DOOR_CLIENTS, DOOR_ADMIN };
 /* Whether a door leads to `path`, whose route is `route` (NULL: none). Pages that are open to all are behind each. */
 bool service_door_leads(enum service_door door, struct slice path, const struct route *route);
 
-/* A request with a route has its head; then its body. */
-void service_begin(struct request *request);
-void service_handle(struct request *request);
-
 struct shard_snapshot *service_snapshot(struct worker *worker); /* what a new request gets */
 
 /* Their context is the struct gateway_shard. */

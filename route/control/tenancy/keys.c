@@ -76,14 +76,6 @@ struct caller key_find(const struct tenant_index *index, const struct limit_tabl
 	return unless_ended(found, until_ns, wall_ns);
 }
 
-bool key_seems_cached(const struct tenant_index *index, const struct key_cache *cache, struct slice secret)
-{
-	uint64_t hash = XXH3_64bits(secret.data, secret.size);
-	const struct key_cache_slot *slot = &cache->slots[hash % KEY_CACHE_SLOTS];
-
-	return slot->index_id == index->id && slot->hash == hash;
-}
-
 const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id)
 {
 	return tenant_index_item(index, TENANT_KEY, id);

@@ -37,8 +37,6 @@ struct caller key_find(const struct tenant_index *index, const struct limit_tabl
 	struct slice secret, uint64_t wall_ns);
 const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id);              /* or NULL */
 const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
-/* By the fast hash alone: it spares a lookup, and authenticates nobody. */
-bool key_seems_cached(const struct tenant_index *index, const struct key_cache *cache, struct slice secret);
 void key_cache_wipe(struct key_cache *cache);
 
 /* Whether it is or was the secret of a key or an admin token, or the master key. */

@@ -180,18 +180,23 @@ static bool check_fresh(const struct request *request, struct api_error *refusal
 	return false;
 }
 
-static bool authenticate_key(struct request *request, struct slice secret, struct api_error *refusal)
+static bool refuse_keyless(struct request *request, struct api_error *refusal)
 {
-	struct caller caller;
+	struct slice secret = key_presented(&request->http->head);
 
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"),
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
-	caller = key_find(request->snapshot->keys, request->snapshot->limits, &request->worker->tenancy->keys, secret,
-		request->received_wall_ns);
+	return refuse_unknown(
+		request, secret, SLICE("This API key is not known here. Check it for a typing error."), refusal);
+}
+
+static bool authenticate_key(struct request *request, struct api_error *refusal)
+{
+	const struct caller caller = request->caller;
+
 	if (!caller.key)
-		return refuse_unknown(request, secret,
-			SLICE("This API key is not known here. Check it for a typing error."), refusal);
+		return refuse_keyless(request, refusal);
 	request->workspace = caller.subject->workspace;
 	if (!check_key(request, caller.key, refusal)) {
 		audit(request, AUTH_WRONG_KEY, refusal->code, caller.key);
@@ -252,14 +257,10 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 
 bool request_authenticate(struct request *request, struct api_error *refusal)
 {
-	struct slice secret;
-
-	if (request->route->access == ACCESS_OPEN)
-		return true;
-	secret = key_presented(&request->http->head);
 	if (request->route->access == ACCESS_KEY)
-		return authenticate_key(request, secret, refusal);
-	return authenticate_admin(request, secret, refusal);
+		return authenticate_key(request, refusal);
+	return request->route->access == ACCESS_OPEN ||
+	       authenticate_admin(request, key_presented(&request->http->head), refusal);
 }
 
 bool request_admin_stands(const struct request *request, const struct settings *current)

@@ -1,9 +1,26 @@
-/* Who calls: the bearer of an API key, of an admin token, or of the master key. */
+/*
+ * Who calls: the bearer of an API key, of an admin token, or of the master key. Every route authenticates in two
+ * halves. request_identify() resolves the credential, which may take time; request_authenticate() then judges the
+ * result. A new kind of credential needs only the first half, where it sets request->caller.
+ */
 #ifndef ROUTE_SERVE_REQUEST_AUTHENTICATE_H
 #define ROUTE_SERVE_REQUEST_AUTHENTICATE_H
 
 #include "route/metering/limits/limits.h"
 #include "route/serve/request/request.h"
+
+enum identity {
+	IDENTITY_SETTLED, /* request->caller has the key, or no key matches */
+	IDENTITY_WAITS,
+	IDENTITY_STALE /* this node is behind its cluster, and the request cannot wait any longer */
+};
+
+/*
+ * Call when the head is there. After IDENTITY_WAITS, `resume` runs in a later turn, unless the client has left. It must
+ * give the request the current snapshot and identify it again. A request waits at most once.
+ */
+typedef void request_resume(struct request *request);
+enum identity request_identify(struct request *request, request_resume *resume);
 
 /*
  * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin_token. A key that lacks

@@ -54,11 +54,14 @@ struct request {
 	/* Who calls. */
 	const struct sockaddr_storage *client; /* the peer, or whom a trusted proxy names */
 	struct slice client_certificate;       /* tls/identity.h; NULL data: none was asked for */
+	struct caller caller;                  /* whom the credential names, before any check */
 	const struct key_settings *key;
 	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
 	const struct limit_subject *subject;            /* the key's limits */
 	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
 	bool master_key;                                /* it was shown, and accepted */
+	bool waits, has_waited;                         /* see request_identify() */
+	bool body_came_early;                           /* it was complete while the request waited */
 	/* Its answer. */
 	unsigned status;
 	struct slice cause; /* the code of its error, for the log; NULL data: none */

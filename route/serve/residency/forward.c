@@ -49,15 +49,10 @@ const char *residency_foreign(const struct cluster *cluster, const struct worksp
 
 const char *residency_elsewhere(const struct request *request)
 {
-	const struct snapshot *snapshot = request->snapshot;
-	struct slice secret = snapshot->limits->has_residency ? key_presented(&request->http->head) : SLICE_NONE;
-	struct caller caller = {0};
+	const struct caller caller = request->caller;
 
-	if (secret.data && request->route->access == ACCESS_KEY)
-		caller = key_find(snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret,
-			request->received_wall_ns);
 	/* These are refused here, since the region's node may not have heard of their end. */
-	if (!caller.key || caller.key->revoked_at_ns || caller.key->disabled)
+	if (request->route->access != ACCESS_KEY || !caller.key || caller.key->revoked_at_ns || caller.key->disabled)
 		return NULL;
 	return residency_foreign(request->worker->services->cluster, caller.subject->workspace);
 }

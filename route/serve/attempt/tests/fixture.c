@@ -293,6 +293,7 @@ struct request *client_connect(const char *path, const char *key, const char *he
 	client.request = request_open(&calls.worker, &world.snapshot, &received->http);
 	client.request->route = match.route;
 	client.request->argument = match.argument;
+	assert_int_equal(request_identify(client.request, NULL), IDENTITY_SETTLED);
 	return client.request;
 }
 

@@ -1,15 +1,19 @@
-/* See key_lookup.h. Requests with one secret share a lookup, and the shard's few slots bound how often it asks. */
-#include "route/gateway/key_lookup.h"
+/*
+ * Resolves a request's credential to a key: see authenticate.h. In a cluster a request waits until this node can judge
+ * its secret. After a start any secret may have been revoked, so the node catches up first. An unknown secret may be
+ * new, so the node asks the other members. Requests with one secret share that lookup, and the shard's few slots bound
+ * how often it asks.
+ */
+#include "route/serve/request/authenticate.h"
 
 #include "core/clock.h"
-#include "route/gateway/shard.h"
-#include "route/gateway/service.h"
-#include "route/serve/request/authenticate.h"
+#include "core/kconfig.h"
 #include "route/serve/request/offload.h"
 #include "route/serve/request/page_events.h"
-#include "route/serve/request/respond.h"
+#include "route/serve/request/route.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
+#include "route/control/tenancy/shard.h"
 
 #define UNKNOWN_KEPT_NS NS_PER_S
 #define CATCH_UP_POLL_NS (10 * NS_PER_MS)
@@ -18,22 +22,16 @@
 struct waiter {
 	struct list link;
 	struct request *request;
-	const struct route *route;
-	bool has_body;
+	request_resume *resume;
 	/* While the node is behind. */
 	struct timer poll;
 	uint64_t deadline_ns;
-	/* Of the first one, who asks. */
+	/* Used by the first waiter of a slot, which asks for all. */
 	struct replicator_lookup lookup;
 	struct lookup_slot *slot;
 };
 
-static void note_body(struct request *request)
-{
-	((struct waiter *)request->handler)->has_body = true;
-}
-
-/* The caller is nobody so far, and may not fill the memory. */
+/* A caller who is still unknown may not fill the memory with its body. */
 static void bound_body(struct request *request, struct slice piece)
 {
 	const struct http_request *http = request->http;
@@ -43,57 +41,39 @@ static void bound_body(struct request *request, struct slice piece)
 		http_pause_body(request->http);
 }
 
-/* It holds the request. NULL: memory is out. */
-static struct waiter *suspend(struct request *request)
+/* The waiter holds the request until end_wait(). NULL: out of memory. */
+static struct waiter *begin_wait(struct request *request, request_resume *resume)
 {
-	static const struct route waiting = {.handle = note_body};
 	static const struct request_events events = {
 		.body = bound_body, .broken = page_broken, .done = page_done, .freed = page_freed};
 	struct waiter *waiter = arena_alloc(&request->arena, sizeof(*waiter));
 
 	if (!waiter)
 		return NULL;
-	*waiter = (struct waiter){.request = request, .route = request->route};
+	*waiter = (struct waiter){.request = request, .resume = resume};
 	if (request->route->begin)
 		request->http->metered = true;
 	else
 		request->http->body_max_bytes = request->route->body_bytes_max;
-	request->route = &waiting;
 	request->events = &events;
-	request->handler = waiter;
+	request->waits = request->has_waited = true;
 	request_hold(request);
 	return waiter;
 }
 
-static void resume(const struct waiter *waiter, void (*begin)(struct request *request))
+static void end_wait(const struct waiter *waiter)
 {
 	struct request *request = waiter->request;
-	struct shard_snapshot *old = request->shard_snapshot;
 
-	request->shard_snapshot = shard_snapshot_borrow(service_snapshot(request->worker));
-	request->snapshot = request->shard_snapshot->shared;
-	request->settings = request->snapshot->settings;
-	shard_snapshot_give(old);
-	request->route = waiter->route;
-	request->events = NULL;
-	request->handler = NULL;
-	request->http->metered = false;
-	begin(request);
-	if (!waiter->has_body)
-		http_resume_body(request->http);
-	else if (!http_answered(request->http))
-		service_handle(request);
+	if (!request->gone) {
+		request->waits = request->http->metered = false;
+		request->events = NULL;
+		waiter->resume(request);
+	}
+	request_release(request);
 }
 
 /* ---- a node that is behind ---- */
-
-static void refuse_behind(struct request *request)
-{
-	if (request->route->begin && request->route->subject != API_ENDPOINT)
-		request->dialect = dialect_of_api(request->route->subject);
-	request_refuse_overloaded(request, SLICE("cluster_stale"),
-		SLICE("This node has not caught up with its cluster yet. Try again; another may answer."));
-}
 
 static void on_poll(struct timer *timer)
 {
@@ -101,31 +81,22 @@ static void on_poll(struct timer *timer)
 	struct request *request = waiter->request;
 	bool behind = replicator_is_behind(request->worker->services->tenancy);
 
-	if (behind && !request->gone && request_now_ns(request) < waiter->deadline_ns) {
+	if (behind && !request->gone && request_now_ns(request) < waiter->deadline_ns)
 		timer_arm(request_timers(request), timer, request_now_ns(request) + CATCH_UP_POLL_NS);
-		return;
-	}
-	if (!request->gone)
-		resume(waiter, behind ? refuse_behind : service_begin);
-	request_release(request);
+	else
+		end_wait(waiter);
 }
 
-/* Only the file can end the master key, and an operator needs it to see why the node is behind. */
-static bool wait_for_catch_up(struct request *request, struct slice secret)
+static enum identity wait_for_catch_up(struct request *request, request_resume *resume)
 {
-	struct waiter *waiter;
+	struct waiter *waiter = request->has_waited ? NULL : begin_wait(request, resume);
 
-	if (!secret.data || same_secret(secret, slice_of_string(request->settings->admin.master_key)))
-		return false;
-	waiter = suspend(request);
-	if (!waiter) {
-		refuse_behind(request);
-		return true;
-	}
+	if (!waiter)
+		return IDENTITY_STALE;
 	waiter->deadline_ns = request_now_ns(request) + CATCH_UP_WAIT_NS;
 	timer_init(&waiter->poll, on_poll);
 	timer_arm(request_timers(request), &waiter->poll, request_now_ns(request) + CATCH_UP_POLL_NS);
-	return true;
+	return IDENTITY_WAITS;
 }
 
 /* ---- an unknown secret ---- */
@@ -136,13 +107,8 @@ static void on_looked_up(struct replicator_lookup *lookup)
 
 	slot->denied = lookup->outcome == LOOKUP_DENIED;
 	slot->until_ns = lookup->outcome == LOOKUP_FOUND ? 0 : shard_now_ns(lookup->shard) + UNKNOWN_KEPT_NS;
-	while (!list_empty(&slot->waiters)) {
-		const struct waiter *waiter = container_of(list_take_first(&slot->waiters), struct waiter, link);
-
-		if (!waiter->request->gone)
-			resume(waiter, service_begin);
-		request_release(waiter->request);
-	}
+	while (!list_empty(&slot->waiters))
+		end_wait(container_of(list_take_first(&slot->waiters), struct waiter, link));
 }
 
 /* Addresses that are locked out get half of the slots, so that they cannot keep others from asking. */
@@ -172,7 +138,7 @@ static void start_lookup(struct waiter *waiter, struct lookup_slot *slot, const 
 	replicator_lookup_start(worker->services->tenancy, &waiter->lookup);
 }
 
-static bool wait_for_lookup(struct request *request, const uint8_t *sha256)
+static bool wait_for_lookup(struct request *request, const uint8_t *sha256, request_resume *resume)
 {
 	struct lookup_slot *slot = tenancy_shard_lookup(request->worker->tenancy, sha256, request_now_ns(request));
 	struct waiter *waiter;
@@ -181,7 +147,7 @@ static bool wait_for_lookup(struct request *request, const uint8_t *sha256)
 		return false;
 	if (!slot)
 		slot = find_free_slot(request);
-	waiter = slot ? suspend(request) : NULL;
+	waiter = slot ? begin_wait(request, resume) : NULL;
 	if (!waiter)
 		return false;
 	if (slot->until_ns != LOOKUP_UNDER_WAY)
@@ -190,21 +156,31 @@ static bool wait_for_lookup(struct request *request, const uint8_t *sha256)
 	return true;
 }
 
-bool key_lookup_defers(struct request *request)
+static enum identity ask_cluster(struct request *request, struct slice secret, request_resume *resume)
 {
-	const struct snapshot *snapshot = request->snapshot;
-	struct key_cache *cache = &request->worker->tenancy->keys;
-	struct slice secret = key_presented(&request->http->head);
 	uint8_t sha256[SECRET_HASH_BYTES];
 
-	if (request->route->access == ACCESS_OPEN)
-		return false;
+	/* Only the file can revoke the master key, and an operator needs that key to see why the node is behind. */
 	if (replicator_is_behind(request->worker->services->tenancy))
-		return wait_for_catch_up(request, secret);
-	if (key_seems_cached(snapshot->keys, cache, secret) || !tenant_secret_is_well_formed(secret))
-		return false;
-	if (key_find(snapshot->keys, snapshot->limits, cache, secret, request->received_wall_ns).key ||
-		secret_is_known(snapshot->keys, request->settings, secret))
-		return false;
-	return secret_hash(secret, sha256) && wait_for_lookup(request, sha256);
+		return same_secret(secret, slice_of_string(request->settings->admin.master_key))
+			       ? IDENTITY_SETTLED
+			       : wait_for_catch_up(request, resume);
+	if (request->caller.key || request->has_waited || !tenant_secret_is_well_formed(secret) ||
+		secret_is_known(request->snapshot->keys, request->settings, secret) || !secret_hash(secret, sha256))
+		return IDENTITY_SETTLED;
+	return wait_for_lookup(request, sha256, resume) ? IDENTITY_WAITS : IDENTITY_SETTLED;
+}
+
+enum identity request_identify(struct request *request, request_resume *resume)
+{
+	const struct snapshot *snapshot = request->snapshot;
+	struct slice secret = request->route->access == ACCESS_OPEN ? SLICE_NONE : key_presented(&request->http->head);
+
+	if (!secret.data)
+		return IDENTITY_SETTLED;
+	request->caller = key_find(
+		snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret, request->received_wall_ns);
+	if (CONFIG(CLUSTER) && request->worker->services->cluster)
+		return ask_cluster(request, secret, resume);
+	return IDENTITY_SETTLED;
 }
