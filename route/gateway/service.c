@@ -134,7 +134,7 @@ static void begin_page(struct request *request)
 /* For a request that is answered before its handler, which would choose the dialect, has begun. */
 static void choose_dialect(struct request *request)
 {
-	if (request->route->begin && request->route->subject != API_ENDPOINT)
+	if (request->route->begin)
 		request->dialect = dialect_of_api(request->route->subject);
 }
 

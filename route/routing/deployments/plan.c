@@ -29,37 +29,6 @@ void plan_verdict(struct plan *plan, const struct model_settings *model, enum re
 		plan->verdicts[plan->verdict_count++] = (struct receipt_candidate){slice_of_string(model->id), verdict};
 }
 
-const char *plan_capability(enum api api)
-{
-	switch (api) {
-	case API_COMPLETIONS:
-		return "completions";
-	case API_EMBEDDINGS:
-		return "embeddings";
-	case API_MODERATIONS:
-		return "moderations";
-	case API_IMAGES:
-		return "images";
-	case API_SPEECH:
-		return "speech";
-	case API_TRANSCRIPTIONS:
-		return "transcription";
-	default:
-		return "chat";
-	}
-}
-
-/* A model that says nothing of its capabilities has all that its provider's kind has. */
-static bool model_can(const struct model_settings *model, const char *capability)
-{
-	if (model->capabilities.count == 0)
-		return true;
-	for (unsigned i = 0; i < model->capabilities.count; i++)
-		if (strcmp(model->capabilities.list[i], capability) == 0)
-			return true;
-	return false;
-}
-
 /* What does not change with time. */
 static enum receipt_verdict judge_settings(
 	const struct plan_request *r, const struct fleet_option *option, const struct dialect *dialect)
@@ -335,9 +304,9 @@ static void put_own_first(struct choice *choice)
 
 static bool judge_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
 {
-	bool has_api = model_can(model, plan_capability(r->api));
+	bool has_api = dialect_model_lists(model, api_traits[r->api].capability);
 
-	if (has_api && (!r->stream || model_can(model, "streaming")))
+	if (has_api && (!r->stream || dialect_model_lists(model, "streaming")))
 		return true;
 	plan->lacks_streaming |= has_api;
 	plan_verdict(plan, model, VERDICT_NO_CAPABILITY);

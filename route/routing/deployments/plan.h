@@ -82,9 +82,6 @@ void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t c
 /* The same without a memory, so that all nodes of a cluster choose alike. */
 void plan_stay_by_hash(struct plan *plan, const struct plan_request *request, uint64_t conversation);
 
-/* The capability that an API needs, as the configuration names it. */
-const char *plan_capability(enum api api);
-
 /* A model that may not be used at all. */
 void plan_verdict(struct plan *plan, const struct model_settings *model, enum receipt_verdict verdict);
 
