@@ -21,14 +21,14 @@ static const struct schema_field pattern_fields[] = {
 		.required = true,
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "The kind's name in receipts, errors and placeholders."},
+		.meaning = "The type's name in receipts, errors and placeholders."},
 	{.name = "pattern",
 		.type = SCHEMA_STRING,
 		MEMBER(struct custom_pattern, pattern),
 		.required = true,
 		.min = 1,
 		.max = 1024,
-		.meaning = "A regular expression, without back references and lookaround."},
+		.meaning = "A regular expression, without backreferences or lookaround."},
 };
 static const struct schema pattern_schema = SCHEMA(pattern_fields);
 
@@ -55,13 +55,14 @@ static const struct schema_field hook_fields[] = {
 		.max = 60000,
 		.unit = 1000000,
 		.fallback = "2000",
-		.meaning = "How long a call waits for the hook."},
+		.meaning = "How long a request waits for the hook."},
 	{.name = "on_failure",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct hook_settings, fails_open),
 		.names = failure_modes,
 		.fallback = "close",
-		.meaning = "Without a valid answer, `close` fails the call and `open` lets it go on."},
+		.meaning =
+			"If the hook gives no valid response, `close` fails the request and `open` lets it continue."},
 	{.name = "headers",
 		.type = SCHEMA_PAIRS,
 		.offset = offsetof(struct hook_settings, headers),
@@ -76,14 +77,15 @@ static const struct schema_field hook_fields[] = {
 		.max = 256,
 		.secret = true,
 		.file_only = true,
-		.meaning = "The key of the signature. Unset: the workspace's, as for webhooks. Only in the file."},
+		.meaning =
+			"The HMAC key for the signature. Unset: the workspace's, as for webhooks. Only in the file."},
 	{.name = "ca",
 		.type = SCHEMA_STRING,
 		MEMBER(struct hook_settings, ca),
 		.min = 1,
 		.max = 4096,
 		.file_only = true,
-		.meaning = "A PEM file of the trusted issuers. Unset: the system's. Only in the file."},
+		.meaning = "A PEM file of trusted CA certificates. Unset: the system's. Only in the file."},
 };
 static const struct schema hook_schema = SCHEMA(hook_fields);
 
@@ -96,17 +98,17 @@ static bool check_language(struct slice text)
 /* clang-format off */
 #define GUARDRAIL_FIELDS(off, action, types) \
 	{.name = "pii_detection_enabled", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_detection), \
-		.fallback = (off), .absent = -1, .meaning = "Whether requests are searched for personal data."}, \
+		.fallback = (off), .absent = -1, .meaning = "Whether requests are scanned for personal data."}, \
 	{.name = "pii_action", .type = SCHEMA_ENUM, MEMBER(struct guardrails, pii_action), .names = actions, \
 		.fallback = (action), .absent = -1, .meaning = "What is done with personal data."}, \
 	{.name = "pii_types", .type = SCHEMA_FLAGS, MEMBER(struct guardrails, pii_types), .names = pii_kind_names, \
-		.fallback = (types), .meaning = "The built-in kinds to look for."}, \
+		.fallback = (types), .meaning = "The built-in types of data to detect."}, \
 	ROW_ITEMS("pii_custom", SCHEMA_LIST, struct guardrails, custom, custom_count, pattern_schema, \
-		"More kinds to look for."), \
+		"Your own types of data to detect."), \
 	ROW_NAMES("pii_allowed_values", struct guardrails, allowed_values, \
-		"Values or globs that the search leaves alone, such as `*@example.com`."), \
+		"Values or globs that detection ignores, such as `*@example.com`."), \
 	{.name = "pii_responses", .type = SCHEMA_BOOL, MEMBER(struct guardrails, pii_responses), \
-		.fallback = (off), .absent = -1, .meaning = "Whether answers are searched, streams included."}, \
+		.fallback = (off), .absent = -1, .meaning = "Whether responses are scanned too, including streams."}, \
 	{.name = "deny_patterns", .type = SCHEMA_STRINGS, MEMBER(struct guardrails, deny_patterns), .min = 1, \
 		.max = 1024, .restricts = true, .meaning = "Regular expressions that no request may match."}, \
 	ROW_RESTRICTING_NAMES("allowed_tools", struct guardrails, allowed_tools, \
@@ -118,7 +120,7 @@ static bool check_language(struct slice text)
 		.meaning = "The languages that a client may write in. Empty: all."}, \
 	{.name = "hooks", .type = SCHEMA_LIST, MEMBER(struct guardrails, hooks), .max = 8, .restricts = true, \
 		.count_offset = offsetof(struct guardrails, hook_count), .item_size = sizeof(struct hook_settings), \
-		.object = &hook_schema, .meaning = "Checks of your own over HTTP, asked in order."}
+		.object = &hook_schema, .meaning = "Your own checks, called over HTTP in this order."}
 /* clang-format on */
 
 static const struct schema_field gateway_fields[] = {

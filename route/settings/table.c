@@ -55,7 +55,9 @@ static const struct schema_field tls_fields[] = {
 		.min = 1,
 		.max = 4096,
 		.restricts = true,
-		.meaning = "PEM file of issuers. If set, clients must show a certificate from one of them."},
+		.meaning =
+			"PEM file of CA certificates. If set, clients must present a certificate signed by one of "
+			"them."},
 	ROW_ITEMS("certificates", SCHEMA_LIST, struct listener_settings, tls_more, tls_more_count, key_pair_schema,
 		"More certificates, for other names or for the other key type (ECDSA, RSA)."),
 };
@@ -76,7 +78,7 @@ static const struct schema_field listener_fields[] = {
 		.restricts = true,
 		PRESENT(struct listener_settings, has_tls),
 		SCHEMA_NEEDS(TLS),
-		.meaning = "If set, the listener speaks TLS. Turning that on or off needs a restart."},
+		.meaning = "If set, the listener uses TLS. Turning that on or off needs a restart."},
 };
 static const struct schema listener_schema = SCHEMA(listener_fields);
 
@@ -104,7 +106,7 @@ static const struct schema_field admin_fields[] = {
 		.object = &tls_schema,
 		PRESENT(struct settings, admin.listener.has_tls),
 		SCHEMA_NEEDS(TLS),
-		.meaning = "If set, `address` speaks TLS. Turning that on or off needs a restart."},
+		.meaning = "If set, `address` uses TLS. Turning that on or off needs a restart."},
 	ROW_NETWORKS(
 		"allow_ips", struct settings, admin.allow_ips, "The addresses that may use the admin API. Empty: all."),
 };
@@ -123,7 +125,7 @@ static const struct schema_field log_fields[] = {
 		.names = log_formats,
 		.fallback = "json",
 		.meaning = "Whether log lines are JSON or plain text."},
-	ROW_BOOL("access", struct settings, log.access, "true", "Whether calls are written to the access log."),
+	ROW_BOOL("access", struct settings, log.access, "true", "Whether requests are written to the access log."),
 	ROW_TEXT("file", struct settings, log.file,
 		"A file to append the log to. SIGUSR1 and a reload open it again. Unset: standard error."),
 };
@@ -131,21 +133,22 @@ static const struct schema log_schema = SCHEMA(log_fields);
 
 static const struct schema_field http_fields[] = {
 	ROW_INT("max_head_bytes", struct settings, http.max_head_bytes, 1024, 1 << 20, "32768",
-		"The largest request line and headers together."),
+		"The maximum size of the request line and the headers together."),
 	ROW_INT("max_headers", struct settings, http.max_headers, 8, HTTP_HEADERS_MAX, "100",
-		"The most headers in a request."),
+		"The maximum number of headers in a request."),
 	ROW_INT("max_body_bytes", struct settings, http.max_body_bytes, 1024, 1 << 30, "33554432",
 		"The largest request body."),
 	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
-		"The most JSON values in the body of a call."),
+		"The maximum number of JSON values in a request body."),
 	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, "268435456",
-		"The most bytes of unfinished request bodies on each shard. One body alone is always taken."),
+		"The maximum total size of the request bodies that each worker thread is receiving. A single body is "
+		"always accepted."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
 		1ll << 40, "134217728", "The part of `max_receiving_bytes` that one workspace may hold."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
 		"134217728", "The part of `max_receiving_bytes` that one client address may hold."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
-		"How long a client may take to send a request's head."),
+		"How long a client may take to send the request line and the headers."),
 	ROW_MS("body_timeout_ms", struct settings, http.body_timeout_ns, 1, "30000",
 		"How long the gateway waits for a request's body."),
 	ROW_MS("keepalive_timeout_ms", struct settings, http.keepalive_timeout_ns, 1, "75000",
@@ -153,20 +156,20 @@ static const struct schema_field http_fields[] = {
 	ROW_MS("write_stall_timeout_ms", struct settings, http.write_stall_timeout_ns, 1, "30000",
 		"How long a client may stop reading before it is disconnected."),
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",
-		"The most client connections, divided evenly among the shards."),
+		"The maximum number of client connections, divided evenly among the worker threads."),
 	ROW_INT("max_connections_per_ip", struct settings, http.max_connections_per_ip, 1, 10000000, "10000",
-		"The most connections from one address, over all shards."),
+		"The maximum number of connections from one address, across all worker threads."),
 	ROW_INT("max_tls_handshakes_per_second", struct settings, http.max_tls_handshakes_per_s, 1, 10000000, "1000",
-		"The most TLS handshakes that each shard begins in a second."),
+		"The maximum number of TLS handshakes that each worker thread starts per second."),
 	ROW_INT("max_tls_handshakes_per_second_per_ip", struct settings, http.max_tls_handshakes_per_s_per_ip, 1,
-		10000000, "250", "The same bound for one address."),
+		10000000, "250", "The same limit for one address."),
 	{.name = "trusted_proxies",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct settings, http.trusted_proxies),
 		.check = check_network,
 		.compile = networks_compile,
 		.expected = EXPECTED_NETWORK,
-		.meaning = "The proxies that are trusted to name the client's address."},
+		.meaning = "The proxies whose `X-Forwarded-For` header is trusted."},
 	{.name = "limits_per_ip",
 		.type = SCHEMA_OBJECT,
 		.offset = offsetof(struct settings, http.limits_per_ip),
@@ -186,7 +189,7 @@ static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
 static const struct schema_field catalog_fields[] = {
 	ROW_TEXT("file", struct settings, catalog_file,
-		"A file whose prices and facts go before the built-in ones. A reload reads it again."),
+		"A file whose prices and model data override the built-in ones. A reload reads it again."),
 };
 static const struct schema catalog_schema = SCHEMA(catalog_fields);
 
@@ -202,17 +205,18 @@ static const struct schema_field root_fields[] = {
 		.fallback = "./data",
 		.meaning = "The directory of the store. A change needs a restart."},
 	ROW_INT("disk_reserve_bytes", struct settings, disk_reserve_bytes, 0, 1ll << 50, "268435456",
-		"With less free space than this in `data_dir`, only receipts and settings are written and no content "
-		"is kept. A change needs a restart."),
+		"With less free space than this in `data_dir`, the gateway writes only receipts and settings, and "
+		"stores no content. A change needs a restart."),
 	{.name = "durability",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct settings, durability),
 		.names = durabilities,
 		.fallback = "process",
-		.meaning = "What a receipt survives once its answer has ended: the death of the `process`, or a loss "
-			   "of `power`. With `relaxed`, answers do not wait for receipts. A change needs a restart."},
+		.meaning =
+			"What a receipt survives once its response has ended: a crash of the `process`, or a `power` "
+			"failure. With `relaxed`, responses do not wait for receipts. A change needs a restart."},
 	ROW_INT("shards", struct settings, shards, 0, SETTINGS_SHARDS_MAX, "0",
-		"The number of serving threads. 0: one for each usable core. A change needs a restart."),
+		"The number of worker threads. 0: one for each usable core. A change needs a restart."),
 	{.name = "region",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, region),
@@ -220,14 +224,15 @@ static const struct schema_field root_fields[] = {
 		.expected = EXPECTED_NAME,
 		.fallback = "eu-west",
 		.meaning = "This node's region. Receipts record it and rules can match it."},
-	ROW_PART("log", log_schema, "The log."),
-	ROW_PART("http", http_schema, "Bounds and timeouts for clients."),
+	ROW_PART("log", log_schema, "Logging."),
+	ROW_PART("http", http_schema, "Limits and timeouts for client connections."),
 	ROW_MS("drain_announce_ms", struct settings, drain_announce_ns, 0, "0",
-		"How long calls are still served after SIGTERM, while `/readyz` tells load balancers 503."),
+		"How long the gateway still serves requests after SIGTERM, while `/readyz` returns 503 to load "
+		"balancers."),
 	ROW_MS("drain_timeout_ms", struct settings, drain_timeout_ns, 0, "30000",
-		"How long running calls may take to finish at shutdown."),
+		"How long running requests may take to finish at shutdown."),
 	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,
-		"The services that calls are sent to."),
+		"The upstream APIs that the gateway sends requests to."),
 	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,
 		"The models that clients can ask for, at most 4096."),
 	ROW_PART("catalog", catalog_schema, "The [model catalog](providers.md#the-catalog)."),
@@ -247,7 +252,7 @@ static const struct schema_field root_fields[] = {
 	ROW_ITEMS("teams", SCHEMA_LIST, struct settings, teams, team_count, team_schema,
 		"Groups of keys that share limits and a budget."),
 	ROW_ITEMS("keys", SCHEMA_LIST, struct settings, keys, key_count, key_schema,
-		"The keys that clients call with. The admin API can add more."),
+		"The virtual keys that clients authenticate with. The admin API can add more."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
 	{.name = "guardrails",
@@ -255,13 +260,13 @@ static const struct schema_field root_fields[] = {
 		.offset = offsetof(struct settings, guardrails),
 		.object = &guardrail_schema,
 		.finish = guardrails_finish,
-		.meaning = "What may leave for a provider, and what may come back."},
-	ROW_PART("lockout", lockout_schema, "The lockout of clients that present keys that do not exist."),
+		.meaning = "What may be sent to a provider, and what may come back."},
+	ROW_PART("lockout", lockout_schema, "Locks out clients that repeatedly send unknown keys."),
 	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
 		"Where [every receipt is sent](receipts.md#sinks): at most 8 Kafka topics or HTTP receivers."),
-	ROW_PART("cluster", cluster_schema, "Several gateways as one: see [Clusters](../cluster.md)."),
+	ROW_PART("cluster", cluster_schema, "Runs several gateways as one: see [Clusters](../cluster.md)."),
 	ROW_ITEMS("projects", SCHEMA_LIST, struct settings, projects, project_count, project_schema,
 		"Groups of endpoints: stored prompts that are called by name."),
 };

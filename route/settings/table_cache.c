@@ -11,7 +11,7 @@ static const struct schema_field semantic_fields[] = {
 		MEMBER(struct settings, cache.semantic),
 		.fallback = "false",
 		SCHEMA_NEEDS(SEMANTIC_CACHE),
-		.meaning = "Whether the last user text may differ in its words. Needs `cache_enabled`."},
+		.meaning = "Whether the last user message may be worded differently. Needs `cache_enabled`."},
 	{.name = "similarity_threshold",
 		.type = SCHEMA_DECIMAL,
 		MEMBER(struct settings, cache.similarity_threshold_ppm),
@@ -22,24 +22,26 @@ static const struct schema_field semantic_fields[] = {
 	ROW_TEXT("embedding_model", struct settings, cache.embedding_model,
 		"The declared model that embeds texts. Unset: the built-in table."),
 	ROW_MS("embedding_timeout_ms", struct settings, cache.embedding_timeout_ns, 1, "250",
-		"How long a call waits for `embedding_model`."),
+		"How long a request waits for `embedding_model`."),
 	ROW_TEXT("table_file", struct settings, cache.table_file,
 		"The built-in table's file. Unset: the installed one."),
 	ROW_INT("max_entries", struct settings, cache.semantic_entries_max, 1, 100000000, "100000",
-		"The most texts that are searched."),
+		"The maximum number of questions in a workspace's index."),
 	ROW_INT("verify_percent", struct settings, cache.verify_percent, 0, 100, "2",
-		"The share of semantic hits that are asked again, and paid for, to find false ones."),
+		"The percentage of semantic hits that are also sent to the model, and paid for, to detect false hits."),
 };
 static const struct schema semantic_schema = SCHEMA(semantic_fields);
 
 static const struct schema_field cache_fields[] = {
-	ROW_BOOL("cache_enabled", struct settings, cache.enabled, "false", "Whether equal requests share an answer."),
-	ROW_INT("ttl_seconds", struct settings, cache.ttl_s, 1, TTL_MAX_S, "3600", "How long an answer is served."),
+	ROW_BOOL("cache_enabled", struct settings, cache.enabled, "false",
+		"Whether identical requests share a response."),
+	ROW_INT("ttl_seconds", struct settings, cache.ttl_s, 1, TTL_MAX_S, "3600",
+		"How long a cached response is served."),
 	ROW_NAMES("exclude_models", struct settings, cache.exclude_models,
 		"Models that are never cached: names, or globs on ids."),
 	ROW_INT("max_bytes", struct settings, cache.max_bytes, 0, BYTES_MAX, "1073741824",
-		"The size of the whole cache on disk. 0: only calls at the same time share an answer."),
-	ROW_PART("semantic", semantic_schema, "Matching by meaning."),
+		"The size of the whole cache on disk. 0: only concurrent requests share a response."),
+	ROW_PART("semantic", semantic_schema, "The semantic cache, which also matches reworded questions."),
 };
 const struct schema cache_schema = SCHEMA(cache_fields);
 
@@ -61,6 +63,6 @@ static const struct schema_field override_fields[] = {
 	ROW_NAMES("exclude_models", struct cache_overrides, exclude_models, "Further models that are never cached."),
 	{OVERRIDE("max_bytes", SCHEMA_INTEGER, max_bytes), .max = BYTES_MAX,
 		.meaning = "Its own share of the cache. Unset: inherited."},
-	ROW_PART("semantic", semantic_override_schema, "Matching by meaning."),
+	ROW_PART("semantic", semantic_override_schema, "The semantic cache, which also matches reworded questions."),
 };
 const struct schema cache_override_schema = SCHEMA(override_fields);

@@ -51,7 +51,7 @@ static const struct schema_field telemetry_fields[] = {
 		.secret = true,
 		.meaning = "Further headers for the receiver. Without any header: `OTEL_EXPORTER_OTLP_HEADERS`."},
 	ROW_TEXT("otlp_ca", struct settings, telemetry.otlp_ca,
-		"A PEM file of the issuers trusted for the receiver. Unset: the system's."),
+		"A PEM file of CA certificates to trust for the receiver. Unset: the system's."),
 	{.name = "otlp_interval_ms",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct settings, telemetry.otlp_interval_ns),
@@ -65,7 +65,7 @@ static const struct schema_field telemetry_fields[] = {
 		.digits = 4,
 		.max = 1000000,
 		.fallback = "100",
-		.meaning = "The share of calls without a `traceparent` whose spans are exported."},
+		.meaning = "The share of requests without a `traceparent` whose spans are exported."},
 	{.name = "service_name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, telemetry.service_name),
@@ -104,13 +104,13 @@ static const struct schema_field telemetry_fields[] = {
 const struct schema telemetry_schema = SCHEMA(telemetry_fields);
 
 static const struct schema_field session_fields[] = {
-	ROW_BOOL("enabled", struct endpoint_settings, sessions, "false", "Whether the endpoint keeps sessions."),
+	ROW_BOOL("enabled", struct endpoint_settings, sessions, "false", "Whether the endpoint stores sessions."),
 	ROW_INT("ttl_seconds", struct endpoint_settings, session_ttl_s, 1, 31536000, "3600",
-		"How long a session lasts after its last answer."),
+		"How long a session lasts after its last response."),
 	ROW_INT("max_messages", struct endpoint_settings, session_messages_max, 1, 100000, "50",
-		"The most messages kept. The newest stay."),
+		"The maximum number of stored messages. The oldest are dropped."),
 	ROW_INT("max_tokens", struct endpoint_settings, session_tokens_max, 1, 100000000, "8000",
-		"The most tokens kept, at four bytes a token."),
+		"The maximum number of stored tokens, at four bytes per token."),
 };
 static const struct schema session_schema = SCHEMA(session_fields);
 
@@ -122,14 +122,15 @@ static const struct schema endpoint_limit_schema = SCHEMA(endpoint_limit_fields)
 
 static const struct schema_field endpoint_budget_fields[] = {
 	ROW_INT("max_tokens_per_request", struct endpoint_settings, request_tokens_max, 1, INT32_MAX, NULL,
-		"The most tokens of one call: the estimated prompt and the answer together."),
-	ROW_USD("daily_usd", struct endpoint_settings, daily_nusd, "The most spend in a day (UTC). Unset: no bound."),
+		"The token limit of one request, for the estimated prompt and the output together."),
+	ROW_USD("daily_usd", struct endpoint_settings, daily_nusd,
+		"The maximum spend in a day (UTC). Unset: no limit."),
 	ROW_USD("weekly_usd", struct endpoint_settings, weekly_nusd,
-		"The most spend in a week from Monday (UTC). Unset: no bound."),
+		"The maximum spend in a week from Monday (UTC). Unset: no limit."),
 	ROW_USD("monthly_usd", struct endpoint_settings, monthly_nusd,
-		"The most spend in a calendar month (UTC). Unset: no bound."),
+		"The maximum spend in a calendar month (UTC). Unset: no limit."),
 	ROW_USD("per_request_usd", struct endpoint_settings, per_request_nusd,
-		"The most that one call may cost. Unset: no bound."),
+		"The maximum cost of one request. Unset: no limit."),
 	ROWS_RESERVE_OUTPUT(struct endpoint_settings),
 };
 static const struct schema endpoint_budget_schema = SCHEMA(endpoint_budget_fields);
@@ -184,23 +185,24 @@ static const struct schema_field endpoint_fields[] = {
 		.restricts = true,
 		.type = SCHEMA_ANY,
 		MEMBER(struct endpoint_settings, output_schema),
-		.meaning = "A JSON Schema for the answer, or the name of a file with one. It rules out streaming."},
+		.meaning = "A JSON Schema for the output, or the name of a file with one. It rules out streaming."},
 	ROW_BOOL("streaming_enabled", struct endpoint_settings, streaming, "true",
 		"Whether callers may ask for a stream."),
-	ROW_PART("sessions", session_schema, "Conversations that the gateway keeps, named by `X-Session-ID`."),
+	ROW_PART("sessions", session_schema, "Conversations that the gateway stores, identified by `X-Session-ID`."),
 	ROW_NAMES("failover", struct endpoint_settings, failover,
 		"`PROVIDER/CREDENTIAL` or `PROVIDER/CREDENTIAL:UPSTREAM_MODEL`, tried in order when the others fail."),
-	ROW_RESTRICTING_PART("limits", endpoint_limit_schema, "Limits of all its callers together, besides their own."),
+	ROW_RESTRICTING_PART(
+		"limits", endpoint_limit_schema, "Limits of all its callers together, in addition to their own."),
 	{.name = "budget",
 		.type = SCHEMA_OBJECT,
 		.object = &endpoint_budget_schema,
 		.restricts = true,
 		.finish = finish_endpoint_budget,
-		.meaning = "The budget of all its callers together, besides their own."},
+		.meaning = "The budget of all its callers together, in addition to their own."},
 	ROW_ITEMS("rules", SCHEMA_LIST, struct endpoint_settings, rules, rule_count, rule_schema,
 		"Rules that are tried before those of `routing`."),
-	ROW_CACHE(struct endpoint_settings, "Its cache settings, over its workspace's."),
-	ROW_GUARDRAILS(struct endpoint_settings, "Its guardrails, over those of its caller."),
+	ROW_CACHE(struct endpoint_settings, "Its cache settings, which override its workspace's."),
+	ROW_GUARDRAILS(struct endpoint_settings, "Its guardrails, on top of those of its caller."),
 };
 const struct schema endpoint_schema = SCHEMA(endpoint_fields);
 

@@ -32,7 +32,7 @@ static const struct schema_field when_fields[] = {
 		.type = SCHEMA_BOOL,
 		MEMBER(struct rule_settings, has_schema),
 		.absent = -1,
-		.meaning = "Whether the request asks for an answer that fits a schema."},
+		.meaning = "Whether the request asks for output that matches a schema."},
 	{.name = "has_tools",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct rule_settings, has_tools),
@@ -69,7 +69,7 @@ static const struct schema_field when_fields[] = {
 		MEMBER(struct rule_settings, bucket),
 		.names = bucket_names,
 		.absent = -1,
-		.meaning = "How hard the request is scored."},
+		.meaning = "The request's difficulty bucket."},
 };
 static const struct schema when_schema = SCHEMA(when_fields);
 
@@ -98,20 +98,21 @@ const struct schema rule_schema = SCHEMA(rule_fields);
 
 static const struct schema_field retry_fields[] = {
 	ROW_INT("max_attempts", struct settings, routing.max_attempts, 1, 20, "3",
-		"The most attempts for one call, the first included."),
+		"The maximum number of attempts for one request, including the first."),
 	{.name = "budget_percent",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct settings, routing.retry_budget_percent),
 		.max = 100,
 		.fallback = "20",
-		.meaning = "The most retries, as a share of a model's requests on a shard in the last ten seconds. Ten "
-			   "are always allowed."},
+		.meaning =
+			"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
+			"seconds. Ten are always allowed."},
 };
 static const struct schema retry_schema = SCHEMA(retry_fields);
 
 static const struct schema_field breaker_fields[] = {
 	ROW_INT("consecutive_failures", struct settings, routing.more.breaker.consecutive_failures, 1, 1000000, "5",
-		"This many failures in a row on one shard open the breaker."),
+		"This many failures in a row on one worker thread open the breaker."),
 	{.name = "error_rate",
 		.type = SCHEMA_DECIMAL,
 		MORE(breaker.error_rate_milli),
@@ -120,7 +121,7 @@ static const struct schema_field breaker_fields[] = {
 		.fallback = "0.5",
 		.meaning = "This share of failures in a window opens the breaker."},
 	ROW_INT("min_requests", struct settings, routing.more.breaker.min_requests, 1, 1000000, "20",
-		"The fewest calls in a window for `error_rate` to apply."),
+		"The minimum number of requests in a window for `error_rate` to apply."),
 	ROW_MS("window_ms", struct settings, routing.more.breaker.window_ns, 1, "10000", "The length of that window."),
 	ROW_MS("open_ms", struct settings, routing.more.breaker.open_ns, 1, "30000",
 		"How long the breaker first stays open. The time doubles with each reopening, up to 300 s."),
@@ -139,8 +140,8 @@ static const struct schema_field hedge_fields[] = {
 		.min = 1,
 		.max = 99,
 		.fallback = "95",
-		.meaning =
-			"The second attempt starts after this percentile of the deployment's time to begin an answer."},
+		.meaning = "The second attempt starts after this percentile of the deployment's time to begin a "
+			   "response."},
 };
 static const struct schema hedge_schema = SCHEMA(hedge_fields);
 
@@ -164,15 +165,16 @@ static const struct schema_field routing_fields[] = {
 		.digits = 3,
 		.max = 1000,
 		.fallback = "0.8",
-		.meaning = "The `quality` that `auto` wants for complex requests. Standard ones need 80% of it, simple "
-			   "ones 60%."},
+		.meaning =
+			"The `quality` that `auto` aims at for complex requests. Standard ones need 80% of it, simple "
+			"ones 60%."},
 	{.name = "max_latency_ms",
 		.type = SCHEMA_INTEGER,
 		MORE(max_latency_ms),
 		.min = 1,
 		.max = 86400000,
 		.fallback = "3000",
-		.meaning = "The longest time to the first token that `auto` wants of a model."},
+		.meaning = "The longest time to first token that `auto` accepts, if it has a choice."},
 	ROW_RESTRICTING_NAMES("allowed_providers", struct settings, routing.more.allowed_providers,
 		"The only providers that may be called. Empty: all."),
 	ROW_RESTRICTING_NAMES("blocked_providers", struct settings, routing.more.blocked_providers,
@@ -200,20 +202,21 @@ static const struct schema_field routing_fields[] = {
 		MORE(stream_recovery_continue),
 		.names = recovery_names,
 		.fallback = "none",
-		.meaning = "With `continue`, a broken stream of text goes on at the next candidate that supports "
+		.meaning = "With `continue`, a broken text stream continues at the next candidate that supports "
 			   "`prefill`."},
 	{.name = "shadow_percent",
 		.type = SCHEMA_INTEGER,
 		MORE(shadow_percent),
 		.max = 100,
 		.fallback = "0",
-		.meaning = "The share of simple, unstreamed `auto` requests that are repeated at the best model for "
-			   "comparison. The workspace pays."},
+		.meaning =
+			"The percentage of simple, non-streaming `auto` requests that are also sent to the best model "
+			"for comparison. The workspace pays."},
 	ROW_NAMES("fallback_chain", struct settings, routing.fallback_chain,
 		"The models that are tried, in order, after a model's own `fallback`."),
-	ROW_PART("retries", retry_schema, "Bounds on further attempts after a failure."),
-	ROW_PART("breaker", breaker_schema, "When a failing deployment is taken out of use."),
-	ROW_PART("hedge", hedge_schema, "A second attempt beside a slow first one."),
+	ROW_PART("retries", retry_schema, "Limits on retries after a failure."),
+	ROW_PART("breaker", breaker_schema, "The circuit breaker, which takes a failing deployment out of use."),
+	ROW_PART("hedge", hedge_schema, "Hedging, which starts a second attempt when the first is slow."),
 	{.name = "rules",
 		.type = SCHEMA_LIST,
 		MORE(rules),
@@ -245,14 +248,15 @@ static const struct schema_field preference_fields[] = {
 		.digits = 3,
 		.max = 1000,
 		.absent = -1,
-		.meaning = "The `quality` that `auto` wants for complex requests. Unset: inherited."},
+		.meaning = "The `quality` that `auto` aims at for complex requests. Unset: inherited."},
 	{.name = "max_latency_ms",
 		.type = SCHEMA_INTEGER,
 		PREFERRED(max_latency_ms),
 		.min = 1,
 		.max = 86400000,
 		.absent = -1,
-		.meaning = "The longest time to the first token that `auto` wants. Unset: inherited."},
+		.meaning =
+			"The longest time to first token that `auto` accepts, if it has a choice. Unset: inherited."},
 	ROW_RESTRICTING_NAMES("allowed_providers", struct routing_preferences, allowed_providers,
 		"Narrows the providers that may be called to these. Empty: no change."),
 	ROW_RESTRICTING_NAMES("blocked_providers", struct routing_preferences, blocked_providers,

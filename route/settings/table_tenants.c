@@ -20,20 +20,20 @@ static const struct schema_field limit_fields[] = {
 	ROW_LIMIT("rph", rph, "Requests in a sliding hour. 0: no limit."),
 	ROW_LIMIT("rpd", rpd, "Requests in a day (UTC). 0: no limit."),
 	ROW_LIMIT("tpm", tpm, "Tokens in a sliding minute. 0: no limit."),
-	ROW_LIMIT("concurrency", concurrency, "Requests at once. 0: no limit."),
+	ROW_LIMIT("concurrency", concurrency, "Concurrent requests. 0: no limit."),
 	ROW_BOOL("smooth", struct limit_settings, smooth, "false",
 		"Whether requests are spaced evenly: with `rpm: 30`, one every two seconds."),
 };
 const struct schema limit_schema = SCHEMA(limit_fields);
 
 static const struct schema_field budget_fields[] = {
-	ROW_USD("daily_usd", struct budget_settings, daily_nusd, "The most spend in a day (UTC). Unset: no bound."),
+	ROW_USD("daily_usd", struct budget_settings, daily_nusd, "The maximum spend in a day (UTC). Unset: no limit."),
 	ROW_USD("weekly_usd", struct budget_settings, weekly_nusd,
-		"The most spend in a week from Monday (UTC). Unset: no bound."),
+		"The maximum spend in a week from Monday (UTC). Unset: no limit."),
 	ROW_USD("monthly_usd", struct budget_settings, monthly_nusd,
-		"The most spend in a calendar month (UTC). Unset: no bound."),
+		"The maximum spend in a calendar month (UTC). Unset: no limit."),
 	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
-		"The most that one call may cost. Unset: no bound."),
+		"The maximum cost of one request. Unset: no limit."),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
 };
 const struct schema budget_schema = SCHEMA(budget_fields);
@@ -74,7 +74,7 @@ static void finish_budget(struct schema_walk *walk, const struct config_node *no
 
 static const struct schema_field alert_fields[] = {
 	ROW_INT("threshold_percent", struct workspace_settings, alert_threshold_percent, 1, 100, "80",
-		"The spent share of a budget at which an alert is sent."),
+		"The percentage of a budget that must be spent for an alert to be sent."),
 	ROW_URL("webhook_url", struct workspace_settings, alert_webhook_url,
 		"Where alerts are posted. Unset: nowhere."),
 };
@@ -93,23 +93,25 @@ static const struct schema alert_schema = SCHEMA(alert_fields);
 	}
 
 static const struct schema_field retention_fields[] = {
-	ROW_KEPT_NUMBER("receipts_days", receipts_days, 3650, "90", "How long receipts are kept."),
-	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365", "How long audit records are kept."),
-	ROW_KEPT(store_prompts, "false", "Whether prompts are kept, encrypted, as long as their receipts."),
-	ROW_KEPT(store_responses, "false", "Whether answers are kept, encrypted, as long as their receipts."),
+	ROW_KEPT_NUMBER("receipts_days", receipts_days, 3650, "90", "How long receipts are stored."),
+	ROW_INT("audit_days", struct workspace_settings, audit_days, 7, 365, "365",
+		"How long audit records are stored."),
+	ROW_KEPT(store_prompts, "false", "Whether prompts are stored, encrypted, as long as their receipts."),
+	ROW_KEPT(store_responses, "false", "Whether responses are stored, encrypted, as long as their receipts."),
 	ROW_KEPT(conversation_store, "true",
-		"Whether conversations of `/v1/responses` and sessions of endpoints are kept."),
+		"Whether conversations of `/v1/responses` and sessions of endpoints are stored."),
 	ROW_KEPT_NUMBER("responses_ttl_seconds", responses_ttl_s, 31536000, "86400",
-		"How long an answer of `/v1/responses` is kept."),
+		"How long a response of `/v1/responses` is stored."),
 	ROW_KEPT_NUMBER("kept_bytes", kept_bytes, KEPT_BYTES_MAX, "1073741824",
-		"The most bytes of kept responses, sessions, idempotent answers and stored content. The oldest go "
-		"first."),
+		"The maximum size of all stored responses, sessions, idempotent responses and prompts. The oldest are "
+		"deleted first."),
 };
 static const struct schema retention_schema = SCHEMA(retention_fields);
 
 static const struct schema_field key_retention_fields[] = {
 	ROW_INT("kept_bytes", struct key_settings, kept_bytes, 0, KEPT_BYTES_MAX, "0",
-		"The most bytes kept for this key. The oldest go first. 0: only the workspace's bound applies."),
+		"The maximum size of the content stored for this key. The oldest is deleted first. 0: only the "
+		"workspace's limit applies."),
 };
 static const struct schema key_retention_schema = SCHEMA(key_retention_fields);
 
@@ -117,7 +119,7 @@ static const struct schema_field auto_reload_fields[] = {
 	ROW_USD("threshold_usd", struct workspace_settings, auto_reload_threshold_nusd,
 		"A charge is requested when the balance falls below this."),
 	ROW_USD("amount_usd", struct workspace_settings, auto_reload_amount_nusd,
-		"The amount to charge. It is credited when the webhook answers 2xx."),
+		"The amount to charge. It is credited when the webhook returns 2xx."),
 	ROW_URL("webhook_url", struct workspace_settings, auto_reload_webhook_url,
 		"Where the request to charge is posted."),
 };
@@ -152,10 +154,11 @@ static const struct schema_field user_fields[] = {
 		MEMBER(struct user_settings, header),
 		.check = check_user_header,
 		.expected = "the name of a header that holds no key",
-		.meaning = "The request header that names the end user. Unset: users are not told apart."},
-	ROW_BOOL("required", struct user_settings, required, "false", "Whether a call that names no user is refused."),
+		.meaning = "The request header that names the end user. Unset: end users are not tracked."},
+	ROW_BOOL("required", struct user_settings, required, "false",
+		"Whether a request that names no user is rejected."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
-		"The most users since the gateway's start. Calls of further ones are refused."),
+		"The maximum number of users since the gateway started. Requests from further users are rejected."),
 	ROW_BUDGET(struct user_settings, "The budget of each user."),
 	ROW_LIMITS(struct user_settings, "The limits of each user."),
 };
@@ -165,7 +168,7 @@ static const struct schema_field workspace_fields[] = {
 	ROW_ID("id", struct workspace_settings, id, "The workspace's unique name."),
 	ROW_NAME("plan", struct workspace_settings, plan, "enterprise", "The plan whose limits apply."),
 	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
-	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, besides the plan's."),
+	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, in addition to the plan's."),
 	{.name = "users",
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
@@ -188,7 +191,7 @@ static const struct schema_field workspace_fields[] = {
 		.digits = 4,
 		.max = 1000000,
 		.fallback = "0",
-		.meaning = "A fee that is added to the provider's cost of each call."},
+		.meaning = "A fee that is added to the provider's cost of each request."},
 	{.name = "alerts",
 		.type = SCHEMA_OBJECT,
 		.object = &alert_schema,
@@ -201,14 +204,14 @@ static const struct schema_field workspace_fields[] = {
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
 		.object = &retention_schema,
-		.meaning = "What is kept, and for how long."},
+		.meaning = "What is stored, and for how long."},
 	{.name = "auto_reload",
 		.type = SCHEMA_OBJECT,
 		.object = &auto_reload_schema,
 		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
-	ROW_CACHE(struct workspace_settings, "Its cache settings, over `cache`."),
-	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, over `guardrails`."),
-	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, over `routing`."),
+	ROW_CACHE(struct workspace_settings, "Its cache settings, which override `cache`."),
+	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, on top of `guardrails`."),
+	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, which override `routing`."),
 };
 const struct schema workspace_schema = SCHEMA(workspace_fields);
 
@@ -275,8 +278,8 @@ static const struct schema_field key_fields[] = {
 		.names = scope_names,
 		.fallback = "chat responses embeddings moderations images audio models endpoints receipts",
 		.meaning = "The APIs that it may use."},
-	ROW_LIMITS(struct key_settings, "Its own limits, besides those of its team, workspace and plan."),
-	ROW_BUDGET(struct key_settings, "Its own budget, besides those of its team and workspace."),
+	ROW_LIMITS(struct key_settings, "Its own limits, in addition to those of its team, workspace and plan."),
+	ROW_BUDGET(struct key_settings, "Its own budget, in addition to those of its team and workspace."),
 	ROW_NETWORKS("allow_ips", struct key_settings, allow_ips, "The addresses that may use it. Empty: all."),
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,
@@ -290,15 +293,15 @@ static const struct schema_field key_fields[] = {
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct key_settings, tags),
 		.count_offset = offsetof(struct key_settings, tag_count),
-		.meaning = "Tags of all its calls, for spend reports, tag budgets and rules."},
+		.meaning = "Tags for all its requests, for spend reports, tag budgets and rules."},
 	{.name = "retention",
 		.restricts = true,
 		.type = SCHEMA_OBJECT,
 		.object = &key_retention_schema,
-		.meaning = "How much is kept."},
-	ROW_CACHE(struct key_settings, "Its cache settings, over its workspace's and an endpoint's."),
-	ROW_GUARDRAILS(struct key_settings, "Its guardrails, over its workspace's."),
-	ROW_PREFERENCES(struct key_settings, "Its routing preferences, over its workspace's."),
+		.meaning = "How much is stored."},
+	ROW_CACHE(struct key_settings, "Its cache settings, which override those of its workspace and of an endpoint."),
+	ROW_GUARDRAILS(struct key_settings, "Its guardrails, on top of its workspace's."),
+	ROW_PREFERENCES(struct key_settings, "Its routing preferences, which override its workspace's."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",
 		"Whether the key is refused until it is enabled again."),
 };

@@ -19,13 +19,13 @@ static const struct schema_field credential_limit_fields[] = {
 		MEMBER(struct credential_settings, limits.rpm),
 		.max = INT32_MAX,
 		.fallback = "0",
-		.meaning = "Requests a minute. 0: no limit."},
+		.meaning = "Requests per minute. 0: no limit."},
 	{.name = "tpm",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct credential_settings, limits.tpm),
 		.max = INT64_C(1000000000000),
 		.fallback = "0",
-		.meaning = "Tokens a minute. 0: no limit."},
+		.meaning = "Tokens per minute. 0: no limit."},
 };
 static const struct schema credential_limit_schema = SCHEMA(credential_limit_fields);
 
@@ -48,9 +48,8 @@ static const struct schema_field credential_fields[] = {
 		.in_head = true,
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning =
-			"Bedrock only: the AWS region, which selects the host. Unset: the first credential's, or "
-			"us-east-1."},
+		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the first credential's, or "
+			   "us-east-1."},
 	{.name = "organization",
 		.type = SCHEMA_STRING,
 		MEMBER(struct credential_settings, organization),
@@ -60,14 +59,16 @@ static const struct schema_field credential_fields[] = {
 	ROW_BOOL("disabled", struct credential_settings, disabled, "false",
 		"Whether the credential is never used. Its variables may then be unset."),
 	ROW_RESTRICTING_NAMES("models", struct credential_settings, models,
-		"Globs of the models that it serves, by id or upstream name. Empty: all."),
+		"Globs for the models that it serves, by id or upstream name. Empty: all."),
 	ROW_INT("weight", struct credential_settings, weight, 0, 1000, "1",
-		"The credential's share of calls. 0: it is used only when the others fail."),
+		"The credential's share of requests. 0: it is used only when the others fail."),
 	{.name = "limits",
 		.type = SCHEMA_OBJECT,
 		.object = &credential_limit_schema,
 		.restricts = true,
-		.meaning = "What the provider grants this credential. Calls beyond that go to the next candidate."},
+		.meaning =
+			"The provider's rate limits for this credential. Requests beyond them go to the next "
+			"candidate."},
 };
 static const struct schema credential_schema = SCHEMA(credential_fields);
 
@@ -79,7 +80,7 @@ static const struct schema_field timeout_fields[] = {
 		.min = 1,
 		.max = 86400000,
 		.unit = 1000000,
-		.meaning = "How long to wait for the head of an answer that is not streamed. Unset: `total_ms`."},
+		.meaning = "How long to wait for the headers of a non-streaming response. Unset: `total_ms`."},
 	{.name = "first_token_ms",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct provider_settings, first_token_ns),
@@ -88,12 +89,13 @@ static const struct schema_field timeout_fields[] = {
 		.max = 86400000,
 		.unit = 1000000,
 		.fallback = "60000",
-		.meaning = "How long to wait for a stream's first content. "
-			   "Unless it is set, a model that reasons in silence has `total_ms`."},
+		.meaning =
+			"How long to wait for a stream's first content. Unless it is set, a model that reasons "
+			"silently gets `total_ms`."},
 	ROW_MS("idle_ms", struct provider_settings, idle_ns, 1, "60000",
-		"The longest silence after the answer's head."),
+		"The longest pause after the response headers."),
 	ROW_MS("total_ms", struct provider_settings, total_ns, 1, "600000",
-		"How long a call may take in all, earlier attempts included."),
+		"How long a request may take in total, including earlier attempts."),
 };
 static const struct schema timeout_schema = SCHEMA(timeout_fields);
 
@@ -105,7 +107,7 @@ static const struct schema_field provider_tls_fields[] = {
 		.min = 1,
 		.max = 4096,
 		SCHEMA_NEEDS(TLS),
-		.meaning = "PEM file of trusted issuers. Unset: the system's store."},
+		.meaning = "PEM file of trusted CA certificates. Unset: the system's store."},
 	{.name = "server_name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, tls_server_name),
@@ -130,10 +132,12 @@ static const struct schema_field gpu_fields[] = {
 		.digits = 9,
 		.max = INT64_C(1000000000000000),
 		.fallback = "0",
-		.meaning = "The server's hourly cost. Unless it is 0, a call costs its time at this price, divided by "
-			   "`max_concurrency`, if its model has no price of its own."},
+		.meaning =
+			"The server's hourly cost. Unless it is 0, a request costs its duration at this price, divided "
+			"by `max_concurrency`, if its model has no price of its own."},
 	ROW_INT("max_concurrency", struct provider_settings, gpu_max_concurrency, 0, 1000000, "0",
-		"The most calls at once. The gateway lowers it while the server slows down. 0: no bound."),
+		"The maximum number of concurrent requests. The gateway lowers it while the server slows down. 0: no "
+		"limit."),
 };
 static const struct schema gpu_schema = SCHEMA(gpu_fields);
 
@@ -153,7 +157,7 @@ static const struct schema_field provider_fields[] = {
 		.rows = provider_kinds,
 		.item_size = sizeof(struct provider_kind),
 		.fallback = "openai",
-		.meaning = "The API that the provider speaks. [Providers](../providers.md) lists the kinds."},
+		.meaning = "The provider's API. [Providers](../providers.md) lists the kinds."},
 	{.name = "base_url",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, base_url),
@@ -161,7 +165,8 @@ static const struct schema_field provider_fields[] = {
 		.check = check_base_url,
 		.expected = EXPECTED_BASE_URL,
 		.meaning =
-			"The API's URL with its version path. Unset: the kind's own; a kind without one requires it."},
+			"The API's URL with its version path. Unset: the kind's default. It is required if the kind "
+			"has none."},
 	{.name = "region",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, region),
@@ -178,7 +183,8 @@ static const struct schema_field provider_fields[] = {
 			   "2024-10-21, or "
 			   "none if `base_url` ends in `/v1`). Other kinds ignore it."},
 	ROW_ITEMS("credentials", SCHEMA_LIST, struct provider_settings, credentials, credential_count,
-		credential_schema, "The keys at this provider. All kinds but `openai_compatible` need at least one."),
+		credential_schema,
+		"Your API keys for this provider. All kinds but `openai_compatible` need at least one."),
 	ROW_BOOL("optional", struct provider_settings, optional, "false",
 		"Whether the provider is off, with its models, while one of its variables is unset or blank."),
 	{.name = "headers",
@@ -192,24 +198,28 @@ static const struct schema_field provider_fields[] = {
 		MEMBER(struct provider_settings, unknown_fields),
 		.names = unknown_fields_names,
 		.fallback = "pass",
-		.meaning = "What becomes of the top-level members of a JSON request that the gateway does not know: "
-			   "`pass` sends them, `drop` names them in `X-Gateway-Dropped`, and `refuse` answers 400."},
+		.meaning =
+			"What happens to unknown top-level fields of a JSON request: `pass` forwards them, `drop` "
+			"removes them and names them in `X-Gateway-Dropped`, and `refuse` returns 400."},
 	ROW_BOOL("drop_logprobs", struct provider_settings, drop_logprobs, "false",
-		"Whether a chat completion that asks for `logprobs` is served without them, and not refused, if this kind of provider has none."),
-	ROW_PART("timeouts", timeout_schema, "Timeouts of calls to this provider."),
+		"Whether to drop `logprobs` from a chat completion, instead of rejecting it, if this kind of provider "
+		"does not support them."),
+	ROW_PART("timeouts", timeout_schema, "Timeouts of requests to this provider."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct provider_settings, max_concurrency),
 		.restricts = true,
 		.max = 1000000,
 		.fallback = "0",
-		.meaning = "The most calls at once, over all shards. 0: no bound."},
+		.meaning = "The maximum number of concurrent requests, across all worker threads. 0: no limit."},
 	ROW_PART("tls", provider_tls_schema, "How the certificate of an `https` provider is verified."),
 	{.name = "gpu",
 		.type = SCHEMA_OBJECT,
 		.object = &gpu_schema,
 		PRESENT(struct provider_settings, has_gpu),
-		.meaning = "If set, the provider is your own server: it is filled first, and the rest overflows."},
+		.meaning =
+			"If set, the provider is your own server: it is filled first, and further requests overflow to "
+			"other providers."},
 };
 const struct schema provider_schema = SCHEMA(provider_fields);
 
@@ -238,7 +248,9 @@ static const struct schema_field deployment_fields[] = {
 		MEMBER(struct deployment_settings, catalog.provider),
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "Whose rows in the [catalog](providers.md#the-catalog) apply. Unset: the model's."},
+		.meaning =
+			"Which provider's entries in the [catalog](providers.md#the-catalog) apply. Unset: the "
+			"model's."},
 	{.name = "catalog_model",
 		.type = SCHEMA_STRING,
 		MEMBER(struct deployment_settings, catalog.model),
@@ -249,14 +261,14 @@ static const struct schema_field deployment_fields[] = {
 		.type = SCHEMA_ENUM,
 		MEMBER(struct deployment_settings, catalog.vendor),
 		.names = vendor_names,
-		.meaning = "Who made the model, where no name tells it. Unset: the model's."},
+		.meaning = "Who made the model, if its name does not reveal that. Unset: the model's."},
 	{.name = "weight",
 		.type = SCHEMA_DECIMAL,
 		MEMBER(struct deployment_settings, weight_milli),
 		.digits = 3,
 		.max = 1000000,
 		.fallback = "1",
-		.meaning = "The deployment's share of calls. 0: it is used only when the others fail."},
+		.meaning = "The deployment's share of requests. 0: it is used only when the others fail."},
 };
 static const struct schema deployment_schema = SCHEMA(deployment_fields);
 
@@ -284,7 +296,7 @@ static const struct schema_field model_fields[] = {
 		.expected = EXPECTED_NAME,
 		.meaning = "The one provider of this model. Either this or `deployments` is required."},
 	ROW_ITEMS("deployments", SCHEMA_LIST, struct model_settings, deployments, deployment_count, deployment_schema,
-		"Several providers of this model, among which calls are balanced."),
+		"Several providers of this model, among which requests are balanced."),
 	ROW_NAMES("fallback", struct model_settings, fallback,
 		"The models that are tried, in order, when this one fails."),
 	{.name = "upstream_model",
@@ -298,7 +310,9 @@ static const struct schema_field model_fields[] = {
 		MEMBER(struct model_settings, catalog.provider),
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "Whose rows in the [catalog](providers.md#the-catalog) apply. Unset: the provider's host or kind decides."},
+		.meaning =
+			"Which provider's entries in the [catalog](providers.md#the-catalog) apply. Unset: the "
+			"provider's host or kind decides."},
 	{.name = "catalog_model",
 		.type = SCHEMA_STRING,
 		MEMBER(struct model_settings, catalog.model),
@@ -309,7 +323,7 @@ static const struct schema_field model_fields[] = {
 		.type = SCHEMA_ENUM,
 		MEMBER(struct model_settings, catalog.vendor),
 		.names = vendor_names,
-		.meaning = "Who made the model, where no name tells it. Unset: the catalog's word."},
+		.meaning = "Who made the model, if its name does not reveal that. Unset: the catalog's value."},
 	{.name = "aliases",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct model_settings, aliases),
@@ -321,7 +335,9 @@ static const struct schema_field model_fields[] = {
 		MEMBER(struct model_settings, public_name),
 		.check = check_label,
 		.expected = EXPECTED_LABEL,
-		.meaning = "One more [name](providers.md#model-names), which `GET /v1/models` lists in place of the id. It may have spaces, and `*` matches any text."},
+		.meaning =
+			"One more [name](providers.md#model-names), which `GET /v1/models` lists in place of the id. "
+			"It may have spaces, and `*` matches any text."},
 	{.name = "slug",
 		.type = SCHEMA_STRING,
 		MEMBER(struct model_settings, slug),
@@ -333,16 +349,17 @@ static const struct schema_field model_fields[] = {
 		.object = &price_schema,
 		.offset = offsetof(struct model_settings, price),
 		PRESENT(struct model_settings, price.known),
-		.meaning = "What the model costs. Unset: the catalog's price. A model without any counts as "
-			   "free, and keys with a budget cannot call it."},
+		.meaning =
+			"What the model costs. Unset: the catalog's price. A model without a price counts as free, and "
+			"keys with a budget cannot call it."},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
 		price_variant_schema,
-		"Prices for a service tier, from a day on or at certain hours. The last one that applies replaces "
-		"`price`."),
+		"Prices that depend on the service tier, the date or the time of day. The last one that applies "
+		"replaces `price`."),
 	ROW_INT("context_window", struct model_settings, context_window, 1, INT32_MAX, NULL,
-		"The most tokens that the model reads. Unset: the catalog's figure, if any."),
+		"The size of the model's context window, in tokens. Unset: the catalog's value, if any."),
 	ROW_INT("max_output_tokens", struct model_settings, max_output_tokens, 1, INT32_MAX, NULL,
-		"The most tokens that the model writes. Unset: the catalog's figure, if any."),
+		"The maximum number of output tokens. Unset: the catalog's value, if any."),
 	{.name = "quality",
 		.type = SCHEMA_DECIMAL,
 		MEMBER(struct model_settings, quality_milli),
@@ -350,7 +367,7 @@ static const struct schema_field model_fields[] = {
 		.max = 1000,
 		.fallback = "0.5",
 		PRESENT(struct model_settings, has_quality),
-		.meaning = "How good the model is, for `auto`. The catalog's figure, if any, replaces the default."},
+		.meaning = "How good the model is, for `auto`. The catalog's value, if any, replaces the default."},
 	{.name = "capabilities",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct model_settings, capabilities),
@@ -359,13 +376,13 @@ static const struct schema_field model_fields[] = {
 	{.name = "defaults",
 		.type = SCHEMA_ANY,
 		MEMBER(struct model_settings, defaults.written),
-		.meaning = "[Request fields](providers.md#default-parameters) for calls that do not give them."},
+		.meaning = "[Request fields](providers.md#default-parameters) for requests that do not set them."},
 	{.name = "hosted",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct model_settings, hosted),
 		.restricts = true,
 		.fallback = "false",
-		.meaning = "Whether calls are paid from the workspace's balance."},
+		.meaning = "Whether requests are paid from the workspace's balance."},
 	{.name = "free_tokens_per_month",
 		.type = SCHEMA_INTEGER,
 		MEMBER(struct model_settings, free_tokens_per_month),

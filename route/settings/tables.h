@@ -70,11 +70,11 @@ extern const char *const admin_role_names[];
 	}
 #define ROWS_RESERVE_OUTPUT(s)                                                                                         \
 	ROW_INT("reserve_output_tokens", s, reserve_output_tokens, 1, 10000000, "1024",                                \
-		"The answer tokens reserved at first for a request without a limit. If you set them, they cap an "     \
-		"unstreamed answer."),                                                                                 \
+		"The output tokens that are first reserved for a request without a token limit. If you set them, "     \
+		"they also cap non-streaming output."),                                                                \
 		ROW_BOOL("reserve_output_set", s, reserve_output_set, "false",                                         \
-			"Whether `reserve_output_tokens` was set, which the gateway notes itself. It tells a chosen "  \
-			"1024 from the default.")
+			"Whether `reserve_output_tokens` was set. The gateway records this itself, to tell an "        \
+			"explicit 1024 from the default.")
 bool reserve_output_is_set(const struct schema_walk *walk, const struct config_node *budget, uint32_t tokens, bool said);
 
 #define ROW_PART(n, part, ...)                                                                                         \

@@ -28,15 +28,15 @@ static const char introduction[] =
 	"\n"
 	"- **Variables.** `${VAR}` in a value comes from the environment and must be set. `${VAR:-default}`\n"
 	"  need not be set. `$${` is a literal `${`. Inside `{ }` and `[ ]` a variable needs quotes. A blank\n"
-	"  one is an error in a field that [restricts something](operations.md#variables-and-secrets).\n"
-	"- **Defaults.** A field that is left out or `null` has its default. An unset list is empty, and the\n"
+	"  variable is an error in a field that [restricts something](operations.md#variables-and-secrets).\n"
+	"- **Defaults.** A field that is left out or `null` takes its default. An unset list is empty, and the\n"
 	"  fields of an unset map have their own defaults. An unknown field is an error.\n"
 	"- **Durations and money.** A duration is a whole number in the unit that ends its name: `_ms`, `_s`,\n"
 	"  `_seconds` or `_days`. Money is an exact decimal of US dollars, without an exponent.\n"
 	"- **Reload.** SIGHUP reads the file and the certificates again and drops no connection. A file with\n"
 	"  errors changes nothing. The tables name the fields that need a restart.\n"
-	"- **Build options.** `make menuconfig` chooses what is compiled in. A build without TLS refuses the\n"
-	"  `tls` fields, and one without Anthropic refuses that kind.\n";
+	"- **Build options.** `make menuconfig` chooses what is compiled in. A build without TLS rejects the\n"
+	"  `tls` fields.\n";
 
 static const struct schema_section sections[] = {
 	{"Top level", "Only `admin.master_key` is required.", &settings_schema},
