@@ -17,3 +17,10 @@ def files(root: Path) -> list[str]:
             children[:] = set(children) - SKIPPED
             found += [str(Path(folder, name).relative_to(root)) for name in names]
     return sorted(found)
+
+
+def folders_without_readme(root: Path) -> list[str]:
+    """Returns the folders of the first two levels that hold files but no README.md."""
+    paths = [Path(name) for name in files(root) if not name.startswith(".")]
+    folders = {Path(*path.parent.parts[:depth]) for path in paths for depth in (1, 2)}
+    return sorted(str(folder) for folder in folders if not (root / folder / "README.md").exists())

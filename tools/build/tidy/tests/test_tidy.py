@@ -8,6 +8,7 @@ from pathlib import Path
 import generated
 import lint
 import rules
+import tree
 
 
 class InTree(unittest.TestCase):
@@ -83,6 +84,13 @@ class Rules(InTree):
 
     def test_build_lists(self) -> None:
         self.expect("core/all.c", "", "no Build.mk")
+
+
+class Readmes(InTree):
+    def test_first_two_levels_need_one(self) -> None:
+        for name in ["route/README.md", "route/serve/call/a.c", "core/a.c", "core/ring/README.md"]:
+            self.write(name, "")
+        self.assertEqual(tree.folders_without_readme(self.root), ["core", "route/serve"])
 
 
 class Generated(InTree):

@@ -17,9 +17,10 @@ function filesUnder(folder) {
   });
 }
 
-export const PAGES = ["README.md", "CHANGELOG.md", ...filesUnder("docs").filter((file) => file.endsWith(".md"))];
+const NO_PAGES = ["docs/README.md", "docs/images/README.md"]; // these only describe their folders
+export const PAGES = ["README.md", "CHANGELOG.md", ...filesUnder("docs").filter((file) => file.endsWith(".md") && !NO_PAGES.includes(file))];
 export const IMAGES = filesUnder("docs").filter((file) => !file.endsWith(".md"));
-export const FOLDER_READMES = ["bench", "core", "fuzz", "proto", "route", "store", "tls", "tools"].flatMap(filesUnder)
+export const FOLDER_READMES = ["bench", "core", "docs", "fuzz", "proto", "route", "store", "tls", "tools"].flatMap(filesUnder)
   .filter((file) => path.basename(file) === "README.md" && !file.startsWith("tools/dist/npm/dist/"));
 
 // The C source of these folders as one text, without tests.
