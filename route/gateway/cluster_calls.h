@@ -1,4 +1,4 @@
-/* Opens the rooms by which calls work over a cluster: limits, hints, kept rows, the cache and residency. */
+/* Opens the modules that calls use in a cluster: limits, hints, kept rows, the cache and residency. */
 #ifndef ROUTE_GATEWAY_CLUSTER_CALLS_H
 #define ROUTE_GATEWAY_CLUSTER_CALLS_H
 
@@ -11,7 +11,7 @@ struct cluster_calls {
 	struct cache_service cache;
 };
 
-/* Before cluster_start(). 0 or -ENOMEM; it has to be closed either way, after all threads. */
+/* Call before cluster_start(). Returns 0 or -ENOMEM. Either way, close after all threads have stopped. */
 int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, char *why, size_t why_bytes);
 void cluster_calls_close(struct gateway *gateway);
 

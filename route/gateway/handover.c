@@ -20,7 +20,7 @@
 #define CLUSTER_WAIT_NS (2 * NS_PER_S)
 #define CATCH_UP_WAIT_NS (10 * NS_PER_S)
 
-enum { CLUSTER_PAUSE_WAIT_S = 10 }; /* the cluster gives its users half of that, and then needs the disk */
+enum { CLUSTER_PAUSE_WAIT_S = 10 }; /* half for the cluster's users, the rest for the disk */
 
 struct visit {
 	struct gateway_shard *gs;
@@ -67,7 +67,7 @@ void gateway_announce_drain(struct gateway *gateway)
 	atomic_store(&gateway->services.drain_announced, true);
 }
 
-/* Calls had better wait in the sockets' queues than meet a node that cannot borrow yet. */
+/* Leaves new calls in the sockets' queues while the node cannot borrow yet. */
 static void resume_cluster(struct cluster *cluster)
 {
 	uint64_t deadline_ns = clock_monotonic_ns() + CLUSTER_WAIT_NS;

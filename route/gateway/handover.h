@@ -1,5 +1,5 @@
 /*
- * A gateway's part in a hand-over to another process (docs/production.md). All calls are the control thread's, and
+ * A gateway's part in a hand-over to another process (docs/production.md). These run in the control thread, and
  * block.
  *
  *   old: handover_release() -> handover_retire() -> handover_finished() -> gateway_drain(); or -> handover_reclaim()
@@ -17,7 +17,7 @@ struct handover {
 	uint64_t paused_ns; /* since when new calls wait */
 };
 
-/* As their namesakes in store/succession.h. In between, calls in flight go on, and new ones wait. */
+/* Like the functions of these names in store/succession.h. Between them, calls in flight go on and new ones wait. */
 int handover_release(struct handover *handover, char *why, size_t why_bytes);
 int handover_reclaim(struct handover *handover, char *why, size_t why_bytes);
 void handover_retire(

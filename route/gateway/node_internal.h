@@ -18,19 +18,19 @@ struct node_shard {
 struct node {
 	struct gateway gateway;
 	struct cluster_calls cluster_calls;
-	struct node_options options; /* but for the settings, which are the configuration's */
-	struct snapshot *config;     /* of the configuration alone: the current one is the tenancy's */
+	struct node_options options; /* except the settings: those are in `config` */
+	struct snapshot *config;     /* built from the file alone; the tenancy has the current snapshot */
 	struct node_shard *shards;
 	struct part_server *parts; /* NULL: no cluster */
 };
 
-/* node_services.c. What was opened before a failure waits for node_close(). */
+/* node_services.c. After a failure, node_close() closes what was opened. */
 int node_open_services(struct node *node, char *why, size_t why_bytes);
 
 /* node.c. The log's file, the OTLP receiver and the sinks change together or not at all. */
 int node_configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes);
 
-/* node_shards.c. Their context is the gateway. */
+/* node_shards.c. The context of these callbacks is the gateway. */
 extern const struct tenancy_hooks node_tenancy_hooks;
 
 #endif

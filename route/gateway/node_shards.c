@@ -64,7 +64,7 @@ const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
 	.watch = run_watch,
 	.tick = run_tick};
 
-/* Requests of other nodes need the shards. In a hand-over, the node speaks from handover_accept() on. */
+/* Requests of other nodes need the shards. In a hand-over, the node begins to gossip in handover_accept(). */
 static void on_all_started(struct gateway *gateway)
 {
 	if (CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))

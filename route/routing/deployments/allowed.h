@@ -6,13 +6,13 @@
 #include "core/slice.h"
 #include "route/routing/deployments/catalog.h"
 
-/* By the key's `models` and its preferences. Lists may name a model by any of its names: see catalog.h. */
+/* Checks the key's `models` and its preferences. A list may use any of a model's names. */
 bool key_allows_model(
 	const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
 bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
 
 /*
- * By the lists of the gateway, the workspace and the key; NULL has none. `routing` is that of the settings in force,
+ * Checks the lists of the gateway, the workspace and the key, if not NULL. `routing` must be the current one,
  * since a catalog outlives changes through the admin API. Below too, `workspace` may be NULL.
  */
 bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
@@ -21,7 +21,7 @@ bool lists_allow_model(const struct catalog *catalog, const struct routing_featu
 /* Whether an entry of such a list matches no model, which is probably a typing error. */
 bool list_entry_is_idle(const struct catalog *catalog, const char *entry);
 
-/* Says a line for each such entry of a configuration, at most 20. */
+/* Reports each entry of a configuration that matches no model, at most 20. */
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);
 
 bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name);
@@ -56,7 +56,7 @@ static inline const char *routing_default_model(
 	return routing_defaults(settings, workspace, key).model;
 }
 
-/* Whether it is switched on, and its `models` have this one. */
+/* Whether the credential is enabled and its `models` include this model. */
 bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
 	const struct deployment_settings *deployment);
 

@@ -1,5 +1,5 @@
 /*
- * A call to a deployment, from its beginning to its end, and what the shards tell each other about it.
+ * A call to a deployment, from its beginning to its end, and the updates that it causes on other shards.
  * Everything here runs in the shard's thread.
  */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_CALL_H
@@ -10,12 +10,12 @@
 struct fleet_call { /* zeroed: none */
 	struct fleet_deployment *deployment;
 	const struct fleet_view *view;
-	uint32_t pool_max; /* the bound of one's own server; 0: it is none, or has none */
+	uint32_t pool_max; /* the concurrency bound of a self-hosted server, else 0 */
 	bool probe, counted;
-	bool probes_credential; /* which is out of use, while the call has no other candidate */
+	bool probes_credential; /* the credential is out of use, but the call has no other candidate */
 };
 
-/* False: not now, since the breaker's probe is under way, or the provider's bound is reached (*full). */
+/* False if the breaker does not allow the call, or the provider's bound is reached (*full). */
 bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
 	bool last_resort, uint64_t tokens, struct health_shard *own, bool *full);
 
@@ -29,27 +29,27 @@ enum fleet_outcome {
 	FLEET_OUTRUN = HEALTH_OUTRUN,
 	FLEET_FAULT = HEALTH_FAULT,
 	/* The breaker counts the rest as abandoned. */
-	FLEET_THROTTLED,     /* to come back in `wait_ns`; 0: it does not say */
+	FLEET_THROTTLED,     /* retry after `wait_ns`; 0: the provider named no time */
 	FLEET_ALL_THROTTLED, /* the same for all models of its credential */
-	FLEET_REJECTED,      /* the credential is no good */
-	FLEET_FORBIDDEN      /* nor is it for this model */
+	FLEET_REJECTED,      /* the provider rejected the credential */
+	FLEET_FORBIDDEN      /* the credential may not use this model */
 };
 
 struct fleet_end {
 	enum fleet_outcome outcome;
 	enum balance_kind kind;
 	uint64_t took_ns, wait_ns;
-	uint64_t tokens; /* about, of the prompt */
+	uint64_t tokens; /* an estimate of the prompt's size */
 	bool overloaded; /* it is throttled by a 503, not by a rate limit */
 };
 
 /* What the end of a call changed for all shards; for the log. */
 enum fleet_change { FLEET_SAME, FLEET_BREAKER_OPENED, FLEET_BREAKER_CLOSED, FLEET_COOLING, FLEET_CREDENTIAL_OUT };
 
-/* Ends the call, which is none afterwards, and tells the other shards what they have to know. */
+/* Ends the call, zeroes it, and sends any change of state to the other shards. */
 enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end *end, struct health_shard *own);
 
-/* An operator puts it back into use: on every shard with nothing held against it. */
+/* Clears the deployment's breaker, cooldowns and rejections on every shard, at an operator's request. */
 void fleet_reset(struct fleet_deployment *deployment, struct health_shard *own);
 
 #endif

@@ -5,7 +5,7 @@
 #include "core/text.h"
 #include "route/routing/deployments/fleet.h"
 
-/* A deployment over all shards: counts are sums, the rest is the worst of them. Any thread of the gateway. */
+/* A deployment over all shards: counts are sums, the rest is the worst shard's. Any thread may read it. */
 struct deployment_figures {
 	bool disabled;
 	enum breaker_state breaker;

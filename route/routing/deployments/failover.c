@@ -101,7 +101,7 @@ bool failover_is_configured(const struct settings *settings, const char *entry)
 
 /*
  * A model that is not configured is PROVIDER/UPSTREAM_MODEL, with the catalog's price or none. It is asked as the model
- * that it replaces would be, and paid from the same balance. False: memory is out.
+ * that it replaces would be, and paid from the same balance. False: out of memory.
  */
 static bool take_from_catalog(struct failover *failover, const struct provider_settings *provider, char *upstream)
 {

@@ -11,14 +11,14 @@
 struct failover {
 	const char *entry;
 	const struct model_settings *replaces; /* NULL: `auto` */
-	const struct model_settings *model;    /* that it is named, allowed and billed as */
+	const struct model_settings *model;    /* the model that calls are named, allowed and billed as */
 	struct deployment_settings deployment;
 	const struct credential_settings *credential;
 	const struct fleet_option *option;
-	struct config_memory memory; /* of `model`, where that is not configured */
+	struct config_memory memory; /* holds `model` if that is not a configured one */
 };
 
-/* Sets view->failovers from view->settings, all but their options. False: memory is out. */
+/* Sets view->failovers from view->settings, all but their options. False: out of memory. */
 bool failover_list(struct fleet_view *view);
 void failover_free(struct fleet_view *view);
 

@@ -11,7 +11,7 @@ struct fleet_connection {
 
 /*
  * Replaces a workspace's part, before anybody sees the view. The list is copied; its texts, and the settings' models
- * and providers, outlive all views that share the part. False: memory is out.
+ * and providers, outlive all views that share the part. False: out of memory.
  */
 bool fleet_view_connect(struct fleet *fleet, struct fleet_view *view, const char *workspace,
 	const struct fleet_connection *connections, unsigned count);

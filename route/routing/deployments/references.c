@@ -5,10 +5,10 @@
 #include "proto/llm/known/tools.h"
 
 enum use {
-	USE_LEADS,          /* to objects that may hold references */
-	USE_NAMES,          /* whatever it holds is a reference */
+	USE_LEADS,          /* the member contains objects that may hold references */
+	USE_NAMES,          /* any value of the member is a reference */
 	USE_NAMES_OR_LEADS, /* a string is a reference; an object may have one as its `id`, or hold some */
-	USE_ITEM_ID,        /* a reference where the item has nothing else to say */
+	USE_ITEM_ID,        /* a reference if the item has no other content */
 };
 
 struct member {
@@ -89,7 +89,7 @@ static struct slice search_member(
 static const struct member *member_named(const struct member *members, struct slice name)
 {
 	if (slice_equal(name, SLICE("role")) || slice_equal(name, SLICE("type")) || slice_equal(name, SLICE("text")))
-		return NULL; /* most members are these */
+		return NULL; /* the common case */
 	for (; members->name.data; members++)
 		if (members->name.size == name.size && members->name.data[0] == name.data[0] &&
 			slice_equal(members->name, name))

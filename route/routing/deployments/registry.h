@@ -21,7 +21,7 @@ struct fleet {
 	struct sticky_table sticky;
 };
 
-/* Finds or makes one, under the lock. NULL: memory is out. */
+/* Finds or creates a deployment. The caller holds the lock. NULL: out of memory. */
 struct fleet_deployment *fleet_register(
 	struct fleet *fleet, const char *provider, const char *credential, const char *model);
 

@@ -12,7 +12,7 @@ enum { SECRET_BYTES_MIN = 4, SHORT_SECRET_BYTES = 8, GROWTH_MAX = 3 };
 
 _Static_assert(sizeof(REDACTED) - 1 <= (size_t)SECRET_BYTES_MIN * GROWTH_MAX, "a redacted text fits its copy");
 
-/* -1: `text` does not begin with so many. */
+/* -1: `text` does not begin with that many hexadecimal digits. */
 static int take_hex(struct slice *text, size_t digits)
 {
 	int value = text->size < digits ? -1 : hex_number(text->data, digits);

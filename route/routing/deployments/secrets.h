@@ -1,4 +1,4 @@
-/* Takes credentials out of what a provider says, before a client sees it. */
+/* Redacts credentials in a provider's response before a client sees it. */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_SECRETS_H
 #define ROUTE_ROUTING_DEPLOYMENTS_SECRETS_H
 
@@ -13,7 +13,7 @@ struct secrets {
 
 /*
  * A copy in the arena with "[redacted]" for each secret, be it plain, JSON-escaped or percent-encoded. NULL data: there
- * was no text, or memory is out.
+ * was no text, or memory ran out.
  */
 struct slice secrets_remove(const struct secrets *secrets, struct slice text, struct arena *arena);
 

@@ -29,7 +29,7 @@ static struct slice tail(struct slice text, size_t bytes)
 	return slice_after(text, text.size - MIN(text.size, bytes));
 }
 
-/* Its end counts, since questions follow the instructions and documents that they share. */
+/* Hashes the end of the text, since different questions often follow the same instructions and documents. */
 static uint64_t hash_text(const struct json_parser *json, json_ref value, uint64_t seed)
 {
 	struct slice text;

@@ -22,7 +22,7 @@ uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, 
 /* Whether that chat has cache marks or signatures, or a history that providers cache unasked. */
 bool sticky_is_needed(const struct json_parser *json, json_ref messages);
 
-/* Whether it is needed now or may be for the next turn: the chat is long, or has tools or thoughts. */
+/* Whether affinity matters now or may on the next turn: the chat is long, or has tools or thoughts. */
 bool sticky_is_foreseen(const struct json_parser *json, json_ref messages);
 
 void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential);

@@ -204,7 +204,7 @@ struct part {
 	struct fleet_connection connections[];
 };
 
-/* A connection serves a deployment whatever credential that names, so once for those that differ only there. */
+/* A connection replaces a deployment's credential, so deployments that differ only in that share one option. */
 static bool add_connections(struct fleet *fleet, struct part *part, const struct model_settings *model,
 	const struct deployment_settings *deployment)
 {

@@ -11,7 +11,7 @@ enum {
 	KINDS_MAX = 32,
 	NUMBERS_MAX = 24,
 	FACT_BYTES_MAX = 2 + NUMBERS_MAX * 10,
-	/* A plan can have thousands of these. They leave room for what follows it. */
+	/* A plan can have thousands of these facts. They must leave room for the facts after the plan. */
 	PLENTIFUL = 1 << FACT_CHAIN | 1 << FACT_PROVIDER_HINT | 1 << FACT_HEALTH | 1 << FACT_LOAD | 1 << FACT_LATENCY,
 	PLENTIFUL_END = RECEIPT_FACTS_BYTES_MAX - 3 * FACT_BYTES_MAX,
 	END = RECEIPT_FACTS_BYTES_MAX - FACT_BYTES_MAX - 1,

@@ -12,10 +12,10 @@
 #include "store/receipt_fields.h"
 
 struct facts {
-	uint32_t kinds; /* a bit for each that is there */
+	uint32_t kinds; /* one bit for each kind that is present */
 	uint16_t size;
-	bool replayed; /* they are a receipt's, and nothing is noted */
-	bool assumed;  /* the replay needed one that is not there */
+	bool replayed; /* the facts come from a receipt, and none are added */
+	bool assumed;  /* the replay needed a fact that is missing */
 	char bytes[RECEIPT_FACTS_BYTES_MAX];
 };
 
@@ -29,7 +29,7 @@ static inline bool facts_have(const struct facts *facts, enum fact_kind kind)
 	return facts->kinds >> kind & 1;
 }
 
-/* For a replay. False, and there are none: the receipt has none, or no call wrote these bytes. */
+/* For a replay. False leaves no facts: the receipt has none, or its bytes are malformed. */
 bool facts_load(struct facts *facts, struct slice bytes);
 
 uint64_t facts_name(struct slice name); /* 28 bits, never 0 */

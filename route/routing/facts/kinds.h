@@ -11,9 +11,9 @@ enum fact_kind {
 	/* These have no numbers. */
 	FACT_OVERFLOW, /* some facts did not fit */
 	FACT_CACHED,   /* the cache had the answer before the plan */
-	FACT_RANKED,   /* so a deployment without FACT_LATENCY had none */
+	FACT_RANKED,   /* models were ranked, so no FACT_LATENCY means no latency */
 	FACT_CHAINED,  /* the request has a fallback chain, which may be empty */
-	FACT_REFUSED,  /* by its plan or its price */
+	FACT_REFUSED,  /* the call was refused for its plan or its price */
 	/* These have one. */
 	FACT_CHAIN,         /* the next model of that chain */
 	FACT_BUCKET,        /* enum route_bucket */
@@ -22,7 +22,7 @@ enum fact_kind {
 	FACT_PREFIX,        /* likewise, of as much as a provider would cache */
 	FACT_STAYED,        /* the deployment whose credential had the conversation */
 	FACT_CREDIT,        /* of the workspace's balance, in nano-USD */
-	FACT_HEDGED,        /* the deployment that took so long */
+	FACT_HEDGED,        /* the slow deployment that caused a hedge */
 	FACT_NO_RETRY,      /* the retry budget was used up after so many attempts */
 	/* These have the struct of their name. */
 	FACT_REQUEST,
@@ -85,7 +85,7 @@ struct fact_media { /* the most that it can use */
 
 /* ---- deployments, as the call's shard saw them ---- */
 
-struct fact_health { /* there is none of one that was well */
+struct fact_health { /* not noted for a healthy deployment */
 	uint64_t deployment, verdict, ends, last_resort, probe_due, overloaded;
 };
 
@@ -104,7 +104,7 @@ struct fact_level {
 	uint64_t line, below /* 0: no bound */, least;
 };
 
-struct fact_guess { /* at the tokens of an answer without a bound */
+struct fact_guess { /* the estimated tokens of an answer that has no bound */
 	uint64_t deployment /* 0: for the key's limits */, tokens;
 };
 
@@ -127,7 +127,7 @@ struct fact_failure {
 	uint64_t deployment, flags, took_ns, status /* that a client would get */;
 };
 
-/* A call that was served has none if its receipt tells all of this. */
+/* Not noted for a served call whose receipt already holds all of this. */
 struct fact_charge {
 	uint64_t deployment, prompt_tokens, completion_tokens, took_ns, cached_tokens, cache_write_tokens;
 	uint64_t reasoning_tokens, cache_write_1h_tokens, tier, web_searches, images, characters, audio_ms;

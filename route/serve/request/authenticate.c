@@ -268,7 +268,7 @@ bool request_admin_stands(const struct request *request, const struct settings *
 	struct slice secret = key_presented(&request->http->head);
 	const struct admin_token_settings *token = admin_token_find(current, secret);
 
-	if (request->internal) /* the node that asks looks after that */
+	if (request->internal) /* the node that sent the request checks this */
 		return true;
 	if (!address_allowed(&current->admin.allow_ips, request->client))
 		return false;

@@ -36,16 +36,16 @@ struct tenancy_actor;
 enum admin_role request_role(const struct request *request); /* of an admin request; the master key is an owner */
 void request_actor(const struct request *request, struct tenancy_actor *actor);
 
-/* Makes it a request of this key, without any check. */
+/* Sets the request's key, without any check. */
 void request_set_key(struct request *request, const struct key_settings *key);
 
-/* What the calls of the request's key are held against. */
+/* The limits and budgets of the request's key. */
 static inline const struct limit_subject *request_key_subject(const struct request *request)
 {
 	return request->subject;
 }
 
-/* For an answer that lasts: whether its master key or admin token is still good. The client has not left. */
+/* Whether the master key or admin token of a long response is still valid. The client must not have left. */
 bool request_admin_stands(const struct request *request, const struct settings *current);
 
 #endif

@@ -35,7 +35,7 @@ static void post(const struct request *request, struct offload_job *job)
 
 /* ---- work ---- */
 
-/* Both count against one bound. */
+/* The two arenas count against one bound. */
 static void swap_arenas(struct request_offload *offload)
 {
 	struct arena *current = &offload->request->arena, other = offload->arena;
@@ -69,7 +69,7 @@ static void finish(struct offload_job *job)
 	request->offloaded = false;
 	if (http && http->gone && !request->gone)
 		request_client_left(request);
-	assert(!request->offloaded); /* nothing is worked out for a client that has left */
+	assert(!request->offloaded); /* no work starts for a client that has left */
 	offload->done(offload->user);
 	if (http)
 		http_unpin(http);
@@ -148,7 +148,7 @@ void request_close_parser(struct request *request)
 	struct parser_closing *closing = malloc(sizeof(*closing));
 
 	if (!closing)
-		return; /* it goes with the request */
+		return; /* the parser is then closed with the request */
 	*closing = (struct parser_closing){.job.run = close_parser, .parser = request->offload->parser};
 	request->offload->parser = NULL;
 	post(request, &closing->job);

@@ -8,11 +8,11 @@
 
 #include "route/serve/request/request.h"
 
-enum { OFFLOAD_BYTES = 256 * 1024 }; /* work on less stays on the shard: at most 7 ns a byte */
+enum { OFFLOAD_BYTES = 256 * 1024 }; /* smaller work stays on the shard: at most 7 ns a byte */
 
 typedef void request_work(void *user);
 
-/* The request's own parser, for use on either thread. NULL: memory is out, and nothing can be offloaded. */
+/* The request's own parser, for use on either thread. NULL: out of memory, and nothing can be offloaded. */
 struct json_parser *request_open_parser(struct request *request);
 void request_close_parser(struct request *request);
 
@@ -22,12 +22,12 @@ void request_close_parser(struct request *request);
  */
 void request_offload(struct request *request, request_work *work, request_work *done, void *user);
 
-/* For the beginning of a timer's function. True: the request is offloaded, and the timer will expire again. */
+/* Call first in a timer's function. True: the request is offloaded, and the timer will expire again. */
 bool request_postpones(const struct request *request, struct timer *timer);
 
 /*
  * Takes over a large block of the heap, which counts like the arena's memory, and is wiped and freed with the request.
- * False: it is small enough to be copied, or memory is out.
+ * False: it is small enough to be copied, or memory ran out.
  */
 bool request_adopt(struct request *request, char *block, size_t bytes);
 

@@ -1,4 +1,4 @@
-/* For a page that has request_events of its own: those that end it as any page ends. */
+/* The default handlers, for a local route that has request_events of its own. */
 #ifndef ROUTE_SERVE_REQUEST_PAGE_EVENTS_H
 #define ROUTE_SERVE_REQUEST_PAGE_EVENTS_H
 

@@ -1,10 +1,10 @@
-/* What a request says in its path and its query. */
+/* Reads the parameters of a request's path and query. */
 #ifndef ROUTE_SERVE_REQUEST_PARAMETERS_H
 #define ROUTE_SERVE_REQUEST_PARAMETERS_H
 
 #include "route/serve/request/request.h"
 
-/* Percent escapes resolved, in the arena. */
+/* Returns a copy in the arena with percent escapes decoded. */
 struct slice request_unescape(struct request *request, struct slice escaped);
 
 /* Takes the next NAME=VALUE off a query, the value unescaped; false at its end. */

@@ -115,13 +115,13 @@ static void break_off(struct request *request, unsigned status)
 
 void request_client_left(struct request *request)
 {
-	if (request->offloaded) /* it is told again afterwards */
+	if (request->offloaded) /* offload.c calls this again when the work is done */
 		return;
 	request->gone = true;
 	break_off(request, STATUS_CLIENT_GONE);
 }
 
-/* The client is still there, and the receipt says so; but the answer is the server's. */
+/* The HTTP server has answered by itself. The receipt gets that status, not that of a client that left. */
 void request_refused_by_server(struct request *request, unsigned status)
 {
 	break_off(request, status);
@@ -130,7 +130,7 @@ void request_refused_by_server(struct request *request, unsigned status)
 
 void request_done(struct request *request)
 {
-	if (!request->gone) /* a server that is aborted says no more than this */
+	if (!request->gone) /* an aborted server does not report that the client left */
 		request_client_left(request);
 	if (request->events) {
 		request->events->done(request);

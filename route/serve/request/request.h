@@ -22,7 +22,7 @@ struct request;
 
 /* For a handler that follows its client from the head to the last byte, as a model call does. */
 struct request_events {
-	void (*body)(struct request *request, struct slice piece); /* of a watched body (proto/http/server.h) */
+	void (*body)(struct request *request, struct slice piece); /* a watched body grew (proto/http/server.h) */
 	void (*drained)(struct request *request);                  /* after request_write() returned false */
 	void (*broken)(struct request *request, unsigned status);  /* the client left, or the server refused the body */
 	void (*done)(struct request *request);                     /* counts and logs it; `http` goes afterwards */
@@ -36,7 +36,7 @@ struct request {
 	const struct snapshot *snapshot;
 	const struct settings *settings;
 	struct arena arena;
-	struct request_offload *offload; /* NULL: nothing of it was large so far */
+	struct request_offload *offload; /* NULL: no large work or memory so far */
 	unsigned holds;
 	bool offloaded; /* another thread has it: see offload.h */
 	bool internal;  /* `http` is not the server's */
@@ -59,17 +59,17 @@ struct request {
 	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
 	const struct limit_subject *subject;            /* the key's limits */
 	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
-	bool master_key;                                /* it was shown, and accepted */
+	bool master_key;                                /* the caller sent the master key */
 	bool waits, has_waited;                         /* see request_identify() */
 	bool body_came_early;                           /* it was complete while the request waited */
 	/* Its answer. */
 	unsigned status;
 	struct slice cause; /* the code of its error, for the log; NULL data: none */
 	bool head_sent;
-	bool gone; /* nobody listens any more */
+	bool gone; /* nothing more can be sent to the client */
 };
 
-/* Both give the caller the first hold, and NULL when memory is out. An internal request has no client. */
+/* Both give the caller the first hold, and NULL when out of memory. An internal request has no client. */
 struct request *request_open(struct worker *worker, struct shard_snapshot *snapshot, struct http_request *http);
 struct request *request_open_internal(const struct request *on_behalf_of, struct slice body);
 
@@ -80,12 +80,12 @@ static inline void request_hold(struct request *request)
 
 void request_release(struct request *request); /* may free it */
 
-/* What the HTTP server tells. request_done() releases the first hold. */
+/* Events from the HTTP server. request_done() releases the first hold. */
 void request_client_left(struct request *request);
 void request_refused_by_server(struct request *request, unsigned status);
 void request_done(struct request *request);
 
-/* The line of the access log, with so many fields more. */
+/* Writes the line of the access log, with `more_count` further fields. */
 enum { REQUEST_LOG_FIELDS_MAX = 10 };
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count);
 
@@ -95,7 +95,7 @@ static inline bool request_is_logged(const struct request *request)
 }
 
 struct kept_scope request_kept_scope(struct request *request);
-struct kept *request_new_kept(struct request *request); /* in the arena; NULL: memory is out */
+struct kept *request_new_kept(struct request *request); /* in the arena; NULL: out of memory */
 
 void request_id_print(const struct ulid *id, char text[static REQUEST_ID_BYTES]);
 bool request_id_parse(struct slice text, struct ulid *id);

@@ -12,7 +12,7 @@
 
 void request_answer(struct request *request, unsigned status, struct slice media_type, struct slice body);
 
-/* 200 with that JSON; a refusal for want of memory when the text is full. */
+/* 200 with that JSON; 503 (out of memory) when the text is full. */
 void request_answer_json(struct request *request, const struct text *json);
 
 /* Prints into ever larger memory until it fits, and answers 200; 503 when it never does. */
@@ -24,11 +24,11 @@ void request_refuse(struct request *request, const struct api_error *error);
 void request_refuse_invalid(
 	struct request *request, struct slice code, struct slice message, struct slice param);    /* 400 */
 void request_refuse_overloaded(struct request *request, struct slice code, struct slice message); /* 503 */
-void request_refuse_memory(struct request *request); /* needs none itself */
+void request_refuse_memory(struct request *request); /* works without memory */
 
 /* For a handler that adds headers of its own, or that prepares its answer before it may send it. */
 struct response {
-	struct text headers; /* full: memory was out for them or for the body, which request_send() tells the client */
+	struct text headers; /* if full, headers or body ran out of memory, and request_send() answers 503 */
 	const struct iovec *body;
 	unsigned body_count;
 };
