@@ -33,7 +33,7 @@ include tools/build/setup/versions.mk
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
-	fuzz-builds fuzz-smoke bench-instructions docs lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
+	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
 	deb tarball npm npm-files test-packages test-engines test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))

@@ -128,7 +128,7 @@ bench-instructions:
 	$(Q)$(remake) $B/instructions
 	$(Q)bench/instructions/run $B $(BENCH) || [ $$? = 77 ]
 
-# The weights of the score of `auto`, from published verdicts (DATA: see docs/auto-score.md) and tools/generate/score/prompts.jsonl.
+# The weights of the score of `auto`, from published verdicts (DATA: see docs/internals/data.md) and tools/generate/score/prompts.jsonl.
 train:
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)$(remake) $B/train
@@ -199,6 +199,12 @@ tidy docs:
 	$(Q)$(remake) $B/reference
 	$(Q)tools/build/tidy/run $B $(if $(filter docs,$@),--write-docs)
 
+screenshots:
+	$(Q)tools/build/setup/packages install test
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)$(remake) $B/tollgate $B/mockllm $B/backfill
+	$(Q)tools/tests/node tools/tests/e2e/docs/screenshots.mjs $B
+
 linters := $(DEPS)/ruff-$(RUFF_VERSION)-mypy-$(MYPY_VERSION)
 
 lint:
@@ -209,4 +215,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs lint
+	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs screenshots lint

@@ -39,7 +39,7 @@ models:
     provider: openai
     upstream_model: mock-status-500
     price: { input: 2.50, output: 10 }
-    max_output_tokens: 16384
+    max_output_tokens: 4096
     quality: 0
 
 keys:

@@ -11,7 +11,7 @@ const PHONE = { width: 390, height: 844 };
 // The browser asks no host but the gateway.
 const FLAGS = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
 
-async function launch() {
+export async function launch() {
   const executablePath = process.env.PATH.split(":").map((folder) => path.join(folder, "chromium")).find((file) => fs.existsSync(file));
   assert.ok(executablePath, "chromium is not in PATH");
   // Imported here, since main.mjs also loads this file when it runs other tests.
@@ -34,7 +34,7 @@ export async function admin({ base }, method, target, body) {
   return target.includes("format=jsonl") ? text.split("\n").filter(Boolean).map(parse) : parse(text);
 }
 
-class Tab {
+export class Tab {
   problems = [];
   expected = [];
 

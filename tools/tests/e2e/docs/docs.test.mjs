@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { issue } from "../support/certificates.mjs";
-import { DEMO, DEMO_KEY, DEMO_MASTER_KEY, checkMake, runExamples, withDemo, wordsOf } from "./examples.mjs";
+import { DEMO, DEMO_KEY, DEMO_MASTER_KEY, checkMake, runExamples, withDemo, withMakeRun, wordsOf } from "./examples.mjs";
 import { FOLDER_READMES, IMAGES, PAGES, ROOT, anchors, captures, codeSpans, errorCodes, prose, read, rows, source } from "./pages.mjs";
-import { chat, eventually, freePort, post, startMock } from "../support/harness.mjs";
+import { chat, eventually, freePort, post, run, startMock } from "../support/harness.mjs";
 
+const IMAGE_BYTES = 100_000;
 const missing = (wanted, present) => [...new Set(wanted)].filter((each) => !present.includes(each));
 const fenced = (kind, text) => `\`\`\`${kind}\n${text}\n\`\`\`\n`;
 
@@ -58,8 +59,14 @@ async function createSecret(demo, target, fields) {
   return (await (await post(demo, target, { name: "docs", ...fields }, { key: DEMO_MASTER_KEY })).json()).secret;
 }
 
+const FIRST_PAGES = ["README.md", "docs/tutorial.md"];
+
 const tests = {
-  ...Object.fromEntries(PAGES.filter((page) => page !== "CHANGELOG.md").map((page) =>
+  "the README and then the tutorial, against one `make run`": ({ build }) => withMakeRun(build, async (demo) => {
+    for (const page of FIRST_PAGES) await runExamples(demo, page, read(page));
+  }),
+
+  ...Object.fromEntries(PAGES.filter((page) => ![...FIRST_PAGES, "CHANGELOG.md"].includes(page)).map((page) =>
     [`the examples of ${page}`, (world) => withDemo(world, (demo) => runExamples(demo, page, read(page)))])),
 
   "a wrong example fails": (world) => withDemo(world, async (demo) => {
@@ -73,8 +80,18 @@ const tests = {
   },
 
   "every page is linked from its index, and every image from a page": async () => {
-    assert.deepEqual(PAGES.filter((page) => !linksOf(indexOf(page)).some(({ file }) => file === page)), ["README.md"]);
+    assert.deepEqual(PAGES.filter((page) => page !== "README.md" && !linksOf(indexOf(page)).some(({ file }) => file === page)), []);
     assert.deepEqual(missing(IMAGES, PAGES.flatMap(linksOf).map(({ file }) => file)), []);
+  },
+
+  "the images are small": async () => {
+    assert.deepEqual(IMAGES.filter((file) => fs.statSync(path.join(ROOT, file)).size > IMAGE_BYTES), []);
+  },
+
+  "cli.md has the program's commands": async ({ build }) => {
+    const listed = rows("docs/reference/cli.md", "Commands").map(([name, purpose]) => `${codeSpans(name)} ${purpose[0].toLowerCase()}${purpose.slice(1)}`);
+    const { stdout } = await run(`${build}/tollgate`, ["help"]);
+    assert.deepEqual(listed, captures(stdout, /^ {2}(\S.*)$/gm).map((line) => line.replace(/ +/, " ")));
   },
 
   "make targets in the text exist": async () => {

@@ -18,7 +18,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { issue } from "../support/certificates.mjs";
 import { ROOT, blocks, captures, read, source } from "./pages.mjs";
-import { freePort, startGateway, temporaryFolder } from "../support/harness.mjs";
+import { freePort, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 
 export const DEMO = read("tools/dist/demo/demo.yaml");
 export const DEMO_MASTER_KEY = DEMO.match(/TOLLGATE_MASTER_KEY:-(.*)\}/)[1];
@@ -35,7 +35,7 @@ esac
 `;
 
 // Calls `use` with a folder that looks like a checkout after `make run`. The gateway starts when it is first needed.
-export async function withDemo({ build, mock }, use) {
+export async function withDemo({ build, mock }, use, launch = (at, config, env) => startGateway(build, { dataDir: at("build"), config, env })) {
   const folder = temporaryFolder();
   const at = (file) => path.join(folder, file);
   const port = await freePort();
@@ -53,8 +53,8 @@ export async function withDemo({ build, mock }, use) {
   fs.symlinkSync(path.join(ROOT, "tools/tests/node_modules"), at("node_modules"));
 
   let gateway = null;
-  const start = async (config = DEMO) => {
-    gateway ??= await startGateway(build, { dataDir: at("build"), config, env });
+  const serve = async (config = DEMO) => {
+    gateway ??= await launch(at, config, env);
     return gateway;
   };
   const stop = async () => {
@@ -63,11 +63,26 @@ export async function withDemo({ build, mock }, use) {
     if (stopping) assert.equal((await stopping.stop()).code, 0, stopping.child.output());
   };
   try {
-    await use({ folder, at, base, env, start, stop });
+    await use({ folder, at, base, env, start: serve, stop });
   } finally {
     await stop();
     fs.rmSync(folder, { recursive: true });
   }
+}
+
+// As withDemo(), for a reader who has set nothing up: the script of `make run` serves, and the shell has no master key and no build/ in PATH.
+export async function withMakeRun(build, use) {
+  const mockPort = await freePort();
+  const launch = async (at, _, env) => {
+    fs.mkdirSync(at("programs"));
+    for (const name of ["tollgate", "mockllm"]) fs.symlinkSync(`${build}/${name}`, at(`programs/${name}`));
+    const { child } = await start(path.join(ROOT, "tools/dist/demo/run"), [at("programs")], { ready: /== serving/, env: { ...env, MOCKLLM_PORT: mockPort } });
+    return { child, stop: () => (child.kill("SIGTERM"), child.ended) };
+  };
+  await withDemo({ build, mock: { base: `http://127.0.0.1:${mockPort}` } }, async (demo) => {
+    await demo.start();
+    await use({ ...demo, env: { PATH: process.env.PATH, HOME: demo.folder, TOLLGATE_DATA: demo.at(DEMO_DATA) } });
+  }, launch);
 }
 
 function execute(demo, program, ...args) {
@@ -186,7 +201,7 @@ function checkConfiguration(demo, text) {
   for (const name of captures(text, /\$\{(\w+)\}/g)) demo.env[name] ??= `example-value-of-${name}`;
   for (const name of captures(text, /cert: (\w+)\.pem/g)) issue(demo.folder, name);
   fs.writeFileSync(demo.at("tollgate.yaml"), text + rest.join(""), { mode: 0o600 });
-  assert.doesNotMatch(execute(demo, "tollgate", "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
+  assert.doesNotMatch(execute(demo, demo.at("build/tollgate"), "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
 }
 
 function checkCatalog(demo, text) {

@@ -18,8 +18,8 @@ async function start(user, env, args = SKIP_INSTALLED) {
 }
 
 const tests = {
-  async "the README's transcript"(user) {
-    const { text } = blocks(read("README.md")).find((block) => block.text.startsWith("$ tollgate run\n"));
+  async "the transcript of install.md"(user) {
+    const { text } = blocks(read("docs/install.md")).find((block) => block.text.startsWith("$ tollgate run\n"));
     const [[, ...welcome], ...steps] = text.replaceAll("127.0.0.1:8080", user.address).split(/^\$ /m).slice(1).map((step) => step.split(/(?<!\\)\n/));
     const gateway = await start(user);
     assertOutput(gateway.stdout, welcome.join("\n"));
