@@ -29,7 +29,7 @@ bool planner_open(struct planner *planner, struct settings *settings, size_t req
 	arena_pool_init(&planner->shard.arenas, ARENA_BLOCKS_KEPT);
 	arena_init(&request->arena, &planner->shard.arenas, REQUEST_ARENA_BYTES_MAX);
 	rand_seed(&planner->shard.rand, 1);
-	if (!settings || !open_snapshot(planner, settings) || call_shard_init(&planner->calls) < 0)
+	if (!settings || !open_snapshot(planner, settings) || model_shard_init(&planner->models, &planner->calls) < 0)
 		return false;
 	planner->calls.worker = (struct worker){
 		.services = &planner->services, .shard = &planner->shard, .json = json_parser_open(VIEW_BYTES_MAX)};
@@ -38,12 +38,12 @@ bool planner_open(struct planner *planner, struct settings *settings, size_t req
 	request->settings = settings;
 	request_set_key(request, &settings->keys[0]);
 	planner->body = micro_request(request_bytes);
-	planner->call = call_make(request, API_CHAT_COMPLETIONS);
+	planner->call = model_call_make(request, API_CHAT_COMPLETIONS);
 	if (!planner->call || !planner->body.data || !request->worker->json)
 		return false;
 	planner->call->payload.body = planner->body;
 	planner->call->model_name = model;
-	return payload_read(&planner->call->payload, &planner->call->error);
+	return payload_read(&planner->call->payload, &planner->call->base.error);
 }
 
 void planner_rewind(struct planner *planner)
@@ -58,8 +58,8 @@ void planner_rewind(struct planner *planner)
 void planner_close(struct planner *planner)
 {
 	if (planner->call)
-		call_free(&planner->request);
-	call_shard_fini(&planner->calls);
+		model_call_free(&planner->request);
+	model_shard_fini(&planner->models);
 	json_parser_close(planner->calls.worker.json);
 	snapshot_give(&planner->snapshot);
 	if (planner->limits)

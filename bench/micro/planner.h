@@ -8,11 +8,12 @@ struct planner {
 	struct services services;
 	struct shard shard;
 	struct call_shard calls;
+	struct model_shard models;
 	struct request request;
 	struct fleet *fleet;
 	struct limit_book *limits;
 	struct snapshot *snapshot;
-	struct call *call;
+	struct model_call *call;
 	struct slice body;
 };
 

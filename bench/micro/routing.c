@@ -99,7 +99,7 @@ static void draw_states(struct routing *r)
 
 static void decide(struct routing *r)
 {
-	struct call *call = r->planner.call;
+	struct model_call *call = r->planner.call;
 	uint64_t began_ns;
 
 	r->now_ns += NS_PER_MS;
@@ -107,7 +107,7 @@ static void decide(struct routing *r)
 	draw_states(r);
 	planner_rewind(&r->planner);
 	began_ns = clock_monotonic_ns();
-	micro_expect(plan_survey(call) == CALL_NEXT && plan_candidates(call) == CALL_NEXT && call->choice.automatic &&
+	micro_expect(plan_survey(&call->base) == CALL_NEXT && plan_candidates(call) == CALL_NEXT && call->choice.automatic &&
 			     call->plan.candidate_count + call->plan.verdict_count > 0, /* all may have broken */
 		"routing");
 	r->took_ns[r->count++ % SAMPLES] = (uint32_t)(clock_monotonic_ns() - began_ns);

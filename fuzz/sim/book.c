@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-struct call *book_call_add(struct book *book, enum call_kind kind)
+struct call *book_call_add(struct book *book, enum sim_call_kind kind)
 {
 	struct call *call;
 
@@ -69,7 +69,7 @@ bool book_find_marker(struct slice text, uint32_t *call)
 	return at > digits;
 }
 
-const char *call_kind_name(enum call_kind kind)
+const char *call_kind_name(enum sim_call_kind kind)
 {
 	static const char *const names[CALL_KINDS] = {
 		[CALL_CHAT] = "chat",

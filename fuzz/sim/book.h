@@ -8,7 +8,7 @@
 
 #include "core/slice.h"
 
-enum call_kind {
+enum sim_call_kind {
 	/* Served by a provider. */
 	CALL_CHAT,
 	CALL_CHAT_STREAM,
@@ -90,7 +90,7 @@ enum abuse { ABUSE_NONE, ABUSE_HUGE, ABUSE_LEAVE, ABUSE_PROVOKE, ABUSES };
 
 struct call {
 	uint32_t id;
-	enum call_kind kind;
+	enum sim_call_kind kind;
 	enum tongue_name tongue;    /* the client's; of chats */
 	unsigned model, gate, life; /* at which gateway, and in which life of it */
 	bool include_usage, chain;
@@ -133,7 +133,7 @@ struct book {
 };
 
 /* Their addresses change as the book grows: keep the numbers. */
-struct call *book_call_add(struct book *book, enum call_kind kind);
+struct call *book_call_add(struct book *book, enum sim_call_kind kind);
 struct call *book_call(const struct book *book, uint32_t id);    /* NULL: no such call */
 uint32_t book_attempt_add(struct book *book, struct call *call); /* its index */
 struct attempt *book_attempt(const struct book *book, uint32_t call, uint32_t number);
@@ -157,6 +157,6 @@ static inline bool call_is_chat(const struct call *call)
 	return call->kind == CALL_CHAT || call->kind == CALL_CHAT_STREAM;
 }
 
-const char *call_kind_name(enum call_kind kind);
+const char *call_kind_name(enum sim_call_kind kind);
 
 #endif

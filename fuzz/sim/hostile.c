@@ -65,10 +65,11 @@ static enum abuse draw_abuse(struct scenario *s)
 	return abuse == ABUSE_PROVOKE && !other_was_served_lately(s, MODEL_TWO) ? ABUSE_LEAVE : abuse;
 }
 
-static enum call_kind draw_kind(struct scenario *s)
+static enum sim_call_kind draw_kind(struct scenario *s)
 {
-	static const enum call_kind bad[] = {CALL_BAD_JSON, CALL_UNKNOWN_PATH, CALL_WRONG_METHOD, CALL_UNKNOWN_MODEL,
-		CALL_NO_MESSAGES, CALL_TOO_LARGE, CALL_WRONG_TYPE, CALL_BAD_HTTP, CALL_COSTLY_PATTERN};
+	static const enum sim_call_kind bad[] = {CALL_BAD_JSON, CALL_UNKNOWN_PATH, CALL_WRONG_METHOD,
+		CALL_UNKNOWN_MODEL, CALL_NO_MESSAGES, CALL_TOO_LARGE, CALL_WRONG_TYPE, CALL_BAD_HTTP,
+		CALL_COSTLY_PATTERN};
 
 	if (!s->hostile.deposited) {
 		s->hostile.deposited = true;
@@ -76,7 +77,7 @@ static enum call_kind draw_kind(struct scenario *s)
 	}
 	if (chance(s, HALF / 4))
 		return bad[pick(s, 0, sizeof(bad) / sizeof(bad[0]) - 1)];
-	return (enum call_kind)pick(s, CALL_CHAT, CALL_COMPLETION_STREAM);
+	return (enum sim_call_kind)pick(s, CALL_CHAT, CALL_COMPLETION_STREAM);
 }
 
 struct call *hostile_add_call(struct scenario *s, unsigned client)

@@ -101,7 +101,7 @@ void race_draw(struct scenario *s)
 		draw_open_ends(s, t);
 }
 
-enum call_kind race_draw_kind(struct scenario *s, const struct call *last)
+enum sim_call_kind race_draw_kind(struct scenario *s, const struct call *last)
 {
 	unsigned deposits_max = s->seed % 4 ? 1 : DEPOSITS_MAX; /* a later deposit covers what was overdrawn */
 	bool poor = s->terms.race.hosted && (!last || last->status == 402) && s->race.deposits < deposits_max;

@@ -35,7 +35,7 @@ void race_print(const struct scenario *s, FILE *file);
 uint64_t race_pause_ns(struct scenario *s, struct call *last);
 
 /* After that call: a chat, or a deposit. */
-enum call_kind race_draw_kind(struct scenario *s, const struct call *last);
+enum sim_call_kind race_draw_kind(struct scenario *s, const struct call *last);
 void race_write_deposit(struct scenario *s, const struct call *call, struct bytes *json);
 
 int64_t race_deposited_nusd(const struct scenario *s); /* at most */

@@ -7,16 +7,16 @@
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/words.h"
 
-enum call_kind request_draw_kind(struct scenario *s)
+enum sim_call_kind request_draw_kind(struct scenario *s)
 {
-	static const enum call_kind served[] = {CALL_CHAT, CALL_CHAT, CALL_CHAT, CALL_CHAT_STREAM, CALL_CHAT_STREAM,
+	static const enum sim_call_kind served[] = {CALL_CHAT, CALL_CHAT, CALL_CHAT, CALL_CHAT_STREAM, CALL_CHAT_STREAM,
 		CALL_CHAT_STREAM, CALL_COMPLETION, CALL_COMPLETION_STREAM, CALL_EMBEDDING, CALL_MODERATION};
-	enum call_kind kind;
+	enum sim_call_kind kind;
 
 	if (chance(s, s->terms.mischief / 4))
-		return (enum call_kind)pick(s, CALL_SERVED, CALL_REFUSED - 1);
+		return (enum sim_call_kind)pick(s, CALL_SERVED, CALL_REFUSED - 1);
 	if (chance(s, 6000))
-		return (enum call_kind)pick(s, CALL_REFUSED, CALL_PAGES_END - 1);
+		return (enum sim_call_kind)pick(s, CALL_REFUSED, CALL_PAGES_END - 1);
 	kind = served[pick(s, 0, sizeof(served) / sizeof(*served) - 1)];
 	if (s->terms.mixed)
 		return kind == CALL_COMPLETION_STREAM || kind == CALL_CHAT_STREAM ? CALL_CHAT_STREAM : CALL_CHAT;
@@ -30,7 +30,7 @@ static enum tongue_name draw_tongue(struct scenario *s, const struct call *call)
 	return tongue_of_clients(pick(s, 0, UINT32_MAX));
 }
 
-unsigned request_expected_status(enum call_kind kind)
+unsigned request_expected_status(enum sim_call_kind kind)
 {
 	switch (kind) {
 	case CALL_BAD_JSON:

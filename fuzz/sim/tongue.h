@@ -31,7 +31,7 @@ enum usage_told { USAGE_WHOLE, USAGE_NULL, USAGE_NEGATIVE, USAGE_ABSURD };
 
 /* What a provider answers. */
 struct answer_told {
-	enum call_kind kind;
+	enum sim_call_kind kind;
 	const struct attempt *attempt;
 	const char *model;
 	enum usage_told usage;
@@ -48,9 +48,9 @@ struct tongue {
 	bool usage_is_asked;         /* a stream's */
 	bool own_id;                 /* answers have the gateway's, not the provider's */
 	bool has_parts, has_numbers; /* its streams */
-	void (*read_answer)(enum call_kind kind, struct slice json, struct said *said);
+	void (*read_answer)(enum sim_call_kind kind, struct slice json, struct said *said);
 	/* `name` has NULL data where an event has none. NULL, or what is wrong with it. */
-	const char *(*read_event)(enum call_kind kind, struct slice name, struct slice data, struct said *said);
+	const char *(*read_event)(enum sim_call_kind kind, struct slice name, struct slice data, struct said *said);
 	/* Providers; `kind` is NULL when it has none. */
 	const char *kind;                         /* in the configuration */
 	const char *credential, *credential_lead; /* a header, and what its value begins with */

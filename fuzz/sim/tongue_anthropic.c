@@ -12,14 +12,14 @@ static void read_message(struct slice message, struct said *said)
 		.summary = look_member(message, "x-llm-gateway")};
 }
 
-static void read_answer(enum call_kind kind, struct slice json, struct said *said)
+static void read_answer(enum sim_call_kind kind, struct slice json, struct said *said)
 {
 	(void)kind;
 	read_message(json, said);
 	said->text = look_string(look_member(look_item(look_member(json, "content"), 0), "text"));
 }
 
-static const char *read_event(enum call_kind kind, struct slice name, struct slice data, struct said *said)
+static const char *read_event(enum sim_call_kind kind, struct slice name, struct slice data, struct said *said)
 {
 	struct slice type;
 

@@ -2,12 +2,12 @@
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/look.h"
 
-static bool is_chat(enum call_kind kind)
+static bool is_chat(enum sim_call_kind kind)
 {
 	return kind == CALL_CHAT || kind == CALL_CHAT_STREAM;
 }
 
-static bool is_text(enum call_kind kind)
+static bool is_text(enum sim_call_kind kind)
 {
 	return is_chat(kind) || kind == CALL_COMPLETION || kind == CALL_COMPLETION_STREAM;
 }
@@ -23,7 +23,7 @@ static void read_common(struct slice json, struct said *said)
 		.failure = look_member(json, "error").data ? json : slice_of(NULL, 0)};
 }
 
-static void read_answer(enum call_kind kind, struct slice json, struct said *said)
+static void read_answer(enum sim_call_kind kind, struct slice json, struct said *said)
 {
 	struct slice choice = look_item(look_member(json, "choices"), 0);
 
@@ -32,7 +32,7 @@ static void read_answer(enum call_kind kind, struct slice json, struct said *sai
 		is_chat(kind) ? look_member(look_member(choice, "message"), "content") : look_member(choice, "text"));
 }
 
-static const char *read_event(enum call_kind kind, struct slice name, struct slice data, struct said *said)
+static const char *read_event(enum sim_call_kind kind, struct slice name, struct slice data, struct said *said)
 {
 	struct slice choice;
 

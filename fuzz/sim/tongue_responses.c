@@ -18,14 +18,14 @@ static void read_response(struct slice response, struct said *said)
 		.summary = look_member(response, "x-llm-gateway")};
 }
 
-static void read_answer(enum call_kind kind, struct slice json, struct said *said)
+static void read_answer(enum sim_call_kind kind, struct slice json, struct said *said)
 {
 	(void)kind;
 	read_response(json, said);
 	said->text = text_of(json);
 }
 
-static const char *read_event(enum call_kind kind, struct slice name, struct slice data, struct said *said)
+static const char *read_event(enum sim_call_kind kind, struct slice name, struct slice data, struct said *said)
 {
 	struct slice type, response;
 

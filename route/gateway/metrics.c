@@ -163,7 +163,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	struct metrics_shards shards = open_shards(gateway, bases);
 
 	call_metrics_print(&gateway->services, text);
-	call_cache_metrics_print(&gateway->services, text);
+	model_metrics_print(&gateway->services, text);
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_print_metrics(gateway->services.semantic, text);
 	deployment_metrics_print(request->snapshot->fleet, text);

@@ -16,7 +16,7 @@ static const struct route own_routes[] = {
 	{0},
 };
 static const struct route *const own_tables[] = {own_routes, NULL};
-static route_rooms rooms = {call_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
+static route_rooms rooms = {model_call_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
 
 static void page_openapi(struct request *request)
 {

@@ -221,7 +221,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 
 void gateway_shard_abort(struct gateway_shard *gs)
 {
-	call_shard_abort(&gs->calls);
+	model_shard_abort(&gs->models);
 	if (CONFIG(CLUSTER) && gs->gateway->services.residency)
 		residency_abort(gs->gateway->services.residency, gs->shard);
 	if (!http_server_idle(gs->server))
@@ -244,7 +244,8 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	struct http_server_options options = server_options(gs, settings);
 	int err = 0;
 
-	if (call_shard_init(&gs->calls) < 0)
+	call_shard_init(&gs->calls);
+	if (model_shard_init(&gs->models, &gs->calls) < 0)
 		return say_why(why, why_bytes, "cannot have memory for calls", -ENOMEM);
 	gs->calls.worker.json = json_parser_open(settings->http.max_body_bytes + JSON_DOCUMENT_SLACK_BYTES);
 	if (!gs->calls.worker.json)
@@ -387,6 +388,7 @@ static int listen_on_all(struct gateway_shard *gs, const struct snapshot *snapsh
 
 static void free_all(struct gateway_shard *gs)
 {
+	model_shard_fini(&gs->models);
 	call_shard_fini(&gs->calls);
 	for (unsigned i = 0; CONFIG(TLS) && i < gs->listener_count; i++)
 		tls_server_give(&gs->listeners[i].tls.server);

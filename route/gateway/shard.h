@@ -9,6 +9,7 @@
 #include "proto/http/client.h"
 #include "proto/http/server.h"
 #include "proto/json/json.h"
+#include "route/serve/call/revocation.h"
 #include "route/serve/model/shard.h"
 #include "route/routing/deployments/call.h"
 #include "route/gateway/gateway.h"
@@ -37,6 +38,7 @@ struct gateway_shard {
 	struct tenancy_shard tenancy;
 	struct gateway_metrics metrics;
 	struct call_shard calls;
+	struct model_shard models;
 	struct limit_shard limits;
 	struct webhook_shard webhooks;
 	struct health_shard fleet;

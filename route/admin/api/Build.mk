@@ -30,4 +30,4 @@ obj-y += receipt_query.o
 obj-y += what_if.o
 obj-y += report.o
 test-y += kept_pages_test
-$B/route/admin/api/tests/kept_pages_test: $B/route/serve/attempt/tests/fixture.o $B/route/serve/attempt/tests/twins.o
+$B/route/admin/api/tests/kept_pages_test: $B/route/serve/attempt/tests/models.o $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o

@@ -24,15 +24,15 @@ struct census {
 	struct row rows[CALLS_MAX];
 };
 
-static const char *phase_of(const struct call *call)
+static const char *phase_of(const struct call *call, const struct model_call *model)
 {
 	if (call->step <= CALL_RECEIVE)
 		return "receiving";
 	if (!call_is_open(call))
 		return "finishing";
-	if (call->stream.first_content_ns)
+	if (model && model->stream.first_content_ns)
 		return "streaming";
-	return call->attempts.latest ? "waiting" : "admitting";
+	return call->kind->work(call) == WORK_UPSTREAM ? "waiting" : "admitting";
 }
 
 static void add_name(struct text *json, const char *before, struct slice name)
@@ -43,13 +43,15 @@ static void add_name(struct text *json, const char *before, struct slice name)
 
 static void print_progress(const struct call *call, struct text *json)
 {
-	const struct candidate *candidate = call->attempts.latest ? call->attempts.latest->candidate : NULL;
+	const struct model_call *model = call->kind == &model_call_kind ? model_call_of(call) : NULL;
+	const struct candidate *candidate = model && model->attempts.latest ? model->attempts.latest->candidate : NULL;
+	struct slice asked = model ? model->model_name : SLICE_NONE;
 
-	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : call->model_name);
+	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : asked);
 	add_name(json, ",\"provider\":", slice_of_string(candidate ? candidate->provider->name : NULL));
-	add_name(json, ",\"phase\":", slice_of_string(phase_of(call)));
+	add_name(json, ",\"phase\":", slice_of_string(phase_of(call, model)));
 	text_literal(json, ",\"attempts\":");
-	text_u64(json, call->attempts.count);
+	text_u64(json, model ? model->attempts.count : 0);
 }
 
 static void print_call(const struct call *call, struct text *json)

@@ -148,13 +148,13 @@ static void add_shard(struct live_totals *totals, const struct call_shard *shard
 	}
 	for (unsigned status = 0; status < CACHE_STATUSES; status++)
 		counters[status == CACHE_MISS ? LIVE_CACHE_MISSES : LIVE_CACHE_HITS] +=
-			metric_get(&shard->cache->calls[status]);
-	counters[LIVE_PROMPT_TOKENS] += metric_get(&metrics->tokens[TOKENS_PROMPT]);
-	counters[LIVE_COMPLETION_TOKENS] += metric_get(&metrics->tokens[TOKENS_COMPLETION]);
+			metric_get(&shard->models->cache->calls[status]);
+	counters[LIVE_PROMPT_TOKENS] += metric_get(&shard->models->metrics.tokens[TOKENS_PROMPT]);
+	counters[LIVE_COMPLETION_TOKENS] += metric_get(&shard->models->metrics.tokens[TOKENS_COMPLETION]);
 	counters[LIVE_SPEND_NUSD] += metric_get(&metrics->cost_nusd);
-	counters[LIVE_CACHE_SAVINGS_NUSD] += metric_get(&shard->cache->savings_nusd);
+	counters[LIVE_CACHE_SAVINGS_NUSD] += metric_get(&shard->models->cache->savings_nusd);
 	histogram_merge(&totals->latency_ns, &metrics->latency_ns);
-	histogram_merge(&totals->first_token_ns, &metrics->first_token_ns);
+	histogram_merge(&totals->first_token_ns, &shard->models->metrics.first_token_ns);
 }
 
 static void print_percentiles(const struct histogram *now, const struct histogram *before, struct text *json)

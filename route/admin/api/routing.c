@@ -6,7 +6,7 @@
 
 /* ---- shadows, since the start ---- */
 
-#define SUM(request, member) CALL_SHARDS_SUM((request)->worker->services, metrics.member)
+#define SUM(request, member) MODEL_SHARDS_SUM((request)->worker->services, metrics.member)
 
 static void add(struct text *t, struct slice name, uint64_t value)
 {

@@ -24,7 +24,7 @@ static void print_totals(const struct services *services, struct text *text)
 			call_shards_sum(services, offsetof(struct call_shard, metrics.requests) + i * sizeof(metric));
 	add_member(text, SLICE("requests"), requests);
 	text_char(text, ',');
-	add_member(text, SLICE("attempts"), CALL_SHARDS_SUM(services, attempts.metrics.attempts));
+	add_member(text, SLICE("attempts"), MODEL_SHARDS_SUM(services, attempts.metrics.attempts));
 	text_char(text, ',');
 	add_member(text, SLICE("in_flight"), CALL_SHARDS_SUM(services, worker.metrics.in_flight));
 	text_char(text, ',');

@@ -12,7 +12,7 @@ enum { FAILURES_MAX = 2 * PLAN_CANDIDATES_MAX };
 
 struct trial {
 	struct replay *replay;
-	struct call *call;
+	struct model_call *call;
 	const struct receipt *receipt;
 	struct replay_result *result;
 	struct fact_failure failures[FAILURES_MAX]; /* one that was met has no deployment any more */
@@ -31,7 +31,7 @@ struct fact_charge replay_charge_of(const struct receipt *receipt)
 		.took_ns = receipt->latency_ns};
 }
 
-static struct attempt *make_attempt(struct call *call, const struct candidate *candidate)
+static struct attempt *make_attempt(struct model_call *call, const struct candidate *candidate)
 {
 	struct attempt *attempt = &call->first_attempt;
 
@@ -41,7 +41,7 @@ static struct attempt *make_attempt(struct call *call, const struct candidate *c
 	return attempt;
 }
 
-void replay_charge(struct call *call, const struct candidate *candidate, const struct fact_charge *charge)
+void replay_charge(struct model_call *call, const struct candidate *candidate, const struct fact_charge *charge)
 {
 	struct attempt *attempt = make_attempt(call, candidate);
 
@@ -52,7 +52,7 @@ void replay_charge(struct call *call, const struct candidate *candidate, const s
 	bill_add(call, attempt, cost_recall(call, candidate, charge, bill_cost(call, attempt)));
 }
 
-void replay_guess_output(const struct call *call, const struct limit_subject *subject, uint64_t deployment)
+void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment)
 {
 	struct fact_guess guess = {.deployment = deployment};
 
@@ -88,7 +88,7 @@ static void read_failures(struct trial *trial)
 static const struct fact_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
 	struct fact_charge charge = {.deployment = plan_attempt_name(candidate)};
-	struct call *call = trial->call;
+	struct model_call *call = trial->call;
 
 	for (unsigned i = 0; i < trial->failure_count; i++) {
 		struct fact_failure *failure = &trial->failures[i];
@@ -100,7 +100,7 @@ static const struct fact_failure *meet_failure(struct trial *trial, const struct
 		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
 			FACTS_FIND(&call->facts, FACT_EARLIER_CHARGE, &charge)) {
 			replay_charge(call, candidate, &charge);
-			call->bill.earlier = call->bill.total;
+			call->bill.earlier = call->base.charge;
 		} else if (FACTS_FIND(&call->facts, FACT_CHARGE, &charge)) {
 			replay_charge(call, candidate, &charge);
 		}
@@ -112,7 +112,7 @@ static const struct fact_failure *meet_failure(struct trial *trial, const struct
 /* A hedge that won or failed is met as the next attempt. */
 static void hedge(struct trial *trial)
 {
-	struct call *call = trial->call;
+	struct model_call *call = trial->call;
 	uint64_t name = plan_attempt_name(trial->latest);
 	const struct candidate *second;
 
@@ -131,7 +131,7 @@ static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
 {
 	const struct failure failure = {
 		.provider_fault = fact->flags & FAILED_BY_PROVIDER, .try_same_again = fact->flags & FAILED_TRY_SAME};
-	struct call *call = trial->call;
+	struct model_call *call = trial->call;
 	uint64_t count = call->attempts.count;
 
 	if (fact->flags & FAILED_FOR_GOOD)
@@ -148,7 +148,7 @@ static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
 
 static struct fact_charge guess_charge(struct trial *trial, const struct speeds_sums *sums)
 {
-	struct call *call = trial->call;
+	struct model_call *call = trial->call;
 	const struct usage media = recall_media_most(call);
 	uint64_t usual = speeds_answer_tokens(sums ? sums : &trial->replay->speeds.all);
 	uint64_t most = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
@@ -192,7 +192,7 @@ static void serve(struct trial *trial)
 /* ---- one after the other ---- */
 
 static bool ask(struct trial *trial, const struct candidate *candidate, const struct limit_subject *subject,
-	enum admission (*decide)(struct call *call, const struct candidate *candidate))
+	enum admission (*decide)(struct model_call *call, const struct candidate *candidate))
 {
 	const struct lines lines = lines_of(&trial->replay->meters, trial->call, subject, plan_attempt_name(candidate));
 	enum admission admission;
@@ -205,7 +205,7 @@ static bool ask(struct trial *trial, const struct candidate *candidate, const st
 
 static bool admit(struct trial *trial, const struct candidate *candidate)
 {
-	struct call *call = trial->call;
+	struct model_call *call = trial->call;
 	const struct limit_subject *subject = credential_subject(call, candidate);
 	struct fact_skip skip = {.deployment = plan_attempt_name(candidate)};
 
@@ -214,7 +214,7 @@ static bool admit(struct trial *trial, const struct candidate *candidate)
 		return false;
 	}
 	/* The first candidate has its money already. */
-	if (candidate != call->plan.candidates && !ask(trial, candidate, call->limits.key.subject, budget_admit))
+	if (candidate != call->plan.candidates && !ask(trial, candidate, call->base.limits.key.subject, budget_admit))
 		return false;
 	replay_guess_output(call, subject, skip.deployment);
 	return ask(trial, candidate, subject, credential_admit);
@@ -234,7 +234,7 @@ static void launch(struct trial *trial, const struct candidate *candidate)
 }
 
 enum call_step replay_attempts(
-	struct replay *replay, struct call *call, const struct receipt *receipt, struct replay_result *result)
+	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result)
 {
 	struct trial trial = {.replay = replay, .call = call, .receipt = receipt, .result = result};
 	const struct fact_failure *failure = NULL;

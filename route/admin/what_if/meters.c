@@ -19,11 +19,12 @@ struct drift {
 
 struct line_type {
 	/* Each is for the call's time. */
-	int64_t (*level)(const struct line *line, const struct call *call);
-	void (*raise)(const struct line *line, const struct call *call, int64_t amount); /* behind level() */
+	int64_t (*level)(const struct line *line, const struct model_call *call);
+	void (*raise)(const struct line *line, const struct model_call *call, int64_t amount); /* behind level() */
 	int64_t (*amount)(const struct line *line, const struct outcome *outcome);
-	uint32_t (*period)(const struct line *line, const struct call *call); /* NULL: it has none */
-	int (*open)(const struct line *line, const struct call *call, const struct meters *meters); /* may be NULL */
+	uint32_t (*period)(const struct line *line, const struct model_call *call); /* NULL: it has none */
+	int (*open)(
+		const struct line *line, const struct model_call *call, const struct meters *meters); /* may be NULL */
 	bool slides;
 };
 
@@ -50,13 +51,13 @@ static void debit_sliding(const struct line *line, struct limit_sliding *sliding
 	limit_pace_debit(&sliding->pace, now_ns, limit_pace_cost_ns(sliding->window.length_ns, limit, amount));
 }
 
-static int64_t sliding_level(const struct line *line, const struct call *call)
+static int64_t sliding_level(const struct line *line, const struct model_call *call)
 {
 	return read_sliding(line, line->meter, request_now_ns(call->request));
 }
 
 /* Only for a shift: no time passes until it is taken back, so a window's slots stay as they are. */
-static void sliding_raise(const struct line *line, const struct call *call, int64_t amount)
+static void sliding_raise(const struct line *line, const struct model_call *call, int64_t amount)
 {
 	struct limit_sliding *sliding = line->meter;
 
@@ -68,7 +69,7 @@ static void sliding_raise(const struct line *line, const struct call *call, int6
 	sliding->window.first = line->first_slot;
 }
 
-static int sliding_open(const struct line *line, const struct call *call, const struct meters *meters)
+static int sliding_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	(void)call;
 	(void)meters;
@@ -77,7 +78,7 @@ static int sliding_open(const struct line *line, const struct call *call, const 
 	return 0;
 }
 
-static uint64_t *count_of(const struct line *line, const struct call *call)
+static uint64_t *count_of(const struct line *line, const struct model_call *call)
 {
 	struct limit_day *day = line->meter;
 
@@ -87,20 +88,20 @@ static uint64_t *count_of(const struct line *line, const struct call *call)
 	return &day->used;
 }
 
-static int64_t count_level(const struct line *line, const struct call *call)
+static int64_t count_level(const struct line *line, const struct model_call *call)
 {
 	return *count_of(line, call);
 }
 
-static void count_raise(const struct line *line, const struct call *call, int64_t amount)
+static void count_raise(const struct line *line, const struct model_call *call, int64_t amount)
 {
 	*count_of(line, call) += amount;
 }
 
-static uint32_t day_period(const struct line *line, const struct call *call)
+static uint32_t day_period(const struct line *line, const struct model_call *call)
 {
 	(void)line;
-	return call_day(call);
+	return call_day(&call->base);
 }
 
 static const struct line_type rate_types[] = {
@@ -111,27 +112,27 @@ static const struct line_type rate_types[] = {
 
 /* ---- budgets ---- */
 
-static uint32_t window_period(const struct line *line, const struct call *call)
+static uint32_t window_period(const struct line *line, const struct model_call *call)
 {
-	return budget_period(line->measure, call_day(call));
+	return budget_period(line->measure, call_day(&call->base));
 }
 
-static struct budget_account *account_of(const struct line *line, const struct call *call)
+static struct budget_account *account_of(const struct line *line, const struct model_call *call)
 {
 	return &line->budget->meter->accounts->of[line->measure][window_period(line, call) & 1];
 }
 
-static int64_t budget_level(const struct line *line, const struct call *call)
+static int64_t budget_level(const struct line *line, const struct model_call *call)
 {
 	const struct budget_account *account = account_of(line, call);
 
 	/* This begins the period and adds nothing, even where a shift has taken the account below 0. */
-	budget_bring_back(
-		line->budget->meter, line->measure, call_day(call), account->used_nusd < 0 ? account->used_nusd : 0);
+	budget_bring_back(line->budget->meter, line->measure, call_day(&call->base),
+		account->used_nusd < 0 ? account->used_nusd : 0);
 	return add_nusd(account->used_nusd, account->reserved_nusd);
 }
 
-static void budget_raise(const struct line *line, const struct call *call, int64_t nusd)
+static void budget_raise(const struct line *line, const struct model_call *call, int64_t nusd)
 {
 	account_of(line, call)->used_nusd += nusd;
 }
@@ -143,7 +144,7 @@ static int64_t budget_amount(const struct line *line, const struct outcome *outc
 }
 
 static struct scan_counter counter_of(
-	const struct budget_scope *scope, const struct call *call, char memory[static ROW_NAME_BYTES])
+	const struct budget_scope *scope, const struct model_call *call, char memory[static ROW_NAME_BYTES])
 {
 	const struct key_settings *key = call->request->key;
 	struct slice workspace = slice_of_string(key->workspace), name = slice_of_string(scope->name);
@@ -155,7 +156,7 @@ static struct scan_counter counter_of(
 	case BUDGET_TEAM:
 		return (struct scan_counter){COUNTER_TEAM, workspace, slice_of_string(key->team)};
 	case BUDGET_ENDPOINT:
-		return (struct scan_counter){COUNTER_ENDPOINT, call->endpoint->name, SLICE("")};
+		return (struct scan_counter){COUNTER_ENDPOINT, call->base.endpoint->name, SLICE("")};
 	case BUDGET_USER:
 		return (struct scan_counter){COUNTER_USER, workspace, name};
 	case BUDGET_TAG:
@@ -169,7 +170,7 @@ static struct scan_counter counter_of(
 }
 
 /* It was bound with today's periods. */
-static int budget_open(const struct line *line, const struct call *call, const struct meters *meters)
+static int budget_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	struct budget_meter *meter = line->budget->meter;
 	char memory[ROW_NAME_BYTES];
@@ -186,13 +187,13 @@ static const struct line_type budget_type = {
 	budget_level, budget_raise, budget_amount, window_period, .open = budget_open};
 
 /* What rules read is a copy, which the level of the monthly line before this one has renewed. */
-static int64_t month_level(const struct line *line, const struct call *call)
+static int64_t month_level(const struct line *line, const struct model_call *call)
 {
 	(void)call;
 	return line->budget->meter->accounts->month_used_nusd;
 }
 
-static void month_raise(const struct line *line, const struct call *call, int64_t nusd)
+static void month_raise(const struct line *line, const struct model_call *call, int64_t nusd)
 {
 	(void)call;
 	line->budget->meter->accounts->month_used_nusd += nusd;
@@ -202,7 +203,7 @@ static const struct line_type month_type = {month_level, month_raise, budget_amo
 
 /* ---- balances and allowances ---- */
 
-static int64_t balance_level(const struct line *line, const struct call *call)
+static int64_t balance_level(const struct line *line, const struct model_call *call)
 {
 	struct balance_meter *balance = line->meter;
 	uint64_t credit_nusd;
@@ -212,7 +213,7 @@ static int64_t balance_level(const struct line *line, const struct call *call)
 	return add_nusd(balance->used_nusd, balance->reserved_nusd);
 }
 
-static void balance_raise(const struct line *line, const struct call *call, int64_t nusd)
+static void balance_raise(const struct line *line, const struct model_call *call, int64_t nusd)
 {
 	(void)call;
 	((struct balance_meter *)line->meter)->used_nusd += nusd;
@@ -225,7 +226,7 @@ static int64_t balance_amount(const struct line *line, const struct outcome *out
 }
 
 /* It has today's credit until a call tells what there was. */
-static int balance_open(const struct line *line, const struct call *call, const struct meters *meters)
+static int balance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {COUNTER_HOSTED, slice_of_string(call->request->key->workspace), SLICE("")};
 	struct balance_meter *balance = line->meter;
@@ -243,16 +244,16 @@ static int balance_open(const struct line *line, const struct call *call, const 
 
 static const struct line_type balance_type = {balance_level, balance_raise, balance_amount, .open = balance_open};
 
-static int64_t allowance_level(const struct line *line, const struct call *call)
+static int64_t allowance_level(const struct line *line, const struct model_call *call)
 {
 	const struct allowance endless = {.tokens_a_month = INT64_MAX, .meter = line->meter};
 
-	return INT64_MAX - allowance_left(&endless, call_day(call));
+	return INT64_MAX - allowance_left(&endless, call_day(&call->base));
 }
 
-static void allowance_raise(const struct line *line, const struct call *call, int64_t tokens)
+static void allowance_raise(const struct line *line, const struct model_call *call, int64_t tokens)
 {
-	allowance_settle(line->allowance, call_day(call), 0, tokens);
+	allowance_settle(line->allowance, call_day(&call->base), 0, tokens);
 }
 
 static int64_t allowance_amount(const struct line *line, const struct outcome *outcome)
@@ -260,7 +261,7 @@ static int64_t allowance_amount(const struct line *line, const struct outcome *o
 	return slice_equal(outcome->model, outcome_name(line->allowance->model)) ? outcome->free_tokens : 0;
 }
 
-static int allowance_open(const struct line *line, const struct call *call, const struct meters *meters)
+static int allowance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {
 		COUNTER_FREE, slice_of_string(call->request->key->workspace), outcome_name(line->allowance->model)};
@@ -333,7 +334,7 @@ static void add_balance(struct meters *meters, struct lines *lines, const struct
 }
 
 struct lines lines_of(
-	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t attempt)
+	struct meters *meters, const struct model_call *call, const struct limit_subject *subject, uint64_t attempt)
 {
 	struct lines lines = {.call = call};
 	size_t most;
@@ -366,7 +367,7 @@ static int64_t drift_of(const struct line *line, uint64_t now_ns)
 	       read_sliding(line, &line->drift->sliding[1], now_ns);
 }
 
-static int64_t shift_of(const struct line *line, const struct call *call)
+static int64_t shift_of(const struct line *line, const struct model_call *call)
 {
 	struct fact_level noted = {.line = line->name};
 	int64_t level = line->type->level(line, call);

@@ -33,14 +33,14 @@ struct line {
 
 /* What holds one call. It lives in that call's arena. */
 struct lines {
-	const struct call *call;
+	const struct model_call *call;
 	struct line *list;
 	unsigned count;
 };
 
 /* `subject` may be NULL. `attempt` is as in level_at_attempt(). */
 struct lines lines_of(
-	struct meters *meters, const struct call *call, const struct limit_subject *subject, uint64_t attempt);
+	struct meters *meters, const struct model_call *call, const struct limit_subject *subject, uint64_t attempt);
 
 bool lines_are_noted(const struct lines *lines); /* the call noted a level of any */
 void lines_shift(const struct lines *lines);

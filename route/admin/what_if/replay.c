@@ -6,7 +6,6 @@
 #include "route/serve/model/recall.h"
 #include "route/serve/model/replayed.h"
 #include "route/serve/model/shadow.h"
-#include "route/serve/model/user.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -17,7 +16,7 @@ enum { ENDINGS_MAX = 4096 }; /* beyond this, calls end early: each takes tens of
 /* A call of the replay. It lives until it has ended, and until its past has where that differs. */
 struct rerun {
 	struct request request;
-	struct call *call;
+	struct model_call *call;
 	struct lines lines;
 	bool drifts;
 	struct ending {
@@ -47,7 +46,7 @@ static void end(void *item)
 	struct rerun *rerun = ending->rerun;
 
 	if (ending == &rerun->own)
-		limits_settle(rerun->call);
+		limits_settle(&rerun->call->base);
 	if (rerun->drifts)
 		lines_drift_ended(&rerun->lines, &ending->outcome, ending->sign);
 	release(rerun);
@@ -93,7 +92,8 @@ static struct rerun *begin(struct replay *replay, const struct receipt *receipt)
 		.received_wall_ns = receipt->wall_ns,
 		.workspace = tenant_index_item(world->snapshot->keys, TENANT_WORKSPACE, receipt->workspace)};
 	arena_init(&rerun->request.arena, &world->shard.arenas, REQUEST_ARENA_BYTES_MAX);
-	rerun->call = call_make(&rerun->request, receipt->api == API_ENDPOINT ? API_CHAT_COMPLETIONS : receipt->api);
+	rerun->call =
+		model_call_make(&rerun->request, receipt->api == API_ENDPOINT ? API_CHAT_COMPLETIONS : receipt->api);
 	if (rerun->call)
 		return rerun;
 	release(rerun);
@@ -126,7 +126,7 @@ static int find_caller(struct replay *replay, struct rerun *rerun, const struct 
 {
 	struct request *request = &rerun->request;
 	const struct key_settings *key = key_find_by_id(request->snapshot->keys, receipt->key_id);
-	struct call *call = rerun->call;
+	struct model_call *call = rerun->call;
 	const struct limit_subject *subject;
 	int err = 0;
 
@@ -134,25 +134,27 @@ static int find_caller(struct replay *replay, struct rerun *rerun, const struct 
 		return 401;
 	request_set_key(request, key);
 	if (receipt->endpoint.data) {
-		call->endpoint = endpoint_find(request->snapshot->endpoints, receipt->endpoint);
-		if (!call->endpoint || !endpoint_is_of(call->endpoint, key))
+		call->base.endpoint = endpoint_find(request->snapshot->endpoints, receipt->endpoint);
+		if (!call->base.endpoint || !endpoint_is_of(call->base.endpoint, key))
 			return 404;
 	}
-	if (receipt->user.size && call_names_users(call))
-		err = call_bind_user(call, slice_of(receipt->user.data, MIN(receipt->user.size, OUTCOME_NAME_BYTES)));
+	if (receipt->user.size && call_names_users(&call->base))
+		err = call_bind_user(
+			&call->base, slice_of(receipt->user.data, MIN(receipt->user.size, OUTCOME_NAME_BYTES)));
 	if (err)
 		return err == -EDQUOT ? 403 : err;
-	call->tags_header = request->workspace && request->workspace->tag_budget_count ? budgeted_tags(request, receipt)
-										       : SLICE("");
-	subject = price_subject(call);
-	if (!subject || !call->tags_header.data)
+	call->base.tags_header = request->workspace && request->workspace->tag_budget_count
+					 ? budgeted_tags(request, receipt)
+					 : SLICE("");
+	subject = limits_subject(&call->base);
+	if (!subject || !call->base.tags_header.data)
 		return -ENOMEM;
 	rerun->lines = lines_of(&replay->meters, call, subject, 0);
-	return call->endpoint && !endpoint_is_allowed(call->endpoint, key) ? 403 : 0;
+	return call->base.endpoint && !endpoint_is_allowed(call->base.endpoint, key) ? 403 : 0;
 }
 
 /* Where an outcome was, in the replay's configuration. False: it has no such place. */
-static bool find_place(const struct call *call, const struct outcome *outcome, struct candidate *place)
+static bool find_place(const struct model_call *call, const struct outcome *outcome, struct candidate *place)
 {
 	const struct snapshot *snapshot = call->request->snapshot;
 	const struct model_settings *model =
@@ -174,7 +176,8 @@ static bool find_place(const struct call *call, const struct outcome *outcome, s
 	return place->provider != NULL;
 }
 
-static struct lines credential_lines(struct replay *replay, const struct call *call, const struct outcome *outcome)
+static struct lines credential_lines(
+	struct replay *replay, const struct model_call *call, const struct outcome *outcome)
 {
 	struct candidate place;
 
@@ -185,13 +188,13 @@ static struct lines credential_lines(struct replay *replay, const struct call *c
 /* ---- the steps ---- */
 
 /* An answer that the cache had is there again, if the cache is on for the call and the key may use its model. */
-static bool serve_from_cache(struct call *call)
+static bool serve_from_cache(struct model_call *call)
 {
 	struct request *request = call->request;
 	const struct model_settings *model = catalog_find(request->snapshot->catalog, call->choice.model);
 	struct cache_policy policy = {.settings = request->settings->cache,
 		.overrides = {[CACHE_OF_WORKSPACE] = request->workspace ? &request->workspace->cache : NULL,
-			[CACHE_OF_ENDPOINT] = call->endpoint ? &call->endpoint->settings->cache : NULL,
+			[CACHE_OF_ENDPOINT] = call->base.endpoint ? &call->base.endpoint->settings->cache : NULL,
 			[CACHE_OF_KEY] = &request->key->cache}};
 
 	cache_policy_resolve(&policy);
@@ -206,22 +209,22 @@ static bool serve_from_cache(struct call *call)
 }
 
 /* Asks for so many of the prices, and leaves no trace. */
-static enum call_step probe(struct call *call, unsigned price_count)
+static enum call_step probe(struct model_call *call, unsigned price_count)
 {
-	const struct limit_ask whole = call->limits.key.ask;
+	const struct limit_ask whole = call->base.limits.key.ask;
 	enum call_step next;
 
-	call->limits.key.ask = (struct limit_ask){.prices = whole.prices, .price_count = price_count};
-	next = step_limit_key(call);
-	limits_settle(call);
-	call->limits.key.ask = whole;
+	call->base.limits.key.ask = (struct limit_ask){.prices = whole.prices, .price_count = price_count};
+	next = step_limit_key(&call->base);
+	limits_settle(&call->base);
+	call->base.limits.key.ask = whole;
 	return next;
 }
 
 /* Where the past skipped candidates, each meets the budgets as they were at its turn. */
-static void skip_too_dear(struct replay *replay, struct call *call)
+static void skip_too_dear(struct replay *replay, struct model_call *call)
 {
-	struct limit_request *key = &call->limits.key;
+	struct limit_request *key = &call->base.limits.key;
 	struct plan *plan = &call->plan;
 
 	for (unsigned turn = 0; key->ask.price_count > 1 && facts_have(&call->facts, FACT_LEVEL); turn++) {
@@ -241,26 +244,27 @@ static void skip_too_dear(struct replay *replay, struct call *call)
 	}
 }
 
-static enum call_step plan_and_reserve(struct replay *replay, struct call *call)
+static enum call_step plan_and_reserve(struct replay *replay, struct model_call *call)
 {
-	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(call) == CALL_NEXT && serve_from_cache(call);
-	enum call_step next = hit ? CALL_NEXT : step_plan(call);
+	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(&call->base) == CALL_NEXT &&
+		   serve_from_cache(call);
+	enum call_step next = hit ? CALL_NEXT : step_plan(&call->base);
 
 	if (next == CALL_NEXT)
-		next = step_price(call);
+		next = step_price(&call->base);
 	if (next != CALL_NEXT)
 		return next;
-	replay_guess_output(call, call->limits.key.subject, 0);
+	replay_guess_output(call, call->base.limits.key.subject, 0);
 	if (facts_have(&call->facts, FACT_RATES_FIRST) && probe(call, 0) == CALL_REFUSE)
 		return CALL_REFUSE;
 	skip_too_dear(replay, call);
-	return step_limit_key(call);
+	return step_limit_key(&call->base);
 }
 
 static void run_steps(
-	struct replay *replay, struct call *call, const struct receipt *receipt, struct replay_result *result)
+	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result)
 {
-	const struct charge *total = &call->bill.total;
+	const struct charge *total = &call->base.charge;
 	struct outcome *outcome = &result->what_if;
 	enum call_step next = plan_and_reserve(replay, call);
 
@@ -273,11 +277,12 @@ static void run_steps(
 	if (next == CALL_NEXT)
 		next = replay_attempts(replay, call, receipt, result);
 	if (next != CALL_NEXT) {
-		*outcome = (struct outcome){.status = call->outcome == OUTCOME_ESTIMATED ? 200 : call->error.status,
+		*outcome = (struct outcome){
+			.status = call->base.outcome == OUTCOME_ESTIMATED ? 200 : call->base.error.status,
 			.latency_ns = result->past.admitted ? 0 : receipt->latency_ns};
 		return;
 	}
-	call->outcome = outcome->status == 200 ? OUTCOME_SERVED : OUTCOME_FAILED;
+	call->base.outcome = outcome->status == 200 ? OUTCOME_SERVED : OUTCOME_FAILED;
 	outcome->cost_nusd = total->cost.total_nusd;
 	outcome->tokens = total->usage.prompt_tokens + total->usage.completion_tokens;
 	outcome->free_tokens = total->free_tokens;
@@ -285,7 +290,7 @@ static void run_steps(
 
 static int run(struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
-	struct call *call = rerun->call;
+	struct model_call *call = rerun->call;
 	struct fact_request request = {0};
 
 	FACTS_FIRST(&call->facts, FACT_REQUEST, &request);
@@ -296,8 +301,8 @@ static int run(struct replay *replay, struct rerun *rerun, const struct receipt 
 		call->request->dialect = dialect_of_api(call->payload.api);
 	}
 	call->payload.stream = receipt->stream;
-	call->model_name = call->endpoint && call->endpoint->settings->model
-				   ? slice_of_string(call->endpoint->settings->model)
+	call->model_name = call->base.endpoint && call->base.endpoint->settings->model
+				   ? slice_of_string(call->base.endpoint->settings->model)
 				   : receipt->requested_model;
 	if (!recall_request(call, &request))
 		return -ENOMEM;
@@ -311,18 +316,18 @@ static int run(struct replay *replay, struct rerun *rerun, const struct receipt 
 /* ---- receipts that keep their decision ---- */
 
 /* Of images and sound, such a receipt does not tell how much was bought. */
-static void price_anew(struct call *call, const struct receipt *receipt, struct outcome *outcome)
+static void price_anew(struct model_call *call, const struct receipt *receipt, struct outcome *outcome)
 {
 	const struct fact_charge charge = replay_charge_of(receipt);
 	struct candidate place;
 
 	if (!outcome->tokens || payload_is_media(&call->payload) || !find_place(call, outcome, &place))
 		return;
-	call->limits.key.ask.price_count = 0;
+	call->base.limits.key.ask.price_count = 0;
 	replay_charge(call, &place, &charge);
 	call->attempts.latest = NULL;
 	outcome->cost_nusd =
-		allowance_rest_nusd(call->bill.total.cost.total_nusd, outcome->tokens, outcome->free_tokens);
+		allowance_rest_nusd(call->base.charge.cost.total_nusd, outcome->tokens, outcome->free_tokens);
 }
 
 static void book(struct replay *replay, const struct rerun *rerun, const struct outcome *outcome)
@@ -345,7 +350,7 @@ static void drift(struct replay *replay, const struct ending *ending)
 
 static void schedule_endings(struct replay *replay, struct rerun *rerun, const struct replay_result *result)
 {
-	const struct call_limits *limits = &rerun->call->limits;
+	const struct model_call *call = rerun->call;
 
 	rerun->own = (struct ending){rerun, result->what_if, 1};
 	rerun->past = (struct ending){rerun, result->past, -1};
@@ -355,14 +360,14 @@ static void schedule_endings(struct replay *replay, struct rerun *rerun, const s
 		drift(replay, &rerun->past);
 		end_later(replay, &rerun->past);
 	}
-	if (rerun->drifts || limits->key.admitted || limits->credential.admitted)
+	if (rerun->drifts || call->base.limits.key.admitted || call->limits.credential.admitted)
 		end_later(replay, &rerun->own);
 }
 
 static int decide(
 	struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
-	struct call *call = rerun->call;
+	struct model_call *call = rerun->call;
 	int refusal = find_caller(replay, rerun, receipt);
 
 	if (refusal < 0)

@@ -29,10 +29,10 @@ int replay_book(struct replay *replay, const struct receipt *receipt); /* counts
 void replay_fini(struct replay *replay);
 
 /* attempts.c, for replay.c. */
-void replay_guess_output(const struct call *call, const struct limit_subject *subject, uint64_t deployment);
+void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment);
 enum call_step replay_attempts(
-	struct replay *replay, struct call *call, const struct receipt *receipt, struct replay_result *result);
-void replay_charge(struct call *call, const struct candidate *candidate, const struct fact_charge *charge);
+	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result);
+void replay_charge(struct model_call *call, const struct candidate *candidate, const struct fact_charge *charge);
 struct fact_charge replay_charge_of(const struct receipt *receipt);
 
 #endif

@@ -47,6 +47,8 @@ struct world *world_open(struct settings *settings, const struct tenant_tables *
 		.shard = &world->shard,
 		.json = json_parser_open(VIEW_BYTES),
 		.limits = &world->limits};
+	world->calls.models = &world->models;
+	world->models.kind = &model_call_kind;
 	world->book = limit_book_open(1);
 	if (!world->calls.worker.json || !world->book || fleet_open(&world->fleet, 1) < 0 ||
 		!open_snapshot(world, settings, stored)) {
@@ -70,7 +72,7 @@ void world_close(struct world *world)
 	if (world->book)
 		limit_book_close(world->book);
 	json_parser_close(world->calls.worker.json);
-	spares_fini(&world->calls.spare_calls);
+	spares_fini(&world->models.spare_calls);
 	arena_pool_fini(&world->shard.arenas);
 	free(world);
 }

@@ -13,6 +13,7 @@ struct world {
 	struct services services;
 	struct shard shard;
 	struct call_shard calls;
+	struct model_shard models;
 	struct limit_shard limits;
 	struct limit_book *book;
 	struct fleet *fleet;

@@ -5,5 +5,6 @@ obj-y += attempt.o shard.o binary.o body.o collect.o continuation.o deployment.o
 obj-y += provider_error.o send.o chunks.o events.o events_end.o inflate.o trace.o transcript.o translate.o usage.o
 obj-y += reports.o timeouts.o unknown_fields.o
 test-y += sink_test
-sink_test-y := tests/fixture.o tests/twins.o
+sink_test-y := tests/models.o
+$B/route/serve/attempt/tests/sink_test: $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o
 test-y += media_price_test

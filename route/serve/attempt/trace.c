@@ -11,28 +11,6 @@ struct traced_attempt {
 	struct slice response_model, response_id; /* in the request's arena */
 };
 
-static uint64_t new_id(const struct request *request)
-{
-	return 1 + rand_below(&request->worker->shard->rand, UINT64_MAX);
-}
-
-void trace_init(struct trace *trace, const struct request *request)
-{
-	enum { WHOLE_PPM = 1000000 };
-	struct trace_context *context = &trace->context;
-
-	*trace = (struct trace){.parent_id = 0};
-	if (trace_context_parse(request_header(request, SLICE("traceparent")), context)) {
-		trace->parent_id = context->span_id;
-	} else {
-		context->trace_id[0] = new_id(request);
-		context->trace_id[1] = new_id(request);
-		context->flags =
-			context->trace_id[1] % WHOLE_PPM < request->settings->telemetry.trace_ppm ? TRACE_SAMPLED : 0;
-	}
-	context->span_id = new_id(request);
-}
-
 void trace_add_attempt(const struct attempt *attempt)
 {
 	struct request *request = attempt->request;
@@ -48,7 +26,7 @@ void trace_add_attempt(const struct attempt *attempt)
 		return;
 	*traced = (struct traced_attempt){
 		.attempt = attempt, .earlier = request->trace->attempts, .context = request->trace->context};
-	traced->context.span_id = new_id(request);
+	traced->context.span_id = trace_new_id(request);
 	header = text_over(traced->traceparent, sizeof(traced->traceparent));
 	trace_context_print(&traced->context, &header);
 	request->trace->attempts = traced;
@@ -140,8 +118,13 @@ static void describe(const struct attempt *attempt, struct span *span)
 	span_set_text(span, SPAN_REQUEST_MODEL, slice_of_string(candidate->deployment->upstream_model));
 }
 
-void trace_push_attempts(const struct trace *trace, struct span_queue *queue)
+void trace_push_attempts(const struct request *request)
 {
+	const struct trace *trace = request->trace;
+	struct span_queue *queue = request_spans(request);
+
+	if (!(trace->context.flags & TRACE_SAMPLED))
+		return;
 	for (const struct traced_attempt *traced = trace->attempts; traced; traced = traced->earlier) {
 		struct span *span = span_queue_reserve(queue);
 

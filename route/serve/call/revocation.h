@@ -1,1 +1,24 @@
-#include "route/serve/model/revocation.h"
+/* Calls end with their key. All of these run on the shard's thread. */
+#ifndef ROUTE_SERVE_CALL_REVOCATION_H
+#define ROUTE_SERVE_CALL_REVOCATION_H
+
+#include "route/serve/call/shard.h"
+
+struct call;
+
+void revocation_init(struct revocation *revocation);
+void revocation_watch(struct call *call); /* in the turn in which its key was accepted */
+void revocation_keys_changed(struct call_shard *shard, const struct snapshot *current); /* valid until the next */
+
+enum key_end { KEY_END_NONE, KEY_END_REVOKED, KEY_END_DISABLED, KEY_END_EXPIRED };
+
+/* What has become of a call's key. NULL: it was removed, or the file gives it another secret. */
+const struct key_settings *revocation_find_key(
+	const struct snapshot *current, struct slice id, const uint8_t *secret_sha256);
+enum key_end revocation_key_end(const struct key_settings *key, uint64_t wall_ns);
+
+/* Asks `judge` about each call that can be cut: a retired process sees no change of keys, and asks its successor. */
+typedef enum key_end key_judge(void *context, const struct key_settings *key);
+void revocation_check_by(struct call_shard *shard, key_judge *judge, void *context);
+
+#endif

@@ -13,15 +13,15 @@
 
 #include <assert.h>
 
-static void count_overhead(struct call *call, uint64_t since_ns)
+static void count_overhead(struct model_call *call, uint64_t since_ns)
 {
-	call->overhead_ns += clock_monotonic_ns() - since_ns;
+	call->base.overhead_ns += clock_monotonic_ns() - since_ns;
 }
 
 /* ---- two side by side ---- */
 
 /* The one that runs beside `attempt`, or NULL. No hedge begins after this. */
-static struct attempt *end_race(struct call *call, const struct attempt *attempt)
+static struct attempt *end_race(struct model_call *call, const struct attempt *attempt)
 {
 	struct call_attempts *attempts = &call->attempts;
 	struct attempt *other = attempt == attempts->rival ? attempts->latest : attempts->rival;
@@ -32,7 +32,7 @@ static struct attempt *end_race(struct call *call, const struct attempt *attempt
 }
 
 /* What the other one has sent is paid for: the prompt, and whatever came of an answer. */
-static void keep_only(struct call *call, struct attempt *attempt)
+static void keep_only(struct model_call *call, struct attempt *attempt)
 {
 	struct attempt *outrun = end_race(call, attempt);
 
@@ -45,8 +45,9 @@ static void keep_only(struct call *call, struct attempt *attempt)
 	receipt_add_attempt(call, outrun);
 }
 
-void attempts_cancel(struct call *call)
+void model_cancel(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct attempt *attempt = call->attempts.latest, *rival = call->attempts.rival;
 
 	if (!attempt || !attempt_is_running(attempt))
@@ -55,7 +56,7 @@ void attempts_cancel(struct call *call)
 		attempt = rival;
 	keep_only(call, attempt);
 	/* Embeddings have the usage of their earlier batches while they wait for the next. */
-	if (call->outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
+	if (call->base.outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
 		unfinished_charge(call, attempt);
 	attempt_cancel(attempt, FLEET_ABANDONED);
 }
@@ -64,7 +65,7 @@ void attempts_cancel(struct call *call)
 
 static bool on_commit(struct attempt *attempt)
 {
-	struct call *call = attempt->options.user;
+	struct model_call *call = attempt->options.user;
 
 	if (attempt->options.continues)
 		return true;
@@ -75,14 +76,15 @@ static bool on_commit(struct attempt *attempt)
 		sticky_remember(call->request->snapshot->fleet->sticky, call->plan.conversation,
 			attempt->candidate->option->of->credential->number);
 	count_overhead(call, request_now_ns(call->request));
-	call->overhead_ns += attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
+	call->base.overhead_ns +=
+		attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
 	return attempt->state == ATTEMPT_STREAMING ? client_stream_commit(call, attempt) : true;
 }
 
 /* A client that reads slowly holds back its own provider, unless others share the stream. */
 static void on_bytes(struct attempt *attempt, struct slice bytes)
 {
-	struct call *call = attempt->options.user;
+	struct model_call *call = attempt->options.user;
 	bool followed = call->cache && cache_record(call, bytes);
 
 	if (!client_stream_write(call, bytes) && !followed)
@@ -91,7 +93,7 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 
 static void on_summarize(struct attempt *attempt, struct text *json)
 {
-	struct call *call = attempt->options.user;
+	struct model_call *call = attempt->options.user;
 	size_t from = json->size;
 
 	bill_charge(call, attempt);
@@ -112,13 +114,13 @@ static bool on_may_hold(struct attempt *attempt, size_t bytes)
 
 static void on_ended(struct attempt *attempt)
 {
-	struct call *call = attempt->options.user;
+	struct model_call *call = attempt->options.user;
 
-	assert(call->step == CALL_AWAIT);
+	assert(call->base.step == CALL_AWAIT);
 	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
 		cache_record(call, attempt->answer.last);
 	call->attempts.ended = attempt;
-	call_wake(call, CALL_AWAIT);
+	call_wake(&call->base, CALL_AWAIT);
 }
 
 static const struct attempt_sink sink = {
@@ -133,7 +135,7 @@ static const struct attempt_sink sink = {
 
 /* ---- starting one ---- */
 
-static void note_number(struct call *call, enum fact_kind kind, uint64_t number)
+static void note_number(struct model_call *call, enum fact_kind kind, uint64_t number)
 {
 	FACTS_NOTE(&call->facts, kind, &number);
 }
@@ -143,7 +145,7 @@ static void note_number(struct call *call, enum fact_kind kind, uint64_t number)
  * proportion to what clients send. A credential that was rejected or has to wait is out of use, which bounds such
  * retries itself.
  */
-static bool take_retry_budget(struct call *call)
+static bool take_retry_budget(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct failure *failure = call->attempts.failure;
@@ -166,14 +168,14 @@ static bool take_retry_budget(struct call *call)
 	return false;
 }
 
-static bool may_make_another(struct call *call)
+static bool may_make_another(struct model_call *call)
 {
 	if (!call->attempts.unused)
 		call->attempts.unused = arena_alloc(&call->request->arena, sizeof(struct attempt));
 	return call->attempts.unused && take_retry_budget(call);
 }
 
-static struct attempt_options options_of(struct call *call)
+static struct attempt_options options_of(struct model_call *call)
 {
 	return (struct attempt_options){.sink = &sink,
 		.user = call,
@@ -187,7 +189,7 @@ static struct attempt_options options_of(struct call *call)
 		.usage_before = &call->bill.earlier.usage};
 }
 
-static void note_skip(struct call *call, const struct candidate *candidate, enum receipt_verdict verdict)
+static void note_skip(struct model_call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
 	const struct fact_skip skip = {plan_attempt_name(candidate), verdict};
 
@@ -195,7 +197,7 @@ static void note_skip(struct call *call, const struct candidate *candidate, enum
 }
 
 /* The attempt runs, or has failed already. NULL: the deployment has no place for it. */
-static struct attempt *launch(struct call *call, const struct candidate *candidate)
+static struct attempt *launch(struct model_call *call, const struct candidate *candidate)
 {
 	const struct attempt_options options = options_of(call);
 	struct attempt *attempt = call->attempts.unused;
@@ -219,14 +221,14 @@ static struct attempt *launch(struct call *call, const struct candidate *candida
 
 static void launch_hedge(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct call, attempts.hedge_timer);
+	struct model_call *call = container_of(timer, struct model_call, attempts.hedge_timer);
 	struct attempt *first = call->attempts.latest, *second;
 	const struct candidate *candidate;
 
 	if (request_postpones(call->request, timer))
 		return;
 	candidate = hedge_candidate(call, first);
-	assert(call->step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
+	assert(call->base.step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
 		note_number(call, FACT_HEDGED, plan_attempt_name(first->candidate));
 	if (!candidate || !may_make_another(call))
@@ -240,7 +242,7 @@ static void launch_hedge(struct timer *timer)
 	metric_add(&call->shard->metrics.hedges, 1);
 }
 
-static void schedule_hedge(struct call *call, const struct attempt *first)
+static void schedule_hedge(struct model_call *call, const struct attempt *first)
 {
 	uint64_t due_ns = hedge_due_ns(call, first);
 
@@ -250,7 +252,7 @@ static void schedule_hedge(struct call *call, const struct attempt *first)
 	timer_arm(request_timers(call->request), &call->attempts.hedge_timer, due_ns);
 }
 
-static bool try_candidate(struct call *call, const struct candidate *candidate)
+static bool try_candidate(struct model_call *call, const struct candidate *candidate)
 {
 	struct attempt *attempt = launch(call, candidate);
 
@@ -266,7 +268,7 @@ static bool try_candidate(struct call *call, const struct candidate *candidate)
 	return true;
 }
 
-static enum admission admit(struct call *call, const struct candidate *candidate)
+static enum admission admit(struct model_call *call, const struct candidate *candidate)
 {
 	enum admission admission;
 
@@ -285,17 +287,18 @@ static enum admission admit(struct call *call, const struct candidate *candidate
 	return admission;
 }
 
-static enum call_step give_up(struct call *call)
+static enum call_step give_up(struct model_call *call)
 {
 	if (call->attempts.failure)
-		return call_fail(call, failure_error(call->attempts.failure));
+		return call_fail(&call->base, failure_error(call->attempts.failure));
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
-		return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
+		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));
 }
 
-enum call_step step_attempt(struct call *call)
+enum call_step step_attempt(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct candidate *candidate;
 	bool may_go_on = true;
 
@@ -321,7 +324,7 @@ enum call_step step_attempt(struct call *call)
 /* ---- after a failure ---- */
 
 /* A fallback that could never serve does not hide why the earlier candidate failed, which waiting may mend. */
-static bool is_told(const struct call *call, const struct attempt *attempt)
+static bool is_told(const struct model_call *call, const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
 
@@ -332,7 +335,7 @@ static bool is_told(const struct call *call, const struct attempt *attempt)
 	       !attempt->recovery.possible; /* else the client hears why its stream broke */
 }
 
-void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure)
+void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure)
 {
 	unsigned index = (unsigned)(failed - call->plan.candidates);
 
@@ -342,7 +345,7 @@ void attempts_reorder(struct call *call, const struct candidate *failed, const s
 		plan_other_provider_first(&call->plan, index, call->attempts.next_candidate);
 }
 
-static void note_failure(struct call *call, const struct attempt *attempt)
+static void note_failure(struct model_call *call, const struct attempt *attempt)
 {
 	const struct failure *failure = &attempt->failure;
 
@@ -354,7 +357,7 @@ static void note_failure(struct call *call, const struct attempt *attempt)
 	attempts_reorder(call, attempt->candidate, failure);
 }
 
-bool attempts_keep_prefill(struct call *call)
+bool attempts_keep_prefill(struct model_call *call)
 {
 	struct plan *plan = &call->plan;
 	unsigned kept = call->attempts.next_candidate;
@@ -366,7 +369,7 @@ bool attempts_keep_prefill(struct call *call)
 	return kept > call->attempts.next_candidate;
 }
 
-static enum call_step continue_stream(struct call *call, struct attempt *broken)
+static enum call_step continue_stream(struct model_call *call, struct attempt *broken)
 {
 	limits_settle_credential(
 		call, &(struct limit_use){.tokens = broken->usage.prompt_tokens + broken->usage.completion_tokens});
@@ -382,7 +385,7 @@ static enum call_step continue_stream(struct call *call, struct attempt *broken)
 }
 
 /* What the client has seen is paid for, and no other attempt can begin the answer anew. */
-static enum call_step after_content(struct call *call, struct attempt *attempt)
+static enum call_step after_content(struct model_call *call, struct attempt *attempt)
 {
 	if (attempt->recovery.possible)
 		return continue_stream(call, attempt);
@@ -391,7 +394,7 @@ static enum call_step after_content(struct call *call, struct attempt *attempt)
 	return call->body.usage_wait ? CALL_ABANDON : give_up(call);
 }
 
-static enum call_step before_content(struct call *call, struct attempt *attempt)
+static enum call_step before_content(struct model_call *call, struct attempt *attempt)
 {
 	struct limit_use use = {.undone = attempt->unwritten}; /* else a request */
 	struct attempt *other;
@@ -414,8 +417,9 @@ static enum call_step before_content(struct call *call, struct attempt *attempt)
 	return CALL_WAIT;
 }
 
-enum call_step step_attempt_ended(struct call *call)
+enum call_step step_attempt_ended(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct attempt *attempt = call->attempts.ended;
 
 	if (attempt->state == ATTEMPT_SERVED)

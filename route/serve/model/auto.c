@@ -21,7 +21,7 @@ struct ranked_figures {
 	struct receipt_figures figures;
 };
 
-static uint64_t asked_output_tokens(const struct call *call)
+static uint64_t asked_output_tokens(const struct model_call *call)
 {
 	const struct chat *chat = call->payload.chat;
 
@@ -39,7 +39,7 @@ static const struct provider_settings *paid_provider(
 }
 
 int64_t auto_usual_cost_nusd(
-	const struct call *call, const struct provider_settings *provider, const struct model_settings *model)
+	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model)
 {
 	uint64_t asked = asked_output_tokens(call);
 	const struct usage usage = {.prompt_tokens = payload_tokens_by_size(&call->payload),
@@ -52,7 +52,7 @@ int64_t auto_usual_cost_nusd(
 	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
 }
 
-uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *option)
+uint64_t auto_latency_ns(const struct model_call *call, const struct fleet_option *option)
 {
 	const struct deployment_state *state = &option->of->states[call->request->worker->shard->index];
 	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
@@ -60,7 +60,7 @@ uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *opt
 	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;
 }
 
-static uint64_t ranked_latency_ns(struct call *call, const struct fleet_option *option)
+static uint64_t ranked_latency_ns(struct model_call *call, const struct fleet_option *option)
 {
 	bool recalled = call->facts.replayed && facts_have(&call->facts, FACT_RANKED);
 	struct fact_latency fact = {.latency_ns = recalled ? 0 : auto_latency_ns(call, option)};
@@ -75,7 +75,7 @@ static uint64_t ranked_latency_ns(struct call *call, const struct fleet_option *
 	return fact.latency_ns;
 }
 
-static uint64_t fastest_in_ns(struct call *call, struct fleet_span span)
+static uint64_t fastest_in_ns(struct model_call *call, struct fleet_span span)
 {
 	uint64_t fastest = 0;
 
@@ -89,7 +89,7 @@ static uint64_t fastest_in_ns(struct call *call, struct fleet_span span)
 }
 
 /* The workspace's own connections are called first, so their time counts where it is known. */
-static uint64_t fastest_ns(struct call *call, const struct plan_request *wanted, unsigned model)
+static uint64_t fastest_ns(struct model_call *call, const struct plan_request *wanted, unsigned model)
 {
 	uint64_t own_ns = fastest_in_ns(call, fleet_connections(wanted->view, model, wanted->workspace));
 
@@ -109,7 +109,7 @@ static uint8_t preference_of(const struct model_settings *model, const uint8_t *
 	return best;
 }
 
-static struct rank_model describe(struct call *call, const struct plan_request *wanted, unsigned index)
+static struct rank_model describe(struct model_call *call, const struct plan_request *wanted, unsigned index)
 {
 	const struct model_settings *model = &call->request->settings->models[index];
 	const struct provider_settings *provider = paid_provider(call->request->settings, model);
@@ -128,7 +128,7 @@ static struct rank_model describe(struct call *call, const struct plan_request *
 	return described;
 }
 
-static void print_reason(struct call *call, unsigned count, bool preferred)
+static void print_reason(struct model_call *call, unsigned count, bool preferred)
 {
 	static const struct slice orders[] = {{"cheapest", 8}, {"fastest", 7}, {"best", 4}};
 	const struct score *score = &call->choice.score;
@@ -152,7 +152,7 @@ static void print_reason(struct call *call, unsigned count, bool preferred)
 	call->choice.reason = text_slice(&reason);
 }
 
-static void keep_figures(struct call *call, const struct rank_model *model, unsigned place)
+static void keep_figures(struct model_call *call, const struct rank_model *model, unsigned place)
 {
 	struct call_choice *choice = &call->choice;
 	unsigned declared = (unsigned)(model->model - call->request->settings->models);
@@ -162,7 +162,7 @@ static void keep_figures(struct call *call, const struct rank_model *model, unsi
 			(struct ranked_figures){model->model, decision_figures(model, declared, place)};
 }
 
-static void name_skipped(struct call *call, struct rank_model *models, unsigned count)
+static void name_skipped(struct model_call *call, struct rank_model *models, unsigned count)
 {
 	struct ranking ranking = ranking_open(models, count, call->choice.priority);
 
@@ -185,7 +185,8 @@ static unsigned place_among(
 	return place;
 }
 
-static void plan_best(struct call *call, const struct plan_request *wanted, struct rank_model *models, unsigned count)
+static void plan_best(
+	struct model_call *call, const struct plan_request *wanted, struct rank_model *models, unsigned count)
 {
 	struct ranking ranking = ranking_open(models, count, call->choice.priority);
 	unsigned kept = 0;
@@ -203,7 +204,7 @@ static void plan_best(struct call *call, const struct plan_request *wanted, stru
 	print_reason(call, count, count && models[count - 1].preference < PLAN_PROVIDER_UNRANKED);
 }
 
-enum call_step auto_plan(struct call *call, const struct plan_request *wanted)
+enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted)
 {
 	struct call_choice *choice = &call->choice;
 	const struct rank_rules rules = {.priority = choice->priority,
@@ -219,7 +220,7 @@ enum call_step auto_plan(struct call *call, const struct plan_request *wanted)
 	choice->tokens = rules.tokens;
 	choice->ranked = arena_alloc(&call->request->arena, RANKED_MAX * sizeof(*choice->ranked));
 	if (!models || !choice->ranked)
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (!settings->models[i].by_name_only &&
 			call_may_use(call, &settings->models[i])) /* others are not even named */
@@ -242,7 +243,7 @@ static unsigned place_of(const struct call_choice *choice, const struct model_se
 }
 
 /* One with better figures than the winner lost by the request's preferred providers. */
-static void name_runners_up(struct call *call, const struct candidate *winner)
+static void name_runners_up(struct model_call *call, const struct candidate *winner)
 {
 	unsigned won_at = place_of(&call->choice, winner->model);
 
@@ -266,12 +267,12 @@ static struct receipt_figures figures_of(struct call_choice *choice, struct slic
 	return (struct receipt_figures){.known = false};
 }
 
-void auto_fill_receipt(struct call *call)
+void auto_fill_receipt(struct model_call *call)
 {
 	struct call_choice *choice = &call->choice;
-	struct receipt *receipt = &call->receipt;
+	struct receipt *receipt = &call->base.receipt;
 
-	if (choice->automatic && call->outcome == OUTCOME_SERVED)
+	if (choice->automatic && call->base.outcome == OUTCOME_SERVED)
 		name_runners_up(call, call->attempts.latest->candidate);
 	receipt->decision = (struct receipt_decision){.made = true,
 		.automatic = choice->automatic,

@@ -10,9 +10,9 @@
 #include "route/serve/model/replayed.h"
 #include "route/metering/money/hourly.h"
 
-const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model)
+const struct allowance *bill_allowance(const struct model_call *call, const struct model_settings *model)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	const struct allowance *reserved = key->admitted ? key->ask.allowance : NULL;
 
 	return reserved && limit_allowance_of(key->subject, model) == reserved ? reserved : NULL;
@@ -32,47 +32,48 @@ static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_toke
 	return free_tokens;
 }
 
-struct cost bill_cost(const struct call *call, struct attempt *attempt)
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	struct cost cost;
 
 	if (!hourly_applies(candidate->provider, candidate->model))
 		return cost_of_usage(call, attempt);
 	if (!attempt->whole.ended_ns) /* the cost that the answer tells is final */
 		attempt->whole.ended_ns = request_now_ns(call->request);
-	cost = hourly_cost(candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(call));
+	cost = hourly_cost(
+		candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(&call->base));
 	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
 }
 
-void bill_add(struct call *call, struct attempt *attempt, struct cost cost)
+void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost)
 {
 	const struct charge *earlier = &call->bill.earlier;
 	const struct usage usage = cost_counted_usage(attempt);
-	struct charge *total = &call->bill.total;
+	struct charge *total = &call->base.charge;
 
 	*total = *earlier;
 	usage_add_tokens(&total->usage, &usage);
 	if (bill_allowance(call, attempt->candidate->model))
-		total->free_tokens +=
-			draw_allowance(&usage, call->limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
+		total->free_tokens += draw_allowance(
+			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
 	cost_add(&total->cost, cost);
 }
 
-void bill_charge(struct call *call, struct attempt *attempt)
+void bill_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_usage(attempt);
 	bill_add(call, attempt, bill_cost(call, attempt));
 	call->bill.charged = attempt;
 }
 
-void bill_charge_earlier(struct call *call, struct attempt *attempt)
+void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
 	bill_charge(call, attempt);
 	recall_note_charge(call, FACT_EARLIER_CHARGE, attempt);
 	call->bill.charged = NULL;
-	call->bill.earlier = call->bill.total;
+	call->bill.earlier = call->base.charge;
 }
 
 static void print_usage(const struct usage *usage, struct text *json)
@@ -103,7 +104,7 @@ static void print_output_cap(const struct attempt *attempt, struct text *json)
 	text_u64(json, tokens);
 }
 
-void bill_print_summary(const struct call *call, const struct attempt *attempt, struct text *json)
+void bill_print_summary(const struct model_call *call, const struct attempt *attempt, struct text *json)
 {
 	const struct request *request = call->request;
 
@@ -112,8 +113,8 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 	text_literal(json, "\",\"routing_decision\":\"");
 	text_add(json, choice_strategy(call));
 	text_literal(json, "\",\"cost_usd\":");
-	text_usd(json, call->bill.total.cost.total_nusd);
-	if (call->bill.total.cost.incomplete)
+	text_usd(json, call->base.charge.cost.total_nusd);
+	if (call->base.charge.cost.incomplete)
 		text_literal(json, ",\"cost_incomplete\":true");
 	text_literal(json, ",\"latency_ms\":");
 	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
@@ -121,7 +122,7 @@ void bill_print_summary(const struct call *call, const struct attempt *attempt, 
 	if (call->payload.stream) { /* whose headers could not know these */
 		text_literal(json, ",\"model\":");
 		text_add(json, attempt ? attempt->model_json : call->cache->model_json);
-		print_usage(&call->bill.total.usage, json);
+		print_usage(&call->base.charge.usage, json);
 		print_output_cap(attempt, json);
 	}
 	text_literal(json, "}");

@@ -10,10 +10,10 @@
 
 #include <sys/param.h>
 
-static void add_to_reservation(struct call *call)
+static void add_to_reservation(struct model_call *call)
 {
 	const struct limit_extension *extension = &call->limits.extension;
-	struct limit_ask *reserved = &call->limits.key.ask;
+	struct limit_ask *reserved = &call->base.limits.key.ask;
 	struct call_budget *budget = &call->budget;
 	int64_t balance_nusd = limit_ask_balance_nusd(reserved) + extension->balance_nusd;
 
@@ -28,7 +28,7 @@ static void add_to_reservation(struct call *call)
 	budget->extend_at_bytes += budget->asked_tokens;
 }
 
-static void let_stream_go_on(const struct call *call, struct attempt *attempt)
+static void let_stream_go_on(const struct model_call *call, struct attempt *attempt)
 {
 	const struct call_budget *budget = &call->budget;
 
@@ -36,7 +36,7 @@ static void let_stream_go_on(const struct call *call, struct attempt *attempt)
 	attempt_resume(attempt, PAUSE_BUDGET);
 }
 
-static void take_decision(struct call *call, bool granted)
+static void take_decision(struct model_call *call, bool granted)
 {
 	struct attempt *attempt = call->attempts.latest;
 
@@ -44,7 +44,7 @@ static void take_decision(struct call *call, bool granted)
 	if (granted)
 		add_to_reservation(call);
 	if (!attempt || attempt->state != ATTEMPT_STREAMING)
-		call_wake(call, CALL_ATTEMPT);
+		call_wake(&call->base, CALL_ATTEMPT);
 	else if (granted)
 		let_stream_go_on(call, attempt);
 	else
@@ -53,15 +53,15 @@ static void take_decision(struct call *call, bool granted)
 
 static void returned(struct limit_extension *extension)
 {
-	request_release(container_of(extension, struct call, limits.extension)->request);
+	request_release(container_of(extension, struct model_call, limits.extension)->request);
 }
 
 /* What is granted to a call that was settled meanwhile goes back. */
 static void decided(struct limit_extension *extension)
 {
-	struct call *call = container_of(extension, struct call, limits.extension);
+	struct model_call *call = container_of(extension, struct model_call, limits.extension);
 
-	if (call->limits.key.admitted)
+	if (call->base.limits.key.admitted)
 		take_decision(call, extension->granted);
 	else if (extension->granted && limit_extension_give_back(extension) == 0)
 		request_hold(call->request);
@@ -69,17 +69,17 @@ static void decided(struct limit_extension *extension)
 }
 
 /* The extension's amounts are set. Where only the cost of a single request is bounded, nobody has to be asked. */
-static enum admission extend(struct call *call)
+static enum admission extend(struct model_call *call)
 {
 	struct limit_extension *extension = &call->limits.extension;
 
-	extension->subject = call->limits.key.subject;
+	extension->subject = call->base.limits.key.subject;
 	extension->shard = call->request->worker->limits;
-	extension->day = call_day(call);
+	extension->day = call_day(&call->base);
 	extension->price_nusd = extension->nusd;
 	extension->decided = decided;
 	extension->returned = returned;
-	if (!call->limits.key.admitted) {
+	if (!call->base.limits.key.admitted) {
 		extension->granted = true;
 	} else if (limit_extension_start(extension) == 0) {
 		call->budget.extending = true;
@@ -95,38 +95,38 @@ static enum admission extend(struct call *call)
 /* ---- what a candidate has ---- */
 
 /* The free tokens that the call was admitted with, unless an earlier attempt may have used them. */
-static const struct allowance *allowance_of(const struct call *call, const struct candidate *candidate)
+static const struct allowance *allowance_of(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct charge *earlier = &call->bill.earlier;
 
 	return earlier->cost.total_nusd || earlier->free_tokens ? NULL : bill_allowance(call, candidate->model);
 }
 
-static int64_t least_nusd(const struct call *call, const struct candidate *candidate)
+static int64_t least_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
 }
 
 /* What the budget for one request allows beyond the candidate's least output. */
-static int64_t allowed_nusd(const struct call *call, const struct candidate *candidate)
+static int64_t allowed_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 
 	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate);
 }
 
 /* What is reserved beyond the candidate's least output. Attempts of two payers may have reserved more than is allowed.
  */
-static int64_t spare_nusd(const struct call *call, const struct candidate *candidate)
+static int64_t spare_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct limit_ask *reserved = &call->limits.key.ask;
+	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	int64_t nusd = price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd;
 
 	nusd = allowance_of(call, candidate) ? call->budget.drawn_nusd : nusd - least_nusd(call, candidate);
 	return MIN(nusd, allowed_nusd(call, candidate));
 }
 
-static void ask_for_tokens(struct call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
+static void ask_for_tokens(struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
 {
 	struct limit_extension *more = &call->limits.extension;
 
@@ -140,9 +140,9 @@ static void ask_for_tokens(struct call *call, const struct candidate *candidate,
 /* ---- another candidate ---- */
 
 /* What is reserved stays so until the end, so a cheaper candidate needs nothing. */
-static bool needs_more(const struct call *call, const struct candidate *candidate, struct limit_extension *more)
+static bool needs_more(const struct model_call *call, const struct candidate *candidate, struct limit_extension *more)
 {
-	const struct limit_ask *reserved = &call->limits.key.ask;
+	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	int64_t needed_nusd = least_nusd(call, candidate);
 
 	if (allowance_of(call, candidate))
@@ -156,7 +156,7 @@ static bool needs_more(const struct call *call, const struct candidate *candidat
 }
 
 /* A receipt has one payer, and its free tokens are of one model. So what was billed binds the attempts that follow. */
-static bool changes_payer(const struct call *call, const struct candidate *candidate)
+static bool changes_payer(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct charge *earlier = &call->bill.earlier;
 
@@ -166,7 +166,7 @@ static bool changes_payer(const struct call *call, const struct candidate *candi
 	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
 }
 
-static enum admission reserve_least(struct call *call, const struct candidate *candidate)
+static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
 	enum admission admission = ADMISSION_REFUSED;
@@ -192,10 +192,10 @@ static enum portion portion_for(const struct payload *payload)
 	return payload->stream ? PORTION_MATCHED : PORTION_SMALL;
 }
 
-static enum admission widen(struct call *call, const struct candidate *candidate, uint64_t paid_tokens)
+static enum admission widen(struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens)
 {
 	const struct model_settings *model = candidate->model;
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	struct limit_extension *more = &call->limits.extension;
 	uint64_t wanted = output_wanted_tokens(call, candidate);
 	uint64_t allowed = output_paid_tokens(call, model, allowed_nusd(call, candidate));
@@ -215,7 +215,7 @@ static enum admission widen(struct call *call, const struct candidate *candidate
 }
 
 /* Whatever comes of it, the candidate is called: the least is reserved. */
-static enum admission reserve_output(struct call *call, const struct candidate *candidate)
+static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
 
@@ -234,12 +234,12 @@ static enum admission reserve_output(struct call *call, const struct candidate *
 	return ADMITTED;
 }
 
-enum admission budget_admit(struct call *call, const struct candidate *candidate)
+enum admission budget_admit(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
 	enum admission admission;
 
-	if (call->limits.key.ask.price_count == 0)
+	if (call->base.limits.key.ask.price_count == 0)
 		return ADMITTED;
 	if (budget->extending)
 		return ADMISSION_PENDING;
@@ -261,28 +261,28 @@ static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_
 	return MIN(steps * BUDGET_STEP_TOKENS, budget->end_tokens - have);
 }
 
-static enum admission extend_by(struct call *call, const struct candidate *candidate, uint64_t tokens)
+static enum admission extend_by(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
 {
 	const struct model_settings *model = candidate->model;
-	int64_t per_request_nusd = call->limits.key.subject->per_request_nusd;
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 	struct call_budget *budget = &call->budget;
 	int64_t nusd = price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + tokens) -
 		       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
 
-	if (per_request_nusd >= 0 && call->limits.key.ask.nusd + nusd > per_request_nusd)
+	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
 		return ADMISSION_REFUSED;
 	budget->asked_tokens = tokens;
 	ask_for_tokens(call, candidate, tokens, nusd);
 	return extend(call);
 }
 
-void budget_draw_replayed(struct call *call, const struct candidate *candidate, uint64_t output_tokens)
+void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens)
 {
 	if (call->budget.open_ended && output_tokens > call->budget.output_tokens && allowance_of(call, candidate))
 		extend_by(call, candidate, output_tokens - call->budget.output_tokens);
 }
 
-bool budget_meter_stream(struct call *call, struct attempt *attempt)
+bool budget_meter_stream(struct model_call *call, struct attempt *attempt)
 {
 	enum admission admission = ADMISSION_PENDING;
 

@@ -44,12 +44,12 @@ struct call_cache {
 	struct cache_survey survey; /* of that */
 };
 
-static inline bool call_is_cached(const struct call *call)
+static inline bool call_is_cached(const struct model_call *call)
 {
 	return call->cache && call->cache->status != CACHE_MISS;
 }
 
-static inline struct slice call_cache_status(const struct call *call)
+static inline struct slice call_cache_status(const struct model_call *call)
 {
 	return call->cache ? slice_of_string(cache_status_name(call->cache->status)) : SLICE("bypass");
 }
@@ -59,50 +59,52 @@ static inline uint64_t cache_server_of(const struct provider_settings *provider)
 	return chat_hash(slice_of_string(provider->base_url));
 }
 
-static inline struct call *call_of_scope(void *user)
+static inline struct model_call *call_of_scope(void *user)
 {
 	return ((struct request *)user)->handler;
 }
 
 /* cache_find.c. A fetch gives CALL_NEXT, or CALL_WAIT and wakes the step that asked. */
 enum cache_found { CACHE_ABSENT, CACHE_UNUSABLE /* for this caller */, CACHE_USABLE };
-enum call_step cache_fetch(struct call *call, const struct cache_key *key);
-enum call_step cache_fetch_own(struct call *call, const struct cache_key *key); /* the entry outlasts cache_end() */
-enum call_step cache_fetch_items(struct call *call, struct cache_item *items, unsigned count);
-enum cache_found cache_found(struct call *call);                         /* of the last fetch; sets `entry` */
-enum cache_found cache_judge(struct call *call, struct slice value);     /* likewise */
-bool cache_accepts(struct call *call, bool complete);                    /* `entry`; sets `model` and `provider` */
-enum call_step cache_serve(struct call *call, enum cache_status status); /* what was found usable */
+enum call_step cache_fetch(struct model_call *call, const struct cache_key *key);
+enum call_step cache_fetch_own(
+	struct model_call *call, const struct cache_key *key); /* the entry outlasts cache_end() */
+enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count);
+enum cache_found cache_found(struct model_call *call);                     /* of the last fetch; sets `entry` */
+enum cache_found cache_judge(struct model_call *call, struct slice value); /* likewise */
+bool cache_accepts(struct model_call *call, bool complete);                /* `entry`; sets `model` and `provider` */
+enum call_step cache_serve(struct model_call *call, enum cache_status status); /* what was found usable */
 struct cache_access cache_access_of(struct request *request);
 uint64_t cache_workspace_created_ns(const struct request *request);
 
 /* cache_share.c */
-struct cache_entry cache_entry_of(const struct call *call); /* the latest attempt's, without its answer */
-bool cache_record(struct call *call, struct slice bytes);   /* of its stream. True: others follow it */
-void cache_land(struct call *call, enum flight_state state, const struct cache_entry *entry);
-void cache_leave_flight(struct call *call);
-bool cache_outlives_client(struct call *call);
-void cache_stop_lingering(struct call *call);
+struct cache_entry cache_entry_of(const struct model_call *call); /* the latest attempt's, without its answer */
+bool cache_record(struct model_call *call, struct slice bytes);   /* of its stream. True: others follow it */
+void cache_land(struct model_call *call, enum flight_state state, const struct cache_entry *entry);
+void cache_leave_flight(struct model_call *call);
+bool cache_outlives_client(struct model_call *call);
+void cache_stop_lingering(struct model_call *call);
 
 /* cache_play.c */
-struct slice cache_summary(struct call *call); /* the member x-llm-gateway; NULL data: memory is out */
-void cache_add_headers(const struct call *call, struct text *headers);
-void cache_client_drained(struct call *call);
-void cache_write_error(struct call *call);
+struct slice cache_summary(struct model_call *call); /* the member x-llm-gateway; NULL data: memory is out */
+void cache_add_headers(const struct model_call *call, struct text *headers);
+void cache_client_drained(struct model_call *call);
+void cache_write_error(struct model_call *call);
 
 /* cache_store.c */
-void cache_put(struct call *call, const struct cache_item *items, unsigned count);
+void cache_put(struct model_call *call, const struct cache_item *items, unsigned count);
 void cache_drop(struct request *request, const struct cache_key *key);
-void cache_end(struct call *call); /* however the call ends, before its receipt */
+void cache_end(struct model_call *call); /* however the call ends, before its receipt */
 
 /* cache_vectors.c */
-bool cache_vectors_open(struct call *call); /* the view holds the payload. False: it is not cached */
+bool cache_vectors_open(struct model_call *call); /* the view holds the payload. False: it is not cached */
 call_step_function cache_vectors_fetch, cache_vectors_found;
-enum call_step cache_vectors_answer(struct call *call, call_step_function *then); /* `entry` has what was bought */
-void cache_vectors_put(struct call *call);
-struct slice cache_vectors_body(const struct call *call); /* NULL data: the provider's answer stays */
+enum call_step cache_vectors_answer(
+	struct model_call *call, call_step_function *then); /* `entry` has what was bought */
+void cache_vectors_put(struct model_call *call);
+struct slice cache_vectors_body(const struct model_call *call); /* NULL data: the provider's answer stays */
 
-/* Any thread. */
+/* metrics.c: for any thread. */
 struct metrics_shards cache_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX]);
 
 #endif

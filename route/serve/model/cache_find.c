@@ -11,7 +11,7 @@
 struct cache_access cache_access_of(struct request *request)
 {
 	return (struct cache_access){.scope = request_kept_scope(request),
-		.storage = &container_of(request->worker, struct call_shard, worker)->cache->storage,
+		.storage = &call_shard_of(request->worker)->models->cache->storage,
 		.versions = request->worker->services->cache_versions,
 		.peer_wait_ms = request->settings->cluster.lease_wait_ms};
 }
@@ -30,14 +30,14 @@ uint64_t cache_workspace_created_ns(const struct request *request)
 
 /* ---- the key ---- */
 
-static void read_policy(const struct call *call, struct cache_policy *policy)
+static void read_policy(const struct model_call *call, struct cache_policy *policy)
 {
 	const struct request *request = call->request;
 	const struct http_head *head = &request->http->head;
 
 	policy->settings = request->settings->cache;
 	policy->overrides[CACHE_OF_WORKSPACE] = &request->workspace->cache;
-	policy->overrides[CACHE_OF_ENDPOINT] = call->endpoint ? &call->endpoint->settings->cache : NULL;
+	policy->overrides[CACHE_OF_ENDPOINT] = call->base.endpoint ? &call->base.endpoint->settings->cache : NULL;
 	policy->overrides[CACHE_OF_KEY] = &request->key->cache;
 	cache_policy_resolve(policy);
 	for (unsigned i = 0; i < head->header_count; i++)
@@ -45,7 +45,7 @@ static void read_policy(const struct call *call, struct cache_policy *policy)
 			cache_policy_restrict(policy, head->headers[i].value);
 }
 
-static void add_line(struct call *call, struct text *text, struct slice line)
+static void add_line(struct model_call *call, struct text *text, struct slice line)
 {
 	text->full |= !arena_text_reserve(&call->request->arena, text, line.size + 1);
 	text_add(text, line);
@@ -53,7 +53,7 @@ static void add_line(struct call *call, struct text *text, struct slice line)
 }
 
 /* With what the configuration makes of it, so that a reload which changes the model's answers changes their keys. */
-static void describe_model(struct call *call, const struct model_settings *model, struct text *text)
+static void describe_model(struct model_call *call, const struct model_settings *model, struct text *text)
 {
 	add_line(call, text, slice_of_string(model->id));
 	for (unsigned i = 0; i < model->deployment_count; i++)
@@ -71,7 +71,7 @@ static void describe_ranking(const struct call_choice *choice, struct text *text
 	text_u64(text, choice->latency_ns);
 }
 
-static bool read_request(struct call *call, struct call_cache *cache)
+static bool read_request(struct model_call *call, struct call_cache *cache)
 {
 	char memory[256];
 	struct text model = text_over(memory, sizeof(memory));
@@ -87,8 +87,8 @@ static bool read_request(struct call *call, struct call_cache *cache)
 	if (cache->name_space.data)
 		add_line(call, &model, cache->name_space);
 	caller.model = text_slice(&model);
-	if (call->endpoint)
-		caller.endpoint = call->endpoint->name;
+	if (call->base.endpoint)
+		caller.endpoint = call->base.endpoint->name;
 	if (call->payload.api == API_MESSAGES)
 		caller.options = request_header(request, SLICE("anthropic-beta"));
 	if (model.full || !cache_request_read(call->payload.json, call->payload.api, &caller, &read))
@@ -104,7 +104,7 @@ static bool read_request(struct call *call, struct call_cache *cache)
 }
 
 /* The plan refuses what is left out here. */
-static bool find_asked(const struct call *call, struct call_cache *cache)
+static bool find_asked(const struct model_call *call, struct call_cache *cache)
 {
 	if (call->choice.automatic)
 		return true;
@@ -112,14 +112,14 @@ static bool find_asked(const struct call *call, struct call_cache *cache)
 	return cache->asked && call_may_use(call, cache->asked) && !cache_policy_excludes(&cache->policy, cache->asked);
 }
 
-static enum call_step bypass(struct call *call)
+static enum call_step bypass(struct model_call *call)
 {
 	call->cache = NULL;
 	return CALL_PLAN;
 }
 
 /* LiteLLM's clients say in the member `cache` what others say in Cache-Control. It is not meant for the provider. */
-static bool take_controls(struct call *call, struct call_cache *cache)
+static bool take_controls(struct model_call *call, struct call_cache *cache)
 {
 	struct payload *payload = &call->payload;
 	json_ref controls = json_member(payload->json, 0, SLICE("cache"));
@@ -142,8 +142,9 @@ static bool take_controls(struct call *call, struct call_cache *cache)
 	return payload_view(payload) == 0;
 }
 
-static enum call_step make_key(struct call *call)
+static enum call_step make_key(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct payload *payload = &call->payload;
 
 	if (payload_view(payload) < 0 || !take_controls(call, call->cache))
@@ -158,14 +159,14 @@ static enum call_step make_key(struct call *call)
 }
 
 /* A shadow's chat is meant to reach a provider. */
-static bool is_cacheable(const struct call *call)
+static bool is_cacheable(const struct model_call *call)
 {
 	if (!kept_allows_conversations(call->request->workspace))
 		return false;
 	return api_traits[call->payload.api].cached && !(call->shadow && payload_wants_text(&call->payload));
 }
 
-static bool may_be_stored(const struct call *call)
+static bool may_be_stored(const struct model_call *call)
 {
 	if (call->shadow)
 		return call->shadow->may_be_stored;
@@ -173,7 +174,7 @@ static bool may_be_stored(const struct call *call)
 }
 
 /* Not inlined, so that a call without a cache saves no registers for it. */
-static __attribute__((noinline)) enum call_step open_cache(struct call *call)
+static __attribute__((noinline)) enum call_step open_cache(struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 	struct request *request = call->request;
@@ -194,15 +195,16 @@ static __attribute__((noinline)) enum call_step open_cache(struct call *call)
 	cache->access.memory_bytes = policy.share_bytes / 2 / request->worker->services->shard_count;
 	cache->access.refreshes = policy.max_age_s < policy.settings.ttl_s;
 	call->cache = cache;
-	return call_offload(call, payload->body.size, make_key, NULL);
+	return call_offload(&call->base, payload->body.size, make_key, NULL);
 }
 
-enum call_step step_cache_key(struct call *call)
+enum call_step step_cache_key(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct request *request = call->request;
 
 	if (request->workspace && (request->settings->cache.enabled || request->workspace->cache.given ||
-					  request->key->cache.given || call->endpoint))
+					  request->key->cache.given || base->endpoint))
 		return open_cache(call);
 	return CALL_PLAN;
 }
@@ -223,7 +225,7 @@ static const struct provider_settings *allowed_provider(const struct request *re
 }
 
 /* Vectors of two models cannot be compared, so a fallback's are for its own call alone. */
-static bool takes_other_model(const struct call *call, const struct model_settings *model)
+static bool takes_other_model(const struct model_call *call, const struct model_settings *model)
 {
 	const struct request *request = call->request;
 
@@ -234,7 +236,7 @@ static bool takes_other_model(const struct call *call, const struct model_settin
 	       routing_defaults(request->settings, request->workspace, request->key).fallback_enabled;
 }
 
-bool cache_accepts(struct call *call, bool complete)
+bool cache_accepts(struct model_call *call, bool complete)
 {
 	struct call_cache *cache = call->cache;
 	const struct cache_entry *entry = &cache->entry;
@@ -253,7 +255,7 @@ bool cache_accepts(struct call *call, bool complete)
 	return true;
 }
 
-enum cache_found cache_judge(struct call *call, struct slice value)
+enum cache_found cache_judge(struct model_call *call, struct slice value)
 {
 	struct call_cache *cache = call->cache;
 	uint64_t wall_ns = call->request->received_wall_ns;
@@ -275,12 +277,12 @@ enum cache_found cache_judge(struct call *call, struct slice value)
 
 static void on_fetched(void *user)
 {
-	struct call *call = call_of_scope(user);
+	struct model_call *call = call_of_scope(user);
 
-	call_wake(call, call->step);
+	call_wake(&call->base, call->base.step);
 }
 
-static enum call_step start_read(struct call *call, struct cache_item *items, unsigned count, bool shares)
+static enum call_step start_read(struct model_call *call, struct cache_item *items, unsigned count, bool shares)
 {
 	struct call_cache *cache = call->cache;
 	bool wanted = items && cache->reads && cache->policy.share_bytes;
@@ -300,12 +302,12 @@ static enum call_step start_read(struct call *call, struct cache_item *items, un
 	return cache_read_start(read) ? CALL_NEXT : CALL_WAIT;
 }
 
-enum call_step cache_fetch_items(struct call *call, struct cache_item *items, unsigned count)
+enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count)
 {
 	return start_read(call, items, count, false);
 }
 
-static enum call_step fetch_one(struct call *call, const struct cache_key *key, bool shares)
+static enum call_step fetch_one(struct model_call *call, const struct cache_key *key, bool shares)
 {
 	struct cache_item *item = arena_alloc(&call->request->arena, sizeof(*item));
 
@@ -314,17 +316,17 @@ static enum call_step fetch_one(struct call *call, const struct cache_key *key, 
 	return start_read(call, item, 1, shares);
 }
 
-enum call_step cache_fetch(struct call *call, const struct cache_key *key)
+enum call_step cache_fetch(struct model_call *call, const struct cache_key *key)
 {
 	return fetch_one(call, key, true);
 }
 
-enum call_step cache_fetch_own(struct call *call, const struct cache_key *key)
+enum call_step cache_fetch_own(struct model_call *call, const struct cache_key *key)
 {
 	return fetch_one(call, key, false);
 }
 
-enum cache_found cache_found(struct call *call)
+enum cache_found cache_found(struct model_call *call)
 {
 	struct cache_read *read = call->cache->read;
 
@@ -334,26 +336,29 @@ enum cache_found cache_found(struct call *call)
 	return cache_judge(call, read->items->value);
 }
 
-enum call_step cache_serve(struct call *call, enum cache_status status)
+enum call_step cache_serve(struct model_call *call, enum cache_status status)
 {
 	call->cache->status = status;
 	plan_begin(&call->plan);
 	return CALL_PRICE;
 }
 
-enum call_step step_cache_find(struct call *call)
+enum call_step step_cache_find(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 	enum call_step next;
 
 	cache->version = cache_version(cache->access.versions, &cache->key);
-	next = cache->vectors ? cache_vectors_fetch(call) : cache_fetch(call, &cache->key);
-	return next == CALL_NEXT ? step_cache_found(call) : next;
+	next = cache->vectors ? cache_vectors_fetch(base) : cache_fetch(call, &cache->key);
+	return next == CALL_NEXT ? step_cache_found(base) : next;
 }
 
-enum call_step step_cache_found(struct call *call)
+enum call_step step_cache_found(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->cache->vectors)
-		return cache_vectors_found(call);
+		return cache_vectors_found(base);
 	return cache_found(call) == CACHE_USABLE ? cache_serve(call, CACHE_HIT) : CALL_NEXT;
 }

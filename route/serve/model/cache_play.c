@@ -10,7 +10,7 @@ enum { SLICE_BYTES = 32 * 1024 /* of events, in one turn of the shard */, SUMMAR
 
 #define BEHIND_SETTLE (CALL_SETTLE + 1)
 
-struct slice cache_summary(struct call *call)
+struct slice cache_summary(struct model_call *call)
 {
 	const struct slice name = SLICE("\"x-llm-gateway\":");
 	struct text member = arena_text(&call->request->arena, SUMMARY_BYTES);
@@ -25,7 +25,7 @@ struct slice cache_summary(struct call *call)
 	return text_or(&member, SLICE_NONE);
 }
 
-void cache_add_headers(const struct call *call, struct text *headers)
+void cache_add_headers(const struct model_call *call, struct text *headers)
 {
 	const struct call_cache *cache = call->cache;
 	uint64_t wall_ns = call->request->received_wall_ns, stored_ns = cache->entry.stored_ns;
@@ -36,21 +36,21 @@ void cache_add_headers(const struct call *call, struct text *headers)
 }
 
 /* An entry that cannot be told would fail again until it expires. */
-static enum call_step fail(struct call *call, int err)
+static enum call_step fail(struct model_call *call, int err)
 {
 	if (err == -ENOMEM)
-		return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
+		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 	if (call->cache->read)
 		cache_drop(call->request, &call->cache->read->items->key);
-	return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_BAD_ANSWER}));
+	return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_BAD_ANSWER}));
 }
 
 /* The Responses API numbers its events, so its error has to come from the writer of the others. */
-void cache_write_error(struct call *call)
+void cache_write_error(struct model_call *call)
 {
 	struct playback *playback = call->cache->playback;
 	struct request *request = call->request;
-	struct api_error error = call->error;
+	struct api_error error = call->base.error;
 	struct text event;
 
 	if (!playback || !request->head_sent || !request->dialect->print_stream_error)
@@ -58,25 +58,25 @@ void cache_write_error(struct call *call)
 	if (!error.type.data)
 		error.type = api_error_type(error.status);
 	playback->writer.kept.sequence -= playback->writer.last_bytes > 0; /* it takes the last event's place */
-	event = arena_text(&request->arena, call->last_bytes.size + SUMMARY_BYTES);
+	event = arena_text(&request->arena, call->base.last_bytes.size + SUMMARY_BYTES);
 	if (!event.full)
 		request->dialect->print_stream_error(
 			&error, request_id(request), &playback->frame, &playback->writer, &event);
-	call->last_bytes = text_or(&event, SLICE_NONE);
+	call->base.last_bytes = text_or(&event, SLICE_NONE);
 }
 
-static enum call_step serve(struct call *call)
+static enum call_step serve(struct model_call *call)
 {
 	if (!call->cache->vectors || call->cache->status == CACHE_SHARED)
 		call->cache->savings_nusd += call->cache->entry.cost_nusd;
 	cache_leave_flight(call);
-	call->outcome = OUTCOME_SERVED;
+	call->base.outcome = OUTCOME_SERVED;
 	return BEHIND_SETTLE;
 }
 
-static enum call_step serve_whole(struct call *call, struct slice body)
+static enum call_step serve_whole(struct model_call *call, struct slice body)
 {
-	struct response *response = &call->response;
+	struct response *response = &call->base.response;
 
 	response_init(response, call->request, 200, MEDIA_JSON);
 	headers_add(call, &response->headers);
@@ -86,7 +86,7 @@ static enum call_step serve_whole(struct call *call, struct slice body)
 }
 
 /* False: memory is out. */
-static bool send_events(struct call *call)
+static bool send_events(struct model_call *call)
 {
 	struct text *out = &call->cache->playback->out;
 
@@ -99,16 +99,16 @@ static bool send_events(struct call *call)
 	return true;
 }
 
-static enum call_step serve_stream_end(struct call *call, struct slice last)
+static enum call_step serve_stream_end(struct model_call *call, struct slice last)
 {
 	const struct iovec pieces[] = {iovec_of(SLICE(": x-llm-gateway ")), iovec_of(call->bill.summary),
 		iovec_of(SLICE("\n\n")), iovec_of(last)};
 
-	call->last_bytes = arena_join_padded(&call->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
-	return call->last_bytes.data && send_events(call) ? serve(call) : fail(call, -ENOMEM);
+	call->base.last_bytes = arena_join_padded(&call->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	return call->base.last_bytes.data && send_events(call) ? serve(call) : fail(call, -ENOMEM);
 }
 
-static enum call_step end(struct call *call)
+static enum call_step end(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 	struct slice summary = cache_summary(call), last = SLICE_NONE;
@@ -122,20 +122,20 @@ static enum call_step end(struct call *call)
 
 static void on_next_turn(struct timer *timer)
 {
-	call_wake(call_of_scope(container_of(timer, struct call_cache, timer)->access.scope.user), CALL_PLAY);
+	call_wake(&call_of_scope(container_of(timer, struct call_cache, timer)->access.scope.user)->base, CALL_PLAY);
 }
 
-void cache_client_drained(struct call *call)
+void cache_client_drained(struct model_call *call)
 {
 	bool waits = call->cache->client_is_slow;
 
 	call->cache->client_is_slow = false;
 	if (waits)
-		call_wake(call, CALL_PLAY);
+		call_wake(&call->base, CALL_PLAY);
 }
 
 /* It waits for one thing at a time: its client, the next turn, or its leader. */
-static enum call_step play_events(struct call *call, bool complete)
+static enum call_step play_events(struct model_call *call, bool complete)
 {
 	struct call_cache *cache = call->cache;
 	size_t from = cache->playback->read_bytes;
@@ -157,7 +157,7 @@ static enum call_step play_events(struct call *call, bool complete)
 }
 
 /* False: the stream has broken, or a model has continued it that this caller may not use. */
-static bool take_news(struct call *call, const struct flight_news *news)
+static bool take_news(struct model_call *call, const struct flight_news *news)
 {
 	struct cache_entry *entry = &call->cache->entry;
 	bool same_origin =
@@ -169,12 +169,13 @@ static bool take_news(struct call *call, const struct flight_news *news)
 	return same_origin || cache_accepts(call, true);
 }
 
-enum call_step step_play_on(struct call *call)
+enum call_step step_play_on(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct flight *flight = call->cache->flight;
 
 	if (flight && !take_news(call, &flight->news))
-		return call_fail(call,
+		return call_fail(base,
 			failure_error(&(struct failure){.kind = FAILURE_BROKEN_STREAM,
 				.message = SLICE(
 					"The equal call whose stream this one shared has ended early. Try again.")}));
@@ -183,7 +184,7 @@ enum call_step step_play_on(struct call *call)
 	return play_events(call, !flight || flight->news.state == FLIGHT_DONE);
 }
 
-static int begin_playback(struct call *call)
+static int begin_playback(struct model_call *call)
 {
 	struct playback *playback = arena_zalloc(&call->request->arena, sizeof(*playback));
 
@@ -200,18 +201,21 @@ static int begin_playback(struct call *call)
 	return playback_begin(playback);
 }
 
-static enum call_step serve_vectors(struct call *call)
+static enum call_step serve_vectors(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	return serve_whole(call, cache_vectors_body(call));
 }
 
-enum call_step step_play(struct call *call)
+enum call_step step_play(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 	struct arena *arena = &call->request->arena;
 
 	if (cache->status != CACHE_SHARED)
-		call->overhead_ns = clock_monotonic_ns() - call->payload.complete_ns;
+		base->overhead_ns = clock_monotonic_ns() - call->payload.complete_ns;
 	if (cache->entry.dropped.size && cache->entry.api == call->payload.api)
 		cache->dropped = arena_copy(arena, cache->entry.dropped);
 	cache->model_json = arena_quote(arena, cache->entry.model);
@@ -224,5 +228,5 @@ enum call_step step_play(struct call *call)
 	if (call->payload.stream)
 		client_stream_open(call);
 	timer_init(&cache->timer, on_next_turn);
-	return step_play_on(call);
+	return step_play_on(base);
 }

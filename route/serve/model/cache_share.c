@@ -14,27 +14,7 @@ static struct call_shard *shard_at(const struct services *services, unsigned ind
 {
 	struct worker *worker = atomic_load(&services->workers[index]);
 
-	return worker ? container_of(worker, struct call_shard, worker) : NULL;
-}
-
-struct metrics_shards cache_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX])
-{
-	struct metrics_shards shards = {.bases = bases};
-
-	for (unsigned i = 0; i < services->shard_count; i++) {
-		const struct call_shard *shard = shard_at(services, i);
-
-		if (shard)
-			bases[shards.count++] = shard->cache;
-	}
-	return shards;
-}
-
-void call_cache_metrics_print(const struct services *services, struct text *text)
-{
-	const void *bases[SETTINGS_SHARDS_MAX];
-
-	cache_metrics_print(cache_shards(services, bases), text);
+	return worker ? call_shard_of(worker) : NULL;
 }
 
 static bool is_followed(const struct call_cache *cache)
@@ -42,7 +22,7 @@ static bool is_followed(const struct call_cache *cache)
 	return cache->flight && cache->flight->follower_count;
 }
 
-void cache_leave_flight(struct call *call)
+void cache_leave_flight(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 
@@ -57,7 +37,7 @@ void cache_leave_flight(struct call *call)
 
 /* ---- leading ---- */
 
-struct cache_entry cache_entry_of(const struct call *call)
+struct cache_entry cache_entry_of(const struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
 	uint64_t wall_ns = shard_wall_ns(call->request->worker->shard);
@@ -67,7 +47,7 @@ struct cache_entry cache_entry_of(const struct call *call)
 		.finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size)),
 		.stored_ns = wall_ns,
 		.expires_ns = wall_ns + call->cache->policy.settings.ttl_s * NS_PER_S,
-		.cost_nusd = call->bill.total.cost.total_nusd - call->bill.earlier.cost.total_nusd,
+		.cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd,
 		.usage = attempt->usage,
 		.survey = call->cache->survey,
 		.server = cache_server_of(attempt->candidate->provider),
@@ -82,16 +62,16 @@ struct cache_entry cache_entry_of(const struct call *call)
 static void look_at_followers(struct timer *timer)
 {
 	struct call_cache *cache = container_of(timer, struct call_cache, timer);
-	struct call *call = call_of_scope(cache->access.scope.user);
+	struct model_call *call = call_of_scope(cache->access.scope.user);
 
-	if (request_postpones(call->request, timer) || !call_is_open(call))
+	if (request_postpones(call->request, timer) || !call_is_open(&call->base))
 		return;
 	if (is_followed(cache) && call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
 	if (is_followed(cache) || !cache->lingers)
 		return;
 	call->request->status = STATUS_CLIENT_GONE;
-	call_interrupt(call, CALL_ABANDON);
+	call_interrupt(&call->base, CALL_ABANDON);
 }
 
 static void on_followers_changed(void *user)
@@ -102,7 +82,7 @@ static void on_followers_changed(void *user)
 }
 
 /* A further attempt needs the request's head and body. */
-bool cache_outlives_client(struct call *call)
+bool cache_outlives_client(struct model_call *call)
 {
 	call->cache->lingers = is_followed(call->cache);
 	if (call->cache->lingers)
@@ -119,13 +99,13 @@ static void unpin(struct timer *timer)
 }
 
 /* By a timer, since it may free the call. */
-void cache_stop_lingering(struct call *call)
+void cache_stop_lingering(struct model_call *call)
 {
 	timer_init(&call->cache->timer, unpin);
 	timer_arm(request_timers(call->request), &call->cache->timer, request_now_ns(call->request));
 }
 
-void cache_land(struct call *call, enum flight_state state, const struct cache_entry *entry)
+void cache_land(struct model_call *call, enum flight_state state, const struct cache_entry *entry)
 {
 	struct flight *flight = call->cache->flight;
 
@@ -134,7 +114,7 @@ void cache_land(struct call *call, enum flight_state state, const struct cache_e
 	cache_leave_flight(call);
 }
 
-bool cache_record(struct call *call, struct slice bytes)
+bool cache_record(struct model_call *call, struct slice bytes)
 {
 	struct call_cache *cache = call->cache;
 	struct flight *flight = cache->flight;
@@ -161,13 +141,13 @@ bool cache_record(struct call *call, struct slice bytes)
 
 static void on_changed(void *user)
 {
-	struct call *call = call_of_scope(user);
+	struct model_call *call = call_of_scope(user);
 
-	call_wake(call, call->step);
+	call_wake(&call->base, call->base.step);
 }
 
 /* A provider's total_ms has run while the call followed another. */
-static enum call_step call_provider(struct call *call)
+static enum call_step call_provider(struct model_call *call)
 {
 	static const struct failure too_late = {.kind = FAILURE_TOTAL_TIMEOUT};
 
@@ -177,7 +157,7 @@ static enum call_step call_provider(struct call *call)
 }
 
 /* Not inlined, so that a call without a cache saves no registers for it. */
-static __attribute__((noinline)) enum call_step join(struct call *call)
+static __attribute__((noinline)) enum call_step join(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 	const struct services *services = call->request->worker->services;
@@ -191,7 +171,7 @@ static __attribute__((noinline)) enum call_step join(struct call *call)
 	*cache->flight = (struct flight){.scope = &cache->access.scope,
 		.key = cache->key,
 		.owner = owner->worker.shard,
-		.table = &owner->cache->flights,
+		.table = &owner->models->cache->flights,
 		.changed = on_changed,
 		.followers_changed = on_followers_changed};
 	timer_init(&cache->timer, look_at_followers);
@@ -199,14 +179,16 @@ static __attribute__((noinline)) enum call_step join(struct call *call)
 	return CALL_WAIT;
 }
 
-enum call_step step_share(struct call *call)
+enum call_step step_share(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (!call->cache)
 		return CALL_ATTEMPT;
 	return call_is_cached(call) ? CALL_PLAY : join(call);
 }
 
-static enum call_step await_news(struct call *call, size_t seen_bytes)
+static enum call_step await_news(struct model_call *call, size_t seen_bytes)
 {
 	if (call->payload.stream)
 		client_stream_open(call);
@@ -215,7 +197,7 @@ static enum call_step await_news(struct call *call, size_t seen_bytes)
 }
 
 /* A client that takes no stream waits for the end, and so is still free to go another way until then. */
-static enum call_step follow(struct call *call)
+static enum call_step follow(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 	const struct flight_news *news = &cache->flight->news;
@@ -234,23 +216,28 @@ static enum call_step follow(struct call *call)
 	return state == FLIGHT_FAILED ? join(call) : call_provider(call);
 }
 
-enum call_step step_shared(struct call *call)
+enum call_step step_shared(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	return call->cache->flight->leads ? CALL_NEXT : follow(call);
 }
 
-enum call_step step_lead(struct call *call)
+enum call_step step_lead(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 
 	if (cache->vectors || cache_version(cache->access.versions, &cache->key) == cache->version)
 		return call_provider(call);
 	/* Its followers may read the entry after this call has ended. */
-	return cache_fetch_own(call, &cache->key) == CALL_WAIT ? CALL_WAIT : step_lead_fetched(call);
+	return cache_fetch_own(call, &cache->key) == CALL_WAIT ? CALL_WAIT : step_lead_fetched(base);
 }
 
-enum call_step step_lead_fetched(struct call *call)
+enum call_step step_lead_fetched(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (cache_found(call) != CACHE_USABLE)
 		return call_provider(call);
 	call->cache->status = CACHE_HIT;

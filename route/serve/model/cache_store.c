@@ -9,11 +9,11 @@
 #include "route/serve/model/unfinished.h"
 
 /* The vault's account of whoever has a share of its own. NULL data: nobody has, or memory is out. */
-static struct slice share_account(struct call *call)
+static struct slice share_account(struct model_call *call)
 {
 	const struct key_settings *key = call->request->key;
 	const struct slice names[CACHE_LEVELS] = {
-		[CACHE_OF_ENDPOINT] = call->endpoint ? call->endpoint->name : SLICE_NONE,
+		[CACHE_OF_ENDPOINT] = call->base.endpoint ? call->base.endpoint->name : SLICE_NONE,
 		[CACHE_OF_KEY] = slice_of_string(key->id)};
 	enum cache_level level = call->cache->policy.share_level;
 	struct iovec pieces[] = {iovec_of(slice_of_string(key->workspace)), iovec_of(CACHE_ACCOUNT), {0}};
@@ -25,7 +25,7 @@ static struct slice share_account(struct call *call)
 }
 
 /* The vault counts whole seconds, so its row lasts one more than the entry. */
-void cache_put(struct call *call, const struct cache_item *items, unsigned count)
+void cache_put(struct model_call *call, const struct cache_item *items, unsigned count)
 {
 	const struct cache_policy *policy = &call->cache->policy;
 	struct slice share = share_account(call);
@@ -48,21 +48,21 @@ void cache_drop(struct request *request, const struct cache_key *key)
 }
 
 /* The attempt tells the first choice's reason alone. Within a text these quotes would be escaped. */
-static bool has_cut_choice(const struct call *call, struct slice answer)
+static bool has_cut_choice(const struct model_call *call, struct slice answer)
 {
 	return call->payload.counts.answers > 1 &&
 	       (memmem(answer.data, answer.size, "\"length\"", strlen("\"length\"")) ||
 		       memmem(answer.data, answer.size, "\"content_filter\"", strlen("\"content_filter\"")));
 }
 
-static bool is_whole(const struct call *call, const struct cache_entry *entry)
+static bool is_whole(const struct model_call *call, const struct cache_entry *entry)
 {
 	return (entry->finish == CHAT_FINISH_STOP || entry->finish == CHAT_FINISH_TOOLS) &&
 	       !has_cut_choice(call, entry->answer);
 }
 
 /* As the provider's attempt wrote it, before guardrails put anything back. NULL data: it is too large. */
-static struct slice answer_of(struct call *call)
+static struct slice answer_of(struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
 
@@ -74,18 +74,18 @@ static struct slice answer_of(struct call *call)
 }
 
 /* A call that went on for its followers alone ends as one whose client left. */
-static enum call_step land(struct call *call, enum flight_state state)
+static enum call_step land(struct model_call *call, enum flight_state state)
 {
 	cache_land(call, state, &call->cache->entry);
 	if (!call->cache->lingers || unfinished_keeps_replay(call))
 		return CALL_NEXT;
 	call->request->status = STATUS_CLIENT_GONE;
-	call->outcome = OUTCOME_ABANDONED;
+	call->base.outcome = OUTCOME_ABANDONED;
 	return CALL_RECEIPT;
 }
 
 /* A translation calls every unknown finish reason a stop, so the attempt has to tell of those. */
-static bool is_sound(struct call *call)
+static bool is_sound(struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
 	const struct cache_wish wish = {call->cache->wants_json, call->payload.counts.answers};
@@ -96,8 +96,9 @@ static bool is_sound(struct call *call)
 }
 
 /* Leaves the item without a value if the answer is unsound. */
-static enum call_step encode_answer(struct call *call)
+static enum call_step encode_answer(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 
 	if (!is_sound(call))
@@ -109,8 +110,10 @@ static enum call_step encode_answer(struct call *call)
 	return CALL_NEXT;
 }
 
-static enum call_step put_answer(struct call *call)
+static enum call_step put_answer(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (!call->cache->item.value.data)
 		return land(call, FLIGHT_DONE);
 	cache_put(call, &call->cache->item, 1);
@@ -119,7 +122,7 @@ static enum call_step put_answer(struct call *call)
 	return land(call, FLIGHT_DONE);
 }
 
-static bool is_kept(const struct call *call)
+static bool is_kept(const struct model_call *call)
 {
 	const struct call_cache *cache = call->cache;
 
@@ -128,7 +131,7 @@ static bool is_kept(const struct call *call)
 	       !cache_policy_excludes(&cache->policy, call->attempts.latest->candidate->model);
 }
 
-static enum call_step store_answer(struct call *call)
+static enum call_step store_answer(struct model_call *call)
 {
 	struct cache_entry *entry = &call->cache->entry;
 
@@ -138,22 +141,23 @@ static enum call_step store_answer(struct call *call)
 	if (!is_whole(call, entry)) /* followers asked for the same limit, but have budgets of their own */
 		return land(call,
 			call->attempts.latest->cut || call->budget.output_cap_tokens ? FLIGHT_FAILED : FLIGHT_DONE);
-	return is_kept(call) ? call_offload(call, entry->answer.size, encode_answer, put_answer)
+	return is_kept(call) ? call_offload(&call->base, entry->answer.size, encode_answer, put_answer)
 			     : land(call, FLIGHT_DONE);
 }
 
-static enum call_step store_vectors(struct call *call)
+static enum call_step store_vectors(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct slice body = cache_vectors_body(call);
 
 	if (body.data)
-		response_set_body(&call->response, call->request, body);
+		response_set_body(&base->response, call->request, body);
 	cache_vectors_put(call);
 	return land(call, call->cache->entry.answer.data ? FLIGHT_DONE : FLIGHT_UNSHARED);
 }
 
 /* Not inlined, so that a call without a cache saves no registers for it. */
-static __attribute__((noinline)) enum call_step store(struct call *call)
+static __attribute__((noinline)) enum call_step store(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 
@@ -163,14 +167,16 @@ static __attribute__((noinline)) enum call_step store(struct call *call)
 	return store_answer(call);
 }
 
-enum call_step step_cache_store(struct call *call)
+enum call_step step_cache_store(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	return call->cache && !call_is_cached(call) ? store(call) : CALL_NEXT;
 }
 
 /* ---- the end ---- */
 
-static void fill_route(const struct call *call, struct receipt *receipt)
+static void fill_route(const struct model_call *call, struct receipt *receipt)
 {
 	const struct call_cache *cache = call->cache;
 
@@ -183,13 +189,13 @@ static void fill_route(const struct call *call, struct receipt *receipt)
 	receipt->reason = cache->status == CACHE_SHARED ? SLICE("an equal call was under way")
 							: SLICE("the answer was in the cache");
 	receipt->cache_similarity_ppm = cache->status == CACHE_SEMANTIC ? cache->similarity_ppm : 0;
-	if (call->outcome != OUTCOME_SERVED)
+	if (call->base.outcome != OUTCOME_SERVED)
 		return;
 	receipt->winner = receipt->model;
 	receipt->finish_reason = chat_finish_name(cache->entry.finish);
 }
 
-void cache_end(struct call *call)
+void cache_end(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 
@@ -198,17 +204,17 @@ void cache_end(struct call *call)
 	cache_leave_flight(call);
 	if (cache->lingers)
 		cache_stop_lingering(call);
-	if (call->outcome == OUTCOME_REFUSED) { /* the cache did nothing for it */
+	if (call->base.outcome == OUTCOME_REFUSED) { /* the cache did nothing for it */
 		if (call_is_cached(call))
 			call->choice = (struct call_choice){0}; /* nothing was ranked */
 		call->cache = NULL;
 		return;
 	}
-	if (call->outcome == OUTCOME_FAILED)
+	if (call->base.outcome == OUTCOME_FAILED)
 		cache_write_error(call);
 	if (call_is_cached(call))
-		fill_route(call, &call->receipt);
-	call->receipt.cache_savings_nusd = call->outcome == OUTCOME_SERVED ? cache->savings_nusd : 0;
+		fill_route(call, &call->base.receipt);
+	call->base.receipt.cache_savings_nusd = call->base.outcome == OUTCOME_SERVED ? cache->savings_nusd : 0;
 	metric_add(&call->shard->cache->calls[cache->status], 1);
-	metric_add(&call->shard->cache->savings_nusd, (uint64_t)call->receipt.cache_savings_nusd);
+	metric_add(&call->shard->cache->savings_nusd, (uint64_t)call->base.receipt.cache_savings_nusd);
 }

@@ -33,7 +33,7 @@ static bool allocate(struct cache_vectors *vectors, struct arena *arena)
 }
 
 /* A list of numbers is one text, as tokens. */
-bool cache_vectors_open(struct call *call)
+bool cache_vectors_open(struct model_call *call)
 {
 	const struct json_parser *json = call->payload.json;
 	struct arena *arena = &call->request->arena;
@@ -59,14 +59,16 @@ bool cache_vectors_open(struct call *call)
 	return true;
 }
 
-enum call_step cache_vectors_fetch(struct call *call)
+enum call_step cache_vectors_fetch(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	return cache_fetch_items(call, call->cache->vectors->items, call->cache->vectors->count);
 }
 
 /* ---- what is missing ---- */
 
-static void take_found(struct call *call, unsigned place)
+static void take_found(struct model_call *call, unsigned place)
 {
 	struct call_cache *cache = call->cache;
 	struct cache_vectors *vectors = cache->vectors;
@@ -83,7 +85,7 @@ static void take_found(struct call *call, unsigned place)
 }
 
 /* The empty chain keeps a fallback's vectors, which mean something else, from joining the cached ones. */
-static struct slice write_request(struct call *call)
+static struct slice write_request(struct model_call *call)
 {
 	const struct cache_vectors *vectors = call->cache->vectors;
 	const struct json_parser *json = call->payload.json;
@@ -120,8 +122,9 @@ static bool make_flight_key(struct call_cache *cache)
 	return true;
 }
 
-static enum call_step ask_for_missing(struct call *call)
+static enum call_step ask_for_missing(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 	struct cache_vectors *vectors = cache->vectors;
 	struct slice body;
@@ -133,30 +136,31 @@ static enum call_step ask_for_missing(struct call *call)
 	if (!vectors->missing_count)
 		return cache_serve(call, CACHE_HIT);
 	if (!make_flight_key(cache) || payload_view(&call->payload) < 0)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	if (vectors->missing_count == vectors->count)
 		return CALL_NEXT;
 	body = write_request(call);
 	if (!body.data)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	call->payload.body = body;
-	return payload_read(&call->payload, &call->error) ? CALL_NEXT : CALL_REFUSE;
+	return payload_read(&call->payload, &base->error) ? CALL_NEXT : CALL_REFUSE;
 }
 
-enum call_step cache_vectors_found(struct call *call)
+enum call_step cache_vectors_found(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct cache_read *read = call->cache->read;
 	size_t bytes = call->payload.body.size;
 
 	for (unsigned i = 0; read && read->replied && i < read->count; i++)
 		bytes += read->items[i].found.size;
-	return call_offload(call, bytes, ask_for_missing, NULL);
+	return call_offload(base, bytes, ask_for_missing, NULL);
 }
 
 /* ---- the answer ---- */
 
 /* False: it has not one vector for each missing text. */
-static bool read_bought(struct call *call)
+static bool read_bought(struct model_call *call)
 {
 	struct cache_vectors *vectors = call->cache->vectors;
 	struct json_parser *json = call->payload.json;
@@ -197,7 +201,7 @@ static bool has_values(struct slice vector)
 	       !chat_is_blank(slice_of(vector.data + 1, vector.size - 2));
 }
 
-static void encode_new(struct call *call)
+static void encode_new(struct model_call *call)
 {
 	struct cache_vectors *vectors = call->cache->vectors;
 	struct cache_entry entry = call->cache->entry;
@@ -220,7 +224,7 @@ static void encode_new(struct call *call)
 	}
 }
 
-static struct slice write_body(struct call *call)
+static struct slice write_body(struct model_call *call)
 {
 	const struct cache_vectors *vectors = call->cache->vectors;
 	const struct cache_entry *entry = &call->cache->entry;
@@ -245,8 +249,9 @@ static struct slice write_body(struct call *call)
 	return frame.model_json.data && frame.members.data ? text_or(&body, SLICE_NONE) : SLICE_NONE;
 }
 
-static enum call_step write_answer(struct call *call)
+static enum call_step write_answer(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
 	struct cache_vectors *vectors = cache->vectors;
 	const struct attempt *attempt = call->attempts.latest;
@@ -259,18 +264,18 @@ static enum call_step write_answer(struct call *call)
 		enum failure_kind kind = cache->entry.answer.data ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY;
 
 		cache->entry.answer = SLICE_NONE;
-		return passes ? CALL_NEXT : call_fail(call, failure_error(&(struct failure){.kind = kind}));
+		return passes ? CALL_NEXT : call_fail(base, failure_error(&(struct failure){.kind = kind}));
 	}
 	if (!passes)
 		vectors->body = write_body(call);
 	if (!passes && !vectors->body.data)
-		return call_fail(call, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
+		return call_fail(base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 	if (attempt && cache->writes && attempt->candidate->model == cache->asked)
 		encode_new(call);
 	return CALL_NEXT;
 }
 
-enum call_step cache_vectors_answer(struct call *call, call_step_function *then)
+enum call_step cache_vectors_answer(struct model_call *call, call_step_function *then)
 {
 	const struct attempt *attempt = call->attempts.latest;
 	struct cache_vectors *vectors = call->cache->vectors;
@@ -280,15 +285,15 @@ enum call_step cache_vectors_answer(struct call *call, call_step_function *then)
 	vectors->summary = cache_summary(call);
 	if (call->request->http) /* stored content is what the client asked */
 		call->payload.body = vectors->client_body;
-	return call_offload(call, vectors->found_bytes + bytes, write_answer, then);
+	return call_offload(&call->base, vectors->found_bytes + bytes, write_answer, then);
 }
 
-struct slice cache_vectors_body(const struct call *call)
+struct slice cache_vectors_body(const struct model_call *call)
 {
 	return call->cache->vectors->body;
 }
 
-void cache_vectors_put(struct call *call)
+void cache_vectors_put(struct model_call *call)
 {
 	const struct cache_vectors *vectors = call->cache->vectors;
 

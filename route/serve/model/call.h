@@ -1,21 +1,41 @@
-/*
- * One model call, from its head to its receipt: its state, and the driver that leads it through the table in steps.c.
- * Only the driver writes `step`. A call lives as long as its request; whoever sends a message for it holds that request
- * until the reply was handled.
- */
+/* A model call: what it has besides the state of every call. steps.c has the table of its steps. */
 #ifndef ROUTE_SERVE_MODEL_CALL_H
 #define ROUTE_SERVE_MODEL_CALL_H
 
 #include "route/serve/attempt/attempt.h"
 #include "route/routing/auto/score.h"
-#include "route/serve/model/body.h"
+#include "route/serve/call/shared.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/model/steps.h"
-#include "route/control/endpoints/endpoint_table.h"
 #include "route/content/kept/recording.h"
-#include "route/metering/limits/limits.h"
-#include "route/metering/money/price.h"
-#include "route/serve/request/respond.h"
+#include "route/metering/money/budget_bound.h"
+
+/* What planning needs of a payload, and only a walk through all of it can tell: plan.c. */
+struct survey {
+	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
+	struct slice beginning; /* of the prompt */
+	const uint8_t *provider_ranks;
+	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
+	uint64_t conversation; /* as route/routing/deployments/sticky.h has it; 0: a small payload, which is searched on
+				  demand */
+	bool sticky;
+	bool excludes; /* its hints exclude a provider */
+};
+
+/* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
+struct side_bound {
+	int64_t nusd;                    /* at most, at the dearest candidate, for the call's least output */
+	const struct sides *growing;     /* NULL: a longer answer makes them no dearer */
+	const struct api_error *refusal; /* NULL: there is such a bound */
+	struct slice field;              /* static: what the refusal is about */
+};
+
+struct model_body {
+	struct usage_wait *usage_wait; /* keeps the body after the client has left; NULL: none. unfinished.c */
+	struct survey survey;
+	struct prompt_bound prompt; /* price.c */
+	struct side_bound side;
+};
 
 /* Where the call goes, as far as that is the gateway's choice: choice.c, auto.c. */
 struct call_choice {
@@ -54,16 +74,14 @@ struct call_budget {
 	const struct candidate *widened_for; /* the last for which more than the least output was asked */
 };
 
-/* limits.c, credential.c. */
-struct call_limits {
-	uint64_t prompt_tokens, output_tokens; /* what limits of tokens reserve */
-	bool output_guessed;                   /* the payload does not bound its answer */
-	bool asked;                            /* the call has come as far as its limits */
-	bool only_counted;                     /* it is refused already, and passes them to count as a request */
-	bool credential_asked;                 /* for the next candidate */
-	bool credential_busy;                  /* a message about `credential` is under way */
-	struct quota_claim *key_claim, *credential_claim; /* NULL: the cluster was not asked */
-	struct limit_request key, address, credential;
+/* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
+struct model_limits {
+	uint64_t prompt_tokens, output_tokens;
+	bool output_guessed;                  /* the payload does not bound its answer */
+	bool credential_asked;                /* for the next candidate */
+	bool credential_busy;                 /* a message about `credential` is under way */
+	struct quota_claim *credential_claim; /* NULL: the cluster was not asked */
+	struct limit_request credential;
 	struct limit_extension extension;
 };
 
@@ -88,47 +106,24 @@ struct client_stream {
 	struct recording recording; /* for a session or stored content; bytes_max 0: nobody wants it */
 };
 
-/* bill.c. */
-struct charge {
-	struct usage usage;
-	struct cost cost;
-	uint64_t free_tokens; /* of an allowance */
-};
-
+/* The parts of the call's charge: bill.c. */
 struct call_bill {
-	struct charge total;
 	struct charge earlier;         /* the part of attempts that were outrun or continued */
 	struct slice summary;          /* as a whole answer tells it */
 	const struct attempt *charged; /* beyond the earlier ones; NULL: none */
 };
 
-enum call_outcome {
-	OUTCOME_OPEN,
-	OUTCOME_SERVED,
-	OUTCOME_FAILED,
-	OUTCOME_REPLAYED,  /* from what is kept */
-	OUTCOME_ESTIMATED, /* the gateway counted tokens itself */
-	OUTCOME_REFUSED,
-	OUTCOME_ABANDONED
-};
-
-struct call {
-	struct request *request;
-	struct call_shard *shard;
-	enum call_step step;
-	bool waiting;
-	struct list link; /* in shard->revocation */
-	struct call_body body;
+struct model_call {
+	struct call base;        /* first, so request->handler points to both */
+	struct request *request; /* the same as base.request */
+	struct model_shard *shard;
+	struct model_body body;
 	struct payload payload;
-	struct slice model_name;  /* as asked for */
-	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
+	struct slice model_name; /* as asked for */
 	/* Each is NULL where the call has none. */
-	const struct endpoint *endpoint;
 	struct call_guard *guard;
 	struct call_cache *cache;
 	struct session *session;
-	struct idempotency *idempotency;
-	struct call_user *user;
 	struct call_semantic *semantic;
 	struct shadow *shadow; /* the call is one */
 	struct call_choice choice;
@@ -136,56 +131,18 @@ struct call {
 	struct call_attempts attempts;
 	struct client_stream stream;
 	struct call_bill bill;
-	uint64_t overhead_ns;
-	/* What the client gets once the receipt is stored: a response, or the end of what it is being sent. */
-	enum call_outcome outcome;
-	struct response response;
-	struct slice last_bytes; /* empty: the answer is broken off */
-	bool receipt_lost;
-	/* call_make() clears up to the receipt's lists. They, and what follows, are large and written before read. */
-	struct receipt receipt;
-	struct api_error error; /* for CALL_REFUSE and CALL_FAIL */
-	struct store_ticket ticket;
-	struct call_limits limits;
+	/* model_call_make() clears up to limits.credential. That, and what follows, is large and written before read.
+	 */
+	struct model_limits limits;
 	struct plan plan;
 	struct attempt first_attempt;
 	struct facts facts;
 };
 
-/* Becomes request->handler. NULL: memory is out. */
-struct call *call_make(struct request *request, enum api api);
-void call_free(struct request *request);
+#define model_call_of(call) container_of(call, struct model_call, base)
 
-void call_start(struct call *call, enum call_step first);
-
-/* What `step` waited for has happened. False: the call does not wait there any more. */
-bool call_wake(struct call *call, enum call_step step);
-void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
-
-/* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
-void call_interrupt(struct call *call, enum call_step way_out);
-
-static inline bool call_is_open(const struct call *call)
-{
-	return call->step < CALL_SETTLE;
-}
-
-/* For a step to return. */
-static inline enum call_step call_refuse(struct call *call, struct api_error error)
-{
-	call->error = error;
-	return CALL_REFUSE;
-}
-
-static inline enum call_step call_refuse_memory(struct call *call)
-{
-	return call_refuse(call, api_error_no_memory());
-}
-
-static inline enum call_step call_fail(struct call *call, struct api_error error)
-{
-	call->error = error;
-	return CALL_FAIL;
-}
+/* The call becomes request->handler. NULL: out of memory. */
+struct model_call *model_call_make(struct request *request, enum api api);
+void model_call_free(struct request *request);
 
 #endif

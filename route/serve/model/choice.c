@@ -37,7 +37,7 @@ static const struct chat_message *last_said(const struct chat *chat)
 }
 
 /* One text as it stands; several joined by line ends in the arena, or the last of them where memory is out. */
-static struct slice text_of(struct call *call, const struct chat_message *message)
+static struct slice text_of(struct model_call *call, const struct chat_message *message)
 {
 	struct text joined = text_over(NULL, 0);
 	struct slice only = SLICE_NONE;
@@ -62,7 +62,7 @@ static struct slice text_of(struct call *call, const struct chat_message *messag
 	return text_slice(&joined);
 }
 
-static struct analysis_shape shape_of(const struct call *call, const struct chat *chat)
+static struct analysis_shape shape_of(const struct model_call *call, const struct chat *chat)
 {
 	struct analysis_shape shape = {.prompt_bytes = call->payload.body.size,
 		.max_tokens = chat->max_tokens > 0 ? (uint64_t)chat->max_tokens : 0,
@@ -79,7 +79,7 @@ static struct analysis_shape shape_of(const struct call *call, const struct chat
 }
 
 /* What cannot be read as a chat is for a provider to refuse; until then it is neither easy nor hard. */
-static void score_request(struct call *call)
+static void score_request(struct model_call *call)
 {
 	const struct chat *chat = recall_chat(call);
 	uint64_t bucket = BUCKET_STANDARD;
@@ -105,10 +105,10 @@ static void score_request(struct call *call)
 /* ---- rules ---- */
 
 /* The endpoint's own come first. */
-static const struct rule_settings *match(struct call *call, const struct rule_facts *facts)
+static const struct rule_settings *match(struct model_call *call, const struct rule_facts *facts)
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
-	const struct endpoint_settings *endpoint = call->endpoint ? call->endpoint->settings : NULL;
+	const struct endpoint_settings *endpoint = call->base.endpoint ? call->base.endpoint->settings : NULL;
 	const struct rule_settings *rule = endpoint ? rules_match(endpoint->rules, endpoint->rule_count, facts) : NULL;
 
 	if (rule) {
@@ -121,22 +121,23 @@ static const struct rule_settings *match(struct call *call, const struct rule_fa
 	return rule;
 }
 
-static bool has_rules(const struct call *call)
+static bool has_rules(const struct model_call *call)
 {
 	return call->request->settings->routing.more.rule_count ||
-	       (call->endpoint && call->endpoint->settings->rule_count);
+	       (call->base.endpoint && call->base.endpoint->settings->rule_count);
 }
 
-static bool rules_need(const struct call *call, bool (*need)(const struct rule_settings *rules, unsigned count))
+static bool rules_need(const struct model_call *call, bool (*need)(const struct rule_settings *rules, unsigned count))
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
 
 	return need(routing->rules, routing->rule_count) ||
-	       (call->endpoint && need(call->endpoint->settings->rules, call->endpoint->settings->rule_count));
+	       (call->base.endpoint &&
+		       need(call->base.endpoint->settings->rules, call->base.endpoint->settings->rule_count));
 }
 
 /* A call notes its shape for rules to come. A replay that needs none does not have to assume one. */
-static void apply_rules(struct call *call)
+static void apply_rules(struct model_call *call)
 {
 	uint64_t shape = call->facts.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
 	const struct rule_facts facts = {.model = call->model_name,
@@ -159,7 +160,7 @@ static void apply_rules(struct call *call)
 
 /* ---- hints ---- */
 
-json_ref choice_hint(const struct call *call, struct slice name)
+json_ref choice_hint(const struct model_call *call, struct slice name)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref value;
@@ -170,7 +171,7 @@ json_ref choice_hint(const struct call *call, struct slice name)
 	return value != JSON_NONE && json_type(json, value) == JSON_NULL ? JSON_NONE : value;
 }
 
-static bool read_priority(const struct call *call, struct fact_hints *hints)
+static bool read_priority(const struct model_call *call, struct fact_hints *hints)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref value = choice_hint(call, SLICE("priority"));
@@ -188,7 +189,7 @@ static bool read_priority(const struct call *call, struct fact_hints *hints)
 	return false;
 }
 
-static bool read_number(struct call *call, struct slice name, double most, double *number)
+static bool read_number(struct model_call *call, struct slice name, double most, double *number)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref value = choice_hint(call, name);
@@ -199,9 +200,9 @@ static bool read_number(struct call *call, struct slice name, double most, doubl
 	       json_number(json, value, number) && *number >= 0 && *number <= most;
 }
 
-static enum call_step refuse_hint(struct call *call, struct slice param, struct slice message)
+static enum call_step refuse_hint(struct model_call *call, struct slice param, struct slice message)
 {
-	return call_refuse(call, api_error_of(400, SLICE("invalid_value"), message, param));
+	return call_refuse(&call->base, api_error_of(400, SLICE("invalid_value"), message, param));
 }
 
 static void apply_hints(struct call_choice *choice, const struct fact_hints *hints)
@@ -216,7 +217,7 @@ static void apply_hints(struct call_choice *choice, const struct fact_hints *hin
 	}
 }
 
-static enum call_step read_hints(struct call *call)
+static enum call_step read_hints(struct model_call *call)
 {
 	double latency_ms = NAN, quality = NAN;
 	struct fact_hints hints = {0};
@@ -243,7 +244,7 @@ static enum call_step read_hints(struct call *call)
 	return CALL_NEXT;
 }
 
-enum call_step choice_make(struct call *call)
+enum call_step choice_make(struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
 	const struct routing_defaults defaults =
@@ -276,7 +277,7 @@ struct slice choice_priority_name(enum route_priority priority)
 	return priorities[priority].name;
 }
 
-struct slice choice_strategy(const struct call *call)
+struct slice choice_strategy(const struct model_call *call)
 {
 	if (call->shadow)
 		return call->shadow->kind->name;
@@ -285,12 +286,12 @@ struct slice choice_strategy(const struct call *call)
 	return call->choice.rule ? SLICE("rule") : SLICE("direct");
 }
 
-bool choice_shows_score(const struct call *call)
+bool choice_shows_score(const struct model_call *call)
 {
 	return call->choice.scored && (call->choice.automatic || call->request->settings->routing.score_always);
 }
 
-struct slice choice_bucket(const struct call *call)
+struct slice choice_bucket(const struct model_call *call)
 {
 	return choice_shows_score(call) ? score_bucket_name(call->choice.score.bucket) : SLICE("direct");
 }

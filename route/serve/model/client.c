@@ -3,16 +3,15 @@
 
 #include "route/serve/attempt/upload.h"
 #include "route/serve/model/cache.h"
-#include "route/content/kept/idempotency.h"
 
 /* ---- a form that passes while it comes ---- */
 
-static void pass_upload(struct call *call, struct slice piece)
+static void pass_upload(struct model_call *call, struct slice piece)
 {
-	if (!call_is_open(call))
+	if (!call_is_open(&call->base))
 		return;
-	if (!upload_add(call->payload.upload, piece, &call->error)) {
-		call_interrupt(call, CALL_REFUSE);
+	if (!upload_add(call->payload.upload, piece, &call->base.error)) {
+		call_interrupt(&call->base, CALL_REFUSE);
 		return;
 	}
 	if (call->attempts.latest)
@@ -21,30 +20,31 @@ static void pass_upload(struct call *call, struct slice piece)
 }
 
 /* CALL_PLAN decides whether it passes. */
-static void begin_upload(struct call *call)
+static void begin_upload(struct model_call *call)
 {
 	struct http_request *http = call->request->http;
 	struct upload *upload;
 	int result = upload_open(call->request, &upload);
 
 	if (result < 0)
-		call_interrupt(call, call_refuse_memory(call));
+		call_interrupt(&call->base, call_refuse_memory(&call->base));
 	if (result <= 0)
 		return;
 	call->payload.upload = upload;
 	call->payload.form = &upload->form;
-	call_wake(call, CALL_RECEIVE);
+	call_wake(&call->base, CALL_RECEIVE);
 	if (http->passing)
 		pass_upload(call, slice_after(http->body, upload->head_bytes));
 }
 
-static void end_upload(struct call *call)
+static void end_upload(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
-	bool accepted = upload_read_tail(payload->upload, &call->error) && payload_read(payload, &call->error);
+	bool accepted =
+		upload_read_tail(payload->upload, &call->base.error) && payload_read(payload, &call->base.error);
 
 	if (!accepted) {
-		call_interrupt(call, CALL_REFUSE);
+		call_interrupt(&call->base, CALL_REFUSE);
 		return;
 	}
 	upload_complete(payload->upload);
@@ -59,33 +59,29 @@ static void end_upload(struct call *call)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	struct call *call = request->handler;
+	struct model_call *call = request->handler;
 
-	if (!call_is_open(call))
+	if (!call_is_open(&call->base))
 		return;
-	if (request->http->passing) {
+	if (request->http->passing)
 		pass_upload(call, piece);
-	} else if (body_count(call, request->http->body.size) == CALL_REFUSE) {
-		body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
-		call_interrupt(call, CALL_REFUSE);
-	} else if (request->http->watched) {
+	else if (body_count(&call->base, request->http->body.size) && request->http->watched)
 		begin_upload(call);
-	}
 }
 
 static void on_body_end(struct request *request)
 {
-	struct call *call = request->handler;
+	struct model_call *call = request->handler;
 
 	if (!request->http->passing)
-		call_wake(call, CALL_RECEIVE);
-	else if (call_is_open(call))
+		call_wake(&call->base, CALL_RECEIVE);
+	else if (call_is_open(&call->base))
 		end_upload(call);
 }
 
 static void on_drained(struct request *request)
 {
-	struct call *call = request->handler;
+	struct model_call *call = request->handler;
 
 	if (call->attempts.latest)
 		attempt_resume(call->attempts.latest, PAUSE_CLIENT);
@@ -93,40 +89,31 @@ static void on_drained(struct request *request)
 		cache_client_drained(call);
 }
 
-static void on_broken(struct request *request, unsigned status)
-{
-	struct call *call = request->handler;
-
-	if (call->step <= CALL_SETTLE)
-		request->status = status;
-	if (call_is_open(call) && !(call->cache && cache_outlives_client(call)))
-		call_interrupt(call, CALL_ABANDON);
-}
-
 /* The call may still wait for the store. */
 static void on_done(struct request *request)
 {
-	struct call *call = request->handler;
+	struct model_call *call = request->handler;
 
-	call_count_and_log(call);
 	call->payload.body = SLICE_NONE; /* it may be the server's */
-	if (call->idempotency)
-		idempotency_close(call->idempotency);
+	call_count_and_log(call);
 }
 
 static void on_head(struct request *request)
 {
-	static const struct request_events events = {
-		.body = on_body_piece, .drained = on_drained, .broken = on_broken, .done = on_done, .freed = call_free};
+	static const struct request_events events = {.body = on_body_piece,
+		.drained = on_drained,
+		.broken = call_client_left,
+		.done = on_done,
+		.freed = model_call_free};
 	enum api api = request->route->subject;
-	struct call *call = call_make(request, api == API_ENDPOINT ? API_CHAT_COMPLETIONS : api);
+	struct model_call *call = model_call_make(request, api == API_ENDPOINT ? API_CHAT_COMPLETIONS : api);
 
 	if (!call) {
 		request_refuse_memory(request);
 		return;
 	}
 	request->events = &events;
-	call_start(call, CALL_AUTHENTICATE);
+	call_start(&call->base, CALL_AUTHENTICATE);
 }
 
 #define ROUTE(api, path, scope, ...)                                                                                   \
@@ -134,4 +121,4 @@ static void on_head(struct request *request)
 
 static const struct route routes[] = {API_ROWS(ROUTE){0}};
 
-const struct route *const call_routes[] = {routes, NULL};
+const struct route *const model_call_routes[] = {routes, NULL};

@@ -10,19 +10,19 @@
 #include "route/serve/attempt/upload.h"
 #include "route/content/kept/idempotency.h"
 
-bool client_stream_send(struct call *call, struct slice bytes)
+bool client_stream_send(struct model_call *call, struct slice bytes)
 {
 	struct request *request = call->request;
 
-	if (call->idempotency && call->payload.stream)
-		recording_add(&call->idempotency->sent, &request->arena, bytes);
+	if (call->base.idempotency && call->payload.stream)
+		recording_add(&call->base.idempotency->sent, &request->arena, bytes);
 	if (call->stream.recording.bytes_max)
 		recording_add(&call->stream.recording, &request->arena, bytes);
 	call->stream.last_write_ns = request_now_ns(request);
 	return request_write(request, bytes);
 }
 
-bool client_stream_write(struct call *call, struct slice bytes)
+bool client_stream_write(struct model_call *call, struct slice bytes)
 {
 	if (!guard_watches_answer(call))
 		return client_stream_send(call, bytes);
@@ -30,7 +30,7 @@ bool client_stream_write(struct call *call, struct slice bytes)
 	return !bytes.size || client_stream_send(call, bytes);
 }
 
-static bool send_head(struct call *call, struct response *head)
+static bool send_head(struct model_call *call, struct response *head)
 {
 	text_literal(&head->headers, "X-Accel-Buffering: no\r\n");
 	headers_add(call, &head->headers);
@@ -40,7 +40,7 @@ static bool send_head(struct call *call, struct response *head)
 }
 
 /* The summary as far as it is known. The cost follows in the stream's last comment. */
-static void add_summary(const struct call *call, struct text *headers)
+static void add_summary(const struct model_call *call, struct text *headers)
 {
 	const struct request *request = call->request;
 
@@ -54,7 +54,7 @@ static void add_summary(const struct call *call, struct text *headers)
 						   : SLICE(",\"fallback_used\":false}\r\n"));
 }
 
-static bool send_events_head(struct call *call)
+static bool send_events_head(struct model_call *call)
 {
 	struct response head;
 
@@ -67,7 +67,7 @@ static bool send_events_head(struct call *call)
 }
 
 /* The cost is known: what is spoken was counted in the request. */
-static bool send_sound_head(struct call *call, struct attempt *attempt)
+static bool send_sound_head(struct model_call *call, struct attempt *attempt)
 {
 	struct response head;
 
@@ -77,7 +77,7 @@ static bool send_sound_head(struct call *call, struct attempt *attempt)
 	return send_head(call, &head);
 }
 
-bool client_stream_commit(struct call *call, struct attempt *attempt)
+bool client_stream_commit(struct model_call *call, struct attempt *attempt)
 {
 	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
 
@@ -88,7 +88,7 @@ bool client_stream_commit(struct call *call, struct attempt *attempt)
 
 static void keep_alive(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct call, stream.keepalive_timer);
+	struct model_call *call = container_of(timer, struct model_call, stream.keepalive_timer);
 	uint64_t period_ns = call->request->settings->http.keepalive_ns;
 
 	if (request_postpones(call->request, timer))
@@ -104,7 +104,7 @@ static void keep_alive(struct timer *timer)
 }
 
 /* Nothing may be answered while the client still sends. */
-void client_stream_open(struct call *call)
+void client_stream_open(struct model_call *call)
 {
 	const struct request *request = call->request;
 	struct client_stream *stream = &call->stream;
@@ -122,7 +122,7 @@ void client_stream_open(struct call *call)
 	metric_add(&call->shard->metrics.streams, 1);
 }
 
-void client_stream_stop_keepalive(struct call *call)
+void client_stream_stop_keepalive(struct model_call *call)
 {
 	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
 }

@@ -14,16 +14,16 @@ static bool is_configured(const struct price_settings *price)
 
 /* NULL: that model has no price. */
 static const struct price_settings *price_by_name(
-	const struct call *call, const struct candidate *candidate, struct slice name)
+	const struct model_call *call, const struct candidate *candidate, struct slice name)
 {
 	if (candidate->model->price.known && price_name_is_own(candidate->deployment, name))
 		return &candidate->model->price;
 	return price_of_name(call->request->settings, candidate->deployment, name);
 }
 
-static struct cost charge(const struct call *call, const struct price_settings *price, const struct usage *usage)
+static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage)
 {
-	return price_charge(price, usage, call->request->received_wall_ns, call_fee_ppm(call));
+	return price_charge(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base));
 }
 
 /* ---- items ---- */
@@ -38,8 +38,8 @@ static void take_away(struct usage *rest, const struct usage *part)
 }
 
 /* A model without a price is charged as the attempt's own. */
-static struct cost cost_of_item(const struct call *call, const struct attempt *attempt, const struct usage_item *item,
-	const struct price_settings *own)
+static struct cost cost_of_item(const struct model_call *call, const struct attempt *attempt,
+	const struct usage_item *item, const struct price_settings *own)
 {
 	bool is_own = !item->model.size || (item->kind != USAGE_ITEM_ADVICE &&
 						   price_name_is_own(attempt->candidate->deployment, item->model));
@@ -56,7 +56,7 @@ static struct cost cost_of_item(const struct call *call, const struct attempt *a
 /* Each item has its own rates, also by the length of its prompt. What no item accounts for, such as searches, is added.
  */
 static struct cost cost_of_items(
-	const struct call *call, const struct attempt *attempt, const struct price_settings *own)
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *own)
 {
 	const struct usage_items *items = attempt->notes.items;
 	struct usage rest = attempt->usage;
@@ -69,7 +69,7 @@ static struct cost cost_of_items(
 			cost_add(&sum, cost_of_item(call, attempt, item, own));
 	}
 	cost_add(&sum, charge(call, own, &rest));
-	whole = price_with_fee(sum.provider_nusd, call_fee_ppm(call));
+	whole = price_with_fee(sum.provider_nusd, call_fee_ppm(&call->base));
 	whole.incomplete = sum.incomplete;
 	whole.source = sum.source;
 	return whole;
@@ -88,7 +88,8 @@ struct usage cost_counted_usage(const struct attempt *attempt)
 
 /* ---- the whole ---- */
 
-struct cost cost_at_price(const struct call *call, const struct attempt *attempt, const struct price_settings *price)
+struct cost cost_at_price(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
 {
 	return attempt->notes.items ? cost_of_items(call, attempt, price) : charge(call, price, &attempt->usage);
 }
@@ -102,15 +103,15 @@ static const struct price_settings *own_price(const struct attempt *attempt)
 	return !answered || (attempt->notes.items && price->known) ? price : answered;
 }
 
-static struct cost cost_as_reported(const struct call *call, int64_t provider_nusd)
+static struct cost cost_as_reported(const struct model_call *call, int64_t provider_nusd)
 {
-	struct cost cost = price_with_fee(provider_nusd, call_fee_ppm(call));
+	struct cost cost = price_with_fee(provider_nusd, call_fee_ppm(&call->base));
 
 	cost.source = COST_SOURCE_PROVIDER;
 	return cost;
 }
 
-struct cost cost_of_usage(const struct call *call, const struct attempt *attempt)
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt)
 {
 	enum usage_cost told =
 		is_configured(&attempt->candidate->model->price) ? USAGE_COST_UNTOLD : attempt->usage.cost;
@@ -131,7 +132,7 @@ bool cost_is_plain(const struct attempt *attempt)
 	       own_price(attempt) == &attempt->candidate->model->price;
 }
 
-void cost_note(const struct call *call, const struct attempt *attempt, struct fact_charge *fact)
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact)
 {
 	const struct model_settings *model = attempt->candidate->model;
 	const struct usage counted = cost_counted_usage(attempt);
@@ -158,8 +159,8 @@ static int64_t bounded_nusd(uint64_t nusd)
 }
 
 /* Items add to the tokens' new cost what they added to the old one. */
-struct cost cost_recall(const struct call *call, const struct candidate *candidate, const struct fact_charge *fact,
-	struct cost by_tokens)
+struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
+	const struct fact_charge *fact, struct cost by_tokens)
 {
 	const struct model_settings *model = candidate->model;
 	int64_t nusd;
@@ -173,5 +174,5 @@ struct cost cost_recall(const struct call *call, const struct candidate *candida
 		return by_tokens;
 	nusd = add_nusd(
 		by_tokens.provider_nusd, bounded_nusd(fact->items_nusd - 1) - bounded_nusd(fact->by_tokens_nusd));
-	return price_with_fee(MAX(nusd, 0), call_fee_ppm(call));
+	return price_with_fee(MAX(nusd, 0), call_fee_ppm(&call->base));
 }

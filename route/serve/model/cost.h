@@ -7,10 +7,11 @@
 
 #include "route/serve/model/internal.h"
 
-struct cost cost_of_usage(const struct call *call, const struct attempt *attempt);
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt);
 
 /* The same, if `price` were that of the attempt's own model. Other models that it ran keep theirs. */
-struct cost cost_at_price(const struct call *call, const struct attempt *attempt, const struct price_settings *price);
+struct cost cost_at_price(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
 /* The tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */
 struct usage cost_counted_usage(const struct attempt *attempt);
@@ -19,8 +20,8 @@ struct usage cost_counted_usage(const struct attempt *attempt);
 bool cost_is_plain(const struct attempt *attempt);
 
 /* Notes the rest, which holds in a replay that calls the same model. Any other costs `by_tokens`. */
-void cost_note(const struct call *call, const struct attempt *attempt, struct fact_charge *fact);
-struct cost cost_recall(const struct call *call, const struct candidate *candidate, const struct fact_charge *fact,
-	struct cost by_tokens);
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact);
+struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
+	const struct fact_charge *fact, struct cost by_tokens);
 
 #endif

@@ -8,7 +8,7 @@
 #include "core/kconfig.h"
 #include "route/metering/quota/quota.h"
 
-const struct limit_subject *credential_subject(const struct call *call, const struct candidate *candidate)
+const struct limit_subject *credential_subject(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_table *limits = call->request->snapshot->limits;
 	const struct limit_subject *subject;
@@ -23,27 +23,27 @@ const struct limit_subject *credential_subject(const struct call *call, const st
 /* Of a decision or of a settlement: the next attempt may wait for either. */
 static void replied(struct limit_request *limit)
 {
-	struct call *call = container_of(limit, struct call, limits.credential);
+	struct model_call *call = container_of(limit, struct model_call, limits.credential);
 
 	call->limits.credential_busy = false;
 	if (CONFIG(CLUSTER) && call->limits.credential_claim)
 		quota_claim_conclude(call->limits.credential_claim);
-	if (!call_wake(call, CALL_ATTEMPT))
+	if (!call_wake(&call->base, CALL_ATTEMPT))
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	request_release(call->request);
 }
 
-static int ask(struct call *call, const struct limit_subject *subject)
+static int ask(struct model_call *call, const struct limit_subject *subject)
 {
 	struct limit_request *limit = &call->limits.credential;
 
 	limit_request_init(limit, call->request->worker->limits, subject, 0);
 	limit->decided = limit->settled = replied;
 	call->limits.credential_asked = true;
-	return limits_ask(call, limit, (struct limit_ask){0});
+	return limits_ask(&call->base, limit, &call->limits.credential_claim, (struct limit_ask){0});
 }
 
-static enum admission skip(struct call *call, const struct candidate *candidate, uint64_t again_ns)
+static enum admission skip(struct model_call *call, const struct candidate *candidate, uint64_t again_ns)
 {
 	call->limits.credential_asked = false;
 	call_skip(call, candidate, VERDICT_LIMITED);
@@ -52,10 +52,10 @@ static enum admission skip(struct call *call, const struct candidate *candidate,
 	return ADMISSION_REFUSED;
 }
 
-enum admission credential_admit(struct call *call, const struct candidate *candidate)
+enum admission credential_admit(struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_subject *subject = credential_subject(call, candidate);
-	struct call_limits *limits = &call->limits;
+	struct model_limits *limits = &call->limits;
 	int result;
 
 	if (limits->credential_busy)

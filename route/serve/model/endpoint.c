@@ -9,7 +9,7 @@
 
 enum { MESSAGE_BYTES = 512 };
 
-static enum call_step refuse_unknown(struct call *call)
+static enum call_step refuse_unknown(struct model_call *call)
 {
 	struct request *request = call->request;
 	struct slice near = endpoint_suggest(request->snapshot->endpoints, request->key, request->argument);
@@ -19,52 +19,52 @@ static enum call_step refuse_unknown(struct call *call)
 	text_literal(&message, "There is no endpoint at this path. Did you mean /api/");
 	text_add(&message, near);
 	text_char(&message, '?');
-	return call_refuse(call, api_error_of(404, SLICE("endpoint_not_found"),
-					 near.data ? text_or(&message, plain) : plain, SLICE_NONE));
+	return call_refuse(&call->base, api_error_of(404, SLICE("endpoint_not_found"),
+						near.data ? text_or(&message, plain) : plain, SLICE_NONE));
 }
 
 /* Another workspace's endpoint is unknown, so that nobody learns what others have. */
-enum call_step endpoint_find_for_call(struct call *call)
+enum call_step endpoint_find_for_call(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct endpoint *endpoint = endpoint_find(request->snapshot->endpoints, request->argument);
 
 	if (!endpoint || !endpoint_is_of(endpoint, request->key))
 		return refuse_unknown(call);
-	call->endpoint = endpoint;
+	call->base.endpoint = endpoint;
 	if (endpoint_is_allowed(endpoint, request->key))
 		return CALL_NEXT;
-	return call_refuse(call,
+	return call_refuse(&call->base,
 		api_error_of(403, SLICE("endpoint_not_allowed"),
 			SLICE("This API key may not call this endpoint. Ask its owner for one that may."), SLICE_NONE));
 }
 
 /* ---- from input to request ---- */
 
-static enum call_step refuse_input(struct call *call, int err, const struct api_problem *problem)
+static enum call_step refuse_input(struct model_call *call, int err, const struct api_problem *problem)
 {
 	if (err == -EINVAL)
-		return call_refuse(call, api_error_invalid(problem));
+		return call_refuse(&call->base, api_error_invalid(problem));
 	if (err == -E2BIG)
-		return call_refuse(call,
+		return call_refuse(&call->base,
 			api_error_of(413, SLICE("body_too_large"),
 				SLICE("The input makes this endpoint's request larger than one may be. Send less."),
 				SLICE_NONE));
-	return call_refuse_memory(call);
+	return call_refuse_memory(&call->base);
 }
 
-static enum call_step read_input(struct call *call, struct endpoint_call *input)
+static enum call_step read_input(struct model_call *call, struct endpoint_call *input)
 {
 	struct api_problem problem;
 	int err;
 
-	if (!payload_parse(&call->payload, &call->error))
+	if (!payload_parse(&call->payload, &call->base.error))
 		return CALL_REFUSE;
-	err = endpoint_read_call(call->endpoint, call->payload.json, input, &problem);
+	err = endpoint_read_call(call->base.endpoint, call->payload.json, input, &problem);
 	return err ? refuse_input(call, err, &problem) : CALL_NEXT;
 }
 
-static enum call_step write_request(struct call *call, struct endpoint_call *input)
+static enum call_step write_request(struct model_call *call, struct endpoint_call *input)
 {
 	struct request *request = call->request;
 	struct api_problem problem;
@@ -72,7 +72,7 @@ static enum call_step write_request(struct call *call, struct endpoint_call *inp
 
 	input->history = call->session ? call->session->history : SLICE_NONE;
 	input->format = endpoint_sends_schema(call);
-	err = endpoint_write_request(call->endpoint, call->payload.json, input, &request->arena,
+	err = endpoint_write_request(call->base.endpoint, call->payload.json, input, &request->arena,
 		request->settings->http.max_body_bytes, &call->payload.body, &problem);
 	if (err)
 		return refuse_input(call, err, &problem);
@@ -86,42 +86,46 @@ static void wake_endpoint(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_ENDPOINT);
 }
 
-static bool has_session(const struct call *call)
+static bool has_session(const struct model_call *call)
 {
-	return call->endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
-							     kept_allows_conversations(call->request->workspace));
+	return call->base.endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
+								  kept_allows_conversations(call->request->workspace));
 }
 
 /* The view may have gone to other documents meanwhile. */
-static enum call_step write_session_request(struct call *call)
+static enum call_step write_session_request(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct endpoint_call input;
 
 	return read_input(call, &input) == CALL_NEXT ? write_request(call, &input) : CALL_REFUSE;
 }
 
-static enum call_step continue_session(struct call *call)
+static enum call_step continue_session(struct model_call *call)
 {
-	return call_offload(call, call->payload.body.size + call->session->history.size, write_session_request, NULL);
+	return call_offload(
+		&call->base, call->payload.body.size + call->session->history.size, write_session_request, NULL);
 }
 
-static enum call_step open_session(struct call *call)
+static enum call_step open_session(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct request *request = call->request;
 	struct slice id = request_header(request, SLICE("x-session-id"));
 	enum call_step next;
 
 	call->session = arena_alloc(&request->arena, sizeof(*call->session));
 	if (!call->session)
-		return call_refuse_memory(call);
-	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = call->endpoint};
-	next = step_after_kept(session_open(call->session, id, wake_endpoint, &call->error));
+		return call_refuse_memory(base);
+	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = base->endpoint};
+	next = step_after_kept(session_open(call->session, id, wake_endpoint, &base->error));
 	return next == CALL_NEXT ? continue_session(call) : next;
 }
 
 /* The request of a session is written once that is open. */
-static enum call_step take_input(struct call *call)
+static enum call_step take_input(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct endpoint_call input;
 	enum call_step next = read_input(call, &input);
 
@@ -130,28 +134,32 @@ static enum call_step take_input(struct call *call)
 	return next == CALL_NEXT && !has_session(call) ? write_request(call, &input) : next;
 }
 
-enum call_step step_endpoint(struct call *call)
+enum call_step step_endpoint(struct call *base)
 {
-	if (!call->endpoint)
+	struct model_call *call = model_call_of(base);
+
+	if (!base->endpoint)
 		return CALL_NEXT;
-	return call_offload(call, call->payload.body.size, take_input, has_session(call) ? open_session : NULL);
+	return call_offload(base, call->payload.body.size, take_input, has_session(call) ? open_session : NULL);
 }
 
-enum call_step step_session_found(struct call *call)
+enum call_step step_session_found(struct call *base)
 {
-	if (session_take_history(call->session, &call->error) == KEPT_REFUSED)
+	struct model_call *call = model_call_of(base);
+
+	if (session_take_history(call->session, &base->error) == KEPT_REFUSED)
 		return CALL_REFUSE;
 	return continue_session(call);
 }
 
 /* ---- tokens of one request ---- */
 
-static enum call_step refuse_tokens(struct call *call, uint64_t prompt_tokens, uint64_t output_tokens)
+static enum call_step refuse_tokens(struct model_call *call, uint64_t prompt_tokens, uint64_t output_tokens)
 {
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
 	text_literal(&message, "A request of this endpoint may use ");
-	text_u64(&message, call->endpoint->settings->request_tokens_max);
+	text_u64(&message, call->base.endpoint->settings->request_tokens_max);
 	text_literal(&message, " tokens, and this one needs about ");
 	text_u64(&message, prompt_tokens);
 	text_literal(&message, " for its prompt");
@@ -161,7 +169,7 @@ static enum call_step refuse_tokens(struct call *call, uint64_t prompt_tokens, u
 		text_literal(&message, " for its answer");
 	}
 	text_literal(&message, ". Send less, or allow fewer output tokens.");
-	call->error = (struct api_error){.status = 422,
+	call->base.error = (struct api_error){.status = 422,
 		.type = SLICE("budget_exceeded"),
 		.code = SLICE("budget_exceeded"),
 		.message = text_or(&message, SLICE("This request needs more tokens than one of this endpoint may.")),
@@ -172,9 +180,9 @@ static enum call_step refuse_tokens(struct call *call, uint64_t prompt_tokens, u
 }
 
 /* The answer may have what the prompt leaves: that is sent as a cap where the request has none. */
-enum call_step endpoint_bound_tokens(struct call *call)
+enum call_step endpoint_bound_tokens(struct model_call *call)
 {
-	uint64_t most = call->endpoint->settings->request_tokens_max, answers, prompt, output;
+	uint64_t most = call->base.endpoint->settings->request_tokens_max, answers, prompt, output;
 
 	if (!most)
 		return CALL_NEXT;
@@ -191,9 +199,9 @@ enum call_step endpoint_bound_tokens(struct call *call)
 /* ---- failover ---- */
 
 /* What the list does not name and has the first one's model, what it names in its order, the rest. */
-static unsigned rank(const struct call *call, const struct candidate *candidate)
+static unsigned rank(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct strings *failover = &call->endpoint->settings->failover;
+	const struct strings *failover = &call->base.endpoint->settings->failover;
 
 	for (unsigned i = 0; i < failover->count; i++)
 		if (failover_names(failover->list[i], candidate->option))
@@ -202,7 +210,7 @@ static unsigned rank(const struct call *call, const struct candidate *candidate)
 }
 
 /* Stable: what ranks alike stays in the plan's order. */
-void endpoint_order_failover(struct call *call)
+void endpoint_order_failover(struct model_call *call)
 {
 	struct candidate *list = call->plan.candidates;
 	unsigned ranks[PLAN_CANDIDATES_MAX];

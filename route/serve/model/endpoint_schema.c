@@ -18,7 +18,7 @@ static void violation_init(struct violation *violation)
 }
 
 static struct api_error error_of(
-	struct call *call, const struct violation *violation, struct slice kind, struct slice subject)
+	struct model_call *call, const struct violation *violation, struct slice kind, struct slice subject)
 {
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
@@ -37,9 +37,9 @@ static struct api_error error_of(
 		.kind = kind};
 }
 
-enum call_step endpoint_check_input(struct call *call, json_ref input)
+enum call_step endpoint_check_input(struct model_call *call, json_ref input)
 {
-	const struct json_schema *schema = call->endpoint->input_schema;
+	const struct json_schema *schema = call->base.endpoint->input_schema;
 	struct violation violation;
 	struct text param;
 
@@ -50,21 +50,21 @@ enum call_step endpoint_check_input(struct call *call, json_ref input)
 	param = arena_text(&call->request->arena, strlen("input") + WHERE_BYTES);
 	text_literal(&param, "input");
 	text_add(&param, text_slice(&violation.where));
-	call->error =
+	call->base.error =
 		error_of(call, &violation, SLICE("input"), SLICE("The input is not as this endpoint's schema says"));
-	call->error.param = text_or(&param, SLICE_NONE);
+	call->base.error.param = text_or(&param, SLICE_NONE);
 	return CALL_REFUSE;
 }
 
 /* Each choice's text, padded; tool calls and refusals are no output. Their number, or -ENOMEM. */
-static int copy_outputs(struct call *call, struct slice outputs[static CHAT_CHOICES_MAX])
+static int copy_outputs(struct model_call *call, struct slice outputs[static CHAT_CHOICES_MAX])
 {
 	struct json_parser *json = call->payload.json;
 	struct arena *arena = &call->request->arena;
 	json_ref choices;
 	int count = 0;
 
-	if (json_parse_pieces(json, arena, call->response.body, call->response.body_count))
+	if (json_parse_pieces(json, arena, call->base.response.body, call->base.response.body_count))
 		return -ENOMEM;
 	choices = json_member(json, 0, SLICE("choices"));
 	for (json_ref c = choices == JSON_NONE ? JSON_NONE : json_first(json, choices);
@@ -82,51 +82,52 @@ static int copy_outputs(struct call *call, struct slice outputs[static CHAT_CHOI
 	return count;
 }
 
-static bool is_valid(struct call *call, struct slice output, struct violation *violation)
+static bool is_valid(struct model_call *call, struct slice output, struct violation *violation)
 {
 	struct json_error error;
 
 	violation_init(violation);
 	if (json_parse(call->payload.json, output, &error) == 0)
 		return json_schema_check(
-			call->endpoint->output_schema, call->payload.json, 0, &violation->where, &violation->what);
+			call->base.endpoint->output_schema, call->payload.json, 0, &violation->where, &violation->what);
 	text_literal(&violation->what, "it is not JSON");
 	return false;
 }
 
-static enum call_step check_outputs(struct call *call)
+static enum call_step check_outputs(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct slice outputs[CHAT_CHOICES_MAX];
 	struct violation violation;
 	int count = copy_outputs(call, outputs);
 
 	if (count < 0)
-		return call_fail(call, api_error_no_memory());
+		return call_fail(base, api_error_no_memory());
 	for (int i = 0; i < count; i++)
 		if (!is_valid(call, outputs[i], &violation))
 			return call_fail(
-				call, error_of(call, &violation, SLICE("output"),
+				base, error_of(call, &violation, SLICE("output"),
 					      SLICE("The model's answer is not as this endpoint's schema says")));
 	return CALL_NEXT;
 }
 
 /* A stream has reached the client by now, and is not checked. */
-enum call_step step_check_output(struct call *call)
+enum call_step step_check_output(struct call *base)
 {
-	if (!call->endpoint || !call->endpoint->output_schema || call->payload.stream)
+	if (!base->endpoint || !base->endpoint->output_schema || model_call_of(base)->payload.stream)
 		return CALL_NEXT;
-	return call_offload(call, iovec_bytes(call->response.body, call->response.body_count), check_outputs, NULL);
+	return call_offload(base, iovec_bytes(base->response.body, base->response.body_count), check_outputs, NULL);
 }
 
 /* The schema is sent where a provider of the model takes one; `auto` then chooses among those that do. */
-bool endpoint_sends_schema(const struct call *call)
+bool endpoint_sends_schema(const struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
 	const struct model_settings *model =
-		catalog_find(call->request->snapshot->catalog, slice_of_string(call->endpoint->settings->model));
+		catalog_find(call->request->snapshot->catalog, slice_of_string(call->base.endpoint->settings->model));
 
-	if (!call->endpoint->output_schema || !model)
-		return call->endpoint->output_schema;
+	if (!call->base.endpoint->output_schema || !model)
+		return call->base.endpoint->output_schema;
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		const struct provider_settings *provider = &settings->providers[model->deployments[i].provider];
 		const struct dialect *dialect = dialect_of_call(provider, model, call->payload.api);

@@ -21,7 +21,7 @@ static void print_reasons(const struct score *score, struct text *json)
 	text_char(json, ']');
 }
 
-static void print_score(const struct call *call, struct text *json)
+static void print_score(const struct model_call *call, struct text *json)
 {
 	const struct call_choice *choice = &call->choice;
 
@@ -36,7 +36,7 @@ static void print_score(const struct call *call, struct text *json)
 	print_reasons(&choice->score, json);
 }
 
-static void print_candidate(const struct call *call, const struct candidate *c, struct text *json)
+static void print_candidate(const struct model_call *call, const struct candidate *c, struct text *json)
 {
 	uint64_t ewma_ns = auto_latency_ns(call, c->option);
 	int64_t cost_nusd = auto_usual_cost_nusd(call, c->provider, c->model);
@@ -58,7 +58,7 @@ static void print_candidate(const struct call *call, const struct candidate *c, 
 	text_char(json, '}');
 }
 
-static void print_plan(const struct call *call, struct text *json)
+static void print_plan(const struct model_call *call, struct text *json)
 {
 	text_literal(json, ",\"candidates\":[");
 	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
@@ -77,7 +77,7 @@ static void print_plan(const struct call *call, struct text *json)
 
 static void print_explanation(const struct request *request, struct text *json)
 {
-	const struct call *call = request->handler;
+	const struct model_call *call = request->handler;
 	const struct call_choice *choice = &call->choice;
 
 	add_text(json, SLICE("{\"requested_model\":"), call->model_name);
@@ -100,26 +100,26 @@ static void print_explanation(const struct request *request, struct text *json)
 
 static void survey(void *user)
 {
-	struct call *call = user;
+	struct model_call *call = user;
 
-	call->body.result = call_read(call) == CALL_NEXT ? plan_survey(call) : CALL_REFUSE;
+	call->base.body.result = call_read(&call->base) == CALL_NEXT ? plan_survey(&call->base) : CALL_REFUSE;
 }
 
 static void answer(void *user)
 {
-	struct call *call = user;
+	struct model_call *call = user;
 	struct request *request = call->request;
 
-	if (call->body.result == CALL_NEXT && plan_candidates(call) == CALL_NEXT)
+	if (call->base.body.result == CALL_NEXT && plan_candidates(call) == CALL_NEXT)
 		request_answer_printed(request, MEDIA_JSON, print_explanation);
 	else
-		request_refuse(request, &call->error);
-	call_free(request);
+		request_refuse(request, &call->base.error);
+	model_call_free(request);
 }
 
 void call_explain(struct request *request, enum api api)
 {
-	struct call *call = call_make(request, api);
+	struct model_call *call = model_call_make(request, api);
 
 	if (!call) {
 		request_refuse_memory(request);

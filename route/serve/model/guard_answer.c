@@ -15,7 +15,7 @@ static bool screens(const struct guard *guard)
 	return guard->policy.searches_answers || guard->policy.limits_tools || has_hook(guard, HOOK_TOOL_CALL);
 }
 
-void guard_watch_answer(struct call *call)
+void guard_watch_answer(struct model_call *call)
 {
 	const struct workspace_settings *workspace = call->request->workspace;
 	struct guard *guard = &call->guard->guard;
@@ -61,7 +61,7 @@ static struct slice restore_events(struct call_guard *own, struct slice bytes)
 }
 
 /* After a refusal nothing passes. The provider's stream runs to its end, since other calls may share it. */
-struct slice guard_pass_events(struct call *call, struct slice bytes)
+struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 {
 	struct call_guard *own = call->guard;
 	struct guard *guard = &own->guard;
@@ -80,10 +80,10 @@ struct slice guard_pass_events(struct call *call, struct slice bytes)
 }
 
 /* A hook's reason is the operator's own text. */
-void guard_screen_error(struct call *call)
+void guard_screen_error(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
-	struct api_error *error = &call->error;
+	struct api_error *error = &call->base.error;
 
 	if (error->message.data == guard->refusal.message.data)
 		return;
@@ -98,7 +98,7 @@ void guard_screen_error(struct call *call)
 
 /* It is numbered behind the events that were added. What is held back may be the beginning of a value, and is dropped.
  */
-struct slice guard_pass_error(struct call *call, struct slice event)
+struct slice guard_pass_error(struct model_call *call, struct slice event)
 {
 	struct slice passed = restore_events(call->guard, screen_events(call->guard, event));
 
@@ -116,10 +116,10 @@ static size_t summary_offset(struct slice events)
 /* ---- whole answers ---- */
 
 /* A transcript in plain text is checked as the member of an object. */
-static struct slice whole_as_json(struct call *call)
+static struct slice whole_as_json(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
-	struct slice body = arena_join_padded(guard->arena, call->response.body, call->response.body_count);
+	struct slice body = arena_join_padded(guard->arena, call->base.response.body, call->base.response.body_count);
 	struct text json = {0};
 
 	if (!body.data)
@@ -132,7 +132,7 @@ static struct slice whole_as_json(struct call *call)
 	return text_slice(&json);
 }
 
-static struct slice whole_of_json(struct call *call, struct slice document)
+static struct slice whole_of_json(struct model_call *call, struct slice document)
 {
 	struct guard *guard = &call->guard->guard;
 	struct text plain = {0};
@@ -144,7 +144,7 @@ static struct slice whole_of_json(struct call *call, struct slice document)
 	return text_slice(&plain);
 }
 
-static struct slice edit_content(struct call *call, struct pii_editor *editor)
+static struct slice edit_content(struct model_call *call, struct pii_editor *editor)
 {
 	bool parsed = guard_parse(&call->guard->guard, call->payload.json, call->guard->content);
 
@@ -153,15 +153,15 @@ static struct slice edit_content(struct call *call, struct pii_editor *editor)
 
 /* ---- the step ---- */
 
-static void screen_stream_end(struct call *call)
+static void screen_stream_end(struct model_call *call)
 {
 	struct call_guard *own = call->guard;
 
-	guard_add(&own->guard, &own->answer->held, screen_events(own, call->last_bytes));
+	guard_add(&own->guard, &own->answer->held, screen_events(own, call->base.last_bytes));
 	own->content = text_slice(&own->answer->held);
 }
 
-static void screen_whole(struct call *call)
+static void screen_whole(struct model_call *call)
 {
 	struct call_guard *own = call->guard;
 
@@ -170,12 +170,12 @@ static void screen_whole(struct call *call)
 		own->content = edit_content(call, &own->answer->screen);
 }
 
-static void try_screen_whole(struct call *call)
+static void try_screen_whole(struct model_call *call)
 {
 	guard_try_search(call, screen_whole);
 }
 
-static void restore(struct call *call)
+static void restore(struct model_call *call)
 {
 	struct call_guard *own = call->guard;
 	struct answer_guard *answer = own->answer;
@@ -194,73 +194,81 @@ static void wake_answer(struct kept *kept)
 }
 
 /* It is written just before the session's own row, and has to last as long. */
-static enum call_step keep_session_map(struct call *call)
+static enum call_step keep_session_map(struct model_call *call)
 {
 	struct slice row = placeholders_write(&call->guard->guard.placeholders);
 
 	if (!row.data)
-		return call_fail(call, api_error_no_memory());
-	kept_put(call->guard->session_map, row, (uint32_t)call->endpoint->settings->session_ttl_s + MAP_GRACE_S,
+		return call_fail(&call->base, api_error_no_memory());
+	kept_put(call->guard->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
 		wake_answer);
 	return CALL_WAIT;
 }
 
-static enum call_step release(struct call *call)
+static enum call_step release(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct slice restored = call->guard->answer->restored;
 
 	if (call->payload.stream) {
-		call->last_bytes = slice_after(restored, summary_offset(restored));
-		client_stream_send(call, slice_of(restored.data, restored.size - call->last_bytes.size));
+		base->last_bytes = slice_after(restored, summary_offset(restored));
+		client_stream_send(call, slice_of(restored.data, restored.size - base->last_bytes.size));
 	} else {
-		response_set_body(&call->response, call->request, restored);
-		if (call->response.headers.full)
-			return call_fail(call, api_error_no_memory());
+		response_set_body(&base->response, call->request, restored);
+		if (base->response.headers.full)
+			return call_fail(base, api_error_no_memory());
 	}
 	if (call->guard->session_map && guard_restores(&call->guard->guard))
 		return keep_session_map(call);
 	return CALL_NEXT;
 }
 
-static enum call_step restore_and_release(struct call *call)
+static enum call_step restore_and_release(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	return guard_run(call, call->guard->content.size, restore, release);
 }
 
-static enum call_step ask_hooks(struct call *call)
+static enum call_step ask_hooks(struct call *base)
 {
-	return guard_ask_hooks(call, restore_and_release);
+	return guard_ask_hooks(model_call_of(base), restore_and_release);
 }
 
-static enum call_step finish_screen(struct call *call)
+static enum call_step finish_screen(struct call *base)
 {
-	return call->guard->content.data ? ask_hooks(call) : guard_run(call, OFFLOAD_BYTES, screen_whole, ask_hooks);
+	struct model_call *call = model_call_of(base);
+
+	return call->guard->content.data ? ask_hooks(base) : guard_run(call, OFFLOAD_BYTES, screen_whole, ask_hooks);
 }
 
-enum call_step step_guard_answer(struct call *call)
+enum call_step step_guard_answer(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	size_t bytes;
 
 	if (!guard_watches_answer(call))
 		return CALL_NEXT;
-	bytes = call->last_bytes.size + iovec_bytes(call->response.body, call->response.body_count);
+	bytes = base->last_bytes.size + iovec_bytes(base->response.body, base->response.body_count);
 	if (call->payload.stream)
 		return guard_run(call, bytes, screen_stream_end, ask_hooks);
 	return guard_run(call, bytes, try_screen_whole, finish_screen);
 }
 
-enum call_step step_guard_answer_woken(struct call *call)
+enum call_step step_guard_answer_woken(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->guard->hook)
-		return guard_hook_replied(call);
+		return guard_hook_replied(base);
 	if (call->guard->session_map->result < 0)
 		return call_fail(
-			call, call_error_not_stored(call, SLICE("The session's placeholders could not be stored.")));
+			base, call_error_not_stored(call, SLICE("The session's placeholders could not be stored.")));
 	return CALL_NEXT;
 }
 
 /* Nothing is stored of a call that did not pass. */
-void guard_mask_content(struct call *call, struct content *content)
+void guard_mask_content(struct model_call *call, struct content *content)
 {
 	struct call_guard *own = call->guard;
 

@@ -51,7 +51,7 @@ static struct slice take_form_text(struct guard *guard, const struct json_parser
 	return text;
 }
 
-static void read_form_texts(struct call *call)
+static void read_form_texts(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
 	struct json_parser *json = call->payload.json;
@@ -88,7 +88,7 @@ static void redact_turn(struct guard *guard, struct slice *turn)
 }
 
 /* With `mask` a conversation keeps the client's own words, sealed, and they are masked anew in each turn. */
-static void redact_kept_turn(struct call *call)
+static void redact_kept_turn(struct model_call *call)
 {
 	struct conversation *conversation = call->payload.conversation;
 
@@ -99,7 +99,7 @@ static void redact_kept_turn(struct call *call)
 }
 
 /* A client that leaves while a hook checks its answer takes its body along, and the turn is kept after that. */
-static void detach_kept_turn(struct call *call)
+static void detach_kept_turn(struct model_call *call)
 {
 	struct conversation *conversation = call->payload.conversation;
 
@@ -108,7 +108,7 @@ static void detach_kept_turn(struct call *call)
 }
 
 /* Size and language are those of what the client sent, without templates and earlier turns. */
-static void check_request(struct call *call)
+static void check_request(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
 	struct payload *payload = &call->payload;
@@ -132,7 +132,7 @@ static void check_request(struct call *call)
 		detach_kept_turn(call);
 }
 
-static void replace_payload(struct call *call)
+static void replace_payload(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
 
@@ -144,40 +144,45 @@ static void replace_payload(struct call *call)
 		payload_read(&call->payload, &guard->refusal);
 }
 
-static enum call_step let_pass(struct call *call)
+static enum call_step let_pass(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	call->guard->request_passed = true;
 	guard_watch_answer(call);
 	return guard_result(call);
 }
 
 /* The steps that follow expect the payload in the view, which a hook's reply has taken. */
-static enum call_step take_content(struct call *call)
+static enum call_step take_content(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct slice content = call->guard->content;
 
 	if (content.data == call->payload.body.data && !call->guard->guard.policy.hook_moments)
-		return let_pass(call);
+		return let_pass(base);
 	return guard_run(call, content.size, replace_payload, let_pass);
 }
 
-static enum call_step ask_hooks(struct call *call)
+static enum call_step ask_hooks(struct call *base)
 {
-	return guard_ask_hooks(call, take_content);
+	return guard_ask_hooks(model_call_of(base), take_content);
 }
 
 /* Its placeholders stay if it gives up, since the next try finds the same ones first. */
-static void try_check_request(struct call *call)
+static void try_check_request(struct model_call *call)
 {
 	guard_try_search(call, check_request);
 }
 
-static enum call_step finish_check(struct call *call)
+static enum call_step finish_check(struct call *base)
 {
-	return call->guard->content.data ? ask_hooks(call) : guard_run(call, OFFLOAD_BYTES, check_request, ask_hooks);
+	struct model_call *call = model_call_of(base);
+
+	return call->guard->content.data ? ask_hooks(base) : guard_run(call, OFFLOAD_BYTES, check_request, ask_hooks);
 }
 
-static enum call_step check(struct call *call)
+static enum call_step check(struct model_call *call)
 {
 	size_t sent_bytes = call->payload.form ? 0 : call->request->http->body.size;
 	size_t bytes = payload_document(&call->payload).size;
@@ -192,7 +197,7 @@ static void wake_guard(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_GUARD);
 }
 
-static enum call_step ask_for_session_map(struct call *call)
+static enum call_step ask_for_session_map(struct model_call *call)
 {
 	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
 	struct text id = text_over(memory, sizeof(memory));
@@ -201,7 +206,7 @@ static enum call_step ask_for_session_map(struct call *call)
 	text_literal(&id, "placeholders ");
 	text_add(&id, slice_of(call->session->id, SESSION_ID_BYTES));
 	if (!kept || !kept_name(kept, SEALED_SESSION, text_slice(&id)))
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	call->guard->session_map = kept;
 	if (!call->session->history.data)
 		return check(call);
@@ -209,15 +214,15 @@ static enum call_step ask_for_session_map(struct call *call)
 	return CALL_WAIT;
 }
 
-static enum call_step take_session_map(struct call *call)
+static enum call_step take_session_map(struct model_call *call)
 {
 	const struct kept *kept = call->guard->session_map;
 	int err = kept->result < 0 ? kept->result : placeholders_read(&call->guard->guard.placeholders, kept->found);
 
 	if (!err || err == -ENOENT)
 		return check(call);
-	return call_refuse(call, api_error_overloaded(SLICE("store_failed"),
-					 SLICE("The session could not be read. Try again in a moment.")));
+	return call_refuse(&call->base, api_error_overloaded(SLICE("store_failed"),
+						SLICE("The session could not be read. Try again in a moment.")));
 }
 
 /* ---- patterns of the store or of another node, which may not be compiled yet ---- */
@@ -228,7 +233,7 @@ static enum call_step take_session_map(struct call *call)
 /* It holds the request while its timer is armed. */
 struct patterns_wait {
 	struct timer timer;
-	struct call *call;
+	struct model_call *call;
 	uint64_t until_ns;
 	const struct patterns *hurried;
 };
@@ -252,14 +257,14 @@ static const struct patterns *find_unready(const struct guard_policy *policy)
 
 static void on_patterns_timer(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct patterns_wait, timer)->call;
+	struct model_call *call = container_of(timer, struct patterns_wait, timer)->call;
 	struct request *request = call->request;
 
-	call_wake(call, CALL_GUARD);
+	call_wake(&call->base, CALL_GUARD);
 	request_release(request);
 }
 
-static enum call_step wait_for_patterns(struct call *call, const struct patterns *unready)
+static enum call_step wait_for_patterns(struct model_call *call, const struct patterns *unready)
 {
 	struct request *request = call->request;
 	struct patterns_wait *wait = call->guard->patterns_wait;
@@ -267,14 +272,15 @@ static enum call_step wait_for_patterns(struct call *call, const struct patterns
 	if (!wait) {
 		wait = call->guard->patterns_wait = arena_zalloc(&request->arena, sizeof(*wait));
 		if (!wait)
-			return call_refuse_memory(call);
+			return call_refuse_memory(&call->base);
 		*wait = (struct patterns_wait){.call = call, .until_ns = request_now_ns(request) + PATTERNS_WAIT_NS};
 		timer_init(&wait->timer, on_patterns_timer);
 	}
 	if (unready->state == PATTERNS_FAILED || request_now_ns(request) >= wait->until_ns)
-		return call_refuse(call, api_error_overloaded(SLICE("guardrail_unavailable"),
-						 SLICE("The patterns of a guardrail are not compiled. Try again in a "
-						       "moment, or tell the gateway's operator.")));
+		return call_refuse(
+			&call->base, api_error_overloaded(SLICE("guardrail_unavailable"),
+					     SLICE("The patterns of a guardrail are not compiled. Try again in a "
+						   "moment, or tell the gateway's operator.")));
 	if (wait->hurried != unready)
 		patterns_hurry(unready);
 	wait->hurried = unready;
@@ -283,7 +289,7 @@ static enum call_step wait_for_patterns(struct call *call, const struct patterns
 	return CALL_WAIT;
 }
 
-static enum call_step check_when_ready(struct call *call)
+static enum call_step check_when_ready(struct model_call *call)
 {
 	const struct guard_policy *policy = &call->guard->guard.policy;
 	const struct patterns *unready = find_unready(policy);
@@ -297,19 +303,19 @@ static enum call_step check_when_ready(struct call *call)
 }
 
 /* Not inlined, so that a call without guardrails does not pay for its frame. */
-__attribute__((noinline)) static enum call_step begin(struct call *call)
+__attribute__((noinline)) static enum call_step begin(struct model_call *call)
 {
 	struct request *request = call->request;
 	const struct guardrails *const levels[] = {&request->settings->guardrails,
 		request->workspace ? &request->workspace->guardrails : NULL, &request->key->guardrails,
-		call->endpoint ? &call->endpoint->settings->guardrails : NULL};
+		call->base.endpoint ? &call->base.endpoint->settings->guardrails : NULL};
 	struct guard *guard;
 
 	if (!call->shard->guard_tools)
 		call->shard->guard_tools = guard_tools_open(request->worker->json);
 	call->guard = arena_zalloc(&request->arena, sizeof(*call->guard));
 	if (!call->guard || !call->shard->guard_tools)
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	guard = &call->guard->guard;
 	guard->arena = &request->arena;
 	guard->tools = call->shard->guard_tools;
@@ -320,19 +326,23 @@ __attribute__((noinline)) static enum call_step begin(struct call *call)
 }
 
 /* A call's shadow is made from a payload that has passed, and one of the admin API is not. */
-static bool has_passed(const struct call *call)
+static bool has_passed(const struct model_call *call)
 {
 	return call->shadow && call->shadow->original->route->access == ACCESS_KEY;
 }
 
-enum call_step step_guard(struct call *call)
+enum call_step step_guard(struct call *base)
 {
-	return call_has_guardrails(call) && !has_passed(call) ? begin(call) : CALL_NEXT;
+	struct model_call *call = model_call_of(base);
+
+	return call_has_guardrails(base) && !has_passed(call) ? begin(call) : CALL_NEXT;
 }
 
-enum call_step step_guard_woken(struct call *call)
+enum call_step step_guard_woken(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->guard->patterns_wait)
 		return check_when_ready(call);
-	return call->guard->hook ? guard_hook_replied(call) : take_session_map(call);
+	return call->guard->hook ? guard_hook_replied(base) : take_session_map(call);
 }

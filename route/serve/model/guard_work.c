@@ -4,17 +4,19 @@
 enum { COST_FACTOR = 8 };                /* text that is full of numbers costs far more to search than to parse */
 enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns a byte */
 
-enum call_step guard_result(struct call *call)
+enum call_step guard_result(struct model_call *call)
 {
 	const struct guard *guard = &call->guard->guard;
 
 	if (!guard_refuses(guard))
 		return CALL_NEXT;
-	return call->step == CALL_GUARD ? call_refuse(call, guard->refusal) : call_fail(call, guard->refusal);
+	return call->base.step == CALL_GUARD ? call_refuse(&call->base, guard->refusal)
+					     : call_fail(&call->base, guard->refusal);
 }
 
-static enum call_step work_with_tools(struct call *call)
+static enum call_step work_with_tools(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct guard *guard = &call->guard->guard;
 	struct guard_tools *of_shard = guard->tools;
 
@@ -30,7 +32,7 @@ static enum call_step work_with_tools(struct call *call)
 	return guard_result(call);
 }
 
-void guard_try_search(struct call *call, void (*search)(struct call *call))
+void guard_try_search(struct model_call *call, void (*search)(struct model_call *call))
 {
 	struct guard *guard = &call->guard->guard;
 	struct pii_scanner *scanner = &guard->tools->scanner;
@@ -49,8 +51,9 @@ void guard_try_search(struct call *call, void (*search)(struct call *call))
 	scanner->decided_bytes_max = 0;
 }
 
-enum call_step guard_run(struct call *call, size_t bytes, void (*work)(struct call *call), call_step_function *then)
+enum call_step guard_run(
+	struct model_call *call, size_t bytes, void (*work)(struct model_call *call), call_step_function *then)
 {
 	call->guard->work = work;
-	return call_offload(call, bytes * COST_FACTOR, work_with_tools, then);
+	return call_offload(&call->base, bytes * COST_FACTOR, work_with_tools, then);
 }

@@ -5,14 +5,14 @@
  */
 #include "route/serve/model/internal.h"
 
-static struct hedge_share *share_of(const struct call *call)
+static struct hedge_share *share_of(const struct model_call *call)
 {
 	const struct request *request = call->request;
 
 	return fleet_hedges(request->snapshot->fleet, request->worker->shard->index, call->plan.candidates[0].model);
 }
 
-uint64_t hedge_due_ns(struct call *call, const struct attempt *first)
+uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first)
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
 	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
@@ -28,7 +28,7 @@ uint64_t hedge_due_ns(struct call *call, const struct attempt *first)
 	return after_ns ? first->started_ns + after_ns : 0;
 }
 
-const struct candidate *hedge_candidate(struct call *call, const struct attempt *first)
+const struct candidate *hedge_candidate(struct model_call *call, const struct attempt *first)
 {
 	struct plan *plan = &call->plan;
 	const struct candidate *candidate;

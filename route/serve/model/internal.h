@@ -1,19 +1,19 @@
 /*
- * What the steps of a call share; each file calls only those listed before it. A function that returns a step gives
- * CALL_NEXT when all is well, and else what its caller has to return.
+ * What the steps of a model call share; each file calls only those listed before it. A function that returns a step
+ * gives CALL_NEXT when all is well, and else what its caller has to return.
  */
 #ifndef ROUTE_SERVE_MODEL_INTERNAL_H
 #define ROUTE_SERVE_MODEL_INTERNAL_H
 
 #include "route/serve/model/call.h"
-#include "route/serve/request/authenticate.h"
 
 /* Whether a candidate may be called. */
 enum admission { ADMITTED, ADMISSION_PENDING /* CALL_ATTEMPT is woken */, ADMISSION_REFUSED };
 
-static inline void call_add_verdict(struct call *call, const struct model_settings *model, enum receipt_verdict verdict)
+static inline void call_add_verdict(
+	struct model_call *call, const struct model_settings *model, enum receipt_verdict verdict)
 {
-	struct receipt *receipt = &call->receipt;
+	struct receipt *receipt = &call->base.receipt;
 
 	if (receipt->candidate_count < RECEIPT_CANDIDATES_MAX)
 		receipt->candidates[receipt->candidate_count++] =
@@ -21,13 +21,13 @@ static inline void call_add_verdict(struct call *call, const struct model_settin
 }
 
 /* A candidate of the plan is not called after all. */
-static inline void call_skip(struct call *call, const struct candidate *candidate, enum receipt_verdict verdict)
+static inline void call_skip(struct model_call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
 	call->plan.verdicts_given |= 1u << verdict;
 	call_add_verdict(call, candidate->model, verdict);
 }
 
-static inline bool call_may_use(const struct call *call, const struct model_settings *model)
+static inline bool call_may_use(const struct model_call *call, const struct model_settings *model)
 {
 	const struct request *request = call->request;
 
@@ -35,32 +35,16 @@ static inline bool call_may_use(const struct call *call, const struct model_sett
 		request->snapshot->catalog, &request->settings->routing.more, request->workspace, request->key, model);
 }
 
-static inline uint32_t call_day(const struct call *call)
-{
-	return (uint32_t)(call->request->received_wall_ns / LIMIT_DAY_NS);
-}
-
-static inline uint32_t call_fee_ppm(const struct call *call)
-{
-	return call->request->workspace ? call->request->workspace->platform_fee_ppm : 0;
-}
-
-/* The key's own, without its endpoint's and its tags'. */
-static inline const struct limit_subject *call_key_subject(const struct call *call)
-{
-	return request_key_subject(call->request);
-}
-
 /* A budget or a balance reserves one attempt at a time, and a conversation keeps one provider's answer. */
-static inline bool call_may_pay_twice(const struct call *call)
+static inline bool call_may_pay_twice(const struct model_call *call)
 {
-	bool reserves_money = call->limits.key.ask.price_count > 0;
+	bool reserves_money = call->base.limits.key.ask.price_count > 0;
 
 	return payload_is_chat(&call->payload) && !call->payload.conversation && !reserves_money;
 }
 
 /* NULL: the plan, or routing.max_attempts, is used up. */
-static inline const struct candidate *call_next_candidate(const struct call *call)
+static inline const struct candidate *call_next_candidate(const struct model_call *call)
 {
 	const struct call_attempts *attempts = &call->attempts;
 
@@ -70,131 +54,107 @@ static inline const struct candidate *call_next_candidate(const struct call *cal
 	return &call->plan.candidates[attempts->next_candidate];
 }
 
-/* The answer was bought, so SDKs are not to buy it again. */
-static inline struct api_error call_error_not_stored(const struct call *call, struct slice message)
+static inline bool call_has_failover(const struct model_call *call)
 {
-	return (struct api_error){.status = 503,
-		.code = SLICE("store_not_writable"),
-		.message = message,
-		.retry_after_s = call->payload.stream ? 0 : 1,
-		.final = true};
+	return call->base.endpoint && call->base.endpoint->settings->failover.count;
 }
-
-static inline bool call_has_failover(const struct call *call)
-{
-	return call->endpoint && call->endpoint->settings->failover.count;
-}
-
-static inline struct call *call_of_kept(const struct kept *kept)
-{
-	const struct request *request = kept->scope.user;
-
-	return request->handler;
-}
-
-static inline enum call_step step_after_kept(enum kept_progress progress)
-{
-	static const enum call_step steps[] = {
-		[KEPT_READY] = CALL_NEXT, [KEPT_WAITING] = CALL_WAIT, [KEPT_REFUSED] = CALL_REFUSE};
-
-	return steps[progress];
-}
-
-/* tags.c */
-unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEIPT_TAGS_MAX]);
-uint32_t call_budgeted_tags(const struct call *call); /* a bit for each of the workspace's tag budgets that it names */
 
 /* choice.c: the view holds the payload for the first two. */
-json_ref choice_hint(const struct call *call, struct slice name); /* JSON_NONE: not given, or null */
-enum call_step choice_make(struct call *call);
+json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
+enum call_step choice_make(struct model_call *call);
 struct slice choice_priority_name(enum route_priority priority);
-struct slice choice_strategy(const struct call *call);
-bool choice_shows_score(const struct call *call);
-struct slice choice_bucket(const struct call *call);
+struct slice choice_strategy(const struct model_call *call);
+bool choice_shows_score(const struct model_call *call);
+struct slice choice_bucket(const struct model_call *call);
 
 /* auto.c */
 int64_t auto_usual_cost_nusd(
-	const struct call *call, const struct provider_settings *provider, const struct model_settings *model);
-uint64_t auto_latency_ns(const struct call *call, const struct fleet_option *option); /* 0: not known */
-enum call_step auto_plan(struct call *call, const struct plan_request *wanted);
-void auto_fill_receipt(struct call *call); /* once the receipt has the candidates that were tried */
+	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model);
+uint64_t auto_latency_ns(const struct model_call *call, const struct fleet_option *option); /* 0: not known */
+enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
+void auto_fill_receipt(struct model_call *call); /* once the receipt has the candidates that were tried */
 
 /* bill.c */
-const struct allowance *bill_allowance(const struct call *call, const struct model_settings *model); /* NULL: none */
-void bill_charge(struct call *call, struct attempt *attempt);         /* in place of the last one that was charged */
-void bill_charge_earlier(struct call *call, struct attempt *attempt); /* for good, and another attempt comes on top */
-void bill_print_summary(const struct call *call, const struct attempt *attempt, struct text *json);
+const struct allowance *bill_allowance(
+	const struct model_call *call, const struct model_settings *model); /* NULL: none */
+void bill_charge(struct model_call *call, struct attempt *attempt); /* in place of the last one that was charged */
+void bill_charge_earlier(
+	struct model_call *call, struct attempt *attempt); /* for good, and another attempt comes on top */
+void bill_print_summary(const struct model_call *call, const struct attempt *attempt, struct text *json);
 
 /* headers.c */
-void headers_add(const struct call *call, struct text *headers);
-void headers_add_cost(const struct call *call, struct text *headers);
+void headers_add(const struct model_call *call, struct text *headers);
+void headers_add_model(const struct model_call *call, struct text *headers); /* the same without the limits' */
+void headers_add_cost(const struct model_call *call, struct text *headers);
 
 /* client_stream.c */
-void client_stream_open(struct call *call);                            /* of a stream; may be repeated */
-bool client_stream_commit(struct call *call, struct attempt *attempt); /* false: memory is out */
-bool client_stream_write(struct call *call, struct slice bytes);       /* false: the client reads slowly */
-bool client_stream_send(struct call *call, struct slice bytes);        /* the same behind the guardrails */
-void client_stream_stop_keepalive(struct call *call);
+void client_stream_open(struct model_call *call);                            /* of a stream; may be repeated */
+bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: memory is out */
+bool client_stream_write(struct model_call *call, struct slice bytes);       /* false: the client reads slowly */
+bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same behind the guardrails */
+void client_stream_stop_keepalive(struct model_call *call);
 
 /* keep.c */
-void keep_content(struct call *call);
+void keep_content(struct model_call *call);
 
 /* endpoint_schema.c */
-enum call_step endpoint_check_input(struct call *call, json_ref input);
-bool endpoint_sends_schema(const struct call *call);
+enum call_step endpoint_check_input(struct model_call *call, json_ref input);
+bool endpoint_sends_schema(const struct model_call *call);
 
 /* endpoint.c */
-enum call_step endpoint_find_for_call(struct call *call);
-enum call_step endpoint_bound_tokens(struct call *call); /* the view holds the payload */
-void endpoint_order_failover(struct call *call);
+enum call_step endpoint_find_for_call(struct model_call *call);
+enum call_step endpoint_bound_tokens(struct model_call *call); /* the view holds the payload */
+void endpoint_order_failover(struct model_call *call);
 
 /* plan_refusal.c */
-enum call_step plan_refuse_unknown(struct call *call, struct slice name, struct slice param);
-enum call_step plan_refuse_for_now(struct call *call);
-enum call_step plan_refuse_empty(struct call *call);
+enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, struct slice param);
+enum call_step plan_refuse_for_now(struct model_call *call);
+enum call_step plan_refuse_empty(struct model_call *call);
 
 /* plan.c: the view holds the payload. The plan may come out empty. */
-enum call_step plan_candidates(struct call *call);
+enum call_step plan_candidates(struct model_call *call);
 
-/* limit_refusal.c */
-enum call_step limit_refuse(struct call *call, const struct limit_request *limit);
-enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
+/* limits.c */
+bool limits_guess_output(const struct model_call *call, const struct limit_subject *subject); /* it counts tokens */
+void limits_settle_credential(struct model_call *call, const struct limit_use *use);
+uint64_t model_tokens(const struct call *base, const struct limit_request *limit);
+void model_skip_prices(struct call *base, unsigned count);
+void model_settle(struct call *base, struct limit_use *use);
 
-/* limits.c: with 0, a message is under way, for which the request is held. */
-int limits_ask(struct call *call, struct limit_request *limit, struct limit_ask ask);
-void limits_settle_credential(struct call *call, const struct limit_use *use);
-void limits_settle(struct call *call); /* all that is reserved; may be repeated */
-bool limits_guess_output(const struct call *call, const struct limit_subject *subject); /* of one that counts tokens */
-bool limits_count_balance(const struct call *call);
+/* read.c and plan.c: the work of two steps, which explain.c does too. plan_candidates() follows them. */
+call_step_function call_read, plan_survey;
 
 /* credential.c */
 const struct limit_subject *credential_subject(
-	const struct call *call, const struct candidate *candidate); /* or NULL */
-enum admission credential_admit(struct call *call, const struct candidate *candidate);
+	const struct model_call *call, const struct candidate *candidate); /* or NULL */
+enum admission credential_admit(struct model_call *call, const struct candidate *candidate);
 
 /* price.c */
-bool price_is_hosted(const struct call *call, const struct candidate *candidate); /* the balance pays */
-int64_t price_most_nusd(
-	const struct call *call, const struct model_settings *model, uint64_t prompt_tokens, uint64_t output_tokens);
+bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* the balance pays */
+int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+	uint64_t output_tokens);
 
 /* budget.c */
 enum { BUDGET_STEP_TOKENS = 256 }; /* of a stream's extension; it is asked for while as many are left */
-enum admission budget_admit(struct call *call, const struct candidate *candidate);
-bool budget_meter_stream(struct call *call, struct attempt *attempt); /* false: there is no more money */
+enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
+bool budget_meter_stream(struct model_call *call, struct attempt *attempt); /* false: there is no more money */
 
 /* hedge.c */
-uint64_t hedge_due_ns(struct call *call, const struct attempt *first);                   /* 0: never */
-const struct candidate *hedge_candidate(struct call *call, const struct attempt *first); /* NULL: none now */
+uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first);                   /* 0: never */
+const struct candidate *hedge_candidate(struct model_call *call, const struct attempt *first); /* NULL: none now */
 
 /* receipt.c */
-void receipt_add_attempt(struct call *call, const struct attempt *attempt); /* that failed, or was outrun */
+void receipt_add_attempt(struct model_call *call, const struct attempt *attempt); /* one that failed or was outrun */
+void model_fill_receipt(struct call *base);
 
-/* attempts.c: breaks off what runs, and charges what it has used. */
-void attempts_cancel(struct call *call);
+/* The other members of model_call_kind: read.c, attempts.c, answer.c. */
+call_step_function model_accept_head;
+bool model_offload(struct call *base);
+void model_cancel(struct call *base);
+void model_end_with_error(struct call *base);
 
 /* metrics.c */
-void call_count_usage(const struct call *call);
-void call_report(const struct call *call); /* report.c */
-void call_count_and_log(const struct call *call);
+void call_count_usage(const struct model_call *call);
+void call_count_and_log(struct model_call *call);
 
 #endif

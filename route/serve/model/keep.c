@@ -3,101 +3,25 @@
 #include "route/serve/model/internal.h"
 
 #include "route/content/kept/conversation.h"
-#include "route/content/kept/idempotency.h"
 #include "route/content/kept/session.h"
 
 #include <assert.h>
 #include <errno.h>
 
-static size_t answer_bytes(const struct call *call)
+static size_t answer_bytes(const struct model_call *call)
 {
-	return call->payload.stream ? call->last_bytes.size
-				    : iovec_bytes(call->response.body, call->response.body_count);
-}
-
-/* ---- Idempotency-Key ---- */
-
-static void wake_claim(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_CLAIM);
-}
-
-static struct slice idempotency_key(const struct call *call)
-{
-	return request_header(call->request, SLICE("idempotency-key"));
-}
-
-static enum call_step hash_request(struct call *call)
-{
-	idempotency_hash(call->idempotency, call->request->http, call->request->worker->services->started_wall_ns);
-	return CALL_NEXT;
-}
-
-static enum call_step claim_key(struct call *call)
-{
-	return step_after_kept(idempotency_claim(call->idempotency, idempotency_key(call), wake_claim, &call->error));
-}
-
-enum call_step step_claim(struct call *call)
-{
-	struct request *request = call->request;
-
-	if (!idempotency_key(call).data)
-		return CALL_NEXT;
-	call->idempotency = arena_zalloc(&request->arena, sizeof(*call->idempotency));
-	if (!call->idempotency)
-		return call_refuse_memory(call);
-	call->idempotency->kept.scope = request_kept_scope(request);
-	return call_offload(call, request->http->body.size, hash_request, claim_key);
-}
-
-enum call_step step_claimed(struct call *call)
-{
-	struct response *response = &call->response;
-	struct replay replay;
-
-	if (idempotency_judge(call->idempotency, &replay, &call->error) == KEPT_REFUSED)
-		return CALL_REFUSE;
-	if (!replay.body.data)
-		return CALL_NEXT;
-	response_init(response, call->request, 200, replay.streamed ? MEDIA_EVENTS : MEDIA_JSON);
-	if (replay.streamed)
-		text_literal(&response->headers, "Cache-Control: no-cache\r\n");
-	text_literal(&response->headers, "Idempotent-Replayed: true\r\n");
-	response_set_body(response, call->request, replay.body);
-	call->outcome = OUTCOME_REPLAYED;
-	return CALL_RECEIPT;
-}
-
-static void wake_keep_replay(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_KEEP_REPLAY);
-}
-
-static enum call_step write_replay(struct call *call)
-{
-	const struct iovec last = iovec_of(call->last_bytes);
-
-	if (call->payload.stream)
-		idempotency_write_row(call->idempotency, &last, 1, true);
-	else
-		idempotency_write_row(call->idempotency, call->response.body, call->response.body_count, false);
-	return CALL_NEXT;
-}
-
-static enum call_step keep_replay(struct call *call)
-{
-	return idempotency_keep(call->idempotency, wake_keep_replay) ? CALL_WAIT : CALL_NEXT;
+	return call->payload.stream ? call->base.last_bytes.size
+				    : iovec_bytes(call->base.response.body, call->base.response.body_count);
 }
 
 /* A replay goes out as JSON or as events, so plain text and sound are not kept. */
-enum call_step step_keep_replay(struct call *call)
+enum call_step step_model_keep_replay(struct call *base)
 {
-	const struct payload *payload = &call->payload;
+	const struct payload *payload = &model_call_of(base)->payload;
 
-	if (!call->idempotency || payload_wants_binary(payload) || (payload->media.plain && !payload->stream))
+	if (!base->idempotency || payload_wants_binary(payload) || (payload->media.plain && !payload->stream))
 		return CALL_NEXT;
-	return call_offload(call, call->idempotency->sent.events.size + answer_bytes(call), write_replay, keep_replay);
+	return step_keep_replay(base);
 }
 
 /* ---- conversations and sessions ---- */
@@ -107,23 +31,28 @@ static void wake_recall(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_EXPAND_REFERENCES);
 }
 
-static enum call_step find_reference(struct call *call)
+static enum call_step find_reference(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (payload_view(&call->payload) < 0)
-		return call_refuse_memory(call);
-	return step_after_kept(conversation_read(call->payload.conversation, &call->error));
+		return call_refuse_memory(base);
+	return step_after_kept(conversation_read(call->payload.conversation, &base->error));
 }
 
-static enum call_step ask_for_reference(struct call *call)
+static enum call_step ask_for_reference(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (!call->payload.conversation->wants_row)
 		return CALL_NEXT;
 	conversation_ask(call->payload.conversation, wake_recall);
 	return CALL_WAIT;
 }
 
-enum call_step step_expand_references(struct call *call)
+enum call_step step_expand_references(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct payload *payload = &call->payload;
 
 	if (payload->api != API_RESPONSES)
@@ -131,25 +60,26 @@ enum call_step step_expand_references(struct call *call)
 	if (!payload->conversation)
 		payload->conversation = arena_zalloc(&call->request->arena, sizeof(*payload->conversation));
 	if (!payload->conversation)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	payload->conversation->kept.scope = request_kept_scope(call->request);
 	payload->conversation->kept.scope.json = payload->json;
-	return call_offload(call, payload->body.size, find_reference, ask_for_reference);
+	return call_offload(base, payload->body.size, find_reference, ask_for_reference);
 }
 
-static enum call_step merge_found(struct call *call)
+static enum call_step merge_found(struct call *base)
 {
-	struct payload *payload = &call->payload;
+	struct payload *payload = &model_call_of(base)->payload;
 
-	return conversation_merge(payload->conversation, &payload->body, &call->error) == KEPT_READY ? CALL_READ
+	return conversation_merge(payload->conversation, &payload->body, &base->error) == KEPT_READY ? CALL_READ
 												     : CALL_REFUSE;
 }
 
-enum call_step step_references_expanded(struct call *call)
+enum call_step step_references_expanded(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct kept *kept = &call->payload.conversation->kept;
 
-	return call_offload(call, call->payload.body.size + kept->inherited.size + kept->found.size, merge_found, NULL);
+	return call_offload(base, call->payload.body.size + kept->inherited.size + kept->found.size, merge_found, NULL);
 }
 
 static void wake_keep_turn(struct kept *kept)
@@ -157,13 +87,13 @@ static void wake_keep_turn(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_KEEP_TURN);
 }
 
-static struct slice streamed_text(struct call *call)
+static struct slice streamed_text(struct model_call *call)
 {
 	return recording_text(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
 /* A turn is copied several times on its way to the store, so its size can be the cause although the store is well. */
-static struct slice why_turn_is_lost(const struct call *call, int result)
+static struct slice why_turn_is_lost(const struct model_call *call, int result)
 {
 	static_assert(
 		REQUEST_ARENA_BYTES_MAX == 160 << 20 && SEALED_VALUE_BYTES_MAX == 64 << 20, "as the messages say");
@@ -187,60 +117,69 @@ static struct slice why_turn_is_lost(const struct call *call, int result)
 }
 
 /* A client that had the answer would continue from a turn that is not there. */
-static enum call_step fail_lost_turn(struct call *call)
+static enum call_step fail_lost_turn(struct model_call *call)
 {
 	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
 
-	return call_fail(call, call_error_not_stored(call, why_turn_is_lost(call, kept->result)));
+	return call_fail(
+		&call->base, call_error_not_stored(call->payload.stream, why_turn_is_lost(call, kept->result)));
 }
 
-static enum call_step write_session(struct call *call)
+static enum call_step write_session(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct session *session = call->session;
 
 	session->kept.scope.json = call->payload.json;
 	session->kept.result = 0;
 	if (!call->payload.stream)
-		session->kept.result = session_write_answer(session, call->response.body, call->response.body_count);
+		session->kept.result = session_write_answer(session, base->response.body, base->response.body_count);
 	else if (!call->stream.recording.cut)
 		session->kept.result = session_write_text(session, streamed_text(call));
 	return CALL_NEXT;
 }
 
-static enum call_step keep_session(struct call *call)
+static enum call_step keep_session(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->session->kept.result < 0)
 		return fail_lost_turn(call);
 	return session_keep(call->session, wake_keep_turn) ? CALL_WAIT : CALL_NEXT;
 }
 
-static enum call_step write_conversation(struct call *call)
+static enum call_step write_conversation(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct conversation *conversation = call->payload.conversation;
 
 	if (call->payload.stream)
-		conversation->kept.result = conversation_write_event(conversation, call->last_bytes);
+		conversation->kept.result = conversation_write_event(conversation, base->last_bytes);
 	else
 		conversation->kept.result =
-			conversation_write_answer(conversation, call->response.body, call->response.body_count);
+			conversation_write_answer(conversation, base->response.body, base->response.body_count);
 	return CALL_NEXT;
 }
 
-static enum call_step write_whole_conversation(struct call *call)
+static enum call_step write_whole_conversation(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	call->payload.conversation->kept.result = conversation_write_whole(call->payload.conversation);
 	return CALL_NEXT;
 }
 
-static enum call_step keep_conversation(struct call *call)
+static enum call_step keep_conversation(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->payload.conversation->kept.result < 0)
 		return fail_lost_turn(call);
 	conversation_keep(call->payload.conversation, wake_keep_turn);
 	return CALL_WAIT;
 }
 
-static size_t turn_bytes(const struct call *call)
+static size_t turn_bytes(const struct model_call *call)
 {
 	size_t asked_bytes = call->session ? call->session->history.size + call->session->said.size
 					   : call->payload.conversation->input.size;
@@ -248,37 +187,39 @@ static size_t turn_bytes(const struct call *call)
 	return asked_bytes + call->stream.recording.events.size + answer_bytes(call);
 }
 
-enum call_step step_keep_turn(struct call *call)
+enum call_step step_keep_turn(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct conversation *conversation = call->payload.conversation;
 
 	if (call->session)
-		return call_offload(call, turn_bytes(call), write_session, keep_session);
+		return call_offload(base, turn_bytes(call), write_session, keep_session);
 	if (conversation && conversation->store)
-		return call_offload(call, turn_bytes(call), write_conversation, keep_conversation);
+		return call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
 	return CALL_NEXT;
 }
 
-enum call_step step_turn_kept(struct call *call)
+enum call_step step_turn_kept(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
 
 	if (!call->session && conversation_needs_whole(call->payload.conversation))
-		return call_offload(call, turn_bytes(call), write_whole_conversation, keep_conversation);
+		return call_offload(base, turn_bytes(call), write_whole_conversation, keep_conversation);
 	return kept->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
 }
 
 /* ---- stored content ---- */
 
 /* One byte more than is kept shows that it was cut. */
-static struct slice beginning_of_answer(struct call *call)
+static struct slice beginning_of_answer(struct model_call *call)
 {
 	size_t bytes = answer_bytes(call);
 	struct text text =
 		arena_text(&call->request->arena, bytes <= CONTENT_BYTES_MAX ? bytes : CONTENT_BYTES_MAX + 1);
 
-	for (unsigned i = 0; i < call->response.body_count && !text.full; i++) {
-		const struct iovec *piece = &call->response.body[i];
+	for (unsigned i = 0; i < call->base.response.body_count && !text.full; i++) {
+		const struct iovec *piece = &call->base.response.body[i];
 		size_t room = text.capacity - text.size;
 
 		text_add(&text, slice_of(piece->iov_base, piece->iov_len < room ? piece->iov_len : room));
@@ -286,21 +227,21 @@ static struct slice beginning_of_answer(struct call *call)
 	return text_or(&text, SLICE_NONE);
 }
 
-static void add_answer(struct call *call, struct content *content)
+static void add_answer(struct model_call *call, struct content *content)
 {
-	const struct response *response = &call->response;
+	const struct response *response = &call->base.response;
 
 	if (call->payload.stream) {
 		content->answer = streamed_text(call);
 		content->streamed = content->answer.data != NULL;
 		content->answer_cut = content->streamed && call->stream.recording.cut;
-	} else if (call->outcome == OUTCOME_SERVED && response->body_count) {
+	} else if (call->base.outcome == OUTCOME_SERVED && response->body_count) {
 		content->answer = beginning_of_answer(call);
 	}
 }
 
 /* Recordings and speech are not kept. */
-void keep_content(struct call *call)
+void keep_content(struct model_call *call)
 {
 	const struct workspace_settings *workspace = call->request->workspace;
 	struct content content;
@@ -313,7 +254,7 @@ void keep_content(struct call *call)
 		content.request = call->payload.body;
 	if (workspace->store_responses)
 		add_answer(call, &content);
-	if (call_has_guardrails(call))
+	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
 	scope = request_kept_scope(call->request);
 	content_keep(&call->shard->content, &scope, request_id(call->request), &content);

@@ -13,7 +13,7 @@ static bool is_ample(const struct limit_view *tightest, uint64_t amount)
 	       (tightest->remaining > tightest->limit / 2 && tightest->remaining / AMPLE_CALLS > amount);
 }
 
-static void note(struct call *call, uint64_t line, uint64_t least, uint64_t below)
+static void note(struct model_call *call, uint64_t line, uint64_t least, uint64_t below)
 {
 	const struct fact_level level = {.line = line, .least = least, .below = below};
 
@@ -36,7 +36,7 @@ static uint64_t full_pace_ns(uint64_t window_ns, uint64_t limit, uint64_t amount
 	return full_level(busy.busy_until_ns, limit_pace_fits_ns(&busy, 0, window_ns, limit, amount));
 }
 
-static void note_rate(struct call *call, const struct limit_request *limit, const struct limit_scope *scope,
+static void note_rate(struct model_call *call, const struct limit_request *limit, const struct limit_scope *scope,
 	enum limit_kind kind, uint64_t attempt)
 {
 	const struct limit_kind_row *row = &limit_kinds[kind];
@@ -52,7 +52,7 @@ static void note_rate(struct call *call, const struct limit_request *limit, cons
 }
 
 static __attribute__((noinline)) void note_all_rates(
-	struct call *call, const struct limit_request *limit, uint64_t attempt)
+	struct model_call *call, const struct limit_request *limit, uint64_t attempt)
 {
 	const struct limit_subject *subject = limit->subject;
 
@@ -62,7 +62,7 @@ static __attribute__((noinline)) void note_all_rates(
 				note_rate(call, limit, &subject->scopes[i], kind, attempt);
 }
 
-void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t attempt)
+void levels_note_rates(struct model_call *call, const struct limit_request *limit, uint64_t attempt)
 {
 	const struct limit_subject *subject = limit->subject;
 	const struct limit_answer *answer = &limit->answer;
@@ -125,14 +125,14 @@ static struct tightest find_tightest(const struct limit_request *key)
 }
 
 /* A price above the whole limit gets a note too, since a replay finds skipped candidates by their notes. */
-static void note_room(struct call *call, uint64_t line, int64_t limit_nusd, struct room room)
+static void note_room(struct model_call *call, uint64_t line, int64_t limit_nusd, struct room room)
 {
 	note(call, line, room.refused_nusd == INT64_MAX ? 0 : MAX(full_level(limit_nusd, room.refused_nusd), 1),
 		room.granted_nusd < 0 ? 0 : MAX(full_level(limit_nusd, room.granted_nusd), 1));
 }
 
 static void note_free_tokens(
-	struct call *call, const struct allowance *allowance, uint64_t tokens, bool were_all, uint64_t attempt)
+	struct model_call *call, const struct allowance *allowance, uint64_t tokens, bool were_all, uint64_t attempt)
 {
 	uint64_t level = allowance->tokens_a_month - MIN(tokens, allowance->tokens_a_month);
 
@@ -140,10 +140,10 @@ static void note_free_tokens(
 }
 
 /* Less its free part, which was not all of it. */
-static int64_t refused_price_nusd(struct call *call, const struct limit_price *price, uint64_t attempt)
+static int64_t refused_price_nusd(struct model_call *call, const struct limit_price *price, uint64_t attempt)
 {
 	const struct allowance *allowance = price->allowance;
-	unsigned month = budget_period(BUDGET_MONTHLY, call_day(call)) & 1;
+	unsigned month = budget_period(BUDGET_MONTHLY, call_day(&call->base)) & 1;
 	uint64_t taken, free_tokens;
 
 	if (!allowance || !price->tokens)
@@ -155,9 +155,9 @@ static int64_t refused_price_nusd(struct call *call, const struct limit_price *p
 }
 
 /* Where all was refused, the accounts before the one that said so had room for the first price. */
-static void note_budgets(struct call *call, const struct tightest *tightest, struct room room)
+static void note_budgets(struct model_call *call, const struct tightest *tightest, struct room room)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	struct room other = {
 		key->answer.over_budget && !key->ask.prices[0].allowance ? key->ask.prices[0].nusd : room.granted_nusd,
 		INT64_MAX};
@@ -177,9 +177,9 @@ static void note_budgets(struct call *call, const struct tightest *tightest, str
 	}
 }
 
-static void note_balance(struct call *call, struct room room, uint64_t attempt)
+static void note_balance(struct model_call *call, struct room room, uint64_t attempt)
 {
-	int64_t credit_nusd = call->limits.key.subject->balance->meter->credit_nusd;
+	int64_t credit_nusd = call->base.limits.key.subject->balance->meter->credit_nusd;
 	uint64_t credit = MAX(credit_nusd, MAX(room.granted_nusd, 0));
 
 	if (!FACTS_FIRST(&call->facts, FACT_CREDIT, &credit))
@@ -188,9 +188,9 @@ static void note_balance(struct call *call, struct room room, uint64_t attempt)
 }
 
 /* Of one candidate, behind which the call went on. Others may have settled before it asked again. */
-static void note_skipped(struct call *call, int64_t nusd, int64_t balance_nusd, uint64_t attempt)
+static void note_skipped(struct model_call *call, int64_t nusd, int64_t balance_nusd, uint64_t attempt)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	const struct balance_meter *balance = balance_nusd ? key->subject->balance->meter : NULL;
 	const struct tightest tightest = find_tightest(key);
 
@@ -203,17 +203,17 @@ static void note_skipped(struct call *call, int64_t nusd, int64_t balance_nusd, 
 			tightest.scope->limits_nusd[tightest.window], (struct room){-1, nusd});
 }
 
-void levels_note_extension(struct call *call, uint64_t attempt)
+void levels_note_extension(struct model_call *call, uint64_t attempt)
 {
 	note_skipped(call, call->limits.extension.nusd, call->limits.extension.balance_nusd, attempt);
 }
 
-static __attribute__((noinline)) void note_granted(struct call *call)
+static __attribute__((noinline)) void note_granted(struct model_call *call)
 {
-	const struct limit_ask *ask = &call->limits.key.ask;
-	const struct usage *used = &call->bill.total.usage;
+	const struct limit_ask *ask = &call->base.limits.key.ask;
+	const struct usage *used = &call->base.charge.usage;
 	const struct room room = {ask->nusd, INT64_MAX};
-	unsigned chosen = call->limits.key.answer.chosen;
+	unsigned chosen = call->base.limits.key.answer.chosen;
 	uint64_t wanted_tokens = MAX(ask->prices[chosen].tokens, used->prompt_tokens + used->completion_tokens);
 
 	note_budgets(call, &(struct tightest){0}, room);
@@ -228,9 +228,9 @@ static __attribute__((noinline)) void note_granted(struct call *call)
 	}
 }
 
-static __attribute__((noinline)) void note_refused(struct call *call)
+static __attribute__((noinline)) void note_refused(struct model_call *call)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	const struct tightest tightest = find_tightest(key);
 	struct room budgets = {-1, INT64_MAX}, balance = budgets;
 
@@ -260,13 +260,13 @@ static bool are_budgets_ample(const struct limit_subject *subject, int64_t nusd)
 	return true;
 }
 
-void levels_note_money(struct call *call)
+void levels_note_money(struct model_call *call)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 
 	if (key->answer.over_budget)
 		note_refused(call);
-	else if (call->limits.key_claim && !key->answer.admitted)
+	else if (call->base.limits.key_claim && !key->answer.admitted)
 		facts_mark(&call->facts, FACT_RATES_FIRST);
 	else if (key->answer.chosen || key->ask.hosted || !are_budgets_ample(key->subject, key->ask.nusd))
 		note_granted(call);
@@ -277,14 +277,14 @@ static uint64_t percent_of(int64_t nusd, int64_t percent)
 	return (uint64_t)howmany((__int128)nusd * percent, 100);
 }
 
-int64_t levels_month_percent(struct call *call)
+int64_t levels_month_percent(struct model_call *call)
 {
-	const struct limit_subject *subject = call_key_subject(call);
+	const struct limit_subject *subject = request_key_subject(call->request);
 	int64_t most = -1;
 
 	for (unsigned i = 0; i < subject->budget_count; i++) {
 		const struct budget_scope *scope = &subject->budgets[i];
-		int64_t percent = budget_month_percent(scope, 1, call_day(call)),
+		int64_t percent = budget_month_percent(scope, 1, call_day(&call->base)),
 			limit = scope->limits_nusd[BUDGET_MONTHLY];
 
 		if (percent >= 0)

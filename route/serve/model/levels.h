@@ -57,10 +57,10 @@ static inline uint64_t level_rate_line(const struct limit_scope *scope, enum lim
 }
 
 /* The limits have answered. */
-void levels_note_rates(struct call *call, const struct limit_request *limit, uint64_t attempt);
-void levels_note_extension(struct call *call, uint64_t attempt); /* that was refused */
-void levels_note_money(struct call *call);                       /* before it is settled */
+void levels_note_rates(struct model_call *call, const struct limit_request *limit, uint64_t attempt);
+void levels_note_extension(struct model_call *call, uint64_t attempt); /* that was refused */
+void levels_note_money(struct model_call *call);                       /* before it is settled */
 
-int64_t levels_month_percent(struct call *call); /* as budget_month_percent() of the key's budgets */
+int64_t levels_month_percent(struct model_call *call); /* as budget_month_percent() of the key's budgets */
 
 #endif

@@ -1,11 +1,12 @@
-/* What is counted of a call, and the metrics of requests, attempts and calls as Prometheus text. */
+/* What is counted and logged of a model call, and those metrics as Prometheus text. */
 #include "route/serve/model/internal.h"
 
-#include "core/metrics_print.h"
+#include "core/clock.h"
+#include "route/serve/attempt/trace.h"
+#include "route/serve/model/cache.h"
 #include "route/serve/model/guard.h"
-#include "route/outputs/telemetry/telemetry.h"
 
-static void count_by_model(const struct call *call, struct model_series *series)
+static void count_by_model(const struct model_call *call, struct model_series *series)
 {
 	const struct request *request = call->request;
 	const struct candidate *candidate = call->attempts.latest->candidate;
@@ -21,14 +22,14 @@ static void count_by_model(const struct call *call, struct model_series *series)
 	if (call->stream.first_content_ns)
 		series_record(&figures->first_token_ns, first_token_bounds_ns,
 			call->stream.first_content_ns - request->received_ns);
-	series_count_usage(figures, &call->bill.total.usage, call->bill.total.cost.total_nusd);
+	series_count_usage(figures, &call->base.charge.usage, call->base.charge.cost.total_nusd);
 }
 
-void call_count_usage(const struct call *call)
+void call_count_usage(const struct model_call *call)
 {
-	const struct charge *total = &call->bill.total;
-	struct call_metrics *metrics = &call->shard->metrics;
-	const struct telemetry *telemetry = call->shard->worker.services->telemetry;
+	const struct charge *total = &call->base.charge;
+	struct model_metrics *metrics = &call->shard->metrics;
+	const struct telemetry *telemetry = call->request->worker->services->telemetry;
 
 	if (telemetry && call->attempts.latest)
 		count_by_model(call, telemetry->series);
@@ -36,14 +37,13 @@ void call_count_usage(const struct call *call)
 	metric_add(&metrics->tokens[TOKENS_COMPLETION], total->usage.completion_tokens);
 	metric_add(&metrics->tokens[TOKENS_CACHED], total->usage.cached_tokens);
 	metric_add(&metrics->tokens[TOKENS_REASONING], total->usage.reasoning_tokens);
-	metric_add(&metrics->cost_nusd, (uint64_t)total->cost.total_nusd);
 }
 
-static void count_attempts(const struct call *call)
+static void count_attempts(const struct model_call *call)
 {
-	struct call_metrics *metrics = &call->shard->metrics;
+	struct model_metrics *metrics = &call->shard->metrics;
 
-	histogram_record(&metrics->overhead_ns, call->overhead_ns);
+	histogram_record(&metrics->overhead_ns, call->base.overhead_ns);
 	if (call->stream.first_content_ns)
 		histogram_record(&metrics->first_token_ns, call->stream.first_content_ns - call->request->received_ns);
 	if (call->attempts.count > 1)
@@ -51,7 +51,7 @@ static void count_attempts(const struct call *call)
 	call_count_usage(call);
 }
 
-static void count_guardrails(const struct guard *guard, struct call_metrics *metrics)
+static void count_guardrails(const struct guard *guard, struct model_metrics *metrics)
 {
 	for (const struct found_kind *kind = guard->kinds; kind; kind = kind->next)
 		metric_add(&metrics->guardrail_values, kind->count);
@@ -59,28 +59,48 @@ static void count_guardrails(const struct guard *guard, struct call_metrics *met
 		metric_add(&metrics->guardrail_blocks, 1);
 }
 
-void call_count_and_log(const struct call *call)
+static unsigned list_attempts(const struct model_call *call, struct log_field *fields)
+{
+	const struct attempt *latest = call->attempts.latest;
+	const struct failure *failure = call->attempts.failure;
+	uint64_t provider_ns = latest->whole.ended_ns - call->first_attempt.whole.begun_ns;
+	unsigned count = 0;
+
+	fields[count++] = LOG_TEXT("model", slice_of_string(latest->candidate->model->id));
+	fields[count++] = LOG_TEXT("provider", slice_of_string(latest->candidate->provider->name));
+	fields[count++] = LOG_INT("cost_nusd", call->base.charge.cost.total_nusd);
+	fields[count++] = LOG_INT("provider_us", provider_ns / NS_PER_US);
+	if (call->stream.first_content_ns)
+		fields[count++] =
+			LOG_INT("ttft_us", (call->stream.first_content_ns - call->request->received_ns) / NS_PER_US);
+	if (call->attempts.count > 1)
+		fields[count++] = LOG_INT("attempts", call->attempts.count);
+	if (failure)
+		fields[count++] = LOG_TEXT("provider_error", failure_name(failure));
+	if (failure && failure->status)
+		fields[count++] = LOG_INT("provider_status", failure->status);
+	return count;
+}
+
+void call_count_and_log(struct model_call *call)
 {
 	const struct request *request = call->request;
-	struct call_metrics *metrics = &call->shard->metrics;
+	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
+	unsigned count = call->attempts.latest && request_is_logged(request) ? list_attempts(call, fields) : 0;
 
-	metric_add(&metrics->requests[request->route->subject][status_class(request->status)], 1);
-	histogram_record(&metrics->latency_ns, request_now_ns(request) - request->received_ns);
 	if (call->attempts.latest)
 		count_attempts(call);
 	if (call->guard)
-		count_guardrails(&call->guard->guard, metrics);
-	call_report(call);
+		count_guardrails(&call->guard->guard, &call->shard->metrics);
+	/* The span has these two even if no receipt was written. */
+	call->base.receipt.stream = call->payload.stream;
+	call->base.receipt.requested_model = call->model_name;
+	call_done(&call->base, fields, count);
+	if (request->trace)
+		trace_push_attempts(request);
 }
 
 /* ---- over all shards ---- */
-
-static const char *class_label(unsigned index)
-{
-	static const char *const names[STATUS_CLASSES] = {"gone", "1xx", "2xx", "3xx", "4xx", "5xx"};
-
-	return names[index];
-}
 
 static const char *token_label(unsigned index)
 {
@@ -94,12 +114,9 @@ static const char *failure_label(unsigned index)
 	return failure_kind_name(index);
 }
 
-#define ROW(name, type, help, member) "tollgate_" name, type, help, .offset = offsetof(struct call_shard, member)
+#define ROW(name, type, help, member) "tollgate_" name, type, help, .offset = offsetof(struct model_shard, member)
 
 static const struct metrics_row rows[] = {
-	{ROW("pages_total", METRICS_COUNTER, "Other requests and early refusals by class of status.",
-		 worker.metrics.pages),
-		"class", class_label, STATUS_CLASSES},
 	{ROW("upstream_failures_total", METRICS_COUNTER, "Attempts that failed, by what failed.",
 		 attempts.metrics.failures),
 		"kind", failure_label, FAILURE_KINDS},
@@ -130,69 +147,42 @@ static const struct metrics_row rows[] = {
 		metrics.guardrail_hook_failures)},
 	{ROW("content_lost_total", METRICS_COUNTER,
 		"Prompts and answers that a workspace keeps, and that found no room.", content.lost)},
-	{ROW("receipts_skipped_total", METRICS_COUNTER, "Refusals beyond the bound, which left no receipt.",
-		metrics.receipts_skipped)},
-	{ROW("requests_in_flight", METRICS_GAUGE, "Requests that have begun and not ended.", worker.metrics.in_flight)},
-	{ROW("connections", METRICS_GAUGE, "Client connections open.", worker.metrics.connections)},
-	{ROW("upstream_connections", METRICS_GAUGE, "Connections open to providers.",
-		worker.metrics.upstream_connections)},
-	{ROW("request_duration_seconds", METRICS_HISTOGRAM, "From a call's head to the end of its answer.",
-		metrics.latency_ns)},
 	{ROW("overhead_seconds", METRICS_HISTOGRAM, "Time of a call that the gateway itself took.",
 		metrics.overhead_ns)},
 	{ROW("first_token_seconds", METRICS_HISTOGRAM, "From a stream's head to its first content.",
 		metrics.first_token_ns)},
 };
 
-static struct metrics_shards running_shards(
+static struct metrics_shards model_shards(
 	const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX])
 {
-	unsigned count = 0;
+	struct metrics_shards shards = call_shards(services, bases);
 
-	for (unsigned i = 0; i < services->shard_count; i++) {
-		struct worker *worker = atomic_load(&services->workers[i]);
-
-		if (worker)
-			bases[count++] = container_of(worker, struct call_shard, worker);
-	}
-	return (struct metrics_shards){.bases = bases, .count = count};
+	for (unsigned i = 0; i < shards.count; i++)
+		bases[i] = ((const struct call_shard *)bases[i])->models;
+	return shards;
 }
 
-uint64_t call_shards_sum(const struct services *services, size_t offset)
+struct metrics_shards cache_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX])
+{
+	struct metrics_shards shards = model_shards(services, bases);
+
+	for (unsigned i = 0; i < shards.count; i++)
+		bases[i] = ((const struct model_shard *)bases[i])->cache;
+	return shards;
+}
+
+uint64_t model_shards_sum(const struct services *services, size_t offset)
 {
 	const void *bases[SETTINGS_SHARDS_MAX];
 
-	return metrics_sum(running_shards(services, bases), offset);
+	return metrics_sum(model_shards(services, bases), offset);
 }
 
-static void print_requests(struct metrics_shards shards, struct text *text)
-{
-	metrics_print_head(text, "tollgate_requests_total", METRICS_COUNTER, "Calls by API and class of status.");
-	for (unsigned i = 0; i < API_COUNT * STATUS_CLASSES; i++) {
-		uint64_t value =
-			metrics_sum(shards, offsetof(struct call_shard, metrics.requests) + i * sizeof(metric));
-
-		if (!value)
-			continue;
-		text_literal(text, "tollgate_requests_total{api=\"");
-		text_add(text, receipt_api_name(i / STATUS_CLASSES));
-		text_literal(text, "\",class=\"");
-		text_string(text, class_label(i % STATUS_CLASSES));
-		text_literal(text, "\"} ");
-		text_u64(text, value);
-		text_char(text, '\n');
-	}
-}
-
-void call_metrics_print(const struct services *services, struct text *text)
+void model_metrics_print(const struct services *services, struct text *text)
 {
 	const void *bases[SETTINGS_SHARDS_MAX];
-	struct metrics_shards shards = running_shards(services, bases);
 
-	print_requests(shards, text);
-	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
-	metrics_print_head(text, "tollgate_cost_usd_total", METRICS_COUNTER, "What the calls cost, fee included.");
-	text_literal(text, "tollgate_cost_usd_total ");
-	text_usd(text, (int64_t)CALL_SHARDS_SUM(services, metrics.cost_nusd));
-	text_char(text, '\n');
+	metrics_print_rows(text, model_shards(services, bases), rows, sizeof(rows) / sizeof(rows[0]));
+	cache_metrics_print(cache_shards(services, bases), text);
 }

@@ -34,10 +34,10 @@ static bool asks_for_reasoning(const struct json_parser *json)
 	       chat_member_json(json, 0, SLICE("reasoning_effort")).data;
 }
 
-static void bound_unlimited(struct call *call)
+static void bound_unlimited(struct model_call *call)
 {
 	struct call_budget *budget = &call->budget;
-	uint32_t set_tokens = call->limits.key.subject->reserve_output_tokens;
+	uint32_t set_tokens = call->base.limits.key.subject->reserve_output_tokens;
 	uint64_t tokens = lower(set_tokens ? set_tokens : RESERVE_OUTPUT_TOKENS_DEFAULT, budget->endpoint_cap_tokens);
 
 	if (call->payload.api == API_RESPONSES)
@@ -56,7 +56,7 @@ bool output_may_lower_limit(const struct payload *payload)
 	       payload->counts.output_tokens > BUDGET_STEP_TOKENS;
 }
 
-void output_bound(struct call *call)
+void output_bound(struct model_call *call)
 {
 	struct call_budget *budget = &call->budget;
 	const struct payload *payload = &call->payload;
@@ -74,7 +74,7 @@ void output_bound(struct call *call)
 /* ---- the most ---- */
 
 /* Where the answer ends without a budget's doing; UINT64_MAX: nothing tells. */
-static uint64_t known_end_tokens(const struct call *call, const struct model_settings *model)
+static uint64_t known_end_tokens(const struct model_call *call, const struct model_settings *model)
 {
 	const struct payload_counts *counts = &call->payload.counts;
 	uint64_t tokens =
@@ -85,7 +85,7 @@ static uint64_t known_end_tokens(const struct call *call, const struct model_set
 	return lower(lower(tokens, model->defaults.max_tokens), call->budget.endpoint_cap_tokens);
 }
 
-static uint64_t whole_tokens(const struct call *call, const struct model_settings *model)
+static uint64_t whole_tokens(const struct model_call *call, const struct model_settings *model)
 {
 	uint64_t tokens = known_end_tokens(call, model);
 
@@ -93,7 +93,7 @@ static uint64_t whole_tokens(const struct call *call, const struct model_setting
 }
 
 /* Providers bill thoughts that they summarise or leave out, so a stream's bytes do not bound them. */
-static bool may_reason_unseen(const struct call *call, const struct candidate *candidate)
+static bool may_reason_unseen(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct model_traits *traits = &candidate->deployment->traits;
 
@@ -110,7 +110,7 @@ static bool may_reason_unseen(const struct call *call, const struct candidate *c
  * A meter sees an event only after it is bought, and one event may hold the whole answer. So it serves only where a cap
  * would be the greater harm: for a stream of completions that names no limit.
  */
-static bool can_meter(const struct call *call, const struct candidate *candidate)
+static bool can_meter(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct payload *payload = &call->payload;
 
@@ -119,20 +119,20 @@ static bool can_meter(const struct call *call, const struct candidate *candidate
 	       !may_reason_unseen(call, candidate);
 }
 
-uint64_t output_wanted_tokens(const struct call *call, const struct candidate *candidate)
+uint64_t output_wanted_tokens(const struct model_call *call, const struct candidate *candidate)
 {
 	return can_meter(call, candidate) ? call->budget.least_tokens : whole_tokens(call, candidate->model);
 }
 
 /* ---- money ---- */
 
-bool output_is_priced(const struct call *call, const struct candidate *candidate)
+bool output_is_priced(const struct model_call *call, const struct candidate *candidate)
 {
-	return (call->limits.key.subject->has_budget || price_is_hosted(call, candidate)) &&
+	return (call->base.limits.key.subject->has_budget || price_is_hosted(call, candidate)) &&
 	       !hourly_applies(candidate->provider, candidate->model); /* else all of its time is reserved */
 }
 
-static int64_t price_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens)
+static int64_t price_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens)
 {
 	int64_t nusd = price_most_nusd(call, model, call->budget.prompt_tokens, tokens * call->budget.answer_count);
 
@@ -143,12 +143,12 @@ static int64_t price_nusd(const struct call *call, const struct model_settings *
 	return MIN(nusd + side_extra_nusd(call, tokens), BUDGET_REQUEST_MAX_NUSD);
 }
 
-int64_t output_extra_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens)
+int64_t output_extra_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens)
 {
 	return price_nusd(call, model, tokens) - price_nusd(call, model, call->budget.least_tokens);
 }
 
-uint64_t output_paid_tokens(const struct call *call, const struct model_settings *model, int64_t spare_nusd)
+uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd)
 {
 	uint64_t paid = call->budget.least_tokens, too_many = whole_tokens(call, model);
 	/* A price at the ceiling may stand for any higher one. */
@@ -170,9 +170,9 @@ uint64_t output_paid_tokens(const struct call *call, const struct model_settings
 }
 
 /* In a cluster the money may be out of reach, and a hosted model may have free tokens: the owner shard weighs those. */
-int64_t output_ample_nusd(const struct call *call, const struct candidate *candidate)
+int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	const struct limit_subject *subject = call->limits.key.subject;
+	const struct limit_subject *subject = call->base.limits.key.subject;
 	struct portion_ask ask = {.portion = PORTION_TINY};
 	int64_t extra_nusd;
 
@@ -183,7 +183,7 @@ int64_t output_ample_nusd(const struct call *call, const struct candidate *candi
 	ask.wanted = candidate->most_nusd + extra_nusd;
 	if (subject->per_request_nusd >= 0 && ask.wanted > subject->per_request_nusd)
 		return 0;
-	return portion_of_budgets(subject->budgets, subject->budget_count, call_day(call), &ask) == ask.wanted
+	return portion_of_budgets(subject->budgets, subject->budget_count, call_day(&call->base), &ask) == ask.wanted
 		       ? extra_nusd
 		       : 0;
 }
@@ -191,7 +191,8 @@ int64_t output_ample_nusd(const struct call *call, const struct candidate *candi
 /* ---- the cap ---- */
 
 /* Some servers refuse a limit that the model does not have, or that does not fit its context beside the prompt. */
-static uint64_t acceptable_cap_tokens(const struct call *call, const struct model_settings *model, uint64_t tokens)
+static uint64_t acceptable_cap_tokens(
+	const struct model_call *call, const struct model_settings *model, uint64_t tokens)
 {
 	uint64_t window = model->context_window, prompt_tokens = MIN(call->budget.prompt_tokens, window);
 
@@ -203,13 +204,13 @@ static uint64_t acceptable_cap_tokens(const struct call *call, const struct mode
 	return lower(MAX(tokens, call->budget.least_tokens), call->budget.endpoint_cap_tokens);
 }
 
-void output_leave_open(struct call *call)
+void output_leave_open(struct model_call *call)
 {
 	call->budget.output_cap_tokens = call->budget.endpoint_cap_tokens;
 	call->budget.extend_at_bytes = 0;
 }
 
-void output_limit(struct call *call, const struct candidate *candidate, uint64_t tokens)
+void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
 {
 	struct call_budget *budget = &call->budget;
 	uint64_t end_tokens = known_end_tokens(call, candidate->model);

@@ -13,26 +13,26 @@
 bool output_may_lower_limit(const struct payload *payload);
 
 /* Sets call->budget's least output. The view holds the payload. */
-void output_bound(struct call *call);
+void output_bound(struct model_call *call);
 
 /* Whether a budget or a balance pays for the candidate by the token. */
-bool output_is_priced(const struct call *call, const struct candidate *candidate);
+bool output_is_priced(const struct model_call *call, const struct candidate *candidate);
 
 /* What so many tokens cost beyond the least. */
-int64_t output_extra_nusd(const struct call *call, const struct model_settings *model, uint64_t tokens);
+int64_t output_extra_nusd(const struct model_call *call, const struct model_settings *model, uint64_t tokens);
 
 /* What the model's whole output costs beyond the least, if the admission can reserve that without a thought; else 0. */
-int64_t output_ample_nusd(const struct call *call, const struct candidate *candidate);
+int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate);
 
 /* What an attempt should have reserved when it begins. */
-uint64_t output_wanted_tokens(const struct call *call, const struct candidate *candidate);
+uint64_t output_wanted_tokens(const struct model_call *call, const struct candidate *candidate);
 
 /* How many tokens the model may write, from the least to all, with `spare_nusd` beyond the least. */
-uint64_t output_paid_tokens(const struct call *call, const struct model_settings *model, int64_t spare_nusd);
+uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd);
 
 /* Sets the cap or the meter of the next attempt, for which so many tokens are reserved. */
-void output_limit(struct call *call, const struct candidate *candidate, uint64_t tokens);
-void output_leave_open(struct call *call); /* for one whose length costs no budget anything */
+void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens);
+void output_leave_open(struct model_call *call); /* for one whose length costs no budget anything */
 
 /* Where the gateway ended or capped the attempt's answer; 0: it did neither, or `attempt` is NULL. */
 uint64_t output_cap_told(const struct attempt *attempt);

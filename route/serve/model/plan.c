@@ -27,10 +27,11 @@ static bool is_list_of_names(const struct json_parser *json, json_ref list)
 	return true;
 }
 
-static enum call_step refuse_hint(struct call *call, struct slice param)
+static enum call_step refuse_hint(struct model_call *call, struct slice param)
 {
-	return call_refuse(call, api_error_of(400, SLICE("invalid_type"),
-					 SLICE("This routing hint has to be an array of provider names."), param));
+	return call_refuse(
+		&call->base, api_error_of(400, SLICE("invalid_type"),
+				     SLICE("This routing hint has to be an array of provider names."), param));
 }
 
 /* Where `name` stands in a list of strings; UINT_MAX: not there. */
@@ -46,7 +47,7 @@ static unsigned place_in(const struct json_parser *json, json_ref list, const ch
 	return UINT_MAX;
 }
 
-static uint8_t hinted_rank(struct call *call, json_ref exclude, json_ref prefer, const char *name)
+static uint8_t hinted_rank(struct model_call *call, json_ref exclude, json_ref prefer, const char *name)
 {
 	const struct json_parser *json = call->payload.json;
 	struct fact_provider_hint hint = {facts_name(slice_of_string(name)), place_in(json, prefer, name)};
@@ -62,7 +63,7 @@ static uint8_t hinted_rank(struct call *call, json_ref exclude, json_ref prefer,
 }
 
 /* The preferred ones in their order, then all others; those that hints or settings exclude not at all. */
-static enum call_step rank_providers(struct call *call)
+static enum call_step rank_providers(struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
 	const struct json_parser *json = call->payload.json;
@@ -81,7 +82,7 @@ static enum call_step rank_providers(struct call *call)
 		return refuse_hint(call, SLICE("x-routing-hints.prefer_providers"));
 	ranks = arena_alloc(&call->request->arena, settings->provider_count);
 	if (!ranks)
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < settings->provider_count; i++) {
 		const char *name = settings->providers[i].name;
 
@@ -98,7 +99,7 @@ static enum call_step rank_providers(struct call *call)
 
 /* What the request names has to exist and to be allowed. NULL: refused. */
 static const struct model_settings *add_named(
-	struct call *call, const struct plan_request *wanted, struct slice name, struct slice param)
+	struct model_call *call, const struct plan_request *wanted, struct slice name, struct slice param)
 {
 	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, name);
 
@@ -107,7 +108,7 @@ static const struct model_settings *add_named(
 		return NULL;
 	}
 	if (!call_may_use(call, model)) {
-		call->error = api_error_of(403, SLICE("model_not_allowed"),
+		call->base.error = api_error_of(403, SLICE("model_not_allowed"),
 			SLICE("This API key may not use this model. GET /v1/models lists those it may."), param);
 		return NULL;
 	}
@@ -115,7 +116,7 @@ static const struct model_settings *add_named(
 	return model;
 }
 
-static enum call_step add_chain(struct call *call, const struct plan_request *wanted, json_ref chain)
+static enum call_step add_chain(struct model_call *call, const struct plan_request *wanted, json_ref chain)
 {
 	const struct json_parser *json = call->payload.json;
 
@@ -132,7 +133,7 @@ static enum call_step add_chain(struct call *call, const struct plan_request *wa
 	return CALL_NEXT;
 }
 
-static enum call_step add_recalled_chain(struct call *call, const struct plan_request *wanted)
+static enum call_step add_recalled_chain(struct model_call *call, const struct plan_request *wanted)
 {
 	uint64_t name;
 
@@ -146,7 +147,7 @@ static enum call_step add_recalled_chain(struct call *call, const struct plan_re
 }
 
 /* Fallbacks of the configuration: those that this key may not use are skipped, and the receipt says so. */
-static void add_declared(struct call *call, const struct plan_request *wanted, const struct strings *names)
+static void add_declared(struct model_call *call, const struct plan_request *wanted, const struct strings *names)
 {
 	for (unsigned i = 0; i < names->count; i++) {
 		const struct model_settings *model =
@@ -161,7 +162,7 @@ static void add_declared(struct call *call, const struct plan_request *wanted, c
 	}
 }
 
-static enum call_step add_with_fallbacks(struct call *call, const struct plan_request *wanted)
+static enum call_step add_with_fallbacks(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct routing_defaults defaults =
 		routing_defaults(call->request->settings, call->request->workspace, call->request->key);
@@ -185,7 +186,7 @@ static enum call_step add_with_fallbacks(struct call *call, const struct plan_re
 }
 
 /* Some of OpenAI's models take certain chats through the Responses API alone. */
-static void choose_dialect(struct call *call, struct candidate *candidate)
+static void choose_dialect(struct model_call *call, struct candidate *candidate)
 {
 	const struct payload *payload = &call->payload;
 
@@ -206,7 +207,7 @@ static bool refuse_images(struct payload *payload)
 
 /* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
  */
-static bool can_serve(struct call *call, const struct candidate *candidate)
+static bool can_serve(struct model_call *call, const struct candidate *candidate)
 {
 	struct payload *payload = &call->payload;
 	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
@@ -229,7 +230,7 @@ static bool can_serve(struct call *call, const struct candidate *candidate)
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
-static struct slice find_reference(const struct call *call)
+static struct slice find_reference(const struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 
@@ -259,7 +260,7 @@ static bool is_shared(const struct request *request, const struct candidate *can
 
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
-	struct call *call = context;
+	struct model_call *call = context;
 	struct slice reference = call->body.survey.reference;
 
 	choose_dialect(call, candidate);
@@ -271,7 +272,7 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	return VERDICT_NOT_ALLOWED;
 }
 
-static uint64_t conversation_of(const struct call *call)
+static uint64_t conversation_of(const struct model_call *call)
 {
 	return sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id);
 }
@@ -281,7 +282,7 @@ static bool is_sticky(const struct payload *payload)
 	return sticky_is_needed(payload->json, payload_messages(payload));
 }
 
-static void stay_as_recalled(struct call *call, const struct plan_request *wanted)
+static void stay_as_recalled(struct model_call *call, const struct plan_request *wanted)
 {
 	uint64_t name;
 
@@ -293,7 +294,7 @@ static void stay_as_recalled(struct call *call, const struct plan_request *wante
 }
 
 /* Self-hosted replicas have an affinity of their own, which also bounds their load. */
-static void stay_with_credential(struct call *call, const struct plan_request *wanted)
+static void stay_with_credential(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct fleet_view *view = wanted->view;
 	const struct payload *payload = &call->payload;
@@ -332,9 +333,9 @@ static bool is_planned(const struct plan *plan, const char *entry)
 }
 
 /* What an endpoint's failover names beyond the deployments of its model and that model's fallbacks. */
-static void add_failover(struct call *call, const struct plan_request *wanted)
+static void add_failover(struct model_call *call, const struct plan_request *wanted)
 {
-	const struct strings *entries = &call->endpoint->settings->failover;
+	const struct strings *entries = &call->base.endpoint->settings->failover;
 	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, call->choice.model);
 
 	for (unsigned i = 0; i < entries->count; i++) {
@@ -359,7 +360,7 @@ static struct slice prompt_beginning(const struct payload *payload)
 }
 
 /* Of a large chat, everything that a candidate might ask for is worked out beforehand. */
-static void survey_payload(struct call *call)
+static void survey_payload(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
 	struct survey *survey = &call->body.survey;
@@ -375,11 +376,13 @@ static void survey_payload(struct call *call)
 	}
 }
 
-enum call_step plan_survey(struct call *call)
+enum call_step plan_survey(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	plan_begin(&call->plan);
 	if (payload_view(&call->payload) < 0)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	if (!call->facts.replayed) {
 		survey_payload(call);
 		if (side_survey_models(call) == CALL_REFUSE)
@@ -397,7 +400,7 @@ static uint64_t seed_of(const struct ulid *id)
 	return seed;
 }
 
-enum call_step plan_candidates(struct call *call)
+enum call_step plan_candidates(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct shard *shard = request->worker->shard;
@@ -432,33 +435,34 @@ enum call_step plan_candidates(struct call *call)
 /* ---- the step ---- */
 
 /* count_tokens for a model whose provider has no such call: the estimate that limits use, marked as one. */
-static enum call_step write_estimate(struct call *call)
+static enum call_step write_estimate(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	enum { BODY_BYTES = 256 };
 	struct text body = arena_text(&call->request->arena, BODY_BYTES);
 
 	if (payload_view(&call->payload) < 0)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	text_literal(&body, "{\"input_tokens\":");
 	text_u64(&body, payload_prompt_tokens(&call->payload));
 	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
 	text_add(&body, request_id(call->request));
 	text_literal(&body, "\",\"estimated\":true}}");
 	if (body.full)
-		return call_refuse_memory(call);
-	response_init(&call->response, call->request, 200, MEDIA_JSON);
-	response_set_body(&call->response, call->request, text_slice(&body));
+		return call_refuse_memory(base);
+	response_init(&base->response, call->request, 200, MEDIA_JSON);
+	response_set_body(&base->response, call->request, text_slice(&body));
 	return CALL_NEXT;
 }
 
-static enum call_step send_estimate(struct call *call)
+static enum call_step send_estimate(struct call *base)
 {
-	call->outcome = OUTCOME_ESTIMATED;
+	base->outcome = OUTCOME_ESTIMATED;
 	return CALL_RECEIPT;
 }
 
 /* A second candidate would need the whole recording again. */
-static enum call_step pass_or_gather(struct call *call)
+static enum call_step pass_or_gather(struct model_call *call)
 {
 	if (call->plan.candidate_count == 1) {
 		call->request->http->passing = true;
@@ -470,16 +474,17 @@ static enum call_step pass_or_gather(struct call *call)
 	return CALL_RECEIVE;
 }
 
-static enum call_step make_plan(struct call *call)
+static enum call_step make_plan(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct plan *plan = &call->plan;
 
 	recall_note_request(call);
 	if (plan_candidates(call) == CALL_REFUSE)
 		return call_note_refusal(call, CALL_REFUSE);
 	for (unsigned i = 0; i < plan->verdict_count; i++)
-		call->receipt.candidates[i] = plan->verdicts[i];
-	call->receipt.candidate_count = plan->verdict_count;
+		base->receipt.candidates[i] = plan->verdicts[i];
+	base->receipt.candidate_count = plan->verdict_count;
 	/* No fact holds a name from a request, so a replay leaves these refusals as they were. */
 	if (!call->facts.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
@@ -488,12 +493,12 @@ static enum call_step make_plan(struct call *call)
 	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
 		return call->facts.replayed
-			       ? send_estimate(call)
-			       : call_offload(call, call->payload.body.size, write_estimate, send_estimate);
+			       ? send_estimate(base)
+			       : call_offload(base, call->payload.body.size, write_estimate, send_estimate);
 	return call_note_refusal(call, plan_refuse_empty(call));
 }
 
-enum call_step step_plan(struct call *call)
+enum call_step step_plan(struct call *base)
 {
-	return call_offload(call, call_work_bytes(call), plan_survey, make_plan);
+	return call_offload(base, call_work_bytes(model_call_of(base)), plan_survey, make_plan);
 }

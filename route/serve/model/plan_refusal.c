@@ -41,7 +41,7 @@ static const struct api_error no_deployment = {.status = 503,
 	.message = SLICE_INIT("No deployment of this model can serve the call at the moment."),
 	.retry_after_s = 1};
 
-enum call_step plan_refuse_unknown(struct call *call, struct slice name, struct slice param)
+enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, struct slice param)
 {
 	enum { NEAR_BYTES = 768, FRAME_BYTES = 256 };
 	struct slice shown = api_error_excerpt(name, API_ERROR_NAME_BYTES_MAX);
@@ -59,12 +59,12 @@ enum call_step plan_refuse_unknown(struct call *call, struct slice name, struct 
 	} else {
 		text_literal(&message, "\". GET /v1/models lists what there is.");
 	}
-	return call_refuse(call,
+	return call_refuse(&call->base,
 		api_error_of(404, SLICE("model_not_found"),
 			text_or(&message, SLICE("There is no model of this name. GET /v1/models lists them.")), param));
 }
 
-static uint32_t retry_after_s(const struct call *call)
+static uint32_t retry_after_s(const struct model_call *call)
 {
 	uint64_t now_ns = request_now_ns(call->request), again_ns = call->plan.again_ns;
 	uint64_t seconds = again_ns > now_ns ? (again_ns - now_ns + NS_PER_S - 1) / NS_PER_S : 1;
@@ -73,21 +73,21 @@ static uint32_t retry_after_s(const struct call *call)
 }
 
 /* The client hears what an attempt would have come to. */
-enum call_step plan_refuse_for_now(struct call *call)
+enum call_step plan_refuse_for_now(struct model_call *call)
 {
 	uint32_t given = call->plan.verdicts_given & TEMPORARY;
 	struct api_error error = no_deployment;
 
 	if (given == 1u << VERDICT_NO_CREDENTIAL)
-		return call_refuse(call, failure_error(&(struct failure){.kind = FAILURE_CREDENTIAL}));
+		return call_refuse(&call->base, failure_error(&(struct failure){.kind = FAILURE_CREDENTIAL}));
 	if (call->plan.again_ns && !(given & ~RATE_LIMITED))
 		error = failure_error(
 			&(struct failure){.kind = call->plan.overloaded ? FAILURE_OVERLOADED : FAILURE_RATE_LIMITED});
 	error.retry_after_s = retry_after_s(call);
-	return call_refuse(call, error);
+	return call_refuse(&call->base, error);
 }
 
-static bool preferences_exclude(const struct call *call)
+static bool preferences_exclude(const struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
 
@@ -97,24 +97,24 @@ static bool preferences_exclude(const struct call *call)
 	return false;
 }
 
-static enum call_step refuse_lacking(struct call *call)
+static enum call_step refuse_lacking(struct model_call *call)
 {
 	struct api_error error = lasting[VERDICT_NO_CAPABILITY];
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
 	if (call->payload.problem.code.data)
-		return call_refuse(call, api_error_invalid(&call->payload.problem));
+		return call_refuse(&call->base, api_error_invalid(&call->payload.problem));
 	if (call->plan.lacks_streaming) {
 		error.param = SLICE("stream");
 		error.message =
 			SLICE("This model lacks the capability 'streaming'. Leave 'stream' out, or use another model.");
-		return call_refuse(call, error);
+		return call_refuse(&call->base, error);
 	}
 	text_literal(&message, "This model does not offer this API: it lacks the capability '");
 	text_string(&message, api_traits[call->payload.api].capability);
 	text_literal(&message, "'. Use another model.");
 	error.message = text_or(&message, error.message);
-	return call_refuse(call, error);
+	return call_refuse(&call->base, error);
 }
 
 static const struct api_error provider_not_allowed = {.status = 403,
@@ -135,7 +135,7 @@ static const struct api_error unbounded_reference = {.status = 400,
 	.message = SLICE_INIT("This API key has a budget, and the size of what the provider stores is not known. Send "
 			      "the content itself.")};
 
-enum call_step plan_refuse_empty(struct call *call)
+enum call_step plan_refuse_empty(struct model_call *call)
 {
 	const struct plan *plan = &call->plan;
 	enum receipt_verdict verdict;
@@ -143,21 +143,23 @@ enum call_step plan_refuse_empty(struct call *call)
 	if (plan->verdicts_given & TEMPORARY)
 		return plan_refuse_for_now(call);
 	if (plan->refused_reference.data) {
-		call->error = call_key_subject(call)->has_budget ? unbounded_reference : shared_credential;
-		call->error.param = plan->refused_reference;
+		call->base.error =
+			request_key_subject(call->request)->has_budget ? unbounded_reference : shared_credential;
+		call->base.error.param = plan->refused_reference;
 		return CALL_REFUSE;
 	}
 	if (plan->verdict_count == 0)
-		return call_refuse(call, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
+		return call_refuse(&call->base, call->choice.automatic ? lasting[VERDICT_NOT_ALLOWED] : no_deployment);
 	verdict = plan->verdicts[0].verdict;
 	if (verdict == VERDICT_EXCLUDED && call->body.survey.excludes)
-		return call_refuse(call, api_error_of(400, SLICE("providers_excluded"),
-						 SLICE("The hints exclude every provider of this model. Exclude fewer, "
-						       "or use another model."),
-						 SLICE("x-routing-hints.exclude_providers")));
+		return call_refuse(
+			&call->base, api_error_of(400, SLICE("providers_excluded"),
+					     SLICE("The hints exclude every provider of this model. Exclude fewer, "
+						   "or use another model."),
+					     SLICE("x-routing-hints.exclude_providers")));
 	if (verdict == VERDICT_EXCLUDED && preferences_exclude(call))
-		return call_refuse(call, provider_not_allowed);
+		return call_refuse(&call->base, provider_not_allowed);
 	if (verdict == VERDICT_NO_CAPABILITY)
 		return refuse_lacking(call);
-	return call_refuse(call, lasting[verdict].status ? lasting[verdict] : no_deployment);
+	return call_refuse(&call->base, lasting[verdict].status ? lasting[verdict] : no_deployment);
 }

@@ -1,6 +1,6 @@
 /*
- * The step that works out what a call has to reserve, while the view still holds its payload: whose limits and budgets
- * it is held against, the most that each candidate can cost, and its tokens.
+ * The step that works out what a call has to reserve, while the view still holds its payload: the most that
+ * each candidate can cost, and its tokens.
  */
 #include "route/serve/model/internal.h"
 
@@ -9,51 +9,14 @@
 #include "route/serve/model/recall.h"
 #include "route/serve/model/replayed.h"
 #include "route/serve/model/side_calls.h"
-#include "route/serve/model/user.h"
 #include "route/metering/money/budget_bound.h"
 #include "route/metering/money/hourly.h"
 #include "route/metering/money/price_extras.h"
 #include "route/serve/request/unpriced.h"
 
-/* ---- whose limits: both give NULL when memory is out ---- */
-
-static const struct limit_subject *with_endpoint(struct call *call, const struct limit_subject *subject)
-{
-	const struct limit_subject *endpoints = call->request->snapshot->limits->endpoints;
-	struct limit_subject *joined;
-
-	if (!call->endpoint || !endpoints)
-		return subject;
-	joined = arena_alloc(&call->request->arena, sizeof(*joined));
-	if (!joined)
-		return NULL;
-	return limit_subject_join(joined, subject, &endpoints[call->endpoint->number], call->endpoint->name.data)
-		       ? joined
-		       : subject;
-}
-
-static const struct limit_subject *with_tags(struct call *call, const struct limit_subject *subject)
-{
-	const struct workspace_settings *workspace = call->request->workspace;
-	uint32_t more = subject->tags && workspace ? call_budgeted_tags(call) & ~subject->own_tags : 0;
-	struct limit_subject *joined;
-
-	if (!more)
-		return subject;
-	joined = arena_alloc(&call->request->arena, sizeof(*joined));
-	if (!joined)
-		return NULL;
-	*joined = *subject;
-	joined->joined = true;
-	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
-		if (more & 1u << t)
-			limit_subject_add(joined, &subject->tags[t]);
-	return joined;
-}
-
 /* ---- money ---- */
 
-static bool may_hold_sound(const struct call *call)
+static bool may_hold_sound(const struct model_call *call)
 {
 	for (unsigned i = 0; call->body.prompt.has_unsure_image && i < call->plan.candidate_count; i++)
 		if (call->plan.candidates[i].provider->kind->image_may_be_recording)
@@ -62,7 +25,7 @@ static bool may_hold_sound(const struct call *call)
 }
 
 /* Only a request that could be charged a dearer rate is searched for one. */
-static uint32_t find_extras(const struct call *call)
+static uint32_t find_extras(const struct model_call *call)
 {
 	if (payload_is_media(&call->payload))
 		return PRICE_EXTRA_AUDIO;
@@ -72,7 +35,7 @@ static uint32_t find_extras(const struct call *call)
 	return 0;
 }
 
-static void bound_payload(struct call *call, struct prompt_bound *prompt)
+static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 {
 	const struct payload *payload = &call->payload;
 
@@ -97,17 +60,17 @@ static void bound_payload(struct call *call, struct prompt_bound *prompt)
 	}
 }
 
-static int64_t pieces_nusd(const struct call *call, const struct model_settings *model)
+static int64_t pieces_nusd(const struct model_call *call, const struct model_settings *model)
 {
 	struct usage pieces = recall_media_most(call);
 
 	pieces.prompt_tokens = pieces.completion_tokens = 0;
-	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(call))
+	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(&call->base))
 		.total_nusd;
 }
 
-int64_t price_most_nusd(
-	const struct call *call, const struct model_settings *model, uint64_t prompt_tokens, uint64_t output_tokens)
+int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+	uint64_t output_tokens)
 {
 	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
 	uint64_t predicted = call->budget.predicted_tokens * call->budget.answer_count;
@@ -120,33 +83,33 @@ int64_t price_most_nusd(
 	nusd = price_bound_nusd(&model->price,
 		&(struct price_bound){
 			prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras},
-		call_fee_ppm(call));
+		call_fee_ppm(&call->base));
 	if (payload_is_media(&call->payload))
 		nusd = add_nusd(nusd, pieces_nusd(call, model));
 	nusd = add_nusd(nusd, call->body.side.nusd);
 	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
 }
 
-bool price_is_hosted(const struct call *call, const struct candidate *candidate)
+bool price_is_hosted(const struct model_call *call, const struct candidate *candidate)
 {
-	return candidate->model->hosted && call->limits.key.subject->has_balance;
+	return candidate->model->hosted && call->base.limits.key.subject->has_balance;
 }
 
-static int64_t most_by_the_hour_nusd(const struct call *call, const struct candidate *candidate)
+static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	struct cost most = hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(call));
+	struct cost most = hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(&call->base));
 
-	return hourly_cap(most, call->limits.key.subject->per_request_nusd).total_nusd;
+	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd).total_nusd;
 }
 
 /* `bounded` reserves what a prompt's text usually comes to. A balance and a budget for one request stay strict. */
-static __attribute__((noinline)) void reserve_estimate(const struct call *call, struct candidate *candidate)
+static __attribute__((noinline)) void reserve_estimate(const struct model_call *call, struct candidate *candidate)
 {
 	struct prompt_bound prompt = call->body.prompt;
 	const struct model_settings *model = candidate->model;
 	uint64_t tokens;
 
-	if (!call->request->settings->cluster.enabled || call->limits.key.subject->per_request_nusd >= 0 ||
+	if (!call->request->settings->cluster.enabled || call->base.limits.key.subject->per_request_nusd >= 0 ||
 		model->hosted || hourly_applies(candidate->provider, model) || payload_is_media(&call->payload))
 		return;
 	prompt.bytes /= USAGE_BYTES_PER_TOKEN;
@@ -161,9 +124,10 @@ struct pricing {
 };
 
 /* Sets candidate->most_nusd. VERDICT_CHOSEN: it stays. */
-static enum receipt_verdict price_candidate(struct call *call, struct pricing *pricing, struct candidate *candidate)
+static enum receipt_verdict price_candidate(
+	struct model_call *call, struct pricing *pricing, struct candidate *candidate)
 {
-	const struct limit_subject *subject = call->limits.key.subject;
+	const struct limit_subject *subject = call->base.limits.key.subject;
 	const struct model_settings *model = candidate->model;
 	bool hourly = hourly_applies(candidate->provider, model);
 	uint64_t prompt_tokens;
@@ -203,41 +167,43 @@ static enum receipt_verdict price_candidate(struct call *call, struct pricing *p
 	return VERDICT_CHOSEN;
 }
 
-static enum call_step refuse_all(struct call *call, const struct pricing *pricing)
+static enum call_step refuse_all(struct model_call *call, const struct pricing *pricing)
 {
 	if (pricing->least_nusd != INT64_MAX)
-		return limit_refuse_per_request(call, pricing->least_nusd);
+		return limit_refuse_per_request(&call->base, pricing->least_nusd);
 	if (pricing->fast)
-		return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
-						 SLICE("This API key has a budget, and fast mode has no price. Leave "
-						       "out 'speed', or use a key without a budget."),
-						 SLICE("speed")));
+		return call_refuse(
+			&call->base, api_error_of(400, SLICE("price_unknown"),
+					     SLICE("This API key has a budget, and fast mode has no price. Leave "
+						   "out 'speed', or use a key without a budget."),
+					     SLICE("speed")));
 	if (pricing->side) {
-		call->error = *call->body.side.refusal;
-		call->error.param = call->body.side.field;
+		call->base.error = *call->body.side.refusal;
+		call->base.error.param = call->body.side.field;
 		return CALL_REFUSE;
 	}
 	if (pricing->unbounded)
-		return call_refuse(call,
+		return call_refuse(&call->base,
 			api_error_of(400, SLICE("unbounded_input"),
 				SLICE("This API key has a budget, and nothing tells how much input this field "
 				      "brings. Send the content itself, or use a key without a budget."),
 				call->body.prompt.unbounded.data ? call->body.prompt.unbounded : SLICE("messages")));
-	return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
-					 SLICE("This API key has a budget, and this model has no price. Use another "
-					       "model, or tell the gateway's operator."),
-					 SLICE("model")));
+	return call_refuse(
+		&call->base, api_error_of(400, SLICE("price_unknown"),
+				     SLICE("This API key has a budget, and this model has no price. Use another "
+					   "model, or tell the gateway's operator."),
+				     SLICE("model")));
 }
 
 /* The owner shard reserves for the first of them that fits. */
-static enum call_step list_prices(struct call *call)
+static enum call_step list_prices(struct model_call *call)
 {
 	const struct plan *plan = &call->plan;
-	struct limit_request *limit = &call->limits.key;
+	struct limit_request *limit = &call->base.limits.key;
 	struct limit_price *prices = arena_alloc(&call->request->arena, plan->candidate_count * sizeof(*prices));
 
 	if (!prices)
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < plan->candidate_count; i++)
 		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
 			.hosted = price_is_hosted(call, &plan->candidates[i]),
@@ -251,11 +217,13 @@ static enum call_step list_prices(struct call *call)
 	limit->ask.price_count = plan->candidate_count;
 	limit->ask.nusd = prices[0].nusd;
 	limit->ask.hosted = prices[0].hosted;
+	call->base.limits.advice = call->budget.open_ended ? NULL : "Allow fewer output tokens";
 	return CALL_NEXT;
 }
 
-static enum call_step price_candidates(struct call *call)
+static enum call_step price_candidates(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct pricing pricing = {.least_nusd = INT64_MAX};
 	struct plan *plan = &call->plan;
 	unsigned kept = 0;
@@ -274,11 +242,11 @@ static enum call_step price_candidates(struct call *call)
 
 /* ---- tokens ---- */
 
-static bool any_limit_counts_tokens(const struct call *call)
+static bool any_limit_counts_tokens(const struct model_call *call)
 {
 	const struct limit_subject *addresses = call->request->snapshot->limits->addresses;
 
-	if (call->limits.key.subject->counts_tokens || (addresses && addresses->counts_tokens))
+	if (call->base.limits.key.subject->counts_tokens || (addresses && addresses->counts_tokens))
 		return true;
 	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
 		const struct limit_subject *subject = credential_subject(call, &call->plan.candidates[i]);
@@ -289,9 +257,9 @@ static bool any_limit_counts_tokens(const struct call *call)
 	return false;
 }
 
-static void count_tokens(struct call *call)
+static void count_tokens(struct model_call *call)
 {
-	struct call_limits *limits = &call->limits;
+	struct model_limits *limits = &call->limits;
 
 	limits->prompt_tokens = recall_prompt_tokens(call);
 	if (!payload_wants_text(&call->payload))
@@ -302,15 +270,22 @@ static void count_tokens(struct call *call)
 
 /* ---- the step ---- */
 
-static bool counts_money(const struct call *call)
+static bool counts_money(const struct model_call *call)
 {
-	return call->limits.key.subject->has_budget || limits_count_balance(call);
+	const struct limit_subject *subject = call->base.limits.key.subject;
+
+	for (unsigned i = 0; subject->has_balance && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model->hosted)
+			return true;
+	return subject->has_budget;
 }
 
-static enum call_step measure_payload(struct call *call)
+static enum call_step measure_payload(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (payload_view(&call->payload) < 0)
-		return call_refuse_memory(call);
+		return call_refuse_memory(base);
 	if (any_limit_counts_tokens(call))
 		count_tokens(call);
 	if (counts_money(call))
@@ -318,23 +293,12 @@ static enum call_step measure_payload(struct call *call)
 	return CALL_NEXT;
 }
 
-const struct limit_subject *price_subject(struct call *call)
+enum call_step step_price(struct call *base)
 {
-	const struct limit_subject *subject = with_endpoint(call, call_key_subject(call));
+	struct model_call *call = model_call_of(base);
 
-	if (subject)
-		subject = with_tags(call, subject);
-	return subject && call->user ? call_with_user(call, subject) : subject;
-}
-
-enum call_step step_price(struct call *call)
-{
-	const struct limit_subject *subject = price_subject(call);
-
-	if (!subject)
-		return call_refuse_memory(call);
-	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
-	call->limits.key.ask = (struct limit_ask){0};
+	if (step_find_limits(base) == CALL_REFUSE)
+		return CALL_REFUSE;
 	if (call_is_cached(call)) {
 		recall_note_request(call);
 		facts_mark(&call->facts, FACT_CACHED);
@@ -342,5 +306,5 @@ enum call_step step_price(struct call *call)
 	}
 	if (!any_limit_counts_tokens(call) && !counts_money(call))
 		return CALL_NEXT;
-	return call_offload(call, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);
+	return call_offload(base, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);
 }

@@ -1,82 +1,81 @@
-/* The steps that take a call in: its head, its body, and what that asks for. */
+/* What a model call checks of its request's head, and the step that reads its body. */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
 #include "route/serve/attempt/upload.h"
-#include "route/serve/model/user.h"
-#include "route/serve/request/authenticate.h"
 
-enum call_step step_authenticate(struct call *call)
+enum call_step model_accept_head(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct request *request = call->request;
-	struct slice tags = request_header(request, SLICE("x-gateway-tags"));
 	bool form = api_traits[call->payload.api].form;
 
-	if (tags.size)
-		call->tags_header = arena_copy(&request->arena, tags);
-	if (tags.size && !call->tags_header.data)
-		return call_refuse_memory(call);
-	if (!request_authenticate(request, &call->error))
-		return CALL_REFUSE;
 	if (request->route->subject == API_ENDPOINT && endpoint_find_for_call(call) == CALL_REFUSE)
 		return CALL_REFUSE;
-	if (!request_check_media_type(request, form, &call->error))
+	if (!request_check_media_type(request, form, &base->error))
 		return CALL_REFUSE;
 	request->http->watched =
-		form && upload_is_possible(request) && !call_names_users(call) && !call_has_guardrails(call);
-	request->http->metered = true;
-	revocation_watch(call);
+		form && upload_is_possible(request) && !call_names_users(base) && !call_has_guardrails(base);
 	return CALL_NEXT;
 }
 
-enum call_step step_received(struct call *call)
+enum call_step step_model_received(struct call *base)
 {
-	struct services *services = call->request->worker->services;
+	struct model_call *call = model_call_of(base);
 
 	call->payload.complete_ns = request_now_ns(call->request);
 	if (!call->payload.upload)
 		call->payload.body = call->request->http->body;
-	if (atomic_load_explicit(&services->draining, memory_order_relaxed))
-		return call_refuse(
-			call, api_error_overloaded(SLICE("draining"),
-				      SLICE("This gateway is shutting down. Try again; another will answer.")));
-	if (!store_writable(services->store))
-		return call_refuse(call,
-			api_error_overloaded(SLICE("store_not_writable"),
-				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
-	return CALL_NEXT;
+	return step_received(base);
 }
 
-static bool read_form(struct call *call)
+/* The view of the payload stays for the first attempt. */
+static void finish_work(void *user)
+{
+	struct model_call *call = user;
+
+	call_finish_work(&call->base);
+	if (call->base.step > CALL_ATTEMPT)
+		payload_close_parser(&call->payload);
+}
+
+bool model_offload(struct call *base)
+{
+	return payload_offload(&model_call_of(base)->payload, call_run_work, finish_work, base);
+}
+
+static bool read_form(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
 
 	if (payload->upload)
-		return form_write_document(payload->form, call->request, &call->error);
-	payload->form = form_read(call->request, payload->body, &call->error);
+		return form_write_document(payload->form, call->request, &call->base.error);
+	payload->form = form_read(call->request, payload->body, &call->base.error);
 	return payload->form != NULL;
 }
 
-enum call_step call_read(struct call *call)
+enum call_step call_read(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (api_traits[call->payload.api].form && !read_form(call))
 		return CALL_REFUSE;
-	if (!payload_read(&call->payload, &call->error))
+	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;
 	if (!call->shadow) /* which asks another model than its body names */
 		call->model_name = arena_copy(&call->request->arena, call->payload.asked.model);
 	if (!call->model_name.data)
-		return call_refuse_memory(call);
-	return call->endpoint ? endpoint_bound_tokens(call) : CALL_NEXT;
+		return call_refuse_memory(base);
+	return base->endpoint ? endpoint_bound_tokens(call) : CALL_NEXT;
 }
 
-static enum call_step uncount(struct call *call)
+static enum call_step uncount(struct call *base)
 {
-	body_uncount(call);
+	body_uncount(base);
 	return CALL_NEXT;
 }
 
-enum call_step step_read(struct call *call)
+enum call_step step_read(struct call *base)
 {
-	return call_offload(call, call->payload.body.size, call_read, uncount);
+	return call_offload(base, model_call_of(base)->payload.body.size, call_read, uncount);
 }

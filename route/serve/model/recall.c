@@ -41,7 +41,7 @@ static uint64_t shape_of(const struct chat *chat)
 	       flag_if(chat->effort.data && !slice_equal(chat->effort, SLICE("none")), SHAPE_EFFORT);
 }
 
-const struct chat *recall_chat(struct call *call)
+const struct chat *recall_chat(struct model_call *call)
 {
 	const struct chat *chat = payload_chat(&call->payload), *begun = call->payload.chat;
 	struct fact_chat fact = {.shape = SHAPE_INVALID};
@@ -56,7 +56,7 @@ const struct chat *recall_chat(struct call *call)
 	return chat;
 }
 
-uint64_t recall_shape(struct call *call)
+uint64_t recall_shape(struct model_call *call)
 {
 	struct fact_chat fact = {0};
 	const struct chat *chat = recall_chat(call);
@@ -67,7 +67,7 @@ uint64_t recall_shape(struct call *call)
 	return fact.shape;
 }
 
-static bool make_chat(struct call *call)
+static bool make_chat(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
 	struct fact_chat fact = {.max_tokens = payload_output_tokens(payload)};
@@ -92,7 +92,7 @@ static bool make_chat(struct call *call)
 
 /* ---- the request ---- */
 
-static void note_media(struct call *call)
+static void note_media(struct model_call *call)
 {
 	const struct usage most = media_usage_most(&call->payload);
 	const struct fact_media fact = {
@@ -101,7 +101,7 @@ static void note_media(struct call *call)
 	FACTS_NOTE(&call->facts, FACT_MEDIA, &fact);
 }
 
-void recall_note_request(struct call *call)
+void recall_note_request(struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 	const struct payload_counts *counts = &payload->counts;
@@ -120,7 +120,7 @@ void recall_note_request(struct call *call)
 		note_media(call);
 }
 
-bool recall_request(struct call *call, const struct fact_request *request)
+bool recall_request(struct model_call *call, const struct fact_request *request)
 {
 	struct payload *payload = &call->payload;
 
@@ -136,7 +136,7 @@ bool recall_request(struct call *call, const struct fact_request *request)
 	return make_chat(call);
 }
 
-uint64_t recall_prompt_tokens(struct call *call)
+uint64_t recall_prompt_tokens(struct model_call *call)
 {
 	uint64_t by_size = howmany(payload_document(&call->payload).size, USAGE_BYTES_PER_TOKEN), tokens = by_size;
 
@@ -149,7 +149,7 @@ uint64_t recall_prompt_tokens(struct call *call)
 	return tokens;
 }
 
-struct usage recall_media_most(const struct call *call)
+struct usage recall_media_most(const struct model_call *call)
 {
 	struct fact_media fact = {0};
 
@@ -163,7 +163,7 @@ struct usage recall_media_most(const struct call *call)
 		.audio_ms = fact.audio_ms};
 }
 
-void recall_note_bound(struct call *call)
+void recall_note_bound(struct model_call *call)
 {
 	const struct prompt_bound *bound = &call->body.prompt;
 	const struct fact_bound fact = {.messages = bound->messages,
@@ -180,7 +180,7 @@ void recall_note_bound(struct call *call)
 	FACTS_NOTE(&call->facts, FACT_BOUND, &fact);
 }
 
-void recall_bound(struct call *call)
+void recall_bound(struct model_call *call)
 {
 	struct fact_bound fact = {.messages = 1};
 
@@ -200,7 +200,7 @@ void recall_bound(struct call *call)
 		.unbounded = fact.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
 }
 
-void recall_note_prefix(struct call *call)
+void recall_note_prefix(struct model_call *call)
 {
 	/* In the order in which providers cache them. */
 	static const char *const parts[] = {"tools", "system", "instructions", "messages", "input"};
@@ -225,7 +225,7 @@ void recall_note_prefix(struct call *call)
 
 /* ---- usage ---- */
 
-void recall_note_charge(struct call *call, enum fact_kind kind, const struct attempt *attempt)
+void recall_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt)
 {
 	const struct usage counted = cost_counted_usage(attempt), *usage = &counted;
 	struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),

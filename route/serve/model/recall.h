@@ -8,37 +8,37 @@
 #include "route/serve/model/call.h"
 
 /* For call_offload(). */
-static inline size_t call_work_bytes(const struct call *call)
+static inline size_t call_work_bytes(const struct model_call *call)
 {
 	return call->facts.replayed ? 0 : call->payload.body.size;
 }
 
 /* Marks a refusal as one that another configuration might not give. */
-static inline enum call_step call_note_refusal(struct call *call, enum call_step refusal)
+static inline enum call_step call_note_refusal(struct model_call *call, enum call_step refusal)
 {
 	facts_mark(&call->facts, FACT_REFUSED);
 	return refusal;
 }
 
 /* The second makes a payload without a document; false: memory is out. */
-void recall_note_request(struct call *call);
-bool recall_request(struct call *call, const struct fact_request *request);
+void recall_note_request(struct model_call *call);
+bool recall_request(struct model_call *call, const struct fact_request *request);
 
 /* The view holds the payload for these. */
-const struct chat *recall_chat(struct call *call); /* as payload_chat(); a replay's has no messages */
-uint64_t recall_shape(struct call *call);          /* as in struct fact_chat */
-uint64_t recall_prompt_tokens(struct call *call);
-struct usage recall_media_most(const struct call *call);
+const struct chat *recall_chat(struct model_call *call); /* as payload_chat(); a replay's has no messages */
+uint64_t recall_shape(struct model_call *call);          /* as in struct fact_chat */
+uint64_t recall_prompt_tokens(struct model_call *call);
+struct usage recall_media_most(const struct model_call *call);
 
 /* Of call->body.prompt and call->budget.price_extras. */
-void recall_note_bound(struct call *call);
-void recall_bound(struct call *call);
+void recall_note_bound(struct model_call *call);
+void recall_bound(struct model_call *call);
 
 /* Of a sample of long prompts, so that route/admin/recommendations/ can tell whether they begin alike. */
 enum { PREFIX_TOKENS = 1024, PREFIX_BYTES = PREFIX_TOKENS * USAGE_BYTES_PER_TOKEN, PREFIX_ONE_IN = 16 };
-void recall_note_prefix(struct call *call);
+void recall_note_prefix(struct model_call *call);
 
-void recall_note_charge(struct call *call, enum fact_kind kind, const struct attempt *attempt);
+void recall_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt);
 struct usage recall_usage(const struct fact_charge *charge);
 
 const struct model_settings *recall_model(const struct settings *settings, uint64_t name); /* or NULL */

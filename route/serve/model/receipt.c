@@ -1,4 +1,4 @@
-/* The step that writes a call's receipt. A new field of receipts is filled in here. */
+/* The fields of a receipt that only model calls have, and the facts that a replay needs. */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
@@ -13,12 +13,6 @@
 #include "route/serve/model/unfinished.h"
 #include "route/serve/request/unpriced.h"
 
-#include <assert.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
-enum { REFUSALS_PER_S = 10 };
-
 static struct slice optional(const char *string)
 {
 	return slice_of_string(string && string[0] ? string : NULL);
@@ -29,7 +23,7 @@ static struct slice credential_name(const struct candidate *candidate)
 	return candidate->credential ? optional(candidate->credential->name) : SLICE_NONE;
 }
 
-static uint64_t failure_flags(const struct call *call, const struct attempt *attempt)
+static uint64_t failure_flags(const struct model_call *call, const struct attempt *attempt)
 {
 	const struct failure *failure = &attempt->failure;
 	uint64_t flags =
@@ -46,7 +40,7 @@ static uint64_t failure_flags(const struct call *call, const struct attempt *att
 	return flags | (failure_is_final(failure) ? FAILED_FOR_GOOD : 0);
 }
 
-static void note_failure(struct call *call, const struct attempt *attempt)
+static void note_failure(struct model_call *call, const struct attempt *attempt)
 {
 	bool failed = attempt->state == ATTEMPT_FAILED;
 	const struct fact_failure fact = {.deployment = plan_attempt_name(attempt->candidate),
@@ -57,10 +51,10 @@ static void note_failure(struct call *call, const struct attempt *attempt)
 	FACTS_NOTE(&call->facts, FACT_FAILURE, &fact);
 }
 
-void receipt_add_attempt(struct call *call, const struct attempt *attempt)
+void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	struct receipt *receipt = &call->receipt;
+	struct receipt *receipt = &call->base.receipt;
 	bool failed = attempt->state == ATTEMPT_FAILED;
 
 	note_failure(call, attempt);
@@ -79,67 +73,23 @@ void receipt_add_attempt(struct call *call, const struct attempt *attempt)
 
 /* ---- its fields ---- */
 
-static void fill_caller(const struct call *call, struct receipt *receipt)
-{
-	const struct request *request = call->request;
-
-	receipt->request_id = request->id;
-	receipt->wall_ns = request->received_wall_ns;
-	receipt->node = request->worker->services->node;
-	receipt->region = optional(request->settings->region);
-	receipt->workspace = slice_of_string(request->key->workspace);
-	receipt->team = optional(request->key->team);
-	receipt->key_id = slice_of_string(request->key->id);
-	receipt->client_certificate = request->client_certificate;
-	receipt->api = request->route->subject;
-	receipt->endpoint = call->endpoint ? call->endpoint->name : SLICE_NONE;
-	receipt->stream = call->payload.stream;
-	receipt->requested_model = call->model_name;
-	receipt->tag_count = call_tags(call, receipt->tags);
-}
-
-static void fill_outcome(struct call *call, struct receipt *receipt)
-{
-	const struct request *request = call->request;
-	const struct charge *total = &call->bill.total;
-
-	receipt->status = (uint16_t)request->status;
-	if (request->status >= 400)
-		receipt->error = receipt_error_of(call);
-	receipt->client_gone = request->gone && !call->shadow;
-	receipt->latency_ns = request_now_ns(request) - request->received_ns;
-	receipt->ttft_ns = call->stream.first_content_ns ? call->stream.first_content_ns - request->received_ns : 0;
-	receipt->overhead_ns = call->overhead_ns;
-	receipt->prompt_tokens = total->usage.prompt_tokens;
-	receipt->completion_tokens = total->usage.completion_tokens;
-	receipt->cached_tokens = total->usage.cached_tokens;
-	receipt->reasoning_tokens = total->usage.reasoning_tokens;
-	receipt->tokens_estimated = total->usage.estimated;
-	receipt->free_tokens = total->free_tokens;
-	receipt->provider_cost_nusd = total->cost.provider_nusd;
-	receipt->platform_fee_nusd = total->cost.fee_nusd;
-	receipt->cost_incomplete = total->cost.incomplete;
-	receipt->cost_source = total->cost.source;
-	receipt->cache_status = call_cache_status(call);
-}
-
 /* What the baseline's model would have cost more for the same tokens; negative when it would have been cheaper. */
-static int64_t savings_nusd(const struct call *call, const struct attempt *attempt)
+static int64_t savings_nusd(const struct model_call *call, const struct attempt *attempt)
 {
 	const char *name = call->request->settings->routing.baseline_model;
 	const struct model_settings *baseline;
 	struct cost cost;
 
-	if (!name || payload_is_media(&call->payload) || call->bill.total.cost.source == COST_SOURCE_NONE)
+	if (!name || payload_is_media(&call->payload) || call->base.charge.cost.source == COST_SOURCE_NONE)
 		return 0;
 	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
 		return 0;
 	cost = cost_at_price(call, attempt, &baseline->price);
-	return cost.total_nusd - call->bill.total.cost.total_nusd;
+	return cost.total_nusd - call->base.charge.cost.total_nusd;
 }
 
-static struct slice fallback_reason(struct call *call)
+static struct slice fallback_reason(struct model_call *call)
 {
 	const struct slice fallback = SLICE("fallback after a failure");
 	struct text reason;
@@ -153,22 +103,22 @@ static struct slice fallback_reason(struct call *call)
 	return text_or(&reason, fallback);
 }
 
-static struct slice reason_of(struct call *call, const struct attempt *attempt)
+static struct slice reason_of(struct model_call *call, const struct attempt *attempt)
 {
 	if (attempt->cut)
 		return SLICE("the budget ended the stream");
 	if (call->attempts.broken)
 		return SLICE("the next candidate continued a broken stream");
-	if (call->outcome == OUTCOME_SERVED && call->receipt.attempt_count)
+	if (call->base.outcome == OUTCOME_SERVED && call->base.receipt.attempt_count)
 		return fallback_reason(call);
-	if (call->receipt.fallback_served)
+	if (call->base.receipt.fallback_served)
 		return SLICE("a fallback served, since the requested model was skipped");
 	if (call->choice.automatic)
 		return call->choice.reason;
 	return call->choice.rule ? SLICE("a rule named the model") : SLICE("the request named the model");
 }
 
-static void fill_route(struct call *call, const struct attempt *attempt, struct receipt *receipt)
+static void fill_route(struct model_call *call, const struct attempt *attempt, struct receipt *receipt)
 {
 	const struct candidate *candidate = attempt->candidate;
 
@@ -177,7 +127,7 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
 	receipt->fallback_served =
-		call_is_at_fallback(call) && (call->outcome == OUTCOME_SERVED || call->stream.first_content_ns);
+		call_is_at_fallback(call) && (call->base.outcome == OUTCOME_SERVED || call->stream.first_content_ns);
 	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
 		unpriced_warn(call->request->worker, candidate->model);
 	if (attempt->cut || attempt->options.output_cap_tokens)
@@ -190,7 +140,7 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 		receipt->reason = reason_of(call, attempt);
 	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->stream.first_content_ns))
 		receipt->finish_reason = slice_of(attempt->finish_reason, attempt->finish_reason_size);
-	if (call->outcome != OUTCOME_SERVED)
+	if (call->base.outcome != OUTCOME_SERVED)
 		return;
 	receipt->winner = receipt->model;
 	receipt->savings_nusd = savings_nusd(call, attempt);
@@ -200,26 +150,26 @@ static void fill_route(struct call *call, const struct attempt *attempt, struct 
 /* ---- its facts ---- */
 
 /* False: it ended for a reason that no plan, price or limit of its key has a part in. */
-static bool is_replayable(const struct call *call)
+static bool is_replayable(const struct model_call *call)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 	unsigned status = call->request->status;
 
-	if (call->attempts.latest || call->outcome == OUTCOME_SERVED || call->outcome == OUTCOME_ESTIMATED)
+	if (call->attempts.latest || call->base.outcome == OUTCOME_SERVED || call->base.outcome == OUTCOME_ESTIMATED)
 		return true;
-	if (call->outcome != OUTCOME_REFUSED)
+	if (call->base.outcome != OUTCOME_REFUSED)
 		return false;
 	if (facts_have(&call->facts, FACT_REFUSED))
-		return !call->limits.only_counted || (status != 429 && status != 401);
+		return !call->base.limits.only_counted || (status != 429 && status != 401);
 	/* By the status first: the owner shard may still be writing its answer to a call that was cut. */
 	return (status == 402 || status == 422 || status == 429) && key->asked && !key->answer.admitted;
 }
 
-static bool tokens_tell_charge(const struct call *call, const struct attempt *attempt)
+static bool tokens_tell_charge(const struct model_call *call, const struct attempt *attempt)
 {
 	const struct usage *usage = &attempt->usage;
 
-	return call->outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
+	return call->base.outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
 	       cost_is_plain(attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
 		       usage->characters | usage->audio_ms | usage->web_searches | usage->tier |
@@ -227,15 +177,15 @@ static bool tokens_tell_charge(const struct call *call, const struct attempt *at
 		       usage->image.completion_tokens);
 }
 
-static struct slice finish_facts(struct call *call)
+static struct slice finish_facts(struct model_call *call)
 {
-	const struct limit_request *key = &call->limits.key;
+	const struct limit_request *key = &call->base.limits.key;
 
 	if (!is_replayable(call))
 		return SLICE("");
 	if (call->bill.charged && !tokens_tell_charge(call, call->bill.charged))
 		recall_note_charge(call, FACT_CHARGE, call->bill.charged);
-	if (key->asked && !call->limits.only_counted) {
+	if (key->asked && !call->base.limits.only_counted) {
 		levels_note_rates(call, key, 0);
 		if (key->ask.price_count)
 			levels_note_money(call);
@@ -245,79 +195,31 @@ static struct slice finish_facts(struct call *call)
 	return slice_of(call->facts.bytes, call->facts.size);
 }
 
-/* ---- storing it ---- */
-
-/* The ration of one key and status is shared evenly by the shards; slots that collide share their count. */
-static bool take_ration(struct call *call)
+void model_fill_receipt(struct call *base)
 {
-	const struct request *request = call->request;
-	unsigned shard_count = request->worker->services->shard_count;
-	uint32_t second = (uint32_t)(request_now_ns(request) / NS_PER_S);
-	uint64_t hash = XXH3_64bits_withSeed(request->key->id, strlen(request->key->id), request->status);
-	struct refusal_slot *slot = &call->shard->refusals[(hash >> 48) % REFUSAL_SLOTS];
+	struct model_call *call = model_call_of(base);
+	struct receipt *receipt = &base->receipt;
 
-	if (slot->second != second || slot->key != request->key || slot->status != request->status)
-		*slot = (struct refusal_slot){.key = request->key, .status = request->status, .second = second};
-	return slot->count++ < (REFUSALS_PER_S + shard_count - 1) / shard_count;
-}
-
-/* Calls that cost nothing are rationed, so that nobody fills the disk for free. */
-static bool gets_receipt(struct call *call)
-{
-	if (!call->request->key)
-		return false;
-	if (call->attempts.latest || call->outcome == OUTCOME_FAILED || call->outcome == OUTCOME_REPLAYED ||
-		call_is_cached(call))
-		return true;
-	if (take_ration(call) && store_writable(call->request->worker->services->store))
-		return true;
-	metric_add(&call->shard->metrics.receipts_skipped, 1);
-	return false;
-}
-
-static void stored(struct store_ticket *ticket, int result)
-{
-	struct call *call = container_of(ticket, struct call, ticket);
-
-	call->receipt_lost = result < 0;
-	call_wake(call, CALL_RECEIPT);
-	request_release(call->request);
-}
-
-/* True: stored() follows. */
-static bool append(struct call *call)
-{
-	const struct worker *worker = call->request->worker;
-	int result;
-
-	fill_caller(call, &call->receipt);
-	fill_outcome(call, &call->receipt);
+	receipt->stream = call->payload.stream;
+	receipt->requested_model = call->model_name;
+	receipt->ttft_ns =
+		call->stream.first_content_ns ? call->stream.first_content_ns - call->request->received_ns : 0;
+	receipt->cache_status = call_cache_status(call);
 	if (call->attempts.latest)
-		fill_route(call, call->attempts.latest, &call->receipt);
+		fill_route(call, call->attempts.latest, receipt);
 	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))
 		auto_fill_receipt(call);
 	if (call->guard)
-		call->receipt.redactions = guard_counts(&call->guard->guard);
+		receipt->redactions = guard_counts(&call->guard->guard);
 	keep_content(call);
-	call->receipt.facts = finish_facts(call);
-	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
-	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
-	call->receipt_lost = result < 0;
-	if (result == 0)
-		request_hold(call->request);
-	return result == 0;
+	receipt->facts = finish_facts(call);
 }
 
-enum call_step step_receipt(struct call *call)
+enum call_step step_model_receipt(struct call *base)
 {
-	bool answer_waits = call->outcome == OUTCOME_SERVED || call->outcome == OUTCOME_FAILED;
-	bool pending;
+	struct model_call *call = model_call_of(base);
 
-	assert(call->outcome != OUTCOME_OPEN);
 	if (call->cache)
 		cache_end(call);
-	pending = gets_receipt(call) && append(call);
-	/* In this order: a crash in between leaves the receipt and the reservation, rather than neither. */
-	limits_settle(call);
-	return pending && answer_waits ? CALL_WAIT : CALL_NEXT;
+	return step_receipt(base);
 }

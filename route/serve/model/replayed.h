@@ -4,18 +4,15 @@
 
 #include "route/serve/model/internal.h"
 
-/* All whose limits hold the call. NULL: memory is out. */
-const struct limit_subject *price_subject(struct call *call);
-
 /* The two halves of bill_charge(), for an attempt whose usage is complete. */
-struct cost bill_cost(const struct call *call, struct attempt *attempt);
-void bill_add(struct call *call, struct attempt *attempt, struct cost cost);
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt);
+void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost);
 
 /* Reserves for an answer of so many tokens, as far as it draws on free tokens: a replay caps and cuts no answer. */
-void budget_draw_replayed(struct call *call, const struct candidate *candidate, uint64_t output_tokens);
+void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);
 
 /* These arrange the candidates that are left after a failure. False: none of them can continue a stream. */
-void attempts_reorder(struct call *call, const struct candidate *failed, const struct failure *failure);
-bool attempts_keep_prefill(struct call *call);
+void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure);
+bool attempts_keep_prefill(struct model_call *call);
 
 #endif

@@ -27,7 +27,7 @@ struct cache_key semantic_cache_key(const struct semantic_match *match)
 void semantic_restore_once(struct request *request)
 {
 	const struct services *services = request->worker->services;
-	struct cache_reindex *reindex = &container_of(request->worker, struct call_shard, worker)->cache->reindex;
+	struct cache_reindex *reindex = &call_shard_of(request->worker)->models->cache->reindex;
 	atomic_bool *begun = &services->cache_versions->reindex_begun;
 
 	if (atomic_load(begun) || atomic_exchange(begun, true))
@@ -39,7 +39,7 @@ void semantic_restore_once(struct request *request)
 	cache_reindex_start(reindex, request->worker->shard);
 }
 
-void call_semantic_send(struct call *call, enum semantic_verb verb, void (*done)(struct offload_job *job))
+void call_semantic_send(struct model_call *call, enum semantic_verb verb, void (*done)(struct offload_job *job))
 {
 	request_hold(call->request);
 	semantic_start(&call->semantic->job, verb, call->request->worker->shard, done);
@@ -58,14 +58,14 @@ static void on_reply(struct offload_job *job)
 	request_release(request);
 }
 
-static enum call_step miss(struct call *call)
+static enum call_step miss(struct model_call *call)
 {
-	return payload_view(&call->payload) < 0 ? call_refuse_memory(call) : CALL_NEXT;
+	return payload_view(&call->payload) < 0 ? call_refuse_memory(&call->base) : CALL_NEXT;
 }
 
 static call_step_function fetch_match;
 
-static enum call_step search(struct call *call, enum semantic_verb verb)
+static enum call_step search(struct model_call *call, enum semantic_verb verb)
 {
 	if (call->semantic->searches++ == SEARCHES_MAX)
 		return miss(call);
@@ -74,8 +74,9 @@ static enum call_step search(struct call *call, enum semantic_verb verb)
 	return CALL_WAIT;
 }
 
-static enum call_step judge_entry(struct call *call)
+static enum call_step judge_entry(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	enum cache_found found = cache_found(call);
 
 	if (found == CACHE_ABSENT)
@@ -84,11 +85,12 @@ static enum call_step judge_entry(struct call *call)
 		return miss(call);
 	call->cache->similarity_ppm = (uint32_t)(call->semantic->job.match.similarity * 1e6f + 0.5f);
 	call_semantic_draw(call);
-	return payload_view(&call->payload) < 0 ? call_refuse_memory(call) : cache_serve(call, CACHE_SEMANTIC);
+	return payload_view(&call->payload) < 0 ? call_refuse_memory(base) : cache_serve(call, CACHE_SEMANTIC);
 }
 
-static enum call_step fetch_match(struct call *call)
+static enum call_step fetch_match(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	struct call_semantic *semantic = call->semantic;
 	struct cache_key key = semantic_cache_key(&semantic->job.match);
 
@@ -97,16 +99,16 @@ static enum call_step fetch_match(struct call *call)
 	if (cache_key_equal(&key, &call->cache->key)) /* it has just missed, and is added again with the new answer */
 		return search(call, SEMANTIC_FIND_ANOTHER);
 	semantic->resume = judge_entry;
-	return cache_fetch(call, &key) == CALL_WAIT ? CALL_WAIT : judge_entry(call);
+	return cache_fetch(call, &key) == CALL_WAIT ? CALL_WAIT : judge_entry(base);
 }
 
-static enum call_step search_first(struct call *call)
+static enum call_step search_first(struct call *base)
 {
-	return search(call, SEMANTIC_FIND);
+	return search(model_call_of(base), SEMANTIC_FIND);
 }
 
 /* A completion continues its prompt's very words, so only chats are compared. */
-static bool is_eligible(const struct call *call)
+static bool is_eligible(const struct model_call *call)
 {
 	const struct call_cache *cache = call->cache;
 
@@ -114,12 +116,13 @@ static bool is_eligible(const struct call *call)
 	       cache->question.size;
 }
 
-enum call_step step_semantic(struct call *call)
+enum call_step step_semantic(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
 	const struct call_cache *cache = call->cache;
 	struct request *request = call->request;
 	struct call_semantic *semantic = is_eligible(call) ? arena_alloc(&request->arena, sizeof(*semantic)) : NULL;
-	struct call *shadow;
+	struct model_call *shadow;
 
 	if (!CONFIG(SEMANTIC_CACHE) || !semantic)
 		return CALL_NEXT;
@@ -130,19 +133,19 @@ enum call_step step_semantic(struct call *call)
 	semantic_restore_once(request);
 	shadow = embedding_start(request, &cache->policy.settings, &semantic->job.question, wake);
 	if (!shadow)
-		return search_first(call);
+		return search_first(base);
 	shadow_attribute(shadow, call);
 	shadow->shadow->may_be_stored = cache->writes;
 	return CALL_WAIT;
 }
 
-enum call_step step_semantic_resume(struct call *call)
+enum call_step step_semantic_resume(struct call *base)
 {
-	return call->semantic->resume(call);
+	return model_call_of(base)->semantic->resume(base);
 }
 
 /* A tool call acts on the words of its question, so it is never given to another one. */
-struct slice call_semantic_indexing(struct call *call)
+struct slice call_semantic_indexing(struct model_call *call)
 {
 	const struct question *question = &call->semantic->job.question;
 
@@ -151,7 +154,7 @@ struct slice call_semantic_indexing(struct call *call)
 	return cache_indexing_encode(question, &call->request->id, &call->request->arena);
 }
 
-void call_semantic_stored(struct call *call, const struct cache_entry *entry)
+void call_semantic_stored(struct model_call *call, const struct cache_entry *entry)
 {
 	struct semantic_job *job = &call->semantic->job;
 	struct semantic_answer *answer = &job->match.answer;

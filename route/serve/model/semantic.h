@@ -6,7 +6,7 @@
 #include "route/content/semantic/semantic.h"
 
 struct call_semantic {
-	struct call *call;
+	struct model_call *call;
 	call_step_function *resume; /* when the current wait ends */
 	unsigned searches;
 	struct slice verify_body; /* NULL data: the hit is not asked again */
@@ -14,17 +14,17 @@ struct call_semantic {
 };
 
 /* Holds the request, which done() releases. */
-void call_semantic_send(struct call *call, enum semantic_verb verb, void (*done)(struct offload_job *job));
+void call_semantic_send(struct model_call *call, enum semantic_verb verb, void (*done)(struct offload_job *job));
 struct cache_key semantic_cache_key(const struct semantic_match *match);
 
 /* The first use of the semantic cache refills its index, so that a gateway without one never reads all entries. */
 void semantic_restore_once(struct request *request);
 
-struct slice call_semantic_indexing(struct call *call); /* for its entry. NULL data: it is not to be indexed */
-void call_semantic_stored(struct call *call, const struct cache_entry *entry);
+struct slice call_semantic_indexing(struct model_call *call); /* for its entry. NULL data: it is not to be indexed */
+void call_semantic_stored(struct model_call *call, const struct cache_entry *entry);
 
 /* semantic_verify.c: before a hit is served, and after. The first takes the view. */
-void call_semantic_draw(struct call *call);
-void call_semantic_verify(struct call *call);
+void call_semantic_draw(struct model_call *call);
+void call_semantic_verify(struct model_call *call);
 
 #endif

@@ -40,15 +40,15 @@ void embedding_prepare_job(struct semantic_job *job, const struct request *reque
 		job->question.embedder_id = embedder_id(request, slice_of_string(settings->embedding_model));
 }
 
-static void read_vector(struct call *call, struct embedding *embedding)
+static void read_vector(struct model_call *call, struct embedding *embedding)
 {
-	const struct response *response = &call->response;
+	const struct response *response = &call->base.response;
 	struct json_parser *json = call->payload.json;
 	float numbers[VECTOR_DIMENSIONS_MAX];
 	uint32_t count = 0;
 	json_ref array;
 
-	if (call->outcome != OUTCOME_SERVED ||
+	if (call->base.outcome != OUTCOME_SERVED ||
 		iovec_bytes(response->body, response->body_count) > SHADOW_BODY_BYTES_MAX)
 		return;
 	if (json_parse_pieces(json, &call->request->arena, response->body, response->body_count) < 0 ||
@@ -66,7 +66,7 @@ static void read_vector(struct call *call, struct embedding *embedding)
 		vector_make(&embedding->question->vector, embedding->memory, numbers, count);
 }
 
-static void on_finished(struct call *call)
+static void on_finished(struct model_call *call)
 {
 	struct embedding *embedding = call->shadow->user;
 
@@ -84,14 +84,14 @@ static void on_deadline(struct timer *timer)
 	embedding->done(embedding->request);
 }
 
-static struct call *start_call(struct request *request, const char *model, struct slice text)
+static struct model_call *start_call(struct request *request, const char *model, struct slice text)
 {
 	enum { ESCAPED_BYTES = 6, FRAME_BYTES = 32 };
 	static const struct shadow_kind kind = {
 		SLICE_INIT("cache_embedding"), SLICE_INIT("the vector of the question of "), .finished = on_finished};
 	static const struct route route = {HTTP_POST, SLICE_INIT("/v1/embeddings"), .subject = API_EMBEDDINGS};
 	struct text body = arena_text(&request->arena, ESCAPED_BYTES * (strlen(model) + text.size) + FRAME_BYTES);
-	struct call *call;
+	struct model_call *call;
 
 	text_literal(&body, "{\"model\":");
 	text_json(&body, slice_of_string(model));
@@ -104,12 +104,12 @@ static struct call *start_call(struct request *request, const char *model, struc
 	return call;
 }
 
-struct call *embedding_start(struct request *request, const struct cache_settings *settings, struct question *question,
-	void (*done)(struct request *request))
+struct model_call *embedding_start(struct request *request, const struct cache_settings *settings,
+	struct question *question, void (*done)(struct request *request))
 {
 	struct embedding *embedding =
 		settings->embedding_model ? arena_alloc(&request->arena, sizeof(*embedding)) : NULL;
-	struct call *call = embedding ? start_call(request, settings->embedding_model, question->text) : NULL;
+	struct model_call *call = embedding ? start_call(request, settings->embedding_model, question->text) : NULL;
 
 	if (!call)
 		return NULL;

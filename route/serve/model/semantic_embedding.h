@@ -13,7 +13,7 @@ void embedding_prepare_job(struct semantic_job *job, const struct request *reque
  * Returns the shadow. done() follows, by the deadline at the latest, and the request is held until then. The question
  * has no vector if the call failed or is late. NULL: there is nothing to wait for.
  */
-struct call *embedding_start(struct request *request, const struct cache_settings *settings, struct question *question,
-	void (*done)(struct request *request));
+struct model_call *embedding_start(struct request *request, const struct cache_settings *settings,
+	struct question *question, void (*done)(struct request *request));
 
 #endif

@@ -15,7 +15,7 @@ static void remove_member(struct json_edits *edits, const struct json_parser *js
 }
 
 /* The same request, for a whole answer that begins no conversation. */
-static struct slice body_to_verify(struct call *call)
+static struct slice body_to_verify(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
 	struct json_edits edits;
@@ -31,14 +31,14 @@ static struct slice body_to_verify(struct call *call)
 	return json_edited_copy(&edits, payload->body, &call->request->arena);
 }
 
-static struct slice beginning_of_text(struct call *call, const struct cache_entry *entry)
+static struct slice beginning_of_text(struct model_call *call, const struct cache_entry *entry)
 {
 	struct slice text = cache_entry_text(entry, &call->request->arena, call->payload.json);
 
 	return slice_of(text.data, text.size < AGREEMENT_BYTES_MAX ? text.size : AGREEMENT_BYTES_MAX);
 }
 
-void call_semantic_draw(struct call *call)
+void call_semantic_draw(struct model_call *call)
 {
 	const struct call_cache *cache = call->cache;
 	struct call_semantic *semantic = call->semantic;
@@ -63,13 +63,13 @@ static void on_compared(struct offload_job *job)
 }
 
 /* An answer that failed or was cut proves nothing. One that calls a tool instead has no text, and so disagrees. */
-static void on_answered(struct call *shadow)
+static void on_answered(struct model_call *shadow)
 {
-	struct call *call = shadow->shadow->original->handler;
+	struct model_call *call = shadow->shadow->original->handler;
 	const struct attempt *attempt = shadow->attempts.latest;
 	struct cache_entry fresh = {.api = shadow->payload.api};
 
-	if (shadow->outcome != OUTCOME_SERVED ||
+	if (shadow->base.outcome != OUTCOME_SERVED ||
 		iovec_bytes(attempt->pieces, attempt->answer.piece_count) >= CACHE_WHOLE_BYTES_MAX)
 		return;
 	fresh.finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
@@ -80,12 +80,12 @@ static void on_answered(struct call *shadow)
 	call_semantic_send(call, SEMANTIC_VERIFY, on_compared);
 }
 
-void call_semantic_verify(struct call *call)
+void call_semantic_verify(struct model_call *call)
 {
 	static const struct shadow_kind kind = {SLICE_INIT("cache_verification"),
 		SLICE_INIT("a fresh answer, for comparison with "), .background = true, .finished = on_answered};
 	struct slice body = call->semantic->verify_body;
 
-	if (body.data && call->outcome == OUTCOME_SERVED && !call->request->gone && shadow_has_room(call))
+	if (body.data && call->base.outcome == OUTCOME_SERVED && !call->request->gone && shadow_has_room(call))
 		shadow_start(call->request, &kind, call->payload.api, call->cache->model->id, body);
 }

@@ -14,7 +14,7 @@ enum { SHADOWS_AT_ONCE = 8 /* in the background, on a shard */ };
 
 /* ---- what an answer says ---- */
 
-static struct slice join_texts(struct call *call, json_ref parts)
+static struct slice join_texts(struct model_call *call, json_ref parts)
 {
 	const struct json_parser *json = call->payload.json;
 	struct text joined = arena_text(&call->request->arena, json_raw(json, parts).size);
@@ -40,7 +40,7 @@ static json_ref content_of(const struct json_parser *json, enum api api)
 }
 
 /* As the model said it, before guardrails. Takes the view. NULL data: it has no text, or memory is out. */
-static struct slice text_of_answer(struct call *call)
+static struct slice text_of_answer(struct model_call *call)
 {
 	struct json_parser *json = call->payload.json;
 	const struct attempt *attempt = call->attempts.latest;
@@ -68,38 +68,39 @@ static void soon(struct shadow *shadow, timer_expired *function)
 
 static void start(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct shadow, timer)->call;
+	struct model_call *call = container_of(timer, struct shadow, timer)->call;
 
 	call->payload.body = call->request->http->body;
 	call->payload.complete_ns = request_now_ns(call->request);
-	call_start(call, CALL_READ);
+	call_start(&call->base, CALL_READ);
 }
 
 /* No client asked, so it is in no count of requests. */
 static void end(struct timer *timer)
 {
-	struct call *call = container_of(timer, struct shadow, timer)->call;
+	struct model_call *call = container_of(timer, struct shadow, timer)->call;
 
 	call_count_usage(call);
+	metric_add(&call->base.shard->metrics.cost_nusd, (uint64_t)call->base.charge.cost.total_nusd);
 	call->shard->shadow_count -= call->shadow->kind->background;
 	request_release(call->shadow->original);
 	request_release(call->request);
 }
 
-struct call *shadow_start(
+struct model_call *shadow_start(
 	struct request *original, const struct shadow_kind *kind, enum api api, const char *model, struct slice body)
 {
-	static const struct request_events events = {.freed = call_free};
+	static const struct request_events events = {.freed = model_call_free};
 	struct request *request = request_open_internal(original, body);
 	struct shadow *shadow;
 	struct text reason;
-	struct call *call;
+	struct model_call *call;
 
 	if (!request)
 		return NULL;
 	shadow = arena_alloc(&request->arena, sizeof(*shadow));
 	reason = arena_text(&request->arena, kind->reason.size + REQUEST_ID_BYTES);
-	call = shadow && !reason.full ? call_make(request, api) : NULL;
+	call = shadow && !reason.full ? model_call_make(request, api) : NULL;
 	if (!call) {
 		request_release(request);
 		return NULL;
@@ -109,22 +110,23 @@ struct call *shadow_start(
 	*shadow = (struct shadow){.kind = kind, .original = original, .call = call};
 	text_add(&reason, kind->reason);
 	text_add(&reason, request_id(original));
-	call->receipt.reason = text_slice(&reason);
+	call->base.receipt.reason = text_slice(&reason);
 	call->model_name = slice_of_string(model);
 	call->shadow = shadow;
+	call->base.own_tag = kind->name;
 	call->shard->shadow_count += kind->background;
 	soon(shadow, start);
 	return call;
 }
 
-void shadow_attribute(struct call *shadow, const struct call *original)
+void shadow_attribute(struct model_call *shadow, const struct model_call *original)
 {
-	shadow->user = original->user;
-	shadow->receipt.user = original->receipt.user;
-	shadow->tags_header = original->tags_header;
+	shadow->base.user = original->base.user;
+	shadow->base.receipt.user = original->base.receipt.user;
+	shadow->base.tags_header = original->base.tags_header;
 }
 
-bool shadow_has_room(const struct call *original)
+bool shadow_has_room(const struct model_call *original)
 {
 	return original->shard->shadow_count < SHADOWS_AT_ONCE &&
 	       original->payload.body.size <= SHADOW_BODY_BYTES_MAX &&
@@ -133,20 +135,20 @@ bool shadow_has_room(const struct call *original)
 
 /* ---- which calls get one ---- */
 
-static bool is_drawn(const struct call *call)
+static bool is_drawn(const struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct call_choice *choice = &call->choice;
 	uint32_t percent = request->settings->routing.more.shadow_percent;
 
-	return percent && call->attempts.latest && call->outcome == OUTCOME_SERVED && choice->automatic &&
+	return percent && call->attempts.latest && call->base.outcome == OUTCOME_SERVED && choice->automatic &&
 	       choice->scored && choice->score.bucket == BUCKET_SIMPLE && !call->payload.stream && !request->gone &&
-	       !call->endpoint && !call->payload.conversation &&
+	       !call->base.endpoint && !call->payload.conversation &&
 	       rand_below(&request->worker->shard->rand, 100) < percent;
 }
 
 /* Of those that might have served the request; NULL: none is better than the one that did. */
-static const struct model_settings *better_model(const struct call *call)
+static const struct model_settings *better_model(const struct model_call *call)
 {
 	const struct model_settings *best = call->attempts.latest->candidate->model;
 
@@ -156,20 +158,20 @@ static const struct model_settings *better_model(const struct call *call)
 	return best == call->attempts.latest->candidate->model ? NULL : best;
 }
 
-static void compare(struct call *call)
+static void compare(struct model_call *call)
 {
-	const struct call *original = call->shadow->original->handler;
-	struct fact_agreement agreement = {.model = facts_name(original->receipt.winner)};
+	const struct model_call *original = call->shadow->original->handler;
+	struct fact_agreement agreement = {.model = facts_name(original->base.receipt.winner)};
 
-	if (call->outcome != OUTCOME_SERVED)
+	if (call->base.outcome != OUTCOME_SERVED)
 		return;
 	agreement.permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
 	FACTS_NOTE(&call->facts, FACT_AGREEMENT, &agreement);
 }
 
-static void count(struct call *call)
+static void count(struct model_call *call)
 {
-	struct call_metrics *metrics = &call->shard->metrics;
+	struct model_metrics *metrics = &call->shard->metrics;
 	struct fact_agreement agreement;
 
 	if (!FACTS_FIRST(&call->facts, FACT_AGREEMENT, &agreement)) {
@@ -181,14 +183,14 @@ static void count(struct call *call)
 	metric_add(&metrics->shadows_agreed, agreement.permille >= AGREEMENT_MUCH_PERMILLE);
 }
 
-static void cast(struct call *call)
+static void cast(struct model_call *call)
 {
 	static const struct shadow_kind kind = {SLICE_INIT("shadow"),
 		SLICE_INIT("the better model, for comparison with "), .background = true, .note = compare,
 		.finished = count};
 	const struct model_settings *model = better_model(call);
 	struct slice text = model ? text_of_answer(call) : SLICE_NONE, *answer;
-	struct call *shadow = NULL;
+	struct model_call *shadow = NULL;
 
 	if (!text.size)
 		return;
@@ -203,8 +205,10 @@ static void cast(struct call *call)
 		metric_add(&call->shard->metrics.shadows_left_out, 1);
 }
 
-enum call_step step_shadow(struct call *call)
+enum call_step step_shadow(struct call *base)
 {
+	struct model_call *call = model_call_of(base);
+
 	if (call->shadow) {
 		call->shadow->kind->finished(call);
 		soon(call->shadow, end);

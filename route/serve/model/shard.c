@@ -1,31 +1,61 @@
-/* What the calls of one shard share: see shard.h. */
+/* What the model calls of one shard share, their memory included: see shard.h. */
 #include "route/serve/model/shard.h"
 
 #include "route/routing/auto/analysis.h"
 #include "route/content/cache/shard.h"
-#include "route/serve/model/steps.h"
+#include "route/serve/model/call.h"
 #include "route/content/guardrails/guard.h"
 
+#include <assert.h>
 #include <errno.h>
 
-int call_shard_init(struct call_shard *shard)
+int model_shard_init(struct model_shard *shard, struct call_shard *calls)
 {
-	shard->steps = call_steps;
-	revocation_init(&shard->revocation);
+	calls->models = shard;
+	shard->kind = &model_call_kind;
 	list_init(&shard->usage_waits);
-	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
-	shard->bodies.by_address.seed = shard->bodies.by_workspace.seed;
 	shard->terms = analysis_terms_make();
 	shard->cache = cache_shard_open();
 	return shard->cache && shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
 }
 
-void call_shard_fini(struct call_shard *shard)
+void model_shard_fini(struct model_shard *shard)
 {
 	attempt_shard_fini(&shard->attempts);
 	cache_shard_close(shard->cache);
 	guard_tools_close(shard->guard_tools);
 	analysis_terms_free(shard->terms);
 	spares_fini(&shard->spare_calls);
-	spares_fini(&shard->worker.spare_requests);
+}
+
+struct model_call *model_call_make(struct request *request, enum api api)
+{
+	struct model_shard *shard = call_shard_of(request->worker)->models;
+	struct model_call *call = spares_take(&shard->spare_calls, sizeof(*call));
+	size_t from = offsetof(struct model_call, request), to = offsetof(struct model_call, limits.credential);
+
+	request->dialect = dialect_of_api(api);
+	if (!call)
+		return NULL;
+	call_init(&call->base, shard->kind, request);
+	memset((char *)call + from, 0, to - from);
+	limit_request_clear(&call->limits.credential);
+	facts_begin(&call->facts);
+	call->request = call->payload.request = request;
+	call->shard = shard;
+	call->payload.json = request->worker->json;
+	call->payload.api = api;
+	call->attempts.unused = &call->first_attempt;
+	return call;
+}
+
+void model_call_free(struct request *request)
+{
+	struct model_call *call = request->handler;
+
+	assert(!timer_armed(&call->stream.keepalive_timer) && !timer_armed(&call->attempts.hedge_timer));
+	if (call->attempts.latest)
+		attempt_forget_answer(call->attempts.latest);
+	call_fini(&call->base);
+	spares_give(&call->shard->spare_calls, call);
 }

@@ -72,7 +72,7 @@ struct speaker {
 };
 
 struct cost_sum {
-	const struct call *call;
+	const struct model_call *call;
 	const struct candidate *candidate;
 	struct sides *sides;
 	uint64_t limit_tokens;  /* the request's, or what that is lowered to */
@@ -92,7 +92,7 @@ static int64_t pass_nusd(const struct cost_sum *sum, const struct speaker *speak
 
 	if (speaker->context_window_tokens)
 		bound.prompt_tokens = MIN(bound.prompt_tokens, speaker->context_window_tokens);
-	return price_bound_nusd(speaker->price, &bound, call_fee_ppm(sum->call));
+	return price_bound_nusd(speaker->price, &bound, call_fee_ppm(&sum->call->base));
 }
 
 static void add_passes(struct cost_sum *sum, const struct speaker *speaker, uint64_t output_tokens, uint64_t passes)
@@ -188,7 +188,7 @@ static void add_turn(struct cost_sum *sum, const struct speaker *speaker)
 /* Beyond the one plain pass that every call reserves. 0 for a candidate that its own price or prompt refuses. */
 static int64_t candidate_nusd(struct cost_sum *sum)
 {
-	const struct call *call = sum->call;
+	const struct model_call *call = sum->call;
 	const struct model_settings *model = sum->candidate->model;
 	const struct sides *sides = sum->sides;
 	struct speaker speaker = speaker_of(model, request_limit_tokens(sum));
@@ -229,7 +229,7 @@ static void list_side(void *context, const struct side_call *side)
 		refuse(sides, unbounded, side);
 }
 
-static int64_t most_nusd(const struct call *call, struct sides *sides, uint64_t limit_tokens)
+static int64_t most_nusd(const struct model_call *call, struct sides *sides, uint64_t limit_tokens)
 {
 	int64_t most = 0;
 
@@ -242,7 +242,7 @@ static int64_t most_nusd(const struct call *call, struct sides *sides, uint64_t 
 	return most;
 }
 
-int64_t side_extra_nusd(const struct call *call, uint64_t limit_tokens)
+int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens)
 {
 	struct sides sides = *call->body.side.growing;
 	int64_t nusd = most_nusd(call, &sides, limit_tokens);
@@ -269,7 +269,7 @@ static const struct sides *copy_sides(struct arena *arena, const struct sides *s
 }
 
 /* Fallbacks inherit the request's limit and advisors read its answer, so a lower limit makes them cheaper too. */
-static __attribute__((noinline)) struct side_bound bound_of(struct call *call, struct sides *sides)
+static __attribute__((noinline)) struct side_bound bound_of(struct model_call *call, struct sides *sides)
 {
 	struct side_bound bound = {0};
 
@@ -282,7 +282,7 @@ static __attribute__((noinline)) struct side_bound bound_of(struct call *call, s
 	return bound;
 }
 
-void side_bound(struct call *call)
+void side_bound(struct model_call *call)
 {
 	struct sides sides; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_side, &sides};

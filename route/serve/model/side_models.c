@@ -14,7 +14,7 @@ bool side_names(const struct candidate *candidate, struct slice name, const stru
 }
 
 /* Lists speak of configured models, so they allow no other name, and no choice that is left to the provider. */
-static bool may_use_name(const struct call *call, const struct candidate *candidate, struct slice name)
+static bool may_use_name(const struct model_call *call, const struct candidate *candidate, struct slice name)
 {
 	const struct settings *settings = call->request->settings;
 
@@ -50,7 +50,7 @@ static void list_model(void *context, const struct side_call *side)
 		models->list[SIDE_MODELS_MAX - 1] = (struct side_model){.field = side->field};
 }
 
-enum call_step side_survey_models(struct call *call)
+enum call_step side_survey_models(struct model_call *call)
 {
 	struct request *request = call->request;
 	struct side_models models; /* its list is not cleared, since most calls have no entry */
@@ -66,12 +66,12 @@ enum call_step side_survey_models(struct call *call)
 		return CALL_NEXT;
 	call->body.survey.side_models = arena_alloc(&request->arena, sizeof(models));
 	if (!call->body.survey.side_models)
-		return call_refuse_memory(call);
+		return call_refuse_memory(&call->base);
 	*call->body.survey.side_models = models;
 	return CALL_NEXT;
 }
 
-static bool all_candidates_may_use(const struct call *call, struct slice name)
+static bool all_candidates_may_use(const struct model_call *call, struct slice name)
 {
 	const struct plan *plan = &call->plan;
 
@@ -81,17 +81,17 @@ static bool all_candidates_may_use(const struct call *call, struct slice name)
 	return true;
 }
 
-enum call_step side_check_models(struct call *call)
+enum call_step side_check_models(struct model_call *call)
 {
 	const struct side_models *models = call->body.survey.side_models;
 
 	for (unsigned i = 0; models && i < models->count; i++)
 		if (!all_candidates_may_use(call, models->list[i].name))
-			return call_refuse(
-				call, api_error_of(403, SLICE("model_not_allowed"),
-					      SLICE("A fallback, a tool or 'svg' reaches a model that this API key may "
-						    "not use. "
-						    "Name one that GET /v1/models lists, by its provider's name."),
-					      models->list[i].field));
+			return call_refuse(&call->base,
+				api_error_of(403, SLICE("model_not_allowed"),
+					SLICE("A fallback, a tool or 'svg' reaches a model that this API key may "
+					      "not use. "
+					      "Name one that GET /v1/models lists, by its provider's name."),
+					models->list[i].field));
 	return CALL_NEXT;
 }

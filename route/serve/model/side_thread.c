@@ -24,7 +24,7 @@ static const struct api_error homeless = REFUSAL(
 /* Verdicts that keep every turn away from a deployment. Any other stands for a place where a turn might go. */
 enum { NEVER_CALLED = 1u << VERDICT_NOT_ALLOWED | 1u << VERDICT_EXCLUDED | 1u << VERDICT_RESIDENCY };
 
-bool thread_is_asked(const struct call *call)
+bool thread_is_asked(const struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 
@@ -33,7 +33,7 @@ bool thread_is_asked(const struct call *call)
 }
 
 /* A request is written anew, without its thread, where a forced tool has to stand in for its format. */
-static bool passes_as_it_is(const struct call *call, const struct candidate *candidate)
+static bool passes_as_it_is(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref format = json_member(json, json_member(json, 0, SLICE("output_config")), SLICE("format"));
@@ -44,7 +44,7 @@ static bool passes_as_it_is(const struct call *call, const struct candidate *can
 }
 
 /* Planning has skipped shared credentials, since a thread is a reference (route/routing/deployments/references.h). */
-static bool has_one_home(const struct call *call)
+static bool has_one_home(const struct model_call *call)
 {
 	const struct plan *plan = &call->plan;
 
@@ -56,20 +56,20 @@ static bool has_one_home(const struct call *call)
 }
 
 /* A placeholder from an earlier turn could not be put back, and its name would stand for another value. */
-static bool masks(const struct call *call)
+static bool masks(const struct model_call *call)
 {
 	return call->guard && call->guard->guard.policy.searches_requests &&
 	       call->guard->guard.policy.action == GUARD_MASK;
 }
 
-enum call_step thread_check(struct call *call)
+enum call_step thread_check(struct model_call *call)
 {
 	if (!thread_is_asked(call))
 		return CALL_NEXT;
 	if (masks(call))
-		return call_refuse(call, masked);
+		return call_refuse(&call->base, masked);
 	if (!kept_allows_conversations(call->request->workspace))
-		return call_refuse(call, unkept);
+		return call_refuse(&call->base, unkept);
 	/* A shadow would use up the turn that its original continues. */
-	return has_one_home(call) && !call->shadow ? CALL_NEXT : call_refuse(call, homeless);
+	return has_one_home(call) && !call->shadow ? CALL_NEXT : call_refuse(&call->base, homeless);
 }

@@ -1,16 +1,15 @@
-/* The life of a model call, from top to bottom. call.c drives it. */
+/* The life of a model call, from top to bottom. route/serve/call/call.c drives it. */
 #include "route/serve/model/steps.h"
 
-#include <stddef.h>
-
-#define TO(step) (UINT64_C(1) << CALL_##step)
+#include "route/serve/model/cache.h"
+#include "route/serve/model/internal.h"
 
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
-const struct call_step_row call_steps[CALL_DONE] = {
+const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The head: the key, the endpoint that the path names, the media type. */
 	[CALL_AUTHENTICATE] = {step_authenticate, NULL, TO(REFUSE)},
 	/* The body, or the beginning of a form that may pass while it comes. */
-	[CALL_RECEIVE] = {step_wait, step_received, TO(REFUSE)},
+	[CALL_RECEIVE] = {step_wait, step_model_received, TO(REFUSE)},
 	/* The end user that a header names gets meters on first sight. */
 	[CALL_USER] = {step_user, step_user_found, TO(REFUSE)},
 	/* An Idempotency-Key is claimed, or has its answer already. */
@@ -40,7 +39,7 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	[CALL_SHARE] = {step_share, step_shared, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */
 	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
-	/* A cached or shared answer passes to the client, and joins the others behind CALL_SETTLE. */
+	/* A cached or shared answer passes to the client, and joins the others after CALL_SETTLE. */
 	[CALL_PLAY] = {step_play, step_play_on, TO(GUARD_ANSWER) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
 	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
@@ -55,18 +54,53 @@ const struct call_step_row call_steps[CALL_DONE] = {
 	/* The turn of a conversation or a session. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
 	/* The answer to an Idempotency-Key. One that cannot be kept is sent all the same, and frees its key. */
-	[CALL_KEEP_REPLAY] = {step_keep_replay, step_go_on, 0},
+	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},
 	/* The receipt becomes as durable as promised, and reservations are settled. */
-	[CALL_RECEIPT] = {step_receipt, step_go_on, 0},
-	[CALL_ANSWER] = {step_answer, NULL, 0},
+	[CALL_RECEIPT] = {step_model_receipt, step_go_on, 0},
+	[CALL_ANSWER] = {step_model_answer, NULL, 0},
 	/* A share of simple requests is put to a better model too. */
 	[CALL_SHADOW] = {step_shadow, NULL, TO(DONE)},
 
 	/* A large body was work, so its refusal counts in the limits first. */
-	[CALL_REFUSE] = {step_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS)},
-	[CALL_FAIL] = {step_fail, NULL, TO(RECEIPT)},
+	[CALL_REFUSE] = {step_model_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS)},
+	[CALL_FAIL] = {step_model_fail, NULL, TO(RECEIPT)},
 	/* Its client has left. It may wait on for the provider's usage. */
-	[CALL_ABANDON] = {step_abandon, NULL, TO(RECEIPT) | TO(AWAIT)},
+	[CALL_ABANDON] = {step_model_abandon, NULL, TO(RECEIPT) | TO(AWAIT)},
 	/* Its key has ended. */
 	[CALL_CUT] = {step_cut, NULL, TO(REFUSE) | TO(FAIL)},
+};
+
+static enum call_work work(const struct call *base)
+{
+	if (model_call_of(base)->attempts.latest)
+		return WORK_UPSTREAM;
+	return call_is_cached(model_call_of(base)) ? WORK_CACHED : WORK_NONE;
+}
+
+/* A provider bills a whole answer that it has begun, and only that answer says how much. So such a call finishes. */
+static bool can_be_cut(const struct call *base)
+{
+	const struct model_call *call = model_call_of(base);
+
+	return !call->attempts.latest || call->payload.stream || payload_wants_binary(&call->payload);
+}
+
+static bool outlives_client(struct call *base)
+{
+	return model_call_of(base)->cache && cache_outlives_client(model_call_of(base));
+}
+
+const struct call_kind model_call_kind = {
+	.steps = model_call_steps,
+	.work = work,
+	.can_be_cut = can_be_cut,
+	.cancel = model_cancel,
+	.accept_head = model_accept_head,
+	.outlives_client = outlives_client,
+	.offload = model_offload,
+	.tokens = model_tokens,
+	.skip_prices = model_skip_prices,
+	.settle = model_settle,
+	.fill_receipt = model_fill_receipt,
+	.end_with_error = model_end_with_error,
 };

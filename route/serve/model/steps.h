@@ -1,87 +1,29 @@
-/*
- * The steps of a model call, in their order; steps.c has the table. A step returns the step that follows, CALL_WAIT or
- * CALL_DONE. One that waits has asked somebody who will call call_wake(), and then its `resume` function runs.
- */
+/* The steps that only model calls take; steps.c has their table. A step_model_*() wraps the shared step. */
 #ifndef ROUTE_SERVE_MODEL_STEPS_H
 #define ROUTE_SERVE_MODEL_STEPS_H
 
-#include <stdint.h>
+#include "route/serve/call/steps.h"
 
-struct call;
+extern const struct call_step_row model_call_steps[CALL_DONE];
 
-enum call_step {
-	CALL_AUTHENTICATE,
-	CALL_RECEIVE,
-	CALL_USER,
-	CALL_CLAIM,
-	CALL_ENDPOINT,
-	CALL_READ,
-	CALL_EXPAND_REFERENCES,
-	CALL_GUARD,
-	CALL_CACHE_KEY,
-	CALL_CACHE_FIND,
-	CALL_SEMANTIC,
-	CALL_PLAN,
-	CALL_PRICE,
-	CALL_LIMIT_ADDRESS,
-	CALL_LIMIT_KEY,
-	CALL_SHARE,
-	CALL_LEAD,
-	CALL_PLAY,
-	CALL_ATTEMPT,
-	CALL_AWAIT,
-	/* From here on the cost is decided: the client's leaving interrupts nothing. */
-	CALL_SETTLE,
-	CALL_GUARD_ANSWER,
-	CALL_CHECK_OUTPUT,
-	CALL_CACHE_STORE,
-	CALL_KEEP_TURN,
-	CALL_KEEP_REPLAY,
-	CALL_RECEIPT,
-	CALL_ANSWER,
-	CALL_SHADOW,
-	/* The ways out, which join the others at the receipt. */
-	CALL_REFUSE,
-	CALL_FAIL,
-	CALL_ABANDON,
-	CALL_CUT,
-	CALL_DONE,
-	/* Results that are no step. */
-	CALL_NEXT, /* the row below */
-	CALL_WAIT
-};
-
-typedef enum call_step call_step_function(struct call *call);
-
-struct call_step_row {
-	call_step_function *run;
-	call_step_function *resume; /* NULL: it waits only in call_offload() */
-	uint64_t jumps;             /* 1 << enum call_step: where it may go besides the row below */
-};
-
-extern const struct call_step_row call_steps[CALL_DONE];
-
-call_step_function step_wait, step_go_on;                                                      /* call.c */
-call_step_function step_authenticate, step_received, step_read;                                /* read.c */
-call_step_function step_user, step_user_found;                                                 /* user.c */
-call_step_function step_cut;                                                                   /* revocation.c */
-call_step_function step_claim, step_claimed, step_expand_references, step_references_expanded; /* keep.c */
-call_step_function step_keep_turn, step_turn_kept, step_keep_replay;                           /* keep.c */
-call_step_function step_endpoint, step_session_found;                                          /* endpoint.c */
-call_step_function step_check_output;                                                          /* endpoint_schema.c */
-call_step_function step_cache_key, step_cache_find, step_cache_found;                          /* cache_find.c */
-call_step_function step_semantic, step_semantic_resume;                                        /* semantic.c */
-call_step_function step_share, step_shared, step_lead, step_lead_fetched;                      /* cache_share.c */
-call_step_function step_play, step_play_on;                                                    /* cache_play.c */
-call_step_function step_cache_store;                                                           /* cache_store.c */
-call_step_function step_guard, step_guard_woken;                                               /* guard_request.c */
-call_step_function step_guard_answer, step_guard_answer_woken;                                 /* guard_answer.c */
-call_step_function step_plan;                                                                  /* plan.c */
-call_step_function step_price;                                                                 /* price.c */
-call_step_function step_limit_address, step_address_decided, step_limit_key, step_key_decided; /* limits.c */
-call_step_function step_attempt, step_attempt_ended;                                           /* attempts.c */
-call_step_function step_settle, step_answer, step_refuse, step_fail, step_abandon;             /* answer.c */
-call_step_function step_receipt;                                                               /* receipt.c */
-call_step_function step_shadow;                                                                /* shadow.c */
+call_step_function step_model_received, step_read;                         /* read.c */
+call_step_function step_expand_references, step_references_expanded;       /* keep.c */
+call_step_function step_keep_turn, step_turn_kept, step_model_keep_replay; /* keep.c */
+call_step_function step_endpoint, step_session_found;                      /* endpoint.c */
+call_step_function step_check_output;                                      /* endpoint_schema.c */
+call_step_function step_cache_key, step_cache_find, step_cache_found;      /* cache_find.c */
+call_step_function step_semantic, step_semantic_resume;                    /* semantic.c */
+call_step_function step_share, step_shared, step_lead, step_lead_fetched;  /* cache_share.c */
+call_step_function step_play, step_play_on;                                /* cache_play.c */
+call_step_function step_cache_store;                                       /* cache_store.c */
+call_step_function step_guard, step_guard_woken;                           /* guard_request.c */
+call_step_function step_guard_answer, step_guard_answer_woken;             /* guard_answer.c */
+call_step_function step_plan;                                              /* plan.c */
+call_step_function step_price;                                             /* price.c */
+call_step_function step_attempt, step_attempt_ended;                       /* attempts.c */
+call_step_function step_settle, step_model_answer;                         /* answer.c */
+call_step_function step_model_refuse, step_model_fail, step_model_abandon; /* answer.c */
+call_step_function step_model_receipt;                                     /* receipt.c */
+call_step_function step_shadow;                                            /* shadow.c */
 
 #endif

@@ -11,30 +11,30 @@
 /* ---- the estimate ---- */
 
 /* What a client has received is booked in full. */
-static void cap_estimate(struct call *call, const struct attempt *attempt, int64_t earlier_nusd)
+static void cap_estimate(struct model_call *call, const struct attempt *attempt, int64_t earlier_nusd)
 {
-	struct cost *cost = &call->bill.total.cost;
+	struct cost *cost = &call->base.charge.cost;
 	bool delivered = attempt->committed && !(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large);
 
 	if (attempt->usage.estimated && !delivered && attempt->candidate->most_nusd)
-		*cost = hourly_cap(*cost, MAX(call->limits.key.ask.nusd, earlier_nusd));
+		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, earlier_nusd));
 }
 
-void unfinished_charge(struct call *call, struct attempt *attempt)
+void unfinished_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_unfinished_usage(attempt);
 	bill_charge(call, attempt);
 	cap_estimate(call, attempt, call->bill.earlier.cost.total_nusd);
 }
 
-void unfinished_charge_earlier(struct call *call, struct attempt *attempt)
+void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
 	int64_t earlier_nusd = call->bill.earlier.cost.total_nusd;
 
 	attempt_count_unfinished_usage(attempt);
 	bill_charge_earlier(call, attempt);
 	cap_estimate(call, attempt, earlier_nusd);
-	call->bill.earlier = call->bill.total;
+	call->bill.earlier = call->base.charge;
 }
 
 static bool is_only_presumed(const struct attempt *attempt)
@@ -49,11 +49,11 @@ static bool is_only_presumed(const struct attempt *attempt)
 }
 
 /* A receipt has one payer, and its free tokens are of one model: budget.c. */
-static bool charge_bars_fallback(const struct call *call, const struct candidate *failed)
+static bool charge_bars_fallback(const struct model_call *call, const struct candidate *failed)
 {
 	const struct allowance *allowance = bill_allowance(call, failed->model);
 
-	if (call->body.usage_wait || !call->limits.key.ask.price_count || !call_next_candidate(call))
+	if (call->body.usage_wait || !call->base.limits.key.ask.price_count || !call_next_candidate(call))
 		return false;
 	for (unsigned i = call->attempts.next_candidate; i < call->plan.candidate_count; i++) {
 		const struct candidate *next = &call->plan.candidates[i];
@@ -65,7 +65,7 @@ static bool charge_bars_fallback(const struct call *call, const struct candidate
 	return false;
 }
 
-bool unfinished_failure_is_charged(const struct call *call, const struct attempt *attempt)
+bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt)
 {
 	return attempt_failure_is_billed(attempt) &&
 	       !(is_only_presumed(attempt) && charge_bars_fallback(call, attempt->candidate));
@@ -77,7 +77,7 @@ bool unfinished_failure_is_charged(const struct call *call, const struct attempt
 struct usage_wait {
 	struct list link; /* in shard->usage_waits */
 	struct timer timer;
-	struct call *call;
+	struct model_call *call;
 	bool ended; /* the call needs the pin no longer */
 };
 
@@ -85,13 +85,13 @@ struct usage_wait {
 static void end_wait(struct timer *timer)
 {
 	struct usage_wait *wait = container_of(timer, struct usage_wait, timer);
-	struct call *call = wait->call;
+	struct model_call *call = wait->call;
 
 	if (request_postpones(call->request, timer))
 		return;
 	if (!wait->ended) { /* the shard aborts; a call that has its usage ends by itself */
-		if (call->step == CALL_AWAIT)
-			call_interrupt(call, CALL_ABANDON);
+		if (call->base.step == CALL_AWAIT)
+			call_interrupt(&call->base, CALL_ABANDON);
 		return;
 	}
 	list_remove(&wait->link);
@@ -103,13 +103,13 @@ static void end_wait_soon(struct usage_wait *wait)
 	timer_arm(request_timers(wait->call->request), &wait->timer, request_now_ns(wait->call->request));
 }
 
-void unfinished_end(struct call *call)
+void unfinished_end(struct model_call *call)
 {
 	call->body.usage_wait->ended = true;
 	end_wait_soon(call->body.usage_wait);
 }
 
-void call_shard_abort(struct call_shard *shard)
+void model_shard_abort(struct model_shard *shard)
 {
 	shard->aborting = true;
 	for (struct list *link = shard->usage_waits.next; link != &shard->usage_waits; link = link->next)
@@ -120,7 +120,7 @@ void call_shard_abort(struct call_shard *shard)
  * Hanging up stops a stream, and so saves its owner money. But the operator pays for a hosted model, and only the usage
  * tells of reasoning. Speech is priced by its request, and batches of embeddings would buy more.
  */
-static bool is_worth_waiting(const struct call *call, const struct attempt *attempt)
+static bool is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {
 	const struct payload *payload = &call->payload;
 	const struct candidate *candidate = attempt->candidate;
@@ -133,7 +133,7 @@ static bool is_worth_waiting(const struct call *call, const struct attempt *atte
 	return !payload->stream || price_is_hosted(call, candidate);
 }
 
-static bool begin_wait(struct call *call)
+static bool begin_wait(struct model_call *call)
 {
 	struct usage_wait *wait = arena_alloc(&call->request->arena, sizeof(*wait));
 
@@ -152,7 +152,7 @@ static bool begin_wait(struct call *call)
 	return true;
 }
 
-bool unfinished_await_usage(struct call *call)
+bool unfinished_await_usage(struct model_call *call)
 {
 	struct attempt *attempt = call->attempts.latest;
 
@@ -166,12 +166,12 @@ bool unfinished_await_usage(struct call *call)
 	return true;
 }
 
-bool unfinished_keeps_replay(const struct call *call)
+bool unfinished_keeps_replay(const struct model_call *call)
 {
-	return call->body.usage_wait && call->idempotency && !call->payload.stream;
+	return call->body.usage_wait && call->base.idempotency && !call->payload.stream;
 }
 
-enum call_step unfinished_take_usage(struct call *call)
+enum call_step unfinished_take_usage(struct model_call *call)
 {
 	if (call->cache || unfinished_keeps_replay(call))
 		return CALL_NEXT;

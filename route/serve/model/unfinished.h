@@ -9,22 +9,22 @@
 #include "route/serve/model/call.h"
 
 /* As bill_charge() and bill_charge_earlier(), for an attempt that failed or is about to be cancelled. */
-void unfinished_charge(struct call *call, struct attempt *attempt);
-void unfinished_charge_earlier(struct call *call, struct attempt *attempt);
+void unfinished_charge(struct model_call *call, struct attempt *attempt);
+void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt);
 
 /* Of one that failed before any content. A bill that is only presumed is dropped where it would bar a fallback. */
-bool unfinished_failure_is_charged(const struct call *call, const struct attempt *attempt);
+bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt);
 
 /* The client has left. True: the running attempt goes on, and the call makes no other. */
-bool unfinished_await_usage(struct call *call);
+bool unfinished_await_usage(struct model_call *call);
 
 /* That attempt was served. Returns the next step. */
-enum call_step unfinished_take_usage(struct call *call);
+enum call_step unfinished_take_usage(struct model_call *call);
 
 /* Whether the call has waited, and keeps its response for a retry with its Idempotency-Key. It then ends as served. */
-bool unfinished_keeps_replay(const struct call *call);
+bool unfinished_keeps_replay(const struct model_call *call);
 
 /* At the end of a call that has waited. */
-void unfinished_end(struct call *call);
+void unfinished_end(struct model_call *call);
 
 #endif

@@ -26,7 +26,7 @@ ORDERS = {
     "route/control": "tenancy endpoints snapshot",
     "route/content": "semantic guardrails kept cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
-    "route/serve": "request residency attempt model call local",
+    "route/serve": "request residency call attempt model local",
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top genai_prices commands main.c",
 }
@@ -37,7 +37,7 @@ HEADER_LINES_MAX = 200
 WEIGHTS = "route/routing/auto/score_weights.h"
 # Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
 PROCESS_STATE = "proto/pii/pattern_sets.c"
-CALL_DRIVER = "route/serve/model/call.c"
+CALL_DRIVER = "route/serve/call/call.c"
 BANNED = "strcpy|strcat|sprintf|vsprintf|gets|atoi|atol|atoll|strtok|alloca|rand|srand|asctime|ctime|gmtime|localtime"
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL)
 

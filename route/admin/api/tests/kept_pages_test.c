@@ -1,6 +1,6 @@
 /* Pages that show kept content leave a large row to the offload thread. */
 #include "route/admin/api/admin.h"
-#include "route/serve/attempt/tests/fixture.h"
+#include "route/serve/attempt/tests/models.h"
 
 enum { ROW_BYTES = 2 * OFFLOAD_BYTES };
 

@@ -1,5 +1,5 @@
 /* What an attempt tells its sink, and in which order. No call takes part. */
-#include "route/serve/attempt/tests/fixture.h"
+#include "route/serve/attempt/tests/models.h"
 
 #define assert_heard(expected) assert_string_equal(heard.reports, expected)
 
@@ -118,7 +118,7 @@ static bool launch(const char *model, struct attempt_options options)
 	memset(&heard, 0, sizeof(heard));
 	options.sink = &sink;
 	attempt = arena_alloc(&payload.request->arena, sizeof(*attempt));
-	attempt_init(attempt, &calls.attempts, &payload, candidate_of(model), &options);
+	attempt_init(attempt, &models.attempts, &payload, candidate_of(model), &options);
 	assert_int_equal(attempt_admit(attempt), VERDICT_CHOSEN);
 	return attempt_start(attempt);
 }

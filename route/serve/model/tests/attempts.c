@@ -125,7 +125,7 @@ SPEC(the_first_content_wins_a_race_and_both_are_paid)
 		assert_true(upstreams[!winner].cancelled);
 		assert_contains(storage.receipt_json, "outrun");
 		assert_true(storage.receipt.prompt_tokens > 10);
-		assert_int_equal(calls.metrics.hedges_won, winner);
+		assert_int_equal(models.metrics.hedges_won, winner);
 	}
 }
 
@@ -176,7 +176,7 @@ SPEC(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts)
 		assert_went(CALL_ABANDON, CALL_AWAIT);
 		assert_false(upstreams[0].cancelled);
 		if (aborts) {
-			call_shard_abort(&calls);
+			model_shard_abort(&models);
 		} else {
 			provider_sends(0,
 				"{\"choices\":[{\"message\":{\"content\":\"Hi\"},\"finish_reason\":\"stop\"}],"
@@ -188,7 +188,7 @@ SPEC(a_call_with_a_reservation_waits_for_the_usage_until_the_shard_aborts)
 		assert_int_equal(storage.receipt.tokens_estimated, aborts);
 		assert_int_equal(storage.receipt.completion_tokens, aborts ? 0 : 200);
 	}
-	calls.aborting = false;
+	models.aborting = false;
 }
 
 SPEC(no_kind_of_json_passes_as_sound)

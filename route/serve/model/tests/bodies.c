@@ -1,6 +1,8 @@
 /* Large bodies, which wait for another thread, and calls whose key ends under them. */
 #include "route/serve/model/tests/steps_test.h"
 
+#include "route/serve/call/revocation.h"
+
 #include <zlib.h>
 
 enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS };
@@ -68,7 +70,7 @@ SPEC(a_client_leaves_during_each_work_on_its_body)
 
 	for (unsigned i = 0; i < COUNT(steps); i++) {
 		post(CHAT_PATH, "rich", i == 0 ? IDEMPOTENT : "", large_chat("claude", ""));
-		while (current_call()->step < steps[i])
+		while (current_call()->base.step < steps[i])
 			owner_replies();
 		assert_waits(steps[i]);
 		leave_offloaded();
@@ -79,7 +81,7 @@ SPEC(a_client_leaves_during_each_work_on_its_body)
 SPEC(a_keep_alive_waits_for_an_offloaded_call)
 {
 	chat("free", large_chat("solo", ",\"stream\":true"));
-	while (current_call()->step < CALL_AWAIT)
+	while (current_call()->base.step < CALL_AWAIT)
 		owner_replies();
 	advance_ms(client.request->settings->http.keepalive_ns / NS_PER_MS);
 	assert_int_equal(client.status, 0);
@@ -98,7 +100,7 @@ SPEC(a_request_that_cannot_be_written_goes_to_the_next_candidate)
 			padding, "");
 		post("/v1/embeddings", "free", "", body);
 		finish_offloads();
-		assert_int_equal(current_call()->receipt.attempt_count, 1);
+		assert_int_equal(current_call()->base.receipt.attempt_count, 1);
 		assert_contains(upstreams[0].request, "\"input\":[1]");
 	}
 }
@@ -137,9 +139,9 @@ SPEC(a_failure_waits_while_a_hedge_is_written)
 {
 	begin_large_hedge();
 	provider_fails(0, HTTP_FAILURE_CONNECT, -ECONNREFUSED);
-	assert_int_equal(current_call()->receipt.attempt_count, 0);
+	assert_int_equal(current_call()->base.receipt.attempt_count, 0);
 	finish_offloads();
-	assert_int_equal(current_call()->receipt.attempt_count, 1);
+	assert_int_equal(current_call()->base.receipt.attempt_count, 1);
 	provider_answers(1, 200, ANSWER("Second"));
 	finish_offloads();
 	assert_answer(200, "Second");
@@ -325,7 +327,7 @@ SPEC(a_stream_is_cut_and_charged_when_its_key_expires)
 	assert_answer(200, "expired_api_key");
 	assert_true(upstreams[0].cancelled);
 	assert_int_equal(storage.receipt.status, 401);
-	assert_true(current_call()->bill.total.cost.total_nusd > 0);
+	assert_true(current_call()->base.charge.cost.total_nusd > 0);
 }
 
 SPEC(a_call_that_reached_no_provider_is_refused_within_a_second)

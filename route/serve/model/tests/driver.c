@@ -6,6 +6,7 @@
 static struct request request;
 static struct call call;
 static struct call_step_row rows[CALL_DONE];
+static const struct call_kind kind = {.steps = rows};
 static enum call_step results[CALL_DONE];
 
 /* glibc's assert() ends here, where cmocka can expect it. */
@@ -25,11 +26,10 @@ static enum call_step scripted(struct call *running)
 static void script(enum call_step step, enum call_step result)
 {
 	for (unsigned i = 0; i < CALL_DONE; i++) {
-		rows[i] = (struct call_step_row){scripted, step_go_on, call_steps[i].jumps};
+		rows[i] = (struct call_step_row){scripted, step_go_on, model_call_steps[i].jumps};
 		results[i] = i == step ? result : CALL_WAIT;
 	}
-	calls.steps = rows;
-	call = (struct call){.request = &request, .shard = &calls};
+	call = (struct call){.kind = &kind, .request = &request};
 }
 
 SPEC(a_step_goes_on_or_takes_a_jump_of_its_row)

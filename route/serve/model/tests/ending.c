@@ -100,9 +100,9 @@ SPEC(an_abort_leaves_its_request_to_a_call_that_has_waited_for_the_usage)
 	provider_sends(0, ANSWER("Hello"));
 	provider_ends(0);
 	assert_waits(CALL_KEEP_REPLAY);
-	call_shard_abort(&calls);
+	model_shard_abort(&models);
 	advance_ms(1);
-	calls.aborting = false;
+	models.aborting = false;
 	assert_int_equal(client.pins, 1);
 	storage_replies(0);
 	advance_ms(1);
@@ -160,7 +160,7 @@ SPEC(shadow_asks_a_better_model_after_the_answer)
 	advance_ms(2);
 	assert_contains(upstreams[1].request, "\"dear\"");
 	provider_answers(1, 200, ANSWER("Hello"));
-	assert_int_equal(calls.metrics.shadows_agreed, 1);
+	assert_int_equal(models.metrics.shadows_agreed, 1);
 	assert_int_equal(storage.receipt_count, 2);
 	assert_contains(storage.receipt_json, "\"shadow\":\"true\"");
 }

@@ -120,7 +120,7 @@ SPEC(a_shadow_is_compared_with_the_masked_answer)
 	advance_ms(2);
 	assert_lacks(upstreams[1].request, "ann@");
 	provider_answers(1, 200, ANSWER("<EMAIL_1>"));
-	assert_int_equal(calls.metrics.shadows_agreed, 1);
+	assert_int_equal(models.metrics.shadows_agreed, 1);
 }
 
 /* The shard gives up in the second walk at the second size, and in the first walk at the third. */

@@ -16,15 +16,15 @@ static enum call_step traced(struct call *call, call_step_function *function)
 
 static enum call_step run(struct call *call)
 {
-	return traced(call, call_steps[call->step].run);
+	return traced(call, model_call_steps[call->step].run);
 }
 
 static enum call_step resume(struct call *call)
 {
-	return traced(call, call_steps[call->step].resume);
+	return traced(call, model_call_steps[call->step].resume);
 }
 
-struct call *current_call(void)
+struct model_call *current_call(void)
 {
 	return client.request->handler;
 }
@@ -32,10 +32,14 @@ struct call *current_call(void)
 void send_head(void)
 {
 	static struct call_step_row rows[CALL_DONE];
+	static struct call_kind kind;
 
 	for (unsigned i = 0; i < CALL_DONE; i++)
-		rows[i] = (struct call_step_row){run, call_steps[i].resume ? resume : NULL, call_steps[i].jumps};
-	calls.steps = rows;
+		rows[i] = (struct call_step_row){
+			run, model_call_steps[i].resume ? resume : NULL, model_call_steps[i].jumps};
+	kind = model_call_kind;
+	kind.steps = rows;
+	models.kind = &kind;
 	memset(trace, 0, sizeof(trace));
 	client.request->route->begin(client.request);
 }
@@ -86,7 +90,7 @@ void serve(unsigned upstream)
 SPEC(every_way_in_the_table_was_tested)
 {
 	for (unsigned step = 0; step < CALL_DONE; step++) {
-		const struct call_step_row *row = &call_steps[step];
+		const struct call_step_row *row = &model_call_steps[step];
 		uint64_t ways = row->jumps | (step < CALL_SHADOW && step != CALL_PLAY ? UINT64_C(1) << CALL_NEXT : 0) |
 				(row->resume ? UINT64_C(1) << CALL_WAIT : 0);
 

@@ -2,7 +2,7 @@
 #ifndef ROUTE_SERVE_MODEL_TESTS_STEPS_TEST_H
 #define ROUTE_SERVE_MODEL_TESTS_STEPS_TEST_H
 
-#include "route/serve/attempt/tests/fixture.h"
+#include "route/serve/attempt/tests/models.h"
 
 #define CHAT_PATH "/v1/chat/completions"
 #define IDEMPOTENT "idempotency-key: one\n"
@@ -15,7 +15,7 @@
 extern uint64_t trace[CALL_DONE];
 
 #define assert_went(from, to) assert_true(trace[from] & UINT64_C(1) << (to))
-#define assert_waits(at) assert_int_equal(current_call()->waiting ? current_call()->step : CALL_DONE, at)
+#define assert_waits(at) assert_int_equal(current_call()->base.waiting ? current_call()->base.step : CALL_DONE, at)
 #define assert_answer(expected_status, part)                                                                           \
 	do {                                                                                                           \
 		assert_contains(client.body, part);                                                                    \
@@ -29,7 +29,7 @@ extern uint64_t trace[CALL_DONE];
 		assert_int_equal(upstream_count, 0);                                                                   \
 	} while (0)
 
-struct call *current_call(void);
+struct model_call *current_call(void);
 void send_head(void); /* after client_connect() */
 void send_body(void);
 void post(const char *path, const char *key, const char *headers, const char *body);

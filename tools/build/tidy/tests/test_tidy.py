@@ -71,7 +71,7 @@ class Rules(InTree):
     def test_step_writers(self) -> None:
         self.expect("route/serve/call/a.c", "c->step == 1; c->step <= 1; c->steps = 1; /* c->step = 1 */", None)
         for write in ["c->step = 1;", "c->step\n= 1;", "c->step += 1;", "c->step++;", "--a->c->step;", "call.step = 1"]:
-            self.expect("route/serve/model/call.c", write, None)
+            self.expect("route/serve/call/call.c", write, None)
             self.expect("route/serve/call/a.c", write, "may assign ->step")
 
     def test_banned_functions(self) -> None:

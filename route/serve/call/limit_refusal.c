@@ -1,5 +1,5 @@
 /* What the client is told when a limit is reached, or a budget or a balance has no room. */
-#include "route/serve/model/internal.h"
+#include "route/serve/call/shared.h"
 
 #include "core/clock.h"
 
@@ -121,7 +121,7 @@ static const char *advice(const struct call *call, const struct limit_request *l
 {
 	if (fits_later(limit))
 		return "Try again when those calls have ended";
-	return call->budget.open_ended ? "Send less" : "Allow fewer output tokens";
+	return call->limits.advice ? call->limits.advice : "Send less";
 }
 
 static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)

@@ -3,10 +3,10 @@
  * shard lists its calls, and checks them after a change of keys and at the earliest expiry among them. Events and an
  * idle shard pay nothing for this.
  */
-#include "route/serve/model/internal.h"
+#include "route/serve/call/shared.h"
 
 #include "core/clock.h"
-#include "route/serve/model/revocation.h"
+#include "route/serve/call/revocation.h"
 #include "route/control/tenancy/keys.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
@@ -68,11 +68,9 @@ static bool cut_if_ended(struct call *call, enum key_end end)
 	return true;
 }
 
-/* A provider bills a whole answer that it has begun, and only that answer tells how much. So such a call finishes. */
 static bool can_be_cut(const struct call *call)
 {
-	return call_is_open(call) &&
-	       (!call->attempts.latest || call->payload.stream || payload_wants_binary(&call->payload));
+	return call_is_open(call) && call->kind->can_be_cut(call);
 }
 
 static void check_call(struct call *call)
@@ -137,9 +135,9 @@ void revocation_keys_changed(struct call_shard *shard, const struct snapshot *cu
 enum call_step step_cut(struct call *call)
 {
 	call->limits.asked = true; /* a key that has ended has nothing to count */
-	if (!call->attempts.latest && !call->request->head_sent)
+	if (call->kind->work(call) != WORK_UPSTREAM && !call->request->head_sent)
 		return CALL_REFUSE;
 	call->outcome = OUTCOME_ABANDONED;
-	attempts_cancel(call);
+	call->kind->cancel(call);
 	return CALL_FAIL;
 }

@@ -1,5 +1,8 @@
-/* The bounds of bodies, and steps that wait for work on a large one: see body.h. */
-#include "route/serve/model/internal.h"
+/*
+ * What a call's body may take of its shard. Its bytes count for the shard, the workspace and the client's address from
+ * their arrival until they are parsed, and steps work on a large body on another thread.
+ */
+#include "route/serve/call/shared.h"
 
 #include "route/control/tenancy/lockout.h"
 
@@ -47,7 +50,7 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 	return CALL_NEXT;
 }
 
-enum call_step body_count(struct call *call, size_t bytes)
+static enum call_step count_bytes(struct call *call, size_t bytes)
 {
 	struct body_shard *all = &call->shard->bodies;
 	uint64_t more_bytes = bytes - call->body.counted_bytes;
@@ -70,9 +73,18 @@ enum call_step body_count(struct call *call, size_t bytes)
 	return CALL_NEXT;
 }
 
+bool body_count(struct call *call, size_t bytes)
+{
+	if (count_bytes(call, bytes) == CALL_NEXT)
+		return true;
+	body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
+	call_interrupt(call, CALL_REFUSE);
+	return false;
+}
+
 bool body_hold(struct call *call, size_t bytes)
 {
-	return bytes <= call->body.counted_bytes || body_count(call, bytes) == CALL_NEXT;
+	return bytes <= call->body.counted_bytes || count_bytes(call, bytes) == CALL_NEXT;
 }
 
 void body_uncount(struct call *call)
@@ -90,7 +102,7 @@ void body_uncount(struct call *call)
 
 /* ---- large work ---- */
 
-static void run_work(void *user)
+void call_run_work(void *user)
 {
 	struct call *call = user;
 
@@ -104,15 +116,12 @@ static enum call_step take_result(struct call *call)
 	return body->result == CALL_NEXT && body->then ? body->then(call) : body->result;
 }
 
-/* The view of the payload stays for the first attempt. */
-static void finish_work(void *user)
+void call_finish_work(void *user)
 {
 	struct call *call = user;
 
 	if (call->step == call->body.step) /* else the client has left */
 		call_resume(call, take_result);
-	if (call->step > CALL_ATTEMPT)
-		payload_close_parser(&call->payload);
 }
 
 bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then)
@@ -120,5 +129,10 @@ bool call_start_offload(struct call *call, call_step_function *work, call_step_f
 	call->body.work = work;
 	call->body.then = then;
 	call->body.step = call->step;
-	return payload_offload(&call->payload, run_work, finish_work, call);
+	if (call->kind->offload)
+		return call->kind->offload(call);
+	if (!request_open_parser(call->request))
+		return false;
+	request_offload(call->request, call_run_work, call_finish_work, call);
+	return true;
 }

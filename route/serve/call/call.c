@@ -1,17 +1,27 @@
 /* The driver: the only code that moves a call from one step to another. */
-#include "route/serve/model/call.h"
+#include "route/serve/call/shared.h"
+
+#include "route/serve/call/revocation.h"
 
 #include <assert.h>
 
+static enum call_step next_row(const struct call_step_row *rows, enum call_step step)
+{
+	while (++step < CALL_REFUSE)
+		if (rows[step].run)
+			return step;
+	return CALL_DONE;
+}
+
 static void drive(struct call *call, call_step_function *function)
 {
-	const struct call_step_row *rows = call->shard->steps;
+	const struct call_step_row *rows = call->kind->steps;
 	enum call_step step = call->step, next;
 
 	call->waiting = false;
 	while ((next = function(call)) != CALL_WAIT) {
-		assert(next == CALL_NEXT ? step < CALL_SHADOW : rows[step].jumps >> next & 1);
-		step = next == CALL_NEXT ? step + 1 : next;
+		assert(next == CALL_NEXT ? step < CALL_REFUSE : rows[step].jumps >> next & 1);
+		step = next == CALL_NEXT ? next_row(rows, step) : next;
 		call->step = step;
 		if (step == CALL_DONE)
 			return;
@@ -24,7 +34,7 @@ static void drive(struct call *call, call_step_function *function)
 static void enter(struct call *call, enum call_step step)
 {
 	call->step = step;
-	drive(call, call->shard->steps[step].run);
+	drive(call, call->kind->steps[step].run);
 }
 
 void call_start(struct call *call, enum call_step first)
@@ -38,7 +48,7 @@ bool call_wake(struct call *call, enum call_step step)
 	if (call->step != step)
 		return false;
 	assert(call->waiting); /* no reply comes from inside the step that asked */
-	drive(call, call->shard->steps[step].resume);
+	drive(call, call->kind->steps[step].resume);
 	return true;
 }
 
@@ -55,6 +65,16 @@ void call_interrupt(struct call *call, enum call_step way_out)
 	enter(call, way_out);
 }
 
+void call_client_left(struct request *request, unsigned status)
+{
+	struct call *call = request->handler;
+
+	if (call->step <= CALL_SETTLE)
+		request->status = status;
+	if (call_is_open(call) && !(call->kind->outlives_client && call->kind->outlives_client(call)))
+		call_interrupt(call, CALL_ABANDON);
+}
+
 enum call_step step_wait(struct call *call)
 {
 	(void)call;
@@ -67,41 +87,35 @@ enum call_step step_go_on(struct call *call)
 	return CALL_NEXT;
 }
 
-struct call *call_make(struct request *request, enum api api)
+void call_init(struct call *call, const struct call_kind *kind, struct request *request)
 {
-	struct call_shard *shard = container_of(request->worker, struct call_shard, worker);
-	struct call *call = spares_take(&shard->spare_calls, sizeof(*call));
-
-	request->dialect = dialect_of_api(api);
-	if (!call)
-		return NULL;
 	memset(call, 0, offsetof(struct call, receipt.candidates));
 	memset(&call->limits, 0, offsetof(struct call_limits, key));
 	limit_request_clear(&call->limits.key);
 	limit_request_clear(&call->limits.address);
-	limit_request_clear(&call->limits.credential);
-	facts_begin(&call->facts);
 	list_init(&call->link);
+	call->kind = kind;
 	call->request = request;
-	call->shard = shard;
-	call->payload.request = request;
-	call->payload.json = request->worker->json;
-	call->payload.api = api;
-	call->attempts.unused = &call->first_attempt;
+	call->shard = call_shard_of(request->worker);
 	request->handler = call;
-	return call;
 }
 
-void call_free(struct request *request)
+void call_fini(struct call *call)
 {
-	struct call *call = request->handler;
-
-	assert(!call->waiting && !timer_armed(&call->stream.keepalive_timer) &&
-		!timer_armed(&call->attempts.hedge_timer));
-	if (call->attempts.latest)
-		attempt_forget_answer(call->attempts.latest);
+	assert(!call->waiting);
 	list_remove(&call->link);
 	body_uncount(call);
-	spares_give(&call->shard->spare_calls, call);
-	request->handler = NULL;
+	call->request->handler = NULL;
+}
+
+void call_shard_init(struct call_shard *shard)
+{
+	revocation_init(&shard->revocation);
+	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
+	shard->bodies.by_address.seed = shard->bodies.by_workspace.seed;
+}
+
+void call_shard_fini(struct call_shard *shard)
+{
+	spares_fini(&shard->worker.spare_requests);
 }

@@ -1,7 +1,7 @@
 /* The steps of the response cache. The test itself plays the equal call, with a flight of its own. */
-#include "route/serve/call/tests/steps_test.h"
+#include "route/serve/model/tests/steps_test.h"
 
-#include "route/serve/call/cache.h"
+#include "route/serve/model/cache.h"
 #include "core/pack.h"
 
 #define CACHED "cache: { cache_enabled: true }"
@@ -47,7 +47,7 @@ static void other_joins(void)
 	other = (struct flight){.scope = &scope,
 		.key = current_call()->cache->key,
 		.owner = scope.shard,
-		.table = &calls.cache->flights,
+		.table = &models.cache->flights,
 		.changed = ignore,
 		.followers_changed = ignore};
 	flight_join(&other);
@@ -95,7 +95,7 @@ SPEC(a_stalled_store_is_a_miss)
 	deliver();
 	assert_waits(CALL_AWAIT);
 	storage_replies(-EIO);
-	assert_int_equal(calls.cache->storage.overdue_reads, 0);
+	assert_int_equal(models.cache->storage.overdue_reads, 0);
 	serve(0);
 }
 
@@ -201,7 +201,7 @@ static void leave_while_reading(const struct cache_copy *copy)
 SPEC(readers_of_a_large_entry_share_one_copy)
 {
 	static char events[4 * CACHE_SHARED_BYTES_MIN];
-	struct cache_in_use *in_use = &calls.cache->storage.in_use;
+	struct cache_in_use *in_use = &models.cache->storage.in_use;
 	struct text text = text_over(events, sizeof(events) - 1);
 	struct cache_copy *earlier;
 	struct cache_entry entry;

@@ -1,6 +1,5 @@
 /* The tags of a call: its key's, and those of the header X-Gateway-Tags, "k=v,k2=v2". */
-#include "route/serve/model/internal.h"
-#include "route/serve/model/shadow.h"
+#include "route/serve/call/shared.h"
 
 static void add_tag(struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, struct slice name, struct slice value)
 {
@@ -31,8 +30,7 @@ unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEI
 	struct slice rest = call->tags_header;
 	unsigned count = 0;
 
-	if (call->shadow)
-		add_tag(tags, &count, call->shadow->kind->name, SLICE("true"));
+	add_tag(tags, &count, call->own_tag, SLICE("true"));
 	for (unsigned i = 0; i < key->tag_count; i++)
 		add_tag(tags, &count, slice_of_string(key->tags[i].name), slice_of_string(key->tags[i].value));
 	while (rest.size) {

@@ -1,7 +1,7 @@
 /* The real parts of the fixture, its clock, and a request's beginning and end: see fixture.h. */
-#include "route/serve/attempt/tests/fixture.h"
+#include "route/serve/call/tests/fixture.h"
 
-#include "route/serve/model/internal.h"
+#include "route/routing/deployments/call.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/shard.h"
@@ -196,7 +196,10 @@ int fixture_open(void **state)
 		.tenancy = &world.tenancy,
 		.limits = &world.limits[OWN],
 		.fleet = &world.fleets[OWN]};
-	return call_shard_init(&calls);
+	call_shard_init(&calls);
+	if (fixture_kind.open)
+		fixture_kind.open();
+	return 0;
 }
 
 void owner_replies(void)
@@ -220,6 +223,11 @@ void advance_ms(uint64_t ms)
 	}
 }
 
+int64_t fixture_reserved_nusd(void)
+{
+	return limit_book_reserved_nusd(world.book);
+}
+
 /* Leases end within the seconds that pass here; a call's own timers are longer, so one that is left over shows. */
 void fixture_settle(void)
 {
@@ -236,9 +244,10 @@ void fixture_settle(void)
 	assert_int_equal(calls.worker.metrics.in_flight, 0);
 	assert_int_equal(world.snapshot.users, 0);
 	assert_int_equal(limit_book_in_flight(world.book), 0);
-	assert_int_equal(limit_book_reserved_nusd(world.book), 0);
+	assert_int_equal(fixture_reserved_nusd(), 0);
 	assert_int_equal(world.shards[OWN].timers.armed_count, 0);
-	assert_int_equal(calls.attempts.gathered_size, 0);
+	if (fixture_kind.check_idle)
+		fixture_kind.check_idle();
 	for (unsigned i = 0; i < fleet->deployment_count; i++)
 		assert_int_equal(metric_get(&fleet->deployments[i]->health.states[OWN].in_flight), 0);
 }
@@ -248,6 +257,8 @@ int fixture_close(void **state)
 	(void)state;
 	fixture_settle();
 	json_parser_close(calls.worker.json);
+	if (fixture_kind.close)
+		fixture_kind.close();
 	call_shard_fini(&calls);
 	for (unsigned i = 0; i < SHARDS; i++) {
 		health_shard_close(&world.fleets[i]);
@@ -289,7 +300,7 @@ struct request *client_connect(const char *path, const char *key, const char *he
 		.peer = world.peer,
 		.received_ns = world.now_ns};
 	read_headers(&received->http.head, slice_of_string(received->head));
-	assert_true(route_find(call_routes, HTTP_POST, slice_of_string(path), &match));
+	assert_true(route_find(fixture_kind.routes, HTTP_POST, slice_of_string(path), &match));
 	client.request = request_open(&calls.worker, &world.snapshot, &received->http);
 	client.request->route = match.route;
 	client.request->argument = match.argument;

@@ -1,10 +1,8 @@
 /*
- * Why a call failed, as its receipt tells it. A receipt holds no prompt and no answer, so words that may quote either
+ * Why a call failed, as its receipt reports it. A receipt holds no prompt and no answer, so words that may quote either
  * are kept only where the workspace stores both.
  */
-#include "route/serve/model/guard.h"
-#include "route/serve/model/internal.h"
-#include "route/serve/model/outcome.h"
+#include "route/serve/call/shared.h"
 
 enum { CODE_BYTES_MAX = 64 };
 

@@ -3,13 +3,11 @@
  * are real (fixture.c). The test plays the client, the providers and the store through link-time twins (twins.c).
  * Requests run on one shard. Another owns all limits and does offloaded work, and replies only when the test lets it.
  */
-#ifndef ROUTE_SERVE_ATTEMPT_TESTS_FIXTURE_H
-#define ROUTE_SERVE_ATTEMPT_TESTS_FIXTURE_H
+#ifndef ROUTE_SERVE_CALL_TESTS_FIXTURE_H
+#define ROUTE_SERVE_CALL_TESTS_FIXTURE_H
 
 #include "core/clock.h"
-#include "route/serve/attempt/tests/samples.h"
-#include "route/serve/model/call.h"
-#include "route/serve/model/shard.h"
+#include "route/serve/call/call.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -63,6 +61,12 @@ struct store_twin {
 	size_t row_id_bytes;
 };
 
+/* The kind of call under test, which each test program defines. The functions may be NULL. */
+extern const struct fixture_kind {
+	const struct route *const *routes;
+	void (*open)(void), (*check_idle)(void), (*close)(void);
+} fixture_kind;
+
 extern struct call_shard calls;
 extern struct client_twin client;
 extern struct upstream_twin upstreams[UPSTREAMS_MAX]; /* of the latest request, in the order of their start */
@@ -75,6 +79,7 @@ int fixture_close(void **state);
 void fixture_settle(void); /* finishes the request, and checks that all holds, reservations and timers are back */
 void owner_replies(void);  /* one round trip of messages */
 void advance_ms(uint64_t ms);
+int64_t fixture_reserved_nusd(void);
 
 /* The head has come, and no handler knows yet. Each header line ends with "\n". */
 struct request *client_connect(const char *path, const char *key, const char *headers, const char *body);

@@ -1,5 +1,5 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
-#include "route/serve/attempt/tests/fixture.h"
+#include "route/serve/call/tests/fixture.h"
 #include "route/outputs/notify/hook_call.h"
 #include "store/retention.h"
 

@@ -1,5 +1,5 @@
 /* The step that finds the end user whom a workspace's `users.header` names. */
-#include "route/serve/model/user.h"
+#include "route/serve/call/shared.h"
 
 #include "route/metering/limits/user.h"
 #include "route/settings/text.h"
@@ -48,7 +48,7 @@ static enum call_step refuse_header(struct call *call, const char *header)
 		call, api_error_of(400, SLICE("invalid_user"), text_slice(&message), slice_of_string(header)));
 }
 
-/* A proxy that adds its header behind the client's would let the client choose whose budget it spends. */
+/* A proxy that adds its header after the client's would let the client choose whose budget it spends. */
 static bool is_repeated(const struct http_head *head, struct slice name)
 {
 	unsigned count = 0;

@@ -1,1 +1,0 @@
-#include "route/serve/model/cache.h"

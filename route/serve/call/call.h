@@ -1,0 +1,150 @@
+/*
+ * What every call has, whatever its kind: its state from the request's head to its receipt, and the driver that leads
+ * it through its kind's table of steps. A kind embeds struct call in a struct of its own. Only the driver writes
+ * `step`. A call lives as long as its request; whoever sends a message for it holds that request until the reply was
+ * handled.
+ */
+#ifndef ROUTE_SERVE_CALL_CALL_H
+#define ROUTE_SERVE_CALL_CALL_H
+
+#include "route/control/endpoints/endpoint_table.h"
+#include "route/metering/limits/limits.h"
+#include "route/metering/money/price.h"
+#include "route/serve/call/shard.h"
+#include "route/serve/call/steps.h"
+#include "route/serve/request/offload.h"
+#include "route/serve/request/respond.h"
+
+/* What has been done for a call so far. */
+enum call_work { WORK_NONE, WORK_CACHED, WORK_UPSTREAM };
+
+/* What the shared steps need to know of a kind of call. */
+struct call_kind {
+	const struct call_step_row *steps; /* CALL_DONE rows; the driver skips the empty ones */
+	enum call_work (*work)(const struct call *call);
+	/* Whether the end of its key ends an open call at once. */
+	bool (*can_be_cut)(const struct call *call);
+	/* Stops what runs upstream. If the outcome is OUTCOME_ABANDONED, it charges what was used. */
+	void (*cancel)(struct call *call);
+
+	/* The others may be NULL. */
+
+	/* The key is accepted, and the body has not been read. Returns CALL_NEXT or CALL_REFUSE. */
+	call_step_function *accept_head;
+	/* True: the open call goes on although its client has left. */
+	bool (*outlives_client)(struct call *call);
+	/* Replaces request_offload() in call_offload(). False: the work has to run on the shard. */
+	bool (*offload)(struct call *call);
+	/* The tokens to reserve of a limit that counts them. */
+	uint64_t (*tokens)(const struct call *call, const struct limit_request *limit);
+	/* The budgets had no room for the first `count` prices, and reserved the next one. */
+	void (*skip_prices)(struct call *call, unsigned count);
+	/* Completes `use` before the shared limits are settled, and settles the kind's own. May be repeated. */
+	void (*settle)(struct call *call, struct limit_use *use);
+	/* Adds the kind's fields to call->receipt. */
+	void (*fill_receipt)(struct call *call);
+	/* Completes the response to call->error, or sets last_bytes if the head has been sent. */
+	void (*end_with_error)(struct call *call);
+};
+
+struct call_body {
+	uint64_t counted_bytes, address_id; /* see body_count() */
+	call_step_function *work, *then;    /* these four belong to call_offload() */
+	enum call_step step, result;
+};
+
+struct call_limits {
+	bool asked;                    /* the call has come as far as its limits */
+	bool only_counted;             /* the call is refused already, and passes its limits to count as a request */
+	bool overrun_expected;         /* a cost above the reservation is no reason for a warning */
+	const char *advice;            /* how a client gets past a budget; NULL: "Send less" */
+	struct quota_claim *key_claim; /* NULL: the cluster was not asked */
+	struct limit_request key, address;
+};
+
+struct charge {
+	struct usage usage;
+	struct cost cost;
+	uint64_t free_tokens; /* drawn from an allowance */
+};
+
+enum call_outcome {
+	OUTCOME_OPEN,
+	OUTCOME_SERVED,
+	OUTCOME_FAILED,
+	OUTCOME_REPLAYED,  /* the response to an earlier request with its Idempotency-Key */
+	OUTCOME_ESTIMATED, /* the gateway counted tokens itself */
+	OUTCOME_REFUSED,
+	OUTCOME_ABANDONED
+};
+
+struct call {
+	const struct call_kind *kind;
+	struct request *request;
+	struct call_shard *shard;
+	enum call_step step;
+	bool waiting;
+	struct list link; /* in shard->revocation */
+	struct call_body body;
+	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
+	struct slice own_tag;     /* the gateway's own tag, with the value "true"; empty: none */
+	/* Each is NULL where the call has none. */
+	const struct endpoint *endpoint;
+	struct idempotency *idempotency;
+	struct call_user *user;
+	struct charge charge; /* set by the kind; the receipt and the limits book it */
+	uint64_t overhead_ns;
+	/* What the client gets once the receipt is stored: a response, or the end of what it is being sent. */
+	enum call_outcome outcome;
+	struct response response;
+	struct slice last_bytes; /* empty: the response is broken off */
+	bool receipt_lost;
+	/* call_init() clears up to the receipt's lists. They, and what follows, are large and written before read. */
+	struct receipt receipt;
+	struct api_error error; /* for CALL_REFUSE and CALL_FAIL */
+	struct store_ticket ticket;
+	struct call_limits limits;
+};
+
+/* ---- the driver: call.c ---- */
+
+/* The kind owns the memory. The call becomes request->handler. */
+void call_init(struct call *call, const struct call_kind *kind, struct request *request);
+void call_fini(struct call *call);
+
+void call_start(struct call *call, enum call_step first);
+
+/* What `step` waited for has happened. False: the call does not wait there any more. */
+bool call_wake(struct call *call, enum call_step step);
+void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
+
+/* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
+void call_interrupt(struct call *call, enum call_step way_out);
+
+void call_client_left(struct request *request, unsigned status); /* for request_events.broken */
+
+static inline bool call_is_open(const struct call *call)
+{
+	return call->step < CALL_SETTLE;
+}
+
+/* ---- for a step to return ---- */
+
+static inline enum call_step call_refuse(struct call *call, struct api_error error)
+{
+	call->error = error;
+	return CALL_REFUSE;
+}
+
+static inline enum call_step call_refuse_memory(struct call *call)
+{
+	return call_refuse(call, api_error_no_memory());
+}
+
+static inline enum call_step call_fail(struct call *call, struct api_error error)
+{
+	call->error = error;
+	return CALL_FAIL;
+}
+
+#endif

@@ -1,0 +1,86 @@
+/* The steps that claim an Idempotency-Key, and that keep the response for a repeated request. */
+#include "route/serve/call/shared.h"
+
+#include "route/content/kept/idempotency.h"
+
+static void wake_claim(struct kept *kept)
+{
+	call_wake(call_of_kept(kept), CALL_CLAIM);
+}
+
+static struct slice idempotency_key(const struct call *call)
+{
+	return request_header(call->request, SLICE("idempotency-key"));
+}
+
+static enum call_step hash_request(struct call *call)
+{
+	idempotency_hash(call->idempotency, call->request->http, call->request->worker->services->started_wall_ns);
+	return CALL_NEXT;
+}
+
+static enum call_step claim_key(struct call *call)
+{
+	return step_after_kept(idempotency_claim(call->idempotency, idempotency_key(call), wake_claim, &call->error));
+}
+
+enum call_step step_claim(struct call *call)
+{
+	struct request *request = call->request;
+
+	if (!idempotency_key(call).data)
+		return CALL_NEXT;
+	call->idempotency = arena_zalloc(&request->arena, sizeof(*call->idempotency));
+	if (!call->idempotency)
+		return call_refuse_memory(call);
+	call->idempotency->kept.scope = request_kept_scope(request);
+	return call_offload(call, request->http->body.size, hash_request, claim_key);
+}
+
+enum call_step step_claimed(struct call *call)
+{
+	struct response *response = &call->response;
+	struct replay replay;
+
+	if (idempotency_judge(call->idempotency, &replay, &call->error) == KEPT_REFUSED)
+		return CALL_REFUSE;
+	if (!replay.body.data)
+		return CALL_NEXT;
+	response_init(response, call->request, 200, replay.streamed ? MEDIA_EVENTS : MEDIA_JSON);
+	if (replay.streamed)
+		text_literal(&response->headers, "Cache-Control: no-cache\r\n");
+	text_literal(&response->headers, "Idempotent-Replayed: true\r\n");
+	response_set_body(response, call->request, replay.body);
+	call->outcome = OUTCOME_REPLAYED;
+	return CALL_RECEIPT;
+}
+
+static void wake_keep_replay(struct kept *kept)
+{
+	call_wake(call_of_kept(kept), CALL_KEEP_REPLAY);
+}
+
+static enum call_step write_replay(struct call *call)
+{
+	const struct iovec last = iovec_of(call->last_bytes);
+
+	if (call->request->head_sent)
+		idempotency_write_row(call->idempotency, &last, 1, true);
+	else
+		idempotency_write_row(call->idempotency, call->response.body, call->response.body_count, false);
+	return CALL_NEXT;
+}
+
+static enum call_step keep_replay(struct call *call)
+{
+	return idempotency_keep(call->idempotency, wake_keep_replay) ? CALL_WAIT : CALL_NEXT;
+}
+
+enum call_step step_keep_replay(struct call *call)
+{
+	size_t bytes = call->last_bytes.size + iovec_bytes(call->response.body, call->response.body_count);
+
+	if (!call->idempotency)
+		return CALL_NEXT;
+	return call_offload(call, call->idempotency->sent.events.size + bytes, write_replay, keep_replay);
+}

@@ -1,0 +1,239 @@
+/* The steps that take a call past the limits of its address and of its key, and the settling of what it reserved. */
+#include "route/serve/call/shared.h"
+
+#include "core/kconfig.h"
+#include "route/metering/quota/quota.h"
+#include "route/control/tenancy/lockout.h"
+
+#include <errno.h>
+
+/* ---- whose limits: these return NULL when out of memory ---- */
+
+static const struct limit_subject *with_endpoint(struct call *call, const struct limit_subject *subject)
+{
+	const struct limit_subject *endpoints = call->request->snapshot->limits->endpoints;
+	struct limit_subject *joined;
+
+	if (!call->endpoint || !endpoints)
+		return subject;
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	if (!joined)
+		return NULL;
+	return limit_subject_join(joined, subject, &endpoints[call->endpoint->number], call->endpoint->name.data)
+		       ? joined
+		       : subject;
+}
+
+static const struct limit_subject *with_tags(struct call *call, const struct limit_subject *subject)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+	uint32_t more = subject->tags && workspace ? call_budgeted_tags(call) & ~subject->own_tags : 0;
+	struct limit_subject *joined;
+
+	if (!more)
+		return subject;
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	if (!joined)
+		return NULL;
+	*joined = *subject;
+	joined->joined = true;
+	for (unsigned t = 0; t < workspace->tag_budget_count; t++)
+		if (more & 1u << t)
+			limit_subject_add(joined, &subject->tags[t]);
+	return joined;
+}
+
+const struct limit_subject *limits_subject(struct call *call)
+{
+	const struct limit_subject *subject = with_endpoint(call, request_key_subject(call->request));
+
+	if (subject)
+		subject = with_tags(call, subject);
+	return subject && call->user ? call_with_user(call, subject) : subject;
+}
+
+static void hold_against(struct call *call, const struct limit_subject *subject)
+{
+	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
+	call->limits.key.ask = (struct limit_ask){0};
+}
+
+enum call_step step_find_limits(struct call *call)
+{
+	const struct limit_subject *subject = limits_subject(call);
+
+	if (!subject)
+		return call_refuse_memory(call);
+	hold_against(call, subject);
+	return CALL_NEXT;
+}
+
+enum call_step limits_count_refusal(struct call *call)
+{
+	call->limits.only_counted = true;
+	hold_against(call, request_key_subject(call->request));
+	return CALL_LIMIT_ADDRESS;
+}
+
+/* ---- settling ---- */
+
+bool limits_settle_one(
+	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use)
+{
+	if (claim)
+		quota_claim_settle(claim, use);
+	if (limit_request_settle(limit, use) == 1)
+		return true;
+	request_hold(call->request);
+	return false;
+}
+
+static bool is_overrun(const struct limit_request *key, int64_t cost_nusd)
+{
+	return key->admitted && (key->subject->has_budget || key->ask.hosted) && cost_nusd > key->ask.nusd;
+}
+
+/* The cost is booked all the same and blocks later calls, so the operator is warned. */
+static void report_overrun(const struct call *call)
+{
+	const struct request *request = call->request;
+	const struct log_field fields[] = {LOG_TEXT("request_id", request_id(request)),
+		LOG_TEXT("key_id", slice_of_string(request->key->id)),
+		LOG_INT("reserved_nusd", call->limits.key.ask.nusd),
+		LOG_INT("cost_nusd", call->charge.cost.total_nusd)};
+
+	metric_add(&request->worker->limits->metrics.budget_overruns, 1);
+	if (request->worker->log)
+		log_say(request->worker->log, LOG_WARN, "a call cost more than was reserved of its budget", fields,
+			sizeof(fields) / sizeof(fields[0]));
+}
+
+/* A call for which nothing was done leaves no trace in its limits, unless its refusal counts. */
+void limits_settle(struct call *call)
+{
+	struct call_limits *limits = &call->limits;
+	const struct charge *charge = &call->charge;
+	struct limit_use use = {.tokens = charge->usage.prompt_tokens + charge->usage.completion_tokens,
+		.nusd = charge->cost.total_nusd,
+		.undone = call->kind->work(call) == WORK_NONE && !limits->only_counted,
+		.free_tokens = charge->free_tokens};
+
+	if (call->kind->settle)
+		call->kind->settle(call, &use);
+	if (is_overrun(&limits->key, use.nusd) && !limits->overrun_expected)
+		report_overrun(call);
+	if (limits->key.admitted)
+		limits_settle_one(call, &limits->key, limits->key_claim, &use);
+	if (limits->address.admitted)
+		limits_settle_one(call, &limits->address, NULL, &use);
+}
+
+/* ---- asking ---- */
+
+int limits_ask(struct call *call, struct limit_request *limit, struct quota_claim **claim, struct limit_ask ask)
+{
+	struct request *request = call->request;
+	struct quota *quota = request->worker->services->quota;
+	int result;
+
+	ask.day = call_day(call);
+	if (limit->subject->counts_tokens && call->kind->tokens && !call->limits.only_counted)
+		ask.tokens = call->kind->tokens(call, limit);
+	if (quota && claim && limit->subject->scope_count) {
+		if (!*claim)
+			*claim = arena_alloc(&request->arena, sizeof(**claim));
+		result = *claim ? quota_claim_start(quota, *claim, limit, &ask) : -ENOMEM;
+	} else {
+		result = limit_request_start(limit, &ask);
+	}
+	if (result == 0)
+		request_hold(request);
+	return result;
+}
+
+static enum call_step after_asking(struct call *call, int result, call_step_function *decided)
+{
+	if (result == -ENOMEM)
+		return call_refuse_memory(call);
+	if (result < 0)
+		return call_refuse(call, api_error_overloaded(SLICE("starting"),
+						 SLICE("The gateway is starting. Try again in a moment.")));
+	return result == 0 ? CALL_WAIT : decided(call);
+}
+
+/* A call that has ended meanwhile gives back at once what it was granted. */
+static void take_reply(struct call *call, enum call_step step)
+{
+	if (!call_wake(call, step))
+		limits_settle(call);
+	request_release(call->request);
+}
+
+static void address_replied(struct limit_request *limit)
+{
+	take_reply(container_of(limit, struct call, limits.address), CALL_LIMIT_ADDRESS);
+}
+
+static void key_replied(struct limit_request *limit)
+{
+	struct call *call = container_of(limit, struct call, limits.key);
+
+	if (CONFIG(CLUSTER) && call->limits.key_claim)
+		quota_claim_conclude(call->limits.key_claim);
+	take_reply(call, CALL_LIMIT_KEY);
+}
+
+/* Each node counts addresses alone. */
+enum call_step step_limit_address(struct call *call)
+{
+	const struct request *request = call->request;
+	const struct limit_subject *subject = request->snapshot->limits->addresses;
+	struct limit_request *limit = &call->limits.address;
+
+	call->limits.asked = true;
+	if (!subject)
+		return CALL_NEXT;
+	limit_request_init(limit, request->worker->limits, subject,
+		lockout_id_of_address(request->worker->services->lockout, request->client));
+	limit->decided = limit->settled = address_replied;
+	return after_asking(call, limits_ask(call, limit, NULL, (struct limit_ask){0}), step_address_decided);
+}
+
+enum call_step step_address_decided(struct call *call)
+{
+	return call->limits.address.answer.admitted ? CALL_NEXT : limit_refuse(call, &call->limits.address);
+}
+
+static bool counts_balance(const struct limit_ask *ask)
+{
+	for (unsigned i = 0; i < ask->price_count; i++)
+		if (ask->prices[i].hosted)
+			return true;
+	return false;
+}
+
+static enum call_step after_limits(const struct call *call)
+{
+	return call->limits.only_counted ? CALL_REFUSE : CALL_NEXT;
+}
+
+enum call_step step_limit_key(struct call *call)
+{
+	struct limit_request *limit = &call->limits.key;
+
+	if (limit->subject->scope_count == 0 && limit->subject->budget_count == 0 && !counts_balance(&limit->ask))
+		return after_limits(call); /* nothing is limited, or only the cost of a single request */
+	limit->decided = limit->settled = key_replied;
+	return after_asking(call, limits_ask(call, limit, &call->limits.key_claim, limit->ask), step_key_decided);
+}
+
+enum call_step step_key_decided(struct call *call)
+{
+	const struct limit_answer *answer = &call->limits.key.answer;
+
+	if (!answer->admitted)
+		return limit_refuse(call, &call->limits.key);
+	if (answer->chosen)
+		call->kind->skip_prices(call, answer->chosen);
+	return after_limits(call);
+}

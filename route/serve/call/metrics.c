@@ -1,0 +1,79 @@
+/* The metrics of requests, and of the calls of all kinds, as Prometheus text. */
+#include "route/serve/call/shard.h"
+
+#include "store/receipt.h"
+
+static const char *class_label(unsigned index)
+{
+	static const char *const names[STATUS_CLASSES] = {"gone", "1xx", "2xx", "3xx", "4xx", "5xx"};
+
+	return names[index];
+}
+
+#define ROW(name, type, help, member) "tollgate_" name, type, help, .offset = offsetof(struct call_shard, member)
+
+static const struct metrics_row rows[] = {
+	{ROW("pages_total", METRICS_COUNTER, "Other requests and early refusals by class of status.",
+		 worker.metrics.pages),
+		"class", class_label, STATUS_CLASSES},
+	{ROW("receipts_skipped_total", METRICS_COUNTER, "Refusals beyond the bound, which left no receipt.",
+		metrics.receipts_skipped)},
+	{ROW("requests_in_flight", METRICS_GAUGE, "Requests that have begun and not ended.", worker.metrics.in_flight)},
+	{ROW("connections", METRICS_GAUGE, "Client connections open.", worker.metrics.connections)},
+	{ROW("upstream_connections", METRICS_GAUGE, "Connections open to providers.",
+		worker.metrics.upstream_connections)},
+	{ROW("request_duration_seconds", METRICS_HISTOGRAM, "From a call's head to the end of its answer.",
+		metrics.latency_ns)},
+};
+
+struct metrics_shards call_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX])
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < services->shard_count; i++) {
+		struct worker *worker = atomic_load(&services->workers[i]);
+
+		if (worker)
+			bases[count++] = call_shard_of(worker);
+	}
+	return (struct metrics_shards){.bases = bases, .count = count};
+}
+
+uint64_t call_shards_sum(const struct services *services, size_t offset)
+{
+	const void *bases[SETTINGS_SHARDS_MAX];
+
+	return metrics_sum(call_shards(services, bases), offset);
+}
+
+static void print_requests(struct metrics_shards shards, struct text *text)
+{
+	metrics_print_head(text, "tollgate_requests_total", METRICS_COUNTER, "Calls by API and class of status.");
+	for (unsigned i = 0; i < API_COUNT * STATUS_CLASSES; i++) {
+		uint64_t value =
+			metrics_sum(shards, offsetof(struct call_shard, metrics.requests) + i * sizeof(metric));
+
+		if (!value)
+			continue;
+		text_literal(text, "tollgate_requests_total{api=\"");
+		text_add(text, receipt_api_name(i / STATUS_CLASSES));
+		text_literal(text, "\",class=\"");
+		text_string(text, class_label(i % STATUS_CLASSES));
+		text_literal(text, "\"} ");
+		text_u64(text, value);
+		text_char(text, '\n');
+	}
+}
+
+void call_metrics_print(const struct services *services, struct text *text)
+{
+	const void *bases[SETTINGS_SHARDS_MAX];
+	struct metrics_shards shards = call_shards(services, bases);
+
+	print_requests(shards, text);
+	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
+	metrics_print_head(text, "tollgate_cost_usd_total", METRICS_COUNTER, "What the calls cost, fee included.");
+	text_literal(text, "tollgate_cost_usd_total ");
+	text_usd(text, (int64_t)CALL_SHARDS_SUM(services, metrics.cost_nusd));
+	text_char(text, '\n');
+}

@@ -1,0 +1,122 @@
+/* The step that writes a call's receipt and settles its limits. The fields that every kind has are filled in here. */
+#include "route/serve/call/shared.h"
+
+#include "core/clock.h"
+
+#include <assert.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { REFUSALS_PER_S = 10 };
+
+static struct slice optional(const char *string)
+{
+	return slice_of_string(string && string[0] ? string : NULL);
+}
+
+static void fill_caller(const struct call *call, struct receipt *receipt)
+{
+	const struct request *request = call->request;
+
+	receipt->request_id = request->id;
+	receipt->wall_ns = request->received_wall_ns;
+	receipt->node = request->worker->services->node;
+	receipt->region = optional(request->settings->region);
+	receipt->workspace = slice_of_string(request->key->workspace);
+	receipt->team = optional(request->key->team);
+	receipt->key_id = slice_of_string(request->key->id);
+	receipt->client_certificate = request->client_certificate;
+	receipt->api = request->route->subject;
+	receipt->endpoint = call->endpoint ? call->endpoint->name : SLICE_NONE;
+	receipt->tag_count = call_tags(call, receipt->tags);
+}
+
+static void fill_outcome(struct call *call, struct receipt *receipt)
+{
+	const struct request *request = call->request;
+	const struct charge *charge = &call->charge;
+
+	receipt->status = (uint16_t)request->status;
+	if (request->status >= 400)
+		receipt->error = receipt_error_of(call);
+	receipt->client_gone = request->gone && !request->internal;
+	receipt->latency_ns = request_now_ns(request) - request->received_ns;
+	receipt->overhead_ns = call->overhead_ns;
+	receipt->prompt_tokens = charge->usage.prompt_tokens;
+	receipt->completion_tokens = charge->usage.completion_tokens;
+	receipt->cached_tokens = charge->usage.cached_tokens;
+	receipt->reasoning_tokens = charge->usage.reasoning_tokens;
+	receipt->tokens_estimated = charge->usage.estimated;
+	receipt->free_tokens = charge->free_tokens;
+	receipt->provider_cost_nusd = charge->cost.provider_nusd;
+	receipt->platform_fee_nusd = charge->cost.fee_nusd;
+	receipt->cost_incomplete = charge->cost.incomplete;
+	receipt->cost_source = charge->cost.source;
+}
+
+/* The shards share REFUSALS_PER_S evenly, for each key and status. Slots that collide share their count. */
+static bool take_refusal_slot(struct call *call)
+{
+	const struct request *request = call->request;
+	unsigned shard_count = request->worker->services->shard_count;
+	uint32_t second = (uint32_t)(request_now_ns(request) / NS_PER_S);
+	uint64_t hash = XXH3_64bits_withSeed(request->key->id, strlen(request->key->id), request->status);
+	struct refusal_slot *slot = &call->shard->refusals[(hash >> 48) % REFUSAL_SLOTS];
+
+	if (slot->second != second || slot->key != request->key || slot->status != request->status)
+		*slot = (struct refusal_slot){.key = request->key, .status = request->status, .second = second};
+	return slot->count++ < (REFUSALS_PER_S + shard_count - 1) / shard_count;
+}
+
+/* The receipts of calls that cost nothing are rate-limited, so that nobody fills the disk for free. */
+static bool gets_receipt(struct call *call)
+{
+	if (!call->request->key)
+		return false;
+	if (call->kind->work(call) != WORK_NONE || call->outcome == OUTCOME_FAILED || call->outcome == OUTCOME_REPLAYED)
+		return true;
+	if (take_refusal_slot(call) && store_writable(call->request->worker->services->store))
+		return true;
+	metric_add(&call->shard->metrics.receipts_skipped, 1);
+	return false;
+}
+
+static void stored(struct store_ticket *ticket, int result)
+{
+	struct call *call = container_of(ticket, struct call, ticket);
+
+	call->receipt_lost = result < 0;
+	call_wake(call, CALL_RECEIPT);
+	request_release(call->request);
+}
+
+/* True: stored() follows. */
+static bool append(struct call *call)
+{
+	const struct worker *worker = call->request->worker;
+	int result;
+
+	fill_caller(call, &call->receipt);
+	fill_outcome(call, &call->receipt);
+	if (call->kind->fill_receipt)
+		call->kind->fill_receipt(call);
+	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
+	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
+	call->receipt_lost = result < 0;
+	if (result == 0)
+		request_hold(call->request);
+	return result == 0;
+}
+
+enum call_step step_receipt(struct call *call)
+{
+	bool answer_waits = call->outcome == OUTCOME_SERVED || call->outcome == OUTCOME_FAILED;
+	bool pending;
+
+	assert(call->outcome != OUTCOME_OPEN);
+	assert(call->outcome != OUTCOME_SERVED || call->limits.asked); /* no kind goes round the limits */
+	pending = gets_receipt(call) && append(call);
+	/* In this order: a crash in between leaves the receipt and the reservation, rather than neither. */
+	limits_settle(call);
+	return pending && answer_waits ? CALL_WAIT : CALL_NEXT;
+}

@@ -1,0 +1,59 @@
+/* What the calls of one shard share, whatever their kind, and their metrics. */
+#ifndef ROUTE_SERVE_CALL_SHARD_H
+#define ROUTE_SERVE_CALL_SHARD_H
+
+#include "core/metrics_print.h"
+#include "core/tally.h"
+#include "route/serve/request/route.h"
+
+struct call_metrics {
+	metric requests[API_COUNT][STATUS_CLASSES];
+	metric cost_nusd, receipts_skipped;
+	struct histogram latency_ns;
+};
+
+/* How many refusals of one key and status left a receipt in that second. */
+enum { REFUSAL_SLOTS = 256 };
+struct refusal_slot {
+	const struct key_settings *key;
+	uint32_t status, second, count;
+};
+
+/* Bytes of bodies that are not parsed yet, and of large events of streams: body.c. */
+struct body_shard {
+	uint64_t bytes;
+	struct tally by_workspace, by_address;
+};
+
+struct revocation {
+	struct list calls;              /* those that have a key and a client */
+	const struct snapshot *current; /* NULL: the keys have never changed */
+	struct timer timer;
+};
+
+/* It belongs to its shard's thread; any thread may read the metrics. Every worker of a gateway is one of these. */
+struct call_shard {
+	struct worker worker;
+	struct call_metrics metrics;
+	struct refusal_slot refusals[REFUSAL_SLOTS];
+	struct revocation revocation;
+	struct body_shard bodies;
+	struct model_shard *models; /* each kind has its own state, into which the shared steps do not look */
+};
+
+static inline struct call_shard *call_shard_of(struct worker *worker)
+{
+	return container_of(worker, struct call_shard, worker);
+}
+
+void call_shard_init(struct call_shard *shard); /* takes zeroed memory; the caller fills in `worker` */
+void call_shard_fini(struct call_shard *shard);
+
+/* Any thread may call these. The first lists the call_shard of each running shard. */
+struct metrics_shards call_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX]);
+uint64_t call_shards_sum(const struct services *services, size_t offset);
+void call_metrics_print(const struct services *services, struct text *text);
+
+#define CALL_SHARDS_SUM(services, member) call_shards_sum(services, offsetof(struct call_shard, member))
+
+#endif

@@ -1,0 +1,128 @@
+/* The parts of the shared steps that the steps of a kind use too. */
+#ifndef ROUTE_SERVE_CALL_SHARED_H
+#define ROUTE_SERVE_CALL_SHARED_H
+
+#include "route/serve/call/call.h"
+#include "route/serve/request/authenticate.h"
+
+static inline uint32_t call_day(const struct call *call)
+{
+	return (uint32_t)(call->request->received_wall_ns / LIMIT_DAY_NS);
+}
+
+static inline uint32_t call_fee_ppm(const struct call *call)
+{
+	return call->request->workspace ? call->request->workspace->platform_fee_ppm : 0;
+}
+
+/* Whether the call's workspace tells end users apart. Such a call may wait before its body is read. */
+static inline bool call_names_users(const struct call *call)
+{
+	return call->request->workspace && call->request->workspace->users.header;
+}
+
+static inline bool call_has_guardrails(const struct call *call)
+{
+	const struct request *request = call->request;
+
+	return request->settings->guardrails.active || request->key->guardrails.active ||
+	       (request->workspace && request->workspace->guardrails.active) ||
+	       (call->endpoint && call->endpoint->settings->guardrails.active);
+}
+
+/* The response was paid for, so SDKs must not send the request again. */
+static inline struct api_error call_error_not_stored(bool stream, struct slice message)
+{
+	return (struct api_error){.status = 503,
+		.code = SLICE("store_not_writable"),
+		.message = message,
+		.retry_after_s = stream ? 0 : 1,
+		.final = true};
+}
+
+static inline struct call *call_of_kept(const struct kept *kept)
+{
+	const struct request *request = kept->scope.user;
+
+	return request->handler;
+}
+
+static inline enum call_step step_after_kept(enum kept_progress progress)
+{
+	static const enum call_step steps[] = {
+		[KEPT_READY] = CALL_NEXT, [KEPT_WAITING] = CALL_WAIT, [KEPT_REFUSED] = CALL_REFUSE};
+
+	return steps[progress];
+}
+
+/* ---- body.c ---- */
+
+/* As much as a head may have. Such calls pass while large ones are refused, and their refusal counts in no limit. */
+enum { BODY_UNCOUNTED_BYTES = 32 * 1024 };
+
+/* So many bytes of the body have arrived. False: there is no room for them, and the call has been refused. */
+bool body_count(struct call *call, size_t bytes);
+/* Counts what a call holds later, until the call is freed. False: there is no room. */
+bool body_hold(struct call *call, size_t bytes);
+void body_uncount(struct call *call); /* once the body is parsed */
+
+bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then);
+request_work call_run_work, call_finish_work; /* for call_kind.offload; both take the call */
+
+/*
+ * For a step to return. work() handles so many bytes, and runs on the offload thread if they are many, under the rules
+ * of route/serve/request/offload.h. The view may hold another document there. Its result is the step's; but after
+ * CALL_NEXT, then() decides on the shard, unless it is NULL.
+ */
+static inline enum call_step call_offload(
+	struct call *call, size_t bytes, call_step_function *work, call_step_function *then)
+{
+	enum call_step next;
+
+	if (bytes >= OFFLOAD_BYTES && call_start_offload(call, work, then))
+		return CALL_WAIT;
+	next = work(call);
+	return next == CALL_NEXT && then ? then(call) : next;
+}
+
+/* ---- user.c, tags.c ---- */
+
+/* Returns `subject` with the limits and the budget of the call's user. NULL: out of memory. */
+const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject);
+/* As limit_user_bind(), for a replay, which has its limits to itself. */
+int call_bind_user(struct call *call, struct slice name);
+
+unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEIPT_TAGS_MAX]);
+uint32_t call_budgeted_tags(const struct call *call); /* a bit for each of the workspace's tag budgets that it names */
+
+/* ---- limits.c ---- */
+
+/* The limits of the call's key, endpoint, tags and user together. NULL: out of memory. */
+const struct limit_subject *limits_subject(struct call *call);
+
+/* Returns as limit_request_start(); with 0 it holds the request. With a `claim`, the cluster is asked too. */
+int limits_ask(struct call *call, struct limit_request *limit, struct quota_claim **claim, struct limit_ask ask);
+/* Settles an admitted limit. False: a message is under way, the request is held, and limit->settled() follows. */
+bool limits_settle_one(
+	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use);
+void limits_settle(struct call *call); /* all that is reserved; may be repeated */
+
+/* For CALL_REFUSE to return while limits.asked is false: the refused call counts as a request, and comes back. */
+enum call_step limits_count_refusal(struct call *call);
+
+/* ---- limit_refusal.c, limit_headers.c, receipt_error.c ---- */
+
+enum call_step limit_refuse(struct call *call, const struct limit_request *limit);
+enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
+void limit_add_headers(const struct call *call, struct text *headers);
+struct receipt_error receipt_error_of(struct call *call); /* for a call whose status is 400 or above */
+
+/* ---- report.c ---- */
+
+/*
+ * For request_events.done: counts, traces and logs the call, and frees its Idempotency-Key. The kind has put `count`
+ * fields of its own into `fields`, fewer than it holds. The call may still wait for the store.
+ */
+void call_done(struct call *call, struct log_field fields[static REQUEST_LOG_FIELDS_MAX], unsigned count);
+
+#endif

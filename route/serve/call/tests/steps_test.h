@@ -1,1 +1,0 @@
-#include "route/serve/model/tests/steps_test.h"

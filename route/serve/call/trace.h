@@ -1,0 +1,31 @@
+/* A call's place in a trace. A request has one only with `telemetry.otlp_endpoint`. */
+#ifndef ROUTE_SERVE_CALL_TRACE_H
+#define ROUTE_SERVE_CALL_TRACE_H
+
+#include "route/outputs/telemetry/telemetry.h"
+#include "route/serve/request/request.h"
+
+struct trace {
+	struct trace_context context; /* of the call's span */
+	uint64_t parent_id;           /* the client's span; 0: the trace begins here */
+	struct traced_attempt *attempts;
+};
+
+static inline bool request_is_traced(const struct request *request)
+{
+	return request->settings->telemetry.otlp_endpoint;
+}
+
+static inline struct span_queue *request_spans(const struct request *request)
+{
+	return &request->worker->services->telemetry->spans[request->worker->shard->index];
+}
+
+static inline uint64_t trace_new_id(const struct request *request)
+{
+	return 1 + rand_below(&request->worker->shard->rand, UINT64_MAX);
+}
+
+void trace_init(struct trace *trace, const struct request *request); /* report.c */
+
+#endif
