@@ -1,25 +1,11 @@
 /* Checks across fields: references, uniqueness, exclusion. Every complaint points at the field that is to be changed.
  */
 #include "core/kconfig.h"
-#include "core/nearest.h"
 #include "core/text.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/settings/rule_conditions.h"
-#include "route/settings/load.h"
+#include "route/settings/declared.h"
 #include "route/settings/sinks.h"
-
-#include <stdlib.h>
-
-/* Names of one kind with where they were given. They are sorted before the first look-up. */
-struct names {
-	const char *what;
-	struct named_place {
-		const char *name;
-		const struct config_node *node; /* NULL: built in */
-		unsigned index;                 /* of a provider or a team in the settings */
-	} * list;
-	unsigned count, offered; /* an item without a name is offered, but not listed */
-};
 
 static const struct config_entry *next_entry(const struct config_entry *entry)
 {
@@ -29,107 +15,6 @@ static const struct config_entry *next_entry(const struct config_entry *entry)
 static const struct config_node *value_of(const struct config_entry *entry)
 {
 	return entry ? entry->value : NULL;
-}
-
-static struct names make_names(struct settings_load *load, const char *what, unsigned count_max)
-{
-	return (struct names){.what = what, .list = config_alloc(load->scratch, count_max, sizeof(struct named_place))};
-}
-
-/* `member` of `node`, when given, is where a complaint points. */
-static void add_name(struct names *names, const char *name, const struct config_node *node, const char *member)
-{
-	const struct config_node *place = config_member(node, member);
-
-	if (name && names->list)
-		names->list[names->count++] = (struct named_place){name, place ? place : node, names->offered};
-	names->offered++;
-}
-
-static int compare_name(const void *name, const void *place)
-{
-	return strcmp(name, ((const struct named_place *)place)->name);
-}
-
-static const struct named_place *find_name(const struct names *names, const char *name)
-{
-	return names->count ? bsearch(name, names->list, names->count, sizeof(names->list[0]), compare_name) : NULL;
-}
-
-/* Complains at `node` (or its member) when `name` is not among `names`. */
-static bool refer(struct settings_load *load, const struct names *names, const char *name,
-	const struct config_node *node, const char *member)
-{
-	struct nearest nearest;
-	const char *variable;
-	unsigned i;
-
-	if (!name || find_name(names, name))
-		return true;
-	if (load->walk.errors->count == CONFIG_COMPLAINTS_MAX)
-		return false;
-	variable = settings_switched_off(load, names->what, name);
-	if (variable) {
-		settings_error(load, node, member, "%s %.128s is off until %s is set (expected one that is on)",
-			names->what, name, variable);
-		return false;
-	}
-	nearest_begin(&nearest, slice_of_string(name));
-	for (i = 0; i < names->count; i++)
-		nearest_offer(&nearest, names->list[i].name);
-	settings_error(load, node, member, "there is no %s \"%.128s\" (%s%s%s)", names->what, name,
-		nearest.best ? "did you mean \"" : "expected one that is declared here",
-		nearest.best ? nearest.best : "", nearest.best ? "\"?" : "");
-	return false;
-}
-
-/* The same for a list of names, which may hold some that are switched off. */
-static void refer_each(struct settings_load *load, const struct names *names, const struct strings *strings,
-	const struct config_node *list)
-{
-	const struct config_entry *entry;
-	unsigned i;
-
-	if (!list || list->kind != CONFIG_LIST || list->count != strings->count)
-		return; /* told already, or a default */
-	for (i = 0, entry = list->first; i < strings->count; i++, entry = entry->next)
-		if (!settings_switched_off(load, names->what, strings->list[i]))
-			refer(load, names, strings->list[i], entry->value, NULL);
-}
-
-static int compare_places(const void *left, const void *right)
-{
-	const struct named_place *a = left, *b = right;
-	int order = strcmp(a->name, b->name);
-
-	if (order)
-		return order;
-	if (!a->node || !b->node)
-		return !a->node ? -1 : 1;
-	if (a->node->line != b->node->line)
-		return a->node->line < b->node->line ? -1 : 1;
-	return a->node->column < b->node->column ? -1 : a->node->column > b->node->column;
-}
-
-static void sort_names(struct names *names)
-{
-	if (names->count)
-		qsort(names->list, names->count, sizeof(names->list[0]), compare_places);
-}
-
-static void check_unique(struct settings_load *load, struct names *names, bool shown)
-{
-	unsigned i;
-
-	sort_names(names);
-	for (i = 1; i < names->count; i++) {
-		const struct named_place *before = &names->list[i - 1], *now = &names->list[i];
-
-		if (strcmp(before->name, now->name) == 0)
-			settings_error(load, now->node, NULL, "%s %s%.128s%sis already on line %u (expected another)",
-				names->what, shown ? "\"" : "", shown ? now->name : "", shown ? "\" " : "",
-				before->node ? before->node->line : 0);
-	}
 }
 
 static void check_credential(struct settings_load *load, const struct provider_settings *provider,
@@ -157,8 +42,8 @@ static void check_credential(struct settings_load *load, const struct provider_s
 			"region is %s, but base_url serves one region (expected %s, or a provider for each region)",
 			credential->region, provider->aws_region);
 	else
-		settings_warning(load, node, "region", "region %s has no effect: the calls of this API key go to base_url",
-			credential->region);
+		settings_warning(load, node, "region",
+			"region %s has no effect: the calls of this API key go to base_url", credential->region);
 }
 
 static void check_credentials(
@@ -166,14 +51,14 @@ static void check_credentials(
 {
 	const struct config_node *list = config_member(node, "credentials");
 	const struct config_entry *entry = list && list->kind == CONFIG_LIST ? list->first : NULL;
-	struct names names = make_names(load, "credential", provider->credential_count);
+	struct declared names = declared_make(load, "credential", provider->credential_count);
 	unsigned i;
 
 	for (i = 0; i < provider->credential_count; i++, entry = next_entry(entry)) {
 		check_credential(load, provider, &provider->credentials[i], value_of(entry));
-		add_name(&names, provider->credentials[i].name, value_of(entry), "name");
+		declared_add(&names, provider->credentials[i].name, value_of(entry), "name");
 	}
-	check_unique(load, &names, true);
+	declared_check_unique(load, &names, true);
 	if (!list && !provider->kind->credentials_optional)
 		settings_error(load, node, NULL, "\"credentials\" is missing (kind %s needs at least one)",
 			provider->kind->name);
@@ -190,49 +75,49 @@ static void check_provider(
 			load, node, NULL, "\"base_url\" is missing (kind %s has no default)", provider->kind->name);
 	if (provider->tls && !CONFIG(TLS))
 		settings_warning(load, node, "base_url",
-			"%s needs CONFIG_TLS, which is not in this build: calls to provider %s will fail", provider->base_url,
-			provider->name ? provider->name : "");
+			"%s needs CONFIG_TLS, which is not in this build: calls to provider %s will fail",
+			provider->base_url, provider->name ? provider->name : "");
 	check_credentials(load, provider, node);
 	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,
 		config_member(node, "headers"));
 }
 
-static void check_providers(struct settings_load *load, struct names *names)
+static void check_providers(struct settings_load *load, struct declared *names)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "providers");
 	unsigned i;
 
-	*names = make_names(load, "provider", settings->provider_count);
+	*names = declared_make(load, "provider", settings->provider_count);
 	for (i = 0; i < settings->provider_count; i++, entry = next_entry(entry)) {
 		check_provider(load, &settings->providers[i], value_of(entry));
-		add_name(names, settings->providers[i].name, value_of(entry), "name");
+		declared_add(names, settings->providers[i].name, value_of(entry), "name");
 	}
-	check_unique(load, names, true);
+	declared_check_unique(load, names, true);
 }
 
-static void check_deployment(struct settings_load *load, const struct names *providers,
+static void check_deployment(struct settings_load *load, const struct declared *providers,
 	struct deployment_settings *deployment, const struct config_node *node)
 {
 	const struct provider_settings *provider;
-	struct names credentials;
+	struct declared credentials;
 	unsigned i;
 
-	if (!deployment->provider_name || !refer(load, providers, deployment->provider_name, node, "provider"))
+	if (!deployment->provider_name || !declared_refer(load, providers, deployment->provider_name, node, "provider"))
 		return;
-	deployment->provider = find_name(providers, deployment->provider_name)->index;
+	deployment->provider = declared_find(providers, deployment->provider_name)->index;
 	if (!deployment->credential)
 		return;
 	provider = &load->settings->providers[deployment->provider];
-	credentials = make_names(load, "credential", provider->credential_count);
+	credentials = declared_make(load, "credential", provider->credential_count);
 	for (i = 0; i < provider->credential_count; i++)
-		add_name(&credentials, provider->credentials[i].name, NULL, "name");
-	sort_names(&credentials);
-	refer(load, &credentials, deployment->credential, node, "credential");
+		declared_add(&credentials, provider->credentials[i].name, NULL, "name");
+	declared_sort(&credentials);
+	declared_refer(load, &credentials, deployment->credential, node, "credential");
 }
 
-static void check_deployments(struct settings_load *load, const struct names *providers, struct model_settings *model,
-	const struct config_node *node)
+static void check_deployments(struct settings_load *load, const struct declared *providers,
+	struct model_settings *model, const struct config_node *node)
 {
 	const struct config_node *list = config_member(node, "deployments");
 	const struct config_entry *entry = list && list->kind == CONFIG_LIST ? list->first : NULL;
@@ -279,7 +164,7 @@ static void check_reserved(struct settings_load *load, const char *name, const s
 }
 
 /* Ids and aliases share one space of names. */
-static void name_models(struct settings_load *load, struct names *names)
+static void name_models(struct settings_load *load, struct declared *names)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "models");
@@ -287,34 +172,34 @@ static void name_models(struct settings_load *load, struct names *names)
 
 	for (i = 0; i < settings->model_count; i++)
 		count += settings->models[i].aliases.count;
-	*names = make_names(load, "model", count);
+	*names = declared_make(load, "model", count);
 	for (i = 0; i < settings->model_count; i++, entry = next_entry(entry)) {
 		const struct model_settings *model = &settings->models[i];
 		const struct config_node *aliases = config_member(value_of(entry), "aliases"),
 					 *id = config_member(value_of(entry), "id");
 		const struct config_entry *alias = aliases ? aliases->first : NULL;
 
-		add_name(names, model->id, value_of(entry), "id");
+		declared_add(names, model->id, value_of(entry), "id");
 		check_reserved(load, model->id, id);
 		for (j = 0; j < model->aliases.count; j++, alias = next_entry(alias)) {
-			add_name(names, model->aliases.list[j], value_of(alias), "");
+			declared_add(names, model->aliases.list[j], value_of(alias), "");
 			check_reserved(load, model->aliases.list[j], value_of(alias));
 		}
 	}
-	check_unique(load, names, true);
+	declared_check_unique(load, names, true);
 }
 
 static void check_slugs(struct settings_load *load)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "models");
-	struct names slugs = make_names(load, "slug", settings->model_count);
+	struct declared slugs = declared_make(load, "slug", settings->model_count);
 	unsigned i;
 
 	for (i = 0; i < settings->model_count; i++, entry = next_entry(entry))
 		if (settings->models[i].hosted)
-			add_name(&slugs, settings->models[i].slug, value_of(entry), "slug");
-	check_unique(load, &slugs, true);
+			declared_add(&slugs, settings->models[i].slug, value_of(entry), "slug");
+	declared_check_unique(load, &slugs, true);
 }
 
 /* A decision looks at each of them, and has a bound. */
@@ -331,7 +216,7 @@ static void check_model_count(struct settings_load *load)
 		load->settings->model_count, (unsigned)SETTINGS_MODELS_MAX);
 }
 
-static void check_models(struct settings_load *load, const struct names *providers, struct names *models)
+static void check_models(struct settings_load *load, const struct declared *providers, struct declared *models)
 {
 	struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "models");
@@ -351,7 +236,7 @@ static void check_models(struct settings_load *load, const struct names *provide
 		if (model->free_tokens_per_month && !model->hosted)
 			settings_error(load, node, "free_tokens_per_month",
 				"'free_tokens_per_month' is of hosted models alone (expected hosted: true)");
-		refer_each(load, models, &model->fallback, fallback);
+		declared_refer_each(load, models, &model->fallback, fallback);
 		for (j = 0; j < model->fallback.count; j++)
 			if (model->id && strcmp(model->fallback.list[j], model->id) == 0)
 				settings_error(load, fallback, NULL,
@@ -359,23 +244,23 @@ static void check_models(struct settings_load *load, const struct names *provide
 	}
 }
 
-static void check_workspaces(struct settings_load *load, struct names *workspaces)
+static void check_workspaces(struct settings_load *load, struct declared *workspaces)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "workspaces");
-	struct names plans = make_names(load, "plan", settings->plan_count);
+	struct declared plans = declared_make(load, "plan", settings->plan_count);
 	unsigned i, j;
 
-	*workspaces = make_names(load, "workspace", settings->workspace_count);
+	*workspaces = declared_make(load, "workspace", settings->workspace_count);
 	for (i = 0; i < settings->plan_count; i++)
-		add_name(&plans, settings->plans[i].id, NULL, "");
-	sort_names(&plans);
+		declared_add(&plans, settings->plans[i].id, NULL, "");
+	declared_sort(&plans);
 	for (i = 0; i < settings->workspace_count; i++, entry = next_entry(entry)) {
 		const struct workspace_settings *workspace = &settings->workspaces[i];
 		bool served = !workspace->residency;
 
-		refer(load, &plans, workspace->plan, value_of(entry), "plan");
-		add_name(workspaces, workspace->id, value_of(entry), "id");
+		declared_refer(load, &plans, workspace->plan, value_of(entry), "plan");
+		declared_add(workspaces, workspace->id, value_of(entry), "id");
 		for (j = 0; j < settings->provider_count && !served; j++)
 			served = settings->providers[j].region &&
 				 strcmp(settings->providers[j].region, workspace->residency) == 0;
@@ -384,31 +269,31 @@ static void check_workspaces(struct settings_load *load, struct names *workspace
 				"no provider has the region %s: nothing can serve this workspace",
 				workspace->residency);
 	}
-	check_unique(load, workspaces, true);
+	declared_check_unique(load, workspaces, true);
 }
 
-static void check_teams(struct settings_load *load, const struct names *workspaces, struct names *teams)
+static void check_teams(struct settings_load *load, const struct declared *workspaces, struct declared *teams)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "teams");
 	unsigned i;
 
-	*teams = make_names(load, "team", settings->team_count);
+	*teams = declared_make(load, "team", settings->team_count);
 	for (i = 0; i < settings->team_count; i++, entry = next_entry(entry)) {
-		refer(load, workspaces, settings->teams[i].workspace, value_of(entry), "workspace");
-		add_name(teams, settings->teams[i].id, value_of(entry), "id");
+		declared_refer(load, workspaces, settings->teams[i].workspace, value_of(entry), "workspace");
+		declared_add(teams, settings->teams[i].id, value_of(entry), "id");
 	}
-	check_unique(load, teams, true);
+	declared_check_unique(load, teams, true);
 }
 
-static void check_key_team(struct settings_load *load, const struct names *teams, const struct key_settings *key,
+static void check_key_team(struct settings_load *load, const struct declared *teams, const struct key_settings *key,
 	const struct config_node *node)
 {
 	const struct team_settings *team;
 
-	if (!key->team || !key->workspace || !refer(load, teams, key->team, node, "team"))
+	if (!key->team || !key->workspace || !declared_refer(load, teams, key->team, node, "team"))
 		return;
-	team = &load->settings->teams[find_name(teams, key->team)->index];
+	team = &load->settings->teams[declared_find(teams, key->team)->index];
 	if (team->workspace && strcmp(team->workspace, key->workspace) != 0)
 		settings_error(load, node, "team", "team %s belongs to workspace %s (expected one of workspace %s)",
 			team->id, team->workspace, key->workspace);
@@ -439,31 +324,31 @@ static const char *print_digest(struct settings_load *load, const uint8_t digest
 	return hex;
 }
 
-static void check_keys(struct settings_load *load, const struct names *workspaces, const struct names *teams)
+static void check_keys(struct settings_load *load, const struct declared *workspaces, const struct declared *teams)
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "keys");
-	struct names ids = make_names(load, "a key of this name and workspace", settings->key_count);
-	struct names secrets = make_names(load, "a key of this secret", settings->key_count);
+	struct declared ids = declared_make(load, "a key of this name and workspace", settings->key_count);
+	struct declared secrets = declared_make(load, "a key of this secret", settings->key_count);
 	unsigned i;
 
 	for (i = 0; i < settings->key_count; i++, entry = next_entry(entry)) {
 		const struct key_settings *key = &settings->keys[i];
 		const struct config_node *node = value_of(entry);
 
-		refer(load, workspaces, key->workspace, node, "workspace");
+		declared_refer(load, workspaces, key->workspace, node, "workspace");
 		check_key_team(load, teams, key, node);
 		if (check_key_secret(load, key, node))
-			add_name(&secrets, print_digest(load, key->secret_sha256), node,
+			declared_add(&secrets, print_digest(load, key->secret_sha256), node,
 				!config_is_null(config_member(node, "secret")) ? "secret" : "secret_sha256");
 		if (key->id[0])
-			add_name(&ids, key->id, node, "name");
+			declared_add(&ids, key->id, node, "name");
 	}
-	check_unique(load, &ids, false);
-	check_unique(load, &secrets, false);
+	declared_check_unique(load, &ids, false);
+	declared_check_unique(load, &secrets, false);
 }
 
-static void check_rules(struct settings_load *load, const struct names *models, const struct config_node *node)
+static void check_rules(struct settings_load *load, const struct declared *models, const struct config_node *node)
 {
 	const struct routing_features *routing = &load->settings->routing.more;
 	const struct config_node *list = config_member(node, "rules");
@@ -474,7 +359,7 @@ static void check_rules(struct settings_load *load, const struct names *models, 
 		const char *model = routing->rules[i].use_model;
 
 		if (model && strcmp(model, "auto") != 0)
-			refer(load, models, model, config_member(value_of(entry), "use"), "model");
+			declared_refer(load, models, model, config_member(value_of(entry), "use"), "model");
 		if (rules_unreachable(routing->rules, i + 1, i, &shadowed_by) > i)
 			continue;
 		if (shadowed_by == i)
@@ -486,7 +371,7 @@ static void check_rules(struct settings_load *load, const struct names *models, 
 	}
 }
 
-static void check_routing(struct settings_load *load, const struct names *providers, const struct names *models)
+static void check_routing(struct settings_load *load, const struct declared *providers, const struct declared *models)
 {
 	const struct settings *settings = load->settings;
 	const struct config_node *node = config_member(load->root, "routing");
@@ -495,40 +380,40 @@ static void check_routing(struct settings_load *load, const struct names *provid
 
 	if (config_member(node, "default_model") && settings->routing.default_model &&
 		strcmp(settings->routing.default_model, "auto") != 0)
-		refer(load, models, settings->routing.default_model, node, "default_model");
+		declared_refer(load, models, settings->routing.default_model, node, "default_model");
 	if (config_member(node, "baseline_model") && settings->routing.baseline_model &&
-		!find_name(models, settings->routing.baseline_model))
+		!declared_find(models, settings->routing.baseline_model))
 		settings_warning(load, node, "baseline_model", "there is no model %s here: savings are not computed",
 			settings->routing.baseline_model);
-	refer_each(load, models, &settings->routing.fallback_chain, config_member(node, "fallback_chain"));
-	refer_each(
+	declared_refer_each(load, models, &settings->routing.fallback_chain, config_member(node, "fallback_chain"));
+	declared_refer_each(
 		load, providers, &settings->routing.more.allowed_providers, config_member(node, "allowed_providers"));
-	refer_each(
+	declared_refer_each(
 		load, providers, &settings->routing.more.blocked_providers, config_member(node, "blocked_providers"));
 }
 
-static void check_rest(struct settings_load *load, const struct names *models, const struct names *workspaces)
+static void check_rest(struct settings_load *load, const struct declared *models, const struct declared *workspaces)
 {
 	const struct settings *settings = load->settings;
 	const struct config_node *listen = config_member(load->root, "listen");
 	const struct config_node *semantic = config_member(config_member(load->root, "cache"), "semantic");
 	const struct config_entry *entry = settings_entries(load, "projects");
-	struct names projects = make_names(load, "project", settings->project_count);
+	struct declared projects = declared_make(load, "project", settings->project_count);
 	unsigned i;
 
 	if (listen && listen->kind == CONFIG_LIST && listen->count == 0)
 		settings_error(load, listen, NULL, "listen is empty (expected at least one address)");
-	refer(load, models, settings->cache.embedding_model, semantic, "embedding_model");
+	declared_refer(load, models, settings->cache.embedding_model, semantic, "embedding_model");
 	for (i = 0; i < settings->project_count; i++, entry = next_entry(entry)) {
-		refer(load, workspaces, settings->projects[i].workspace, value_of(entry), "workspace");
-		add_name(&projects, settings->projects[i].id, value_of(entry), "id");
+		declared_refer(load, workspaces, settings->projects[i].workspace, value_of(entry), "workspace");
+		declared_add(&projects, settings->projects[i].id, value_of(entry), "id");
 	}
-	check_unique(load, &projects, true);
+	declared_check_unique(load, &projects, true);
 }
 
 void settings_check(struct settings_load *load)
 {
-	struct names providers, models, workspaces, teams;
+	struct declared providers, models, workspaces, teams;
 
 	check_providers(load, &providers);
 	check_models(load, &providers, &models);
