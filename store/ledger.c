@@ -1,6 +1,7 @@
 /* Rows of the ledger: written by the writer, in the order in which they come. See ledger.h. */
 #include "store/ledger.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "core/pack.h"
@@ -166,6 +167,7 @@ static void put_row(struct kv *kv, struct kv_batch *batch, struct slice prefix, 
 	pack_u64(&v, (uint64_t)post->state.credit_nusd);
 	put_text(&v, post->note);
 	put_text(&v, post->reference);
+	assert(!v.full); /* a row is never changed, so one that is cut would spoil the ledger for good */
 	kv_batch_put(kv, batch, KV_RECORDS, packed(&k), packed(&v));
 }
 
@@ -223,6 +225,7 @@ static void on_post(struct letter *letter)
 
 void ledger_post_start(struct store *store, struct ledger_post *post)
 {
+	assert(post->amount_nusd > 0);
 	post->store = store;
 	post->repeated = false;
 	post->letter.open = on_post;

@@ -1,6 +1,7 @@
 /* An account and its records: see account.h. */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { KEPT_DAYS = 2, DAY_S = 86400 };
@@ -111,7 +112,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	while (escrow_entry_read(&entries, &entry))
 		if (!escrow_merge_entry(account, writer, &entry))
 			return false;
-	account->check_limit |= escrow_block(writer) > escrow_held(writer) || writer->forfeited;
+	account->check_limit |= escrow_debt(writer) || writer->forfeited;
 	/* Loans under a higher limit leave too many rights out for this node's. A balance's limit only rises. */
 	account->highest_limit = escrow_max(account->highest_limit, row.limit);
 	account->check_limit |=
@@ -289,6 +290,15 @@ static void write_entries(const struct escrow_account *account, struct packer *w
 	}
 }
 
+/* The current step has released nothing that is spent, and has run into no debt beyond the overdraft. */
+static void assert_bounds(const struct escrow_account *account)
+{
+	int64_t overdraft = escrow_overdraft(account, escrow_add(account->terms.limit, 0));
+
+	assert(escrow_block(&account->own) >= account->least_block);
+	assert(escrow_debt(&account->own) <= escrow_max(account->most_debt, overdraft));
+}
+
 bool escrow_account_save(struct escrow_account *account)
 {
 	struct escrow_row *row = &account->own.row;
@@ -297,6 +307,8 @@ bool escrow_account_save(struct escrow_account *account)
 
 	if (!account->dirty)
 		return true;
+	if (account->escrow->running) /* between steps, only an alert's mark is saved */
+		assert_bounds(account);
 	writer = packer_over(malloc(capacity), capacity);
 	if (writer.start) {
 		row->limit = escrow_add(account->terms.limit, 0);

@@ -7,6 +7,8 @@
  * A node knows its own numbers exactly, and what it has received was durable at the lender first. The home counts each
  * node's `held` or more, since a burn is durable before it is announced. So all blocks together stay within the limit.
  * Only spend that no rights covered makes a block larger than `held`. The home then counts the block.
+ *
+ * Peers' records and the meter can break these bounds, so what is asserted is that no step of this node makes it worse.
  */
 #ifndef ROUTE_METERING_ESCROW_ACCOUNT_H
 #define ROUTE_METERING_ESCROW_ACCOUNT_H
@@ -52,6 +54,7 @@ struct escrow_account {
 	struct list claims;   /* not yet promised, the oldest first */
 	unsigned claim_count; /* includes the promised claims */
 
+	int64_t least_block, most_debt; /* what the current step began with, and has to keep */
 	bool dirty, urgent, spent_dirty;
 	uint64_t seq, saved_ns;
 	int64_t saved_charged, pending_charged, durable_charged;
@@ -108,6 +111,11 @@ static inline int64_t escrow_held(const struct escrow_holder *holder)
 static inline int64_t escrow_block(const struct escrow_holder *holder)
 {
 	return holder->row.charged - holder->row.released;
+}
+
+static inline int64_t escrow_debt(const struct escrow_holder *holder)
+{
+	return escrow_max(0, escrow_block(holder) - escrow_held(holder));
 }
 
 /* account.c. NULL or false means out of memory. An account whose window is over does not open either. */

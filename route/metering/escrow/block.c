@@ -4,6 +4,8 @@
  */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
+
 #define STEP_MAX_NUSD INT64_C(50000000)
 enum { STEP_PART = 8, STEP_LOOKS = 4 };
 
@@ -295,6 +297,7 @@ void escrow_publish(struct escrow_account *account)
 	}
 	if (!escrow_observes(account))
 		cap = escrow_min(cap, account->durable_charged - account->own.row.released);
+	assert(cap <= escrow_block(&account->own) || escrow_observes(account));
 	share->cap = account->used_ns ? cap - share->offset : 0; /* a call has to wake an idle account */
 	share->limit = account->terms.limit;
 	show(&account->terms.meter, escrow_spent(account) - account->own.row.spent, escrow_lost(account));

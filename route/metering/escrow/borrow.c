@@ -13,11 +13,6 @@ bool escrow_home_is_silent(const struct escrow_account *account)
 	       (since_ns && escrow->now_ns - since_ns >= escrow->settings.wait_ns / 2);
 }
 
-static int64_t debt_of(const struct escrow_account *account)
-{
-	return escrow_max(0, escrow_block(&account->own) - escrow_held(&account->own));
-}
-
 /* Amounts are asked for whole: a recall takes the node's remainder too, so that all remainders come together. */
 static struct escrow_message describe(const struct escrow_account *account)
 {
@@ -36,8 +31,8 @@ static struct escrow_message describe(const struct escrow_account *account)
 		ask.flags = ESCROW_AHEAD;
 		ask.need = ask.least = account->last_amount;
 	}
-	ask.need = escrow_add(ask.need, debt_of(account));
-	ask.least = escrow_add(ask.least, debt_of(account));
+	ask.need = escrow_add(ask.need, escrow_debt(&account->own));
+	ask.least = escrow_add(ask.least, escrow_debt(&account->own));
 	return ask;
 }
 
@@ -92,7 +87,8 @@ static void choose_peers(struct escrow_account *account)
 /* Asks peers for any amount, but only if their spare rights together would pay for a call. */
 static void ask_peers(struct escrow_account *account, struct escrow_message message)
 {
-	int64_t missing = message.least - debt_of(account) - (escrow_allowed(account) - escrow_own_taken(account));
+	int64_t missing =
+		message.least - escrow_debt(&account->own) - (escrow_allowed(account) - escrow_own_taken(account));
 
 	FOR_EACH_HOLDER (peer, account)
 		missing = escrow_add(missing, -spare_at(account, peer));
@@ -215,8 +211,8 @@ void escrow_borrow(struct escrow_account *account)
 static void deny(struct escrow_account *account, const struct escrow_message *message)
 {
 	enum escrow_verdict verdict = message->flags & ESCROW_INCOMPLETE ? ESCROW_ELSEWHERE : ESCROW_EXHAUSTED;
-	int64_t spare =
-		escrow_max(message->spare - debt_of(account), escrow_allowed(account) - escrow_own_taken(account));
+	int64_t spare = escrow_max(
+		message->spare - escrow_debt(&account->own), escrow_allowed(account) - escrow_own_taken(account));
 
 	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
 		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);

@@ -215,6 +215,8 @@ static void step(struct escrow_account *account)
 	struct escrow *escrow = account->escrow;
 
 	escrow_read_meter(account);
+	account->least_block = escrow_min(escrow_block(&account->own), account->own.row.spent);
+	account->most_debt = escrow_debt(&account->own);
 	escrow_take_loans(account);
 	if (account->check_limit && holds_too_much(account))
 		escrow_give_back(account);

@@ -4,6 +4,8 @@
  */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
+
 enum { LOANS_A_MEMBER = 4 };
 #define LOAN_MAX INT64_C(100000000000) /* the most beyond the need; bounds what a lost node strands */
 #define PATIENCE_NS (2 * NS_PER_S)     /* the timeout for a silent borrower or holder */
@@ -53,12 +55,16 @@ void escrow_on_return(struct escrow_account *account, struct escrow_holder *from
 		from->recalled = false;
 }
 
+/* The part of the borrower's limit that the other nodes cannot have spent. */
+static int64_t room_for(const struct escrow_account *account, const struct escrow_holder *borrower)
+{
+	return borrower->ask.limit - (escrow_outstanding(account) - escrow_exposure(borrower));
+}
+
 /* The borrower asks for its debt too, so only what it holds counts here. */
 static int64_t pool_for(const struct escrow_account *account, const struct escrow_holder *borrower)
 {
-	int64_t others = escrow_outstanding(account) - escrow_exposure(borrower);
-
-	return escrow_min(borrower->ask.limit - others - escrow_held(borrower), ESCROW_AMOUNT_MAX - account->own.lent);
+	return escrow_min(room_for(account, borrower) - escrow_held(borrower), ESCROW_AMOUNT_MAX - account->own.lent);
 }
 
 static void answer(struct escrow_account *account, struct escrow_holder *borrower, uint8_t flags)
@@ -118,7 +124,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 {
 	const struct escrow_ask *ask = &borrower->ask;
 	int64_t pool = pool_for(account, borrower), more = usual_loan(account->escrow, pool - ask->need);
-	int64_t amount = escrow_min(pool, ask->need + escrow_max(more, 0));
+	int64_t amount = escrow_min(pool, ask->need + escrow_max(more, 0)), room = room_for(account, borrower);
 
 	if (ask->flags & ESCROW_AHEAD && (account->recall.number || more < ask->need)) {
 		answer(account, borrower, 0);
@@ -127,6 +133,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 	if (amount < ask->least || !lend(account, borrower, amount))
 		return;
 	account->own.row.minted += amount;
+	assert(escrow_held(borrower) <= room);
 	account->recall.lent_since = true;
 	borrower->served_ns = account->escrow->now_ns;
 	answer(account, borrower, 0);

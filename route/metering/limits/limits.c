@@ -151,6 +151,7 @@ static void admit(struct limit_request *request, struct limit_shard *owner, unsi
 	kept_nusd = answer->admitted ? ask.nusd + answer->lease_nusd : 0;
 	if (kept_nusd < claimed_nusd)
 		budget_settle(subject->budgets, count, ask.day, claimed_nusd - kept_nusd, 0);
+	assert(kept_nusd <= claimed_nusd); /* the request and its lease get only money that is reserved */
 }
 
 static void on_decision_reply(struct letter *message);
@@ -377,6 +378,7 @@ static void settle_money(
 {
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
+	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
 	budget_settle(subject->budgets, subject->budget_count, back->budget_day, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
 		budget_settle(balance, 1, back->budget_day, back->balance_reserved_nusd, back->balance_used_nusd);

@@ -3,6 +3,7 @@
 
 #include "core/kconfig.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 /* ---- a portion of what is wanted ---- */
@@ -95,10 +96,12 @@ static void reserve(struct limit_extension *extension)
 		allowance_reserve(extension->allowance, extension->day, extension->allowance_tokens);
 }
 
-static void shrink(const struct limit_extension *extension)
+static void shrink(struct limit_extension *extension)
 {
 	const struct limit_subject *subject = extension->subject;
 
+	assert(extension->granted); /* only a reservation is given back, and only once */
+	extension->granted = false;
 	budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
 	if (subject->has_balance)
 		budget_settle(&subject->budgets[subject->budget_count], 1, extension->day, extension->balance_nusd, 0);
@@ -225,6 +228,9 @@ static int run_at_owner(struct limit_extension *extension, void (*open)(struct l
 
 int limit_extension_start(struct limit_extension *extension)
 {
+	/* These are differences of prices, which a request can push to their ceiling. */
+	extension->price_nusd = extension->nusd = MAX(extension->nusd, 0);
+	extension->balance_nusd = MAX(extension->balance_nusd, 0);
 	if (run_at_owner(extension, extend_at_owner) == 0)
 		return 0;
 	return extend(extension);

@@ -272,6 +272,7 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 {
 	bool within = true;
 
+	assert(nusd >= 0);
 	for (unsigned i = 0; i < count; i++) {
 		struct balance_meter *balance = scopes[i].balance;
 
@@ -317,6 +318,7 @@ static void book(_Atomic int64_t *reserved_nusd, _Atomic int64_t *used_nusd, int
 void budget_settle(
 	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t reserved_nusd, int64_t used_nusd)
 {
+	assert(reserved_nusd >= 0 && used_nusd >= 0);
 	for (unsigned i = 0; i < count; i++) {
 		struct balance_meter *balance = scopes[i].balance;
 

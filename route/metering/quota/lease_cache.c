@@ -1,6 +1,7 @@
 /* See lease_cache.h. */
 #include "route/metering/quota/lease_cache.h"
 
+#include <assert.h>
 #include <errno.h>
 
 /* A key is busy once it has this many calls in two periods. Below that, its headers and refusals are exact. */
@@ -274,6 +275,7 @@ void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns)
 	lease->away = false;
 	lease->waiter = NULL;
 	if (lease->last) {
+		assert(lease->in_flight == 0); /* every call that it admitted has settled */
 		list_remove(&lease->link);
 		spares_give(&cache->spares, lease);
 	}
