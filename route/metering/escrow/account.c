@@ -92,7 +92,7 @@ static void merge_row(struct escrow_row *row, const struct escrow_row *other)
 		row->next_alert[i] = escrow_max(row->next_alert[i], other->next_alert[i]);
 }
 
-/* A RETURN is left out, since only the home hears it, and forgets it when the account closes. */
+/* Only records count. A RETURN reaches only the home, which forgets it when the account closes. */
 static void note_recorded(struct escrow_holder *holder, const struct escrow_row *row)
 {
 	holder->recorded = escrow_max(holder->recorded, row->burnt + row->charged + row->spent);
@@ -120,7 +120,7 @@ static bool merge_record(struct escrow_account *account, const struct gossip_rec
 	return true;
 }
 
-/* It rises with every sign of life, so a node that comes back after a forfeit counts again. */
+/* The version rises with every sign of life, so a node that comes back after a forfeit counts again. */
 int64_t escrow_version(const struct escrow_holder *holder)
 {
 	return escrow_add(1, holder->recorded + escrow_max(holder->row.received, holder->borrowed));
@@ -235,7 +235,7 @@ struct escrow_account *escrow_account_open(struct escrow *escrow, const struct e
 	return trie_put(&escrow->accounts, name, account, free_account) ? account : NULL;
 }
 
-/* Without memory it stays until its next look. */
+/* If memory runs out, the account stays open until its next step. */
 void escrow_account_close(struct escrow_account *account)
 {
 	uint8_t bytes[ESCROW_ID_BYTES];
@@ -359,7 +359,7 @@ static void summarize(struct summary *summary, const struct gossip_record *recor
 	}
 }
 
-/* Opens an idle account if this node has rights in it, which have to go back some time. Else tells its share. */
+/* Opens an idle account if this node has rights in it, so that they are returned. Otherwise updates its share. */
 void escrow_rights_review(void *context, const struct gossip_record *record)
 {
 	struct escrow *escrow = context;

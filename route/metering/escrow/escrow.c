@@ -94,7 +94,7 @@ void escrow_tell(struct escrow_account *account, uint64_t node, struct escrow_me
 	escrow_send(account->escrow, node, message);
 }
 
-/* What a node tells itself need not wait: cause and effect are in one row. */
+/* A message to this node itself need not wait, because its cause and its effect are in one row. */
 void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct escrow_message *message)
 {
 	struct held_message *held;
@@ -276,7 +276,7 @@ static void take_notices(struct escrow *escrow)
 	}
 }
 
-/* Shards spend without a message, so the open accounts are looked at in turn. */
+/* Shards spend without a message, so the open accounts are polled in turn. */
 static void wake_some(struct escrow *escrow, size_t count)
 {
 	for (size_t i = 0; i < count && i < escrow->accounts.count; i++) {
@@ -365,7 +365,7 @@ void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase)
 		escrow_finish_requests(escrow);
 }
 
-/* One member that stays is enough: it forwards the records. */
+/* Whether a member that stays has confirmed the barrier. One is enough, since it forwards the records. */
 static bool is_heard(const struct escrow *escrow)
 {
 	bool alone = true;

@@ -16,7 +16,7 @@
 
 struct escrow;
 
-/* These numbers travel. */
+/* These numbers are part of the wire format. */
 enum { ESCROW_CLASS_USAGE = 3, ESCROW_CLASS_RIGHTS = 4, ESCROW_CLASS_HOME = 6, ESCROW_CLASS_PAYMENT = 7 };
 enum escrow_message_type {
 	ESCROW_BORROW = 0x20,
@@ -30,10 +30,10 @@ enum escrow_message_type {
 /* An account as this node's configuration has it. */
 struct escrow_terms {
 	struct escrow_id id;
-	uint64_t workspace; /* a hash of its id */
-	int64_t limit;      /* -1: there is none any more */
+	uint64_t workspace; /* a hash of the workspace's id */
+	int64_t limit;      /* -1: the limit was removed */
 	struct escrow_meter meter;
-	/* For alerts. The name outlives the escrow; NULL: as before. */
+	/* These are for alerts. scope_id outlives the escrow. If it is NULL, the account keeps the earlier values. */
 	const char *scope_id;
 	enum budget_place place;
 	uint32_t alert_percent;
@@ -63,14 +63,14 @@ struct escrow_settings {
 	uint32_t epsilon_percent, max_nodes;
 	uint64_t wait_ns;
 	uint64_t restored_from;           /* the node whose receipts this one has inherited; 0: none */
-	char home[GOSSIP_NAME_BYTES];     /* of new workspaces; empty: a seed */
-	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* 0: that one has not answered yet */
+	char home[GOSSIP_NAME_BYTES];     /* the home of new workspaces; empty: a seed */
+	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* node ids; 0: that seed has not answered yet */
 	unsigned seed_count;
 };
 
-/* Registers its classes, so it comes before gossip_load(). NULL: memory is out. */
+/* Call before gossip_load(), since it registers the escrow's record classes. NULL: out of memory. */
 struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host);
-void escrow_close(struct escrow *escrow); /* no request is under way */
+void escrow_close(struct escrow *escrow); /* no request may be under way */
 void escrow_configure(struct escrow *escrow, const struct escrow_settings *settings);
 
 /* Does what is due, and returns when it wants to run again. Call it also after gossip's `progress`. */
@@ -78,11 +78,11 @@ uint64_t escrow_run(struct escrow *escrow);
 void escrow_receive(struct escrow *escrow, uint64_t from, uint8_t type, struct slice body);
 
 enum escrow_phase {
-	ESCROW_SILENT, /* at first, and from a hand-over on: the next process has its rights and homes */
+	ESCROW_SILENT, /* before the start, and after a hand-over: the next process has the rights and homes */
 	ESCROW_SERVING,
-	ESCROW_DRAINING, /* its homes go to a deputy */
-	ESCROW_STOPPING, /* and its rights go back */
-	ESCROW_LEAVING,  /* the same, for good */
+	ESCROW_DRAINING, /* the node passes its homes to a deputy */
+	ESCROW_STOPPING, /* the node also returns its rights */
+	ESCROW_LEAVING,  /* like stopping, but the node does not come back */
 };
 void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase);
 bool escrow_settled(struct escrow *escrow); /* stopping or leaving has done its work */
@@ -100,7 +100,7 @@ enum escrow_verdict {
 struct escrow_claim {
 	struct escrow_terms terms;
 	int64_t amount; /* above 0 */
-	/* The escrow's own. */
+	/* The rest is private to the escrow. */
 	struct list link;
 	struct escrow_request *request;
 	struct escrow_account *account;
@@ -115,9 +115,9 @@ struct escrow_request {
 	unsigned count;
 	uint64_t deadline_ns; /* for other nodes' answers */
 	enum escrow_verdict verdict;
-	unsigned refused; /* the claim */
+	unsigned refused; /* the index of the claim that was refused */
 	int64_t spare;    /* what that claim could have had */
-	struct list link; /* the escrow's own */
+	struct list link; /* private to the escrow */
 };
 
 void escrow_request_start(struct escrow *escrow, struct escrow_request *request);
@@ -126,9 +126,9 @@ void escrow_request_start(struct escrow *escrow, struct escrow_request *request)
 struct escrow_notice {
 	struct escrow_terms terms;
 	bool refused;
-	uint8_t told; /* enum budget_mark: needs no alert any more */
+	uint8_t told; /* enum budget_mark: the marks that need no alert any more */
 };
-bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice); /* false: memory is out */
+bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice); /* false: out of memory */
 
 /* Sums over the money accounts whose windows have not ended. A call under two budgets counts in both. */
 struct escrow_sums {

@@ -3,7 +3,7 @@
 
 enum { DAY_MAX = 49000, AMOUNTS_MAX = 10 }; /* a record's expiry, in seconds, has 32 bits */
 
-/* The amounts that travel, as offsets. A 0 ends each list. */
+/* The offsets of the amounts that are sent. A 0 ends each list. */
 #define ROW(member) offsetof(struct escrow_row, member)
 static const size_t row_amounts[AMOUNTS_MAX] = {ROW(limit), ROW(minted), ROW(burnt), ROW(received), ROW(charged),
 	ROW(released), ROW(spent), ROW(lost), ROW(inherited)};

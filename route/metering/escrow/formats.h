@@ -14,7 +14,7 @@ enum {
 	ESCROW_ENTRY_BYTES_MAX = 38,
 	ESCROW_SCOPE_ID_BYTES_MAX = 300,
 	ESCROW_MESSAGE_BYTES_MAX = 440,
-	ESCROW_WINDOWS_MAX = 12, /* that are open or just over, told apart by their last day */
+	ESCROW_WINDOWS_MAX = 12, /* windows that are open or just over, identified by their last day */
 	ESCROW_HOME_BYTES_MAX = 96 + ESCROW_WINDOWS_MAX * 15,
 };
 
@@ -29,22 +29,22 @@ struct escrow_row {
 	int64_t inherited;         /* what its meter counts of another node's spend, after a restore */
 	uint8_t told;              /* enum budget_mark */
 	uint64_t entry_count;
-	/* Behind the entries, if `told`: from which limit on each mark is news again. 0: never. */
+	/* The lowest limit at which each mark alerts again; 0: never. Written after the entries, if `told` is set. */
 	int64_t next_alert[BUDGET_MARKS];
 };
 
 /* Entries follow a row: what its writer says about another node, or about itself as a borrower. */
 struct escrow_entry {
 	uint64_t node;
-	int64_t lent;      /* in all */
-	int64_t borrowed;  /* from the node in all, whose own record of it may be lost */
+	int64_t lent;      /* the total lent to the node */
+	int64_t borrowed;  /* the total borrowed from the node, whose own record may be lost */
 	int64_t forfeited; /* the node's rights are void while its row has this version; 0: never */
 };
 
 /* HOME: the newest term that the writer knew. */
 struct escrow_term {
 	uint64_t generation, since_ms, owner, holder;
-	uint64_t owner_generation; /* in which the owner became it */
+	uint64_t owner_generation; /* the generation in which the owner last changed */
 	bool accepted;
 	uint64_t lost;       /* a home that was declared lost, */
 	uint32_t frozen_day; /* and the last day on which it may have begun a window; 0: none */
@@ -70,7 +70,7 @@ struct escrow_message {
 	uint64_t workspace;
 	uint64_t number; /* of a BORROW or RECALL, which its answer repeats. MOVE: the generation. ALERT: the place. */
 	uint8_t flags;   /* ALERT: the mark */
-	int64_t lent;    /* by the lender to the borrower in all, as the sender knows it */
+	int64_t lent;    /* the lender's total to the borrower, as the sender knows it */
 	int64_t limit, need, least, spare, burnt, released, spent, reserved, lost;
 	uint64_t node;
 	struct slice scope_id;
@@ -88,7 +88,7 @@ void escrow_message_write(struct packer *writer, const struct escrow_message *me
 bool escrow_id_read(struct slice bytes, struct escrow_id *id);
 void escrow_row_write_end(struct packer *writer, const struct escrow_row *row); /* after its entries */
 bool escrow_row_read(struct slice value, struct escrow_row *row, struct unpacker *entries);
-bool escrow_entry_read(struct unpacker *entries, struct escrow_entry *entry); /* false also behind the last */
+bool escrow_entry_read(struct unpacker *entries, struct escrow_entry *entry); /* also false after the last */
 bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term);
 bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message *message);
 

@@ -146,7 +146,7 @@ void escrow_home_changed(void *context, const struct gossip_record *record, cons
 
 /* ---- the first home ---- */
 
-/* A node without seeds is its own. 0: a seed has not answered yet. */
+/* A node without seeds is its own seed. 0: a seed has not answered yet. */
 static uint64_t lowest_seed(const struct escrow *escrow)
 {
 	const struct escrow_settings *settings = &escrow->settings;
@@ -175,7 +175,7 @@ static bool proposes(const struct escrow *escrow)
 	return node == escrow->self;
 }
 
-/* 0: none yet. */
+/* The node to consent to as the first home; 0: there is none yet. */
 static uint64_t candidate_for(const struct escrow *escrow, const struct escrow_workspace *workspace)
 {
 	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_HOME, NAME_OF(workspace->id));
@@ -204,7 +204,7 @@ static bool all_seeds_consent(const struct escrow *escrow, const struct escrow_w
 	return workspace->consent == escrow->self;
 }
 
-/* A record without a consent tells the proposer of a workspace that its own file may lack. */
+/* Even a record without a consent announces the workspace to the proposer, whose configuration may lack it. */
 static void claim(struct escrow *escrow, struct escrow_workspace *workspace)
 {
 	uint64_t candidate = workspace->consent ? 0 : candidate_for(escrow, workspace);

@@ -25,10 +25,10 @@ struct payment {
 	struct escrow_tenant *tenant;
 	struct ledger_post post;
 	uint64_t until_ns;
-	uint64_t identity, number; /* of a copy */
+	uint64_t identity, number; /* set only for a copy */
 	struct gossip_hold hold;
 	bool holds;
-	struct cluster_request *request; /* of a new one */
+	struct cluster_request *request; /* set only for a new payment */
 	uint64_t barrier;
 	char value[];
 };
@@ -49,7 +49,7 @@ static struct ledger_row row_of(const struct ledger_post *post)
 	return (struct ledger_row){post->kind, post->wall_ns, post->amount_nusd, 0, post->note, post->reference};
 }
 
-/* NULL: it is malformed, or memory is out. */
+/* NULL: the value is malformed, or out of memory. */
 static struct payment *read_payment(struct escrow_service *service, struct slice value)
 {
 	struct payment *payment = value.size ? calloc(1, sizeof(*payment) + value.size) : NULL;
@@ -198,7 +198,7 @@ void escrow_payments_look(struct escrow_service *service, struct escrow_tenant *
 	}
 }
 
-/* Its sender hears that it arrived only once it can be spent here. */
+/* Handles a replicated payment. Acknowledges it only once this node can spend it. */
 static void changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
 	struct escrow_service *service = context;

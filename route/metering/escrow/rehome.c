@@ -4,7 +4,7 @@
 enum {
 	SLICE_RECORDS = 65536,
 	UNSEEN_GENERATIONS = 100, /* the lost node may have named successors that nobody here has heard of */
-	AHEAD_MS = 600000,        /* it lends before a window begins, and by its own clock */
+	AHEAD_MS = 600000,        /* the lost home lent before a window began, and by its own clock */
 };
 
 struct visit {
@@ -50,7 +50,7 @@ static void forfeit(void *context, const struct gossip_record *record)
 	escrow_account_wake(account);
 	if (id.kind != ESCROW_ALLOWANCE)
 		rehome->at_risk_nusd = escrow_add(rehome->at_risk_nusd, risk_in(account, lost));
-	/* Also if a RETURN has left it nothing, since its record may lack that. */
+	/* A node that has returned everything is forfeited too, since its record may lack that RETURN. */
 	if (!rehome->dry_run && escrow_version(lost) > escrow_max(1, lost->forfeited))
 		account->dirty |= escrow_merge_entry(account, &account->own,
 			&(struct escrow_entry){.node = lost->node, .forfeited = escrow_version(lost)});

@@ -44,9 +44,9 @@ static uint32_t current_day(void)
 	return (uint32_t)(clock_wall_ns() / NS_PER_S / DAY_S);
 }
 
-/* ---- the other nodes' ---- */
+/* ---- the other nodes' usage ---- */
 
-/* Under the lock. NULL: memory is out, and the day is missing from the display. */
+/* The caller holds the lock. NULL: out of memory, so the day is not shown. */
 static struct ledger_day *day_of(struct escrow_tenant *tenant, uint32_t day)
 {
 	size_t at = tenant->day_count;
@@ -135,7 +135,7 @@ int escrow_each_day_elsewhere(void *context, struct slice workspace, ledger_visi
 	return rc;
 }
 
-/* ---- this node's ---- */
+/* ---- this node's usage ---- */
 
 static struct ledger_day least_of(const struct ledger_day *a, const struct ledger_day *b)
 {
@@ -173,7 +173,7 @@ static void publish_day(struct escrow_service *service, struct escrow_tenant *te
 		count(service, &record, &before);
 }
 
-/* The first look goes back until all hosted spend is in records, since the node may have served alone before. */
+/* The first call goes back until all hosted spend is in records, since the node may have served alone before. */
 void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant)
 {
 	const struct store *store = service->options.store;

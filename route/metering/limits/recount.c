@@ -7,7 +7,7 @@
 
 #include <sys/param.h>
 
-/* Of one turn. A look finds one total in memory; a recount reads up to 39 days. */
+/* The most work in one turn. A look finds one total in memory; a recount reads up to 39 days. */
 enum { LOOKS_MAX = 4096, RECOUNTS_MAX = 256 };
 
 #define CLOCK_STEP_NS (10 * NS_PER_S)
@@ -27,7 +27,7 @@ void limit_recount_add(struct limit_book *book, const struct settings *settings,
 	entry->recount.total_nusd = 0;
 }
 
-/* The accounts may now be those of another day, or empty where they should not be. */
+/* After a step of the clock, the accounts may be those of another day, or empty where they should not be. */
 static void follow_clock(struct limit_book *book, const struct settings *settings, const struct store *store)
 {
 	const struct limit_time now = {clock_monotonic_ns(), clock_wall_ns()}, last = book->recounts.time;
@@ -51,7 +51,7 @@ static void follow_clock(struct limit_book *book, const struct settings *setting
 	}
 }
 
-/* It grows whenever the budget's spend does. */
+/* A total in the store that grows whenever the budget's spend does. */
 static int64_t total_nusd_of(const struct store *store, const struct limit_entry *entry)
 {
 	if (entry->budget_place == BUDGET_KEY)
@@ -71,7 +71,7 @@ static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum bud
 	return share && share->first_day == budget_first_day(window, day) ? MAX(share->offset, 0) : 0;
 }
 
-/* False: calls are under way, so it may still be too low. */
+/* False: calls are under way, so the account may still be too low. */
 static bool recount(struct limit_binding *b, const struct limit_table *table, const struct limit_entry *entry)
 {
 	const struct key_settings anybody = {.workspace = (char *)(uintptr_t)limit_entry_workspace(entry)};

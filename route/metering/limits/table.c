@@ -9,7 +9,7 @@
 struct group {
 	struct limit_subject subject; /* first: the table's entries point to it */
 	struct key_settings anybody;
-	/* A workspace's alone. */
+	/* Only a workspace has the rest. */
 	struct limit_balance balance;
 	struct limit_subject tags[]; /* the allowances follow */
 };

@@ -13,22 +13,22 @@ struct own_meter {
 	uint64_t id;
 	struct limit_meter used;
 	struct limit_meter *share; /* what it admitted while cut off; NULL: nothing */
-	bool named;                /* it was restored with its name */
-	uint64_t term, term_slots; /* the latest home's, and how many of used.concurrency that one granted */
-	uint64_t last_loan;        /* the node's, when that term began here */
+	bool named;                /* the meter was restored with its name */
+	uint64_t term, term_slots; /* the latest home's term, and its part of used.concurrency */
+	uint64_t last_loan;        /* node->last_loan when that term began here */
 	struct timer idle_timer;
 };
 
 struct quota_loan {
 	struct quota_node *node;
 	uint64_t id, home, term;   /* home 0: nobody was asked; term 0: nobody granted */
-	struct quota_order *order; /* NULL once it is decided */
+	struct quota_order *order; /* NULL once the loan is decided */
 	struct quota_ask ask;
 	uint64_t asked_ns, deadline_ns; /* the deadline of the order, then of the last report */
 	struct quota_amount granted;
 	struct quota_use use;
 	struct limit_time debited;
-	uint64_t version, noted_version; /* of its reports */
+	uint64_t version, noted_version; /* the last report sent, and the last one acknowledged */
 	bool extended, of_share, ended;
 	struct timer timer;
 };
@@ -51,7 +51,7 @@ static void forget_meter(struct timer *timer)
 	trie_remove(&meter->node->own_meters, QUOTA_KEY(id));
 }
 
-/* NULL: memory is out. */
+/* NULL: out of memory. */
 static struct own_meter *meter_of(struct quota_node *node, uint64_t id, struct slice name)
 {
 	struct own_meter *meter = trie_get(&node->own_meters, QUOTA_KEY(id));
@@ -126,7 +126,7 @@ static void debit_own(const struct quota_loan *loan)
 	}
 }
 
-/* A share is never nothing: a small limit would refuse every call. */
+/* A share is at least 1, or a small limit would refuse every call. */
 static struct limit_scope share_of(const struct own_meter *meter, const struct quota_scope *scope)
 {
 	uint64_t nodes = meter->node->host.settings(meter->node->host.context)->max_nodes;
@@ -187,7 +187,7 @@ static void send_report(struct quota_loan *loan)
 	arm(loan, quota_is_live(loan->node, loan->home) ? REPORT_RESEND_NS : RENEW_NS);
 }
 
-/* The home knows all. A loan of which tokens or slots are still to come back is renewed, or the home forgets it. */
+/* Runs when the home is up to date. A loan with tokens or slots still out is renewed, or the home would forget it. */
 static void rest(struct quota_loan *loan)
 {
 	if (loan->ended)
@@ -291,7 +291,7 @@ static void decide_by_share(struct quota_loan *loan, struct limit_answer *answer
 		quota_min(answer->fits_ns, time->now_ns + QUOTA_SILENCE_NS); /* the home may be back by then */
 }
 
-/* No lease is given. A provider enforces its credential's limits anyway, so those are always open. */
+/* Decides without the home, and gives no lease. Credentials always pass, since a provider enforces their limits. */
 static void decide_alone(struct quota_loan *loan)
 {
 	struct quota_node *node = loan->node;

@@ -5,7 +5,7 @@
 
 enum { LEASE_PART = 4, LEASE_REQUESTS_MIN = 4 };
 
-/* It is kept while its borrower speaks of it, so that an ask that comes again gets the same reply. */
+/* A grant is kept while its borrower sends messages about it, so that a repeated ask gets the same reply. */
 struct home_grant {
 	struct quota_node *node;
 	struct grant_key {
@@ -132,7 +132,7 @@ static void credit(struct home_grant *grant, const struct quota_use *reported)
 	struct quota_use change = quota_use_merge(&grant->use, reported, &grant->reply.amount);
 	struct limit_scope scope;
 
-	list_remove(&grant->link); /* if it still waits, its borrower has given up */
+	list_remove(&grant->link); /* if the grant is still waiting, its borrower has given up */
 	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
 		const struct home_meter *meter = find_meter(grant, i, &scope);
 
@@ -182,7 +182,7 @@ static struct home_grant *make_grant(struct quota_node *node, struct grant_key k
 	return trie_put(&node->grants, QUOTA_KEY(key), grant, free) ? grant : NULL;
 }
 
-/* Its term ended while it waited for the count, so nothing would ever decide it. */
+/* Whether the grant's term ended while it waited for the count, so that nothing would ever decide it. */
 static bool is_stranded(const struct home_grant *grant)
 {
 	return grant->reply.verdict == QUOTA_COUNTING &&

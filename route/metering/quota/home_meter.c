@@ -9,7 +9,7 @@
 
 struct counted {
 	uint64_t member;
-	uint64_t slots; /* that it still holds from earlier terms */
+	uint64_t slots; /* the slots that the member still holds from earlier terms */
 	bool answered;
 };
 
@@ -46,7 +46,7 @@ static void set_slots(struct home_meter *meter, struct counted *counted, uint64_
 	counted->slots = slots;
 }
 
-/* Asks those that have not answered or still hold slots. One that dies unanswered is counted when it returns. */
+/* Asks the members that have not answered or still hold slots. One that dies first is counted when it returns. */
 static void count(struct timer *timer)
 {
 	struct home_meter *meter = container_of(timer, struct home_meter, count_timer);
@@ -111,7 +111,7 @@ static bool keep_sum_apart(struct home_meter *meter)
 	return meter->sum != NULL;
 }
 
-/* A member's own use, and its total if it was a home before. False: it has to be asked again. */
+/* Adds a member's own use, and its total if it was a home before. False: the member has to be asked again. */
 static bool add_count(struct home_meter *meter, struct unpacker *in)
 {
 	const struct limit_time *time = &meter->node->time;

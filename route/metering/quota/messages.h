@@ -1,4 +1,4 @@
-/* The messages of quotas as bytes. Times travel as durations, since nodes share no monotonic clock. */
+/* The messages of quotas as bytes. Times are sent as durations, since nodes share no monotonic clock. */
 #ifndef ROUTE_METERING_QUOTA_MESSAGES_H
 #define ROUTE_METERING_QUOTA_MESSAGES_H
 
@@ -24,13 +24,13 @@ void quota_take_grant(struct unpacker *in, struct quota_grant *grant, uint64_t n
 void quota_put_use(struct packer *out, const struct quota_use *use);
 void quota_take_use(struct unpacker *in, struct quota_use *use);
 
-/* What a meter's windows and day hold. Taking adds it to `meter`, as up to 4 slots younger than it is. */
+/* What a meter's windows and day hold. Reading adds that to `meter`, dated up to 4 slots too late. */
 void quota_put_meter(struct packer *out, struct limit_meter *meter, const struct limit_time *time);
 void quota_take_meter(struct unpacker *in, struct limit_meter *meter, const struct limit_time *time);
 
 /*
- * A home's total, with its paces. It may pass through many homes, so it grows younger by at most one slot, unless
- * `out` is too small for that. Taking overwrites `meter`.
+ * A home's total, with its paces. It may pass through many homes, so its amounts are dated at most one slot too late,
+ * unless `out` is too small for that. Reading overwrites `meter`.
  */
 void quota_put_total(struct packer *out, struct limit_meter *meter, const struct limit_time *time);
 void quota_take_total(struct unpacker *in, struct limit_meter *meter, const struct limit_time *time);

@@ -30,7 +30,7 @@ struct quota_node *quota_node_open(const struct quota_host *host, uint64_t id, u
 	node->host = *host;
 	node->id = id;
 	node->instance = instance;
-	node->last_loan = instance >> 1; /* unlike an earlier process's, and never wraps */
+	node->last_loan = instance >> 1; /* loan ids differ from an earlier process's, and never wrap */
 	quota_read_time(node);
 	timers_init(&node->timers, node->time.now_ns);
 	list_init(&node->to_self);

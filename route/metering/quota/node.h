@@ -18,7 +18,7 @@
 
 enum { QUOTA_SCOPES_MAX = 6 }; /* key, team, workspace, plan, endpoint and user */
 
-/* These numbers travel. Each second one is the reply to the one before it. */
+/* These numbers are part of the wire format. They come in pairs of a request and its reply. */
 enum quota_message {
 	QUOTA_ASK = 0x2a,
 	QUOTA_GRANT,
@@ -31,7 +31,7 @@ enum quota_message {
 };
 
 struct quota_scope {
-	uint64_t id;       /* of its meter, the same on all nodes */
+	uint64_t id;       /* the meter's id, the same on all nodes */
 	struct slice name; /* for quota_host.restore(); may be empty */
 	struct limit_settings limits;
 	enum limit_place place;
@@ -40,7 +40,7 @@ struct quota_scope {
 struct quota_ask {
 	uint64_t workspace;
 	uint64_t tokens;         /* of one request */
-	uint32_t lease_requests; /* how many it wishes for; 0: it is for one request */
+	uint32_t lease_requests; /* the size of the lease that is wanted; 0: a loan for one request */
 	uint32_t holders;        /* how many such leases the node may hold at once */
 	unsigned scope_count;
 	struct quota_scope scopes[QUOTA_SCOPES_MAX];
@@ -66,7 +66,7 @@ struct quota_order {
 	struct quota_loan *loan; /* NULL: nothing was granted. Otherwise a last report has to follow. */
 };
 
-/* Only decided() may call back. */
+/* Only decided() may call back into the node. */
 struct quota_host {
 	void *context;
 	struct limit_time (*time)(void *context);
@@ -78,11 +78,11 @@ struct quota_host {
 	void (*decided)(void *context, struct quota_order *order);
 };
 
-/* `instance` is random for each process. NULL: memory is out. */
+/* `instance` is random for each process. NULL: out of memory. */
 struct quota_node *quota_node_open(const struct quota_host *host, uint64_t id, uint64_t instance);
 void quota_node_close(struct quota_node *node);
 
-/* The live members, this node among them. With none, it is cut off even from itself. */
+/* The live members, this node among them. With none, the node is cut off even from itself. */
 void quota_node_set_members(struct quota_node *node, const uint64_t *ids, unsigned count);
 
 void quota_node_ask(struct quota_node *node, struct quota_order *order); /* decided() follows, or runs inside */
@@ -93,7 +93,7 @@ uint64_t quota_node_run(struct quota_node *node); /* returns when it wants to ru
 /* For a node that stops while another stays: sends its totals to their next homes. Call it until it returns true. */
 bool quota_node_transfer(struct quota_node *node);
 
-/* The totals for the next process on this host, in memory for free(). NULL: memory is out. */
+/* The totals for the next process on this host, in memory for free(). NULL: out of memory. */
 char *quota_node_save(struct quota_node *node, size_t *bytes);
 void quota_node_load(struct quota_node *node, struct slice saved);
 

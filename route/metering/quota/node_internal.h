@@ -17,7 +17,7 @@ enum { QUOTA_TRANSFERS = 256 };
 
 struct quota_transfers {
 	bool begun, walked;
-	uint64_t last_meter; /* of the walk */
+	uint64_t last_meter; /* where the walk over the meters has got to */
 	struct quota_transfer {
 		uint64_t meter, resend_ns;
 		bool open;
@@ -27,7 +27,7 @@ struct quota_transfers {
 struct quota_node {
 	struct quota_host host;
 	uint64_t id, instance, last_loan;
-	struct limit_time time; /* read at each entry */
+	struct limit_time time; /* read whenever the host calls the node */
 	struct timers timers;
 	struct list to_self; /* messages */
 	uint64_t members[CONFIG_CLUSTER_MAX_NODES];

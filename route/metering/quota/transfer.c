@@ -38,7 +38,7 @@ static void take_next(struct quota_node *node, struct quota_transfer *transfer)
 	*transfer = (struct quota_transfer){.meter = all->last_meter, .open = true};
 }
 
-/* It waits while this node is still the home. False: there is nothing to send, or nobody to take it. */
+/* The transfer waits while this node is still the home. False: there is nothing to send, or nobody to take it. */
 static bool send_total(struct quota_node *node, struct quota_transfer *transfer)
 {
 	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(transfer->meter));
@@ -123,7 +123,7 @@ char *quota_node_save(struct quota_node *node, size_t *bytes)
 	return all.start;
 }
 
-/* A meter that finds no memory is left to the members' counts, as after a crash. */
+/* If memory runs out, a meter is rebuilt from the members' counts, as after a crash. */
 void quota_node_load(struct quota_node *node, struct slice saved)
 {
 	struct unpacker all = unpacker_over(saved);
