@@ -16,7 +16,7 @@ static struct slice address_name(const struct call *call)
 	return slice_of((const char *)&call->body.address_id, sizeof(call->body.address_id));
 }
 
-/* A body that is alone is bounded by http.max_body_bytes only. */
+/* A body that shares its bound with no other is limited only by http.max_body_bytes. */
 static bool fits(const struct call *call, uint64_t held_bytes, uint64_t more_bytes, uint64_t max_bytes)
 {
 	return held_bytes == call->body.counted_bytes || held_bytes + more_bytes <= max_bytes;

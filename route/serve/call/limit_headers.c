@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 
-/* As OpenAI writes them: 120ms, 1s, 6m0s, 1h0m0s; never less than it takes. */
+/* Prints a duration as OpenAI does, rounded up: 120ms, 1s, 6m0s, 1h0m0s. */
 static void print_duration(struct text *headers, uint64_t ns)
 {
 	uint64_t s = (ns + NS_PER_S - 1) / NS_PER_S;
@@ -38,7 +38,7 @@ static uint64_t reset_unix_s(const struct call *call, const struct limit_view *v
 {
 	uint64_t wall_ns = view->reset_ns + call->request->worker->shard->wall_offset_ns;
 
-	/* Shards read the wall clock once a second each: by so little a day's end is not another second's. */
+	/* Shards read the wall clock separately. A millisecond of slack keeps a day's end in the same second. */
 	return (wall_ns + NS_PER_S - 1 - NS_PER_MS) / NS_PER_S;
 }
 
@@ -49,7 +49,7 @@ static const struct limit_answer *answer_of(const struct limit_request *request)
 	return request->asked && !request->answer.over_budget ? &request->answer : &none;
 }
 
-/* As between a key's own: where as much is left, the one that is free later. */
+/* Returns the limit with less left. If they are equal, the one that resets later. */
 static const struct limit_view *tighter(const struct limit_view *a, const struct limit_view *b)
 {
 	if (!a->limit || !b->limit)

@@ -1,15 +1,15 @@
-/* What the client is told when a limit is reached, or a budget or a balance has no room. */
+/* The errors for when a limit is reached, or a budget or a balance has no room. */
 #include "route/serve/call/shared.h"
 
 #include "core/clock.h"
 
 enum {
-	NEVER_RETRY_S = 60, /* what is larger than its limit does not fit then either, but a number has to be given */
+	NEVER_RETRY_S = 60, /* a request above its whole limit never fits, but Retry-After needs a number */
 	MESSAGE_BYTES = 512,
 	HEADER_BYTES = 64,
 };
 
-/* As receipts name them. */
+/* The names of the scopes in receipts. */
 static const char *const limit_scopes[LIMIT_PLACES] = {[LIMIT_KEY] = "key",
 	[LIMIT_TEAM] = "team",
 	[LIMIT_WORKSPACE] = "workspace",
@@ -98,7 +98,7 @@ static void print_usd(struct text *message, const char *before, int64_t nusd)
 	text_literal(message, " USD");
 }
 
-/* Whether some candidate would fit if no other call were under way. */
+/* Whether one of the prices would fit if no other call were under way. */
 static bool fits_later(const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;

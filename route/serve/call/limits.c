@@ -1,4 +1,4 @@
-/* The steps that take a call past the limits of its address and of its key, and the settling of what it reserved. */
+/* The steps that hold a call to the limits of its address and its key, and the settling of what it reserved. */
 #include "route/serve/call/shared.h"
 
 #include "core/kconfig.h"
@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-/* ---- whose limits: these return NULL when out of memory ---- */
+/* ---- which limits apply: these return NULL when out of memory ---- */
 
 static const struct limit_subject *with_endpoint(struct call *call, const struct limit_subject *subject)
 {

@@ -90,7 +90,7 @@ static void stored(struct store_ticket *ticket, int result)
 	request_release(call->request);
 }
 
-/* True: stored() follows. */
+/* Returns true if stored() will be called. */
 static bool append(struct call *call)
 {
 	const struct worker *worker = call->request->worker;

@@ -34,7 +34,7 @@ void trace_init(struct trace *trace, const struct request *request)
 	context->span_id = trace_new_id(request);
 }
 
-/* As `X-Gateway-Tags` has them, and as many as fit whole. */
+/* Writes as many whole tags as fit, in the format of `X-Gateway-Tags`. */
 static void set_tags(struct span *span, const struct receipt *receipt)
 {
 	char memory[SPAN_ONE_TEXT_BYTES_MAX];
@@ -96,7 +96,7 @@ static void finish_trace(const struct call *call, struct text *trace_id)
 	text_hex(trace_id, trace->context.trace_id, sizeof(trace->context.trace_id));
 }
 
-/* Without a key nobody gets a span, as nobody gets a receipt. */
+/* A call without a key gets no span, just as it gets no receipt. */
 void call_done(struct call *call, struct log_field fields[static REQUEST_LOG_FIELDS_MAX], unsigned count)
 {
 	struct request *request = call->request;

@@ -57,7 +57,7 @@ static inline enum call_step step_after_kept(enum kept_progress progress)
 
 /* ---- body.c ---- */
 
-/* As much as a head may have. Such calls pass while large ones are refused, and their refusal counts in no limit. */
+/* The size of a head. Bodies up to it pass while large ones are refused, and their refusal counts in no limit. */
 enum { BODY_UNCOUNTED_BYTES = 32 * 1024 };
 
 /* So many bytes of the body have arrived. False: there is no room for them, and the call has been refused. */

@@ -4,7 +4,6 @@
 #include "core/clock.h"
 #include "route/serve/model/cache.h"
 #include "route/serve/model/cost.h"
-#include "route/serve/model/outcome.h"
 #include "route/serve/model/output.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/replayed.h"

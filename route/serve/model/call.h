@@ -10,23 +10,22 @@
 #include "route/content/kept/recording.h"
 #include "route/metering/money/budget_bound.h"
 
-/* What planning needs of a payload, and only a walk through all of it can tell: plan.c. */
+/* What planning needs of a payload, found by one walk through all of it: plan.c. */
 struct survey {
-	struct slice reference; /* NULL data: it names nothing that a provider stores, or there is one workspace */
-	struct slice beginning; /* of the prompt */
+	struct slice reference; /* to what a provider stores; NULL data: none, or there is one workspace */
+	struct slice beginning; /* the prompt's first bytes */
 	const uint8_t *provider_ranks;
 	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
-	uint64_t conversation; /* as route/routing/deployments/sticky.h has it; 0: a small payload, which is searched on
-				  demand */
+	uint64_t conversation; /* see deployments/sticky.h; 0: the payload is small, and is searched on demand */
 	bool sticky;
-	bool excludes; /* its hints exclude a provider */
+	bool excludes; /* the request's hints exclude a provider */
 };
 
 /* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
 struct side_bound {
 	int64_t nusd;                    /* at most, at the dearest candidate, for the call's least output */
-	const struct sides *growing;     /* NULL: a longer answer makes them no dearer */
-	const struct api_error *refusal; /* NULL: there is such a bound */
+	const struct sides *growing;     /* NULL: a longer answer does not make side calls cost more */
+	const struct api_error *refusal; /* NULL: the cost has a bound */
 	struct slice field;              /* static: what the refusal is about */
 };
 
@@ -40,37 +39,37 @@ struct model_body {
 /* Where the call goes, as far as that is the gateway's choice: choice.c, auto.c. */
 struct call_choice {
 	struct slice model;                 /* as asked for, or as a rule says */
-	const struct model_settings *named; /* what that name means; NULL: it is `auto`, or was not planned */
-	bool automatic;                     /* it is `auto` */
+	const struct model_settings *named; /* NULL: the model is `auto`, or the call was not planned */
+	bool automatic;                     /* the model is `auto` */
 	bool scored, quality_asked;
-	unsigned rule; /* the number of the one that applied; 0: none did */
+	unsigned rule; /* the number of the rule that applied; 0: none did */
 	struct score score;
 	enum route_priority priority;
 	uint32_t quality_milli; /* at least */
 	uint64_t latency_ns;    /* at most */
 	uint64_t tokens;        /* prompt and answer, which a model's context has to hold */
-	struct slice reason;    /* of `auto` */
+	struct slice reason;    /* why `auto` chose its model */
 	unsigned ranked_count;
 	struct ranked_figures *ranked; /* for the receipt */
 };
 
-/* What money is reserved for; all 0 without a budget or a balance, but for the cap: price.c, output.c, budget.c. */
+/* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
 struct call_budget {
 	uint64_t prompt_tokens, output_tokens; /* at most; the output of all answers together */
-	uint64_t predicted_tokens;             /* of each answer: what is rejected of them is billed as output */
-	uint64_t least_tokens;                 /* of each answer: what the call is admitted for */
+	uint64_t predicted_tokens;             /* per answer; rejected predictions are billed as output */
+	uint64_t least_tokens;                 /* per answer; the call is admitted for this many */
 	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
 	uint64_t endpoint_cap_tokens;          /* that cap as the endpoint set it */
-	uint64_t extend_at_bytes;              /* of a stream's output: more is asked for then; 0: never */
-	uint64_t end_tokens;                   /* of a metered stream: it cannot have more output */
-	uint64_t asked_tokens;                 /* by a stream's extension */
+	uint64_t extend_at_bytes;              /* a stream asks for more money at this size; 0: never */
+	uint64_t end_tokens;                   /* the most output that a metered stream can have */
+	uint64_t asked_tokens;                 /* what a stream's latest extension asked for */
 	int64_t drawn_nusd; /* the price of the output beyond the least that is reserved where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras; /* enum price_extra */
 	bool open_ended;       /* the answer may be longer than the least */
 	bool reasoning_asked;
 	bool extending;                      /* the owner shard's reply is awaited */
-	const struct candidate *asked_for;   /* last; if it still needs more, that was refused */
+	const struct candidate *asked_for;   /* the last for which more was asked; it is not asked twice */
 	const struct candidate *widened_for; /* the last for which more than the least output was asked */
 };
 
@@ -88,16 +87,16 @@ struct model_limits {
 /* attempts.c. */
 struct call_attempts {
 	unsigned next_candidate, count;
-	struct attempt *latest;        /* that headers and the receipt name; NULL: no provider was called */
+	struct attempt *latest;        /* the one that headers and the receipt name; NULL: no provider was called */
 	struct attempt *rival;         /* the earlier one, while `latest` is a hedge that runs beside it */
-	struct attempt *ended;         /* whose report woke CALL_AWAIT */
-	const struct attempt *broken;  /* whose stream the next one continues */
-	const struct failure *failure; /* what the client is told if no other attempt serves */
+	struct attempt *ended;         /* the one whose report woke CALL_AWAIT */
+	const struct attempt *broken;  /* the one whose stream the next one continues */
+	const struct failure *failure; /* what the client gets if no other attempt serves */
 	struct attempt *unused;        /* memory for the next one */
 	struct timer hedge_timer;
 };
 
-/* An answer that passes while it comes: client_stream.c. */
+/* An answer that is sent to the client as it arrives: client_stream.c. */
 struct client_stream {
 	bool opened;
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
@@ -109,8 +108,8 @@ struct client_stream {
 /* The parts of the call's charge: bill.c. */
 struct call_bill {
 	struct charge earlier;         /* the part of attempts that were outrun or continued */
-	struct slice summary;          /* as a whole answer tells it */
-	const struct attempt *charged; /* beyond the earlier ones; NULL: none */
+	struct slice summary;          /* as written into a whole answer */
+	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };
 
 struct model_call {
@@ -125,14 +124,13 @@ struct model_call {
 	struct call_cache *cache;
 	struct session *session;
 	struct call_semantic *semantic;
-	struct shadow *shadow; /* the call is one */
+	struct shadow *shadow; /* set if this call is a shadow */
 	struct call_choice choice;
 	struct call_budget budget;
 	struct call_attempts attempts;
 	struct client_stream stream;
 	struct call_bill bill;
-	/* model_call_make() clears up to limits.credential. That, and what follows, is large and written before read.
-	 */
+	/* model_call_make() clears up to limits.credential. The rest is large, and written before it is read. */
 	struct model_limits limits;
 	struct plan plan;
 	struct attempt first_attempt;

@@ -1,10 +1,10 @@
-/* The routes of model calls, and what a call makes of its client's doings: a head, a body, slow reading, leaving. */
+/* The routes of model calls, and their handlers for a request's events: head, body, slow reading, end. */
 #include "route/serve/model/internal.h"
 
 #include "route/serve/attempt/upload.h"
 #include "route/serve/model/cache.h"
 
-/* ---- a form that passes while it comes ---- */
+/* ---- a form that is sent upstream as it arrives ---- */
 
 static void pass_upload(struct model_call *call, struct slice piece)
 {
@@ -19,7 +19,7 @@ static void pass_upload(struct model_call *call, struct slice piece)
 	upload_throttle_client(call->payload.upload);
 }
 
-/* CALL_PLAN decides whether it passes. */
+/* CALL_PLAN decides whether the form is sent upstream as it arrives. */
 static void begin_upload(struct model_call *call)
 {
 	struct http_request *http = call->request->http;
@@ -94,7 +94,7 @@ static void on_done(struct request *request)
 {
 	struct model_call *call = request->handler;
 
-	call->payload.body = SLICE_NONE; /* it may be the server's */
+	call->payload.body = SLICE_NONE; /* the HTTP server may own it */
 	call_count_and_log(call);
 }
 

@@ -4,7 +4,6 @@
  */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
-#include "route/serve/model/outcome.h"
 
 #include "core/clock.h"
 #include "route/serve/attempt/upload.h"

@@ -6,7 +6,7 @@
 #include "route/serve/model/output.h"
 #include "route/content/kept/session.h"
 
-/* Every attempt that failed was followed by another, but for the last one of a call that failed as a whole. */
+/* Every attempt that failed was followed by another, except the last one of a call that failed as a whole. */
 static unsigned retry_count(const struct model_call *call)
 {
 	unsigned failed = call->base.receipt.attempt_count;

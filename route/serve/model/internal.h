@@ -59,6 +59,20 @@ static inline bool call_has_failover(const struct model_call *call)
 	return call->base.endpoint && call->base.endpoint->settings->failover.count;
 }
 
+/* The latest attempt went to another model than the one that was named. */
+static inline bool call_is_at_fallback(const struct model_call *call)
+{
+	const struct attempt *attempt = call->attempts.latest;
+
+	return attempt && attempt->candidate->model != call->choice.named && call->choice.named;
+}
+
+/* The value of `fallback_used` in a response's summary. */
+static inline bool call_used_fallback(const struct model_call *call)
+{
+	return call->base.receipt.attempt_count || call_is_at_fallback(call);
+}
+
 /* choice.c: the view holds the payload for the first two. */
 json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
 enum call_step choice_make(struct model_call *call);
@@ -88,10 +102,10 @@ void headers_add_model(const struct model_call *call, struct text *headers); /* 
 void headers_add_cost(const struct model_call *call, struct text *headers);
 
 /* client_stream.c */
-void client_stream_open(struct model_call *call);                            /* of a stream; may be repeated */
-bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: memory is out */
+void client_stream_open(struct model_call *call);                            /* may be repeated */
+bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: out of memory */
 bool client_stream_write(struct model_call *call, struct slice bytes);       /* false: the client reads slowly */
-bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same behind the guardrails */
+bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same, after the guardrails */
 void client_stream_stop_keepalive(struct model_call *call);
 
 /* keep.c */
@@ -115,7 +129,8 @@ enum call_step plan_refuse_empty(struct model_call *call);
 enum call_step plan_candidates(struct model_call *call);
 
 /* limits.c */
-bool limits_guess_output(const struct model_call *call, const struct limit_subject *subject); /* it counts tokens */
+bool limits_guess_output(
+	const struct model_call *call, const struct limit_subject *subject); /* for a limit of tokens */
 void limits_settle_credential(struct model_call *call, const struct limit_use *use);
 uint64_t model_tokens(const struct call *base, const struct limit_request *limit);
 void model_skip_prices(struct call *base, unsigned count);
@@ -135,7 +150,7 @@ int64_t price_most_nusd(const struct model_call *call, const struct model_settin
 	uint64_t output_tokens);
 
 /* budget.c */
-enum { BUDGET_STEP_TOKENS = 256 }; /* of a stream's extension; it is asked for while as many are left */
+enum { BUDGET_STEP_TOKENS = 256 }; /* a stream reserves this many more when only this many are left */
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
 bool budget_meter_stream(struct model_call *call, struct attempt *attempt); /* false: there is no more money */
 

@@ -6,7 +6,6 @@
 #include "route/serve/model/cache.h"
 #include "route/serve/model/cost.h"
 #include "route/serve/model/levels.h"
-#include "route/serve/model/outcome.h"
 #include "route/serve/model/output.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/shadow.h"
@@ -29,7 +28,7 @@ static uint64_t failure_flags(const struct model_call *call, const struct attemp
 	uint64_t flags =
 		(failure->provider_fault ? FAILED_BY_PROVIDER : 0) | (failure->try_same_again ? FAILED_TRY_SAME : 0);
 
-	if (attempt != call->attempts.ended) /* it did not start */
+	if (attempt != call->attempts.ended) /* the attempt did not start */
 		return FAILED_UNWRITTEN;
 	if (call->stream.first_content_ns)
 		return flags | (attempt->recovery.possible ? FAILED_MIDSTREAM : FAILED_FOR_GOOD);
@@ -136,7 +135,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 	receipt->bucket = choice_bucket(call);
 	receipt->has_score = choice_shows_score(call);
 	receipt->score_milli = call->choice.score.permille;
-	if (!call->shadow) /* which has its reason from the start */
+	if (!call->shadow) /* a shadow has its reason from the start */
 		receipt->reason = reason_of(call, attempt);
 	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->stream.first_content_ns))
 		receipt->finish_reason = slice_of(attempt->finish_reason, attempt->finish_reason_size);
@@ -149,7 +148,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 
 /* ---- its facts ---- */
 
-/* False: it ended for a reason that no plan, price or limit of its key has a part in. */
+/* False if the call ended for a reason in which no plan, price or limit of its key had a part. */
 static bool is_replayable(const struct model_call *call)
 {
 	const struct limit_request *key = &call->base.limits.key;
@@ -161,7 +160,7 @@ static bool is_replayable(const struct model_call *call)
 		return false;
 	if (facts_have(&call->facts, FACT_REFUSED))
 		return !call->base.limits.only_counted || (status != 429 && status != 401);
-	/* By the status first: the owner shard may still be writing its answer to a call that was cut. */
+	/* The status is checked first: the owner shard may still be writing its answer to a call that was cut. */
 	return (status == 402 || status == 422 || status == 429) && key->asked && !key->answer.admitted;
 }
 
