@@ -3,6 +3,7 @@
 
 #include "core/array.h"
 #include "core/clock.h"
+#include "core/kconfig.h"
 #include "route/outputs/notify/alert.h"
 #include "route/metering/escrow/service.h"
 #include "route/outputs/notify/anomaly.h"
@@ -220,7 +221,7 @@ static struct report *begin_notice(struct watch *watch, const struct subject *su
 
 	if (watch->told_count == TOLD_AT_ONCE_MAX || 1 + size > sizeof(notice->id))
 		return NULL;
-	if (watch->options.escrow && !escrow_owns(watch->options.escrow, subject->workspace->id))
+	if (CONFIG(CLUSTER) && watch->options.escrow && !escrow_owns(watch->options.escrow, subject->workspace->id))
 		return NULL;
 	*notice = (struct notice){
 		.until_ns = subject->until_ns, .stage = (uint8_t)subject->stage, .id_bytes = (uint8_t)(1 + size)};
@@ -365,7 +366,7 @@ static int64_t with_other_nodes(const struct watch *watch, const char *workspace
 {
 	struct escrow_service *escrow = watch->options.escrow;
 
-	return escrow ? add_nusd(nusd, escrow_spent_elsewhere_nusd(escrow, workspace, day)) : nusd;
+	return CONFIG(CLUSTER) && escrow ? add_nusd(nusd, escrow_spent_elsewhere_nusd(escrow, workspace, day)) : nusd;
 }
 
 static void learn_usual(struct watch *watch, const char *workspace, uint32_t day, struct anomaly *anomaly)
