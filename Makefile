@@ -32,7 +32,7 @@ include tools/build/setup/versions.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
-	test faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
+	test test-long faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
 	deb tarball npm npm-files test-packages test-engines test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
@@ -266,6 +266,10 @@ $(foreach p,$(plants),$(eval $(call plant,$p,$(call planted_file,$p))))
 
 plants: $(foreach p,$(plants),$B/plants/$p/sim)
 
+# A test's own code runs once, so optimising it would cost more time than it saves. The library under test stays optimised.
+unoptimised := -O0 -U_FORTIFY_SOURCE
+$(addsuffix .o,$(tests)): c_flags += $(unoptimised)
+
 $(tests): %: %.o $(library) $(libraries)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(common) $(links) $(quick_linker) $(LDFLAGS) $(filter %.o,$^) $(libs) -lcmocka -o $@
@@ -292,7 +296,7 @@ compile_commands.json: $(auto_conf)
 	done; printf '\n]\n'; } >$@
 
 clean:
-	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim cluster-sim clang instructions plants)
+	$(Q)rm -rf $(addprefix $B/,$(rooms) fuzz-gcc fuzz-clang profile llhttp include flags packages unit-tests $(programs) sim cluster-sim clang instructions plants minimal)
 	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean

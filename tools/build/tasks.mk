@@ -34,16 +34,32 @@ setup-promtool:
 setup-embedder:
 	$(Q)$(try_embedder)
 
+test test-long: began_s := $(shell date +%s)
+tested := $(addprefix $B/,tollgate mockllm sim reference backfill pairs embedder.table)
+
 test:
+	@echo 'make test takes up to 10 minutes on two idle cores, build included. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
 	$(Q)$(remake) setup-libraries setup-node
-	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all unit-tests $B/instructions
+	$(Q)$(remake) $(tested) unit-tests minimal
+	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
+	$(Q)tools/tests/all $B short $(began_s)
+
+test-long:
+	@echo 'make test-long takes about a quarter of an hour on two idle cores, after make test.'
+	$(Q)tools/build/setup/packages install test-long
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions
 	$(Q)$(MAKE) fuzz-builds
 	-$(Q)$(remake) -k plants
-	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
-	$(Q)tools/tests/all $B
+	$(Q)tools/tests/all $B long $(began_s)
 
-# What the quick part, in `make test`, does once or on a small scale, and the rest: some minutes. PART: of a case's name.
+# The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
+minimal: $(libraries)
+	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
+	$(Q)$(MAKE) B=$B/minimal DEPS=$(DEPS) CFLAGS='$(unoptimised)' CXXFLAGS=-O1 $B/minimal/tollgate
+
+# All faults, at full scale; `make test-long` runs only the quick ones. PART: of a case's name.
 faults:
 	$(Q)tools/build/setup/packages install faults
 	$(Q)tools/build/setup/dependencies $(DEPS)
@@ -184,7 +200,7 @@ valgrind:
 
 # Builds of their own. The second half runs although the first has failed.
 test-sanitizers:
-	$(Q)tools/build/setup/packages install test
+	$(Q)tools/build/setup/packages install test-long
 	$(Q)tools/build/setup/packages install fuzz
 	$(Q)$(remake) setup-libraries setup-node
 	$(Q)$(MAKE) B=$B-tsan DEPS=$(DEPS) threads_defconfig
@@ -200,7 +216,7 @@ tidy docs:
 	$(Q)tools/build/tidy/run $B $(if $(filter docs,$@),--write-docs)
 
 screenshots:
-	$(Q)tools/build/setup/packages install test
+	$(Q)tools/build/setup/packages install test-long
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)$(remake) $B/tollgate $B/mockllm $B/backfill
 	$(Q)tools/tests/node tools/tests/e2e/docs/screenshots.mjs $B
@@ -213,6 +229,6 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test faults soak sim sim-check sim-compilers \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
 	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs screenshots lint

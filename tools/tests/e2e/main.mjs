@@ -1,14 +1,24 @@
 // Runs the suites: each file exports `suites`, a list of { name, open(build), tests: { name: async (world) => ... } }.
-// With NAME-PART the matching suites run in this process. Without it each file runs in a process of its own.
+// With NAME-PART the matching suites run in this process. Without it each file runs in a process of its own,
+// and E2E_SET chooses the files of `make test` (short) or of `make test-long` (long).
 //
-// usage: node main.mjs BUILD [NAME-PART [FOLDER]]
+// usage: [E2E_SET=short|long] node main.mjs BUILD [NAME-PART [FOLDER]]
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { run } from "./support/harness.mjs";
 
+const fileOf = (name) => `${name}.test.mjs`;
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
-const ALONE = /\/(dashboard|durability|log|race|tls_scan)\.test/;
+const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "outputs/log", "store/durability"].map(fileOf);
+const LONG = [...ALONE, ...[
+  // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace or further shells.
+  "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/sinks",
+  "providers/wildcards", "store/damage",
+  // These are slow.
+  "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
+  "store/retention", "translation/conversations",
+].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
 
@@ -66,9 +76,10 @@ async function runHere(files) {
 }
 
 async function runInChild(file) {
+  const beganMs = performance.now();
   const { code, signal, stdout, stderr } = await run(process.execPath, [import.meta.filename, build, file]);
   const [summary, good, bad] = stdout.match(/^(\d+) passed, (\d+) failed\n/m) ?? ["", "0", "0"];
-  process.stdout.write(stdout.replace(summary, "") + stderr);
+  process.stdout.write(`${stdout.replace(summary, "")}${stderr}  TIME    ${file}: ${Math.round((performance.now() - beganMs) / 1000)} s\n`);
   passed += Number(good);
   failed += Number(bad);
   if (bad === "0" && (code !== 0 || good === "0")) report(file, `its process ended with ${code ?? signal} and no result`);
@@ -86,7 +97,9 @@ const files = fs.readdirSync(here, { recursive: true }).filter((name) => name.en
 if (part) {
   await runHere(files.includes(part) ? [part] : files);
 } else {
-  await runInChildren(files.filter((file) => !ALONE.test(file)), WIDTH);
-  await runInChildren(files.filter((file) => ALONE.test(file)), 1);
+  const set = process.env.E2E_SET, chosen = files.filter((file) => !set || LONG.includes(file) === (set === "long"));
+  if (set) for (const file of LONG) if (!files.includes(file)) report(file, "LONG names this file, but it does not exist");
+  await runInChildren(chosen.filter((file) => !ALONE.includes(file)), WIDTH);
+  await runInChildren(chosen.filter((file) => ALONE.includes(file)), 1);
 }
 process.stdout.write(`${passed} passed, ${failed} failed\n`, () => process.exit(failed || !passed ? 1 : 0));
