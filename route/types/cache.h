@@ -1,4 +1,4 @@
-/* The settings of the response cache, and what a workspace, an endpoint or a key overrides of them. */
+/* The response cache's settings, and the overrides that a workspace, an endpoint or a key can set. */
 #ifndef ROUTE_TYPES_CACHE_H
 #define ROUTE_TYPES_CACHE_H
 
@@ -21,7 +21,7 @@ struct cache_overrides { /* -1, NULL: not set */
 	int8_t enabled, semantic, verify_percent;
 	int32_t ttl_s, similarity_threshold_ppm;
 	int64_t max_bytes;
-	struct strings exclude_models; /* besides those above it */
+	struct strings exclude_models; /* added to the exclusions of the levels above */
 	char *embedding_model;
 };
 

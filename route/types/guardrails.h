@@ -1,6 +1,6 @@
 /*
- * The guardrails of one level: the gateway, a workspace, a key or an endpoint. A value that is set replaces the one of
- * the level before, but the last two only tighten a search. Patterns, hooks and limits of all levels hold together.
+ * The guardrails of one level: the gateway, a workspace, a key or an endpoint. A value that is set replaces that of the
+ * previous level, but keys and endpoints can only tighten a search. The patterns, hooks and limits of all levels apply.
  */
 #ifndef ROUTE_TYPES_GUARDRAILS_H
 #define ROUTE_TYPES_GUARDRAILS_H
@@ -15,7 +15,7 @@ enum hook_moment { HOOK_REQUEST, HOOK_RESPONSE, HOOK_TOOL_CALL };
 
 struct custom_pattern {
 	char *name, *pattern;
-	const struct patterns *compiled; /* the whole list, in its first item; NULL: the file has a wrong one */
+	const struct patterns *compiled; /* the whole list, held by its first item; NULL: a pattern is invalid */
 };
 
 struct hook_settings {
@@ -23,12 +23,12 @@ struct hook_settings {
 	enum hook_moment when;
 	uint64_t timeout_ns;
 	bool fails_open;
-	bool guarded; /* it was set through the admin API, so webhooks.allow binds it */
+	bool guarded; /* The hook was set through the admin API, so webhooks.allow applies. */
 	bool url_from_variable;
 	unsigned header_count;
 	struct named_value *headers;
-	char *secret; /* NULL: the workspace's key signs */
-	char *ca;     /* NULL: the system's issuers */
+	char *secret; /* NULL: sign with the workspace's key */
+	char *ca;     /* NULL: trust the system's CAs */
 };
 
 struct guardrails {

@@ -9,15 +9,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct price_settings { /* pico-USD a token (1 USD per million tokens is 1e6 pico-USD a token) */
+struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens is 1e6 pico-USD per token) */
 	bool known;
 	int64_t input_pusd, cached_input_pusd, output_pusd, cache_write_pusd, reasoning_pusd;
 	bool has_cached_input, has_cache_write, has_reasoning, has_above;
 	int64_t image_nusd, per_minute_nusd, per_million_chars_nusd;
-	uint32_t min_audio_s;  /* a shorter recording is charged as this long */
+	uint32_t min_audio_s;  /* shorter audio is charged as this long */
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;
-	/* 0: these have no rate of their own. */
+	/* In these three, 0 means that there is no separate rate. */
 	int64_t above_cache_write_pusd, cache_write_1h_pusd, above_cache_write_1h_pusd;
 	struct medium_price {
 		int64_t input_pusd, cached_input_pusd, output_pusd;
@@ -25,7 +25,7 @@ struct price_settings { /* pico-USD a token (1 USD per million tokens is 1e6 pic
 	int64_t web_search_nusd;
 	bool has_web_search;
 	bool incomplete;   /* every call has a charge that is not listed here */
-	bool from_catalog; /* which omits a medium's rate only where it is that of text */
+	bool from_catalog; /* The catalog omits a medium's rate only where it equals the text rate. */
 	unsigned variant_count;
 	struct price_variant *variants; /* the last one that applies replaces this price */
 };
@@ -39,9 +39,9 @@ struct price_variant {
 	struct price_settings price;
 };
 
-/* The catalog's prices at one provider, in the catalog's order, for names that only a call brings. */
+/* The catalog's prices at one provider, in catalog order, for model names that are known only at call time. */
 struct price_list {
-	const char *provider; /* the catalog's name of it */
+	const char *provider; /* the provider's name in the catalog */
 	const struct listed_price {
 		char *names;     /* patterns */
 		unsigned source; /* the number of its source in the catalog */
@@ -51,7 +51,7 @@ struct price_list {
 	const struct price_list *next;
 };
 
-/* What the configuration tells the catalog where the upstream name does not. NULL and 0: nothing. */
+/* Configured hints for finding a model in the catalog when its upstream name is not enough. NULL and 0: no hint. */
 struct catalog_hint {
 	char *provider, *model;
 	enum model_vendor vendor;
@@ -62,17 +62,17 @@ struct deployment_settings {
 	char *provider_name; /* as written */
 	char *credential;    /* NULL: any of the provider's */
 	char *upstream_model;
-	struct slice upstream_json; /* that name, quoted; NULL data: not prepared */
+	struct slice upstream_json; /* upstream_model, quoted; NULL data: not prepared */
 	uint32_t weight_milli;
 	struct catalog_hint catalog;
 	struct model_traits traits;
 };
 
-/* What a model's calls get where they say nothing themselves. The texts are JSON objects; NULL: none. */
+/* Default fields for the calls to a model that omit them. The strings are JSON objects; NULL: none. */
 struct model_defaults {
 	char *written;
 	char *chat, *responses, *messages; /* the common fields, as a client of that API would write them */
-	char *native;                      /* the others, for the provider's body */
+	char *native;                      /* the other fields, for the provider's request body */
 	uint32_t max_tokens;
 };
 
@@ -86,13 +86,13 @@ struct model_settings {
 	struct strings fallback, aliases, capabilities; /* capabilities.count 0: null */
 	struct price_settings price;
 	uint32_t context_window, max_output_tokens; /* 0: not known */
-	uint32_t listed_context_window;             /* as the provider of a wildcard tells it; 0: it does not */
+	uint32_t listed_context_window;             /* as a wildcard's provider lists it; 0: not listed */
 	uint32_t quality_milli;
-	bool has_quality; /* said, and not the default */
+	bool has_quality; /* The configuration sets the quality. */
 	bool hosted;
 	bool from_wildcard;
 	bool by_name_only;           /* `auto` does not consider it */
-	struct catalog_hint catalog; /* for deployments without their own */
+	struct catalog_hint catalog; /* for deployments that have no hint of their own */
 	uint64_t free_tokens_per_month;
 	struct model_defaults defaults;
 };

@@ -1,6 +1,6 @@
 /*
- * The routing preferences of a workspace or a key. A value that is set replaces the one above it: a key's that of its
- * workspace, and that the one of `routing`. Lists of what is allowed or blocked only narrow.
+ * The routing preferences of a workspace or a key. A key's value overrides its workspace's, which overrides the
+ * `routing` section's. Allow lists and block lists can only narrow the choice.
  */
 #ifndef ROUTE_TYPES_PREFERENCES_H
 #define ROUTE_TYPES_PREFERENCES_H

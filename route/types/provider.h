@@ -9,13 +9,13 @@ struct provider_kind;
 struct credential_settings {
 	char *name, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
-	char *api_version; /* of a connection at azure; NULL: the provider's */
+	char *api_version; /* for an Azure connection; NULL: the provider's */
 	char *organization;
 	bool disabled;
 	struct strings models; /* globs; empty: all */
 	unsigned weight;
-	struct limit_settings limits; /* rpm and tpm alone */
-	const char *workspace;        /* whose own it is, and before others for it; NULL: for everybody */
+	struct limit_settings limits; /* only rpm and tpm */
+	const char *workspace;        /* the owner, which tries this credential first; NULL: shared by all */
 };
 
 enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_REFUSE };
@@ -38,11 +38,11 @@ struct provider_settings {
 	int64_t gpu_price_per_hour_nusd;
 	uint32_t gpu_max_concurrency;
 	/* Derived from base_url. */
-	char *host, *path_prefix; /* prefix without the last "/" */
+	char *host, *path_prefix; /* path_prefix has no trailing "/" */
 	uint16_t port;
 	bool tls;
-	/* Bedrock alone: see route/providers/dialects/aws_region.h. */
-	const char *aws_region;   /* that of `host`; NULL: unknown */
+	/* Bedrock only: see route/providers/dialects/aws_region.h. */
+	const char *aws_region;   /* the region of `host`; NULL: unknown */
 	bool host_follows_region; /* there is no base_url in the configuration */
 };
 

@@ -18,12 +18,12 @@ struct limit_settings {
 struct budget_settings { /* -1: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
 	uint32_t reserve_output_tokens;
-	bool reserve_output_set; /* by somebody: it is not just the default */
+	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
 };
 
 enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
 
-/* 0: nobody has set them. */
+/* Returns reserve_output_tokens if it was set explicitly, else 0. */
 static inline uint32_t budget_set_output_tokens(const struct budget_settings *budget)
 {
 	bool is_set = budget->reserve_output_set || budget->reserve_output_tokens != RESERVE_OUTPUT_TOKENS_DEFAULT;
@@ -36,10 +36,10 @@ struct tag_budget_settings {
 	struct budget_settings budget;
 };
 
-/* So many at most in a workspace: as many may hold one request, which has several tags. */
+/* The limit per workspace. A request with several tags can be subject to all of them at once. */
 enum { TAG_BUDGETS_MAX = 8 };
 
-/* The end users behind a workspace's keys. Each has the budget and the limits for itself. */
+/* The end users behind a workspace's keys. The budget and the limits apply to each user separately. */
 struct user_settings {
 	char *header; /* NULL: users are not told apart */
 	bool required;
@@ -53,14 +53,14 @@ struct plan_settings {
 	struct limit_settings limits;
 };
 
-/* A guarded webhook was set through the admin API and keeps to webhook_rule.h; a legacy one was stored by 0.1.0. */
+/* A guarded webhook was set through the admin API and must obey webhook_rule.h. A legacy one was stored by 0.1.0. */
 enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED, WEBHOOK_LEGACY };
 
 struct workspace_settings {
-	bool built_in; /* `default`, which nobody declared */
+	bool built_in; /* This is the implicit workspace `default`. */
 	char *id, *plan;
 	struct budget_settings budget;
-	struct limit_settings limits; /* besides the plan's */
+	struct limit_settings limits; /* in addition to the plan's */
 	unsigned tag_budget_count;
 	struct tag_budget_settings *tag_budgets;
 	struct user_settings users;
@@ -102,7 +102,7 @@ enum key_scope {
 struct key_settings {
 	char *name, *workspace, *team, *environment;
 	uint8_t secret_sha256[32];
-	char id[3 + 26 + 1]; /* vk_ + ULID, derived as the contract's section 3 says */
+	char id[3 + 26 + 1]; /* vk_ + ULID; for a declared key, a hash of its workspace and name */
 	struct strings models, endpoints, allow_ips;
 	uint32_t scopes; /* enum key_scope */
 	struct limit_settings limits;
@@ -114,11 +114,11 @@ struct key_settings {
 	struct cache_overrides cache;
 	struct routing_preferences routing;
 	struct guardrails guardrails;
-	/* Of the admin API, which keeps its word over what is declared. */
+	/* The admin API sets these, and they take precedence over the configuration file. */
 	bool disabled;
-	uint64_t revoked_at_ns; /* wall; 0: it is not */
+	uint64_t revoked_at_ns; /* wall; 0: not revoked */
 	uint8_t previous_sha256[32];
-	uint64_t previous_until_ns; /* wall, when the secret before the last rotation ends; 0: there is none */
+	uint64_t previous_until_ns; /* wall, when the secret before the last rotation expires; 0: there is none */
 };
 
 enum admin_role { ROLE_VIEWER, ROLE_BILLING, ROLE_DEVELOPER, ROLE_ADMIN, ROLE_OWNER, ROLE_COUNT };
@@ -137,7 +137,7 @@ struct connection_settings {
 	char *name, *workspace, *provider, *api_key;
 	char *access_key_id, *secret_access_key, *session_token, *region; /* bedrock */
 	char *api_version;                                                /* azure; NULL: the provider's */
-	char *sealed; /* its secrets, as they are kept: route/control/tenancy/connection.h */
+	char *sealed; /* the encrypted secrets, as stored: see route/control/tenancy/connection.h */
 	bool disabled;
 	char id[5 + 26 + 1]; /* conn_ + ULID */
 };
